@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "coordd/replica/wire.h"
+#include "coordd/state/command_table.h"
 #include "libcoord/base/avl.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
@@ -42,29 +43,12 @@ bool batch_queue_is_long(const struct batch_queue *q)
     return q->count > BATCH_QUEUE_LONG || waited_ns(q) > ms_to_ns(BATCH_WAIT_MS_LONG);
 }
 
-bool batch_lets_go(const Coord__V1__Command *command)
-{
-    switch (command->op_case) {
-    case COORD__V1__COMMAND__OP_RELEASE:
-    case COORD__V1__COMMAND__OP_CANCEL:
-    case COORD__V1__COMMAND__OP_END_SESSION:
-    case COORD__V1__COMMAND__OP_EXPIRE_SESSION:
-    case COORD__V1__COMMAND__OP_END_LOCK_DELAY:
-    case COORD__V1__COMMAND__OP_FORCE_UNLOCK:
-    case COORD__V1__COMMAND__OP_KILL_SESSION:
-    case COORD__V1__COMMAND__OP_HAND_OVER:
-        return true;
-    default:
-        return false;
-    }
-}
-
 bool batch_queue_add(struct batch_queue *q, const Coord__V1__Command *command, uint64_t origin,
                      uint32_t *ret_index)
 {
     size_t length = coord__v1__command__get_packed_size(command);
     struct batch *b = q->count == 0 ? NULL : of(q->batches.previous);
-    bool spared = batch_lets_go(command);
+    bool spared = command_traits(command)->queue == QUEUE_RESERVE;
     uint32_t count_max = spared ? BATCH_QUEUE_MAX + BATCH_QUEUE_SPARED : BATCH_QUEUE_MAX;
 
     if (q->count > count_max || (!spared && waited_ns(q) > ms_to_ns(BATCH_WAIT_MS_MAX)))

@@ -44,9 +44,6 @@ struct batch_queue {
 
 void batch_queue_init(struct batch_queue *q);
 void batch_queue_clear(struct batch_queue *q);
-/* Others wait for what these end. There are no more of them than there are locks and
- * sessions. */
-bool batch_lets_go(const Coord__V1__Command *command);
 /* False if the command is to be THROTTLED. *ret_index: how many batches stand before it. */
 bool batch_queue_add(struct batch_queue *q, const Coord__V1__Command *command, uint64_t origin,
                      uint32_t *ret_index);

@@ -362,17 +362,14 @@ static void let(void *context, struct slice path, bool now)
 
 static uint64_t ended_by(const Coord__V1__Command *command)
 {
-    if (command->op_case == COORD__V1__COMMAND__OP_EXPIRE_SESSION)
-        return command->expire_session->session;
-    return command->op_case == COORD__V1__COMMAND__OP_END_SESSION ? command->session : 0;
+    return command_traits(command)->ends >= ENDS_SESSION ? command_subject(command) : 0;
 }
 
 bool caches_let(struct replica *r, const Coord__V1__Command *command)
 {
-    struct letting l = {r, ended_by(command), false, true};
-
     if (r->caches.cachers.count == 0)
         return true;
+    struct letting l = {r, ended_by(command), false, true};
     (void)state_touches(r->state, command, let, &l);
     return l.clear && !(l.changes && r->caches.unknown_count > 0);
 }

@@ -12,26 +12,9 @@ static struct force_slot *slot_of(struct replica *r, uint64_t session)
     return &r->forces[session % FORCE_SLOTS];
 }
 
-/* Whose locks it may pass on; 0: nobody's. */
-static uint64_t lets_go(const Coord__V1__Command *command)
-{
-    switch (command->op_case) {
-    case COORD__V1__COMMAND__OP_RELEASE:
-    case COORD__V1__COMMAND__OP_CANCEL:
-    case COORD__V1__COMMAND__OP_END_SESSION:
-    case COORD__V1__COMMAND__OP_DELETE:
-    case COORD__V1__COMMAND__OP_TRANSACTION:
-        return command->session;
-    case COORD__V1__COMMAND__OP_EXPIRE_SESSION:
-        return command->expire_session->session;
-    default:
-        return 0;
-    }
-}
-
 void force_queued(struct replica *r, const Coord__V1__Command *command, uint64_t slot)
 {
-    uint64_t session = lets_go(command);
+    uint64_t session = command_traits(command)->ends == ENDS_NOTHING ? 0 : command_subject(command);
 
     if (session != 0)
         slot_of(r, session)->last = slot;

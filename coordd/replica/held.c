@@ -63,7 +63,7 @@ bool held_back(struct replica *r, struct client_stream *s, uint64_t seq,
 {
     /* Also behind others: those who keep what it changes can forget it meanwhile. */
     bool let = caches_let(r, command);
-    size_t times = batch_lets_go(command) ? 2 : 1; /* others wait for that */
+    size_t times = command_traits(command)->queue == QUEUE_RESERVE ? 2 : 1;
     struct held *h;
 
     if (let && s->held_count == 0)
@@ -108,7 +108,7 @@ static enum entry enter_first(struct replica *r, struct client_stream *s, struct
         return ENTERED;
     }
     link_held(r, s, h, true);
-    return batch_lets_go(command) ? NO_ROOM_FOR_ANY : NO_ROOM;
+    return command_traits(command)->queue == QUEUE_RESERVE ? NO_ROOM_FOR_ANY : NO_ROOM;
 }
 
 static enum entry serve(struct replica *r, struct client_stream *s)

@@ -8,6 +8,7 @@ add_library(coord_state STATIC
     command_lock.c
     command_node.c
     command_session.c
+    command_table.c
     command_transaction.c
     hand_over.c
     history.c

@@ -51,39 +51,11 @@ static enum err dispatch(struct step *step)
 {
     const Coord__V1__Command *c = step->command;
     switch (c->op_case) {
-    case COORD__V1__COMMAND__OP_CREATE:
-        return command_create(step, c->create);
-    case COORD__V1__COMMAND__OP_PUT:
-        return command_put(step, c->put);
-    case COORD__V1__COMMAND__OP_DELETE:
-        return command_delete(step, c->delete_);
-    case COORD__V1__COMMAND__OP_ACQUIRE:
-        return command_acquire(step, c->acquire);
-    case COORD__V1__COMMAND__OP_RELEASE:
-        return command_release(step, c->release);
-    case COORD__V1__COMMAND__OP_CANCEL:
-        return command_cancel(step, c->cancel);
-    case COORD__V1__COMMAND__OP_OPEN_SESSION:
-        return command_open_session(step, c->open_session);
-    case COORD__V1__COMMAND__OP_END_SESSION:
-        return command_end_session(step);
-    case COORD__V1__COMMAND__OP_EXPIRE_SESSION:
-        return command_expire_session(step, c->expire_session);
-    case COORD__V1__COMMAND__OP_END_LOCK_DELAY:
-        return command_end_lock_delay(step, c->end_lock_delay);
-    case COORD__V1__COMMAND__OP_TRANSACTION:
-        return command_transaction(step, c->transaction);
-    case COORD__V1__COMMAND__OP_HAND_OVER:
-        return command_hand_over(step, c->hand_over);
-    case COORD__V1__COMMAND__OP_BEGIN_CACHING:
-        return command_begin_caching(step, c->begin_caching);
-    case COORD__V1__COMMAND__OP_COMPARE_STATES:
-        return command_compare_states(step, c->compare_states);
-    case COORD__V1__COMMAND__OP_FORCE_UNLOCK:
-        return command_force_unlock(step, c->force_unlock);
-    case COORD__V1__COMMAND__OP_KILL_SESSION:
-        return command_kill_session(step, c->kill_session);
-    case COORD__V1__COMMAND__OP__NOT_SET:
+#define ROW(op, field, check, apply, ...) \
+    case COORD__V1__COMMAND__OP_##op:     \
+        return apply(step, c->field);
+        COMMAND_TABLE(ROW)
+#undef ROW
     default:
         return step_refuse(step, ERR_UNSUPPORTED, "op: unknown");
     }
@@ -105,7 +77,7 @@ void command_apply(struct state *s, struct state_output *out, const Coord__V1__C
         command_transaction_failed(&step, refusal.part);
     bool killed = step.session != NULL && step.session->killed;
     uint32_t revoked_before = step.session == NULL ? 0 : step.session->revoked_count;
-    if (e == ERR_OK && killed && !command_killed_may(command))
+    if (e == ERR_OK && killed && command_traits(command)->when_killed == KILLED_REFUSED)
         e = step_refuse(&step, ERR_CANCELLED, "session: is being ended by force");
     if (e == ERR_OK)
         e = dispatch(&step);

@@ -7,6 +7,7 @@
 #ifndef COORD_STATE_COMMAND_H
 #define COORD_STATE_COMMAND_H
 
+#include "coordd/state/command_table.h"
 #include "coordd/state/step.h"
 
 /* One command of a batch, with all that it answers. */
@@ -37,7 +38,7 @@ enum err command_acquire(struct step *step, const Coord__V1__Acquire *c);
 enum err command_release(struct step *step, const Coord__V1__Release *c);
 enum err command_cancel(struct step *step, const Coord__V1__Cancel *c);
 enum err command_open_session(struct step *step, const Coord__V1__OpenSession *c);
-enum err command_end_session(struct step *step);
+enum err command_end_session(struct step *step, const Coord__V1__EndSession *c);
 enum err command_expire_session(struct step *step, const Coord__V1__ExpireSession *c);
 enum err command_transaction(struct step *step, const Coord__V1__Transaction *t);
 enum err command_hand_over(struct step *step, const Coord__V1__HandOver *c);
@@ -55,7 +56,5 @@ void command_leave_locks(struct step *step, struct session *session, bool died);
 void command_leave_lines(struct step *step, struct session *session);
 /* The answer says which part of the transaction did not hold. */
 void command_transaction_failed(struct step *step, uint32_t part);
-/* A session that is being ended by force may only let go. */
-bool command_killed_may(const Coord__V1__Command *command);
 
 #endif

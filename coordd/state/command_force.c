@@ -46,10 +46,3 @@ enum err command_kill_session(struct step *step, const Coord__V1__KillSession *c
     command_leave_lines(step, session);
     return ERR_OK;
 }
-
-bool command_killed_may(const Coord__V1__Command *c)
-{
-    return c->op_case == COORD__V1__COMMAND__OP_END_SESSION ||
-           c->op_case == COORD__V1__COMMAND__OP_RELEASE ||
-           c->op_case == COORD__V1__COMMAND__OP_CANCEL;
-}

@@ -77,8 +77,9 @@ static void end(struct step *step, struct session *session, enum state_session_c
     sessions_remove(step->state, session);
 }
 
-enum err command_end_session(struct step *step)
+enum err command_end_session(struct step *step, const Coord__V1__EndSession *c)
 {
+    (void)c;
     end(step, step->session, STATE_SESSION_ENDED);
     step->session = NULL; /* and with it goes the place to keep the answer */
     return ERR_OK;

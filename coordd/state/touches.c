@@ -6,6 +6,7 @@
  * content, so it named the node itself. Who keeps copies has none of the node, then, and
  * gets none before that one is applied; and since what comes behind it names the node too,
  * if without `now`, none before this is. tests/state/test_state_touches.c tries it. */
+#include "coordd/state/command_table.h"
 #include "coordd/state/lock.h"
 #include "coordd/state/node.h"
 #include "coordd/state/path.h"
@@ -15,6 +16,8 @@ struct touching {
     const struct state *state;
     state_touch *touch;
     void *context;
+    uint64_t session; /* of the command */
+    bool complete;    /* the result of state_touches */
 };
 
 static void touch(const struct touching *t, struct slice path, bool now)
@@ -73,11 +76,16 @@ static void touch_put(const struct touching *t, const Coord__V1__Put *c)
         touch(t, path, true);
 }
 
-static void touch_delete(const struct touching *t, struct slice path)
+static void touch_removed(const struct touching *t, struct slice path)
 {
     touch(t, path, true);
     if (!path_is_root(path))
         touch(t, path_parent(path), true);
+}
+
+static void touch_delete(const struct touching *t, const Coord__V1__Delete *c)
+{
+    touch_removed(t, slice_of_string(c->path));
 }
 
 static void touch_transaction(const struct touching *t, const Coord__V1__Transaction *c)
@@ -89,7 +97,7 @@ static void touch_transaction(const struct touching *t, const Coord__V1__Transac
         else if (change->op_case == COORD__V1__CHANGE__OP_PUT)
             touch_put(t, change->put);
         else if (change->op_case == COORD__V1__CHANGE__OP_DELETE)
-            touch_delete(t, slice_of_string(change->delete_->path));
+            touch_delete(t, change->delete_);
     }
 }
 
@@ -110,6 +118,23 @@ static void touch_lock(const struct touching *t, struct slice path, bool clears)
     touch(t, path, clears || (node != NULL && line_sets_content(node->lock)));
 }
 
+/* It sets the content now or with a later grant. */
+static void touch_acquire(const struct touching *t, const Coord__V1__Acquire *c)
+{
+    if (c->on_grant_case == COORD__V1__ACQUIRE__ON_GRANT_CONTENT)
+        touch(t, slice_of_string(c->path), true);
+}
+
+static void touch_release(const struct touching *t, const Coord__V1__Release *c)
+{
+    touch_lock(t, slice_of_string(c->path), c->clear_content);
+}
+
+static void touch_end_delay(const struct touching *t, const Coord__V1__EndLockDelay *c)
+{
+    touch_lock(t, slice_of_string(c->path), false);
+}
+
 static void touch_claims(const struct touching *t, const struct session *session)
 {
     for (struct avl_node *a = avl_first(&session->claims_by_seq); a != NULL; a = avl_next(a)) {
@@ -118,18 +143,19 @@ static void touch_claims(const struct touching *t, const struct session *session
     }
 }
 
-static void touch_cancelled(const struct touching *t, const Coord__V1__Command *c)
+static void touch_cancel(struct touching *t, const Coord__V1__Cancel *c)
 {
-    const struct session *session = sessions_find(t->state, c->session);
-    const struct claim *claim =
-        session == NULL ? NULL : claim_of_seq(session, c->cancel->acquire_seq);
+    const struct session *session = sessions_find(t->state, t->session);
+    const struct claim *claim = session == NULL ? NULL : claim_of_seq(session, c->acquire_seq);
+    t->complete = false;
     if (claim != NULL)
         touch(t, lock_path(claim->lock), line_sets_content(claim->lock));
 }
 
-static void touch_session(const struct touching *t, uint64_t id, bool ends)
+static void touch_session(struct touching *t, uint64_t id, bool ends)
 {
     const struct session *session = sessions_find(t->state, id);
+    t->complete = false;
     if (session == NULL)
         return;
     touch_claims(t, session);
@@ -137,51 +163,44 @@ static void touch_session(const struct touching *t, uint64_t id, bool ends)
         return;
     for (struct avl_node *a = avl_first(&session->ephemerals); a != NULL; a = avl_next(a)) {
         char path[STATE_PATH_BYTES_HARD + 1];
-        touch_delete(t, node_path(container_of(a, struct ephemeral, by_instance)->node, path));
+        touch_removed(t, node_path(container_of(a, struct ephemeral, by_instance)->node, path));
     }
+}
+
+static void touch_end_session(struct touching *t, const Coord__V1__EndSession *c)
+{
+    (void)c;
+    touch_session(t, t->session, true);
+}
+
+static void touch_expire(struct touching *t, const Coord__V1__ExpireSession *c)
+{
+    touch_session(t, c->session, true);
+}
+
+static void touch_kill(struct touching *t, const Coord__V1__KillSession *c)
+{
+    touch_session(t, c->session, false);
+}
+
+static void touch_nothing(const struct touching *t, const void *c)
+{
+    (void)t;
+    (void)c;
 }
 
 bool state_touches(const struct state *s, const Coord__V1__Command *c, state_touch *take,
                    void *context)
 {
-    struct touching t = {s, take, context};
+    struct touching t = {s, take, context, c->session, true};
     switch (c->op_case) {
-    case COORD__V1__COMMAND__OP_CREATE:
-        touch_create(&t, c->create);
-        return true;
-    case COORD__V1__COMMAND__OP_PUT:
-        touch_put(&t, c->put);
-        return true;
-    case COORD__V1__COMMAND__OP_DELETE:
-        touch_delete(&t, slice_of_string(c->delete_->path));
-        return true;
-    case COORD__V1__COMMAND__OP_TRANSACTION:
-        touch_transaction(&t, c->transaction);
-        return true;
-    case COORD__V1__COMMAND__OP_ACQUIRE:
-        /* Now or with a later grant. */
-        if (c->acquire->on_grant_case == COORD__V1__ACQUIRE__ON_GRANT_CONTENT)
-            touch(&t, slice_of_string(c->acquire->path), true);
-        return true;
-    case COORD__V1__COMMAND__OP_RELEASE:
-        touch_lock(&t, slice_of_string(c->release->path), c->release->clear_content);
-        return true;
-    case COORD__V1__COMMAND__OP_END_LOCK_DELAY:
-        touch_lock(&t, slice_of_string(c->end_lock_delay->path), false);
-        return true;
-    case COORD__V1__COMMAND__OP_CANCEL:
-        touch_cancelled(&t, c);
+#define ROW(op, field, check, apply, write_set, ...) \
+    case COORD__V1__COMMAND__OP_##op:                \
+        write_set(&t, c->field);                     \
+        return t.complete;
+        COMMAND_TABLE(ROW)
+#undef ROW
+    default: /* refused before it is ordered */
         return false;
-    case COORD__V1__COMMAND__OP_END_SESSION:
-        touch_session(&t, c->session, true);
-        return false;
-    case COORD__V1__COMMAND__OP_EXPIRE_SESSION:
-        touch_session(&t, c->expire_session->session, true);
-        return false;
-    case COORD__V1__COMMAND__OP_KILL_SESSION:
-        touch_session(&t, c->kill_session->session, false);
-        return false;
-    default: /* these change no node */
-        return true;
     }
 }
