@@ -85,6 +85,16 @@ static bool may_be_left_out(int error)
     return error == EAFNOSUPPORT || error == EADDRNOTAVAIL;
 }
 
+/* The resolver returns an address once for each line of /etc/hosts that has the name. */
+static bool is_duplicate(const struct addrinfo *first, const struct addrinfo *a)
+{
+    for (const struct addrinfo *at = first; at != a; at = at->ai_next) {
+        if (at->ai_addrlen == a->ai_addrlen && memcmp(at->ai_addr, a->ai_addr, a->ai_addrlen) == 0)
+            return true;
+    }
+    return false;
+}
+
 static enum rpc_result add_all(struct listeners *l, const char *text, const struct address *a,
                                char *why)
 {
@@ -99,6 +109,8 @@ static enum rpc_result add_all(struct listeners *l, const char *text, const stru
     }
     int error = 0, left_out = 0;
     for (const struct addrinfo *at = found; at != NULL && error == 0; at = at->ai_next) {
+        if (is_duplicate(found, at))
+            continue;
         error = add(l, at->ai_addr, at->ai_addrlen);
         if (may_be_left_out(error)) {
             left_out = error;

@@ -37,7 +37,7 @@ enum {
     /* What may wait for one client to read; at the bound its stream is ended with
      * RESOURCE_EXHAUSTED, so that one slow reader costs nobody else. */
     RPC_STREAM_QUEUE_BYTES_MAX = 8 * 1024 * 1024,
-    /* The same over all clients' streams: whoever asks for more is ended. */
+    /* The same over all clients' streams: those with the longest queues are ended. */
     RPC_ALL_QUEUES_BYTES_MAX = 256 * 1024 * 1024,
     /* What may wait for one peer; at the bound the link is broken. */
     RPC_LINK_QUEUE_BYTES_MAX = 64 * 1024 * 1024,

@@ -352,16 +352,35 @@ void rpc_stream_accept(struct rpc *rpc, grpc_call *call, enum replica_stream_kin
     stream_emit(s, REPLICA_EVENT_STREAM_OPENED, slice_of(NULL, 0));
 }
 
+/* The stream with the longest queue; `s` if none has a longer one. */
+static struct stream *slowest_stream(const struct rpc *rpc, struct stream *s)
+{
+    for (uint32_t i = 0; i < rpc->streams_capacity; i++) {
+        if (rpc->streams[i] != NULL && rpc->streams[i]->queue.length > s->queue.length)
+            s = rpc->streams[i];
+    }
+    return s;
+}
+
+/* Ends slow streams until `length` more bytes for `s` are within the bounds. False: `s` itself
+ * was ended. */
+static bool stream_make_room(struct stream *s, size_t length)
+{
+    static const char too_slow[] = "the client reads too slowly";
+    if (s->queue.length + length > RPC_STREAM_QUEUE_BYTES_MAX)
+        stream_abort(s, STREAM_STATUS_RESOURCE_EXHAUSTED, too_slow);
+    while (!s->ending && s->rpc->queued_bytes + length > RPC_ALL_QUEUES_BYTES_MAX)
+        stream_abort(slowest_stream(s->rpc, s), STREAM_STATUS_RESOURCE_EXHAUSTED, too_slow);
+    return !s->ending;
+}
+
 void rpc_send_stream(struct rpc *rpc, uint64_t stream, const struct blob *bytes)
 {
     struct stream *s = stream_find(rpc, stream);
     if (s == NULL || s->ending || s->ended)
         return;
-    if (s->queue.length + bytes->length > RPC_STREAM_QUEUE_BYTES_MAX ||
-        rpc->queued_bytes + bytes->length > RPC_ALL_QUEUES_BYTES_MAX) {
-        stream_abort(s, STREAM_STATUS_RESOURCE_EXHAUSTED, "the client reads too slowly");
+    if (!stream_make_room(s, bytes->length))
         return;
-    }
     buffer_put(&s->queue, bytes->data, bytes->length);
     rpc->queued_bytes += bytes->length;
     if (s->kind == REPLICA_STREAM_EXECUTE) {

@@ -6,7 +6,9 @@ target_link_libraries(coord_rpc_bench
 
 coord_test(test_address LIBS coord_rpc)
 coord_test(test_door LIBS coord_rpc)
+coord_test(test_listen LIBS coord_rpc)
 coord_test(test_stream LIBS coord_rpc_bench)
+coord_test(test_slow_readers LIBS coord_rpc_bench)
 coord_test(test_links LIBS coord_rpc_bench)
 coord_test(test_server LIBS coord_rpc_bench)
 coord_test(test_health LIBS coord_rpc_bench)
