@@ -22,6 +22,8 @@ enum {
     COMMITS_MAX = 100,
     WAL_STEP_BYTES = 48 * 1024,
     SECTOR_BYTES = 512,
+    FLIPS_MAX = 200,
+    REPAIR_KILLS_MAX = 4,
     WHY_BYTES = 400
 };
 
@@ -37,7 +39,7 @@ enum frame_kind {
 
 /* In so many of 16 lives. */
 struct harshness {
-    uint32_t cuts, kills, full, sync_fails;
+    uint32_t cuts, kills, full, sync_fails, flips;
 };
 
 struct lives {
@@ -46,10 +48,13 @@ struct lives {
     struct prng prng;
     const struct harshness *harshness;
     uint64_t seed;
+    bool damaged; /* bits were flipped since the last repair */
+    bool refused; /* the damage is beyond repair, and was reported */
     char why[WHY_BYTES];
 };
 
 static struct harsh_plan *plan;
+static uint32_t repairs;
 
 static bool in_16(struct lives *l, uint32_t lives)
 {
@@ -164,6 +169,94 @@ static void work(struct lives *l, struct store *s)
     }
 }
 
+/* ---- damage between two lives ---- */
+
+static void flip_bits(struct lives *l)
+{
+    uint64_t at = prng_below(&l->prng, fixture_size(&l->f, "log.db") - FLIPS_MAX);
+    uint32_t count = prng_chance(&l->prng, 1, 3) ? FLIPS_MAX : 1;
+
+    harsh_forget();
+    for (uint32_t i = 0; i < count; i++)
+        fixture_flip(&l->f, "log.db", at + i, (unsigned)prng_below(&l->prng, 8));
+    l->damaged = true;
+}
+
+/* Opens the log and reads all of it, as a server does when it starts. */
+static enum store_result try_start(struct lives *l)
+{
+    enum store_result r;
+    struct store *s;
+    uint64_t last;
+
+    *plan = (struct harsh_plan){.seed = plan->seed + 1, .free_bytes = HARSH_SPACE};
+    s = fixture_open(&l->f, &r);
+    if (s != NULL)
+        r = fixture_read(s, fixture_durable(s).floor + 1, &last);
+    store_close(s);
+    return r;
+}
+
+/* The repair is killed a few times, with or without a power cut. */
+static enum store_result repair(struct lives *l)
+{
+    enum store_result r = STORE_CORRUPT;
+
+    for (uint32_t kills = 0; r == STORE_CORRUPT; kills++) {
+        if (kills < REPAIR_KILLS_MAX && prng_chance(&l->prng, 2, 3))
+            plan->kill_at = plan->operations + prng_between(&l->prng, 1, 60);
+        r = store_repair(l->f.directory, &l->f.options, l->why, sizeof l->why);
+        if (!plan->dead)
+            break;
+        if (prng_chance(&l->prng, 1, 2))
+            harsh_power_cut();
+        r = try_start(l);
+    }
+    plan->kill_at = 0;
+    return r;
+}
+
+/* A repaired log claims no less than was acknowledged. Then another member's state arrives. */
+static bool rejoin(struct lives *l)
+{
+    struct log_model *m = &l->model;
+    struct store *s = fixture_open(&l->f, NULL);
+
+    CU_ASSERT_PTR_NOT_NULL_FATAL(s);
+    struct replica_durable d = fixture_durable(s);
+    struct effect floor = {.kind = EFFECT_PERSIST_FLOOR, .last_slot = d.last_slot + 1};
+    bool ok = d.promised >= m->promised && d.longest_lease_ms >= m->lease && d.floor >= m->floor &&
+              d.last_slot >= m->last && (d.log_damaged || d.last_slot == d.floor);
+
+    if (!ok)
+        snprintf(l->why, sizeof l->why, "the repaired log claims less than was acknowledged");
+    CU_ASSERT_EQUAL(store_commit(s, &floor, 1), STORE_OK);
+    store_close(s);
+    log_model_release(m);
+    m->promised = d.promised;
+    m->lease = d.longest_lease_ms;
+    m->floor = m->last = floor.last_slot;
+    l->damaged = false;
+    repairs++;
+    return ok;
+}
+
+/* Damage that a start does not notice is judged by the next life. */
+static bool recover(struct lives *l)
+{
+    enum store_result r = try_start(l);
+
+    if (r == STORE_OK)
+        return true;
+    snprintf(l->why, sizeof l->why, "%s: %s", store_result_text(r), l->f.why);
+    if (r == STORE_CORRUPT)
+        r = repair(l);
+    l->refused = r == STORE_CORRUPT || r == STORE_FOREIGN;
+    return r == STORE_OK ? rejoin(l) : l->refused;
+}
+
+/* ---- lives ---- */
+
 /* So many lives it had until one was wrong; 0: none was. */
 static uint32_t live(uint64_t seed, const struct harshness *h)
 {
@@ -178,7 +271,7 @@ static uint32_t live(uint64_t seed, const struct harshness *h)
     l->f.options.vfs = JOINED;
     *plan = (struct harsh_plan){.seed = seed, .free_bytes = HARSH_SPACE};
     CU_ASSERT_EQUAL_FATAL(fixture_initialise(&l->f), STORE_OK);
-    while (ok && life < LIVES) {
+    while (ok && !l->refused && life < LIVES) {
         struct store *s;
 
         plan_life(l, ++life);
@@ -190,6 +283,10 @@ static uint32_t live(uint64_t seed, const struct harshness *h)
             harsh_power_cut();
         else if (prng_chance(&l->prng, 1, 4))
             harsh_evict();
+        if (h->flips > 0 && in_16(l, h->flips))
+            flip_bits(l);
+        if (ok && l->damaged)
+            ok = recover(l);
     }
     if (!ok)
         fprintf(stderr, "seed %llu, life %u: %s\n", (unsigned long long)seed, life, l->why);
@@ -235,12 +332,19 @@ static void test_store_lives__nor_do_failing_syncs(void)
     check(&(struct harshness){.cuts = 8, .kills = 4, .full = 6, .sync_fails = 6}, 2001, 50);
 }
 
+static void test_store_lives__damage_is_repaired_or_reported(void)
+{
+    check(&(struct harshness){.cuts = 4, .kills = 4, .flips = 5}, 3001, 15);
+    CU_ASSERT_TRUE(repairs > 0);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_store_lives__power_cuts_lose_nothing),
         TEST(test_store_lives__nor_do_full_disks),
         TEST(test_store_lives__nor_do_failing_syncs),
+        TEST(test_store_lives__damage_is_repaired_or_reported),
     };
     return run_suite("store_lives", cases, sizeof cases / sizeof cases[0], argc, argv);
 }
