@@ -77,7 +77,7 @@ const char *membership_load(struct membership *m, struct slice bytes)
     const char *why = NULL;
 
     if (r.failed || open > 1 || (slot == 0 && (open == 1 || r.left > 0)))
-        return "what the checkpoint says of the members is damaged";
+        return "the checkpoint's member list is damaged";
     if (slot != 0)
         why = membership_found(m, slot, reader_bytes(&r, r.left));
     if (why == NULL)
@@ -94,7 +94,7 @@ const char *membership_found(struct membership *m, uint64_t slot, struct slice v
     if (m->founded_slot != 0)
         return NULL; /* a second leader proposed it as well; the first binds */
     if (count != m->quorums.members_count)
-        return "the cell was founded with another number of members than configured here";
+        return "the cell was founded with a different number of members than configured here";
     for (uint32_t i = 0; i < count; i++) {
         if (reader_u32(&r) != m->ids[i])
             return "the cell was founded with other member ids than configured here";

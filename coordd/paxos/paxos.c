@@ -23,7 +23,7 @@ static const char *config_defaults(struct paxos_config *c)
             return "members: an id must be 1 to 65535";
         for (uint32_t j = 0; j < i; j++)
             if (c->ids[i] == c->ids[j])
-                return "members: an id is there twice";
+                return "members: an id is listed twice";
     }
     if (c->lease_ms == 0)
         c->lease_ms = PAXOS_LEASE_MS_DEFAULT;
@@ -55,7 +55,7 @@ enum err paxos_new(const struct paxos_config *config, struct paxos **ret, const 
     *ret_why = config_defaults(&p->config);
     if (*ret_why != NULL)
         goto invalid;
-    *ret_why = "quorums: a prepare and an accept quorum must always meet";
+    *ret_why = "quorums: every prepare quorum must intersect every accept quorum";
     if (!quorums_init(&p->membership.quorums, config->members_count, config->prepare_quorum,
                       config->accept_quorum))
         goto invalid;
@@ -104,7 +104,7 @@ enum err paxos_load_checkpoint(struct paxos *p, uint64_t slot, struct slice memb
     struct acceptor *a = &p->acceptor;
 
     CHECK(a->log.last <= p->config.floor && slot > 0);
-    *ret_why = "the checkpoint is older than what the log begins with";
+    *ret_why = "the checkpoint is older than the first entry of the log";
     if (slot < p->config.floor)
         return ERR_INVALID;
     *ret_why = membership_load(&p->membership, membership);

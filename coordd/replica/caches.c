@@ -131,7 +131,8 @@ void caches_tick(struct replica *r)
     while ((c = first_in_time(r)) != NULL && c->until_ns <= r->now_ns) {
         if (!list_empty(&c->doomed) || (c->unknown && r->held_count > 0))
             replica_note(r, NOTE_WARNING, c->session,
-                         "a change has waited until this client's cache lease was over");
+                         "a write was delayed until the cache lease of this session expired: its "
+                         "client did not acknowledge the invalidation");
         drop(r, c);
     }
 }

@@ -253,7 +253,7 @@ static void judge_space(struct replica *r)
     r->low = e.low;
     c->low_at_ns = r->now_ns; /* save it while there is room for that */
     replica_note(r, NOTE_WARNING, r->config.self,
-                 e.low ? "the disk is full: going on with what was kept back for that"
+                 e.low ? "the disk is full: continuing on the reserved space"
                        : "there is space on the disk again");
     paxos_step(r->paxos, &e, &r->owed);
 }
@@ -394,7 +394,7 @@ void checkpoint_lost(struct replica *r)
     bool kept = c->phase != CHECKPOINT_TAKEN_OVER && state_changes_lost(r->state);
 
     replica_note(r, NOTE_WARNING, c->slot,
-                 "no space for a checkpoint; the last one is of the slot");
+                 "no space for a checkpoint; the last checkpoint is at this slot");
     if (kept)
         unsaved(c);
     else

@@ -137,8 +137,8 @@ static void quarantine(struct replica *r, uint32_t trusted_mask)
     struct divergence *d = &r->divergence;
 
     if (d->last_ns != 0 && r->now_ns - d->last_ns < ms_to_ns(AGAIN_MS)) {
-        stop(r, "this member's state is not that of the others again, soon after it had been "
-                "got from one of them: check its memory and its version");
+        stop(r, "this member's state differs from the majority's again, soon after it installed a "
+                "snapshot: check its memory and its version");
         return;
     }
     d->quarantined = d->quarantine_due = true;
@@ -173,8 +173,8 @@ static void compare(struct replica *r, const struct state_comparison *c)
     d->undecided = v.differ && !v.majority;
     d->others_mask = v.majority ? v.said_mask & ~v.agree_mask : 0;
     if (v.hopeless)
-        stop(r, "the members' states differ, and no majority of them agrees: all stop; keep "
-                "all directories");
+        stop(r, "the members' states differ, and no majority of them agrees: all members stop; "
+                "keep all data directories");
     if (!v.majority || own == NULL)
         return;
     if (same(own, v.hash))
@@ -231,7 +231,8 @@ void divergence_installed(struct replica *r, uint64_t slot)
     struct divergence *d = &r->divergence;
 
     if (d->quarantined)
-        replica_note(r, NOTE_WARNING, slot, "has the state of the majority again: well");
+        replica_note(r, NOTE_WARNING, slot,
+                     "quarantine ended: this member has the state of the majority again");
     memset(d->points, 0, sizeof d->points);
     d->tells_left = d->told_mask = d->trusted_mask = 0;
     d->installed = slot;
@@ -412,16 +413,16 @@ static void warn(struct replica *r)
 
     if (d->undecided)
         replica_note(r, NOTE_WARNING, d->shown_at,
-                     "the members' states behind the slot differ, and too few told theirs to know "
-                     "who is right");
+                     "the members' states differ at this slot, and too few members reported a hash "
+                     "to determine which is correct");
     for (uint32_t i = 0; i < r->config.members_count; i++)
         if ((d->others_mask >> i & 1) != 0 && r->config.members[i].id != r->config.self)
             replica_note(r, NOTE_PEER, r->config.members[i].id,
-                         "has not the state that the majority has; it is quarantined");
+                         "this peer's state differs from the majority's; it is quarantined");
     if (d->replayed_at != 0)
         replica_note(r, NOTE_WARNING, d->replayed_at,
-                     "the log, replayed, gives another state behind the slot than this member had, "
-                     "and the majority: by another program? It is not judged by that");
+                     "replaying the log gave a different state at this slot than this member and "
+                     "the majority had, perhaps after a version change; the mismatch is ignored");
     d->undecided = false;
     d->others_mask = 0;
     d->replayed_at = 0;
@@ -453,8 +454,8 @@ static void begin_quarantine(struct replica *r)
     d->quarantine_due = false;
     d->last_ns = r->now_ns;
     replica_note(r, NOTE_WARNING, d->shown_at,
-                 "this member's state behind the slot is not what the majority has: quarantined "
-                 "until it has got the state of another");
+                 "this member's state at this slot differs from the majority's: quarantined until "
+                 "it installs a snapshot from another member");
     withdraw(r);
 }
 

@@ -49,30 +49,32 @@ static void put_note(struct replica *r, const struct paxos_note *note)
         break; /* told at the end of the step, if it lasted */
     case PAXOS_NOTE_STRANGER:
         replica_note(r, NOTE_PEER, note->member,
-                     "speaks from a data directory that is not the one bound to its id; ignored");
+                     "this peer uses a data directory that is not the one bound to its id; its "
+                     "messages are ignored");
         break;
     case PAXOS_NOTE_FULL:
         replica_note(r, NOTE_WARNING, note->member,
-                     "no space on disk: taking nothing new until there is");
+                     "no space on disk: accepting no new log entries until space is freed");
         break;
     case PAXOS_NOTE_CROWDED:
         replica_note(r, NOTE_WARNING, note->member,
-                     "no more is kept of what cannot be applied: taking nothing new until the "
-                     "state of another member is here");
+                     "unapplied-log limit reached: accepting no new log entries until a snapshot "
+                     "from another member is installed");
         break;
     case PAXOS_NOTE_SILENT:
         replica_note(r, NOTE_WARNING, note->member,
-                     "no vote for this candidate, which might have to learn from here what is "
-                     "lost here: there is one again once the state of another is here");
+                     "vote withheld: this member has lost its state and cannot supply log entries "
+                     "that the candidate may need; it votes again after installing a snapshot");
         break;
     case PAXOS_NOTE_BEHIND:
         replica_note(r, NOTE_WARNING, note->member,
-                     "away for too long: what is missing was cut from the log of the member; its "
-                     "state is fetched");
+                     "too far behind: the other member has truncated the missing log entries, so "
+                     "its state is fetched as a snapshot");
         break;
     case PAXOS_NOTE_STALLED:
-        replica_note(r, NOTE_WARNING, note->member,
-                     "stepped down: no quorum answered, or nothing got durable, for too long");
+        replica_note(
+            r, NOTE_WARNING, note->member,
+            "stepped down: no quorum answered, or no log entry became durable, for too long");
         break;
     }
 }

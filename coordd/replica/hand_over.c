@@ -19,7 +19,8 @@ enum { DELAYS_BYTES_MAX = 1024 * 1024, DELAY_BYTES = 32 /* beside its name */ };
 void hand_over_asked(struct replica *r, struct client_stream *s, const Coord__V1__StepDown *asked)
 {
     if (asked->to != 0 && replica_address_of(r, asked->to)[0] == '\0') {
-        streams_answer_status(r, s, 0, true, COORD__V1__STATUS__INVALID, "to: is no member");
+        streams_answer_status(r, s, 0, true, COORD__V1__STATUS__INVALID,
+                              "to: is not a member of the cell");
         return;
     }
     if (asked->to == r->config.self && replica_lease_valid(r)) {
@@ -29,7 +30,7 @@ void hand_over_asked(struct replica *r, struct client_stream *s, const Coord__V1
     }
     if (!replica_lease_valid(r) || r->config.members_count == 1) {
         streams_answer_status(r, s, 0, true, COORD__V1__STATUS__UNAVAILABLE,
-                              "there is nobody to hand over to");
+                              "no other member can take over the leadership");
         return;
     }
     r->handing_over = true;

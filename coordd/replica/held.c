@@ -70,7 +70,7 @@ bool held_back(struct replica *r, struct client_stream *s, uint64_t seq,
         return false;
     if (s->held_count >= times * STREAM_HELD_MAX || r->held_bytes >= times * HELD_BYTES_MAX) {
         streams_answer_status(r, s, seq, false, COORD__V1__STATUS__THROTTLED,
-                              "too much waits for clients to forget what they keep");
+                              "too many writes are waiting for client caches to be invalidated");
         return true;
     }
     h = held_new(command);

@@ -100,7 +100,7 @@ void leases_ended(struct replica *r, uint64_t session)
     s = streams_find(r, l->stream);
     drop(r, l);
     if (s != NULL)
-        streams_end(r, s, STREAM_STATUS_OK, "the session is over");
+        streams_end(r, s, STREAM_STATUS_OK, "the session has ended");
 }
 
 /* The leader before handed over what is left of this lease. */

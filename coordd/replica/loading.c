@@ -6,7 +6,7 @@ enum err replica_load_checkpoint(struct replica *r, uint64_t slot, struct slice 
 {
     struct checkpoint_about *c = &r->loading;
 
-    *ret_why = "what the checkpoint says of itself is damaged";
+    *ret_why = "the checkpoint's metadata is damaged";
     if (!checkpoint_read_about(about, c) || c->slot != slot ||
         paxos_load_checkpoint(r->paxos, slot, c->membership, ret_why) != ERR_OK)
         return ERR_INVALID;

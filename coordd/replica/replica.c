@@ -92,6 +92,7 @@ void replica_free(struct replica *r)
     drop_in_flight(r);
     batch_queue_clear(&r->queue);
     buffer_release(&r->scratch);
+    buffer_release(&r->reworded);
     arena_release(&r->arena);
     state_output_release(&r->said);
     transfer_release(r);
@@ -314,7 +315,9 @@ static void peer_message(struct replica *r, const struct replica_event *e)
     if (!peer_decode(&r->config, &r->arena, e->bytes, &envelope, &message) ||
         envelope.from != e->peer) {
         message_release(&message);
-        replica_note(r, NOTE_PEER, e->peer, "sent what is not a message of this cell; dropped");
+        replica_note(
+            r, NOTE_PEER, e->peer,
+            "this peer sent a message that is malformed or belongs to another cell; dropped");
         return;
     }
     if (message.kind >= MESSAGE_TRANSFER) {

@@ -88,7 +88,7 @@ void streams_flush(struct replica *r)
         if (s->overflown) {
             list_remove(&s->dirty);
             streams_end(r, s, STREAM_STATUS_RESOURCE_EXHAUSTED,
-                        "more than a reader can be sent at once");
+                        "the replies to this stream exceed its send buffer");
         } else {
             send_out(r, s);
         }
@@ -113,12 +113,23 @@ static void item_header(struct client_stream *s, uint32_t field, size_t length)
     wire_put_header(&s->out, field, length);
 }
 
+/* An Answer is packed with its status first, and OK is left out. */
+static struct slice for_client(struct replica *r, struct slice answer)
+{
+    enum { STATUS_TAG = 1 << 3 };
+
+    if (answer.length == 0 || answer.data[0] != STATUS_TAG)
+        return answer;
+    return state_reword_error(r->state, answer, &r->reworded);
+}
+
 static void put_answer(struct replica *r, struct client_stream *s, uint64_t seq, bool read,
                        bool cached, struct slice answer)
 {
     if (s->closing || s->overflown)
         return;
     if (s->kind == REPLICA_STREAM_EXECUTE) {
+        answer = for_client(r, answer);
         buffer_put(&s->out, answer.data, answer.length);
         touched(r, s);
         streams_end(r, s, STREAM_STATUS_OK, "");
@@ -127,6 +138,7 @@ static void put_answer(struct replica *r, struct client_stream *s, uint64_t seq,
     if (s->missed_count > 0)
         catch_up_before_answer(r, s);
     cut(r, s, 0);
+    answer = for_client(r, answer);
     item_header(s, ITEM_ANSWERED,
                 wire_varint_size(ANSWERED_SEQ, seq) + wire_varint_size(ANSWERED_READ, read) +
                     wire_bytes_size(ANSWERED_ANSWER, answer.length) +
@@ -197,6 +209,7 @@ void streams_begun(struct replica *r, struct client_stream *s, struct slice answ
 {
     if (s->closing || s->overflown)
         return;
+    answer = for_client(r, answer);
     item_header(s, ITEM_BEGUN, answer.length);
     buffer_put(&s->out, answer.data, answer.length);
     touched(r, s);

@@ -115,7 +115,7 @@ static void ask_again(struct replica *r)
     struct transfer_in *in = &r->transfers.in;
 
     if (++in->repeats > (in->next_chunk == 0 ? REPEATS_MAX_FIRST : REPEATS_MAX)) {
-        give_up(r, "was asked for its state and does not answer");
+        give_up(r, "this peer does not answer the request for a snapshot");
         return;
     }
     if (!paxos_linked(r->paxos, in->source))
@@ -169,7 +169,7 @@ static void take_chunk(struct replica *r, const struct message *m)
 
     if (m->first_slot == 0 || m->about == NULL || m->records == NULL ||
         (in->next_chunk == 0 && m->first_slot < paxos_needs(r->paxos))) {
-        give_up(r, "was asked for its state, and has none that is of use");
+        give_up(r, "this peer has no usable snapshot");
         return;
     }
     if (in->next_chunk == 0)
@@ -177,7 +177,7 @@ static void take_chunk(struct replica *r, const struct message *m)
     in->next_chunk++;
     in->repeats = 0;
     if (m->first_slot != in->slot || !load(in, blob_slice(m->records))) {
-        give_up(r, "sent what is no state");
+        give_up(r, "this peer sent a malformed snapshot");
         return;
     }
     e = effects_add(r->out, EFFECT_CHECKPOINT_PUT);
@@ -190,7 +190,7 @@ static void take_chunk(struct replica *r, const struct message *m)
         return;
     }
     if (!is_whole(r)) {
-        give_up(r, "sent a state that is not what it says");
+        give_up(r, "this peer sent a snapshot that fails verification");
         return;
     }
     checkpoint_complete(r, in->slot, checkpoint_about_copy(r, buffer_slice(&in->about)));
@@ -242,7 +242,8 @@ static void install(struct replica *r)
     checkpoint_loaded(r, &about);
     paxos_passed_barrier(r->paxos, about.barrier);
     paxos_step(r->paxos, &e, &r->owed);
-    replica_note(r, NOTE_WARNING, in->slot, "took the state of another member, up to the slot");
+    replica_note(r, NOTE_WARNING, in->slot,
+                 "took the state of another member: installed its snapshot of this slot");
     divergence_installed(r, in->slot);
     forget(in);
     in->source = 0;
@@ -398,7 +399,7 @@ void transfer_link(struct replica *r, uint32_t peer)
 void transfer_withdraw(struct replica *r)
 {
     if (r->transfers.in.phase == TRANSFER_ASKING)
-        give_up(r, "is asked no more for that state: a later one is needed");
+        give_up(r, "snapshot transfer from this peer abandoned: a newer snapshot is needed");
     for (uint32_t i = 0; i < CHECKPOINT_READERS_MAX; i++)
         if (r->transfers.out[i].peer != 0)
             end(r, &r->transfers.out[i]);

@@ -111,18 +111,20 @@ void watches_add(struct replica *r, struct client_stream *s, uint64_t seq,
     }
     if (!asked->content && !asked->lock && !asked->children) {
         streams_answer_status(r, s, seq, true, COORD__V1__STATUS__INVALID,
-                              "watch: neither content nor lock nor children are asked for");
+                              "watch: at least one of content, lock and children is required");
         goto out;
     }
     if (asked->known_revision > state_revision(r->state)) {
         streams_answer_status(r, s, seq, true, COORD__V1__STATUS__INVALID,
-                              "known_revision: is still to come");
+                              "known_revision: is above the cell's current revision");
         goto out;
     }
     watches_remove(r, s, asked->id); /* asked again: replaces */
     if (s->watches.count >= STREAM_WATCHES_MAX) {
-        streams_answer_status(r, s, seq, true, COORD__V1__STATUS__QUOTA,
-                              "watch: too many on one session");
+        _Static_assert(STREAM_WATCHES_MAX == 4096, "named in the message");
+        streams_answer_status(
+            r, s, seq, true, COORD__V1__STATUS__QUOTA,
+            "watch: too many on one session; the limit is 4096 watches per session");
         goto out;
     }
     if (s->watches.count == 0)
@@ -166,7 +168,7 @@ void watches_remove(struct replica *r, struct client_stream *s, uint64_t id)
         drop(r, s, w);
     if (due)
         streams_answer_status(r, s, seq, true, COORD__V1__STATUS__CANCELLED,
-                              "watch: taken back before it stood");
+                              "watch: cancelled before it was established");
 }
 
 void watches_remove_all(struct replica *r, struct client_stream *s)

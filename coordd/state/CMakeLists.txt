@@ -32,5 +32,6 @@ add_library(coord_state STATIC
     state.c
     step.c
     text.c
-    touches.c)
+    touches.c
+    wording.c)
 target_link_libraries(coord_state PUBLIC coord_proto coord_base PRIVATE coord_flags)

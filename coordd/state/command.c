@@ -18,7 +18,7 @@ static void repeat(struct step *step, const struct session *session)
     if (claim != NULL && !claim_is_held(claim))
         return; /* in line: the answer comes with the grant */
     step_answer_unapplied(step, ERR_MAYBE_APPLIED,
-                          "seq: passed over, or its answer is forgotten; not applied now");
+                          "seq: was skipped, or its answer is no longer stored; not applied now");
 }
 
 /* Is this a number to apply? If not, it has been dealt with. */

@@ -284,7 +284,7 @@ static enum err serve(struct reading *r, const Coord__V1__Read *read)
     case COORD__V1__READ__OP_STATUS: /* of the replica, not of the state */
     case COORD__V1__READ__OP__NOT_SET:
     default:
-        return no(r, ERR_INVALID, "read: none that the state can serve");
+        return no(r, ERR_INVALID, "read: unknown operation");
     }
 }
 

@@ -179,6 +179,10 @@ void state_apply_leader_start(struct state *s, uint64_t ballot);
 MUST_USE enum err state_check_command(const Coord__V1__Command *command, char *why,
                                       size_t why_bytes);
 
+/* A packed error Answer as a client is to see it: in plain words, and with the value of the limit
+ * that was exceeded (wording.c). Returns `answer` itself, or the new content of `room`. */
+struct slice state_reword_error(const struct state *s, struct slice answer, struct buffer *room);
+
 /* Names what a command may change of a node's content, existence and Stat (but for what its
  * lock changes), for whoever keeps copies of these. `now`: it does, or may, with the state as
  * it is; else only if commands before it make it so that are not applied yet, each of which

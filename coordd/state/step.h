@@ -35,7 +35,8 @@ struct step {
 void step_begin(struct step *step, struct state *s, struct state_output *out,
                 const Coord__V1__Command *command, uint32_t index);
 
-/* Returns `e`, with the reason noted. */
+/* Returns `e`, with the reason noted. The text becomes part of the state and its hash, so it must
+ * never change; wording.c has what clients see. */
 enum err step_refuse(struct step *step, enum err e, const char *why);
 /* The node of a path; instance 0: whichever is there. */
 MUST_USE enum err step_find(struct step *step, const char *path, uint64_t instance,

@@ -16,7 +16,7 @@ import unittest
 import cell
 
 SETTINGS = ("--checkpoint-slots", "60", "--log-keep-slots", "30")
-QUARANTINED = "quarantined until it has got the state of another"
+QUARANTINED = "quarantined until it"
 WELL = "has the state of the majority again"
 FOUND_S = 60  # the states are compared each few seconds
 HALTED = 19
@@ -120,7 +120,7 @@ class Divergence(unittest.TestCase):
             self.assertTrue(server.is_running())
             if server is not lame:
                 self.assertNotIn(QUARANTINED, server.said())
-                cell.until(lambda s=server: "has not the state that the majority has" in s.said(),
+                cell.until(lambda s=server: "; it is quarantined" in s.said(),
                            FOUND_S, f"member {server.id} says so, too")
         # What is right is there, in it too: with two others gone it is needed.
         for other in [s for s in self.cell.followers() if s is not lame][:2]:

@@ -265,7 +265,7 @@ class ShellNodes(unittest.TestCase):
                 (["rm", "/words/a", "--if-gen", str(2 ** 63)],
                  f"/words/a: generation is not the expected one (it is {below} now)"),
                 (["watch", "/words", "--from", "9999999"],
-                 "/words: invalid argument (--from: is still to come)"),
+                 "/words: invalid argument (--from: is above the cell's current revision)"),
                 (["step-down", "--to", "9"],
                  "step-down: invalid argument (--to: is not another member)")):
             with self.subTest(arguments):

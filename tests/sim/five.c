@@ -72,7 +72,7 @@ static void carry_out(struct five *f, uint32_t id, const struct effect *e)
     else if (e->kind == EFFECT_SEND_STREAM && e->stream == m->last_stream)
         buffer_put(&m->said, e->bytes->data, e->bytes->length);
     else if (e->kind == EFFECT_NOTE)
-        m->warnings += strstr(e->text, "too few told theirs") != NULL;
+        m->warnings += strstr(e->text, "too few members reported a hash") != NULL;
     if (e->kind == EFFECT_HALT) {
         memcpy(m->text, e->text, sizeof m->text);
         m->halted = m->text;
