@@ -8,8 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "coordd/main/text.h"
 #include "coordd/rpc/address.h"
 #include "coordd/storage/reserve.h"
+#include "libcoord/base/check.h"
 
 enum {
     MEMBER_ID_MAX = 65535,
@@ -42,42 +44,39 @@ bool config_parse_cell(const char *text, uint8_t ret[REPLICA_CELL_ID_BYTES])
 }
 
 /* One ID=HOST:PORT. */
-static enum err parse_member(const char *text, size_t length, struct replica_member *ret, char *why)
+static enum err parse_member(const char *item, struct replica_member *ret, char *why)
 {
-    char item[REPLICA_ADDRESS_BYTES_MAX + 16];
     struct address address;
-    if (length < sizeof item) {
-        memcpy(item, text, length);
-        item[length] = '\0';
-        size_t digits = strspn(item, "0123456789");
-        unsigned long id = strtoul(item, NULL, 10);
-        const char *where = item + digits + 1;
-        if (digits > 0 && digits <= 5 && item[digits] == '=' && id > 0 && id <= MEMBER_ID_MAX &&
-            address_parse(where, &address) && strlen(where) <= REPLICA_ADDRESS_BYTES_MAX) {
-            memset(ret, 0, sizeof *ret);
-            ret->id = (uint32_t)id;
-            memcpy(ret->address, where, strlen(where) + 1);
-            return ERR_OK;
-        }
+    size_t digits = strspn(item, "0123456789");
+    unsigned long id = strtoul(item, NULL, 10);
+    const char *equals = item + digits + strspn(item + digits, " \t");
+    const char *where = *equals == '=' ? equals + 1 + strspn(equals + 1, " \t") : "";
+    if (digits == 0 || id == 0 || id > MEMBER_ID_MAX || !address_parse(where, &address) ||
+        strlen(where) > REPLICA_ADDRESS_BYTES_MAX) {
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "--members: wanted ID=HOST:PORT, not '%.64s'",
+                       item);
+        return ERR_INVALID;
     }
-    (void)snprintf(why, SETTINGS_WHY_BYTES, "--members: wanted ID=HOST:PORT, not '%.*s'",
-                   (int)(length > 64 ? 64 : length), text);
-    return ERR_INVALID;
+    memset(ret, 0, sizeof *ret);
+    ret->id = (uint32_t)id;
+    memcpy(ret->address, where, strlen(where) + 1);
+    return ERR_OK;
 }
 
-enum err config_parse_members(const char *text, struct replica_member *ret, uint32_t *ret_count,
+/* An empty item between two commas is an error: it is usually an unset shell variable, and the
+ * cell would be founded without that member. */
+static enum err parse_members(char *rest, struct replica_member *ret, uint32_t *ret_count,
                               char *why)
 {
     struct replica_member members[REPLICA_MEMBERS_MAX];
     uint32_t count = 0;
-    for (const char *at = text; *at != '\0';) {
-        size_t length = strcspn(at, ",");
+    while (rest != NULL && *(rest = text_trim(rest)) != '\0') {
         if (count == REPLICA_MEMBERS_MAX) {
             (void)snprintf(why, SETTINGS_WHY_BYTES, "--members: more than %d", REPLICA_MEMBERS_MAX);
             return ERR_INVALID;
         }
         struct replica_member m;
-        enum err e = parse_member(at, length, &m, why);
+        enum err e = parse_member(text_trim(strsep(&rest, ",\n")), &m, why);
         if (e != ERR_OK)
             return e;
         uint32_t place = count;
@@ -92,7 +91,6 @@ enum err config_parse_members(const char *text, struct replica_member *ret, uint
             members[place] = members[place - 1];
         members[place] = m;
         count++;
-        at += length + (at[length] == ',');
     }
     if (count == 0) {
         (void)snprintf(why, SETTINGS_WHY_BYTES, "--members: nobody is named");
@@ -101,6 +99,16 @@ enum err config_parse_members(const char *text, struct replica_member *ret, uint
     memcpy(ret, members, count * sizeof members[0]);
     *ret_count = count;
     return ERR_OK;
+}
+
+enum err config_parse_members(const char *text, struct replica_member *ret, uint32_t *ret_count,
+                              char *why)
+{
+    char *copy = check_strdup(text);
+    text_normalise(copy);
+    enum err e = parse_members(copy, ret, ret_count, why);
+    free(copy);
+    return e;
 }
 
 static enum err missing(const char *option, char *why)

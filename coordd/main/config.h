@@ -40,7 +40,7 @@ MUST_USE enum err config_serve(int argc, char **argv, struct serve_config *ret, 
 
 /* 32 hexadecimal digits; dashes are ignored, letters may be large. */
 bool config_parse_cell(const char *text, uint8_t ret[REPLICA_CELL_ID_BYTES]);
-/* 1=host:port,2=host:port,... */
+/* 1=host:port,2=host:port,... Newlines also separate; blanks and a trailing comma are ignored. */
 MUST_USE enum err config_parse_members(const char *text, struct replica_member *ret,
                                        uint32_t *ret_count, char *why);
 

@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "coordd/main/coordd_main.h"
 
+#include <ctype.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -51,7 +52,11 @@ static const char usage[] =
 
 static int wrong_usage(const char *why)
 {
-    (void)fprintf(stderr, "coordd: %s\n`coordd help` tells more\n", why);
+    /* The message quotes the user's input, which must not control the terminal. */
+    (void)fputs("coordd: ", stderr);
+    for (const unsigned char *c = (const unsigned char *)why; *c != '\0'; c++)
+        (void)fprintf(stderr, iscntrl(*c) ? "\\x%02x" : "%c", *c);
+    (void)fputs("\nRun `coordd help` for usage.\n", stderr);
     return COORDD_EXIT_USAGE;
 }
 

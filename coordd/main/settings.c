@@ -2,17 +2,19 @@
 #define _GNU_SOURCE
 #include "coordd/main/settings.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
+#include "coordd/main/text.h"
 #include "libcoord/base/check.h"
 
 enum {
     KEY_BYTES_MAX = 64,
+    FILE_BYTES_MAX = 1024 * 1024,
     LINE_BYTES_MAX = SETTING_TEXT_BYTES_MAX + 256,
     NUMBER_DIGITS_MAX = 19, /* what surely fits into 64 bits */
     SETTINGS_MAX = 64,      /* as many as a mask has bits */
@@ -27,7 +29,7 @@ static bool is_first(const struct setting *settings, const struct setting *s, ui
     return first;
 }
 
-/* Keys are written with underscores or dashes. */
+/* Keys are written with underscores or dashes, in either case. */
 static const struct setting *find(const struct setting *settings, size_t count, const char *key)
 {
     char plain[KEY_BYTES_MAX];
@@ -37,7 +39,7 @@ static const struct setting *find(const struct setting *settings, size_t count, 
     for (size_t i = 0; i <= length; i++)
         plain[i] = key[i] == '-' ? '_' : key[i];
     for (size_t i = 0; i < count; i++) {
-        if (strcmp(settings[i].key, plain) == 0)
+        if (strcasecmp(settings[i].key, plain) == 0)
             return &settings[i];
     }
     return NULL;
@@ -114,30 +116,40 @@ enum err settings_take_arguments(const struct setting *settings, size_t count, i
     return ERR_OK;
 }
 
-/* Cuts blanks off both ends, in place. */
-static char *trim(char *text)
+/* Strips the quotes and the comment from the text after "=", in place. Returns NULL if a quote is
+ * not closed, or is followed by anything but a comment. */
+static const char *parse_value(char *text)
 {
-    while (isspace((unsigned char)*text))
-        text++;
-    size_t length = strlen(text);
-    while (length > 0 && isspace((unsigned char)text[length - 1]))
-        text[--length] = '\0';
-    return text;
+    text = text_trim(text);
+    if (*text != '"' && *text != '\'') {
+        text[strcspn(text, "#")] = '\0';
+        return text_trim(text);
+    }
+    char *closing = strchr(text + 1, *text);
+    if (closing == NULL)
+        return NULL;
+    *closing = '\0';
+    const char *rest = text_trim(closing + 1);
+    return *rest == '\0' || *rest == '#' ? text + 1 : NULL;
 }
 
 static enum err take_line(const struct setting *settings, size_t count, const char *path,
                           unsigned number, char *line, uint64_t *given, char *why)
 {
-    char *text = trim(line);
+    if (strlen(line) >= LINE_BYTES_MAX) {
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s:%u: line too long", path, number);
+        return ERR_INVALID;
+    }
+    char *text = text_trim(line);
     if (*text == '\0' || *text == '#')
         return ERR_OK;
-    char *equals = strchr(text, '=');
-    if (equals == NULL) {
+    char *equals = text + strcspn(text, "=#");
+    if (*equals != '=') {
         (void)snprintf(why, SETTINGS_WHY_BYTES, "%s:%u: wanted key = value", path, number);
         return ERR_INVALID;
     }
     *equals = '\0';
-    const char *key = trim(text), *value = trim(equals + 1);
+    const char *key = text_trim(text), *value = parse_value(equals + 1);
     const struct setting *s = find(settings, count, key);
     if (s == NULL || !s->in_file) {
         (void)snprintf(why, SETTINGS_WHY_BYTES, "%s:%u: %s '%.64s'", path, number,
@@ -150,33 +162,46 @@ static enum err take_line(const struct setting *settings, size_t count, const ch
     }
     char where[SETTINGS_WHY_BYTES / 2];
     (void)snprintf(where, sizeof where, "%s:%u: ", path, number);
+    if (value == NULL) {
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s%s: quotes must enclose the whole value", where,
+                       key);
+        return ERR_INVALID;
+    }
     return take(s, where, key, value, why);
 }
 
-enum err settings_take_file(const struct setting *settings, size_t count, const char *path,
-                            char *why)
+/* The caller frees *ret. */
+static enum err read_text(const char *path, char **ret, char *why)
 {
     FILE *file = fopen(path, "re");
     if (file == NULL) {
         (void)snprintf(why, SETTINGS_WHY_BYTES, "%s: %s", path, strerror(errno));
         return errno == ENOENT ? ERR_NO_NODE : ERR_INVALID;
     }
-    char line[LINE_BYTES_MAX];
-    uint64_t given = 0;
-    enum err result = ERR_OK;
-    for (unsigned number = 1; result == ERR_OK && fgets(line, sizeof line, file) != NULL;
-         number++) {
-        if (strchr(line, '\n') == NULL && !feof(file)) {
-            (void)snprintf(why, SETTINGS_WHY_BYTES, "%s:%u: line too long", path, number);
-            result = ERR_INVALID;
-        } else {
-            result = take_line(settings, count, path, number, line, &given, why);
-        }
-    }
-    if (result == ERR_OK && ferror(file)) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s: cannot be read", path);
-        result = ERR_INVALID;
-    }
+    char *bytes = check_malloc(FILE_BYTES_MAX + 1), *text = NULL;
+    size_t length = fread(bytes, 1, FILE_BYTES_MAX + 1, file);
+    if (ferror(file))
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s: %s", path, strerror(errno));
+    else if (length > FILE_BYTES_MAX)
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s: larger than %d bytes", path, FILE_BYTES_MAX);
+    else if ((text = text_decode(bytes, length)) == NULL)
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s: not a text file; save it as UTF-8", path);
+    else
+        *ret = text;
+    free(bytes);
     (void)fclose(file);
+    return text == NULL ? ERR_INVALID : ERR_OK;
+}
+
+enum err settings_take_file(const struct setting *settings, size_t count, const char *path,
+                            char *why)
+{
+    char *text = NULL;
+    uint64_t given = 0;
+    enum err result = read_text(path, &text, why);
+    char *rest = text;
+    for (unsigned number = 1; result == ERR_OK && rest != NULL; number++)
+        result = take_line(settings, count, path, number, strsep(&rest, "\n"), &given, why);
+    free(text);
     return result;
 }

@@ -93,6 +93,21 @@ static void test_config__init_names_what_is_wrong(void)
     expect_init_refused("--dir d --id 1 --cell " CELL " --name . --members 1=a:1", "--name");
 }
 
+static void test_config__member_lists_may_have_blanks_and_newlines(void)
+{
+    static const char *const lists[] = {" 1=a:1 , 2 = b:2, ", "1=a:1,\r\n\t2=b:2,\r\n",
+                                        "1=a:1\n\n2=b:2\n", "1=a:1,\u00a02=b:2"};
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+        CU_ASSERT_EQUAL(config_parse_members(lists[i], init.members, &init.members_count, why),
+                        ERR_OK);
+        CU_ASSERT_EQUAL(init.members_count, 2);
+        CU_ASSERT_STRING_EQUAL(init.members[0].address, "a:1");
+        CU_ASSERT_STRING_EQUAL(init.members[1].address, "b:2");
+    }
+    CU_ASSERT_EQUAL(config_parse_members("1=a:1 2", init.members, &init.members_count, why),
+                    ERR_INVALID);
+}
+
 static void test_config__init_bounds_the_members(void)
 {
     char line[1024] = "--dir d --id 1 --cell " CELL " --members ";
@@ -170,6 +185,7 @@ int main(int argc, char **argv)
     static const struct test_case cases[] = {
         TEST(test_config__init_takes_a_whole_identity),
         TEST(test_config__init_names_what_is_wrong),
+        TEST(test_config__member_lists_may_have_blanks_and_newlines),
         TEST(test_config__init_bounds_the_members),
         TEST(test_config__serve_has_defaults_for_all_but_the_directory),
         TEST(test_config__the_command_line_outweighs_the_file),

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <uchar.h>
 #include <unistd.h>
 
 #include "coordd/main/settings.h"
@@ -38,17 +39,22 @@ static enum err take_words(const char *line)
     return settings_take_arguments(settings, COUNT, count, words, why);
 }
 
-static enum err take_text(const char *content)
+static enum err take_bytes(const void *content, size_t length)
 {
     char path[] = "/tmp/coord-settings-XXXXXX";
     reset();
     int fd = mkstemp(path);
     CU_ASSERT_TRUE_FATAL(fd >= 0);
-    CU_ASSERT_EQUAL(write(fd, content, strlen(content)), (ssize_t)strlen(content));
+    CU_ASSERT_EQUAL(write(fd, content, length), (ssize_t)length);
     (void)close(fd);
     enum err e = settings_take_file(settings, COUNT, path, why);
     (void)unlink(path);
     return e;
+}
+
+static enum err take_text(const char *content)
+{
+    return take_bytes(content, strlen(content));
 }
 
 static void test_settings__options_take_a_value_in_two_ways(void)
@@ -120,6 +126,50 @@ static void test_settings__wrong_lines_are_named_with_their_number(void)
     expect_file_refused(large, ":1: listen_on: too long");
 }
 
+static void expect_both_read(const void *content, size_t length)
+{
+    CU_ASSERT_EQUAL(take_bytes(content, length), ERR_OK);
+    CU_ASSERT_STRING_EQUAL(text, "a:1");
+    CU_ASSERT_EQUAL(number, 9);
+}
+
+static void test_settings__common_spellings_give_the_same_values(void)
+{
+    static const char *const files[] = {
+        "listen_on = a:1 # it's = here\ncount = 9#nine",
+        "listen_on = \"a:1\" # \"b\"\ncount = '9'",
+        "Listen_On = a:1\nCOUNT = 9",
+        "listen_on\u00a0=\u202fa:1\u200b\n\u00a0\ncount = \u201c9\u201d",
+        "# caf\xe9\nlisten_on\xa0= a:1\ncount = 9\xa0",
+        "\ufefflisten_on = a:1\r\ncount = 9\r\n",
+        "# comment\rlisten_on = a:1\rcount = 9\r",
+    };
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++)
+        expect_both_read(files[i], strlen(files[i]));
+    CU_ASSERT_EQUAL(take_text("listen_on = '\u00e0 # b'"), ERR_OK);
+    CU_ASSERT_STRING_EQUAL(text, "\u00e0 # b");
+    expect_file_refused("\r\n\r\ncount = \"9", ":3: count: quotes must enclose");
+    expect_file_refused("count = \"9\"9", ":1: count: quotes must enclose");
+    expect_file_refused("count = # 9", ":1: count: a value is missing");
+    expect_file_refused("count = 1\u00a000", "not '1 00'");
+}
+
+static void test_settings__utf16_is_read_and_binary_is_refused(void)
+{
+    static const char16_t wide[] = u"\ufefflisten_on = a:1 # \u20ac\r\ncount = 9\r\n";
+    char swapped[sizeof wide - sizeof wide[0]];
+    swab(wide, swapped, sizeof swapped);
+    expect_both_read(wide, sizeof swapped);
+    expect_both_read(swapped, sizeof swapped);
+    expect_both_read(wide + 1, sizeof swapped - sizeof wide[0]);
+    CU_ASSERT_EQUAL(take_bytes(wide, sizeof swapped - 1), ERR_INVALID);
+    static const char binary[] = "count = 9\0 9";
+    CU_ASSERT_EQUAL(take_bytes(binary, sizeof binary - 1), ERR_INVALID);
+    CU_ASSERT_PTR_NOT_NULL(strstr(why, "not a text file"));
+    CU_ASSERT_EQUAL(settings_take_file(settings, COUNT, "/dev/zero", why), ERR_INVALID);
+    CU_ASSERT_PTR_NOT_NULL(strstr(why, "larger than"));
+}
+
 static void test_settings__a_missing_file_is_told_apart(void)
 {
     CU_ASSERT_EQUAL(settings_take_file(settings, COUNT, "/nonexistent/x", why), ERR_NO_NODE);
@@ -134,6 +184,8 @@ int main(int argc, char **argv)
         TEST(test_settings__wrong_options_are_named),
         TEST(test_settings__a_file_holds_keys_comments_and_blanks),
         TEST(test_settings__wrong_lines_are_named_with_their_number),
+        TEST(test_settings__common_spellings_give_the_same_values),
+        TEST(test_settings__utf16_is_read_and_binary_is_refused),
         TEST(test_settings__a_missing_file_is_told_apart),
     };
     return run_suite("settings", cases, sizeof cases / sizeof cases[0], argc, argv);

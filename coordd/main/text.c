@@ -1,0 +1,101 @@
+/* text.c - see text.h. */
+#include "coordd/main/text.h"
+
+#include <ctype.h>
+#include <iconv.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "libcoord/base/check.h"
+
+static const struct replacement {
+    const char *from;
+    char to;
+} replacements[] = {
+    {"\r\n", '\n'},    {"\r", '\n'},      {u8"\u00a0", ' '}, {u8"\u2002", ' '},  {u8"\u2003", ' '},
+    {u8"\u2007", ' '}, {u8"\u2009", ' '}, {u8"\u200b", ' '}, {u8"\u202f", ' '},  {u8"\u3000", ' '},
+    {u8"\ufeff", ' '}, {u8"\u201c", '"'}, {u8"\u201d", '"'}, {u8"\u2018", '\''}, {u8"\u2019", '\''},
+};
+static const char latin1_no_break_space = '\xa0';
+
+static const struct replacement *replacement_at(const char *text)
+{
+    for (size_t i = 0; i < sizeof replacements / sizeof replacements[0]; i++)
+        if (strncmp(text, replacements[i].from, strlen(replacements[i].from)) == 0)
+            return &replacements[i];
+    return NULL;
+}
+
+void text_normalise(char *text)
+{
+    char *to = text;
+    for (const char *from = text; *from != '\0'; to++) {
+        const struct replacement *r = replacement_at(from);
+        /* After a non-ASCII byte, 0xa0 may be part of a UTF-8 character. */
+        bool after_ascii = to == text || (unsigned char)to[-1] < 0x80;
+        if (r != NULL)
+            *to = r->to;
+        else if (after_ascii && *from == latin1_no_break_space)
+            *to = ' ';
+        else
+            *to = *from;
+        from += r != NULL ? strlen(r->from) : 1;
+    }
+    *to = '\0';
+}
+
+char *text_trim(char *text)
+{
+    while (isspace((unsigned char)*text))
+        text++;
+    size_t length = strlen(text);
+    while (length > 0 && isspace((unsigned char)text[length - 1]))
+        text[--length] = '\0';
+    return text;
+}
+
+/* Decided by the byte order mark, or by the zero byte of a first ASCII character. NULL: the
+ * encoding is compatible with ASCII. */
+static const char *wide_encoding(const char *bytes, size_t length)
+{
+    if (length >= 4 && memcmp(bytes, "\xff\xfe\0\0", 4) == 0)
+        return "UTF-32LE";
+    if (length >= 4 && memcmp(bytes, "\0\0\xfe\xff", 4) == 0)
+        return "UTF-32BE";
+    if (length >= 2 && (memcmp(bytes, "\xff\xfe", 2) == 0 || bytes[1] == '\0'))
+        return "UTF-16LE";
+    if (length >= 2 && (memcmp(bytes, "\xfe\xff", 2) == 0 || bytes[0] == '\0'))
+        return "UTF-16BE";
+    return NULL;
+}
+
+/* Returns the end of the output, or NULL. */
+static char *convert(const char *encoding, char *from, size_t length, char *to, size_t room)
+{
+    iconv_t converter = iconv_open("UTF-8", encoding);
+    if ((intptr_t)converter == -1)
+        return NULL;
+    size_t result = iconv(converter, &from, &length, &to, &room);
+    (void)iconv_close(converter);
+    return result == (size_t)-1 ? NULL : to;
+}
+
+char *text_decode(char *bytes, size_t length)
+{
+    const char *encoding = wide_encoding(bytes, length);
+    size_t room = 2 * length; /* two bytes of UTF-16 become at most three of UTF-8 */
+    char *text = check_calloc(room + 1, 1);
+    const char *end = text + length;
+    if (encoding == NULL)
+        memcpy(text, bytes, length);
+    else
+        end = convert(encoding, bytes, length, text, room);
+    if (end != text + strlen(text)) {
+        free(text);
+        return NULL;
+    }
+    text_normalise(text);
+    return text;
+}
