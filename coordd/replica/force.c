@@ -5,7 +5,10 @@
  * that: a lock passes on when its holder's own session releases it, deletes the node or ends.
  * What comes later is ordered behind it. Nothing else can get in between, also if another leads
  * from then on, for it goes on with our slots or leaves them empty. */
+#include <string.h>
+
 #include "coordd/replica/inner.h"
+#include "libcoord/base/check.h"
 
 static struct force_slot *slot_of(struct replica *r, uint64_t session)
 {
@@ -20,15 +23,65 @@ void force_queued(struct replica *r, const Coord__V1__Command *command, uint64_t
         slot_of(r, session)->last = slot;
 }
 
-enum force force_judge(struct replica *r, const Coord__V1__ForceUnlock *c)
+static bool batches_may_end_grant(const struct replica *r, const struct list *batches,
+                                  struct slice path)
 {
-    uint64_t session, generation, last;
+    bool found = false;
 
-    if (!state_lock_holder(r->state, slice_of_string(c->path), &session, &generation) ||
-        generation != c->generation)
-        return FORCE_IS_LATE;
-    last = slot_of(r, session)->last;
-    /* Above the last slot: of a reign that ended before it was proposed. */
-    return last > paxos_applied(r->paxos) && last <= requests_last_slot(r) ? FORCE_WAITS
-                                                                           : FORCE_GOES;
+    for (const struct list *at = batches->next; at != batches && !found; at = at->next) {
+        const struct buffer *bytes = &container_of(at, struct batch, place)->bytes;
+        Coord__V1__Batch *batch = coord__v1__batch__unpack(NULL, bytes->length, bytes->data);
+
+        CHECK(batch != NULL); /* it was packed here */
+        for (size_t i = 0; i < batch->n_commands && !found; i++)
+            found = state_may_end_grant(r->state, path, batch->commands[i]);
+        coord__v1__batch__free_unpacked(batch, NULL);
+    }
+    return found;
+}
+
+/* The slot of the holder's session rules out most cases without decoding a batch. */
+static bool grant_may_end(struct replica *r, struct slice path, uint64_t holder)
+{
+    return slot_of(r, holder)->last > paxos_applied(r->paxos) &&
+           (batches_may_end_grant(r, &r->in_flight, path) ||
+            batches_may_end_grant(r, &r->queue.batches, path));
+}
+
+/* A deposed leader may not have seen the grant, so the refusal goes through the log like any
+ * other answer to a write: as the check of a sequencer of instance 0, which no node has. */
+static bool enter_refusal(struct replica *r, struct client_stream *s, uint64_t seq,
+                          const Coord__V1__Command *command, uint64_t origin)
+{
+    static const char no_grant[] = ":0:x:0:/";
+    char sequencer[2 * sizeof r->config.cell + sizeof no_grant];
+    Coord__V1__Command refused = *command;
+    Coord__V1__Transaction transaction = COORD__V1__TRANSACTION__INIT;
+    Coord__V1__Check check = COORD__V1__CHECK__INIT, *checks[] = {&check};
+
+    hex_encode(r->config.cell, sizeof r->config.cell, sequencer);
+    memcpy(sequencer + 2 * sizeof r->config.cell, no_grant, sizeof no_grant);
+    check.sequencer = sequencer;
+    transaction.checks = checks;
+    transaction.n_checks = 1;
+    refused.op_case = COORD__V1__COMMAND__OP_TRANSACTION;
+    refused.transaction = &transaction;
+    return requests_enter(r, s, seq, &refused, origin);
+}
+
+bool force_enter(struct replica *r, struct client_stream *s, uint64_t seq,
+                 const Coord__V1__Command *command, uint64_t origin)
+{
+    Coord__V1__Command plain = *command;
+    Coord__V1__ForceUnlock force = *command->force_unlock;
+    struct slice path = slice_of_string(force.path);
+    uint64_t holder, generation;
+
+    if (!state_lock_holder(r->state, path, &holder, &generation) || generation != force.generation)
+        return enter_refusal(r, s, seq, command, origin);
+    if (grant_may_end(r, path, holder))
+        return false;
+    force.generation = 0; /* servers up to 0.1.0 would refuse it in the log */
+    plain.force_unlock = &force;
+    return requests_enter(r, s, seq, &plain, origin);
 }

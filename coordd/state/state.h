@@ -212,6 +212,8 @@ uint32_t state_lock_line(const struct state *s, struct slice path, Coord__V1__Lo
 /* Who holds it exclusively, and since which revision; false if nobody does. */
 bool state_lock_holder(const struct state *s, struct slice path, uint64_t *ret_session,
                        uint64_t *ret_generation);
+/* Whether the command may end the grant of that holder, which must exist. */
+bool state_may_end_grant(const struct state *s, struct slice path, const Coord__V1__Command *c);
 /* Append a packed coord.v1.Stat of the node; false if there is none. */
 bool state_stat(const struct state *s, struct slice path, struct buffer *stat);
 

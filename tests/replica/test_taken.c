@@ -195,7 +195,7 @@ static void test_taken__from_one_grant_is_not_from_the_next(void)
     CU_ASSERT_TRUE(is_granted(b, &other, 1));
     CU_ASSERT_EQUAL(force_from(b, &third, 1, generation), COORD__V1__STATUS__STALE_SEQUENCER);
     CU_ASSERT_EQUAL(bench_beat(b, &other), OK);
-    CU_ASSERT_EQUAL(force_from(b, &third, 1, generation_of(b)), OK);
+    CU_ASSERT_EQUAL(force_from(b, &third, 2, generation_of(b)), OK);
     CU_ASSERT_EQUAL(bench_beat(b, &other), COORD__V1__STATUS__NOT_HELD);
     CU_ASSERT_FALSE(log_names_a_grant(b));
     bench_free(b);
