@@ -1,24 +1,24 @@
 add_library(coord_replica STATIC
     batch.c
+    blocked.c
     caches.c
     catch_up.c
     checkpoint.c
     checkpoint_about.c
     chunk.c
+    deferred.c
     delays.c
     deliver.c
-    drain.c
     divergence.c
+    drain.c
     effects.c
     force.c
     hand_over.c
-    held.c
-    homeless.c
     incoming.c
     leases.c
     loading.c
-    parked.c
     peer_codec.c
+    redirects.c
     replica.c
     requests.c
     streams.c

@@ -129,7 +129,7 @@ void caches_tick(struct replica *r)
     struct cacher *c;
 
     while ((c = first_in_time(r)) != NULL && c->until_ns <= r->now_ns) {
-        if (!list_empty(&c->doomed) || (c->unknown && r->held_count > 0))
+        if (!list_empty(&c->doomed) || (c->unknown && r->blocked_count > 0))
             replica_note(r, NOTE_WARNING, c->session,
                          "a write was delayed until the cache lease of this session expired: its "
                          "client did not acknowledge the invalidation");
@@ -139,7 +139,7 @@ void caches_tick(struct replica *r)
 
 int64_t caches_wake_at(const struct replica *r)
 {
-    const struct cacher *c = r->held_count == 0 ? NULL : first_in_time(r);
+    const struct cacher *c = r->blocked_count == 0 ? NULL : first_in_time(r);
 
     return c == NULL ? NEVER_NS : c->until_ns;
 }
@@ -265,7 +265,7 @@ static bool is_at_rest(const struct replica *r, struct slice path)
 {
     uint64_t applied = paxos_applied(r->paxos);
 
-    return r->held_count == 0 && applied >= r->caches.closed_slot &&
+    return r->blocked_count == 0 && applied >= r->caches.closed_slot &&
            applied >= *busy_until(r, path);
 }
 
@@ -371,7 +371,7 @@ bool caches_let(struct replica *r, const Coord__V1__Command *command)
     if (r->caches.cachers.count == 0)
         return true;
     struct letting l = {r, ended_by(command), false, true};
-    (void)state_touches(r->state, command, let, &l);
+    (void)state_write_set(r->state, command, let, &l);
     return l.clear && !(l.changes && r->caches.unknown_count > 0);
 }
 
@@ -392,6 +392,6 @@ void caches_queued(struct replica *r, const Coord__V1__Command *command, uint64_
 {
     struct marking m = {r, slot};
 
-    if (r->caches.cachers.count > 0 && !state_touches(r->state, command, mark, &m))
+    if (r->caches.cachers.count > 0 && !state_write_set(r->state, command, mark, &m))
         r->caches.closed_slot = slot;
 }

@@ -227,7 +227,7 @@ void catch_up_due(struct replica *r, struct client_stream *s)
         if (w->due)
             watches_answer(r, s, w);
     }
-    if (s->parked_count == 0)
+    if (s->deferred_count == 0)
         list_remove(&s->waiting);
 }
 

@@ -95,7 +95,7 @@ void delays_tick(struct replica *r)
         command.end_lock_delay = &end;
         avl_remove(&r->delay_deadlines, node);
         d->ends = true;
-        if (!held_own(r, &command)) {
+        if (!blocked_own(r, &command)) {
             d->ends = false;
             avl_insert(&r->delay_deadlines, &d->by_deadline, d, by_deadline);
             return;

@@ -41,7 +41,7 @@ static void route(struct replica *r, const struct state_answer *answer, const st
         l = leases_find(r, answer->session);
         s = l == NULL ? NULL : streams_find(r, l->stream);
         if (s != NULL)
-            parked_answer(r, s, answer->seq, answer->encoded);
+            deferred_answer(r, s, answer->seq, answer->encoded);
         return;
     }
     s = batch == NULL ? NULL : streams_find(r, batch->origins[answer->index]);

@@ -57,9 +57,9 @@ enum err replica_new(const struct replica_config *config, const struct replica_d
     arena_init(&r->arena, ARENA_BYTES_MAX);
     list_init(&r->dirty);
     list_init(&r->waiting);
-    list_init(&r->homeless);
-    list_init(&r->holding);
-    list_init(&r->held_own);
+    list_init(&r->redirects);
+    list_init(&r->blocking);
+    list_init(&r->blocked_own);
     caches_init(r);
     r->wake_at_ns = NEVER_NS;
     list_init(&r->in_flight);
@@ -88,7 +88,7 @@ void replica_free(struct replica *r)
     leases_end(r);
     delays_end(r);
     caches_end(r);
-    held_own_drop_all(r);
+    blocked_own_drop_all(r);
     drop_in_flight(r);
     batch_queue_clear(&r->queue);
     buffer_release(&r->scratch);
@@ -218,7 +218,7 @@ static void follow_leadership(struct replica *r)
         leases_end(r);
         delays_end(r);
         caches_end(r);
-        held_own_drop_all(r);
+        blocked_own_drop_all(r);
         drop_in_flight(r);
         batch_queue_clear(&r->queue);
         hand_over_drop(r);
@@ -350,7 +350,7 @@ static void dispatch(struct replica *r, const struct replica_event *e)
         pe.kind = PAXOS_EVENT_LINK;
         pe.from = e->peer;
         pe.up = e->link == REPLICA_LINK_UP;
-        homeless_link(r, e->peer, pe.up);
+        redirect_link(r, e->peer, pe.up);
         break;
     case REPLICA_EVENT_PEER_MESSAGE:
         peer_message(r, e);
@@ -426,12 +426,12 @@ static void serve_step(struct replica *r, bool all_is_read)
         leases_tick(r);
         delays_tick(r);
     }
-    held_serve(r);
+    blocked_serve(r);
     hand_over_tick(r);
     divergence_tick(r);
     replica_propose(r);
-    parked_rounds(r);
-    parked_serve(r);
+    deferred_rounds(r);
+    deferred_serve(r);
     catch_up_tick(r);
     if (r->hand_over_due) {
         struct paxos_event e = {.kind = PAXOS_EVENT_HAND_OVER, .from = r->successor};
@@ -468,7 +468,7 @@ void replica_step(struct replica *r, const struct replica_event *event, struct e
         serve_step(r, event->kind == REPLICA_EVENT_TIME);
         follow_leadership(r);
     }
-    homeless_tick(r);
+    redirects_tick(r);
     streams_flush(r);
     divergence_step(r);
     checkpoint_step(r);
@@ -480,7 +480,7 @@ void replica_step(struct replica *r, const struct replica_event *event, struct e
                                  ns_min(leases_wake_at(r), delays_wake_at(r)));
     out->wake_at_ns = ns_min(out->wake_at_ns, caches_wake_at(r));
     out->wake_at_ns = ns_min(out->wake_at_ns, ns_min(checkpoint_wake_at(r), transfer_wake_at(r)));
-    out->wake_at_ns = ns_min(out->wake_at_ns, ns_min(divergence_wake_at(r), homeless_wake_at(r)));
+    out->wake_at_ns = ns_min(out->wake_at_ns, ns_min(divergence_wake_at(r), redirects_wake_at(r)));
     out->wake_at_ns = ns_min(out->wake_at_ns, batch_queue_patient_until_ns(&r->queue));
     r->wake_at_ns = out->wake_at_ns;
     r->out = NULL;

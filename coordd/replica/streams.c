@@ -304,8 +304,8 @@ void streams_end(struct replica *r, struct client_stream *s, enum stream_status 
         send_out(r, s);
     s->closing = true;
     watches_remove_all(r, s);
-    parked_drop_all(r, s);
-    held_drop_all(r, s);
+    deferred_drop_all(r, s);
+    blocked_drop_all(r, s);
     l = s->session == 0 ? NULL : leases_find(r, s->session);
     if (l != NULL && l->stream == s->id)
         l->stream = 0;
@@ -368,11 +368,11 @@ void streams_opened(struct replica *r, const struct replica_event *e)
     snprintf(s->principal, sizeof s->principal, "%s", e->principal == NULL ? "" : e->principal);
     memcpy(s->random, e->random, sizeof s->random);
     list_init(&s->dirty);
-    list_init(&s->homeless);
+    list_init(&s->redirects);
     list_init(&s->waiting);
-    list_init(&s->parked);
-    list_init(&s->held);
-    list_init(&s->holding);
+    list_init(&s->deferred);
+    list_init(&s->blocked);
+    list_init(&s->blocking);
     CHECK(avl_insert(&r->streams, &s->by_id, &s->id, by_id) == NULL);
 }
 
@@ -383,10 +383,10 @@ static void free_stream(struct replica *r, struct client_stream *s)
     if (l != NULL && l->stream == s->id)
         l->stream = 0;
     watches_remove_all(r, s);
-    parked_drop_all(r, s);
-    held_drop_all(r, s);
+    deferred_drop_all(r, s);
+    blocked_drop_all(r, s);
     list_remove(&s->dirty);
-    list_remove(&s->homeless);
+    list_remove(&s->redirects);
     avl_remove(&r->streams, &s->by_id);
     buffer_release(&s->out);
     free(s);

@@ -56,7 +56,7 @@ static void drop(struct replica *r, struct client_stream *s, struct watch *watch
         s->missed_count--;
     if (watch->due)
         s->due_count--;
-    if (s->due_count == 0 && s->parked_count == 0)
+    if (s->due_count == 0 && s->deferred_count == 0)
         list_remove(&s->waiting);
     avl_remove(&s->watches, &watch->by_id);
     list_remove(&watch->place);

@@ -13,7 +13,6 @@ add_library(coord_state STATIC
     hand_over.c
     history.c
     invariants.c
-    journal.c
     ledger.c
     ledger_order.c
     limits.c
@@ -32,6 +31,7 @@ add_library(coord_state STATIC
     state.c
     step.c
     text.c
-    touches.c
-    wording.c)
+    undo.c
+    wording.c
+    write_set.c)
 target_link_libraries(coord_state PUBLIC coord_proto coord_base PRIVATE coord_flags)

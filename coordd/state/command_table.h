@@ -6,7 +6,7 @@
  *   op, field   the choice of Command.op, and its member of the union
  *   check       validates the arguments (command_check.c)
  *   apply       the handler (command.h)
- *   write_set   names the nodes that it may change, for client caches (touches.c)
+ *   write_set   names the nodes that it may change, for client caches (write_set.c)
  *   sender      CLIENT: it is also a choice of Write.op. LEADER: only a leader proposes it
  *
  * The remaining columns are the fields of struct command_traits, in order. Function columns

@@ -1,7 +1,7 @@
 /* command_transaction.c - several checks and changes, all of them or none.
  *
  * The changes are made one after the other by the handlers that make each alone,
- * so each sees what those before it did. If one is refused the journal takes the
+ * so each sees what those before it did. If one is refused the undo log takes the
  * others back: events and revision too, and nobody ever knew. */
 #include <string.h>
 
@@ -79,7 +79,7 @@ void command_transaction_failed(struct step *step, uint32_t part)
 
 static void take_back(struct step *step, uint32_t events_before)
 {
-    journal_take_back(step->state);
+    undo_roll_back(step->state);
     step->out->events_count = events_before;
     step->changed = false;
 }
@@ -93,11 +93,11 @@ enum err command_transaction(struct step *step, const Coord__V1__Transaction *t)
         e = judge(step, t->checks[i]);
 
     struct slice *stats = arena_take(&s->arena, t->n_changes * sizeof *stats);
-    journal_open(s);
+    undo_open(s);
     for (size_t i = 0; i < t->n_changes && e == ERR_OK; i++, part++)
         e = change(step, t->changes[i], &stats[i]);
     if (e == ERR_OK) {
-        journal_keep(s);
+        undo_keep(s);
         step->done = pack_done(step, stats, t->n_changes);
     } else {
         take_back(step, events_before);

@@ -325,7 +325,7 @@ static const char *check_ledger(const struct state *s)
     HOLDS(sum.hash[0] == s->ledger.hash[0] && sum.hash[1] == s->ledger.hash[1],
           "ledger: the hash is not that of the records");
     HOLDS(s->ledger.touched.count == 0, "ledger: not settled");
-    HOLDS(!s->journal.open && s->journal.last == NULL, "journal: open");
+    HOLDS(!s->undo.open && s->undo.last == NULL, "undo: open");
     return places_are_right(&s->ledger.lasting, false) &&
                    places_are_right(&s->ledger.fleeting, false) &&
                    places_are_right(&s->ledger.handed, true)

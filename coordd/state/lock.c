@@ -235,8 +235,8 @@ void lock_leave(struct state *s, struct claim *claim)
     list_remove(&claim->place);
     avl_remove(&claim->session->claims_by_seq, &claim->by_seq);
     avl_remove(&claim->session->claims_by_handle, &claim->by_handle);
-    if (s->journal.open)
-        journal_left(s, claim, claim->lock->node);
+    if (s->undo.open)
+        undo_left(s, claim, claim->lock->node);
     else
         claim_free(claim);
 }

@@ -3,11 +3,11 @@
 #define COORD_STATE_MACHINE_H
 
 #include "coordd/state/history.h"
-#include "coordd/state/journal.h"
 #include "coordd/state/ledger.h"
 #include "coordd/state/limits.h"
 #include "coordd/state/record.h"
 #include "coordd/state/state.h"
+#include "coordd/state/undo.h"
 #include "libcoord/base/arena.h"
 #include "libcoord/base/avl.h"
 
@@ -49,7 +49,7 @@ struct state {
     struct history history;
     struct hand_over *hand_over; /* owned; NULL: none */
 
-    struct journal journal;
+    struct undo undo;
     struct ledger ledger;
     struct arena arena;     /* the batch at hand, and what its output points to */
     struct buffer last_key; /* while loading */

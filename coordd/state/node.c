@@ -125,8 +125,8 @@ bool node_attach_owner(struct node *node, struct session *owner)
 
 static void about_to_change(struct state *s, struct node *node)
 {
-    if (s->journal.open)
-        journal_fields(s, node);
+    if (s->undo.open)
+        undo_fields(s, node);
 }
 
 static void changed(struct state *s, struct node *node)
@@ -155,17 +155,17 @@ struct node *node_add(struct state *s, struct node *parent, struct slice name,
     if (owner != NULL)
         CHECK(node_attach_owner(node, owner));
     changed(s, node);
-    if (s->journal.open)
-        journal_added(s, node);
+    if (s->undo.open)
+        undo_added(s, node);
     children_changed(s, parent, revision);
     return node;
 }
 
 static void drop_content(struct state *s, struct node *node)
 {
-    bool noted = s->journal.open;
+    bool noted = s->undo.open;
     if (noted)
-        journal_content(s, node);
+        undo_content(s, node);
     if (node->content == NULL)
         return;
     ledger_remove(s, &node->content->record);
@@ -197,8 +197,8 @@ void node_remove(struct state *s, struct node *node, uint64_t revision)
     struct node *parent = node->parent;
     drop_content(s, node);
     node_take_out(s, node);
-    if (s->journal.open)
-        journal_removed(s, node);
+    if (s->undo.open)
+        undo_removed(s, node);
     else
         node_free(node);
     children_changed(s, parent, revision);
@@ -221,7 +221,7 @@ void node_attach_content(struct node *node, struct slice bytes)
 static bool overwrite_content(struct state *s, struct node *node, struct slice bytes)
 {
     struct content *content = node->content;
-    if (s->journal.open || content == NULL || content->length != bytes.length)
+    if (s->undo.open || content == NULL || content->length != bytes.length)
         return false;
     content->checksum = hash_bytes(0, bytes);
     memcpy(content->data, bytes.data, bytes.length);
@@ -351,7 +351,7 @@ void node_free_all(struct state *s)
     s->root = NULL;
 }
 
-/* ---- for the journal ---- */
+/* ---- for the undo log ---- */
 
 struct node_fields node_fields(const struct node *node)
 {

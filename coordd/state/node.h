@@ -92,7 +92,7 @@ bool node_attach_owner(struct node *node, struct session *owner);
 /* Frees every node without a word to the ledger. */
 void node_free_all(struct state *s);
 
-/* ---- for the journal: the opposites of the changes above ---- */
+/* ---- for the undo log: the opposites of the changes above ---- */
 
 struct node_fields {
     uint64_t content_generation, lock_generation, acl_generation, children_generation;

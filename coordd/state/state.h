@@ -189,8 +189,8 @@ struct slice state_reword_error(const struct state *s, struct slice answer, stru
  * named the node with `now` itself. The path is borrowed for the call. False if it may also
  * change, likewise only because of such commands, nodes that it does not name. */
 typedef void state_touch(void *context, struct slice path, bool now);
-bool state_touches(const struct state *s, const Coord__V1__Command *command, state_touch *touch,
-                   void *context);
+bool state_write_set(const struct state *s, const Coord__V1__Command *command, state_touch *touch,
+                     void *context);
 
 /* Serve a read (get, stat, list, check, locks, sessions) from the state as it
  * is. Appends one packed coord.v1.Answer to `answer`, and returns its status. The two functions

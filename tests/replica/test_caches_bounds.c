@@ -46,7 +46,7 @@ static void test_caches__one_session_keeps_a_bounded_number(void)
 /* Others wait for that. */
 static void test_caches__what_lets_go_is_not_refused_however_much_waits(void)
 {
-    enum { BYTES = 256 * 1024, COUNT = HELD_BYTES_MAX / BYTES + 1 };
+    enum { BYTES = 256 * 1024, COUNT = BLOCKED_BYTES_MAX / BYTES + 1 };
     struct bench *b = bench_new(1);
     struct bench_session reader = keeper_new(b, 1), writer = bench_session(b, 2),
                          holder = bench_session(b, 3);
@@ -91,9 +91,9 @@ static void test_caches__what_lets_go_has_a_bound_too(void)
     release.handle = 1;
     write.op_case = COORD__V1__WRITE__OP_RELEASE;
     write.release = &release;
-    for (uint64_t seq = 2; seq < 2 * STREAM_HELD_MAX + AT_ONCE; seq++)
+    for (uint64_t seq = 2; seq < 2 * STREAM_BLOCKED_MAX + AT_ONCE; seq++)
         bench_write(b, writer.stream, seq, &write);
-    CU_ASSERT_EQUAL(b->replica->held_count, 2 * STREAM_HELD_MAX);
+    CU_ASSERT_EQUAL(b->replica->blocked_count, 2 * STREAM_BLOCKED_MAX);
     CU_ASSERT_EQUAL(keeper_hear(b, &writer).status, COORD__V1__STATUS__THROTTLED);
     bench_free(b);
 }

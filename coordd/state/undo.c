@@ -1,5 +1,5 @@
-/* journal.c - see journal.h. */
-#include "coordd/state/journal.h"
+/* undo.c - see undo.h. */
+#include "coordd/state/undo.h"
 
 #include <stdlib.h>
 
@@ -21,48 +21,48 @@ struct note {
 
 static struct note *add(struct state *s, enum note_kind kind, struct node *node)
 {
-    CHECK(s->journal.open);
+    CHECK(s->undo.open);
     struct note *note = arena_take(&s->arena, sizeof *note);
-    *note = (struct note){.before = s->journal.last, .kind = kind, .node = node};
-    s->journal.last = note;
+    *note = (struct note){.before = s->undo.last, .kind = kind, .node = node};
+    s->undo.last = note;
     return note;
 }
 
-void journal_fields(struct state *s, struct node *node)
+void undo_fields(struct state *s, struct node *node)
 {
     add(s, NOTE_FIELDS, node)->fields = node_fields(node);
 }
 
-void journal_content(struct state *s, struct node *node)
+void undo_content(struct state *s, struct node *node)
 {
     add(s, NOTE_CONTENT, node)->content = node->content;
 }
 
-void journal_added(struct state *s, struct node *node)
+void undo_added(struct state *s, struct node *node)
 {
     (void)add(s, NOTE_ADDED, node);
 }
 
-void journal_removed(struct state *s, struct node *node)
+void undo_removed(struct state *s, struct node *node)
 {
     (void)add(s, NOTE_REMOVED, node);
 }
 
-void journal_left(struct state *s, struct claim *claim, struct node *node)
+void undo_left(struct state *s, struct claim *claim, struct node *node)
 {
     add(s, NOTE_LEFT, node)->claim = claim;
 }
 
-void journal_open(struct state *s)
+void undo_open(struct state *s)
 {
-    CHECK(!s->journal.open);
-    s->journal = (struct journal){
-        .open = true, .revision = s->revision, .suffixes_given = s->suffixes_given};
+    CHECK(!s->undo.open);
+    s->undo =
+        (struct undo){.open = true, .revision = s->revision, .suffixes_given = s->suffixes_given};
 }
 
-void journal_keep(struct state *s)
+void undo_keep(struct state *s)
 {
-    for (struct note *note = s->journal.last; note != NULL; note = note->before) {
+    for (struct note *note = s->undo.last; note != NULL; note = note->before) {
         switch (note->kind) {
         case NOTE_CONTENT:
             free(note->content);
@@ -78,7 +78,7 @@ void journal_keep(struct state *s)
             break;
         }
     }
-    s->journal = (struct journal){0};
+    s->undo = (struct undo){0};
 }
 
 static void take_back(struct state *s, const struct note *note)
@@ -104,10 +104,10 @@ static void take_back(struct state *s, const struct note *note)
     }
 }
 
-void journal_take_back(struct state *s)
+void undo_roll_back(struct state *s)
 {
-    const struct journal was = s->journal;
-    s->journal = (struct journal){0}; /* what follows is not noted */
+    const struct undo was = s->undo;
+    s->undo = (struct undo){0}; /* what follows is not noted */
     for (const struct note *note = was.last; note != NULL; note = note->before)
         take_back(s, note);
     s->revision = was.revision;

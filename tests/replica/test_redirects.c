@@ -1,4 +1,4 @@
-/* test_homeless.c - a client that comes while nobody leads. */
+/* test_redirects.c - a client that comes while nobody leads. */
 #include <CUnit/CUnit.h>
 #include <string.h>
 
@@ -28,7 +28,7 @@ static uint64_t come(struct cell *c, int i, const struct cell_session *s)
     return again.stream;
 }
 
-static void test_homeless__who_waits_is_told_of_the_next_leader_at_once(void)
+static void test_redirects__who_waits_is_told_of_the_next_leader_at_once(void)
 {
     struct cell *c = cell_new();
     uint64_t streams[CELL_MEMBERS] = {0};
@@ -53,7 +53,7 @@ static void test_homeless__who_waits_is_told_of_the_next_leader_at_once(void)
     cell_free(c);
 }
 
-static void test_homeless__nobody_waits_longer_than_he_is_patient(void)
+static void test_redirects__nobody_waits_longer_than_he_is_patient(void)
 {
     struct cell *c = cell_new();
     struct cell_session s;
@@ -79,8 +79,8 @@ static void test_homeless__nobody_waits_longer_than_he_is_patient(void)
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
-        TEST(test_homeless__who_waits_is_told_of_the_next_leader_at_once),
-        TEST(test_homeless__nobody_waits_longer_than_he_is_patient),
+        TEST(test_redirects__who_waits_is_told_of_the_next_leader_at_once),
+        TEST(test_redirects__nobody_waits_longer_than_he_is_patient),
     };
-    return run_suite("homeless", cases, sizeof cases / sizeof cases[0], argc, argv);
+    return run_suite("redirects", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

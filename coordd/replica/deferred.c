@@ -1,4 +1,4 @@
-/* parked.c - what a stream asked for and cannot be served yet.
+/* deferred.c - what a stream asked for and cannot be served yet.
  *
  * It waits for a slot to be applied, for the lease, for a round that a quorum
  * answers, or for its reader to read; and it is served in the order of asking. */
@@ -10,74 +10,74 @@
 
 static bool may(const struct client_stream *s, size_t length, uint32_t times)
 {
-    return s->parked_count - s->messages_parked < times * STREAM_PARKED_MAX &&
-           s->parked_bytes + length <= times * (size_t)STREAM_PARKED_BYTES_MAX;
+    return s->deferred_count - s->messages_deferred < times * STREAM_DEFERRED_MAX &&
+           s->deferred_bytes + length <= times * (size_t)STREAM_DEFERRED_BYTES_MAX;
 }
 
-bool parked_may(const struct client_stream *s, size_t length)
+bool deferred_may(const struct client_stream *s, size_t length)
 {
     return may(s, length, 1);
 }
 
-bool parked_may_request(const struct replica *r, const struct client_stream *s, size_t length)
+bool deferred_may_request(const struct replica *r, const struct client_stream *s, size_t length)
 {
-    return parked_may(s, length) &&
-           r->parked_bytes + sizeof(struct parked) + length <= PARKED_BYTES_MAX;
+    return deferred_may(s, length) &&
+           r->deferred_bytes + sizeof(struct deferred) + length <= DEFERRED_BYTES_MAX;
 }
 
-bool parked_may_message(const struct client_stream *s, size_t length)
+bool deferred_may_message(const struct client_stream *s, size_t length)
 {
-    return s->messages_parked < STREAM_PARKED_MAX &&
+    return s->messages_deferred < STREAM_DEFERRED_MAX &&
            s->messages_bytes + length <= STREAM_ATTACH_BYTES_MAX;
 }
 
-static size_t *bytes_of(struct client_stream *s, enum parked_kind kind)
+static size_t *bytes_of(struct client_stream *s, enum deferred_kind kind)
 {
-    return kind == PARKED_MESSAGE ? &s->messages_bytes : &s->parked_bytes;
+    return kind == DEFERRED_MESSAGE ? &s->messages_bytes : &s->deferred_bytes;
 }
 
-static struct parked *park(struct replica *r, struct client_stream *s, enum parked_kind kind,
-                           struct slice bytes)
+static struct deferred *defer(struct replica *r, struct client_stream *s, enum deferred_kind kind,
+                              struct slice bytes)
 {
-    struct parked *p = check_calloc(1, sizeof *p + bytes.length);
+    struct deferred *p = check_calloc(1, sizeof *p + bytes.length);
 
     p->kind = kind;
     p->length = bytes.length;
     if (bytes.length > 0)
         memcpy(p->bytes, bytes.data, bytes.length);
-    list_append(&s->parked, &p->place);
-    s->parked_count++;
-    s->watches_parked += kind == PARKED_WATCH;
-    s->messages_parked += kind == PARKED_MESSAGE;
+    list_append(&s->deferred, &p->place);
+    s->deferred_count++;
+    s->watches_deferred += kind == DEFERRED_WATCH;
+    s->messages_deferred += kind == DEFERRED_MESSAGE;
     *bytes_of(s, kind) += bytes.length;
-    r->looked.again |= !parked_reader_has_room(r, s);
-    r->parked_bytes += sizeof *p + bytes.length;
+    r->looked.again |= !deferred_reader_has_room(r, s);
+    r->deferred_bytes += sizeof *p + bytes.length;
     list_remove(&s->waiting);
     list_append(&r->waiting, &s->waiting);
     return p;
 }
 
-void parked_add(struct replica *r, struct client_stream *s, enum parked_kind kind,
-                uint64_t wait_slot, uint64_t wait_round, struct slice bytes)
+void deferred_add(struct replica *r, struct client_stream *s, enum deferred_kind kind,
+                  uint64_t wait_slot, uint64_t wait_round, struct slice bytes)
 {
-    struct parked *p = park(r, s, kind, bytes);
+    struct deferred *p = defer(r, s, kind, bytes);
 
     p->wait_slot = wait_slot;
     p->wait_round = wait_round;
-    /* Not a message: what it says may be what the held write waits for. */
-    p->wait_held = s->held_count > 0 && kind != PARKED_MESSAGE ? s->held_last : 0;
+    /* Not a message: what it says may be what the blocked write waits for. */
+    p->wait_blocked = s->blocked_count > 0 && kind != DEFERRED_MESSAGE ? s->blocked_last : 0;
 }
 
-void parked_entered(struct replica *r, struct client_stream *s, uint64_t number)
+void deferred_entered(struct replica *r, struct client_stream *s, uint64_t number)
 {
-    for (struct list *at = s->parked.next; at != &s->parked; at = at->next) {
-        struct parked *p = container_of(at, struct parked, place);
+    for (struct list *at = s->deferred.next; at != &s->deferred; at = at->next) {
+        struct deferred *p = container_of(at, struct deferred, place);
 
-        if (p->wait_held > number)
+        if (p->wait_blocked > number)
             return;
-        if (p->wait_held == 0)
+        if (p->wait_blocked == 0)
             continue;
-        p->wait_held = 0;
+        p->wait_blocked = 0;
         p->wait_slot = s->last_slot;
         r->looked.again = true;
     }
@@ -85,35 +85,35 @@ void parked_entered(struct replica *r, struct client_stream *s, uint64_t number)
 
 /* An answer to a write may show what a watch that was asked for before it has still
  * to tell: while one waits to be registered, the answer waits behind it. */
-void parked_answer(struct replica *r, struct client_stream *s, uint64_t seq, struct slice encoded)
+void deferred_answer(struct replica *r, struct client_stream *s, uint64_t seq, struct slice encoded)
 {
-    if (s->watches_parked == 0 || s->closing)
+    if (s->watches_deferred == 0 || s->closing)
         streams_answer(r, s, seq, false, encoded);
     else if (!may(s, encoded.length, 2)) /* requests fill half of that */
         streams_end(r, s, STREAM_STATUS_RESOURCE_EXHAUSTED, "too many requests are waiting");
     else
-        park(r, s, PARKED_ANSWER, encoded)->seq = seq;
+        defer(r, s, DEFERRED_ANSWER, encoded)->seq = seq;
 }
 
 /* It is the caller's from now on. */
-static void take(struct replica *r, struct client_stream *s, struct parked *p)
+static void take(struct replica *r, struct client_stream *s, struct deferred *p)
 {
-    s->parked_count--;
-    s->watches_parked -= p->kind == PARKED_WATCH;
-    s->messages_parked -= p->kind == PARKED_MESSAGE;
+    s->deferred_count--;
+    s->watches_deferred -= p->kind == DEFERRED_WATCH;
+    s->messages_deferred -= p->kind == DEFERRED_MESSAGE;
     *bytes_of(s, p->kind) -= p->length;
-    r->parked_bytes -= sizeof *p + p->length;
+    r->deferred_bytes -= sizeof *p + p->length;
     list_remove(&p->place);
-    if (s->parked_count == 0 && s->due_count == 0)
+    if (s->deferred_count == 0 && s->due_count == 0)
         list_remove(&s->waiting);
 }
 
-void parked_drop_all(struct replica *r, struct client_stream *s)
+void deferred_drop_all(struct replica *r, struct client_stream *s)
 {
     struct list *at;
 
-    while ((at = list_first(&s->parked)) != NULL) {
-        struct parked *p = container_of(at, struct parked, place);
+    while ((at = list_first(&s->deferred)) != NULL) {
+        struct deferred *p = container_of(at, struct deferred, place);
 
         take(r, s, p);
         free(p);
@@ -123,7 +123,7 @@ void parked_drop_all(struct replica *r, struct client_stream *s)
 /* ---- rounds ---- */
 
 /* While one is under way all that come share the next. */
-uint64_t parked_want_round(struct replica *r)
+uint64_t deferred_want_round(struct replica *r)
 {
     r->round_wanted = true;
     return paxos_round(r->paxos) + 1;
@@ -137,7 +137,7 @@ static void ask_round(struct replica *r)
     r->round_asked = replica_begin_round(r);
 }
 
-void parked_rounds(struct replica *r)
+void deferred_rounds(struct replica *r)
 {
     if (r->round_asked != 0 && paxos_round_answered(r->paxos, r->round_asked)) {
         r->round_asked = 0;
@@ -150,22 +150,22 @@ void parked_rounds(struct replica *r)
 /* ---- serving ---- */
 
 /* A reader for whom much waits already is asked to read first. */
-bool parked_reader_has_room(const struct replica *r, const struct client_stream *s)
+bool deferred_reader_has_room(const struct replica *r, const struct client_stream *s)
 {
     return !s->lagging && streams_sent(r, s) < STREAM_LAG_BYTES;
 }
 
 /* Only what is applied, under a valid lease or confirmed by a round, is the
  * present; and what a stream asked for is served in the order of asking. */
-bool parked_ready(const struct replica *r, const struct client_stream *s, uint64_t wait_slot,
-                  uint64_t wait_round)
+bool deferred_ready(const struct replica *r, const struct client_stream *s, uint64_t wait_slot,
+                    uint64_t wait_round)
 {
-    if (paxos_applied(r->paxos) < wait_slot || !parked_reader_has_room(r, s))
+    if (paxos_applied(r->paxos) < wait_slot || !deferred_reader_has_room(r, s))
         return false;
     return wait_round == 0 ? replica_lease_valid(r) : paxos_round_answered(r->paxos, wait_round);
 }
 
-static void unpark(struct replica *r, struct client_stream *s, const struct parked *p)
+static void unpark(struct replica *r, struct client_stream *s, const struct deferred *p)
 {
     struct slice bytes = slice_of(p->bytes, p->length);
     ProtobufCAllocator allocator = arena_allocator(&r->arena);
@@ -173,7 +173,7 @@ static void unpark(struct replica *r, struct client_stream *s, const struct park
 
     if (s->kind == REPLICA_STREAM_KEEPALIVE) {
         incoming_beats(r, s, bytes, true);
-    } else if (p->kind == PARKED_MESSAGE) {
+    } else if (p->kind == DEFERRED_MESSAGE) {
         incoming_session(r, s, bytes, p->wait_round);
     } else {
         q = coord__v1__request__unpack(&allocator, bytes.length, bytes.data);
@@ -186,10 +186,10 @@ static void unpark(struct replica *r, struct client_stream *s, const struct park
 /* Once the leases are gathered, as they will be given on, none of them may be renewed. And
  * nobody attaches any more: the stream ends soon, and all of it comes again. */
 static bool comes_too_late(const struct replica *r, const struct client_stream *s,
-                           const struct parked *p)
+                           const struct deferred *p)
 {
     return s->kind == REPLICA_STREAM_KEEPALIVE ? hand_over_gathered(r)
-                                               : r->handing_over && p->kind == PARKED_MESSAGE;
+                                               : r->handing_over && p->kind == DEFERRED_MESSAGE;
 }
 
 /* No watch is still to be registered, so nothing that they show comes too early. */
@@ -197,11 +197,11 @@ static void answer_all(struct replica *r, struct client_stream *s)
 {
     struct list *next;
 
-    for (struct list *at = s->parked.next; at != &s->parked && !s->closing; at = next) {
-        struct parked *p = container_of(at, struct parked, place);
+    for (struct list *at = s->deferred.next; at != &s->deferred && !s->closing; at = next) {
+        struct deferred *p = container_of(at, struct deferred, place);
 
         next = at->next;
-        if (p->kind != PARKED_ANSWER)
+        if (p->kind != DEFERRED_ANSWER)
             continue;
         take(r, s, p);
         streams_answer(r, s, p->seq, false, slice_of(p->bytes, p->length));
@@ -213,36 +213,36 @@ static void unpark_stream(struct replica *r, struct client_stream *s)
 {
     struct list *at;
 
-    while ((at = list_first(&s->parked)) != NULL && !s->closing) {
-        struct parked *p = container_of(at, struct parked, place);
-        bool watch = p->kind == PARKED_WATCH;
+    while ((at = list_first(&s->deferred)) != NULL && !s->closing) {
+        struct deferred *p = container_of(at, struct deferred, place);
+        bool watch = p->kind == DEFERRED_WATCH;
 
-        if (p->kind != PARKED_ANSWER &&
-            (p->wait_held != 0 || !parked_ready(r, s, p->wait_slot, p->wait_round) ||
+        if (p->kind != DEFERRED_ANSWER &&
+            (p->wait_blocked != 0 || !deferred_ready(r, s, p->wait_slot, p->wait_round) ||
              comes_too_late(r, s, p)))
             break;
         take(r, s, p); /* first: what is in it may have to wait again, and needs the room */
-        if (p->kind == PARKED_ANSWER)
+        if (p->kind == DEFERRED_ANSWER)
             streams_answer(r, s, p->seq, false, slice_of(p->bytes, p->length));
         else
             unpark(r, s, p);
         free(p);
-        if (watch && s->watches_parked == 0)
+        if (watch && s->watches_deferred == 0)
             answer_all(r, s);
     }
     catch_up_due(r, s);
-    r->looked.again |= s->due_count > 0 || !parked_reader_has_room(r, s);
+    r->looked.again |= s->due_count > 0 || !deferred_reader_has_room(r, s);
 }
 
 /* With many clients many wait at any time, and each message of another is a step: to look
  * at all of them in each would cost every request as much as there are clients. */
 static bool is_worth_a_look(struct replica *r)
 {
-    struct parked_look was = r->looked;
+    struct deferred_look was = r->looked;
 
-    r->looked = (struct parked_look){.applied = paxos_applied(r->paxos),
-                                     .lease_valid = replica_lease_valid(r),
-                                     .handing_over = r->handing_over};
+    r->looked = (struct deferred_look){.applied = paxos_applied(r->paxos),
+                                       .lease_valid = replica_lease_valid(r),
+                                       .handing_over = r->handing_over};
     return was.again || was.applied != r->looked.applied ||
            was.lease_valid != r->looked.lease_valid || was.handing_over != r->looked.handing_over ||
            r->round_answered ||
@@ -251,7 +251,7 @@ static bool is_worth_a_look(struct replica *r)
 
 /* To serve one may end another: whose session attaches here leaves the stream before. So the
  * next is taken from what is left of them, not from behind the last. */
-void parked_serve(struct replica *r)
+void deferred_serve(struct replica *r)
 {
     struct list todo, *at;
 

@@ -1,11 +1,11 @@
-/* touches.c - what a command may change, before it is ordered.
+/* write_set.c - what a command may change, before it is ordered.
  *
  * A command is judged by the state as it is, while others before it are still on their way.
  * Say it changes a node although nothing here tells so: then one of those makes the
  * difference. That one removed, made or locked the node, or waits for its lock with a new
  * content, so it named the node itself. Who keeps copies has none of the node, then, and
  * gets none before that one is applied; and since what comes behind it names the node too,
- * if without `now`, none before this is. tests/state/test_state_touches.c tries it. */
+ * if without `now`, none before this is. tests/state/test_state_write_set.c tries it. */
 #include "coordd/state/command_table.h"
 #include "coordd/state/lock.h"
 #include "coordd/state/node.h"
@@ -17,7 +17,7 @@ struct touching {
     state_touch *touch;
     void *context;
     uint64_t session; /* of the command */
-    bool complete;    /* the result of state_touches */
+    bool complete;    /* the result of state_write_set */
 };
 
 static void touch(const struct touching *t, struct slice path, bool now)
@@ -189,8 +189,8 @@ static void touch_nothing(const struct touching *t, const void *c)
     (void)c;
 }
 
-bool state_touches(const struct state *s, const Coord__V1__Command *c, state_touch *take,
-                   void *context)
+bool state_write_set(const struct state *s, const Coord__V1__Command *c, state_touch *take,
+                     void *context)
 {
     struct touching t = {s, take, context, c->session, true};
     switch (c->op_case) {

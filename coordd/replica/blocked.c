@@ -1,4 +1,4 @@
-/* held.c - writes that wait until no client keeps what they change (caches.h).
+/* blocked.c - writes that wait until no client keeps what they change (caches.h).
  *
  * Those of one stream stay in order: behind one that waits all later ones do, and reads of
  * the same stream, which may ask what became of it. Other streams read what is there. What ends
@@ -8,7 +8,7 @@
 #include "coordd/replica/inner.h"
 #include "libcoord/base/check.h"
 
-struct held {
+struct blocked {
     struct list place;
     uint64_t seq, origin; /* as of requests_enter */
     uint64_t number;      /* in its stream */
@@ -16,10 +16,10 @@ struct held {
     uint8_t bytes[]; /* a packed Command */
 };
 
-static struct held *held_new(const Coord__V1__Command *command)
+static struct blocked *blocked_new(const Coord__V1__Command *command)
 {
     size_t length = coord__v1__command__get_packed_size(command);
-    struct held *h = check_calloc(1, sizeof *h + length);
+    struct blocked *h = check_calloc(1, sizeof *h + length);
 
     h->length = length;
     coord__v1__command__pack(command, h->bytes);
@@ -28,7 +28,7 @@ static struct held *held_new(const Coord__V1__Command *command)
 }
 
 /* Its memory is the arena's. */
-static const Coord__V1__Command *command_of(struct replica *r, const struct held *h)
+static const Coord__V1__Command *command_of(struct replica *r, const struct blocked *h)
 {
     ProtobufCAllocator allocator = arena_allocator(&r->arena);
     const Coord__V1__Command *command = coord__v1__command__unpack(&allocator, h->length, h->bytes);
@@ -37,77 +37,78 @@ static const Coord__V1__Command *command_of(struct replica *r, const struct held
     return command;
 }
 
-static void unlink_held(struct replica *r, struct client_stream *s, struct held *h)
+static void unlink_blocked(struct replica *r, struct client_stream *s, struct blocked *h)
 {
-    r->held_bytes -= h->length;
-    r->held_count--;
+    r->blocked_bytes -= h->length;
+    r->blocked_count--;
     list_remove(&h->place);
-    if (--s->held_count == 0)
-        list_remove(&s->holding);
+    if (--s->blocked_count == 0)
+        list_remove(&s->blocking);
 }
 
-static void link_held(struct replica *r, struct client_stream *s, struct held *h, bool first)
+static void link_blocked(struct replica *r, struct client_stream *s, struct blocked *h, bool first)
 {
-    r->held_bytes += h->length;
-    r->held_count++;
+    r->blocked_bytes += h->length;
+    r->blocked_count++;
     if (first)
-        list_prepend(&s->held, &h->place);
+        list_prepend(&s->blocked, &h->place);
     else
-        list_append(&s->held, &h->place);
-    if (s->held_count++ == 0)
-        list_append(&r->holding, &s->holding);
+        list_append(&s->blocked, &h->place);
+    if (s->blocked_count++ == 0)
+        list_append(&r->blocking, &s->blocking);
 }
 
-bool held_back(struct replica *r, struct client_stream *s, uint64_t seq,
-               const Coord__V1__Command *command, uint64_t origin)
+bool blocked_take(struct replica *r, struct client_stream *s, uint64_t seq,
+                  const Coord__V1__Command *command, uint64_t origin)
 {
     /* Also behind others: those who keep what it changes can forget it meanwhile. */
     bool let = caches_let(r, command);
     size_t times = command_traits(command)->queue == QUEUE_RESERVE ? 2 : 1;
-    struct held *h;
+    struct blocked *h;
 
-    if (let && s->held_count == 0)
+    if (let && s->blocked_count == 0)
         return false;
-    if (s->held_count >= times * STREAM_HELD_MAX || r->held_bytes >= times * HELD_BYTES_MAX) {
+    if (s->blocked_count >= times * STREAM_BLOCKED_MAX ||
+        r->blocked_bytes >= times * BLOCKED_BYTES_MAX) {
         streams_answer_status(r, s, seq, false, COORD__V1__STATUS__THROTTLED,
                               "too many writes are waiting for client caches to be invalidated");
         return true;
     }
-    h = held_new(command);
+    h = blocked_new(command);
     h->seq = seq;
     h->origin = origin;
-    h->number = ++s->held_last;
-    link_held(r, s, h, false);
+    h->number = ++s->blocked_last;
+    link_blocked(r, s, h, false);
     return true;
 }
 
-void held_drop_all(struct replica *r, struct client_stream *s)
+void blocked_drop_all(struct replica *r, struct client_stream *s)
 {
     struct list *at;
 
-    while ((at = list_first(&s->held)) != NULL) {
-        struct held *h = container_of(at, struct held, place);
+    while ((at = list_first(&s->blocked)) != NULL) {
+        struct blocked *h = container_of(at, struct blocked, place);
 
-        unlink_held(r, s, h);
+        unlink_blocked(r, s, h);
         free(h);
     }
 }
 
 /* What it came to for the first of a stream. */
-enum entry { ENTERED, HELD_STILL, NO_ROOM, NO_ROOM_FOR_ANY };
+enum entry { ENTERED, BLOCKED_STILL, NO_ROOM, NO_ROOM_FOR_ANY };
 
-static enum entry enter_first(struct replica *r, struct client_stream *s, struct held *h)
+static enum entry enter_first(struct replica *r, struct client_stream *s, struct blocked *h)
 {
     const Coord__V1__Command *command = command_of(r, h);
 
     if (!caches_let(r, command))
-        return HELD_STILL;
-    unlink_held(r, s, h); /* first: a refusal may end the stream */
+        return BLOCKED_STILL;
+    unlink_blocked(r, s, h); /* first: a refusal may end the stream */
     if (requests_enter(r, s, h->seq, command, h->origin)) {
         free(h);
         return ENTERED;
     }
-    link_held(r, s, h, true);
+    link_blocked(r, s, h, true);
     return command_traits(command)->queue == QUEUE_RESERVE ? NO_ROOM_FOR_ANY : NO_ROOM;
 }
 
@@ -117,8 +118,8 @@ static enum entry serve(struct replica *r, struct client_stream *s)
     uint64_t number = 0;
     struct list *at;
 
-    while (entry == ENTERED && (at = list_first(&s->held)) != NULL) {
-        struct held *h = container_of(at, struct held, place);
+    while (entry == ENTERED && (at = list_first(&s->blocked)) != NULL) {
+        struct blocked *h = container_of(at, struct blocked, place);
         uint64_t tried = h->number;
 
         entry = enter_first(r, s, h);
@@ -127,7 +128,7 @@ static enum entry serve(struct replica *r, struct client_stream *s)
         arena_reset(&r->arena);
     }
     if (number != 0)
-        parked_entered(r, s, number);
+        deferred_entered(r, s, number);
     return entry;
 }
 
@@ -141,28 +142,28 @@ static bool enter_own(struct replica *r, const Coord__V1__Command *command)
     return true;
 }
 
-bool held_own(struct replica *r, const Coord__V1__Command *command)
+bool blocked_own(struct replica *r, const Coord__V1__Command *command)
 {
     if (caches_let(r, command))
         return enter_own(r, command);
-    r->held_count++;
-    list_append(&r->held_own, &held_new(command)->place);
+    r->blocked_count++;
+    list_append(&r->blocked_own, &blocked_new(command)->place);
     return true;
 }
 
-static void drop_own(struct replica *r, struct held *h)
+static void drop_own(struct replica *r, struct blocked *h)
 {
-    r->held_count--;
+    r->blocked_count--;
     list_remove(&h->place);
     free(h);
 }
 
-void held_own_drop_all(struct replica *r)
+void blocked_own_drop_all(struct replica *r)
 {
     struct list *at;
 
-    while ((at = list_first(&r->held_own)) != NULL)
-        drop_own(r, container_of(at, struct held, place));
+    while ((at = list_first(&r->blocked_own)) != NULL)
+        drop_own(r, container_of(at, struct blocked, place));
 }
 
 static bool serve_own(struct replica *r)
@@ -170,8 +171,8 @@ static bool serve_own(struct replica *r)
     struct list *next;
     bool entered = true;
 
-    for (struct list *at = r->held_own.next; at != &r->held_own && entered; at = next) {
-        struct held *h = container_of(at, struct held, place);
+    for (struct list *at = r->blocked_own.next; at != &r->blocked_own && entered; at = next) {
+        struct blocked *h = container_of(at, struct blocked, place);
         const Coord__V1__Command *command = command_of(r, h);
 
         next = at->next;
@@ -185,7 +186,7 @@ static bool serve_own(struct replica *r)
     return entered;
 }
 
-void held_serve(struct replica *r)
+void blocked_serve(struct replica *r)
 {
     struct list todo, *at;
     bool has_room;
@@ -193,19 +194,19 @@ void held_serve(struct replica *r)
     if (!r->caches.look || r->handing_over)
         return;
     r->caches.look = false;
-    if (r->held_count == 0)
+    if (r->blocked_count == 0)
         return;
     has_room = serve_own(r);
     list_init(&todo);
-    list_move_all(&todo, &r->holding);
+    list_move_all(&todo, &r->blocking);
     while ((at = list_first(&todo)) != NULL) {
         enum entry entry;
 
         list_remove(at);
-        list_append(&r->holding, at);
+        list_append(&r->blocking, at);
         if (!has_room)
             continue;
-        entry = serve(r, container_of(at, struct client_stream, holding));
+        entry = serve(r, container_of(at, struct client_stream, blocking));
         has_room = entry != NO_ROOM_FOR_ANY;
         r->caches.look |= entry == NO_ROOM; /* again, when there is */
     }

@@ -1,4 +1,4 @@
-/* homeless.c - clients that come while nobody leads.
+/* redirects.c - clients that come while nobody leads.
  *
  * Sent away at once they would ask one member after the other, with pauses that grow, and
  * hear of the next leader a while after everybody else. So they wait here until this member
@@ -18,43 +18,43 @@ static bool knows_leader(const struct replica *r)
     return false;
 }
 
-void homeless_link(struct replica *r, uint32_t peer, bool up)
+void redirect_link(struct replica *r, uint32_t peer, bool up)
 {
     for (uint32_t i = 0; i < r->config.members_count; i++)
         if (r->config.members[i].id == peer)
             r->links_up = up ? r->links_up | 1u << i : r->links_up & ~(1u << i);
 }
 
-bool homeless_take(struct replica *r, struct client_stream *s)
+bool redirects_take(struct replica *r, struct client_stream *s)
 {
-    if (!list_empty(&s->homeless))
+    if (!list_empty(&s->redirects))
         return true; /* it says more */
     if (s->kind != REPLICA_STREAM_SESSION || s->begun || knows_leader(r))
         return false;
-    s->homeless_until_ns = r->now_ns + ms_to_ns(HOMELESS_MS);
-    list_append(&r->homeless, &s->homeless);
+    s->redirect_until_ns = r->now_ns + ms_to_ns(REDIRECT_WAIT_MS);
+    list_append(&r->redirects, &s->redirects);
     return true;
 }
 
-void homeless_tick(struct replica *r)
+void redirects_tick(struct replica *r)
 {
     bool known = r->leading || knows_leader(r);
     struct list *first;
 
-    while ((first = list_first(&r->homeless)) != NULL) {
-        struct client_stream *s = container_of(first, struct client_stream, homeless);
+    while ((first = list_first(&r->redirects)) != NULL) {
+        struct client_stream *s = container_of(first, struct client_stream, redirects);
 
-        if (!known && s->homeless_until_ns > r->now_ns)
+        if (!known && s->redirect_until_ns > r->now_ns)
             return;
         list_remove(first);
         streams_redirect(r, s);
     }
 }
 
-int64_t homeless_wake_at(const struct replica *r)
+int64_t redirects_wake_at(const struct replica *r)
 {
-    const struct list *first = list_first(&r->homeless);
+    const struct list *first = list_first(&r->redirects);
 
     return first == NULL ? NEVER_NS
-                         : container_of(first, struct client_stream, homeless)->homeless_until_ns;
+                         : container_of(first, struct client_stream, redirects)->redirect_until_ns;
 }

@@ -1,4 +1,4 @@
-/* test_state_touches.c - nobody keeps a copy of a node that a command changes.
+/* test_state_write_set.c - nobody keeps a copy of a node that a command changes.
  *
  * Random commands are on their way, several at a time, and copies are made and dropped as a
  * leader does it, but at once: who keeps one of what a command changes drops it before that
@@ -137,7 +137,7 @@ static void queue_one(struct world *w)
             continue;
         }
         b->commands[good++] = c;
-        if (!state_touches(w->state, c, touch, w))
+        if (!state_write_set(w->state, c, touch, w))
             w->closed_until = w->queued;
     }
     b->n_commands = good;
@@ -236,7 +236,7 @@ static void run(uint64_t seed)
     free(w);
 }
 
-static void test_touches__no_copy_outlives_what_it_shows(void)
+static void test_write_set__no_copy_outlives_what_it_shows(void)
 {
     for (uint64_t seed = 1; seed <= SEEDS; seed++)
         run(seed);
@@ -260,7 +260,7 @@ static void print(void *context, struct slice path, bool now)
 static struct text touched(const struct lab *l, const Coord__V1__Command *c)
 {
     struct text t = {""};
-    if (!state_touches(l->state, c, print, &t))
+    if (!state_write_set(l->state, c, print, &t))
         (void)snprintf(t.text + strlen(t.text), sizeof t.text - strlen(t.text), " ..");
     return t;
 }
@@ -276,7 +276,7 @@ static struct text touched_by_put(const struct lab *l, const char *path, bool pa
     return touched(l, &c);
 }
 
-static void test_touches__what_is_made_touches_what_it_is_made_in(void)
+static void test_write_set__what_is_made_touches_what_it_is_made_in(void)
 {
     struct lab l;
     lab_init(&l);
@@ -323,7 +323,7 @@ static struct text touched_by_kill(const struct lab *l, uint64_t session)
 }
 
 /* Whoever lets go of a lock elects the next, if that is what the next waits for. */
-static void test_touches__a_lock_that_passes_on_touches_the_node_if_a_content_waits(void)
+static void test_write_set__a_lock_that_passes_on_touches_the_node_if_a_content_waits(void)
 {
     struct lab l;
     lab_init(&l);
@@ -343,9 +343,9 @@ static void test_touches__a_lock_that_passes_on_touches_the_node_if_a_content_wa
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
-        TEST(test_touches__no_copy_outlives_what_it_shows),
-        TEST(test_touches__what_is_made_touches_what_it_is_made_in),
-        TEST(test_touches__a_lock_that_passes_on_touches_the_node_if_a_content_waits),
+        TEST(test_write_set__no_copy_outlives_what_it_shows),
+        TEST(test_write_set__what_is_made_touches_what_it_is_made_in),
+        TEST(test_write_set__a_lock_that_passes_on_touches_the_node_if_a_content_waits),
     };
-    return run_suite("state_touches", cases, sizeof cases / sizeof cases[0], argc, argv);
+    return run_suite("state_write_set", cases, sizeof cases / sizeof cases[0], argc, argv);
 }
