@@ -5,7 +5,7 @@ add_library(coord_paxos STATIC
     follower.c
     leader.c
     learner.c
-    log.c
+    log_tail.c
     membership.c
     message.c
     paxos.c

@@ -15,7 +15,7 @@
 #define COORD_PAXOS_ACCEPTOR_H
 
 #include "coordd/paxos/effects.h"
-#include "coordd/paxos/log.h"
+#include "coordd/paxos/log_tail.h"
 
 struct acceptor_pending {
     enum paxos_persist_kind kind;

@@ -122,7 +122,7 @@ enum store_result database_move_wal(struct database *d);
 /* The same, and the -wal is short then; but for what readers need. */
 enum store_result database_drop_wal(struct database *d);
 
-/* ---- store.c, log.c, schema.c: log.db ---- */
+/* ---- store.c, log_db.c, schema.c: log.db ---- */
 
 /* Rows of the table `number`. */
 enum store_number {

@@ -292,7 +292,7 @@ struct coord_client {
     uint32_t conns_count;
     struct conn *leader;       /* as far as is known, or NULL */
     struct list sessions;      /* of struct coord_session */
-    struct list turns_waiting; /* of struct coord_session: turn.c */
+    struct list turns_waiting; /* of struct coord_session: attach_limit.c */
     uint32_t turns_count;
     struct avl by_id;     /* those that are open at the servers */
     uint32_t calls_count; /* gRPC calls that are not over */
@@ -367,7 +367,7 @@ struct coord_session {
     bool lets_go_late;
     void *context;
 };
-/* May its stream be made now? If not, session_time is called when it may. (turn.c) */
+/* May its stream be made now? If not, session_time is called when it may. (attach_limit.c) */
 bool turn_take(struct coord_session *s);
 /* It has begun, or wants to no more. */
 void turn_over(struct coord_session *s);

@@ -26,7 +26,7 @@
  *   deadline they go on in the background, and the caller hears MAYBE_APPLIED.
  *   A read is TIMEOUT past its deadline.
  *   What an overloaded cell refuses is sent again until the deadline, then it is
- *   THROTTLED: session_hold.c.
+ *   THROTTLED: session_window.c.
  *
  * By force. A lock that is taken away is not held from the moment REVOKED comes,
  * and is released in the background, also in jeopardy: until then the servers do

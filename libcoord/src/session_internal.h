@@ -7,7 +7,7 @@
  *   session_send.c    ... sending, and sending again
  *   session_answer.c  ... what answers do
  *   session_give_up.c ... deadlines and cancels
- *   session_hold.c    ... holding back while the cell is overloaded
+ *   session_window.c  ... holding back while the cell is overloaded
  *   session_watch.c   watches: register anew, never back in time
  *   session_cache.c   reads that ask nobody
  *   session_reply.c   what a server says
@@ -255,7 +255,7 @@ void client_call_abandon(struct client_session *s, struct client_call *c, enum e
 void client_call_abandon_acquire(struct client_session *s, struct client_call *c, enum err status);
 void client_calls_tick(struct client_session *s);
 
-/* session_hold.c */
+/* session_window.c */
 void client_hold_init(struct client_session *s);
 /* No new call is sent now. */
 bool client_is_held(const struct client_session *s);

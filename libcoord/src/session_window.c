@@ -1,4 +1,4 @@
-/* session_hold.c - an overloaded cell is asked for less.
+/* session_window.c - an overloaded cell is asked for less.
  *
  * It refuses calls with THROTTLED. They wait with those that were not sent yet, and
  * after a moment go out again, until their deadline. As TCP does with a network, a

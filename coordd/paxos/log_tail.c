@@ -1,5 +1,5 @@
-/* log.c - see log.h. */
-#include "coordd/paxos/log.h"
+/* log_tail.c - see log_tail.h. */
+#include "coordd/paxos/log_tail.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-/* log.c - what a running replica does with log.db: commit, read, move the -wal
+/* log_db.c - what a running replica does with log.db: commit, read, move the -wal
  * and delete what lies below the floor. Invariants: internal.h. */
 #include <string.h>
 

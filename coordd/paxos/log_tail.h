@@ -1,4 +1,4 @@
-/* log.h - the part of the log that is in memory: contiguous slots, the newest.
+/* log_tail.h - the part of the log that is in memory: contiguous slots, the newest.
  *
  * Invariant: entries first..last are all there; older ones are in the storage
  * only. What is not yet chosen is always in memory. */

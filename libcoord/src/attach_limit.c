@@ -1,4 +1,4 @@
-/* turn.c - how many sessions of a client open or attach at the same time.
+/* attach_limit.c - how many sessions of a client open or attach at the same time.
  *
  * When a leader dies, all sessions of a client look for the next one. Thousands of
  * streams at once are served so late that the sessions give each other up and begin
