@@ -67,22 +67,23 @@ int child_code(int status)
     return WIFSIGNALED(status) ? CODE_SIGNAL + WTERMSIG(status) : WEXITSTATUS(status);
 }
 
-/* nohup, and shells in what they run in the background, ignore these for all that follows. */
-static bool is_to_be_ignored(int number)
+void child_reap_others(pid_t kept)
 {
-    struct sigaction now;
-    return (number == SIGHUP || number == SIGINT) && sigaction(number, NULL, &now) == 0 &&
-           now.sa_handler == SIG_IGN;
+    for (;;) {
+        siginfo_t info = {.si_pid = 0};
+        if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid == 0 ||
+            info.si_pid == kept)
+            return;
+        waitpid(info.si_pid, NULL, 0);
+    }
 }
 
 /* On a terminal, who is stopped by Ctrl-Z would stay so: the shell that could go on
  * with it does not know its group. */
-_Noreturn static void become(char **argv, bool has_terminal)
+_Noreturn static void become(char **argv, bool has_terminal, const sigset_t *ignored)
 {
-    struct sigaction by_default = {.sa_handler = SIG_DFL};
-    for (int number = 1; number <= SIGRTMAX; number++)
-        if (!is_to_be_ignored(number))
-            (void)sigaction(number, &by_default, NULL); /* some cannot be set, and need not */
+    for (int number = 1; number <= SIGRTMAX; number++) /* fails for KILL and STOP */
+        (void)signal(number, sigismember(ignored, number) == 1 ? SIG_IGN : SIG_DFL);
     if (has_terminal)
         signal(SIGTSTP, SIG_IGN);
     sigset_t none;
@@ -112,11 +113,11 @@ static void end_the_rest(void)
 
 /* The first process of a PID namespace: signals from inside that it does not
  * handle pass it by, so it may share the command's group. */
-_Noreturn static void be_init(char **argv, bool has_terminal)
+_Noreturn static void be_init(char **argv, bool has_terminal, const sigset_t *ignored)
 {
     pid_t command = fork();
     if (command == 0)
-        become(argv, has_terminal);
+        become(argv, has_terminal, ignored);
     close_range(STDERR_FILENO + 1, UINT_MAX, 0);
     int status = 0;
     pid_t ended = command < 0 ? -1 : 0;
@@ -132,7 +133,8 @@ void child_go(int go)
         return; /* it is dead already */
 }
 
-pid_t child_start(char **argv, bool is_contained, bool has_terminal, int *ret_go)
+pid_t child_start(char **argv, bool is_contained, bool has_terminal, const sigset_t *ignored,
+                  int *ret_go)
 {
     int life[2]; /* we have the writing end for as long as we live */
     if (pipe2(life, O_CLOEXEC) != 0)
@@ -158,6 +160,6 @@ pid_t child_start(char **argv, bool is_contained, bool has_terminal, int *ret_go
     if (has_terminal) /* SIGTTOU is ignored here */
         tcsetpgrp(STDIN_FILENO, getpgrp());
     if (is_contained)
-        be_init(argv, has_terminal);
-    become(argv, has_terminal);
+        be_init(argv, has_terminal, ignored);
+    become(argv, has_terminal, ignored);
 }

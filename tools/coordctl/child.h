@@ -7,6 +7,7 @@
 #ifndef COORDCTL_CHILD_H
 #define COORDCTL_CHILD_H
 
+#include <signal.h>
 #include <stdbool.h>
 #include <sys/types.h>
 
@@ -22,9 +23,14 @@ int child_contain(void);
 
 /* Forks: only for a process with a single thread. With has_terminal the child's
  * group gets the foreground, and Ctrl-Z does nothing to it. Returns its pid, which is also its
- * group's, or minus an errno. It waits until child_go, and dies if we do before. */
-pid_t child_start(char **argv, bool is_contained, bool has_terminal, int *ret_go);
+ * group's, or minus an errno. It waits until child_go, and dies if we do before. The command
+ * starts with the signals of `ignored` ignored and none blocked. */
+pid_t child_start(char **argv, bool is_contained, bool has_terminal, const sigset_t *ignored,
+                  int *ret_go);
 void child_go(int go);
+
+/* Reaps exited children until there is none, or `kept` is the next. */
+void child_reap_others(pid_t kept);
 
 /* What a shell makes of a status of waitpid. */
 int child_code(int status);

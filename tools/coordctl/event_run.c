@@ -79,13 +79,8 @@ static int spawn(pid_t *ret, const char *command, int input, char **environment)
     char *const argv[] = {shell, dash_c, text, NULL};
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attributes;
-    sigset_t none, usual;
+    sigset_t none;
     sigemptyset(&none);
-    sigfillset(&usual);
-    if (signals_is_ignored(SIGINT))
-        sigdelset(&usual, SIGINT);
-    if (signals_is_ignored(SIGHUP))
-        sigdelset(&usual, SIGHUP);
     posix_spawn_file_actions_init(&actions);
     posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
     posix_spawnattr_init(&attributes);
@@ -93,7 +88,7 @@ static int spawn(pid_t *ret, const char *command, int input, char **environment)
                                               POSIX_SPAWN_SETSIGDEF);
     posix_spawnattr_setpgroup(&attributes, 0);
     posix_spawnattr_setsigmask(&attributes, &none);
-    posix_spawnattr_setsigdefault(&attributes, &usual);
+    signals_set_spawn_defaults(&attributes);
     int error = posix_spawn(ret, "/bin/sh", &actions, &attributes, argv, environment);
     posix_spawnattr_destroy(&attributes);
     posix_spawn_file_actions_destroy(&actions);
@@ -105,11 +100,13 @@ static int wait_for(pid_t pid, bool *told)
 {
     int status;
     while (waitpid(pid, &status, WNOHANG) == 0) {
-        int taken = signals_wait(-1);
-        if (!signals_is_end(taken))
-            continue;
-        *told = true;
-        kill(-pid, taken);
+        child_reap_others(pid);
+        int taken = signals_wait_to_forward(-1);
+        *told = *told || signals_is_end(taken);
+        if (taken != 0)
+            kill(-pid, taken);
+        if (signals_is_end(taken)) /* a command that reads the terminal is stopped */
+            kill(-pid, SIGCONT);
     }
     return child_code(status);
 }

@@ -14,8 +14,8 @@ struct event_words {
     size_t value_length;
 };
 
-/* Runs `sh -c command` to its end, in a group of its own; needs signals_hold. INT, TERM
- * and HUP are passed on, and *told says that there was one. Returns what a shell would
+/* Runs `sh -c command` to its end, in a group of its own; needs signals_hold. Signals are
+ * forwarded; *told is set after INT, TERM or HUP. Returns what a shell would
  * make of its end; what went wrong before that was said. */
 int event_run(const char *command, const struct event_words *event, bool *told);
 

@@ -15,6 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "tools/coordctl/child.h"
 #include "tools/coordctl/group.h"
 #include "tools/coordctl/memory.h"
 #include "tools/coordctl/nested.h"
@@ -22,7 +23,7 @@
 
 enum {
     NUMBER_BYTES = 24,
-    FLAGS_BYTES = 3,
+    FLAGS_BYTES = 4,
     CLEAR_POLL_MS = 5,
     CLEAR_MS_MAX = 100, /* at a time */
 };
@@ -58,19 +59,14 @@ static int spawn(struct guard *g, int orders, int report, char **argv, char **en
     posix_spawnattr_t attributes;
     posix_spawn_file_actions_init(&actions);
     posix_spawnattr_init(&attributes);
-    sigset_t none, usual;
-    sigemptyset(&none);
-    sigfillset(&usual);
-    if (signals_is_ignored(SIGINT))
-        sigdelset(&usual, SIGINT);
-    if (signals_is_ignored(SIGHUP))
-        sigdelset(&usual, SIGHUP);
+    sigset_t all; /* blocked until the guardian is ready to forward them */
+    sigfillset(&all);
     short apart = g->has_terminal ? POSIX_SPAWN_SETPGROUP : POSIX_SPAWN_SETSID;
     posix_spawnattr_setflags(&attributes,
                              (short)(apart | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF));
     posix_spawnattr_setpgroup(&attributes, 0);
-    posix_spawnattr_setsigmask(&attributes, &none);
-    posix_spawnattr_setsigdefault(&attributes, &usual);
+    posix_spawnattr_setsigmask(&attributes, &all);
+    signals_set_spawn_defaults(&attributes);
     /* Onto itself: kept open in the guardian, and in nobody else. */
     posix_spawn_file_actions_adddup2(&actions, orders, orders);
     posix_spawn_file_actions_adddup2(&actions, report, report);
@@ -92,6 +88,8 @@ static int spawn_with(struct guard *g, int orders, int report, char **argv, bool
         flags[flags_count++] = GUARDIAN_TERMINAL;
     if (contain)
         flags[flags_count++] = GUARDIAN_CONTAIN;
+    if (signals_was_ignored(SIGCHLD))
+        flags[flags_count++] = GUARDIAN_NO_CHLD;
 
     while (argv[count] != NULL)
         count++;
@@ -189,6 +187,7 @@ bool guard_ended(struct guard *guard, struct guard_end *ret)
 {
     int status;
     if (!guard->over) {
+        child_reap_others(guard->pid);
         if (waitpid(guard->pid, &status, WNOHANG) != guard->pid)
             return false;
         guard->over = true;

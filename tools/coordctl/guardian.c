@@ -18,6 +18,7 @@
 #include "tools/coordctl/child.h"
 #include "tools/coordctl/group.h"
 #include "tools/coordctl/nested.h"
+#include "tools/coordctl/signals.h"
 #include "tools/coordctl/units.h"
 
 enum {
@@ -29,6 +30,7 @@ enum {
 
 struct guardian {
     int orders, report, signals, alarm;
+    sigset_t ignored; /* when coordctl started */
     timer_t own_end;
     struct guard_order order;
     pid_t child;     /* also its group */
@@ -123,10 +125,7 @@ static void see_end(struct guardian *g, int64_t now)
         g->rest_ns = now + (int64_t)CHILD_REST_MS * NS_PER_MS;
         g->ended = true;
     }
-    if (g->ended) { /* orphans come to us */
-        while (waitpid(-1, NULL, WNOHANG) > 0)
-            continue;
-    }
+    child_reap_others(g->ended ? 0 : g->child); /* orphans of the command */
 }
 
 static bool is_over(struct guardian *g)
@@ -183,14 +182,14 @@ static bool arm(struct guardian *g)
     sigset_t taken;
     sigemptyset(&taken);
     sigaddset(&taken, SIGCHLD);
-    sigaddset(&taken, SIGTERM);
-    sigaddset(&taken, SIGINT);
-    sigaddset(&taken, SIGHUP);
-    sigaddset(&taken, SIGQUIT);
+    signals_get_ignored(&g->ignored);
+    signals_add_forwarded(&taken, &g->ignored);
+    const int unwanted[] = {SIGPIPE, SIGTTOU, SIGTTIN, SIGTSTP};
+    for (size_t i = 0; i < sizeof(unwanted) / sizeof(unwanted[0]); i++) {
+        signal(unwanted[i], SIG_IGN);
+        sigdelset(&taken, unwanted[i]);
+    }
     sigprocmask(SIG_SETMASK, &taken, NULL);
-    const int ignored[] = {SIGPIPE, SIGTTOU, SIGTTIN, SIGTSTP};
-    for (size_t i = 0; i < sizeof(ignored) / sizeof(ignored[0]); i++)
-        signal(ignored[i], SIG_IGN);
 
     g->signals = signalfd(-1, &taken, SFD_CLOEXEC | SFD_NONBLOCK);
     g->alarm = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
@@ -225,8 +224,10 @@ _Noreturn void guardian_run(char **argv)
         say(&g, GUARD_REPORT_NO_NAMESPACE);
         is_contained = false;
     }
+    if (strchr(argv[4], GUARDIAN_NO_CHLD) != NULL)
+        sigaddset(&g.ignored, SIGCHLD);
     int go;
-    g.child = child_start(argv + GUARDIAN_ARGUMENTS, is_contained, has_terminal, &go);
+    g.child = child_start(argv + GUARDIAN_ARGUMENTS, is_contained, has_terminal, &g.ignored, &go);
     if (g.child < 0) {
         fprintf(stderr, "coordctl: %s: %s\n", argv[GUARDIAN_ARGUMENTS], strerror(-g.child));
         _exit(CODE_NOT_EXECUTABLE);

@@ -21,6 +21,7 @@
 #define GUARDIAN_ARGUMENT "--guard"
 #define GUARDIAN_TERMINAL 't' /* give the foreground to the command */
 #define GUARDIAN_CONTAIN  'c' /* in a PID namespace */
+#define GUARDIAN_NO_CHLD  'i' /* the command ignores SIGCHLD; other signals are inherited */
 enum { GUARDIAN_ARGUMENTS = 5 };
 
 /* Much smaller than PIPE_BUF, so written and read as a whole. Times are of

@@ -166,10 +166,10 @@ static int keep_with_child(const struct cell *cell, const struct holding *h,
     }
     struct guard_end end;
     while (!guard_ended(&guard, &end)) {
-        int taken = signals_wait(cell->ttl_ms / ORDER_PART);
+        int taken = signals_wait_to_forward(cell->ttl_ms / ORDER_PART);
         look(cell, b);
         order = order_of(cell, b);
-        order.signal_number = signals_is_end(taken) ? taken : 0;
+        order.signal_number = taken;
         guard_order(&guard, &order);
     }
     return end.lost ? lost(cell, h->path, b) : end.code;

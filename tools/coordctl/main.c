@@ -108,6 +108,8 @@ static int run(const struct command *c, struct arguments *a)
 
     if (c->holds)
         signals_hold();
+    if (a->child != NULL || a->exec != NULL)
+        signals_hold_for_command();
     struct cell cell;
     cell_init(&cell, a);
     int code = c->run(&cell, a);

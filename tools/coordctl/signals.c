@@ -5,12 +5,14 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 /* Written once, before there is a second thread. */
 static pthread_t main_thread;
-static sigset_t held;
+static sigset_t held, ignored_at_start;
 static bool holding;
 
 /* The thread that takes them while the main one cannot. */
@@ -21,21 +23,58 @@ static struct {
     atomic_bool over;
 } ender;
 
-bool signals_is_ignored(int number)
+void signals_get_ignored(sigset_t *ret)
 {
     struct sigaction now;
-    return sigaction(number, NULL, &now) == 0 && now.sa_handler == SIG_IGN;
+    sigemptyset(ret);
+    for (int number = 1; number <= SIGRTMAX; number++)
+        if (sigaction(number, NULL, &now) == 0 && now.sa_handler == SIG_IGN)
+            sigaddset(ret, number);
+}
+
+bool signals_was_ignored(int number)
+{
+    return sigismember(&ignored_at_start, number) == 1;
+}
+
+/* Faults concern this process. So does job control: a stopped command would keep the lock, and
+ * the shell, which does not know its process group, could not continue it. */
+static bool is_forwarded(int number)
+{
+    static const int own[] = {SIGKILL, SIGCHLD, SIGSEGV, SIGBUS,  SIGFPE,  SIGILL,
+                              SIGTRAP, SIGSYS,  SIGSTOP, SIGTSTP, SIGTTIN, SIGTTOU};
+    for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++)
+        if (number == own[i])
+            return false;
+    return true;
+}
+
+void signals_add_forwarded(sigset_t *set, const sigset_t *ignored)
+{
+    for (int number = 1; number <= SIGRTMAX; number++)
+        if (is_forwarded(number) && sigismember(ignored, number) != 1)
+            sigaddset(set, number);
+}
+
+void signals_set_spawn_defaults(posix_spawnattr_t *attributes)
+{
+    sigset_t reset;
+    /* sigfillset omits glibc's two internal signals, which posix_spawn would leave ignored. */
+    memset(&reset, 0xff, sizeof(reset));
+    for (int number = 1; number <= SIGRTMAX; number++)
+        if (signals_was_ignored(number))
+            sigdelset(&reset, number);
+    posix_spawnattr_setsigdefault(attributes, &reset);
 }
 
 void signals_hold(void)
 {
-    /* While it is ignored the kernel does not keep how a child ended. */
+    signals_get_ignored(&ignored_at_start);
+    /* While CHLD is ignored, the kernel discards the exit status of children. */
     signal(SIGCHLD, SIG_DFL);
     sigemptyset(&held);
-    if (!signals_is_ignored(SIGINT))
-        sigaddset(&held, SIGINT);
-    if (!signals_is_ignored(SIGHUP)) /* one that is held would be kept for us, though ignored */
-        sigaddset(&held, SIGHUP);
+    sigaddset(&held, SIGINT);
+    sigaddset(&held, SIGHUP);
     sigaddset(&held, SIGTERM);
     sigaddset(&held, SIGCHLD);
     sigaddset(&held, SIGUSR1); /* our own, to wake */
@@ -44,13 +83,19 @@ void signals_hold(void)
     holding = true;
 }
 
+void signals_hold_for_command(void)
+{
+    signals_add_forwarded(&held, &ignored_at_start);
+    pthread_sigmask(SIG_BLOCK, &held, NULL);
+}
+
 /* What it takes ends us, so nothing is lost with it: all else waits for the main thread.
  * SIGUSR1 wakes it to look whether it is over. */
 static void *end_when_told(void *context)
 {
     (void)context;
     while (!atomic_load(&ender.over)) {
-        if (!signals_is_end(sigwaitinfo(&held, NULL)))
+        if (!signals_is_end(signals_wait(-1)))
             continue;
         if (ender.code != 0)
             fputs("coordctl: told to end before the cell had answered\n", stderr);
@@ -78,12 +123,40 @@ void signals_end_no_more(void)
     ender.runs = false;
 }
 
-int signals_wait(int64_t timeout_ms)
+int signals_wait_to_forward(int64_t timeout_ms)
 {
+    siginfo_t info;
     struct timespec timeout = {.tv_sec = (time_t)(timeout_ms / 1000),
                                .tv_nsec = (long)(timeout_ms % 1000) * 1000000};
-    int taken = timeout_ms < 0 ? sigwaitinfo(&held, NULL) : sigtimedwait(&held, NULL, &timeout);
-    return taken < 0 || taken == SIGUSR1 ? 0 : taken;
+    int taken = timeout_ms < 0 ? sigwaitinfo(&held, &info) : sigtimedwait(&held, &info, &timeout);
+    if (taken < 0 || taken == SIGCHLD)
+        return 0;
+    if (signals_was_ignored(taken)) /* a blocked signal is queued even if it is ignored */
+        return 0;
+    bool is_own = (taken == SIGUSR1 || taken == SIGPIPE) && info.si_pid == getpid();
+    return is_own ? 0 : taken;
+}
+
+static void take_default_action(int number)
+{
+    sigset_t one;
+    sigemptyset(&one);
+    sigaddset(&one, number);
+    pthread_sigmask(SIG_UNBLOCK, &one, NULL);
+    raise(number);
+    pthread_sigmask(SIG_BLOCK, &one, NULL);
+}
+
+int signals_wait(int64_t timeout_ms)
+{
+    int taken = signals_wait_to_forward(timeout_ms);
+    while (waitpid(-1, NULL, WNOHANG) > 0) /* process 1 of a container inherits orphans */
+        continue;
+    if (signals_is_end(taken))
+        return taken;
+    if (taken != 0 && taken != SIGUSR1)
+        take_default_action(taken);
+    return 0;
 }
 
 void signals_wake(void)

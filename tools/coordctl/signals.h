@@ -6,15 +6,24 @@
 #define COORDCTL_SIGNALS_H
 
 #include <signal.h>
+#include <spawn.h>
 #include <stdbool.h>
 #include <stdint.h>
 
-/* From now on INT, TERM, HUP and CHLD wait until signals_wait takes them; but INT and HUP are
- * ignored if they were when we were started, as by nohup or in the background of a script. */
+/* Blocks INT, TERM, HUP and CHLD until signals_wait takes them. A signal that was ignored at
+ * startup (nohup, `&` in a script) stays ignored. */
 void signals_hold(void);
+/* After signals_hold, if a command will be run: also blocks every signal that can be forwarded. */
+void signals_hold_for_command(void);
 
-/* Whether it is; commands that we start are to ignore it, too. */
-bool signals_is_ignored(int number);
+/* The signals that this process ignores now. */
+void signals_get_ignored(sigset_t *ret);
+/* Whether the signal was ignored before signals_hold. */
+bool signals_was_ignored(int number);
+/* Adds the signals that are forwarded to a command, except the ignored ones. */
+void signals_add_forwarded(sigset_t *set, const sigset_t *ignored);
+/* For POSIX_SPAWN_SETSIGDEF: resets every signal that was not ignored at startup. */
+void signals_set_spawn_defaults(posix_spawnattr_t *attributes);
 
 /* While the main thread is in calls that do not look for signals, and we have nothing to give
  * back yet: what asks us to end does so at once, with this code. Does nothing unless
@@ -23,8 +32,11 @@ void signals_end_with(int code);
 /* They wait for signals_wait again; one that comes now ends us here or is taken there. */
 void signals_end_no_more(void);
 
-/* The next of them, or 0: woken, or timeout_ms (-1: for ever) went by. */
+/* While no command runs. Returns INT, TERM or HUP, or 0 after a wake-up or timeout_ms (-1: no
+ * timeout). Other signals have their default action, and exited children are reaped. */
 int signals_wait(int64_t timeout_ms);
+/* While a command runs. Returns a signal to forward, or 0, also when a child has exited. */
+int signals_wait_to_forward(int64_t timeout_ms);
 
 /* End the wait of the main thread, or its next one. From any thread; does nothing
  * unless signals_hold was called. */
