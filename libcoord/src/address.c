@@ -136,31 +136,38 @@ bool address_list_add(struct address_list *l, const char *text)
     return true;
 }
 
+/* Moves *at to the next endpoint and returns its length. A socket path may contain spaces. */
+static size_t next_endpoint(const char **at)
+{
+    static const char separators[] = ", \t\r\n";
+    *at += strspn(*at, separators);
+    bool is_socket = strncmp(*at, "unix:", 5) == 0 || strncmp(*at, "unix-abstract:", 14) == 0;
+    size_t length = strcspn(*at, is_socket ? ",\r\n" : separators);
+    while (length > 0 && strchr(separators, (*at)[length - 1]) != NULL)
+        length--;
+    return length;
+}
+
+_Static_assert(CLIENT_SESSION_ADDRESS_BYTES_MAX == 255 && CLIENT_SESSION_ENDPOINTS_MAX == 16,
+               "the messages below name these limits");
+
 const char *address_list_parse(const char *text, struct address_list *ret)
 {
     struct address_list list = {.count = 0};
-    while (true) {
-        text += strspn(text, " \t");
-        size_t length = strcspn(text, ",");
-        const char *next = text + length;
-        while (length > 0 && (text[length - 1] == ' ' || text[length - 1] == '\t'))
-            length--;
+    for (size_t length; (length = next_endpoint(&text)) > 0; text += length) {
         char one[CLIENT_SESSION_ADDRESS_BYTES_MAX + 1];
         struct address ignored;
-        if (length == 0)
-            return "one is empty";
         if (length >= sizeof one)
-            return "one is too long";
+            return "an endpoint is longer than 255 bytes";
         memcpy(one, text, length);
         one[length] = '\0';
         if (!address_parse_endpoint(one, &ignored))
-            return "one is not host:port";
+            return "an endpoint is not host:port, [address]:port or unix:/path";
         if (!address_list_add(&list, one))
-            return "too many";
-        if (*next == '\0')
-            break;
-        text = next + 1;
+            return "too many endpoints; the limit is 16";
     }
+    if (list.count == 0)
+        return "the list is empty";
     *ret = list;
     return NULL;
 }

@@ -24,7 +24,7 @@ struct address_list {
 };
 /* False if it is full; an address that is there already is not added again. */
 bool address_list_add(struct address_list *l, const char *text);
-/* "a:1,b:2"; NULL, or what is wrong with it, a constant. */
+/* Commas and white space separate endpoints. Returns NULL, or a constant error message. */
 const char *address_list_parse(const char *text, struct address_list *ret);
 
 #endif

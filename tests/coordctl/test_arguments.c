@@ -113,7 +113,7 @@ static void test_arguments__an_option_in_the_place_of_a_value_is_known(void)
     struct arguments a;
     CU_ASSERT_TRUE(parse(&l, "coordctl put /a -p", &a));
     CU_ASSERT_PTR_NOT_NULL_FATAL(a.instead);
-    CU_ASSERT_STRING_EQUAL(a.instead, "parents");
+    CU_ASSERT_STRING_EQUAL(a.instead, "-p");
     CU_ASSERT_TRUE(parse(&l, "coordctl put -p /a", &a));
     CU_ASSERT_PTR_NULL(a.instead);
     CU_ASSERT_TRUE(parse(&l, "coordctl put /a -p v", &a));

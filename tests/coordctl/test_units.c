@@ -64,14 +64,15 @@ static void test_units__numbers_go_up_to_the_last(void)
 
 static void test_units__endpoints_are_host_and_port_or_a_socket(void)
 {
-    static const char *const good[] = {"127.0.0.1:7400", "localhost:1,localhost:65535",
-                                       "[::1]:7400", "unix:/run/coord.sock", "a:1,[::1]:2,unix:/x"};
+    static const char *const good[] = {"127.0.0.1:7400",      "localhost:1,localhost:65535",
+                                       "[::1]:7400",          "unix:/run/coord.sock",
+                                       "a:1,[::1]:2,unix:/x", " ,a:1,, b:2\tc:3\r\nunix:/a b ,\n"};
     for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++)
         CU_ASSERT_PTR_NULL(units_check_endpoints(good[i]));
 
-    static const char *const bad[] = {
-        "",     ",",        "a",        "a:",   ":1",     "a:0",  "a:65536", "a:b", "a:1,",
-        ",a:1", "a:1,,b:2", "::1:7400", "[]:1", "unix:x", "a:1 ", "a:1 b:2", "a:-1"};
+    static const char *const bad[] = {"",     ",",       "a",    "a:",    ":1",
+                                      "a:0",  "a:65536", "a:b",  " \n",   "::1:7400",
+                                      "[]:1", "unix:x",  "a: 1", "a b:2", "a:-1"};
     CU_ASSERT_STRING_EQUAL(units_check_endpoints("http://a:1"),
                            "an endpoint is no URL: wanted host:port");
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)

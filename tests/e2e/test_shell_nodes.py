@@ -325,7 +325,7 @@ class ShellNodes(unittest.TestCase):
         for value in ("-p", "--parents", "--version", "-ojson", "-h", "--help"):
             with self.subTest(value):
                 self.assertEqual(self.cell.ctl("put", "/options", value).returncode,
-                                 2 if value in ("-h", "--help") else 1)
+                                 2 if value in ("-h", "--help", "--version") else 1)
                 self.assertEqual(self.cell.ok("get", "/options"), "old\n")
                 self.cell.ok("put", "/options", "--", value)
                 self.assertEqual(self.cell.ok("get", "/options"), value + "\n")

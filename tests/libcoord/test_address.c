@@ -60,7 +60,11 @@ static void test_address__lists_are_parted_at_commas(void)
     CU_ASSERT_STRING_EQUAL(l.list[1], "b:2");
     CU_ASSERT_PTR_NULL(address_list_parse("a:1,a:1", &l));
     CU_ASSERT_EQUAL(l.count, 1);
-    static const char *const wrong[] = {"", ",", "a:1,", ",a:1", "a:1,,b:2", "a:1;b:2", "a:1 b:2"};
+    CU_ASSERT_PTR_NULL(address_list_parse(" ,a:1,, b:2\tc:3\r\nunix:/a b ,\n", &l));
+    CU_ASSERT_EQUAL(l.count, 4);
+    CU_ASSERT_STRING_EQUAL(l.list[2], "c:3");
+    CU_ASSERT_STRING_EQUAL(l.list[3], "unix:/a b");
+    static const char *const wrong[] = {"", ",", " \n", "a:1;b:2", "a: 1", "a b:2"};
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
         CU_ASSERT_PTR_NOT_NULL(address_list_parse(wrong[i], &l));
     char many[400] = "a:1";

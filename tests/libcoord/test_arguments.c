@@ -30,7 +30,7 @@ static void test_arguments__of_a_client(void)
     REFUSED(coord_client_open(NULL, NULL, &none), "endpoints");
     REFUSED(coord_client_open("", NULL, &none), "endpoints");
     REFUSED(coord_client_open("nonsense", NULL, &none), "endpoints");
-    REFUSED(coord_client_open("a:1,", NULL, &none), "endpoints");
+    REFUSED(coord_client_open(" ,", NULL, &none), "endpoints");
     REFUSED(coord_client_open("a:1", NULL, NULL), "ret_client");
     o.size = 3;
     REFUSED(coord_client_open("a:1", &o, &none), "size");

@@ -23,6 +23,7 @@ add_library(coordctl_parts STATIC
     signals.c
     standing.c
     status.c
+    text.c
     txn.c
     txn_script.c
     units.c

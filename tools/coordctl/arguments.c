@@ -220,17 +220,15 @@ enum { FOUND_OPERAND = 1 };
 static bool parse_options(struct arguments *a, uint32_t takes, const char *prefix, int argc,
                           char **argv, char *why)
 {
-    int before = 0;
     struct getopt_form form;
     describe(takes, prefix, &form);
     opterr = 0;
     optind = 0; /* a GNU extension: forget the last run altogether */
     for (;;) {
+        int word = optind;
         int found = getopt_long(argc, argv, form.letters, form.names, NULL);
         if (found == -1)
             return true;
-        bool follows = before == FOUND_OPERAND && a->operands_count == 1;
-        before = found;
         if (found == FOUND_OPERAND) {
             take_operand(a, optarg);
             continue;
@@ -245,8 +243,8 @@ static bool parse_options(struct arguments *a, uint32_t takes, const char *prefi
         }
         if (!take_option(a, row, optarg, why))
             return false;
-        if (follows)
-            a->instead = row->name;
+        if (a->operands_count == 1 && optind <= word + 1) /* two words cannot be one value */
+            a->instead = argv[word];
     }
 }
 
@@ -287,6 +285,16 @@ static bool check_together(const struct arguments_form *form, const struct argum
     return true;
 }
 
+/* After getopt: "--" and "-- -" may be values from a variable. */
+static void note_dashes(struct arguments *a, int argc, char **argv)
+{
+    const char *last = argv[argc - 1];
+    if (a->operands_count == 2 && optind < argc && strcmp(last, "-") == 0)
+        a->instead = last;
+    if (a->operands_count == 1 && strcmp(last, "--") == 0)
+        a->instead = last;
+}
+
 bool arguments_parse(struct arguments *a, const struct arguments_form *form, int argc, char **argv,
                      char why[ARGUMENTS_WHY_BYTES])
 {
@@ -305,7 +313,8 @@ bool arguments_parse(struct arguments *a, const struct arguments_form *form, int
         return false;
     for (int i = optind; i < argc; i++)
         take_operand(a, argv[i]);
-    if (a->help)
+    note_dashes(a, argc, argv);
+    if (a->help || a->version)
         return true;
 
     uint32_t count = a->operands_count;

@@ -72,8 +72,7 @@ struct arguments {
     const char *operands[ARGUMENTS_OPERANDS_MAX];
     uint32_t operands_count;
     const char *too_many; /* the first for which there was no room, or NULL */
-    /* An option where a second operand could have stood, and none does: "put /a -p" may
-     * mean a value. Else NULL. */
+    /* A word after PATH that may have been meant as the value, as in "put /a -p"; else NULL. */
     const char *instead;
     char **child; /* what stands behind --, NULL-terminated; NULL if there is no -- */
 };

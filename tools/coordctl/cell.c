@@ -14,7 +14,7 @@
 #include "tools/coordctl/command.h"
 #include "tools/coordctl/signals.h"
 #include "tools/coordctl/standing.h"
-#include "tools/coordctl/units.h"
+#include "tools/coordctl/text.h"
 
 /* Ending a session is a courtesy: without an answer it ends with its lease. */
 enum { CLOSE_MS_MAX = 2000 };
@@ -62,16 +62,6 @@ int cell_exit_code(coord_error error)
     }
 }
 
-/* What was given to us may be anything; a terminal is not to obey it. */
-static void print_printable(const char *text)
-{
-    bool is_text = units_is_text(text, strlen(text));
-    for (const uint8_t *at = (const uint8_t *)text; *at != '\0'; at++) {
-        bool is_control = *at < ' ' || *at == 0x7f;
-        fputc(is_control || (*at >= 0x80 && !is_text) ? '?' : *at, stderr);
-    }
-}
-
 /* The library and the servers name their own arguments: whoever types a command knows
  * others. What is said of the path is said of the subject. */
 static const char *in_our_words(const char *subject, const char *detail, const char **ret_argument)
@@ -100,14 +90,13 @@ static void print_reason(const char *subject, const char *text, const char *deta
 {
     const char *argument;
     detail = in_our_words(subject, detail, &argument);
-    if (strstr(text, detail) != NULL) { /* it is empty, or says nothing more */
-        fputs(text, stderr);
-        return;
-    }
-    bool is_more = strstr(detail, text) != NULL;
-    fprintf(stderr, "%s%s%s", is_more ? "" : text, is_more ? "" : " (", argument);
-    print_printable(detail);
-    fputs(is_more ? "" : ")", stderr);
+    const char *colon = subject[0] != '\0' ? ": " : "";
+    if (strstr(text, detail) != NULL) /* the detail adds nothing */
+        text_message("%s%s%s", subject, colon, text);
+    else if (strstr(detail, text) != NULL)
+        text_message("%s%s%s%s", subject, colon, argument, detail);
+    else
+        text_message("%s%s%s (%s%s)", subject, colon, text, argument, detail);
 }
 
 /* Why the cell gave no answer, as far as its servers tell. If none was ever reached, that
@@ -119,11 +108,11 @@ static void print_standing(const struct cell *cell)
     if (cell->client == NULL)
         return;
     if (coord_status_get(cell->client, LOOK_MS_MAX, &status) != COORD_OK) {
-        fputs("coordctl: none of its servers can be reached\n", stderr);
+        text_message("none of its servers can be reached");
         return;
     }
     standing_text(status, standing);
-    fprintf(stderr, "coordctl: %s\n", standing);
+    text_message("%s", standing);
     coord_status_free(status);
 }
 
@@ -131,11 +120,7 @@ int cell_refused_with(const struct cell *cell, const char *subject, coord_error 
                       const char *detail)
 {
     int code = cell_exit_code(error);
-    fputs("coordctl: ", stderr);
-    print_printable(subject);
-    fputs(subject[0] != '\0' ? ": " : "", stderr);
     print_reason(subject, coord_error_text(error), detail);
-    fputc('\n', stderr);
     if (code == EXIT_UNREACHABLE)
         print_standing(cell);
     return code;
@@ -227,9 +212,7 @@ static void *say_what_we_wait_for(void *context)
     while (result != 0 && errno == EINTR);
     if (result == 0)
         return NULL;
-    fputs("coordctl: still waiting for an answer from ", stderr);
-    print_printable(p->endpoints);
-    fputc('\n', stderr);
+    text_message("still waiting for an answer from %s", p->endpoints);
     return NULL;
 }
 

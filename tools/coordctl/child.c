@@ -15,6 +15,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "tools/coordctl/text.h"
+
 enum { REST_POLL_MS = 10, MAP_BYTES = 64 };
 
 static int write_file(const char *path, const char *text)
@@ -58,7 +60,7 @@ int child_contain(void)
     int error = contain();
     if (error == 0)
         return 0;
-    fprintf(stderr, "coordctl: PID namespace: %s\n", strerror(error));
+    text_message("PID namespace: %s", strerror(error));
     _exit(CODE_NOT_EXECUTABLE);
 }
 
@@ -91,7 +93,7 @@ _Noreturn static void become(char **argv, bool has_terminal, const sigset_t *ign
     sigprocmask(SIG_SETMASK, &none, NULL);
     execvp(argv[0], argv);
     int error = errno;
-    fprintf(stderr, "coordctl: %s: %s\n", argv[0], strerror(error));
+    text_message("%s: %s", argv[0], strerror(error));
     _exit(error == ENOENT ? CODE_NOT_FOUND : CODE_NOT_EXECUTABLE);
 }
 

@@ -16,12 +16,14 @@ _coordctl_options() { # of the command in $@
 # Into COMPREPLY, as they are typed: anybody can make nodes, and what stands in their names is
 # never looked at by the shell (as compgen -W would).
 _coordctl_paths() { # that begin with $1, which is as typed
-    local typed=${1//\\/} name
+    local typed name
+    # shellcheck disable=SC2162 # removes one level of backslashes
+    IFS= read typed <<<"$1"
     local folder=${typed%/*}
     [ -n "${COORD_ENDPOINTS-}" ] || return
     while IFS= read -r name; do
         [[ $folder/$name != "$typed"* ]] || COMPREPLY+=("$(printf %q "$folder/$name")")
-    done < <(coordctl --deadline 1s ls "${folder:-/}" 2>/dev/null)
+    done < <(coordctl --deadline 1s ls -o raw "${folder:-/}" 2>/dev/null)
 }
 
 _coordctl() {
@@ -29,9 +31,9 @@ _coordctl() {
     commands=$(_coordctl_commands)
     for ((i = 1; i < COMP_CWORD; i++)); do
         word=${COMP_WORDS[i]}
-        if [ -z "$command" ] && grep -qE "^$word( |$)" <<<"$commands"; then
+        if [ -z "$command" ] && cut -d ' ' -f 1 <<<"$commands" | grep -qxF -- "$word"; then
             command=$word
-        elif [ -n "$command" ] && grep -qx "$command $word" <<<"$commands"; then
+        elif [ -n "$command" ] && grep -qxF "$command $word" <<<"$commands"; then
             second=$word
         fi
     done
@@ -46,6 +48,7 @@ _coordctl() {
     elif [[ $current == /* ]]; then
         _coordctl_paths "$current"
     else
+        compopt -o filenames 2>/dev/null # readline quotes the file names
         mapfile -t COMPREPLY < <(compgen -f -- "$current")
     fi
 }

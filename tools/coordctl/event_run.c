@@ -17,6 +17,7 @@
 #include "tools/coordctl/child.h"
 #include "tools/coordctl/memory.h"
 #include "tools/coordctl/signals.h"
+#include "tools/coordctl/text.h"
 
 enum { VARIABLES_COUNT = 5, NUMBER_BYTES = 24 };
 static const char variables_prefix[] = "COORD_EVENT_";
@@ -123,7 +124,7 @@ int event_run(const char *command, const struct event_words *event, bool *told)
     if (input >= 0)
         close(input);
     if (error != 0) {
-        fprintf(stderr, "coordctl: /bin/sh: %s\n", strerror(error));
+        text_message("/bin/sh: %s", strerror(error));
         return CODE_NOT_EXECUTABLE;
     }
     return wait_for(pid, told);

@@ -14,6 +14,7 @@
 #include "tools/coordctl/memory.h"
 #include "tools/coordctl/output.h"
 #include "tools/coordctl/signals.h"
+#include "tools/coordctl/text.h"
 #include "tools/coordctl/units.h"
 
 enum { LOOK_AGAIN_MS = 50, NS_PER_MS = 1000000 };
@@ -62,11 +63,8 @@ static const coord_claim *one_that_stays(const coord_lock_listing *now)
 static void say_holders(const char *path, const char *how, const coord_lock_listing *page)
 {
     const coord_lock_info *lock = page != NULL ? &page->locks[0] : NULL;
-    for (size_t i = 0; lock != NULL && i < lock->holders_count; i++) {
-        printf("%s  %s  ", path, how);
-        locks_print_claimant(&lock->holders[i]);
-        printf(", generation %" PRIu64 "\n", lock->holders[i].generation);
-    }
+    for (size_t i = 0; lock != NULL && i < lock->holders_count; i++)
+        locks_print_holder(path, how, &lock->holders[i]);
     (void)output_flush();
 }
 
@@ -89,9 +87,9 @@ static void say_what_became(const struct arguments *a, const char *path,
     } else if (passed && is->holders_count > 0) {
         say_holders(path, "now held by ", now);
     } else if (passed && is->delay_left_ms > 0) {
-        printf("%s  now nobody's, for %" PRIu64 "ms of delay\n", path, is->delay_left_ms);
+        text_line("%s  now nobody's, for %" PRIu64 "ms of delay", path, is->delay_left_ms);
     } else if (passed) {
-        printf("%s  now free\n", path);
+        text_line("%s  now free", path);
     }
 }
 
@@ -115,10 +113,9 @@ static int await_passing(struct cell *cell, const struct arguments *a, const cha
     if (error == COORD_OK)
         say_what_became(a, path, before, now, stays == NULL);
     if (stays != NULL) {
-        fprintf(stderr,
-                "coordctl: %s: taken, but session %" PRIu64
-                " has not let go yet; its lease is the last that it keeps\n",
-                path, stays->session);
+        text_message("%s: taken, but session %" PRIu64
+                     " has not let go yet; its lease is the last that it keeps",
+                     path, stays->session);
         code = EXIT_REFUSED;
     }
     coord_lock_listing_free(now);
@@ -194,7 +191,7 @@ int force_resign(struct cell *cell, const struct arguments *a)
     const char *path = a->operands_count > 0 ? a->operands[0] : getenv("COORD_LOCK_PATH");
     const char *sequencer = a->if_sequencer;
     if (path == NULL || path[0] == '\0') {
-        fputs("coordctl: resign: PATH is missing, and COORD_LOCK_PATH is not set\n", stderr);
+        text_message("resign: PATH is missing, and COORD_LOCK_PATH is not set");
         return EXIT_USAGE;
     }
     if (a->operands_count == 0 && sequencer == NULL)
@@ -243,7 +240,7 @@ static void say_ended(const struct arguments *a, uint64_t id, const coord_sessio
         json_add_bool(object, "ended", ended);
         json_finish(object, false, stdout);
     } else if (ended) {
-        printf("session %" PRIu64 " (%s, pid %" PRIu32 ") has ended\n", id, was->host, was->pid);
+        text_line("session %" PRIu64 " (%s, pid %" PRIu32 ") has ended", id, was->host, was->pid);
     }
 }
 
@@ -254,7 +251,7 @@ static int kill_session(struct cell *cell, const struct arguments *a, uint64_t i
     coord_session_listing *was, *is = NULL;
     coord_error error = look_at_session(cell, id, &was);
     if (error == COORD_OK && was == NULL) {
-        fprintf(stderr, "coordctl: %s: there is none\n", subject);
+        text_message("%s: there is none", subject);
         return EXIT_REFUSED;
     }
     if (error == COORD_OK)
@@ -270,10 +267,8 @@ static int kill_session(struct cell *cell, const struct arguments *a, uint64_t i
     if (error == COORD_OK)
         say_ended(a, id, &was->sessions[0], is == NULL);
     if (is != NULL) {
-        fprintf(stderr,
-                "coordctl: %s: killed, but it has not ended yet; it does in %" PRIu64
-                "ms at the latest\n",
-                subject, is->sessions[0].lease_left_ms);
+        text_message("%s: killed, but it has not ended yet; it does in %" PRIu64 "ms at the latest",
+                     subject, is->sessions[0].lease_left_ms);
         code = EXIT_REFUSED;
     }
     coord_session_listing_free(is);
@@ -285,15 +280,14 @@ int force_session_kill(struct cell *cell, const struct arguments *a)
 {
     uint64_t id;
     if (!units_parse_u64(a->operands[0], &id) || id == 0) {
-        fprintf(stderr, "coordctl: session kill: ID '%.64s' is not a number from 1 on\n",
-                a->operands[0]);
+        text_message("session kill: ID '%.64s' is not a number from 1 on", a->operands[0]);
         return EXIT_USAGE;
     }
     int code = cell_need_session(cell);
     if (code != EXIT_DONE)
         return code;
     if (id == coord_session_id(cell->session)) {
-        fputs("coordctl: session kill: that is the session of this very command\n", stderr);
+        text_message("session kill: that is the session of this very command");
         return EXIT_REFUSED;
     }
     char *subject = memory_join("session ", a->operands[0], "");
@@ -342,7 +336,7 @@ int force_step_down(struct cell *cell, const struct arguments *a)
 {
     uint32_t before = 0, now = 0;
     if (a->to > UINT32_MAX) {
-        fputs("coordctl: step-down: --to: there is no such member\n", stderr);
+        text_message("step-down: --to: there is no such member");
         return EXIT_USAGE;
     }
     int code = cell_need_client(cell);

@@ -20,6 +20,7 @@
 #include "tools/coordctl/memory.h"
 #include "tools/coordctl/nested.h"
 #include "tools/coordctl/signals.h"
+#include "tools/coordctl/text.h"
 
 enum {
     NUMBER_BYTES = 24,
@@ -177,7 +178,7 @@ static void take_reports(struct guard *guard, int status)
         if (report == GUARD_REPORT_LOST)
             guard->end.lost = true;
         else if (report == GUARD_REPORT_NO_NAMESPACE)
-            fputs("coordctl: there was no PID namespace to be had, it ran without one\n", stderr);
+            text_message("there was no PID namespace to be had, it ran without one");
         else if (report > 0 && !WIFEXITED(status))
             guard->left = report;
     }

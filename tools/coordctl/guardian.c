@@ -19,6 +19,7 @@
 #include "tools/coordctl/group.h"
 #include "tools/coordctl/nested.h"
 #include "tools/coordctl/signals.h"
+#include "tools/coordctl/text.h"
 #include "tools/coordctl/units.h"
 
 enum {
@@ -229,7 +230,7 @@ _Noreturn void guardian_run(char **argv)
     int go;
     g.child = child_start(argv + GUARDIAN_ARGUMENTS, is_contained, has_terminal, &g.ignored, &go);
     if (g.child < 0) {
-        fprintf(stderr, "coordctl: %s: %s\n", argv[GUARDIAN_ARGUMENTS], strerror(-g.child));
+        text_message("%s: %s", argv[GUARDIAN_ARGUMENTS], strerror(-g.child));
         _exit(CODE_NOT_EXECUTABLE);
     }
     say(&g, g.child); /* first: if we are killed, coordctl ends the rest of its group */

@@ -12,6 +12,7 @@
 #include "tools/coordctl/guard.h"
 #include "tools/coordctl/output.h"
 #include "tools/coordctl/signals.h"
+#include "tools/coordctl/text.h"
 
 /* Of the lease: with less left than a sixth the command is asked to end, with less
  * than a twentieth it is killed, and with less than a fortieth the kernel ends the
@@ -53,16 +54,12 @@ static void say_who_holds(const struct cell *cell, const char *path)
         return;
     const coord_lock_info *lock = listing->count > 0 ? &listing->locks[0] : NULL;
     if (lock != NULL && lock->holders_count > 0)
-        fprintf(stderr,
-                "coordctl: waiting for session %" PRIu64 " (%s, pid %" PRIu32
-                ") to let go; %zu in line\n",
-                lock->holders[0].session, lock->holders[0].host, lock->holders[0].pid,
-                lock->waiters_count);
+        text_message("waiting for session %" PRIu64 " (%s, pid %" PRIu32 ") to let go; %zu in line",
+                     lock->holders[0].session, lock->holders[0].host, lock->holders[0].pid,
+                     lock->waiters_count);
     else if (lock != NULL && lock->delay_left_ms > 0)
-        fprintf(stderr,
-                "coordctl: waiting: its holder died, and chose a delay of which %" PRIu64
-                " ms are left\n",
-                lock->delay_left_ms);
+        text_message("waiting: its holder died, and chose a delay of which %" PRIu64 " ms are left",
+                     lock->delay_left_ms);
     coord_lock_listing_free(listing);
 }
 
@@ -95,17 +92,17 @@ static int not_acquired(const struct cell *cell, const char *path, const struct 
 {
     switch (w->error) {
     case COORD_ERR_CANCELLED:
-        fprintf(stderr, "coordctl: %s: told to end before it was acquired\n", path);
+        text_message("%s: told to end before it was acquired", path);
         return EXIT_NOT_ACQUIRED;
     case COORD_ERR_TIMEOUT:
     case COORD_ERR_LOCK_HELD:
-        fprintf(stderr, "coordctl: %s: not acquired, someone else holds it\n", path);
+        text_message("%s: not acquired, someone else holds it", path);
         return EXIT_NOT_ACQUIRED;
     case COORD_ERR_EXPIRED:
     case COORD_ERR_INSTANCE_GONE:
     case COORD_ERR_THROTTLED:
     case COORD_ERR_NOT_HELD: /* any more: taken by force before we had it */
-        fprintf(stderr, "coordctl: %s: not acquired: %s\n", path, coord_error_text(w->error));
+        text_message("%s: not acquired: %s", path, coord_error_text(w->error));
         return EXIT_NOT_ACQUIRED;
     default:
         return cell_refused_with(cell, path, w->error, w->detail);
@@ -138,10 +135,10 @@ static void look(const struct cell *cell, struct belief *b)
 
 static int lost(const struct cell *cell, const char *path, const struct belief *b)
 {
-    fprintf(stderr, "coordctl: %s: lost: %s\n", path,
-            b->killed                        ? "our session was killed"
-            : atomic_load(&cell->lock_taken) ? "it was taken by force"
-                                             : "the cell did not renew our lease in time");
+    text_message("%s: lost: %s", path,
+                 b->killed                        ? "our session was killed"
+                 : atomic_load(&cell->lock_taken) ? "it was taken by force"
+                                                  : "the cell did not renew our lease in time");
     return EXIT_LOST;
 }
 
@@ -161,7 +158,7 @@ static int keep_with_child(const struct cell *cell, const struct holding *h,
     struct guard_order order = order_of(cell, b);
     int error = guard_start(&guard, a->child, a->contain, &order, h->sequencer(h->self), h->path);
     if (error != 0) {
-        fprintf(stderr, "coordctl: %s: %s\n", a->child[0], strerror(error));
+        text_message("%s: %s", a->child[0], strerror(error));
         return EXIT_REFUSED;
     }
     struct guard_end end;
@@ -190,7 +187,7 @@ static bool announce(const struct arguments *a, const struct holding *h)
     if (!output_flush())
         return false;
     if (isatty(STDERR_FILENO))
-        fputs("coordctl: held until this is ended, with Ctrl-C\n", stderr);
+        text_message("held until this is ended, with Ctrl-C");
     return true;
 }
 

@@ -8,6 +8,7 @@
 #include "tools/coordctl/memory.h"
 #include "tools/coordctl/output.h"
 #include "tools/coordctl/signals.h"
+#include "tools/coordctl/text.h"
 
 /* sequencer NULL: nobody leads. */
 static void leader_json(const char *path, const coord_leadership *l, bool line)
@@ -45,8 +46,9 @@ static int show_now(struct cell *cell, const struct arguments *a)
         fwrite(value, 1, length, stdout);
     } else {
         fputs("value      ", stdout);
-        fwrite(value, 1, length, stdout);
-        printf("\nsequencer  %s\n", sequencer);
+        text_write(stdout, value, length);
+        putchar('\n');
+        text_line("sequencer  %s", sequencer);
     }
     coord_free(value);
     coord_free(sequencer);
@@ -75,8 +77,10 @@ static void print_leader(const struct arguments *a, const coord_leadership *l)
         puts("nobody");
         return;
     }
-    printf("%s  %s  ", l->superseded ? "led   " : "leads ", l->sequencer);
-    fwrite(l->value, 1, l->length, stdout);
+    fputs(l->superseded ? "led     " : "leads   ", stdout);
+    text_write(stdout, l->sequencer, strlen(l->sequencer));
+    fputs("  ", stdout);
+    text_write(stdout, l->value, l->length);
     putchar('\n');
 }
 
@@ -101,8 +105,7 @@ static int follow(struct cell *cell, struct follower *f)
         if (broken)
             return EXIT_REFUSED;
         if (atomic_load(&cell->session_lost)) {
-            fprintf(stderr, "coordctl: %s: the session expired; no more is heard of leaders\n",
-                    f->a->operands[0]);
+            text_message("%s: the session expired; no more is heard of leaders", f->a->operands[0]);
             return EXIT_LOST;
         }
         if (signals_is_end(signals_wait(-1)))

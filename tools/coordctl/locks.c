@@ -7,6 +7,7 @@
 
 #include "tools/coordctl/command.h"
 #include "tools/coordctl/memory.h"
+#include "tools/coordctl/text.h"
 #include "tools/coordctl/units.h"
 
 /* ---- locks ---- */
@@ -36,10 +37,10 @@ void locks_claims_json(cJSON *object, const char *name, const coord_claim *claim
     cJSON_AddItemToObject(object, name, array);
 }
 
-void locks_print_claimant(const coord_claim *c)
+void locks_print_holder(const char *path, const char *how, const coord_claim *c)
 {
-    printf("session %" PRIu64 " (%s, pid %" PRIu32 "), %s", c->session, c->host, c->pid,
-           mode_word(c));
+    text_line("%s  %s  session %" PRIu64 " (%s, pid %" PRIu32 "), %s, generation %" PRIu64, path,
+              how, c->session, c->host, c->pid, mode_word(c), c->generation);
 }
 
 static void claims_table(struct table *t, const coord_lock_info *lock, bool holding)

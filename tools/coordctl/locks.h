@@ -7,7 +7,7 @@
 /* An array of that name, of holders or waiters. */
 void locks_claims_json(cJSON *object, const char *name, const coord_claim *claims, size_t count);
 
-/* "session 12 (host, pid 345)", on standard output. */
-void locks_print_claimant(const coord_claim *claim);
+/* Prints "PATH  HOW  session 12 (host, pid 345), exclusive, generation 6". */
+void locks_print_holder(const char *path, const char *how, const coord_claim *claim);
 
 #endif

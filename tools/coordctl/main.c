@@ -14,6 +14,7 @@
 #include "tools/coordctl/guardian.h"
 #include "tools/coordctl/output.h"
 #include "tools/coordctl/signals.h"
+#include "tools/coordctl/text.h"
 #include "tools/coordctl/units.h"
 
 static void print_overview(FILE *out)
@@ -29,6 +30,11 @@ static void print_overview(FILE *out)
           "that was run.\n"
           "'coordctl help COMMAND' tells more.\n",
           out);
+}
+
+static void print_version(FILE *out)
+{
+    fprintf(out, "coordctl %s\n", coord_version());
 }
 
 static void print_usage(const struct command *c, FILE *out)
@@ -69,10 +75,10 @@ static bool print_group(const char *word, FILE *out)
 static int usage(const struct command *c, const char *why)
 {
     if (c == NULL) {
-        fprintf(stderr, "coordctl: %s; 'coordctl --help' tells more\n", why);
+        text_message("%s; 'coordctl --help' tells more", why);
         return EXIT_USAGE;
     }
-    fprintf(stderr, "coordctl: %s: %s\n", c->name, why);
+    text_message("%s: %s", c->name, why);
     print_usage(c, stderr);
     return EXIT_USAGE;
 }
@@ -114,7 +120,7 @@ static int run(const struct command *c, struct arguments *a)
     cell_init(&cell, a);
     int code = c->run(&cell, a);
     if (!output_flush() && code == EXIT_DONE) {
-        fputs("coordctl: standard output cannot be written\n", stderr);
+        text_message("standard output cannot be written");
         code = EXIT_REFUSED;
     }
     cell_release(&cell);
@@ -145,7 +151,7 @@ int main(int argc, char **argv)
     if (!arguments_parse_global(&a, argc, argv, &at, why))
         return usage(NULL, why);
     if (a.version) {
-        printf("coordctl %s\n", coord_version());
+        print_version(stdout);
         return EXIT_DONE;
     }
     if (at == argc) {
@@ -168,11 +174,15 @@ int main(int argc, char **argv)
     at += words - 1; /* getopt skips the first */
     if (!arguments_parse(&a, &c->form, argc - at, argv + at, why))
         return usage(c, why);
-    if (a.help) {
-        /* "put /a -h": nothing was put, and a script must not take it for done. */
-        bool may_be_value = a.instead != NULL && c->form.operands_max == ARGUMENTS_OPERANDS_MAX;
-        print_help(c, may_be_value ? stderr : stdout);
-        return may_be_value ? EXIT_USAGE : EXIT_DONE;
-    }
-    return run(c, &a);
+    if (!a.help && !a.version)
+        return run(c, &a);
+    /* "put /a -h" stores nothing, so it must not look like a success. */
+    if (a.operands_count > 0 && c->form.operands_max == ARGUMENTS_OPERANDS_MAX)
+        return usage(
+            c, "--help and --version take no PATH; write a value that starts with - after --");
+    if (a.help)
+        print_help(c, stdout);
+    else
+        print_version(stdout);
+    return EXIT_DONE;
 }

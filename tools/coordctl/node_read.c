@@ -2,10 +2,12 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "tools/coordctl/command.h"
 #include "tools/coordctl/memory.h"
 #include "tools/coordctl/output.h"
+#include "tools/coordctl/text.h"
 #include "tools/coordctl/units.h"
 
 /* What --stale and --quorum are about. */
@@ -37,7 +39,7 @@ static int read_node(struct cell *cell, const struct arguments *a, struct readin
 static void say_revision(const struct arguments *a, uint64_t revision)
 {
     if (a->stale && a->format != OUTPUT_JSON)
-        fprintf(stderr, "coordctl: as of revision %" PRIu64 "\n", revision);
+        text_message("as of revision %" PRIu64, revision);
 }
 
 static cJSON *reading_json(const struct arguments *a, const struct reading *r, bool with_content)
@@ -61,7 +63,10 @@ int node_get(struct cell *cell, const struct arguments *a)
     if (a->format == OUTPUT_JSON) {
         json_finish(reading_json(a, &r, true), false, stdout);
     } else {
-        fwrite(r.content, 1, r.length, stdout);
+        if (a->format == OUTPUT_TABLE && isatty(STDOUT_FILENO))
+            text_write_lines(stdout, r.content, r.length);
+        else
+            fwrite(r.content, 1, r.length, stdout);
         bool ended = r.length == 0 || ((const char *)r.content)[r.length - 1] == '\n';
         if (a->format == OUTPUT_TABLE && !ended)
             putchar('\n');
@@ -76,7 +81,7 @@ static void print_stat(const char *path, const coord_stat *stat)
     char created[UNITS_TIME_BYTES], modified[UNITS_TIME_BYTES];
     units_format_time(stat->created_ms, created);
     units_format_time(stat->modified_ms, modified);
-    printf("path                 %s\n", path);
+    text_line("path                 %s", path);
     if (stat->owner_session != 0)
         printf("kind                 ephemeral, of session %" PRIu64 "\n", stat->owner_session);
     else
@@ -230,6 +235,7 @@ int node_list(struct cell *cell, const struct arguments *a)
         return code;
     struct listing l = {.a = a, .entries = cJSON_CreateArray()};
     table_init(&l.table, a->details ? TITLES_COUNT : 1);
+    l.table.raw = a->format == OUTPUT_RAW;
     for (size_t i = 0; a->details && i < TITLES_COUNT; i++)
         table_add(&l.table, "%s", titles[i]);
 

@@ -6,6 +6,7 @@
 #include "tools/coordctl/command.h"
 #include "tools/coordctl/memory.h"
 #include "tools/coordctl/output.h"
+#include "tools/coordctl/text.h"
 
 enum { LEVELS_MAX = 64 }; /* of a path, and so of our recursion */
 
@@ -80,7 +81,8 @@ static int draw_entry(const struct drawing *d, const char *path, const char *ind
         cJSON_AddItemToObject(object, "children", children);
         cJSON_AddItemToArray(siblings, object);
     } else {
-        printf("%s%s%s", indent, is_last ? "└── " : "├── ", entry->name);
+        printf("%s%s", indent, is_last ? "└── " : "├── ");
+        text_write(stdout, entry->name, strlen(entry->name));
         if (d->a->details)
             print_details(&entry->stat);
         putchar('\n');
@@ -127,7 +129,7 @@ int node_tree(struct cell *cell, const struct arguments *a)
     if (error != COORD_OK)
         return cell_refused(cell, path, error);
     if (a->format != OUTPUT_JSON) {
-        fputs(path, stdout);
+        text_write(stdout, path, strlen(path));
         if (a->details)
             print_details(&stat);
         putchar('\n');

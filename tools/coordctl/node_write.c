@@ -8,6 +8,7 @@
 #include "tools/coordctl/memory.h"
 #include "tools/coordctl/output.h"
 #include "tools/coordctl/signals.h"
+#include "tools/coordctl/text.h"
 
 /* More than any cell allows, so that a longer input is not read to its end. */
 enum {
@@ -22,20 +23,20 @@ static char *read_input(size_t *ret_length)
     char *content = NULL;
     size_t length = 0;
     if (isatty(STDIN_FILENO))
-        fputs("coordctl: the value is read from the terminal, until Ctrl-D\n", stderr);
+        text_message("the value is read from the terminal, until Ctrl-D");
     for (;;) {
         content = memory_resize(content, length + READ_BYTES, 1);
         size_t got = fread(content + length, 1, READ_BYTES, stdin);
         length += got;
         if (length > CONTENT_BYTES_MAX) {
-            fprintf(stderr, "coordctl: standard input: more than %d bytes, and a cell takes %d\n",
-                    CONTENT_BYTES_MAX, CONTENT_BYTES_TAKEN);
+            text_message("standard input: more than %d bytes, and a cell takes %d",
+                         CONTENT_BYTES_MAX, CONTENT_BYTES_TAKEN);
             break;
         }
         if (got > 0 && !feof(stdin)) /* a terminal would begin anew behind its end */
             continue;
         if (ferror(stdin)) {
-            fputs("coordctl: standard input: cannot be read\n", stderr);
+            text_message("standard input: cannot be read");
             break;
         }
         *ret_length = length;
@@ -45,17 +46,16 @@ static char *read_input(size_t *ret_length)
     return NULL;
 }
 
-/* Where no value was given. Without a terminal, as in cron, it is often empty: then an option
- * behind the path was perhaps meant as the value, and nothing is emptied. */
+/* Standard input is empty under cron. If a word after PATH may have been meant as the value, the
+ * command is refused instead of emptying the node. */
 static char *read_value(const struct arguments *a, size_t *ret_length)
 {
     char *content = read_input(ret_length);
     if (content == NULL || *ret_length > 0 || a->instead == NULL)
         return content;
-    fprintf(stderr,
-            "coordctl: %s: standard input is empty, and behind the path stands an option (--%s); "
-            "a value like that stands behind --, and an empty one is ''\n",
-            a->operands[0], a->instead);
+    text_message("%s: standard input is empty, and '%s' was not taken as the value; pipe such a "
+                 "value in or write it after --, and write an empty value as ''",
+                 a->operands[0], a->instead);
     free(content);
     return NULL;
 }
@@ -65,10 +65,8 @@ static char *read_value(const struct arguments *a, size_t *ret_length)
 static char *content_of(const struct arguments *a, const char *otherwise, size_t *ret_length)
 {
     const char *text = a->operands_count > 1 ? a->operands[1] : otherwise;
-    if (text == NULL)
+    if (text == NULL || strcmp(text, "-") == 0)
         return read_value(a, ret_length);
-    if (a->operands_count > 1 && strcmp(text, "-") == 0)
-        return read_input(ret_length);
     *ret_length = strlen(text);
     return memory_join(text, "", "");
 }
@@ -93,14 +91,12 @@ static void report(const struct arguments *a, const char *path, const coord_stat
         json_add_text(object, "path", path);
         json_add_stat(object, stat);
         json_finish(object, a->ephemeral, stdout);
-    } else {
-        /* Raw is the number alone, for --if-gen of the next write; or the name, where that
-         * was not known before. */
-        bool is_table = a->format == OUTPUT_TABLE;
-        if (is_table || a->sequential)
-            printf("%s%s", path, is_table ? "  generation " : "\n");
-        if (is_table || !a->sequential)
-            printf("%" PRIu64 "\n", stat->content_generation);
+    } else if (a->format == OUTPUT_TABLE) {
+        text_line("%s  generation %" PRIu64, path, stat->content_generation);
+    } else if (a->sequential) {
+        puts(path);
+    } else { /* for --if-gen of the next write */
+        printf("%" PRIu64 "\n", stat->content_generation);
     }
 }
 
@@ -158,7 +154,7 @@ static int stay(const struct cell *cell, const char *path)
         if (signals_is_end(signals_wait(-1)))
             return EXIT_DONE;
         if (atomic_load(&cell->session_lost)) {
-            fprintf(stderr, "coordctl: %s: lost: the session expired\n", path);
+            text_message("%s: lost: the session expired", path);
             return EXIT_LOST;
         }
     }
@@ -166,6 +162,10 @@ static int stay(const struct cell *cell, const char *path)
 
 int node_create(struct cell *cell, const struct arguments *a)
 {
+    if (a->instead != NULL && strcmp(a->instead, "--") == 0) {
+        text_message("create: VALUE is missing after --");
+        return EXIT_USAGE;
+    }
     size_t length;
     char *content = content_of(a, "", &length);
     if (content == NULL)

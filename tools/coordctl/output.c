@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "tools/coordctl/memory.h"
+#include "tools/coordctl/text.h"
 #include "tools/coordctl/units.h"
 
 enum { U64_TEXT_BYTES = 24, COLUMN_GAP = 2 };
@@ -43,7 +44,7 @@ void table_add(struct table *t, const char *format, ...)
         t->capacity = t->capacity > 0 ? 2 * t->capacity : 64;
         t->cells = memory_resize(t->cells, t->capacity, sizeof(*t->cells));
     }
-    t->cells[t->count++] = memory_join(text, "", "");
+    t->cells[t->count++] = t->raw ? memory_join(text, "", "") : text_escape(text, strlen(text));
 }
 
 void table_add_number(struct table *t, uint64_t number, bool known)
@@ -84,7 +85,11 @@ void json_add_u64(cJSON *object, const char *name, uint64_t value)
 
 void json_add_text(cJSON *object, const char *name, const char *value)
 {
-    cJSON_AddStringToObject(object, name, value != NULL ? value : "");
+    const char *text = value != NULL ? value : "";
+    size_t length = strlen(text);
+    char *escaped = units_is_text(text, length) ? NULL : text_escape(text, length);
+    cJSON_AddStringToObject(object, name, escaped != NULL ? escaped : text); /* JSON is UTF-8 */
+    free(escaped);
 }
 
 void json_add_bool(cJSON *object, const char *name, bool value)

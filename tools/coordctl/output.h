@@ -15,6 +15,7 @@ enum { TABLE_COLUMNS_MAX = 12, TABLE_CELL_BYTES_MAX = 2048 };
 /* Rows of cells; every column is as wide as its widest cell. */
 struct table {
     uint32_t columns;
+    bool raw;     /* cells are not escaped (text.h) */
     char **cells; /* owned, and each of them */
     size_t count, capacity;
 };

@@ -10,6 +10,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "tools/coordctl/text.h"
+
 /* Written once, before there is a second thread. */
 static pthread_t main_thread;
 static sigset_t held, ignored_at_start;
@@ -98,7 +100,7 @@ static void *end_when_told(void *context)
         if (!signals_is_end(signals_wait(-1)))
             continue;
         if (ender.code != 0)
-            fputs("coordctl: told to end before the cell had answered\n", stderr);
+            text_message("told to end before the cell had answered");
         _exit(ender.code);
     }
     return NULL;

@@ -12,6 +12,8 @@
 #include "tools/coordctl/output.h"
 #include "tools/coordctl/signals.h"
 #include "tools/coordctl/standing.h"
+#include "tools/coordctl/text.h"
+#include "tools/coordctl/units.h"
 
 enum {
     CONNECT_MS_MAX = 2000, /* who shall say how it is answers at once, or not at all */
@@ -92,8 +94,8 @@ static void members_table(const coord_status *status)
 static void status_table(const coord_status *status)
 {
     char crowded[STANDING_BYTES];
-    printf("cell      %s (%s)\nrevision  %" PRIu64 "\n", status->cell_name, status->cell,
-           status->revision);
+    text_line("cell      %s (%s)", status->cell_name, status->cell);
+    printf("revision  %" PRIu64 "\n", status->revision);
     if (status->leader != 0)
         printf("leader    %" PRIu32 "\n\n", status->leader);
     else
@@ -108,9 +110,12 @@ static void status_table(const coord_status *status)
 static void status_of_nobody(const struct arguments *a)
 {
     static char unreachable[] = "unreachable", unknown[] = "";
-    char *list = memory_join(a->endpoints, "", ""), *rest = list;
+    char *list = memory_join(a->endpoints, "", "");
+    const char *next = a->endpoints;
     coord_status status = {.cell_name = unknown};
-    for (char *at; (at = strsep(&rest, ",")) != NULL;) {
+    for (size_t length; (length = units_next_endpoint(&next)) > 0; next += length) {
+        char *at = list + (next - a->endpoints);
+        at[length] = '\0';
         status.members =
             memory_resize(status.members, status.members_count + 1, sizeof(*status.members));
         status.members[status.members_count++] =
@@ -151,7 +156,7 @@ int status_show(struct cell *cell, const struct arguments *a)
         char standing[STANDING_BYTES];
         standing_text(status, standing);
         (void)output_flush(); /* where both go to the same place the table is above */
-        fprintf(stderr, "coordctl: %s\n", standing);
+        text_message("%s", standing);
         code = EXIT_NOT_SERVING;
     }
     coord_status_free(status);
@@ -262,7 +267,7 @@ int status_hash(struct cell *cell, const struct arguments *a)
                                                      : EXIT_DONE;
     }
     if (code == EXIT_UNREACHABLE && status != NULL)
-        fputs("coordctl: no two servers could be compared in time\n", stderr);
+        text_message("no two servers could be compared in time");
     coord_status_free(status);
     free(c);
     return code;

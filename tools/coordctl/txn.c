@@ -7,6 +7,7 @@
 #include "tools/coordctl/command.h"
 #include "tools/coordctl/memory.h"
 #include "tools/coordctl/output.h"
+#include "tools/coordctl/text.h"
 #include "tools/coordctl/txn_script.h"
 
 _Static_assert((int)TXN_PARTS_MAX == (int)COORD_TXN_PARTS_MAX, "as many as the library takes");
@@ -20,7 +21,7 @@ static char *read_file(const char *name, size_t *ret_length)
     bool is_input = strcmp(name, "-") == 0;
     FILE *file = is_input ? stdin : fopen(name, "rb");
     if (file == NULL) {
-        fprintf(stderr, "coordctl: %s: %s\n", name, strerror(errno));
+        text_message("%s: %s", name, strerror(errno));
         return NULL;
     }
     char *text = NULL;
@@ -41,7 +42,7 @@ static char *read_file(const char *name, size_t *ret_length)
         *ret_length = length;
         return text;
     }
-    fprintf(stderr, "coordctl: %s: %s\n", name, wrong);
+    text_message("%s: %s", name, wrong);
     free(text);
     return NULL;
 }
@@ -141,9 +142,9 @@ static void report(const struct arguments *a, const struct txn_script *s,
     for (size_t i = 0; i < result->count && a->format == OUTPUT_TABLE; i++) {
         const coord_txn_node *n = &result->nodes[i];
         if (n->stat.size != 0)
-            printf("%s  generation %" PRIu64 "\n", n->path, n->stat.content_generation);
+            text_line("%s  generation %" PRIu64, n->path, n->stat.content_generation);
         else
-            printf("%s  deleted\n", n->path);
+            text_line("%s  deleted", n->path);
     }
 }
 
@@ -197,7 +198,7 @@ int txn_run(struct cell *cell, const struct arguments *a)
     if (txn_script_parse(&script, text, length, &line, why))
         code = run(cell, a, &script);
     else
-        fprintf(stderr, "coordctl: %s:%" PRIu32 ": %s\n", a->file, line, why);
+        text_message("%s:%" PRIu32 ": %s", a->file, line, why);
     txn_script_release(&script);
     free(text);
     return code;

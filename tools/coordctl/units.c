@@ -67,8 +67,6 @@ bool units_parse_duration_ms(const char *text, int64_t *ret_ms)
 /* One endpoint of the list. */
 static const char *check_endpoint(const char *text, size_t length)
 {
-    if (length == 0)
-        return "an endpoint is empty";
     if (length > 5 && memcmp(text, "unix:", 5) == 0)
         return text[5] == '/' ? NULL : "the path of a unix: endpoint is not absolute";
     if (memmem(text, length, "://", 3) != NULL)
@@ -92,15 +90,22 @@ static const char *check_endpoint(const char *text, size_t length)
     return NULL;
 }
 
+size_t units_next_endpoint(const char **at)
+{
+    static const char separators[] = ", \t\r\n";
+    *at += strspn(*at, separators);
+    size_t length = strcspn(*at, strncmp(*at, "unix:", 5) == 0 ? ",\r\n" : separators);
+    while (length > 0 && strchr(separators, (*at)[length - 1]) != NULL)
+        length--;
+    return length;
+}
+
 const char *units_check_endpoints(const char *text)
 {
-    for (const char *at = text;; at++) {
-        const char *end = strchrnul(at, ',');
-        const char *wrong = check_endpoint(at, (size_t)(end - at));
-        if (wrong != NULL || *end == '\0')
-            return wrong;
-        at = end;
-    }
+    const char *wrong = units_next_endpoint(&text) == 0 ? "the list is empty" : NULL;
+    for (size_t length; wrong == NULL && (length = units_next_endpoint(&text)) > 0; text += length)
+        wrong = check_endpoint(text, length);
+    return wrong;
 }
 
 void units_format_time(uint64_t unix_ms, char text[UNITS_TIME_BYTES])
@@ -116,11 +121,11 @@ void units_format_time(uint64_t unix_ms, char text[UNITS_TIME_BYTES])
     snprintf(text, UNITS_TIME_BYTES, "%.20s.%03uZ", date, (unsigned)(unix_ms % 1000));
 }
 
-/* The length of the UTF-8 sequence at the start of `data`; 0 if it is none. */
-static size_t utf8_sequence(const uint8_t *data, size_t length)
+size_t units_decode_utf8(const uint8_t *data, size_t length, uint32_t *ret_code)
 {
     static const uint32_t lowest[] = {0, 0, 0x80, 0x800, 0x10000};
     uint8_t first = data[0];
+    *ret_code = first;
     if (first < 0x80)
         return first != 0;
     size_t count = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
@@ -132,6 +137,7 @@ static size_t utf8_sequence(const uint8_t *data, size_t length)
             return 0;
         code = code << 6 | (data[i] & 0x3fu);
     }
+    *ret_code = code;
     bool surrogate = code >= 0xd800 && code <= 0xdfff;
     return code < lowest[count] || code > 0x10ffff || surrogate ? 0 : count;
 }
@@ -140,7 +146,8 @@ bool units_is_text(const void *data, size_t length)
 {
     const uint8_t *at = data;
     while (length > 0) {
-        size_t count = utf8_sequence(at, length);
+        uint32_t code;
+        size_t count = units_decode_utf8(at, length, &code);
         if (count == 0)
             return false;
         at += count;

@@ -15,6 +15,7 @@
 #include "tools/coordctl/memory.h"
 #include "tools/coordctl/output.h"
 #include "tools/coordctl/signals.h"
+#include "tools/coordctl/text.h"
 #include "tools/coordctl/units.h"
 
 enum { QUEUE_COUNT_MAX = 256 };
@@ -144,12 +145,14 @@ static void print_json(const struct record *r)
 
 static void print_line(const struct record *r)
 {
-    printf("%-13s  %s  revision %" PRIu64, kind_word(r), r->path, r->revision);
+    printf("%-13s  ", kind_word(r));
+    text_write(stdout, r->path, strlen(r->path));
+    printf("  revision %" PRIu64, r->revision);
     if (r->exists)
         printf("  %" PRIu32 " bytes", r->stat.content_bytes);
     if (r->value != NULL) {
         fputs("  ", stdout);
-        fwrite(r->value, 1, r->value_length, stdout);
+        text_write(stdout, r->value, r->value_length);
     }
     putchar('\n');
 }
@@ -170,8 +173,8 @@ static int run_command(const struct arguments *a, const struct record *r, bool *
                                       .value_length = r->value_length};
     int code = event_run(a->exec, &words, told);
     if (code != 0 && !*told)
-        fprintf(stderr, "coordctl: %s: CMD ended with %d at %s of revision %" PRIu64 "\n", r->path,
-                code, words.kind, r->revision);
+        text_message("%s: CMD ended with %d at %s of revision %" PRIu64, r->path, code, words.kind,
+                     r->revision);
     return *told ? EXIT_DONE : code;
 }
 
@@ -217,8 +220,7 @@ static int follow(struct cell *cell, const struct arguments *a, struct queue *q,
         if (told)
             return EXIT_DONE;
         if (atomic_load(&cell->session_lost)) {
-            fprintf(stderr, "coordctl: %s: the session expired; no events any more\n",
-                    a->operands[0]);
+            text_message("%s: the session expired; no events any more", a->operands[0]);
             return EXIT_LOST;
         }
         told = signals_is_end(signals_wait(-1));

@@ -1,0 +1,93 @@
+#!/usr/bin/env python3
+# Runs beside others.
+"""Unusual names, values, hosts and endpoint lists in coordctl's input and output."""
+
+import json
+import os
+import pty
+import sys
+import unittest
+
+import cell
+
+VALUE = "a\ndeleted  /x\r\x1b[2J\u009b\u2028 é\\"
+ESCAPED = r"a\ndeleted  /x\r\x1b[2J\xc2\x9b\xe2\x80\xa8 é" + "\\"
+
+
+class Text(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cell = cls.enterClassContext(cell.Cell(options=cell.STEADY, members=1))
+
+    def test_a_value_stays_on_its_line(self):
+        with self.cell.begin("elect", "/value", "--value", VALUE) as leader:
+            leader.line(0)
+            for command in (["watch", "--value"], ["leader"], ["leader", "--follow"]):
+                with self.cell.begin(*command, "/value") as running:
+                    self.assertTrue(running.line(0).endswith("  " + ESCAPED), running.said())
+            self.assertEqual(self.cell.json("leader", "/value")["value"], VALUE)
+
+    def test_get_escapes_only_for_a_terminal(self):
+        self.cell.ok("put", "/get", VALUE)
+        self.assertEqual(self.cell.ok("get", "/get", text=False), VALUE.encode() + b"\n")
+        master, slave = pty.openpty()
+        with open(master, "rb") as screen, open(slave, "wb") as terminal:
+            self.assertEqual(cell.spawn([cell.COORDCTL, "get", "/get"], stdout=terminal,
+                                        env=self.cell.environment()).wait(), 0)
+            self.assertEqual([screen.readline().decode().rstrip() for _ in range(2)],
+                             ESCAPED.split(r"\n"))
+
+    def test_names_are_escaped_except_in_raw_output(self):
+        path = "/names/a\u2028\u202eb"
+        with self.cell.begin("lock", path) as holder:
+            holder.line(0)
+            for command in (["ls", "/names"], ["ls", "-lR", "/names"], ["tree", "/names"],
+                            ["stat", path], ["put", path, "v"], ["locks", "/names"],
+                            ["watch", path], ["unlock", "--force", path]):
+                with self.cell.begin(*command) as running:
+                    cell.until(lambda: r"a\xe2\x80\xa8\xe2\x80\xaeb" in running.said(), 10, command)
+        self.assertEqual(self.cell.ok("ls", "-R", "-o", "raw", "/names"), path + "\n")
+
+    def test_host_names_are_escaped(self):
+        if cell.run(["unshare", "-ru", "true"]).returncode != 0:
+            self.skipTest("needs a UTS namespace")
+        rename = ("import os, socket, sys; socket.sethostname('h\\x9bx'); "
+                  "os.execv(sys.argv[1], sys.argv[1:])")
+        with cell.Running(["unshare", "-ru", sys.executable, "-c", rename, cell.COORDCTL, "lock",
+                           "/host"], env=self.cell.environment()) as holder:
+            holder.line(0)
+            for command in (["locks"], ["session", "ls"], ["unlock", "--force", "/host"]):
+                self.assertIn(r"h\xc2\x9bx", self.cell.ok(*command))
+
+    def test_arguments_are_escaped_in_messages(self):
+        for command in ([], ["get"], ["check"], ["txn", "-f"], ["session", "kill"],
+                        ["status", "--endpoints"], ["status", "--deadline"], ["lock", "/m", "--"]):
+            self.assertIn(ESCAPED, self.cell.ctl(*command, VALUE).stderr, command)
+
+    def test_a_word_after_the_path_never_empties_a_node(self):
+        self.cell.ok("put", "/kept", "old")
+        for words in (["--"], ["--", "-"], ["-pp"], ["--par"], ["--deadline=9s"],
+                      ["-o", "json", "-p"], ["-p", "-o", "json"], ["new", "-h"]):
+            self.assertIn(self.cell.ctl("put", "/kept", *words).returncode, (1, 2), words)
+        self.assertIn("coordctl 0.", self.cell.ok("rm", "/kept", "--version"))
+        self.assertEqual(self.cell.ok("get", "/kept"), "old\n")
+        self.assertEqual(self.cell.json("put", "/kept", input="")["content_bytes"], 0)
+
+    def test_create_and_elect_store_or_refuse_a_value_with_dashes(self):
+        for word in ("--", "--version", "-h", "-5"):
+            self.assertEqual(self.cell.ctl("create", "/new", word).returncode, 2, word)
+        self.cell.ok("create", "/new", "--", "--")
+        self.assertEqual(self.cell.ok("get", "/new"), "--\n")
+        self.assertEqual(self.cell.ok("elect", "/new", "--value", "--try", "--", cell.COORDCTL,
+                                      "get", "/new"), "--try\n")
+
+    def test_endpoint_lists_may_contain_white_space_and_extra_commas(self):
+        for form in (" {0} , {0},", "{0}\r\n{0}\n", "{0} {0}"):
+            self.cell.ok("--endpoints", form.format(self.cell.endpoints), "ls", "/")
+        closed = f"127.0.0.1:{cell.free_ports(1)}"
+        done = self.cell.ctl("--endpoints", f" {closed},\n", "--deadline=100ms", "status", "-ojson")
+        self.assertEqual([m["address"] for m in json.loads(done.stdout)["members"]], [closed])
+
+
+if __name__ == "__main__":
+    cell.main()

@@ -1,0 +1,89 @@
+/* text.c - see text.h. */
+#include "tools/coordctl/text.h"
+
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/coordctl/memory.h"
+#include "tools/coordctl/units.h"
+
+enum { ESCAPE_BYTES = 4 }; /* \xHH */
+
+static bool is_control(uint32_t code)
+{
+    return (code < ' ' && code != '\t') || (code >= 0x7f && code <= 0x9f) ||
+           (code >= 0x2028 && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
+}
+
+char *text_escape(const void *data, size_t length)
+{
+    const uint8_t *in = data;
+    char *text = memory_resize(NULL, length + 1, ESCAPE_BYTES), *out = text;
+    for (size_t i = 0; i < length;) {
+        uint32_t code;
+        size_t count = units_decode_utf8(in + i, length - i, &code);
+        if (count > 0 && !is_control(code)) {
+            memcpy(out, in + i, count);
+            out += count;
+            i += count;
+        } else if (in[i] == '\n' || in[i] == '\r') {
+            *out++ = '\\';
+            *out++ = in[i++] == '\n' ? 'n' : 'r';
+        } else {
+            out += snprintf(out, ESCAPE_BYTES + 1, "\\x%02x", in[i++]);
+        }
+    }
+    *out = '\0';
+    return text;
+}
+
+void text_write(FILE *out, const void *data, size_t length)
+{
+    char *text = text_escape(data, length);
+    fputs(text, out);
+    free(text);
+}
+
+void text_write_lines(FILE *out, const void *data, size_t length)
+{
+    const char *at = data, *end = at + length;
+    for (const char *feed; (feed = memchr(at, '\n', (size_t)(end - at))) != NULL; at = feed + 1) {
+        text_write(out, at, (size_t)(feed - at));
+        fputc('\n', out);
+    }
+    text_write(out, at, (size_t)(end - at));
+}
+
+__attribute__((format(printf, 3, 0))) static void print_line(FILE *out, const char *prefix,
+                                                             const char *format, va_list list)
+{
+    va_list again;
+    va_copy(again, list);
+    int length = vsnprintf(NULL, 0, format, again);
+    va_end(again);
+    if (length < 0)
+        return;
+    char *line = memory_resize(NULL, (size_t)length + 1, 1);
+    vsnprintf(line, (size_t)length + 1, format, list);
+    char *escaped = text_escape(line, (size_t)length);
+    fprintf(out, "%s%s\n", prefix, escaped);
+    free(escaped);
+    free(line);
+}
+
+void text_line(const char *format, ...)
+{
+    va_list list;
+    va_start(list, format);
+    print_line(stdout, "", format, list);
+    va_end(list);
+}
+
+void text_message(const char *format, ...)
+{
+    va_list list;
+    va_start(list, format);
+    print_line(stderr, "coordctl: ", format, list);
+    va_end(list);
+}

@@ -1,0 +1,23 @@
+/* text.h - prints names, values and hosts so that they cannot start a new line or control the
+ * terminal.
+ *
+ * Line feed and carriage return become \n and \r. Each byte of another control character (except
+ * tab), a Unicode line separator, a bidirectional override or invalid UTF-8 becomes \xHH. All other
+ * text, including the backslash, is unchanged: programs that need exact bytes use JSON. */
+#ifndef COORDCTL_TEXT_H
+#define COORDCTL_TEXT_H
+
+#include <stddef.h>
+#include <stdio.h>
+
+/* The escaped text; the caller frees it. */
+char *text_escape(const void *data, size_t length);
+void text_write(FILE *out, const void *data, size_t length);
+/* Like text_write, but keeps line feeds. */
+void text_write_lines(FILE *out, const void *data, size_t length);
+/* Formats and escapes one line, and prints it on standard output. */
+__attribute__((format(printf, 1, 2))) void text_line(const char *format, ...);
+/* The same on standard error, after "coordctl: ". */
+__attribute__((format(printf, 1, 2))) void text_message(const char *format, ...);
+
+#endif
