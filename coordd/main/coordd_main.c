@@ -35,7 +35,7 @@ static const char usage[] =
     "    --reserve-mib N      kept back for a full disk; 0: nothing. If it is not given:\n"
     "                         64, or a sixteenth of a small file system\n"
     "    --state-mib N        how much memory the state may take; 0: no limit. If it is not\n"
-    "                         given: half of the memory that the process may have\n"
+    "                         given: a third of the memory that the process may have\n"
     "    --checkpoint-frames N  when it is moved into the database\n"
     "    --checkpoint-slots N, --checkpoint-bytes N\n"
     "                         save the state when so much was applied since the last time\n"

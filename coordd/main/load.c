@@ -15,9 +15,6 @@
 #include "coordd/storage/reserve.h"
 #include "libcoord/base/units.h"
 
-/* Of the memory: the rest is for what is saved, sent, queued and read. */
-enum { STATE_SHARE = 2 };
-
 struct loading {
     struct loaded *to;
     const struct serve_config *config;
@@ -183,8 +180,8 @@ static int make_replica(struct loading *l)
         .checkpoint_slots = set->checkpoint_slots,
         .checkpoint_bytes = set->checkpoint_bytes,
         .log_keep_slots = set->log_keep_slots,
-        .state_bytes_max = set->state_bytes_max == STATE_BYTES_AUTO ? memory_bytes("") / STATE_SHARE
-                                                                    : set->state_bytes_max,
+        .state_bytes_max =
+            set->state_bytes_max == STATE_BYTES_AUTO ? memory_for_state("") : set->state_bytes_max,
         .pid = (uint64_t)getpid(),
         .version = COORD_VERSION,
     };

@@ -104,3 +104,10 @@ uint64_t memory_bytes(const char *root)
 {
     return least(of_machine(root), least(of_groups(root), of_process()));
 }
+
+/* A member that fetches a snapshot holds it beside its own state until it is installed. The last
+ * third is for queues, caches and the allocator. */
+uint64_t memory_for_state(const char *root)
+{
+    return memory_bytes(root) / 3;
+}

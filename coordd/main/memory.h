@@ -8,5 +8,7 @@
  * containers and systemd's MemoryMax do), or the process itself may not have so much. `root`
  * is where /proc and /sys are, "" for the system's own. 0: not known. */
 uint64_t memory_bytes(const char *root);
+/* The default limit of the state's size, in bytes. 0: not known. */
+uint64_t memory_for_state(const char *root);
 
 #endif

@@ -76,11 +76,23 @@ static void test_memory__a_group_or_one_above_it_sets_less(void)
     end();
 }
 
+/* Measured: a member with a state of 78 MiB took 193 MiB while it fetched a snapshot. */
+static void test_memory__a_state_at_the_default_limit_leaves_room_for_a_snapshot(void)
+{
+    begin();
+    CU_ASSERT_EQUAL(memory_for_state(top), 0);
+    put("/proc/meminfo", machine);
+    CU_ASSERT(memory_for_state(top) > 0);
+    CU_ASSERT(memory_for_state(top) * 193 / 78 < memory_bytes(top));
+    end();
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_memory__it_is_the_machines_where_no_group_sets_less),
         TEST(test_memory__a_group_or_one_above_it_sets_less),
+        TEST(test_memory__a_state_at_the_default_limit_leaves_room_for_a_snapshot),
     };
     return run_suite("memory", cases, sizeof cases / sizeof cases[0], argc, argv);
 }
