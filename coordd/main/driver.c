@@ -126,6 +126,7 @@ static void write_link(const struct replica_event *event)
 /* For those who ask grpc.health.v1.Health. */
 static void tell_health(struct driver *d, const struct replica_view *view)
 {
+    rpc_set_leading(d->rpc, view->serving);
     if (view->led == d->led)
         return;
     d->led = view->led;

@@ -321,11 +321,11 @@ void streams_redirect(struct replica *r, struct client_stream *s)
     Coord__V1__Item item = COORD__V1__ITEM__INIT, *items[1] = {&item};
     Coord__V1__SessionReply session = COORD__V1__SESSION_REPLY__INIT;
     Coord__V1__KeepAliveReply keepalive = COORD__V1__KEEP_ALIVE_REPLY__INIT;
-    uint32_t leader = paxos_leader(r->paxos);
 
     if (s->closing)
         return;
-    redirect.leader = leader == r->config.self ? 0 : leader; /* leads, but cannot serve yet */
+    /* A leader that has fallen silent is not named: clients would blame their own network. */
+    redirect.leader = paxos_follows(r->paxos, r->now_ns) ? paxos_leader(r->paxos) : 0;
     redirect.address = (char *)(uintptr_t)replica_address_of(r, redirect.leader);
     if (s->kind == REPLICA_STREAM_EXECUTE) {
         streams_answer_status(r, s, 0, true,

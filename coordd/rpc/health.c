@@ -31,9 +31,10 @@ struct health_call {
     int cancelled;
 
     bool watch;
-    bool asked;   /* the request came */
-    bool known;   /* and names a service of ours */
-    bool greeted; /* initial metadata sent */
+    bool asked;        /* the request came */
+    bool known;        /* and names a service of ours */
+    bool wants_leader; /* the service is coord.v1.Leader */
+    bool greeted;      /* initial metadata sent */
     bool writing;
     bool over; /* a status was sent, or core says that the call has ended */
     health_status told;
@@ -89,7 +90,8 @@ static health_status present(const struct health_call *h)
 {
     if (!h->known)
         return HEALTH_STATUS(SERVICE_UNKNOWN);
-    return h->rpc->serving ? HEALTH_STATUS(SERVING) : HEALTH_STATUS(NOT_SERVING);
+    bool serving = h->rpc->serving && (h->rpc->leading || !h->wants_leader);
+    return serving ? HEALTH_STATUS(SERVING) : HEALTH_STATUS(NOT_SERVING);
 }
 
 static grpc_byte_buffer *answer_bytes(health_status status)
@@ -144,7 +146,8 @@ static bool read_request(struct health_call *h)
     if (request == NULL)
         return false;
     h->asked = true;
-    h->known = is_known(request->service);
+    h->wants_leader = strcmp(request->service, "coord.v1.Leader") == 0;
+    h->known = h->wants_leader || is_known(request->service);
     grpc__health__v1__health_check_request__free_unpacked(request, NULL);
     return true;
 }
@@ -217,13 +220,26 @@ void rpc_health_accept(struct rpc *rpc, grpc_call *call, bool watch)
     health_start(h, &op, 1, &h->on_message);
 }
 
+static void tell_all(struct rpc *rpc)
+{
+    for (struct list *at = rpc->health_calls.next; at != &rpc->health_calls; at = at->next)
+        health_tell(container_of(at, struct health_call, place));
+}
+
 void rpc_set_serving(struct rpc *rpc, bool serving)
 {
     if (rpc->serving == serving)
         return;
     rpc->serving = serving;
-    for (struct list *at = rpc->health_calls.next; at != &rpc->health_calls; at = at->next)
-        health_tell(container_of(at, struct health_call, place));
+    tell_all(rpc);
+}
+
+void rpc_set_leading(struct rpc *rpc, bool leading)
+{
+    if (rpc->leading == leading)
+        return;
+    rpc->leading = leading;
+    tell_all(rpc);
 }
 
 void rpc_health_stop(struct rpc *rpc, const char *text)

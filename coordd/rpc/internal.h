@@ -87,7 +87,7 @@ struct rpc {
     struct list streams_unread;  /* the next receive is to be posted */
     struct list streams_linger;  /* ending; oldest first */
 
-    bool serving;             /* what health.c says */
+    bool serving, leading;    /* what health.c says */
     struct list health_calls; /* of struct health_call */
     uint32_t health_calls_count;
 

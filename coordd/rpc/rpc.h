@@ -115,6 +115,8 @@ void rpc_send_peer(struct rpc *rpc, uint32_t peer, struct blob *bytes);
 /* Whether clients that come here get on: what grpc.health.v1.Health says of
  * coord.v1.Coord and of the whole server. False at first. */
 void rpc_set_serving(struct rpc *rpc, bool serving);
+/* The health service "coord.v1.Leader" is SERVING only if this is true as well. */
+void rpc_set_leading(struct rpc *rpc, bool leading);
 
 /* Starts writing what is queued: all, or only what is for other members. The second also
  * from within a callback. */

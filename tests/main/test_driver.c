@@ -98,6 +98,12 @@ void rpc_close_stream(struct rpc *rpc, uint64_t stream, enum stream_status statu
     tell(text);
 }
 
+void rpc_set_leading(struct rpc *rpc, bool leading)
+{
+    (void)rpc;
+    (void)leading;
+}
+
 void rpc_set_serving(struct rpc *rpc, bool serving)
 {
     (void)rpc;
