@@ -76,6 +76,7 @@ static bool parse_host(const char *host, const char *port, struct address *ret,
     } else {
         if (!name_sound(host))
             return false;
+        ret->is_name = true;
         if (strcasecmp(host, "localhost") == 0)
             (void)snprintf(ret_local, INET6_ADDRSTRLEN, "127.0.0.1");
         (void)snprintf(ret->target, sizeof ret->target, "dns:///%s:%s", host, port);

@@ -13,6 +13,7 @@ struct address {
      * name, without the leading NUL: coord-<IP address>-<port>, as there; "" if it is
      * not on this machine. */
     char local[64];
+    bool is_name; /* the host has to be resolved */
 };
 bool address_parse_endpoint(const char *text, struct address *ret);
 /* Somebody listens on that socket now. */

@@ -6,6 +6,7 @@
  *
  * The bound counts calls until their callback begins, not until they are answered:
  * so callbacks that are too slow stop those who begin calls, and no queue grows. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -62,7 +63,7 @@ static void answered(struct waiter *w, const struct client_effect *e)
     a->result.revision = e->answer != NULL ? e->answer->revision : 0;
     a->over = true;
     if (e->status != ERR_OK)
-        waiter_detail(w, e);
+        waiter_detail(s, w, e);
     else if (e->answer != NULL)
         take(a, e->answer);
     if (s->submitting != a)
@@ -88,6 +89,7 @@ static struct async *async_new(struct coord_session *s, bool reads, coord_done_c
     struct async *a = check_malloc(sizeof *a);
     a->waiter.answered = answered;
     a->waiter.context = s;
+    a->waiter.queues = false;
     a->over = false;
     a->waiter.detail[0] = '\0';
     a->done = done;
@@ -118,6 +120,9 @@ static coord_error submit(struct coord_session *s, struct client_event *event, i
         s->submitting = a;
         session_step(s, event);
         s->submitting = NULL;
+    } else {
+        (void)snprintf(a->waiter.detail, sizeof a->waiter.detail,
+                       "the limit is %d asynchronous calls in flight per session", ASYNCS_MAX);
     }
     bool over = a->over;
     if (!over)

@@ -9,6 +9,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/inner.h"
+#include "libcoord/src/unreached.h"
 
 enum { TTL_MS_MIN = 2000, TTL_MS_MAX = 60000 };
 
@@ -60,6 +61,7 @@ static struct client_session *pure_new(struct coord_client *client,
         .grace_ms = options->grace_ms,
         .host = host,
         .pid = (uint32_t)getpid(),
+        .round_trip_ms = client->round_trip_ms,
         .lets_go_late = options->lets_go_late,
         .endpoints = endpoints,
         .endpoints_count = client->endpoints.count,
@@ -114,6 +116,13 @@ static struct coord_session *session_new(struct coord_client *client,
     return s;
 }
 
+static coord_error no_leader(struct coord_session *s)
+{
+    char detail[DETAIL_BYTES];
+    unreached_explain(s->client, s->why, detail);
+    return fail(COORD_ERR_UNAVAILABLE, "%s", detail);
+}
+
 /* COORD_ERR_EXPIRED: the nonce was used up by a session that died meanwhile. */
 static coord_error wait_open(struct coord_session *s)
 {
@@ -125,10 +134,10 @@ static coord_error wait_open(struct coord_session *s)
     if (s->failed != ERR_OK)
         e = fail((coord_error)s->failed, "%s", s->why);
     else if (!s->opened && s->state == COORD_SESSION_EXPIRED)
-        e = COORD_ERR_EXPIRED;
+        e = fail(COORD_ERR_EXPIRED,
+                 "the session has expired or does not exist, or the secret is wrong");
     else if (!s->opened)
-        e = fail(COORD_ERR_UNAVAILABLE, "no leader answered in time%s%.200s",
-                 s->why[0] != '\0' ? ": " : "", s->why);
+        e = no_leader(s);
     pthread_mutex_unlock(&s->mutex);
     return e;
 }

@@ -12,6 +12,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/inner.h"
+#include "libcoord/src/unreached.h"
 
 _Static_assert((int)COORD_OK == (int)ERR_OK && (int)COORD_ERR_INVALID == (int)ERR_INVALID &&
                    (int)COORD_ERR_EXPIRED == (int)ERR_EXPIRED &&
@@ -50,12 +51,39 @@ static const char *detail_of(const struct client_effect *e)
     if (e->status == ERR_EXPIRED)
         return e->maybe_applied ? "the session expired; the call may have been applied"
                                 : "the session expired; the call was not applied";
-    return e->answer != NULL ? e->answer->message : "";
+    if (e->answer != NULL && e->answer->message[0] != '\0')
+        return e->answer->message;
+    return err_text(e->status);
 }
 
-void waiter_detail(struct waiter *w, const struct client_effect *e)
+/* The caller stopped waiting, at its deadline or after a cancel. */
+static void explain_unanswered(struct coord_session *s, struct waiter *w)
 {
-    (void)snprintf(w->detail, sizeof w->detail, "%s", detail_of(e));
+    if (s->stream == NULL || s->begins)
+        unreached_explain(s->client, s->why, w->detail);
+    else if (w->queues)
+        (void)snprintf(w->detail, sizeof w->detail, "the lock was not granted before the timeout");
+    else
+        (void)snprintf(w->detail, sizeof w->detail, "the leader at %.200s did not answer in time",
+                       s->conn->text);
+}
+
+void waiter_detail(struct coord_session *s, struct waiter *w, const struct client_effect *e)
+{
+    bool is_local = e->answer == NULL;
+    if (is_local && (e->status == ERR_TIMEOUT || e->status == ERR_MAYBE_APPLIED))
+        explain_unanswered(s, w);
+    else if (is_local && e->status == ERR_QUOTA)
+        (void)snprintf(w->detail, sizeof w->detail, "the limit is %d watches per session",
+                       CLIENT_SESSION_WATCHES_MAX);
+    else if (is_local && e->status == ERR_THROTTLED)
+        (void)snprintf(w->detail, sizeof w->detail,
+                       "the cell is overloaded, or the session has reached its limit of %d writes, "
+                       "%d reads or %d bytes in flight",
+                       CLIENT_SESSION_OUTSTANDING_MAX, CLIENT_SESSION_READS_MAX,
+                       CLIENT_SESSION_OUTSTANDING_BYTES_MAX);
+    else
+        (void)snprintf(w->detail, sizeof w->detail, "%s", detail_of(e));
 }
 
 void waiter_answered(struct coord_session *s, struct waiter *w, const struct client_effect *e)
@@ -67,7 +95,7 @@ void waiter_answered(struct coord_session *s, struct waiter *w, const struct cli
     }
     w->status = e->status;
     if (e->status != ERR_OK)
-        waiter_detail(w, e);
+        waiter_detail(s, w, e);
     if ((e->status == ERR_OK || w->take_refused) && w->take != NULL && e->answer != NULL)
         w->take(w->context, e->answer);
     if (e->answer != NULL)
@@ -80,9 +108,10 @@ void waiter_answered(struct coord_session *s, struct waiter *w, const struct cli
 static coord_error outcome(const struct waiter *w)
 {
     CHECK(w->status != ERR_NOT_LEADER);
-    if (w->status == ERR_OK)
-        return COORD_OK;
-    return fail((coord_error)w->status, "%s", w->detail);
+    if (w->status != ERR_OK)
+        return fail((coord_error)w->status, "%s", w->detail);
+    detail_clear(); /* an earlier request of the same call may have failed, as in coord_open */
+    return COORD_OK;
 }
 
 static bool is_release(const struct client_event *event)
@@ -106,6 +135,8 @@ static coord_error submit_waiter(const struct call *c, struct client_event *even
     CHECK(sem_init(&w.woken, 0, 0) == 0);
     event->token = (uint64_t)(uintptr_t)&w;
     event->deadline_ns = c->deadline_ns;
+    w.queues = event->kind == CLIENT_EVENT_SUBMIT_WRITE &&
+               event->write->op_case == COORD__V1__WRITE__OP_ACQUIRE && event->write->acquire->wait;
     pthread_mutex_lock(&s->mutex);
     bool cancelled = s->cancels_count != c->cancels_count;
     bool waits = !s->closed && (!cancelled || is_release(event));

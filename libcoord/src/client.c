@@ -10,11 +10,13 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/inner.h"
 #include "libcoord/src/reason.h"
+#include "libcoord/src/unreached.h"
 
 enum {
-    ASK_WAIT_MS = 500, /* for one server to say who it is; doubles ... */
+    ASK_WAIT_MS = 2000, /* for one server to say who it is; doubles ... */
     ASK_WAIT_MS_MAX = 4000,
     ASK_PAUSE_MS = 100,
+    DISTANT_MS = 250, /* after a slower first answer, the round trip time is measured */
 };
 
 void client_call_began(struct coord_client *c)
@@ -91,18 +93,34 @@ static void learn(struct coord_client *c, const Coord__V1__MemberStatus *from, c
     (void)snprintf(c->cell_name, sizeof c->cell_name, "%s", from->cell_name);
     const char *leader = NULL;
     for (size_t i = 0; i < from->n_members; i++) {
-        struct address ignored;
-        if (address_parse_endpoint(from->members[i]->address, &ignored))
-            (void)address_list_add(&c->endpoints, from->members[i]->address);
+        struct conn *member = conn_get(c, from->members[i]->address);
+        if (member != NULL) {
+            member->member = from->members[i]->id;
+            (void)address_list_add(&c->endpoints, member->text);
+        }
         if (from->members[i]->id == from->leader)
             leader = from->members[i]->address;
     }
     /* By the address that worked, if there is one. */
     if (from->id == from->leader)
         leader = address;
+    else if (leader != NULL)
+        unreached_note_leader(c, leader);
     struct conn *conn = leader != NULL ? conn_get(c, leader) : NULL;
     if (conn != NULL)
         conn_leads(conn);
+}
+
+/* The first answer also took the time to connect, so the server is asked again. */
+static void measure_round_trip(struct coord_client *c, const Coord__V1__ExecuteRequest *request,
+                               const char *address, int64_t deadline_ns)
+{
+    struct unary_reply reply = {.address = address};
+    int64_t start_ns = now_ns();
+    unary_all(c, request, &reply, 1, unary_wait_ms(deadline_ns, ASK_WAIT_MS));
+    if (reply.answered)
+        c->round_trip_ms = (uint32_t)((now_ns() - start_ns) / NS_PER_MS);
+    buffer_release(&reply.answer);
 }
 
 static bool find_cell(struct coord_client *c, int64_t timeout_ms, char why[DETAIL_BYTES])
@@ -120,10 +138,13 @@ static bool find_cell(struct coord_client *c, int64_t timeout_ms, char why[DETAI
         .patience_ms = ASK_WAIT_MS,
         .refuses = is_no_member,
     };
+    int64_t start_ns = now_ns();
     while (true) {
         const char *address;
         Coord__V1__Answer *a = unary_first(c, &request, &search, &address, why);
         if (a != NULL) {
+            if (now_ns() - start_ns >= ms_to_ns(DISTANT_MS))
+                measure_round_trip(c, &request, address, search.deadline_ns);
             learn(c, a->member, address);
             coord__v1__answer__free_unpacked(a, NULL);
             return true;

@@ -15,6 +15,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/inner.h"
+#include "libcoord/src/lookup.h"
 
 static const struct {
     const char *key;
@@ -27,7 +28,9 @@ static const struct {
     {"grpc.keepalive_permit_without_calls", 1},
     {"grpc.http2.max_pings_without_data", 0}, /* or a stopped server is never noticed when idle */
     {"grpc.initial_reconnect_backoff_ms", 100},
-    {"grpc.min_reconnect_backoff_ms", 500},
+    /* The timeout of a connection attempt, which takes two round trips. With a longer one, TCP's
+     * growing SYN intervals would delay the recovery from a partition. */
+    {"grpc.min_reconnect_backoff_ms", 4000},
     {"grpc.max_reconnect_backoff_ms", 1000},
     {"grpc.dns_min_time_between_resolutions_ms", 1000},
     {"grpc.use_local_subchannel_pool", 1}, /* clients of one process are independent */
@@ -43,20 +46,27 @@ static const struct {
 enum { BEATS_BYTES_MAX = 8192 * 24 };
 enum { SETTINGS_COUNT = sizeof channel_settings / sizeof channel_settings[0] };
 
-static grpc_channel *channel_new(const struct address *address, bool local)
+/* `resolved` is NULL for a literal address, and while a first lookup is slow or has failed. Then
+ * gRPC resolves the name too, and calls wait there without blocking a thread of the library. */
+static grpc_channel *channel_new(struct conn *c, const char *resolved)
 {
-    char target[sizeof address->target];
-    if (local)
-        (void)snprintf(target, sizeof target, "unix-abstract:%s", address->local);
-    else
-        (void)snprintf(target, sizeof target, "%s", address->target);
-    grpc_arg list[SETTINGS_COUNT];
+    static char authority[] = GRPC_ARG_DEFAULT_AUTHORITY;
+    char local[sizeof c->address.target];
+    const char *target = resolved != NULL ? resolved : c->address.target;
+    if (address_local_listens(&c->address)) {
+        (void)snprintf(local, sizeof local, "unix-abstract:%s", c->address.local);
+        target = local;
+    }
+    grpc_arg list[SETTINGS_COUNT + 1];
     for (size_t i = 0; i < SETTINGS_COUNT; i++) {
         list[i] =
             (grpc_arg){.type = GRPC_ARG_INTEGER, .key = (char *)(uintptr_t)channel_settings[i].key};
         list[i].value.integer = channel_settings[i].value;
     }
     grpc_channel_args args = {.num_args = SETTINGS_COUNT, .args = list};
+    if (target == resolved)
+        list[args.num_args++] =
+            (grpc_arg){.type = GRPC_ARG_STRING, .key = authority, .value.string = c->text};
     grpc_channel_credentials *credentials = grpc_insecure_credentials_create();
     grpc_channel *channel = grpc_channel_create(target, credentials, &args);
     grpc_channel_credentials_release(credentials);
@@ -78,6 +88,7 @@ struct conn *conn_get(struct coord_client *client, const char *text)
         c = check_calloc(1, sizeof *c);
         c->client = client;
         c->address = address;
+        c->lookup = address.is_name ? lookup_new(text) : NULL;
         (void)snprintf(c->text, sizeof c->text, "%s", text);
         CHECK(pthread_mutex_init(&c->mutex, NULL) == 0);
         list_append(&client->conns, &c->link);
@@ -96,10 +107,16 @@ static void drop_keepalive(struct conn *c)
 /* The caller holds the mutex. */
 static grpc_channel *channel_of(struct conn *c)
 {
+    char resolved[LOOKUP_TARGET_BYTES];
+    grpc_connectivity_state state = c->channel != NULL
+                                        ? grpc_channel_check_connectivity_state(c->channel, 0)
+                                        : GRPC_CHANNEL_SHUTDOWN;
+    if (state == GRPC_CHANNEL_READY && !c->doubted)
+        return c->channel;
+    uint32_t version = lookup_target(c->lookup, resolved);
     if (c->channel != NULL) {
-        grpc_connectivity_state state = grpc_channel_check_connectivity_state(c->channel, 0);
         if (state != GRPC_CHANNEL_TRANSIENT_FAILURE && state != GRPC_CHANNEL_SHUTDOWN &&
-            !c->doubted)
+            !c->doubted && version == c->lookup_version)
             return c->channel;
         drop_keepalive(c);
         grpc_channel_destroy(c->channel); /* its calls fail on their own, or go on */
@@ -108,7 +125,8 @@ static grpc_channel *channel_of(struct conn *c)
     c->channel_since_ns = now_ns();
     c->asked_ns = 0;
     c->doubted = false;
-    c->channel = channel_new(&c->address, address_local_listens(&c->address));
+    c->lookup_version = version;
+    c->channel = channel_new(c, version != 0 ? resolved : NULL);
     return c->channel;
 }
 
@@ -317,6 +335,7 @@ void conn_free(struct conn *c)
     list_remove(&c->link);
     if (c->channel != NULL)
         grpc_channel_destroy(c->channel);
+    lookup_free(c->lookup);
     pthread_mutex_destroy(&c->mutex);
     free(c);
 }

@@ -9,6 +9,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/inner.h"
+#include "libcoord/src/unreached.h"
 
 struct coord_session *session_ref(struct coord_session *s)
 {
@@ -239,6 +240,8 @@ static void step(struct coord_session *s, struct client_event *event)
     event->now_ns = now_ns();
     client_session_step(s->pure, event, &s->out);
     publish_id(s);
+    if (s->out.named_leader != NULL)
+        unreached_note_leader(s->client, s->out.named_leader);
     for (uint32_t i = 0; i < s->out.count; i++)
         carry_out(s, &s->out.list[i]);
 }
@@ -315,6 +318,8 @@ static void stream_end(void *owner, struct stream *stream, const char *why)
     if (s->stream == stream) {
         (void)snprintf(s->why, sizeof s->why, "%.80s: %.160s", s->conn->text,
                        why[0] != '\0' ? why : "it does not lead");
+        if (why[0] != '\0')
+            unreached_note_failure(s->conn, why);
         leave(s);
         struct client_event event = {.kind = CLIENT_EVENT_LINK_DOWN, .link = s->link};
         session_step(s, &event);

@@ -27,6 +27,12 @@ void detail_clear(void)
     detail[0] = '\0';
 }
 
+void detail_default(coord_error error)
+{
+    if (detail[0] == '\0')
+        detail_set("%s", coord_error_text(error));
+}
+
 void detail_set(const char *format, ...)
 {
     va_list arguments;

@@ -207,7 +207,12 @@ struct conn {
     atomic_int_least64_t failed_ns; /* when it last gave no answer */
     int64_t asked_ns;               /* when the first call began after that, on `channel` */
     int64_t channel_since_ns;
-    bool doubted; /* `channel` may be dead: whoever needs one next gets another */
+    bool doubted;               /* `channel` may be dead: whoever needs one next gets another */
+    struct lookup *lookup;      /* owned; NULL unless the address has a host name */
+    uint32_t lookup_version;    /* of the addresses that `channel` dials */
+    uint32_t member;            /* its id, or 0; set while the client opens */
+    char failure[DETAIL_BYTES]; /* client.mutex: unreached.c */
+    int64_t failure_ns;
 };
 /* NULL if the address is none, or there are too many. */
 struct conn *conn_get(struct coord_client *client, const char *address);
@@ -301,6 +306,9 @@ struct coord_client {
     char cell_name[CELL_NAME_BYTES_MAX + 1];
     grpc_metadata greeting;        /* owned, once `cell` is known */
     struct address_list endpoints; /* as given, then the other members */
+    uint32_t round_trip_ms;        /* measured at open; 0 for a nearby cell */
+    struct conn *named_leader;     /* unreached.c */
+    int64_t named_leader_ns;
 
     struct engine *engine; /* joined until the client is closed */
     struct dispatch dispatch;
@@ -309,6 +317,11 @@ struct coord_client {
 static inline bool client_is_inherited(const struct coord_client *c)
 {
     return c->process != atomic_load_explicit(&engine_forks_count, memory_order_relaxed);
+}
+/* How long one server gets to accept a connection and answer: three round trips and a margin. */
+static inline int64_t client_patience_ms(const struct coord_client *c)
+{
+    return STATUS_WAIT_MS + 3 * (int64_t)c->round_trip_ms;
 }
 void client_unref(struct coord_client *c);
 void client_call_began(struct coord_client *c);
@@ -408,6 +421,7 @@ struct waiter {
     void *context;
     bool take_refused; /* `take` sees also an answer that is not OK */
     bool cached;       /* the answer may be kept */
+    bool queues;       /* for a lock */
     uint64_t behind;   /* the event that came last before an answer: it is told first */
 };
 
@@ -441,7 +455,7 @@ coord_error call_close(const struct call *c);
 /* Waits until the session is SAFE: COORD_OK, EXPIRED, TIMEOUT, CANCELLED. */
 coord_error call_until_safe(const struct call *c);
 void waiter_answered(struct coord_session *s, struct waiter *w, const struct client_effect *effect);
-void waiter_detail(struct waiter *w, const struct client_effect *effect);
+void waiter_detail(struct coord_session *s, struct waiter *w, const struct client_effect *effect);
 int64_t deadline_of(int64_t timeout_ms); /* from now; COORD_FOREVER: NEVER_NS */
 
 /* ---- calls that do not block (api_async.c) ---- */
@@ -461,9 +475,11 @@ void asyncs_tell(struct coord_session *s, struct list *results);
 
 void detail_clear(void);
 __attribute__((format(printf, 1, 2))) void detail_set(const char *format, ...);
-/* The error, after its detail was set. A macro, so that it is plain to see for an
- * analyzer what comes of it. */
-#define fail(error, ...) (detail_set(__VA_ARGS__), (error))
+/* If the detail is empty, sets it to the error's text. */
+void detail_default(coord_error error);
+/* Sets a detail that is never empty, and yields the error, which is evaluated twice. A macro, so
+ * that static analyzers see the result. */
+#define fail(error, ...) (detail_set(__VA_ARGS__), detail_default(error), (error))
 
 /* ---- arguments (path.c) ---- */
 

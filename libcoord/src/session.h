@@ -93,7 +93,8 @@ struct client_session_config {
     uint64_t seed;                       /* of back-off */
     const char *host;                    /* copied; may be NULL */
     uint32_t pid;
-    bool lets_go_late; /* what is taken by force is released by the caller; session_force.c */
+    uint32_t round_trip_ms; /* to a distant cell; lengthens timeouts, never the lease */
+    bool lets_go_late;      /* what is taken by force is released by the caller; session_force.c */
     /* Reattach instead of opening: both set. */
     uint64_t session;
     uint8_t secret[16];
@@ -182,6 +183,9 @@ struct client_effects {
     struct client_effect *list; /* owned */
     uint32_t count, capacity;
     int64_t wake_at_ns; /* send TIME not later than this; NEVER_NS if not needed */
+    /* After a redirect the leader's address, or "" if there is none; else NULL. Borrowed until the
+     * next step. */
+    const char *named_leader;
 };
 void client_effects_init(struct client_effects *e);
 void client_effects_clear(struct client_effects *e); /* keeps the memory */

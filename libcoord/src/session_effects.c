@@ -23,6 +23,7 @@ void client_effects_clear(struct client_effects *e)
             buffer_clear(b);
     }
     e->count = 0;
+    e->named_leader = NULL;
     e->wake_at_ns = NEVER_NS;
 }
 

@@ -44,7 +44,7 @@ static void connect_to(struct client_session *s, uint32_t endpoint)
 
 uint32_t client_link_patience_ms(const struct client_session *s, uint32_t most_ms, uint32_t part)
 {
-    return s->ttl_ms / part < most_ms ? s->ttl_ms / part : most_ms;
+    return (s->ttl_ms / part < most_ms ? s->ttl_ms / part : most_ms) + s->round_trip_ms;
 }
 
 static void pause(struct client_session *s)
@@ -166,7 +166,9 @@ void client_link_init(struct client_session *s, const struct client_session_conf
         s->turn = (leader + s->endpoints_count - 1) % s->endpoints_count; /* so that it is next */
     s->link = CLIENT_LINK_NONE;
     s->backoff_ms = 2 * CLIENT_SESSION_BACKOFF_MIN_MS;
-    s->begin_timeout_ms = CLIENT_SESSION_BEGIN_TIMEOUT_MS;
+    s->round_trip_ms = config->round_trip_ms;
+    /* Two round trips to connect, one for the answer. */
+    s->begin_timeout_ms = CLIENT_SESSION_BEGIN_TIMEOUT_MS + 3 * s->round_trip_ms;
 }
 
 void client_link_redirect(struct client_session *s, const char *address)
@@ -175,7 +177,9 @@ void client_link_redirect(struct client_session *s, const char *address)
         return;
     uint32_t from = s->current, to = 0;
     unlink_stream(s);
-    if (address == NULL || !endpoint_learn(s, address, &to)) {
+    bool named = address != NULL && endpoint_learn(s, address, &to);
+    s->out->named_leader = named && to != from ? s->endpoints[to].address : "";
+    if (!named) {
         try_next(s);
         return;
     }

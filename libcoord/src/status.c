@@ -17,6 +17,8 @@ struct survey {
     coord_status *status;
     char why[CLIENT_SESSION_ENDPOINTS_MAX][DETAIL_BYTES]; /* of each asked; "" if it answered */
     bool awaited_by_leader;
+    uint32_t named_leader; /* by the member with the highest ballot */
+    uint64_t named_ballot;
 };
 
 static coord_member *member_of(coord_status *s, uint32_t id)
@@ -54,6 +56,10 @@ static void note_member(struct survey *survey, const Coord__V1__MemberStatus *fr
 {
     coord_status *s = survey->status;
     note_awaited(survey, from);
+    if (from->leader != 0 && from->ballot >= survey->named_ballot) {
+        survey->named_leader = from->leader;
+        survey->named_ballot = from->ballot;
+    }
     coord_member *m = member_of(s, from->id);
     set_text(&m->address, from->address);
     set_text(&m->role, from->role);
@@ -139,6 +145,8 @@ static void conclude(struct survey *survey)
     for (size_t i = 0; i < s->members_count; i++) {
         coord_member *m = &s->members[i];
         set_text(&m->unreached, m->role == NULL ? why_unreached(survey, m) : "");
+        if (m->role == NULL && m->id == survey->named_leader)
+            s->unreachable_leader = m->id;
         if (m->role == NULL)
             set_text(&m->role, "unreachable");
         if (m->version == NULL)
@@ -153,6 +161,7 @@ static void conclude(struct survey *survey)
         if (strcmp(m->role, "leader") == 0 && m->ballot >= ballot) {
             ballot = m->ballot;
             s->leader = m->id;
+            s->unreachable_leader = 0;
             s->revision = m->revision;
         }
     }
@@ -168,8 +177,9 @@ coord_error coord_status_get(coord_client *client, int64_t deadline_ms, coord_st
     coord_error e = check_call(client, deadline_ms);
     if (e != COORD_OK)
         return e;
-    int64_t wait_ms =
-        deadline_ms == COORD_FOREVER || deadline_ms > STATUS_WAIT_MS ? STATUS_WAIT_MS : deadline_ms;
+    int64_t wait_ms = client_patience_ms(client);
+    if (deadline_ms != COORD_FOREVER && deadline_ms < wait_ms)
+        wait_ms = deadline_ms;
     struct survey survey = {.asked = client->endpoints,
                             .status = check_calloc(1, sizeof(coord_status))};
     uint32_t first = 0;

@@ -9,6 +9,7 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/inner.h"
 #include "libcoord/src/reason.h"
+#include "libcoord/src/unreached.h"
 
 enum {
     UNARY_MAX = CLIENT_SESSION_ENDPOINTS_MAX,
@@ -52,8 +53,10 @@ static void on_done(struct tag *tag, bool ok)
         reason_of(u->status, u->details, r->why);
         if (u->status == GRPC_STATUS_DEADLINE_EXCEEDED)
             conn_unanswered(u->conn, u->channel);
-        if (u->status != GRPC_STATUS_CANCELLED)
+        if (u->status != GRPC_STATUS_CANCELLED) {
             conn_failed(u->conn);
+            unreached_note_failure(u->conn, r->why);
+        }
     }
     grpc_byte_buffer_destroy(u->received);
     grpc_metadata_array_destroy(&u->initial);

@@ -5,11 +5,12 @@
 #include <time.h>
 
 #include "libcoord/src/inner.h"
+#include "libcoord/src/unreached.h"
 
 enum {
     REPEAT_MS = 500, /* so long all are asked again although they failed at once */
     REPEAT_PAUSE_MS = 50,
-    SILENT_MS = 250,       /* core gives up a connection that is not made in twice that time */
+    SILENT_MS = 250,       /* a round that took this long did not fail at once */
     LEADER_WAIT_MS = 3000, /* for one server */
     LEADER_PAUSE_MS = 50,
 };
@@ -52,7 +53,7 @@ coord_error unary_any(struct coord_client *client, struct coord_session *session
 {
     const struct unary_search search = {
         .deadline_ns = deadline_of(deadline_ms),
-        .patience_ms = STATUS_WAIT_MS,
+        .patience_ms = client_patience_ms(client),
         .first = (uint32_t)((uint64_t)now_ns() % client->endpoints.count),
         .refuses = has_no_state,
     };
@@ -68,15 +69,15 @@ coord_error unary_any(struct coord_client *client, struct coord_session *session
              unary_wait_ms(search.deadline_ns, 1) > 0 && may_repeat(first_ns, began_ns));
     if (a == NULL && cancels_of(session) != cancels)
         return fail(COORD_ERR_CANCELLED, "cancelled");
+    if (a == NULL && unary_wait_ms(search.deadline_ns, 1) <= 0)
+        return fail(COORD_ERR_TIMEOUT, "%s", why);
     if (a == NULL)
-        return fail(unary_wait_ms(search.deadline_ns, 1) <= 0 ? COORD_ERR_TIMEOUT
-                                                              : COORD_ERR_UNAVAILABLE,
-                    "%s", why);
+        return fail(COORD_ERR_UNAVAILABLE, "%s", why);
     coord_error e = (coord_error)client_status_of(a);
     if (e == COORD_OK)
         take(context, a);
     else
-        detail_set("%s", a->message);
+        (void)fail(e, "%s", a->message);
     coord__v1__answer__free_unpacked(a, NULL);
     return e;
 }
@@ -114,20 +115,24 @@ coord_error unary_leader(struct coord_client *client, const Coord__V1__ExecuteRe
                          int64_t deadline_ms)
 {
     int64_t deadline_ns = deadline_of(deadline_ms);
-    char why[DETAIL_BYTES] = "no leader";
+    char why[DETAIL_BYTES] = "", detail[DETAIL_BYTES];
     char address[CLIENT_SESSION_ADDRESS_BYTES_MAX + 1];
     uint32_t at = 0;
     (void)snprintf(address, sizeof address, "%s", client->endpoints.list[0]);
     while (true) {
         int64_t wait_ms = unary_wait_ms(deadline_ns, LEADER_WAIT_MS);
-        if (wait_ms <= 0)
-            return fail(COORD_ERR_TIMEOUT, "%s", why);
+        if (wait_ms <= 0) {
+            unreached_explain(client, why, detail);
+            return fail(COORD_ERR_TIMEOUT, "%s", detail);
+        }
         Coord__V1__Answer *a = ask_one(client, request, address, wait_ms, why);
         enum err e = a != NULL ? client_status_of(a) : ERR_NOT_LEADER;
-        if (e != ERR_NOT_LEADER)
-            detail_set("%s", a->message);
-        else
+        if (e == ERR_NOT_LEADER && a != NULL)
+            unreached_note_leader(client, a->message);
+        if (e == ERR_NOT_LEADER)
             next_address(client, a != NULL ? a->message : "", &at, address);
+        else if (e != ERR_OK)
+            (void)fail((coord_error)e, "%s", a->message);
         coord__v1__answer__free_unpacked(a, NULL);
         if (e != ERR_NOT_LEADER)
             return (coord_error)e;

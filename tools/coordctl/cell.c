@@ -108,7 +108,7 @@ static void print_standing(const struct cell *cell)
     if (cell->client == NULL)
         return;
     if (coord_status_get(cell->client, LOOK_MS_MAX, &status) != COORD_OK) {
-        text_message("none of its servers can be reached");
+        text_message("no server answered a status request within %d ms", LOOK_MS_MAX);
         return;
     }
     standing_text(status, standing);
@@ -150,6 +150,11 @@ int cell_need_client_within(struct cell *cell, int64_t connect_ms)
     coord_client_options options = COORD_CLIENT_OPTIONS_INIT;
     options.connect_timeout_ms = connect_ms;
     coord_error error = coord_client_open(cell->endpoints, &options, &cell->client);
+    if (error == COORD_ERR_UNAVAILABLE && connect_ms < cell->deadline_ms &&
+        strstr(coord_error_detail(), "no answer in time") != NULL) { /* it may be far away */
+        options.connect_timeout_ms = cell->deadline_ms - connect_ms;
+        error = coord_client_open(cell->endpoints, &options, &cell->client);
+    }
     return error == COORD_OK ? EXIT_DONE : cell_refused(cell, "", error);
 }
 

@@ -25,6 +25,7 @@ void cell_release(struct cell *cell);
 
 /* EXIT_DONE, or they have said why not and the code is the command's. */
 int cell_need_client(struct cell *cell);
+/* Gives up after connect_ms, unless a server is silent: then at the deadline. */
 int cell_need_client_within(struct cell *cell, int64_t connect_ms);
 int cell_need_session(struct cell *cell);
 /* The same, for what goes on until it is told to end, and is done then. */

@@ -95,6 +95,8 @@ static int not_acquired(const struct cell *cell, const char *path, const struct 
         text_message("%s: told to end before it was acquired", path);
         return EXIT_NOT_ACQUIRED;
     case COORD_ERR_TIMEOUT:
+        text_message("%s: not acquired: %s", path, w->detail);
+        return EXIT_NOT_ACQUIRED;
     case COORD_ERR_LOCK_HELD:
         text_message("%s: not acquired, someone else holds it", path);
         return EXIT_NOT_ACQUIRED;

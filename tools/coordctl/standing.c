@@ -33,6 +33,14 @@ static size_t reached_count(const coord_status *status)
     return count;
 }
 
+int standing_failures_tolerated(const coord_status *status)
+{
+    int working = 0;
+    for (size_t i = 0; i < status->members_count; i++)
+        working += is_reached(&status->members[i]) && !status->members[i].crowded;
+    return working - (int)(status->members_count / 2 + 1);
+}
+
 /* The members with the same reason as the one at `first`; nothing if that is another's turn. */
 static void add_reason(const coord_status *status, size_t first, bool *is_begun, char *text)
 {
@@ -87,6 +95,9 @@ void standing_text(const coord_status *status, char text[STANDING_BYTES])
     else if (status->leader != 0)
         add(text, "server %" PRIu32 " (%s) leads, as they say", status->leader,
             address_of(status, status->leader));
+    else if (status->unreachable_leader != 0)
+        add(text, "member %" PRIu32 " leads, but its address %s cannot be reached from here",
+            status->unreachable_leader, address_of(status, status->unreachable_leader));
     else if (reached <= status->members_count / 2)
         add(text, "%zu answered, and nobody leads: that takes %zu, a majority", reached,
             status->members_count / 2 + 1);

@@ -16,7 +16,7 @@
 #include "tools/coordctl/units.h"
 
 enum {
-    CONNECT_MS_MAX = 2000, /* who shall say how it is answers at once, or not at all */
+    CONNECT_MS_MAX = 2000, /* while connections are refused: status waits for no server to start */
     HASH_PAUSE_MS = 100,
     NS_PER_MS = 1000000,
 };
@@ -52,6 +52,9 @@ static void status_json(const coord_status *status)
     json_add_text(object, "name", status->cell_name);
     json_add_u64(object, "revision", status->revision);
     json_add_u64(object, "leader", status->leader);
+    json_add_u64(object, "unreachable_leader", status->unreachable_leader);
+    int tolerated = standing_failures_tolerated(status);
+    json_add_u64(object, "failures_tolerated", tolerated > 0 ? (uint64_t)tolerated : 0);
     json_add_u64(object, "state_bytes", status->state_bytes);
     json_add_u64(object, "state_bytes_max", status->state_bytes_max);
     for (size_t i = 0; i < status->members_count; i++) {
@@ -98,12 +101,20 @@ static void status_table(const coord_status *status)
     printf("revision  %" PRIu64 "\n", status->revision);
     if (status->leader != 0)
         printf("leader    %" PRIu32 "\n\n", status->leader);
+    else if (status->unreachable_leader != 0)
+        printf("leader    %" PRIu32 " (cannot be reached from here)\n\n",
+               status->unreachable_leader);
     else
         printf("leader    none\n\n");
     members_table(status);
     standing_crowded(status, crowded);
     if (crowded[0] != '\0')
         printf("\n%s\n", crowded);
+    if (standing_serves(status) && status->members_count > 1 &&
+        standing_failures_tolerated(status) == 0)
+        printf(
+            "\nwarning: only %zu of %zu members are available; one more failure stops the cell\n",
+            status->members_count / 2 + 1, status->members_count);
 }
 
 /* Nobody said who he is: what is known is where they were looked for. */

@@ -806,6 +806,9 @@ typedef struct coord_status {
     /* What the state takes in the leader's memory, and how large it may get: then only what makes
      * it smaller is taken, and the rest is refused with COORD_ERR_NO_SPACE. 0: no limit. */
     uint64_t state_bytes, state_bytes_max;
+    /* If `leader` is 0: the id of a member that the others name as their leader, but that cannot
+     * be reached from here. Otherwise 0. */
+    uint32_t unreachable_leader;
 } coord_status;
 /* Asks every member of itself; needs no session. To be freed with coord_status_free.
  * COORD_ERR_UNAVAILABLE: none answered within @deadline_ms. */

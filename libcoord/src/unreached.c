@@ -1,0 +1,50 @@
+/* unreached.c - see unreached.h. */
+#include "libcoord/src/unreached.h"
+
+#include <stdio.h>
+
+/* Older information is not reported. Longer than a session waits for one silent server. */
+enum { RECENT_MS = CLIENT_SESSION_BEGIN_TIMEOUT_MAX_MS + 2000 };
+
+static bool is_recent(int64_t at_ns)
+{
+    return at_ns != 0 && now_ns() - at_ns < ms_to_ns(RECENT_MS);
+}
+
+void unreached_note_leader(struct coord_client *client, const char *address)
+{
+    struct conn *named = conn_get(client, address);
+    pthread_mutex_lock(&client->mutex);
+    client->named_leader = named;
+    client->named_leader_ns = now_ns();
+    pthread_mutex_unlock(&client->mutex);
+}
+
+void unreached_note_failure(struct conn *c, const char *why)
+{
+    pthread_mutex_lock(&c->client->mutex);
+    (void)snprintf(c->failure, sizeof c->failure, "%s", why);
+    c->failure_ns = now_ns();
+    pthread_mutex_unlock(&c->client->mutex);
+}
+
+void unreached_explain(struct coord_client *client, const char *last_failure,
+                       char ret[DETAIL_BYTES])
+{
+    char member[24] = "a member";
+    pthread_mutex_lock(&client->mutex);
+    const struct conn *c = client->named_leader;
+    if (c != NULL && is_recent(client->named_leader_ns) &&
+        atomic_load(&c->heard_ns) < client->named_leader_ns) {
+        if (c->member != 0)
+            (void)snprintf(member, sizeof member, "member %u", c->member);
+        (void)snprintf(ret, DETAIL_BYTES,
+                       "%s leads, but its address %.100s cannot be reached from here: %.70s",
+                       member, c->text,
+                       is_recent(c->failure_ns) ? c->failure : "no answer in time");
+    } else {
+        (void)snprintf(ret, DETAIL_BYTES, "no leader answered in time%s%.200s",
+                       last_failure[0] != '\0' ? ": " : "", last_failure);
+    }
+    pthread_mutex_unlock(&client->mutex);
+}

@@ -1,0 +1,16 @@
+/* unreached.h - remembers which member the followers name as the leader, and why connections
+ * failed, so that an error can tell an unreachable leader from a cell without one. */
+#ifndef LIBCOORD_UNREACHED_H
+#define LIBCOORD_UNREACHED_H
+
+#include "libcoord/src/inner.h"
+
+/* Another server named this address as the leader's; "" if it knows no leader. */
+void unreached_note_leader(struct coord_client *client, const char *address);
+/* A call or stream to this server failed. */
+void unreached_note_failure(struct conn *c, const char *why);
+/* Writes why no leader answered; `last_failure` may be "". */
+void unreached_explain(struct coord_client *client, const char *last_failure,
+                       char ret[DETAIL_BYTES]);
+
+#endif

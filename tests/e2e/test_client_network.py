@@ -1,0 +1,133 @@
+#!/usr/bin/env python3
+# Runs beside others.
+"""Clients that are far away, reach only a follower, or have a dead DNS server.
+
+The cell runs in a private network namespace. Each client runs in another one, and reaches chosen
+members through UNIX sockets in the file system, so no packet leaves the namespaces."""
+
+import contextlib
+import json
+import os
+import queue
+import socket
+import sys
+import threading
+import time
+import unittest
+
+import cell
+import wire
+
+ISOLATED = ["unshare", "-rnm", "sh", "-c",
+            'PATH=$PATH:/usr/sbin; ip link set lo up && exec "$@"', "-"]
+
+
+def in_background(function, *arguments):
+    def run():
+        with contextlib.suppress(OSError):
+            function(*arguments)
+    threading.Thread(target=run, daemon=True).start()
+
+
+def carry(source, sink, delay_s):
+    """Copies one direction of a connection; each byte arrives delay_s later."""
+    in_flight = queue.SimpleQueue()
+
+    def deliver():
+        with sink:
+            for due, data in iter(in_flight.get, None):
+                time.sleep(max(0, due - time.monotonic()))
+                sink.sendall(data)
+            sink.shutdown(socket.SHUT_WR)
+    in_background(deliver)
+    with contextlib.suppress(OSError):
+        while data := source.recv(65536):
+            in_flight.put((time.monotonic() + delay_s, data))
+    in_flight.put(None)
+
+
+def forward(listener, port, delay_s):
+    while True:
+        outer, _ = listener.accept()
+        inner = socket.create_connection(("127.0.0.1", port))
+        in_background(carry, outer, inner, delay_s)
+        in_background(carry, inner, outer, delay_s)
+
+
+@unittest.skipUnless("--isolated" in sys.argv, "needs network and mount namespaces")
+class ClientNetwork(unittest.TestCase):
+    def client_of(self, server, delay_s=0.0):
+        """Returns a function that runs a coordctl which reaches this server and no other."""
+        path = server.directory + ".sock"
+        listener = self.enterContext(socket.create_server(path, family=socket.AF_UNIX))
+        in_background(forward, listener, server.port, delay_s)
+        return lambda *arguments: cell.run(
+            [*ISOLATED, cell.COORDCTL, "--endpoints", "unix:" + path, *arguments])
+
+    def test_a_client_with_a_round_trip_of_1400_ms_is_served(self):
+        own = self.enterContext(cell.Cell(members=1, options=cell.STEADY))
+        done = self.client_of(own.servers[0], 0.7)("--deadline", "30s", "get", "/ready")
+        self.assertEqual((done.returncode, done.stdout), (0, "1\n"), done.stderr)
+
+    def test_an_unreachable_leader_is_named_and_health_agrees(self):
+        own = self.enterContext(cell.Cell(members=3, options=cell.STEADY))
+        leader, follower = own.leader(), own.followers()[0]
+        ctl = self.client_of(follower)
+        wanted = (f"member {leader.id} leads, but its address {leader.address} "
+                  "cannot be reached from here")
+        for command in (["get", "/ready"], ["step-down"]):
+            done = ctl("--deadline", "1500ms", *command)
+            self.assertEqual(done.returncode, 69)
+            # The first line is coord_error_detail().
+            self.assertIn(wanted + ": connection refused", done.stderr.splitlines()[0])
+        done = ctl("status")
+        self.assertEqual(done.returncode, 70)
+        self.assertIn(wanted, done.stderr)
+        self.assertIn(f"leader    {leader.id} (cannot be reached from here)", done.stdout)
+        self.assertEqual(json.loads(ctl("status", "-ojson").stdout)["unreachable_leader"],
+                         leader.id)
+        self.assertEqual(self.client_of(leader)("get", "/ready").returncode, 0)
+        for server, status in ((leader, 1), (follower, 2)):  # SERVING, NOT_SERVING
+            reply = wire.call(server.address, "/grpc.health.v1.Health/Check",
+                              wire.message((1, b"coord.v1.Leader")))
+            self.assertEqual(reply.messages, [wire.message((1, status))])
+
+    def test_status_warns_of_the_last_failure_and_names_no_dead_leader(self):
+        own = self.enterContext(cell.Cell(members=3))
+        warning = "one more failure stops the cell"
+        self.assertEqual(own.json("status")["failures_tolerated"], 1)
+        self.assertNotIn(warning, own.ctl("status").stdout)
+        own.followers()[0].kill()
+        cell.until(lambda: warning in own.ctl("status").stdout, 10, warning)
+        self.assertEqual(own.json("status")["failures_tolerated"], 0)
+        own.leader().kill()
+        cell.until(lambda: "leader    none" in own.ctl("status").stdout, 10, "no leader")
+        self.assertNotIn("leads, but", own.ctl("--deadline", "1500ms", "get", "/ready").stderr)
+
+    def test_names_in_the_hosts_file_work_with_a_dead_dns_server(self):
+        own = self.enterContext(cell.Cell(members=1, options=cell.STEADY))
+        server = own.servers[0]
+        self.enterContext(socket.socket(type=socket.SOCK_DGRAM)).bind(("127.0.0.1", 53))
+
+        def write(name, text):
+            with open(os.path.join(own.top, name), "w", encoding="ascii") as file:
+                file.write(text + "\n")
+        for name, text in (("hosts", "127.0.0.1 db.test\n127.0.0.9 moved.test"),
+                           ("resolv.conf", "nameserver 127.0.0.1\noptions timeout:30"),
+                           ("nsswitch.conf", "hosts: files dns")):
+            write(name, text)
+            cell.run(["mount", "--bind", os.path.join(own.top, name), "/etc/" + name], check=True)
+        moved = self.enterContext(own.begin("--endpoints", f"moved.test:{server.port}",
+                                            "--deadline", "60s", "get", "/ready"))
+        own.ok("--endpoints", f"db.test:{server.port}", "get", "/ready")
+        own.ok("--endpoints", f"unknown.test:1,db.test:{server.port}", "get", "/ready")
+        write("hosts", "::1 moved.test\n127.0.0.1 moved.test")
+        self.assertEqual(moved.line(0), "1")
+
+
+if __name__ == "__main__":
+    if sys.argv[1:2] == ["--isolated"]:
+        del sys.argv[1]
+    elif cell.run([*ISOLATED, "true"]).returncode == 0:
+        os.execvp(ISOLATED[0], [*ISOLATED, sys.executable, __file__, "--isolated", *sys.argv[1:]])
+    cell.main()
