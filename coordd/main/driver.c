@@ -194,6 +194,9 @@ void driver_take_note(void *driver, enum rpc_note note, uint32_t peer, const cha
     case RPC_NOTE_LINK_BROKEN:
         LOG_INFO("link-broken", log_number("peer", peer), log_text("text", text));
         break;
+    case RPC_NOTE_UNRESOLVED:
+        LOG_WARNING("resolve", log_number("peer", peer), log_text("text", text));
+        break;
     case RPC_NOTE_FILES_SHORT:
         LOG_WARNING("connections", log_text("text", text));
         break;

@@ -16,6 +16,8 @@ enum coordd_exit {
     COORDD_EXIT_FULL = 17,     /* no space to begin with */
     COORDD_EXIT_EXISTS = 18,   /* init: initialised already */
     COORDD_EXIT_HALTED = 19,   /* going on would have been unsafe */
+    /* 20 and 21 are reserved. */
+    COORDD_EXIT_NO_ADDRESS = 22, /* the machine does not have the listen address (yet) */
 };
 
 #endif

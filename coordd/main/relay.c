@@ -16,6 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "coordd/rpc/thread.h"
 #include "libcoord/base/units.h"
 
 enum {
@@ -74,16 +75,9 @@ static void *run(void *relay)
 
 static bool start(struct relay *r)
 {
-    /* Signals are for the other threads. */
-    sigset_t all, before;
     pthread_t thread;
-    (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    int failure = pthread_create(&thread, NULL, run, r);
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (failure != 0)
+    if (!thread_start(&thread, "relay", run, r))
         return false;
-    (void)pthread_setname_np(thread, "relay");
     (void)pthread_detach(thread);
     return true;
 }

@@ -131,6 +131,27 @@ static const char *own_address(const struct store_identity *own)
     return "";
 }
 
+static int exit_for_rpc(enum rpc_result result)
+{
+    if (result == RPC_ADDRESS_TAKEN)
+        return COORDD_EXIT_PORT_TAKEN;
+    return result == RPC_ADDRESS_ABSENT ? COORDD_EXIT_NO_ADDRESS : COORDD_EXIT_OTHER;
+}
+
+/* Debian maps a machine's own name to 127.0.1.1. Listening on all interfaces instead would expose
+ * the server on networks that the operator did not choose. */
+static void warn_about_addresses(const char *listen, const struct rpc_addresses *addresses)
+{
+    if (addresses->loopback_only)
+        LOG_WARNING("listen", log_text("listen", listen), log_text("bound", addresses->bound),
+                    log_text("text", "the name resolves only to loopback, so other machines cannot "
+                                     "connect; correct /etc/hosts, or set --listen"));
+    if (addresses->absent[0] != '\0')
+        LOG_WARNING("listen", log_text("listen", listen), log_text("absent", addresses->absent),
+                    log_text("text", "no interface has these addresses of the name; the server "
+                                     "accepts connections on them when they appear"));
+}
+
 static int open_network(struct serve *s)
 {
     const struct store_identity *own = store_identity(s->loaded.store);
@@ -152,14 +173,16 @@ static int open_network(struct serve *s)
     memcpy(options.cell, own->cell, sizeof options.cell);
     enum rpc_result result = rpc_new(&options, &s->rpc, why);
     if (result != RPC_OK)
-        return fail("listen",
-                    result == RPC_ADDRESS_TAKEN ? COORDD_EXIT_PORT_TAKEN : COORDD_EXIT_OTHER, why);
+        return fail("listen", exit_for_rpc(result), why);
+    const struct rpc_addresses *addresses = rpc_addresses(s->rpc);
+    warn_about_addresses(listen, addresses);
     hex_encode(own->cell, sizeof own->cell, cell);
     LOG_INFO("started", log_number("member", own->self), log_text("cell", cell),
              log_text("listen", listen), log_number("pid", (uint64_t)getpid()),
              log_number("checkpoint", checkpoint_slot(s->loaded.checkpoint)),
              log_number("records", s->loaded.records), log_number("entries", s->loaded.entries),
-             log_number("load_ms", s->loaded.took_ms), log_text("version", COORD_VERSION));
+             log_number("load_ms", s->loaded.took_ms), log_text("version", COORD_VERSION),
+             log_text("bound", addresses->bound));
     return COORDD_EXIT_OK;
 }
 

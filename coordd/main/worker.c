@@ -3,9 +3,9 @@
 #include "coordd/main/worker.h"
 
 #include <errno.h>
-#include <signal.h>
 #include <time.h>
 
+#include "coordd/rpc/thread.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 
@@ -15,18 +15,11 @@ bool worker_start(struct worker *w, const char *name, void *(*run)(void *), void
     CHECK(pthread_mutex_init(&w->mutex, NULL) == 0);
     CHECK(sem_init(&w->work, 0, 0) == 0);
 
-    /* Signals are for the other thread. */
-    sigset_t all, before;
-    (void)sigfillset(&all);
-    CHECK(pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
-    int failure = pthread_create(&w->thread, NULL, run, context);
-    CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
-    if (failure != 0) {
+    if (!thread_start(&w->thread, name, run, context)) {
         (void)pthread_mutex_destroy(&w->mutex);
         (void)sem_destroy(&w->work);
         return false;
     }
-    (void)pthread_setname_np(w->thread, name);
     return true;
 }
 

@@ -3,6 +3,7 @@
 #include "coordd/rpc/address.h"
 
 #include <arpa/inet.h>
+#include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -67,21 +68,39 @@ bool address_parse(const char *text, struct address *ret)
     return true;
 }
 
+void address_format(const struct address *a, char *out, size_t out_bytes)
+{
+    (void)snprintf(out, out_bytes, a->kind == ADDRESS_IPV6 ? "[%s]:%u" : "%s:%u", a->host, a->port);
+}
+
 void address_target(const struct address *a, char *out, size_t out_bytes)
 {
-    int length = 0;
-    switch (a->kind) {
-    case ADDRESS_IPV4:
-        length = snprintf(out, out_bytes, "ipv4:%s:%u", a->host, a->port);
-        break;
-    case ADDRESS_IPV6:
-        length = snprintf(out, out_bytes, "ipv6:[%s]:%u", a->host, a->port);
-        break;
-    case ADDRESS_NAME:
-        length = snprintf(out, out_bytes, "dns:///%s:%u", a->host, a->port);
-        break;
+    CHECK(a->kind != ADDRESS_NAME && out_bytes >= ADDRESS_TARGET_BYTES_MAX);
+    size_t length = (size_t)snprintf(out, out_bytes, a->kind == ADDRESS_IPV6 ? "ipv6:" : "ipv4:");
+    address_format(a, out + length, out_bytes - length);
+}
+
+int address_resolve(const struct address *a, struct addrinfo **ret)
+{
+    const struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
+    char port[PORT_DIGITS_MAX + 1];
+    (void)snprintf(port, sizeof port, "%u", a->port);
+    return getaddrinfo(a->host, port, &hints, ret);
+}
+
+struct address address_of_socket(const struct sockaddr *from)
+{
+    struct address a = {.kind = from->sa_family == AF_INET ? ADDRESS_IPV4 : ADDRESS_IPV6};
+    if (a.kind == ADDRESS_IPV4) {
+        const struct sockaddr_in *v4 = (const void *)from;
+        (void)inet_ntop(AF_INET, &v4->sin_addr, a.host, sizeof a.host);
+        a.port = ntohs(v4->sin_port);
+    } else {
+        const struct sockaddr_in6 *v6 = (const void *)from;
+        (void)inet_ntop(AF_INET6, &v6->sin6_addr, a.host, sizeof a.host);
+        a.port = ntohs(v6->sin6_port);
     }
-    CHECK(length > 0 && (size_t)length < out_bytes);
+    return a;
 }
 
 /* As its text is always written, so that the client comes to the same. */
@@ -107,6 +126,22 @@ static bool loopback_of(const struct address *a, char out[INET6_ADDRSTRLEN])
         return strcasecmp(a->host, "localhost") == 0;
     }
     return false;
+}
+
+bool address_is_wildcard(const struct address *a)
+{
+    struct in_addr v4;
+    struct in6_addr v6;
+    return (a->kind == ADDRESS_IPV4 && inet_pton(AF_INET, a->host, &v4) == 1 &&
+            v4.s_addr == INADDR_ANY) ||
+           (a->kind == ADDRESS_IPV6 && inet_pton(AF_INET6, a->host, &v6) == 1 &&
+            IN6_IS_ADDR_UNSPECIFIED(&v6));
+}
+
+bool address_is_loopback(const struct address *a)
+{
+    char ip[INET6_ADDRSTRLEN];
+    return !address_is_wildcard(a) && loopback_of(a, ip);
 }
 
 bool address_local_name(const struct address *a, char out[ADDRESS_LOCAL_BYTES_MAX])

@@ -1,6 +1,6 @@
 /* address.h - host:port as people write it, and as gRPC wants it.
  *
- * [::1]:7400, 127.0.0.1:7400, name:7400. No resolving here. */
+ * [::1]:7400, 127.0.0.1:7400, name:7400. */
 #ifndef COORD_RPC_ADDRESS_H
 #define COORD_RPC_ADDRESS_H
 
@@ -30,7 +30,22 @@ struct address {
 /* False, *ret untouched, unless `text` is host:port in one of the forms above. */
 bool address_parse(const char *text, struct address *ret);
 
-/* ipv4:..., ipv6:[...] or dns:///...: a literal never asks a resolver. */
+/* The reverse of address_parse. */
+void address_format(const struct address *a, char *out, size_t out_bytes);
+
+struct addrinfo;
+struct sockaddr;
+/* Calls getaddrinfo, which may block, and returns its result. */
+int address_resolve(const struct address *a, struct addrinfo **ret);
+/* The family is AF_INET or AF_INET6. */
+struct address address_of_socket(const struct sockaddr *from);
+
+/* 0.0.0.0 or [::]. */
+bool address_is_wildcard(const struct address *a);
+/* In 127.0.0.0/8, or [::1], or localhost. */
+bool address_is_loopback(const struct address *a);
+
+/* gRPC's target for an IP address: ipv4:... or ipv6:[...]. Names must be resolved first. */
 void address_target(const struct address *a, char *out, size_t out_bytes);
 
 /* The name of the abstract UNIX socket beside it, coord-<IP address>-<port>; false if

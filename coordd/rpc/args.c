@@ -13,7 +13,8 @@ enum {
     CLIENT_KEEPALIVE_MS = 10000,
     CLIENT_KEEPALIVE_TIMEOUT_MS = 10000,
     PING_INTERVAL_MS_MIN = 100, /* clients may ask as often as this */
-    CONNECT_TIMEOUT_MS = 1000,
+    /* Connecting takes two round trips: TCP, then the settings of HTTP/2. */
+    CONNECT_TIMEOUT_MS = 2 * PEER_KEEPALIVE_TIMEOUT_MS,
     METADATA_BYTES_MAX = 16 * 1024,
     /* Streams of one connection: the sessions of one process share one. */
     CONNECTION_STREAMS_MAX = 32768,

@@ -14,7 +14,6 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -24,6 +23,7 @@
 #include <unistd.h>
 
 #include "coordd/rpc/internal.h"
+#include "coordd/rpc/thread.h"
 #include "libcoord/base/avl.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
@@ -289,15 +289,7 @@ static bool start(struct door *d)
     if (d->epoll < 0 || d->stop < 0 || epoll_ctl(d->epoll, EPOLL_CTL_ADD, d->stop, &event) != 0)
         return false;
     watch_listeners(d, EPOLL_CTL_ADD, EPOLLIN);
-    /* Signals are for the other threads. */
-    sigset_t all, before;
-    (void)sigfillset(&all);
-    CHECK(pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
-    bool started = pthread_create(&d->thread, NULL, run, d) == 0;
-    CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
-    if (started)
-        (void)pthread_setname_np(d->thread, "door");
-    return started;
+    return thread_start(&d->thread, "door", run, d);
 }
 
 static void release(struct door *d)

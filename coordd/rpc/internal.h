@@ -11,13 +11,14 @@
 #include <stdatomic.h>
 
 #include "coordd/rpc/address.h"
+#include "coordd/rpc/resolver.h"
 #include "coordd/rpc/rpc.h"
 #include "libcoord/base/list.h"
 
 enum {
     /* Calls that may arrive in one instant without waiting for our next round. */
     RPC_ACCEPTS_POSTED = 8,
-    RPC_LINK_NOTE_BYTES = 160,
+    RPC_LINK_NOTE_BYTES = 768,
 };
 
 struct rpc_tag {
@@ -31,11 +32,13 @@ struct door;
 struct peer {
     struct rpc *rpc; /* borrowed */
     uint32_t id;
-    bool dial; /* its id is lower: we open the link, otherwise it does */
-    char target[ADDRESS_TARGET_BYTES_MAX];
-    struct link *link;      /* the one that counts, or NULL; links that end may outlive it */
-    enum replica_link told; /* what the replica believes */
-    int64_t dial_at_ns;     /* NEVER_NS while a link stands or is being made */
+    bool dial;                 /* its id is lower: we open the link, otherwise it does */
+    const char *address;       /* borrowed from rpc->members */
+    struct resolver *resolver; /* owned; NULL unless `dial` */
+    bool unresolved;           /* a failed lookup was logged since the last link */
+    struct link *link;         /* the one that counts, or NULL; links that end may outlive it */
+    enum replica_link told;    /* what the replica believes */
+    int64_t dial_at_ns;        /* NEVER_NS while a link stands or is being made */
     uint32_t backoff_ms;
     char noted[RPC_LINK_NOTE_BYTES]; /* last trouble told, so that it is told once */
 };
@@ -58,10 +61,13 @@ struct rpc {
     struct door *door;                 /* owned: connections come from there */
     atomic_bool files_short;           /* as it says, and nobody was told yet */
     uint16_t port;
+    struct rpc_addresses addresses;
 
     uint8_t cell[REPLICA_CELL_ID_BYTES];
     uint32_t self;
     uint64_t incarnation;
+    struct replica_member members[REPLICA_MEMBERS_MAX];
+    uint32_t members_count;
     rpc_take_event *take_event;
     rpc_take_note *take_note;
     void *context;

@@ -165,10 +165,13 @@ static void link_on_greeted(struct rpc_tag *tag, bool ok)
     l->tags_out--;
     if (ok && !l->ended && !l->broken && p->link == l) {
         /* A refusal has no metadata, and its status comes right behind. */
-        if (greeting_is_from(l->rpc, &l->metadata, p->id))
+        if (greeting_is_from(l->rpc, &l->metadata, p->id)) {
+            resolver_confirm(p->resolver);
+            p->unresolved = false;
             peer_up(l);
-        else if (l->metadata.count > 0)
+        } else if (l->metadata.count > 0) {
             link_break(l);
+        }
     }
     link_free_if_done(l);
 }
@@ -202,7 +205,9 @@ static void peer_lost(struct peer *p, const struct link *l, const char *details)
         peer_note(p, RPC_NOTE_LINK_BROKEN, details);
     }
     bool refused = !l->up && l->status == GRPC_STATUS_UNAVAILABLE && is_refused(details);
-    peer_tell(p, refused ? REPLICA_LINK_REFUSED : REPLICA_LINK_DOWN);
+    /* A failure at another address of the name says nothing about the member. */
+    if (resolver_is_preferred(p->resolver))
+        peer_tell(p, refused ? REPLICA_LINK_REFUSED : REPLICA_LINK_DOWN);
 }
 
 static void link_on_dialled_end(struct rpc_tag *tag, bool ok)
@@ -221,9 +226,31 @@ static void link_on_dialled_end(struct rpc_tag *tag, bool ok)
     link_free_if_done(l);
 }
 
-static void peer_dial(struct peer *p)
+/* NULL if no address of the member is known yet. */
+static const struct address *peer_resolve(struct peer *p, int64_t now_ns)
+{
+    const char *error = resolver_refresh(p->resolver, now_ns);
+    const struct address *address = resolver_next(p->resolver);
+    if (error != NULL && !p->unresolved) {
+        char text[RPC_LINK_NOTE_BYTES];
+        (void)snprintf(text, sizeof text, "cannot resolve %s: %s; %s", p->address, error,
+                       address == NULL ? "retrying" : "using the last known address");
+        rpc_tell(p->rpc, RPC_NOTE_UNRESOLVED, p->id, text);
+        p->unresolved = true;
+    }
+    return address;
+}
+
+static void peer_dial(struct peer *p, int64_t now_ns)
 {
     struct rpc *rpc = p->rpc;
+    char target[ADDRESS_TARGET_BYTES_MAX];
+    const struct address *address = peer_resolve(p, now_ns);
+    if (address == NULL) {
+        p->dial_at_ns = now_ns + ms_to_ns(REDIAL_MS_MIN);
+        return;
+    }
+    address_target(address, target, sizeof target);
     p->dial_at_ns = NEVER_NS;
     struct link *l = link_new(p);
     l->on_start.done = link_on_greeted;
@@ -233,7 +260,7 @@ static void peer_dial(struct peer *p)
     struct args args;
     rpc_args_peer(&args);
     grpc_channel_credentials *insecure = grpc_insecure_credentials_create();
-    l->channel = grpc_channel_create(p->target, insecure, &args.args);
+    l->channel = grpc_channel_create(target, insecure, &args.args);
     grpc_channel_credentials_release(insecure);
     l->call = grpc_channel_create_call(l->channel, NULL, GRPC_PROPAGATE_DEFAULTS, rpc->queue,
                                        grpc_slice_from_static_string(LINK_METHOD), NULL,
@@ -264,6 +291,7 @@ bool rpc_links_init(struct rpc *rpc, const struct replica_member *members, uint3
 {
     for (uint32_t i = 0; i < count; i++) {
         struct address address;
+        rpc->members[rpc->members_count++] = members[i];
         if (!address_parse(members[i].address, &address))
             return false;
         if (members[i].id == rpc->self)
@@ -274,7 +302,8 @@ bool rpc_links_init(struct rpc *rpc, const struct replica_member *members, uint3
         p->dial = p->id < rpc->self;
         p->told = REPLICA_LINK_DOWN;
         p->dial_at_ns = p->dial ? 0 : NEVER_NS;
-        address_target(&address, p->target, sizeof p->target);
+        p->address = rpc->members[i].address;
+        p->resolver = p->dial ? resolver_new(&address) : NULL;
     }
     return true;
 }
@@ -283,7 +312,7 @@ void rpc_links_dial_due(struct rpc *rpc, int64_t now_ns)
 {
     for (uint32_t i = 0; i < rpc->peers_count; i++) {
         if (rpc->peers[i].dial_at_ns <= now_ns)
-            peer_dial(&rpc->peers[i]);
+            peer_dial(&rpc->peers[i], now_ns);
     }
 }
 

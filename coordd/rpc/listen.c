@@ -22,7 +22,7 @@ enum {
 };
 
 /* Connections have these options from the socket on which they came. */
-static bool prepare(int fd, int family)
+static bool prepare(int fd, int family, bool absent)
 {
     const int yes = 1, no = 0;
     const unsigned unacknowledged_ms = UNACKNOWLEDGED_MS_MAX;
@@ -30,20 +30,32 @@ static bool prepare(int fd, int family)
            setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes) == 0 &&
            setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &unacknowledged_ms,
                       sizeof unacknowledged_ms) == 0 &&
+           (!absent || setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &yes, sizeof yes) == 0) &&
            (family != AF_INET6 || setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &no, sizeof no) == 0);
 }
 
-/* 0, or errno. */
-static int add(struct listeners *l, const struct sockaddr *to, socklen_t length)
+static void append_address(char list[RPC_ADDRESSES_BYTES], const struct sockaddr *to)
+{
+    struct address a = address_of_socket(to);
+    size_t length = strlen(list);
+    if (length > 0 && length + 1 < RPC_ADDRESSES_BYTES)
+        list[length++] = ',';
+    address_format(&a, list + length, RPC_ADDRESSES_BYTES - length);
+}
+
+/* 0, or errno. `absent`: bind although no interface has the address yet. */
+static int add(struct listeners *l, const struct sockaddr *to, socklen_t length, bool absent)
 {
     if (l->count == LISTENERS_MAX)
         return ENOBUFS;
     int fd = socket(to->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return errno;
-    if ((to->sa_family == AF_UNIX || prepare(fd, to->sa_family)) && bind(fd, to, length) == 0 &&
-        listen(fd, SOMAXCONN) == 0) {
+    if ((to->sa_family == AF_UNIX || prepare(fd, to->sa_family, absent)) &&
+        bind(fd, to, length) == 0 && listen(fd, SOMAXCONN) == 0) {
         l->fds[l->count++] = fd;
+        if (to->sa_family != AF_UNIX)
+            append_address(absent ? l->addresses.absent : l->addresses.bound, to);
         return 0;
     }
     int error = errno;
@@ -53,73 +65,73 @@ static int add(struct listeners *l, const struct sockaddr *to, socklen_t length)
 
 static enum rpc_result explain(const char *text, int error, char *why)
 {
+    if (error == EADDRNOTAVAIL) {
+        (void)snprintf(why, RPC_WHY_BYTES,
+                       "cannot listen on %s: no interface of this machine has the address; "
+                       "wait until the network is up, or set --listen",
+                       text);
+        return RPC_ADDRESS_ABSENT;
+    }
     bool taken = error == EADDRINUSE;
     (void)snprintf(why, RPC_WHY_BYTES, "cannot listen on %s: %s", text,
                    taken ? "the port is taken by another process" : strerror(error));
     return taken ? RPC_ADDRESS_TAKEN : RPC_ADDRESS_FAILED;
 }
 
-static bool is_wildcard(const struct address *a)
-{
-    struct in_addr v4;
-    struct in6_addr v6;
-    return (a->kind == ADDRESS_IPV4 && inet_pton(AF_INET, a->host, &v4) == 1 &&
-            v4.s_addr == INADDR_ANY) ||
-           (a->kind == ADDRESS_IPV6 && inet_pton(AF_INET6, a->host, &v6) == 1 &&
-            IN6_IS_ADDR_UNSPECIFIED(&v6));
-}
-
 static int add_wildcard(struct listeners *l, uint16_t port)
 {
     const struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = htons(port)};
     const struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons(port)};
-    int error = add(l, (const struct sockaddr *)&v6, sizeof v6);
+    int error = add(l, (const struct sockaddr *)&v6, sizeof v6, false);
     if (error == EAFNOSUPPORT || error == EADDRNOTAVAIL) /* a machine without IPv6 */
-        error = add(l, (const struct sockaddr *)&v4, sizeof v4);
+        error = add(l, (const struct sockaddr *)&v4, sizeof v4, false);
     return error;
 }
 
-/* Many a machine without IPv6 has ::1 in its /etc/hosts. */
-static bool may_be_left_out(int error)
+/* /etc/hosts may list an address twice. */
+static bool is_duplicate(const struct addrinfo *first, const struct addrinfo *one)
 {
-    return error == EAFNOSUPPORT || error == EADDRNOTAVAIL;
+    for (const struct addrinfo *at = first; at != one; at = at->ai_next)
+        if (at->ai_addrlen == one->ai_addrlen &&
+            memcmp(at->ai_addr, one->ai_addr, at->ai_addrlen) == 0)
+            return true;
+    return false;
 }
 
-/* The resolver returns an address once for each line of /etc/hosts that has the name. */
-static bool is_duplicate(const struct addrinfo *first, const struct addrinfo *a)
+/* 0, or errno. At boot the addresses of a name appear one by one, so the absent ones are bound in
+ * advance, provided that at least one is present. */
+static int add_each(struct listeners *l, const struct addrinfo *found)
 {
-    for (const struct addrinfo *at = first; at != a; at = at->ai_next) {
-        if (at->ai_addrlen == a->ai_addrlen && memcmp(at->ai_addr, a->ai_addr, a->ai_addrlen) == 0)
-            return true;
+    l->addresses.loopback_only = true;
+    for (const struct addrinfo *at = found; at != NULL; at = at->ai_next) {
+        if (is_duplicate(found, at))
+            continue;
+        struct address a = address_of_socket(at->ai_addr);
+        int error = add(l, at->ai_addr, at->ai_addrlen, false);
+        if (error == EAFNOSUPPORT || (error == EADDRNOTAVAIL && address_is_loopback(&a)))
+            continue; /* machines without IPv6 still have ::1 in /etc/hosts */
+        if (error == EADDRNOTAVAIL)
+            error = add(l, at->ai_addr, at->ai_addrlen, true);
+        if (error != 0)
+            return error;
+        l->addresses.loopback_only &= address_is_loopback(&a);
     }
-    return false;
+    return l->addresses.bound[0] == '\0' ? EADDRNOTAVAIL : 0;
 }
 
 static enum rpc_result add_all(struct listeners *l, const char *text, const struct address *a,
                                char *why)
 {
-    char port[8];
-    (void)snprintf(port, sizeof port, "%u", a->port);
-    const struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
     struct addrinfo *found = NULL;
-    int failure = getaddrinfo(a->host, port, &hints, &found);
+    int failure = address_resolve(a, &found);
     if (failure != 0) {
-        (void)snprintf(why, RPC_WHY_BYTES, "cannot listen on %s: %s", text, gai_strerror(failure));
-        return RPC_ADDRESS_FAILED;
+        (void)snprintf(why, RPC_WHY_BYTES, "cannot listen on %s: cannot resolve the name: %s", text,
+                       gai_strerror(failure));
+        return RPC_ADDRESS_ABSENT;
     }
-    int error = 0, left_out = 0;
-    for (const struct addrinfo *at = found; at != NULL && error == 0; at = at->ai_next) {
-        if (is_duplicate(found, at))
-            continue;
-        error = add(l, at->ai_addr, at->ai_addrlen);
-        if (may_be_left_out(error)) {
-            left_out = error;
-            error = 0;
-        }
-    }
+    int error = add_each(l, found);
     freeaddrinfo(found);
-    if (error == 0 && l->count == 0)
-        error = left_out;
+    l->addresses.loopback_only &= !address_is_loopback(a);
     return error == 0 ? RPC_OK : explain(text, error, why);
 }
 
@@ -131,7 +143,7 @@ static enum rpc_result add_local(struct listeners *l, const struct address *a, c
         return RPC_OK;
     memcpy(to.sun_path + 1, name, strlen(name));
     int error = add(l, (const struct sockaddr *)&to,
-                    (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + strlen(name)));
+                    (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + strlen(name)), false);
     if (error == 0)
         return RPC_OK;
     /* Going on would send local clients to somebody else's server. */
@@ -150,7 +162,7 @@ enum rpc_result listeners_open(const char *text, struct listeners *ret, char *wh
         return RPC_ADDRESS_INVALID;
     }
     l.port = a.port;
-    if (is_wildcard(&a)) {
+    if (address_is_wildcard(&a)) {
         int error = add_wildcard(&l, a.port);
         if (error != 0)
             result = explain(text, error, why);

@@ -14,6 +14,7 @@ struct listeners {
     int fds[LISTENERS_MAX]; /* owned, non-blocking */
     uint32_t count;
     uint16_t port;
+    struct rpc_addresses addresses;
 };
 
 /* On `text` (host:port) and the abstract UNIX socket beside it, if there is one: on all of

@@ -85,7 +85,7 @@ bool probe_serves(const char *address, uint32_t timeout_ms)
 {
     struct address parsed;
     char target[ADDRESS_TARGET_BYTES_MAX];
-    if (!address_parse(address, &parsed))
+    if (!address_parse(address, &parsed) || parsed.kind == ADDRESS_NAME)
         return false;
     address_target(&parsed, target, sizeof target);
 

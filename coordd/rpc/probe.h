@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Does the server at `address` (host:port) answer a linearizable read within
+/* Does the server at `address` (IP:port) answer a linearizable read within
  * the time? Only a leader that serves does. */
 bool probe_serves(const char *address, uint32_t timeout_ms);
 

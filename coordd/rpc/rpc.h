@@ -47,6 +47,7 @@ enum {
     RPC_ROUND_EVENTS_MAX = 64,
 
     RPC_WHY_BYTES = 256,
+    RPC_ADDRESSES_BYTES = 512, /* a longer list is cut */
     RPC_PRINCIPAL_BYTES_MAX = 64,
 };
 
@@ -54,6 +55,7 @@ enum rpc_result {
     RPC_OK = 0,
     RPC_ADDRESS_INVALID, /* not host:port */
     RPC_ADDRESS_TAKEN,   /* another process listens there */
+    RPC_ADDRESS_ABSENT,  /* no interface has the address, or the name does not resolve */
     RPC_ADDRESS_FAILED,  /* the system refuses for another reason */
 };
 
@@ -61,6 +63,7 @@ enum rpc_note {
     RPC_NOTE_LINK_REJECTED, /* the peer refused us: wrong cell, wrong member */
     RPC_NOTE_LINK_REFUSED,  /* we refused somebody */
     RPC_NOTE_LINK_BROKEN,   /* a link that stood ended */
+    RPC_NOTE_UNRESOLVED,    /* the lookup of a member's name failed */
     RPC_NOTE_FILES_SHORT,   /* new connections are refused */
 };
 
@@ -79,6 +82,13 @@ struct rpc_options {
     rpc_take_event *take_event;
     rpc_take_note *take_note; /* may be NULL */
     void *context;
+};
+
+/* The TCP addresses of the listening sockets, as comma-separated IP:port. */
+struct rpc_addresses {
+    char bound[RPC_ADDRESSES_BYTES];
+    char absent[RPC_ADDRESSES_BYTES]; /* bound in advance: no interface had them */
+    bool loopback_only;               /* a name other than localhost has only loopback addresses */
 };
 
 struct rpc;
@@ -125,6 +135,7 @@ void rpc_flush_peers(struct rpc *rpc);
 
 /* For tests and the log file. */
 uint32_t rpc_streams_count(const struct rpc *rpc);
+const struct rpc_addresses *rpc_addresses(const struct rpc *rpc);
 uint16_t rpc_port(const struct rpc *rpc);
 
 #endif

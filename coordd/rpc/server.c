@@ -234,6 +234,7 @@ static enum rpc_result begin(struct rpc *rpc, struct listeners *listeners, char 
         accept_post(&rpc->accepts[i]);
     }
     rpc->port = listeners->port;
+    rpc->addresses = listeners->addresses;
     rpc->door = door_open(listeners, &calls, rpc);
     if (rpc->door != NULL)
         return RPC_OK;
@@ -339,9 +340,16 @@ void rpc_free(struct rpc *rpc, const char *text)
     blob_unref(rpc->shared_blob);
     grpc_slice_unref(rpc->shared_slice);
     buffer_release(&rpc->joined);
+    for (uint32_t i = 0; i < rpc->peers_count; i++)
+        resolver_free(rpc->peers[i].resolver);
     free(rpc->streams);
     free(rpc);
     grpc_shutdown();
+}
+
+const struct rpc_addresses *rpc_addresses(const struct rpc *rpc)
+{
+    return &rpc->addresses;
 }
 
 uint16_t rpc_port(const struct rpc *rpc)

@@ -23,8 +23,8 @@ static void test_address__takes_the_three_forms_of_a_host(void)
 
     CU_ASSERT_TRUE_FATAL(address_parse("lock-1.example:1", &a));
     CU_ASSERT_EQUAL(a.kind, ADDRESS_NAME);
-    address_target(&a, target, sizeof target);
-    CU_ASSERT_STRING_EQUAL(target, "dns:///lock-1.example:1");
+    address_format(&a, target, sizeof target);
+    CU_ASSERT_STRING_EQUAL(target, "lock-1.example:1");
 }
 
 static void test_address__refuses_what_is_no_address(void)
