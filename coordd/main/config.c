@@ -189,6 +189,25 @@ enum err config_init(int argc, char **argv, struct init_config *ret, char *why)
     return ERR_OK;
 }
 
+enum err config_set_addresses(int argc, char **argv, struct init_config *ret, char *why)
+{
+    struct init_config c = {.dir = ""};
+    char members[SETTING_TEXT_BYTES_MAX] = "";
+    const struct setting settings[] = {
+        {.key = "dir", .kind = SETTING_TEXT, .value = c.dir},
+        {.key = "members", .kind = SETTING_TEXT, .value = members},
+    };
+    enum err e =
+        settings_take_arguments(settings, sizeof settings / sizeof settings[0], argc, argv, why);
+    if (e == ERR_OK && (c.dir[0] == '\0' || members[0] == '\0'))
+        e = missing(c.dir[0] == '\0' ? "--dir" : "--members", why);
+    if (e == ERR_OK)
+        e = config_parse_members(members, c.members, &c.members_count, why);
+    if (e == ERR_OK)
+        *ret = c;
+    return e;
+}
+
 enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why)
 {
     static const struct serve_config empty;
@@ -196,7 +215,7 @@ enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why
     char cell[SETTING_TEXT_BYTES_MAX] = "", file[SETTING_TEXT_BYTES_MAX] = "";
     uint64_t id = 0, lease_ms = 0, heartbeat_ms = 0, rate_ppm = 0, wal_mib = 0, frames = 0;
     uint64_t slots = 0, bytes = 0, keep = 0, trust = 1, reserve_mib = RESERVE_MIB_MAX + 1;
-    uint64_t state_mib = STATE_MIB_MAX + 1;
+    uint64_t state_mib = STATE_MIB_MAX + 1, compare = 1;
     const struct setting settings[] = {
         {.key = "dir", .kind = SETTING_TEXT, .value = c.dir},
         {.key = "config", .kind = SETTING_TEXT, .value = file},
@@ -207,6 +226,7 @@ enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why
         {"heartbeat_ms", SETTING_NUMBER, true, &heartbeat_ms, 1, HEARTBEAT_MS_MAX},
         {"rate_ppm", SETTING_NUMBER, true, &rate_ppm, 1, RATE_PPM_MAX},
         {"trust_clocks", SETTING_NUMBER, true, &trust, 0, 1},
+        {"compare_members", SETTING_NUMBER, true, &compare, 0, 1},
         {"wal_mib", SETTING_NUMBER, true, &wal_mib, 1, WAL_MIB_MAX},
         {"reserve_mib", SETTING_NUMBER, true, &reserve_mib, 0, RESERVE_MIB_MAX},
         {"state_mib", SETTING_NUMBER, true, &state_mib, 0, STATE_MIB_MAX},
@@ -246,6 +266,7 @@ enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why
     c.heartbeat_ms = (uint32_t)heartbeat_ms;
     c.rate_ppm = (uint32_t)rate_ppm;
     c.distrusts_clocks = trust == 0;
+    c.compares_members = compare == 1;
     c.wal_bytes = wal_mib * MIB_BYTES;
     c.reserve_bytes = reserve_mib > RESERVE_MIB_MAX ? RESERVE_BYTES_AUTO : reserve_mib * MIB_BYTES;
     c.state_bytes_max = state_mib > STATE_MIB_MAX ? STATE_BYTES_AUTO : state_mib * MIB_BYTES;

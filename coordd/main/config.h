@@ -23,6 +23,7 @@ struct serve_config {
     uint32_t id; /* and of this member */
     uint32_t lease_ms, heartbeat_ms, rate_ppm;
     bool distrusts_clocks;
+    bool compares_members; /* until the cell is founded */
     uint64_t wal_bytes;
     uint64_t reserve_bytes; /* 0: none; RESERVE_BYTES_AUTO */
     uint32_t checkpoint_frames;
@@ -36,6 +37,8 @@ struct serve_config {
 /* `argv` begins behind the subcommand. ERR_INVALID and `why`
  * (SETTINGS_WHY_BYTES) if not all is well. */
 MUST_USE enum err config_init(int argc, char **argv, struct init_config *ret, char *why);
+/* Sets only the directory and the members. */
+MUST_USE enum err config_set_addresses(int argc, char **argv, struct init_config *ret, char *why);
 MUST_USE enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why);
 
 /* 32 hexadecimal digits; dashes are ignored, letters may be large. */

@@ -21,12 +21,16 @@ static const char usage[] =
     "    --cell HEX           32 hexadecimal digits, the same for all members\n"
     "    --name NAME          the cell's name in paths, `local` if not given\n"
     "\n"
+    "coordd set-addresses --dir DIR --members 1=HOST:PORT,2=HOST:PORT,...\n"
+    "    Correct the member addresses of a stopped member. The ids cannot change.\n"
+    "\n"
     "coordd serve --dir DIR\n"
     "    runs the member whose directory it is, until SIGTERM\n"
     "    --config FILE        more settings, one `key = value` a line, # for comments;\n"
     "                         an option given here outweighs the file\n"
     "    --listen HOST:PORT   if it is not the address that the members know\n"
     "    --id N, --cell HEX   refuse a directory that is not this member's\n"
+    "    --compare-members 0  found the cell even if the members' lists differ (NAT, proxies)\n"
     "    --lease-ms N         the leader's lease, 350 if not given\n"
     "    --heartbeat-ms N     a seventh of the lease if not given\n"
     "    --rate-ppm N         bound on the drift between two clocks' rates\n"
@@ -69,6 +73,15 @@ static int run_init(int argc, char **argv, const struct store_options *storage)
     return init_run(&config, storage);
 }
 
+static int run_set_addresses(int argc, char **argv, const struct store_options *storage)
+{
+    struct init_config config;
+    char why[SETTINGS_WHY_BYTES];
+    if (config_set_addresses(argc, argv, &config, why) != ERR_OK)
+        return wrong_usage(why);
+    return set_addresses_run(&config, storage);
+}
+
 static int run_serve(int argc, char **argv, const struct store_options *storage)
 {
     struct serve_config config;
@@ -109,6 +122,8 @@ int coordd_main(int argc, char **argv, const struct store_options *storage)
         command = "help";
     if (strcmp(command, "init") == 0)
         return run_init(argc - 2, argv + 2, storage);
+    if (strcmp(command, "set-addresses") == 0)
+        return run_set_addresses(argc - 2, argv + 2, storage);
     if (strcmp(command, "serve") == 0)
         return run_serve(argc - 2, argv + 2, storage);
     if (strcmp(command, "dev") == 0)

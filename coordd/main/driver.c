@@ -177,6 +177,8 @@ void driver_take_event(void *driver, struct replica_event *event)
     effects_clear(&d->effects);
     struct replica_view view;
     replica_view(d->replica, event->now_ns, &view);
+    if (view.cell_open)
+        rpc_set_founded(d->rpc);
     tell_health(d, &view);
     tell_awaited(d, &view, event->now_ns);
 }

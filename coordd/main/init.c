@@ -1,4 +1,4 @@
-/* init.c - `coordd init`: a directory gets the identity it keeps for ever. */
+/* init.c - `coordd init` and `coordd set-addresses`, which write a directory's identity. */
 #define _GNU_SOURCE
 #include <stdio.h>
 #include <string.h>
@@ -56,4 +56,16 @@ int init_run(const struct init_config *config, const struct store_options *stora
     (void)printf("initialised %s: member %u of cell %s (%s)\n", config->dir, config->id, cell,
                  config->name);
     return COORDD_EXIT_OK;
+}
+
+int set_addresses_run(const struct init_config *config, const struct store_options *storage)
+{
+    char why[SETTINGS_WHY_BYTES] = "";
+    enum store_result result = store_set_addresses(config->dir, config->members,
+                                                   config->members_count, storage, why, sizeof why);
+    if (result == STORE_OK)
+        (void)printf("updated the member addresses in %s\n", config->dir);
+    else
+        (void)fprintf(stderr, "coordd: %s\n", why);
+    return exit_for_store(result);
 }

@@ -103,6 +103,7 @@ static bool load_entry(void *context, const struct log_entry *entry)
     l->error = replica_load_entry(l->to->replica, entry);
     l->slot = entry->slot;
     l->to->entries++;
+    l->to->founded |= entry->kind == ENTRY_FOUND;
     return l->error == ERR_OK;
 }
 
@@ -112,6 +113,7 @@ static int load_log(struct loading *l)
 {
     struct store *store = l->to->store;
     l->have = checkpoint_slot(l->to->checkpoint);
+    l->to->founded = l->have > 0 || l->durable.floor > 0 || l->durable.log_damaged;
     enum store_result result =
         store_read(store, l->durable.floor + 1, UINT64_MAX, 0, load_entry, l);
     if (result != STORE_OK)

@@ -18,6 +18,7 @@ struct loaded {
     struct replica *replica;
     uint64_t records, entries; /* that were loaded */
     uint64_t took_ms;
+    bool founded; /* the directory holds the founding entry, or may once have held it */
 };
 
 /* COORDD_EXIT_OK, or what the process should exit with: the log file has been told

@@ -165,6 +165,8 @@ static int open_network(struct serve *s)
         .incarnation = own->incarnation,
         .members = own->members,
         .members_count = own->members_count,
+        .founding = s->config->compares_members && !s->loaded.founded,
+        .cell_name = own->cell_name,
         .listen = listen,
         .take_event = driver_take_event,
         .take_note = driver_take_note,

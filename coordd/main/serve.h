@@ -1,13 +1,14 @@
-/* serve.h - `coordd init` and `coordd serve`. */
+/* serve.h - `coordd init`, `coordd set-addresses` and `coordd serve`. */
 #ifndef COORD_MAIN_SERVE_H
 #define COORD_MAIN_SERVE_H
 
 #include "coordd/main/config.h"
 #include "coordd/storage/store.h"
 
-/* Both return what the process should exit with, having said on stderr what was
+/* All return what the process should exit with, having said on stderr what was
  * wrong. `storage` holds what tests do differently. */
 int init_run(const struct init_config *config, const struct store_options *storage);
+int set_addresses_run(const struct init_config *config, const struct store_options *storage);
 /* Until SIGTERM or SIGINT. */
 int serve_run(const struct serve_config *config, const struct store_options *storage);
 

@@ -144,6 +144,21 @@ bool address_is_loopback(const struct address *a)
     return !address_is_wildcard(a) && loopback_of(a, ip);
 }
 
+bool address_matches(const struct address *a, const struct address *b)
+{
+    char ip_a[INET6_ADDRSTRLEN], ip_b[INET6_ADDRSTRLEN];
+    struct in6_addr v6_a, v6_b;
+    if (a->port != b->port)
+        return false;
+    if (address_is_wildcard(a) || address_is_wildcard(b))
+        return true;
+    if (loopback_of(a, ip_a) && loopback_of(b, ip_b))
+        return strcmp(ip_a, ip_b) == 0;
+    if (inet_pton(AF_INET6, a->host, &v6_a) == 1 && inet_pton(AF_INET6, b->host, &v6_b) == 1)
+        return IN6_ARE_ADDR_EQUAL(&v6_a, &v6_b);
+    return strcasecmp(a->host, b->host) == 0;
+}
+
 bool address_local_name(const struct address *a, char out[ADDRESS_LOCAL_BYTES_MAX])
 {
     char ip[INET6_ADDRSTRLEN];

@@ -45,6 +45,10 @@ bool address_is_wildcard(const struct address *a);
 /* In 127.0.0.0/8, or [::1], or localhost. */
 bool address_is_loopback(const struct address *a);
 
+/* Whether two spellings can mean the same server, without resolving: case and the form of an IPv6
+ * address do not matter, localhost is 127.0.0.1, and a wildcard matches any host. */
+bool address_matches(const struct address *a, const struct address *b);
+
 /* gRPC's target for an IP address: ipv4:... or ipv6:[...]. Names must be resolved first. */
 void address_target(const struct address *a, char *out, size_t out_bytes);
 

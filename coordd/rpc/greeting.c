@@ -5,6 +5,15 @@
  *   coord-incarnation  of the speaker's data directory, 16 hexadecimal digits
  *   coord-target       whom the dialler thinks it reached, decimal
  *
+ * Until it has founded the cell, the dialler adds what `coordd init` was given:
+ *
+ *   coord-name         the cell's name
+ *   coord-ids          the member ids in rising order, separated by commas
+ *   coord-address-N    the address of member N
+ *
+ * A leader binds the directories only after hearing from every member, so a link that is refused
+ * for a difference leaves them all unbound. Release 0.1 neither sends nor reads these keys.
+ *
  * All that arrives is a stranger's until it is judged. */
 #include <inttypes.h>
 #include <stdio.h>
@@ -16,14 +25,42 @@
 enum {
     CELL_TEXT_BYTES = 2 * REPLICA_CELL_ID_BYTES + 1,
     NUMBER_TEXT_BYTES = 24,
+    KEY_BYTES = 32,
+    IDS_TEXT_BYTES = REPLICA_MEMBERS_MAX * sizeof "65535,",
 };
 
 static void add(struct greeting *g, const char *key, const char *value)
 {
     grpc_metadata *m = &g->list[g->count++];
     memset(m, 0, sizeof *m);
-    m->key = grpc_slice_from_static_string(key);
+    m->key = grpc_slice_from_copied_string(key);
     m->value = grpc_slice_from_copied_string(value);
+}
+
+static void format_ids(const struct rpc *rpc, char out[IDS_TEXT_BYTES])
+{
+    out[0] = '\0';
+    for (uint32_t i = 0; i < rpc->members_count; i++) {
+        size_t length = strlen(out);
+        (void)snprintf(out + length, IDS_TEXT_BYTES - length, "%s%" PRIu32, i == 0 ? "" : ",",
+                       rpc->members[i].id);
+    }
+}
+
+static const char *address_key(uint32_t id, char out[KEY_BYTES])
+{
+    (void)snprintf(out, KEY_BYTES, "coord-address-%" PRIu32, id);
+    return out;
+}
+
+static void add_member_list(struct greeting *g, const struct rpc *rpc)
+{
+    char ids[IDS_TEXT_BYTES], key[KEY_BYTES];
+    format_ids(rpc, ids);
+    add(g, "coord-name", rpc->cell_name);
+    add(g, "coord-ids", ids);
+    for (uint32_t i = 0; i < rpc->members_count; i++)
+        add(g, address_key(rpc->members[i].id, key), rpc->members[i].address);
 }
 
 void greeting_init(struct greeting *g, const struct rpc *rpc, uint32_t target)
@@ -39,12 +76,16 @@ void greeting_init(struct greeting *g, const struct rpc *rpc, uint32_t target)
     (void)snprintf(number, sizeof number, "%" PRIu32, target);
     if (target != 0)
         add(g, "coord-target", number);
+    if (target != 0 && rpc->founding)
+        add_member_list(g, rpc);
 }
 
 void greeting_release(struct greeting *g)
 {
-    for (size_t i = 0; i < g->count; i++)
+    for (size_t i = 0; i < g->count; i++) {
+        grpc_slice_unref(g->list[i].key);
         grpc_slice_unref(g->list[i].value);
+    }
 }
 
 /* The value of `key` as a string; false if it is missing or too long. */
@@ -125,6 +166,57 @@ uint32_t greeting_judge_caller(const struct rpc *rpc, const grpc_metadata_array 
         return 0;
     }
     return id;
+}
+
+static bool addresses_agree(const struct rpc *rpc, const grpc_metadata_array *metadata,
+                            uint32_t caller, char *why, size_t why_bytes)
+{
+    for (uint32_t i = 0; i < rpc->members_count; i++) {
+        const struct replica_member *m = &rpc->members[i];
+        char key[KEY_BYTES], text[REPLICA_ADDRESS_BYTES_MAX + 1] = "";
+        struct address ours, theirs;
+        if (metadata_text(metadata, address_key(m->id, key), text, sizeof text) &&
+            address_parse(text, &theirs) && address_parse(m->address, &ours) &&
+            address_matches(&ours, &theirs))
+            continue;
+        (void)snprintf(why, why_bytes,
+                       "member lists differ: member %u has %u=%s, member %u has %u=%s; "
+                       "correct the wrong list with `coordd set-addresses`, or serve with "
+                       "--compare-members 0 if the difference is intended",
+                       caller, m->id, text, rpc->self, m->id, m->address);
+        return false;
+    }
+    return true;
+}
+
+bool greeting_agrees(const struct rpc *rpc, const grpc_metadata_array *metadata, uint32_t caller,
+                     char *why, size_t why_bytes)
+{
+    static const char advice[] = "the cell is not founded yet, so delete the wrong member's "
+                                 "directory and repeat `coordd init`";
+    char ours[IDS_TEXT_BYTES], theirs[IDS_TEXT_BYTES], name[REPLICA_CELL_NAME_BYTES_MAX + 1];
+    if (!rpc->founding || !metadata_text(metadata, "coord-ids", theirs, sizeof theirs))
+        return true;
+    format_ids(rpc, ours);
+    if (strcmp(ours, theirs) != 0) {
+        (void)snprintf(why, why_bytes,
+                       "member lists differ: member %u has ids %s, member %u has ids %s; %s",
+                       caller, theirs, rpc->self, ours, advice);
+        return false;
+    }
+    if (metadata_text(metadata, "coord-name", name, sizeof name) &&
+        strcmp(name, rpc->cell_name) != 0) {
+        (void)snprintf(why, why_bytes,
+                       "cell names differ: member %u has '%s', member %u has '%s'; %s", caller,
+                       name, rpc->self, rpc->cell_name, advice);
+        return false;
+    }
+    return addresses_agree(rpc, metadata, caller, why, why_bytes);
+}
+
+void rpc_set_founded(struct rpc *rpc)
+{
+    rpc->founding = false;
 }
 
 bool greeting_is_from(const struct rpc *rpc, const grpc_metadata_array *metadata, uint32_t id)

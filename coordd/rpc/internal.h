@@ -52,6 +52,11 @@ struct accept {
     grpc_metadata_array metadata;
 };
 
+struct logged_refusal {
+    uint64_t hash;    /* of the text */
+    int64_t until_ns; /* the same text is not logged again before */
+};
+
 struct stream;
 
 struct rpc {
@@ -68,6 +73,8 @@ struct rpc {
     uint64_t incarnation;
     struct replica_member members[REPLICA_MEMBERS_MAX];
     uint32_t members_count;
+    bool founding;
+    const char *cell_name; /* borrowed until rpc_free */
     rpc_take_event *take_event;
     rpc_take_note *take_note;
     void *context;
@@ -100,12 +107,11 @@ struct rpc {
     struct peer peers[REPLICA_MEMBERS_MAX];
     uint32_t peers_count;
     struct list links_dirty;
-    struct list links_unread;          /* no receive is posted; oldest first */
-    struct list links_unsure;          /* what was sent last may not have left; oldest first */
-    struct blob *shared_blob;          /* owned reference: the last one sent to a peer ... */
-    grpc_slice shared_slice;           /* ... and gRPC's copy of it */
-    char refusal[RPC_LINK_NOTE_BYTES]; /* last one told */
-    int64_t refusal_until_ns;          /* an equal one is not told before */
+    struct list links_unread; /* no receive is posted; oldest first */
+    struct list links_unsure; /* what was sent last may not have left; oldest first */
+    struct blob *shared_blob; /* owned reference: the last one sent to a peer ... */
+    grpc_slice shared_slice;  /* ... and gRPC's copy of it */
+    struct logged_refusal refusals[REPLICA_MEMBERS_MAX]; /* the oldest is replaced */
 
     struct buffer joined; /* for messages that arrive in pieces */
 };

@@ -54,7 +54,7 @@ int64_t link_wake_at_ns(const struct rpc *rpc);
 
 /* What a member says of itself in a call's first metadata (greeting.c). */
 struct greeting {
-    grpc_metadata list[4];
+    grpc_metadata list[6 + REPLICA_MEMBERS_MAX];
     size_t count;
 };
 /* `target` is 0 in an acceptor's answer. */
@@ -63,6 +63,9 @@ void greeting_release(struct greeting *g);
 /* May the caller have a link? 0, and `why` for both sides, if not. */
 uint32_t greeting_judge_caller(const struct rpc *rpc, const grpc_metadata_array *metadata,
                                char *why, size_t why_bytes);
+/* False, with `why`, if neither side has founded the cell and they were initialised differently. */
+bool greeting_agrees(const struct rpc *rpc, const grpc_metadata_array *metadata, uint32_t caller,
+                     char *why, size_t why_bytes);
 /* Is it the answer of member `id` of our cell? */
 bool greeting_is_from(const struct rpc *rpc, const grpc_metadata_array *metadata, uint32_t id);
 

@@ -26,6 +26,7 @@
 #include "coordd/rpc/link.h"
 #include "libcoord/base/avl.h"
 #include "libcoord/base/check.h"
+#include "libcoord/base/hash.h"
 #include "libcoord/base/units.h"
 
 enum {
@@ -85,7 +86,7 @@ static struct peer *find_caller(struct rpc *rpc, const grpc_metadata_array *meta
                                 size_t why_bytes)
 {
     uint32_t id = greeting_judge_caller(rpc, metadata, why, why_bytes);
-    if (id == 0)
+    if (id == 0 || !greeting_agrees(rpc, metadata, id, why, why_bytes))
         return NULL;
     struct peer *p = peer_find(rpc, id);
     if (p == NULL)
@@ -111,15 +112,27 @@ static void link_on_accepted_end(struct rpc_tag *tag, bool ok)
     link_free_if_done(l);
 }
 
+/* Several members may be refused in turn, each with its own text. */
+static bool is_new_refusal(struct rpc *rpc, const char *why)
+{
+    uint64_t hash = hash_bytes(0, slice_of_string(why));
+    int64_t now_ns = rpc_now_ns();
+    struct logged_refusal *oldest = &rpc->refusals[0];
+    for (uint32_t i = 0; i < REPLICA_MEMBERS_MAX; i++) {
+        struct logged_refusal *r = &rpc->refusals[i];
+        if (r->hash == hash && now_ns < r->until_ns)
+            return false;
+        if (r->until_ns < oldest->until_ns)
+            oldest = r;
+    }
+    *oldest = (struct logged_refusal){hash, now_ns + ms_to_ns(REFUSAL_QUIET_MS)};
+    return true;
+}
+
 static void refuse_link(struct rpc *rpc, grpc_call *call, const char *why)
 {
-    int64_t now_ns = rpc_now_ns();
-    if (strncmp(why, rpc->refusal, sizeof rpc->refusal - 1) != 0 ||
-        now_ns >= rpc->refusal_until_ns) {
-        (void)snprintf(rpc->refusal, sizeof rpc->refusal, "%s", why);
-        rpc->refusal_until_ns = now_ns + ms_to_ns(REFUSAL_QUIET_MS);
+    if (is_new_refusal(rpc, why))
         rpc_tell(rpc, RPC_NOTE_LINK_REFUSED, 0, why);
-    }
     rpc_refuse_call(rpc, call, GRPC_STATUS_FAILED_PRECONDITION, why);
 }
 

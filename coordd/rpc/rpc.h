@@ -78,7 +78,10 @@ struct rpc_options {
     uint64_t incarnation;
     const struct replica_member *members; /* copied; includes self */
     uint32_t members_count;
-    const char *listen; /* host:port */
+    /* Until rpc_set_founded, refuse links with members that were initialised differently. */
+    bool founding;
+    const char *cell_name; /* borrowed until rpc_free; needed only if `founding` */
+    const char *listen;    /* host:port */
     rpc_take_event *take_event;
     rpc_take_note *take_note; /* may be NULL */
     void *context;
@@ -127,6 +130,9 @@ void rpc_send_peer(struct rpc *rpc, uint32_t peer, struct blob *bytes);
 void rpc_set_serving(struct rpc *rpc, bool serving);
 /* The health service "coord.v1.Leader" is SERVING only if this is true as well. */
 void rpc_set_leading(struct rpc *rpc, bool leading);
+
+/* The cell is founded: member lists are no longer compared. */
+void rpc_set_founded(struct rpc *rpc);
 
 /* Starts writing what is queued: all, or only what is for other members. The second also
  * from within a callback. */

@@ -259,6 +259,8 @@ enum rpc_result rpc_new(const struct rpc_options *options, struct rpc **ret, cha
     memcpy(rpc->cell, options->cell, sizeof rpc->cell);
     rpc->self = options->self;
     rpc->incarnation = options->incarnation;
+    rpc->founding = options->founding;
+    rpc->cell_name = options->cell_name;
     rpc->take_event = options->take_event;
     rpc->take_note = options->take_note;
     rpc->context = options->context;

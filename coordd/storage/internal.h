@@ -158,6 +158,8 @@ int schema_create(sqlite3 *db, const void *identity);
 /* The same, with the numbers of a log that was lost up to `unreadable`; the context is
  * a struct store. */
 int schema_create_anew(sqlite3 *db, const void *store);
+/* Inside a transaction. */
+int schema_replace_identity(sqlite3 *db, const struct store_identity *identity);
 /* Fills identity and numbers; checks them. */
 enum store_result schema_load_numbers(struct store *s);
 /* Is what no row is read from sound, too? To be called before anything is written. */

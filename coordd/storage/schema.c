@@ -107,6 +107,15 @@ int schema_create(sqlite3 *db, const void *identity)
     return rc == SQLITE_OK ? create_members(db, identity) : rc;
 }
 
+int schema_replace_identity(sqlite3 *db, const struct store_identity *identity)
+{
+    int rc = database_execute(db, "DELETE FROM identity; DELETE FROM member");
+
+    if (rc == SQLITE_OK)
+        rc = create_identity(db, identity);
+    return rc == SQLITE_OK ? create_members(db, identity) : rc;
+}
+
 static int create_number(sqlite3 *db, uint32_t name, uint64_t value)
 {
     sqlite3_stmt *insert;

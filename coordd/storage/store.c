@@ -121,11 +121,10 @@ static enum store_result lock(struct store *s, const char *directory)
     return directory_lock(directory, &s->lock, d->why, sizeof d->why);
 }
 
-static enum store_result open_all(struct store *s, const char *directory,
-                                  const struct store_options *options)
+static enum store_result open_checked(struct store *s, const char *directory,
+                                      const struct store_options *options)
 {
     enum store_result r = lock(s, directory);
-    int rc;
 
     if (r == STORE_OK)
         r = repair_go_on(directory, options, s->database.why, sizeof s->database.why);
@@ -135,8 +134,15 @@ static enum store_result open_all(struct store *s, const char *directory,
         r = schema_load_numbers(s);
     if (r == STORE_OK)
         r = schema_check_pages(s);
-    if (r == STORE_OK)
-        r = schema_load_range(s);
+    return r == STORE_OK ? schema_load_range(s) : r;
+}
+
+static enum store_result open_all(struct store *s, const char *directory,
+                                  const struct store_options *options)
+{
+    enum store_result r = open_checked(s, directory, options);
+    int rc;
+
     if (r != STORE_OK)
         return r;
     s->checkpoint_frames =
@@ -185,6 +191,46 @@ void store_close(struct store *s)
     if (s->lock >= 0)
         close(s->lock);
     free(s);
+}
+
+/* ---- addresses ---- */
+
+static enum store_result set_addresses(struct store *s, const struct replica_member *members,
+                                       uint32_t count)
+{
+    struct database *d = &s->database;
+    bool same_ids = count == s->identity.members_count;
+    int rc;
+
+    for (uint32_t i = 0; same_ids && i < count; i++)
+        same_ids = members[i].id == s->identity.members[i].id;
+    if (!same_ids) {
+        store_say(
+            d->why, sizeof d->why,
+            "the member ids differ from those given to `coordd init`; only addresses can change");
+        return STORE_MISMATCH;
+    }
+    memcpy(s->identity.members, members, count * sizeof *members);
+    rc = database_run(d->begin);
+    if (rc == SQLITE_OK)
+        rc = schema_replace_identity(d->db, &s->identity);
+    return database_finish(d, rc, "write the member addresses");
+}
+
+enum store_result store_set_addresses(const char *directory, const struct replica_member *members,
+                                      uint32_t count, const struct store_options *options,
+                                      char *why, size_t why_bytes)
+{
+    struct store *s = check_calloc(1, sizeof *s);
+    enum store_result r;
+
+    s->lock = -1;
+    r = open_checked(s, directory, options == NULL ? &DEFAULTS : options);
+    if (r == STORE_OK)
+        r = set_addresses(s, members, count);
+    store_say(why, why_bytes, "%s", s->database.why);
+    store_close(s);
+    return r;
 }
 
 /* ---- what it is ---- */

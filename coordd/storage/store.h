@@ -26,7 +26,7 @@ enum store_result {
 };
 const char *store_result_text(enum store_result r);
 
-/* Fixed at `coordd init`. */
+/* Set by `coordd init`. Only the addresses can change later. */
 struct store_identity {
     uint8_t cell[REPLICA_CELL_ID_BYTES];
     char cell_name[REPLICA_CELL_NAME_BYTES_MAX + 1];
@@ -53,6 +53,13 @@ MUST_USE enum store_result store_initialise(const char *directory,
                                             const struct store_identity *identity,
                                             const struct store_options *options, char *why,
                                             size_t why_bytes);
+
+/* Replaces the member addresses in a directory that is not open, atomically and durably.
+ * STORE_MISMATCH if the ids differ from the stored ones: that would change the quorums. */
+MUST_USE enum store_result store_set_addresses(const char *directory,
+                                               const struct replica_member *members, uint32_t count,
+                                               const struct store_options *options, char *why,
+                                               size_t why_bytes);
 
 /* Lock the directory, judge the -wal (a bad frame followed by a later commit of
  * the same salt is corruption, not a torn tail), open, and check that the

@@ -104,6 +104,11 @@ void rpc_set_leading(struct rpc *rpc, bool leading)
     (void)leading;
 }
 
+void rpc_set_founded(struct rpc *rpc)
+{
+    (void)rpc;
+}
+
 void rpc_set_serving(struct rpc *rpc, bool serving)
 {
     (void)rpc;
