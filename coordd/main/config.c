@@ -18,6 +18,8 @@ enum {
     LEASE_MS_MAX = 60 * 1000,
     HEARTBEAT_MS_MAX = 10 * 1000,
     RATE_PPM_MAX = 100 * 1000,
+    DISK_TIMEOUT_MS_DEFAULT = 30 * 1000,
+    DISK_TIMEOUT_MS_MAX = 3600 * 1000,
     WAL_MIB_MAX = 1024,
     RESERVE_MIB_MAX = 4096,
     STATE_MIB_MAX = 64 * 1024 * 1024,
@@ -215,7 +217,7 @@ enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why
     char cell[SETTING_TEXT_BYTES_MAX] = "", file[SETTING_TEXT_BYTES_MAX] = "";
     uint64_t id = 0, lease_ms = 0, heartbeat_ms = 0, rate_ppm = 0, wal_mib = 0, frames = 0;
     uint64_t slots = 0, bytes = 0, keep = 0, trust = 1, reserve_mib = RESERVE_MIB_MAX + 1;
-    uint64_t state_mib = STATE_MIB_MAX + 1, compare = 1;
+    uint64_t state_mib = STATE_MIB_MAX + 1, compare = 1, disk_ms = DISK_TIMEOUT_MS_DEFAULT;
     const struct setting settings[] = {
         {.key = "dir", .kind = SETTING_TEXT, .value = c.dir},
         {.key = "config", .kind = SETTING_TEXT, .value = file},
@@ -227,6 +229,7 @@ enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why
         {"rate_ppm", SETTING_NUMBER, true, &rate_ppm, 1, RATE_PPM_MAX},
         {"trust_clocks", SETTING_NUMBER, true, &trust, 0, 1},
         {"compare_members", SETTING_NUMBER, true, &compare, 0, 1},
+        {"disk_timeout_ms", SETTING_NUMBER, true, &disk_ms, 0, DISK_TIMEOUT_MS_MAX},
         {"wal_mib", SETTING_NUMBER, true, &wal_mib, 1, WAL_MIB_MAX},
         {"reserve_mib", SETTING_NUMBER, true, &reserve_mib, 0, RESERVE_MIB_MAX},
         {"state_mib", SETTING_NUMBER, true, &state_mib, 0, STATE_MIB_MAX},
@@ -267,6 +270,7 @@ enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why
     c.rate_ppm = (uint32_t)rate_ppm;
     c.distrusts_clocks = trust == 0;
     c.compares_members = compare == 1;
+    c.disk_timeout_ms = (uint32_t)disk_ms;
     c.wal_bytes = wal_mib * MIB_BYTES;
     c.reserve_bytes = reserve_mib > RESERVE_MIB_MAX ? RESERVE_BYTES_AUTO : reserve_mib * MIB_BYTES;
     c.state_bytes_max = state_mib > STATE_MIB_MAX ? STATE_BYTES_AUTO : state_mib * MIB_BYTES;

@@ -23,7 +23,8 @@ struct serve_config {
     uint32_t id; /* and of this member */
     uint32_t lease_ms, heartbeat_ms, rate_ppm;
     bool distrusts_clocks;
-    bool compares_members; /* until the cell is founded */
+    bool compares_members;    /* until the cell is founded */
+    uint32_t disk_timeout_ms; /* 0: no limit */
     uint64_t wal_bytes;
     uint64_t reserve_bytes; /* 0: none; RESERVE_BYTES_AUTO */
     uint32_t checkpoint_frames;

@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "coordd/main/dev.h"
@@ -35,6 +36,7 @@ static const char usage[] =
     "    --heartbeat-ms N     a seventh of the lease if not given\n"
     "    --rate-ppm N         bound on the drift between two clocks' rates\n"
     "    --trust-clocks 0     confirm every read and KeepAlive by a round to a quorum\n"
+    "    --disk-timeout-ms N  exit if a disk operation hangs this long (default 30000; 0: never)\n"
     "    --wal-mib N          size of the write-ahead log on disk\n"
     "    --reserve-mib N      kept back for a full disk; 0: nothing. If it is not given:\n"
     "                         64, or a sixteenth of a small file system\n"
@@ -114,6 +116,7 @@ static void open_standard_descriptors(void)
 int coordd_main(int argc, char **argv, const struct store_options *storage)
 {
     open_standard_descriptors();
+    (void)umask(S_IRWXG | S_IRWXO); /* SQLite creates files with mode 0644 */
     /* A client that hangs up is an error of one write, not the end of a server. */
     (void)signal(SIGPIPE, SIG_IGN);
     const char *command = argc < 2 ? "" : argv[1];

@@ -40,6 +40,13 @@ static int complain(const char *what, const char *why)
     return COORDD_EXIT_OTHER;
 }
 
+static int complain_errno(const char *path)
+{
+    int error = errno;
+    int status = complain(path, strerror(error));
+    return error == EACCES ? COORDD_EXIT_DENIED : status;
+}
+
 bool dev_quote(const char *word, char *out, size_t out_bytes)
 {
     static const char plain[] =
@@ -77,7 +84,7 @@ static int write_plan(const struct dev_cell *c, const char *path)
     (void)snprintf(fresh, sizeof fresh, "%s.new", path);
     FILE *file = fopen(fresh, "we");
     if (file == NULL)
-        return complain(fresh, strerror(errno));
+        return complain_errno(fresh);
     bool written = fprintf(file,
                            "# What `coordd dev` made here; see its members in 1, 2, ...\n"
                            "cell = %s\nport = %u\nmembers = %" PRIu32 "\n",
@@ -86,7 +93,7 @@ static int write_plan(const struct dev_cell *c, const char *path)
     written = fsync(fileno(file)) == 0 && written;
     written = fclose(file) == 0 && written;
     if (!written || rename(fresh, path) != 0)
-        return complain(path, strerror(errno));
+        return complain_errno(path);
     return COORDD_EXIT_OK;
 }
 
@@ -144,7 +151,7 @@ static bool make_directory(const char *path, bool made[DEV_PATH_BYTES_MAX])
         if (end < length && path[end] != '/')
             continue;
         (void)snprintf(part, sizeof part, "%.*s", (int)end, path);
-        made[end] = mkdir(part, 0755) == 0;
+        made[end] = mkdir(part, 0700) == 0;
         if (!made[end] && errno != EEXIST)
             return false;
     }
@@ -169,8 +176,10 @@ static int plan(struct dev_cell *c, const char *dir)
     char path[FILE_NAME_BYTES_MAX];
     bool found = false;
     if (realpath(dir, c->dir) == NULL)
-        return complain(dir, strerror(errno));
+        return complain_errno(dir);
     (void)snprintf(path, sizeof path, "%s/cell", c->dir);
+    if (access(path, R_OK) != 0 && errno == EACCES)
+        return complain_errno(path);
     int status = read_plan(c, path, &found);
     for (uint32_t i = 0; status == COORDD_EXIT_OK && i < c->members_count; i++)
         status = name_member(c, &c->members[i], i + 1);
@@ -192,9 +201,9 @@ int dev_cell_plan(struct dev_cell *c, const struct dev_config *config)
                    memory_bytes("") / MIB / 2 / c->members_count);
     ssize_t length = readlink("/proc/self/exe", c->executable, sizeof c->executable - 1);
     if (length < 0)
-        return complain("/proc/self/exe", strerror(errno));
-    int status = make_directory(config->dir, made) ? plan(c, config->dir)
-                                                   : complain(config->dir, strerror(errno));
+        return complain_errno("/proc/self/exe");
+    int status =
+        make_directory(config->dir, made) ? plan(c, config->dir) : complain_errno(config->dir);
     if (status != COORDD_EXIT_OK)
         remove_directory(config->dir, made);
     return status;
@@ -209,7 +218,7 @@ int dev_cell_check_ports(const struct dev_cell *c)
         at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
         int yes = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
         if (fd < 0)
-            return complain("socket", strerror(errno));
+            return complain_errno("socket");
         (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
         int failure = bind(fd, (struct sockaddr *)&at, sizeof at) == 0 ? 0 : errno;
         (void)close(fd);
@@ -276,9 +285,10 @@ int dev_cell_start(struct dev_cell *c, struct dev_member *m)
 {
     char path[FILE_NAME_BYTES_MAX];
     (void)snprintf(path, sizeof path, "%s/log", m->dir);
-    int log = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+    int log = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (log < 0)
-        return complain(path, strerror(errno));
+        return complain_errno(path);
+    (void)fchmod(log, 0600); /* it may exist already */
     pid_t parent = getpid();
     (void)fflush(NULL);
     m->pid = fork();
@@ -287,7 +297,7 @@ int dev_cell_start(struct dev_cell *c, struct dev_member *m)
     (void)close(log);
     if (m->pid < 0) {
         m->pid = 0;
-        return complain("fork", strerror(errno));
+        return complain_errno("fork");
     }
     return COORDD_EXIT_OK;
 }

@@ -18,6 +18,8 @@ enum coordd_exit {
     COORDD_EXIT_HALTED = 19,   /* going on would have been unsafe */
     /* 20 and 21 are reserved. */
     COORDD_EXIT_NO_ADDRESS = 22, /* the machine does not have the listen address (yet) */
+    COORDD_EXIT_DENIED = 23,     /* the directory or a file has the wrong owner or mode */
+    COORDD_EXIT_DISK_HUNG = 24,  /* a disk operation did not return */
 };
 
 #endif

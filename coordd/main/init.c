@@ -6,6 +6,7 @@
 #include "coordd/main/exit_codes.h"
 #include "coordd/main/random.h"
 #include "coordd/main/serve.h"
+#include "coordd/storage/access.h"
 
 int exit_for_store(enum store_result result)
 {
@@ -28,6 +29,8 @@ int exit_for_store(enum store_result result)
         return COORDD_EXIT_LOCKED;
     case STORE_MISMATCH:
         return COORDD_EXIT_MISMATCH;
+    case STORE_DENIED:
+        return COORDD_EXIT_DENIED;
     case STORE_NO_DESCRIPTORS:
         return COORDD_EXIT_OTHER;
     }
@@ -52,6 +55,8 @@ int init_run(const struct init_config *config, const struct store_options *stora
         (void)fprintf(stderr, "coordd: %s\n", why);
         return exit_for_store(result);
     }
+    if (!access_restrict(config->dir, why, sizeof why))
+        (void)fprintf(stderr, "coordd: warning: %s\n", why);
     hex_encode(config->cell, sizeof config->cell, cell);
     (void)printf("initialised %s: member %u of cell %s (%s)\n", config->dir, config->id, cell,
                  config->name);

@@ -12,6 +12,7 @@
 #include "coordd/main/memory.h"
 #include "coordd/main/random.h"
 #include "coordd/main/serve.h"
+#include "coordd/storage/access.h"
 #include "coordd/storage/reserve.h"
 #include "libcoord/base/units.h"
 
@@ -73,11 +74,22 @@ static void tell_reserve(const struct store *store)
                     log_text("so", "nothing is kept back here for a full disk"));
 }
 
+/* Release 0.1 created its databases readable by all users. */
+static void restrict_access(const char *directory)
+{
+    char why[SETTINGS_WHY_BYTES];
+    if (!access_restrict(directory, why, sizeof why))
+        LOG_WARNING("permissions", log_text("text", why),
+                    log_text("so", "other local users may be able to read the data"));
+}
+
 static int open_store(struct loading *l)
 {
     const struct serve_config *config = l->config;
     char why[SETTINGS_WHY_BYTES] = "";
     enum store_result result = store_open(config->dir, &l->options, &l->to->store, why, sizeof why);
+    if (result == STORE_OK || result == STORE_CORRUPT)
+        restrict_access(config->dir);
     if (result != STORE_OK)
         return fail_log(l, result, why);
     /* Is it the directory that the caller meant? */

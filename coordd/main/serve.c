@@ -22,6 +22,7 @@
 #include "coordd/main/load.h"
 #include "coordd/main/log.h"
 #include "coordd/main/relay.h"
+#include "coordd/main/watchdog.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 
@@ -37,6 +38,7 @@ struct serve {
     struct rpc *rpc;
     struct journal *journal;
     struct saver *saver;
+    struct watchdog *watchdog;
     struct driver driver;
 };
 
@@ -229,6 +231,7 @@ static void run(struct serve *s)
         driver_round(&s->driver, look_at_ns);
     }
     LOG_INFO("stopping", log_number("pid", (uint64_t)getpid()));
+    watchdog_shorten(s->watchdog);
     /* A leader says that it leads no longer, and that gets a moment to leave. */
     struct replica_event stop = {.kind = REPLICA_EVENT_STOP};
     driver_take_event(&s->driver, &stop);
@@ -245,6 +248,7 @@ static void take_apart(struct serve *s)
     rpc_free(s->rpc, stopping_text);
     driver_release(&s->driver);
     loaded_release(&s->loaded);
+    watchdog_free(s->watchdog);
 }
 
 /* Each client is a socket: as many as the system lets us have. */
@@ -271,7 +275,9 @@ int serve_run(const struct serve_config *config, const struct store_options *sto
     if (!relay_begin(STDERR_FILENO))
         return fail("thread", COORDD_EXIT_OTHER, "the system gives no thread or descriptor");
     driver_init(&s.driver, NULL);
-    int status = load_directory(config, storage, &s.loaded);
+    s.watchdog = watchdog_new(config->dir, config->disk_timeout_ms);
+    int status = s.watchdog == NULL ? fail("thread", COORDD_EXIT_OTHER, "cannot create a thread")
+                                    : load_directory(config, storage, &s.loaded);
     if (status == COORDD_EXIT_OK)
         status = open_network(&s);
     if (status == COORDD_EXIT_OK)

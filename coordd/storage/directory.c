@@ -13,6 +13,7 @@
 
 #include "coordd/storage/disk_vfs.h"
 #include "coordd/storage/internal.h"
+#include "coordd/storage/pending_io.h"
 
 _Static_assert(STORE_PATH_BYTES < PATH_MAX, "a path of the store fits");
 
@@ -31,6 +32,8 @@ enum store_result store_result_of_errno(int error)
 {
     if (disk_is_full(error))
         return STORE_FULL;
+    if (error == EACCES || error == EPERM)
+        return STORE_DENIED;
     return disk_lacks_descriptors(error) ? STORE_NO_DESCRIPTORS : STORE_FAILED;
 }
 
@@ -68,7 +71,9 @@ enum store_result directory_sync(const char *directory, char *why, size_t why_by
 
     if (fd < 0)
         return store_say_errno(why, why_bytes, "open the directory", directory);
+    uint32_t io = pending_io_begin(IO_SYNC, 0);
     failed = fsync(fd) != 0;
+    pending_io_end(io);
     if (failed) /* for whatever reason: what is durable is not known */
         (void)store_say_errno(why, why_bytes, "sync the directory", directory);
     close(fd);
@@ -151,8 +156,10 @@ enum store_result directory_lock(const char *directory, int *ret, char *why, siz
     }
     /* The number is for the text above only: a full disk may cost it. */
     snprintf(holder, sizeof holder, "%ld\n", (long)getpid());
+    uint32_t io = pending_io_begin(IO_WRITE, 0);
     if (ftruncate(fd, 0) != 0 || pwrite(fd, holder, strlen(holder), 0) < 0)
         errno = 0;
+    pending_io_end(io);
     *ret = fd;
     return STORE_OK;
 }

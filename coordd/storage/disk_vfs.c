@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "coordd/storage/pending_io.h"
 #include "libcoord/base/check.h"
 
 enum { NAME_BYTES = 64 };
@@ -26,6 +27,7 @@ struct disk_vfs {
 struct disk_file {
     sqlite3_file base;
     sqlite3_file *real; /* lies behind this struct */
+    uint64_t unsynced_bytes;
 };
 
 static _Thread_local int last_error;
@@ -90,6 +92,12 @@ static int told(sqlite3_file *real, int rc)
     return rc;
 }
 
+static int finish(uint32_t io, sqlite3_file *real, int rc)
+{
+    pending_io_end(io);
+    return told(real, rc);
+}
+
 static int disk_close(sqlite3_file *file)
 {
     return real_of(file)->pMethods->xClose(real_of(file));
@@ -98,36 +106,43 @@ static int disk_close(sqlite3_file *file)
 static int disk_read(sqlite3_file *file, void *to, int bytes, sqlite3_int64 offset)
 {
     sqlite3_file *real = real_of(file);
+    uint32_t io = pending_io_begin(IO_READ, 0);
 
-    return told(real, real->pMethods->xRead(real, to, bytes, offset));
+    return finish(io, real, real->pMethods->xRead(real, to, bytes, offset));
 }
 
 static int disk_write(sqlite3_file *file, const void *from, int bytes, sqlite3_int64 offset)
 {
     sqlite3_file *real = real_of(file);
+    uint32_t io = pending_io_begin(IO_WRITE, 0);
 
-    return told(real, real->pMethods->xWrite(real, from, bytes, offset));
+    ((struct disk_file *)file)->unsynced_bytes += (uint64_t)bytes;
+    return finish(io, real, real->pMethods->xWrite(real, from, bytes, offset));
 }
 
 static int disk_truncate(sqlite3_file *file, sqlite3_int64 size)
 {
     sqlite3_file *real = real_of(file);
+    uint32_t io = pending_io_begin(IO_METADATA, 0);
 
-    return told(real, real->pMethods->xTruncate(real, size));
+    return finish(io, real, real->pMethods->xTruncate(real, size));
 }
 
 static int disk_sync(sqlite3_file *file, int flags)
 {
     sqlite3_file *real = real_of(file);
+    uint32_t io = pending_io_begin(IO_SYNC, ((struct disk_file *)file)->unsynced_bytes);
 
-    return told(real, real->pMethods->xSync(real, flags));
+    ((struct disk_file *)file)->unsynced_bytes = 0;
+    return finish(io, real, real->pMethods->xSync(real, flags));
 }
 
 static int disk_file_size(sqlite3_file *file, sqlite3_int64 *ret)
 {
     sqlite3_file *real = real_of(file);
+    uint32_t io = pending_io_begin(IO_METADATA, 0);
 
-    return told(real, real->pMethods->xFileSize(real, ret));
+    return finish(io, real, real->pMethods->xFileSize(real, ret));
 }
 
 /* ---- passed on ---- */
@@ -238,7 +253,9 @@ static int disk_open(sqlite3_vfs *vfs, sqlite3_filename name, sqlite3_file *file
     memset(f, 0, sizeof *f);
     f->real = (sqlite3_file *)(f + 1);
     f->real->pMethods = NULL;
+    uint32_t io = pending_io_begin(IO_METADATA, 0);
     rc = open_real(vfs_under(vfs), name, f->real, flags, ret_flags, &error);
+    pending_io_end(io);
     if (f->real->pMethods != NULL) /* then it wants to be closed, even if it failed */
         f->base.pMethods = &METHODS[f->real->pMethods->iVersion >= 2];
     if (rc != SQLITE_OK)

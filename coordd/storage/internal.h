@@ -27,7 +27,7 @@ enum {
     STORE_APPLICATION_ID = 0x436f7264, /* "Cord" */
     STORE_VERSION = 1,
     STORE_PAGE_BYTES = 4096,
-    STORE_WHY_BYTES = 256,
+    STORE_WHY_BYTES = 512,
     STORE_DIRECTORY_BYTES_MAX = 3800,  /* with a file's name it stays below PATH_MAX */
     STORE_WAL_BYTES = 8 * 1024 * 1024, /* default of wal_bytes */
     /* Defaults of checkpoint_frames: from 400 to 1240 frames, 1.6 to 5 MiB. */

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "coordd/storage/access.h"
 #include "coordd/storage/internal.h"
 #include "coordd/storage/reserve.h"
 #include "libcoord/base/check.h"
@@ -30,6 +31,8 @@ const char *store_result_text(enum store_result r)
         return "another process has the directory";
     case STORE_MISMATCH:
         return "the directory belongs to another cell or member";
+    case STORE_DENIED:
+        return "permission denied";
     case STORE_NO_DESCRIPTORS:
         return "no file descriptor is left";
     }
@@ -90,7 +93,9 @@ enum store_result store_initialise(const char *directory, const struct store_ide
         store_say(why, why_bytes, "member %u is not among the cell's members", identity->self);
         return STORE_MISMATCH;
     }
-    r = directory_make(directory, why, why_bytes);
+    r = access_check(directory, why, why_bytes);
+    if (r == STORE_OK)
+        r = directory_make(directory, why, why_bytes);
     if (r == STORE_OK)
         r = directory_lock(directory, &lock, why, why_bytes);
     if (r != STORE_OK)
@@ -109,6 +114,8 @@ static enum store_result lock(struct store *s, const char *directory)
     char path[STORE_PATH_BYTES];
     enum store_result r = directory_path(directory, log_database.file, path, d->why, sizeof d->why);
 
+    if (r == STORE_OK)
+        r = access_check(directory, d->why, sizeof d->why);
     if (r != STORE_OK)
         return r;
     if (!directory_has(path)) {

@@ -22,6 +22,7 @@ enum store_result {
     STORE_EXISTS,         /* initialise: there is one already */
     STORE_LOCKED,         /* another process has the directory */
     STORE_MISMATCH,       /* another cell's or another member's directory */
+    STORE_DENIED,         /* the directory or a file has the wrong owner or mode */
     STORE_NO_DESCRIPTORS, /* the system opens no more files: nothing was done; may be tried again */
 };
 const char *store_result_text(enum store_result r);

@@ -1,0 +1,97 @@
+/* access.c - see access.h. No file is opened here: closing a descriptor of a database would
+ * release SQLite's POSIX locks on it. */
+#define _GNU_SOURCE
+#include "coordd/storage/access.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "coordd/storage/internal.h"
+#include "coordd/storage/pending_io.h"
+#include "coordd/storage/reserve.h"
+
+static enum store_result check_path(const char *path, int mode, char *why, size_t why_bytes)
+{
+    struct stat found;
+
+    if (faccessat(AT_FDCWD, path, mode, AT_EACCESS) == 0 || errno != EACCES)
+        return STORE_OK;
+    if (stat(path, &found) != 0)
+        store_say(why, why_bytes, "uid %u may not enter a parent directory of %s", geteuid(), path);
+    else if ((mode & X_OK) != 0 && !S_ISDIR(found.st_mode))
+        return STORE_OK; /* the caller fails with ENOTDIR, which is the better message */
+    else
+        store_say(why, why_bytes, "uid %u may not read and write %s (owner uid %u, mode %04o): %s",
+                  geteuid(), path, found.st_uid, found.st_mode & ALLPERMS,
+                  found.st_uid == geteuid() ? "change the mode with chmod"
+                                            : "run coordd as the owner, or chown -R the directory");
+    return STORE_DENIED;
+}
+
+enum store_result access_check(const char *directory, char *why, size_t why_bytes)
+{
+    static const char *const needed[] = {"log.db", "log.db-wal", "state.db", "state.db-wal",
+                                         "lock"};
+    char path[STORE_PATH_BYTES];
+    uint32_t io = pending_io_begin(IO_METADATA, 0);
+    enum store_result r = check_path(directory, R_OK | W_OK | X_OK, why, why_bytes);
+
+    for (size_t i = 0; r == STORE_OK && i < sizeof needed / sizeof needed[0]; i++) {
+        r = directory_path(directory, needed[i], path, why, why_bytes);
+        if (r == STORE_OK)
+            r = check_path(path, R_OK | W_OK, why, why_bytes);
+    }
+    pending_io_end(io);
+    return r;
+}
+
+static bool matches_any(const char *name, const char *const *patterns)
+{
+    for (; *patterns != NULL; patterns++)
+        if (fnmatch(*patterns, name, 0) == 0)
+            return true;
+    return false;
+}
+
+/* Only if it is of this type; symbolic links are not followed. */
+static bool restrict_entry(DIR *directory, const char *name, mode_t type)
+{
+    const mode_t others = S_IRWXG | S_IRWXO;
+    struct stat found;
+
+    if (fstatat(dirfd(directory), name, &found, AT_SYMLINK_NOFOLLOW) != 0)
+        return false;
+    return (found.st_mode & S_IFMT) != type || (found.st_mode & others) == 0 ||
+           fchmodat(dirfd(directory), name, found.st_mode & ALLPERMS & ~others, 0) == 0;
+}
+
+bool access_restrict(const char *directory, char *why, size_t why_bytes)
+{
+    static const char *const own[] = {"log.db*", "state.db*", "lock", RESERVE_FILE, NULL};
+    static const char *const expected[] = {".", "..", "lost+found", "log", NULL};
+    DIR *listing = opendir(directory);
+    bool done = true, shared = false;
+
+    if (listing == NULL) {
+        (void)store_say_errno(why, why_bytes, "list", directory);
+        return false;
+    }
+    for (const struct dirent *entry; (entry = readdir(listing)) != NULL;) {
+        if (!matches_any(entry->d_name, own)) {
+            shared |= !matches_any(entry->d_name, expected);
+        } else if (!restrict_entry(listing, entry->d_name, S_IFREG)) {
+            (void)store_say_errno(why, why_bytes, "change the mode of", entry->d_name);
+            done = false;
+        }
+    }
+    /* A mounted volume often has another owner. The modes of the files are sufficient then. */
+    if (!shared)
+        (void)restrict_entry(listing, ".", S_IFDIR);
+    (void)closedir(listing);
+    return done;
+}
