@@ -13,6 +13,7 @@
 
 #include "coordd/storage/disk_vfs.h"
 #include "coordd/storage/internal.h"
+#include "coordd/storage/pending_io.h"
 #include "libcoord/base/check.h"
 
 enum { BLOCK_BYTES = 512 }; /* of st_blocks */
@@ -53,7 +54,11 @@ static void unlock(struct reserve *r)
 /* Shorter only. */
 static bool shorten(struct reserve *r, uint64_t to)
 {
-    if (r->fd < 0 || ftruncate(r->fd, (off_t)to) != 0)
+    uint32_t io = pending_io_begin(IO_METADATA, 0);
+    bool failed = r->fd < 0 || ftruncate(r->fd, (off_t)to) != 0;
+
+    pending_io_end(io);
+    if (failed)
         return false;
     r->has = to;
     return true;
@@ -63,8 +68,11 @@ static bool shorten(struct reserve *r, uint64_t to)
 static uint64_t free_on_disk(const struct reserve *r)
 {
     struct statvfs found;
+    uint32_t io = pending_io_begin(IO_METADATA, 0);
+    bool failed = r->directory < 0 || fstatvfs(r->directory, &found) != 0;
 
-    if (r->directory < 0 || fstatvfs(r->directory, &found) != 0)
+    pending_io_end(io);
+    if (failed)
         return RESERVE_ROOM_MAX;
     return (uint64_t)found.f_bavail * found.f_frsize;
 }
@@ -77,11 +85,13 @@ static uint64_t free_bytes(const struct reserve *r)
 /* An errno, 0: done. */
 static int allocate(int fd, uint64_t from, uint64_t bytes)
 {
+    uint32_t io = pending_io_begin(IO_METADATA, bytes);
     int rc;
 
     do {
         rc = fallocate(fd, 0, (off_t)from, (off_t)bytes);
     } while (rc != 0 && errno == EINTR);
+    pending_io_end(io);
     return rc == 0 ? 0 : errno;
 }
 

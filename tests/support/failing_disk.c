@@ -2,6 +2,7 @@
  *
  * COORD_FAILING_DISK names a file. While it is there, what it says goes wrong:
  *   read    state.db cannot be read behind its first page: EIO
+ *   hang    fsync and fdatasync do not return
  *   quota   no file gets another block: EDQUOT */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -15,7 +16,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { PAGE_BYTES = 4096, BLOCK_BYTES = 512, LINK_BYTES = 64, WISH_BYTES = 16 };
+enum {
+    PAGE_BYTES = 4096,
+    BLOCK_BYTES = 512,
+    LINK_BYTES = 64,
+    WISH_BYTES = 16,
+    HANG_POLL_US = 20000
+};
 
 static bool wants(const char *fault)
 {
@@ -82,4 +89,22 @@ __attribute__((visibility("default"))) int fallocate(int fd, int mode, off_t off
     int (*real)(int, int, off_t, off_t) =
         (int (*)(int, int, off_t, off_t))dlsym(RTLD_NEXT, "fallocate");
     return real(fd, mode, offset, bytes);
+}
+
+static int sync_after_hang(int fd, const char *function)
+{
+    while (wants("hang"))
+        usleep(HANG_POLL_US);
+    int (*real)(int) = (int (*)(int))dlsym(RTLD_NEXT, function);
+    return real(fd);
+}
+
+__attribute__((visibility("default"))) int fsync(int fd)
+{
+    return sync_after_hang(fd, "fsync");
+}
+
+__attribute__((visibility("default"))) int fdatasync(int fd)
+{
+    return sync_after_hang(fd, "fdatasync");
 }

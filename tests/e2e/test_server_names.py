@@ -1,0 +1,126 @@
+#!/usr/bin/env python3
+# Runs beside others.
+"""How servers resolve names and bind addresses. The tests run in their own network and mount
+namespaces, with their own /etc/hosts and a DNS server that never answers."""
+
+import os
+import pathlib
+import socket
+import subprocess
+import sys
+import unittest
+
+import cell
+
+PORT_TAKEN, NO_ADDRESS = 10, 22
+PORT = 7400
+UNSHARE = ["unshare", "--map-root-user", "--mount", "--net"]
+HOSTS = "127.0.0.11 alpha\n127.0.0.12 beta\n"
+
+
+class Names(unittest.TestCase):
+    def setUp(self):
+        self.assertIn("COORD_TEST_UNSHARED", os.environ)
+        self.cell = cell.Cell(members=2, port=PORT)
+        self.addCleanup(self.cell.close)
+        self.cell.members = f"1=alpha:{PORT},2=beta:{PORT}"
+        self.cell.init()
+        self.alpha, self.beta = self.cell.servers
+        self.hosts = self.mount("hosts", HOSTS)
+        self.mount("nsswitch.conf", "hosts: files dns\n")
+        self.mount("resolv.conf", "nameserver 127.0.0.1\noptions timeout:30 attempts:5\n")
+        self.dns = self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
+        self.dns.bind(("127.0.0.1", 53))
+
+    def mount(self, name, text):
+        path = pathlib.Path(self.cell.top, name)
+        path.write_text(text)
+        subprocess.run(["mount", "--bind", path, "/etc/" + name], check=True)
+        self.addCleanup(subprocess.run, ["umount", "--lazy", "/etc/" + name], check=True)
+        return path
+
+    def add_address(self, address):
+        subprocess.run(["ip", "address", "add", address, "dev", "lo"], check=True)
+
+    def wait_for(self, server, text, offset=0):
+        cell.until(lambda: text in server.said()[offset:], 10, f"member {server.id} logs {text}")
+
+    def link(self, *options_of_alpha):
+        """Starts alpha, and waits until beta has dialled it."""
+        offset = len(self.alpha.said()) if self.alpha.process else 0
+        self.alpha.start(*options_of_alpha)
+        if not self.beta.is_running():
+            self.beta.start()
+        self.wait_for(self.alpha, "link peer=2 state=up", offset)
+        self.wait_for(self.beta, "link peer=1 state=up")
+
+    def expect_failure(self, status, text):
+        done = cell.run([cell.COORDD, "serve", "--dir", self.alpha.directory], 10)
+        self.assertEqual(done.returncode, status, done)
+        self.assertIn(text, done.stderr)
+
+    def test_names_in_hosts_need_no_dns(self):
+        self.link()
+        self.assertRaises(BlockingIOError, self.dns.recv, 512, socket.MSG_DONTWAIT)
+
+    def test_a_hanging_lookup_blocks_neither_the_last_address_nor_shutdown(self):
+        self.link()
+        self.hosts.write_text("")
+        self.alpha.kill()
+        self.dns.settimeout(60)
+        self.assertIn(b"alpha", self.dns.recv(512))
+        self.link("--listen", f"127.0.0.11:{PORT}")
+        self.assertEqual(self.beta.stop(), 0)
+
+    def test_a_member_is_found_after_its_name_fails_and_moves(self):
+        self.dns.close()
+        self.link()
+        self.hosts.write_text("")
+        self.alpha.kill()
+        self.wait_for(self.beta, f"cannot resolve alpha:{PORT}")
+        self.hosts.write_text("127.0.0.21 alpha\n")
+        self.link()
+        self.assertEqual(self.beta.said().count("cannot resolve"), 1)
+
+    def test_every_address_of_a_name_is_dialled(self):
+        self.hosts.write_text(HOSTS + "127.0.0.21 alpha\n")
+        for address in ("127.0.0.21", "127.0.0.11"):
+            self.link("--listen", f"{address}:{PORT}")
+            self.alpha.kill()
+
+    def test_every_address_is_bound_or_none(self):
+        self.hosts.write_text("::1 alpha\n" + HOSTS + HOSTS)
+        with socket.create_server(("127.0.0.11", PORT)):
+            self.expect_failure(PORT_TAKEN, f"alpha:{PORT}")
+        self.link()
+        self.assertRegex(self.alpha.said(), rf"started .* bound=\S*127.0.0.11:{PORT}")
+
+    def test_a_name_for_loopback_gets_a_warning(self):
+        self.hosts.write_text("127.0.1.1 alpha\n")
+        self.alpha.start()
+        self.wait_for(self.alpha, " started ")
+        self.assertRegex(self.alpha.said(), "warning listen .*127.0.1.1.*only to loopback")
+
+    def test_addresses_that_appear_late(self):
+        self.dns.close()
+        self.hosts.write_text("")
+        self.expect_failure(NO_ADDRESS, "cannot resolve the name")
+        self.hosts.write_text("192.0.2.1 alpha\n192.0.2.2 alpha\n")
+        self.expect_failure(NO_ADDRESS, "no interface")
+        self.add_address("192.0.2.1/32")
+        self.alpha.start()
+        self.wait_for(self.alpha, f"absent=192.0.2.2:{PORT}")
+        self.add_address("192.0.2.2/32")
+        socket.create_connection(("192.0.2.2", PORT), 30).close()
+        self.assertNotIn("loopback", self.alpha.said())
+
+
+if __name__ == "__main__":
+    if "COORD_TEST_UNSHARED" in os.environ:
+        subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+        cell.main()
+    if cell.run([*UNSHARE, "true"]).returncode != 0:
+        print("skipped: namespaces are not available\n0 passed, 0 failed")
+        sys.exit(0)
+    os.environ.update(COORD_TEST_UNSHARED="1", RESOLV_MULTI="on")
+    os.execvp("unshare", [*UNSHARE, sys.executable, *sys.argv])
