@@ -133,7 +133,7 @@ static void test_server__says_why_it_cannot_listen(void)
     CU_ASSERT_EQUAL(try_listen(text, why), RPC_OK);
     (void)snprintf(text, sizeof text, "192.0.2.1:%u", bench_port(1));
     CU_ASSERT_EQUAL(try_listen(text, why), RPC_ADDRESS_ABSENT);
-    CU_ASSERT_PTR_NOT_NULL(strstr(why, "assign requested address"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(why, "no interface of this machine has the address"));
     CU_ASSERT_EQUAL(try_listen("nonsense", why), RPC_ADDRESS_INVALID);
     CU_ASSERT_PTR_NOT_NULL(strstr(why, "nonsense"));
     fixture_close(f);
