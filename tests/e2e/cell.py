@@ -17,11 +17,17 @@ import socket
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 
-# For who imports this, too.
-from processes import (CALL_S, PATIENCE, Running, is_alive, processes_with, run, spawn, state_of,
-                       until)
+import processes
+from processes import CALL_S, Running, deadline, run, spawn, state_of, until
+
+# Tests reach all of processes.py through this module.
+PATIENCE = processes.PATIENCE
+is_alive = processes.is_alive
+processes_with = processes.processes_with
+stays = processes.stays
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
@@ -39,6 +45,22 @@ READY_S = 20
 # Where a test is not about who leads, a busy machine shall not change it.
 STEADY = ("--lease-ms", "5000")
 WRITER_S = 300  # it is ended long before
+
+FULL = os.environ.get("COORD_TEST_FULL") == "1"  # set by `tests/run all`
+full_only = unittest.skipUnless(FULL, "runs in `tests/run all`, or with COORD_TEST_FULL=1")
+
+
+def sized(small, full):
+    """A size, count or duration: `full` in `tests/run all`, otherwise `small`."""
+    return full if FULL else small
+
+
+def check_speed(what, measured, bound):
+    """A bound that holds only on an idle machine. The figure is always logged. It is enforced
+    in `tests/run all`, which runs one test at a time. Never use this for a safety bound."""
+    print(f"{what}: {measured} (bound {bound})")
+    if FULL and measured > bound:
+        raise AssertionError(f"{what}: {measured} is more than {bound}")
 
 
 def _is_free(port):
@@ -94,6 +116,7 @@ class Server:
         self.log = directory + ".log"
         self.process = None
         self.environment = None
+        self._log_start = None  # where the last start() began in the log
 
     def init(self, cell_id, members, name="test"):
         done = run([COORDD, "init", "--dir", self.directory, "--id", str(self.id), "--cell",
@@ -103,8 +126,28 @@ class Server:
 
     def start(self, *arguments, program=COORDD):
         with open(self.log, "ab") as log:
+            self._log_start = log.tell()
             self.process = spawn([program, "serve", "--dir", self.directory, *arguments],
                                  stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def has_started(self):
+        """Whether the process of the last start() listens and handles signals."""
+        if self._log_start is None:
+            return True  # the test spawned it and keeps its log elsewhere
+        with open(self.log, "rb") as log:
+            log.seek(self._log_start)
+            return b" started " in log.read()
+
+    def wait_started(self):
+        until(lambda: self.has_started() or not self.is_running(), READY_S,
+              f"member {self.id} has started")
+        if not self.is_running():
+            raise AssertionError(f"member {self.id} ended with {self.process.returncode}: "
+                                 + self.said()[-2000:])
+
+    def wait(self, seconds=30):
+        """Waits for the process to end and returns its exit status."""
+        return self.process.wait(deadline(seconds))
 
     @property
     def pid(self):
@@ -122,11 +165,13 @@ class Server:
     def stop(self, seconds=10):
         """TERM; the exit status."""
         self.process.terminate()
-        return self.process.wait(PATIENCE * seconds)
+        return self.wait(seconds)
 
     def pause(self):
         self.process.send_signal(signal.SIGSTOP)
-        until(lambda: state_of(self.pid) == "T", 5, f"member {self.id} stopped")
+        until(lambda: all(state_of(thread) in ("T", "gone")
+                          for thread in os.listdir(f"/proc/{self.pid}/task")),
+              5, f"every thread of member {self.id} has stopped")
 
     def resume(self):
         self.process.send_signal(signal.SIGCONT)
@@ -160,7 +205,7 @@ class Cell:
             raise
         return self
 
-    def __exit__(self, kind, *_):
+    def __exit__(self, *_):
         self.close()
 
     def init(self):
@@ -176,6 +221,10 @@ class Cell:
 
     def close(self):
         for server in self.servers:
+            if server.process is not None and server.process.poll() not in (None, 0, -9):
+                with contextlib.suppress(OSError):
+                    print(f"member {server.id} had ended with {server.process.returncode}: "
+                          + server.said()[-1000:], file=sys.stderr)
             server.kill()
         shutil.rmtree(self.top, ignore_errors=True)
 
@@ -196,11 +245,12 @@ class Cell:
         return done.stdout
 
     def wait_ready(self, seconds=READY_S):
+        """Waits until every started member listens and the cell commits a write."""
         def ready():
             for server in self.servers:
-                if server.process is not None and server.process.poll() is not None:
-                    raise AssertionError(f"member {server.id} ended: " + server.said()[-2000:])
-            return self.ctl("--deadline", "1s", "put", "--parents", "/ready", "1").returncode == 0
+                if server.process is not None:
+                    server.wait_started()
+            return self.ctl("--deadline", "5s", "put", "--parents", "/ready", "1").returncode == 0
         try:
             until(ready, seconds, "the cell serves")
         except AssertionError:
@@ -312,10 +362,23 @@ class Writer(Running):
         return [int(word[1]) for word in words if word[0] == "ack"]
 
 
+class _TimedResult(unittest.TextTestResult):
+    """Logs the elapsed time of each test, and the CPU time of the processes it has reaped."""
+
+    def startTest(self, test):
+        self.began = time.monotonic(), sum(os.times()[:4])
+        super().startTest(test)
+
+    def stopTest(self, test):
+        super().stopTest(test)
+        print(f"  {time.monotonic() - self.began[0]:.1f} s, "
+              f"{sum(os.times()[:4]) - self.began[1]:.1f} s CPU: {test.id()}", file=sys.stderr)
+
+
 def main():
     """Runs the tests of the calling file; the last line says how it went."""
-    program = unittest.main(exit=False, verbosity=2)
-    result = program.result
+    runner = unittest.TextTestRunner(verbosity=2, resultclass=_TimedResult)
+    result = unittest.main(exit=False, testRunner=runner).result
     bad = len(result.failures) + len(result.errors) + len(result.unexpectedSuccesses)
     # A class that could not be set up has failed, and none of its tests ran.
     print(f"{max(result.testsRun - bad, 0)} passed, {bad} failed")

@@ -12,9 +12,8 @@ import tempfile
 import time
 
 CALL_S = 30
-# How often as long as is said here everything may take: what is said is meant for an idle
-# machine, and costs nothing unless the test fails.
 PATIENCE = 3
+DEADLINE_S_MIN = 30
 
 # Where these tests run in the background of a script, these are ignored, and so they would be in
 # all that is started here. Those that Python handles are as usual there.
@@ -25,6 +24,12 @@ for _number in (signal.SIGINT, signal.SIGHUP):
 # The kernel kills what was started so when whoever started it ends. A program says it, for
 # code of our own between fork and exec would cost more time than most calls of coordctl.
 _DIES_WITH_PARENT = ("setpriv", "--pdeathsig", "KILL", "--")
+
+
+def deadline(seconds):
+    """The timeout for a step that takes at most `seconds` on an idle machine. Every wait uses
+    it. A timeout only ends a test that hangs, so a generous one costs nothing."""
+    return max(PATIENCE * seconds, DEADLINE_S_MIN)
 
 
 def spawn(arguments, **options):
@@ -38,12 +43,12 @@ def run(arguments, seconds=CALL_S, **options):
     if "input" not in options:
         options.setdefault("stdin", subprocess.DEVNULL)
     return subprocess.run([*_DIES_WITH_PARENT, *arguments], stdout=subprocess.PIPE,
-                          stderr=subprocess.PIPE, timeout=PATIENCE * seconds, **options)
+                          stderr=subprocess.PIPE, timeout=deadline(seconds), **options)
 
 
 def until(condition, seconds, what):
     """Polls until condition() is true, and returns what it gave."""
-    seconds *= PATIENCE
+    seconds = deadline(seconds)
     end = time.monotonic() + seconds
     pause = 0.01
     while True:
@@ -53,7 +58,19 @@ def until(condition, seconds, what):
         if time.monotonic() > end:
             raise AssertionError(f"not within {seconds} s: {what}")
         time.sleep(pause)
-        pause = min(1.2 * pause, 0.1)
+        pause = min(1.2 * pause, 0.2)
+
+
+def stays(condition, seconds, what):
+    """Polls for `seconds` and fails if condition() is ever false. Load cannot fail this."""
+    end = time.monotonic() + seconds
+    while True:
+        is_last = time.monotonic() > end
+        if not condition():
+            raise AssertionError(f"not for {seconds} s: {what}")
+        if is_last:
+            return
+        time.sleep(0.1)
 
 
 def state_of(pid):
@@ -135,4 +152,4 @@ class Running:
         self.process.send_signal(number)
 
     def wait(self, seconds=15):
-        return self.process.wait(PATIENCE * seconds)
+        return self.process.wait(deadline(seconds))

@@ -77,7 +77,9 @@ def build():
         # With ccache a file that has not changed since then costs nothing: what it is called
         # from the top of its tree is what counts.
         own = {**os.environ, "CCACHE_BASEDIR": TREE, "CCACHE_NOHASHDIR": "1"}
-        _run("cmake", "--preset", "release", "-DCOORD_TESTS=OFF", cwd=TREE, env=own)
+        # The tests need its behaviour, not its speed: light optimisation builds much faster.
+        _run("cmake", "--preset", "release", "-DCOORD_TESTS=OFF", "-DCMAKE_BUILD_TYPE=Plain",
+             "-DCMAKE_C_FLAGS=-O1 -w", cwd=TREE, env=own)
         _run("cmake", "--build", "--preset", "release", "--target", *TARGETS, cwd=TREE, env=own)
         with open(BUILT, "w", encoding="ascii") as file:
             print(COMMIT, file=file)

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """What no client of ours would send: garbage on the port, malformed messages on
 every method, oversized values, unknown sessions, reused numbers. Every server
 lives on, and nothing changes that should not."""
@@ -18,6 +17,7 @@ CONTENT_BYTES_MAX = 256 * 1024
 
 # Fixed: a failure can be repeated.
 SEED = 20260101
+VARIATIONS = cell.sized(10, 25)  # of each valid message
 
 
 def broken_from(good, rng, count):
@@ -117,7 +117,7 @@ class BadInput(unittest.TestCase):
         for method in ("/coord.v1.Coord/Nothing", "/x/y", "/", "/coord.v1.Coord/execute",
                        "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo"):
             with self.subTest(method):
-                reply = wire.call(self.leader.address, method, b"", deadline_ms=3000)
+                reply = wire.call(self.leader.address, method, b"")
                 self.assertEqual(reply.status, GRPC_UNIMPLEMENTED)
 
     def test_malformed_messages_on_every_method(self):
@@ -136,7 +136,7 @@ class BadInput(unittest.TestCase):
         for method, seeds in good.items():
             cases = HANDMADE + [rng.randbytes(rng.randint(1, 300)) for _ in range(10)]
             for seed in seeds:
-                cases += list(broken_from(seed, rng, 25))
+                cases += list(broken_from(seed, rng, VARIATIONS))
             # A stream that nothing is wrong with stays open, hence the short deadline.
             replies = wire.call_many(self.cell.servers[0].address, method, [[c] for c in cases],
                                      deadline_ms=1000, metadata=link if method == wire.LINK else ())
@@ -146,7 +146,7 @@ class BadInput(unittest.TestCase):
     def test_malformed_requests_within_a_session(self):
         rng = random.Random(SEED)
         good = [wire.session_put(1, "/session/put", b"x"), wire.session_get(2, "/intact")]
-        cases = HANDMADE + [c for g in good for c in broken_from(g, rng, 25)]
+        cases = HANDMADE + [c for g in good for c in broken_from(g, rng, VARIATIONS)]
         replies = wire.call_many(self.leader.address, wire.SESSION,
                                  [[wire.session_open(os.urandom(16), 2000), c] for c in cases],
                                  deadline_ms=1000)
@@ -218,12 +218,11 @@ class BadInput(unittest.TestCase):
 
     def test_a_session_is_closed_to_whoever_does_not_know_its_secret(self):
         with wire.Stream(self.leader.address, wire.SESSION) as stream:
-            number, secret = wire.open_session(stream)
+            number, secret = wire.open_session(stream, ttl_ms=60000)
             self.assertEqual(len(secret), 16)
             for wrong in (b"", secret[:-1], secret + b"x", bytes(16), os.urandom(16)):
                 reply = wire.call(self.leader.address, wire.SESSION,
-                                  wire.session_attach(number, wrong), wire.session_put(1, "/s", b""),
-                                  deadline_ms=1000)
+                                  wire.session_attach(number, wrong), wire.session_put(1, "/s", b""))
                 self.assertNotEqual(wire.begun(reply.messages)[0], OK)
                 self.assertEqual([k for k, _ in wire.items(reply.messages) if k == 1], [])
                 reply = wire.call(self.leader.address, wire.KEEPALIVE, wire.beat(number, wrong, 1),
@@ -249,7 +248,7 @@ class BadInput(unittest.TestCase):
 
     def test_a_number_is_applied_once_whatever_comes_with_it(self):
         with wire.Stream(self.leader.address, wire.SESSION) as stream:
-            wire.open_session(stream)
+            wire.open_session(stream, ttl_ms=60000)
 
             def answers():
                 found = [wire.fields(body) for kind, body in wire.items(stream.reply().messages)

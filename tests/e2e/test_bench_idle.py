@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """coord-bench's workloads about those who do nothing, who watch, and about what nodes
 take: they run, and say what they measured. The numbers mean nothing here."""
 
@@ -19,7 +18,7 @@ NODES = 500
 class Idle(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cell = cls.enterClassContext(cell.Cell())
+        cls.cell = cls.enterClassContext(cell.Cell(options=cell.STEADY))
 
     def begin(self, workload, count):
         return self.enterContext(

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """coord-bench: every workload runs, and says what it measured. The numbers mean
 nothing here: each runs for a moment."""
 
@@ -24,7 +23,7 @@ COUNT = 10
 class Bench(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cell = cls.enterClassContext(cell.Cell())
+        cls.cell = cls.enterClassContext(cell.Cell(options=cell.STEADY))
 
     def bench(self, *arguments):
         return cell.run([BENCH, "--endpoints", self.cell.endpoints, "--warmup", "0", "--seconds",
@@ -49,7 +48,7 @@ class Bench(unittest.TestCase):
     def test_workloads_of_a_time(self):
         for name, shape in TIMED.items():
             with self.subTest(name):
-                result = self.line(name)
+                result = self.line("--seconds", "1", name)
                 self.check_shape(result, shape)
                 self.assertGreater(result["ops"], 0)
                 self.assertAlmostEqual(result["ops_per_s"], result["ops"] / result["seconds"],
@@ -70,7 +69,7 @@ class Bench(unittest.TestCase):
     def test_shapes_that_are_told(self):
         for name in ("write-throughput", "read-throughput"):
             with self.subTest(name):
-                result = self.line("--clients", "3", "--inflight", "7", name)
+                result = self.line("--seconds", "1", "--clients", "3", "--inflight", "7", name)
                 self.check_shape(result, (3, 7))
                 self.assertGreater(result["ops"], 0)
                 self.assertNotIn("buckets", result)

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """With checkpoints every few slots: what they save is there after kills and power
 cuts; a member that was away for too long, or whose checkpoint is damaged, or gone,
 gets the state from the others."""
@@ -36,6 +35,7 @@ class Checkpoint(unittest.TestCase):
     def test_a_start_goes_on_from_the_checkpoint(self):
         with cell.Cell(members=3, options=OPTIONS) as own:
             self.write(own, 300)
+            own.wait_agree()
             for server in own.servers:
                 server.kill()
             own.start()
@@ -67,6 +67,7 @@ class Checkpoint(unittest.TestCase):
     def test_a_damaged_or_missing_checkpoint_is_no_end(self):
         with cell.Cell(members=3, options=OPTIONS) as own:
             self.write(own, 300)
+            own.wait_agree()
             for damage in (self.overwrite, self.remove):
                 victim = own.servers[1]
                 victim.stop()
@@ -94,7 +95,7 @@ class Checkpoint(unittest.TestCase):
 
     def test_power_cuts_lose_nothing(self):
         with cell.Cell(members=3, program=cell.POWERCUT, options=OPTIONS) as own:
-            for seed in range(5):
+            for seed in range(cell.sized(3, 5)):
                 with cell.Writer(own, f"/p{seed}") as writer:
                     writer.line(120 + 10 * seed, 60)
                     own.cut_power(seed)

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """kill -9 of followers, of leaders again and again, and of all five: no write that
 was acknowledged is ever missing, and a new leader serves soon."""
 
@@ -57,7 +56,7 @@ class Crash(unittest.TestCase):
         self.goes_on(writer)
         acknowledged, longest, maybe = self.end_writer(writer)
         self.assertEqual(maybe, [])
-        self.assertLess(longest, ACKNOWLEDGED_AGAIN_MS)
+        cell.check_speed("longest wait in ms", longest, ACKNOWLEDGED_AGAIN_MS)
         self.all_there("/w", acknowledged)
         self.cell.wait_agree()
 
@@ -72,9 +71,8 @@ class Crash(unittest.TestCase):
             self.goes_on(writer)
             self.cell.start()
         acknowledged, longest, maybe = self.end_writer(writer)
-        print(f"longest wait for an acknowledgement: {longest} ms over 4 killed leaders")
         self.assertEqual(maybe, [], "the session applies exactly once, so every outcome is known")
-        self.assertLess(longest, ACKNOWLEDGED_AGAIN_MS)
+        cell.check_speed("longest wait in ms", longest, ACKNOWLEDGED_AGAIN_MS)
         self.assertEqual(acknowledged, list(range(1, len(acknowledged) + 1)))
         self.assertEqual(ballots, sorted(set(ballots)))
         self.all_there("/w", acknowledged)

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """More clients than the servers have file descriptors for. They say so, and take clients again
 once there is room; and with none left at all a server still gives its state to a member."""
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """coordd dev: a cell of five servers on one machine."""
 
+import contextlib
 import json
 import os
 import re
@@ -35,9 +35,10 @@ class Dev(unittest.TestCase):
         return cell.run([cell.COORDCTL, "--endpoints", endpoints, *arguments])
 
     def status(self):
-        done = self.ctl("status", "-o", "json")
-        self.assertEqual(done.returncode, 0, done.stderr)
-        return json.loads(done.stdout)
+        def look():
+            done = self.ctl("status", "-o", "json")
+            return done.returncode == 0 and json.loads(done.stdout)
+        return cell.until(look, 20, "the cell has a leader")
 
     def pids(self):
         return {m["id"]: m["pid"] for m in self.status()["members"] if m["pid"]}
@@ -77,7 +78,8 @@ class Dev(unittest.TestCase):
         pids = self.pids()
         # As a terminal does it: to the whole group.
         for pid in [running.process.pid, *pids.values()]:
-            os.kill(pid, signal.SIGINT)
+            with contextlib.suppress(ProcessLookupError):  # `coordd dev` was faster
+                os.kill(pid, signal.SIGINT)
         running.wait()
         self.all_gone(pids.values())
 

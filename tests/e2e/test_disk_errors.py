@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """The disks of all members fail in the same way, for a while, and are well again. What is sound
 must not be given up for damaged, and with an exceeded quota the cell lives on, as it does with
 full disks."""
@@ -39,29 +38,29 @@ class DiskErrors(unittest.TestCase):
     def has_state(self, server):
         return os.path.getsize(server.directory + "/state.db") > len(LARGE)
 
-    def fail(self, fault):
+    def inject(self, fault):
         with open(self.wish + ".new", "w", encoding="ascii") as file:
             file.write(fault)
         os.rename(self.wish + ".new", self.wish)
 
     def test_a_state_that_cannot_be_read_for_a_moment_is_kept(self):
-        self.fail("read")
+        self.inject("read")
         for server in self.own.servers:
             server.start(*OPTIONS)
         for server in self.own.servers:
-            self.assertEqual(server.process.wait(END_S), DISK, server.said()[-1000:])
+            self.assertEqual(server.wait(END_S), DISK, server.said()[-1000:])
             self.assertEqual(glob.glob(server.directory + "/*.damaged*"), [])
         os.unlink(self.wish)
         self.own.start()
-        self.assertEqual(self.own.ok("get", "/keep"), "sound")
+        self.assertEqual(self.own.ok("get", "/keep"), "sound\n")
         self.own.wait_agree()
 
     def test_an_exceeded_quota_is_a_full_disk(self):
         self.own.start()
-        self.fail("quota")
+        self.inject("quota")
         cell.until(lambda: self.fill(10) > 0, END_S, "writes are refused")
         self.assertEqual([s.id for s in self.own.servers if not s.is_running()], [])
-        self.assertEqual(self.own.ok("get", "/keep"), "sound")
+        self.assertEqual(self.own.ok("get", "/keep"), "sound\n")
         os.unlink(self.wish)
         cell.until(lambda: self.own.ctl("put", "/keep", "more").returncode == 0, END_S,
                    "writes are taken again")

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """A member whose saved state is wrong although every checksum of it is right, as if a
 command had been applied wrongly: the servers find it by comparing their states through
 the log, quarantine it, and it gets the state of another. Without a majority that agrees
@@ -70,12 +69,12 @@ def mark(directory):
     """The saved state says that its member is quarantined, and trusts all others
     (docs/storage-format.md)."""
     with contextlib.closing(sqlite3.connect(directory + "/state.db")) as state:
-        *of, slot, about = state.execute(
+        of, self_id, incarnation, slot, about = state.execute(
             "SELECT cell, self, incarnation, slot, about FROM about").fetchone()
         encoding_and_slot, rest = about[4:16], about[32:]
         about = (struct.pack("<I", 4) + encoding_and_slot + bytes(16) + rest +
                  struct.pack("<QI", slot + 1, MASK & 0xffffffff))
-        put_about(state, *of, slot, about)
+        put_about(state, of, self_id, incarnation, slot, about)
 
 
 class Divergence(unittest.TestCase):
@@ -83,6 +82,7 @@ class Divergence(unittest.TestCase):
         self.cell = self.enterContext(cell.Cell(options=SETTINGS))
         self.cell.ok("put", "/said", "the truth")
         self.cell.write("/w", 150)  # so that there is a checkpoint with it
+        self.cell.wait_agree()
 
     def lie(self, servers):
         """Each is stopped, gets a wrong state of its own, and is started again."""
@@ -172,8 +172,8 @@ class Hash(unittest.TestCase):
     def test_hash_says_who_differs(self):
         with cell.Cell(members=3, options=SETTINGS) as own:
             own.ok("put", "/said", "the truth")
-            for i in range(100):
-                own.ok("put", "/w", str(i))
+            own.write("/w", 150)
+            own.wait_agree()
             # Of three that run, nobody can say so through the log before something happens.
             def agreed():
                 return own.json("hash")["result"] == "agree"

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """One sync of a member's disk fails, and the next would work. What it should have made durable
 may be gone, so that member must end at once and say why, the cell must go on, and nothing
 that was acknowledged may be missing when the member is back."""
@@ -33,7 +32,7 @@ class FailingSync(unittest.TestCase):
         return wish
 
     def states(self):
-        return {m["id"]: m for m in self.own.json("--deadline", "5s", "status")["members"]}
+        return {m["id"]: m for m in self.own.json("status")["members"]}
 
     def is_level(self, server):
         states = self.states()
@@ -52,7 +51,7 @@ class FailingSync(unittest.TestCase):
             with open(wish + ".new", "w", encoding="ascii") as file:
                 file.write(part + "\n")
             os.rename(wish + ".new", wish)
-            status = server.process.wait(END_S)
+            status = server.wait(END_S)
             self.assertFalse(os.path.exists(wish), "no sync failed")
             self.assertEqual(status, DISK, server.said()[-1000:])
             count = len(writer.lines())

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others that are quiet, too.
 """Clients that reach the servers through forwarders, as behind a port forwarding or a load
 balancer. These lose the other side of all connections at once, and say nothing: they still
 take what is sent, so that the kernel sees no fault, and they serve new connections."""

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """Disks that fill up, each member's a small file system of its own: by what the service
 stores, or by somebody else; one of them, or all at once. What frees space still goes
 through, the rest is refused with a word that says why, nothing acknowledged is lost,
@@ -12,17 +11,18 @@ import cell
 import small_disk
 
 SIZE_MIB = 64
-OPTIONS = ("--wal-mib", "2", "--reserve-mib", "8", "--checkpoint-bytes", "2000000",
+MEMBERS = cell.sized(3, 5)
+OPTIONS = ("--lease-ms", "2000",
+           "--wal-mib", "2", "--reserve-mib", "8", "--checkpoint-bytes", "2000000",
            "--checkpoint-slots", "2000", "--log-keep-slots", "100")
 FILLER = os.path.join(cell.HELPERS, "filler")
-WRITER = os.path.join(cell.HELPERS, "writer")
 REFUSED = "the disks of the cell are full"
 TTL_S = 10
 
 
 class FullDisk(unittest.TestCase):
     def setUp(self):
-        self.cell = self.enterContext(small_disk.SmallCell(SIZE_MIB, options=OPTIONS))
+        self.cell = self.enterContext(small_disk.SmallCell(SIZE_MIB, members=MEMBERS, options=OPTIONS))
         self.cell.ok("put", "--parents", "/kept/before", "x")
         self.cell.ok("mkdir", "/fill")
 
@@ -118,11 +118,13 @@ class FullDisk(unittest.TestCase):
     def test_one_full_disk_is_no_matter(self):
         leader = self.cell.leader()
         small_disk.fill_up(leader)
-        with cell.Running([WRITER, "/w", "8"], env=self.cell.environment()) as writer, \
+        with cell.Writer(self.cell, "/w") as writer, \
                 cell.Running([FILLER, "make", "/more", "20000", "100"],
                              env=self.cell.environment()) as filler:
             self.assertEqual(filler.wait(60), 0, filler.lines())
-            self.assertEqual(writer.wait(60), 0, writer.complained())
+            cell.until(lambda: self.cell.leader() is not leader, 30, "another member leads")
+            writer.line(len(writer.lines()) + 20)
+            writer.end()
             self.assertTrue(all(line.startswith("ack") for line in writer.lines()))
         self.assertIsNot(self.cell.leader(), leader)
         self.alive()

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """Disks that fill up under servers with the options that everybody has: what was deleted
 gives way, and nothing acknowledged is lost. Also with a member away. Needs root, and is
 skipped without."""
@@ -51,6 +50,7 @@ class FullDiskDefaults(unittest.TestCase):
             return done.returncode == 0 and done.stdout
         cell.until(look, 30, "all members agree")
 
+    @cell.full_only  # test_full_disk.py does the same on smaller disks
     def test_what_is_deleted_gives_way(self):
         self.start(160)
         made = self.fill("/fill")

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others that are quiet, too.
 """How a command under a lock ends by itself, and what it finds on a terminal: codes,
 what it leaves behind, the foreground."""
 
@@ -12,10 +11,9 @@ import signal
 import subprocess
 import sys
 import time
-import unittest
 
 import cell
-from test_guardian import TTL_S, WORKER, WithCell, now_ns
+from test_guardian import WORKER, WithCell, children, now_ns
 
 
 class Ending(WithCell):
@@ -76,15 +74,28 @@ class Ending(WithCell):
         self.assertEqual(done.returncode, 4)
         self.assertIn("no PID namespace", done.stderr)
 
-    def test_leaders_are_guarded_as_well(self):
-        with self.cell.begin("elect", "--ttl", f"{TTL_S}s", "/lead", "--value", "a", "--", "sh",
+    def state_under_the_next_leader(self, stop_guardian):
+        """The process state of a stopped leader's command, as the next leader's command sees
+        it. `kill -0` cannot tell: it succeeds for a zombie."""
+        with self.cell.begin("elect", "--ttl", "10s", "/lead", "--value", "a", "--", "sh",
                              "-c", "trap '' TERM; echo $$; while :; do sleep 0.02; done") as first:
             child = int(first.line())
             first.signal(signal.SIGSTOP)
-            self.cell.ok("elect", "--wait", "20s", "/lead", "--value", "b", "--", "sh", "-c",
-                         f"! kill -0 {child}")
+            if stop_guardian:
+                os.kill(children(first.process.pid)[0], signal.SIGSTOP)
+            state = self.cell.ok("elect", "--wait", "60s", "/lead", "--value", "b", "--", "sh",
+                                 "-c", f"cut -d ' ' -f 3 /proc/{child}/stat || echo gone").strip()
             first.signal(signal.SIGCONT)
             self.assertEqual(first.wait(), 76)
+            return state
+
+    def test_leaders_are_guarded_as_well(self):
+        self.assertIn(self.state_under_the_next_leader(stop_guardian=False), ("gone", "Z", "X"))
+
+    def test_a_late_guardian_leaves_a_zombie_under_a_stopped_leader(self):
+        """The guardian has a fortieth of the lease to reap the command before its own timer
+        kills it. The dead command then passes to coordctl, which cannot reap while stopped."""
+        self.assertEqual(self.state_under_the_next_leader(stop_guardian=True), "Z")
 
 
 class Terminal:
@@ -117,7 +128,7 @@ class Terminal:
         os.write(self.master, text.encode())
 
     def expect(self, pattern, seconds=15):
-        end = time.monotonic() + seconds
+        end = time.monotonic() + cell.deadline(seconds)
         while not re.search(pattern, self.said):
             if time.monotonic() > end:
                 raise AssertionError(f"no {pattern!r} in {self.said!r}")

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others that are quiet, too.
 """A command under a lock is dead before the next holder is granted it, whatever
 becomes of coordctl, of its guardian and of the way to the cell.
 
@@ -21,7 +20,7 @@ import unittest
 
 import cell
 
-TTL_S = 2
+TTL_S = 3
 # For what is at once and does not wait for a lease: of this one more than half is left.
 LONG = ("--ttl", "8s")
 AT_ONCE_S = 4
@@ -253,9 +252,9 @@ class GuardianAlone(unittest.TestCase):
         self.guardian.send_signal(signal.SIGSTOP)
 
     def died_at(self, due_ms, what):
-        end = time.monotonic() + 10
+        end = time.monotonic() + cell.deadline(10)
         while cell.is_alive(self.child) and time.monotonic() < end:
-            time.sleep(0.001)
+            time.sleep(0.005)
         late_ms = (now_ns() - self.began) / 1e6 - due_ms
         print(f"{what}: {late_ms:+.1f} ms", file=sys.stderr)
         self.assertGreater(late_ms, -1)
@@ -268,20 +267,20 @@ class GuardianAlone(unittest.TestCase):
         self.begin(1000, 4000, 5000, name="one")
         self.addCleanup(self.close_pipe)
         self.died_at(1000, "TERM")
-        self.assertEqual(self.guardian.wait(10), 128 + signal.SIGTERM)
+        self.assertEqual(self.guardian.wait(cell.deadline(10)), 128 + signal.SIGTERM)
 
     def test_kill_at_its_time(self):
         self.begin(800, 1200, 4000)
         self.addCleanup(self.close_pipe)
         self.died_at(1200, "KILL")
-        self.assertEqual(self.guardian.wait(10), 128 + signal.SIGKILL)
+        self.assertEqual(self.guardian.wait(cell.deadline(10)), 128 + signal.SIGKILL)
 
     def test_the_kernel_ends_a_stopped_guardian_at_its_time(self):
         self.begin(3000, 3500, 4000)
         self.addCleanup(self.close_pipe)
         self.stop_when_it_has_its_order()
         self.died_at(4000, "KILL by the kernel's timer")
-        self.assertEqual(self.guardian.wait(10), -signal.SIGKILL)
+        self.assertEqual(self.guardian.wait(cell.deadline(10)), -signal.SIGKILL)
 
     def test_the_end_of_the_pipe_kills_at_once(self):
         self.begin(50000, 50000, 50000)
@@ -293,7 +292,8 @@ class GuardianAlone(unittest.TestCase):
         self.begin(2000, 2800, 5000)
         self.addCleanup(self.close_pipe)
         self.order(3000, 4800, 6000)
-        cell.until(lambda: now_ns() > self.began + 3100 * 10**6, 5, "it was asked to end")
+        cell.until(lambda: now_ns() > self.began + 3100 * 10**6 and
+                   cell.state_of(self.guardian.pid) == "S", 5, "the guardian has sent TERM")
         self.order(9000, 9000, 9000)
         self.died_at(4800, "KILL, prolonged once")
 
@@ -301,14 +301,14 @@ class GuardianAlone(unittest.TestCase):
         self.begin(9000, 9000, 9000, name="one")
         self.addCleanup(self.close_pipe)
         self.order(9000, 9000, 9000, number=signal.SIGINT)
-        self.assertEqual(self.guardian.wait(5), 128 + signal.SIGINT)
+        self.assertEqual(self.guardian.wait(cell.deadline(5)), 128 + signal.SIGINT)
 
     def test_a_time_that_is_past_already(self):
         orders, self.pipe = os.pipe2(os.O_CLOEXEC)
         self.began = now_ns()
         self.order(-3, -2, -1)
         guardian = subprocess.run([cell.COORDCTL, "--guard", str(orders), "1", "", "echo", "ran"],
-                                  pass_fds=(orders,), stdout=subprocess.PIPE, timeout=10)
+                                  pass_fds=(orders,), stdout=subprocess.PIPE, timeout=cell.deadline(10))
         self.assertEqual((guardian.returncode, guardian.stdout), (-signal.SIGKILL, b""))
         os.close(orders)
         self.close_pipe()

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others that are quiet, too.
 """When a command counts as ended: not before all of it is dead, and as soon as it is. Here are
 those that no signal ends, that nobody reaps, and that went elsewhere."""
 
@@ -51,9 +50,11 @@ class Last(WithCell):
         """CMD ends; of its group a helper is left, which dies, but whose parent has left the
         group and does not ask how it ended."""
         with self.cell.begin("lock", "/last/zombie", "--", "sh", "-c",
-                             '"$0" -c "$1" & sleep 1', sys.executable, DAEMON) as running:
+                             '"$0" -c "$1" & cat', sys.executable, DAEMON,
+                             stdin=subprocess.PIPE) as running:
             daemon, helper = (int(word) for word in running.line(0).split())
             self.addCleanup(os.kill, daemon, signal.SIGKILL)
+            running.process.stdin.close()
             self.assertEqual(running.wait(10), 0)
             self.assertEqual(cell.state_of(helper), "Z")
         self.cell.ok("lock", "--try", "/last/zombie", "--", "true")

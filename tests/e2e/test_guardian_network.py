@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others that are quiet, too.
 """A command under a lock when its coordctl is cut off for real: it runs in a network
 namespace of its own, whose link to the cell's is taken down. Nothing is refused and no
 connection ends; there is just silence. Needs root, and is skipped without."""
@@ -76,7 +75,7 @@ class FarCell(cell.Cell):
     """Its servers are near, and what is begun is far; what is run to its end is near."""
 
     def __init__(self, far):
-        super().__init__()
+        super().__init__(options=cell.STEADY)
         self.far = far
         for server in self.servers:
             server.address = f"{NEAR}:{server.port}"

@@ -15,7 +15,7 @@ TTL_S = 8
 
 class HandOver(unittest.TestCase):
     def setUp(self):
-        self.cell = self.enterContext(cell.Cell())
+        self.cell = self.enterContext(cell.Cell(options=cell.STEADY))
 
     def hand_over(self):
         before = self.cell.leader().id
@@ -36,8 +36,8 @@ class HandOver(unittest.TestCase):
         took = [int(ms) for _, _, ms in lines]
         slow_ms = max(SLOW_MS, 2 * max(took[:usual]))  # what is slow on a machine as busy as this
         print(f"slowest before: {max(took[:usual])} ms, afterwards: {sorted(took)[-HAND_OVERS:]}")
-        self.assertLessEqual(sum(ms > slow_ms for ms in took), HAND_OVERS)
-        self.assertLess(max(took), SLOWEST_MS)
+        cell.check_speed("slow writes", sum(ms > slow_ms for ms in took), HAND_OVERS)
+        cell.check_speed("slowest write in ms", max(took), SLOWEST_MS)
         self.assertEqual(self.cell.missing("/w", [int(number) for _, number, _ in lines]), set())
 
     def test_what_is_left_of_a_lease_is_passed_on(self):

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others that are quiet, too.
 """coordctl and coordd where what they are started with is not as usual: signals that are ignored,
 streams that are closed or lead to a full disk, namespaces that let nobody in."""
 
@@ -83,14 +82,14 @@ class Inherited(unittest.TestCase):
             with self.subTest(command), open("/dev/full", "wb") as full:
                 done = subprocess.run([cell.COORDCTL, *command], stdout=full, check=False,
                                       stderr=subprocess.PIPE, env=self.cell.environment(),
-                                      timeout=cell.PATIENCE * 10)
+                                      timeout=cell.deadline(10))
                 self.assertEqual(done.returncode, 1)
                 self.assertIn(b"standard output cannot be written", done.stderr)
         reader, writer = os.pipe()
         os.close(reader)
         done = subprocess.run([cell.COORDCTL, "lock", "/full"], stdout=writer, check=False,
                               stderr=subprocess.DEVNULL, env=self.cell.environment(),
-                              timeout=cell.PATIENCE * 10)
+                              timeout=cell.deadline(10))
         os.close(writer)
         self.assertEqual(done.returncode, 1)
         self.assertIsNone(self.cell.lock("/full"))

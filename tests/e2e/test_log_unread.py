@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """Servers whose standard error leads to a pipe that nobody reads, and hangups."""
 
 import fcntl

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """A cell whose members have memory for a state of different size."""
 
 import json

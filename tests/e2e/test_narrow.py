@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others that are quiet, too.
 """Links that are narrower than what is to be said: a leader stays, a state arrives, and elections
 end, in about the time that the bytes take."""
 
@@ -48,7 +47,7 @@ class Narrow(unittest.TestCase):
         self.assertLessEqual(self.reigns(own), before + BUSY_REIGNS)
 
     def test_a_state_arrives(self):
-        size = 6_000_000
+        size = cell.sized(3_000_000, 6_000_000)
         own = self.begin(members=3, options=(*cell.STEADY, "--checkpoint-slots", "40",
                                              "--log-keep-slots", "20"))
         away = own.followers()[0]
@@ -68,7 +67,7 @@ class Narrow(unittest.TestCase):
         """Who led has megabytes that nobody else has, and without its promise nobody can lead."""
         own = self.begin(members=3, options=("--lease-ms", "3000"))
         own.narrow(1_000_000)
-        self.begin_large_writes(own, 5, 8)
+        self.begin_large_writes(own, 5, cell.sized(4, 8))
         leader, (other, _) = own.leader(), own.followers()
         time.sleep(5)  # as much as can be is on its way
         leader.pause()
@@ -76,9 +75,9 @@ class Narrow(unittest.TestCase):
         time.sleep(4)  # it is missed
         leader.resume()
         began = time.monotonic()
-        cell.until(lambda: own.ctl("--deadline", "2s", "put", "/after", "1").returncode == 0, 13,
+        cell.until(lambda: own.ctl("--deadline", "9s", "put", "/after", "1").returncode == 0, 40,
                    "somebody leads, and serves")
-        print(f"somebody leads after {time.monotonic() - began:.1f} s")
+        cell.check_speed("seconds until a write succeeds", round(time.monotonic() - began), 39)
 
 
 if __name__ == "__main__":

@@ -11,7 +11,7 @@ import unittest
 import cell
 
 OVERLOAD = os.path.join(cell.HELPERS, "overload")
-SESSIONS = 100  # each with 1,024 calls under way
+SESSIONS = cell.sized(32, 100)  # each with 1,024 calls under way
 SECONDS = 5
 IDLE = 100
 SERVER_KIB_MAX = 256 * 1024  # resident; 20 MiB without load
@@ -76,11 +76,11 @@ class Overload(unittest.TestCase):
         reign = self.reign()
         living = self.begin("live", str(IDLE), stdin=subprocess.PIPE)
         # Clients are elsewhere, mostly: they are not to take the servers' processors.
-        load = self.begin("load", str(SESSIONS), str(SECONDS), nice=10)
+        load = self.begin("load", str(SESSIONS), str(SECONDS), nice=cell.sized(0, 10))
         self.stand_still(load)
         self.end(load)
         living.process.stdin.close()
-        living.process.wait(cell.PATIENCE * 20)
+        living.process.wait(cell.deadline(20))
         loaded, lived = self.counted(load), self.counted(living)
         print("rss_most_kib", self.most_kib)
 
@@ -90,7 +90,7 @@ class Overload(unittest.TestCase):
         self.assertLessEqual(self.outcomes(loaded, "hasty"), HASTY)
         self.assertEqual((loaded["expired"], lived["expired"], lived["lost"]), (0, 0, 0))
         self.assertGreater(lived["tries"], 0)
-        self.assertLess(lived["longest_ms"], STEPS_MS_MAX)
+        cell.check_speed("five calls of a bystander in ms", lived["longest_ms"], STEPS_MS_MAX)
         self.assertLess(self.most_kib, SERVER_KIB_MAX)
         for server in self.cell.servers:
             self.assertTrue(server.is_running())

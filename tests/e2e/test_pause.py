@@ -1,10 +1,8 @@
 #!/usr/bin/env python3
-# Runs beside others that are quiet, too.
 """SIGSTOP of the leader: the rest goes on without it, and when it comes back it
 answers nothing of its old reign."""
 
 import json
-import time
 import unittest
 
 import cell
@@ -16,7 +14,7 @@ STATUS_NOT_LEADER = 24
 
 class Pause(unittest.TestCase):
     def setUp(self):
-        self.cell = self.enterContext(cell.Cell())
+        self.cell = self.enterContext(cell.Cell(options=("--lease-ms", "1500")))
 
     def new_leader(self, old):
         def look():
@@ -88,25 +86,23 @@ class Pause(unittest.TestCase):
     def test_it_ends_no_session_of_its_own_accord(self):
         """Its timers ran out while it slept, those of the sessions did not."""
         old = self.cell.leader()
-        with self.cell.begin("lock", "--ttl", "4s", "/held") as holder:
+        with self.cell.begin("lock", "--ttl", "8s", "/held") as holder:
             sequencer = holder.line()
             old.pause()
             self.new_leader(old)
+
+            def is_held():
+                return self.cell.ok("check", sequencer) == "held\n"
             # Longer than the lease of the session, which its new leader renews.
-            end = time.monotonic() + 5
-            while time.monotonic() < end:
-                self.assertEqual(self.cell.ok("check", sequencer), "held\n")
+            cell.stays(is_held, 9, "the lock is held")
             old.resume()
-            end = time.monotonic() + 1
-            while time.monotonic() < end:
-                self.assertEqual(self.cell.ok("check", sequencer), "held\n")
+            cell.stays(is_held, 1, "the lock is held")
             self.assertIsNone(holder.process.poll())
 
     def test_a_follower_that_slept_catches_up(self):
         follower = self.cell.followers()[0]
         follower.pause()
-        for number in range(20):
-            self.cell.ok("put", f"/n{number}", "1")
+        self.cell.write("/n", 20)
         follower.resume()
         self.cell.wait_agree()
 

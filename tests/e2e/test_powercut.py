@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """The power fails at all five servers at once: whatever was not synced is gone,
 and nothing that was acknowledged. Played with a VFS under the real SQLite; and
 that a server that does not sync would fail here is shown, too."""
@@ -21,7 +20,7 @@ class PowerCut(unittest.TestCase):
         with cell.Cell(program=cell.POWERCUT) as own:
             written = {}
             # Seed 0: nothing unsynced survives. Others: some does, and torn.
-            for seed in range(6):
+            for seed in range(cell.sized(3, 6)):
                 writers = {f"/w{seed}-{i}": None for i in range(3)}
                 for prefix in writers:
                     writers[prefix] = self.write_until(own, prefix, 50)

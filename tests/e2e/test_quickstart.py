@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others, and first: it takes long.
 """tools/quickstart shows what it says, leaves nothing behind, however it ends, and
 does not call good what is not."""
 

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """What README.md and docs/recipes.md show is compiled and run as it stands there; and no
 link in the documentation leads nowhere."""
 
@@ -30,7 +29,7 @@ def blocks(language, page="README.md"):
 class Readme(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cell = cls.enterClassContext(cell.Cell())
+        cls.cell = cls.enterClassContext(cell.Cell(options=cell.STEADY))
         cls.top = tempfile.mkdtemp(prefix="coord-readme-")
         cls.addClassCleanup(shutil.rmtree, cls.top)
 
@@ -78,7 +77,7 @@ class Readme(unittest.TestCase):
         process = cell.spawn([program, self.cell.endpoints, "/colour"], stdin=subprocess.PIPE,
                              stdout=subprocess.PIPE, text=True)
         self.addCleanup(lambda: (process.kill(), process.wait(), process.stdout.close()))
-        patience = threading.Timer(cell.PATIENCE * 30, process.kill)
+        patience = threading.Timer(cell.deadline(30), process.kill)
         self.addCleanup(patience.cancel)
         patience.start()
 
@@ -106,7 +105,7 @@ class Readme(unittest.TestCase):
         process = cell.spawn([program, self.cell.endpoints, "/children"], stdout=subprocess.PIPE,
                              text=True)
         self.addCleanup(lambda: (process.kill(), process.wait(), process.stdout.close()))
-        patience = threading.Timer(cell.PATIENCE * 30, process.kill)  # ends a readline in vain
+        patience = threading.Timer(cell.deadline(30), process.kill)  # ends a readline in vain
         self.addCleanup(patience.cancel)
         patience.start()
         self.assertEqual([process.stdout.readline() for _ in range(2)],

@@ -1,12 +1,9 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """Whoever has release 0.1 goes on with this one: what its servers stored is there whole, and
 a cell is brought from one to the other member by member, while clients of both work on it."""
 
 import json
 import os
-import re
-import shutil
 import tarfile
 import tempfile
 import unittest
@@ -109,7 +106,8 @@ class Upgrade(AsBefore):
         release.build()
 
     def setUp(self):
-        self.cell = self.enterContext(cell.Cell(program=release.COORDD, options=OPTIONS))
+        self.cell = self.enterContext(cell.Cell(members=cell.sized(3, 5), program=release.COORDD,
+                                                options=OPTIONS))
         self.writers = {}
 
     def begin(self, program, *arguments):

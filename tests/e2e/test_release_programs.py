@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """Programs and scripts that were written for release 0.1 go on working: with its library and with
 this one, and whether the cell has servers of that release or of this one."""
 

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """What a leader answers under its lease alone, and what it answers when it is told not to
 trust clocks: nothing that no majority has confirmed."""
 
@@ -18,9 +17,9 @@ def begin(cell_, leader):
 
 
 class Rounds(unittest.TestCase):
-    def ask_alone(self, options, seconds):
+    def ask_alone(self, options, check):
         """Reads, beats, and a session that comes back, at a leader whose followers all stand
-        still: what came of each before they went on, and that all come afterwards."""
+        still: check() judges the counts of answers meanwhile. All are answered afterwards."""
         with cell.Cell(members=3, options=options) as cell_:
             leader = cell_.leader()
             followers = cell_.followers()
@@ -36,27 +35,24 @@ class Rounds(unittest.TestCase):
                 session.send(wire.session_get(1001, "/ready"))
                 keepalive.send(wire.beat(number, secret, 2))
                 back.send(wire.session_attach(other_number, other_secret))
-                try:
-                    session.wait_messages(read_before + 1, seconds)
-                    keepalive.wait_messages(2, seconds)
-                    back.wait_messages(1, seconds)
-                except AssertionError:
-                    pass
-                alone = (len(session.reply().messages) - read_before,
-                         len(keepalive.reply().messages) - 1, len(back.reply().messages))
+
+                def answers():
+                    return (len(session.reply().messages) - read_before,
+                            len(keepalive.reply().messages) - 1, len(back.reply().messages))
+                check(answers)
                 for follower in followers:
                     follower.resume()
                 session.wait_messages(read_before + 1)
                 keepalive.wait_messages(2)
                 self.assertEqual(wire.begun(back.wait_messages(1))[0], 0)
-                return alone
 
     def test_under_a_lease_it_answers_alone(self):
-        self.assertEqual(self.ask_alone(LEASE, seconds=10), (1, 1, 1))
+        self.ask_alone(LEASE, lambda answers: cell.until(
+            lambda: answers() == (1, 1, 1), 10, "all three are answered"))
 
     def test_without_trust_in_clocks_it_answers_nothing_alone(self):
-        self.assertEqual(self.ask_alone((*LEASE, "--trust-clocks", "0"), seconds=1),
-                         (0, 0, 0))  # a second is long enough for what waits for nothing
+        self.ask_alone((*LEASE, "--trust-clocks", "0"), lambda answers: cell.stays(
+            lambda: answers() == (0, 0, 0), 3, "nothing is answered"))
 
 
 if __name__ == "__main__":

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """Somebody takes the file `lock` of a server that runs for a stale one, removes it, and starts a
 second server in its directory, again and again, as a supervisor does. It is refused each time, and
 the first one loses nothing."""
@@ -24,7 +23,7 @@ class SecondServer(unittest.TestCase):
             for _ in range(TIMES):
                 os.unlink(first.directory + "/lock")
                 second.start()
-                self.assertEqual(second.process.wait(30), LOCKED, second.said()[-500:])
+                self.assertEqual(second.wait(30), LOCKED, second.said()[-500:])
             writer.line(len(writer.lines()) + 20, 60)
             writer.end()
             written = writer.acknowledged()

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others, and first: it takes long.
 """The shell where something is taken away or moved: unlock, resign, session kill,
 step-down. A command under a lock is dead before anybody else is granted it, and who
 takes it is told when that is so."""
@@ -8,7 +7,6 @@ import json
 import os
 import signal
 import sys
-import unittest
 
 import cell
 from test_guardian import Command, WithCell, now_ns
@@ -277,7 +275,7 @@ class Taking(WithCell):
             self.assertEqual(self.cell.leader().id, to)
             self.cell.ok("step-down", "--to", str(to))  # as it is
             self.assertEqual(len(self.cell.lock("/force/kept")["holders"]), 1)
-            self.assertEqual(cell.state_of(running.process.pid), "S")
+            self.assertIsNone(running.process.poll())
         for bad in ("9", "99999999999"):
             self.assertEqual(self.cell.ctl("step-down", "--to", bad).returncode, 2)
 

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """The shell on locks, elections, sequencers and sessions; and what it does when
 it is told to end, or loses what it holds."""
 
@@ -22,7 +21,7 @@ def generation_of(sequencer):
 class ShellLocks(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cell = cls.enterClassContext(cell.Cell())
+        cls.cell = cls.enterClassContext(cell.Cell(options=cell.STEADY))
 
     def holders(self, path):
         lock = self.cell.lock(path)
@@ -254,14 +253,14 @@ class ShellLocks(unittest.TestCase):
         path = "/e/late"
         with self.cell.begin("elect", path, "--value", "first") as first:
             first.line(0)
-            with self.cell.begin("elect", path, "--value", "second", "--wait", "2s") as second:
+            with self.cell.begin("elect", path, "--value", "second", "--wait", "5s") as second:
                 self.cell.wait_in_line(path)
                 waits = time.monotonic()
                 second.signal(signal.SIGSTOP)
                 first.signal(signal.SIGTERM)
                 self.assertEqual(first.wait(), 0)
                 self.assertEqual(self.cell.ok("leader", path, "-o", "raw"), "second")
-                cell.until(lambda: time.monotonic() > waits + 2, 5, "its time is over")
+                cell.until(lambda: time.monotonic() > waits + 5, 5, "its time is over")
                 second.signal(signal.SIGCONT)
                 self.assertEqual(second.wait(), 75)
         cell.until(lambda: self.cell.lock(path) is None, 10, "the lock is free")
@@ -281,7 +280,7 @@ class BeforeTheCellAnswers(unittest.TestCase):
         """Its exit code and complaint, if it is told to end while it connects."""
         # One for each: a connection that one command made again would be taken for the next one's.
         silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
-        silent.settimeout(cell.PATIENCE * 15)
+        silent.settimeout(cell.deadline(15))
         endpoint = f"127.0.0.1:{silent.getsockname()[1]}"
         with cell.Running([cell.COORDCTL, "--endpoints", endpoint, "--deadline", "10m",
                            *arguments]) as running:
@@ -311,7 +310,7 @@ class LosingTheCell(unittest.TestCase):
     """Each test takes the majority away, for which it needs a cell of its own."""
 
     def test_the_command_ends_before_the_lease_does(self):
-        with cell.Cell() as own:
+        with cell.Cell(members=3, options=cell.STEADY) as own:
             script = "trap '' TERM; while :; do date +%s%N; sleep 0.02; done"
             # The one ignores TERM; the other ends, but what it started does not.
             commands = {"/stubborn": [script], "/left": ['sh -c "$0" & wait', script]}
@@ -339,7 +338,7 @@ class LosingTheCell(unittest.TestCase):
                 self.assertGreater(int(said), int(r.lines()[-1]))
 
     def test_who_slept_through_his_lease_says_that_it_is_lost(self):
-        with cell.Cell() as own:
+        with cell.Cell(members=3, options=cell.STEADY) as own:
             commands = (["create", "-e", "--ttl", "2s", "/e"], ["watch", "--ttl", "2s", "/e"],
                         ["lock", "--ttl", "2s", "/l"],
                         ["elect", "--ttl", "2s", "/v", "--value", "v", "--", "sleep", "300"])
@@ -350,6 +349,10 @@ class LosingTheCell(unittest.TestCase):
             for running in sleepers:
                 running.signal(signal.SIGSTOP)
             cell.until(lambda: own.ctl("stat", "/e").returncode == 1, 10, "the session is over")
+            pids = {running.process.pid for running in sleepers}
+            cell.until(lambda: pids.isdisjoint(s["pid"] for s in
+                                               own.json("session", "ls")["sessions"]),
+                       10, "the other sessions are over, too")
             own.ok("lock", "--wait", "10s", "/l", "--", "true")
             own.ok("elect", "--wait", "10s", "/v", "--value", "w", "--", "true")
             for running in sleepers:

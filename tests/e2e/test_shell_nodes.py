@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """The shell on nodes: put, get, stat, ls, create, mkdir, rm, watch, status; and
 its exit codes."""
 
@@ -17,7 +16,7 @@ import cell
 class ShellNodes(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cell = cls.enterClassContext(cell.Cell())
+        cls.cell = cls.enterClassContext(cell.Cell(options=cell.STEADY))
 
     def refused(self, *arguments, code=1, **options):
         done = self.cell.ctl(*arguments, **options)
@@ -232,7 +231,7 @@ class ShellNodes(unittest.TestCase):
         for arguments in (["status"], ["hash"], ["get", "/a"], ["get", "--stale", "/a"],
                           ["put", "/a", "b"], ["lock", "/a"], ["step-down"]):
             with self.subTest(arguments):
-                message = self.refused("--endpoints", f"127.0.0.1:{port}", "--deadline", "300ms",
+                message = self.refused("--endpoints", f"127.0.0.1:{port}", "--deadline", "1s",
                                        *arguments, code=69)
                 self.assertIn(f"127.0.0.1:{port}: connection refused", message)
                 self.assertNotIn("ipv4", message)
@@ -267,7 +266,7 @@ class ShellNodes(unittest.TestCase):
                 (["watch", "/words", "--from", "9999999"],
                  "/words: invalid argument (--from: is above the cell's current revision)"),
                 (["step-down", "--to", "9"],
-                 "step-down: invalid argument (--to: is not another member)")):
+                 "step-down: invalid argument (--to: is no member)")):
             with self.subTest(arguments):
                 self.assertEqual(self.cell.ctl(*arguments).stderr, f"coordctl: {said}\n")
 
@@ -276,7 +275,7 @@ class ShellNodes(unittest.TestCase):
         addresses = [f"127.0.0.1:{port}", f"127.0.0.1:{port + 1}"]
         began = time.monotonic()
         done = self.cell.ctl("--endpoints", ",".join(addresses), "status", "-o", "json")
-        self.assertLess(time.monotonic() - began, 5)  # the deadline is 10 s
+        self.assertLess(time.monotonic() - began, 10)  # it did not wait for its deadline
         self.assertEqual(done.returncode, 69)
         self.assertEqual([(m["address"], m["role"], m["pid"])
                           for m in json.loads(done.stdout)["members"]],

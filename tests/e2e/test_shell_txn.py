@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """The shell on transactions, trees, sequential names, and reads as fresh as is asked
 for; and whether all servers have the same state."""
 
@@ -14,7 +13,7 @@ import cell
 class ShellTransactions(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cell = cls.enterClassContext(cell.Cell())
+        cls.cell = cls.enterClassContext(cell.Cell(options=cell.STEADY))
 
     def txn(self, script, *arguments):
         return self.cell.ctl("txn", "-f", "-", *arguments, input=script)
@@ -157,6 +156,7 @@ create --sequential /t/n-
 
     def test_all_servers_agree(self):
         self.cell.ok("put", "/agree", "1")
+        self.cell.wait_agree()
         said = self.cell.ok("hash")
         self.assertTrue(said.endswith("AGREE\n"), said)
         self.assertEqual(len(re.findall(r"[0-9a-f]{32}  yes", said)), 5)

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """The shell's watch: subtrees, children, from a revision, with values, and a command
 for each event."""
 
@@ -14,7 +13,7 @@ import cell
 class ShellWatch(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cell = cls.enterClassContext(cell.Cell())
+        cls.cell = cls.enterClassContext(cell.Cell(options=cell.STEADY))
 
     def begin(self, *arguments):
         return self.enterContext(self.cell.begin("watch", *arguments))

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """What a server says, and how it ends, when it cannot start; and that it is not
 taken in by a directory, a cell or a peer that is not its own."""
 
@@ -48,7 +47,8 @@ class Startup(unittest.TestCase):
 
     def start(self):
         self.server.start()
-        cell.until(lambda: self.server.is_running() and self.listens(), 10, "it listens")
+        self.server.wait_started()
+        self.assertTrue(self.listens())
 
     def database(self):
         return os.path.join(self.server.directory, "log.db")
@@ -72,7 +72,7 @@ class Startup(unittest.TestCase):
         self.assertFalse(self.listens())
         self.start()
         self.server.process.send_signal(signal.SIGINT)
-        self.assertEqual(self.server.process.wait(10), 0)
+        self.assertEqual(self.server.wait(10), 0)
 
     def test_the_port_is_taken(self):
         with socket.socket() as s:
@@ -125,6 +125,7 @@ class Startup(unittest.TestCase):
         with cell.Cell() as own:
             for number in range(30):
                 own.ok("put", f"/n{number}", "x" * 1000)
+            own.wait_agree()
             for server in own.servers:
                 server.stop()
             victim = own.servers[1]
@@ -207,6 +208,7 @@ class Strangers(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.cell = cls.enterClassContext(cell.Cell(options=cell.STEADY))
+        cls.cell.wait_agree()
 
     def tearDown(self):
         for server in self.cell.servers:
@@ -265,13 +267,14 @@ class Strangers(unittest.TestCase):
 class Forgetful(unittest.TestCase):
     def test_case_16__a_directory_made_anew_has_no_vote(self):
         own = self.enterContext(cell.Cell())
-        victim = next(s for s in own.servers if s is not own.leader())
+        own.wait_agree()
+        victim = own.followers()[0]
         victim.kill()
         shutil.rmtree(victim.directory)
         victim.init(own.cell_id, own.members)
         victim.start()
         others = [s for s in own.servers if s is not victim]
-        self.assertEqual(victim.process.wait(60), HALTED)
+        self.assertEqual(victim.wait(60), HALTED)
         self.assertIn("another data directory", victim.said())
         cell.until(lambda: any("data directory" in s.said() for s in others), 10,
                    "the others say so, too")

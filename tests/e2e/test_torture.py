@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others, and first: it takes long.
 """tests/torture itself: a short run finds nothing wrong, does what it says, is judged, and
 leaves nothing behind, also if it is killed."""
 
@@ -38,11 +37,12 @@ class Torture(unittest.TestCase):
                 re.findall(r"^  ([a-z -]+?) +(\d+)$", done.stdout, re.M)}
 
     def test_a_short_run_in_namespaces_finds_nothing_wrong(self):
-        facts = self.check("0.4")
+        facts = self.check(cell.sized("0.1", "0.4"))
         for name in ("kills of the leader", "cuts", "stops", "full disks", "expiries of sessions",
                      "hand-offs of locks", "leader changes", "frames cut"):
             self.assertGreater(facts.get(name, 0), 0, name)
 
+    @cell.full_only
     def test_a_short_run_on_one_machine_finds_nothing_wrong(self):
         facts = self.check("0.2", "--loopback")
         self.assertGreater(facts["kills of the leader"], 0)
@@ -70,23 +70,11 @@ class Torture(unittest.TestCase):
         with cell.Running([TORTURE, "--minutes", "5", "--loopback"],
                           env={**self.environment, "COORD_TORTURE_MARK": mark}) as running:
             running.line(4, 60)
-            self.assertTrue(self.marked(mark))
+            self.assertTrue(cell.processes_with(mark))
             running.signal(number)
             status = running.wait(60)
-        cell.until(lambda: not self.marked(mark), 10, "all that it started is gone")
+        cell.until(lambda: not cell.processes_with(mark), 10, "all that it started is gone")
         return status
-
-    @staticmethod
-    def marked(mark):
-        found = []
-        for path in glob.glob("/proc/[0-9]*/environ"):
-            try:
-                with open(path, "rb") as file:
-                    if f"COORD_TORTURE_MARK={mark}".encode() in file.read():
-                        found.append(path)
-            except OSError:
-                continue
-        return found
 
     def test_asked_to_end_it_leaves_nothing_behind(self):
         for number in (signal.SIGINT, signal.SIGTERM):

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """State sent to a member that lacks what the others have cut: it counts for a quorum
 again, however often it was interrupted, and what was damaged is known for it."""
 
@@ -9,6 +8,7 @@ import sqlite3
 import unittest
 
 import cell
+from narrow import NarrowCell
 
 SETTINGS = ("--checkpoint-slots", "60", "--log-keep-slots", "30")
 FETCHED = "its state is fetched"
@@ -35,31 +35,10 @@ class Transfer(unittest.TestCase):
         self.cell.start()
         self.cell.wait_agree()
 
-    def test_killed_again_and_again_in_the_middle_of_it_it_gets_there(self):
-        away = self.cell.followers()[0]
-        away.kill()
-        self.cell.ok("mkdir", "/big")
-        for i in range(40):
-            self.cell.ok("put", f"/big/{i}", "-", input="x" * 200_000)
-        self.cell.write("/w", 200)
-        in_the_middle = 0
-        for _ in range(6):
-            before = len(away.said())
-            away.start(*SETTINGS)
-            cell.until(lambda b=before: FETCHED in away.said()[b:] or TAKEN_OVER in away.said(), 20,
-                       "it asks for the state")
-            away.kill()
-            if TAKEN_OVER in away.said():
-                break
-            in_the_middle += 1
-        self.assertGreater(in_the_middle, 0)
-        self.cell.start()
-        cell.until(lambda: TAKEN_OVER in away.said(), 20, "the state is taken over")
-        self.cell.wait_agree()
-
     def lose_state(self, damage):
         lame = self.cell.followers()[0]
         numbers = self.cell.write("/w", 300)
+        self.cell.wait_agree()
         self.assertEqual(lame.stop(), 0)
         damage(lame)
         before = lame.said()
@@ -79,6 +58,27 @@ class Transfer(unittest.TestCase):
                 state.commit()
         lame = self.lose_state(flip)
         self.assertTrue(glob.glob(lame.directory + "/state.db.damaged*"))
+
+
+class Interrupted(unittest.TestCase):
+    def test_killed_again_and_again_in_the_middle_of_it_it_gets_there(self):
+        own = self.enterContext(NarrowCell(members=3, options=(*cell.STEADY, *SETTINGS)))
+        away = own.followers()[0]
+        away.kill()
+        for i in range(20):
+            own.ok("put", "--parents", f"/big/{i}", "-", input="x" * 200_000)
+        own.write("/w", 200)
+        own.narrow(400_000)  # the transfer takes ten seconds, so each kill interrupts it
+        for _ in range(cell.sized(3, 6)):
+            before = len(away.said())
+            away.start("--listen", away.listen, *own.options)
+            cell.until(lambda b=before: FETCHED in away.said()[b:], 20, "it asks for the state")
+            away.kill()
+        self.assertNotIn(TAKEN_OVER, away.said()[before:])
+        own.narrow(0)
+        own.start()
+        cell.until(lambda: TAKEN_OVER in away.said()[before:], 20, "the state is taken over")
+        own.wait_agree()
 
 
 if __name__ == "__main__":

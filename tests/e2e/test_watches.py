@@ -31,7 +31,8 @@ def rss_kib(pid):
 
 class Watches(unittest.TestCase):
     def setUp(self):
-        self.cell = self.enterContext(cell.Cell())
+        self.cell = self.enterContext(cell.Cell(members=cell.sized(3, 5),
+                                                options=cell.sized(cell.STEADY, ())))
 
     def begin(self, folders, nodes, rounds):
         running = self.enterContext(
@@ -67,15 +68,16 @@ class Watches(unittest.TestCase):
         return {name: int(value) for name, value in counted.items()}, most
 
     def check_others(self, counted, max_us):
-        self.assertGreater(counted["other_writes"], 20)
-        self.assertLess(counted["other_p99_us"], OTHER_P99_US_MAX)
-        self.assertLess(counted["other_max_us"], max_us)
+        self.assertGreater(counted["other_writes"], cell.sized(0, 20))
+        cell.check_speed("p99 of a bystander in us", counted["other_p99_us"], OTHER_P99_US_MAX)
+        cell.check_speed("maximum of a bystander in us", counted["other_max_us"], max_us)
 
     def test_a_hundred_thousand_nodes_change_and_all_is_told(self):
-        running = self.begin(FOLDERS, NODES, 1)
+        nodes = cell.sized(10, NODES)
+        running = self.begin(FOLDERS, nodes, 1)
         before = max(self.rss_all())
         counted, most = self.end(running)
-        self.assertEqual(counted["written"], FOLDERS * NODES)
+        self.assertEqual(counted["written"], FOLDERS * nodes)
         self.check_others(counted, OTHER_MAX_US_MAX)
         self.assertLess(most - before, RSS_GROWTH_KIB_MAX)
         # All but what had to be read anew, which a reader that keeps up has not.
@@ -104,15 +106,33 @@ class Watches(unittest.TestCase):
         stream.send(wire.message((4, wire.message((3, watch), (5, 1)))))
         stream.wait_messages(2)
 
+    def write_many_events(self):
+        """More than a server keeps for one reader. Returns the number of events."""
+        running = self.begin(FOLDERS, NODES, 1)
+        before = max(self.rss_all())
+        counted, most = self.end(running)
+        self.check_others(counted, OTHER_MAX_US_MAX)
+        self.assertLess(most - before, RSS_GROWTH_KIB_MAX)
+        return 2 * counted["written"]  # each node is created, then changed
+
+    def write_long_events(self):
+        """The same with fewer events, of a kilobyte each."""
+        nodes, rounds = 120, 160
+        folder = "/w" + 3 * ("/" + "x" * 250)
+        self.cell.ok("mkdir", "-p", folder)
+        script = "".join(f"put {folder}/{i:0250} v\n" for i in range(nodes))
+        before = max(self.rss_all())
+        for _ in range(rounds):
+            self.cell.ok("txn", "-f", "-", input=script)
+        self.assertLess(max(self.rss_all()) - before, RSS_GROWTH_KIB_MAX)
+        return nodes * rounds
+
     def test_case_22__a_reader_that_does_not_read_costs_only_itself(self):
         with wire.Stream(self.cell.leader().address, wire.SESSION) as stream:
             self.watch_tree(stream)
             stream.running.signal(signal.SIGSTOP)
-            running = self.begin(FOLDERS, NODES, 1)
-            before = max(self.rss_all())
-            counted, most = self.end(running)
-            self.check_others(counted, OTHER_MAX_US_MAX)
-            self.assertLess(most - before, RSS_GROWTH_KIB_MAX)
+            written = cell.sized(self.write_long_events, self.write_many_events)()
+
             stream.running.signal(signal.SIGCONT)
             last = self.cell.json("put", "/w", "last")["modified_revision"]
 
@@ -129,7 +149,7 @@ class Watches(unittest.TestCase):
             revisions = [revision for _, revision in told]
             self.assertEqual(revisions, sorted(revisions))
             self.assertIn(RESYNC, [kind for kind, _ in told])
-            self.assertLess(len(told), 2 * counted["written"])
+            self.assertLess(len(told), written)
 
 
 if __name__ == "__main__":

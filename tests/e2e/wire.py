@@ -77,7 +77,7 @@ class Reply:
                 self.status = int(code)
 
 
-def call(address, method, *messages, deadline_ms=5000, metadata=()):
+def call(address, method, *messages, deadline_ms=30000, metadata=()):
     """Sends the messages, ends our side, and returns the Reply."""
     done = cell.run([RAWCALL, f"ipv4:{address}", method, "--deadline-ms", str(deadline_ms),
                      *metadata],
