@@ -1,5 +1,4 @@
 #!/usr/bin/python3
-# Runs beside others.
 """A client in another language beside coordctl, on one cell: sessions, locks,
 elections and watches go together whoever made the client. And what any gRPC
 client may ask: the health service, and methods that are not there.

@@ -20,15 +20,16 @@
 #include <CUnit/CUnit.h>
 #include <stddef.h>
 
-/* What a test does many times with random choices it does so many times less often with
- * sanitizers, where each step takes ten times as long. Of what forks or opens databases each
- * time it does one in RUNNER_ONE_IN: odd, so that a step of it meets even and odd ones. */
+/* With sanitizers, and in the preset `quick`, random tests divide their repetitions by
+ * RUNNER_FEWER. Loops that fork or open databases run one case in RUNNER_ONE_IN, which is odd so
+ * that they meet both even and odd cases. */
 #if defined __has_feature
 #if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
 #define RUNNER_SANITIZED
 #endif
 #endif
-#if defined RUNNER_SANITIZED || defined __SANITIZE_ADDRESS__ || defined __SANITIZE_THREAD__
+#if defined RUNNER_QUICK || defined RUNNER_SANITIZED || defined __SANITIZE_ADDRESS__ || \
+    defined __SANITIZE_THREAD__
 enum { RUNNER_FEWER = 4, RUNNER_ONE_IN = 9 };
 #else
 enum { RUNNER_FEWER = 1, RUNNER_ONE_IN = 1 };

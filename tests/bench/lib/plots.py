@@ -72,7 +72,7 @@ def timeline(lines):
         return []
     step_ms, before_ms = kills[0][0]["timeline_step_ms"], kills[0][0]["timeline_before_ms"]
     measured = min(_until_last_write(steps) for _, steps in kills)
-    means = map(statistics.mean, zip(*(steps[:measured] for _, steps in kills)))
+    means = map(statistics.fmean, zip(*(steps[:measured] for _, steps in kills)))
     return [(i * step_ms - before_ms, round(1000 * mean / step_ms)) for i, mean in enumerate(means)]
 
 
