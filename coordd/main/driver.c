@@ -51,9 +51,12 @@ static void write_note(const struct effect *e)
     }
 }
 
-/* No clean-up: what is not durable by now must not become so. */
-_Noreturn static void halt(const struct effect *e)
+/* No clean-up: what is not durable by now must not become so. Only the verdict on an outdated
+ * directory is saved, for the next start. */
+_Noreturn static void halt(struct driver *d, const struct effect *e)
 {
+    rpc_flush_peers(d->rpc);
+    positions_close(d->positions);
     LOG_ERROR("halt", log_text("text", e->text));
     relay_flush();
     _exit(COORDD_EXIT_HALTED);
@@ -87,11 +90,14 @@ static void execute(struct driver *d, const struct effect *e)
     case EFFECT_READ_CHECKPOINT:
         saver_read(d->saver, e);
         break;
+    case EFFECT_SAVE_POSITIONS:
+        positions_save(d->positions, blob_slice(e->bytes));
+        break;
     case EFFECT_NOTE:
         write_note(e);
         break;
     case EFFECT_HALT:
-        halt(e);
+        halt(d, e);
     }
 }
 

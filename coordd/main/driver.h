@@ -10,15 +10,17 @@
 #define COORD_MAIN_DRIVER_H
 
 #include "coordd/main/journal.h"
+#include "coordd/main/positions.h"
 #include "coordd/main/saver.h"
 #include "coordd/replica/replica.h"
 #include "coordd/rpc/rpc.h"
 
 struct driver {
-    struct replica *replica; /* borrowed */
-    struct rpc *rpc;         /* borrowed; set after driver_init, before driver_run */
-    struct journal *journal; /* borrowed; likewise */
-    struct saver *saver;     /* borrowed; likewise */
+    struct replica *replica;     /* borrowed */
+    struct rpc *rpc;             /* borrowed; set after driver_init, before driver_run */
+    struct journal *journal;     /* borrowed; likewise */
+    struct saver *saver;         /* borrowed; likewise */
+    struct positions *positions; /* borrowed; likewise */
     struct effects effects;
     int64_t wake_at_ns;                   /* as the last step said */
     bool led;                             /* what rpc was told */

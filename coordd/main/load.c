@@ -263,7 +263,22 @@ static int load_checkpoint(struct loading *l)
     return status == COORDD_EXIT_OK ? make_replica(l) : status;
 }
 
-/* ---- both ---- */
+/* ---- positions ---- */
+
+static int load_positions(struct loading *l)
+{
+    char why[SETTINGS_WHY_BYTES] = "";
+    struct buffer table = BUFFER_INIT;
+    bool copied = false;
+    enum store_result result =
+        positions_open(l->config->dir, store_identity(l->to->store)->incarnation, &table, &copied,
+                       &l->to->positions, why, sizeof why);
+    replica_load_positions(l->to->replica, buffer_slice(&table), copied);
+    buffer_release(&table);
+    return result == STORE_OK ? COORDD_EXIT_OK : fail_store(result, why);
+}
+
+/* ---- all of them ---- */
 
 static int load_all(struct loading *l)
 {
@@ -274,6 +289,8 @@ static int load_all(struct loading *l)
         status = load_checkpoint(l);
     if (status == COORDD_EXIT_OK)
         status = load_log(l);
+    if (status == COORDD_EXIT_OK)
+        status = load_positions(l);
     return status;
 }
 
@@ -309,6 +326,7 @@ int load_directory(const struct serve_config *config, const struct store_options
 
 void loaded_release(struct loaded *l)
 {
+    positions_close(l->positions);
     replica_free(l->replica);
     checkpoint_close(l->checkpoint);
     store_close(l->store);

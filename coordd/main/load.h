@@ -8,6 +8,7 @@
 #define COORD_MAIN_LOAD_H
 
 #include "coordd/main/config.h"
+#include "coordd/main/positions.h"
 #include "coordd/storage/checkpoint.h"
 #include "coordd/storage/store.h"
 
@@ -16,6 +17,7 @@ struct loaded {
     struct store *store;
     struct checkpoint *checkpoint;
     struct replica *replica;
+    struct positions *positions;
     uint64_t records, entries; /* that were loaded */
     uint64_t took_ms;
     bool founded; /* the directory holds the founding entry, or may once have held it */

@@ -212,6 +212,7 @@ static int start_threads(struct serve *s)
     s->driver.rpc = s->rpc;
     s->driver.journal = s->journal;
     s->driver.saver = s->saver;
+    s->driver.positions = s->loaded.positions;
     return COORDD_EXIT_OK;
 }
 

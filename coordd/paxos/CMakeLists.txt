@@ -11,6 +11,7 @@ add_library(coord_paxos STATIC
     paxos.c
     proposer.c
     quorum.c
+    rollback.c
     space.c
     view.c
 )

@@ -245,3 +245,10 @@ uint64_t acceptor_held_durable(const struct acceptor *a)
             through = a->pending[i].slot - 1;
     return through;
 }
+
+bool acceptor_logged(const struct acceptor *a, uint64_t slot)
+{
+    const struct log_entry *entry = log_get(&a->log, slot);
+
+    return slot > a->floor && entry != NULL && entry->ballot == a->promised;
+}

@@ -77,5 +77,7 @@ bool acceptor_promise_durable(const struct acceptor *a);
 bool acceptor_lease_durable(const struct acceptor *a, uint32_t lease_ms);
 /* Every slot to here is chosen or accepted in `promised`, and durable here. */
 uint64_t acceptor_held_durable(const struct acceptor *a);
+/* The slot has a row of ballot `promised`; it is not just known to be chosen. */
+bool acceptor_logged(const struct acceptor *a, uint64_t slot);
 
 #endif

@@ -6,6 +6,7 @@
 #include "coordd/paxos/leader.h"
 #include "coordd/paxos/paxos.h"
 #include "coordd/paxos/proposer.h"
+#include "coordd/paxos/rollback.h"
 #include "libcoord/base/prng.h"
 #include "libcoord/base/units.h"
 
@@ -57,6 +58,7 @@ struct paxos {
     struct proposer proposer;
     struct leader leader;
     struct election election;
+    struct rollback rollback;
     struct prng prng;
     enum paxos_role role;
     uint32_t leader_id; /* whom it follows or is; 0: unknown */
@@ -156,6 +158,23 @@ void leader_on_applied(struct paxos *p, const struct log_entry *entry, struct pa
 void leader_begin_round(struct paxos *p);
 int64_t leader_wake_at(const struct paxos *p);
 uint64_t barrier_ballot(const struct log_entry *entry); /* 0: it is none */
+/* rollback.c */
+static inline bool rollback_may_vote(const struct paxos *p)
+{
+    return p->rollback.table.verdict == ROLLBACK_CURRENT;
+}
+void rollback_start(struct paxos *p, struct paxos_effects *out);
+void rollback_before_promise(struct paxos *p, uint64_t ballot);
+void rollback_on_link(struct paxos *p, uint32_t peer, struct paxos_effects *out);
+void rollback_on_positions(struct paxos *p, uint32_t from, const struct message *m,
+                           struct paxos_effects *out);
+/* A peer spoke while this member may not vote. True if it may now. */
+bool rollback_confirm(struct paxos *p, uint32_t from, struct paxos_effects *out);
+void rollback_on_promised(struct paxos *p, uint32_t from, uint64_t ballot,
+                          struct paxos_effects *out);
+void rollback_on_accepted(struct paxos *p, uint32_t from, const struct message *m);
+void rollback_share_soon(struct paxos *p);
+void rollback_share(struct paxos *p, struct paxos_effects *out); /* now, if one is planned */
 /* space.c */
 void space_on_event(struct paxos *p, bool low);
 uint32_t leader_heir(const struct paxos *p);

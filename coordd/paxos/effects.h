@@ -40,6 +40,10 @@ enum paxos_note_kind {
     PAXOS_NOTE_SILENT,   /* without a state: .member stands, and would need of it what is lost */
     PAXOS_NOTE_BEHIND,   /* .member's log begins behind what this replica lacks */
     PAXOS_NOTE_STALLED,  /* a leader stepped down because nothing got chosen */
+    PAXOS_NOTE_COPY,     /* this directory is a copy: no vote until peers confirm it */
+    PAXOS_NOTE_COPY_CONFIRMED,
+    PAXOS_NOTE_ROLLBACK,      /* .member found its directory outdated, and halts */
+    PAXOS_NOTE_ROLLBACK_LATE, /* this directory was outdated, and has voted since */
 };
 
 struct paxos_note {
@@ -58,7 +62,8 @@ struct paxos_effects {
     uint32_t reads_count, reads_capacity;
     struct paxos_note notes[PAXOS_NOTES_MAX]; /* more in one step are dropped */
     uint32_t notes_count;
-    const char *halt; /* a constant: why going on would be unsafe; NULL: go on */
+    bool save_positions; /* paxos_positions has changed */
+    const char *halt;    /* a constant: why going on would be unsafe; NULL: go on */
 };
 
 void paxos_effects_init(struct paxos_effects *e);

@@ -115,7 +115,8 @@ static void judge(struct paxos *p, struct paxos_effects *out)
  * raise the ballot that the others have to get over. */
 bool election_can_stand(const struct paxos *p)
 {
-    return !p->stopped && !p->acceptor.full && !p->lost && acceptor_promise_durable(&p->acceptor);
+    return !p->stopped && !p->acceptor.full && !p->lost && rollback_may_vote(p) &&
+           acceptor_promise_durable(&p->acceptor);
 }
 
 void election_tick(struct paxos *p, struct paxos_effects *out)

@@ -96,6 +96,7 @@ static void yield_to(struct paxos *p, uint64_t ballot, struct paxos_effects *out
     p->round_healthy = false;
     p->election.happy_until_ns = 0;
     p->promise_again_ns = 0;
+    rollback_before_promise(p, ballot);
     acceptor_promise(&p->acceptor, ballot, out);
 }
 
@@ -152,6 +153,7 @@ static void send_accepted(struct paxos *p, bool gap, struct paxos_effects *out)
     m->held = acceptor_held_durable(&p->acceptor);
     m->round = p->round;
     m->gap = gap;
+    m->unlogged = !acceptor_logged(&p->acceptor, m->held);
     m->low = p->low || p->acceptor.full || learner_is_half_crowded(p);
     m->state_bytes_max = p->config.state_bytes_max;
     m->granted = p->round_healthy && !p->stopped && p->now_ns >= p->acceptor.wait_until_ns &&

@@ -474,6 +474,7 @@ void leader_on_accepted(struct paxos *p, uint32_t from, const struct message *m,
         land(peer, m->held);
         l->dirty = true;
     }
+    rollback_on_accepted(p, from, m);
     if (m->gap)
         on_gap(p, peer, m->held, m->round);
     count(p, out);
@@ -481,8 +482,10 @@ void leader_on_accepted(struct paxos *p, uint32_t from, const struct message *m,
 
 void leader_on_persisted(struct paxos *p, struct paxos_effects *out)
 {
-    if (p->role == PAXOS_LEADER)
-        count(p, out);
+    if (p->role != PAXOS_LEADER)
+        return;
+    rollback_share_soon(p);
+    count(p, out);
 }
 
 bool leader_on_read(struct paxos *p, const struct paxos_event *e, struct paxos_effects *out)

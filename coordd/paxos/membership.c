@@ -105,8 +105,7 @@ const char *membership_found(struct membership *m, uint64_t slot, struct slice v
     if (!reader_done(&r))
         return "the founding entry is damaged";
     if (bound[m->self] != m->heard[m->self])
-        return "the cell knows this member by another data directory: restore that directory, "
-               "or leave this member down; the cell runs on without it";
+        return MEMBERSHIP_OTHER_DIRECTORY;
     for (uint32_t i = 0; i < count; i++)
         m->bound[i] = bound[i];
     m->founded_slot = slot;

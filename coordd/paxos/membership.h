@@ -15,6 +15,11 @@
 
 enum { PAXOS_MEMBERS_MAX = 16 };
 
+/* Why a member with another incarnation than the bound one halts. */
+#define MEMBERSHIP_OTHER_DIRECTORY                                                               \
+    "the cell knows this member by another data directory: check --dir and the mount, or leave " \
+    "this member down; the cell runs on without it"
+
 struct membership {
     struct quorums quorums;
     uint32_t ids[PAXOS_MEMBERS_MAX];

@@ -14,7 +14,8 @@ void message_release(struct message *m)
     m->entries_count = 0;
     blob_unref(m->records);
     blob_unref(m->about);
-    m->records = m->about = NULL;
+    blob_unref(m->positions);
+    m->records = m->about = m->positions = NULL;
 }
 
 bool message_add(struct message *m, const struct log_entry *entry)

@@ -20,6 +20,7 @@ enum message_kind {
     MESSAGE_FETCH,
     MESSAGE_FETCHED,
     MESSAGE_RELINQUISH,
+    MESSAGE_POSITIONS, /* rollback.h */
     /* Not of consensus (coordd/replica): state for one whose log the others have cut. */
     MESSAGE_TRANSFER,
     MESSAGE_TRANSFERRED,
@@ -50,10 +51,11 @@ struct message {
     uint64_t state_bytes_max;
     uint32_t chunk;
     uint32_t lease_ms;
-    bool done, healthy, granted, gap, low, lease, stranger, happy, copied;
+    bool done, healthy, granted, gap, low, lease, stranger, happy, copied, unlogged;
     struct log_entry *entries; /* each with a reference; who holds the struct owns them */
     uint32_t entries_count;
     struct blob *records, *about; /* of TRANSFERRED: references, or NULL */
+    struct blob *positions;       /* of POSITIONS: a reference, or NULL */
 };
 
 /* Frees the entries. */

@@ -2,7 +2,8 @@
  *
  *   Prepare, Accept, Relinquish   follower.c       Promise          proposer.c
  *   Accepted                      leader.c         Fetch, Fetched   learner.c
- *   Probe, Probed                 election.c       Refused          here */
+ *   Probe, Probed                 election.c       Refused          here
+ *   Positions                     rollback.c */
 #include "coordd/paxos/paxos.h"
 
 #include <stdlib.h>
@@ -67,6 +68,7 @@ enum err paxos_new(const struct paxos_config *config, struct paxos **ret, const 
         goto invalid;
     p->membership.self = (uint32_t)self;
     p->yielded_ns = LEADER_LONG_AGO_NS;
+    p->rollback.share_at_ns = NEVER_NS;
     p->membership.heard[self] = config->incarnation;
     acceptor_init(&p->acceptor, config->promised, config->longest_lease_ms);
     if (config->log_damaged) {
@@ -165,8 +167,7 @@ static void on_refused(struct paxos *p, const struct message *m, struct paxos_ef
 {
     if (m->stranger) {
         if (p->membership.founded_slot == 0)
-            out->halt = "the cell knows this member by another data directory: restore that "
-                        "directory, or leave this member down; the cell runs on without it";
+            out->halt = MEMBERSHIP_OTHER_DIRECTORY;
         return;
     }
     if (m->ballot > p->election.highest_ballot)
@@ -195,11 +196,19 @@ static void on_message(struct paxos *p, const struct paxos_event *e, struct paxo
         paxos_effects_note(out, PAXOS_NOTE_STRANGER, e->from);
         return;
     }
+    if (m->kind == MESSAGE_POSITIONS)
+        rollback_on_positions(p, from, m, out);
+    if (!rollback_may_vote(p) && !rollback_confirm(p, from, out))
+        return;
     switch (m->kind) {
+    case MESSAGE_POSITIONS:
+        break;
     case MESSAGE_PREPARE:
+        rollback_on_promised(p, from, m->ballot, out);
         follower_on_prepare(p, from, m, out);
         break;
     case MESSAGE_PROMISE:
+        rollback_on_promised(p, from, m->ballot, out);
         proposer_on_promise(p, from, m, out);
         break;
     case MESSAGE_ACCEPT:
@@ -250,6 +259,8 @@ static void on_link(struct paxos *p, const struct paxos_event *e, struct paxos_e
     p->fetched_again_ns[index] = 0;
     if (!e->up && p->role == PAXOS_FOLLOWER && p->leader_id == e->from)
         p->election.happy_until_ns = ns_min(p->election.happy_until_ns, p->now_ns);
+    if (e->up)
+        rollback_on_link(p, (uint32_t)index, out);
     leader_on_link(p, (uint32_t)index, e->up, out);
 }
 
@@ -304,6 +315,8 @@ static void on_persisted(struct paxos *p, const struct paxos_event *e, struct pa
 
 static void tick(struct paxos *p, struct paxos_effects *out)
 {
+    if (p->now_ns >= p->rollback.share_at_ns)
+        rollback_share(p, out);
     if (p->acceptor.full && p->now_ns >= p->full_retry_ns)
         acceptor_retry(&p->acceptor, out);
     if (!p->acceptor.full)
@@ -327,6 +340,8 @@ void paxos_step(struct paxos *p, const struct paxos_event *e, struct paxos_effec
     p->now_ns = ns_max(p->now_ns, e->now_ns);
     if (p->acceptor.pending_count == 0)
         p->disk_ns = p->now_ns;
+    if (!p->rollback.started)
+        rollback_start(p, out);
     acceptor_begin(&p->acceptor);
     if (p->floor_owed != 0 && !p->acceptor.full) {
         acceptor_cut(&p->acceptor, p->floor_owed, out);
@@ -366,6 +381,7 @@ void paxos_step(struct paxos *p, const struct paxos_event *e, struct paxos_effec
         break;
     case PAXOS_EVENT_STOP:
         p->stopped = true;
+        rollback_share(p, out);
         relinquish(p, 0, out);
         break;
     case PAXOS_EVENT_CUT:

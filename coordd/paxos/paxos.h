@@ -98,6 +98,11 @@ MUST_USE enum err paxos_load_checkpoint(struct paxos *p, uint64_t slot, struct s
  * ERR_INVALID at a gap. */
 MUST_USE enum err paxos_load(struct paxos *p, const struct log_entry *entry);
 void paxos_loaded(struct paxos *p, int64_t now_ns);
+/* Before the first step: what paxos_positions gave last, and whether the directory has been
+ * copied since (rollback.h). Bytes that are no table are ignored. */
+void paxos_load_positions(struct paxos *p, struct slice bytes, bool copied);
+/* The table to save when a step says save_positions; a new blob. */
+struct blob *paxos_positions(const struct paxos *p);
 
 void paxos_step(struct paxos *p, const struct paxos_event *event, struct paxos_effects *out);
 /* The next chosen entry that was not yet taken, in order; NULL: none. Borrowed

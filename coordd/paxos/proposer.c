@@ -29,6 +29,7 @@ void proposer_stand(struct paxos *p, struct paxos_effects *out)
     p->role = PAXOS_CANDIDATE;
     p->leader_id = 0;
     paxos_effects_note(out, PAXOS_NOTE_ROLE, 0);
+    rollback_before_promise(p, r->ballot);
     acceptor_promise(&p->acceptor, r->ballot, out);
 }
 

@@ -19,12 +19,14 @@ int64_t paxos_wake_at(const struct paxos *p)
         at = leader_wake_at(p);
         break;
     }
+    at = ns_min(at, p->rollback.share_at_ns);
     return p->acceptor.full ? ns_min(at, p->full_retry_ns) : at;
 }
 
 enum paxos_role paxos_role(const struct paxos *p)
 {
-    if (p->role == PAXOS_FOLLOWER && p->leader_id == 0 && p->now_ns < p->acceptor.wait_until_ns)
+    if (p->role == PAXOS_FOLLOWER && p->leader_id == 0 &&
+        (p->now_ns < p->acceptor.wait_until_ns || !rollback_may_vote(p)))
         return PAXOS_WAITING;
     return p->role;
 }
@@ -164,6 +166,8 @@ const char *paxos_check(const struct paxos *p)
         return "the log was cut above what is chosen";
     if (p->lost && p->role != PAXOS_FOLLOWER)
         return "stands or leads without a state";
+    if (!rollback_may_vote(p) && (p->role != PAXOS_FOLLOWER || p->leader_id != 0))
+        return "takes part with a directory that may be outdated (R2)";
     if (p->applied > a->chosen)
         return "applied above chosen";
     if (a->chosen > a->held)

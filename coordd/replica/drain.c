@@ -47,6 +47,24 @@ static void put_note(struct replica *r, const struct paxos_note *note)
     switch (note->kind) {
     case PAXOS_NOTE_ROLE:
         break; /* told at the end of the step, if it lasted */
+    case PAXOS_NOTE_COPY:
+        replica_note(r, NOTE_WARNING, note->member,
+                     "vote withheld: this data directory is a copy; it votes once enough other "
+                     "members (2 in a cell of 3, 3 in a cell of 5) confirm that it is current");
+        break;
+    case PAXOS_NOTE_COPY_CONFIRMED:
+        replica_note(r, NOTE_WARNING, note->member,
+                     "the copied data directory is current; this member votes again");
+        break;
+    case PAXOS_NOTE_ROLLBACK:
+        replica_note(r, NOTE_PEER, note->member,
+                     "runs on an old copy of its data directory; it has no vote and halts");
+        break;
+    case PAXOS_NOTE_ROLLBACK_LATE:
+        replica_note(r, NOTE_WARNING, note->member,
+                     "this data directory was an old copy, and voted before a peer could tell: "
+                     "acknowledged writes may be lost");
+        break;
     case PAXOS_NOTE_STRANGER:
         replica_note(r, NOTE_PEER, note->member,
                      "this peer uses a data directory that is not the one bound to its id; its "
@@ -97,6 +115,8 @@ void replica_drain(struct replica *r)
     }
     for (uint32_t i = 0; i < owed->notes_count; i++)
         put_note(r, &owed->notes[i]);
+    if (owed->save_positions)
+        effects_add(r->out, EFFECT_SAVE_POSITIONS)->bytes = paxos_positions(r->paxos);
     if (owed->halt != NULL)
         effect_say(effects_add(r->out, EFFECT_HALT), owed->halt);
     paxos_effects_clear(owed);

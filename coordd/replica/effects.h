@@ -39,6 +39,8 @@ enum effect_kind {
        more. At most CHECKPOINT_READERS_MAX tokens are open. */
     EFFECT_READ_CHECKPOINT, /* .token, .bytes_max: stop behind the record that reaches it, or
                                earlier */
+    EFFECT_SAVE_POSITIONS,  /* .bytes: for replica_load_positions at the next start. Only the latest
+                               counts, and only EFFECT_HALT waits for it */
     EFFECT_NOTE,            /* .note, .text, .number: for the log file */
     EFFECT_HALT,            /* .text: stop the process now; going on would be unsafe */
 };

@@ -39,6 +39,11 @@ enum err replica_load_entry(struct replica *r, const struct log_entry *entry)
     return e;
 }
 
+void replica_load_positions(struct replica *r, struct slice bytes, bool copied)
+{
+    paxos_load_positions(r->paxos, bytes, copied);
+}
+
 void replica_loaded(struct replica *r, int64_t now_ns)
 {
     r->now_ns = r->last_step_ns = now_ns;

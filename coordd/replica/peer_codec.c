@@ -90,6 +90,7 @@ static void put_accepted(struct packed *p, const struct message *m)
     p->accepted.granted = m->granted;
     p->accepted.gap = m->gap;
     p->accepted.low = m->low;
+    p->accepted.unlogged = m->unlogged;
     p->accepted.state_bytes_max = m->state_bytes_max;
     p->message.accepted = &p->accepted;
     p->message.body_case = COORD__V1__MESSAGE__BODY_ACCEPTED;
@@ -162,7 +163,10 @@ static void put_small(struct packed *p, const struct message *m)
         p->message.body_case = COORD__V1__MESSAGE__BODY_PROBE;
         break;
     case MESSAGE_PROBED:
+    case MESSAGE_POSITIONS:
         coord__v1__probed__init(&p->probed);
+        if (m->kind == MESSAGE_POSITIONS)
+            p->probed.positions = (ProtobufCBinaryData){m->positions->length, m->positions->data};
         p->probed.number = m->number;
         p->probed.happy = m->happy;
         p->probed.promised = m->ballot;
@@ -381,6 +385,7 @@ static bool take_message(struct message *m, const Coord__V1__Message *p)
         m->granted = p->accepted->granted;
         m->gap = p->accepted->gap;
         m->low = p->accepted->low;
+        m->unlogged = p->accepted->unlogged;
         m->state_bytes_max = p->accepted->state_bytes_max;
         return true;
     case COORD__V1__MESSAGE__BODY_REFUSED:
@@ -399,6 +404,10 @@ static bool take_message(struct message *m, const Coord__V1__Message *p)
         m->happy = p->probed->happy;
         m->ballot = p->probed->promised;
         m->chosen = p->probed->chosen;
+        if (p->probed->positions.len > 0) {
+            m->kind = MESSAGE_POSITIONS;
+            m->positions = blob_copy(slice_of(p->probed->positions.data, p->probed->positions.len));
+        }
         return true;
     case COORD__V1__MESSAGE__BODY_FETCH:
         m->kind = MESSAGE_FETCH;

@@ -96,6 +96,9 @@ MUST_USE enum err replica_load_checkpoint_end(struct replica *r);
 /* Then the log behind max(checkpoint, floor). ERR_INVALID if the entry does not join on to the one
  * before (the log has a gap). */
 MUST_USE enum err replica_load_entry(struct replica *r, const struct log_entry *entry);
+/* The bytes of the last EFFECT_SAVE_POSITIONS, if any; `copied`: the directory has been copied
+ * since. */
+void replica_load_positions(struct replica *r, struct slice bytes, bool copied);
 void replica_loaded(struct replica *r, int64_t now_ns);
 
 /* One event. *out is cleared first. Cannot fail. */

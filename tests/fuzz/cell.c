@@ -165,6 +165,7 @@ static void carry_out(struct cell *c, const struct effects *out, struct owed *ow
             if (owed->reads_count < READS_MAX)
                 owed->reads[owed->reads_count++] = e;
             break;
+        case EFFECT_SAVE_POSITIONS:
         case EFFECT_NOTE:
             break;
         case EFFECT_HALT:

@@ -91,7 +91,7 @@ static void on_peer(struct trace *t, struct trace_step *s, const struct effect *
     arena_init(&arena, MIB);
     CHECK(peer_decode(&t->cell->config, &arena, blob_slice(e->bytes), &envelope, &m));
     count_rounds_from_here(t, &m);
-    if (is_news(t, envelope.from, e->peer, &m) || t->beats) {
+    if (m.kind != MESSAGE_POSITIONS && (is_news(t, envelope.from, e->peer, &m) || t->beats)) {
         line = line_add(s, TRACE_PEERS);
         line->peers = 1u << e->peer;
         words_of_message(&line->text, &m);

@@ -83,6 +83,12 @@ enum err replica_load_entry(struct replica *r, const struct log_entry *entry)
     return ERR_OK;
 }
 
+void replica_load_positions(struct replica *r, struct slice bytes, bool copied)
+{
+    (void)r;
+    CU_ASSERT(bytes.length == 0 && !copied); /* no replica here has saved a table */
+}
+
 void replica_loaded(struct replica *r, int64_t now_ns)
 {
     CU_ASSERT_TRUE(now_ns > 0);

@@ -77,6 +77,11 @@ static void carry_out(struct cluster *c, int i, struct paxos_effects *out)
 
     if (out->halt != NULL)
         m->halted = out->halt;
+    if (out->save_positions) {
+        blob_unref(m->positions);
+        m->positions = paxos_positions(m->paxos);
+        m->copied = false;
+    }
     for (uint32_t k = 0; k < out->persists_count; k++) {
         CHECK(m->waiting_count < CLUSTER_QUEUE_MAX);
         m->waiting[m->waiting_count++] = out->persists[k];
@@ -96,6 +101,8 @@ static void carry_out(struct cluster *c, int i, struct paxos_effects *out)
             l->message = *sent;
             l->message.entries = NULL;
             l->message.entries_count = 0;
+            if (sent->positions != NULL)
+                blob_ref(sent->positions);
             for (uint32_t n = 0; n < sent->entries_count; n++)
                 CHECK(message_add(&l->message, &sent->entries[n]));
             c->letters_count++;
@@ -165,6 +172,9 @@ void cluster_start(struct cluster *c, int i)
         take_chosen(c, i, &out);
     }
     paxos_effects_release(&out);
+    m->halted = NULL;
+    paxos_load_positions(
+        m->paxos, m->positions == NULL ? slice_of(NULL, 0) : blob_slice(m->positions), m->copied);
     paxos_loaded(m->paxos, c->now_ns);
     cluster_step(c, i, &e);
     for (int k = 0; k < c->count; k++) {
@@ -197,6 +207,33 @@ static void forget(struct machine *m)
     }
     m->promised = 0;
     m->longest_lease_ms = 0;
+    blob_unref(m->positions);
+    m->positions = NULL;
+}
+
+void cluster_back_up(const struct cluster *c, int i, struct backup *ret)
+{
+    const struct machine *m = &c->machines[i];
+
+    ret->promised = m->promised;
+    ret->longest_lease_ms = m->longest_lease_ms;
+    ret->positions = m->positions == NULL ? NULL : blob_ref(m->positions);
+    memcpy(ret->log, m->log, sizeof ret->log);
+    for (int slot = 0; slot < CLUSTER_TAKEN_MAX && m->log[slot].value != NULL; slot++)
+        blob_ref(m->log[slot].value);
+}
+
+void cluster_restore(struct cluster *c, int i, const struct backup *backup)
+{
+    struct machine *m = &c->machines[i];
+
+    cluster_crash(c, i);
+    cluster_run(c, c->delay_ms + 1); /* letters on the old links are lost */
+    forget(m);
+    m->promised = backup->promised;
+    m->longest_lease_ms = backup->longest_lease_ms;
+    m->positions = backup->positions;
+    memcpy(m->log, backup->log, sizeof m->log);
 }
 
 void cluster_wipe(struct cluster *c, int i)

@@ -26,6 +26,8 @@ struct machine {
     uint64_t promised;
     uint32_t longest_lease_ms;
     struct log_entry log[CLUSTER_TAKEN_MAX]; /* by slot - 1; value NULL: none */
+    struct blob *positions;                  /* owned, or NULL */
+    bool copied;                             /* since `positions` was saved */
     /* handed out, not durable yet */
     struct paxos_persist waiting[CLUSTER_QUEUE_MAX];
     int waiting_count;
@@ -33,6 +35,14 @@ struct machine {
     uint64_t applied_hash[CLUSTER_TAKEN_MAX];
     uint64_t applied_count;
     const char *halted;
+};
+
+/* A machine's disk at one moment; it owns its references. */
+struct backup {
+    uint64_t promised;
+    uint32_t longest_lease_ms;
+    struct log_entry log[CLUSTER_TAKEN_MAX];
+    struct blob *positions;
 };
 
 struct cluster {
@@ -51,6 +61,9 @@ void cluster_crash(struct cluster *c, int i);
 void cluster_start(struct cluster *c, int i);
 /* Loses the disk: starts with an empty one and a new incarnation. */
 void cluster_wipe(struct cluster *c, int i);
+void cluster_back_up(const struct cluster *c, int i, struct backup *ret);
+/* Crashes the machine and gives it this disk, which uses the backup up. */
+void cluster_restore(struct cluster *c, int i, const struct backup *backup);
 void cluster_isolate(struct cluster *c, int i);
 void cluster_heal(struct cluster *c);
 void cluster_full(struct cluster *c, int i, bool full);

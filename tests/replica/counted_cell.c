@@ -40,7 +40,8 @@ static void carry_out(struct counted_cell *c, uint32_t place, const struct effec
         else if (e->kind == EFFECT_SEND_STREAM && e->stream == c->heard)
             buffer_put(&c->said, e->bytes->data, e->bytes->length);
         else
-            CHECK(e->kind == EFFECT_SEND_STREAM || e->kind == EFFECT_NOTE);
+            CHECK(e->kind == EFFECT_SEND_STREAM || e->kind == EFFECT_NOTE ||
+                  e->kind == EFFECT_SAVE_POSITIONS);
     }
     if (sequence != 0)
         post(c, (struct counted_post){place, place, NULL, sequence});

@@ -195,8 +195,11 @@ void said_text(struct slice bytes, char *out, size_t out_bytes)
         snprintf(out, out_bytes, "Probe");
         break;
     case COORD__V1__MESSAGE__BODY_PROBED:
-        snprintf(out, out_bytes, "Probed %s b %" PRIu64, m->probed->happy ? "happy" : "unhappy",
-                 m->probed->promised);
+        if (m->probed->positions.len > 0)
+            snprintf(out, out_bytes, "Positions");
+        else
+            snprintf(out, out_bytes, "Probed %s b %" PRIu64, m->probed->happy ? "happy" : "unhappy",
+                     m->probed->promised);
         break;
     case COORD__V1__MESSAGE__BODY_FETCH:
         snprintf(out, out_bytes, "Fetch %" PRIu64 "..%" PRIu64, m->fetch->first_slot,

@@ -75,6 +75,7 @@ void server_release(struct server *n)
     n->replica = NULL;
     server_inbox_drop(n);
     free(n->inbox);
+    blob_unref(n->positions);
     effects_release(&n->effects);
     disk_release(&n->disk);
     saver_release(&n->saver);
@@ -170,6 +171,10 @@ static void execute(struct server *n, const struct effect *e)
             server_commits_state(n);
         (void)saver_hand_over(&n->saver, e);
         server_saver_go_on(n);
+        break;
+    case EFFECT_SAVE_POSITIONS: /* at once: the harshest for R1, since any halt fails the run */
+        blob_unref(n->positions);
+        n->positions = blob_ref(e->bytes);
         break;
     case EFFECT_NOTE:
         note(n, e);

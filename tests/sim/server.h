@@ -49,6 +49,7 @@ struct server {
     struct clock clock;
     struct disk disk;
     struct saver saver;
+    struct blob *positions; /* owned: the last EFFECT_SAVE_POSITIONS, or NULL */
     struct effects effects;
     uint32_t life;        /* rises with each start: what was queued for an older one is void */
     uint64_t wake_number; /* of the TIME event that is wanted */

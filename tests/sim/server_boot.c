@@ -75,6 +75,8 @@ void server_start(struct server *n)
     journal_trace(&s->journal, "%" PRIu32 " starts, %" PRIu64 " slots, promised %" PRIu64, n->id,
                   n->disk.rows_count, n->disk.durable.promised);
     journal_mix(&s->journal, 1, n->id);
+    if (n->positions != NULL)
+        replica_load_positions(n->replica, blob_slice(n->positions), false);
     replica_loaded(n->replica, clock_local(&n->clock, s->now_ns));
     server_take(n, &(struct server_input){.kind = REPLICA_EVENT_TIME});
     n->low_told = false;

@@ -1,0 +1,241 @@
+/* rollback.c - see rollback.h. */
+#include "coordd/paxos/rollback.h"
+
+#include "coordd/paxos/core.h"
+
+static bool is_before(struct position a, struct position b)
+{
+    return a.ballot < b.ballot || (a.ballot == b.ballot && a.slot < b.slot);
+}
+
+/* ---- the table ---- */
+
+static bool decode(const struct paxos *p, struct slice bytes, struct rollback_table *table)
+{
+    struct reader r = reader_of(bytes);
+    uint8_t verdict = reader_u8(&r);
+
+    *table = (struct rollback_table){.verdict = (enum rollback_verdict)verdict};
+    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++) {
+        table->incarnations[i] = reader_u64(&r);
+        table->positions[i].ballot = reader_u64(&r);
+        table->positions[i].slot = reader_u64(&r);
+    }
+    return !r.failed && verdict <= ROLLBACK_OUTDATED;
+}
+
+struct blob *paxos_positions(const struct paxos *p)
+{
+    const struct rollback_table *table = &p->rollback.table;
+    struct buffer b = BUFFER_INIT;
+    struct blob *bytes;
+
+    buffer_put_u8(&b, (uint8_t)table->verdict);
+    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++) {
+        buffer_put_u64(&b, table->incarnations[i]);
+        buffer_put_u64(&b, table->positions[i].ballot);
+        buffer_put_u64(&b, table->positions[i].slot);
+    }
+    bytes = blob_copy(buffer_slice(&b));
+    buffer_release(&b);
+    return bytes;
+}
+
+/* True if it is news. A directory that is not bound yet may still be replaced. */
+static bool record(struct paxos *p, uint32_t index, struct position position)
+{
+    struct rollback_table *table = &p->rollback.table;
+
+    if (!is_before(table->positions[index], position) || p->membership.bound[index] == 0)
+        return false;
+    table->incarnations[index] = p->membership.bound[index];
+    table->positions[index] = position;
+    return true;
+}
+
+static void record_self(struct paxos *p)
+{
+    const struct acceptor *a = &p->acceptor;
+    uint64_t held = acceptor_held_durable(a);
+
+    if (acceptor_promise_durable(a))
+        (void)record(p, p->membership.self,
+                     (struct position){a->promised, acceptor_logged(a, held) ? held : 0});
+}
+
+static void send_table(struct paxos *p, uint32_t to_mask, struct paxos_effects *out)
+{
+    if (to_mask != 0)
+        paxos_effects_send(out, to_mask, MESSAGE_POSITIONS)->positions = paxos_positions(p);
+}
+
+/* ---- the verdict on this member ---- */
+
+/* The highest position that this directory can account for. */
+static struct position own_position(const struct paxos *p)
+{
+    const struct acceptor *a = &p->acceptor;
+    uint64_t slot = a->log.last;
+
+    while (slot > a->chosen && log_get(&a->log, slot)->ballot < a->promised)
+        slot--;
+    /* A damaged log is a known loss, which a snapshot repairs. */
+    return (struct position){a->promised, slot > p->mute_through ? slot : p->mute_through};
+}
+
+static void halt(struct paxos *p, struct paxos_effects *out)
+{
+    p->rollback.table.verdict = ROLLBACK_OUTDATED;
+    become_follower(p, out);
+    send_table(p, p->up_mask, out);
+    out->save_positions = true;
+    out->halt = "this data directory is an old copy (a snapshot, backup or clone) and lacks "
+                "votes that the member has cast: leave it down; the cell runs on without it";
+}
+
+static void check_self(struct paxos *p, const struct rollback_table *table,
+                       struct paxos_effects *out)
+{
+    struct rollback *r = &p->rollback;
+    struct position known = table->positions[p->membership.self];
+
+    if (table->incarnations[p->membership.self] != p->config.incarnation ||
+        !is_before(known.ballot < r->first_promise ? r->before_first_promise : own_position(p),
+                   known))
+        return;
+    if (p->barrier <= known.ballot) {
+        halt(p, out);
+    } else if (!r->late_told) {
+        /* A later leader has settled those slots. Halting would undo nothing, and would take a
+         * vote from the majority that agrees on the state. */
+        r->late_told = true;
+        paxos_effects_note(out, PAXOS_NOTE_ROLLBACK_LATE, p->config.self);
+    }
+}
+
+/* Every quorum that this member was part of includes a peer that has been heard. */
+static bool heard_enough(const struct paxos *p)
+{
+    const struct membership *m = &p->membership;
+    uint32_t rest = membership_all(m) & ~p->rollback.heard_mask;
+
+    return rest == 1u << m->self ||
+           (!quorum_accepted(&m->quorums, rest) && !quorum_prepared(&m->quorums, rest));
+}
+
+void paxos_load_positions(struct paxos *p, struct slice bytes, bool copied)
+{
+    struct rollback_table table;
+
+    if (decode(p, bytes, &table))
+        p->rollback.table = table;
+    if (copied && rollback_may_vote(p) && !heard_enough(p))
+        p->rollback.table.verdict = ROLLBACK_UNCONFIRMED;
+}
+
+void rollback_start(struct paxos *p, struct paxos_effects *out)
+{
+    struct rollback *r = &p->rollback;
+
+    r->started = true;
+    if (r->table.verdict == ROLLBACK_OUTDATED)
+        halt(p, out);
+    else
+        check_self(p, &r->table, out); /* log.db alone may have been put back */
+    if (r->table.verdict == ROLLBACK_UNCONFIRMED)
+        paxos_effects_note(out, PAXOS_NOTE_COPY, p->config.self);
+}
+
+void rollback_before_promise(struct paxos *p, uint64_t ballot)
+{
+    if (p->rollback.first_promise != 0)
+        return;
+    p->rollback.first_promise = ballot;
+    p->rollback.before_first_promise = own_position(p);
+}
+
+/* ---- what peers say ---- */
+
+void rollback_on_link(struct paxos *p, uint32_t peer, struct paxos_effects *out)
+{
+    bool empty = true;
+
+    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++)
+        empty &= p->rollback.table.incarnations[i] == 0;
+    if (!empty)
+        send_table(p, 1u << peer, out);
+    if (p->rollback.table.verdict == ROLLBACK_UNCONFIRMED)
+        (void)paxos_effects_send(out, 1u << peer, MESSAGE_PROBE); /* release 0.1 answers it too */
+}
+
+void rollback_on_positions(struct paxos *p, uint32_t from, const struct message *m,
+                           struct paxos_effects *out)
+{
+    struct rollback_table table;
+
+    if (p->rollback.table.verdict == ROLLBACK_OUTDATED ||
+        !decode(p, blob_slice(m->positions), &table))
+        return;
+    if (table.verdict == ROLLBACK_OUTDATED) {
+        paxos_effects_note(out, PAXOS_NOTE_ROLLBACK, p->membership.ids[from]);
+        return;
+    }
+    check_self(p, &table, out);
+    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++)
+        if (table.incarnations[i] == p->membership.bound[i])
+            out->save_positions |= record(p, i, table.positions[i]);
+}
+
+/* Any message will do: the peer's table, if it has one, came before it. */
+bool rollback_confirm(struct paxos *p, uint32_t from, struct paxos_effects *out)
+{
+    struct rollback *r = &p->rollback;
+
+    r->heard_mask |= 1u << from;
+    if (r->table.verdict != ROLLBACK_UNCONFIRMED || !heard_enough(p))
+        return false;
+    r->table.verdict = ROLLBACK_CURRENT;
+    out->save_positions = true;
+    paxos_effects_note(out, PAXOS_NOTE_COPY_CONFIRMED, p->config.self);
+    return true;
+}
+
+void rollback_on_promised(struct paxos *p, uint32_t from, uint64_t ballot,
+                          struct paxos_effects *out)
+{
+    out->save_positions |= record(p, from, (struct position){.ballot = ballot});
+}
+
+void rollback_on_accepted(struct paxos *p, uint32_t from, const struct message *m)
+{
+    /* Release 0.1 never says `unlogged`. Before the barrier it may hold rows of older ballots. */
+    bool logged = !m->unlogged && m->held >= p->leader.barrier_slot;
+
+    if (record(p, from, (struct position){m->ballot, logged ? m->held : 0}))
+        rollback_share_soon(p);
+}
+
+/* ---- the leader's broadcast ---- */
+
+void rollback_share_soon(struct paxos *p)
+{
+    struct rollback *r = &p->rollback;
+
+    if (r->share_at_ns == NEVER_NS && p->membership.founded_slot != 0 &&
+        p->membership.quorums.members_count > 1)
+        r->share_at_ns = ns_max(p->now_ns + ms_to_ns(ROLLBACK_SHARE_DELAY_MS),
+                                r->shared_ns + ms_to_ns(ROLLBACK_SHARE_EVERY_MS));
+}
+
+void rollback_share(struct paxos *p, struct paxos_effects *out)
+{
+    struct rollback *r = &p->rollback;
+
+    if (r->share_at_ns == NEVER_NS)
+        return;
+    r->share_at_ns = NEVER_NS;
+    r->shared_ns = p->now_ns;
+    record_self(p);
+    send_table(p, p->up_mask, out);
+    out->save_positions = true;
+}

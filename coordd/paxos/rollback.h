@@ -1,0 +1,60 @@
+/* rollback.h - detects a member whose data directory went back in time.
+ *
+ * A directory restored from a snapshot, or a cloned machine, has the right incarnation but has
+ * forgotten votes. Each member therefore keeps a table with the latest position that it has
+ * heard of each member. It sends the table first on every link, and the leader broadcasts
+ * changes. A member that finds itself behind its own row halts, before it has read anything
+ * else from that link.
+ *
+ * The member compares, not the peer: a late message can understate a position, but the
+ * member's own log cannot.
+ *
+ * Invariants:
+ *   R1  every position in a table was durable in that member's log.
+ *   R2  a member votes only in ROLLBACK_CURRENT.
+ *
+ * A table that is old or lost only detects less. Nothing waits for it to be saved. */
+#ifndef COORD_PAXOS_ROLLBACK_H
+#define COORD_PAXOS_ROLLBACK_H
+
+#include "coordd/paxos/membership.h"
+
+enum {
+    ROLLBACK_SHARE_DELAY_MS = 2,  /* after a change: the client's answer leaves first */
+    ROLLBACK_SHARE_EVERY_MS = 50, /* at least, between two broadcasts */
+};
+
+/* Ordered by ballot, then slot. The position of a directory never falls. */
+struct position {
+    uint64_t ballot; /* the highest promise */
+    uint64_t slot;   /* the last slot accepted in that ballot; 0: none known */
+};
+
+/* The numbers are stored and sent. */
+enum rollback_verdict {
+    ROLLBACK_CURRENT = 0,
+    ROLLBACK_UNCONFIRMED = 1, /* the directory is a copy, and too few peers have been heard */
+    ROLLBACK_OUTDATED = 2,    /* final */
+};
+
+/* Encoded little-endian: verdict (1), then for each member in the order of the configuration
+ * incarnation (8), ballot (8), slot (8). */
+struct rollback_table {
+    enum rollback_verdict verdict; /* on the table's owner */
+    uint64_t incarnations[PAXOS_MEMBERS_MAX];
+    struct position positions[PAXOS_MEMBERS_MAX];
+};
+
+struct rollback {
+    struct rollback_table table;
+    uint32_t heard_mask; /* peers that have spoken while the verdict is UNCONFIRMED */
+    /* The first promise of this process, 0: none yet; and the position just before it. The
+     * directory was never between the two, so a new promise does not hide a rollback. */
+    uint64_t first_promise;
+    struct position before_first_promise;
+    bool started;   /* the saved table has been checked against the log */
+    bool late_told; /* PAXOS_NOTE_ROLLBACK_LATE */
+    int64_t share_at_ns, shared_ns;
+};
+
+#endif

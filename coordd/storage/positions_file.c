@@ -1,0 +1,99 @@
+/* positions_file.c - see positions_file.h. */
+#define _GNU_SOURCE
+#include "coordd/storage/positions_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "coordd/storage/internal.h"
+#include "libcoord/base/check.h"
+#include "libcoord/base/hash.h"
+#include "libcoord/base/units.h"
+
+enum { CHECKED_BYTES = POSITIONS_FILE_BYTES - sizeof(uint64_t) };
+
+/* The file's birth time: it survives renames and reboots, and cp, tar and rsync cannot set it.
+ * Inode numbers are reused, and change at a mount on some file systems. 0: not known. */
+static uint64_t stamp_of(int fd)
+{
+    struct statx s;
+
+    if (statx(fd, "", AT_EMPTY_PATH, STATX_BTIME, &s) != 0 || (s.stx_mask & STATX_BTIME) == 0)
+        return 0;
+    return (uint64_t)s.stx_btime.tv_sec * NS_PER_S + s.stx_btime.tv_nsec;
+}
+
+static bool decode(const struct positions_file *f, struct slice sector, struct buffer *table,
+                   bool *ret_copied)
+{
+    struct reader whole = reader_of(sector);
+    struct slice checked = reader_bytes(&whole, CHECKED_BYTES);
+    struct reader r = reader_of(checked);
+    uint64_t checksum = reader_u64(&whole), stamp = reader_u64(&r);
+    struct slice saved = reader_slice(&r);
+
+    if (whole.failed || r.failed || checksum != hash_bytes(f->incarnation, checked))
+        return false;
+    buffer_put(table, saved.data, saved.length);
+    *ret_copied = stamp != 0 && f->stamp != 0 && stamp != f->stamp;
+    return true;
+}
+
+enum store_result positions_file_open(struct positions_file *f, const char *directory,
+                                      uint64_t incarnation, struct buffer *table, bool *ret_copied,
+                                      char *why, size_t why_bytes)
+{
+    char path[STORE_PATH_BYTES];
+    uint8_t sector[POSITIONS_FILE_BYTES];
+    ssize_t got;
+
+    *f = (struct positions_file){.fd = -1, .incarnation = incarnation};
+    if (directory_path(directory, POSITIONS_FILE, path, why, why_bytes) != STORE_OK)
+        return STORE_FAILED;
+    f->fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    if (f->fd < 0)
+        return store_say_errno(why, why_bytes, "open", path);
+    f->stamp = stamp_of(f->fd);
+    got = pread(f->fd, sector, sizeof sector, 0);
+    if (got < 0)
+        return store_say_errno(why, why_bytes, "read", path);
+    if (decode(f, slice_of(sector, (size_t)got), table, ret_copied))
+        return STORE_OK;
+    *ret_copied = false;
+    errno = positions_file_write(f, slice_of(NULL, 0));
+    if (errno != 0)
+        return store_say_errno(why, why_bytes, "write", path);
+    return directory_sync(directory, why, why_bytes);
+}
+
+int positions_file_write(const struct positions_file *f, struct slice table)
+{
+    struct buffer b = BUFFER_INIT;
+    ssize_t written;
+    int error;
+
+    CHECK(table.length <= POSITIONS_TABLE_BYTES_MAX);
+    buffer_put_u64(&b, f->stamp);
+    buffer_put_slice(&b, table);
+    while (b.length < CHECKED_BYTES)
+        buffer_put_u8(&b, 0);
+    buffer_put_u64(&b, hash_bytes(f->incarnation, buffer_slice(&b)));
+    written = pwrite(f->fd, b.data, b.length, 0);
+    error = written < 0 ? errno : ENOSPC;
+    buffer_release(&b);
+    return written == POSITIONS_FILE_BYTES ? 0 : error;
+}
+
+int positions_file_sync(const struct positions_file *f)
+{
+    return fdatasync(f->fd) == 0 ? 0 : errno;
+}
+
+void positions_file_close(struct positions_file *f)
+{
+    if (f->fd >= 0)
+        (void)close(f->fd);
+    f->fd = -1;
+}

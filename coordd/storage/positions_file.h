@@ -1,0 +1,33 @@
+/* positions_file.h - the file `positions`: the replica's table for rollback detection
+ * (coordd/paxos/rollback.h), and a stamp that shows whether the file was copied.
+ *
+ * It is one sector, written in place, and separate from log.db so that release 0.1 still opens
+ * the directory. A missing or damaged file counts as an empty table. */
+#ifndef COORD_STORAGE_POSITIONS_FILE_H
+#define COORD_STORAGE_POSITIONS_FILE_H
+
+#include "coordd/storage/store.h"
+
+#define POSITIONS_FILE "positions"
+enum {
+    POSITIONS_FILE_BYTES = 512,
+    POSITIONS_TABLE_BYTES_MAX = POSITIONS_FILE_BYTES - 20, /* less checksum, stamp and length */
+};
+
+struct positions_file {
+    int fd;
+    uint64_t incarnation, stamp;
+};
+
+/* Opens or creates the file in a locked directory, and appends the saved table to `table`.
+ * *ret_copied: the table was written to another file, of which this is a copy. Close it
+ * after a failure too. */
+MUST_USE enum store_result positions_file_open(struct positions_file *f, const char *directory,
+                                               uint64_t incarnation, struct buffer *table,
+                                               bool *ret_copied, char *why, size_t why_bytes);
+/* These two return 0 or an errno. */
+int positions_file_write(const struct positions_file *f, struct slice table);
+int positions_file_sync(const struct positions_file *f);
+void positions_file_close(struct positions_file *f);
+
+#endif

@@ -1,0 +1,99 @@
+#!/usr/bin/env python3
+"""A member's directory is copied back from a snapshot: no acknowledged write is lost."""
+# Runs beside others.
+
+import os
+import shutil
+import unittest
+
+import cell
+from cell import until
+
+HALTED = 19
+
+
+def positions(server):
+    with open(os.path.join(server.directory, "positions"), "rb") as file:
+        return file.read()
+
+
+class Rollback(unittest.TestCase):
+    def setUp(self):
+        self.cell = self.enterContext(cell.Cell(3, options=("--reserve-mib", "0")))
+        self.cell.ok("put", "/stock", "10")
+        self.cell.wait_agree()
+        self.witness = self.cell.leader()
+        self.victim, self.absent = [s for s in self.cell.servers if s is not self.witness]
+        self.snapshot = self.victim.directory + ".snapshot"
+
+    def sell_after_a_snapshot(self):
+        """Only the witness and the victim know of the sale. All members end up stopped."""
+        self.victim.pause()
+        shutil.copytree(self.victim.directory, self.snapshot)
+        self.victim.resume()
+        self.absent.kill()
+        self.cell.ok("put", "/stock", "9")
+        self.assertEqual(self.victim.stop(), 0)
+        self.assertEqual(self.witness.stop(), 0)
+
+    def start(self, *servers):
+        for server in servers:
+            server.start(*self.cell.options)
+
+    def assert_victim_halts(self):
+        until(lambda: not self.victim.is_running(), 20, "the outdated member halts")
+        self.assertEqual(self.victim.process.returncode, HALTED)
+        last = self.victim.said().splitlines()[-1]
+        self.assertIn("old copy", last)
+        self.assertNotIn("restore", last)
+
+    def test_a_disk_snapshot_halts_and_stays_halted(self):
+        self.sell_after_a_snapshot()
+        for name in set(os.listdir(self.victim.directory)) - set(os.listdir(self.snapshot)):
+            os.remove(os.path.join(self.victim.directory, name))
+        shutil.copytree(self.snapshot, self.victim.directory, dirs_exist_ok=True)  # same files
+        self.start(self.witness, self.victim)
+        self.assert_victim_halts()
+        self.witness.kill()
+        self.start(self.absent, self.victim)
+        self.assert_victim_halts()
+        self.start(self.witness)
+        self.assertEqual(self.cell.ok("get", "/stock").strip(), "9")
+
+    def test_a_copy_has_no_vote_while_the_witness_is_away(self):
+        if positions(self.victim)[:8] == bytes(8):
+            self.skipTest("this file system keeps no birth times")
+        self.sell_after_a_snapshot()
+        shutil.rmtree(self.victim.directory)
+        os.rename(self.snapshot, self.victim.directory)
+        self.start(self.absent, self.victim)
+        until(lambda: "vote withheld" in self.victim.said(), 20, "the copy says why it waits")
+        self.assertEqual(self.cell.ctl("--deadline", "2s", "get", "/stock").returncode, 69)
+        self.start(self.witness)
+        self.assert_victim_halts()
+        self.assertEqual(self.cell.ok("get", "/stock").strip(), "9")
+
+    def test_a_moved_directory_keeps_its_vote(self):
+        self.victim.kill()
+        shutil.copytree(self.victim.directory, self.snapshot)
+        self.victim.directory = self.snapshot
+        self.start(self.victim)
+        self.cell.ok("put", "/stock", "9")
+        self.cell.wait_agree()
+        self.absent.kill()
+        self.assertEqual(self.victim.stop(), 0)
+        self.start(self.victim)
+        self.cell.ok("put", "/stock", "8")
+
+    def test_a_damaged_table_costs_no_vote(self):
+        self.victim.kill()
+        self.absent.kill()
+        with open(os.path.join(self.victim.directory, "positions"), "r+b") as file:
+            file.seek(12)
+            file.write(b"\x02")  # the verdict "outdated"
+        self.start(self.victim)
+        self.cell.ok("put", "/stock", "9")
+
+
+if __name__ == "__main__":
+    cell.main()

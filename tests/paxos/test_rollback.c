@@ -1,0 +1,243 @@
+/* A member that starts on an old copy of its directory must not vote. */
+#include <stdio.h>
+#include <string.h>
+
+#include "libcoord/base/prng.h"
+#include "tests/paxos/cluster.h"
+#include "tests/support/runner.h"
+
+enum { SETTLE_MS = 100, ELECT_MS = 3000, RANDOM_RUNS = 150, RANDOM_STEPS = 14 };
+
+struct story {
+    struct cluster *c;
+    int leader, victim, other;
+    struct backup backup;
+};
+
+static void put(struct cluster *c, const char *value)
+{
+    int leader = cluster_leader(c, ELECT_MS);
+
+    CU_ASSERT_FATAL(leader >= 0 && cluster_propose(c, leader, value));
+    cluster_run(c, SETTLE_MS);
+    CU_ASSERT_FATAL(cluster_applied(c, leader, value));
+}
+
+static void begin(struct story *s, int count)
+{
+    s->c = cluster_new(count);
+    put(s->c, "10");
+    s->leader = cluster_leader(s->c, ELECT_MS);
+    s->victim = (s->leader + 1) % count;
+    s->other = (s->leader + 2) % count;
+}
+
+/* The victim's vote for "9" is not in its backup, and `other` knows nothing of "9". */
+static void vote_after_backup(struct story *s)
+{
+    cluster_back_up(s->c, s->victim, &s->backup);
+    cluster_crash(s->c, s->other);
+    put(s->c, "9");
+    cluster_crash(s->c, s->victim);
+}
+
+static bool start_halts(struct cluster *c, int i)
+{
+    cluster_start(c, i);
+    cluster_run(c, SETTLE_MS);
+    return c->machines[i].halted != NULL && strstr(c->machines[i].halted, "old copy") != NULL;
+}
+
+static void test_rollback__an_old_copy_halts_and_stays_halted(void)
+{
+    struct story s;
+
+    begin(&s, 3);
+    vote_after_backup(&s);
+    cluster_restore(s.c, s.victim, &s.backup);
+    CU_ASSERT(start_halts(s.c, s.victim));
+    cluster_crash(s.c, s.victim);
+    cluster_crash(s.c, s.leader);
+    cluster_start(s.c, s.other);
+    CU_ASSERT(start_halts(s.c, s.victim));
+    CU_ASSERT_EQUAL(cluster_leader(s.c, ELECT_MS), -1);
+    cluster_free(s.c);
+}
+
+static void test_rollback__peers_remember_over_a_restart(void)
+{
+    struct story s;
+
+    begin(&s, 3);
+    vote_after_backup(&s);
+    cluster_crash(s.c, s.leader);
+    cluster_start(s.c, s.leader);
+    cluster_restore(s.c, s.victim, &s.backup);
+    CU_ASSERT(start_halts(s.c, s.victim));
+    cluster_free(s.c);
+}
+
+static void test_rollback__followers_know_of_each_other_and_of_the_leader(void)
+{
+    for (int of_leader = 0; of_leader < 2; of_leader++) {
+        struct story s;
+
+        begin(&s, 5);
+        s.victim = of_leader ? s.leader : s.victim;
+        vote_after_backup(&s);
+        cluster_crash(s.c, s.leader);
+        cluster_restore(s.c, s.victim, &s.backup);
+        CU_ASSERT(start_halts(s.c, s.victim));
+        cluster_free(s.c);
+    }
+}
+
+static void test_rollback__the_current_directory_may_come_back(void)
+{
+    struct backup current;
+    struct story s;
+
+    begin(&s, 3);
+    vote_after_backup(&s);
+    cluster_back_up(s.c, s.victim, &current);
+    cluster_restore(s.c, s.victim, &s.backup);
+    CU_ASSERT(start_halts(s.c, s.victim));
+    cluster_restore(s.c, s.victim, &current);
+    CU_ASSERT(!start_halts(s.c, s.victim));
+    put(s.c, "8");
+    cluster_free(s.c);
+}
+
+static void test_rollback__a_copy_waits_for_a_member_of_every_quorum(void)
+{
+    struct story s;
+
+    begin(&s, 3);
+    vote_after_backup(&s);
+    cluster_crash(s.c, s.leader);
+    cluster_restore(s.c, s.victim, &s.backup);
+    s.c->machines[s.victim].copied = true;
+    cluster_start(s.c, s.other);
+    for (int starts = 0; starts < 2; starts++) {
+        cluster_crash(s.c, s.victim);
+        CU_ASSERT(!start_halts(s.c, s.victim));
+        CU_ASSERT_EQUAL(cluster_leader(s.c, ELECT_MS), -1);
+    }
+    cluster_start(s.c, s.leader);
+    put(s.c, "8");
+    CU_ASSERT(s.c->machines[s.victim].halted != NULL);
+    CU_ASSERT(cluster_applied(s.c, s.other, "9"));
+    cluster_free(s.c);
+}
+
+static void test_rollback__a_whole_cell_can_be_moved(void)
+{
+    for (int count = 1; count <= CLUSTER_MAX; count++) {
+        struct story s;
+
+        begin(&s, count);
+        for (int i = 0; i < count; i++)
+            cluster_crash(s.c, i);
+        for (int i = 0; i < count; i++) {
+            s.c->machines[i].copied = true;
+            cluster_start(s.c, i);
+        }
+        put(s.c, "9");
+        cluster_run(s.c, ELECT_MS);
+        CU_ASSERT_EQUAL(cluster_applied_by(s.c, "9"), count);
+        cluster_free(s.c);
+    }
+}
+
+static bool drop_promises(struct cluster *c, struct letter *l)
+{
+    (void)c;
+    return l->message.kind == MESSAGE_PROMISE;
+}
+
+static void test_rollback__a_new_promise_does_not_hide_it(void)
+{
+    struct story s;
+
+    begin(&s, 3);
+    vote_after_backup(&s);
+    cluster_crash(s.c, s.leader);
+    cluster_restore(s.c, s.victim, &s.backup);
+    s.c->intercept = drop_promises;
+    cluster_start(s.c, s.other);
+    cluster_start(s.c, s.victim);
+    cluster_run(s.c, ELECT_MS);
+    CU_ASSERT(s.c->machines[s.victim].promised > s.c->machines[s.leader].promised);
+    cluster_start(s.c, s.leader);
+    cluster_run(s.c, SETTLE_MS);
+    CU_ASSERT(s.c->machines[s.victim].halted != NULL);
+    cluster_free(s.c);
+}
+
+/* ---- at random ---- */
+
+static void random_steps(struct cluster *c, struct prng *random, int *writes)
+{
+    for (uint64_t left = prng_below(random, RANDOM_STEPS); left > 0; left--) {
+        int i = (int)prng_below(random, (uint64_t)c->count);
+        char value[16];
+
+        if (c->machines[i].paxos == NULL) {
+            cluster_start(c, i);
+        } else if (prng_chance(random, 1, 2)) {
+            cluster_crash(c, i);
+        } else if ((i = cluster_leader(c, 1000)) >= 0) {
+            snprintf(value, sizeof value, "%d", (*writes)++);
+            CU_ASSERT(cluster_propose(c, i, value));
+            cluster_run(c, SETTLE_MS);
+        }
+    }
+}
+
+/* The cluster checks at each step that all members apply the same value to a slot. */
+static void test_rollback__no_chosen_value_is_lost_in_random_stories(void)
+{
+    int halted = 0;
+
+    for (uint64_t seed = 1; seed <= RANDOM_RUNS; seed++) {
+        struct prng random;
+        struct story s;
+        int writes = 0;
+
+        prng_init(&random, seed);
+        begin(&s, seed % 3 == 0 ? 5 : 3);
+        random_steps(s.c, &random, &writes);
+        cluster_back_up(s.c, s.victim, &s.backup);
+        random_steps(s.c, &random, &writes);
+        CU_ASSERT(s.c->machines[s.victim].halted == NULL);
+        cluster_restore(s.c, s.victim, &s.backup);
+        s.c->machines[s.victim].copied = true;
+        random_steps(s.c, &random, &writes);
+        for (int i = 0; i < s.c->count; i++)
+            if (s.c->machines[i].paxos == NULL)
+                cluster_start(s.c, i);
+        cluster_run(s.c, 1000);
+        put(s.c, "last");
+        for (int i = 0; i < s.c->count; i++)
+            CU_ASSERT(i == s.victim || s.c->machines[i].halted == NULL);
+        halted += s.c->machines[s.victim].halted != NULL;
+        cluster_free(s.c);
+    }
+    CU_ASSERT(halted > 0 && halted < RANDOM_RUNS);
+}
+
+static const struct test_case cases[] = {
+    TEST(test_rollback__an_old_copy_halts_and_stays_halted),
+    TEST(test_rollback__peers_remember_over_a_restart),
+    TEST(test_rollback__followers_know_of_each_other_and_of_the_leader),
+    TEST(test_rollback__the_current_directory_may_come_back),
+    TEST(test_rollback__a_copy_waits_for_a_member_of_every_quorum),
+    TEST(test_rollback__a_whole_cell_can_be_moved),
+    TEST(test_rollback__a_new_promise_does_not_hide_it),
+    TEST(test_rollback__no_chosen_value_is_lost_in_random_stories),
+};
+
+int main(int argc, char **argv)
+{
+    return run_suite("rollback", cases, sizeof cases / sizeof *cases, argc, argv);
+}
