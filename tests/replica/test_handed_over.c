@@ -120,11 +120,19 @@ static void test_handed_over__many_delays_do_not_make_an_entry_that_reaches_nobo
     cell_free(c);
 }
 
-/* What is under way takes longer than its lease. Whoever asks for that all the time keeps it. */
-static void test_handed_over__a_session_outlives_what_is_still_to_be_chosen(void)
+static void beat(struct cell *c, int leader, struct cell_session *s)
+{
+    int status = -1;
+
+    CU_ASSERT_EQUAL(cell_beat(c, leader, s, 1, &status), 1);
+    CU_ASSERT_EQUAL(status, COORD__V1__STATUS__OK);
+}
+
+/* Pending writes take longer than the session's lease. Its client keeps asking, so it lives. */
+static void hand_over_slowly(void (*ask)(struct cell *c, int leader, struct cell_session *s))
 {
     struct cell *c = cell_new();
-    int leader, next, status = -1;
+    int leader, next;
 
     c->config.lease_ms = LEASE_MS;
     cell_start_all(c);
@@ -137,8 +145,7 @@ static void test_handed_over__a_session_outlives_what_is_still_to_be_chosen(void
     (void)cell_put(c, leader, "/slow", "");
     cell_ask_hand_over(c, leader, next);
     for (int ms = 0; ms < SLOW_MS; ms += BEAT_MS) {
-        CU_ASSERT_EQUAL(cell_beat(c, leader, &s, 1, &status), 1);
-        CU_ASSERT_EQUAL(status, COORD__V1__STATUS__OK);
+        ask(c, leader, &s);
         cell_run(c, BEAT_MS);
     }
     CU_ASSERT_EQUAL(cell_leader(c), leader);
@@ -149,6 +156,17 @@ static void test_handed_over__a_session_outlives_what_is_still_to_be_chosen(void
     cell_run(c, 2 * SETTLE_MS);
     CU_ASSERT_EQUAL(cell_attach(c, next, &s), COORD__V1__STATUS__OK);
     cell_free(c);
+}
+
+static void test_handed_over__a_session_outlives_what_is_still_to_be_chosen(void)
+{
+    hand_over_slowly(beat);
+}
+
+/* A client that lost its stream sends no KeepAlive until it is attached again. */
+static void test_handed_over__a_session_that_is_reconnecting_keeps_its_lease(void)
+{
+    hand_over_slowly(cell_send_attach);
 }
 
 /* Whoever heard no answer asks again, and by then the one it named may lead. */
@@ -174,6 +192,7 @@ int main(int argc, char **argv)
     static const struct test_case cases[] = {
         TEST(test_handed_over__many_delays_do_not_make_an_entry_that_reaches_nobody),
         TEST(test_handed_over__a_session_outlives_what_is_still_to_be_chosen),
+        TEST(test_handed_over__a_session_that_is_reconnecting_keeps_its_lease),
         TEST(test_handed_over__to_whoever_leads_already_it_is_done),
     };
 
