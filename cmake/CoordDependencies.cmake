@@ -5,9 +5,11 @@
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 pkg_check_modules(PROTOBUF_C REQUIRED IMPORTED_TARGET libprotobuf-c>=1.4)
-pkg_check_modules(SQLITE REQUIRED IMPORTED_TARGET sqlite3>=3.40)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash>=0.8)
-pkg_check_modules(CJSON REQUIRED IMPORTED_TARGET libcjson>=1.7)
+if(COORD_PROGRAMS)
+    pkg_check_modules(SQLITE REQUIRED IMPORTED_TARGET sqlite3>=3.40)
+    pkg_check_modules(CJSON REQUIRED IMPORTED_TARGET libcjson>=1.7)
+endif()
 if(COORD_TESTS)
     pkg_check_modules(CUNIT REQUIRED IMPORTED_TARGET cunit>=2.1)
 endif()
@@ -19,7 +21,7 @@ mark_as_advanced(PROTOC_C GRPC_INCLUDE_DIR)
 # Core is two libraries that need fifty others. A program that ships carries all of them in
 # itself (coord_carry_grpc): it starts in a third of the time, and gRPC need not be installed
 # where it runs. Whatever else is linked takes the shared ones.
-if(COORD_SANITIZE)
+if(COORD_SANITIZE OR NOT PROJECT_IS_TOP_LEVEL OR NOT COORD_PROGRAMS)
     set(carry_grpc_default OFF) # the thread sanitizer must be able to tell core from us
 else()
     set(carry_grpc_default ON)
@@ -57,6 +59,6 @@ target_link_libraries(coord_grpc INTERFACE
 function(coord_carry_grpc target)
     set_target_properties(${target} PROPERTIES COORD_CARRIES_GRPC ON)
     if(COORD_CARRY_GRPC)
-        target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/cmake/grpc_carried.c)
+        target_sources(${target} PRIVATE ${PROJECT_SOURCE_DIR}/cmake/grpc_carried.c)
     endif()
 endfunction()

@@ -14,7 +14,7 @@ set(CMAKE_C_VISIBILITY_PRESET hidden)
 include(CheckPIESupported)
 check_pie_supported(LANGUAGES C)
 
-if(NOT CMAKE_BUILD_TYPE)
+if(NOT CMAKE_BUILD_TYPE AND PROJECT_IS_TOP_LEVEL)
     set(CMAKE_BUILD_TYPE Debug CACHE STRING "Debug or RelWithDebInfo" FORCE)
 endif()
 set(CMAKE_C_FLAGS_DEBUG "-O0 -g3")
@@ -40,7 +40,8 @@ endif()
 
 add_library(coord_flags INTERFACE)
 target_compile_options(coord_flags INTERFACE
-    -Wall -Wextra -Werror
+    -Wall -Wextra
+    $<$<BOOL:${PROJECT_IS_TOP_LEVEL}>:-Werror> # a parent project may enable more warnings
     -Wshadow
     -Wstrict-prototypes -Wmissing-prototypes -Wold-style-definition
     # Narrowing is spelled out. Not -Wsign-conversion: it asks for a cast at
