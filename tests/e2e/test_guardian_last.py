@@ -81,6 +81,16 @@ class Last(WithCell):
             running.signal(signal.SIGTERM)
             self.assertEqual(running.wait(10), 128 + signal.SIGTERM)
 
+    def test_a_contained_command_with_its_own_group_is_told_to_end(self):
+        """timeout(1) and interactive shells start a process group of their own."""
+        script = "import os, time; os.setpgid(0, 0); print(os.getppid(), flush=True);" \
+                 "time.sleep(300)"
+        with self.cell.begin("lock", "--contain", "/last/contained", "--", sys.executable, "-c",
+                             script) as running:
+            if int(running.line(0)) != 1:
+                self.skipTest("no PID namespace to be had")
+            running.signal(signal.SIGTERM)
+            self.assertEqual(running.wait(10), 128 + signal.SIGTERM)
 
     def test_a_command_within_a_command_ends_before_the_outer_lock_passes_on(self):
         """Though its own guardian is stopped."""

@@ -113,20 +113,39 @@ static void end_the_rest(void)
     }
 }
 
+/* Returns the command's code. The guardian signals our group, so a command that has left it, as
+ * timeout(1) does, gets from us the signals that come from outside the namespace. */
+static int wait_as_init(pid_t command, const sigset_t *taken)
+{
+    for (;;) {
+        int status;
+        for (pid_t ended; (ended = waitpid(-1, &status, WNOHANG)) > 0;)
+            if (ended == command)
+                return child_code(status);
+        siginfo_t info;
+        int number = sigwaitinfo(taken, &info);
+        pid_t group = getpgid(command);
+        if (number > 0 && number != SIGCHLD && info.si_pid == 0 && group != getpgrp())
+            kill(group == command ? -command : command, number);
+    }
+}
+
 /* The first process of a PID namespace: signals from inside that it does not
  * handle pass it by, so it may share the command's group. */
 _Noreturn static void be_init(char **argv, bool has_terminal, const sigset_t *ignored)
 {
+    sigset_t taken; /* SIGCHLD and what the guardian forwards are blocked already */
+    sigprocmask(SIG_BLOCK, NULL, &taken);
+    sigaddset(&taken, SIGTERM);
+    sigaddset(&taken, SIGCONT);
+    sigprocmask(SIG_SETMASK, &taken, NULL);
     pid_t command = fork();
     if (command == 0)
         become(argv, has_terminal, ignored);
     close_range(STDERR_FILENO + 1, UINT_MAX, 0);
-    int status = 0;
-    pid_t ended = command < 0 ? -1 : 0;
-    while (ended != command && (ended >= 0 || errno == EINTR))
-        ended = waitpid(-1, &status, 0);
+    int code = command > 0 ? wait_as_init(command, &taken) : CODE_NOT_EXECUTABLE;
     end_the_rest();
-    _exit(command > 0 && ended == command ? child_code(status) : CODE_NOT_EXECUTABLE);
+    _exit(code);
 }
 
 void child_go(int go)
