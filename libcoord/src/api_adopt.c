@@ -1,8 +1,9 @@
 /* api_adopt.c - a lock that the session holds, though this process did not acquire it.
  *
  * The list of locks says which handles the session holds. What is found there is linked
- * to the session while its answer is being taken in: a REVOKED comes on the same stream,
- * before the answer, which then shows it, or behind it, and then finds the lock. */
+ * to the session while its answer is being taken in, so that a later REVOKED finds it. That answer
+ * may be out of date: the lock can have been released or revoked while it was under way, or
+ * kept in jeopardy. A second listing, asked for after the lock was linked, confirms it. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -27,12 +28,26 @@ static bool is_known(const struct coord_session *s, uint64_t handle)
     return false;
 }
 
+static bool is_ours(const struct adoption *a, const Coord__V1__LockClaim *holder)
+{
+    return holder->session == a->lock->node->session->id && !holder->revoking;
+}
+
 static bool is_meant(const struct adoption *a, const Coord__V1__LockClaim *holder)
 {
-    const struct coord_session *s = a->lock->node->session;
-    if (holder->session != s->id || holder->revoking || is_known(s, holder->handle))
+    if (!is_ours(a, holder) || is_known(a->lock->node->session, holder->handle))
         return false;
     return a->handle == 0 || a->handle == holder->handle;
+}
+
+/* NULL if the listing does not show the lock of this node. */
+static const Coord__V1__LockState *state_of(const struct coord_node *node,
+                                            const Coord__V1__Answer *answer)
+{
+    if (answer->body_case != COORD__V1__ANSWER__BODY_LOCKS || answer->locks->n_locks == 0 ||
+        strcmp(answer->locks->locks[0]->path, node->path) != 0)
+        return NULL;
+    return answer->locks->locks[0];
 }
 
 static void take_lock(void *context, const Coord__V1__Answer *answer)
@@ -40,11 +55,8 @@ static void take_lock(void *context, const Coord__V1__Answer *answer)
     struct adoption *a = context;
     struct coord_lock *lock = a->lock;
     struct coord_node *node = lock->node;
-    if (answer->body_case != COORD__V1__ANSWER__BODY_LOCKS || answer->locks->n_locks == 0 ||
-        strcmp(answer->locks->locks[0]->path, node->path) != 0)
-        return;
-    const Coord__V1__LockState *state = answer->locks->locks[0];
-    for (size_t i = 0; i < state->n_holders && !a->found; i++) {
+    const Coord__V1__LockState *state = state_of(node, answer);
+    for (size_t i = 0; state != NULL && i < state->n_holders && !a->found; i++) {
         const Coord__V1__LockClaim *holder = state->holders[i];
         if (!is_meant(a, holder))
             continue;
@@ -58,7 +70,15 @@ static void take_lock(void *context, const Coord__V1__Answer *answer)
     }
 }
 
-static coord_error find(const struct call *call, struct adoption *a)
+static void confirm_lock(void *context, const Coord__V1__Answer *answer)
+{
+    struct adoption *a = context;
+    const Coord__V1__LockState *state = state_of(a->lock->node, answer);
+    for (size_t i = 0; state != NULL && i < state->n_holders; i++)
+        a->found |= is_ours(a, state->holders[i]) && state->holders[i]->handle == a->lock->handle;
+}
+
+static coord_error list_holders(const struct call *call, call_take *take, struct adoption *a)
 {
     Coord__V1__ListLocks m = COORD__V1__LIST_LOCKS__INIT;
     Coord__V1__Read read = COORD__V1__READ__INIT;
@@ -66,10 +86,8 @@ static coord_error find(const struct call *call, struct adoption *a)
     m.limit = 1; /* the first at a path and below is the path's own */
     read.op_case = COORD__V1__READ__OP_LOCKS;
     read.locks = &m;
-    coord_error e = call_read(call, &read, take_lock, a);
-    if (e == COORD_OK && !a->found)
-        e = fail(COORD_ERR_NOT_HELD, "the session holds no such lock");
-    return e;
+    a->found = false;
+    return call_read(call, &read, take, a);
 }
 
 /* That it is the lock of the instance which was opened. */
@@ -84,6 +102,34 @@ static coord_error check_instance(const struct call *call, const struct coord_no
     return call_read(call, &read, NULL, NULL);
 }
 
+/* Undoes take_lock. If the lock was revoked meanwhile, nobody else would release it. */
+static void unlink_lock(struct coord_lock *lock)
+{
+    struct coord_session *s = lock->node->session;
+    pthread_mutex_lock(&s->mutex);
+    list_remove(&lock->place);
+    if (lock->lost && s->lets_go_late)
+        lock_let_go(s, lock->node->path, lock->handle);
+    lock->lost = false;
+    pthread_mutex_unlock(&s->mutex);
+    free(lock->sequencer);
+    lock->sequencer = NULL;
+}
+
+/* COORD_OK also if the session holds none: a->found tells. */
+static coord_error find(const struct call *call, struct adoption *a)
+{
+    while (true) {
+        coord_error e = list_holders(call, take_lock, a);
+        if (e != COORD_OK || !a->found)
+            return e;
+        e = list_holders(call, confirm_lock, a);
+        if (e != COORD_OK || a->found)
+            return e;
+        unlink_lock(a->lock); /* the session may hold another share */
+    }
+}
+
 static coord_error adopt(struct adoption *a, int64_t deadline_ms)
 {
     struct coord_node *node = a->lock->node;
@@ -91,27 +137,15 @@ static coord_error adopt(struct adoption *a, int64_t deadline_ms)
     coord_error e = find(&call, a);
     if (e == COORD_OK)
         e = check_instance(&call, node);
-    if (e == COORD_OK) {
-        e = call_until_safe(&call);
-        if (e != COORD_OK)
-            return fail(e, "the session is in jeopardy");
-    }
-    if (e == COORD_OK)
-        atomic_store(&node->holding, a->lock->handle);
-    return e == COORD_OK ? lock_hand_out(a->lock) : e;
-}
-
-/* What was taken by force meanwhile is nobody's to let go any more but ours. */
-static void give_up(struct coord_lock *lock)
-{
-    struct coord_node *node = lock->node;
-    struct coord_session *s = node->session;
-    pthread_mutex_lock(&s->mutex);
-    if (lock->lost && s->lets_go_late)
-        lock_let_go(s, node->path, lock->handle);
-    pthread_mutex_unlock(&s->mutex);
-    atomic_store(&node->holding, 0);
-    lock_free(lock);
+    if (e != COORD_OK)
+        return e;
+    if (!a->found)
+        return fail(COORD_ERR_NOT_HELD, "the session holds no such lock");
+    e = call_until_safe(&call);
+    if (e != COORD_OK)
+        return fail(e, "the session is in jeopardy");
+    atomic_store(&node->holding, a->lock->handle);
+    return lock_hand_out(a->lock);
 }
 
 coord_error coord_lock_adopt(coord_node *node, uint64_t handle, int64_t deadline_ms,
@@ -132,7 +166,9 @@ coord_error coord_lock_adopt(coord_node *node, uint64_t handle, int64_t deadline
     list_init(&lock->place);
     e = adopt(&a, deadline_ms);
     if (e != COORD_OK) { /* it stays held: it was so before */
-        give_up(lock);
+        unlink_lock(lock);
+        atomic_store(&node->holding, 0);
+        lock_free(lock);
         return e;
     }
     *ret_lock = lock;

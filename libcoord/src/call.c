@@ -76,6 +76,9 @@ void waiter_detail(struct coord_session *s, struct waiter *w, const struct clien
     else if (is_local && e->status == ERR_QUOTA)
         (void)snprintf(w->detail, sizeof w->detail, "the limit is %d watches per session",
                        CLIENT_SESSION_WATCHES_MAX);
+    else if (is_local && e->status == ERR_TOO_LARGE)
+        (void)snprintf(w->detail, sizeof w->detail, "request: is larger than the limit of %d bytes",
+                       CLIENT_SESSION_CALL_BYTES_MAX);
     else if (is_local && e->status == ERR_THROTTLED)
         (void)snprintf(w->detail, sizeof w->detail,
                        "the cell is overloaded, or the session has reached its limit of %d writes, "

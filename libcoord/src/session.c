@@ -75,8 +75,8 @@ void client_believe(struct client_session *s, int64_t from_ns)
     if (!waits || s->id == 0 || s->belief_until_ns <= s->now_ns)
         return;
     enter(s, CLIENT_SESSION_SAFE);
-    client_calls_safe(s);
     client_watches_safe(s);
+    client_calls_safe(s); /* last: kept reads may fill the arena */
 }
 
 static void belief_tick(struct client_session *s)
@@ -219,7 +219,7 @@ enum client_session_state client_session_state(const struct client_session *s)
 
 int64_t client_session_safe_ns(const struct client_session *s, int64_t now_ns)
 {
-    if (s->state != CLIENT_SESSION_SAFE || s->belief_until_ns <= now_ns)
+    if (s->state != CLIENT_SESSION_SAFE || s->closing || s->belief_until_ns <= now_ns)
         return 0;
     return s->belief_until_ns - now_ns;
 }

@@ -56,6 +56,8 @@ enum {
     CLIENT_SESSION_ADDRESS_BYTES_MAX = 255,
     CLIENT_SESSION_HOST_BYTES_MAX = 255,
     CLIENT_SESSION_SEND_BYTES_MAX = 1024 * 1024, /* of one SEND, unless one call is larger */
+    /* Of one call: a server's largest message, less the framing. Beyond: TOO_LARGE. */
+    CLIENT_SESSION_CALL_BYTES_MAX = 4 * 1024 * 1024 - 64,
     CLIENT_SESSION_MESSAGE_BYTES_MAX = 64 * 1024 * 1024, /* decoded; a larger one breaks the link */
 
     CLIENT_SESSION_BACKOFF_MIN_MS = 20, /* when nobody leads; random, growing */
@@ -199,7 +201,7 @@ void client_session_step(struct client_session *s, const struct client_event *ev
                          struct client_effects *out);
 
 enum client_session_state client_session_state(const struct client_session *s);
-/* How long the session is certainly live, from now on: 0 when not SAFE. */
+/* How long the session is certainly live, from now on: 0 when not SAFE, and after CLOSE. */
 int64_t client_session_safe_ns(const struct client_session *s, int64_t now_ns);
 /* The answer to a Get of this path, if it is kept and as good as one that is asked for now,
  * the lock of the node aside: what its Stat says of that may be old. Borrowed until the next

@@ -41,15 +41,21 @@ static bool is_to_wait(const struct client_session *s, const struct client_call 
            !must_come_through(c);
 }
 
+static void read_again(struct client_session *s, struct client_call *c)
+{
+    c->answered = false;
+    buffer_release(&c->kept);
+    list_remove(&c->link);
+    list_append(&s->read_queue, &c->link);
+}
+
 static void wait_again(struct client_session *s, struct client_call *c)
 {
     c->refused = true;
-    if (!client_call_is_read(c)) {
+    if (client_call_is_read(c))
+        read_again(s, c);
+    else
         client_call_renew(s, c, &s->queue);
-        return;
-    }
-    list_remove(&c->link);
-    list_append(&s->read_queue, &c->link);
 }
 
 static void acquire_given_up_answered(struct client_session *s, struct client_call *c)
@@ -144,7 +150,12 @@ static void tell_kept(struct client_session *s, struct list *calls)
         struct client_call *c = container_of(at, struct client_call, link);
         if (!c->answered || c->token == 0)
             continue;
-        client_call_tell(s, c, c->status, client_answer_unpack(s, &c->kept));
+        const Coord__V1__Answer *answer = client_answer_unpack(s, &c->kept);
+        if (answer == NULL && client_call_is_read(c)) { /* the arena of this step is full */
+            read_again(s, c);
+            continue;
+        }
+        client_call_tell(s, c, c->status, answer);
         client_call_free(s, c);
     }
 }

@@ -107,6 +107,16 @@ static enum err refusal(const struct client_session *s, const struct client_even
     return ERR_OK;
 }
 
+/* A server would close the stream at every attempt to send it. True: the new call is freed. */
+static bool refuse_oversized(struct client_session *s, struct client_call *c, uint64_t token)
+{
+    if (c->body_length <= CLIENT_SESSION_CALL_BYTES_MAX)
+        return false;
+    free(c);
+    client_tell(s, token, ERR_TOO_LARGE, NULL, false);
+    return true;
+}
+
 static enum client_call_kind kind_of(const Coord__V1__Write *write)
 {
     switch (write->op_case) {
@@ -142,6 +152,8 @@ void client_call_write(struct client_session *s, const struct client_event *even
         return;
     }
     struct client_call *c = client_call_new(CLIENT_FIELD_WRITE, &event->write->base);
+    if (refuse_oversized(s, c, event->token))
+        return;
     c->kind = kind;
     c->waits = kind == CLIENT_CALL_ACQUIRE && event->write->acquire->wait;
     c->elects = kind == CLIENT_CALL_ACQUIRE &&
@@ -169,16 +181,25 @@ void client_call_read(struct client_session *s, const struct client_event *event
         return;
     }
     struct client_call *c = client_call_new(CLIENT_FIELD_READ, &event->read->base);
+    if (refuse_oversized(s, c, event->token))
+        return;
     c->kind = CLIENT_CALL_READ;
+    c->lists_locks = event->read->op_case == COORD__V1__READ__OP_LOCKS;
     c->token = event->token;
     c->deadline_ns = event->deadline_ns;
     client_cache_want(s, c, event->read);
     client_call_submit(s, c, &s->read_queue);
 }
 
+/* A Release is kept: it may clear the value of a leader, which the end does not. */
 static void drop_unsent(struct client_session *s, struct list *queue)
 {
     for (struct client_call *c; (c = client_call_first(queue)) != NULL;) {
+        if (c->kind == CLIENT_CALL_RELEASE) {
+            list_remove(&c->link);
+            list_append(&s->urgent, &c->link);
+            continue;
+        }
         client_call_tell(s, c, ERR_CANCELLED, NULL);
         client_call_free(s, c);
     }

@@ -76,6 +76,7 @@ struct client_call {
     struct client_call *slot_next; /* in `sent` */
     enum client_call_kind kind;
     bool waits;                  /* an Acquire in line: no answer says nothing of the server */
+    bool lists_locks;            /* a read of who holds locks */
     bool elects;                 /* an Acquire that writes the node with the grant */
     bool answered;               /* a server has; the answer is `kept` */
     bool resent;                 /* may have reached a server more than once */

@@ -87,12 +87,43 @@ static void send_writes(struct client_session *s)
         send_new(s, c);
 }
 
+static bool only_waiters_are_sent(const struct client_session *s)
+{
+    for (const struct list *at = s->sent.previous; at != &s->sent; at = at->previous) {
+        const struct client_call *c = container_of(at, const struct client_call, link);
+        if (!c->answered && !c->waits)
+            return false;
+    }
+    return true;
+}
+
+/* Acquires that wait in line can fill the window for ever, and may wait for a lock of this very
+ * session. Then the other writes use the reserve, one at a time and in order. */
+static void send_past_waiters(struct client_session *s)
+{
+    if (list_empty(&s->queue) || client_is_held(s) || !only_waiters_are_sent(s))
+        return;
+    for (struct list *at = s->queue.next; at != &s->queue; at = at->next) {
+        struct client_call *c = container_of(at, struct client_call, link);
+        if (!c->waits) {
+            send_new(s, c);
+            return;
+        }
+    }
+}
+
+static uint32_t queued_releases(const struct client_session *s)
+{
+    uint32_t count = 0;
+    for (const struct list *at = s->queue.next; at != &s->queue; at = at->next)
+        count += container_of(at, const struct client_call, link)->kind == CLIENT_CALL_RELEASE;
+    return count;
+}
+
 /* And ahead of the last of them what must not take effect behind it. */
 static void send_releases(struct client_session *s)
 {
-    uint32_t left = 0;
-    for (struct list *at = s->queue.next; at != &s->queue; at = at->next)
-        left += container_of(at, struct client_call, link)->kind == CLIENT_CALL_RELEASE;
+    uint32_t left = queued_releases(s);
     for (struct list *at = s->queue.next, *next; left > 0 && s->sent_count < CLIENT_SENT_MAX;
          at = next) {
         next = at->next;
@@ -103,10 +134,18 @@ static void send_releases(struct client_session *s)
     }
 }
 
+/* A listing of locks must not overtake a Release or Cancel: coord_lock_adopt trusts it. */
+static bool is_behind_release(const struct client_session *s, const struct client_call *c)
+{
+    return c->lists_locks && (!list_empty(&s->urgent) || queued_releases(s) > 0);
+}
+
 static void send_reads(struct client_session *s)
 {
     for (struct client_call *c;
          !client_is_held(s) && (c = client_call_first(&s->read_queue)) != NULL;) {
+        if (is_behind_release(s, c))
+            return;
         list_remove(&c->link);
         list_append(&s->reads, &c->link);
         c->seq = s->next_read_seq++;
@@ -128,6 +167,7 @@ void client_calls_send(struct client_session *s)
         return;
     }
     send_writes(s);
+    send_past_waiters(s);
     send_reads(s);
 }
 

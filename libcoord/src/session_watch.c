@@ -85,7 +85,7 @@ void client_watch_add(struct client_session *s, const struct client_event *event
 
 static void unwatch(struct client_session *s, struct client_watch *w)
 {
-    if (w->asked && s->link == CLIENT_LINK_ATTACHED) {
+    if (w->asked) { /* also with an Attach that is not answered yet */
         Coord__V1__Unwatch m = COORD__V1__UNWATCH__INIT;
         m.id = w->id;
         /* Nobody waits for the answer: the number is never asked about. */

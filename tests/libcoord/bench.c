@@ -459,6 +459,15 @@ static uint64_t get(struct bench *b, const char *path, bool cache, int64_t deadl
         deadline_ms);
 }
 
+uint64_t bench_list_locks(struct bench *b)
+{
+    Coord__V1__ListLocks locks = COORD__V1__LIST_LOCKS__INIT;
+    Coord__V1__Read read = COORD__V1__READ__INIT;
+    read.op_case = COORD__V1__READ__OP_LOCKS;
+    read.locks = &locks;
+    return submit(b, (struct client_event){.kind = CLIENT_EVENT_SUBMIT_READ, .read = &read}, -1);
+}
+
 uint64_t bench_get_cached(struct bench *b, const char *path)
 {
     return get(b, path, true, -1);

@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "libcoord/src/inner.h"
 #include "tests/libcoord/clients.h"
 #include "tests/support/runner.h"
 
@@ -277,6 +278,68 @@ static void test_adopt__what_was_taken_by_force_is_no_more_to_be_had(void)
     expect_forced_is_gone(true);
 }
 
+/* The answer to the next listing of locks is delayed until this lock has been released. */
+static coord_lock *released_meanwhile;
+
+static void keep_answer(void *kept, const Coord__V1__Answer *answer)
+{
+    coord__v1__answer__pack(answer,
+                            buffer_extend(kept, coord__v1__answer__get_packed_size(answer)));
+}
+
+coord_error __real_call_read(const struct call *c, const Coord__V1__Read *read, call_take *take,
+                             void *context);
+coord_error __wrap_call_read(const struct call *c, const Coord__V1__Read *read, call_take *take,
+                             void *context);
+coord_error __wrap_call_read(const struct call *c, const Coord__V1__Read *read, call_take *take,
+                             void *context)
+{
+    if (released_meanwhile == NULL || read->op_case != COORD__V1__READ__OP_LOCKS)
+        return __real_call_read(c, read, take, context);
+    struct buffer kept = BUFFER_INIT;
+    CU_ASSERT_EQUAL_FATAL(__real_call_read(c, read, keep_answer, &kept), COORD_OK);
+    CU_ASSERT_EQUAL(coord_unlock(released_meanwhile, 0), COORD_ERR_MAYBE_APPLIED);
+    released_meanwhile = NULL;
+    Coord__V1__Answer *answer = coord__v1__answer__unpack(NULL, kept.length, kept.data);
+    pthread_mutex_lock(&c->session->mutex);
+    take(context, answer);
+    pthread_mutex_unlock(&c->session->mutex);
+    coord__v1__answer__free_unpacked(answer, NULL);
+    buffer_release(&kept);
+    return COORD_OK;
+}
+
+static void test_adopt__a_lock_released_during_the_call_is_not_adopted(void)
+{
+    coord_client *client = open_client(&cell);
+    coord_session *s = open_session(client), *other = open_session(client);
+    coord_node *held = open_node(s, "/adopt/released"), *node = open_node(s, "/adopt/released"),
+               *theirs = open_node(other, "/adopt/released");
+    coord_lock *adopted = NULL, *passed = NULL;
+    CU_ASSERT_EQUAL_FATAL(coord_lock_acquire(held, DEADLINE_MS, &released_meanwhile), COORD_OK);
+    CU_ASSERT_EQUAL(coord_lock_adopt(node, 0, DEADLINE_MS, &adopted), COORD_ERR_NOT_HELD);
+    CU_ASSERT_EQUAL(coord_lock_acquire(theirs, DEADLINE_MS, &passed), COORD_OK);
+    CU_ASSERT_EQUAL(coord_lock_safe_ms(adopted), 0);
+    CU_ASSERT_EQUAL(coord_unlock(passed, DEADLINE_MS), COORD_OK);
+    coord_node_close(held);
+    coord_node_close(node);
+    coord_node_close(theirs);
+    CU_ASSERT_EQUAL(coord_session_close(other, DEADLINE_MS), COORD_OK);
+    close_all(client, s);
+}
+
+static void test_adopt__a_deleted_node_is_reported_as_gone(void)
+{
+    coord_client *client = open_client(&cell);
+    coord_session *s = open_session(client);
+    coord_node *node = open_node(s, "/adopt/deleted");
+    coord_lock *none = NULL;
+    CU_ASSERT_EQUAL(coord_node_delete(node, DEADLINE_MS), COORD_OK);
+    CU_ASSERT_EQUAL(coord_lock_adopt(node, 0, DEADLINE_MS, &none), COORD_ERR_INSTANCE_GONE);
+    coord_node_close(node);
+    close_all(client, s);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -285,6 +348,8 @@ int main(int argc, char **argv)
         TEST(test_adopt__what_is_granted_to_it_later_can_be_adopted_then),
         TEST(test_adopt__a_node_made_again_is_told_apart),
         TEST(test_adopt__what_was_taken_by_force_is_no_more_to_be_had),
+        TEST(test_adopt__a_lock_released_during_the_call_is_not_adopted),
+        TEST(test_adopt__a_deleted_node_is_reported_as_gone),
     };
     if (argc == 4 && strcmp(argv[1], "--wait") == 0)
         return wait_in_line(argv[2], argv[3]);

@@ -154,6 +154,36 @@ static void test_campaign__a_leader_may_have_no_value_or_write_another(void)
     close_all(client, s);
 }
 
+/* What happens right after the next Create is sent, before its answer can be taken in. */
+static enum { NOTHING, CANCEL, TIME_OUT } after_create;
+
+void __real_session_step(struct coord_session *s, struct client_event *event);
+void __wrap_session_step(struct coord_session *s, struct client_event *event);
+void __wrap_session_step(struct coord_session *s, struct client_event *event)
+{
+    __real_session_step(s, event);
+    if (event->kind != CLIENT_EVENT_SUBMIT_WRITE ||
+        event->write->op_case != COORD__V1__WRITE__OP_CREATE)
+        return;
+    if (after_create == CANCEL)
+        session_cancel_waiters(s);
+    while (after_create == TIME_OUT && now_ns() <= event->deadline_ns)
+        sleep_ms(1);
+}
+
+static void test_campaign__interrupted_while_creating_its_node_it_fails_like_an_acquire(void)
+{
+    coord_client *client = open_client(&cell);
+    coord_session *s = open_session(client);
+    coord_election *none = NULL;
+    after_create = CANCEL;
+    CU_ASSERT_EQUAL(coord_campaign(s, "/new/a", "", 0, DEADLINE_MS, &none), COORD_ERR_CANCELLED);
+    after_create = TIME_OUT;
+    CU_ASSERT_EQUAL(coord_campaign(s, "/new/b", "", 0, 300, &none), COORD_ERR_TIMEOUT);
+    after_create = NOTHING;
+    close_all(client, s);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -161,6 +191,7 @@ int main(int argc, char **argv)
         TEST(test_campaign__who_only_locks_and_writes_does_not_lead),
         TEST(test_campaign__who_gets_the_lock_of_one_who_resigned_does_not_lead_by_that),
         TEST(test_campaign__a_leader_may_have_no_value_or_write_another),
+        TEST(test_campaign__interrupted_while_creating_its_node_it_fails_like_an_acquire),
     };
     if (!cell_start(&cell))
         return EXIT_FAILURE;

@@ -443,6 +443,30 @@ static void test_session__of_another_process_that_is_gone_is_expired(void)
     bench_release(b);
 }
 
+/* The locks pass on when the cell applies the end, which may be long before it answers. */
+static void test_session__belief_ends_when_closing_begins(void)
+{
+    bench_open(b);
+    CU_ASSERT(bench_safe_ms(b) > 0);
+    bench_close(b, -1);
+    CU_ASSERT_EQUAL(bench_safe_ms(b), 0);
+    bench_release(b);
+}
+
+/* A resignation clears the leader's value. The end of the session does not. */
+static void test_session__closing_sends_pending_releases_first(void)
+{
+    bench_open(b);
+    bench_down(b);
+    CU_ASSERT_EQUAL(bench_status(b, bench_release_lock(b, 0)), ERR_MAYBE_APPLIED);
+    bench_close(b, -1);
+    bench_attach(b);
+    CU_ASSERT_EQUAL_FATAL(b->requests_count, 2);
+    CU_ASSERT_EQUAL(b->requests[0].write, COORD__V1__WRITE__OP_RELEASE);
+    CU_ASSERT_EQUAL(b->requests[1].write, COORD__V1__WRITE__OP_END_SESSION);
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -475,6 +499,8 @@ int main(int argc, char **argv)
         TEST(test_session__of_another_process_uses_no_number_again_and_waits_for_a_keepalive),
         TEST(test_session__of_another_process_that_is_gone_is_expired),
         TEST(test_session__never_opened_it_closes_at_once),
+        TEST(test_session__belief_ends_when_closing_begins),
+        TEST(test_session__closing_sends_pending_releases_first),
     };
     return run_suite("session", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

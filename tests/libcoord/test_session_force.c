@@ -225,6 +225,26 @@ static void test_session_force__answers_that_are_not_told_yet_keep_no_release_wa
     bench_release(b);
 }
 
+static void test_session_force__an_unlock_in_jeopardy_that_meets_force_keeps_the_session(void)
+{
+    bench_init_with(
+        b, (struct client_session_config){.grace_ms = BENCH_GRACE_MS, .lets_go_late = true});
+    bench_attach(b);
+    b->now_ns += ms_to_ns(BENCH_TTL_MS);
+    bench_down(b);
+    uint64_t unlock = bench_release_lock(b, FOREVER);
+    reattach();
+    bench_revoke(b, 1);
+    bench_beat(b, ERR_NOT_HELD); /* no renewal before the Release */
+    CU_ASSERT_EQUAL(client_session_state(b->session), CLIENT_SESSION_JEOPARDY);
+    CU_ASSERT_EQUAL_FATAL(count(COORD__V1__WRITE__OP_RELEASE), 1);
+    bench_answer(b, last()->seq, ERR_OK);
+    bench_beating_ms(b, CLIENT_SESSION_BEAT_RETRY_MS);
+    CU_ASSERT_EQUAL(client_session_state(b->session), CLIENT_SESSION_SAFE);
+    CU_ASSERT_EQUAL(bench_status(b, unlock), ERR_OK);
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -239,6 +259,7 @@ int main(int argc, char **argv)
         TEST(test_session_force__who_lets_go_late_is_heard_in_jeopardy),
         TEST(test_session_force__who_lets_go_late_is_not_ended_before_his_lease),
         TEST(test_session_force__answers_that_are_not_told_yet_keep_no_release_waiting),
+        TEST(test_session_force__an_unlock_in_jeopardy_that_meets_force_keeps_the_session),
     };
     return run_suite("session_force", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -324,6 +324,21 @@ static void test_session_watch__a_resync_is_told_and_moves_on(void)
     bench_release(b);
 }
 
+/* Otherwise it counts against the session's limit for as long as the stream stands. */
+static void test_session_watch__closed_during_an_attach_it_is_removed_at_the_server(void)
+{
+    watching();
+    bench_down(b);
+    bench_clear(b);
+    bench_up(b);
+    bench_unwatch(b, 1);
+    bench_begun(b, ERR_OK);
+    CU_ASSERT_EQUAL_FATAL(b->requests_count, 2);
+    CU_ASSERT_EQUAL(b->requests[0].watch, 1);
+    CU_ASSERT_EQUAL(b->requests[1].unwatch, 1);
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -347,6 +362,7 @@ int main(int argc, char **argv)
         TEST(test_session_watch__progress_counts_for_what_is_registered),
         TEST(test_session_watch__a_resync_is_told_and_moves_on),
         TEST(test_session_watch__one_more_than_the_bound_is_refused),
+        TEST(test_session_watch__closed_during_an_attach_it_is_removed_at_the_server),
     };
     return run_suite("session_watch", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -174,6 +174,27 @@ static void test_txn__a_read_is_as_fresh_as_is_asked_for(void)
     close_all(client, s);
 }
 
+/* A server closes the stream on which such a request comes, however often it is sent. */
+static void test_txn__a_request_above_the_message_limit_is_refused_and_the_session_goes_on(void)
+{
+    enum { VALUE_BYTES = 256 * 1024, PARTS = 16 };
+    static char text[PARTS * VALUE_BYTES + 1];
+    coord_client *own = open_client(&cell);
+    coord_session *sender = open_session(own);
+    coord_txn *txn = NULL;
+    coord_listing *listing = NULL;
+    memset(text, 'x', sizeof text - 1);
+    CU_ASSERT_EQUAL_FATAL(coord_txn_new(sender, &txn), COORD_OK);
+    for (int i = 0; i < PARTS; i++)
+        CU_ASSERT_EQUAL(coord_txn_set(txn, "/", text, VALUE_BYTES, NULL), COORD_OK);
+    CU_ASSERT_EQUAL(coord_txn_commit(txn, DEADLINE_MS, NULL), COORD_ERR_TOO_LARGE);
+    CU_ASSERT_PTR_NOT_NULL(strstr(coord_error_detail(), "request: "));
+    coord_txn_free(txn);
+    CU_ASSERT_EQUAL_FATAL(coord_set(sender, "/", "", 0, NULL, DEADLINE_MS, NULL), COORD_OK);
+    CU_ASSERT_EQUAL(coord_list(sender, "/", text, 0, DEADLINE_MS, &listing), COORD_ERR_TOO_LARGE);
+    close_all(own, sender);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -183,6 +204,7 @@ int main(int argc, char **argv)
         TEST(test_txn__what_is_wrong_is_refused_when_it_is_added),
         TEST(test_txn__sequential_names_rise),
         TEST(test_txn__a_read_is_as_fresh_as_is_asked_for),
+        TEST(test_txn__a_request_above_the_message_limit_is_refused_and_the_session_goes_on),
     };
     if (!cell_start(&cell))
         return EXIT_FAILURE;

@@ -238,7 +238,7 @@ COORD_API uint64_t coord_session_id(const coord_session *session);
 /* As of now: may say JEOPARDY a moment before the callback does. Does not block. */
 COORD_API coord_session_state coord_session_state_now(coord_session *session);
 /* Milliseconds for which the session is certainly live, from the moment of the
- * call; 0 in jeopardy or after. Does not block. */
+ * call; 0 in jeopardy or after, and once coord_session_close has begun. Does not block. */
 COORD_API int64_t coord_session_safe_ms(coord_session *session);
 
 /* ---- nodes ---- */

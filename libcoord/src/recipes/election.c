@@ -23,6 +23,14 @@ static int64_t left_ms(int64_t timeout_ms, int64_t start_ns)
     return gone_ms >= timeout_ms ? 0 : timeout_ms - gone_ms;
 }
 
+/* The node may have been created, but the lock was certainly not asked for. */
+static coord_error interrupted(const struct call *whole)
+{
+    bool cancelled = call_begin(whole->session, 0).cancels_count != whole->cancels_count;
+    return fail(cancelled ? COORD_ERR_CANCELLED : COORD_ERR_TIMEOUT,
+                "the campaign ended while its node was being created");
+}
+
 coord_error coord_campaign(coord_session *session, const char *path, const void *value,
                            size_t length, int64_t timeout_ms, coord_election **ret_election)
 {
@@ -60,6 +68,8 @@ coord_error coord_campaign_with(coord_session *session, const char *path, const 
     if (!wait)
         timeout_ms = TRY_DEADLINE_MS;
     e = coord_open(session, path, COORD_CREATE | COORD_PARENTS, timeout_ms, &node);
+    if (e == COORD_ERR_MAYBE_APPLIED)
+        return interrupted(&whole);
     if (e != COORD_OK)
         return e;
     struct slice content = slice_of(value, length);

@@ -1,0 +1,103 @@
+/* test_session_limits.c - a session whose request window or reply memory is full. */
+#include "libcoord/src/session_internal.h"
+#include "tests/libcoord/bench.h"
+#include "tests/support/runner.h"
+
+static struct bench bench, *const b = &bench;
+
+enum { FOREVER = -1, VALUE_BYTES = 256 * 1024 };
+
+/* The acquires may all wait for the lock that is being released. */
+static void test_session_limits__waiting_acquires_do_not_block_a_release(void)
+{
+    bench_open(b);
+    for (int i = 0; i < CLIENT_SESSION_OUTSTANDING_MAX; i++)
+        bench_acquire(b, FOREVER);
+    bench_clear(b);
+    uint64_t release = bench_release_lock(b, FOREVER);
+    CU_ASSERT_EQUAL_FATAL(b->requests_count, 1);
+    CU_ASSERT_EQUAL(b->requests[0].write, COORD__V1__WRITE__OP_RELEASE);
+    bench_answer(b, b->requests[0].seq, ERR_OK);
+    CU_ASSERT_EQUAL(bench_status(b, release), ERR_OK);
+    bench_release(b);
+}
+
+/* The holder may need its write before it releases the lock that the others wait for. */
+static void test_session_limits__waiting_acquires_do_not_block_a_write(void)
+{
+    bench_open(b);
+    for (int i = 0; i < CLIENT_SESSION_OUTSTANDING_MAX - 2; i++)
+        bench_acquire(b, FOREVER);
+    for (int i = 0; i < 3; i++) {
+        bench_clear(b);
+        uint64_t put = bench_put(b, FOREVER);
+        CU_ASSERT_EQUAL_FATAL(b->requests_count, 1);
+        bench_answer(b, b->requests[0].seq, ERR_OK);
+        CU_ASSERT_EQUAL(bench_status(b, put), ERR_OK);
+    }
+    bench_release(b);
+}
+
+static void answer_with_value(uint64_t seq)
+{
+    static uint8_t value[VALUE_BYTES];
+    Coord__V1__Content content = COORD__V1__CONTENT__INIT;
+    Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
+    Coord__V1__Answered answered = COORD__V1__ANSWERED__INIT;
+    Coord__V1__Item item = COORD__V1__ITEM__INIT, *items = &item;
+    content.data = (ProtobufCBinaryData){sizeof value, value};
+    answer.body_case = COORD__V1__ANSWER__BODY_CONTENT;
+    answer.content = &content;
+    answered.seq = seq;
+    answered.answer = &answer;
+    item.kind_case = COORD__V1__ITEM__KIND_ANSWERED;
+    item.answered = &answered;
+    bench_reply(b, &items, 1);
+}
+
+static void test_session_limits__large_reads_answered_in_jeopardy_keep_their_values(void)
+{
+    enum { READS = CLIENT_SESSION_MESSAGE_BYTES_MAX / VALUE_BYTES };
+    bench_open(b);
+    for (int i = 0; i < READS; i++)
+        bench_get(b, FOREVER);
+    CU_ASSERT_EQUAL_FATAL(b->requests_count, READS);
+    b->now_ns += ms_to_ns(BENCH_TTL_MS); /* the process was paused */
+    for (int i = 0; i < READS; i++)
+        answer_with_value(b->requests[i].seq);
+    CU_ASSERT_EQUAL(b->answers_count, 0);
+    bench_beat(b, ERR_OK);
+    for (int i = READS; i < b->requests_count; i++)
+        answer_with_value(b->requests[i].seq);
+    CU_ASSERT_EQUAL(b->answers_count, READS);
+    for (int i = 0; i < b->answers_count; i++)
+        CU_ASSERT(b->answers[i].status == ERR_OK && b->answers[i].from_server);
+    bench_release(b);
+}
+
+static void test_session_limits__a_listing_of_locks_does_not_overtake_a_release(void)
+{
+    bench_open(b);
+    bench_put(b, FOREVER);
+    for (int i = 1; i < CLIENT_SENT_MAX - CLIENT_SENT_RESERVE; i++)
+        bench_acquire(b, FOREVER);
+    bench_clear(b);
+    bench_release_lock(b, 0);
+    bench_list_locks(b);
+    bench_answer(b, 1, ERR_OK);
+    CU_ASSERT_EQUAL_FATAL(b->requests_count, 2);
+    CU_ASSERT_EQUAL(b->requests[0].write, COORD__V1__WRITE__OP_RELEASE);
+    CU_ASSERT_EQUAL(b->requests[1].read, COORD__V1__READ__OP_LOCKS);
+    bench_release(b);
+}
+
+int main(int argc, char **argv)
+{
+    static const struct test_case cases[] = {
+        TEST(test_session_limits__waiting_acquires_do_not_block_a_release),
+        TEST(test_session_limits__waiting_acquires_do_not_block_a_write),
+        TEST(test_session_limits__large_reads_answered_in_jeopardy_keep_their_values),
+        TEST(test_session_limits__a_listing_of_locks_does_not_overtake_a_release),
+    };
+    return run_suite("session limits", cases, sizeof cases / sizeof cases[0], argc, argv);
+}
