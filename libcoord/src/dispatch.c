@@ -176,8 +176,11 @@ void dispatch_await(struct dispatch *d, uint64_t number, int64_t deadline_ns)
 }
 
 /* d->mutex is held. */
-static void is_told(struct dispatch *d, uint64_t number)
+static void is_told(struct dispatch *d)
 {
+    /* Dropped items leave gaps in the numbers, and count as over. */
+    const struct dispatch_item *next = dispatch_item_of(list_first(&d->queue));
+    uint64_t number = next != NULL ? next->number - 1 : d->queued_number;
     d->running_number = 0;
     atomic_store_explicit(&d->over_number, number, memory_order_release);
     if (number < d->awaited_number)
@@ -249,7 +252,7 @@ void dispatch_run(struct dispatch *d)
         pthread_mutex_lock(&d->mutex);
         d->running = NULL;
         d->running_session = NULL;
-        is_told(d, i->number);
+        is_told(d);
         if (results)
             i->session->results_queued_count--;
         if (d->listeners_count > 0)

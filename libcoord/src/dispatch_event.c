@@ -10,19 +10,6 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/dispatch.h"
 
-/* Takes the oldest event of the watch out. */
-static struct dispatch_item *oldest_of(struct dispatch *d, const struct coord_watch *w)
-{
-    for (struct list *at = d->queue.next; at != &d->queue; at = at->next) {
-        struct dispatch_item *i = dispatch_item_of(at);
-        if (i->watch == w) {
-            list_remove(&i->link);
-            return i;
-        }
-    }
-    return NULL;
-}
-
 enum aspect { ASPECT_NODE, ASPECT_LOCK, ASPECT_CHILD, ASPECT_ALL };
 
 /* What of a node an event tells. */
@@ -68,18 +55,30 @@ static bool has_value(const struct coord_watch *w, const Coord__V1__Event *event
                                     stat->content_generation == event->revision);
 }
 
-/* All that is queued of the watch makes way for one that says so. */
-static void become_resync(struct dispatch *d, struct coord_watch *w, struct dispatch_item *last,
+/* The oldest queued event of the watch becomes a RESYNC, and the others are dropped. In that
+ * place it precedes every answer that shows one of them. */
+static void become_resync(struct dispatch *d, struct coord_watch *w, uint64_t revision,
                           struct list *dropped)
 {
-    for (struct dispatch_item *i; (i = oldest_of(d, w)) != NULL;)
-        list_append(dropped, &i->link);
-    w->queued_count = 0;
-    w->resynced = last->event.revision; /* others of that revision may be behind it */
-    last->event = (coord_event){.size = sizeof last->event,
-                                .kind = COORD_EVENT_RESYNC,
-                                .path = w->path, /* which lives as long as this item */
-                                .revision = last->event.revision};
+    struct dispatch_item *oldest = NULL;
+    for (struct list *at = d->queue.next, *next; at != &d->queue; at = next) {
+        next = at->next;
+        if (dispatch_item_of(at)->watch != w)
+            continue;
+        if (oldest == NULL) {
+            oldest = dispatch_item_of(at);
+        } else {
+            list_remove(at);
+            list_append(dropped, at);
+        }
+    }
+    CHECK(oldest != NULL);
+    w->queued_count = 1;
+    w->resynced = revision; /* others of that revision may be behind it */
+    oldest->event = (coord_event){.size = sizeof oldest->event,
+                                  .kind = COORD_EVENT_RESYNC,
+                                  .path = w->path, /* which lives as long as this item */
+                                  .revision = revision};
 }
 
 static struct dispatch_item *item_of_event(struct coord_watch *w, const Coord__V1__Event *event)
@@ -104,19 +103,20 @@ static struct dispatch_item *item_of_event(struct coord_watch *w, const Coord__V
     return i;
 }
 
-/* There is room for one more, afterwards. d->mutex is held. */
-static void make_room(struct dispatch *d, struct dispatch_item *last, struct list *dropped)
+/* True: there is room for `last`. False: a RESYNC covers it. d->mutex is held. */
+static bool make_room(struct dispatch *d, struct dispatch_item *last, struct list *dropped)
 {
     struct coord_watch *w = last->watch;
     if (w->queued_count < WATCH_EVENTS_QUEUED_MAX)
-        return;
+        return true;
     struct dispatch_item *old = w->in_full ? NULL : outdated_by(d, last);
     if (old == NULL) {
-        become_resync(d, w, last, dropped);
-        return;
+        become_resync(d, w, last->event.revision, dropped);
+        return false;
     }
     list_append(dropped, &old->link);
     w->queued_count--;
+    return true;
 }
 
 void dispatch_event(struct dispatch *d, struct coord_watch *w, const Coord__V1__Event *event)
@@ -125,10 +125,9 @@ void dispatch_event(struct dispatch *d, struct coord_watch *w, const Coord__V1__
     struct list dropped;
     list_init(&dropped);
     pthread_mutex_lock(&d->mutex);
-    if (w->closed || event->revision <= w->resynced) {
+    if (w->closed || event->revision <= w->resynced || !make_room(d, i, &dropped)) {
         list_append(&dropped, &i->link);
     } else {
-        make_room(d, i, &dropped);
         w->queued_count++;
         dispatch_append(d, i);
         atomic_store(&w->session->last_event, i->number);

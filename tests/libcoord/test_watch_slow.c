@@ -212,12 +212,59 @@ static void test_watch_slow__a_callback_that_waits_for_the_caller_costs_a_moment
     close_all(client, s);
 }
 
+/* ---- an answer between events that are dropped ---- */
+
+struct answer_order {
+    struct reader reader;
+    uint64_t seen_before; /* by the watch, when the answer was delivered */
+    atomic_bool done;
+};
+
+static void note_order(void *context, const coord_result *result)
+{
+    struct answer_order *o = context;
+    (void)result;
+    o->seen_before = atomic_load(&o->reader.seen);
+    atomic_store(&o->done, true);
+}
+
+static bool is_set(void *flag)
+{
+    return atomic_load((atomic_bool *)flag);
+}
+
+/* Observers rely on this order to report that they missed leaders. */
+static void test_watch_slow__a_resync_precedes_answers_that_show_the_dropped_events(void)
+{
+    coord_client *client = open_client(&cell);
+    coord_session *s = open_session(client);
+    coord_node *node = open_node(s, "/slow");
+    coord_watch *watch = NULL;
+    coord_watch_options options = COORD_WATCH_OPTIONS_INIT;
+    static struct answer_order o;
+    CU_ASSERT_EQUAL_FATAL(coord_watch_open_with(s, "/slow", &options, read_slowly, &o.reader,
+                                                DEADLINE_MS, NULL, &watch),
+                          COORD_OK);
+    change(s, 1); /* its callback blocks */
+    uint64_t shown = change(s, 1);
+    CU_ASSERT_EQUAL(coord_get_async(s, "/slow", DEADLINE_MS, note_order, &o), COORD_OK);
+    for (int i = 0; i < CHANGES / PARTS; i++)
+        change(s, PARTS);
+    atomic_store(&o.reader.go, true);
+    CU_ASSERT_FATAL(eventually(is_set, &o.done, DEADLINE_MS));
+    CU_ASSERT(o.seen_before >= shown);
+    coord_watch_close(watch);
+    coord_node_close(node);
+    close_all(client, s);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_watch_slow__one_that_is_to_be_told_all_is_told_to_read_anew),
         TEST(test_watch_slow__of_many_children_the_last_state_of_none_is_missed),
         TEST(test_watch_slow__a_callback_that_waits_for_the_caller_costs_a_moment_once),
+        TEST(test_watch_slow__a_resync_precedes_answers_that_show_the_dropped_events),
     };
     if (!cell_start(&cell))
         return EXIT_FAILURE;
