@@ -55,7 +55,7 @@ static enum err parse_member(const char *item, struct replica_member *ret, char 
     const char *where = *equals == '=' ? equals + 1 + strspn(equals + 1, " \t") : "";
     if (digits == 0 || id == 0 || id > MEMBER_ID_MAX || !address_parse(where, &address) ||
         strlen(where) > REPLICA_ADDRESS_BYTES_MAX) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "--members: wanted ID=HOST:PORT, not '%.64s'",
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "--members: expected ID=HOST:PORT, not '%.64s'",
                        item);
         return ERR_INVALID;
     }
@@ -74,7 +74,8 @@ static enum err parse_members(char *rest, struct replica_member *ret, uint32_t *
     uint32_t count = 0;
     while (rest != NULL && *(rest = text_trim(rest)) != '\0') {
         if (count == REPLICA_MEMBERS_MAX) {
-            (void)snprintf(why, SETTINGS_WHY_BYTES, "--members: more than %d", REPLICA_MEMBERS_MAX);
+            (void)snprintf(why, SETTINGS_WHY_BYTES, "--members: more than %d members",
+                           REPLICA_MEMBERS_MAX);
             return ERR_INVALID;
         }
         struct replica_member m;
@@ -95,7 +96,7 @@ static enum err parse_members(char *rest, struct replica_member *ret, uint32_t *
         count++;
     }
     if (count == 0) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "--members: nobody is named");
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "--members: the list is empty");
         return ERR_INVALID;
     }
     memcpy(ret, members, count * sizeof members[0]);
@@ -121,7 +122,7 @@ static enum err missing(const char *option, char *why)
 
 static enum err wrong_cell(char *why)
 {
-    (void)snprintf(why, SETTINGS_WHY_BYTES, "--cell: wanted 32 hexadecimal digits");
+    (void)snprintf(why, SETTINGS_WHY_BYTES, "--cell: expected 32 hexadecimal digits");
     return ERR_INVALID;
 }
 
@@ -132,7 +133,7 @@ static enum err name_cell(const char *name, struct init_config *c, char *why)
         strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.");
     if (length > REPLICA_CELL_NAME_BYTES_MAX || plain != length || name[0] == '.') {
         (void)snprintf(why, SETTINGS_WHY_BYTES,
-                       "--name: wanted at most %d letters, digits, dashes, dots",
+                       "--name: expected at most %d letters, digits, dashes, dots",
                        REPLICA_CELL_NAME_BYTES_MAX);
         return ERR_INVALID;
     }
@@ -255,12 +256,13 @@ enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why
         return wrong_cell(why);
     struct address address;
     if (c.listen[0] != '\0' && !address_parse(c.listen, &address)) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "listen: wanted host:port, not '%.64s'", c.listen);
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "listen: expected host:port, not '%.64s'",
+                       c.listen);
         return ERR_INVALID;
     }
     if (heartbeat_ms != 0 && lease_ms != 0 && heartbeat_ms >= lease_ms) {
         (void)snprintf(why, SETTINGS_WHY_BYTES,
-                       "heartbeat_ms: wanted less than lease_ms, %" PRIu64 ", not %" PRIu64,
+                       "heartbeat_ms: expected less than lease_ms, %" PRIu64 ", not %" PRIu64,
                        lease_ms, heartbeat_ms);
         return ERR_INVALID;
     }

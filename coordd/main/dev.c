@@ -221,11 +221,11 @@ static int wait_ready(struct dev_cell *c, bool *ret_stop)
         if (*ret_stop || status != COORDD_EXIT_OK)
             return status;
         if (running_count(c) <= c->members_count / 2) {
-            (void)fprintf(stderr, "coordd dev: too few members are left\n");
+            (void)fprintf(stderr, "coordd dev: fewer than a majority of the members are running\n");
             return COORDD_EXIT_OTHER;
         }
         if (clock_now_ns() > end_ns) {
-            (void)fprintf(stderr, "coordd dev: the cell does not serve after %d s; see %s/*/log\n",
+            (void)fprintf(stderr, "coordd dev: the cell is not ready after %d s; see %s/*/log\n",
                           READY_MS_MAX / 1000, c->dir);
             return COORDD_EXIT_OTHER;
         }
@@ -253,7 +253,7 @@ int dev_run(const struct dev_config *config, const struct store_options *storage
     (void)sigprocmask(SIG_BLOCK, &signals, NULL);
     /* Who watches over others must not wait for who reads what it says. */
     if (!relay_begin(STDOUT_FILENO) || !relay_begin(STDERR_FILENO)) {
-        (void)fprintf(stderr, "coordd dev: the system gives no thread or descriptor\n");
+        (void)fprintf(stderr, "coordd dev: cannot create a thread or a file descriptor\n");
         return COORDD_EXIT_OTHER;
     }
     int status = dev_cell_plan(&c, config);

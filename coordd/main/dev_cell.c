@@ -85,10 +85,11 @@ static int write_plan(const struct dev_cell *c, const char *path)
     FILE *file = fopen(fresh, "we");
     if (file == NULL)
         return complain_errno(fresh);
-    bool written = fprintf(file,
-                           "# What `coordd dev` made here; see its members in 1, 2, ...\n"
-                           "cell = %s\nport = %u\nmembers = %" PRIu32 "\n",
-                           cell, c->port, c->members_count) > 0;
+    bool written =
+        fprintf(file,
+                "# Written by `coordd dev`. The members are in the directories 1, 2, ...\n"
+                "cell = %s\nport = %u\nmembers = %" PRIu32 "\n",
+                cell, c->port, c->members_count) > 0;
     written = fflush(file) == 0 && written;
     written = fsync(fileno(file)) == 0 && written;
     written = fclose(file) == 0 && written;
@@ -115,12 +116,11 @@ static int read_plan(struct dev_cell *c, const char *path, bool *ret_found)
         return COORDD_EXIT_OTHER;
     }
     if (!config_parse_cell(cell, c->id))
-        return complain(path, "cell: wanted 32 hexadecimal digits");
+        return complain(path, "cell: expected 32 hexadecimal digits");
     if (port != c->port || members != c->members_count) {
         (void)fprintf(stderr,
-                      "coordd dev: %s holds a cell of %" PRIu64 " members from port %" PRIu64
-                      " on; addresses are fixed when a cell is made: use --port %" PRIu64
-                      " --members %" PRIu64 ", or another directory\n",
+                      "coordd dev: %s holds a cell of %" PRIu64 " members starting at port %" PRIu64
+                      "; use --port %" PRIu64 " --members %" PRIu64 ", or another directory\n",
                       c->dir, members, port, port, members);
         return COORDD_EXIT_MISMATCH;
     }

@@ -54,15 +54,15 @@ static int repair_log(struct loading *l)
     if (result == STORE_OK) {
         LOG_ERROR("log", log_text("problem", store_result_text(STORE_CORRUPT)),
                   log_text("text", l->damage),
-                  log_text("so", "it is set aside as " STORE_LOG_DAMAGED
-                                 ", if an older one is not still needed there"));
+                  log_text("so", "the log is set aside as " STORE_LOG_DAMAGED
+                                 ", unless an earlier copy with that name is still needed"));
         return COORDD_EXIT_OK;
     }
     if (result != STORE_CORRUPT)
         return fail_store(result, why);
     LOG_ERROR("storage", log_text("problem", store_result_text(result)), log_text("text", why),
-              log_text("so", "what this member promised may be lost: keep the directory and leave "
-                             "the member down, the cell runs on without it"));
+              log_text("so", "this member's Paxos promises may be lost; keep the directory and "
+                             "leave the member down; the cell works while a majority is up"));
     return COORDD_EXIT_CORRUPT;
 }
 
@@ -71,7 +71,7 @@ static void tell_reserve(const struct store *store)
     int problem = reserve_problem(store_reserve(store));
     if (problem != 0)
         LOG_WARNING("reserve", log_text("problem", strerror(problem)),
-                    log_text("so", "nothing is kept back here for a full disk"));
+                    log_text("so", "this member has no space reserved for a full disk"));
 }
 
 /* Release 0.1 created its databases readable by all users. */
@@ -100,10 +100,11 @@ static int open_store(struct loading *l)
     tell_reserve(store);
     store_durable(store, &l->durable);
     if (l->durable.log_damaged)
-        LOG_ERROR("log", log_text("problem", "it was damaged, and there is none yet"),
-                  log_number("slot", l->durable.last_slot),
-                  log_text("so", "this member has no vote until it has got the state behind this "
-                                 "slot from the other members"));
+        LOG_ERROR(
+            "log", log_text("problem", "the log was damaged and has not been recovered yet"),
+            log_number("slot", l->durable.last_slot),
+            log_text("so",
+                     "this member has no vote until it installs a snapshot that covers this slot"));
     return COORDD_EXIT_OK;
 }
 
@@ -132,7 +133,8 @@ static int load_log(struct loading *l)
         return fail_log(l, result, store_why(store));
     if (l->error == ERR_OK)
         return COORDD_EXIT_OK;
-    LOG_ERROR("log-gap", log_number("slot", l->slot), log_text("dir", l->config->dir));
+    LOG_ERROR("log-gap", log_number("slot", l->slot), log_text("dir", l->config->dir),
+              log_text("text", "the log entry does not follow the entries before it"));
     return COORDD_EXIT_CORRUPT;
 }
 
@@ -142,9 +144,9 @@ static int set_aside(const struct loading *l, const char *problem, const char *w
 {
     char why[SETTINGS_WHY_BYTES] = "";
     LOG_ERROR("checkpoint", log_text("problem", problem), log_text("text", what),
-              log_text("so", "its files are set aside as " CHECKPOINT_DAMAGED
-                             ", if older ones are not still needed there, and the state is got "
-                             "from the other members"));
+              log_text("so", "the checkpoint is set aside as " CHECKPOINT_DAMAGED
+                             ", unless an earlier copy with that name is still needed; this member "
+                             "fetches a snapshot from another member"));
     enum store_result result = checkpoint_set_aside(l->config->dir, why, sizeof why);
     return result == STORE_OK ? COORDD_EXIT_OK : fail_store(result, why);
 }
@@ -172,10 +174,12 @@ static int open_checkpoint(struct loading *l)
             return status;
     }
     if (checkpoint_slot(l->to->checkpoint) < l->durable.floor)
-        LOG_ERROR("checkpoint", log_text("problem", made ? "there is none" : "it is too old"),
+        LOG_ERROR("checkpoint",
+                  log_text("problem", made ? "the checkpoint is missing"
+                                           : "the checkpoint is older than the start of the log"),
                   log_number("slot", checkpoint_slot(l->to->checkpoint)),
                   log_number("log_begins_behind", l->durable.floor),
-                  log_text("so", "the state is got from the other members"));
+                  log_text("so", "this member fetches a snapshot from another member"));
     return COORDD_EXIT_OK;
 }
 
@@ -232,10 +236,10 @@ static enum store_result load_state(struct loading *l, const char **ret_why)
     *ret_why = checkpoint_why(c);
     if (result != STORE_OK)
         return result;
-    *ret_why = "a record is none of ours";
+    *ret_why = "the checkpoint contains an invalid record";
     if (l->error != ERR_OK)
         return STORE_CORRUPT;
-    *ret_why = "the records are not all that was saved";
+    *ret_why = "the checkpoint is incomplete";
     return replica_load_checkpoint_end(replica) == ERR_OK ? STORE_OK : STORE_CORRUPT;
 }
 

@@ -113,7 +113,7 @@ static void tell_dropped(void)
         return;
     const struct log_field fields[] = {
         log_number("dropped", count),
-        log_text("text", "nobody read this log, so lines are missing here")};
+        log_text("text", "log lines were dropped because the reader of the log stalled")};
     size_t length = log_format(line, clock_wall_ms(), LOG_LEVEL_WARNING, "log", fields, 2);
     if (write(STDERR_FILENO, line, length) < 0)
         atomic_fetch_add(&dropped, count);

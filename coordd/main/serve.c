@@ -88,11 +88,11 @@ static bool is_alone(const struct serve *s)
  * process. If it is damage, the next start finds it and asks the others for the state. */
 _Noreturn static void end_for_disk(const struct serve *s, enum store_result result, const char *why)
 {
-    const char *so = "the process ends, for what is durable is not known";
+    const char *so = "exiting, because recent writes may not be durable";
     if (result == STORE_CORRUPT)
-        so = is_alone(s) ? "the process ends, and the cell has no other member: keep the directory"
-                         : "the process ends; start it again, and it gets what is lost from the "
-                           "other members";
+        so = is_alone(s)
+                 ? "exiting; keep the directory, because the cell has no other copy of the data"
+                 : "exiting; after a restart this member recovers the data from the other members";
     LOG_ERROR("storage", log_text("problem", store_result_text(result)), log_text("text", why),
               log_text("so", so));
     relay_flush();
@@ -208,7 +208,7 @@ static int start_threads(struct serve *s)
     if (s->journal != NULL)
         s->saver = saver_new(&saver);
     if (s->saver == NULL)
-        return fail("thread", COORDD_EXIT_OTHER, "the system gives no thread");
+        return fail("thread", COORDD_EXIT_OTHER, "cannot create a thread");
     s->driver.rpc = s->rpc;
     s->driver.journal = s->journal;
     s->driver.saver = s->saver;
@@ -274,7 +274,7 @@ int serve_run(const struct serve_config *config, const struct store_options *sto
      * not end a server. */
     (void)signal(SIGHUP, SIG_IGN);
     if (!relay_begin(STDERR_FILENO))
-        return fail("thread", COORDD_EXIT_OTHER, "the system gives no thread or descriptor");
+        return fail("thread", COORDD_EXIT_OTHER, "cannot create a thread or a file descriptor");
     driver_init(&s.driver, NULL);
     s.watchdog = watchdog_new(config->dir, config->disk_timeout_ms);
     int status = s.watchdog == NULL ? fail("thread", COORDD_EXIT_OTHER, "cannot create a thread")

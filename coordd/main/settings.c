@@ -68,8 +68,8 @@ static enum err take(const struct setting *s, const char *where, const char *key
         number = strtoull(value, NULL, 10);
     if (!sound || number < s->low || number > s->high) {
         (void)snprintf(why, SETTINGS_WHY_BYTES,
-                       "%s%s: wanted a number from %" PRIu64 " to %" PRIu64 ", not '%.64s'", where,
-                       key, s->low, s->high, value);
+                       "%s%s: expected a number from %" PRIu64 " to %" PRIu64 ", not '%.64s'",
+                       where, key, s->low, s->high, value);
         return ERR_INVALID;
     }
     memcpy(s->value, &number, sizeof number);
@@ -145,7 +145,7 @@ static enum err take_line(const struct setting *settings, size_t count, const ch
         return ERR_OK;
     char *equals = text + strcspn(text, "=#");
     if (*equals != '=') {
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s:%u: wanted key = value", path, number);
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s:%u: expected key = value", path, number);
         return ERR_INVALID;
     }
     *equals = '\0';
@@ -153,7 +153,7 @@ static enum err take_line(const struct setting *settings, size_t count, const ch
     const struct setting *s = find(settings, count, key);
     if (s == NULL || !s->in_file) {
         (void)snprintf(why, SETTINGS_WHY_BYTES, "%s:%u: %s '%.64s'", path, number,
-                       s == NULL ? "unknown key" : "not a key for a file:", key);
+                       s == NULL ? "unknown key" : "only allowed on the command line:", key);
         return ERR_INVALID;
     }
     if (!is_first(settings, s, given)) {

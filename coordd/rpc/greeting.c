@@ -135,7 +135,7 @@ bool rpc_greeting_allows(const struct rpc *rpc, const grpc_metadata_array *metad
     }
     if (member || !wrong)
         return true;
-    (void)snprintf(why, why_bytes, "wrong cell: this server is of %s", ours);
+    (void)snprintf(why, why_bytes, "wrong cell: this server belongs to cell %s", ours);
     return false;
 }
 
@@ -151,18 +151,21 @@ uint32_t greeting_judge_caller(const struct rpc *rpc, const grpc_metadata_array 
         !is_cell(theirs) ||
         !metadata_text(metadata, "coord-incarnation", incarnation, sizeof incarnation) ||
         !hex_decode(incarnation, number, sizeof number)) {
-        (void)snprintf(why, why_bytes, "not a member of any cell: greeting incomplete");
+        (void)snprintf(why, why_bytes,
+                       "the caller did not identify itself as a member: greeting incomplete");
         return 0;
     }
     if (strcmp(theirs, ours) != 0) {
-        (void)snprintf(why, why_bytes, "wrong cell: member %" PRIu32 " of %s called %s", id, theirs,
+        (void)snprintf(why, why_bytes,
+                       "wrong cell: member %" PRIu32 " of cell %s connected to cell %s", id, theirs,
                        ours);
         return 0;
     }
     if (target != rpc->self) {
         (void)snprintf(why, why_bytes,
-                       "wrong member: member %" PRIu32 " called %" PRIu32 ", this is %" PRIu32, id,
-                       target, rpc->self);
+                       "wrong member: member %" PRIu32 " dialled member %" PRIu32
+                       " but reached member %" PRIu32,
+                       id, target, rpc->self);
         return 0;
     }
     return id;

@@ -155,9 +155,9 @@ static bool read_request(struct health_call *h)
 static void health_take(struct health_call *h)
 {
     if (h->incoming == NULL)
-        health_refuse(h, GRPC_STATUS_INVALID_ARGUMENT, "no request came");
+        health_refuse(h, GRPC_STATUS_INVALID_ARGUMENT, "the call contained no request");
     else if (!read_request(h))
-        health_refuse(h, GRPC_STATUS_INVALID_ARGUMENT, "the request is none");
+        health_refuse(h, GRPC_STATUS_INVALID_ARGUMENT, "the request is malformed");
     else if (!h->known && !h->watch)
         health_refuse(h, GRPC_STATUS_NOT_FOUND, "unknown service");
     else

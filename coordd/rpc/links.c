@@ -92,7 +92,8 @@ static struct peer *find_caller(struct rpc *rpc, const grpc_metadata_array *meta
     if (p == NULL)
         (void)snprintf(why, why_bytes, "unknown member: %" PRIu32, id);
     else if (p->dial)
-        (void)snprintf(why, why_bytes, "member %" PRIu32 " must wait to be called by %" PRIu32, id,
+        (void)snprintf(why, why_bytes,
+                       "member %" PRIu32 " must wait to be dialled by member %" PRIu32, id,
                        rpc->self);
     return p != NULL && !p->dial ? p : NULL;
 }
@@ -106,7 +107,7 @@ static void link_on_accepted_end(struct rpc_tag *tag, bool ok)
     l->ended = true;
     if (p->link == l) {
         p->link = NULL;
-        rpc_tell(l->rpc, RPC_NOTE_LINK_BROKEN, p->id, "the peer's call ended");
+        rpc_tell(l->rpc, RPC_NOTE_LINK_BROKEN, p->id, "the connection from the peer was closed");
         peer_tell(p, REPLICA_LINK_DOWN);
     }
     link_free_if_done(l);

@@ -158,7 +158,7 @@ enum rpc_result listeners_open(const char *text, struct listeners *ret, char *wh
     struct listeners l = {.count = 0};
     enum rpc_result result = RPC_OK;
     if (!address_parse(text, &a)) {
-        (void)snprintf(why, RPC_WHY_BYTES, "not an address: %s (wanted host:port)", text);
+        (void)snprintf(why, RPC_WHY_BYTES, "invalid address: %s (expected host:port)", text);
         return RPC_ADDRESS_INVALID;
     }
     l.port = a.port;

@@ -168,8 +168,8 @@ static void tell_shortage(struct rpc *rpc)
     if (atomic_load_explicit(&rpc->files_short, memory_order_relaxed) &&
         atomic_exchange(&rpc->files_short, false))
         rpc_tell(rpc, RPC_NOTE_FILES_SHORT, 0,
-                 "hardly any file descriptor is left: new connections are refused until there "
-                 "are some; `ulimit -n` says how many the process may have");
+                 "too few file descriptors are free: new connections are refused until some are "
+                 "closed; raise the limit with `ulimit -n` or LimitNOFILE");
 }
 
 void rpc_poll(struct rpc *rpc, int64_t deadline_ns)
@@ -239,7 +239,7 @@ static enum rpc_result begin(struct rpc *rpc, struct listeners *listeners, char 
     if (rpc->door != NULL)
         return RPC_OK;
     listeners_close(listeners);
-    (void)snprintf(why, RPC_WHY_BYTES, "the system gives no thread or no file descriptor");
+    (void)snprintf(why, RPC_WHY_BYTES, "cannot create a thread or a file descriptor");
     return RPC_ADDRESS_FAILED;
 }
 

@@ -278,7 +278,7 @@ static void stream_take(struct stream *s)
         return;
     }
     if (!rpc_message_bytes(s->rpc, s->incoming, &bytes)) {
-        stream_end(s, STREAM_STATUS_INVALID_ARGUMENT, "compressed message");
+        stream_end(s, STREAM_STATUS_INVALID_ARGUMENT, "compressed messages are not supported");
         return;
     }
     if (!s->told) {
@@ -300,7 +300,7 @@ static void stream_on_message(struct rpc_tag *tag, bool ok)
         if (s->kind != REPLICA_STREAM_EXECUTE && !s->ending && !s->ended)
             list_append(&s->rpc->streams_unread, &s->unread);
     } else if (s->kind == REPLICA_STREAM_EXECUTE) {
-        stream_end(s, STREAM_STATUS_INVALID_ARGUMENT, "no request came");
+        stream_end(s, STREAM_STATUS_INVALID_ARGUMENT, "the call contained no request");
     }
     stream_free_if_done(s);
 }

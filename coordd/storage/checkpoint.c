@@ -72,7 +72,7 @@ static enum store_result open_all(struct checkpoint *c, const char *directory,
         return r;
     rc = prepare(c);
     if (rc != SQLITE_OK)
-        return database_judge(d, schema_error(rc), "prepare statements for");
+        return database_judge(d, schema_error(rc), "prepare statements");
     r = database_settle(d);
     return r == STORE_OK ? checkpoint_keep_connections(c) : r;
 }
@@ -190,7 +190,7 @@ enum store_result checkpoint_begin(struct checkpoint *c, bool whole)
     rc = database_run(c->database.begin);
     if (rc == SQLITE_OK && whole)
         rc = database_run(c->clear);
-    return judge_write(c, rc, "begin a checkpoint in");
+    return judge_write(c, rc, "begin a checkpoint");
 }
 
 static int put_record(struct checkpoint *c, const struct chunk_record *record)
@@ -225,7 +225,7 @@ enum store_result checkpoint_put(struct checkpoint *c, struct slice chunk)
         rc = put_record(c, &record);
     CHECK(rc != SQLITE_OK || reader_done(&reader));
     checkpoint_note_wal(c);
-    return judge_write(c, rc, "write a checkpoint to");
+    return judge_write(c, rc, "write a checkpoint");
 }
 
 enum store_result checkpoint_commit(struct checkpoint *c, uint64_t slot, struct slice about)
@@ -241,7 +241,7 @@ enum store_result checkpoint_commit(struct checkpoint *c, uint64_t slot, struct 
     rc = about_put(c->database.db, &c->identity, slot, about);
     if (rc == SQLITE_OK)
         rc = checkpoint_make_room(c, &before);
-    r = database_finish(&c->database, rc, "commit a checkpoint to");
+    r = database_finish(&c->database, rc, "commit a checkpoint");
     if (r == STORE_FULL && before >= 0 && checkpoint_cut_back(c, before) != STORE_OK)
         return lost(c, STORE_FAILED);
     if (r != STORE_OK)

@@ -45,7 +45,7 @@ static enum store_result keep(const struct names *n, char *why, size_t why_bytes
     enum store_result r = directory_remove(n->aside_wal, why, why_bytes);
 
     if (r == STORE_OK && link(n->wal, n->aside_wal) != 0 && errno != ENOENT)
-        r = store_say_errno(why, why_bytes, "keep the -wal as", n->aside_wal);
+        r = store_say_errno(why, why_bytes, "keep the WAL as", n->aside_wal);
     return r == STORE_OK ? directory_rename(n->database, n->aside, why, why_bytes) : r;
 }
 
@@ -73,7 +73,7 @@ enum store_result aside_await(const char *directory, char *why, size_t why_bytes
         return r;
     fd = open(n.awaited, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0)
-        return store_say_errno(why, why_bytes, "make", n.awaited);
+        return store_say_errno(why, why_bytes, "create", n.awaited);
     close(fd);
     return directory_sync(directory, why, why_bytes);
 }

@@ -36,7 +36,7 @@ enum store_result record_take(struct checkpoint *c, sqlite3_stmt *row, struct sl
     char hex[2 * 24 + 1];
 
     if ((key == NULL && k.length != 0) || (value == NULL && v.length != 0)) {
-        (void)database_judge(d, SQLITE_NOMEM, "read a record of");
+        (void)database_judge(d, SQLITE_NOMEM, "read a record");
         return STORE_FAILED;
     }
     if (sqlite3_column_int64(row, 2) == record_checksum(k, v)) {
@@ -85,7 +85,7 @@ enum store_result checkpoint_load(struct checkpoint *c, checkpoint_take_record *
         return STORE_FAILED;
     rc = sqlite3_prepare_v2(c->database.db, RECORDS_IN_ORDER, -1, &row, NULL);
     if (rc != SQLITE_OK)
-        return database_judge(&c->database, rc, "read the records of");
+        return database_judge(&c->database, rc, "read the records");
     while (r == STORE_OK && more && (rc = sqlite3_step(row)) == SQLITE_ROW) {
         struct slice key, value;
 
@@ -97,7 +97,7 @@ enum store_result checkpoint_load(struct checkpoint *c, checkpoint_take_record *
     sqlite3_finalize(row);
     buffer_release(&last_key);
     if (r == STORE_OK && rc != SQLITE_ROW && rc != SQLITE_DONE)
-        r = database_judge(&c->database, rc, "read the records of");
+        r = database_judge(&c->database, rc, "read the records");
     return r;
 }
 
@@ -142,7 +142,7 @@ enum store_result checkpoint_keep_connections(struct checkpoint *c)
 
     for (uint32_t i = 0; rc == SQLITE_OK && i < CHECKPOINT_READERS_MAX; i++)
         rc = connect(c, &c->idle[i]);
-    return database_judge(&c->database, rc, "open a connection for readers of");
+    return database_judge(&c->database, rc, "open a read connection");
 }
 
 void checkpoint_drop_connections(struct checkpoint *c)
@@ -209,7 +209,7 @@ enum store_result checkpoint_reader_open(struct checkpoint *c, struct checkpoint
     if (rc == SQLITE_OK && r == STORE_OK)
         rc = sqlite3_prepare_v2(reader->db, RECORDS_IN_ORDER, -1, &reader->rows, NULL);
     if (rc != SQLITE_OK)
-        r = database_judge(&c->database, rc, "open a reader of");
+        r = database_judge(&c->database, rc, "open a snapshot for reading");
     if (r != STORE_OK) {
         checkpoint_reader_close(reader);
         return r;
@@ -259,7 +259,7 @@ enum store_result checkpoint_reader_next(struct checkpoint_reader *r, uint64_t b
         r->begun = true;
     }
     if (rc != SQLITE_ROW && rc != SQLITE_DONE)
-        return database_judge(&r->checkpoint->database, rc, "read the records of");
+        return database_judge(&r->checkpoint->database, rc, "read the records");
     if (rc == SQLITE_DONE)
         disconnect(r);
     *ret_last = r->db == NULL;

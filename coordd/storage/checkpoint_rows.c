@@ -99,13 +99,13 @@ static enum store_result about_take(struct checkpoint *c, sqlite3_stmt *row, uin
 
     if (sqlite3_column_bytes(row, 0) != sizeof of.cell || cell == NULL ||
         (data == NULL && bytes.length != 0))
-        return say_about(c, STORE_CORRUPT, "what it says of itself is damaged");
+        return say_about(c, STORE_CORRUPT, "the checkpoint metadata is damaged");
     memcpy(of.cell, cell, sizeof of.cell);
     if (sqlite3_column_int64(row, 5) != about_checksum(&of, slot, bytes))
-        return say_about(c, STORE_CORRUPT, "the checksum of what it says of itself is wrong");
+        return say_about(c, STORE_CORRUPT, "the checksum of the checkpoint metadata is wrong");
     if (memcmp(of.cell, c->identity.cell, sizeof of.cell) != 0 || of.self != c->identity.self ||
         of.incarnation != c->identity.incarnation)
-        return say_about(c, STORE_MISMATCH, "it belongs to another member's directory");
+        return say_about(c, STORE_MISMATCH, "the checkpoint belongs to another member's directory");
     *ret_slot = slot;
     buffer_clear(about);
     buffer_put(about, bytes.data, bytes.length);
@@ -121,7 +121,7 @@ static enum store_result later_take(struct checkpoint *c, sqlite3_stmt *row, uin
     uint64_t of = (uint64_t)sqlite3_column_int64(row, 0);
 
     if ((uint64_t)sqlite3_column_int64(row, 2) != hash_bytes(of, later))
-        return say_about(c, STORE_CORRUPT, "the checksum of what it says of itself is wrong");
+        return say_about(c, STORE_CORRUPT, "the checksum of the checkpoint metadata is wrong");
     if (of == slot)
         buffer_put(about, later.data, later.length);
     return STORE_OK;
@@ -137,7 +137,7 @@ static enum store_result later_load(struct checkpoint *c, sqlite3 *db, uint64_t 
         database_ask_number(db, "SELECT count(*) FROM sqlite_schema WHERE name = 'later'", &there);
 
     if (rc != SQLITE_OK || there == 0)
-        return database_judge(&c->database, rc, "read the tables of");
+        return database_judge(&c->database, rc, "read the schema");
     rc = sqlite3_prepare_v2(db, "SELECT slot, about, checksum FROM later WHERE one = 1", -1, &row,
                             NULL);
     if (rc == SQLITE_OK) {
@@ -148,7 +148,7 @@ static enum store_result later_load(struct checkpoint *c, sqlite3 *db, uint64_t 
     }
     if (rc == SQLITE_ROW || rc == SQLITE_DONE)
         return r;
-    return database_judge(&c->database, schema_error(rc), "read what it says of itself, of");
+    return database_judge(&c->database, schema_error(rc), "read the checkpoint metadata");
 }
 
 static enum store_result first_load(struct checkpoint *c, sqlite3 *db, uint64_t *ret_slot,
@@ -162,14 +162,14 @@ static enum store_result first_load(struct checkpoint *c, sqlite3 *db, uint64_t 
                                 -1, &row, NULL);
 
     if (rc != SQLITE_OK)
-        return database_judge(&c->database, schema_error(rc), "read what it says of itself, of");
+        return database_judge(&c->database, schema_error(rc), "read the checkpoint metadata");
     rc = sqlite3_step(row);
     if (rc == SQLITE_ROW)
         r = about_take(c, row, ret_slot, about);
     else if (rc == SQLITE_DONE)
-        r = say_about(c, STORE_CORRUPT, "what it says of itself is missing");
+        r = say_about(c, STORE_CORRUPT, "the checkpoint metadata is missing");
     else
-        r = database_judge(&c->database, rc, "read what it says of itself, of");
+        r = database_judge(&c->database, rc, "read the checkpoint metadata");
     sqlite3_finalize(row);
     return r;
 }

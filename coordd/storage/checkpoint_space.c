@@ -57,7 +57,7 @@ enum store_result checkpoint_cut_back(struct checkpoint *c, sqlite3_int64 before
 
     if (rc == SQLITE_OK)
         rc = file->pMethods->xTruncate(file, before);
-    return database_judge(&c->database, rc, "cut back");
+    return database_judge(&c->database, rc, "truncate the database");
 }
 
 void checkpoint_note_wal(struct checkpoint *c)
@@ -92,7 +92,7 @@ static enum store_result shrink(struct checkpoint *c)
             rc = database_run(c->database.begin);
         if (rc == SQLITE_OK)
             rc = database_execute(c->database.db, "PRAGMA incremental_vacuum(512)");
-        r = database_finish(&c->database, rc, "give free pages back of");
+        r = database_finish(&c->database, rc, "release free pages");
         if (r == STORE_OK)
             r = database_move_wal(&c->database);
     }

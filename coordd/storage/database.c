@@ -208,7 +208,7 @@ enum store_result database_open(struct database *d, const struct database_kind *
     if (r != STORE_OK)
         return r;
     if (!directory_has(path)) {
-        store_say(d->why, sizeof d->why, "%s is not there", path);
+        store_say(d->why, sizeof d->why, "%s does not exist", path);
         return STORE_NOT_INITIALISED;
     }
     r = database_prepare_files(d, path, vfs, wal_bytes);

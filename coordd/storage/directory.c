@@ -101,7 +101,7 @@ static enum store_result make_one(char *path, char *why, size_t why_bytes)
     if (mkdir(path, 0700) != 0) {
         if (errno == EEXIST)
             return STORE_OK;
-        return store_say_errno(why, why_bytes, "make the directory", path);
+        return store_say_errno(why, why_bytes, "create the directory", path);
     }
     if (slash == NULL)
         return directory_sync(".", why, why_bytes);
@@ -150,7 +150,7 @@ enum store_result directory_lock(const char *directory, int *ret, char *why, siz
             return STORE_FAILED;
         }
         holder[got > 0 ? strspn(holder, "0123456789") : 0] = '\0';
-        store_say(why, why_bytes, "another process (pid %s) has the directory %s",
+        store_say(why, why_bytes, "another process (pid %s) has locked the directory %s",
                   holder[0] == '\0' ? "unknown" : holder, directory);
         return STORE_LOCKED;
     }

@@ -131,7 +131,7 @@ enum store_result log_note(struct store *s)
         rc = raise_number(s, STORE_NUMBER_THROUGH, s->last_slot, &pending.through);
     if (rc == SQLITE_OK && s->trimmed < s->floor)
         rc = trim(s, &pending.trimmed);
-    return finish(s, rc, &pending, "note the log's length and trim it");
+    return finish(s, rc, &pending, "record the log's length and trim it");
 }
 
 static enum store_result upkeep(struct store *s)
@@ -260,7 +260,7 @@ enum store_result store_mark_used(struct store *s)
         pending = begin(s, &rc);
         if (rc == SQLITE_OK)
             rc = raise_number(s, STORE_NUMBER_USED, 1, &pending.used);
-        r = finish(s, rc, &pending, "note that it is in use");
+        r = finish(s, rc, &pending, "mark the directory as in use");
     } while (r == STORE_FULL && reserve_give(s->reserve, RESERVE_LOG));
     return r;
 }
@@ -306,7 +306,7 @@ static enum store_result take_row(struct store *s, uint64_t expected, struct log
     if (entry.slot != expected)
         return bad_slot(s, expected, "is missing");
     if (value.data == NULL && value.length != 0) {
-        (void)database_judge(&s->database, SQLITE_NOMEM, "read a value of");
+        (void)database_judge(&s->database, SQLITE_NOMEM, "read a value");
         return STORE_FAILED;
     }
     if (sqlite3_column_int64(s->read, 4) != entry_checksum(&entry, value))

@@ -48,7 +48,9 @@ static enum store_result check_header(struct database *d, sqlite3_file *file, co
         return STORE_FAILED;
     }
     if (rc != SQLITE_OK || memcmp(header, "SQLite format 3", 16) != 0) {
-        store_say(d->why, sizeof d->why, "%s is not an SQLite database: not ours, or destroyed",
+        store_say(d->why, sizeof d->why,
+                  "%s is not an SQLite database: it belongs to another program, or its header is "
+                  "destroyed",
                   path);
         return STORE_FOREIGN;
     }
@@ -59,7 +61,7 @@ static enum store_result check_header(struct database *d, sqlite3_file *file, co
         return STORE_FOREIGN;
     }
     if (big(header + HEADER_VERSION) != d->kind->version) {
-        store_say(d->why, sizeof d->why, "%s has format %u; this program knows format %u only",
+        store_say(d->why, sizeof d->why, "%s has format %u; this version supports only format %u",
                   path, big(header + HEADER_VERSION), d->kind->version);
         return STORE_FOREIGN;
     }
@@ -150,14 +152,14 @@ static enum store_result prepare_wal(struct database *d, const char *path, const
     int rc = raw_open(vfs, path, true, &wal);
 
     if (rc != SQLITE_OK)
-        return database_judge(d, rc, "open the -wal of");
+        return database_judge(d, rc, "open the WAL");
     rc = wal_scan(&wal, database, &report);
     if (rc == SQLITE_OK && report.verdict != WAL_CORRUPT)
         rc = renew(&wal, &report, wal_bytes);
     raw_close(&wal);
     d->wal_frames = report.committed;
     if (rc != SQLITE_OK)
-        return database_judge(d, rc, "prepare the -wal of");
+        return database_judge(d, rc, "prepare the WAL");
     if (report.verdict != WAL_CORRUPT)
         return STORE_OK;
     if (report.bad == 0)

@@ -164,16 +164,16 @@ static enum store_result find_reach(struct store *s, uint64_t *ret)
     if (rc == SQLITE_OK)
         raise(ret, found);
     else if (!is_damage(rc))
-        return database_judge(&s->database, rc, "look for the log's end");
+        return database_judge(&s->database, rc, "find the log's end");
     else if (s->database.wal_frames == 0) {
         store_say(s->database.why, sizeof s->database.why,
-                  "%s: the log's end cannot be read, and nothing else tells where it was",
+                  "%s: the log's end cannot be read, and its position is recorded nowhere else",
                   s->database.kind->file);
         return STORE_CORRUPT;
     }
     rc = ask_wal(s, &found);
     if (rc != SQLITE_OK)
-        return database_judge(&s->database, rc, "look for the log's end in the -wal");
+        return database_judge(&s->database, rc, "find the log's end in the WAL");
     raise(ret, found);
     return STORE_OK;
 }
@@ -218,7 +218,7 @@ static enum store_result take_stock(struct store *s, const char *directory,
     }
     rc = log_prepare(s);
     if (rc != SQLITE_OK)
-        return database_judge(d, schema_error(rc), "prepare statements for");
+        return database_judge(d, schema_error(rc), "prepare statements");
     r = find_reach(s, &reach);
     if (r == STORE_OK)
         r = database_move_wal(d);

@@ -152,7 +152,7 @@ int schema_create_anew(sqlite3 *db, const void *store)
 
 /* ---- reading ---- */
 
-/* A statement of ours that SQLite does not understand: the text of a table is damaged. */
+/* A statement of ours that SQLite does not understand: the schema is damaged. */
 int schema_error(int rc)
 {
     return rc == SQLITE_ERROR ? SQLITE_CORRUPT : rc;
@@ -313,9 +313,9 @@ enum store_result schema_load_numbers(struct store *s)
     if (rc == SQLITE_OK)
         rc = quick_check(&s->database, "PRAGMA quick_check(number)", &sound);
     if (rc != SQLITE_OK)
-        return database_judge(&s->database, schema_error(rc), "read the numbers");
+        return database_judge(&s->database, schema_error(rc), "read the metadata");
     if (!sound)
-        return damaged(s, "a number (promise, lease, use, length or floor of the log)");
+        return damaged(s, "the metadata (promise, lease, in-use flag or log bounds)");
     return STORE_OK;
 }
 
@@ -352,13 +352,13 @@ enum store_result schema_check_pages(struct store *s)
     int rc = check_tables(s, &sound);
 
     if (rc == SQLITE_OK && !sound) {
-        store_say(d->why, sizeof d->why, "%s: the text of a table is damaged", d->kind->file);
+        store_say(d->why, sizeof d->why, "%s: the schema is damaged", d->kind->file);
         return STORE_CORRUPT;
     }
     if (rc == SQLITE_OK)
         rc = quick_check(d, "PRAGMA quick_check(1)", &sound);
     if (rc != SQLITE_OK)
-        return database_judge(d, schema_error(rc), "check the pages of");
+        return database_judge(d, schema_error(rc), "check the pages");
     return sound ? STORE_OK : STORE_CORRUPT;
 }
 
@@ -370,7 +370,7 @@ enum store_result schema_load_range(struct store *s)
         return database_judge(&s->database, schema_error(rc), "read the log's end");
     if (s->last_slot < s->through) {
         store_say(s->database.why, sizeof s->database.why,
-                  "%s: slot %llu is missing, the log once reached to slot %llu",
+                  "%s: slot %llu is missing, although the log extended to slot %llu",
                   s->database.kind->file, (unsigned long long)s->last_slot + 1,
                   (unsigned long long)s->through);
         return STORE_CORRUPT;

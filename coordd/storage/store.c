@@ -22,13 +22,13 @@ const char *store_result_text(enum store_result r)
     case STORE_CORRUPT:
         return "the data is damaged";
     case STORE_FOREIGN:
-        return "the database is not one of ours";
+        return "the database has an unknown format";
     case STORE_NOT_INITIALISED:
         return "the directory is not initialised";
     case STORE_EXISTS:
         return "the directory is initialised already";
     case STORE_LOCKED:
-        return "another process has the directory";
+        return "the directory is locked by another process";
     case STORE_MISMATCH:
         return "the directory belongs to another cell or member";
     case STORE_DENIED:
@@ -74,7 +74,8 @@ static enum store_result initialise(const char *directory, const struct store_id
     }
     r = directory_path(directory, STORE_LOG_REPAIRED, path, why, why_bytes);
     if (r == STORE_OK && directory_has(path)) {
-        store_say(why, why_bytes, "%s exists: it belongs to a member that was here before", path);
+        store_say(why, why_bytes, "%s exists: the directory holds the data of an earlier member",
+                  path);
         return STORE_EXISTS;
     }
     if (r != STORE_OK)
@@ -119,10 +120,11 @@ static enum store_result lock(struct store *s, const char *directory)
     if (r != STORE_OK)
         return r;
     if (!directory_has(path)) {
-        store_say(d->why, sizeof d->why,
-                  "%s is not there: a new member needs `coordd init` first; one that has served "
-                  "has lost its disk, or another is mounted, and must not be initialised again",
-                  path);
+        store_say(
+            d->why, sizeof d->why,
+            "%s does not exist. For a new member, run `coordd init` first. If this member has "
+            "served before, check that its disk is mounted, and do not initialise it again",
+            path);
         return STORE_NOT_INITIALISED;
     }
     return directory_lock(directory, &s->lock, d->why, sizeof d->why);
@@ -159,7 +161,7 @@ static enum store_result open_all(struct store *s, const char *directory,
                   STORE_CHECKPOINT_STEP * (s->identity.self % STORE_CHECKPOINT_STEPS);
     rc = log_prepare(s);
     if (rc != SQLITE_OK)
-        return database_judge(&s->database, schema_error(rc), "prepare statements for");
+        return database_judge(&s->database, schema_error(rc), "prepare statements");
     r = log_check_end(s);
     if (r == STORE_OK)
         s->reserve = reserve_open(directory, options->reserve_bytes);

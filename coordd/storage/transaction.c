@@ -115,7 +115,7 @@ enum store_result database_move_wal(struct database *d)
     if (rc == SQLITE_OK && frames > 0)
         rc = wal_salts(wal, d->moved_salts);
     if (rc != SQLITE_OK)
-        return database_judge(d, rc, "move the -wal into it");
+        return database_judge(d, rc, "checkpoint the WAL");
     d->moved = frames > 0 && moved == frames;
     d->wal_frames = (uint32_t)frames;
     return STORE_OK;
@@ -129,7 +129,7 @@ enum store_result database_drop_wal(struct database *d)
     if ((rc & 0xff) == SQLITE_BUSY)
         return STORE_OK; /* a reader: another time */
     if (rc != SQLITE_OK)
-        return database_judge(d, rc, "empty the -wal of");
+        return database_judge(d, rc, "truncate the WAL");
     memset(d->moved_salts, 0, sizeof d->moved_salts);
     d->moved = true;
     d->wal_frames = 0;

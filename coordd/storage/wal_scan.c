@@ -164,9 +164,9 @@ static int judge_rest(struct scan *s, uint32_t bad, const uint32_t before[2],
     if (rc != SQLITE_OK)
         return rc;
     if (lost_salts(s, bad, before))
-        return corrupt(ret, bad, "its salts do not belong to its checksum");
+        return corrupt(ret, bad, "its salts do not match its checksum");
     if (hides_commit(s, bad, before))
-        return corrupt(ret, bad, "its commit mark is gone");
+        return corrupt(ret, bad, "its commit mark is missing");
     committed = says_commit(s, bad);
     for (uint32_t number = bad;;) {
         if (of_generation(s))
@@ -181,7 +181,7 @@ static int judge_rest(struct scan *s, uint32_t bad, const uint32_t before[2],
         if (!of_generation(s))
             continue;
         if (committed)
-            return corrupt(ret, bad, "a later commit stands behind it");
+            return corrupt(ret, bad, "a later commit follows it");
         committed = says_commit(s, number) || (s->frame.commit_size != 0 && follows(s, previous));
     }
     if (ret->last > ret->committed)
@@ -296,7 +296,8 @@ static int judge_without_header(struct scan *s, const uint8_t header[WAL_HEADER_
     if (rc != SQLITE_OK || (last == 0 && all_zero(header)))
         return rc;
     if (!all_there)
-        return corrupt(ret, 0, "its header is damaged, and it holds what the database lacks");
+        return corrupt(
+            ret, 0, "its header is damaged, and it contains commits that are not in the database");
     /* SQLite takes the salts even of a header that it rejects. If they are those
      * of the frames that lie there, the next generation would have them too. */
     ret->verdict = WAL_TORN;
@@ -328,7 +329,7 @@ int wal_scan(const struct raw_file *wal, const struct raw_file *database, struct
     if ((big(header) & ~1u) != WAL_MAGIC || !same(sum, stored))
         rc = judge_without_header(s, header, database, ret);
     else if (big(header + 4) != WAL_FORMAT || big(header + 8) != STORE_PAGE_BYTES)
-        rc = corrupt(ret, 0, "its header is not one that this program has written");
+        rc = corrupt(ret, 0, "its header was not written by coordd");
     else
         rc = judge_frames(s, stored, ret);
     free(s);

@@ -64,7 +64,7 @@ class FailingSync(unittest.TestCase):
         written = self.fail_one_sync(server, part, leads)
         last = server.said().splitlines()[-1]
         self.assertIn(" error storage ", last)
-        self.assertIn("the process ends, for what is durable is not known", last)
+        self.assertIn("recent writes may not be durable", last)
         server.start(*self.own.options)
         cell.until(lambda: self.is_level(server), END_S, "it is back and level")
         self.assertEqual(written - set(self.own.ok("ls", "/w").split()), set(), "missing")

@@ -170,7 +170,7 @@ static void test_config__the_command_line_outweighs_the_file(void)
 static void test_config__serve_names_what_is_wrong(void)
 {
     CU_ASSERT_EQUAL(take_serve("--dir d --listen nowhere"), ERR_INVALID);
-    CU_ASSERT_PTR_NOT_NULL(strstr(why, "listen: wanted host:port, not 'nowhere'"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(why, "listen: expected host:port, not 'nowhere'"));
     CU_ASSERT_EQUAL(take_serve("--dir d --cell 0"), ERR_INVALID);
     CU_ASSERT_PTR_NOT_NULL(strstr(why, "--cell"));
     CU_ASSERT_EQUAL(take_serve("--dir d --lease-ms 0"), ERR_INVALID);

@@ -79,18 +79,18 @@ static void test_settings__wrong_options_are_named(void)
     expect_words_refused("count 7", "count");
     expect_words_refused("--", "--");
     expect_words_refused("--count", "--count: a value is missing");
-    expect_words_refused("--count x", "--count: wanted a number from 5 to 500, not 'x'");
-    expect_words_refused("--count 4", "--count: wanted a number");
-    expect_words_refused("--count 501", "--count: wanted a number");
-    expect_words_refused("--count -6", "--count: wanted a number");
-    expect_words_refused("--count 6x", "--count: wanted a number");
+    expect_words_refused("--count x", "--count: expected a number from 5 to 500, not 'x'");
+    expect_words_refused("--count 4", "--count: expected a number");
+    expect_words_refused("--count 501", "--count: expected a number");
+    expect_words_refused("--count -6", "--count: expected a number");
+    expect_words_refused("--count 6x", "--count: expected a number");
     expect_words_refused("--count=", "--count: a value is missing");
     expect_words_refused("--listen-on=", "--listen-on: a value is missing");
     expect_words_refused("--listen-on --count 7", "--listen-on: a value is missing");
     expect_words_refused("--count --listen-on", "--count: a value is missing");
     expect_words_refused("--count 7 --count=8", "--count is given twice");
     expect_words_refused("--listen_on a --listen-on b", "--listen-on is given twice");
-    expect_words_refused("--count 99999999999999999999999", "--count: wanted a number");
+    expect_words_refused("--count 99999999999999999999999", "--count: expected a number");
 }
 
 static void test_settings__a_file_holds_keys_comments_and_blanks(void)
@@ -112,9 +112,9 @@ static void expect_file_refused(const char *content, const char *says)
 static void test_settings__wrong_lines_are_named_with_their_number(void)
 {
     expect_file_refused("count = 9\ncolour = blue\n", ":2: unknown key 'colour'");
-    expect_file_refused("\n\ncount\n", ":3: wanted key = value");
-    expect_file_refused("count = 3\n", ":1: count: wanted a number from 5 to 500, not '3'");
-    expect_file_refused("config = x\n", ":1: not a key for a file: 'config'");
+    expect_file_refused("\n\ncount\n", ":3: expected key = value");
+    expect_file_refused("count = 3\n", ":1: count: expected a number from 5 to 500, not '3'");
+    expect_file_refused("config = x\n", ":1: only allowed on the command line: 'config'");
     expect_file_refused(" = x\n", ":1: unknown key ''");
     expect_file_refused("count = 7\n\ncount = 7\n", ":3: count is given twice");
     expect_file_refused("listen_on =\n", ":1: listen_on: a value is missing");

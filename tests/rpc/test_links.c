@@ -273,10 +273,11 @@ static void test_links__strangers_are_refused_with_a_reason(void)
 {
     static const struct greeting_case cases[] = {
         {"07070707070707070707070707070708", "3", "00000000000003eb", "2", "wrong cell"},
-        {CELL_TEXT, "3", "00000000000003eb", "1", "wrong member: member 3 called 1, this is 2"},
+        {CELL_TEXT, "3", "00000000000003eb", "1",
+         "wrong member: member 3 dialled member 1 but reached member 2"},
         {CELL_TEXT, "4", "00000000000003eb", "2", "unknown member: 4"},
         {CELL_TEXT, "2", "00000000000003eb", "2", "unknown member: 2"}, /* ourselves */
-        {CELL_TEXT, "1", "00000000000003eb", "2", "member 1 must wait to be called by 2"},
+        {CELL_TEXT, "1", "00000000000003eb", "2", "member 1 must wait to be dialled by member 2"},
         {CELL_TEXT, "0", "00000000000003eb", "2", "greeting incomplete"},
         {CELL_TEXT, "-3", "00000000000003eb", "2", "greeting incomplete"},
         {CELL_TEXT, "99999999999", "00000000000003eb", "2", "greeting incomplete"},

@@ -294,7 +294,7 @@ static void test_store__a_changed_promise_is_found(void)
     store_close(s);
     fixture_execute(&f, "log.db", "UPDATE number SET value = 65537 WHERE value = 131073");
     CU_ASSERT_EQUAL(open_result(&f), STORE_CORRUPT);
-    CU_ASSERT_PTR_NOT_NULL(strstr(f.why, "number"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(f.why, "metadata"));
     fixture_remove(&f);
 }
 

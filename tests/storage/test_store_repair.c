@@ -272,7 +272,7 @@ static void test_store_repair__a_lost_promise_or_identity_is_not_repaired(void)
         fixture_execute(&f, "log.db", changes[i]);
         CU_ASSERT_EQUAL(start(&f), STORE_CORRUPT);
         CU_ASSERT_EQUAL(repair(&f), STORE_CORRUPT);
-        CU_ASSERT_TRUE(strstr(f.why, "identity") != NULL || strstr(f.why, "number") != NULL);
+        CU_ASSERT_TRUE(strstr(f.why, "identity") != NULL || strstr(f.why, "metadata") != NULL);
         CU_ASSERT_EQUAL(fixture_size(&f, STORE_LOG_DAMAGED), 0);
         fixture_remove(&f);
     }
