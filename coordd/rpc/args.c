@@ -15,7 +15,6 @@ enum {
     PING_INTERVAL_MS_MIN = 100, /* clients may ask as often as this */
     /* Connecting takes two round trips: TCP, then the settings of HTTP/2. */
     CONNECT_TIMEOUT_MS = 2 * PEER_KEEPALIVE_TIMEOUT_MS,
-    METADATA_BYTES_MAX = 16 * 1024,
     /* Streams of one connection: the sessions of one process share one. */
     CONNECTION_STREAMS_MAX = 32768,
     IDENTITY_ONLY = 1, /* bit set of compression algorithms: none */
@@ -30,18 +29,18 @@ static grpc_arg integer(const char *key, int value)
     return arg;
 }
 
-#define COMMON                                                                                    \
-    {"grpc.max_receive_message_length", RPC_PEER_MESSAGE_BYTES_MAX},                              \
-        {"grpc.max_send_message_length",                                                          \
-         RPC_PEER_MESSAGE_BYTES_MAX}, /* Each costs more than it brings for small messages. */    \
-        {"grpc.enable_channelz", 0}, {"grpc.http2.bdp_probe", 0},                                 \
-        {"grpc.per_message_compression", 0},                                                      \
-        {"grpc.compression_enabled_algorithms_bitset", IDENTITY_ONLY},                            \
-        {"grpc.max_metadata_size", METADATA_BYTES_MAX}, /* Without this a stopped peer on an idle \
-                                                           stream is never noticed. */            \
-        {"grpc.http2.max_pings_without_data", 0},                                                 \
-    {                                                                                             \
-        "grpc.keepalive_permit_without_calls", 1                                                  \
+#define COMMON                                                                                   \
+    {"grpc.max_receive_message_length", RPC_PEER_MESSAGE_BYTES_MAX},                             \
+        {"grpc.max_send_message_length",                                                         \
+         RPC_PEER_MESSAGE_BYTES_MAX}, /* Each costs more than it brings for small messages. */   \
+        {"grpc.enable_channelz", 0}, {"grpc.http2.bdp_probe", 0},                                \
+        {"grpc.per_message_compression", 0},                                                     \
+        {"grpc.compression_enabled_algorithms_bitset", IDENTITY_ONLY},                           \
+        {"grpc.max_metadata_size", RPC_METADATA_BYTES_MAX}, /* Without this a stopped peer on an \
+                                                           idle stream is never noticed. */                                                                     \
+        {"grpc.http2.max_pings_without_data", 0},                                                \
+    {                                                                                            \
+        "grpc.keepalive_permit_without_calls", 1                                                 \
     }
 
 struct setting {

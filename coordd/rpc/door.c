@@ -12,6 +12,7 @@
 #include "coordd/rpc/door.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <pthread.h>
 #include <stdlib.h>
@@ -34,6 +35,11 @@ enum {
     AT_ONCE_MAX = 64,   /* taken in before others are looked at */
     ORIGINS_MAX = 1024, /* addresses share a counter if they are as many */
     KEPT_ONE_IN = 4,
+    /* The SETTINGS frame that follows the preface: RFC 9113, sections 4.1 and 6.5. */
+    FRAME_HEADER_BYTES = 9,
+    SETTING_BYTES = 6,
+    SETTINGS_SEEN_MAX = 16,
+    SETTINGS_MAX_HEADER_LIST_SIZE = 6,
     /* What an event of epoll is about: a place in `callers`, or one of these. */
     TOKEN_STOP = DOOR_SILENT_MAX,
     TOKEN_LISTENERS, /* and behind it, one each */
@@ -75,10 +81,39 @@ static enum speech speech_of(int fd)
     return (size_t)length == sizeof said ? SPEECH_HTTP2 : SPEECH_NONE;
 }
 
+/* Which connections may use a descriptor. */
+enum zone { ZONE_ALL, ZONE_MEMBERS, ZONE_NONE };
+
+/* The kernel returns the lowest free number, so the number shows how many are in use. */
+static enum zone zone_of(int fd)
+{
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY)
+        return ZONE_ALL;
+    rlim_t kept = limit.rlim_cur / KEPT_ONE_IN;
+    if (kept > DOOR_KEPT_FILES)
+        kept = DOOR_KEPT_FILES;
+    if ((rlim_t)fd < limit.rlim_cur - kept)
+        return ZONE_ALL;
+    return (rlim_t)fd < limit.rlim_cur - kept / 2 ? ZONE_MEMBERS : ZONE_NONE;
+}
+
+/* gRPC sends no headers before the server has answered, so a member is recognised by a value in
+ * its SETTINGS frame. This only grants a descriptor; the greeting is checked as usual. */
+static bool looks_like_member(int fd)
+{
+    static const uint8_t mark[SETTING_BYTES] = {
+        0, SETTINGS_MAX_HEADER_LIST_SIZE, 0,
+        0, RPC_METADATA_BYTES_MAX >> 8,   RPC_METADATA_BYTES_MAX & 0xff};
+    uint8_t said[sizeof preface + FRAME_HEADER_BYTES + SETTINGS_SEEN_MAX * sizeof mark];
+    ssize_t length = recv(fd, said, sizeof said, MSG_PEEK | MSG_DONTWAIT);
+    return length > 0 && memmem(said, (size_t)length, mark, sizeof mark) != NULL;
+}
+
 /* Of one that has said something. */
 static void settle(const struct door *d, int fd, enum speech speech)
 {
-    if (speech == SPEECH_HTTP2)
+    if (speech == SPEECH_HTTP2 && (zone_of(fd) == ZONE_ALL || looks_like_member(fd)))
         d->calls.pass(d->context, fd);
     else
         (void)close(fd);
@@ -182,16 +217,15 @@ static void tell_short(struct door *d)
     d->calls.is_short(d->context);
 }
 
-/* The system gives the lowest number that is free. */
-static bool is_kept_back(int fd)
+/* Returns the new descriptor of the connection. */
+static int displace_silent(struct door *d, int fd)
 {
-    struct rlimit limit;
-    if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY)
-        return false;
-    rlim_t kept = limit.rlim_cur / KEPT_ONE_IN;
-    if (kept > DOOR_KEPT_FILES)
-        kept = DOOR_KEPT_FILES;
-    return (rlim_t)fd >= limit.rlim_cur - kept;
+    make_room(d);
+    int other = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    if (other < 0)
+        return fd;
+    (void)close(other < fd ? fd : other);
+    return other < fd ? other : fd;
 }
 
 static bool is_shortage(int error)
@@ -214,10 +248,16 @@ static bool take_in(struct door *d, int listener)
         }
         return error != EAGAIN && !is_shortage(error); /* else it is about who called */
     }
-    if (is_kept_back(fd)) {
+    enum zone zone = zone_of(fd);
+    if (zone != ZONE_ALL)
+        tell_short(d);
+    if (zone != ZONE_ALL && !list_empty(&d->silent)) {
+        fd = displace_silent(d, fd);
+        zone = zone_of(fd);
+    }
+    if (zone == ZONE_NONE) {
         /* Another member may have room: better refused than kept waiting. */
         (void)close(fd);
-        tell_short(d);
         return true;
     }
     enum speech speech = speech_of(fd); /* mostly the first word is here already */

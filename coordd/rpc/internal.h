@@ -18,6 +18,8 @@
 enum {
     /* Calls that may arrive in one instant without waiting for our next round. */
     RPC_ACCEPTS_POSTED = 8,
+    /* An unusual number on purpose: door.c recognises members by it. */
+    RPC_METADATA_BYTES_MAX = 16 * 1024 + 67,
     RPC_LINK_NOTE_BYTES = 768,
 };
 

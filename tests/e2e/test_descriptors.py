@@ -82,6 +82,27 @@ class Descriptors(unittest.TestCase):
                    "it has the state of another")
         self.assertEqual([s.id for s in others if not s.is_running()], [], others[0].said()[-500:])
 
+    def limited_cell(self, members):
+        own = self.enterContext(cell.Cell(members=members))
+        resource.prlimit(own.servers[0].pid, resource.RLIMIT_NOFILE, (FILES, FILES))
+        return own.servers
+
+    def test_a_member_links_to_a_server_that_refuses_clients(self):
+        full, other = self.limited_cell(2)
+        other.kill()
+        cell.until(lambda: "state=down" in full.said(), 10, "the link is down")
+        self.crowd(full)
+        before = len(full.said())
+        other.start()
+        cell.until(lambda: "state=up" in full.said()[before:], 10, "the member links")
+        self.assertFalse(self.answers(full))
+
+    def test_silent_connections_do_not_keep_a_client_out(self):
+        server, = self.limited_cell(1)
+        for _ in range(FILES):
+            self.enterContext(socket.create_connection(("127.0.0.1", server.port), 30))
+        self.assertTrue(self.answers(server))
+
 
 if __name__ == "__main__":
     cell.main()
