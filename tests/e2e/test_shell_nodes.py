@@ -266,7 +266,7 @@ class ShellNodes(unittest.TestCase):
                 (["watch", "/words", "--from", "9999999"],
                  "/words: invalid argument (--from: is above the cell's current revision)"),
                 (["step-down", "--to", "9"],
-                 "step-down: invalid argument (--to: is no member)")):
+                 "step-down: invalid argument (--to: is not a member of the cell)")):
             with self.subTest(arguments):
                 self.assertEqual(self.cell.ctl(*arguments).stderr, f"coordctl: {said}\n")
 
