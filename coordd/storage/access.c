@@ -13,6 +13,7 @@
 
 #include "coordd/storage/internal.h"
 #include "coordd/storage/pending_io.h"
+#include "coordd/storage/positions_file.h"
 #include "coordd/storage/reserve.h"
 
 static enum store_result check_path(const char *path, int mode, char *why, size_t why_bytes)
@@ -35,8 +36,8 @@ static enum store_result check_path(const char *path, int mode, char *why, size_
 
 enum store_result access_check(const char *directory, char *why, size_t why_bytes)
 {
-    static const char *const needed[] = {"log.db", "log.db-wal", "state.db", "state.db-wal",
-                                         "lock"};
+    static const char *const needed[] = {"log.db",       "log.db-wal", "state.db",
+                                         "state.db-wal", "lock",       POSITIONS_FILE};
     char path[STORE_PATH_BYTES];
     uint32_t io = pending_io_begin(IO_METADATA, 0);
     enum store_result r = check_path(directory, R_OK | W_OK | X_OK, why, why_bytes);
@@ -72,7 +73,8 @@ static bool restrict_entry(DIR *directory, const char *name, mode_t type)
 
 bool access_restrict(const char *directory, char *why, size_t why_bytes)
 {
-    static const char *const own[] = {"log.db*", "state.db*", "lock", RESERVE_FILE, NULL};
+    static const char *const own[] = {"log.db*",    "state.db*",    "lock",
+                                      RESERVE_FILE, POSITIONS_FILE, NULL};
     static const char *const expected[] = {".", "..", "lost+found", "log", NULL};
     DIR *listing = opendir(directory);
     bool done = true, shared = false;

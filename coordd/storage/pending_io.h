@@ -5,8 +5,8 @@
 
 #include <stdint.h>
 
-/* A server has three threads that use the disk. Operations beyond the bound are not tracked. */
-enum { PENDING_IO_MAX = 4 };
+/* A server has four threads that use the disk. Operations beyond the bound are not tracked. */
+enum { PENDING_IO_MAX = 8 };
 
 enum io_kind { IO_READ = 1, IO_WRITE, IO_SYNC, IO_METADATA };
 

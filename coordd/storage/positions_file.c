@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "coordd/storage/internal.h"
+#include "coordd/storage/pending_io.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
 #include "libcoord/base/units.h"
@@ -80,7 +81,9 @@ int positions_file_write(const struct positions_file *f, struct slice table)
     while (b.length < CHECKED_BYTES)
         buffer_put_u8(&b, 0);
     buffer_put_u64(&b, hash_bytes(f->incarnation, buffer_slice(&b)));
+    uint32_t io = pending_io_begin(IO_WRITE, 0);
     written = pwrite(f->fd, b.data, b.length, 0);
+    pending_io_end(io);
     error = written < 0 ? errno : ENOSPC;
     buffer_release(&b);
     return written == POSITIONS_FILE_BYTES ? 0 : error;
@@ -88,7 +91,11 @@ int positions_file_write(const struct positions_file *f, struct slice table)
 
 int positions_file_sync(const struct positions_file *f)
 {
-    return fdatasync(f->fd) == 0 ? 0 : errno;
+    uint32_t io = pending_io_begin(IO_SYNC, 0);
+    int error = fdatasync(f->fd) == 0 ? 0 : errno;
+
+    pending_io_end(io);
+    return error;
 }
 
 void positions_file_close(struct positions_file *f)

@@ -76,7 +76,7 @@ class Permissions(unittest.TestCase):
     def test_a_wrong_owner_is_named_and_nothing_is_set_aside(self):
         self.serve_once()
         before = set(self.directory.iterdir())
-        for name in ("", "lock", "log.db", "log.db-wal", "state.db", "state.db-wal"):
+        for name in ("", "lock", "positions", "log.db", "log.db-wal", "state.db", "state.db-wal"):
             path = self.directory / name
             os.chown(path, OTHER_UID, -1)
             self.assertIn(f"{path} (owner uid {OTHER_UID}", self.denied("serve"))
