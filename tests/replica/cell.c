@@ -8,7 +8,7 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 
-enum { PATIENCE_MS = 5000 };
+enum { PATIENCE_MS = 5000, CHUNK_READ_BYTES = 2048 };
 
 /* ---- the world's side of a step ---- */
 
@@ -68,24 +68,19 @@ static void read_log(struct cell *c, int i, const struct effect *e)
 
 static void ask_saved(struct cell_member *m, const struct effect *e)
 {
-    struct cell_told *told = &m->told[m->told_count];
-    struct buffer chunk = BUFFER_INIT;
-
+    if (!saver_hand_over(&m->saver, e))
+        return;
     CHECK(m->told_count < CELL_TOLD_MAX);
-    *told = (struct cell_told){.bytes = BUFFER_INIT, .about = BUFFER_INIT};
-    if (saved_do(&m->saved, e, &told->event, &chunk) && told->event.kind != REPLICA_EVENT_TIME) {
-        buffer_put(&told->bytes, told->event.bytes.data, told->event.bytes.length);
-        buffer_put(&told->about, told->event.about.data, told->event.about.length);
+    m->told[m->told_count] = saver_done(&m->saver, m->chunk_bytes);
+    if (m->told[m->told_count].kind != REPLICA_EVENT_TIME)
         m->told_count++;
-    }
-    buffer_release(&chunk);
 }
 
 static void forget_told(struct cell_member *m)
 {
     for (int k = 0; k < m->told_count; k++) {
-        buffer_release(&m->told[k].bytes);
-        buffer_release(&m->told[k].about);
+        blob_unref(m->told[k].bytes);
+        blob_unref(m->told[k].about);
     }
     m->told_count = 0;
 }
@@ -95,17 +90,21 @@ static void tell(struct cell *c, int i)
     struct cell_member *m = &c->members[i];
 
     while (m->told_count > 0) {
-        struct cell_told told = m->told[0];
+        struct saver_said told = m->told[0];
+        struct replica_event e = {
+            .kind = told.kind, .slot = told.slot, .token = told.token, .last = told.last};
 
-        if (m->save_stuck && told.event.kind == REPLICA_EVENT_CHECKPOINTED)
+        if (m->save_stuck && told.kind == REPLICA_EVENT_CHECKPOINTED)
             return;
         m->told_count--;
         memmove(m->told, m->told + 1, (size_t)m->told_count * sizeof told);
-        told.event.bytes = buffer_slice(&told.bytes);
-        told.event.about = buffer_slice(&told.about);
-        cell_step(c, i, &told.event);
-        buffer_release(&told.bytes);
-        buffer_release(&told.about);
+        if (told.kind == REPLICA_EVENT_CHECKPOINT_READ) {
+            e.bytes = blob_slice(told.bytes);
+            e.about = blob_slice(told.about);
+        }
+        cell_step(c, i, &e);
+        blob_unref(told.bytes);
+        blob_unref(told.about);
     }
 }
 
@@ -176,30 +175,39 @@ enum err cell_load_saved(const struct image *image, struct replica *r)
 {
     const char *why;
 
-    if (image->slot == 0)
+    if (image == NULL)
         return ERR_OK;
-    if (replica_load_checkpoint(r, image->slot, buffer_slice(&image->about), &why) != ERR_OK)
+    if (replica_load_checkpoint(r, image->slot, blob_slice(image->about), &why) != ERR_OK)
         return ERR_INVALID;
-    for (uint32_t k = 0; k < image->count; k++)
-        CHECK(replica_load_record(r, buffer_slice(&image->records[k].key),
-                                  buffer_slice(&image->records[k].value)) == ERR_OK);
+    for (struct avl_node *at = avl_first(&image->records); at != NULL; at = avl_next(at)) {
+        const struct image_record *record = container_of(at, struct image_record, by_key);
+
+        CHECK(replica_load_record(r, record->key, record->value) == ERR_OK);
+    }
     return replica_load_checkpoint_end(r);
+}
+
+struct replica_config cell_config(const struct cell *c, int i)
+{
+    struct replica_config config = c->config;
+
+    config.self = (uint32_t)i + 1;
+    config.incarnation = (uint64_t)i + 90;
+    config.seed = (uint64_t)i + 5;
+    return config;
 }
 
 void cell_start(struct cell *c, int i)
 {
     struct cell_member *m = &c->members[i];
-    struct replica_config config = c->config;
+    struct replica_config config = cell_config(c, i);
     struct replica_event e = {.kind = REPLICA_EVENT_TIME};
     const char *why = NULL;
     uint64_t slot;
 
-    config.self = (uint32_t)i + 1;
-    config.incarnation = (uint64_t)i + 90;
-    config.seed = (uint64_t)i + 5;
     CHECK(replica_new(&config, &m->durable, &m->replica, &why) == ERR_OK);
-    CHECK(cell_load_saved(&m->saved.durable, m->replica) == ERR_OK);
-    slot = m->saved.durable.slot > m->durable.floor ? m->saved.durable.slot : m->durable.floor;
+    CHECK(cell_load_saved(m->saver.durable, m->replica) == ERR_OK);
+    slot = saver_slot(&m->saver) > m->durable.floor ? saver_slot(&m->saver) : m->durable.floor;
     for (; slot < m->durable.last_slot; slot++)
         CHECK(replica_load_entry(m->replica, &m->rows[slot]) == ERR_OK);
     replica_loaded(m->replica, c->now_ns);
@@ -221,7 +229,7 @@ void cell_crash(struct cell *c, int i)
         blob_unref(m->waiting[k].entry.value);
     m->waiting_count = 0;
     forget_told(m);
-    saved_crash(&m->saved);
+    saver_crash(&m->saver, false, NULL);
     replica_free(m->replica);
     m->replica = NULL;
     for (uint64_t s = 1; s <= c->last_stream; s++)
@@ -240,6 +248,7 @@ struct cell *cell_new(void)
     memset(c->config.cell, 0xce, sizeof c->config.cell);
     c->config.members_count = CELL_MEMBERS;
     for (uint32_t i = 0; i < CELL_MEMBERS; i++) {
+        c->members[i].chunk_bytes = CHUNK_READ_BYTES;
         c->config.members[i].id = i + 1;
         memcpy(c->config.members[i].address, "host:1", sizeof "host:1");
     }
@@ -262,7 +271,7 @@ void cell_free(struct cell *c)
             cell_crash(c, i);
         for (int k = 0; k < CELL_ROWS_MAX; k++)
             blob_unref(c->members[i].rows[k].value);
-        saved_release(&c->members[i].saved);
+        saver_release(&c->members[i].saver);
     }
     for (int k = 0; k < c->letters_count; k++)
         blob_unref(c->letters[k].bytes);

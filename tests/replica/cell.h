@@ -7,21 +7,15 @@
 #include "coord/v1/coord.pb-c.h"
 #include "coord/v1/replica.pb-c.h"
 #include "coordd/replica/replica.h"
-#include "tests/replica/saved.h"
+#include "tests/sim/saver.h"
 
 enum {
     CELL_MEMBERS = 5,
     CELL_LETTERS_MAX = 4096,
     CELL_ROWS_MAX = 1024,
-    CELL_STREAMS_MAX = 64,
+    CELL_STREAMS_MAX = 256,
     CELL_TOLD_MAX = 64,
     CELL_SETTLE_MS = 1500,
-};
-
-/* What a member's storage has to say of its checkpoints, a step later. */
-struct cell_told {
-    struct replica_event event;
-    struct buffer bytes, about;
 };
 
 struct cell_letter {
@@ -33,8 +27,9 @@ struct cell_member {
     struct replica *replica; /* NULL: down */
     struct replica_durable durable;
     struct log_entry rows[CELL_ROWS_MAX]; /* by slot - 1; value NULL: none */
-    struct saved saved;
-    struct cell_told told[CELL_TOLD_MAX];
+    struct saver saver;
+    uint32_t chunk_bytes;                  /* of one read of a checkpoint */
+    struct saver_said told[CELL_TOLD_MAX]; /* results, delivered a step later */
     int told_count;
     struct effect waiting[CELL_ROWS_MAX]; /* persist effects, not durable yet */
     int waiting_count;
@@ -70,6 +65,7 @@ struct cell {
 struct cell *cell_new(void); /* nothing runs yet */
 void cell_start_all(struct cell *c);
 void cell_free(struct cell *c);
+struct replica_config cell_config(const struct cell *c, int i);
 void cell_start(struct cell *c, int i);
 void cell_crash(struct cell *c, int i);
 /* As a start does. */

@@ -126,7 +126,7 @@ static uint64_t barrier_saved(const struct cell *c, int i)
     struct checkpoint_about about;
 
     CU_ASSERT_TRUE_FATAL(
-        checkpoint_read_about(buffer_slice(&c->members[i].saved.durable.about), &about));
+        checkpoint_read_about(blob_slice(c->members[i].saver.durable->about), &about));
     return about.barrier;
 }
 
@@ -148,7 +148,7 @@ static void test_caches__who_is_sent_a_state_knows_the_barrier_before_it(void)
     cell_run(c, 100);
     cell_view(c, leader, &view);
     CU_ASSERT_TRUE(view.floor > 10);
-    c->members[away].saved.durable.slot = 0; /* it has nothing of its own */
+    saver_lose(&c->members[away].saver); /* it has nothing of its own */
     cell_start(c, away);
     cell_settle(c);
     cell_view(c, leader, &view);

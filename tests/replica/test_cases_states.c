@@ -106,7 +106,7 @@ static void test_case_09__what_is_late_of_one_state_does_not_disturb_the_next(vo
     CU_ASSERT_TRUE_FATAL(another);
     come_again(c, leader); /* in the middle of the second */
     cell_run(c, 2 * SETTLE_MS);
-    CU_ASSERT_TRUE(c->members[away].saved.durable.slot > 200);
+    CU_ASSERT_TRUE(saver_slot(&c->members[away].saver) > 200);
     CU_ASSERT_TRUE(cell_same_state(c, cell_leader(c), away));
     c->intercept = NULL;
     come_again(c, leader);
@@ -130,16 +130,16 @@ static void test_case_09__a_state_is_not_installed_over_a_newer_one(void)
     c->members[keeper].save_stuck = true; /* so it keeps all of its log */
     (void)change_all(c, 1, 100);
     c->members[away].save_stuck = true;
-    saved = c->members[away].saved.durable.slot;
+    saved = saver_slot(&c->members[away].saver);
     c->members[away].cut = false;
-    for (int t = 0; t < 2000 && c->members[away].saved.durable.slot == saved; t++)
+    for (int t = 0; t < 2000 && saver_slot(&c->members[away].saver) == saved; t++)
         cell_run(c, 1);
-    CU_ASSERT_TRUE_FATAL(c->members[away].saved.durable.slot > saved);
+    CU_ASSERT_TRUE_FATAL(saver_slot(&c->members[away].saver) > saved);
     cell_hand_over(c, leader, keeper);
     (void)change_all(c, 2, 10);
     cell_run(c, SETTLE_MS);
     cell_view(c, away, &view);
-    CU_ASSERT_TRUE_FATAL(view.applied > c->members[away].saved.durable.slot);
+    CU_ASSERT_TRUE_FATAL(view.applied > saver_slot(&c->members[away].saver));
     c->members[away].save_stuck = c->members[keeper].save_stuck = false;
     (void)change_all(c, 3, 5);
     cell_settle(c);
@@ -162,7 +162,7 @@ static void test_case_01__a_start_goes_on_from_the_slot_that_was_saved(void)
         int who = (leader + 1 + turn % (CELL_MEMBERS - 1)) % CELL_MEMBERS;
 
         cell_change(c, &s, &seq, 3);
-        restarts += c->members[who].saved.durable.slot > 0;
+        restarts += saver_slot(&c->members[who].saver) > 0;
         cell_crash(c, who);
         cell_start(c, who);
         cell_run(c, 60);
@@ -227,7 +227,7 @@ static void test_case_14__watches_that_come_back_miss_and_repeat_nothing(void)
     first = view.revision;
     cell_change(c, &s, &seq, 45);
     cell_run(c, 100);
-    CU_ASSERT_TRUE_FATAL(c->members[next].saved.durable.slot > 0);
+    CU_ASSERT_TRUE_FATAL(saver_slot(&c->members[next].saver) > 0);
     cell_crash(c, next);
     cell_start(c, next);
     cell_run(c, 500);

@@ -163,14 +163,14 @@ static struct cell *cell_with_a_doubtful_state(int *ret_wrong)
     change_and_compare(c, 3);
     cell_view(c, wrong, &view);
     c->members[wrong].cut = false;
-    for (int t = 0; t < 20000 && c->members[wrong].saved.durable.slot <= view.applied; t++)
+    for (int t = 0; t < 20000 && saver_slot(&c->members[wrong].saver) <= view.applied; t++)
         cell_run(c, 1);
-    CU_ASSERT_TRUE_FATAL(c->members[wrong].saved.durable.slot > view.applied);
+    CU_ASSERT_TRUE_FATAL(saver_slot(&c->members[wrong].saver) > view.applied);
     cell_hand_over(c, leader, keeper);
     cell_run(c, SOON_MS);
     cell_view(c, wrong, &view);
     CU_ASSERT_TRUE(view.quarantined);
-    CU_ASSERT_TRUE(c->members[wrong].saved.durable.slot > view.applied);
+    CU_ASSERT_TRUE(saver_slot(&c->members[wrong].saver) > view.applied);
     c->members[keeper].save_stuck = false;
     *ret_wrong = wrong;
     return c;

@@ -33,14 +33,14 @@ static struct cell *cell_that_saved(void)
     cell_change(c, &s, &seq, CHANGES);
     cell_settle(c);
     for (int i = 0; i < CELL_MEMBERS; i++)
-        CU_ASSERT_TRUE_FATAL(c->members[i].saved.durable.slot > 20);
+        CU_ASSERT_TRUE_FATAL(saver_slot(&c->members[i].saver) > 20);
     return c;
 }
 
 /* Another encoding would have given another hash. */
 static void spoil_hash(struct cell *c, int i)
 {
-    c->members[i].saved.durable.about.data[HASH_AT] ^= 1;
+    c->members[i].saver.durable->about->data[HASH_AT] ^= 1;
 }
 
 /* What this member saved, loaded by a program of that encoding. */
@@ -55,7 +55,7 @@ static enum err loaded_by(struct cell *c, int i, uint32_t encoding)
     config.incarnation = (uint64_t)i + 90; /* as the cell knows it */
     config.state_encoding = encoding;
     CU_ASSERT_EQUAL_FATAL(replica_new(&config, &c->members[i].durable, &r, &why), ERR_OK);
-    e = cell_load_saved(&c->members[i].saved.durable, r);
+    e = cell_load_saved(c->members[i].saver.durable, r);
     replica_free(r);
     return e;
 }
@@ -76,14 +76,14 @@ static void test_encodings__a_hash_is_judged_by_who_has_its_encoding(void)
 static void test_encodings__what_fits_nothing_is_refused_by_all(void)
 {
     struct cell *c = cell_that_saved();
-    struct buffer *about = &c->members[0].saved.durable.about;
+    struct blob *about = c->members[0].saver.durable->about;
 
     about->length--;
     CU_ASSERT_EQUAL(loaded_by(c, 0, OTHER), ERR_INVALID);
     about->length++;
-    c->members[0].saved.durable.slot++;
+    c->members[0].saver.durable->slot++;
     CU_ASSERT_EQUAL(loaded_by(c, 0, OTHER), ERR_INVALID);
-    c->members[0].saved.durable.slot--;
+    c->members[0].saver.durable->slot--;
     memset(about->data + ENCODING_AT, 0, sizeof(uint32_t));
     CU_ASSERT_EQUAL(loaded_by(c, 0, OTHER), ERR_INVALID);
     cell_free(c);
@@ -92,13 +92,13 @@ static void test_encodings__what_fits_nothing_is_refused_by_all(void)
 /* As it was before it named a barrier. */
 static void take_barrier_out(struct cell *c, int i)
 {
-    c->members[i].saved.durable.about.length -= sizeof(uint64_t);
+    c->members[i].saver.durable->about->length -= sizeof(uint64_t);
 }
 
 /* As it was before it said whether it is a copy. */
 static void take_copied_out(struct cell *c, int i)
 {
-    struct buffer *about = &c->members[i].saved.durable.about;
+    struct blob *about = c->members[i].saver.durable->about;
 
     about->length -= sizeof(uint64_t);
     about->data[0] = 2;
@@ -107,7 +107,7 @@ static void take_copied_out(struct cell *c, int i)
 /* As it was before the number was there. */
 static void take_number_out(struct cell *c, int i)
 {
-    struct buffer *about = &c->members[i].saved.durable.about;
+    struct blob *about = c->members[i].saver.durable->about;
     size_t behind = ENCODING_AT + sizeof(uint32_t);
 
     memmove(about->data + ENCODING_AT, about->data + behind, about->length - behind);
@@ -132,7 +132,7 @@ static void test_encodings__one_that_does_not_say_is_judged_by_all(void)
     cell_start_all(c);
     CU_ASSERT_EQUAL(cell_put_done(c, cell_leader(c), "/later", "x"), COORD__V1__STATUS__OK);
     cell_settle(c);
-    c->members[0].saved.durable.about.data[HASH_AT - sizeof(uint32_t)] ^= 1;
+    c->members[0].saver.durable->about->data[HASH_AT - sizeof(uint32_t)] ^= 1;
     CU_ASSERT_EQUAL(loaded_by(c, 0, STATE_ENCODING), ERR_INVALID);
     cell_free(c);
 }
@@ -186,14 +186,16 @@ static void test_encodings__the_next_checkpoint_is_whole_and_says_the_new_number
     c->config.state_encoding = OTHER;
     cell_start_all(c);
     for (int i = 0; i < CELL_MEMBERS; i++)
-        for (uint32_t k = 0; k < c->members[i].saved.durable.count; k++)
-            buffer_clear(&c->members[i].saved.durable.records[k].value); /* nothing of it is kept */
+        for (struct avl_node *at = avl_first(&c->members[i].saver.durable->records); at != NULL;
+             at = avl_next(at))
+            container_of(at, struct image_record, by_key)->value.length =
+                0; /* nothing of it is kept */
     s = cell_session(c, cell_leader(c), 3);
     cell_change(c, &s, &seq, CHANGES);
     cell_settle(c);
     for (int i = 0; i < CELL_MEMBERS; i++) {
         CU_ASSERT_EQUAL(loaded_by(c, i, OTHER), ERR_OK);
-        CU_ASSERT_EQUAL(c->members[i].saved.durable.about.data[ENCODING_AT], OTHER);
+        CU_ASSERT_EQUAL(c->members[i].saver.durable->about->data[ENCODING_AT], OTHER);
     }
     cell_free(c);
 }

@@ -1,23 +1,16 @@
-/* five.h - five replicas on a work bench: instant disks, a network that loses nothing
- * unless told to, and a time that the test turns. */
+/* five.h - the cell of tests/replica/cell.h, set up for tests of diverging states. It records
+ * quarantines and halts, and drops one kind of message. Members are named by id, from 1. */
 #ifndef TESTS_SIM_FIVE_H
 #define TESTS_SIM_FIVE_H
 
 #include "coord/v1/coord.pb-c.h"
 #include "coordd/paxos/message.h"
 #include "coordd/replica/replica.h"
-#include "tests/sim/saver.h"
+#include "tests/replica/cell.h"
 
-enum { FIVE = 5, FIVE_ROWS_MAX = 4096, FIVE_QUEUE_MAX = 4096, FIVE_UNAPPLIED_MAX = 40 };
+enum { FIVE = CELL_MEMBERS, FIVE_UNAPPLIED_MAX = 40 };
 
 struct five_member {
-    struct replica *replica; /* NULL: down */
-    struct replica_durable durable;
-    struct log_entry rows[FIVE_ROWS_MAX];
-    uint64_t rows_count;
-    struct saver saver;
-    uint64_t last_stream;
-    struct buffer said; /* on the last stream */
     bool quarantined_once;
     uint32_t warnings;  /* notes that states differ and nobody knows whose is right */
     const char *halted; /* why, in text */
@@ -26,14 +19,9 @@ struct five_member {
 
 struct five {
     struct five_member members[FIVE]; /* by id - 1 */
-    struct {
-        uint32_t from, to;
-        struct blob *bytes;
-    } queue[FIVE_QUEUE_MAX];
-    uint32_t queue_first, queue_count;
-    int64_t now_ns;
-    enum message_kind lost; /* messages of this kind arrive nowhere; 0: none */
-    struct message seen;    /* the last of kind TRANSFERRED */
+    struct cell *cell;                /* owned */
+    enum message_kind lost;           /* messages of this kind arrive nowhere; 0: none */
+    struct message seen;              /* the last of kind TRANSFERRED */
 };
 
 struct five *five_new(void); /* it serves */

@@ -15,13 +15,13 @@ enum { SENT_MS = 35 * 1000 };
 
 static void flip(struct five *f, uint32_t id)
 {
-    CU_ASSERT_TRUE(limit_flip(f->members[id - 1].replica));
+    CU_ASSERT_TRUE(limit_flip(f->cell->members[id - 1].replica));
 }
 
 /* Another wrong state than that of flip(). */
 static void spoil(struct five *f, uint32_t id)
 {
-    limit_history(f->members[id - 1].replica, LIMIT);
+    limit_history(f->cell->members[id - 1].replica, LIMIT);
 }
 
 static struct five *five_with_a_node(void)
