@@ -159,7 +159,7 @@ coord_error coord_lock_adopt(coord_node *node, uint64_t handle, int64_t deadline
         return e;
     uint_fast64_t none = 0;
     if (!atomic_compare_exchange_strong(&node->holding, &none, HANDLE_RESERVED))
-        return fail(COORD_ERR_INVALID, "node: this handle holds or waits for its lock already");
+        return fail(COORD_ERR_INVALID, "node: this handle already holds or waits for the lock");
     struct coord_lock *lock = check_calloc(1, sizeof *lock);
     struct adoption a = {.lock = lock, .handle = handle};
     lock->node = node;

@@ -50,7 +50,7 @@ static void take(struct async *a, const Coord__V1__Answer *answer)
         stat_take(&r->stat, stat);
     if (a->reads && r->content == NULL) {
         r->error = COORD_ERR_INTERNAL; /* no server of ours says OK and shows nothing */
-        r->detail = "a server's answer lacks what was asked for";
+        r->detail = "the server's answer is incomplete";
     }
 }
 

@@ -40,9 +40,9 @@ coord_error coord_unlock_force_only(coord_session *session, const char *sequence
     if (e != COORD_OK)
         return e;
     if (!parsed.exclusive || parsed.generation == 0)
-        return fail(COORD_ERR_INVALID, "sequencer: is not of an exclusive lock");
+        return fail(COORD_ERR_INVALID, "sequencer: does not name an exclusive lock");
     if (strcmp(parsed.cell, session->client->cell) != 0)
-        return fail(COORD_ERR_STALE_SEQUENCER, "sequencer: is of another cell");
+        return fail(COORD_ERR_STALE_SEQUENCER, "sequencer: belongs to another cell");
     Coord__V1__ForceUnlock m = COORD__V1__FORCE_UNLOCK__INIT;
     m.path = (char *)(uintptr_t)parsed.path;
     m.instance = parsed.instance;
@@ -59,7 +59,7 @@ coord_error coord_session_kill(coord_session *session, uint64_t id, int64_t dead
     if (session == NULL)
         return fail(COORD_ERR_INVALID, "session: is NULL");
     if (id == 0)
-        return fail(COORD_ERR_INVALID, "id: is 0, which no session has");
+        return fail(COORD_ERR_INVALID, "id: must not be 0");
     coord_error e = check_call(session->client, deadline_ms);
     if (e != COORD_OK)
         return e;

@@ -40,7 +40,8 @@ coord_error coord_open(coord_session *session, const char *path, uint32_t flags,
     if ((flags & ~(uint32_t)OPEN_FLAGS) != 0)
         e = fail(COORD_ERR_INVALID, "flags: 0x%x are unknown", flags & ~(uint32_t)OPEN_FLAGS);
     else if ((flags & MAKE_FLAGS) != 0 && (flags & COORD_CREATE) == 0)
-        e = fail(COORD_ERR_INVALID, "flags: without COORD_CREATE the others mean nothing");
+        e = fail(COORD_ERR_INVALID,
+                 "flags: COORD_EPHEMERAL, COORD_EXCLUSIVE and COORD_PARENTS require COORD_CREATE");
     else if (ret_node == NULL)
         e = fail(COORD_ERR_INVALID, "ret_node: is NULL");
     if (e == COORD_OK) {
@@ -121,7 +122,7 @@ coord_error coord_node_set(coord_node *node, const void *content, size_t length,
         return e;
     coord_write_options o = *write_options_or_default(options);
     if (o.if_instance != 0 && o.if_instance != node->instance)
-        return fail(COORD_ERR_INVALID, "options: if_instance is not this handle's");
+        return fail(COORD_ERR_INVALID, "options: if_instance differs from the handle's instance");
     o.if_instance = node->instance;
     struct call call = call_begin(node->session, deadline_ms);
     return call_put(&call, node->path, content, length, &o, ret_stat);

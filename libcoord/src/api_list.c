@@ -47,7 +47,7 @@ coord_error listing_ask(struct coord_client *client, const char *path, const cha
     char *inside = NULL;
     coord_listing *listing = NULL;
     if (after != NULL && strchr(after, '/') != NULL)
-        return fail(COORD_ERR_INVALID, "after: is not a name");
+        return fail(COORD_ERR_INVALID, "after: must be a name without /");
     coord_error e = path_take(client, "path", path, &inside);
     if (e != COORD_OK)
         return e;

@@ -239,7 +239,7 @@ coord_error lock_acquire(struct coord_node *node, const struct lock_wish *wish, 
     struct coord_lock *lock = lock_new(node, wish->content != NULL);
     if (!atomic_compare_exchange_strong(&node->holding, &none, lock->handle)) {
         lock_free(lock);
-        return fail(COORD_ERR_INVALID, "node: this handle holds or waits for its lock already");
+        return fail(COORD_ERR_INVALID, "node: this handle already holds or waits for the lock");
     }
     struct call call = call_begin_part(wish->whole, node->session, timeout_ms);
     struct grant grant = {.sequencer = NULL};
@@ -289,7 +289,7 @@ enum { DELAY_MS_MAX = 60000 };
 coord_error lock_options_check(const coord_lock_options *o)
 {
     if (o != NULL && o->size != sizeof *o)
-        return fail(COORD_ERR_INVALID, "options: size is not that of coord_lock_options");
+        return fail(COORD_ERR_INVALID, "options: size does not match coord_lock_options");
     if (o != NULL && o->delay_ms > DELAY_MS_MAX)
         return fail(COORD_ERR_INVALID, "options: delay_ms is above %d", DELAY_MS_MAX);
     return COORD_OK;

@@ -71,7 +71,8 @@ static coord_error create(coord_session *session, const char *path, const void *
         e = write_options_check(o,
                                 COORD_CREATE | COORD_EPHEMERAL | COORD_EXCLUSIVE | COORD_PARENTS);
     if (e == COORD_OK && (o->if_content_generation != 0 || o->if_instance != 0))
-        e = fail(COORD_ERR_INVALID, "options: a node that is to be made has no generation yet");
+        e = fail(COORD_ERR_INVALID,
+                 "options: if_content_generation and if_instance are not valid for a create");
     if (e == COORD_OK) {
         struct call call = call_begin(session, deadline_ms);
         e = call_create(&call, inside, content, length, o, ret_stat, ret_path);

@@ -23,7 +23,7 @@ static Coord__V1__Freshness freshness_of(const coord_read_options *o)
 static coord_error check(const coord_read_options *o)
 {
     if (o->size != sizeof *o)
-        return fail(COORD_ERR_INVALID, "options: size is not that of coord_read_options");
+        return fail(COORD_ERR_INVALID, "options: size does not match coord_read_options");
     if (o->freshness < COORD_LEASE || o->freshness > COORD_CACHED)
         return fail(COORD_ERR_INVALID, "options: freshness %d is unknown", (int)o->freshness);
     return COORD_OK;

@@ -28,7 +28,7 @@ static void random_fill(void *out, size_t length)
 static coord_error check_options(const coord_session_options *o)
 {
     if (o->size != sizeof *o)
-        return fail(COORD_ERR_INVALID, "options: size is not that of coord_session_options");
+        return fail(COORD_ERR_INVALID, "options: size does not match coord_session_options");
     if (o->ttl_ms < TTL_MS_MIN || o->ttl_ms > TTL_MS_MAX)
         return fail(COORD_ERR_INVALID, "options: ttl_ms is not between %d and %d", TTL_MS_MIN,
                     TTL_MS_MAX);
@@ -192,7 +192,7 @@ coord_error coord_session_attach(coord_client *client, const coord_session_optio
                     : secret == NULL ? "secret"
                                      : "ret_session");
     if (id == 0)
-        return fail(COORD_ERR_INVALID, "id: is 0, which no session has");
+        return fail(COORD_ERR_INVALID, "id: must not be 0");
     const struct origin origin = {id, secret};
     coord_error e = check_process(client);
     return e != COORD_OK ? e : session_begin(client, options, &origin, ret_session);

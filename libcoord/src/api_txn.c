@@ -79,7 +79,8 @@ static coord_error part_begin(const coord_txn *t, const char *path, struct part 
     if (e != COORD_OK)
         return e;
     if (t->checks_count + t->changes_count >= COORD_TXN_PARTS_MAX)
-        return fail(COORD_ERR_TOO_LARGE, "txn: has %d parts already", COORD_TXN_PARTS_MAX);
+        return fail(COORD_ERR_TOO_LARGE, "txn: the limit is %d parts (checks and changes)",
+                    COORD_TXN_PARTS_MAX);
     e = path_take(t->session->client, "path", path, &inside);
     if (e != COORD_OK)
         return e;
@@ -129,7 +130,7 @@ coord_error coord_txn_check_generation(coord_txn *t, const char *path, uint64_t 
         return e;
     if (generation == 0) {
         part_free(p);
-        return fail(COORD_ERR_INVALID, "content_generation: is 0, which no content has");
+        return fail(COORD_ERR_INVALID, "content_generation: must not be 0");
     }
     check_add(t, p)->check.content_generation = generation;
     return COORD_OK;
@@ -166,7 +167,7 @@ static coord_error change_begin(coord_txn *t, const char *path, const void *cont
     if (e == COORD_OK)
         e = write_options_check(o, flags);
     if (e == COORD_OK && t->bytes + length > CHANGE_BYTES_MAX)
-        e = fail(COORD_ERR_TOO_LARGE, "txn: has more than %d bytes", CHANGE_BYTES_MAX);
+        e = fail(COORD_ERR_TOO_LARGE, "txn: the limit is %d bytes of content", CHANGE_BYTES_MAX);
     if (e != COORD_OK) {
         part_free(p);
         return e;
@@ -192,7 +193,8 @@ coord_error coord_txn_create(coord_txn *t, const char *path, const void *content
     const coord_write_options *o = write_options_or_default(options);
     detail_clear();
     if (o->size == sizeof *o && (o->if_content_generation != 0 || o->if_instance != 0))
-        return fail(COORD_ERR_INVALID, "options: a node that is to be made has no generation yet");
+        return fail(COORD_ERR_INVALID,
+                    "options: if_content_generation and if_instance are not valid for a create");
     coord_error e = change_begin(
         t, path, content, length, o,
         COORD_CREATE | COORD_EPHEMERAL | COORD_EXCLUSIVE | COORD_PARENTS | COORD_SEQUENTIAL, &p);

@@ -65,11 +65,12 @@ static coord_error check(const coord_watch_options *o)
     if (o == NULL)
         return fail(COORD_ERR_INVALID, "options: is NULL");
     if (o->size != sizeof *o)
-        return fail(COORD_ERR_INVALID, "options: size is not that of coord_watch_options");
+        return fail(COORD_ERR_INVALID, "options: size does not match coord_watch_options");
     if ((o->what & kinds) == 0 || (o->what & ~known) != 0)
-        return fail(COORD_ERR_INVALID,
-                    "what: 0x%x is not made of COORD_WATCH_CONTENT, _LOCK, _CHILDREN and more",
-                    o->what);
+        return fail(
+            COORD_ERR_INVALID,
+            "what: 0x%x has unknown flags, or none of COORD_WATCH_CONTENT, _LOCK and _CHILDREN",
+            o->what);
     return COORD_OK;
 }
 

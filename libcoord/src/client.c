@@ -81,7 +81,7 @@ static const char *is_no_member(const Coord__V1__Answer *a)
     bool good = a->body_case == COORD__V1__ANSWER__BODY_MEMBER &&
                 a->member->cell.len == CELL_ID_BYTES &&
                 strlen(a->member->cell_name) <= CELL_NAME_BYTES_MAX;
-    return good ? NULL : "it does not say which cell it is of";
+    return good ? NULL : "the server did not identify its cell";
 }
 
 /* Cell and members, from the first who knows them. */
@@ -172,16 +172,16 @@ coord_error coord_client_open(const char *endpoints, const coord_client_options 
     if (options == NULL)
         options = &defaults;
     if (options->size != sizeof *options)
-        return fail(COORD_ERR_INVALID, "options: size is not that of coord_client_options");
+        return fail(COORD_ERR_INVALID, "options: size does not match coord_client_options");
     if (options->connect_timeout_ms < COORD_FOREVER)
         return fail(COORD_ERR_INVALID, "options: connect_timeout_ms is negative");
     const char *wrong = address_list_parse(endpoints, &list);
     if (wrong != NULL)
         return fail(COORD_ERR_INVALID, "endpoints: %s", wrong);
     if (engine_is_inherited())
-        return fail(COORD_ERR_INVALID,
-                    "fork: the parent process had a client when it made this one, which can open "
-                    "none before exec");
+        return fail(
+            COORD_ERR_INVALID,
+            "fork: the parent process had a client open, so the child cannot open one before exec");
     struct coord_client *c = client_new(&list);
     if (!find_cell(c, options->connect_timeout_ms, why)) {
         coord_client_close(c);

@@ -92,7 +92,7 @@ static void connect_to(struct coord_session *s, const struct client_effect *e)
         make_stream(s);
         return;
     }
-    (void)snprintf(s->why, sizeof s->why, "%.200s: no address of a server", e->address);
+    (void)snprintf(s->why, sizeof s->why, "%.200s: invalid server address", e->address);
     s->link_failed = true;
 }
 
@@ -317,7 +317,7 @@ static void stream_end(void *owner, struct stream *stream, const char *why)
     pthread_mutex_lock(&s->mutex);
     if (s->stream == stream) {
         (void)snprintf(s->why, sizeof s->why, "%.80s: %.160s", s->conn->text,
-                       why[0] != '\0' ? why : "it does not lead");
+                       why[0] != '\0' ? why : "not the leader");
         if (why[0] != '\0')
             unreached_note_failure(s->conn, why);
         leave(s);

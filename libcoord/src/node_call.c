@@ -51,7 +51,7 @@ void content_take(void *context, const Coord__V1__Answer *answer)
 /* A server that says OK and shows nothing is not one of ours. */
 coord_error call_odd_answer(void)
 {
-    return fail(COORD_ERR_INTERNAL, "a server's answer lacks what was asked for");
+    return fail(COORD_ERR_INTERNAL, "the server's answer is incomplete");
 }
 
 /* ---- reading ---- */
@@ -117,9 +117,9 @@ coord_error write_options_check(const coord_write_options *o, uint32_t flags)
 {
     coord_sequencer ignored;
     if (o->size != sizeof *o)
-        return fail(COORD_ERR_INVALID, "options: size is not that of coord_write_options");
+        return fail(COORD_ERR_INVALID, "options: size does not match coord_write_options");
     if ((o->flags & ~flags) != 0)
-        return fail(COORD_ERR_INVALID, "options: flags 0x%x have no meaning here",
+        return fail(COORD_ERR_INVALID, "options: flags 0x%x are not valid for this call",
                     o->flags & ~flags);
     if (o->if_sequencer != NULL)
         return check_sequencer("options: if_sequencer", o->if_sequencer, &ignored);

@@ -129,8 +129,9 @@ coord_error check_content(const char *name, const void *content, size_t length)
     if (content == NULL && length > 0)
         return fail(COORD_ERR_INVALID, "%s: is NULL, but length is not 0", name);
     if (length > CONTENT_BYTES_MAX)
-        return fail(COORD_ERR_TOO_LARGE, "%s: no cell takes more than %d bytes", name,
-                    CONTENT_BYTES_MAX);
+        return fail(COORD_ERR_TOO_LARGE,
+                    "%s: exceeds the library's limit of %d bytes; the cell's limit may be lower",
+                    name, CONTENT_BYTES_MAX);
     return COORD_OK;
 }
 

@@ -20,16 +20,16 @@ void reason_of(grpc_status_code status, grpc_slice details, char why[DETAIL_BYTE
     if (says(text, "Connection refused"))
         plain = "connection refused";
     else if (says(text, "No route to host") || says(text, "Network is unreachable"))
-        plain = "there is no way to it";
+        plain = "no route to host";
     else if (says(text, "DNS resolution failed") || says(text, "Domain name not found"))
-        plain = "there is no host of this name";
+        plain = "cannot resolve the host name";
     else if (status == GRPC_STATUS_DEADLINE_EXCEEDED || says(text, "Connection timed out"))
         plain = "no answer in time";
     else if (status == GRPC_STATUS_UNIMPLEMENTED || says(text, "http2 header") ||
              says(text, "HTTP"))
-        plain = "what listens there is no server of a cell";
+        plain = "not a Coord server";
     else if (status == GRPC_STATUS_UNAVAILABLE)
-        plain = "it cannot be reached";
+        plain = "connection failed";
     (void)snprintf(why, DETAIL_BYTES, "%s", plain);
 }
 

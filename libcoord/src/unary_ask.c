@@ -20,7 +20,7 @@ enum {
 /* It has lost its state, or has a wrong one, and waits for another's. */
 static const char *has_no_state(const Coord__V1__Answer *a)
 {
-    return client_status_of(a) == ERR_NOT_LEADER ? "it has no state to show" : NULL;
+    return client_status_of(a) == ERR_NOT_LEADER ? "the server is waiting for a snapshot" : NULL;
 }
 
 static uint64_t cancels_of(struct coord_session *session)

@@ -46,10 +46,10 @@ static void test_standing__who_is_not_reached_is_named_by_the_reason(void)
     coord_status status = cell_of(members, 2, true);
     CU_ASSERT_FALSE(standing_serves(&status));
     says(&status, "3 of 5 servers cannot be reached (refused: a:1, b:1; silent: e:1); "
-                  "2 answered, and nobody leads: that takes 3, a majority");
+                  "2 answered, and nobody leads: an election needs a majority of 3");
     members[4].unreached = borrowed("");
     says(&status, "3 of 5 servers cannot be reached (refused: a:1, b:1; not asked: e:1); "
-                  "2 answered, and nobody leads: that takes 3, a majority");
+                  "2 answered, and nobody leads: an election needs a majority of 3");
 }
 
 static void test_standing__a_majority_without_a_leader_is_another_matter(void)
@@ -57,9 +57,10 @@ static void test_standing__a_majority_without_a_leader_is_another_matter(void)
     coord_member members[5];
     coord_status status = cell_of(members, 0, true);
     says(&status, "1 of 5 servers cannot be reached (silent: e:1); 4 answered, and nobody leads: "
-                  "they are electing, or do not reach each other");
+                  "an election is running, or they cannot reach each other");
     status = cell_of(members, 0, false);
-    says(&status, "5 answered, and nobody leads: they are electing, or do not reach each other");
+    says(&status,
+         "5 answered, and nobody leads: an election is running, or they cannot reach each other");
 }
 
 static void test_standing__a_cell_that_is_not_founded_names_whom_it_waits_for(void)
@@ -72,7 +73,7 @@ static void test_standing__a_cell_that_is_not_founded_names_whom_it_waits_for(vo
     status.awaited_count = 2;
     CU_ASSERT_FALSE(standing_serves(&status));
     says(&status, "1 of 5 servers cannot be reached (refused: a:1); the cell is not founded yet: "
-                  "each server must be up once, and it waits for 1 (a:1), 5 (e:1)");
+                  "every member must start once; waiting for 1 (a:1), 5 (e:1)");
 }
 
 static void test_standing__who_leads_is_named(void)
@@ -81,7 +82,7 @@ static void test_standing__who_leads_is_named(void)
     coord_status status = cell_of(members, 0, false);
     status.leader = 3;
     CU_ASSERT_TRUE(standing_serves(&status));
-    says(&status, "server 3 (c:1) leads, as they say");
+    says(&status, "member 3 (c:1) leads");
 }
 
 static void test_standing__who_takes_nothing_new_is_named(void)
@@ -93,8 +94,8 @@ static void test_standing__who_takes_nothing_new_is_named(void)
     CU_ASSERT_STRING_EQUAL(text, "");
     members[1].crowded = members[3].crowded = true;
     standing_crowded(&status, text);
-    CU_ASSERT_STRING_EQUAL(text, "server 2, 4 takes nothing new until it has got the state of "
-                                 "another: it holds all of the log that is kept without one");
+    CU_ASSERT_STRING_EQUAL(text, "server 2, 4: unapplied-log limit reached; accepting no new log "
+                                 "entries until a snapshot is installed");
 }
 
 static void test_standing__long_names_are_cut(void)

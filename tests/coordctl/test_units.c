@@ -74,7 +74,7 @@ static void test_units__endpoints_are_host_and_port_or_a_socket(void)
                                       "a:0",  "a:65536", "a:b",  " \n",   "::1:7400",
                                       "[]:1", "unix:x",  "a: 1", "a b:2", "a:-1"};
     CU_ASSERT_STRING_EQUAL(units_check_endpoints("http://a:1"),
-                           "an endpoint is no URL: wanted host:port");
+                           "an endpoint must be host:port, not a URL");
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
         CU_ASSERT_PTR_NOT_NULL(units_check_endpoints(bad[i]));
 }

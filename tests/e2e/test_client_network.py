@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """Clients that are far away, reach only a follower, or have a dead DNS server.
 
 The cell runs in a private network namespace. Each client runs in another one, and reaches chosen

@@ -158,7 +158,7 @@ class OnATerminal(WithCell):
         with self.cell.begin("lock", "/tty-wait") as first:
             first.line()
             t = Terminal(self, "lock", "/tty-wait", "--", "true")
-            said = t.expect(r"waiting for session \d+ \(.*, pid (\d+)\) to let go; 1 in line")
+            said = t.expect(r"waiting for session \d+ \(.*, pid (\d+)\) to release the lock; 1 in the queue")
             self.assertEqual(int(said[1]), first.process.pid)
             first.signal(signal.SIGTERM)
             t.expect("after 0")

@@ -68,7 +68,7 @@ class Taking(WithCell):
         began = now_ns()
         done = self.cell.ctl("unlock", "--force", "--wait", "200ms", c.path)
         self.assertEqual(done.returncode, 1)
-        self.assertIn("has not let go yet", done.stderr)
+        self.assertIn("has not released it yet", done.stderr)
         lock = self.cell.lock(c.path)
         self.assertTrue(lock["holders"][0]["revoking"])
         self.assertRegex(self.cell.ok("locks", c.path), r"(?m)revoking$")
@@ -221,7 +221,7 @@ class Taking(WithCell):
                 done = cell.run([LATE, "resign", path, "--if-seq", sequencer], 30,
                                 env={**self.cell.environment(), "BEFORE_FORCE": pass_on})
                 self.assertEqual(done.returncode, 1, done.stderr)
-                self.assertIn("another leads", done.stderr)
+                self.assertIn("the election has a different leader", done.stderr)
                 self.assertFalse(self.cell.lock(path)["holders"][0]["revoking"])
                 self.cell.ok("resign", path, "--if-seq", two.line(0))
                 self.assertEqual(two.wait(), 76)

@@ -296,7 +296,7 @@ class BeforeTheCellAnswers(unittest.TestCase):
                             ["elect", "/l", "--value", "v"], ["create", "--ephemeral", "/l"]):
                 code, complaint = self.told(number, *command)
                 self.assertEqual(code, 75)
-                self.assertEqual(complaint, "coordctl: told to end before the cell had answered\n")
+                self.assertEqual(complaint, "coordctl: interrupted before the cell answered\n")
 
     def test_what_goes_on_until_it_is_told_to_end_does_so(self):
         for command in (["watch", "/w"], ["leader", "--follow", "/w"]):

@@ -45,7 +45,7 @@ class ShellNodes(unittest.TestCase):
         self.addCleanup(os.close, terminal)
         self.addCleanup(os.close, stdin)
         with self.cell.begin("put", "/typed", stdin=stdin) as running:
-            told = "coordctl: the value is read from the terminal, until Ctrl-D\n"
+            told = "coordctl: reading the value from the terminal; finish with Ctrl-D\n"
             cell.until(lambda: running.complained() == told, 15, "it says what it waits for")
             os.write(terminal, b"by hand\n\x04")
             self.assertEqual(running.wait(), 0)
@@ -56,7 +56,7 @@ class ShellNodes(unittest.TestCase):
         largest = "x" * (256 * 1024)
         self.cell.ok("put", "/large", "-", input=largest)
         self.assertEqual(self.cell.ok("get", "/large", "-o", "raw"), largest)
-        self.assertIn("/large: too large (the content has 262145 bytes, and a cell takes 262144)",
+        self.assertIn("/large: too large (the content has 262145 bytes; the limit is 262144)",
                       self.refused("put", "/large", "-", input=largest + "x"))
         self.refused("put", "/large", "-", input="x" * (2 * 1024 * 1024))
         self.assertEqual(self.cell.json("stat", "/large")["content_bytes"], 256 * 1024)
@@ -217,9 +217,9 @@ class ShellNodes(unittest.TestCase):
                           ["--endpoints", "nowhere", "status"], ["status", "-o", "xml"]):
             with self.subTest(arguments):
                 self.assertEqual(self.cell.ctl(*arguments).returncode, 2)
-        for word, said in (("lok", ", the nearest is 'lock'"), ("nonsense", "")):
-            self.assertEqual(self.cell.ctl(word).stderr, f"coordctl: there is no command '{word}'"
-                             f"{said}; 'coordctl --help' tells more\n")
+        for word, said in (("lok", ", the closest match is 'lock'"), ("nonsense", "")):
+            self.assertEqual(self.cell.ctl(word).stderr, f"coordctl: unknown command '{word}'"
+                             f"{said}; see 'coordctl --help'\n")
         self.assertIn("--endpoints 'nowhere': an endpoint has no port",
                       self.cell.ctl("--endpoints", "nowhere", "status").stderr)
         done = cell.run([cell.COORDCTL, "status"], env={"PATH": "/usr/bin:/bin"})
@@ -254,7 +254,7 @@ class ShellNodes(unittest.TestCase):
         below = self.cell.json("stat", "/words/a")["content_generation"]
         for arguments, said in (
                 (["get", "/words/none"], "/words/none: no such node"),
-                (["put", "/words/b/c", "x"], "/words/b/c: no such node (no such parent; -p makes it)"),
+                (["put", "/words/b/c", "x"], "/words/b/c: no such node (no such parent; -p creates it)"),
                 (["mkdir", "/words"], "/words: node exists already"),
                 (["rm", "/words"], "/words: the node has children; -r deletes them too"),
                 (["get", "words"], "words: invalid argument (does not begin with /)"),

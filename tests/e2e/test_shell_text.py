@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """Unusual names, values, hosts and endpoint lists in coordctl's input and output."""
 
 import json

@@ -175,7 +175,7 @@ class Minority(unittest.TestCase):
     def said_of(self, own):
         gone = ", ".join(s.address for s in own.servers[:3])
         return (f"coordctl: 3 of 5 servers cannot be reached (connection refused: {gone}); "
-                "2 answered, and nobody leads: that takes 3, a majority\n")
+                "2 answered, and nobody leads: an election needs a majority of 3\n")
 
     def test_what_is_stale_can_still_be_read(self):
         with cell.Cell() as own:

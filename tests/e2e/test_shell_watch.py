@@ -145,7 +145,7 @@ class ShellWatch(unittest.TestCase):
         self.assertEqual(running.line(0), "present")
         self.cell.ok("put", "/fails", "2")
         self.assertEqual(running.wait(), 7)
-        self.assertIn("CMD ended with 7", running.complained())
+        self.assertIn("CMD exited with code 7", running.complained())
         self.assertEqual(running.lines(), ["present", "content"])
 
     def write_all(self, folder, names, value):

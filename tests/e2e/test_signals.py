@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """Signals and orphans of the commands that coordctl runs."""
 
 import os

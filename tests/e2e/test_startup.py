@@ -189,7 +189,7 @@ class Founding(unittest.TestCase):
             cell.until(lambda s=server: f'founding waits_for="{late.id}={late.address}"' in s.said(),
                        30, "the log of each says whom the cell waits for")
 
-        waits = f"not founded yet: each server must be up once, and it waits for {late.id} " \
+        waits = f"not founded yet: every member must start once; waiting for {late.id} " \
                 f"({late.address})\n"
 
         def told():

@@ -30,73 +30,75 @@ struct option_row {
 #define FIELD(name) offsetof(struct arguments, name)
 
 static const struct option_row rows[] = {
-    {TAKES_LONG, "long", 'l', OPTION_SWITCH, FIELD(details), NULL, "tell more of each node", 0, 0},
+    {TAKES_LONG, "long", 'l', OPTION_SWITCH, FIELD(details), NULL, "show details of each node", 0,
+     0},
     {TAKES_RECURSIVE_LIST, "recursive", 'R', OPTION_SWITCH, FIELD(recursive), NULL,
-     "all that is below, too", 0, 0},
+     "also list all descendants", 0, 0},
     {TAKES_RECURSIVE, "recursive", 'r', OPTION_SWITCH, FIELD(recursive), NULL,
-     "all that is below, too; not one atomic step", 0, 0},
+     "also delete all descendants (not atomic)", 0, 0},
     {TAKES_SUBTREE, "recursive", 'r', OPTION_SWITCH, FIELD(recursive), NULL,
-     "of all nodes below, too; of these only changes are told", 0, 0},
+     "also report changes of all descendants", 0, 0},
     {TAKES_CHILDREN, "children", 0, OPTION_SWITCH, FIELD(children), NULL,
-     "of children added and removed, too", 0, 0},
+     "also report added and removed children", 0, 0},
     {TAKES_FROM, "from", 0, OPTION_NUMBER, FIELD(from_revision), "REVISION",
-     "of all that came after it, in full, as long as the cell\n"
-     "                            remembers it (else: resync)",
+     "replay all events after REVISION; reports resync if\n"
+     "                            the cell no longer has them",
      0, 0},
     {TAKES_EXEC, "exec", 0, OPTION_TEXT, FIELD(exec), "CMD",
-     "run CMD by sh for each, one after the other", 0, 0},
+     "run CMD with sh for each event, one at a time", 0, 0},
     {TAKES_FRESHNESS, "stale", 0, OPTION_SWITCH, FIELD(stale), NULL,
-     "what any one server has, also while nobody leads", 0, 0},
+     "read from any server; works without a leader", 0, 0},
     {TAKES_FRESHNESS, "quorum", 0, OPTION_SWITCH, FIELD(quorum), NULL,
-     "trust no clock: ask a majority", 0, 0},
-    {TAKES_FILE, "file", 'f', OPTION_TEXT, FIELD(file), "FILE", "what to do; - is standard input",
+     "confirm the read with a majority instead of the lease", 0, 0},
+    {TAKES_FILE, "file", 'f', OPTION_TEXT, FIELD(file), "FILE",
+     "the transaction script; - is standard input", 0, 0},
+    {TAKES_PARENTS, "parents", 'p', OPTION_SWITCH, FIELD(parents), NULL, "create missing ancestors",
      0, 0},
-    {TAKES_PARENTS, "parents", 'p', OPTION_SWITCH, FIELD(parents), NULL,
-     "make missing ancestors, too", 0, 0},
     {TAKES_EPHEMERAL, "ephemeral", 'e', OPTION_SWITCH, FIELD(ephemeral), NULL,
-     "the node lives as long as this command runs", 0, 0},
+     "delete the node when this command exits", 0, 0},
     {TAKES_SEQUENTIAL, "sequential", 's', OPTION_SWITCH, FIELD(sequential), NULL,
-     "behind the name a number of 20 digits that only rises", 0, 0},
+     "append an increasing 20-digit number to the name", 0, 0},
     {TAKES_IF_GENERATION, "if-gen", 0, OPTION_NUMBER, FIELD(if_generation), "N",
      "only if the content generation is N", 0, 0},
     {TAKES_IF_SEQUENCER, "if-seq", 0, OPTION_TEXT, FIELD(if_sequencer), "SEQUENCER",
-     "only if the lock that it names is still held", 0, 0},
+     "only if the sequencer's lock is still held", 0, 0},
     {TAKES_SHARED, "shared", 0, OPTION_SWITCH, FIELD(shared), NULL,
-     "hold it together with others that share it", 0, 0},
+     "acquire the lock in shared mode", 0, 0},
     {TAKES_DELAY, "delay", 0, OPTION_DURATION, FIELD(delay_ms), "DURATION",
-     "if our session dies with it nobody gets it for so long,\n"
+     "keep the lock unavailable this long if the session expires,\n"
      "                            0s to 60s (default 0s)",
      0, 60000},
-    {TAKES_FORCE, "force", 0, OPTION_SWITCH, FIELD(force), NULL, "take it away from who holds it",
+    {TAKES_FORCE, "force", 0, OPTION_SWITCH, FIELD(force), NULL, "revoke the lock from its holders",
      0, 0},
     {TAKES_FOLLOW, "follow", 0, OPTION_SWITCH, FIELD(follow), NULL,
-     "go on and tell of every leader, until INT or TERM", 0, 0},
-    {TAKES_TO, "to", 0, OPTION_NUMBER, FIELD(to), "ID", "the member to lead (default: any)", 0, 0},
-    {TAKES_TRY, "try", 0, OPTION_SWITCH, FIELD(try_once), NULL, "do not wait in line", 0, 0},
+     "print every leader change, until INT or TERM", 0, 0},
+    {TAKES_TO, "to", 0, OPTION_NUMBER, FIELD(to), "ID", "the new leader (default: any)", 0, 0},
+    {TAKES_TRY, "try", 0, OPTION_SWITCH, FIELD(try_once), NULL, "fail at once if the lock is held",
+     0, 0},
     {TAKES_WAIT, "wait", 0, OPTION_DURATION, FIELD(wait_ms), "DURATION",
-     "wait in line for so long (default: for ever)", 0, UNITS_DURATION_MS_MAX},
+     "maximum wait for the lock (default: no limit)", 0, UNITS_DURATION_MS_MAX},
     {TAKES_WAIT_FORCE, "wait", 0, OPTION_DURATION, FIELD(wait_ms), "DURATION",
-     "wait for so long until it is done (default: for ever, as\n"
-     "                            it takes no longer than a lease does)",
+     "maximum wait for completion (default: no limit; it\n"
+     "                            takes at most one lease)",
      0, UNITS_DURATION_MS_MAX},
     {TAKES_TTL, "ttl", 0, OPTION_DURATION, FIELD(ttl_ms), "DURATION",
      "lease of the session, 2s to 60s (default 12s): how long a\n"
      "                            crash of this command goes unnoticed",
      2000, 60000},
     {TAKES_CONTAIN, "contain", 0, OPTION_SWITCH, FIELD(contain), NULL,
-     "run CMD in a PID namespace, if one can be had", 0, 0},
+     "run CMD in a PID namespace, if the system allows it", 0, 0},
     {TAKES_VALUE_TEXT, "value", 0, OPTION_TEXT, FIELD(value), "VALUE",
-     "what the node holds while we lead, such as an address", 0, 0},
-    {TAKES_VALUE_SHOWN, "value", 0, OPTION_SWITCH, FIELD(show_value), NULL, "show the content, too",
+     "the node's content while leading, such as an address", 0, 0},
+    {TAKES_VALUE_SHOWN, "value", 0, OPTION_SWITCH, FIELD(show_value), NULL, "include the content",
      0, 0},
     {TAKES_GLOBAL, "endpoints", 0, OPTION_TEXT, FIELD(endpoints), "HOST:PORT,...",
-     "some servers of the cell (default $COORD_ENDPOINTS)", 0, 0},
+     "one or more servers of the cell (default $COORD_ENDPOINTS)", 0, 0},
     {TAKES_GLOBAL, "deadline", 0, OPTION_DURATION, FIELD(deadline_ms), "DURATION",
-     "for each answer of the cell, as 250ms, 5s, 2m (default 10s)", 1, UNITS_DURATION_MS_MAX},
+     "timeout of each request, such as 250ms, 5s, 2m (default 10s)", 1, UNITS_DURATION_MS_MAX},
     {TAKES_GLOBAL, "output", 'o', OPTION_FORMAT, FIELD(format), "table|json|raw",
-     "for a person, a program, or without any dressing", 0, 0},
-    {TAKES_GLOBAL, "help", 'h', OPTION_SWITCH, FIELD(help), NULL, "tell how to use it", 0, 0},
-    {TAKES_GLOBAL, "version", 0, OPTION_SWITCH, FIELD(version), NULL, "tell the version", 0, 0},
+     "output format (default table)", 0, 0},
+    {TAKES_GLOBAL, "help", 'h', OPTION_SWITCH, FIELD(help), NULL, "print help", 0, 0},
+    {TAKES_GLOBAL, "version", 0, OPTION_SWITCH, FIELD(version), NULL, "print the version", 0, 0},
 };
 enum { ROWS_COUNT = sizeof(rows) / sizeof(rows[0]) };
 
@@ -145,7 +147,7 @@ static bool take_option(struct arguments *a, const struct option_row *row, const
         return true;
     case OPTION_NUMBER:
         if (!units_parse_u64(text, &number) || number == 0)
-            return refuse(why, "--%s: '%.64s' is not a number from 1 on", row->name, text);
+            return refuse(why, "--%s: '%.64s' is not a positive integer", row->name, text);
         *(uint64_t *)field = number;
         return true;
     case OPTION_DURATION:
@@ -153,7 +155,7 @@ static bool take_option(struct arguments *a, const struct option_row *row, const
             return refuse(why, "--%s: '%.64s' is not a duration such as 250ms, 5s or 2m", row->name,
                           text);
         if (duration_ms < row->minimum_ms || duration_ms > row->maximum_ms)
-            return refuse(why, "--%s: '%.64s' is not from %lldms to %llds", row->name, text,
+            return refuse(why, "--%s: '%.64s' is not between %lldms and %llds", row->name, text,
                           (long long)row->minimum_ms, (long long)row->maximum_ms / 1000);
         *(int64_t *)field = duration_ms;
         return true;
@@ -238,8 +240,8 @@ static bool parse_options(struct arguments *a, uint32_t takes, const char *prefi
         const struct option_row *row = found == '?' ? NULL : row_of(takes, found);
         if (row == NULL) {
             if (optopt > 0 && optopt < ROW_BASE)
-                return refuse(why, "there is no option -%c here", optopt);
-            return refuse(why, "there is no option %.64s here", argv[optind - 1]);
+                return refuse(why, "unknown option -%c", optopt);
+            return refuse(why, "unknown option %.64s", argv[optind - 1]);
         }
         if (!take_option(a, row, optarg, why))
             return false;
@@ -275,13 +277,13 @@ static bool check_together(const struct arguments_form *form, const struct argum
     if ((form->takes & TAKES_FILE) != 0 && a->file == NULL)
         return refuse(why, "-f is missing");
     if ((form->takes & TAKES_FORCE) != 0 && !a->force)
-        return refuse(why, "--force is missing: other than by force only its holder releases it");
+        return refuse(why, "--force is missing: unlock revokes the lock of another session");
     if (a->stale && a->quorum)
         return refuse(why, "--stale and --quorum exclude each other");
     if (a->try_once && a->wait_ms >= 0)
         return refuse(why, "--try and --wait exclude each other");
     if (a->recursive && a->children)
-        return refuse(why, "-r and --children exclude each other: -r tells of all below");
+        return refuse(why, "-r and --children exclude each other: -r includes the children");
     return true;
 }
 
@@ -304,7 +306,7 @@ bool arguments_parse(struct arguments *a, const struct arguments_form *form, int
             if (strcmp(argv[i], "--") != 0)
                 continue;
             if (i + 1 == argc)
-                return refuse(why, "there is no command behind --");
+                return refuse(why, "the command is missing after --");
             a->child = argv + i + 1;
             argc = i;
         }
@@ -322,8 +324,9 @@ bool arguments_parse(struct arguments *a, const struct arguments_form *form, int
         return missing(form, count, why);
     if (count > form->operands_max)
         return refuse(why,
-                      form->takes_child ? "'%.64s' is too much; a command to run stands behind --"
-                                        : "'%.64s' is too much",
+                      form->takes_child
+                          ? "unexpected argument '%.64s'; write the command to run after --"
+                          : "unexpected argument '%.64s'",
                       form->operands_max < ARGUMENTS_OPERANDS_MAX ? a->operands[form->operands_max]
                                                                   : a->too_many);
     return check_together(form, a, why);

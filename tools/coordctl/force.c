@@ -113,8 +113,8 @@ static int await_passing(struct cell *cell, const struct arguments *a, const cha
     if (error == COORD_OK)
         say_what_became(a, path, before, now, stays == NULL);
     if (stays != NULL) {
-        text_message("%s: taken, but session %" PRIu64
-                     " has not let go yet; its lease is the last that it keeps",
+        text_message("%s: revoked, but session %" PRIu64
+                     " has not released it yet; its lease will not be renewed",
                      path, stays->session);
         code = EXIT_REFUSED;
     }
@@ -133,7 +133,8 @@ static int refuse_free(struct cell *cell, const char *path)
 
 static int refuse_other(struct cell *cell, const char *path)
 {
-    return cell_refused_with(cell, path, COORD_ERR_STALE_SEQUENCER, "another leads");
+    return cell_refused_with(cell, path, COORD_ERR_STALE_SEQUENCER,
+                             "the election has a different leader");
 }
 
 /* From the grant that the sequencer names, or if it is NULL from whoever holds it. A leader that
@@ -251,7 +252,7 @@ static int kill_session(struct cell *cell, const struct arguments *a, uint64_t i
     coord_session_listing *was, *is = NULL;
     coord_error error = look_at_session(cell, id, &was);
     if (error == COORD_OK && was == NULL) {
-        text_message("%s: there is none", subject);
+        text_message("%s: no such session", subject);
         return EXIT_REFUSED;
     }
     if (error == COORD_OK)
@@ -267,7 +268,7 @@ static int kill_session(struct cell *cell, const struct arguments *a, uint64_t i
     if (error == COORD_OK)
         say_ended(a, id, &was->sessions[0], is == NULL);
     if (is != NULL) {
-        text_message("%s: killed, but it has not ended yet; it does in %" PRIu64 "ms at the latest",
+        text_message("%s: killed, but it has not ended yet; it ends in %" PRIu64 "ms at the latest",
                      subject, is->sessions[0].lease_left_ms);
         code = EXIT_REFUSED;
     }
@@ -280,14 +281,14 @@ int force_session_kill(struct cell *cell, const struct arguments *a)
 {
     uint64_t id;
     if (!units_parse_u64(a->operands[0], &id) || id == 0) {
-        text_message("session kill: ID '%.64s' is not a number from 1 on", a->operands[0]);
+        text_message("session kill: ID '%.64s' is not a positive integer", a->operands[0]);
         return EXIT_USAGE;
     }
     int code = cell_need_session(cell);
     if (code != EXIT_DONE)
         return code;
     if (id == coord_session_id(cell->session)) {
-        text_message("session kill: that is the session of this very command");
+        text_message("session kill: cannot kill this command's own session");
         return EXIT_REFUSED;
     }
     char *subject = memory_join("session ", a->operands[0], "");
@@ -355,8 +356,10 @@ int force_step_down(struct cell *cell, const struct arguments *a)
         printf("leader  %" PRIu32 ", before %" PRIu32 "\n", now, before);
     }
     if (!wanted)
-        fputs(now == 0 ? "coordctl: step-down: handed over, but nobody leads yet\n"
-                       : "coordctl: step-down: it was not for that member to lead\n",
-              stderr);
+        fputs(
+            now == 0
+                ? "coordctl: step-down: the leader stepped down, but no new leader is elected yet\n"
+                : "coordctl: step-down: the leadership did not move as requested\n",
+            stderr);
     return wanted ? EXIT_DONE : EXIT_REFUSED;
 }

@@ -178,7 +178,7 @@ static void take_reports(struct guard *guard, int status)
         if (report == GUARD_REPORT_LOST)
             guard->end.lost = true;
         else if (report == GUARD_REPORT_NO_NAMESPACE)
-            text_message("there was no PID namespace to be had, it ran without one");
+            text_message("no PID namespace was available; the command ran without one");
         else if (report > 0 && !WIFEXITED(status))
             guard->left = report;
     }

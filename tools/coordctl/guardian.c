@@ -218,7 +218,7 @@ _Noreturn void guardian_run(char **argv)
     bool has_terminal = strchr(argv[4], GUARDIAN_TERMINAL) != NULL;
     bool is_contained = strchr(argv[4], GUARDIAN_CONTAIN) != NULL;
     if (!arm(&g)) {
-        perror("coordctl: the command's guardian");
+        perror("coordctl: cannot start the guardian process");
         _exit(CODE_NOT_EXECUTABLE);
     }
     if (is_contained && child_contain() != 0) {

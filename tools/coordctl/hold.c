@@ -54,11 +54,12 @@ static void say_who_holds(const struct cell *cell, const char *path)
         return;
     const coord_lock_info *lock = listing->count > 0 ? &listing->locks[0] : NULL;
     if (lock != NULL && lock->holders_count > 0)
-        text_message("waiting for session %" PRIu64 " (%s, pid %" PRIu32 ") to let go; %zu in line",
+        text_message("waiting for session %" PRIu64 " (%s, pid %" PRIu32
+                     ") to release the lock; %zu in the queue",
                      lock->holders[0].session, lock->holders[0].host, lock->holders[0].pid,
                      lock->waiters_count);
     else if (lock != NULL && lock->delay_left_ms > 0)
-        text_message("waiting: its holder died, and chose a delay of which %" PRIu64 " ms are left",
+        text_message("waiting for the lock delay of an expired session: %" PRIu64 " ms are left",
                      lock->delay_left_ms);
     coord_lock_listing_free(listing);
 }
@@ -92,7 +93,7 @@ static int not_acquired(const struct cell *cell, const char *path, const struct 
 {
     switch (w->error) {
     case COORD_ERR_CANCELLED:
-        text_message("%s: told to end before it was acquired", path);
+        text_message("%s: interrupted before the lock was acquired", path);
         return EXIT_NOT_ACQUIRED;
     case COORD_ERR_TIMEOUT:
         text_message("%s: not acquired: %s", path, w->detail);
@@ -189,7 +190,7 @@ static bool announce(const struct arguments *a, const struct holding *h)
     if (!output_flush())
         return false;
     if (isatty(STDERR_FILENO))
-        text_message("held until this is ended, with Ctrl-C");
+        text_message("lock acquired; press Ctrl-C to release it");
     return true;
 }
 

@@ -105,7 +105,8 @@ static int follow(struct cell *cell, struct follower *f)
         if (broken)
             return EXIT_REFUSED;
         if (atomic_load(&cell->session_lost)) {
-            text_message("%s: the session expired; no more is heard of leaders", f->a->operands[0]);
+            text_message("%s: the session expired; stopped following the election",
+                         f->a->operands[0]);
             return EXIT_LOST;
         }
         if (signals_is_end(signals_wait(-1)))

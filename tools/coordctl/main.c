@@ -5,6 +5,7 @@
  * A command group has a file; commands.c is the table; arguments.c knows every
  * option. All talk to the cell through <coord/coord.h> alone. */
 #define _GNU_SOURCE
+#include <ctype.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,13 +23,13 @@ static void print_overview(FILE *out)
     fputs("Usage: coordctl [OPTION...] COMMAND [OPTION...] [OPERAND...]\n\nCommands:\n", out);
     for (const struct command *c = commands; c->name != NULL; c++)
         fprintf(out, "  %-12s  %s\n", c->name, c->summary);
-    fputs("\nOptions of every command:\n", out);
+    fputs("\nGlobal options:\n", out);
     arguments_print_options(out, TAKES_GLOBAL);
-    fputs("\nExit codes: 0 done, 1 refused, 2 usage, 69 cell not reachable, 70 nobody leads "
+    fputs("\nExit codes: 0 done, 1 refused, 2 usage, 69 cell not reachable, 70 no leader reachable "
           "(status),\n"
           "75 lock not acquired, 76 lock or leadership lost; otherwise the code of the command "
           "that was run.\n"
-          "'coordctl help COMMAND' tells more.\n",
+          "See 'coordctl help COMMAND' for details.\n",
           out);
 }
 
@@ -47,13 +48,12 @@ static void print_usage(const struct command *c, FILE *out)
 static void print_help(const struct command *c, FILE *out)
 {
     print_usage(c, out);
-    bool asks = c->summary[strlen(c->summary) - 1] == '?';
-    fprintf(out, "\n%s%s\n%s", c->summary, asks ? "" : ".", c->details);
+    fprintf(out, "\n%c%s.\n%s", toupper(c->summary[0]), c->summary + 1, c->details);
     if (c->form.takes != 0) {
         fputs("\nOptions:\n", out);
         arguments_print_options(out, c->form.takes);
     }
-    fputs("\nOptions of every command:\n", out);
+    fputs("\nGlobal options:\n", out);
     arguments_print_options(out, TAKES_GLOBAL);
     fprintf(out, "\nExample:\n  coordctl %s\n", c->example);
 }
@@ -75,7 +75,7 @@ static bool print_group(const char *word, FILE *out)
 static int usage(const struct command *c, const char *why)
 {
     if (c == NULL) {
-        text_message("%s; 'coordctl --help' tells more", why);
+        text_message("%s; see 'coordctl --help'", why);
         return EXIT_USAGE;
     }
     text_message("%s: %s", c->name, why);
@@ -89,8 +89,8 @@ static int no_command(const char *word, bool help)
     if (print_group(word, help ? stdout : stderr))
         return help ? EXIT_DONE : EXIT_USAGE;
     const char *nearest = command_nearest(word);
-    snprintf(why, sizeof(why), "there is no command '%.64s'%s%s%s", word,
-             nearest != NULL ? ", the nearest is '" : "", nearest != NULL ? nearest : "",
+    snprintf(why, sizeof(why), "unknown command '%.64s'%s%s%s", word,
+             nearest != NULL ? ", the closest match is '" : "", nearest != NULL ? nearest : "",
              nearest != NULL ? "'" : "");
     return usage(NULL, why);
 }
@@ -103,7 +103,7 @@ static int run(const struct command *c, struct arguments *a)
     if (is_given && a->endpoints[0] == '\0')
         return usage(c, "--endpoints is empty");
     if (a->endpoints == NULL || a->endpoints[0] == '\0')
-        return usage(c, "where is the cell? Give --endpoints or set COORD_ENDPOINTS");
+        return usage(c, "no endpoints given: use --endpoints or set COORD_ENDPOINTS");
     const char *wrong = units_check_endpoints(a->endpoints);
     if (wrong != NULL) {
         char why[ARGUMENTS_WHY_BYTES];

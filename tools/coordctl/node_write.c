@@ -23,14 +23,14 @@ static char *read_input(size_t *ret_length)
     char *content = NULL;
     size_t length = 0;
     if (isatty(STDIN_FILENO))
-        text_message("the value is read from the terminal, until Ctrl-D");
+        text_message("reading the value from the terminal; finish with Ctrl-D");
     for (;;) {
         content = memory_resize(content, length + READ_BYTES, 1);
         size_t got = fread(content + length, 1, READ_BYTES, stdin);
         length += got;
         if (length > CONTENT_BYTES_MAX) {
-            text_message("standard input: more than %d bytes, and a cell takes %d",
-                         CONTENT_BYTES_MAX, CONTENT_BYTES_TAKEN);
+            text_message("standard input: more than %d bytes; the limit is %d", CONTENT_BYTES_MAX,
+                         CONTENT_BYTES_TAKEN);
             break;
         }
         if (got > 0 && !feof(stdin)) /* a terminal would begin anew behind its end */
@@ -76,10 +76,10 @@ static int refused(const struct cell *cell, const struct arguments *a, const cha
 {
     char detail[96];
     if (error == COORD_ERR_NO_NODE && !a->parents && strstr(coord_error_detail(), "parent") != NULL)
-        return cell_refused_with(cell, path, error, "no such parent; -p makes it");
+        return cell_refused_with(cell, path, error, "no such parent; -p creates it");
     if (error != COORD_ERR_TOO_LARGE || length <= CONTENT_BYTES_TAKEN)
         return cell_refused_write(cell, path, path, error);
-    snprintf(detail, sizeof(detail), "the content has %zu bytes, and a cell takes %d", length,
+    snprintf(detail, sizeof(detail), "the content has %zu bytes; the limit is %d", length,
              CONTENT_BYTES_TAKEN);
     return cell_refused_with(cell, path, error, detail);
 }

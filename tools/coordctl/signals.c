@@ -100,7 +100,7 @@ static void *end_when_told(void *context)
         if (!signals_is_end(signals_wait(-1)))
             continue;
         if (ender.code != 0)
-            text_message("told to end before the cell had answered");
+            text_message("interrupted before the cell answered");
         _exit(ender.code);
     }
     return NULL;

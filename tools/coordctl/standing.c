@@ -78,7 +78,7 @@ static const char *address_of(const coord_status *status, uint32_t id)
 
 static void add_awaited(const coord_status *status, char *text)
 {
-    add(text, "the cell is not founded yet: each server must be up once, and it waits for ");
+    add(text, "the cell is not founded yet: every member must start once; waiting for ");
     for (size_t i = 0; i < status->awaited_count; i++)
         add(text, "%s%" PRIu32 " (%s)", i > 0 ? ", " : "", status->awaited[i],
             address_of(status, status->awaited[i]));
@@ -93,16 +93,18 @@ void standing_text(const coord_status *status, char text[STANDING_BYTES])
     if (status->awaited_count > 0)
         add_awaited(status, text);
     else if (status->leader != 0)
-        add(text, "server %" PRIu32 " (%s) leads, as they say", status->leader,
+        add(text, "member %" PRIu32 " (%s) leads", status->leader,
             address_of(status, status->leader));
     else if (status->unreachable_leader != 0)
         add(text, "member %" PRIu32 " leads, but its address %s cannot be reached from here",
             status->unreachable_leader, address_of(status, status->unreachable_leader));
     else if (reached <= status->members_count / 2)
-        add(text, "%zu answered, and nobody leads: that takes %zu, a majority", reached,
+        add(text, "%zu answered, and nobody leads: an election needs a majority of %zu", reached,
             status->members_count / 2 + 1);
     else
-        add(text, "%zu answered, and nobody leads: they are electing, or do not reach each other",
+        add(text,
+            "%zu answered, and nobody leads: an election is running, or they cannot reach each "
+            "other",
             reached);
 }
 
@@ -114,6 +116,6 @@ void standing_crowded(const coord_status *status, char text[STANDING_BYTES])
         if (status->members[i].crowded)
             add(text, "%s%" PRIu32, count++ > 0 ? ", " : "server ", status->members[i].id);
     if (count > 0)
-        add(text, " takes nothing new until it has got the state of another: it holds all of the "
-                  "log that is kept without one");
+        add(text, ": unapplied-log limit reached; accepting no new log entries until a snapshot is "
+                  "installed");
 }

@@ -31,18 +31,17 @@ static char *read_file(const char *name, size_t *ret_length)
         got = fread(text + length, 1, READ_BYTES, file);
         length += got;
     } while (got > 0 && length <= FILE_BYTES_MAX);
-    const char *wrong = NULL;
-    if (ferror(file))
-        wrong = "cannot be read";
-    else if (length > FILE_BYTES_MAX)
-        wrong = "is too large";
+    bool failed = ferror(file) != 0;
     if (!is_input)
         fclose(file);
-    if (wrong == NULL) {
+    if (!failed && length <= FILE_BYTES_MAX) {
         *ret_length = length;
         return text;
     }
-    text_message("%s: %s", name, wrong);
+    if (failed)
+        text_message("%s: cannot be read", name);
+    else
+        text_message("%s: is too large; the limit is %d bytes", name, FILE_BYTES_MAX);
     free(text);
     return NULL;
 }

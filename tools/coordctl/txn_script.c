@@ -106,7 +106,7 @@ static bool split(char *text, const char *end, struct line *ret, char *why)
         *w = (struct word){.text = out};
         while (at != NULL && at < end && !is_blank(*at)) {
             if (*at == '\0')
-                return refuse(why, "has a byte 0; in a VALUE it is written \"\\x00\"");
+                return refuse(why, "contains a NUL byte; in a VALUE, write it as \"\\x00\"");
             if (*at == '\'' || *at == '"') {
                 w->quoted = true;
                 at = unquote(at, end, &out, why);
@@ -171,13 +171,13 @@ static const struct form *form_of(const struct line *l, uint32_t *ret_at, char *
 static bool take_number(const struct word *w, const char *name, uint64_t *ret, char *why)
 {
     if (strlen(w->text) != w->length || !units_parse_u64(w->text, ret) || *ret == 0)
-        return refuse(why, "%s: '%.40s' is not a number from 1 on", name, w->text);
+        return refuse(why, "%s: '%.40s' is not a positive integer", name, w->text);
     return true;
 }
 
 static bool is_text(const struct word *w, const char *name, char *why)
 {
-    return strlen(w->text) == w->length || refuse(why, "%s: has a byte 0", name);
+    return strlen(w->text) == w->length || refuse(why, "%s: contains a NUL byte", name);
 }
 
 /* The option at *at, and its value if it has one. */
@@ -188,7 +188,7 @@ static bool take_option(struct txn_part *p, const struct form *f, const struct l
     const char *known = strstr(f->options, option->text);
     size_t length = strlen(option->text);
     if (option->length <= 2 || known == NULL || (known[length] != ' ' && known[length] != '\0'))
-        return refuse(why, "there is no option '%.40s' here", option->text);
+        return refuse(why, "unknown option '%.40s'", option->text);
     if (is(option, "--parents")) {
         p->parents = true;
         return true;
@@ -238,7 +238,7 @@ static bool understand(const struct line *l, struct txn_part *p, char *why)
             if (!take_option(p, f, l, &at, why))
                 return false;
         } else if (operands == 2 || f->operands[operands] == NULL) {
-            return refuse(why, "'%.40s' is too much", w->text);
+            return refuse(why, "unexpected argument '%.40s'", w->text);
         } else if (!take_operand(p, f, operands++, w, why)) {
             return false;
         }
@@ -269,14 +269,14 @@ bool txn_script_parse(struct txn_script *ret, const char *text, size_t length, u
         if (line.count == 0)
             continue;
         if (ret->count == TXN_PARTS_MAX)
-            return refuse(why, "is one too many: at most %d", TXN_PARTS_MAX);
+            return refuse(why, "too many checks and changes; the limit is %d", TXN_PARTS_MAX);
         struct txn_part *part = &ret->parts[ret->count];
         *part = (struct txn_part){.line = *ret_line};
         if (!understand(&line, part, why))
             return false;
         ret->count++;
     }
-    return ret->count > 0 || refuse(why, "says nothing");
+    return ret->count > 0 || refuse(why, "the transaction is empty");
 }
 
 void txn_script_release(struct txn_script *script)

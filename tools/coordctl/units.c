@@ -70,7 +70,7 @@ static const char *check_endpoint(const char *text, size_t length)
     if (length > 5 && memcmp(text, "unix:", 5) == 0)
         return text[5] == '/' ? NULL : "the path of a unix: endpoint is not absolute";
     if (memmem(text, length, "://", 3) != NULL)
-        return "an endpoint is no URL: wanted host:port";
+        return "an endpoint must be host:port, not a URL";
     const char *colon = memrchr(text, ':', length);
     if (colon == NULL)
         return "an endpoint has no port";
@@ -79,14 +79,14 @@ static const char *check_endpoint(const char *text, size_t length)
         return "an endpoint has no host";
     bool bracketed = text[0] == '[' && colon[-1] == ']' && host_length > 2;
     if (!bracketed && memchr(text, ':', host_length) != NULL)
-        return "an IPv6 address stands in brackets, [::1]:7400";
+        return "an IPv6 address needs brackets, as in [::1]:7400";
     if (!bracketed && strcspn(text, " []") < host_length)
-        return "an endpoint is host:port, [address]:port or unix:/path";
+        return "an endpoint must be host:port, [address]:port or unix:/path";
 
     uint64_t port = 0;
     const char *end = parse_digits(colon + 1, &port);
     if (end != text + length || port == 0 || port > PORT_MAX)
-        return "a port is a number from 1 to 65535";
+        return "a port must be a number from 1 to 65535";
     return NULL;
 }
 

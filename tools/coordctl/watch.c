@@ -173,8 +173,8 @@ static int run_command(const struct arguments *a, const struct record *r, bool *
                                       .value_length = r->value_length};
     int code = event_run(a->exec, &words, told);
     if (code != 0 && !*told)
-        text_message("%s: CMD ended with %d at %s of revision %" PRIu64, r->path, code, words.kind,
-                     r->revision);
+        text_message("%s: CMD exited with code %d for the %s event of revision %" PRIu64, r->path,
+                     code, words.kind, r->revision);
     return *told ? EXIT_DONE : code;
 }
 
@@ -220,7 +220,7 @@ static int follow(struct cell *cell, const struct arguments *a, struct queue *q,
         if (told)
             return EXIT_DONE;
         if (atomic_load(&cell->session_lost)) {
-            text_message("%s: the session expired; no events any more", a->operands[0]);
+            text_message("%s: the session expired; the watch has ended", a->operands[0]);
             return EXIT_LOST;
         }
         told = signals_is_end(signals_wait(-1));

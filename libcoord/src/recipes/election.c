@@ -46,7 +46,7 @@ coord_error coord_campaign_with(coord_session *session, const char *path, const 
     if (wrong != COORD_OK)
         return wrong;
     if (options != NULL && options->shared)
-        return fail(COORD_ERR_INVALID, "options: a leader shares nothing");
+        return fail(COORD_ERR_INVALID, "options: an election cannot use a shared lock");
     if (ret_election == NULL)
         return fail(COORD_ERR_INVALID, "ret_election: is NULL");
     if (timeout_ms < COORD_FOREVER)
