@@ -37,7 +37,7 @@ static grpc_arg integer(const char *key, int value)
         {"grpc.per_message_compression", 0},                                                     \
         {"grpc.compression_enabled_algorithms_bitset", IDENTITY_ONLY},                           \
         {"grpc.max_metadata_size", RPC_METADATA_BYTES_MAX}, /* Without this a stopped peer on an \
-                                                           idle stream is never noticed. */                                                                     \
+                                                           idle stream is never noticed. */      \
         {"grpc.http2.max_pings_without_data", 0},                                                \
     {                                                                                            \
         "grpc.keepalive_permit_without_calls", 1                                                 \
