@@ -95,8 +95,8 @@ static void test_txn_script__what_is_wrong_is_named_with_its_line(void)
         const char *text, *named;
         uint32_t line;
     } cases[] = {
-        {"", "nothing", 1},
-        {"# only this\n\n", "nothing", 3},
+        {"", "empty", 1},
+        {"# only this\n\n", "empty", 3},
         {"\n\nfrobnicate /a", "'frobnicate'", 3},
         {"check", "check: ''", 1},
         {"check existence /a", "'existence'", 1},
@@ -146,7 +146,7 @@ static void test_txn_script__a_raw_byte_0_is_refused(void)
     char why[TXN_WHY_BYTES];
     uint32_t line;
     CU_ASSERT_FALSE(txn_script_parse(&s, text, sizeof(text) - 1, &line, why));
-    CU_ASSERT_PTR_NOT_NULL(strstr(why, "byte 0"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(why, "NUL byte"));
     txn_script_release(&s);
 }
 

@@ -77,7 +77,7 @@ class FullDiskDefaults(unittest.TestCase):
         away = self.cell.leader()
         away.kill()
         cell.until(lambda: self.cell.ctl("--deadline", "2s", "put", "/kept/away", "y").returncode == 0,
-                   30, "the election has a different leader")
+                   30, "another member leads")
         leader = self.cell.leader()
         full = next(s for s in self.cell.servers if s is not away and s is not leader)
         small_disk.fill_up(full)

@@ -84,7 +84,7 @@ create --sequential /t/n-
                 ("put /q 1\nput /q", "-:2", "VALUE"), ("put /q 1\nfrob /q", "-:2", "'frob'"),
                 ("put /q 1\n\nput q 2", "-:3", "put q"), ("put /q 1\nput /a//b 2", "-:2", "/a//b"),
                 ("put /q 'x", "-:1", "quote"), ("put /q 1 --if-gen x", "-:1", "--if-gen"),
-                ("put /q 1\ncheck sequencer x", "-:2", "sequencer"), ("", "-:1", "nothing"),
+                ("put /q 1\ncheck sequencer x", "-:2", "sequencer"), ("", "-:1", "empty"),
                 ("put /q 1\n" * 129, "-:129", "128")):
             with self.subTest(script[:40]):
                 self.refused(script, 2, *said)
