@@ -42,9 +42,11 @@ int64_t quorum_accepted_since(const struct quorums *q, const int64_t *each)
     for (uint32_t i = 0; i < q->members_count; i++) {
         uint32_t reach = 0;
 
+        if (each[i] <= best)
+            continue;
         for (uint32_t j = 0; j < q->members_count; j++)
             reach += each[j] >= each[i];
-        if (reach >= q->accept && each[i] > best)
+        if (reach >= q->accept)
             best = each[i];
     }
     CHECK(best != INT64_MIN || q->members_count > 0);
@@ -58,9 +60,11 @@ uint64_t quorum_accepted_through(const struct quorums *q, const uint64_t *each)
     for (uint32_t i = 0; i < q->members_count; i++) {
         uint32_t reach = 0;
 
+        if (each[i] <= best)
+            continue;
         for (uint32_t j = 0; j < q->members_count; j++)
             reach += each[j] >= each[i];
-        if (reach >= q->accept && each[i] > best)
+        if (reach >= q->accept)
             best = each[i];
     }
     return best;

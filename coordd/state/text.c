@@ -50,9 +50,18 @@ static size_t decode(const uint8_t *at, size_t left, uint32_t *ret_code)
     return length;
 }
 
+/* How much printable ASCII the text begins with: nearly always all of it. */
+static size_t plain_length(struct slice text)
+{
+    size_t i = 0;
+    while (i < text.length && text.data[i] >= 0x20 && text.data[i] < 0x7f)
+        i++;
+    return i;
+}
+
 enum text_flaw text_flaw(struct slice text)
 {
-    for (size_t i = 0; i < text.length;) {
+    for (size_t i = plain_length(text); i < text.length;) {
         uint32_t code;
         size_t length = decode(text.data + i, text.length - i, &code);
         if (length == 0)
@@ -66,7 +75,7 @@ enum text_flaw text_flaw(struct slice text)
 
 bool text_is_utf8(struct slice text)
 {
-    for (size_t i = 0; i < text.length;) {
+    for (size_t i = plain_length(text); i < text.length;) {
         uint32_t code;
         size_t length = decode(text.data + i, text.length - i, &code);
         if (length == 0 || code == 0)

@@ -42,7 +42,8 @@ void arena_release(struct arena *a)
     a->taken_bytes = 0;
 }
 
-static void add_chunk(struct arena *a, size_t size)
+/* Out of line: arena_try seldom needs it. */
+__attribute__((noinline)) static void add_chunk(struct arena *a, size_t size)
 {
     struct arena_chunk *chunk = check_malloc(sizeof *chunk + size);
     chunk->next = a->chunks;

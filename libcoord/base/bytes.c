@@ -45,21 +45,25 @@ void buffer_clear(struct buffer *b)
     b->length = 0;
 }
 
-uint8_t *buffer_extend(struct buffer *b, size_t length)
+/* Out of line, so that the usual case of buffer_extend is a comparison in its caller. */
+__attribute__((noinline)) static void buffer_grow(struct buffer *b, size_t length)
 {
     CHECK(length <= SIZE_MAX / 2 - b->length);
-    size_t needed = b->length + length;
-    if (needed > b->capacity || b->data == NULL) {
-        size_t capacity = b->capacity * 2;
-        if (capacity < needed)
-            capacity = needed;
-        if (capacity < BUFFER_CAPACITY_MIN)
-            capacity = BUFFER_CAPACITY_MIN;
-        b->data = check_realloc(b->data, capacity);
-        b->capacity = capacity;
-    }
+    size_t needed = b->length + length, capacity = b->capacity * 2;
+    if (capacity < needed)
+        capacity = needed;
+    if (capacity < BUFFER_CAPACITY_MIN)
+        capacity = BUFFER_CAPACITY_MIN;
+    b->data = check_realloc(b->data, capacity);
+    b->capacity = capacity;
+}
+
+uint8_t *buffer_extend(struct buffer *b, size_t length)
+{
+    if (length > b->capacity - b->length || b->data == NULL)
+        buffer_grow(b, length);
     uint8_t *room = b->data + b->length;
-    b->length = needed;
+    b->length += length;
     return room;
 }
 
