@@ -42,6 +42,8 @@ class PowerCut(unittest.TestCase):
             writer.end()
             written = writer.acknowledged()
             self.assertGreaterEqual(len(written), 100)
+            for server in own.servers:  # with this file it would notice the loss, and halt
+                os.remove(os.path.join(server.directory, "positions"))
             own.start()
             done = own.ctl("ls", "/w")
             there = {int(name) for name in done.stdout.split()} if done.returncode == 0 else set()
