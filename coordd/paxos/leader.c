@@ -29,7 +29,7 @@ int64_t paxos_lease_until(const struct paxos *p)
 
     if (p->role != PAXOS_LEADER)
         return 0;
-    since = since_of_quorum(p, true);
+    since = p->leader.granted_ns;
     if (since == INT64_MAX)
         return NEVER_NS; /* a cell of one */
     if (since == LEADER_LONG_AGO_NS)
@@ -162,6 +162,7 @@ void leader_begin(struct paxos *p, struct paxos_effects *out)
         peer->answered_ns = peer->granted_ns = peer->cut_told_ns = LEADER_LONG_AGO_NS;
         peer->progress_ns = p->now_ns;
     }
+    l->granted_ns = since_of_quorum(p, true);
     propose_found(p, out);
     l->barrier_slot = l->next_slot;
     propose_barrier(p, out);
@@ -474,6 +475,8 @@ void leader_on_accepted(struct paxos *p, uint32_t from, const struct message *m,
         land(peer, m->held);
         l->dirty = true;
     }
+    if (peer->granted_ns > l->granted_ns)
+        l->granted_ns = since_of_quorum(p, true);
     rollback_on_accepted(p, from, m);
     if (m->gap)
         on_gap(p, peer, m->held, m->round);

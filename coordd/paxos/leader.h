@@ -56,6 +56,7 @@ struct leader {
     bool established; /* the barrier is applied */
     bool opening;     /* ENTRY_FOUND or ENTRY_OPEN is proposed, not applied */
     int64_t began_ns;
+    int64_t granted_ns;  /* sending time of the latest round that a quorum granted */
     int64_t progress_ns; /* when something was last chosen, or nothing was outstanding */
     int64_t heartbeat_at_ns;
     uint64_t round;   /* the latest */
