@@ -141,6 +141,7 @@ bool relay_begin(int fd)
     return true;
 }
 
+/* NOLINTBEGIN(bugprone-signal-handler): ioctl and nanosleep are plain system calls on Linux. */
 static bool is_empty(struct relay *r)
 {
     int left = 0;
@@ -162,6 +163,7 @@ void relay_flush(void)
     for (int i = 0; i < FLUSH_MS_MAX / FLUSH_LOOK_MS && !are_empty(); i++)
         (void)nanosleep(&pause, NULL);
 }
+/* NOLINTEND(bugprone-signal-handler) */
 
 void relay_end(void)
 {
