@@ -163,7 +163,7 @@ const char *address_list_parse(const char *text, struct address_list *ret)
         memcpy(one, text, length);
         one[length] = '\0';
         if (!address_parse_endpoint(one, &ignored))
-            return "an endpoint is not host:port, [address]:port or unix:/path";
+            return "one is not host:port";
         if (!address_list_add(&list, one))
             return "too many endpoints; the limit is 16";
     }
