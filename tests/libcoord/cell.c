@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/pidfd.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -17,9 +18,8 @@
 #include "tests/support/ports.h"
 
 enum {
-    READY_MS = 30000,
+    READY_MS = 90000, /* longer than `coordd dev` waits, so that its own message is seen */
     OUTPUT_BYTES = 16384,
-    STARTS_MAX = 5, /* somebody else may take the ports that were free a moment ago */
     EXEC_FAILED = 127,
 };
 
@@ -108,7 +108,10 @@ static bool start(struct cell *c, char said[OUTPUT_BYTES])
     memset(c, 0, sizeof *c);
     said[0] = '\0';
     c->port = ports_free(CELL_MEMBERS);
-    (void)snprintf(c->directory, sizeof c->directory, "/tmp/coord-test-XXXXXX");
+    const char *top = getenv("TMPDIR");
+    if (top == NULL || snprintf(c->directory, sizeof c->directory, "%s/coord-test-XXXXXX", top) >=
+                           (int)sizeof c->directory)
+        (void)snprintf(c->directory, sizeof c->directory, "/tmp/coord-test-XXXXXX");
     if (c->port == 0 || mkdtemp(c->directory) == NULL)
         return false;
     for (int i = 0; i < CELL_MEMBERS; i++) {
@@ -132,13 +135,9 @@ static bool start(struct cell *c, char said[OUTPUT_BYTES])
 bool cell_start(struct cell *c)
 {
     static char said[OUTPUT_BYTES];
-    for (int i = 0; i < STARTS_MAX; i++) {
-        if (start(c, said))
-            return true;
-        cell_stop(c);
-        if (strstr(said, "taken") == NULL)
-            break;
-    }
+    if (start(c, said))
+        return true;
+    cell_stop(c);
     fprintf(stderr, "the cell did not get ready; it said:\n%s\n", said);
     return false;
 }
@@ -158,10 +157,23 @@ void cell_signal(struct cell *c, uint32_t member, int signal)
 
 void cell_kill(struct cell *c, uint32_t member)
 {
+    /* The member may be a child of `coordd dev`, so waitpid cannot wait for it. Until it has
+     * ended it holds its port and its directory, and a restart would exit at once. */
+    struct pollfd end = {.fd = pidfd_open(*member_pid(c, member), 0), .events = POLLIN};
     cell_signal(c, member, SIGKILL);
+    if (end.fd >= 0) {
+        while (poll(&end, 1, READY_MS) < 0 && errno == EINTR)
+            continue;
+        (void)close(end.fd);
+    }
     if (c->again[member - 1] > 0)
         (void)waitpid(c->again[member - 1], NULL, 0);
     c->again[member - 1] = -1;
+}
+
+static bool listens(void *port)
+{
+    return ports_listens(*(const int *)port);
 }
 
 bool cell_restart(struct cell *c, uint32_t member)
@@ -170,7 +182,8 @@ bool cell_restart(struct cell *c, uint32_t member)
     (void)snprintf(directory, sizeof directory, "%s/%u", c->directory, member);
     const char *const arguments[] = {COORDD, "serve", "--dir", directory, NULL};
     c->again[member - 1] = child_spawn(arguments, -1);
-    return c->again[member - 1] > 0;
+    int port = c->port + (int)member - 1;
+    return c->again[member - 1] > 0 && eventually(listens, &port, READY_MS);
 }
 
 void cell_stop(struct cell *c)
