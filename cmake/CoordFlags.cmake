@@ -41,7 +41,8 @@ endif()
 add_library(coord_flags INTERFACE)
 target_compile_options(coord_flags INTERFACE
     -Wall -Wextra
-    $<$<BOOL:${PROJECT_IS_TOP_LEVEL}>:-Werror> # a parent project may enable more warnings
+    # A parent project may enable more warnings, and at -O1 gcc warns of impossible paths.
+    $<$<AND:$<BOOL:${PROJECT_IS_TOP_LEVEL}>,$<NOT:$<CONFIG:Quick>>>:-Werror>
     -Wshadow
     -Wstrict-prototypes -Wmissing-prototypes -Wold-style-definition
     # Narrowing is spelled out. Not -Wsign-conversion: it asks for a cast at

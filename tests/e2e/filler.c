@@ -4,8 +4,8 @@
  *   filler change PREFIX COUNT BYTES RATE     (for ever; so many each second)
  *
  * Node number N is PREFIX/<N / 1000>/<N>. Prints `made N` now and then and at the end;
- * a write that is refused ends it: `stopped NUMBER-ACKNOWLEDGED ERROR`, and 3. One of which
- * nobody knows, for a leader stepped down over it, is no refusal, and is not counted. */
+ * a write that is refused ends it: `stopped NUMBER-ACKNOWLEDGED ERROR`, and 3. A write that a
+ * busy leader throttled, or whose outcome is unknown, is no refusal and is not counted. */
 #define _GNU_SOURCE
 #include <coord/coord.h>
 #include <stdbool.h>
@@ -39,7 +39,7 @@ static void done(void *context, const coord_result *result)
         acknowledged++;
         return;
     }
-    if (result->error == COORD_ERR_MAYBE_APPLIED) {
+    if (result->error == COORD_ERR_MAYBE_APPLIED || result->error == COORD_ERR_THROTTLED) {
         unknown++;
         return;
     }
@@ -60,7 +60,7 @@ static bool put(coord_session *session, const char *prefix, long number, const c
     while (e == COORD_ERR_THROTTLED && refused == 0) {
         e = coord_set_async(session, path, content, bytes, &options, DEADLINE_MS, done, NULL);
         if (e == COORD_ERR_THROTTLED)
-            pause_us(200);
+            pause_us(1000);
     }
     if (e == COORD_OK || refused > 0)
         return refused == 0;
@@ -82,7 +82,7 @@ static int fill(coord_session *session, char **argv, bool changes)
     for (; ok && (changes || begun < count); begun++) {
         draw = draw * 6364136223846793005ul + 1442695040888963407ul;
         while (begun - acknowledged - unknown >= UNDER_WAY_MAX && refused == 0)
-            pause_us(100);
+            pause_us(1000);
         ok = put(session, argv[1], changes ? (long)((draw >> 20) % (unsigned long)count) : begun,
                  content, (size_t)bytes);
         if (changes)

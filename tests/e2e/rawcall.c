@@ -6,7 +6,10 @@
  * hexadecimal (an empty line: an empty message), sent as it is; end of file ends
  * our side of the stream. Prints, as they come, `message HEX` and at last
  * `status CODE TEXT`, and exits 0 then. It knows nothing of the protocol, so that
- * tests can say what no client would say. */
+ * tests can say what no client would say.
+ *
+ * After a line `pause` it takes no more messages until a line `resume`. It still answers pings:
+ * a stopped process would not, and the server would close its connection. */
 #define _GNU_SOURCE
 #include <grpc/grpc.h>
 #include <grpc/grpc_security.h>
@@ -20,10 +23,12 @@
 
 #include <grpc/byte_buffer_reader.h>
 
-enum { METADATA_MAX = 8, DEADLINE_MS_DEFAULT = 5000 };
+enum { METADATA_MAX = 8, DEADLINE_MS_DEFAULT = 5000, PAUSE_POLL_MS = 50 };
 
 static grpc_completion_queue *queue;
 static grpc_call *call;
+static _Atomic bool paused;
+static const char digits[] = "0123456789abcdef";
 
 static void fail(const char *why)
 {
@@ -50,8 +55,10 @@ static void print_message(grpc_byte_buffer *message)
     flockfile(stdout);
     fputs("message ", stdout);
     while (grpc_byte_buffer_reader_next(&reader, &slice)) {
-        for (size_t i = 0; i < GRPC_SLICE_LENGTH(slice); i++)
-            printf("%02x", GRPC_SLICE_START_PTR(slice)[i]);
+        for (size_t i = 0; i < GRPC_SLICE_LENGTH(slice); i++) {
+            putchar_unlocked(digits[GRPC_SLICE_START_PTR(slice)[i] >> 4]);
+            putchar_unlocked(digits[GRPC_SLICE_START_PTR(slice)[i] & 15]);
+        }
         grpc_slice_unref(slice);
     }
     putchar('\n');
@@ -70,6 +77,9 @@ static void *receive(void *tag)
     op.data.recv_initial_metadata.recv_initial_metadata = &initial;
     bool open = run_batch(&op, 1, tag);
     while (open) {
+        while (paused)
+            (void)grpc_completion_queue_pluck(
+                queue, tag, gpr_time_from_millis(PAUSE_POLL_MS, GPR_TIMESPAN), NULL);
         grpc_byte_buffer *message = NULL;
         op = (grpc_op){.op = GRPC_OP_RECV_MESSAGE};
         op.data.recv_message.recv_message = &message;
@@ -93,8 +103,8 @@ static void *receive(void *tag)
 
 static int digit_of(char c)
 {
-    const char *at = c != '\0' ? strchr("0123456789abcdef", c) : NULL;
-    return at != NULL ? (int)(at - "0123456789abcdef") : -1;
+    const char *at = c != '\0' ? strchr(digits, c) : NULL;
+    return at != NULL ? (int)(at - digits) : -1;
 }
 
 static grpc_byte_buffer *message_of(const char *line, size_t length)
@@ -119,6 +129,10 @@ static void send_all(void *tag)
         ssize_t got = getline(&line, &capacity, stdin);
         if (got < 0)
             break;
+        if (strcmp(line, "pause\n") == 0 || strcmp(line, "resume\n") == 0) {
+            paused = line[0] == 'p';
+            continue;
+        }
         size_t length = (size_t)got - (line[got - 1] == '\n');
         grpc_byte_buffer *message = message_of(line, length);
         grpc_op op = {.op = GRPC_OP_SEND_MESSAGE};

@@ -26,7 +26,8 @@ class Narrow(unittest.TestCase):
                 print(f"put /large{i} {'x' * LARGE}", file=lines)
         script = f"""end=$(($(date +%s) + {seconds})); done=0
             while [ $(date +%s) -lt $end ]; do
-                "$0" --deadline 30s txn -f "$1" >/dev/null && done=$((done + 1)); done; echo $done"""
+                setpriv --pdeathsig KILL "$0" --deadline 30s txn -f "$1" >/dev/null &&
+                    done=$((done + 1)); done; echo $done"""
         return [self.enterContext(cell.Running(["sh", "-c", script, cell.COORDCTL, file],
                                                env=own.environment())) for _ in range(count)]
 

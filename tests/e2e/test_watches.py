@@ -4,7 +4,6 @@ one session, through the death of the leader; and a reader that does not read. W
 is told what is checked event by event, in watching.c."""
 
 import os
-import signal
 import unittest
 
 import cell
@@ -101,7 +100,9 @@ class Watches(unittest.TestCase):
         self.assertEqual(counted["folders"], counted["written"])
 
     def watch_tree(self, stream):
-        wire.open_session(stream, ttl_ms=60000)
+        session = wire.open_session(stream, ttl_ms=60000)
+        beats = self.enterContext(wire.Stream(self.cell.leader().address, wire.KEEPALIVE))
+        self.renew = lambda: beats.send(wire.beat(*session, 1))
         watch = wire.message((1, 1), (2, "/w"), (3, 1), (6, 1))
         stream.send(wire.message((4, wire.message((3, watch), (5, 1)))))
         stream.wait_messages(2)
@@ -124,16 +125,17 @@ class Watches(unittest.TestCase):
         before = max(self.rss_all())
         for _ in range(rounds):
             self.cell.ok("txn", "-f", "-", input=script)
+            self.renew()
         self.assertLess(max(self.rss_all()) - before, RSS_GROWTH_KIB_MAX)
         return nodes * rounds
 
     def test_case_22__a_reader_that_does_not_read_costs_only_itself(self):
         with wire.Stream(self.cell.leader().address, wire.SESSION) as stream:
             self.watch_tree(stream)
-            stream.running.signal(signal.SIGSTOP)
+            stream.set_reading(False)
             written = cell.sized(self.write_long_events, self.write_many_events)()
 
-            stream.running.signal(signal.SIGCONT)
+            stream.set_reading(True)
             last = self.cell.json("put", "/w", "last")["modified_revision"]
 
             def events():
@@ -143,9 +145,10 @@ class Watches(unittest.TestCase):
                 return [(e.get(2, [0])[0], e[3][0]) for e in found if 1 in e]
 
             def all_events():
+                self.renew()
                 found = events()
                 return found if found and found[-1][1] >= last else None
-            told = cell.until(all_events, 90, "it is told the last of them")
+            told = cell.until(all_events, 20, "it is told the last of them")
             revisions = [revision for _, revision in told]
             self.assertEqual(revisions, sorted(revisions))
             self.assertIn(RESYNC, [kind for kind, _ in told])

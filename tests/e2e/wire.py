@@ -110,7 +110,7 @@ def call_many(address, method, cases, deadline_ms, metadata=(), at_once=8):
 class Stream:
     """A call whose messages are sent one by one."""
 
-    def __init__(self, address, method, deadline_ms=60000, metadata=()):
+    def __init__(self, address, method, deadline_ms=600000, metadata=()):
         self.running = cell.Running(
             [RAWCALL, f"ipv4:{address}", method, "--deadline-ms", str(deadline_ms), *metadata],
             stdin=subprocess.PIPE)
@@ -122,7 +122,13 @@ class Stream:
         self.running.__exit__()
 
     def send(self, data):
-        self.running.process.stdin.write((data.hex() + "\n").encode())
+        self._say(data.hex())
+
+    def set_reading(self, reading):
+        self._say("resume" if reading else "pause")
+
+    def _say(self, line):
+        self.running.process.stdin.write((line + "\n").encode())
         self.running.process.stdin.flush()
 
     def end(self):
