@@ -173,6 +173,8 @@ bool rollback_confirm(struct paxos *p, uint32_t from, struct paxos_effects *out)
 void rollback_on_promised(struct paxos *p, uint32_t from, uint64_t ballot,
                           struct paxos_effects *out);
 void rollback_on_accepted(struct paxos *p, uint32_t from, const struct message *m);
+void rollback_on_chosen(struct paxos *p, struct paxos_effects *out); /* at the leader */
+void rollback_tick(struct paxos *p, struct paxos_effects *out);
 void rollback_share_soon(struct paxos *p);
 void rollback_share(struct paxos *p, struct paxos_effects *out); /* now, if one is planned */
 /* space.c */

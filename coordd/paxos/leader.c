@@ -429,6 +429,7 @@ static void count(struct paxos *p, struct paxos_effects *out)
     if (chosen > p->acceptor.chosen) {
         l->progress_ns = p->now_ns;
         learner_advance(p, chosen);
+        rollback_on_chosen(p, out);
     }
     found(p, out);
 }

@@ -315,8 +315,7 @@ static void on_persisted(struct paxos *p, const struct paxos_event *e, struct pa
 
 static void tick(struct paxos *p, struct paxos_effects *out)
 {
-    if (p->now_ns >= p->rollback.share_at_ns)
-        rollback_share(p, out);
+    rollback_tick(p, out);
     if (p->acceptor.full && p->now_ns >= p->full_retry_ns)
         acceptor_retry(&p->acceptor, out);
     if (!p->acceptor.full)

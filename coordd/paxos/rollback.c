@@ -65,6 +65,7 @@ static void record_self(struct paxos *p)
 
 static void send_table(struct paxos *p, uint32_t to_mask, struct paxos_effects *out)
 {
+    p->rollback.untold_mask &= ~to_mask;
     if (to_mask != 0)
         paxos_effects_send(out, to_mask, MESSAGE_POSITIONS)->positions = paxos_positions(p);
 }
@@ -113,13 +114,15 @@ static void check_self(struct paxos *p, const struct rollback_table *table,
     }
 }
 
-/* Every quorum that this member was part of includes a peer that has been heard. */
+/* Every quorum that this member was part of includes a peer that has been heard. Another copy may
+ * have forgotten the same votes, so it counts only when no member is left to ask. */
 static bool heard_enough(const struct paxos *p)
 {
     const struct membership *m = &p->membership;
-    uint32_t rest = membership_all(m) & ~p->rollback.heard_mask;
+    uint32_t unheard = membership_all(m) & ~p->rollback.heard_mask;
+    uint32_t rest = unheard | p->rollback.copies_mask;
 
-    return rest == 1u << m->self ||
+    return unheard == 1u << m->self ||
            (!quorum_accepted(&m->quorums, rest) && !quorum_prepared(&m->quorums, rest));
 }
 
@@ -158,7 +161,7 @@ void rollback_before_promise(struct paxos *p, uint64_t ballot)
 
 void rollback_on_link(struct paxos *p, uint32_t peer, struct paxos_effects *out)
 {
-    bool empty = true;
+    bool empty = rollback_may_vote(p);
 
     for (uint32_t i = 0; i < p->membership.quorums.members_count; i++)
         empty &= p->rollback.table.incarnations[i] == 0;
@@ -176,14 +179,20 @@ void rollback_on_positions(struct paxos *p, uint32_t from, const struct message 
     if (p->rollback.table.verdict == ROLLBACK_OUTDATED ||
         !decode(p, blob_slice(m->positions), &table))
         return;
-    if (table.verdict == ROLLBACK_OUTDATED) {
+    if (table.verdict == ROLLBACK_OUTDATED)
         paxos_effects_note(out, PAXOS_NOTE_ROLLBACK, p->membership.ids[from]);
-        return;
-    }
+    if (table.verdict == ROLLBACK_CURRENT)
+        p->rollback.copies_mask &= ~(1u << from);
+    else
+        p->rollback.copies_mask |= 1u << from;
     check_self(p, &table, out);
-    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++)
-        if (table.incarnations[i] == p->membership.bound[i])
-            out->save_positions |= record(p, i, table.positions[i]);
+    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++) {
+        if (table.incarnations[i] != p->membership.bound[i] || !record(p, i, table.positions[i]))
+            continue;
+        out->save_positions = true;
+        if (i != from)
+            p->rollback.untold_mask |= 1u << i;
+    }
 }
 
 /* Any message will do: the peer's table, if it has one, came before it. */
@@ -195,6 +204,7 @@ bool rollback_confirm(struct paxos *p, uint32_t from, struct paxos_effects *out)
     if (r->table.verdict != ROLLBACK_UNCONFIRMED || !heard_enough(p))
         return false;
     r->table.verdict = ROLLBACK_CURRENT;
+    send_table(p, p->up_mask, out);
     out->save_positions = true;
     paxos_effects_note(out, PAXOS_NOTE_COPY_CONFIRMED, p->config.self);
     return true;
@@ -215,7 +225,7 @@ void rollback_on_accepted(struct paxos *p, uint32_t from, const struct message *
         rollback_share_soon(p);
 }
 
-/* ---- the leader's broadcast ---- */
+/* ---- sharing ---- */
 
 void rollback_share_soon(struct paxos *p)
 {
@@ -227,15 +237,43 @@ void rollback_share_soon(struct paxos *p)
                                 r->shared_ns + ms_to_ns(ROLLBACK_SHARE_EVERY_MS));
 }
 
+static void broadcast(struct paxos *p, struct paxos_effects *out)
+{
+    p->rollback.share_at_ns = NEVER_NS;
+    record_self(p);
+    send_table(p, p->up_mask, out);
+    out->save_positions = true;
+}
+
 void rollback_share(struct paxos *p, struct paxos_effects *out)
 {
     struct rollback *r = &p->rollback;
 
     if (r->share_at_ns == NEVER_NS)
         return;
-    r->share_at_ns = NEVER_NS;
     r->shared_ns = p->now_ns;
-    record_self(p);
-    send_table(p, p->up_mask, out);
-    out->save_positions = true;
+    broadcast(p, out);
+}
+
+/* The first write after a pause may be all that a snapshot lacks, however old that is. Its votes
+ * are shared before the client is answered. */
+void rollback_on_chosen(struct paxos *p, struct paxos_effects *out)
+{
+    struct rollback *r = &p->rollback;
+
+    if (p->now_ns - r->chosen_ns >= ms_to_ns(ROLLBACK_PAUSE_MS) && r->share_at_ns != NEVER_NS)
+        broadcast(p, out);
+    r->chosen_ns = p->now_ns;
+}
+
+/* A follower passes news on only when it has lost its leader. That is in time: its Prepare or
+ * Promise waits for the disk, and so leaves in a later step. */
+void rollback_tick(struct paxos *p, struct paxos_effects *out)
+{
+    uint32_t untold = p->rollback.untold_mask & p->up_mask;
+
+    if (p->now_ns >= p->rollback.share_at_ns)
+        rollback_share(p, out);
+    else if (untold != 0 && !paxos_follows(p, p->now_ns))
+        send_table(p, untold, out);
 }

@@ -21,7 +21,8 @@
 
 enum {
     ROLLBACK_SHARE_DELAY_MS = 2,  /* after a change: the client's answer leaves first */
-    ROLLBACK_SHARE_EVERY_MS = 50, /* at least, between two broadcasts */
+    ROLLBACK_SHARE_EVERY_MS = 50, /* at least, between two delayed broadcasts */
+    ROLLBACK_PAUSE_MS = 20,       /* without a write; the next one is broadcast without delay */
 };
 
 /* Ordered by ballot, then slot. The position of a directory never falls. */
@@ -47,14 +48,16 @@ struct rollback_table {
 
 struct rollback {
     struct rollback_table table;
-    uint32_t heard_mask; /* peers that have spoken while the verdict is UNCONFIRMED */
+    uint32_t heard_mask;  /* peers that have spoken while the verdict is UNCONFIRMED */
+    uint32_t copies_mask; /* peers whose last verdict on themselves was not CURRENT */
+    uint32_t untold_mask; /* members whose row rose by a third's table, and was not sent since */
     /* The first promise of this process, 0: none yet; and the position just before it. The
      * directory was never between the two, so a new promise does not hide a rollback. */
     uint64_t first_promise;
     struct position before_first_promise;
     bool started;   /* the saved table has been checked against the log */
     bool late_told; /* PAXOS_NOTE_ROLLBACK_LATE */
-    int64_t share_at_ns, shared_ns;
+    int64_t share_at_ns, shared_ns, chosen_ns;
 };
 
 #endif

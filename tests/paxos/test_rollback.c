@@ -174,6 +174,94 @@ static void test_rollback__a_new_promise_does_not_hide_it(void)
     cluster_free(s.c);
 }
 
+/* The victim's disk is the slower one, so its vote completes the quorum. */
+static void test_rollback__a_crash_right_after_the_write_does_not_hide_it(void)
+{
+    for (int of_leader = 0; of_leader < 2; of_leader++) {
+        struct story s;
+
+        begin(&s, 3);
+        s.victim = of_leader ? s.leader : s.victim;
+        cluster_back_up(s.c, s.victim, &s.backup);
+        cluster_crash(s.c, s.other);
+        cluster_disk(s.c, s.victim, true);
+        CU_ASSERT_FATAL(cluster_propose(s.c, s.leader, "9"));
+        cluster_run(s.c, 10);
+        cluster_disk(s.c, s.victim, false);
+        while (!cluster_applied(s.c, s.leader, "9"))
+            cluster_run(s.c, 1);
+        cluster_crash(s.c, s.leader);
+        cluster_restore(s.c, s.victim, &s.backup);
+        if (!of_leader)
+            cluster_start(s.c, s.leader);
+        CU_ASSERT(start_halts(s.c, s.victim));
+        cluster_free(s.c);
+    }
+}
+
+/* The victim never reaches the witness. It is linked to `other` before that learns of "9". */
+static void test_rollback__a_peer_passes_on_what_it_learns_later(void)
+{
+    struct story s;
+
+    begin(&s, 3);
+    vote_after_backup(&s);
+    cluster_crash(s.c, s.leader);
+    cluster_restore(s.c, s.victim, &s.backup);
+    s.c->machines[s.victim].cut_mask = 1u << s.leader;
+    cluster_start(s.c, s.other);
+    CU_ASSERT(!start_halts(s.c, s.victim));
+    cluster_start(s.c, s.leader);
+    put(s.c, "8");
+    CU_ASSERT(s.c->machines[s.victim].halted != NULL);
+    CU_ASSERT(cluster_applied(s.c, s.other, "9"));
+    cluster_free(s.c);
+}
+
+/* Of the three members that chose "9", two are restored and the third is down. */
+static void test_rollback__two_copies_do_not_confirm_each_other(void)
+{
+    struct backup backups[2];
+    struct story s;
+
+    begin(&s, 5);
+    for (int i = 0; i < 2; i++) {
+        cluster_back_up(s.c, (s.leader + 1 + i) % 5, &backups[i]);
+        cluster_crash(s.c, (s.leader + 3 + i) % 5);
+    }
+    put(s.c, "9");
+    cluster_crash(s.c, s.leader);
+    for (int i = 0; i < 2; i++) {
+        cluster_restore(s.c, (s.leader + 1 + i) % 5, &backups[i]);
+        s.c->machines[(s.leader + 1 + i) % 5].copied = true;
+    }
+    for (int i = 1; i < 5; i++)
+        cluster_start(s.c, (s.leader + i) % 5);
+    CU_ASSERT_EQUAL(cluster_leader(s.c, ELECT_MS), -1);
+    cluster_start(s.c, s.leader);
+    put(s.c, "8");
+    CU_ASSERT_EQUAL(cluster_applied_by(s.c, "9"), 3);
+    cluster_free(s.c);
+}
+
+/* The victim reaches two sound members and `other`, a copy that three members confirm. */
+static void test_rollback__a_confirmed_copy_confirms_another(void)
+{
+    struct story s;
+
+    begin(&s, 5);
+    cluster_crash(s.c, s.victim);
+    cluster_crash(s.c, s.other);
+    s.c->machines[s.victim].copied = s.c->machines[s.other].copied = true;
+    s.c->machines[s.victim].cut_mask = 1u << (s.leader + 3) % 5;
+    cluster_start(s.c, s.victim);
+    cluster_start(s.c, s.other);
+    put(s.c, "9");
+    cluster_run(s.c, ELECT_MS);
+    CU_ASSERT_EQUAL(cluster_applied_by(s.c, "9"), 5);
+    cluster_free(s.c);
+}
+
 /* ---- at random ---- */
 
 static void random_steps(struct cluster *c, struct prng *random, int *writes)
@@ -234,6 +322,10 @@ static const struct test_case cases[] = {
     TEST(test_rollback__a_copy_waits_for_a_member_of_every_quorum),
     TEST(test_rollback__a_whole_cell_can_be_moved),
     TEST(test_rollback__a_new_promise_does_not_hide_it),
+    TEST(test_rollback__a_crash_right_after_the_write_does_not_hide_it),
+    TEST(test_rollback__a_peer_passes_on_what_it_learns_later),
+    TEST(test_rollback__two_copies_do_not_confirm_each_other),
+    TEST(test_rollback__a_confirmed_copy_confirms_another),
     TEST(test_rollback__no_chosen_value_is_lost_in_random_stories),
 };
 
