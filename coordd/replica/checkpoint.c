@@ -100,11 +100,21 @@ bool checkpoint_is_of(const struct replica *r, const struct checkpoint_about *ab
            (hash[0] == about->hash[0] && hash[1] == about->hash[1]);
 }
 
+/* Release 0.1 saves the barrier only in the state. Too high a ballot would discard chosen values,
+ * so it is not taken from a state that is known to be wrong. */
+static uint64_t barrier_of(const struct replica *r, const struct checkpoint_about *about)
+{
+    if (about->barrier != 0 || about->wrong_at != 0)
+        return about->barrier;
+    return state_leader_ballot(r->state);
+}
+
 /* What another encoding made is written anew as a whole, with the hash of this one. */
 void checkpoint_loaded(struct replica *r, const struct checkpoint_about *about)
 {
     struct checkpointer *c = &r->checkpoint;
 
+    paxos_passed_barrier(r->paxos, barrier_of(r, about));
     c->slot = c->slot_before = c->slot_owed = about->slot;
     c->past_count = 0;
     c->phase = CHECKPOINT_IDLE;

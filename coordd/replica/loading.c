@@ -10,7 +10,6 @@ enum err replica_load_checkpoint(struct replica *r, uint64_t slot, struct slice 
     if (!checkpoint_read_about(about, c) || c->slot != slot ||
         paxos_load_checkpoint(r->paxos, slot, c->membership, ret_why) != ERR_OK)
         return ERR_INVALID;
-    paxos_passed_barrier(r->paxos, c->barrier);
     c->membership = slice_of(NULL, 0);
     *ret_why = NULL;
     return ERR_OK;

@@ -240,7 +240,6 @@ static void install(struct replica *r)
     r->state = in->state;
     in->state = NULL;
     checkpoint_loaded(r, &about);
-    paxos_passed_barrier(r->paxos, about.barrier);
     paxos_step(r->paxos, &e, &r->owed);
     replica_note(r, NOTE_WARNING, in->slot,
                  "took the state of another member: installed its snapshot of this slot");

@@ -59,6 +59,11 @@ void state_free(struct state *s)
     free(s);
 }
 
+uint64_t state_leader_ballot(const struct state *s)
+{
+    return s->leader_ballot;
+}
+
 uint64_t state_revision(const struct state *s)
 {
     return s->revision;

@@ -218,6 +218,7 @@ bool state_may_end_grant(const struct state *s, struct slice path, const Coord__
 bool state_stat(const struct state *s, struct slice path, struct buffer *stat);
 
 uint64_t state_revision(const struct state *s);
+uint64_t state_leader_ballot(const struct state *s); /* of the last barrier */
 uint64_t state_time_ms(const struct state *s);
 uint64_t state_nodes_count(const struct state *s);
 uint64_t state_sessions_count(const struct state *s);

@@ -59,28 +59,40 @@ static uint64_t write_alone(struct cell *c, int i)
     return view.chosen;
 }
 
+enum restart { NO_RESTART, FROM_CHECKPOINT, FROM_OLD_CHECKPOINT };
+
+/* As release 0.1 writes it: without the barrier. */
+static void make_checkpoint_old(struct cell *c, int i)
+{
+    struct blob *about = c->members[i].saver.durable->about;
+
+    about->length = checkpoint_about_first(blob_slice(about));
+}
+
 /* All but these two begin again, but for one that stays down: so the first has a say. */
-static void leave_few(struct cell *c, int first, int second, bool start_again)
+static void leave_few(struct cell *c, int first, int second, enum restart restart)
 {
     bool down = false;
 
     for (int i = 0; i < CELL_MEMBERS; i++) {
-        if (i == first || i == second || (down && !start_again))
+        if (i == first || i == second || (down && restart == NO_RESTART))
             continue;
         cell_crash(c, i);
+        if (restart == FROM_OLD_CHECKPOINT)
+            make_checkpoint_old(c, i);
         if (down)
             cell_start(c, i);
         down = true;
     }
 }
 
-static void come_back(bool start_again)
+static void come_back(enum restart restart)
 {
     struct cell *c = cell_new();
     struct replica_view view;
     int first, second, third, status;
 
-    c->config.checkpoint_slots = start_again ? 1 : 0;
+    c->config.checkpoint_slots = restart == NO_RESTART ? 0 : 1;
     cell_start_all(c);
     first = cell_leader(c);
     CU_ASSERT_EQUAL(cell_put_done(c, first, "/b", "old"), 0);
@@ -101,7 +113,7 @@ static void come_back(bool start_again)
 
     c->members[second].paused = true;
     c->members[first].cut = false;
-    leave_few(c, first, second, start_again);
+    leave_few(c, first, second, restart);
     third = cell_leader(c);
     const char *content = cell_get(c, third, "/b", 100);
     CU_ASSERT_TRUE_FATAL(c->now_ns < since_ns + ms_to_ns(SURE_MS)); /* the reader uses its copy */
@@ -112,13 +124,14 @@ static void come_back(bool start_again)
 
 static void test_caches__what_a_deposed_leader_had_alone_changes_no_copy(void)
 {
-    come_back(false);
+    come_back(NO_RESTART);
 }
 
 /* The barrier of the reign between is in no log that they read then. */
 static void test_caches__nor_does_it_when_all_begin_from_checkpoints(void)
 {
-    come_back(true);
+    come_back(FROM_CHECKPOINT);
+    come_back(FROM_OLD_CHECKPOINT);
 }
 
 static uint64_t barrier_saved(const struct cell *c, int i)
@@ -130,7 +143,7 @@ static uint64_t barrier_saved(const struct cell *c, int i)
     return about.barrier;
 }
 
-static void test_caches__who_is_sent_a_state_knows_the_barrier_before_it(void)
+static void send_snapshot(bool old)
 {
     enum { CHANGES = 40 };
     struct cell *c = cell_new();
@@ -141,20 +154,34 @@ static void test_caches__who_is_sent_a_state_knows_the_barrier_before_it(void)
     c->config.log_keep_slots = 5;
     c->config.log_keep_entries = 4;
     cell_start_all(c);
-    int leader = cell_leader(c), away = (leader + 1) % CELL_MEMBERS;
-    struct cell_session s = cell_session(c, leader, 2);
+    int first = cell_leader(c), away = (first + 1) % CELL_MEMBERS;
+    int leader = (first + 2) % CELL_MEMBERS;
     cell_crash(c, away);
+    cell_hand_over(c, first, leader); /* a barrier that is not in its log */
+    struct cell_session s = cell_session(c, leader, 2);
     cell_change(c, &s, &seq, CHANGES);
     cell_run(c, 100);
     cell_view(c, leader, &view);
     CU_ASSERT_TRUE(view.floor > 10);
+    for (int i = 0; old && i < CELL_MEMBERS; i++)
+        if (i != away)
+            make_checkpoint_old(c, i);
     saver_lose(&c->members[away].saver); /* it has nothing of its own */
     cell_start(c, away);
     cell_settle(c);
     cell_view(c, leader, &view);
-    CU_ASSERT_EQUAL(barrier_saved(c, leader), view.ballot);
-    CU_ASSERT_EQUAL(barrier_saved(c, away), view.ballot);
+    CU_ASSERT_EQUAL(paxos_barrier(replica_paxos(c->members[away].replica)), view.ballot);
+    if (!old) {
+        CU_ASSERT_EQUAL(barrier_saved(c, leader), view.ballot);
+        CU_ASSERT_EQUAL(barrier_saved(c, away), view.ballot);
+    }
     cell_free(c);
+}
+
+static void test_caches__who_is_sent_a_state_knows_the_barrier_before_it(void)
+{
+    send_snapshot(false);
+    send_snapshot(true);
 }
 
 int main(int argc, char **argv)
