@@ -119,6 +119,8 @@ void acceptor_learn(struct acceptor *a, const struct log_entry *entry, struct pa
         struct log_entry learned = *entry;
 
         learned.chosen = a->chosen;
+        if (learned.ballot > a->promised) /* the source has accepted it again since (A1) */
+            learned.ballot = a->promised;
         log_put(&a->log, &learned);
         persist_entry(a, entry->slot, out);
     }

@@ -234,6 +234,20 @@ static void test_acceptor__handed_out_again_the_floor_comes_before_the_rows_behi
     end();
 }
 
+/* A start raises the promise to the ballots of the rows. It would fall again when such a row is
+ * truncated, and the member would be halted as an old copy. */
+static void test_acceptor__a_learned_row_is_not_above_the_promise(void)
+{
+    struct log_entry fetched = {.slot = 1, .ballot = 20, .kind = ENTRY_NOOP, .value = blob_new(0)};
+
+    begin();
+    acceptor_promise(&a, 10, &out);
+    acceptor_learn(&a, &fetched, &out);
+    CU_ASSERT_EQUAL(out.persists[1].entry.ballot, 10);
+    blob_unref(fetched.value);
+    end();
+}
+
 static const struct test_case cases[] = {
     TEST(test_acceptor__a_cut_is_handed_out_once_and_rises_only),
     TEST(test_acceptor__a_state_taken_over_keeps_the_promise_and_what_was_accepted_behind_it),
@@ -245,6 +259,7 @@ static const struct test_case cases[] = {
     TEST(test_acceptor__held_starts_anew_with_a_higher_ballot),
     TEST(test_acceptor__a_row_says_what_was_chosen_when_it_was_written),
     TEST(test_acceptor__a_learned_value_replaces_another_of_its_slot),
+    TEST(test_acceptor__a_learned_row_is_not_above_the_promise),
     TEST(test_acceptor__what_found_no_space_is_handed_out_again),
     TEST(test_acceptor__no_promise_while_a_lease_or_the_restart_wait_is_on),
 };
