@@ -165,11 +165,11 @@ static inline bool rollback_may_vote(const struct paxos *p)
 }
 void rollback_start(struct paxos *p, struct paxos_effects *out);
 void rollback_before_promise(struct paxos *p, uint64_t ballot);
-void rollback_on_link(struct paxos *p, uint32_t peer, struct paxos_effects *out);
+void rollback_on_link(struct paxos *p, uint32_t peer, bool up, struct paxos_effects *out);
 void rollback_on_positions(struct paxos *p, uint32_t from, const struct message *m,
                            struct paxos_effects *out);
-/* A peer spoke while this member may not vote. True if it may now. */
-bool rollback_confirm(struct paxos *p, uint32_t from, struct paxos_effects *out);
+/* A peer spoke while this member may not vote. */
+void rollback_on_heard(struct paxos *p, uint32_t from);
 void rollback_on_promised(struct paxos *p, uint32_t from, uint64_t ballot,
                           struct paxos_effects *out);
 void rollback_on_accepted(struct paxos *p, uint32_t from, const struct message *m);

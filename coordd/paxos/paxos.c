@@ -68,7 +68,7 @@ enum err paxos_new(const struct paxos_config *config, struct paxos **ret, const 
         goto invalid;
     p->membership.self = (uint32_t)self;
     p->yielded_ns = LEADER_LONG_AGO_NS;
-    p->rollback.share_at_ns = NEVER_NS;
+    p->rollback.share_at_ns = p->rollback.confirm_at_ns = NEVER_NS;
     p->membership.heard[self] = config->incarnation;
     acceptor_init(&p->acceptor, config->promised, config->longest_lease_ms);
     if (config->log_damaged) {
@@ -198,8 +198,10 @@ static void on_message(struct paxos *p, const struct paxos_event *e, struct paxo
     }
     if (m->kind == MESSAGE_POSITIONS)
         rollback_on_positions(p, from, m, out);
-    if (!rollback_may_vote(p) && !rollback_confirm(p, from, out))
+    if (!rollback_may_vote(p)) {
+        rollback_on_heard(p, from);
         return;
+    }
     switch (m->kind) {
     case MESSAGE_POSITIONS:
         break;
@@ -259,8 +261,7 @@ static void on_link(struct paxos *p, const struct paxos_event *e, struct paxos_e
     p->fetched_again_ns[index] = 0;
     if (!e->up && p->role == PAXOS_FOLLOWER && p->leader_id == e->from)
         p->election.happy_until_ns = ns_min(p->election.happy_until_ns, p->now_ns);
-    if (e->up)
-        rollback_on_link(p, (uint32_t)index, out);
+    rollback_on_link(p, (uint32_t)index, e->up, out);
     leader_on_link(p, (uint32_t)index, e->up, out);
 }
 

@@ -159,10 +159,13 @@ void rollback_before_promise(struct paxos *p, uint64_t ballot)
 
 /* ---- what peers say ---- */
 
-void rollback_on_link(struct paxos *p, uint32_t peer, struct paxos_effects *out)
+void rollback_on_link(struct paxos *p, uint32_t peer, bool up, struct paxos_effects *out)
 {
     bool empty = rollback_may_vote(p);
 
+    p->rollback.heard_mask &= ~(1u << peer);
+    if (!up)
+        return;
     for (uint32_t i = 0; i < p->membership.quorums.members_count; i++)
         empty &= p->rollback.table.incarnations[i] == 0;
     if (!empty)
@@ -196,18 +199,28 @@ void rollback_on_positions(struct paxos *p, uint32_t from, const struct message 
 }
 
 /* Any message will do: the peer's table, if it has one, came before it. */
-bool rollback_confirm(struct paxos *p, uint32_t from, struct paxos_effects *out)
+void rollback_on_heard(struct paxos *p, uint32_t from)
+{
+    p->rollback.heard_mask |= 1u << from;
+}
+
+/* If the original still runs, it takes its links back before the time is over. */
+static void confirm(struct paxos *p, struct paxos_effects *out)
 {
     struct rollback *r = &p->rollback;
 
-    r->heard_mask |= 1u << from;
-    if (r->table.verdict != ROLLBACK_UNCONFIRMED || !heard_enough(p))
-        return false;
+    if (r->table.verdict != ROLLBACK_UNCONFIRMED || !heard_enough(p)) {
+        r->confirm_at_ns = NEVER_NS;
+        return;
+    }
+    r->confirm_at_ns = ns_min(r->confirm_at_ns, p->now_ns + ms_to_ns(ROLLBACK_CONFIRM_MS));
+    if (p->now_ns < r->confirm_at_ns)
+        return;
+    r->confirm_at_ns = NEVER_NS;
     r->table.verdict = ROLLBACK_CURRENT;
     send_table(p, p->up_mask, out);
     out->save_positions = true;
     paxos_effects_note(out, PAXOS_NOTE_COPY_CONFIRMED, p->config.self);
-    return true;
 }
 
 void rollback_on_promised(struct paxos *p, uint32_t from, uint64_t ballot,
@@ -272,6 +285,8 @@ void rollback_tick(struct paxos *p, struct paxos_effects *out)
 {
     uint32_t untold = p->rollback.untold_mask & p->up_mask;
 
+    if (!rollback_may_vote(p))
+        confirm(p, out);
     if (p->now_ns >= p->rollback.share_at_ns)
         rollback_share(p, out);
     else if (untold != 0 && !paxos_follows(p, p->now_ns))

@@ -23,6 +23,7 @@ enum {
     ROLLBACK_SHARE_DELAY_MS = 2,  /* after a change: the client's answer leaves first */
     ROLLBACK_SHARE_EVERY_MS = 50, /* at least, between two delayed broadcasts */
     ROLLBACK_PAUSE_MS = 20,       /* without a write; the next one is broadcast without delay */
+    ROLLBACK_CONFIRM_MS = 1000,   /* that a copy must keep its links: several redials */
 };
 
 /* Ordered by ballot, then slot. The position of a directory never falls. */
@@ -48,7 +49,7 @@ struct rollback_table {
 
 struct rollback {
     struct rollback_table table;
-    uint32_t heard_mask;  /* peers that have spoken while the verdict is UNCONFIRMED */
+    uint32_t heard_mask;  /* peers that have spoken on their present link, while UNCONFIRMED */
     uint32_t copies_mask; /* peers whose last verdict on themselves was not CURRENT */
     uint32_t untold_mask; /* members whose row rose by a third's table, and was not sent since */
     /* The first promise of this process, 0: none yet; and the position just before it. The
@@ -57,7 +58,7 @@ struct rollback {
     struct position before_first_promise;
     bool started;   /* the saved table has been checked against the log */
     bool late_told; /* PAXOS_NOTE_ROLLBACK_LATE */
-    int64_t share_at_ns, shared_ns, chosen_ns;
+    int64_t share_at_ns, shared_ns, chosen_ns, confirm_at_ns;
 };
 
 #endif

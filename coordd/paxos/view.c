@@ -19,7 +19,7 @@ int64_t paxos_wake_at(const struct paxos *p)
         at = leader_wake_at(p);
         break;
     }
-    at = ns_min(at, p->rollback.share_at_ns);
+    at = ns_min(at, ns_min(p->rollback.share_at_ns, p->rollback.confirm_at_ns));
     return p->acceptor.full ? ns_min(at, p->full_retry_ns) : at;
 }
 

@@ -85,6 +85,27 @@ class Rollback(unittest.TestCase):
         self.start(self.victim)
         self.cell.ok("put", "/stock", "8")
 
+    def test_a_clone_does_not_displace_the_running_member(self):
+        original = self.cell.servers[-1]  # it dials all the others, and so does its clone
+        if positions(original)[:8] == bytes(8):
+            self.skipTest("this file system keeps no birth times")
+        clone = cell.Server(original.id, cell.free_ports(1), self.snapshot)
+        self.addCleanup(clone.kill)
+        original.pause()
+        shutil.copytree(original.directory, clone.directory)
+        original.resume()
+        clone.start(*self.cell.options, "--listen", clone.address)
+        until(lambda: clone.said().count("state=up") > 4 or not clone.is_running(), 20,
+              "the two take the links from each other")
+
+        def one_has_halted():
+            self.cell.ctl("put", "/stock", "9")
+            return not (clone.is_running() and original.is_running())
+        until(one_has_halted, 20, "one of the two halts")
+        self.assertNotIn("votes again", clone.said())
+        self.assertEqual(clone.process.returncode, HALTED)
+        self.cell.wait_agree()
+
     def test_a_damaged_table_costs_no_vote(self):
         self.victim.kill()
         self.absent.kill()

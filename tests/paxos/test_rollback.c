@@ -262,6 +262,29 @@ static void test_rollback__a_confirmed_copy_confirms_another(void)
     cluster_free(s.c);
 }
 
+/* A running original takes each link back from its clone as soon as it has lost it. */
+static void test_rollback__a_copy_that_keeps_losing_its_links_has_no_vote(void)
+{
+    struct story s;
+
+    begin(&s, 3);
+    cluster_crash(s.c, s.victim);
+    s.c->machines[s.victim].copied = true;
+    cluster_start(s.c, s.victim);
+    for (int i = 0; i < 40; i++) {
+        struct paxos_event e = {
+            .kind = PAXOS_EVENT_LINK, .from = (uint32_t)s.other + 1, .up = i % 2 == 1};
+
+        cluster_run(s.c, SETTLE_MS);
+        cluster_step(s.c, s.victim, &e);
+    }
+    put(s.c, "9");
+    CU_ASSERT_EQUAL(paxos_role(s.c->machines[s.victim].paxos), PAXOS_WAITING);
+    cluster_run(s.c, ELECT_MS);
+    CU_ASSERT(cluster_applied(s.c, s.victim, "9"));
+    cluster_free(s.c);
+}
+
 /* ---- at random ---- */
 
 static void random_steps(struct cluster *c, struct prng *random, int *writes)
@@ -326,6 +349,7 @@ static const struct test_case cases[] = {
     TEST(test_rollback__a_peer_passes_on_what_it_learns_later),
     TEST(test_rollback__two_copies_do_not_confirm_each_other),
     TEST(test_rollback__a_confirmed_copy_confirms_another),
+    TEST(test_rollback__a_copy_that_keeps_losing_its_links_has_no_vote),
     TEST(test_rollback__no_chosen_value_is_lost_in_random_stories),
 };
 
