@@ -169,7 +169,7 @@ void rollback_on_link(struct paxos *p, uint32_t peer, bool up, struct paxos_effe
 void rollback_on_positions(struct paxos *p, uint32_t from, const struct message *m,
                            struct paxos_effects *out);
 /* A peer spoke while this member may not vote. */
-void rollback_on_heard(struct paxos *p, uint32_t from);
+void rollback_on_heard(struct paxos *p, uint32_t from, const struct message *m);
 void rollback_on_promised(struct paxos *p, uint32_t from, uint64_t ballot,
                           struct paxos_effects *out);
 void rollback_on_accepted(struct paxos *p, uint32_t from, const struct message *m);

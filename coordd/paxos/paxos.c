@@ -199,7 +199,7 @@ static void on_message(struct paxos *p, const struct paxos_event *e, struct paxo
     if (m->kind == MESSAGE_POSITIONS)
         rollback_on_positions(p, from, m, out);
     if (!rollback_may_vote(p)) {
-        rollback_on_heard(p, from);
+        rollback_on_heard(p, from, m);
         return;
     }
     switch (m->kind) {

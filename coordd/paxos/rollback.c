@@ -164,6 +164,7 @@ void rollback_on_link(struct paxos *p, uint32_t peer, bool up, struct paxos_effe
     bool empty = rollback_may_vote(p);
 
     p->rollback.heard_mask &= ~(1u << peer);
+    p->rollback.leader_heard = false;
     if (!up)
         return;
     for (uint32_t i = 0; i < p->membership.quorums.members_count; i++)
@@ -199,12 +200,24 @@ void rollback_on_positions(struct paxos *p, uint32_t from, const struct message 
 }
 
 /* Any message will do: the peer's table, if it has one, came before it. */
-void rollback_on_heard(struct paxos *p, uint32_t from)
+void rollback_on_heard(struct paxos *p, uint32_t from, const struct message *m)
 {
     p->rollback.heard_mask |= 1u << from;
+    p->rollback.leader_heard |= m->kind == MESSAGE_ACCEPT;
 }
 
-/* If the original still runs, it takes its links back before the time is over. */
+/* A running original takes its links back within ROLLBACK_CONFIRM_MS. Peers that can elect a
+ * leader without the copy get time for that: their logs may hold votes that their tables lack. */
+static int64_t confirm_delay_ms(const struct paxos *p)
+{
+    const struct rollback *r = &p->rollback;
+
+    if (r->leader_heard ||
+        !quorum_prepared(&p->membership.quorums, r->heard_mask & ~r->copies_mask))
+        return ROLLBACK_CONFIRM_MS;
+    return (int64_t)p->config.lease_ms + ROLLBACK_ELECTION_MS;
+}
+
 static void confirm(struct paxos *p, struct paxos_effects *out)
 {
     struct rollback *r = &p->rollback;
@@ -213,7 +226,7 @@ static void confirm(struct paxos *p, struct paxos_effects *out)
         r->confirm_at_ns = NEVER_NS;
         return;
     }
-    r->confirm_at_ns = ns_min(r->confirm_at_ns, p->now_ns + ms_to_ns(ROLLBACK_CONFIRM_MS));
+    r->confirm_at_ns = ns_min(r->confirm_at_ns, p->now_ns + ms_to_ns(confirm_delay_ms(p)));
     if (p->now_ns < r->confirm_at_ns)
         return;
     r->confirm_at_ns = NEVER_NS;

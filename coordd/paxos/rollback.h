@@ -24,6 +24,7 @@ enum {
     ROLLBACK_SHARE_EVERY_MS = 50, /* at least, between two delayed broadcasts */
     ROLLBACK_PAUSE_MS = 20,       /* without a write; the next one is broadcast without delay */
     ROLLBACK_CONFIRM_MS = 1000,   /* that a copy must keep its links: several redials */
+    ROLLBACK_ELECTION_MS = 10000, /* that it waits for the others to elect a leader, at most */
 };
 
 /* Ordered by ballot, then slot. The position of a directory never falls. */
@@ -56,8 +57,9 @@ struct rollback {
      * directory was never between the two, so a new promise does not hide a rollback. */
     uint64_t first_promise;
     struct position before_first_promise;
-    bool started;   /* the saved table has been checked against the log */
-    bool late_told; /* PAXOS_NOTE_ROLLBACK_LATE */
+    bool started;      /* the saved table has been checked against the log */
+    bool leader_heard; /* while UNCONFIRMED, since a link last changed */
+    bool late_told;    /* PAXOS_NOTE_ROLLBACK_LATE */
     int64_t share_at_ns, shared_ns, chosen_ns, confirm_at_ns;
 };
 

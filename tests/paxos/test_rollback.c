@@ -285,6 +285,49 @@ static void test_rollback__a_copy_that_keeps_losing_its_links_has_no_vote(void)
     cluster_free(s.c);
 }
 
+/* The witness has "9" in its log and not in its table, as after a power cut. Its disk is slow. */
+static void start_with_a_lost_table(struct story *s)
+{
+    begin(s, 3);
+    vote_after_backup(s);
+    cluster_crash(s->c, s->leader);
+    blob_unref(s->c->machines[s->leader].positions);
+    s->c->machines[s->leader].positions = NULL;
+    cluster_disk(s->c, s->leader, true);
+    cluster_restore(s->c, s->victim, &s->backup);
+    s->c->machines[s->victim].copied = true;
+    for (int i = 0; i < 3; i++)
+        cluster_start(s->c, i);
+}
+
+static void test_rollback__a_copy_leaves_the_election_to_the_others(void)
+{
+    struct story s;
+
+    start_with_a_lost_table(&s);
+    cluster_run(s.c, ELECT_MS);
+    cluster_disk(s.c, s.leader, false);
+    put(s.c, "8");
+    cluster_run(s.c, ELECT_MS);
+    CU_ASSERT_EQUAL(cluster_applied_by(s.c, "9"), 3);
+    cluster_free(s.c);
+}
+
+static void test_rollback__a_moved_directory_votes_if_the_others_cannot_elect(void)
+{
+    struct story s;
+
+    begin(&s, 3);
+    for (int i = 0; i < 3; i++)
+        cluster_crash(s.c, i);
+    cluster_disk(s.c, s.other, true);
+    s.c->machines[s.victim].copied = true;
+    for (int i = 0; i < 3; i++)
+        cluster_start(s.c, i);
+    CU_ASSERT(cluster_leader(s.c, 10 * ELECT_MS) >= 0);
+    cluster_free(s.c);
+}
+
 /* ---- at random ---- */
 
 static void random_steps(struct cluster *c, struct prng *random, int *writes)
@@ -350,6 +393,8 @@ static const struct test_case cases[] = {
     TEST(test_rollback__two_copies_do_not_confirm_each_other),
     TEST(test_rollback__a_confirmed_copy_confirms_another),
     TEST(test_rollback__a_copy_that_keeps_losing_its_links_has_no_vote),
+    TEST(test_rollback__a_copy_leaves_the_election_to_the_others),
+    TEST(test_rollback__a_moved_directory_votes_if_the_others_cannot_elect),
     TEST(test_rollback__no_chosen_value_is_lost_in_random_stories),
 };
 
