@@ -232,8 +232,8 @@ static coord_error push_children(struct removal *r, const char *path)
     /* One page at a time: when these are gone the node is met again. */
     coord_listing *page;
     coord_error error = coord_list(r->cell->session, path, NULL, 0, r->a->deadline_ms, &page);
-    if (error != COORD_OK)
-        return error;
+    if (error != COORD_OK) /* if it has just been deleted, the next attempt finds that out */
+        return error == COORD_ERR_NO_NODE ? COORD_OK : error;
     for (size_t i = 0; i < page->count; i++)
         push(r, memory_join(path, strcmp(path, "/") == 0 ? "" : "/", page->entries[i].name));
     coord_listing_free(page);

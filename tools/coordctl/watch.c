@@ -5,10 +5,12 @@
  * so events go through a queue to the main thread. When the queue is full the callback
  * waits: a slow reader of our output slows nobody but us, and once the library has
  * 1024 more waiting, they become one resync. */
+#define _GNU_SOURCE
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "tools/coordctl/command.h"
 #include "tools/coordctl/event_run.h"
@@ -18,7 +20,7 @@
 #include "tools/coordctl/text.h"
 #include "tools/coordctl/units.h"
 
-enum { QUEUE_COUNT_MAX = 256 };
+enum { QUEUE_COUNT_MAX = 256, MS_PER_S = 1000 };
 
 struct record {
     coord_event_kind kind; /* 0: the present state */
@@ -35,7 +37,10 @@ struct queue {
     pthread_cond_t taken;
     struct record records[QUEUE_COUNT_MAX]; /* a ring */
     size_t first, count;
-    bool closed; /* nobody takes any more */
+    bool closed;         /* nobody takes any more */
+    const char *opening; /* the watched path, until the watch is open */
+    int64_t open_deadline_ms;
+    uint64_t resynced; /* events up to this revision are covered by a resync */
 };
 
 static void record_release(struct record *r)
@@ -67,13 +72,34 @@ static struct record record_of(const coord_event *e)
     return r;
 }
 
+/* Nobody takes events before the watch is open, and a failing open waits for the callback. So
+ * until then the wait is limited, and the queued events become one resync. */
+static void wait_for_room(struct queue *q, uint64_t revision)
+{
+    if (q->opening == NULL) {
+        pthread_cond_wait(&q->taken, &q->mutex);
+        return;
+    }
+    struct timespec until;
+    clock_gettime(CLOCK_REALTIME, &until);
+    until.tv_sec += q->open_deadline_ms / MS_PER_S + 1;
+    if (pthread_cond_timedwait(&q->taken, &q->mutex, &until) == 0 || q->opening == NULL)
+        return;
+    for (size_t i = 0; i < QUEUE_COUNT_MAX; i++)
+        record_release(&q->records[i]);
+    q->records[q->first] = record_of(
+        &(coord_event){.kind = COORD_EVENT_RESYNC, .path = q->opening, .revision = revision});
+    q->count = 1;
+    q->resynced = revision;
+}
+
 static void queue_put(void *context, const coord_event *event)
 {
     struct queue *q = context;
     pthread_mutex_lock(&q->mutex);
     while (q->count == QUEUE_COUNT_MAX && !q->closed)
-        pthread_cond_wait(&q->taken, &q->mutex);
-    if (!q->closed) {
+        wait_for_room(q, event->revision);
+    if (!q->closed && event->revision > q->resynced) {
         q->records[(q->first + q->count) % QUEUE_COUNT_MAX] = record_of(event);
         q->count++;
     }
@@ -271,6 +297,9 @@ static int watch(struct cell *cell, const struct arguments *a, struct queue *q)
                                               a->deadline_ms, &stat, &watch);
     if (error != COORD_OK)
         return cell_refused(cell, a->operands[0], error);
+    pthread_mutex_lock(&q->mutex);
+    q->opening = NULL;
+    pthread_mutex_unlock(&q->mutex);
     bool told = false;
     int code = EXIT_DONE;
     uint64_t shown = 0;
@@ -288,7 +317,8 @@ int watch_node(struct cell *cell, const struct arguments *a)
     int code = cell_need_session_to_follow(cell);
     if (code != EXIT_DONE)
         return code;
-    struct queue q = {.first = 0};
+    struct queue q = {.opening = units_path_inside(a->operands[0]),
+                      .open_deadline_ms = a->deadline_ms};
     pthread_mutex_init(&q.mutex, NULL);
     pthread_cond_init(&q.taken, NULL);
     code = watch(cell, a, &q);
