@@ -119,7 +119,11 @@ static void tell_those_at(struct replica *r, struct client_stream *s, struct beh
          slot = (slot + 1) & (b->capacity - 1))
         if (w->told < past->revision && slice_equal(name_of(w), name) &&
             watches_wants(w, past->kind, past->path, &kind))
-            watches_send(r, s, w, kind, past->revision, past->path, stat_of(r, past, &b->stat));
+            watches_send(r, s, w, kind,
+                         &(struct state_event){.not_elected = past->not_elected,
+                                               .revision = past->revision,
+                                               .path = past->path,
+                                               .stat = stat_of(r, past, &b->stat)});
 }
 
 static void tell(struct replica *r, struct client_stream *s, struct behind *b,

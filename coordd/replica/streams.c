@@ -34,6 +34,7 @@ enum {
     EVENT_VALUE = 6,
     EVENT_GENERATION = 7,
     EVENT_HANDLE = 8,
+    EVENT_NOT_ELECTED = 9,
 };
 
 static int by_id(const void *key, const struct avl_node *node)
@@ -259,7 +260,8 @@ void streams_event(struct replica *r, struct client_stream *s, const struct even
                     slice_size(EVENT_STAT, e->stat) + slice_size(EVENT_PATH, e->path) +
                     slice_size(EVENT_VALUE, e->value) +
                     wire_varint_size(EVENT_GENERATION, e->generation) +
-                    wire_varint_size(EVENT_HANDLE, e->handle));
+                    wire_varint_size(EVENT_HANDLE, e->handle) +
+                    wire_varint_size(EVENT_NOT_ELECTED, e->not_elected));
     wire_put_varint(&s->out, EVENT_WATCH, e->watch);
     wire_put_varint(&s->out, EVENT_KIND, e->kind);
     wire_put_varint(&s->out, EVENT_REVISION, e->revision);
@@ -268,6 +270,7 @@ void streams_event(struct replica *r, struct client_stream *s, const struct even
     put_slice(&s->out, EVENT_VALUE, e->value);
     wire_put_varint(&s->out, EVENT_GENERATION, e->generation);
     wire_put_varint(&s->out, EVENT_HANDLE, e->handle);
+    wire_put_varint(&s->out, EVENT_NOT_ELECTED, e->not_elected);
     touched(r, s);
 }
 

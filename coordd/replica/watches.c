@@ -201,17 +201,21 @@ bool watches_wants(const struct watch *w, enum state_event_kind kind, struct sli
 }
 
 void watches_send(struct replica *r, struct client_stream *s, const struct watch *w, uint32_t kind,
-                  uint64_t revision, struct slice path, struct slice stat)
+                  const struct state_event *change)
 {
-    struct event_text event = {.watch = w->id, .kind = kind, .revision = revision, .stat = stat};
-    struct slice content;
+    struct event_text event = {.watch = w->id,
+                               .kind = kind,
+                               .not_elected = change->not_elected,
+                               .revision = change->revision,
+                               .stat = change->stat};
+    struct slice path = change->path, content;
     uint64_t generation;
 
     if (path.length != w->watched->length)
         event.path = path;
     if (w->value &&
         (kind == COORD__V1__EVENT__KIND__CREATED || kind == COORD__V1__EVENT__KIND__CONTENT) &&
-        state_content(r->state, path, &content, &generation) && generation == revision)
+        state_content(r->state, path, &content, &generation) && generation == change->revision)
         event.value = content;
     streams_event(r, s, &event);
 }
@@ -240,7 +244,7 @@ static void tell(struct replica *r, struct client_stream *s, struct watch *w, ui
         return;
     }
     s->told_revision = w->last = event->revision;
-    watches_send(r, s, w, kind, event->revision, event->path, event->stat);
+    watches_send(r, s, w, kind, event);
 }
 
 static void tell_those_at(struct replica *r, struct slice name, const struct state_event *event)

@@ -24,26 +24,27 @@ static bool let_in(struct step *step, struct lock *lock, bool *content_changed)
     return granted;
 }
 
-static void tell(struct step *step, const struct node *node, bool content_changed)
+static void tell(struct step *step, const struct node *node, bool resigned, bool elected)
 {
     char buffer[STATE_PATH_BYTES_HARD + 1];
     struct slice path = node_path(node, buffer);
     bool held = node->lock != NULL && node->lock->holders_count > 0;
-    if (content_changed)
+    if (resigned || elected)
         step_event(step, STATE_EVENT_CONTENT, path, node);
     step_event(step, held ? STATE_EVENT_LOCK_HELD : STATE_EVENT_LOCK_FREE, path, node);
+    step->out->events[step->out->events_count - 1].not_elected = held && resigned && !elected;
 }
 
 void command_settle_lock(struct step *step, struct lock *lock, bool content_changed)
 {
     struct node *node = lock->node;
-    bool changed = lock->vacated;
+    bool changed = lock->vacated, elected = false;
     if (changed)
         node_lock_changed(step->state, node, step_revision(step));
-    changed |= let_in(step, lock, &content_changed);
+    changed |= let_in(step, lock, &elected);
     lock_settled(step->state, lock);
     if (changed)
-        tell(step, node, content_changed);
+        tell(step, node, content_changed, elected);
 }
 
 static enum err judge_free(struct step *step, const struct node *node)

@@ -177,8 +177,10 @@ void history_add(struct state *s, const struct state_event *events, uint32_t cou
         bytes += events[i].path.length;
     struct past *past = open_piece(s, bytes);
     h->bytes -= past->bytes;
-    for (uint32_t i = 0, nth = past->revisions_count; i < count; i++)
+    for (uint32_t i = 0, nth = past->revisions_count; i < count; i++) {
         put_event(past, nth, (uint8_t)events[i].kind, events[i].path);
+        past->events[past->events_count - 1].not_elected = events[i].not_elected;
+    }
     h->bytes += past->bytes;
     h->count++;
     ledger_touch(&s->ledger, &past->record);
@@ -273,6 +275,7 @@ bool state_history_next(const struct state *s, uint64_t revision, uint32_t index
             .revision = revision,
             .index = next,
             .kind = (enum state_event_kind)past->events[at + next].kind,
+            .not_elected = past->events[at + next].not_elected,
             .path = event_path(past, &past->events[at + next]),
         };
         return true;

@@ -20,7 +20,8 @@ struct past_event {
     uint32_t nth;    /* its revision, counted from the piece's first */
     uint32_t offset; /* of the path, in `paths` */
     uint16_t length;
-    uint8_t kind; /* enum state_event_kind */
+    uint8_t kind;     /* enum state_event_kind */
+    bool not_elected; /* in memory only: the record and its hash are those of 0.1.0 */
 };
 
 struct past {

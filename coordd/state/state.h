@@ -99,6 +99,7 @@ enum state_event_kind { /* the numbers of coord.v1.Event.Kind */
 
 struct state_event {
     enum state_event_kind kind;
+    bool not_elected; /* as in coord.v1.Event */
     uint64_t revision;
     struct slice path; /* borrowed until the next apply; a NUL stands behind it */
     struct slice stat; /* a packed coord.v1.Stat after the command; empty when deleted */
@@ -302,6 +303,7 @@ struct state_past {
     uint64_t revision;
     uint32_t index; /* among those of its revision, from 0 */
     enum state_event_kind kind;
+    bool not_elected;  /* as in coord.v1.Event */
     struct slice path; /* borrowed until the next apply */
 };
 /* The first event behind (revision, index); index UINT32_MAX: behind the revision. */
