@@ -85,5 +85,5 @@ coord_error coord_step_down(coord_client *client, uint32_t to, int64_t deadline_
     m.to = to;
     request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN;
     request.step_down = &m;
-    return unary_leader(client, &request, deadline_ms);
+    return unary_step_down(client, &request, deadline_ms);
 }

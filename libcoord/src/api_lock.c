@@ -193,6 +193,17 @@ static void release_in_background(struct coord_node *node, uint64_t handle, bool
     pthread_mutex_unlock(&node->session->mutex);
 }
 
+static void retract_value(struct coord_node *node, uint64_t generation)
+{
+    Coord__V1__Sequencer grant = COORD__V1__SEQUENCER__INIT;
+    grant.path = node->path;
+    grant.generation = generation;
+    struct client_event event = {.kind = CLIENT_EVENT_RETRACT, .grant = &grant};
+    pthread_mutex_lock(&node->session->mutex);
+    session_step(node->session, &event);
+    pthread_mutex_unlock(&node->session->mutex);
+}
+
 static coord_error acquire(const struct call *call, struct coord_node *node, uint64_t handle,
                            const struct lock_wish *wish, struct grant *ret)
 {
@@ -252,6 +263,8 @@ coord_error lock_acquire(struct coord_node *node, const struct lock_wish *wish, 
             release_in_background(node, lock->handle, wish->content != NULL);
     }
     if (e != COORD_OK) {
+        if (wish->content != NULL && grant.generation != 0)
+            retract_value(node, grant.generation);
         atomic_store(&node->holding, 0);
         lock_free(lock);
         return e;

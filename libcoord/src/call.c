@@ -103,7 +103,7 @@ void waiter_answered(struct coord_session *s, struct waiter *w, const struct cli
         w->take(w->context, e->answer);
     if (e->answer != NULL)
         w->behind = atomic_load(&s->last_event);
-    if (w->cached)
+    if (w->cached && e->answer != NULL)
         s->cached_behind = w->behind;
     CHECK(sem_post(&w->woken) == 0);
 }

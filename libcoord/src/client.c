@@ -125,14 +125,7 @@ static void measure_round_trip(struct coord_client *c, const Coord__V1__ExecuteR
 
 static bool find_cell(struct coord_client *c, int64_t timeout_ms, char why[DETAIL_BYTES])
 {
-    Coord__V1__GetStatus status = COORD__V1__GET_STATUS__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
-    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
-    read.op_case = COORD__V1__READ__OP_STATUS;
-    read.status = &status;
-    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
-    request.read = &read;
-
+    const Coord__V1__ExecuteRequest *request = unary_status_request();
     struct unary_search search = {
         .deadline_ns = deadline_of(timeout_ms),
         .patience_ms = ASK_WAIT_MS,
@@ -141,10 +134,10 @@ static bool find_cell(struct coord_client *c, int64_t timeout_ms, char why[DETAI
     int64_t start_ns = now_ns();
     while (true) {
         const char *address;
-        Coord__V1__Answer *a = unary_first(c, &request, &search, &address, why);
+        Coord__V1__Answer *a = unary_first(c, request, &search, &address, why);
         if (a != NULL) {
             if (now_ns() - start_ns >= ms_to_ns(DISTANT_MS))
-                measure_round_trip(c, &request, address, search.deadline_ns);
+                measure_round_trip(c, request, address, search.deadline_ns);
             learn(c, a->member, address);
             coord__v1__answer__free_unpacked(a, NULL);
             return true;

@@ -13,8 +13,9 @@ struct dispatch_item {
     struct list results;       /* of struct async, of one session; else empty */
     struct coord_watch *watch; /* counted */
     coord_event event;
-    char *path;  /* owned; event.path or loss.path */
-    char *value; /* owned; event.value or loss.sequencer */
+    bool not_elected; /* as in coord.v1.Event */
+    char *path;       /* owned; event.path or loss.path */
+    char *value;      /* owned; event.value or loss.sequencer */
 };
 
 static inline struct dispatch_item *dispatch_item_of(struct list *at)

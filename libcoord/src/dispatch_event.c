@@ -85,6 +85,7 @@ static struct dispatch_item *item_of_event(struct coord_watch *w, const Coord__V
 {
     struct dispatch_item *i = dispatch_item_new();
     i->watch = w;
+    i->not_elected = event->not_elected;
     atomic_fetch_add(&w->references, 1);
     i->path = check_strdup(event->path[0] != '\0' ? event->path : w->path);
     i->event = (coord_event){.size = sizeof i->event,

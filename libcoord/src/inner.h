@@ -279,9 +279,11 @@ Coord__V1__Answer *unary_first(struct coord_client *client,
 coord_error unary_any(struct coord_client *client, struct coord_session *session,
                       const Coord__V1__ExecuteRequest *request, int64_t deadline_ms,
                       void (*take)(void *, const Coord__V1__Answer *), void *context);
-/* The leader's, wherever it is. */
-coord_error unary_leader(struct coord_client *client, const Coord__V1__ExecuteRequest *request,
-                         int64_t deadline_ms);
+/* Asks a member for its status; a constant. */
+const Coord__V1__ExecuteRequest *unary_status_request(void);
+/* Sends a StepDown to the leader, wherever it is. */
+coord_error unary_step_down(struct coord_client *client, const Coord__V1__ExecuteRequest *request,
+                            int64_t deadline_ms);
 enum err client_status_of(const Coord__V1__Answer *answer); /* session_reply.c */
 
 /* ---- client (client.c) ---- */

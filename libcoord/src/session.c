@@ -68,6 +68,14 @@ static void enter(struct client_session *s, enum client_session_state state)
     client_effect_add(s, CLIENT_EFFECT_STATE)->state = state;
 }
 
+static void tell_kept(struct client_session *s)
+{
+    if (!client_may_tell(s))
+        return;
+    client_watches_safe(s);
+    client_calls_safe(s); /* last: kept reads may fill the arena */
+}
+
 void client_believe(struct client_session *s, int64_t from_ns)
 {
     s->belief_until_ns = ns_max(s->belief_until_ns, from_ns + belief_ns(s));
@@ -75,8 +83,7 @@ void client_believe(struct client_session *s, int64_t from_ns)
     if (!waits || s->id == 0 || s->belief_until_ns <= s->now_ns)
         return;
     enter(s, CLIENT_SESSION_SAFE);
-    client_watches_safe(s);
-    client_calls_safe(s); /* last: kept reads may fill the arena */
+    tell_kept(s);
 }
 
 static void belief_tick(struct client_session *s)
@@ -129,6 +136,7 @@ static int64_t wake_at(const struct client_session *s)
         return NEVER_NS;
     int64_t at = ns_min(client_link_wake(s), client_calls_wake(s));
     at = ns_min(at, client_cache_wake(s));
+    at = ns_min(at, client_watches_wake(s));
     if (s->state == CLIENT_SESSION_SAFE)
         at = ns_min(at, s->belief_until_ns);
     if (s->state == CLIENT_SESSION_JEOPARDY)
@@ -167,6 +175,9 @@ static void dispatch(struct client_session *s, const struct client_event *event)
     case CLIENT_EVENT_UNWATCH:
         client_watch_remove(s, event->watch_id);
         break;
+    case CLIENT_EVENT_RETRACT:
+        client_retract(s, event->grant);
+        break;
     case CLIENT_EVENT_GIVE_UP:
         if (!client_watch_give_up(s, event->token))
             client_call_give_up(s, event->token);
@@ -197,8 +208,11 @@ void client_session_step(struct client_session *s, const struct client_event *ev
         client_link_keepalive(s, event);
     belief_tick(s);
     client_calls_tick(s);
+    bool had_lapsed = s->lapsed_count > 0;
     if (!of_an_old_link(s, event))
         dispatch(s, event);
+    if (had_lapsed)
+        tell_kept(s);
     if (!client_over(s)) {
         client_link_tick(s);
         client_cache_send(s);

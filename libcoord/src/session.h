@@ -119,6 +119,7 @@ enum client_event_kind {
     CLIENT_EVENT_UNWATCH,      /* .watch_id */
     CLIENT_EVENT_LET_GO,       /* likewise, .write a Release: of a lock that was taken by force, in
                                   a session that lets go late. It is sent in jeopardy too */
+    CLIENT_EVENT_RETRACT,      /* .grant: of a campaign that failed; its value is cleared */
     CLIENT_EVENT_GIVE_UP,      /* .token: the caller waits no longer: as if the deadline passed,
                                   but CANCELLED where that would be TIMEOUT */
     CLIENT_EVENT_CLOSE,        /* end the session at the server; .token, .deadline_ns: answered
@@ -139,6 +140,7 @@ struct client_event {
     const Coord__V1__Write *write; /* borrowed; packed by the step */
     const Coord__V1__Read *read;
     const Coord__V1__Watch *watch;
+    const Coord__V1__Sequencer *grant;
     uint64_t watch_id;
     struct slice bytes;
     enum err status;
@@ -163,7 +165,8 @@ enum client_effect_kind {
     CLIENT_EFFECT_REVOKED,    /* .event: the lock of its path, generation and handle was taken by
                                   force. It is not held any more, whether or not its Acquire
                                   was answered; the session releases it by itself */
-    CLIENT_EFFECT_LATE_GRANT, /* informational: a grant crossed its cancel */
+    CLIENT_EFFECT_LATE_GRANT, /* informational: a grant crossed its cancel. With .answer it
+                                  elected, and its value is being cleared */
 };
 
 struct client_effect {

@@ -19,6 +19,7 @@ static void retry_later(struct client_session *s, struct client_call *c, enum er
 {
     if (status == ERR_MAYBE_APPLIED)
         c->resent = false;
+    c->bounced = status != ERR_NO_SPACE;
     c->retry_at_ns = s->now_ns + ms_to_ns(CLIENT_SESSION_THROTTLED_MS) * (1 << c->retries);
     /* After a change of leader these may be all that many sessions had under way. */
     if (!must_come_through(c) && c->retries < CLIENT_RETRY_DOUBLINGS_MAX)
@@ -58,10 +59,11 @@ static void wait_again(struct client_session *s, struct client_call *c)
         client_call_renew(s, c, &s->queue);
 }
 
-static void acquire_given_up_answered(struct client_session *s, struct client_call *c)
+static void acquire_given_up_answered(struct client_session *s, struct client_call *c,
+                                      const Coord__V1__Answer *answer)
 {
     if (c->status == ERR_OK)
-        client_effect_add(s, CLIENT_EFFECT_LATE_GRANT);
+        client_late_grant(s, c, answer);
     bool cancel_unsent = c->cancel != NULL && c->cancel->seq == 0;
     if (c->status != ERR_OK && cancel_unsent) {
         client_call_free(s, c->cancel); /* nothing is left to cancel */
@@ -82,11 +84,12 @@ static void settle(struct client_session *s, struct client_call *c, const Coord_
         struct client_call *acquire = c->acquire;
         client_call_tell(s, c, c->status, answer);
         client_call_free(s, c);
-        if (acquire != NULL)
+        /* A campaign whose resend was refused goes on asking whether it was elected. */
+        if (acquire != NULL && !(acquire->elects && acquire->bounced && !acquire->answered))
             client_call_free(s, acquire);
     } else if (c->kind == CLIENT_CALL_ACQUIRE && c->token == 0) {
-        acquire_given_up_answered(s, c);
-    } else if (c->token == 0 || s->state == CLIENT_SESSION_SAFE) {
+        acquire_given_up_answered(s, c, answer);
+    } else if (c->token == 0 || client_may_tell(s)) {
         client_call_tell(s, c, c->status, answer);
         client_call_free(s, c);
     } else {
@@ -133,7 +136,10 @@ void client_call_answered(struct client_session *s, const Coord__V1__Answered *a
         retry_later(s, c, status);
     } else if (is_to_wait(s, c, status)) {
         wait_again(s, c);
+    } else if (c->lists_locks && client_release_bounced(s)) {
+        read_again(s, c);
     } else if (c->kind == CLIENT_CALL_ACQUIRE && status == ERR_MAYBE_APPLIED) {
+        c->bounced = false;
         client_call_abandon_acquire(s, c, ERR_THROTTLED);
     } else {
         c->answered = true;

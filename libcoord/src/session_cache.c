@@ -51,7 +51,7 @@ void client_cache_answered(struct client_session *s, const struct client_call *c
 {
     struct client_caching *k = &s->caching;
     if (c->cache_path == NULL || c->cache_epoch != k->epoch || s->now_ns >= k->until_ns ||
-        s->state != CLIENT_SESSION_SAFE)
+        !client_may_tell(s))
         return;
     bool full = k->cache.count == CACHE_ENTRIES_MAX; /* then the cell vouches for no more */
     if (full || (cached && !cache_put(&k->cache, slice_of_string(c->cache_path), answer)))

@@ -8,9 +8,9 @@
  * nothing. */
 static void resign(struct client_session *s, const struct client_call *acquire)
 {
-    ProtobufCAllocator allocator = arena_allocator(&s->arena);
-    const Coord__V1__Request *asked =
-        coord__v1__request__unpack(&allocator, acquire->body_length, acquire->body);
+    /* Not in the arena: the values of all campaigns that end in one step may exceed it. */
+    Coord__V1__Request *asked =
+        coord__v1__request__unpack(NULL, acquire->body_length, acquire->body);
     CHECK(asked != NULL); /* it was packed here */
     Coord__V1__Release m = COORD__V1__RELEASE__INIT;
     Coord__V1__Write write = COORD__V1__WRITE__INIT;
@@ -23,6 +23,40 @@ static void resign(struct client_session *s, const struct client_call *acquire)
     struct client_call *c = client_call_new(CLIENT_FIELD_WRITE, &write.base);
     c->kind = CLIENT_CALL_RELEASE;
     client_call_submit(s, c, &s->urgent);
+    coord__v1__request__free_unpacked(asked, NULL);
+}
+
+/* The resignation clears nothing if the grant comes after it, or if a revocation has released the
+ * lock before. Otherwise the condition of this write fails. */
+void client_retract(struct client_session *s, const Coord__V1__Sequencer *grant)
+{
+    if (client_over(s))
+        return;
+    Coord__V1__Condition condition = COORD__V1__CONDITION__INIT;
+    Coord__V1__Put m = COORD__V1__PUT__INIT;
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    condition.content_generation = grant->generation;
+    m.path = grant->path;
+    m.condition = &condition;
+    write.op_case = COORD__V1__WRITE__OP_PUT;
+    write.put = &m;
+    struct client_call *c = client_call_new(CLIENT_FIELD_WRITE, &write.base);
+    c->kind = CLIENT_CALL_RELEASE; /* idempotent, and retried in the same way */
+    client_call_submit(s, c, &s->urgent);
+    if (s->closing) { /* ahead of the EndSession */
+        list_remove(&c->link);
+        list_prepend(&s->urgent, &c->link);
+    }
+}
+
+void client_late_grant(struct client_session *s, const struct client_call *c,
+                       const Coord__V1__Answer *answer)
+{
+    bool elected =
+        c->elects && answer != NULL && answer->body_case == COORD__V1__ANSWER__BODY_GRANTED;
+    client_effect_add(s, CLIENT_EFFECT_LATE_GRANT)->answer = elected ? answer : NULL;
+    if (elected)
+        client_retract(s, answer->granted);
 }
 
 static void cancel(struct client_session *s, struct client_call *acquire)
@@ -49,10 +83,13 @@ void client_call_abandon_acquire(struct client_session *s, struct client_call *c
      * Cancel sees to that. So the caller can be told "no" at once. */
     bool refused = c->answered && c->status != ERR_OK;
     client_call_tell(s, c, status, NULL);
-    if (c->seq == 0 || refused)
+    if (c->seq == 0 || refused) {
         client_call_free(s, c);
-    else
-        cancel(s, c);
+        return;
+    }
+    cancel(s, c);
+    if (c->answered && c->elects)
+        client_late_grant(s, c, client_answer_unpack(s, &c->kept));
 }
 
 /* The caller waits no longer; `status` if nothing can have come of it. */

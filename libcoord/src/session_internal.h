@@ -81,6 +81,7 @@ struct client_call {
     bool answered;               /* a server has; the answer is `kept` */
     bool resent;                 /* may have reached a server more than once */
     bool refused;                /* for overload, and not sent again since */
+    bool bounced;                /* is being retried, so later calls may have overtaken it */
     bool in_order;               /* as in the event */
     uint8_t retries;             /* after a refusal, under its number */
     bool prompt;                 /* counted in prompt_count */
@@ -107,6 +108,7 @@ struct client_watch {
     bool content, lock, subtree, children, value;
     bool from_past;      /* the caller knows a revision: what is later comes before the answer */
     bool answered;       /* the first answer came; `kept` if it is not told yet */
+    bool throttled;      /* its last registration was */
     bool asked;          /* on this link */
     uint64_t token;      /* 0 once told */
     int64_t deadline_ns; /* of the token */
@@ -192,6 +194,7 @@ struct client_session {
 
     struct avl watches;
     struct list watch_queue, watch_asked;
+    uint32_t lapsed_count; /* watches that are `answered` and `throttled`: their events are late */
 
     struct arena arena;         /* what the last step's effects point into */
     struct client_effects *out; /* of the step under way */
@@ -203,6 +206,11 @@ struct client_effect *client_effect_add(struct client_session *s, enum client_ef
 static inline bool client_over(const struct client_session *s)
 {
     return s->state >= CLIENT_SESSION_EXPIRED;
+}
+/* Otherwise answers are kept: in jeopardy, and while they could overtake events. */
+static inline bool client_may_tell(const struct client_session *s)
+{
+    return s->state == CLIENT_SESSION_SAFE && s->lapsed_count == 0;
 }
 void client_believe(struct client_session *s, int64_t from_ns);
 /* The end, of whatever kind: tells it and answers every call. */
@@ -254,6 +262,11 @@ void client_call_give_up(struct client_session *s, uint64_t token);
 /* The caller waits no longer; it is told `status` if nothing can have come of it. */
 void client_call_abandon(struct client_session *s, struct client_call *c, enum err status);
 void client_call_abandon_acquire(struct client_session *s, struct client_call *c, enum err status);
+/* Clears the value that this grant wrote, unless the content has changed since. */
+void client_retract(struct client_session *s, const Coord__V1__Sequencer *grant);
+/* An Acquire that was given up was granted. `answer` may be NULL. */
+void client_late_grant(struct client_session *s, const struct client_call *c,
+                       const Coord__V1__Answer *answer);
 void client_calls_tick(struct client_session *s);
 
 /* session_window.c */
@@ -272,6 +285,8 @@ void client_calls_safe(struct client_session *s); /* tell what was kept */
 /* session_send.c */
 /* Takes a write that was certainly not ordered out of `sent`, to go as a new one. */
 void client_call_renew(struct client_session *s, struct client_call *c, struct list *queue);
+/* A Release or Cancel was refused, and its retry is not answered yet. */
+bool client_release_bounced(const struct client_session *s);
 /* Send what may be sent: nothing unless attached. */
 void client_calls_send(struct client_session *s);
 void client_calls_unlinked(struct client_session *s); /* what was sent may be lost */
@@ -285,6 +300,7 @@ void client_watch_answered(struct client_session *s, uint64_t request,
 void client_watch_event(struct client_session *s, const Coord__V1__Event *event);
 void client_watches_tick(struct client_session *s); /* deadlines */
 void client_watches_send(struct client_session *s);
+int64_t client_watches_wake(const struct client_session *s); /* the next retry */
 void client_watches_unlinked(struct client_session *s);
 void client_watches_safe(struct client_session *s);
 void client_watches_finish(struct client_session *s, bool tell);

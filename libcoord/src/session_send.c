@@ -73,11 +73,25 @@ static void send_retries(struct client_session *s)
     }
 }
 
+/* The EndSession waits for its answer: a grant leaves a value to clear. */
+static bool campaign_is_being_cancelled(const struct client_session *s)
+{
+    for (const struct list *at = s->sent.next; at != &s->sent; at = at->next) {
+        const struct client_call *c = container_of(at, const struct client_call, link);
+        if (c->elects && !c->answered && c->cancel != NULL && c->cancel->seq != 0)
+            return true;
+    }
+    return false;
+}
+
 static void send_urgent(struct client_session *s)
 {
     for (struct client_call *c;
-         s->sent_count < CLIENT_SENT_MAX && (c = client_call_first(&s->urgent)) != NULL;)
+         s->sent_count < CLIENT_SENT_MAX && (c = client_call_first(&s->urgent)) != NULL;) {
+        if (c->kind == CLIENT_CALL_END && campaign_is_being_cancelled(s))
+            return;
         send_new(s, c);
+    }
 }
 
 static void send_writes(struct client_session *s)
@@ -98,7 +112,8 @@ static bool only_waiters_are_sent(const struct client_session *s)
 }
 
 /* Acquires that wait in line can fill the window for ever, and may wait for a lock of this very
- * session. Then the other writes use the reserve, one at a time and in order. */
+ * session. Then the other writes use the reserve, one at a time and in order. Further
+ * waiters take all of it but the one slot that this needs. */
 static void send_past_waiters(struct client_session *s)
 {
     if (list_empty(&s->queue) || client_is_held(s) || !only_waiters_are_sent(s))
@@ -110,6 +125,8 @@ static void send_past_waiters(struct client_session *s)
             return;
         }
     }
+    while (s->sent_count < CLIENT_SENT_MAX - 1 && !list_empty(&s->queue))
+        send_new(s, client_call_first(&s->queue));
 }
 
 static uint32_t queued_releases(const struct client_session *s)
@@ -134,10 +151,27 @@ static void send_releases(struct client_session *s)
     }
 }
 
+static bool has_bounced_release(const struct list *calls)
+{
+    for (const struct list *at = calls->next; at != calls; at = at->next) {
+        const struct client_call *c = container_of(at, const struct client_call, link);
+        if (c->bounced && !c->answered &&
+            (c->kind == CLIENT_CALL_RELEASE || c->kind == CLIENT_CALL_CANCEL))
+            return true;
+    }
+    return false;
+}
+
+bool client_release_bounced(const struct client_session *s)
+{
+    return has_bounced_release(&s->sent) || has_bounced_release(&s->urgent);
+}
+
 /* A listing of locks must not overtake a Release or Cancel: coord_lock_adopt trusts it. */
 static bool is_behind_release(const struct client_session *s, const struct client_call *c)
 {
-    return c->lists_locks && (!list_empty(&s->urgent) || queued_releases(s) > 0);
+    return c->lists_locks &&
+           (!list_empty(&s->urgent) || queued_releases(s) > 0 || client_release_bounced(s));
 }
 
 static void send_reads(struct client_session *s)

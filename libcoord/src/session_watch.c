@@ -32,8 +32,16 @@ static struct client_watch *watch_find(const struct client_session *s, uint64_t 
     return container_of_or_null(avl_find(&s->watches, &id, by_id), struct client_watch, node);
 }
 
+static void set_throttled(struct client_session *s, struct client_watch *w, bool throttled)
+{
+    s->lapsed_count -= w->answered && w->throttled;
+    w->throttled = throttled;
+    s->lapsed_count += w->answered && w->throttled;
+}
+
 static void watch_free(struct client_session *s, struct client_watch *w)
 {
+    set_throttled(s, w, false);
     list_remove(&w->link);
     avl_remove(&s->watches, &w->node);
     buffer_release(&w->kept);
@@ -123,7 +131,7 @@ void client_watches_tick(struct client_session *s)
         if (w->token == 0)
             continue;
         if (w->deadline_ns <= s->now_ns) {
-            tell(s, w, ERR_TIMEOUT, NULL);
+            tell(s, w, w->throttled ? ERR_THROTTLED : ERR_TIMEOUT, NULL);
             unwatch(s, w);
         } else {
             s->deadline_min_ns = ns_min(s->deadline_min_ns, w->deadline_ns);
@@ -160,13 +168,22 @@ void client_watches_send(struct client_session *s)
         next = at->next;
         struct client_watch *w = container_of(at, struct client_watch, link);
         /* A new one is a call, and waits until the session is safe. */
-        if (!w->answered && (s->state != CLIENT_SESSION_SAFE || coming_back))
+        if (!w->answered && (!client_may_tell(s) || coming_back))
             continue;
         if (w->retry_at_ns <= s->now_ns)
             ask(s, w);
-        else
-            s->retry_min_ns = ns_min(s->retry_min_ns, w->retry_at_ns);
     }
+}
+
+int64_t client_watches_wake(const struct client_session *s)
+{
+    int64_t first_ns = NEVER_NS;
+    for (const struct list *at = s->watch_queue.next; at != &s->watch_queue; at = at->next) {
+        const struct client_watch *w = container_of(at, const struct client_watch, link);
+        if (w->retry_at_ns > s->now_ns)
+            first_ns = ns_min(first_ns, w->retry_at_ns);
+    }
+    return first_ns;
 }
 
 void client_watch_answered(struct client_session *s, uint64_t request,
@@ -189,7 +206,8 @@ void client_watch_answered(struct client_session *s, uint64_t request,
     list_remove(&w->link);
     if (status == ERR_NO_NODE)
         status = ERR_OK; /* a name that does not exist can be watched */
-    if (w->answered) {
+    set_throttled(s, w, status == ERR_THROTTLED);
+    if (w->answered || w->throttled) {
         if (status != ERR_OK) {
             w->asked = false;
             w->retry_at_ns = s->now_ns + ms_to_ns(CLIENT_SESSION_THROTTLED_MS);
@@ -202,7 +220,7 @@ void client_watch_answered(struct client_session *s, uint64_t request,
         watch_free(s, w);
         return;
     }
-    if (!w->from_past && s->state != CLIENT_SESSION_SAFE) {
+    if (!w->from_past && !client_may_tell(s)) {
         /* Kept until the session is safe it would come behind events that are newer.
          * Asked for again then, it tells a present that no event went ahead of. */
         list_append(&s->watch_queue, &w->link);
@@ -213,7 +231,7 @@ void client_watch_answered(struct client_session *s, uint64_t request,
     if (answer->revision > w->seen)
         w->seen = answer->revision;
     w->floor = w->seen;
-    if (s->state == CLIENT_SESSION_SAFE)
+    if (client_may_tell(s))
         tell(s, w, ERR_OK, answer);
     else
         client_answer_keep(&w->kept, answer);

@@ -107,19 +107,12 @@ static void note_reply(struct survey *survey, uint32_t place, struct unary_reply
 static void ask(struct coord_client *client, struct survey *survey, uint32_t first,
                 int64_t timeout_ms)
 {
-    Coord__V1__GetStatus status = COORD__V1__GET_STATUS__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
-    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
-    read.op_case = COORD__V1__READ__OP_STATUS;
-    read.status = &status;
-    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
-    request.read = &read;
-
+    const Coord__V1__ExecuteRequest *request = unary_status_request();
     struct unary_reply replies[CLIENT_SESSION_ENDPOINTS_MAX];
     size_t count = survey->asked.count - first;
     for (size_t i = 0; i < count; i++)
         replies[i] = (struct unary_reply){.address = survey->asked.list[first + i]};
-    unary_all(client, &request, replies, count, timeout_ms);
+    unary_all(client, request, replies, count, timeout_ms);
     for (size_t i = 0; i < count; i++)
         note_reply(survey, first + (uint32_t)i, &replies[i]);
 }

@@ -138,6 +138,19 @@ static void group_release(struct group *g)
     pthread_mutex_destroy(&g->mutex);
 }
 
+const Coord__V1__ExecuteRequest *unary_status_request(void)
+{
+    static Coord__V1__GetStatus status = COORD__V1__GET_STATUS__INIT;
+    static Coord__V1__Read read = {.base = PROTOBUF_C_MESSAGE_INIT(&coord__v1__read__descriptor),
+                                   .op_case = COORD__V1__READ__OP_STATUS,
+                                   .status = &status};
+    static const Coord__V1__ExecuteRequest request = {
+        .base = PROTOBUF_C_MESSAGE_INIT(&coord__v1__execute_request__descriptor),
+        .request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ,
+        .read = &read};
+    return &request;
+}
+
 void unary_all(struct coord_client *client, const Coord__V1__ExecuteRequest *request,
                struct unary_reply *replies, size_t count, int64_t timeout_ms)
 {

@@ -2,6 +2,7 @@
  * leader, wherever it is. */
 #define _GNU_SOURCE
 #include <stdio.h>
+#include <string.h>
 #include <time.h>
 
 #include "libcoord/src/inner.h"
@@ -31,6 +32,13 @@ static uint64_t cancels_of(struct coord_session *session)
     uint64_t count = session->cancels_count;
     pthread_mutex_unlock(&session->mutex);
     return count;
+}
+
+static bool has_expired(struct coord_session *session)
+{
+    if (session == NULL)
+        return false;
+    return coord_session_state_now(session) == COORD_SESSION_EXPIRED;
 }
 
 /* All may stand still for a while, or the way to them: a round that took its time is made
@@ -63,6 +71,8 @@ coord_error unary_any(struct coord_client *client, struct coord_session *session
     int64_t first_ns = now_ns(), began_ns;
     uint64_t cancels = cancels_of(session);
     do {
+        if (has_expired(session))
+            return fail(COORD_ERR_EXPIRED, "the session expired");
         began_ns = now_ns();
         a = unary_first(client, request, &search, &address, why);
     } while (a == NULL && cancels_of(session) == cancels &&
@@ -97,44 +107,72 @@ static Coord__V1__Answer *ask_one(struct coord_client *client,
     return a;
 }
 
-/* The next one to ask: whom the answer names, or the next in the list. */
-static void next_address(const struct coord_client *client, const char *named, uint32_t *at,
-                         char address[CLIENT_SESSION_ADDRESS_BYTES_MAX + 1])
+struct leader_search {
+    struct coord_client *client;
+    int64_t deadline_ns;
+    uint32_t turn; /* in the client's endpoints */
+    char address[CLIENT_SESSION_ADDRESS_BYTES_MAX + 1];
+    char why[DETAIL_BYTES];
+};
+
+static const char *leader_named_by(const Coord__V1__MemberStatus *m)
 {
-    const char *next = named;
-    if (named[0] == '\0') {
-        *at = (*at + 1) % client->endpoints.count;
-        next = client->endpoints.list[*at];
-        static const struct timespec pause = {.tv_nsec = LEADER_PAUSE_MS * NS_PER_MS};
-        (void)nanosleep(&pause, NULL);
-    }
-    (void)snprintf(address, CLIENT_SESSION_ADDRESS_BYTES_MAX + 1, "%s", next);
+    for (size_t i = 0; i < m->n_members; i++)
+        if (m->members[i]->id == m->leader && m->leader != m->id)
+            return m->members[i]->address;
+    return "";
 }
 
-coord_error unary_leader(struct coord_client *client, const Coord__V1__ExecuteRequest *request,
-                         int64_t deadline_ms)
+/* The id of the member at s->address if it leads. Otherwise 0, and s->address is the next to ask.
+ */
+static uint32_t probe(struct leader_search *s, int64_t wait_ms)
 {
-    int64_t deadline_ns = deadline_of(deadline_ms);
-    char why[DETAIL_BYTES] = "", detail[DETAIL_BYTES];
-    char address[CLIENT_SESSION_ADDRESS_BYTES_MAX + 1];
-    uint32_t at = 0;
-    (void)snprintf(address, sizeof address, "%s", client->endpoints.list[0]);
-    while (true) {
-        int64_t wait_ms = unary_wait_ms(deadline_ns, LEADER_WAIT_MS);
-        if (wait_ms <= 0) {
-            unreached_explain(client, why, detail);
-            return fail(COORD_ERR_TIMEOUT, "%s", detail);
-        }
-        Coord__V1__Answer *a = ask_one(client, request, address, wait_ms, why);
+    Coord__V1__Answer *a = ask_one(s->client, unary_status_request(), s->address, wait_ms, s->why);
+    bool is_member = a != NULL && a->body_case == COORD__V1__ANSWER__BODY_MEMBER;
+    uint32_t leader = is_member && strcmp(a->member->role, "leader") == 0 ? a->member->id : 0;
+    if (leader == 0) {
+        const char *next = is_member ? leader_named_by(a->member) : "";
+        if (is_member)
+            unreached_note_leader(s->client, next);
+        if (next[0] == '\0')
+            next = s->client->endpoints.list[++s->turn % s->client->endpoints.count];
+        (void)snprintf(s->address, sizeof s->address, "%s", next);
+    }
+    coord__v1__answer__free_unpacked(a, NULL);
+    return leader;
+}
+
+/* A hand-over to any member is not idempotent, so it is sent to one leader only. If that one
+ * gives no verdict and another member leads afterwards, the request is fulfilled. */
+coord_error unary_step_down(struct coord_client *client, const Coord__V1__ExecuteRequest *request,
+                            int64_t deadline_ms)
+{
+    static const struct timespec pause = {.tv_nsec = LEADER_PAUSE_MS * NS_PER_MS};
+    struct leader_search s = {.client = client, .deadline_ns = deadline_of(deadline_ms)};
+    uint32_t asked = 0; /* the member that may have acted on it */
+    int64_t wait_ms;
+    (void)snprintf(s.address, sizeof s.address, "%s", client->endpoints.list[0]);
+    for (uint32_t tries = 0; (wait_ms = unary_wait_ms(s.deadline_ns, LEADER_WAIT_MS)) > 0;
+         tries++) {
+        if (tries > 1) /* the first member mostly names the leader */
+            (void)nanosleep(&pause, NULL);
+        uint32_t leader = probe(&s, wait_ms);
+        if (leader == 0)
+            continue;
+        if (asked != 0 && leader != asked && request->step_down->to == 0)
+            return COORD_OK;
+        Coord__V1__Answer *a = ask_one(client, request, s.address,
+                                       unary_wait_ms(s.deadline_ns, LEADER_WAIT_MS), s.why);
         enum err e = a != NULL ? client_status_of(a) : ERR_NOT_LEADER;
-        if (e == ERR_NOT_LEADER && a != NULL)
-            unreached_note_leader(client, a->message);
-        if (e == ERR_NOT_LEADER)
-            next_address(client, a != NULL ? a->message : "", &at, address);
-        else if (e != ERR_OK)
+        bool unknown = e == ERR_NOT_LEADER || (asked != 0 && e == ERR_UNAVAILABLE);
+        if (!unknown && e != ERR_OK)
             (void)fail((coord_error)e, "%s", a->message);
         coord__v1__answer__free_unpacked(a, NULL);
-        if (e != ERR_NOT_LEADER)
+        if (!unknown)
             return (coord_error)e;
+        asked = leader;
     }
+    char detail[DETAIL_BYTES];
+    unreached_explain(client, s.why, detail);
+    return fail(asked != 0 ? COORD_ERR_MAYBE_APPLIED : COORD_ERR_TIMEOUT, "%s", detail);
 }

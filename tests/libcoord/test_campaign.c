@@ -184,6 +184,119 @@ static void test_campaign__interrupted_while_creating_its_node_it_fails_like_an_
     close_all(client, s);
 }
 
+/* If set, this session revokes the next grant before its call returns, and then writes `newer`. */
+static coord_session *forcer;
+static const char *newer;
+
+static bool is_free(void *session)
+{
+    coord_stat stat;
+    return coord_stat_get(session, "/forced", DEADLINE_MS, &stat) == COORD_OK &&
+           !stat.lock_exclusive;
+}
+
+coord_error __real_call_until_safe(const struct call *c);
+coord_error __wrap_call_until_safe(const struct call *c);
+coord_error __wrap_call_until_safe(const struct call *c)
+{
+    if (forcer != NULL) {
+        CU_ASSERT_EQUAL(coord_unlock_force(forcer, "/forced", DEADLINE_MS), COORD_OK);
+        CU_ASSERT(eventually(is_free, forcer, DEADLINE_MS));
+        if (newer != NULL)
+            CU_ASSERT_EQUAL(
+                coord_set(forcer, "/forced", newer, strlen(newer), NULL, DEADLINE_MS, NULL),
+                COORD_OK);
+    }
+    return __real_call_until_safe(c);
+}
+
+static void test_campaign__revoked_before_it_returns_it_clears_only_its_own_value(void)
+{
+    coord_client *client = open_client(&cell);
+    coord_session *s = open_session(client);
+    coord_election *none = NULL;
+    coord_stat stat;
+    forcer = s;
+    for (int overwritten = 0; overwritten <= 1; overwritten++) {
+        newer = overwritten ? "newer" : NULL;
+        CU_ASSERT_EQUAL(coord_campaign(s, "/forced", "a", 1, DEADLINE_MS, &none),
+                        COORD_ERR_NOT_HELD);
+        CU_ASSERT_EQUAL(coord_stat_get(s, "/forced", DEADLINE_MS, &stat), COORD_OK);
+        CU_ASSERT_EQUAL(stat.content_bytes, overwritten ? strlen(newer) : 0);
+    }
+    forcer = NULL;
+    close_all(client, s);
+}
+
+static bool last_is_told(void *election)
+{
+    int count = rules_leaders(&told, leaders);
+    return count > 0 &&
+           leaders[count - 1].generation == leader_generation(coord_election_sequencer(election));
+}
+
+static coord_session *resigner;
+static coord_election *resigning;
+
+static void resign_to_a_brief_plain_lock(void)
+{
+    struct waiter_of_lock w = {.node = open_node(resigner, "/mixed")};
+    pthread_t thread;
+    CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, wait_for_lock, &w), 0);
+    CU_ASSERT(eventually(somebody_waits, resigner, DEADLINE_MS));
+    CU_ASSERT_EQUAL(coord_resign(resigning, DEADLINE_MS), COORD_OK);
+    pthread_join(thread, NULL);
+    CU_ASSERT_EQUAL(coord_unlock(w.lock, DEADLINE_MS), COORD_OK);
+    coord_node_close(w.node);
+}
+
+static bool from_history; /* the events happen before the observer's watch is registered */
+
+coord_error __real_call_watch(const struct call *c, const Coord__V1__Watch *watch, call_take *take,
+                              void *context);
+coord_error __wrap_call_watch(const struct call *c, const Coord__V1__Watch *watch, call_take *take,
+                              void *context);
+coord_error __wrap_call_watch(const struct call *c, const Coord__V1__Watch *watch, call_take *take,
+                              void *context)
+{
+    if (from_history)
+        resign_to_a_brief_plain_lock();
+    return __real_call_watch(c, watch, take, context);
+}
+
+static void observe_a_brief_plain_lock(void)
+{
+    coord_client *client = open_client(&cell);
+    coord_session *s = open_session(client);
+    coord_observer *o = NULL;
+    coord_election *last = NULL;
+    resigner = open_session(client);
+    rules_init(&told);
+    atomic_store(&told.held_up, !from_history);
+    CU_ASSERT_EQUAL_FATAL(coord_campaign(resigner, "/mixed", "a", 1, DEADLINE_MS, &resigning),
+                          COORD_OK);
+    CU_ASSERT_EQUAL_FATAL(coord_observe(s, "/mixed", rules_on_leader, &told, DEADLINE_MS, &o),
+                          COORD_OK);
+    if (!from_history)
+        resign_to_a_brief_plain_lock();
+    CU_ASSERT_EQUAL(coord_campaign(resigner, "/mixed", "", 0, DEADLINE_MS, &last), COORD_OK);
+    atomic_store(&told.held_up, false);
+    CU_ASSERT(eventually(last_is_told, last, DEADLINE_MS));
+    CU_ASSERT_EQUAL(rules_leaders(&told, leaders), 2);
+    coord_observe_close(o);
+    CU_ASSERT_EQUAL(coord_resign(last, DEADLINE_MS), COORD_OK);
+    CU_ASSERT_EQUAL(coord_session_close(resigner, DEADLINE_MS), COORD_OK);
+    close_all(client, s);
+}
+
+static void test_campaign__a_brief_plain_lock_is_not_observed_as_a_leader(void)
+{
+    from_history = true;
+    observe_a_brief_plain_lock();
+    from_history = false;
+    observe_a_brief_plain_lock();
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -192,6 +305,8 @@ int main(int argc, char **argv)
         TEST(test_campaign__who_gets_the_lock_of_one_who_resigned_does_not_lead_by_that),
         TEST(test_campaign__a_leader_may_have_no_value_or_write_another),
         TEST(test_campaign__interrupted_while_creating_its_node_it_fails_like_an_acquire),
+        TEST(test_campaign__revoked_before_it_returns_it_clears_only_its_own_value),
+        TEST(test_campaign__a_brief_plain_lock_is_not_observed_as_a_leader),
     };
     if (!cell_start(&cell))
         return EXIT_FAILURE;

@@ -91,6 +91,34 @@ static void test_session_limits__a_listing_of_locks_does_not_overtake_a_release(
     bench_release(b);
 }
 
+static void test_session_limits__waiting_acquires_leave_only_the_slot_for_a_cancel(void)
+{
+    bench_open(b);
+    uint64_t first = bench_acquire(b, FOREVER);
+    for (int i = 1; i < CLIENT_SESSION_OUTSTANDING_MAX; i++)
+        bench_acquire(b, FOREVER);
+    CU_ASSERT_EQUAL(b->requests_count, CLIENT_SENT_MAX - 1);
+    bench_give_up(b, first);
+    CU_ASSERT_EQUAL(b->requests[b->requests_count - 1].acquire_seq, 1);
+    bench_release(b);
+}
+
+/* coord_lock_adopt would return a lock that the retry then releases. */
+static void test_session_limits__a_listing_of_locks_waits_for_a_throttled_release(void)
+{
+    bench_open(b);
+    bench_release_lock(b, 0);
+    uint64_t listing = bench_list_locks(b);
+    bench_answer(b, 1, ERR_THROTTLED);
+    bench_answer(b, b->requests[1].seq, ERR_OK);
+    CU_ASSERT_EQUAL(bench_status(b, listing), -1);
+    bench_beating_ms(b, CLIENT_SESSION_THROTTLED_MS);
+    bench_answer(b, 2, ERR_OK);
+    bench_answer(b, b->requests[b->requests_count - 1].seq, ERR_OK);
+    CU_ASSERT_EQUAL(bench_status(b, listing), ERR_OK);
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -98,6 +126,8 @@ int main(int argc, char **argv)
         TEST(test_session_limits__waiting_acquires_do_not_block_a_write),
         TEST(test_session_limits__large_reads_answered_in_jeopardy_keep_their_values),
         TEST(test_session_limits__a_listing_of_locks_does_not_overtake_a_release),
+        TEST(test_session_limits__waiting_acquires_leave_only_the_slot_for_a_cancel),
+        TEST(test_session_limits__a_listing_of_locks_waits_for_a_throttled_release),
     };
     return run_suite("session limits", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -339,6 +339,41 @@ static void test_session_watch__closed_during_an_attach_it_is_removed_at_the_ser
     bench_release(b);
 }
 
+static void test_session_watch__answers_wait_for_a_throttled_registration(void)
+{
+    for (int closes = 0; closes <= 1; closes++) {
+        watching();
+        bench_down(b);
+        bench_clear(b);
+        reattach();
+        uint64_t get = bench_get(b, FOREVER);
+        bench_answer(b, b->requests[0].seq, ERR_THROTTLED);
+        bench_answer(b, b->requests[1].seq, ERR_OK);
+        bench_beating_ms(b, CLIENT_SESSION_THROTTLED_MS);
+        CU_ASSERT_EQUAL(bench_status(b, get), -1);
+        if (closes)
+            bench_unwatch(b, 1);
+        else
+            bench_answer(b, b->requests[2].seq, ERR_OK);
+        CU_ASSERT_EQUAL(bench_status(b, get), ERR_OK);
+        bench_release(b);
+    }
+}
+
+static void test_session_watch__a_throttled_open_is_retried_until_its_deadline(void)
+{
+    bench_open(b);
+    uint64_t token = bench_watch(b, 1, 2 * CLIENT_SESSION_THROTTLED_MS);
+    for (int i = 0; i < 2; i++) {
+        CU_ASSERT_EQUAL(b->requests_count, i + 1);
+        bench_answer(b, b->requests[i].seq, ERR_THROTTLED);
+        CU_ASSERT_EQUAL(bench_status(b, token), -1);
+        bench_beating_ms(b, CLIENT_SESSION_THROTTLED_MS);
+    }
+    CU_ASSERT_EQUAL(bench_status(b, token), ERR_THROTTLED);
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -363,6 +398,8 @@ int main(int argc, char **argv)
         TEST(test_session_watch__a_resync_is_told_and_moves_on),
         TEST(test_session_watch__one_more_than_the_bound_is_refused),
         TEST(test_session_watch__closed_during_an_attach_it_is_removed_at_the_server),
+        TEST(test_session_watch__answers_wait_for_a_throttled_registration),
+        TEST(test_session_watch__a_throttled_open_is_retried_until_its_deadline),
     };
     return run_suite("session_watch", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

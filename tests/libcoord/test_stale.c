@@ -170,6 +170,32 @@ static void test_stale__a_campaign_takes_a_delay_and_is_not_shared(void)
     close_all();
 }
 
+static bool has_expired(void *s)
+{
+    return coord_session_state_now(s) == COORD_SESSION_EXPIRED;
+}
+
+static void test_stale__an_expired_session_reports_its_expiry(void)
+{
+    coord_session_options brief = COORD_SESSION_OPTIONS_INIT;
+    coord_read_options o = COORD_READ_OPTIONS_INIT;
+    coord_session *killed = NULL;
+    coord_listing *page = NULL;
+    coord_stat stat;
+    brief.ttl_ms = 4000;
+    o.freshness = COORD_STALE;
+    open_all();
+    CU_ASSERT_EQUAL_FATAL(coord_session_open(client, &brief, &killed), COORD_OK);
+    CU_ASSERT_EQUAL(coord_session_kill(session, coord_session_id(killed), DEADLINE_MS), COORD_OK);
+    CU_ASSERT(eventually(has_expired, killed, DEADLINE_MS));
+    CU_ASSERT_EQUAL(coord_stat_get_with(killed, "/", &o, DEADLINE_MS, &stat, NULL),
+                    COORD_ERR_EXPIRED);
+    CU_ASSERT_EQUAL(coord_list_with(killed, "/", NULL, 0, &o, DEADLINE_MS, &page),
+                    COORD_ERR_EXPIRED);
+    CU_ASSERT_EQUAL(coord_session_close(killed, DEADLINE_MS), COORD_ERR_EXPIRED);
+    close_all();
+}
+
 /* The last: the cell has no majority any more. */
 static void test_stale__a_read_needs_no_leader(void)
 {
@@ -203,6 +229,7 @@ int main(int argc, char **argv)
         TEST(test_stale__a_listing_is_as_fresh_as_is_asked_for),
         TEST(test_stale__what_is_wrong_is_named),
         TEST(test_stale__a_campaign_takes_a_delay_and_is_not_shared),
+        TEST(test_stale__an_expired_session_reports_its_expiry),
         TEST(test_stale__a_read_needs_no_leader),
     };
     if (!cell_start(&cell))

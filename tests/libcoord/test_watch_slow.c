@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/src/inner.h"
 #include "tests/libcoord/clients.h"
 #include "tests/support/runner.h"
 
@@ -15,7 +16,7 @@ enum { DEADLINE_MS = 10000, CHANGES = 1500, PARTS = 100 };
 
 static struct cell cell;
 
-struct reader {
+struct slow_reader {
     atomic_bool go; /* until then the first callback waits */
     uint64_t last, resync;
     atomic_int events, resyncs, wrong;
@@ -24,7 +25,7 @@ struct reader {
 
 static void read_slowly(void *context, const coord_event *event)
 {
-    struct reader *r = context;
+    struct slow_reader *r = context;
     while (!atomic_load(&r->go))
         sleep_ms(1);
     if (event->kind == COORD_EVENT_RESYNC) {
@@ -42,7 +43,7 @@ static void read_slowly(void *context, const coord_event *event)
 }
 
 struct wanted {
-    struct reader *reader;
+    struct slow_reader *reader;
     uint64_t revision;
 };
 
@@ -73,7 +74,7 @@ static void test_watch_slow__one_that_is_to_be_told_all_is_told_to_read_anew(voi
     coord_session *s1 = NULL, *s2 = NULL;
     coord_node *node = NULL;
     coord_watch *watch = NULL;
-    static struct reader reader;
+    static struct slow_reader reader;
     coord_watch_options o = COORD_WATCH_OPTIONS_INIT;
     CU_ASSERT_EQUAL_FATAL(coord_client_open(cell.endpoints, NULL, &one), COORD_OK);
     CU_ASSERT_EQUAL_FATAL(coord_client_open(cell.endpoints, NULL, &two), COORD_OK);
@@ -215,7 +216,7 @@ static void test_watch_slow__a_callback_that_waits_for_the_caller_costs_a_moment
 /* ---- an answer between events that are dropped ---- */
 
 struct answer_order {
-    struct reader reader;
+    struct slow_reader reader;
     uint64_t seen_before; /* by the watch, when the answer was delivered */
     atomic_bool done;
 };
@@ -258,6 +259,48 @@ static void test_watch_slow__a_resync_precedes_answers_that_show_the_dropped_eve
     close_all(client, s);
 }
 
+/* ---- cache hits ---- */
+
+static uint64_t awaited; /* the callback that the last call waited for */
+
+void __real_dispatch_await(struct dispatch *d, uint64_t number, int64_t deadline_ns);
+void __wrap_dispatch_await(struct dispatch *d, uint64_t number, int64_t deadline_ns);
+void __wrap_dispatch_await(struct dispatch *d, uint64_t number, int64_t deadline_ns)
+{
+    awaited = number;
+    __real_dispatch_await(d, number, deadline_ns);
+}
+
+/* With a deadline of 0, only a hit succeeds. */
+static bool hits_after_a_timeout(void *s)
+{
+    coord_read_options o = COORD_READ_OPTIONS_INIT;
+    coord_stat stat;
+    o.freshness = COORD_CACHED;
+    CU_ASSERT_EQUAL(coord_stat_get_with(s, "/slow", &o, DEADLINE_MS, &stat, NULL), COORD_OK);
+    CU_ASSERT_EQUAL(coord_stat_get_with(s, "/other", &o, 0, &stat, NULL), COORD_ERR_TIMEOUT);
+    awaited = 0;
+    return coord_stat_get_with(s, "/slow", &o, 0, &stat, NULL) == COORD_OK;
+}
+
+static void test_watch_slow__a_cache_hit_waits_for_its_event_after_a_timeout(void)
+{
+    coord_client *client = open_client(&cell);
+    coord_session *s = open_session(client);
+    coord_node *node = open_node(s, "/slow");
+    coord_watch *watch = NULL;
+    CU_ASSERT_EQUAL_FATAL(coord_watch_open(s, "/slow", COORD_WATCH_CONTENT, take_common, NULL,
+                                           DEADLINE_MS, NULL, &watch),
+                          COORD_OK);
+    change(s, 1);
+    uint64_t event = awaited;
+    CU_ASSERT(eventually(hits_after_a_timeout, s, DEADLINE_MS));
+    CU_ASSERT(event != 0 && awaited == event);
+    coord_watch_close(watch);
+    coord_node_close(node);
+    close_all(client, s);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -265,6 +308,7 @@ int main(int argc, char **argv)
         TEST(test_watch_slow__of_many_children_the_last_state_of_none_is_missed),
         TEST(test_watch_slow__a_callback_that_waits_for_the_caller_costs_a_moment_once),
         TEST(test_watch_slow__a_resync_precedes_answers_that_show_the_dropped_events),
+        TEST(test_watch_slow__a_cache_hit_waits_for_its_event_after_a_timeout),
     };
     if (!cell_start(&cell))
         return EXIT_FAILURE;

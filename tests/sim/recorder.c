@@ -294,6 +294,20 @@ static void record_resignation(struct client *c, const struct call *call)
             .ask = {.op = HISTORY_RELEASE, .path = path_text(call->path), .clears = true}});
 }
 
+void record_retraction(struct client *c, const Coord__V1__Sequencer *grant)
+{
+    if (c->sim->history == NULL)
+        return;
+    const struct history_call put = {
+        .client = c->index,
+        .number = c->player.next_token++,
+        .invoked_ns = c->sim->now_ns,
+        .session = session_of(c),
+        .ask = {
+            .op = HISTORY_PUT, .path = grant->path, .value = "", .generation = grant->generation}};
+    (void)history_invoke(c->sim->history, &put);
+}
+
 void record_answer(struct client *c, const struct call *call, enum err status, bool not_applied,
                    const Coord__V1__Answer *a)
 {

@@ -18,7 +18,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/inner.h"
+#include "libcoord/src/dispatch.h"
 
 /* Of our own, to our own watch: begins to tell. No watch has an event of this kind. */
 enum { BEGIN = COORD__V1__EVENT__KIND__PROGRESS };
@@ -219,7 +219,8 @@ static void on_holder(void *context, const coord_result *result)
 
 static void granted(struct coord_observer *o, const coord_event *event)
 {
-    if (o->content_at != event->revision) {
+    const struct dispatch_item *item = container_of(event, const struct dispatch_item, event);
+    if (o->content_at != event->revision || item->not_elected) {
         tell_nobody(o); /* a lock that is no election's */
     } else if (o->told != event->revision) {
         tell_superseded(o);
