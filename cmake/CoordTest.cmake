@@ -19,6 +19,7 @@ function(coord_test name)
         OUTPUT_NAME ${name}
         RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests/${folder})
     target_link_libraries(${target} PRIVATE ${arg_LIBS} coord_runner coord_flags)
-    add_test(NAME ${folder}/${name} COMMAND ${target})
+    # In a session of its own, for a fair share of the processors: see tests/run.
+    add_test(NAME ${folder}/${name} COMMAND setsid --wait $<TARGET_FILE:${target}>)
     set_tests_properties(${folder}/${name} PROPERTIES LABELS unit TIMEOUT 300)
 endfunction()

@@ -21,12 +21,13 @@ import time
 import unittest
 
 import processes
-from processes import CALL_S, Running, deadline, run, spawn, state_of, until
+from processes import CALL_S, Running, deadline, run, spawn, until
 
 # Tests reach all of processes.py through this module.
 PATIENCE = processes.PATIENCE
 is_alive = processes.is_alive
 processes_with = processes.processes_with
+state_of = processes.state_of
 stays = processes.stays
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -168,10 +169,7 @@ class Server:
         return self.wait(seconds)
 
     def pause(self):
-        self.process.send_signal(signal.SIGSTOP)
-        until(lambda: all(state_of(thread) in ("T", "gone")
-                          for thread in os.listdir(f"/proc/{self.pid}/task")),
-              5, f"every thread of member {self.id} has stopped")
+        processes.pause(self.pid)
 
     def resume(self):
         self.process.send_signal(signal.SIGCONT)

@@ -6,6 +6,7 @@ the test, also when that is killed, for the kernel then kills it.
 
 import contextlib
 import glob
+import os
 import signal
 import subprocess
 import tempfile
@@ -50,15 +51,15 @@ def until(condition, seconds, what):
     """Polls until condition() is true, and returns what it gave."""
     seconds = deadline(seconds)
     end = time.monotonic() + seconds
-    pause = 0.01
+    interval = 0.01
     while True:
         result = condition()
         if result:
             return result
         if time.monotonic() > end:
             raise AssertionError(f"not within {seconds} s: {what}")
-        time.sleep(pause)
-        pause = min(1.2 * pause, 0.2)
+        time.sleep(interval)
+        interval = min(1.2 * interval, 0.2)
 
 
 def stays(condition, seconds, what):
@@ -85,6 +86,14 @@ def state_of(pid):
 def is_alive(pid):
     """Running, not only waiting to be reaped."""
     return state_of(pid) not in ("Z", "X", "gone")
+
+
+def pause(pid):
+    """SIGSTOP, and waits for it: threads go on running until one of them takes the signal."""
+    os.kill(pid, signal.SIGSTOP)
+    until(lambda: all(state_of(thread) in ("T", "Z", "gone")
+                      for thread in os.listdir(f"/proc/{pid}/task")),
+          5, f"every thread of process {pid} has stopped")
 
 
 def processes_with(text):
@@ -149,7 +158,10 @@ class Running:
         return self.lines()[index]
 
     def signal(self, number):
-        self.process.send_signal(number)
+        if number == signal.SIGSTOP:
+            pause(self.process.pid)
+        else:
+            self.process.send_signal(number)
 
     def wait(self, seconds=15):
         return self.process.wait(deadline(seconds))

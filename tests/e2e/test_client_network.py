@@ -75,7 +75,7 @@ class ClientNetwork(unittest.TestCase):
         wanted = (f"member {leader.id} leads, but its address {leader.address} "
                   "cannot be reached from here")
         for command in (["get", "/ready"], ["step-down"]):
-            done = ctl("--deadline", "1500ms", *command)
+            done = ctl("--deadline", "4s", *command)
             self.assertEqual(done.returncode, 69)
             # The first line is coord_error_detail().
             self.assertIn(wanted + ": connection refused", done.stderr.splitlines()[0])

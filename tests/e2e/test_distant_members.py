@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """A member with a long round trip to the others links with them and accepts log entries."""
 
 import asyncio

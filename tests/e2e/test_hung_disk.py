@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """A server whose disk stops responding warns, and then exits with its own status."""
 
 import os

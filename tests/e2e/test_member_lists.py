@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """A mistake at `coordd init` is reported, can be corrected, and costs no member."""
 
 import shutil

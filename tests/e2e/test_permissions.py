@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """Only the owner can read a member's files, and a wrong owner has its own exit status."""
 
 import os

@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
 """A member's directory is copied back from a snapshot: no acknowledged write is lost."""
-# Runs beside others.
 
 import os
 import shutil

@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# Runs beside others.
 """How servers resolve names and bind addresses. The tests run in their own network and mount
 namespaces, with their own /etc/hosts and a DNS server that never answers."""
 
@@ -36,7 +35,7 @@ class Names(unittest.TestCase):
         path = pathlib.Path(self.cell.top, name)
         path.write_text(text)
         subprocess.run(["mount", "--bind", path, "/etc/" + name], check=True)
-        self.addCleanup(subprocess.run, ["umount", "--lazy", "/etc/" + name], check=True)
+        self.addCleanup(subprocess.check_call, ["umount", "--lazy", "/etc/" + name])
         return path
 
     def add_address(self, address):

@@ -2,7 +2,6 @@
 """Unusual names, values, hosts and endpoint lists in coordctl's input and output."""
 
 import json
-import os
 import pty
 import sys
 import unittest

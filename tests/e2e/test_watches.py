@@ -100,9 +100,9 @@ class Watches(unittest.TestCase):
         self.assertEqual(counted["folders"], counted["written"])
 
     def watch_tree(self, stream):
-        session = wire.open_session(stream, ttl_ms=60000)
+        number, secret = wire.open_session(stream, ttl_ms=60000)
         beats = self.enterContext(wire.Stream(self.cell.leader().address, wire.KEEPALIVE))
-        self.renew = lambda: beats.send(wire.beat(*session, 1))
+        self.renew = lambda: beats.send(wire.beat(number, secret, 1))
         watch = wire.message((1, 1), (2, "/w"), (3, 1), (6, 1))
         stream.send(wire.message((4, wire.message((3, watch), (5, 1)))))
         stream.wait_messages(2)
