@@ -276,7 +276,8 @@ static void live(unsigned sessions)
         size_t length;
         safe_ms_least = safe_ms < safe_ms_least ? safe_ms : safe_ms_least;
         lost += safe_ms == 0;
-        unlock(lock(busy, "/other", &other), other);
+        coord_lock *brief = lock(busy, "/other", &other);
+        unlock(brief, other);
         check("set", coord_set(busy, "/other", "x", 1, NULL, PATIENCE_MS, NULL));
         check("get", coord_get(busy, "/other", PATIENCE_MS, &got, &length, NULL));
         coord_free(got);
