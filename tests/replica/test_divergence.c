@@ -4,7 +4,7 @@
 
 #include "coordd/state/state.h"
 #include "libcoord/base/units.h"
-#include "tests/sim/five.h"
+#include "tests/replica/five.h"
 #include "tests/sim/limit.h"
 #include "tests/support/runner.h"
 

@@ -1,7 +1,7 @@
 /* five.h - the cell of tests/replica/cell.h, set up for tests of diverging states. It records
  * quarantines and halts, and drops one kind of message. Members are named by id, from 1. */
-#ifndef TESTS_SIM_FIVE_H
-#define TESTS_SIM_FIVE_H
+#ifndef COORD_TESTS_REPLICA_FIVE_H
+#define COORD_TESTS_REPLICA_FIVE_H
 
 #include "coord/v1/coord.pb-c.h"
 #include "coordd/paxos/message.h"

@@ -1,5 +1,5 @@
 /* five.c - see five.h. */
-#include "tests/sim/five.h"
+#include "tests/replica/five.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* test_quarantined_alone.c - a quarantined member begins again where it hears nobody. */
 #include "coordd/state/state.h"
-#include "tests/sim/five.h"
+#include "tests/replica/five.h"
 #include "tests/sim/limit.h"
 #include "tests/support/runner.h"
 
