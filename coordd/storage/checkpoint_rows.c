@@ -69,10 +69,12 @@ static int put_later(sqlite3 *db, uint64_t slot, struct slice later)
 int about_put(sqlite3 *db, const struct store_identity *of, uint64_t slot, struct slice about)
 {
     size_t first = checkpoint_about_first(about);
+    /* An empty slice may have no address, and NULL + 0 is undefined. */
+    struct slice later = first == 0 ? about : slice_of(about.data + first, about.length - first);
     int rc = put_first(db, of, slot, slice_of(about.data, first));
 
     if (rc == SQLITE_OK)
-        rc = put_later(db, slot, slice_of(about.data + first, about.length - first));
+        rc = put_later(db, slot, later);
     return rc;
 }
 
