@@ -53,10 +53,12 @@ static void judge_command(int argc, char **argv)
         judge_why(why);
         return;
     }
+    if (a.help || a.version)
+        return; /* no command runs, and the operands are only counted */
     DEMAND(a.operands_count <= ARGUMENTS_OPERANDS_MAX);
-    DEMAND(a.help || a.operands_count >= c->form.operands_min);
+    DEMAND(a.operands_count >= c->form.operands_min);
     DEMAND(a.operands_count <= c->form.operands_max);
-    DEMAND(a.child == NULL || c->form.takes_child || a.help);
+    DEMAND(a.child == NULL || c->form.takes_child);
 }
 
 static void judge_units(const char *text, size_t size)
