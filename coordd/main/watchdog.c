@@ -23,6 +23,7 @@ enum {
 
 struct observation {
     uint64_t id, waited_ms;
+    uint64_t backlog_mib; /* the largest seen while it waited */
     bool warned;
 };
 
@@ -50,16 +51,28 @@ static bool is_hung(const struct watchdog *w, uint64_t waited_ms, uint64_t allow
            (w->shutting_down || is_stop_pending());
 }
 
+/* The operations share one disk, so an fsync of the log can wait behind that of a checkpoint. */
+static uint64_t pending_mib(void)
+{
+    uint64_t sum = 0;
+    for (uint32_t slot = 0; slot < PENDING_IO_MAX; slot++)
+        sum += pending_io_at(slot).size_mib;
+    return sum;
+}
+
 static void observe(const struct watchdog *w, struct observation *o, struct pending_io io)
 {
     if (io.id == 0 || io.id != o->id) {
         if (o->warned)
             LOG_INFO("disk", log_text("text", "the disk is responding again"),
                      log_number("waited_ms", o->waited_ms));
-        *o = (struct observation){.id = io.id};
+        *o = (struct observation){.id = io.id, .backlog_mib = io.size_mib};
         return;
     }
-    uint64_t allowance_ms = (uint64_t)io.size_mib * ALLOWANCE_MS_PER_MIB;
+    uint64_t backlog_mib = pending_mib();
+    if (backlog_mib > o->backlog_mib)
+        o->backlog_mib = backlog_mib;
+    uint64_t allowance_ms = o->backlog_mib * ALLOWANCE_MS_PER_MIB;
     o->waited_ms += TICK_MS;
     bool hung = is_hung(w, o->waited_ms, allowance_ms);
     if (!hung && (o->warned || o->waited_ms < WARNING_MS + allowance_ms))

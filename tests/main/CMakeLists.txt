@@ -2,6 +2,7 @@
 coord_test(test_log LIBS coord_main)
 coord_test(test_relay LIBS coord_main)
 coord_test(test_memory LIBS coord_main)
+coord_test(test_watchdog LIBS coord_main)
 coord_test(test_settings LIBS coord_main)
 coord_test(test_config LIBS coord_main)
 coord_test(test_dev LIBS coord_main)
