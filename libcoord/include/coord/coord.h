@@ -37,7 +37,7 @@
  * their deadline.
  *
  * Errors. After COORD_ERR_INVALID, coord_error_detail() names the argument, and nothing was
- * sent. Any call that contacts the cell may also return:
+ * sent. Any call that contacts the cell may return the two deadline errors above, and:
  *   COORD_ERR_EXPIRED    the session has expired; the detail says whether a write may have been
  *                        applied.
  *   COORD_ERR_CANCELLED  see coord_session_cancel().
@@ -225,8 +225,8 @@ COORD_API void coord_session_secret(const coord_session *session, void *ret_secr
  * COORD_ERR_MAYBE_APPLIED, it may last until its lease expires. */
 COORD_API coord_error coord_session_close(coord_session *session, int64_t deadline_ms);
 /* Interrupts the session's blocked calls in all threads. Unless its answer arrives first, each
- * returns COORD_ERR_CANCELLED, or COORD_ERR_MAYBE_APPLIED for a write that was already sent. An
- * acquire or campaign returns COORD_ERR_CANCELLED and leaves the queue in the background. An
+ * soon returns COORD_ERR_CANCELLED, or COORD_ERR_MAYBE_APPLIED for a write that was already sent.
+ * An acquire or campaign returns COORD_ERR_CANCELLED and leaves the queue in the background. An
  * unlock or resignation returns COORD_ERR_MAYBE_APPLIED and continues in the background. Later
  * calls are not affected. */
 COORD_API void coord_session_cancel(coord_session *session);
