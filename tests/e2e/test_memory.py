@@ -29,7 +29,9 @@ class Memory(unittest.TestCase):
         # What was on its way comes on top.
         self.assertGreaterEqual(status["state_bytes"], 4 * MIB)
         self.assertLess(status["state_bytes"], 64 * MIB)
+        self.assertIn("reached its size limit", own.ok("status"))
         own.ok("rm", "-r", "/f")
+        self.assertNotIn("reached its size limit", own.ok("status"))
         own.ok("put", "/more", "1")
 
 

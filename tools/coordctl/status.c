@@ -110,6 +110,8 @@ static void status_table(const coord_status *status)
     standing_crowded(status, crowded);
     if (crowded[0] != '\0')
         printf("\n%s\n", crowded);
+    if (status->state_bytes_max != 0 && status->state_bytes >= status->state_bytes_max)
+        puts("\nwarning: the state has reached its size limit; delete nodes or raise state_mib");
     if (standing_serves(status) && status->members_count > 1 &&
         standing_failures_tolerated(status) == 0)
         printf(
