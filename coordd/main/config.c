@@ -59,6 +59,11 @@ static enum err parse_member(const char *item, struct replica_member *ret, char 
                        item);
         return ERR_INVALID;
     }
+    if (address_is_mistyped(&address)) {
+        (void)snprintf(why, SETTINGS_WHY_BYTES,
+                       "--members: '%.64s' is not a valid IP address or host name", address.host);
+        return ERR_INVALID;
+    }
     memset(ret, 0, sizeof *ret);
     ret->id = (uint32_t)id;
     memcpy(ret->address, where, strlen(where) + 1);

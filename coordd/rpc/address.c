@@ -128,6 +128,14 @@ static bool loopback_of(const struct address *a, char out[INET6_ADDRSTRLEN])
     return false;
 }
 
+bool address_is_mistyped(const struct address *a)
+{
+    struct in_addr v4;
+    if (a->host[strspn(a->host, "0123456789.")] == '\0' && strchr(a->host, '.') != NULL)
+        return inet_aton(a->host, &v4) == 0; /* the resolver accepts short forms such as 127.1 */
+    return a->host[0] == '.' || strstr(a->host, "..") != NULL;
+}
+
 bool address_is_wildcard(const struct address *a)
 {
     struct in_addr v4;

@@ -40,6 +40,10 @@ int address_resolve(const struct address *a, struct addrinfo **ret);
 /* The family is AF_INET or AF_INET6. */
 struct address address_of_socket(const struct sockaddr *from);
 
+/* A host that is neither an IP address nor a possible name, such as 10.0.0.256 or a..b.
+ * address_parse accepts it, because an existing data directory may contain it. */
+bool address_is_mistyped(const struct address *a);
+
 /* 0.0.0.0 or [::]. */
 bool address_is_wildcard(const struct address *a);
 /* In 127.0.0.0/8, or [::1], or localhost. */

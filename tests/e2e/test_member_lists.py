@@ -52,6 +52,14 @@ class MemberLists(unittest.TestCase):
         self.cell.start()
         self.expect_two_votes()
 
+    def test_an_impossible_host_is_refused(self):
+        for host in ("127.0.127.0.0.1", "127.0.0.256", "127.0..1", "a..test", ".test"):
+            done = cell.run([cell.COORDD, "init", "--dir", self.one.directory, "--id", "1",
+                             "--cell", cell.CELL_ID, "--members", f"1={host}:7400"])
+            self.assertEqual(done.returncode, 2)
+            self.assertIn(f"'{host}' is not a valid", done.stderr)
+        self.one.init(cell.CELL_ID, "1=127.1:7400,2=2.test.:7400,3=[::1]:7400")
+
     def test_equivalent_spellings_agree(self):
         self.init(self.cell.members.replace("1=127.0.0.1", "1=LocalHost"))
         self.cell.start()
