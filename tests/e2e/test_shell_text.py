@@ -71,6 +71,12 @@ class Text(unittest.TestCase):
         self.assertEqual(self.cell.ok("get", "/kept"), "old\n")
         self.assertEqual(self.cell.json("put", "/kept", input="")["content_bytes"], 0)
 
+    def test_a_refused_value_gets_advice_that_works(self):
+        self.assertIn("after --", self.cell.ctl("put", "/dash", "-p").stderr)
+        self.assertIn("pipe such a value in, and", self.cell.ctl("put", "/dash", "--", "-").stderr)
+        self.cell.json("put", "/dash", input="-")
+        self.assertEqual(self.cell.ok("get", "/dash"), "-\n")
+
     def test_create_and_elect_store_or_refuse_a_value_with_dashes(self):
         for word in ("--", "--version", "-h", "-5"):
             self.assertEqual(self.cell.ctl("create", "/new", word).returncode, 2, word)

@@ -54,8 +54,9 @@ static char *read_value(const struct arguments *a, size_t *ret_length)
     if (content == NULL || *ret_length > 0 || a->instead == NULL)
         return content;
     text_message("%s: standard input is empty, and '%s' was not taken as the value; pipe such a "
-                 "value in or write it after --, and write an empty value as ''",
-                 a->operands[0], a->instead);
+                 "value in%s, and write an empty value as ''",
+                 a->operands[0], a->instead,
+                 strcmp(a->instead, "-") == 0 ? "" : " or write it after --");
     free(content);
     return NULL;
 }
