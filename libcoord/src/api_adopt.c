@@ -102,14 +102,12 @@ static coord_error check_instance(const struct call *call, const struct coord_no
     return call_read(call, &read, NULL, NULL);
 }
 
-/* Undoes take_lock. If the lock was revoked meanwhile, nobody else would release it. */
+/* Undoes take_lock. */
 static void unlink_lock(struct coord_lock *lock)
 {
     struct coord_session *s = lock->node->session;
     pthread_mutex_lock(&s->mutex);
     list_remove(&lock->place);
-    if (lock->lost && s->lets_go_late)
-        lock_let_go(s, lock->node->path, lock->handle);
     lock->lost = false;
     pthread_mutex_unlock(&s->mutex);
     free(lock->sequencer);

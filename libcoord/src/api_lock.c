@@ -105,19 +105,19 @@ void lock_free(struct coord_lock *lock)
 
 bool locks_revoked(struct coord_session *s, uint64_t handle)
 {
-    bool known = false;
+    bool handed_out = false;
     for (struct list *at = s->locks.next; at != &s->locks; at = at->next) {
         struct coord_lock *lock = container_of(at, struct coord_lock, place);
         if (lock->handle != handle)
             continue;
-        known = true;
+        handed_out = lock->handed_out;
         if (lock->lost)
             continue;
         lock->lost = true;
         if (lock->handed_out && s->on_loss != NULL)
             dispatch_loss(&s->client->dispatch, s, lock);
     }
-    return known;
+    return handed_out;
 }
 
 static bool is_inherited(const struct coord_lock *lock)
@@ -257,11 +257,8 @@ coord_error lock_acquire(struct coord_node *node, const struct lock_wish *wish, 
     coord_error e = acquire(&call, node, lock->handle, wish, &grant);
     lock->sequencer = grant.sequencer;
     lock->generation = grant.generation;
-    if (e == COORD_OK) {
+    if (e == COORD_OK)
         e = lock_hand_out(lock); /* if not, the session has released it */
-        if (e != COORD_OK && node->session->lets_go_late)
-            release_in_background(node, lock->handle, wish->content != NULL);
-    }
     if (e != COORD_OK) {
         if (wish->content != NULL && grant.generation != 0)
             retract_value(node, grant.generation);

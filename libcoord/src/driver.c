@@ -166,8 +166,9 @@ static void watched(struct coord_session *s, const Coord__V1__Event *event)
         dispatch_event(&s->client->dispatch, w, event);
 }
 
-/* A lock of the process before, in a session that lets its application let go: nobody
- * here has it, so it is for us to do. */
+/* A revoked lock that the application cannot release, in a session with lets_go_late: it is the
+ * previous process's, or its acquire or adoption has not returned. That call may be waiting for a
+ * renewal, which the cell withholds until the release. */
 struct orphan {
     struct list link;
     uint64_t handle;

@@ -584,7 +584,7 @@ void lock_free(struct coord_lock *lock); /* as far as this process is concerned 
  * one, is not believed in, and after the second call again if nothing came of it. */
 void lock_doubt(struct coord_session *s, uint64_t handle);
 void lock_doubt_over(struct coord_session *s, uint64_t handle, coord_error outcome);
-/* session.mutex is held. False if no lock here is of this handle. */
+/* session.mutex is held. False if the application has no lock with this handle. */
 bool locks_revoked(struct coord_session *s, uint64_t handle);
 /* Of a lock that was taken by force, in a session that lets go late. session.mutex is
  * held. */

@@ -207,8 +207,8 @@ void client_session_step(struct client_session *s, const struct client_event *ev
     if (event->kind == CLIENT_EVENT_KEEPALIVE && !client_over(s))
         client_link_keepalive(s, event);
     belief_tick(s);
-    client_calls_tick(s);
     bool had_lapsed = s->lapsed_count > 0;
+    client_calls_tick(s);
     if (!of_an_old_link(s, event))
         dispatch(s, event);
     if (had_lapsed)

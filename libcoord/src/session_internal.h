@@ -108,6 +108,7 @@ struct client_watch {
     bool content, lock, subtree, children, value;
     bool from_past;      /* the caller knows a revision: what is later comes before the answer */
     bool answered;       /* the first answer came; `kept` if it is not told yet */
+    bool started;        /* an event or the answer came: later answers wait for its events */
     bool throttled;      /* its last registration was */
     bool asked;          /* on this link */
     uint64_t token;      /* 0 once told */
@@ -194,7 +195,7 @@ struct client_session {
 
     struct avl watches;
     struct list watch_queue, watch_asked;
-    uint32_t lapsed_count; /* watches that are `answered` and `throttled`: their events are late */
+    uint32_t lapsed_count; /* watches that are `started` and `throttled`: their events are late */
 
     struct arena arena;         /* what the last step's effects point into */
     struct client_effects *out; /* of the step under way */

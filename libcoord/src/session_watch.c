@@ -34,9 +34,16 @@ static struct client_watch *watch_find(const struct client_session *s, uint64_t 
 
 static void set_throttled(struct client_session *s, struct client_watch *w, bool throttled)
 {
-    s->lapsed_count -= w->answered && w->throttled;
+    s->lapsed_count -= w->started && w->throttled;
     w->throttled = throttled;
-    s->lapsed_count += w->answered && w->throttled;
+    s->lapsed_count += w->started && w->throttled;
+}
+
+static void start(struct client_watch *w)
+{
+    if (!w->started)
+        w->throttled = false; /* the server has accepted it */
+    w->started = true;
 }
 
 static void watch_free(struct client_session *s, struct client_watch *w)
@@ -168,7 +175,7 @@ void client_watches_send(struct client_session *s)
         next = at->next;
         struct client_watch *w = container_of(at, struct client_watch, link);
         /* A new one is a call, and waits until the session is safe. */
-        if (!w->answered && (!client_may_tell(s) || coming_back))
+        if (!w->started && (!client_may_tell(s) || coming_back))
             continue;
         if (w->retry_at_ns <= s->now_ns)
             ask(s, w);
@@ -227,6 +234,7 @@ void client_watch_answered(struct client_session *s, uint64_t request,
         return;
     }
     w->answered = true;
+    start(w);
     /* All up to here was told before: it is in the answer, or events brought it. */
     if (answer->revision > w->seen)
         w->seen = answer->revision;
@@ -266,6 +274,7 @@ void client_watch_event(struct client_session *s, const Coord__V1__Event *event)
         return;
     if (event->revision > w->seen)
         w->seen = event->revision;
+    start(w);
     client_effect_add(s, CLIENT_EFFECT_WATCHED)->event = event;
 }
 

@@ -478,14 +478,19 @@ uint64_t bench_get(struct bench *b, int64_t deadline_ms)
     return get(b, "/a", false, deadline_ms);
 }
 
+uint64_t bench_watch_with(struct bench *b, const Coord__V1__Watch *watch, int64_t deadline_ms)
+{
+    return submit(b, (struct client_event){.kind = CLIENT_EVENT_WATCH, .watch = watch},
+                  deadline_ms);
+}
+
 uint64_t bench_watch(struct bench *b, uint64_t id, int64_t deadline_ms)
 {
     Coord__V1__Watch watch = COORD__V1__WATCH__INIT;
     watch.id = id;
     watch.path = (char[]){"/a"};
     watch.content = 1;
-    return submit(b, (struct client_event){.kind = CLIENT_EVENT_WATCH, .watch = &watch},
-                  deadline_ms);
+    return bench_watch_with(b, &watch, deadline_ms);
 }
 
 /* With everything asked for. */
@@ -496,7 +501,7 @@ uint64_t bench_watch_from(struct bench *b, uint64_t id, uint64_t revision)
     watch.path = (char[]){"/a"};
     watch.content = watch.lock = watch.subtree = watch.children = watch.value = 1;
     watch.known_revision = revision;
-    return submit(b, (struct client_event){.kind = CLIENT_EVENT_WATCH, .watch = &watch}, -1);
+    return bench_watch_with(b, &watch, -1);
 }
 
 void bench_unwatch(struct bench *b, uint64_t id)

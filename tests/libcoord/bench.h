@@ -103,6 +103,7 @@ uint64_t bench_let_go(struct bench *b, uint64_t handle, int64_t deadline_ms);
 uint64_t bench_get(struct bench *b, int64_t deadline_ms);
 uint64_t bench_list_locks(struct bench *b);
 uint64_t bench_get_cached(struct bench *b, const char *path); /* an answer that may be kept */
+uint64_t bench_watch_with(struct bench *b, const Coord__V1__Watch *watch, int64_t deadline_ms);
 uint64_t bench_watch(struct bench *b, uint64_t id, int64_t deadline_ms);
 uint64_t bench_watch_from(struct bench *b, uint64_t id, uint64_t revision);
 void bench_unwatch(struct bench *b, uint64_t id);

@@ -374,6 +374,55 @@ static void test_session_watch__a_throttled_open_is_retried_until_its_deadline(v
     bench_release(b);
 }
 
+/* After a lost connection the registration of the only watch is throttled, and a read is
+ * answered. Returns the token of the read. */
+static uint64_t read_behind_throttled_watch(void)
+{
+    bench_down(b);
+    bench_clear(b);
+    bench_up(b);
+    bench_begun(b, ERR_OK);
+    CU_ASSERT_EQUAL_FATAL(b->requests_count, 1);
+    bench_answer(b, b->requests[0].seq, ERR_THROTTLED);
+    bench_beat(b, ERR_OK);
+    uint64_t get = bench_get(b, FOREVER);
+    bench_answer(b, b->requests[1].seq, ERR_OK);
+    return get;
+}
+
+/* The callback can read before the watch is open, as that of an observer does. */
+static void test_session_watch__an_interrupted_replay_precedes_answers(void)
+{
+    bench_open(b);
+    uint64_t watch = bench_watch_from(b, 1, 10);
+    bench_event(b, 1, 11);
+    uint64_t get = read_behind_throttled_watch();
+    CU_ASSERT_EQUAL(bench_status(b, get), -1);
+    bench_beating_ms(b, CLIENT_SESSION_THROTTLED_MS);
+    CU_ASSERT_EQUAL(b->requests[2].known_revision, 11);
+    bench_answer(b, b->requests[2].seq, ERR_OK);
+    CU_ASSERT_EQUAL(bench_status(b, watch), ERR_OK);
+    CU_ASSERT_EQUAL(bench_status(b, get), ERR_OK);
+    bench_release(b);
+}
+
+static void test_session_watch__its_timeout_releases_the_answers_behind_it(void)
+{
+    Coord__V1__Watch watch = COORD__V1__WATCH__INIT;
+    watch.id = 1;
+    watch.known_revision = 10;
+    bench_open(b);
+    uint64_t token = bench_watch_with(b, &watch, BENCH_TTL_MS + 1);
+    b->now_ns += ms_to_ns(BENCH_TTL_MS);
+    bench_answer(b, b->requests[0].seq, ERR_OK); /* kept, because of the jeopardy */
+    uint64_t get = read_behind_throttled_watch();
+    CU_ASSERT_EQUAL(bench_status(b, get), -1);
+    bench_wait_ms(b, 1);
+    CU_ASSERT_EQUAL(bench_status(b, token), ERR_THROTTLED);
+    CU_ASSERT_EQUAL(bench_status(b, get), ERR_OK);
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -400,6 +449,8 @@ int main(int argc, char **argv)
         TEST(test_session_watch__closed_during_an_attach_it_is_removed_at_the_server),
         TEST(test_session_watch__answers_wait_for_a_throttled_registration),
         TEST(test_session_watch__a_throttled_open_is_retried_until_its_deadline),
+        TEST(test_session_watch__an_interrupted_replay_precedes_answers),
+        TEST(test_session_watch__its_timeout_releases_the_answers_behind_it),
     };
     return run_suite("session_watch", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -9,6 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "libcoord/src/inner.h"
 #include "tests/libcoord/clients.h"
 #include "tests/support/runner.h"
 
@@ -50,10 +51,46 @@ static void test_case_21__the_time_of_a_suspended_machine_counts(void)
     coord_client_close(client);
 }
 
+/* If set, it revokes the next grant, and the machine is suspended before that call returns. */
+static coord_session *revoker;
+
+coord_error __real_call_until_safe(const struct call *c);
+coord_error __wrap_call_until_safe(const struct call *c);
+coord_error __wrap_call_until_safe(const struct call *c)
+{
+    if (revoker != NULL) {
+        const coord_session_options defaults = COORD_SESSION_OPTIONS_INIT;
+        CU_ASSERT_EQUAL(coord_unlock_force(revoker, "/revoked", DEADLINE_MS), COORD_OK);
+        CU_ASSERT_EQUAL(coord_session_close(revoker, DEADLINE_MS), COORD_OK);
+        revoker = NULL;
+        atomic_fetch_add(&slept_s, (int)defaults.ttl_ms / 1000);
+    }
+    return __real_call_until_safe(c);
+}
+
+/* The acquire waits for a renewal, and the cell renews the lease only after the release. */
+static void test_suspend__a_grant_revoked_in_jeopardy_does_not_cost_the_session(void)
+{
+    coord_client *client = open_client(&cell);
+    coord_session_options o = COORD_SESSION_OPTIONS_INIT;
+    coord_session *s = NULL;
+    coord_lock *lock = NULL;
+    o.lets_go_late = true;
+    CU_ASSERT_EQUAL_FATAL(coord_session_open(client, &o, &s), COORD_OK);
+    coord_node *node = open_node(s, "/revoked");
+    revoker = open_session(client);
+    CU_ASSERT_EQUAL(coord_lock_acquire(node, COORD_FOREVER, &lock), COORD_ERR_NOT_HELD);
+    CU_ASSERT_EQUAL(coord_trylock(node, DEADLINE_MS, &lock), COORD_OK);
+    CU_ASSERT_EQUAL(coord_unlock(lock, DEADLINE_MS), COORD_OK);
+    coord_node_close(node);
+    close_all(client, s);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_case_21__the_time_of_a_suspended_machine_counts),
+        TEST(test_suspend__a_grant_revoked_in_jeopardy_does_not_cost_the_session),
     };
     if (!cell_start(&cell))
         return EXIT_FAILURE;
