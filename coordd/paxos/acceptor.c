@@ -84,6 +84,12 @@ void acceptor_promise(struct acceptor *a, uint64_t ballot, struct paxos_effects 
     persist_promise(a, out);
 }
 
+void acceptor_save_promise(struct acceptor *a, struct paxos_effects *out)
+{
+    a->promise_unsaved = false;
+    persist_promise(a, out);
+}
+
 void acceptor_accept(struct acceptor *a, uint64_t slot, uint32_t kind, struct blob *value,
                      struct paxos_effects *out)
 {

@@ -34,9 +34,10 @@ struct acceptor {
     int64_t wait_until_ns;            /* after a restart */
     struct acceptor_pending *pending; /* owned; sequences rising */
     uint32_t pending_count, pending_capacity;
-    uint64_t sequence;  /* the last handed out */
-    bool sequence_open; /* ... in the step under way */
-    bool full;          /* the storage had no space: nothing new is taken */
+    uint64_t sequence;    /* the last handed out */
+    bool sequence_open;   /* ... in the step under way */
+    bool full;            /* the storage had no space: nothing new is taken */
+    bool promise_unsaved; /* only rows record it, as release 0.1 can leave them */
 };
 
 void acceptor_init(struct acceptor *a, uint64_t promised, uint32_t longest_lease_ms);
@@ -46,6 +47,8 @@ void acceptor_begin(struct acceptor *a);
 
 /* Raise the promise to `ballot`, which is above it. */
 void acceptor_promise(struct acceptor *a, uint64_t ballot, struct paxos_effects *out);
+/* Hand out the promise that a loaded row raised, before a checkpoint replaces that row. */
+void acceptor_save_promise(struct acceptor *a, struct paxos_effects *out);
 /* Accept (promised, slot, kind, value); the slot is at most held + 1. */
 void acceptor_accept(struct acceptor *a, uint64_t slot, uint32_t kind, struct blob *value,
                      struct paxos_effects *out);

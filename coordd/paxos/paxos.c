@@ -130,8 +130,10 @@ enum err paxos_load(struct paxos *p, const struct log_entry *entry)
     if (entry->slot != a->log.last + 1 || entry->chosen >= entry->slot)
         return ERR_INVALID;
     log_put(&a->log, entry);
-    if (entry->ballot > a->promised)
+    if (entry->ballot > a->promised) {
         a->promised = entry->ballot;
+        a->promise_unsaved = true;
+    }
     if (entry->chosen > a->chosen)
         a->held = a->chosen = entry->chosen;
     return ERR_OK;
@@ -343,6 +345,8 @@ void paxos_step(struct paxos *p, const struct paxos_event *e, struct paxos_effec
     if (!p->rollback.started)
         rollback_start(p, out);
     acceptor_begin(&p->acceptor);
+    if (p->acceptor.promise_unsaved)
+        acceptor_save_promise(&p->acceptor, out);
     if (p->floor_owed != 0 && !p->acceptor.full) {
         acceptor_cut(&p->acceptor, p->floor_owed, out);
         p->floor_owed = 0;

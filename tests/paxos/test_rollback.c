@@ -380,7 +380,26 @@ static void test_rollback__no_chosen_value_is_lost_in_random_stories(void)
     CU_ASSERT(halted > 0 && halted < RANDOM_RUNS);
 }
 
+/* Release 0.1 can store a fetched row above its promise. If only rows record the higher ballot,
+ * the promise falls once a checkpoint covers them, and the member halts as an old copy. */
+static void test_rollback__a_promise_raised_by_a_row_is_saved(void)
+{
+    struct story s;
+    struct machine *m;
+    uint64_t ballot;
+
+    begin(&s, 3);
+    m = &s.c->machines[s.victim];
+    cluster_crash(s.c, s.victim);
+    ballot = m->promised--;
+    CU_ASSERT(!start_halts(s.c, s.victim));
+    put(s.c, "9");
+    CU_ASSERT_EQUAL(m->promised, ballot);
+    cluster_free(s.c);
+}
+
 static const struct test_case cases[] = {
+    TEST(test_rollback__a_promise_raised_by_a_row_is_saved),
     TEST(test_rollback__an_old_copy_halts_and_stays_halted),
     TEST(test_rollback__peers_remember_over_a_restart),
     TEST(test_rollback__followers_know_of_each_other_and_of_the_leader),
