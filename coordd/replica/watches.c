@@ -190,8 +190,8 @@ bool watches_wants(const struct watch *w, enum state_event_kind kind, struct sli
                  (name.length == 1 || path.data[name.length] == '/');
 
     *ret_kind = (uint32_t)kind;
-    if (slice_equal(path, name) || (below && w->subtree))
-        return lock ? w->lock : w->content;
+    if ((slice_equal(path, name) || (below && w->subtree)) && (lock ? w->lock : w->content))
+        return true;
     if (!below || !w->children || (kind != STATE_EVENT_CREATED && kind != STATE_EVENT_DELETED) ||
         !slice_equal(path_parent(path), name))
         return false;

@@ -12,22 +12,28 @@ enum { MARK_MS = 5000, BEAT_MS = 500, PART = 250, CHANGES = 100, PATH_BYTES = 10
 
 static const Coord__V1__Status OK = COORD__V1__STATUS__OK;
 
-static void watch(struct bench *b, const struct bench_session *s, const char *path, uint64_t known)
+static void send_watch(struct bench *b, const struct bench_session *s, Coord__V1__Watch w)
 {
     Coord__V1__SessionRequest m = COORD__V1__SESSION_REQUEST__INIT;
     Coord__V1__Request request = COORD__V1__REQUEST__INIT, *requests[1] = {&request};
-    Coord__V1__Watch w = COORD__V1__WATCH__INIT;
 
     w.id = 5;
-    w.path = (char *)(uintptr_t)path;
-    w.content = 1;
-    w.known_revision = known;
     request.kind_case = COORD__V1__REQUEST__KIND_WATCH;
     request.watch = &w;
     request.seq = 1;
     m.requests = requests;
     m.n_requests = 1;
     bench_send(b, s->stream, &m.base);
+}
+
+static void watch(struct bench *b, const struct bench_session *s, const char *path, uint64_t known)
+{
+    Coord__V1__Watch w = COORD__V1__WATCH__INIT;
+
+    w.path = (char *)(uintptr_t)path;
+    w.content = 1;
+    w.known_revision = known;
+    send_watch(b, s, w);
 }
 
 static uint64_t revision_of(const struct bench *b)
@@ -153,9 +159,33 @@ static void test_marks__who_asks_for_more_than_the_history_has_reads_anew_once(v
     bench_free(b);
 }
 
+static void test_marks__a_subtree_watch_without_content_reports_children(void)
+{
+    struct bench *b = bench_new(1);
+    struct bench_session live = bench_session(b, 1), late = bench_session(b, 2);
+    Coord__V1__Watch w = COORD__V1__WATCH__INIT;
+    uint64_t before = revision_of(b);
+
+    w.path = (char *)(uintptr_t) "/";
+    w.children = w.subtree = 1;
+    send_watch(b, &live, w);
+    CU_ASSERT_EQUAL(bench_put(b, &late, 1, "/child", ""), OK);
+    w.known_revision = before;
+    send_watch(b, &late, w);
+    for (int replayed = 0; replayed < 2; replayed++) {
+        Coord__V1__SessionReply *reply = bench_replies(b, replayed ? late.stream : live.stream);
+        const Coord__V1__Event *event = only_event(reply);
+
+        CU_ASSERT(event != NULL && event->kind == COORD__V1__EVENT__KIND__CHILD_ADDED);
+        coord__v1__session_reply__free_unpacked(reply, NULL);
+    }
+    bench_free(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
+        TEST(test_marks__a_subtree_watch_without_content_reports_children),
         TEST(test_marks__an_idle_watch_is_told_how_far_it_was_told),
         TEST(test_marks__who_asks_for_more_than_the_history_has_reads_anew_once),
     };

@@ -75,8 +75,8 @@ static int kind_for(const struct model *m, const struct watch *w, const struct m
     bool below = is_below(path, top);
     bool lock = e->kind == COORD__V1__EVENT__KIND__LOCK_HELD ||
                 e->kind == COORD__V1__EVENT__KIND__LOCK_FREE;
-    if (strcmp(path, top) == 0 || (below && w->subtree))
-        return (lock ? w->lock : w->content) ? e->kind : 0;
+    if ((strcmp(path, top) == 0 || (below && w->subtree)) && (lock ? w->lock : w->content))
+        return e->kind;
     if (!below || !w->children || strchr(path + strlen(top) + 1, '/') != NULL)
         return 0;
     if (e->kind == COORD__V1__EVENT__KIND__CREATED)
