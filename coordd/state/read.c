@@ -19,6 +19,7 @@ struct reading {
     state_lease_left *lease_left; /* may be NULL */
     state_delay_left *delay_left; /* may be NULL */
     void *context;
+    uint64_t claims_of; /* the session whose claims are listed; 0: all */
     struct arena arena;
     Coord__V1__Answer answer;
     Coord__V1__Content content;
@@ -160,15 +161,19 @@ static Coord__V1__LockClaim *claim_info(struct reading *r, const struct claim *c
     return info;
 }
 
+_Static_assert((int)READ_CLAIMS_MAX >= (int)LIMIT_SESSION_LOCKS, "one session's claims all fit");
+
 /* The first READ_CLAIMS_MAX of a list of claims. */
 static size_t claims_info(struct reading *r, const struct list *head, uint32_t count,
                           Coord__V1__LockClaim ***ret)
 {
-    size_t shown = count < READ_CLAIMS_MAX ? count : READ_CLAIMS_MAX;
-    *ret = take(r, shown * sizeof(Coord__V1__LockClaim *));
-    const struct list *at = head->next;
-    for (size_t i = 0; i < shown; i++, at = at->next)
-        (*ret)[i] = claim_info(r, container_of(at, struct claim, place));
+    size_t shown = 0, limit = page_limit(0, READ_CLAIMS_MAX, count);
+    *ret = take(r, limit * sizeof(Coord__V1__LockClaim *));
+    for (const struct list *at = head->next; at != head && shown < limit; at = at->next) {
+        const struct claim *claim = container_of(at, struct claim, place);
+        if (r->claims_of == 0 || r->claims_of == claim->session->id)
+            (*ret)[shown++] = claim_info(r, claim);
+    }
     return shown;
 }
 
@@ -207,6 +212,7 @@ static enum err read_locks(struct reading *r, const Coord__V1__ListLocks *list)
     if (e != ERR_OK)
         return e;
 
+    r->claims_of = list->session;
     uint32_t limit = page_limit(list->limit, READ_LOCKS_MAX, s->locks.count);
     Coord__V1__LockListing *listing = take(r, sizeof *listing);
     coord__v1__lock_listing__init(listing);

@@ -43,7 +43,7 @@ enum {
     READ_LIST_ENTRIES_MAX = 1000,
     READ_LOCKS_MAX = 1000,
     READ_SESSIONS_MAX = 1000,
-    READ_CLAIMS_MAX = 256,
+    READ_CLAIMS_MAX = 4096, /* a page stays below gRPC's default limit of 4 MiB */
     READ_PAGE_BYTES_MAX = 256 * 1024,
 };
 

@@ -83,6 +83,7 @@ static coord_error list_holders(const struct call *call, call_take *take, struct
     Coord__V1__ListLocks m = COORD__V1__LIST_LOCKS__INIT;
     Coord__V1__Read read = COORD__V1__READ__INIT;
     m.path = a->lock->node->path;
+    m.session = a->lock->node->session->id;
     m.limit = 1; /* the first at a path and below is the path's own */
     read.op_case = COORD__V1__READ__OP_LOCKS;
     read.locks = &m;

@@ -340,9 +340,45 @@ static void test_adopt__a_deleted_node_is_reported_as_gone(void)
     close_all(client, s);
 }
 
+static void test_adopt__a_share_behind_thousands_of_others_is_found(void)
+{
+    enum { SESSIONS = 4, SHARES = 1024 }; /* together as many as a listing shows */
+    static coord_lock *shares[SESSIONS * SHARES];
+    static coord_node *nodes[SESSIONS * SHARES];
+    coord_client *crowd = open_client(&cell), *client = open_client(&cell);
+    coord_session *s = NULL;
+    coord_lock_options o = COORD_LOCK_OPTIONS_INIT;
+    o.shared = true;
+    for (int i = 0; i < SESSIONS * SHARES; i++) {
+        s = i % SHARES == 0 ? open_session(crowd) : s;
+        nodes[i] = open_node(s, "/crowded");
+        CU_ASSERT_EQUAL_FATAL(coord_lock_acquire_with(nodes[i], &o, DEADLINE_MS, &shares[i]),
+                              COORD_OK);
+    }
+    coord_lock_listing *list = NULL;
+    CU_ASSERT_EQUAL_FATAL(coord_locks(s, "/crowded", NULL, 0, DEADLINE_MS, &list), COORD_OK);
+    CU_ASSERT_EQUAL(list->locks[0].holders_count, SESSIONS * SHARES);
+    coord_lock_listing_free(list);
+
+    struct left left;
+    leave(&left, "/crowded", &o);
+    s = attach(client, &left);
+    coord_node *node = open_node(s, "/crowded");
+    coord_lock *lock = NULL;
+    CU_ASSERT_EQUAL_FATAL(coord_lock_adopt(node, 0, DEADLINE_MS, &lock), COORD_OK);
+    CU_ASSERT_STRING_EQUAL(coord_lock_sequencer(lock), left.sequencer);
+    vanish(client, s, node, lock);
+    coord_client_close(crowd);
+    for (int i = 0; i < SESSIONS * SHARES; i++) {
+        CU_ASSERT_NOT_EQUAL(coord_unlock(shares[i], 0), COORD_OK);
+        coord_node_close(nodes[i]);
+    }
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
+        TEST(test_adopt__a_share_behind_thousands_of_others_is_found),
         TEST(test_adopt__a_lock_of_another_process_is_taken_up_and_given_back),
         TEST(test_adopt__of_several_shared_ones_that_is_taken_which_is_named),
         TEST(test_adopt__what_is_granted_to_it_later_can_be_adopted_then),

@@ -641,8 +641,8 @@ typedef void coord_watch_callback(void *context, const coord_event *event);
 enum {
     COORD_WATCH_CONTENT = 1,  /* content, creation, deletion */
     COORD_WATCH_LOCK = 2,     /* held, free */
-    COORD_WATCH_CHILDREN = 4, /* added, removed */
-    COORD_WATCH_SUBTREE = 8,  /* also of all descendants */
+    COORD_WATCH_CHILDREN = 4, /* added, removed; as CREATED, DELETED with SUBTREE and CONTENT */
+    COORD_WATCH_SUBTREE = 8,  /* CONTENT and LOCK also of all descendants */
     COORD_WATCH_VALUE = 16,   /* content events include the content */
 };
 
@@ -805,7 +805,8 @@ typedef struct coord_lock_listing {
 } coord_lock_listing;
 /* Lists locks with holders or waiters at @path and below, starting after the path @after (NULL:
  * from the start). @limit 0 uses the server's page size. A missing node is not an error. Free
- * the result with coord_lock_listing_free. */
+ * the result with coord_lock_listing_free. A lock shows its first 4,096 holders and 4,096 waiters
+ * (256 with a 0.1.0 leader); its coord_stat has the totals. */
 COORD_API COORD_MUST_USE coord_error coord_locks(coord_session *session, const char *path,
                                                  const char *after, uint32_t limit,
                                                  int64_t deadline_ms,
