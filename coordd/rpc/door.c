@@ -162,6 +162,14 @@ static void listen_to(struct door *d, struct caller *c)
     settle(d, fd, speech);
 }
 
+/* The preface may have arrived since the last epoll_wait, as when the process was stopped. */
+static void stop_waiting(struct door *d, struct caller *c)
+{
+    listen_to(d, c);
+    if (c->fd >= 0)
+        hang_up(d, c);
+}
+
 static void make_room(struct door *d)
 {
     struct caller *oldest = container_of(list_first(&d->silent), struct caller, place);
@@ -173,9 +181,7 @@ static void make_room(struct door *d)
             break;
         }
     }
-    listen_to(d, goes); /* it may have spoken meanwhile */
-    if (goes->fd >= 0)
-        hang_up(d, goes);
+    stop_waiting(d, goes);
 }
 
 static void wait_for_word(struct door *d, int fd, const struct sockaddr_storage *from)
@@ -292,7 +298,7 @@ static void look_at_clock(struct door *d)
         struct caller *c = container_of(first, struct caller, place);
         if (c->until_ns > now_ns)
             break;
-        hang_up(d, c);
+        stop_waiting(d, c);
     }
     if (d->pause_until_ns != 0 && d->pause_until_ns <= now_ns) {
         d->pause_until_ns = 0;

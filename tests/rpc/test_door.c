@@ -27,6 +27,7 @@ struct fixture {
     struct door *door;
     uint16_t port;
     atomic_int passed, shortages;
+    atomic_bool stalled; /* the door's thread stays in on_pass */
 };
 
 static void on_pass(void *context, int fd)
@@ -37,6 +38,8 @@ static void on_pass(void *context, int fd)
     if (recv(fd, said, sizeof said, 0) == (ssize_t)sizeof said)
         atomic_fetch_add(&f->passed, 1);
     (void)close(fd);
+    while (atomic_load(&f->stalled))
+        (void)poll(NULL, 0, 1);
 }
 
 static void on_shortage(void *context)
@@ -131,6 +134,24 @@ static void test_door__who_says_nothing_is_hung_up_on(void)
     door_close(f.door);
 }
 
+/* As after SIGSTOP, the thread sees the expired deadline before it sees the event. */
+static void test_door__a_preface_sent_during_a_stall_is_accepted(void)
+{
+    struct fixture f;
+    fixture_open(&f);
+    atomic_store(&f.stalled, true);
+    int waiting = caller(&f, LOOPBACK), stalling = caller(&f, LOOPBACK);
+    say(stalling, preface, sizeof preface - 1);
+    CU_ASSERT_TRUE(comes_to(&f.passed, 1));
+    say(waiting, preface, sizeof preface - 1);
+    CU_ASSERT_FALSE(is_hung_up_on(waiting, DOOR_SILENT_MS));
+    atomic_store(&f.stalled, false);
+    CU_ASSERT_TRUE(comes_to(&f.passed, 2));
+    (void)close(waiting);
+    (void)close(stalling);
+    door_close(f.door);
+}
+
 /* Of many silent ones the oldest goes, but not for the crowd of somebody else. */
 static void test_door__a_crowd_of_silent_ones_keeps_nobody_out(void)
 {
@@ -187,6 +208,7 @@ int main(int argc, char **argv)
         TEST(test_door__who_speaks_http2_is_passed_on),
         TEST(test_door__who_speaks_something_else_is_hung_up_on),
         TEST(test_door__who_says_nothing_is_hung_up_on),
+        TEST(test_door__a_preface_sent_during_a_stall_is_accepted),
         TEST(test_door__a_crowd_of_silent_ones_keeps_nobody_out),
         TEST(test_door__the_last_descriptors_are_not_for_clients),
     };
