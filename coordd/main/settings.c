@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "coordd/main/settings.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -116,13 +117,24 @@ enum err settings_take_arguments(const struct setting *settings, size_t count, i
     return ERR_OK;
 }
 
+/* Returns the end of the text if there is no comment. A path may contain "#", so after a slash a
+ * comment needs a blank before it. */
+static char *comment_start(char *text)
+{
+    char *at = text + strcspn(text, "#/");
+    if (*at == '/')
+        while (*at != '\0' && !(*at == '#' && isspace((unsigned char)at[-1])))
+            at++;
+    return at;
+}
+
 /* Strips the quotes and the comment from the text after "=", in place. Returns NULL if a quote is
  * not closed, or is followed by anything but a comment. */
 static const char *parse_value(char *text)
 {
     text = text_trim(text);
     if (*text != '"' && *text != '\'') {
-        text[strcspn(text, "#")] = '\0';
+        *comment_start(text) = '\0';
         return text_trim(text);
     }
     char *closing = strchr(text + 1, *text);

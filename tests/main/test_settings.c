@@ -133,6 +133,16 @@ static void expect_both_read(const void *content, size_t length)
     CU_ASSERT_EQUAL(number, 9);
 }
 
+static void test_settings__a_path_may_contain_a_hash_sign(void)
+{
+    CU_ASSERT_EQUAL(take_text("listen_on = unix:/run/cell#1/#s"), ERR_OK);
+    CU_ASSERT_STRING_EQUAL(text, "unix:/run/cell#1/#s");
+    CU_ASSERT_EQUAL(take_text("listen_on = unix:/run/cell#1\t# comment"), ERR_OK);
+    CU_ASSERT_STRING_EQUAL(text, "unix:/run/cell#1");
+    CU_ASSERT_EQUAL(take_text("listen_on = a:1#see /etc/hosts"), ERR_OK);
+    CU_ASSERT_STRING_EQUAL(text, "a:1");
+}
+
 static void test_settings__common_spellings_give_the_same_values(void)
 {
     static const char *const files[] = {
@@ -184,6 +194,7 @@ int main(int argc, char **argv)
         TEST(test_settings__wrong_options_are_named),
         TEST(test_settings__a_file_holds_keys_comments_and_blanks),
         TEST(test_settings__wrong_lines_are_named_with_their_number),
+        TEST(test_settings__a_path_may_contain_a_hash_sign),
         TEST(test_settings__common_spellings_give_the_same_values),
         TEST(test_settings__utf16_is_read_and_binary_is_refused),
         TEST(test_settings__a_missing_file_is_told_apart),
