@@ -24,19 +24,13 @@ struct names {
 static enum store_result name_all(const char *directory, struct names *n, char *why,
                                   size_t why_bytes)
 {
-    struct {
-        const char *name;
-        char *path;
-    } const all[] = {
+    const struct directory_file all[] = {
         {"state.db", n->database},      {"state.db-wal", n->wal},
         {CHECKPOINT_DAMAGED, n->aside}, {CHECKPOINT_DAMAGED "-wal", n->aside_wal},
         {AWAITED, n->awaited},
     };
-    enum store_result r = STORE_OK;
 
-    for (size_t i = 0; r == STORE_OK && i < sizeof all / sizeof all[0]; i++)
-        r = directory_path(directory, all[i].name, all[i].path, why, why_bytes);
-    return r;
+    return directory_paths(directory, all, sizeof all / sizeof all[0], why, why_bytes);
 }
 
 /* The -wal keeps its old name until the database has its new one: each is whole with it. */

@@ -57,6 +57,16 @@ enum store_result directory_path(const char *directory, const char *name, char *
     return STORE_OK;
 }
 
+enum store_result directory_paths(const char *directory, const struct directory_file *files,
+                                  size_t count, char *why, size_t why_bytes)
+{
+    enum store_result r = STORE_OK;
+
+    for (size_t i = 0; r == STORE_OK && i < count; i++)
+        r = directory_path(directory, files[i].name, files[i].path, why, why_bytes);
+    return r;
+}
+
 bool directory_has(const char *path)
 {
     struct stat found;

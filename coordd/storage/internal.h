@@ -210,6 +210,12 @@ enum store_result directory_rename(const char *from, const char *to, char *why, 
 enum { STORE_PATH_BYTES = STORE_DIRECTORY_BYTES_MAX + 64 };
 enum store_result directory_path(const char *directory, const char *name, char *ret, char *why,
                                  size_t why_bytes);
+struct directory_file {
+    const char *name; /* borrowed */
+    char *path;       /* borrowed; filled as by directory_path */
+};
+enum store_result directory_paths(const char *directory, const struct directory_file *files,
+                                  size_t count, char *why, size_t why_bytes);
 /* Also if there is no telling: whoever asks must not go on as if there were nothing. */
 bool directory_has(const char *path);
 

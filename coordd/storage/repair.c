@@ -248,21 +248,15 @@ struct names {
 static enum store_result name_all(const char *directory, struct names *n, char *why,
                                   size_t why_bytes)
 {
-    struct {
-        const char *name;
-        char *path;
-    } const all[] = {
+    const struct directory_file all[] = {
         {"log.db", n->log},
         {"log.db-wal", n->wal},
         {STORE_LOG_REPAIRED, n->repaired},
         {STORE_LOG_REPAIRED "-wal", n->repaired_wal},
         {STORE_LOG_DAMAGED, n->aside},
     };
-    enum store_result r = STORE_OK;
 
-    for (size_t i = 0; r == STORE_OK && i < sizeof all / sizeof all[0]; i++)
-        r = directory_path(directory, all[i].name, all[i].path, why, why_bytes);
-    return r;
+    return directory_paths(directory, all, sizeof all / sizeof all[0], why, why_bytes);
 }
 
 /* Is it what was written? */

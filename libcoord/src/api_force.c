@@ -31,12 +31,7 @@ coord_error coord_unlock_force_only(coord_session *session, const char *sequence
                                     int64_t deadline_ms)
 {
     coord_sequencer parsed;
-    detail_clear();
-    if (session == NULL)
-        return fail(COORD_ERR_INVALID, "session: is NULL");
-    coord_error e = check_sequencer("sequencer", sequencer, &parsed);
-    if (e == COORD_OK)
-        e = check_call(session->client, deadline_ms);
+    coord_error e = check_by_sequencer(session, sequencer, deadline_ms, &parsed);
     if (e != COORD_OK)
         return e;
     if (!parsed.exclusive || parsed.generation == 0)

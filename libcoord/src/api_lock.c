@@ -389,12 +389,7 @@ coord_error coord_check_sequencer(coord_session *session, const char *sequencer,
                                   int64_t deadline_ms)
 {
     coord_sequencer parsed;
-    detail_clear();
-    if (session == NULL)
-        return fail(COORD_ERR_INVALID, "session: is NULL");
-    coord_error e = check_sequencer("sequencer", sequencer, &parsed);
-    if (e == COORD_OK)
-        e = check_call(session->client, deadline_ms);
+    coord_error e = check_by_sequencer(session, sequencer, deadline_ms, &parsed);
     if (e != COORD_OK)
         return e;
     Coord__V1__CheckSequencer m = COORD__V1__CHECK_SEQUENCER__INIT;

@@ -497,6 +497,9 @@ coord_error check_call(const struct coord_client *client, int64_t deadline_ms);
 /* What all calls by name have in common; *ret_path is as of path_take. */
 coord_error check_by_name(const struct coord_session *session, const char *path,
                           int64_t deadline_ms, char **ret_path);
+/* The same for calls that take a sequencer. */
+coord_error check_by_sequencer(const struct coord_session *session, const char *sequencer,
+                               int64_t deadline_ms, coord_sequencer *ret);
 coord_error check_content(const char *name, const void *content, size_t length);
 coord_error check_sequencer(const char *name, const char *text, coord_sequencer *ret);
 
