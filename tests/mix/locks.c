@@ -88,6 +88,7 @@ static void hold(struct worker *w, int lock, coord_lock *held, bool shared)
         struct timed t = timed("delete", CALL_MS);
         sane(w->mix, "deleting", coord_node_delete(w->nodes[lock], CALL_MS));
         in_time(w->mix, &t);
+        check(w, held);
         /* Somebody else makes it anew, and locks that. */
         sleep_ms((int)prng_below(&w->prng, DELETED_MS_MAX));
     }

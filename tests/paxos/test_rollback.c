@@ -6,7 +6,7 @@
 #include "tests/paxos/cluster.h"
 #include "tests/support/runner.h"
 
-enum { SETTLE_MS = 100, ELECT_MS = 3000, RANDOM_RUNS = 150, RANDOM_STEPS = 14 };
+enum { SETTLE_MS = 100, ELECT_MS = 3000, RANDOM_RUNS = 500, RANDOM_STEPS = 14 };
 
 struct story {
     struct cluster *c;
@@ -340,7 +340,8 @@ static void random_steps(struct cluster *c, struct prng *random, int *writes)
             cluster_start(c, i);
         } else if (prng_chance(random, 1, 2)) {
             cluster_crash(c, i);
-        } else if ((i = cluster_leader(c, 1000)) >= 0) {
+        }
+        if ((i = cluster_leader(c, 1000)) >= 0) {
             snprintf(value, sizeof value, "%d", (*writes)++);
             CU_ASSERT(cluster_propose(c, i, value));
             cluster_run(c, SETTLE_MS);
@@ -364,6 +365,8 @@ static void test_rollback__no_chosen_value_is_lost_in_random_stories(void)
         cluster_back_up(s.c, s.victim, &s.backup);
         random_steps(s.c, &random, &writes);
         CU_ASSERT(s.c->machines[s.victim].halted == NULL);
+        for (int i = 0; i < s.c->count && seed % 2 == 0; i++)
+            cluster_crash(s.c, i);
         cluster_restore(s.c, s.victim, &s.backup);
         s.c->machines[s.victim].copied = true;
         random_steps(s.c, &random, &writes);

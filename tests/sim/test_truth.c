@@ -64,24 +64,44 @@ static void promise(struct court *c, uint32_t id, uint64_t ballot)
     take(c, id);
 }
 
-static void accept(struct court *c, uint32_t id, uint64_t ballot, uint64_t slot, const char *value)
+static void accept_kind(struct court *c, uint32_t id, uint64_t ballot, uint64_t slot, uint32_t kind,
+                        struct slice value)
 {
     struct effects e;
     effects_init(&e);
     struct effect *p = effects_add(&e, EFFECT_PERSIST_ENTRY);
     p->sequence = ++c->sequence;
-    p->entry = (struct log_entry){.slot = slot,
-                                  .ballot = ballot,
-                                  .kind = ENTRY_BATCH,
-                                  .value = blob_copy(slice_of_string(value))};
+    p->entry =
+        (struct log_entry){.slot = slot, .ballot = ballot, .kind = kind, .value = blob_copy(value)};
     disk_hand_over(&c->disks[id], e.list, e.count);
     effects_release(&e);
     take(c, id);
 }
 
+static void accept(struct court *c, uint32_t id, uint64_t ballot, uint64_t slot, const char *value)
+{
+    accept_kind(c, id, ballot, slot, ENTRY_BATCH, slice_of_string(value));
+}
+
 static bool fails(const struct court *c)
 {
     return c->journal.verdict == VERDICT_SAFETY;
+}
+
+static void test_truth__an_old_batch_after_a_barrier_is_found(void)
+{
+    static const uint8_t ballot_20[8] = {20};
+    static struct court c;
+    begin(&c);
+    accept(&c, 5, 10, 1, "a");
+    accept(&c, 5, 10, 2, "b");
+    for (uint32_t id = 1; id <= 3; id++)
+        accept_kind(&c, id, 20, 1, ENTRY_LEADER_START, slice_of(ballot_20, sizeof ballot_20));
+    CU_ASSERT_FALSE(fails(&c));
+    for (uint32_t id = 1; id <= 3; id++)
+        accept(&c, id, 30, 2, "b");
+    CU_ASSERT_TRUE(fails(&c));
+    end(&c);
 }
 
 static void test_truth__a_quorum_in_one_ballot_chooses(void)
@@ -402,6 +422,7 @@ static void test_said__a_chosen_index_above_the_truth_is_found(void)
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
+        TEST(test_truth__an_old_batch_after_a_barrier_is_found),
         TEST(test_truth__a_quorum_in_one_ballot_chooses),
         TEST(test_truth__a_quorum_over_two_ballots_does_not_choose),
         TEST(test_truth__slots_count_in_order),

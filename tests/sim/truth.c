@@ -79,6 +79,20 @@ static uint32_t bits(uint32_t mask)
     return count;
 }
 
+/* T9, for the slot that has just joined the prefix. */
+static void check_barrier(struct truth *t, const struct truth_slot *s)
+{
+    struct reader r = reader_of(blob_slice(s->entry.value));
+    if (s->entry.kind == ENTRY_LEADER_START)
+        t->barrier = reader_u64(&r);
+    for (uint32_t i = 0; s->entry.kind == ENTRY_BATCH && i < s->claims_count; i++)
+        if (s->claims[i].value_hash == s->value_hash && s->claims[i].ballot < t->barrier)
+            journal_fail(t->journal, VERDICT_SAFETY,
+                         "slot %" PRIu64 ": a batch of ballot %" PRIu64
+                         " is chosen after the barrier of ballot %" PRIu64,
+                         s->entry.slot, s->claims[i].ballot, t->barrier);
+}
+
 static void choose(struct truth *t, struct truth_slot *s, const struct log_entry *entry,
                    uint64_t value_hash)
 {
@@ -95,7 +109,7 @@ static void choose(struct truth *t, struct truth_slot *s, const struct log_entry
     s->entry = *entry;
     blob_ref(s->entry.value);
     while (t->prefix < t->slots_count && t->slots[t->prefix].chosen)
-        t->prefix++;
+        check_barrier(t, &t->slots[t->prefix++]);
 }
 
 /* T1. */

@@ -15,7 +15,8 @@
  *   T7  what a replica gives to others of its log, the rows behind its floor and up to
  *       what it calls chosen, is on its disk and chosen, once no write is under way;
  *   T8  what a leader counts another to hold in its ballot is chosen, or was on that
- *       one's disk in that ballot.
+ *       one's disk in that ballot;
+ *   T9  no batch is chosen after the barrier of a later ballot than its own.
  *
  * A broken rule is reported through journal_fail as a safety failure. */
 #ifndef TESTS_SIM_TRUTH_H
@@ -47,7 +48,8 @@ struct truth {
     uint32_t members, quorum;
     struct truth_slot *slots; /* owned; slots[slot - 1] */
     uint64_t slots_count, slots_capacity;
-    uint64_t prefix; /* every slot to here is chosen */
+    uint64_t prefix;  /* every slot to here is chosen */
+    uint64_t barrier; /* the ballot that the last barrier in the prefix names */
     /* For T6, by member: rows of `said_ballot` were compared up to said_held. */
     uint64_t said_ballot[TRUTH_MEMBERS_MAX + 1], said_held[TRUTH_MEMBERS_MAX + 1];
     uint32_t said_life[TRUTH_MEMBERS_MAX + 1];
