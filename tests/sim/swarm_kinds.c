@@ -161,6 +161,7 @@ void swarm_full_windows(struct swarm *s, struct prng *p)
 {
     s->burst = between(p, 800, 1400);
     s->calls = 3 * s->burst;
+    s->transfer_bytes += 8000; /* the kept answers make a state of thousands of records */
     s->clients = between(p, 2, 3);
     s->weight_lock += 20;
     s->data_paths = 6;
