@@ -240,6 +240,27 @@ struct bench_session bench_session(struct bench *b, uint8_t nonce)
     return s;
 }
 
+uint64_t bench_attach(struct bench *b, struct bench_session *s)
+{
+    Coord__V1__SessionRequest m = COORD__V1__SESSION_REQUEST__INIT;
+    Coord__V1__Attach attach = COORD__V1__ATTACH__INIT;
+    uint64_t last_seq;
+
+    attach.session = s->session;
+    attach.secret.data = s->secret;
+    attach.secret.len = sizeof s->secret;
+    m.begin_case = COORD__V1__SESSION_REQUEST__BEGIN_ATTACH;
+    m.attach = &attach;
+    s->stream = bench_open(b, REPLICA_STREAM_SESSION);
+    bench_send(b, s->stream, &m.base);
+    Coord__V1__SessionReply *reply = bench_replies(b, s->stream);
+    CHECK(reply->n_items == 1 && reply->items[0]->kind_case == COORD__V1__ITEM__KIND_BEGUN);
+    CHECK(reply->items[0]->begun->status == COORD__V1__STATUS__OK);
+    last_seq = reply->items[0]->begun->opened->last_seq;
+    coord__v1__session_reply__free_unpacked(reply, NULL);
+    return last_seq;
+}
+
 void bench_write(struct bench *b, uint64_t stream, uint64_t seq, Coord__V1__Write *write)
 {
     Coord__V1__SessionRequest m = COORD__V1__SESSION_REQUEST__INIT;
@@ -252,6 +273,28 @@ void bench_write(struct bench *b, uint64_t stream, uint64_t seq, Coord__V1__Writ
     m.requests = requests;
     m.n_requests = 1;
     bench_send(b, stream, &m.base);
+}
+
+void bench_put_all(struct bench *b, uint64_t stream, uint64_t seq, Coord__V1__Put *puts,
+                   size_t count)
+{
+    Coord__V1__Transaction transaction = COORD__V1__TRANSACTION__INIT;
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    Coord__V1__Change *changes = check_calloc(count, sizeof *changes);
+
+    transaction.changes = check_calloc(count, sizeof(Coord__V1__Change *));
+    transaction.n_changes = count;
+    for (size_t i = 0; i < count; i++) {
+        coord__v1__change__init(&changes[i]);
+        changes[i].op_case = COORD__V1__CHANGE__OP_PUT;
+        changes[i].put = &puts[i];
+        transaction.changes[i] = &changes[i];
+    }
+    write.op_case = COORD__V1__WRITE__OP_TRANSACTION;
+    write.transaction = &transaction;
+    bench_write(b, stream, seq, &write);
+    free(transaction.changes);
+    free(changes);
 }
 
 int bench_put(struct bench *b, struct bench_session *s, uint64_t seq, const char *path,

@@ -58,7 +58,12 @@ struct bench_session {
     uint8_t secret[16];
 };
 struct bench_session bench_session(struct bench *b, uint8_t nonce);
+/* Moves the session to a new stream. Returns SessionOpened.last_seq. */
+uint64_t bench_attach(struct bench *b, struct bench_session *s);
 void bench_write(struct bench *b, uint64_t stream, uint64_t seq, Coord__V1__Write *write);
+/* Sends the puts as one transaction. */
+void bench_put_all(struct bench *b, uint64_t stream, uint64_t seq, Coord__V1__Put *puts,
+                   size_t count);
 /* Put with create; the status of its answer, -1 if none came. */
 int bench_put(struct bench *b, struct bench_session *s, uint64_t seq, const char *path,
               const char *content);

@@ -84,9 +84,6 @@ static void test_marks__an_idle_watch_is_told_how_far_it_was_told(void)
 /* Changes that fill the history: each of them remembers a long name. */
 static void change_much(struct bench *b, struct bench_session *s, uint64_t seq, const char *parent)
 {
-    Coord__V1__Transaction transaction = COORD__V1__TRANSACTION__INIT;
-    Coord__V1__Write write = COORD__V1__WRITE__INIT;
-    Coord__V1__Change changes[CHANGES], *pointers[CHANGES];
     Coord__V1__Put puts[CHANGES];
     char paths[CHANGES][PATH_BYTES];
 
@@ -95,16 +92,8 @@ static void change_much(struct bench *b, struct bench_session *s, uint64_t seq, 
         coord__v1__put__init(&puts[i]);
         puts[i].path = paths[i];
         puts[i].create = puts[i].parents = 1;
-        coord__v1__change__init(&changes[i]);
-        changes[i].op_case = COORD__V1__CHANGE__OP_PUT;
-        changes[i].put = &puts[i];
-        pointers[i] = &changes[i];
     }
-    transaction.changes = pointers;
-    transaction.n_changes = CHANGES;
-    write.op_case = COORD__V1__WRITE__OP_TRANSACTION;
-    write.transaction = &transaction;
-    bench_write(b, s->stream, seq, &write);
+    bench_put_all(b, s->stream, seq, puts, CHANGES);
     coord__v1__session_reply__free_unpacked(bench_replies(b, s->stream), NULL);
 }
 

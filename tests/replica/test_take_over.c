@@ -15,26 +15,6 @@ enum { READ_SEQ = 1, SENT_MAX = 1024, LARGE = PIPELINE_BYTES_MIN + 1, SOON_MS = 
 
 static const Coord__V1__Status OK = COORD__V1__STATUS__OK;
 
-static void attach(struct bench *b, struct bench_session *s)
-{
-    Coord__V1__SessionRequest m = COORD__V1__SESSION_REQUEST__INIT;
-    Coord__V1__Attach attach = COORD__V1__ATTACH__INIT;
-    Coord__V1__SessionReply *reply;
-
-    attach.session = s->session;
-    attach.secret.data = s->secret;
-    attach.secret.len = sizeof s->secret;
-    m.begin_case = COORD__V1__SESSION_REQUEST__BEGIN_ATTACH;
-    m.attach = &attach;
-    s->stream = bench_open(b, REPLICA_STREAM_SESSION);
-    bench_send(b, s->stream, &m.base);
-    reply = bench_replies(b, s->stream);
-    CU_ASSERT_EQUAL_FATAL(reply->n_items, 1);
-    CU_ASSERT_EQUAL_FATAL(reply->items[0]->kind_case, COORD__V1__ITEM__KIND_BEGUN);
-    CU_ASSERT_EQUAL(reply->items[0]->begun->status, OK);
-    coord__v1__session_reply__free_unpacked(reply, NULL);
-}
-
 static void ask(struct bench *b, const struct bench_session *s, const char *path)
 {
     Coord__V1__SessionRequest m = COORD__V1__SESSION_REQUEST__INIT;
@@ -93,7 +73,7 @@ static void test_take_over__a_lock_that_is_being_released_does_not_look_held(voi
     CU_ASSERT_EQUAL(holders(b, &s), 1);
     b->disk_stuck = true; /* for the time of one commit */
     release(b, &s, 3, "/l");
-    attach(b, &s);
+    (void)bench_attach(b, &s);
     ask(b, &s, "/l");
     CU_ASSERT_EQUAL(holders(b, &s), -1);
     bench_unstick(b);
@@ -110,7 +90,7 @@ static void test_take_over__reads_wait_for_the_writes_of_the_session_alone(void)
     CU_ASSERT_EQUAL(bench_put(b, &s, 1, "/l", ""), OK);
     b->disk_stuck = true;
     CU_ASSERT_EQUAL(bench_put(b, &other, 1, "/m", ""), -1);
-    attach(b, &s);
+    (void)bench_attach(b, &s);
     ask(b, &s, "/l");
     CU_ASSERT_EQUAL(holders(b, &s), 0);
     bench_unstick(b);

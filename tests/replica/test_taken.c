@@ -90,18 +90,24 @@ static void test_taken__a_lock_taken_by_force_ends_the_lease_of_who_keeps_it(voi
     bench_free(b);
 }
 
+static void kill_session(struct bench *b, struct bench_session *by, uint64_t session)
+{
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    Coord__V1__KillSession kill = COORD__V1__KILL_SESSION__INIT;
+
+    kill.session = session;
+    write.op_case = COORD__V1__WRITE__OP_KILL_SESSION;
+    write.kill_session = &kill;
+    CU_ASSERT_EQUAL(write_of(b, by, 2, &write), OK);
+}
+
 static void test_taken__a_killed_session_gets_no_lease_any_more(void)
 {
     struct bench *b = bench_new(1);
     struct bench_session holder, other;
-    Coord__V1__Write write = COORD__V1__WRITE__INIT;
-    Coord__V1__KillSession kill = COORD__V1__KILL_SESSION__INIT;
 
     take_places(b, &holder, &other);
-    kill.session = holder.session;
-    write.op_case = COORD__V1__WRITE__OP_KILL_SESSION;
-    write.kill_session = &kill;
-    CU_ASSERT_EQUAL(write_of(b, &other, 2, &write), OK);
+    kill_session(b, &other, holder.session);
     expect_the_end(b, &holder, &other, COORD__V1__STATUS__CANCELLED);
     CU_ASSERT_TRUE(is_granted(b, &other, 1));
     bench_free(b);
@@ -112,14 +118,9 @@ static void test_taken__a_killed_session_that_is_opened_again_gets_no_lease_eith
 {
     struct bench *b = bench_new(1);
     struct bench_session holder, other;
-    Coord__V1__Write write = COORD__V1__WRITE__INIT;
-    Coord__V1__KillSession kill = COORD__V1__KILL_SESSION__INIT;
 
     take_places(b, &holder, &other);
-    kill.session = holder.session;
-    write.op_case = COORD__V1__WRITE__OP_KILL_SESSION;
-    write.kill_session = &kill;
-    CU_ASSERT_EQUAL(write_of(b, &other, 2, &write), OK);
+    kill_session(b, &other, holder.session);
     for (int ms = 0; ms < TTL_MS; ms += BEAT_MS) {
         CU_ASSERT_EQUAL(bench_session(b, 1).session, holder.session);
         CU_ASSERT_EQUAL(bench_beat(b, &other), OK);

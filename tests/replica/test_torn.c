@@ -71,9 +71,6 @@ static void run(int ms)
 
 static void change_all(struct bench_session *s)
 {
-    Coord__V1__Transaction transaction = COORD__V1__TRANSACTION__INIT;
-    Coord__V1__Write write = COORD__V1__WRITE__INIT;
-    static Coord__V1__Change changes[CHANGES], *pointers[CHANGES];
     static Coord__V1__Put puts[CHANGES];
     static uint8_t content[CONTENT_BYTES];
     static char paths[CHANGES][32];
@@ -83,16 +80,8 @@ static void change_all(struct bench_session *s)
         puts[i].path = paths[i];
         puts[i].create = 1;
         puts[i].content = (ProtobufCBinaryData){CONTENT_BYTES, content};
-        coord__v1__change__init(&changes[i]);
-        changes[i].op_case = COORD__V1__CHANGE__OP_PUT;
-        changes[i].put = &puts[i];
-        pointers[i] = &changes[i];
     }
-    transaction.changes = pointers;
-    transaction.n_changes = CHANGES;
-    write.op_case = COORD__V1__WRITE__OP_TRANSACTION;
-    write.transaction = &transaction;
-    bench_write(b, s->stream, 2, &write);
+    bench_put_all(b, s->stream, 2, puts, CHANGES);
     Coord__V1__SessionReply *reply = bench_replies(b, s->stream);
     const Coord__V1__Answer *answer = bench_answered(reply, 2, false);
     CU_ASSERT_PTR_NOT_NULL_FATAL(answer);

@@ -13,6 +13,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/base/prng.h"
+#include "tests/support/fault_vfs.h"
 #include "tests/support/runner.h"
 
 void fixture_make(struct fixture *f)
@@ -26,6 +27,19 @@ void fixture_make(struct fixture *f)
     snprintf(f->directory, sizeof f->directory - 16, "%s/coord-storage-XXXXXX", parent);
     CHECK(mkdtemp(f->directory) != NULL);
     f->options.wal_bytes = 256 * 1024;
+}
+
+struct fault_plan *fixture_make_faulty(struct fixture *f)
+{
+    static struct fault_plan *plan;
+
+    if (plan == NULL)
+        plan = fault_vfs_register("fault");
+    CHECK(plan != NULL);
+    memset(plan, 0, sizeof *plan);
+    fixture_make(f);
+    f->options.vfs = "fault";
+    return plan;
 }
 
 void fixture_remove(struct fixture *f)

@@ -15,6 +15,8 @@ struct fixture {
 
 /* A fresh, empty directory, and options with a small -wal. */
 void fixture_make(struct fixture *f);
+/* The same on the fault VFS. Returns its plan, cleared; a process has one. */
+struct fault_plan *fixture_make_faulty(struct fixture *f);
 void fixture_remove(struct fixture *f); /* with all that is in it */
 
 /* Member 2 of a cell of three. */

@@ -15,12 +15,7 @@ static struct checkpoint *start(struct fixture *f)
 {
     struct checkpoint *c;
 
-    if (plan == NULL)
-        plan = fault_vfs_register("fault");
-    CHECK(plan != NULL);
-    memset(plan, 0, sizeof *plan);
-    fixture_make(f);
-    f->options.vfs = "fault";
+    plan = fixture_make_faulty(f);
     c = state_open(f, NULL);
     CU_ASSERT_PTR_NOT_NULL_FATAL(c);
     CU_ASSERT_EQUAL_FATAL(state_write(c, 1, true), STORE_OK);

@@ -15,16 +15,6 @@
 
 static struct fault_plan *plan;
 
-static void make(struct fixture *f)
-{
-    if (plan == NULL)
-        plan = fault_vfs_register("fault");
-    CHECK(plan != NULL);
-    memset(plan, 0, sizeof *plan);
-    fixture_make(f);
-    f->options.vfs = "fault";
-}
-
 static void finish(struct fixture *f)
 {
     memset(plan, 0, sizeof *plan);
@@ -84,7 +74,7 @@ static void test_disk_errors__a_log_that_cannot_be_read_is_not_damaged(void)
     struct fixture f;
     struct store *s;
 
-    make(&f);
+    plan = fixture_make_faulty(&f);
     s = fixture_start(&f);
     fixture_fill(s, 1, 59);
     CU_ASSERT_EQUAL(fixture_commit(s, 60, 50000), STORE_OK);
@@ -98,7 +88,7 @@ static void test_disk_errors__a_state_that_cannot_be_read_is_not_damaged(void)
     struct fixture f;
     struct checkpoint *c;
 
-    make(&f);
+    plan = fixture_make_faulty(&f);
     c = state_open(&f, NULL);
     CU_ASSERT_PTR_NOT_NULL_FATAL(c);
     CU_ASSERT_EQUAL(state_write(c, 1, true), STORE_OK);
@@ -117,7 +107,7 @@ static void test_disk_errors__a_repair_that_cannot_read_changes_nothing(void)
     struct fixture f;
     struct store *s;
 
-    make(&f);
+    plan = fixture_make_faulty(&f);
     s = fixture_start(&f);
     fixture_fill(s, 1, 60);
     store_close(s);
@@ -147,7 +137,7 @@ static void test_disk_errors__an_exceeded_quota_is_a_full_disk(void)
     struct store *s;
     struct checkpoint *c;
 
-    make(&f);
+    plan = fixture_make_faulty(&f);
     plan->full_errno = EDQUOT;
     s = fixture_start(&f);
     fixture_fill(s, 1, 3);
@@ -189,7 +179,7 @@ static void test_disk_errors__the_state_can_be_read_without_descriptors(void)
     struct fixture f;
     struct checkpoint *c;
 
-    make(&f);
+    plan = fixture_make_faulty(&f);
     c = state_open(&f, NULL);
     CU_ASSERT_PTR_NOT_NULL_FATAL(c);
     CU_ASSERT_EQUAL(state_write(c, 1, true), STORE_OK);
@@ -221,7 +211,7 @@ static void test_disk_errors__a_start_without_descriptors_is_no_failing_disk(voi
     struct fixture f;
     struct store *s;
 
-    make(&f);
+    plan = fixture_make_faulty(&f);
     store_close(fixture_start(&f));
     before = take_descriptors();
     while ((s = fixture_open(&f, &r)) == NULL) { /* with each it gets further */

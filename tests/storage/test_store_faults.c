@@ -11,12 +11,7 @@ static struct fault_plan *plan;
 /* Initialised and open on the failing VFS, nothing failing yet. */
 static struct store *start(struct fixture *f)
 {
-    if (plan == NULL)
-        plan = fault_vfs_register("fault");
-    CHECK(plan != NULL);
-    memset(plan, 0, sizeof *plan);
-    fixture_make(f);
-    f->options.vfs = "fault";
+    plan = fixture_make_faulty(f);
     return fixture_start(f);
 }
 
