@@ -173,7 +173,13 @@ static int open_checkpoint(struct loading *l)
         if (status != COORDD_EXIT_OK)
             return status;
     }
-    if (checkpoint_slot(l->to->checkpoint) < l->durable.floor)
+    bool needs_snapshot = checkpoint_slot(l->to->checkpoint) < l->durable.floor;
+    if (needs_snapshot && own->members_count == 1)
+        return fail_store(STORE_CORRUPT,
+                          "state.db is missing, damaged or older than the start of the log, and "
+                          "the cell has no other member to fetch it from; put the intact file "
+                          "back, or create a new cell");
+    if (needs_snapshot)
         LOG_ERROR("checkpoint",
                   log_text("problem", made ? "the checkpoint is missing"
                                            : "the checkpoint is older than the start of the log"),
