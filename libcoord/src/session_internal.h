@@ -180,6 +180,7 @@ struct client_session {
     bool resend;         /* `sent` was not sent on this link yet */
     struct list read_queue, reads;
     uint64_t next_read_seq;
+    uint64_t revision;     /* the highest that a leader has shown to this session */
     uint32_t writes_count; /* of callers, without Releases */
     uint32_t reads_count;
     uint32_t prompt_count; /* sent and unanswered, though an answer should come at once */

@@ -67,6 +67,25 @@ static bool opened(struct client_session *s, const Coord__V1__Answer *answer)
     return true;
 }
 
+static void note_revision(struct client_session *s, uint64_t revision)
+{
+    if (revision > s->revision)
+        s->revision = revision;
+}
+
+static void note_answer(struct client_session *s, const Coord__V1__Answer *answer)
+{
+    if (client_status_of(answer) == ERR_OK || client_status_of(answer) == ERR_NO_NODE)
+        note_revision(s, answer->revision);
+}
+
+/* The answer to Attach is linearizable, so a lower revision means that the cell was restored
+ * from an old copy. The session's locks and watches then refer to writes that are lost. */
+static bool went_back(const struct client_session *s, const Coord__V1__Answer *attached)
+{
+    return attached->revision != 0 && attached->revision < s->revision;
+}
+
 static void begun(struct client_session *s, const Coord__V1__Answer *answer)
 {
     bool opening = s->id == 0;
@@ -76,6 +95,11 @@ static void begun(struct client_session *s, const Coord__V1__Answer *answer)
             client_link_lost(s, CLIENT_SESSION_SUSPECT_MS);
             return;
         }
+        if (went_back(s, answer)) {
+            client_gone(s);
+            return;
+        }
+        note_answer(s, answer);
         client_link_attached(s);
         if (opening &&
             !(answer->body_case == COORD__V1__ANSWER__BODY_OPENED && answer->opened->held))
@@ -116,10 +140,14 @@ static bool item(struct client_session *s, const Coord__V1__Item *i)
     bool attached = s->link == CLIENT_LINK_ATTACHED;
     switch (i->kind_case) {
     case COORD__V1__ITEM__KIND_ANSWERED:
-        if (attached && i->answered->answer != NULL)
+        if (attached && i->answered->answer != NULL) {
+            note_answer(s, i->answered->answer);
             client_call_answered(s, i->answered);
+        }
         break;
     case COORD__V1__ITEM__KIND_EVENT:
+        if (attached)
+            note_revision(s, i->event->revision);
         if (attached && i->event->kind == COORD__V1__EVENT__KIND__REVOKED)
             client_revoked(s, i->event);
         else if (attached)

@@ -8,7 +8,9 @@ import unittest
 import cell
 from cell import until
 
+CORRUPT = 13
 HALTED = 19
+LOST = 76
 
 
 def positions(server):
@@ -113,6 +115,52 @@ class Rollback(unittest.TestCase):
             file.write(b"\x02")  # the verdict "outdated"
         self.start(self.victim)
         self.cell.ok("put", "/stock", "9")
+
+
+class OnlyMember(unittest.TestCase):
+    """No peer can detect or repair the loss."""
+
+    def setUp(self):
+        options = ("--reserve-mib", "0", "--checkpoint-slots", "20", "--log-keep-slots", "1")
+        self.cell = self.enterContext(cell.Cell(1, options=options))
+        self.server = self.cell.servers[0]
+        self.snapshot = self.server.directory + ".snapshot"
+
+    def assert_exits(self, file):
+        self.server.start(*self.cell.options)
+        self.assertEqual(self.server.wait(10), CORRUPT)
+        self.assertRegex(self.server.said().splitlines()[-1], file + ".*no other member")
+
+    def test_a_session_expires_when_the_revision_goes_back(self):
+        watch = self.enterContext(self.cell.begin("watch", "/stock"))
+        watch.line(0)
+        self.server.pause()
+        shutil.copytree(self.server.directory, self.snapshot)
+        self.server.resume()
+        for number in range(3):
+            self.cell.ok("put", "/stock", str(number))
+        watch.line(3)
+        self.server.kill()
+        shutil.rmtree(self.server.directory)
+        os.rename(self.snapshot, self.server.directory)
+        self.server.start(*self.cell.options)
+        self.assertEqual(watch.wait(10), LOST)
+        self.cell.wait_ready()
+
+    def test_a_missing_or_damaged_state_ends_the_server(self):
+        written = self.cell.write("/w", 300)
+        self.assertEqual(self.server.stop(), 0)
+        shutil.copytree(self.server.directory, self.snapshot,
+                        ignore=shutil.ignore_patterns("log.db*", "positions", "lock"))
+        for name in os.listdir(self.snapshot):
+            os.remove(os.path.join(self.server.directory, name))
+        self.assert_exits("state.db")
+        with open(self.server.directory + "/state.db", "wb") as file:
+            file.write(b"x" * 8192)
+        self.assert_exits("state.db")
+        shutil.copytree(self.snapshot, self.server.directory, dirs_exist_ok=True)
+        self.cell.start()
+        self.assertEqual(self.cell.missing("/w", written), set())
 
 
 if __name__ == "__main__":
