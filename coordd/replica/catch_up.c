@@ -43,7 +43,8 @@ static struct slice stat_of(const struct replica *r, const struct state_past *pa
         return slice_of(NULL, 0);
     stat = coord__v1__stat__unpack(NULL, bytes->length, bytes->data);
     CHECK(stat != NULL);
-    current = stat->modified_revision == past->revision;
+    current = stat->modified_revision == past->revision &&
+              !state_history_superseded(r->state, past->revision, past->index);
     coord__v1__stat__free_unpacked(stat, NULL);
     return current ? buffer_slice(bytes) : slice_of(NULL, 0);
 }
@@ -122,6 +123,7 @@ static void tell_those_at(struct replica *r, struct client_stream *s, struct beh
             watches_send(r, s, w, kind,
                          &(struct state_event){.not_elected = past->not_elected,
                                                .revision = past->revision,
+                                               .index = past->index,
                                                .path = past->path,
                                                .stat = stat_of(r, past, &b->stat)});
 }

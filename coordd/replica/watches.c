@@ -215,7 +215,8 @@ void watches_send(struct replica *r, struct client_stream *s, const struct watch
         event.path = path;
     if (w->value &&
         (kind == COORD__V1__EVENT__KIND__CREATED || kind == COORD__V1__EVENT__KIND__CONTENT) &&
-        state_content(r->state, path, &content, &generation) && generation == change->revision)
+        state_content(r->state, path, &content, &generation) && generation == change->revision &&
+        !state_history_superseded(r->state, change->revision, change->index))
         event.value = content;
     streams_event(r, s, &event);
 }

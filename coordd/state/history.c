@@ -282,3 +282,18 @@ bool state_history_next(const struct state *s, uint64_t revision, uint32_t index
     }
     return false;
 }
+
+bool state_history_superseded(const struct state *s, uint64_t revision, uint32_t index)
+{
+    if (revision <= s->history.floor)
+        return false;
+    const struct past *past = find(&s->history, revision);
+    uint32_t nth = (uint32_t)(revision - past->first), at = first_event(past, nth) + index;
+    for (uint32_t i = at + 1; i < past->events_count && past->events[i].nth == nth; i++) {
+        const struct past_event *e = &past->events[i];
+        if ((e->kind == STATE_EVENT_CONTENT || e->kind == STATE_EVENT_DELETED) &&
+            slice_equal(event_path(past, e), event_path(past, &past->events[at])))
+            return true;
+    }
+    return false;
+}

@@ -101,6 +101,7 @@ struct state_event {
     enum state_event_kind kind;
     bool not_elected; /* as in coord.v1.Event */
     uint64_t revision;
+    uint32_t index;    /* among those of its revision, from 0 */
     struct slice path; /* borrowed until the next apply; a NUL stands behind it */
     struct slice stat; /* a packed coord.v1.Stat after the command; empty when deleted */
 };
@@ -309,6 +310,9 @@ struct state_past {
 /* The first event behind (revision, index); index UINT32_MAX: behind the revision. */
 bool state_history_next(const struct state *s, uint64_t revision, uint32_t index,
                         struct state_past *ret);
+/* Whether a later event of the same revision writes or deletes this event's node. False if the
+ * history no longer has the revision. */
+bool state_history_superseded(const struct state *s, uint64_t revision, uint32_t index);
 
 /* What is left of leases and delays as the leader before handed them over, if its
  * HandOver was the last batch before the last barrier; else false and nothing is

@@ -85,6 +85,8 @@ struct slice step_event(struct step *step, enum state_event_kind kind, struct sl
     copy[path.length] = '\0';
     struct state_event event = {
         .kind = kind, .revision = s->revision, .path = slice_of(copy, path.length)};
+    if (out->events_count > 0 && out->events[out->events_count - 1].revision == s->revision)
+        event.index = out->events[out->events_count - 1].index + 1;
     if (node != NULL) {
         uint8_t stat[STAT_BYTES_MAX];
         event.stat = arena_copy(s, stat, stat_pack(node, path, stat));

@@ -171,12 +171,52 @@ static void test_marks__a_subtree_watch_without_content_reports_children(void)
     bench_free(b);
 }
 
+static void test_marks__a_node_written_twice_in_a_transaction_has_its_value_in_the_last_event(void)
+{
+    static char paths[][3] = {"/a", "/b", "/a"};
+    static uint8_t content[] = "xyz";
+    struct bench *b = bench_new(1);
+    struct bench_session live = bench_session(b, 1), late = bench_session(b, 2);
+    Coord__V1__Watch w = COORD__V1__WATCH__INIT;
+    Coord__V1__Put puts[3];
+
+    w.path = (char *)(uintptr_t) "/";
+    w.content = w.subtree = w.value = 1;
+    w.known_revision = revision_of(b);
+    send_watch(b, &live, w);
+    for (size_t i = 0; i < 3; i++) {
+        coord__v1__put__init(&puts[i]);
+        puts[i].path = paths[i];
+        puts[i].create = 1;
+        puts[i].content = (ProtobufCBinaryData){i + 1, content};
+    }
+    bench_put_all(b, late.stream, 1, puts, 3);
+    send_watch(b, &late, w);
+    for (int replayed = 0; replayed < 2; replayed++) {
+        Coord__V1__SessionReply *reply = bench_replies(b, replayed ? late.stream : live.stream);
+        size_t count = 0;
+
+        for (size_t i = 0; i < reply->n_items; i++) {
+            if (reply->items[i]->kind_case != COORD__V1__ITEM__KIND_EVENT)
+                continue;
+            const Coord__V1__Event *e = reply->items[i]->event;
+            count++;
+            CU_ASSERT_EQUAL(e->value.len, count == 1 ? 0 : count);
+            CU_ASSERT(e->stat == NULL ? count == 1 : e->stat->content_bytes == count);
+        }
+        CU_ASSERT_EQUAL(count, 3);
+        coord__v1__session_reply__free_unpacked(reply, NULL);
+    }
+    bench_free(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_marks__a_subtree_watch_without_content_reports_children),
         TEST(test_marks__an_idle_watch_is_told_how_far_it_was_told),
         TEST(test_marks__who_asks_for_more_than_the_history_has_reads_anew_once),
+        TEST(test_marks__a_node_written_twice_in_a_transaction_has_its_value_in_the_last_event),
     };
 
     return run_suite("marks", cases, sizeof cases / sizeof cases[0], argc, argv);
