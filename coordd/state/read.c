@@ -224,6 +224,9 @@ static enum err read_locks(struct reading *r, const Coord__V1__ListLocks *list)
            bytes < READ_PAGE_BYTES_MAX) {
         Coord__V1__LockState *info = lock_info(r, lock);
         listing->locks[listing->n_locks++] = info;
+        if (list->session == 0)
+            listing->claims_omitted +=
+                lock->holders_count - info->n_holders + lock->waiters_count - info->n_waiters;
         bytes += coord__v1__lock_state__get_packed_size(info);
         lock = lock_next_in_tree(lock);
     }

@@ -113,6 +113,7 @@ static void take_locks(void *context, const Coord__V1__Answer *answer)
     coord_lock_listing *l = check_calloc(1, sizeof *l);
     l->locks = check_calloc(from->n_locks, sizeof *l->locks);
     l->count = from->n_locks;
+    l->claims_omitted = from->claims_omitted;
     l->more = from->more;
     l->revision = answer->revision;
     for (size_t i = 0; i < l->count; i++) {

@@ -358,10 +358,14 @@ static void test_adopt__a_share_behind_thousands_of_others_is_found(void)
     coord_lock_listing *list = NULL;
     CU_ASSERT_EQUAL_FATAL(coord_locks(s, "/crowded", NULL, 0, DEADLINE_MS, &list), COORD_OK);
     CU_ASSERT_EQUAL(list->locks[0].holders_count, SESSIONS * SHARES);
+    CU_ASSERT_EQUAL(list->claims_omitted, 0);
     coord_lock_listing_free(list);
 
     struct left left;
     leave(&left, "/crowded", &o);
+    CU_ASSERT_EQUAL_FATAL(coord_locks(s, "/crowded", NULL, 0, DEADLINE_MS, &list), COORD_OK);
+    CU_ASSERT_EQUAL(list->claims_omitted, 1);
+    coord_lock_listing_free(list);
     s = attach(client, &left);
     coord_node *node = open_node(s, "/crowded");
     coord_lock *lock = NULL;

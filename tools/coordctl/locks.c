@@ -112,6 +112,9 @@ int locks_show(struct cell *cell, const struct arguments *a)
         }
         for (size_t i = 0; i < page->count; i++)
             add_lock(&t, array, &page->locks[i]);
+        if (page->claims_omitted > 0)
+            text_message("%s: the listing omits %" PRIu64 " of the holders and waiters", path,
+                         page->claims_omitted);
         more = page->more && page->count > 0;
         free(after);
         after = more ? memory_join(page->locks[page->count - 1].path, "", "") : NULL;

@@ -801,7 +801,8 @@ typedef struct coord_lock_listing {
     coord_lock_info *locks;
     size_t count;
     bool more;
-    uint64_t revision; /* of the page */
+    uint64_t revision;       /* of the page */
+    uint64_t claims_omitted; /* holders and waiters not shown; always 0 with a 0.1.0 leader */
 } coord_lock_listing;
 /* Lists locks with holders or waiters at @path and below, starting after the path @after (NULL:
  * from the start). @limit 0 uses the server's page size. A missing node is not an error. Free
