@@ -74,7 +74,7 @@ void delays_end(struct replica *r)
 }
 
 /* Proposes the end of what is over. One for which the queue has no room stays, and
- * is looked at again with the next step. The end of one that ended otherwise (its
+ * is tried again after LEASE_SLACK_MS. The end of one that ended otherwise (its
  * node was deleted) is refused when it is applied, and so is a second end. */
 void delays_tick(struct replica *r)
 {
@@ -97,8 +97,8 @@ void delays_tick(struct replica *r)
         d->ends = true;
         if (!blocked_own(r, &command)) {
             d->ends = false;
+            d->deadline_ns = leases_clock_ns(r) + ms_to_ns(LEASE_SLACK_MS);
             avl_insert(&r->delay_deadlines, &d->by_deadline, d, by_deadline);
-            return;
         }
     }
 }

@@ -53,7 +53,7 @@ static void route(struct replica *r, const struct state_answer *answer, const st
         opened(r, s, answer->encoded);
 }
 
-static void session_changed(struct replica *r, const struct state_session_note *note)
+static void session_changed(struct replica *r, const struct state_session_note *note, uint64_t slot)
 {
     struct lease *l = leases_find(r, note->session);
     struct client_stream *s = l == NULL ? NULL : streams_find(r, l->stream);
@@ -64,15 +64,29 @@ static void session_changed(struct replica *r, const struct state_session_note *
     case STATE_SESSION_RESTORED:
         break;
     case STATE_SESSION_REVOKED:
-        if (s != NULL)
+        if (s != NULL && s->revoked_slot != slot) { /* each revoked share has a note */
+            s->revoked_slot = slot;
             streams_revoked(r, s);
+        }
         break;
     case STATE_SESSION_EXPIRED:
     case STATE_SESSION_ENDED:
-        delays_look(r); /* also of one that was killed, and then ended */
         caches_ended(r, note->session);
         leases_ended(r, note->session);
         break;
+    }
+}
+
+/* A session that expires, or ends after it was killed, may start delays. One scan finds all. */
+static void start_delays(struct replica *r, const struct state_output *said)
+{
+    for (uint32_t i = 0; i < said->sessions_count; i++) {
+        enum state_session_change change = said->sessions[i].change;
+
+        if (change == STATE_SESSION_EXPIRED || change == STATE_SESSION_ENDED) {
+            delays_look(r);
+            return;
+        }
     }
 }
 
@@ -98,8 +112,9 @@ void deliver_entry(struct replica *r, uint64_t slot)
                                            "killed", "revoked", "restored"};
 
         replica_note(r, NOTE_SESSION, said->sessions[i].session, text[said->sessions[i].change]);
-        session_changed(r, &said->sessions[i]);
+        session_changed(r, &said->sessions[i], slot);
     }
+    start_delays(r, said);
     if (batch != NULL) {
         list_remove(&batch->place);
         batch_free(batch);

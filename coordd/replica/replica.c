@@ -476,8 +476,9 @@ void replica_step(struct replica *r, const struct replica_event *event, struct e
     r->last_step_ns = r->now_ns;
     out->wake_at_ns = paxos_wake_at(r->paxos);
     if (r->leading)
-        out->wake_at_ns = ns_min(ns_min(out->wake_at_ns, r->progress_at_ns),
-                                 ns_min(leases_wake_at(r), delays_wake_at(r)));
+        out->wake_at_ns = ns_min(out->wake_at_ns, r->progress_at_ns);
+    if (r->leading && !r->handing_over) /* a hand-over passes on what is overdue */
+        out->wake_at_ns = ns_min(out->wake_at_ns, ns_min(leases_wake_at(r), delays_wake_at(r)));
     out->wake_at_ns = ns_min(out->wake_at_ns, caches_wake_at(r));
     out->wake_at_ns = ns_min(out->wake_at_ns, ns_min(checkpoint_wake_at(r), transfer_wake_at(r)));
     out->wake_at_ns = ns_min(out->wake_at_ns, ns_min(divergence_wake_at(r), redirects_wake_at(r)));

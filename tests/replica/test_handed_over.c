@@ -187,6 +187,23 @@ static void test_handed_over__to_whoever_leads_already_it_is_done(void)
     cell_free(c);
 }
 
+static void test_handed_over__an_overdue_lease_does_not_make_the_leader_spin(void)
+{
+    struct cell *c = cell_new();
+
+    c->config.lease_ms = LEASE_MS;
+    cell_start_all(c);
+    int leader = cell_leader(c);
+    (void)cell_session(c, leader, 1);
+    for (int i = 0; i < CELL_MEMBERS; i++)
+        c->members[i].disk_stuck = i != leader;
+    cell_ask_hand_over(c, leader, (leader + 1) % CELL_MEMBERS);
+    cell_run(c, SLOW_MS);
+    CU_ASSERT_EQUAL(cell_leader(c), leader);
+    CU_ASSERT(c->members[leader].wake_at_ns > c->now_ns);
+    cell_free(c);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -194,6 +211,7 @@ int main(int argc, char **argv)
         TEST(test_handed_over__a_session_outlives_what_is_still_to_be_chosen),
         TEST(test_handed_over__a_session_that_is_reconnecting_keeps_its_lease),
         TEST(test_handed_over__to_whoever_leads_already_it_is_done),
+        TEST(test_handed_over__an_overdue_lease_does_not_make_the_leader_spin),
     };
 
     return run_suite("handed over", cases, sizeof cases / sizeof cases[0], argc, argv);
