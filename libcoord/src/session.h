@@ -19,7 +19,7 @@
  *   A write gets its seq when it is first sent and keeps it through every resend,
  *   so that the servers apply it once. Its deadline passes unsent: TIMEOUT, and
  *   the seq is never used. Its deadline passes later: MAYBE_APPLIED, and it is
- *   resent in the background until it is answered, so that the window moves on.
+ *   resent in the background until it is answered, even if with NO_SPACE.
  *   An Acquire is TIMEOUT at its deadline either way, for it is followed by a
  *   Cancel that is retried as long as the session lives: a grant that crosses it
  *   is released. A Release and the end of the session are never dropped: past the

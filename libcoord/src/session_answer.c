@@ -20,6 +20,7 @@ static void retry_later(struct client_session *s, struct client_call *c, enum er
     if (status == ERR_MAYBE_APPLIED)
         c->resent = false;
     c->bounced = status != ERR_NO_SPACE;
+    c->lacks_space = status == ERR_NO_SPACE;
     c->retry_at_ns = s->now_ns + ms_to_ns(CLIENT_SESSION_THROTTLED_MS) * (1 << c->retries);
     /* After a change of leader these may be all that many sessions had under way. */
     if (!must_come_through(c) && c->retries < CLIENT_RETRY_DOUBLINGS_MAX)
@@ -32,6 +33,9 @@ static bool must_be_retried(const struct client_call *c, enum err status)
     bool refused = status == ERR_THROTTLED || status == ERR_NO_SPACE;
     if (must_come_through(c))
         return refused || status == ERR_MAYBE_APPLIED;
+    /* Its caller was told MAYBE_APPLIED. Retries would use up the session's limits. */
+    if (status == ERR_NO_SPACE && c->kind == CLIENT_CALL_WRITE && c->token == 0)
+        return false;
     return refused && c->resent && !client_call_is_read(c);
 }
 

@@ -133,6 +133,19 @@ static enum client_call_kind kind_of(const Coord__V1__Write *write)
     }
 }
 
+/* The application's unlock of a revoked lock is urgent, but must follow its earlier writes. */
+static void expedite_ordered(struct client_session *s)
+{
+    for (struct list *at = s->queue.next, *next; at != &s->queue; at = next) {
+        next = at->next;
+        const struct client_call *c = container_of(at, struct client_call, link);
+        if (c->in_order || c->kind == CLIENT_CALL_RELEASE) {
+            list_remove(at);
+            list_append(&s->urgent, at);
+        }
+    }
+}
+
 void client_call_write(struct client_session *s, const struct client_event *event)
 {
     enum client_call_kind kind = kind_of(event->write);
@@ -162,6 +175,8 @@ void client_call_write(struct client_session *s, const struct client_event *even
     c->deadline_ns = event->deadline_ns;
     c->revoked = lets_go ? event->write->release->handle : 0;
     c->in_order = event->in_order;
+    if (lets_go && c->token != 0)
+        expedite_ordered(s);
     bool urgent = kind == CLIENT_CALL_CANCEL || lets_go ||
                   (kind == CLIENT_CALL_RELEASE && client_hold_spares(s));
     client_call_submit(s, c, urgent ? &s->urgent : &s->queue);

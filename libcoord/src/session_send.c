@@ -105,18 +105,20 @@ static bool only_waiters_are_sent(const struct client_session *s)
 {
     for (const struct list *at = s->sent.previous; at != &s->sent; at = at->previous) {
         const struct client_call *c = container_of(at, const struct client_call, link);
-        if (!c->answered && !c->waits)
+        if (!c->answered && !c->waits && !c->lacks_space)
             return false;
     }
     return true;
 }
 
 /* Acquires that wait in line can fill the window for ever, and may wait for a lock of this very
- * session. Then the other writes use the reserve, one at a time and in order. Further
+ * session. So can resent writes that wait for space, which a delete of this session may free.
+ * Then the other writes use the reserve, one at a time and in order. Further
  * waiters take all of it but the one slot that this needs. */
 static void send_past_waiters(struct client_session *s)
 {
-    if (list_empty(&s->queue) || client_is_held(s) || !only_waiters_are_sent(s))
+    if (list_empty(&s->queue) || client_is_held(s) || s->sent_count >= CLIENT_SENT_MAX ||
+        !only_waiters_are_sent(s))
         return;
     for (struct list *at = s->queue.next; at != &s->queue; at = at->next) {
         struct client_call *c = container_of(at, struct client_call, link);

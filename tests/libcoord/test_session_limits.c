@@ -119,6 +119,73 @@ static void test_session_limits__a_listing_of_locks_waits_for_a_throttled_releas
     bench_release(b);
 }
 
+enum { FULL_WINDOW = CLIENT_SENT_MAX - CLIENT_SENT_RESERVE };
+
+/* The connection breaks with a full window of writes, and the cell refuses every resend. */
+static void resend_to_a_full_cell(int64_t deadline_ms)
+{
+    bench_open(b);
+    b->in_order = true;
+    for (uint64_t seq = 1; seq <= CLIENT_SENT_MAX; seq++) { /* the window grows */
+        bench_put(b, FOREVER);
+        bench_answer(b, seq, ERR_OK);
+    }
+    for (int i = 0; i < FULL_WINDOW; i++)
+        bench_put(b, deadline_ms);
+    b->in_order = false;
+    bench_beating_ms(b, 10);
+    bench_down(b);
+    bench_clear(b);
+    bench_attach(b);
+    CU_ASSERT_EQUAL_FATAL(b->requests_count, FULL_WINDOW);
+    for (int i = 0; i < FULL_WINDOW; i++)
+        bench_answer(b, b->requests[i].seq, ERR_NO_SPACE);
+    bench_clear(b);
+}
+
+/* The later write may be the delete that frees the space. */
+static void test_session_limits__resends_to_a_full_cell_block_no_release_or_write(void)
+{
+    resend_to_a_full_cell(FOREVER);
+    uint64_t tokens[2];
+    tokens[0] = bench_release_lock(b, FOREVER);
+    tokens[1] = bench_put(b, FOREVER);
+    for (int i = 0; i < 2; i++) {
+        CU_ASSERT_EQUAL_FATAL(b->requests_count, i + 1);
+        bench_answer(b, b->requests[i].seq, ERR_OK);
+        CU_ASSERT_EQUAL(bench_status(b, tokens[i]), ERR_OK);
+    }
+    bench_release(b);
+}
+
+static void test_session_limits__timed_out_resends_to_a_full_cell_are_dropped(void)
+{
+    resend_to_a_full_cell(5);
+    bench_beating_ms(b, 2000);
+    CU_ASSERT_EQUAL(b->requests_count, 0);
+    for (int i = 0; i < CLIENT_SESSION_OUTSTANDING_MAX; i++)
+        bench_put(b, FOREVER);
+    CU_ASSERT_EQUAL(b->answers_count, 0); /* none is throttled */
+    bench_release(b);
+}
+
+/* Behind the release, they would overwrite what the next holder writes. */
+static void test_session_limits__queued_writes_precede_the_unlock_of_a_revoked_lock(void)
+{
+    enum { WRITES = CLIENT_WINDOW_FIRST + 10, HANDLE = 5 };
+    bench_init_with(b, (struct client_session_config){.lets_go_late = true});
+    bench_attach(b);
+    b->in_order = true;
+    for (int i = 0; i < WRITES; i++)
+        bench_put(b, FOREVER);
+    bench_revoke(b, HANDLE);
+    CU_ASSERT_EQUAL(b->requests_count, CLIENT_WINDOW_FIRST);
+    bench_let_go(b, HANDLE, FOREVER);
+    CU_ASSERT_EQUAL_FATAL(b->requests_count, WRITES + 1);
+    CU_ASSERT_EQUAL(b->requests[WRITES].release_handle, HANDLE);
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -128,6 +195,9 @@ int main(int argc, char **argv)
         TEST(test_session_limits__a_listing_of_locks_does_not_overtake_a_release),
         TEST(test_session_limits__waiting_acquires_leave_only_the_slot_for_a_cancel),
         TEST(test_session_limits__a_listing_of_locks_waits_for_a_throttled_release),
+        TEST(test_session_limits__resends_to_a_full_cell_block_no_release_or_write),
+        TEST(test_session_limits__timed_out_resends_to_a_full_cell_are_dropped),
+        TEST(test_session_limits__queued_writes_precede_the_unlock_of_a_revoked_lock),
     };
     return run_suite("session limits", cases, sizeof cases / sizeof cases[0], argc, argv);
 }
