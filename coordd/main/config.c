@@ -90,8 +90,9 @@ static enum err parse_members(char *rest, struct replica_member *ret, uint32_t *
         uint32_t place = count;
         for (uint32_t i = 0; i < count; i++) {
             if (members[i].id == m.id || strcmp(members[i].address, m.address) == 0) {
-                (void)snprintf(why, SETTINGS_WHY_BYTES, "--members: %" PRIu32 "=%s is named twice",
-                               m.id, m.address);
+                (void)snprintf(why, SETTINGS_WHY_BYTES,
+                               "--members: the %s in %" PRIu32 "=%s is used twice",
+                               members[i].id == m.id ? "id" : "address", m.id, m.address);
                 return ERR_INVALID;
             }
         }

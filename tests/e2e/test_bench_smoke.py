@@ -73,7 +73,7 @@ class Bench(unittest.TestCase):
                 self.check_shape(result, (3, 7))
                 self.assertGreater(result["ops"], 0)
                 self.assertNotIn("buckets", result)
-        self.assertIn("one operation for each",
+        self.assertIn("between 1 and --inflight",
                       self.bench("--clients", "3", "--inflight", "2", "write-throughput").stderr)
 
     def test_contents_of_any_size(self):

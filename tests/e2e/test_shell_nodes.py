@@ -332,6 +332,11 @@ class ShellNodes(unittest.TestCase):
         self.cell.ok("put", "/options", "", "-p")
         self.assertEqual(self.cell.ok("get", "-o", "raw", "/options"), "")
 
+    def test_a_refused_negative_value_gets_a_hint(self):
+        done = self.cell.ctl("put", "/negative", "-15")
+        self.assertEqual(done.returncode, 2)
+        self.assertIn("write a negative value after --", done.stderr)
+
     def test_bash_completes_commands_options_and_paths(self):
         def completed(*words):
             script = (f"source {cell.ROOT}/tools/coordctl/completion.bash; COMP_WORDS=(\"$@\"); "

@@ -87,8 +87,10 @@ static void test_config__init_names_what_is_wrong(void)
     expect_init_refused("--dir d --id 1 --cell " CELL " --members a:1", "--members");
     expect_init_refused("--dir d --id 1 --cell " CELL " --members 1=a:1,,2=b:2", "--members");
     expect_init_refused("--dir d --id 1 --cell " CELL " --members ,", "--members");
-    expect_init_refused("--dir d --id 1 --cell " CELL " --members 1=a:1,1=b:2", "named twice");
-    expect_init_refused("--dir d --id 1 --cell " CELL " --members 1=a:1,2=a:1", "named twice");
+    expect_init_refused("--dir d --id 1 --cell " CELL " --members 1=a:1,1=b:2",
+                        "the id in 1=b:2 is used twice");
+    expect_init_refused("--dir d --id 1 --cell " CELL " --members 1=a:1,2=a:1",
+                        "the address in 2=a:1 is used twice");
     expect_init_refused("--dir d --id 1 --cell " CELL " --name a/b --members 1=a:1", "--name");
     expect_init_refused("--dir d --id 1 --cell " CELL " --name . --members 1=a:1", "--name");
 }

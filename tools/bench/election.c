@@ -63,7 +63,7 @@ static void contend(bool closes)
     meter_start();
     for (uint32_t i = 0; i < CANDIDATES; i++)
         if (pthread_create(&threads[i], NULL, stand, &conns[i]) != 0)
-            die("no thread");
+            die("cannot start a thread");
     for (uint32_t i = 0; i < CANDIDATES; i++)
         pthread_join(threads[i], NULL);
     meter_stop(contest.all.count, false);

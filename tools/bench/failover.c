@@ -69,7 +69,7 @@ void failover(void)
     uint32_t count = count_or(KILLS_COUNT);
     char path[32];
     if (options.restart == NULL)
-        die("--restart says how a killed server is started again");
+        die("failover needs --restart CMD to restart the killed server");
     keys_make();
     key_path(0, path);
     conns_open(1);

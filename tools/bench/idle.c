@@ -75,7 +75,7 @@ static void idle(uint32_t clients_count, uint32_t count)
            (with_us - alone_us) / count);
     for (uint32_t i = 0; i < count; i++) {
         if (coord_session_state_now(sessions[i]) != COORD_SESSION_SAFE)
-            die("session %u did not live through it", i);
+            die("session %u was lost during the measurement", i);
         check(coord_session_close(sessions[i], CALL_MS), "close a session");
     }
     for (uint32_t i = 0; i < clients_count; i++)

@@ -63,7 +63,7 @@ void lock_contended(void)
     contest.until_ns = clock_ns() + (uint64_t)(options.seconds * NS_PER_S);
     for (uint32_t i = 0; i < CONTENDERS; i++)
         if (pthread_create(&threads[i], NULL, contend, &conns[i]) != 0)
-            die("no thread");
+            die("cannot start a thread");
     for (uint32_t i = 0; i < CONTENDERS; i++) {
         pthread_join(threads[i], NULL);
         samples_move(&all, &conns[i].latencies);

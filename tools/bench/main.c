@@ -20,29 +20,29 @@ static const struct workload {
     {"write-throughput-1000", write_throughput_1000, false, "10 connections, 100 writes each"},
     {"write-throughput-100x1", write_throughput_100x1, false, "100 connections, 1 write each"},
     {"read-latency", read_latency, false, "1 connection, 2,000 reads one by one"},
-    {"cached-read", read_cached, false, "1 connection, 2,000 times 1,000 reads of what it keeps"},
+    {"cached-read", read_cached, false, "1 connection, 2,000 batches of 1,000 cached reads"},
     {"read-throughput-1000", read_throughput_1000, false, "10 connections, 100 reads each"},
     {"read-throughput-100x1", read_throughput_100x1, false, "100 connections, 1 read each"},
-    {"write-throughput", write_throughput, false, "with --clients and --inflight"},
-    {"read-throughput", read_throughput, false, "the same, of reads"},
+    {"write-throughput", write_throughput, false, "writes, with --clients and --inflight"},
+    {"read-throughput", read_throughput, false, "reads, with --clients and --inflight"},
     {"lock-cycle", lock_cycle, false, "acquire and release a free lock, 1,000 times"},
     {"lock-contended", lock_contended, false, "50 connections in a loop on one lock"},
     {"election", election, false, "10 candidates, 50 changes of leader"},
     {"election-close", election_close, false, "the same; the leader closes its session"},
     {"failover", failover, false, "kill -9 of the leader until the next write, 5 times"},
-    {"watch-fanout", watch_fanout, false, "50 writes, each told to 10 watches on 100 connections"},
-    {"watch-fanout-1000conns", watch_fanout_1000conns, false, "to 1 watch on 1,000 connections"},
-    {"watch-session", watch_session, false, "200 writes, each told to 1,000 watches of a session"},
+    {"watch-fanout", watch_fanout, false, "50 writes, 100 connections with 10 watches each"},
+    {"watch-fanout-1000conns", watch_fanout_1000conns, false, "1,000 connections, 1 watch each"},
+    {"watch-session", watch_session, false, "200 writes, 1 session with 1,000 watches"},
     {"idle", servers_alone, true, "servers without a client"},
-    {"sessions", sessions, true, "2,000 sessions that do nothing, 20 to a connection"},
-    {"sessions-20000", sessions_20000, true, "20,000 sessions, 20 to a connection"},
-    {"sessions-2000conns", sessions_2000conns, true, "2,000 connections with one each"},
+    {"sessions", sessions, true, "2,000 idle sessions, 20 per connection"},
+    {"sessions-20000", sessions_20000, true, "20,000 sessions, 20 per connection"},
+    {"sessions-2000conns", sessions_2000conns, true, "2,000 sessions, 1 per connection"},
     {"sessions-of-one", sessions_of_one, true, "2,000 sessions of one connection"},
-    {"watches", watches_idle, true, "1,000 watches that are told nothing, and what they take"},
-    {"lock-line", lock_line, true, "1,000 requests wait for a lock, and what they take"},
-    {"rss-100k", nodes_100k, true, "100,000 new nodes, and what they take"},
-    {"rss-1m", nodes_1m, true, "1,000,000 of them"},
-    {"rss", servers_report_rss, true, "memory of the servers as they are"},
+    {"watches", watches_idle, true, "cost of 1,000 idle watches"},
+    {"lock-line", lock_line, true, "cost of 1,000 requests waiting for a lock"},
+    {"rss-100k", nodes_100k, true, "memory for 100,000 new nodes"},
+    {"rss-1m", nodes_1m, true, "memory for 1,000,000 new nodes"},
+    {"rss", servers_report_rss, true, "current memory of the servers"},
     {"warmup", only_warm_up, false, "load before other workloads; prints nothing"},
 };
 
@@ -56,16 +56,16 @@ static void usage(FILE *out)
         fprintf(out, "  %-22s  %s\n", workloads[i].name, workloads[i].what);
     fputs("\nOptions:\n"
           "  --endpoints LIST  the servers; default $COORD_ENDPOINTS\n"
-          "  --warmup S        seconds of load before; default 7\n"
+          "  --warmup S        seconds of load before measuring; default 7\n"
           "  --seconds S       how long a workload without a count runs; default 10\n"
           "  --count N         operations of a workload that counts them\n"
           "  --clients N       connections of write-throughput and read-throughput; default 10\n"
-          "  --inflight N      their operations under way, of all together; default 1000\n"
+          "  --inflight N      total operations in flight on them; default 1000\n"
           "  --bytes N         written and read by write-latency and read-latency; default 100\n"
-          "  --details         also how latencies are spread, and the writes around a kill\n"
+          "  --details         add a latency histogram and failover timelines\n"
           "  --restart CMD     a shell command that starts server {id} again, and returns\n"
-          "  --medium NAME     for the line: what the servers write to; default disk\n"
-          "  --rep N           for the line: which repetition it is\n",
+          "  --medium NAME     output label for the storage medium; default disk\n"
+          "  --rep N           output label for the repetition\n",
           out);
 }
 
@@ -149,7 +149,7 @@ int main(int argc, char **argv)
     }
     const struct workload *w = workload_of(argv[optind]);
     if (options.clients == 0 || options.inflight < options.clients)
-        die("--clients and --inflight: one operation for each connection, or more");
+        die("--clients must be between 1 and --inflight");
     (void)signal(SIGPIPE, SIG_IGN);
     value_fill();
     servers_find();

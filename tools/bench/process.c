@@ -31,7 +31,7 @@ void process_named(int pid, const char *name)
     (void)fclose(f);
     found[strcspn(found, "\n")] = '\0';
     if (!read || strcmp(found, name) != 0)
-        die("process %d is no %s: do the servers run on this machine?", pid, name);
+        die("process %d is not %s: do the servers run on this machine?", pid, name);
 }
 
 double process_cpu_s(int pid)

@@ -25,7 +25,7 @@ void samples_add(struct samples *s, uint64_t ns)
         s->capacity = s->capacity == 0 ? 4096 : 2 * s->capacity;
         s->us = realloc(s->us, s->capacity * sizeof *s->us);
         if (s->us == NULL)
-            die("no memory");
+            die("out of memory");
     }
     s->us[s->count++] = (uint32_t)(ns / 1000);
 }

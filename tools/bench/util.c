@@ -50,7 +50,7 @@ void *allocate(size_t count, size_t bytes)
 {
     void *p = calloc(count, bytes);
     if (p == NULL)
-        die("no memory");
+        die("out of memory");
     return p;
 }
 
@@ -75,13 +75,13 @@ double option_number(const char *option, const char *text, double max)
     errno = 0;
     double n = strtod(text, &end);
     if (errno != 0 || end == text || *end != '\0' || !(n >= 0 && n <= max))
-        die("--%s: a number from 0 to %.0f", option, max);
+        die("--%s: expected a number from 0 to %.0f", option, max);
     return n;
 }
 
 const char *option_word(const char *option, const char *text)
 {
     if (strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789-") != strlen(text))
-        die("--%s: lower-case letters, digits and dashes", option);
+        die("--%s: expected lower-case letters, digits and dashes", option);
     return text;
 }

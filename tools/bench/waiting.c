@@ -98,7 +98,7 @@ void lock_line(void)
     struct memory before = memory_now();
     for (uint32_t i = 0; i < count; i++)
         if (pthread_create(&waiters[i].thread, &attributes, wait_in_line, &waiters[i]) != 0)
-            die("no thread");
+            die("cannot start a thread");
     wait_until_in_line(conns[sessions].session, path, count);
     sleep_ms(REST_MS);
     report_memory("waiter", &before, count);

@@ -35,7 +35,7 @@ static uint64_t wait_for_the_last(uint64_t began_ns)
     pthread_mutex_lock(&fanout.mutex);
     while (fanout.last_ns == 0)
         if (pthread_cond_timedwait(&fanout.changed, &fanout.mutex, &until) != 0)
-            die("%u of %u watches were told", atomic_load(&fanout.told), (unsigned)WATCHES);
+            die("%u of %u watches got the event", atomic_load(&fanout.told), (unsigned)WATCHES);
     at = fanout.last_ns;
     fanout.last_ns = 0;
     pthread_mutex_unlock(&fanout.mutex);

@@ -239,6 +239,8 @@ static bool parse_options(struct arguments *a, uint32_t takes, const char *prefi
             return refuse(why, "%.64s needs a value", argv[optind - 1]);
         const struct option_row *row = found == '?' ? NULL : row_of(takes, found);
         if (row == NULL) {
+            if (optopt >= '0' && optopt <= '9')
+                return refuse(why, "unknown option -%c; write a negative value after --", optopt);
             if (optopt > 0 && optopt < ROW_BASE)
                 return refuse(why, "unknown option -%c", optopt);
             return refuse(why, "unknown option %.64s", argv[optind - 1]);

@@ -87,7 +87,8 @@ static void say_what_became(const struct arguments *a, const char *path,
     } else if (passed && is->holders_count > 0) {
         say_holders(path, "now held by ", now);
     } else if (passed && is->delay_left_ms > 0) {
-        text_line("%s  now nobody's, for %" PRIu64 "ms of delay", path, is->delay_left_ms);
+        text_line("%s  now released; the lock delay ends in %" PRIu64 "ms", path,
+                  is->delay_left_ms);
     } else if (passed) {
         text_line("%s  now free", path);
     }
