@@ -176,7 +176,7 @@ static void test_store_floor__a_gap_behind_it_is_damage_one_below_is_none(void)
         {"DELETE FROM log WHERE slot = 13", "slot 13 is missing"},
         {"DELETE FROM log WHERE slot > 15", "slot 16 is missing"},
         {"DELETE FROM log", "slot 13 is missing"},
-        {"UPDATE number SET value = 14 WHERE name = 5", "floor"},
+        {"UPDATE number SET value = 14 WHERE name = 5", "log bounds"},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
