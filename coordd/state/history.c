@@ -67,9 +67,12 @@ static void put_event(struct past *past, uint32_t nth, uint8_t kind, struct slic
             past->events_capacity == 0 ? EVENTS_AT_FIRST : past->events_capacity * 2;
         past->events = check_realloc(past->events, past->events_capacity * sizeof past->events[0]);
     }
-    past->events[past->events_count++] = (struct past_event){
+    uint32_t at = past->events_count++;
+    bool writes = kind == STATE_EVENT_CONTENT || kind == STATE_EVENT_DELETED;
+    past->events[at] = (struct past_event){
         .nth = nth,
         .offset = (uint32_t)past->paths.length,
+        .last_write = writes || at == 0 ? at : past->events[at - 1].last_write,
         .length = (uint16_t)path.length,
         .kind = kind,
     };
@@ -289,10 +292,10 @@ bool state_history_superseded(const struct state *s, uint64_t revision, uint32_t
         return false;
     const struct past *past = find(&s->history, revision);
     uint32_t nth = (uint32_t)(revision - past->first), at = first_event(past, nth) + index;
-    for (uint32_t i = at + 1; i < past->events_count && past->events[i].nth == nth; i++) {
-        const struct past_event *e = &past->events[i];
-        if ((e->kind == STATE_EVENT_CONTENT || e->kind == STATE_EVENT_DELETED) &&
-            slice_equal(event_path(past, e), event_path(past, &past->events[at])))
+    /* Only writes are visited: a transaction may also create thousands of parents. */
+    for (uint32_t i = past->events[first_event(past, nth + 1) - 1].last_write; i > at;
+         i = past->events[i - 1].last_write) {
+        if (slice_equal(event_path(past, &past->events[i]), event_path(past, &past->events[at])))
             return true;
     }
     return false;

@@ -3,12 +3,13 @@
 #include <CUnit/CUnit.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
 #include "coordd/state/state.h"
 #include "tests/replica/bench.h"
 #include "tests/support/runner.h"
 
-enum { MARK_MS = 5000, BEAT_MS = 500, PART = 250, CHANGES = 100, PATH_BYTES = 1000 };
+enum { MARK_MS = 5000, BEAT_MS = 500, PART = 250, CHANGES = 100, LEVELS = 50, PATH_BYTES = 1000 };
 
 static const Coord__V1__Status OK = COORD__V1__STATUS__OK;
 
@@ -210,9 +211,91 @@ static void test_marks__a_node_written_twice_in_a_transaction_has_its_value_in_t
     bench_free(b);
 }
 
+/* One transaction of CHANGES * LEVELS events: each put creates all its parents. */
+static void create_chains(struct bench *b, const struct bench_session *s, uint32_t seq)
+{
+    Coord__V1__Put puts[CHANGES];
+    char paths[CHANGES][PATH_BYTES];
+
+    for (uint32_t i = 0; i < CHANGES; i++) {
+        int length = snprintf(paths[i], PATH_BYTES, "/%u-%u", seq, i);
+
+        for (int level = 1; level < LEVELS; level++, length += 2)
+            memcpy(paths[i] + length, "/d", sizeof "/d");
+        coord__v1__put__init(&puts[i]);
+        puts[i].path = paths[i];
+        puts[i].create = puts[i].parents = 1;
+    }
+    bench_put_all(b, s->stream, seq, puts, CHANGES);
+}
+
+static void test_marks__a_replay_scans_at_most_20000_events(void)
+{
+    struct bench *b = bench_new(1);
+    struct bench_session writer = bench_session(b, 1), watcher = bench_session(b, 2);
+    uint64_t first = revision_of(b);
+
+    CU_ASSERT_EQUAL(bench_put(b, &writer, 1, "/elsewhere", ""), OK);
+    for (uint32_t i = 0; i < 20000 / (CHANGES * LEVELS); i++)
+        create_chains(b, &writer, 2 + i);
+    CU_ASSERT(state_history_floor(replica_state(b->replica)) <= first);
+    for (int over = 0; over < 2; over++) {
+        watch(b, &watcher, "/quiet", over ? first : first + 1);
+        Coord__V1__SessionReply *reply = bench_replies(b, watcher.stream);
+        const Coord__V1__Event *event = only_event(reply);
+
+        CU_ASSERT_PTR_NOT_NULL(bench_answered(reply, 1, true));
+        CU_ASSERT_EQUAL(reply->n_items, over ? 2 : 1);
+        CU_ASSERT(!over || (event != NULL && event->kind == COORD__V1__EVENT__KIND__RESYNC &&
+                            event->revision == revision_of(b)));
+        coord__v1__session_reply__free_unpacked(reply, NULL);
+    }
+    bench_free(b);
+}
+
+/* Processor time, so that other load on the machine does not count. */
+static clock_t cost_of_watched_transaction(bool value)
+{
+    enum { WATCHERS = 16 };
+    struct bench *b = bench_new(1);
+    struct bench_session writer = bench_session(b, WATCHERS + 1);
+    Coord__V1__Watch w = COORD__V1__WATCH__INIT;
+
+    w.path = (char *)(uintptr_t) "/";
+    w.content = w.subtree = 1;
+    w.value = value;
+    for (uint8_t nonce = 1; nonce <= WATCHERS; nonce++) {
+        struct bench_session watcher = bench_session(b, nonce);
+
+        send_watch(b, &watcher, w);
+    }
+    clock_t start = clock();
+    create_chains(b, &writer, 1);
+    clock_t cost = clock() - start;
+    CU_ASSERT(state_nodes_count(replica_state(b->replica)) >= CHANGES * LEVELS);
+    bench_free(b);
+    return cost;
+}
+
+static void test_marks__values_add_little_to_the_cost_of_a_large_transaction(void)
+{
+    bool cheap = false;
+
+    for (int tries = 0; tries < 3 && !cheap; tries++) {
+        clock_t with = cost_of_watched_transaction(true),
+                without = cost_of_watched_transaction(false);
+
+        printf("%ld us with values, %ld us without; ", (long)with, (long)without);
+        cheap = with < 4 * without;
+    }
+    CU_ASSERT(cheap);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
+        TEST(test_marks__a_replay_scans_at_most_20000_events),
+        TEST(test_marks__values_add_little_to_the_cost_of_a_large_transaction),
         TEST(test_marks__a_subtree_watch_without_content_reports_children),
         TEST(test_marks__an_idle_watch_is_told_how_far_it_was_told),
         TEST(test_marks__who_asks_for_more_than_the_history_has_reads_anew_once),
