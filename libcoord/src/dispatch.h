@@ -4,6 +4,9 @@
 
 #include "libcoord/src/inner.h"
 
+/* An observer queues this kind to get its first callback. Any other event does as well. */
+enum { DISPATCH_EVENT_BEGIN = COORD__V1__EVENT__KIND__PROGRESS };
+
 struct dispatch_item {
     struct list link;
     uint64_t number;               /* in the order of telling */

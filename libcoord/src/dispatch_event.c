@@ -104,12 +104,14 @@ static struct dispatch_item *item_of_event(struct coord_watch *w, const Coord__V
     return i;
 }
 
-/* True: there is room for `last`. False: a RESYNC covers it. d->mutex is held. */
+/* True: there is room for `last`. False: a queued event covers it. d->mutex is held. */
 static bool make_room(struct dispatch *d, struct dispatch_item *last, struct list *dropped)
 {
     struct coord_watch *w = last->watch;
     if (w->queued_count < WATCH_EVENTS_QUEUED_MAX)
         return true;
+    if ((int)last->event.kind == DISPATCH_EVENT_BEGIN)
+        return false;
     struct dispatch_item *old = w->in_full ? NULL : outdated_by(d, last);
     if (old == NULL) {
         become_resync(d, w, last->event.revision, dropped);

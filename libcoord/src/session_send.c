@@ -84,10 +84,27 @@ static bool campaign_is_being_cancelled(const struct client_session *s)
     return false;
 }
 
+static bool only_waiters_are_sent(const struct client_session *s)
+{
+    for (const struct list *at = s->sent.previous; at != &s->sent; at = at->previous) {
+        const struct client_call *c = container_of(at, const struct client_call, link);
+        if (!c->answered && !c->waits && !c->lacks_space)
+            return false;
+    }
+    return true;
+}
+
+/* Waiters and resends that lack space can take every slot for ever. Then one more call goes out.
+ * Its answer may displace that of a refused resend, which ends as if it had been passed over. */
+static bool has_slot(const struct client_session *s)
+{
+    return s->sent_count < CLIENT_SENT_MAX ||
+           (s->sent_count == CLIENT_SENT_MAX && only_waiters_are_sent(s));
+}
+
 static void send_urgent(struct client_session *s)
 {
-    for (struct client_call *c;
-         s->sent_count < CLIENT_SENT_MAX && (c = client_call_first(&s->urgent)) != NULL;) {
+    for (struct client_call *c; (c = client_call_first(&s->urgent)) != NULL && has_slot(s);) {
         if (c->kind == CLIENT_CALL_END && campaign_is_being_cancelled(s))
             return;
         send_new(s, c);
@@ -101,24 +118,13 @@ static void send_writes(struct client_session *s)
         send_new(s, c);
 }
 
-static bool only_waiters_are_sent(const struct client_session *s)
-{
-    for (const struct list *at = s->sent.previous; at != &s->sent; at = at->previous) {
-        const struct client_call *c = container_of(at, const struct client_call, link);
-        if (!c->answered && !c->waits && !c->lacks_space)
-            return false;
-    }
-    return true;
-}
-
 /* Acquires that wait in line can fill the window for ever, and may wait for a lock of this very
  * session. So can resent writes that wait for space, which a delete of this session may free.
  * Then the other writes use the reserve, one at a time and in order. Further
  * waiters take all of it but the one slot that this needs. */
 static void send_past_waiters(struct client_session *s)
 {
-    if (list_empty(&s->queue) || client_is_held(s) || s->sent_count >= CLIENT_SENT_MAX ||
-        !only_waiters_are_sent(s))
+    if (list_empty(&s->queue) || client_is_held(s) || !has_slot(s) || !only_waiters_are_sent(s))
         return;
     for (struct list *at = s->queue.next; at != &s->queue; at = at->next) {
         struct client_call *c = container_of(at, struct client_call, link);
@@ -143,8 +149,7 @@ static uint32_t queued_releases(const struct client_session *s)
 static void send_releases(struct client_session *s)
 {
     uint32_t left = queued_releases(s);
-    for (struct list *at = s->queue.next, *next; left > 0 && s->sent_count < CLIENT_SENT_MAX;
-         at = next) {
+    for (struct list *at = s->queue.next, *next; left > 0 && has_slot(s); at = next) {
         next = at->next;
         struct client_call *c = container_of(at, struct client_call, link);
         left -= c->kind == CLIENT_CALL_RELEASE;

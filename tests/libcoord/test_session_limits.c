@@ -186,6 +186,40 @@ static void test_session_limits__queued_writes_precede_the_unlock_of_a_revoked_l
     bench_release(b);
 }
 
+/* Returns the token of one waiter. */
+static uint64_t fill_all_slots_in_a_full_cell(void)
+{
+    uint64_t waiter = 0;
+    bench_open(b);
+    for (int i = 1; i < CLIENT_SENT_MAX; i++)
+        waiter = bench_acquire(b, FOREVER);
+    bench_put(b, FOREVER);
+    bench_down(b);
+    bench_clear(b);
+    bench_attach(b);
+    CU_ASSERT_EQUAL_FATAL(b->requests_count, CLIENT_SENT_MAX);
+    bench_answer(b, CLIENT_SENT_MAX, ERR_NO_SPACE);
+    bench_clear(b);
+    return waiter;
+}
+
+static void test_session_limits__unlocks_and_cancels_pass_when_all_slots_wait(void)
+{
+    uint64_t waiter = fill_all_slots_in_a_full_cell();
+    uint64_t tokens[2];
+    for (int i = 0; i < 2; i++)
+        tokens[i] = bench_release_lock(b, FOREVER);
+    for (int i = 0; i < 2; i++) {
+        CU_ASSERT_EQUAL_FATAL(b->requests_count, i + 1); /* one at a time */
+        bench_answer(b, b->requests[i].seq, ERR_OK);
+        CU_ASSERT_EQUAL(bench_status(b, tokens[i]), ERR_OK);
+    }
+    bench_give_up(b, waiter);
+    CU_ASSERT_EQUAL_FATAL(b->requests_count, 3);
+    CU_ASSERT_EQUAL(b->requests[2].acquire_seq, CLIENT_SENT_MAX - 1);
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -198,6 +232,7 @@ int main(int argc, char **argv)
         TEST(test_session_limits__resends_to_a_full_cell_block_no_release_or_write),
         TEST(test_session_limits__timed_out_resends_to_a_full_cell_are_dropped),
         TEST(test_session_limits__queued_writes_precede_the_unlock_of_a_revoked_lock),
+        TEST(test_session_limits__unlocks_and_cancels_pass_when_all_slots_wait),
     };
     return run_suite("session limits", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

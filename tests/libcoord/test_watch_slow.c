@@ -301,6 +301,57 @@ static void test_watch_slow__a_cache_hit_waits_for_its_event_after_a_timeout(voi
     close_all(client, s);
 }
 
+/* ---- an observer that starts with a full queue ---- */
+
+static coord_session *filler; /* if set, it fills the queue of the next watch that opens */
+
+__typeof__(call_watch) __real_call_watch, __wrap_call_watch;
+coord_error __wrap_call_watch(const struct call *c, const Coord__V1__Watch *watch, call_take *take,
+                              void *context)
+{
+    coord_error e = __real_call_watch(c, watch, take, context);
+    for (int left = WATCH_EVENTS_QUEUED_MAX; filler != NULL && left > 0; left -= PARTS)
+        change(filler, left < PARTS ? left : PARTS);
+    filler = NULL;
+    return e;
+}
+
+static void note_missed(void *missed, const coord_leadership *leadership)
+{
+    if (leadership->missed)
+        atomic_store((atomic_bool *)missed, true);
+}
+
+static void block_until_set(void *flag, const coord_result *result)
+{
+    (void)result;
+    while (!is_set(flag))
+        sleep_ms(1);
+}
+
+static void test_watch_slow__the_start_of_an_observer_drops_no_queued_event(void)
+{
+    coord_client *client = open_client(&cell);
+    coord_session *s = open_session(client);
+    coord_node *node = open_node(s, "/slow");
+    coord_observer *observer = NULL;
+    static atomic_bool go, missed;
+    static struct answer_order rounds[2]; /* the second follows the read that a RESYNC causes */
+    CU_ASSERT_EQUAL(coord_get_async(s, "/slow", DEADLINE_MS, block_until_set, &go), COORD_OK);
+    filler = s;
+    CU_ASSERT_EQUAL(coord_observe(s, "/slow", note_missed, &missed, DEADLINE_MS, &observer),
+                    COORD_OK);
+    atomic_store(&go, true);
+    for (int i = 0; i < 2; i++) {
+        CU_ASSERT_EQUAL(coord_get_async(s, "/slow", DEADLINE_MS, note_order, &rounds[i]), COORD_OK);
+        CU_ASSERT(eventually(is_set, &rounds[i].done, DEADLINE_MS));
+    }
+    CU_ASSERT(!is_set(&missed));
+    coord_observe_close(observer);
+    coord_node_close(node);
+    close_all(client, s);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -309,6 +360,7 @@ int main(int argc, char **argv)
         TEST(test_watch_slow__a_callback_that_waits_for_the_caller_costs_a_moment_once),
         TEST(test_watch_slow__a_resync_precedes_answers_that_show_the_dropped_events),
         TEST(test_watch_slow__a_cache_hit_waits_for_its_event_after_a_timeout),
+        TEST(test_watch_slow__the_start_of_an_observer_drops_no_queued_event),
     };
     if (!cell_start(&cell))
         return EXIT_FAILURE;

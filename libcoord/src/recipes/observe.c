@@ -20,9 +20,6 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/dispatch.h"
 
-/* Of our own, to our own watch: begins to tell. No watch has an event of this kind. */
-enum { BEGIN = COORD__V1__EVENT__KIND__PROGRESS };
-
 struct coord_observer {
     atomic_uint references; /* the application's, and one of each read under way */
     pthread_mutex_t mutex;
@@ -282,7 +279,7 @@ static void on_event(void *context, const coord_event *event)
     atomic_fetch_add(&o->references, 1); /* the callback may close it */
     pthread_mutex_lock(&o->mutex);
     begin(o);
-    if ((int)event->kind != BEGIN)
+    if ((int)event->kind != DISPATCH_EVENT_BEGIN)
         take_event(o, event);
     read_present(o);
     pthread_mutex_unlock(&o->mutex);
@@ -346,7 +343,7 @@ coord_error coord_observe(coord_session *session, const char *path, coord_leader
         return e;
     }
     Coord__V1__Event event = COORD__V1__EVENT__INIT;
-    event.kind = (Coord__V1__Event__Kind)BEGIN;
+    event.kind = (Coord__V1__Event__Kind)DISPATCH_EVENT_BEGIN;
     event.revision = 1;
     dispatch_event(&session->client->dispatch, o->watch, &event);
     dispatch_wake(&session->client->dispatch);
