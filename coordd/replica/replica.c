@@ -48,6 +48,8 @@ enum err replica_new(const struct replica_config *config, const struct replica_d
     r->config = *config;
     if (r->config.version == NULL)
         r->config.version = "";
+    if (r->config.pipeline_commands == 0)
+        r->config.pipeline_commands = PIPELINE_COMMANDS_MIN;
     r->paxos = paxos;
     paxos_effects_init(&r->owed);
     r->state = state_new(config->cell);
@@ -247,7 +249,7 @@ static bool is_worth_a_slot(const struct replica *r, const struct batch *b)
         return true;
     for (struct list *at = r->in_flight.next; at != &r->in_flight; at = at->next)
         under_way += container_of(at, struct batch, place)->commands_count;
-    return b->commands_count >= PIPELINE_COMMANDS_MIN && b->commands_count >= under_way;
+    return b->commands_count >= r->config.pipeline_commands && b->commands_count >= under_way;
 }
 
 /* A batch waits until it is worth a slot, so that it gathers. One of which nobody expects an answer

@@ -54,6 +54,7 @@ void server_init(struct sim *s, uint32_t index)
     c->log_keep_entries = s->swarm.log_keep_entries;
     c->log_unapplied_entries = s->swarm.log_unapplied_entries;
     c->promise_entries = s->swarm.promise_entries;
+    c->pipeline_commands = s->swarm.pipeline_commands;
     c->distrusts_clocks = s->swarm.distrusts_clocks != 0;
     c->checkpoint_slots = s->swarm.checkpoint_slots;
     c->compare_ms = s->swarm.compare_ms;
