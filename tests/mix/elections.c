@@ -79,6 +79,19 @@ static void lead(struct worker *w, coord_election *election, struct reign *reign
     belief_leave(w, PLACES - 1);
 }
 
+static void check_not_leader(struct worker *w, const char *path, coord_lock *lock)
+{
+    void *value = NULL;
+    char *sequencer = NULL;
+    size_t length = 0;
+    if (coord_leader(w->session, path, CALL_MS, &value, &length, &sequencer) != COORD_OK)
+        return;
+    if (strcmp(sequencer, coord_lock_sequencer(lock)) == 0)
+        wrong(w->mix, "the holder of a plain lock is named as leader");
+    coord_free(value);
+    coord_free(sequencer);
+}
+
 /* Has the lock for something else, and writes the node: whoever leads is somebody else, or nobody.
  */
 static void pretend(struct worker *w, const char *path)
@@ -91,6 +104,7 @@ static void pretend(struct worker *w, const char *path)
         o.if_sequencer = coord_lock_sequencer(lock);
         sane(w->mix, "a write",
              coord_set(w->session, path, IMPOSTOR, strlen(IMPOSTOR), &o, CALL_MS, NULL));
+        check_not_leader(w, path, lock);
         sane(w->mix, "a write", coord_set(w->session, path, NULL, 0, &o, CALL_MS, NULL));
         sane(w->mix, "an unlock", coord_unlock(lock, CALL_MS));
     }
