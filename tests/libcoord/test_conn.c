@@ -41,6 +41,14 @@ static void ask_all(coord_client *client)
     coord_status_free(status);
 }
 
+/* Opening alone may not tell: a follower that was just resumed names no leader. */
+static coord_client *client_that_knows_the_leader(void)
+{
+    coord_client *client = open_client(&cell);
+    CU_ASSERT_EQUAL(coord_session_close(open_session(client), DEADLINE_MS), COORD_OK);
+    return client;
+}
+
 static void test_conn__a_session_needs_one_connection(void)
 {
     coord_client *client = open_client(&cell);
@@ -128,7 +136,7 @@ static bool is_doubted_when_asked(void *context)
 /* The server may be there while what forwards to it is not. */
 static void test_conn__after_calls_without_an_answer_another_is_made(void)
 {
-    coord_client *client = open_client(&cell);
+    coord_client *client = client_that_knows_the_leader();
     ask_all(client);
     uint32_t member = conn_to(client, 1) == client->leader ? 2 : 1;
     struct conn *c = known(conn_to(client, member));
@@ -164,7 +172,7 @@ static bool is_used(void *context)
 
 static void test_conn__it_is_doubted_also_while_others_wait(void)
 {
-    coord_client *client = open_client(&cell);
+    coord_client *client = client_that_knows_the_leader();
     ask_all(client);
     uint32_t member = conn_to(client, 1) == client->leader ? 2 : 1;
     struct conn *c = known(conn_to(client, member));
@@ -191,7 +199,7 @@ static bool is_doubted_after(struct conn *c, int64_t waited_ms)
 
 static void test_conn__a_slow_server_that_answers_others_keeps_it(void)
 {
-    coord_client *client = open_client(&cell);
+    coord_client *client = client_that_knows_the_leader();
     struct conn *c = known(client->leader);
     ask_all(client);
     CU_ASSERT_FALSE(is_doubted_after(c, DEADLINE_MS));
