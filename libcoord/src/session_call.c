@@ -175,7 +175,7 @@ void client_call_write(struct client_session *s, const struct client_event *even
     c->deadline_ns = event->deadline_ns;
     c->revoked = lets_go ? event->write->release->handle : 0;
     c->in_order = event->in_order;
-    if (lets_go && c->token != 0)
+    if (lets_go && (c->token != 0 || s->lets_go_late))
         expedite_ordered(s);
     bool urgent = kind == CLIENT_CALL_CANCEL || lets_go ||
                   (kind == CLIENT_CALL_RELEASE && client_hold_spares(s));

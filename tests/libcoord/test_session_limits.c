@@ -220,6 +220,26 @@ static void test_session_limits__unlocks_and_cancels_pass_when_all_slots_wait(vo
     bench_release(b);
 }
 
+/* The unlock has timed out, so the driver releases the revoked lock, without a token. */
+static void test_session_limits__an_orphan_release_follows_queued_writes(void)
+{
+    enum { WRITES = CLIENT_WINDOW_FIRST + 10, HANDLE = 1 };
+    bench_init_with(b, (struct client_session_config){.lets_go_late = true});
+    bench_attach(b);
+    b->in_order = true;
+    for (int i = 0; i < WRITES; i++)
+        bench_put(b, FOREVER);
+    CU_ASSERT_EQUAL(bench_status(b, bench_release_lock(b, 0)), ERR_MAYBE_APPLIED);
+    bench_revoke(b, HANDLE);
+    CU_ASSERT_EQUAL(b->requests_count, CLIENT_WINDOW_FIRST);
+    b->next_token = UINT64_MAX; /* wraps to token 0 */
+    CU_ASSERT_EQUAL(bench_let_go(b, HANDLE, FOREVER), 0);
+    CU_ASSERT_EQUAL_FATAL(b->requests_count, WRITES + 2);
+    for (int i = 0; i < WRITES + 2; i++)
+        CU_ASSERT_EQUAL(b->requests[i].release_handle, i < WRITES ? 0 : HANDLE);
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -233,6 +253,7 @@ int main(int argc, char **argv)
         TEST(test_session_limits__timed_out_resends_to_a_full_cell_are_dropped),
         TEST(test_session_limits__queued_writes_precede_the_unlock_of_a_revoked_lock),
         TEST(test_session_limits__unlocks_and_cancels_pass_when_all_slots_wait),
+        TEST(test_session_limits__an_orphan_release_follows_queued_writes),
     };
     return run_suite("session limits", cases, sizeof cases / sizeof cases[0], argc, argv);
 }
