@@ -61,7 +61,8 @@ static void gather_leases(struct replica *r, Coord__V1__HandOver *h)
 
         coord__v1__lease_left__init(left);
         left->session = l->session;
-        left->left_ms = (uint32_t)leases_left_ms(r, l->session);
+        /* A holder whose Release was delayed here needs time to send it to the next leader. */
+        left->left_ms = l->extended ? l->ttl_ms : (uint32_t)leases_left_ms(r, l->session);
         h->leases[h->n_leases++] = left;
     }
     if (h->n_leases == 0)

@@ -61,6 +61,24 @@ void leases_renew(struct replica *r, struct lease *l)
     CHECK(!l->expiring);
     avl_remove(&r->deadlines, &l->by_deadline);
     set_deadline(r, l);
+    l->extended = false;
+}
+
+/* KeepAlives renew nothing until that Release is applied, and the wait is not the holder's fault.
+ * The client is not told, so its belief does not grow. */
+void leases_release_delayed(struct replica *r, uint64_t session, uint64_t handle)
+{
+    struct lease *l = leases_find(r, session);
+    struct state_revoked revoked;
+
+    if (l == NULL || l->expiring || l->extended || handle == 0 ||
+        state_session_hold(r->state, session) != STATE_HOLD_REVOKED ||
+        !state_revoked_next(r->state, session, handle - 1, &revoked) || revoked.handle != handle)
+        return;
+    l->extended = true;
+    avl_remove(&r->deadlines, &l->by_deadline);
+    l->deadline_ns += ms_to_ns(CACHE_LEASE_MS);
+    avl_insert(&r->deadlines, &l->by_deadline, l, by_deadline);
 }
 
 void leases_ordered(struct replica *r, uint64_t session, uint64_t seq, uint64_t slot)

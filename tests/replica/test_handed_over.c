@@ -128,8 +128,25 @@ static void beat(struct cell *c, int leader, struct cell_session *s)
     CU_ASSERT_EQUAL(status, COORD__V1__STATUS__OK);
 }
 
-/* Pending writes take longer than the session's lease. Its client keeps asking, so it lives. */
-static void hand_over_slowly(void (*ask)(struct cell *c, int leader, struct cell_session *s))
+static void lock_and_revoke(struct cell *c, int leader, const struct cell_session *s)
+{
+    struct message_execute_put m;
+    Coord__V1__ForceUnlock force = COORD__V1__FORCE_UNLOCK__INIT;
+
+    CU_ASSERT_EQUAL(cell_put_done(c, leader, "/a", ""), COORD__V1__STATUS__OK);
+    cell_acquire(c, s, 1, "/a");
+    cell_run(c, SETTLE_MS);
+    message_execute_put_init(&m, "/a", "");
+    force.path = m.put.put.path;
+    m.put.write.op_case = COORD__V1__WRITE__OP_FORCE_UNLOCK;
+    m.put.write.force_unlock = &force;
+    cell_send(c, cell_open(c, leader, REPLICA_STREAM_EXECUTE), &m.request.base);
+}
+
+/* Pending writes take longer than the session's lease, while its client keeps asking. Returns
+ * the status of its attach at the next leader. */
+static int hand_over_slowly(void (*ask)(struct cell *c, int leader, struct cell_session *s),
+                            bool revoked)
 {
     struct cell *c = cell_new();
     int leader, next;
@@ -139,6 +156,8 @@ static void hand_over_slowly(void (*ask)(struct cell *c, int leader, struct cell
     leader = cell_leader(c);
     next = (leader + 1) % CELL_MEMBERS;
     struct cell_session s = cell_session(c, leader, 1);
+    if (revoked)
+        lock_and_revoke(c, leader, &s);
     cell_run(c, SETTLE_MS);
     for (int i = 0; i < CELL_MEMBERS; i++)
         c->members[i].disk_stuck = i != leader;
@@ -154,19 +173,20 @@ static void hand_over_slowly(void (*ask)(struct cell *c, int leader, struct cell
     while (cell_leader(c) != next)
         cell_run(c, 1);
     cell_run(c, 2 * SETTLE_MS);
-    CU_ASSERT_EQUAL(cell_attach(c, next, &s), COORD__V1__STATUS__OK);
+    int status = cell_attach(c, next, &s);
     cell_free(c);
+    return status;
 }
 
 static void test_handed_over__a_session_outlives_what_is_still_to_be_chosen(void)
 {
-    hand_over_slowly(beat);
+    CU_ASSERT_EQUAL(hand_over_slowly(beat, false), COORD__V1__STATUS__OK);
 }
 
 /* A client that lost its stream sends no KeepAlive until it is attached again. */
 static void test_handed_over__a_session_that_is_reconnecting_keeps_its_lease(void)
 {
-    hand_over_slowly(cell_send_attach);
+    CU_ASSERT_EQUAL(hand_over_slowly(cell_send_attach, false), COORD__V1__STATUS__OK);
 }
 
 /* Whoever heard no answer asks again, and by then the one it named may lead. */
@@ -204,6 +224,26 @@ static void test_handed_over__an_overdue_lease_does_not_make_the_leader_spin(voi
     cell_free(c);
 }
 
+static void beat_revoked(struct cell *c, int leader, struct cell_session *s)
+{
+    int status = -1;
+
+    CU_ASSERT_EQUAL(cell_beat(c, leader, s, 1, &status), 1);
+    CU_ASSERT_EQUAL(status, COORD__V1__STATUS__NOT_HELD);
+}
+
+static void release_and_beat(struct cell *c, int leader, struct cell_session *s)
+{
+    cell_release(c, s, 2, "/a");
+    beat_revoked(c, leader, s);
+}
+
+static void test_handed_over__a_revoked_holder_survives_only_if_it_released(void)
+{
+    CU_ASSERT_EQUAL(hand_over_slowly(release_and_beat, true), COORD__V1__STATUS__OK);
+    CU_ASSERT_EQUAL(hand_over_slowly(beat_revoked, true), COORD__V1__STATUS__EXPIRED);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -212,6 +252,7 @@ int main(int argc, char **argv)
         TEST(test_handed_over__a_session_that_is_reconnecting_keeps_its_lease),
         TEST(test_handed_over__to_whoever_leads_already_it_is_done),
         TEST(test_handed_over__an_overdue_lease_does_not_make_the_leader_spin),
+        TEST(test_handed_over__a_revoked_holder_survives_only_if_it_released),
     };
 
     return run_suite("handed over", cases, sizeof cases / sizeof cases[0], argc, argv);

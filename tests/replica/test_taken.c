@@ -5,6 +5,7 @@
 
 #include "coordd/state/state.h"
 #include "tests/replica/bench.h"
+#include "tests/replica/keeper.h"
 #include "tests/support/runner.h"
 
 enum { TTL_MS = 2000, SLACK_MS = 300, BEAT_MS = 500 };
@@ -202,6 +203,49 @@ static void test_taken__from_one_grant_is_not_from_the_next(void)
     bench_free(b);
 }
 
+/* Late in its lease, the revoked holder of /l sends a resignation with this handle, twice. It
+ * waits for a client that caches /l and does not answer. Returns whether the holder survives. */
+static bool survives_blocked_release(uint64_t handle)
+{
+    struct bench *b = bench_new(1);
+    struct bench_session holder, other, stopped;
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    Coord__V1__ForceUnlock force = COORD__V1__FORCE_UNLOCK__INIT;
+    Coord__V1__Release release = COORD__V1__RELEASE__INIT;
+
+    take_places(b, &holder, &other);
+    release.path = force.path = (char *)(uintptr_t) "/l";
+    write.op_case = COORD__V1__WRITE__OP_FORCE_UNLOCK;
+    write.force_unlock = &force;
+    CU_ASSERT_EQUAL(write_of(b, &other, 2, &write), OK);
+    bench_run(b, TTL_MS / 2);
+    stopped = keeper_new(b, 3);
+    CU_ASSERT_EQUAL(keeper_get(b, &stopped, "/l").cached, 1);
+    release.handle = handle;
+    release.clear_content = true;
+    write.op_case = COORD__V1__WRITE__OP_RELEASE;
+    write.release = &release;
+    CU_ASSERT_EQUAL(write_of(b, &holder, 3, &write), -1);
+    CU_ASSERT_EQUAL(write_of(b, &holder, 4, &write), -1);
+    CU_ASSERT_EQUAL(bench_beat(b, &holder), COORD__V1__STATUS__NOT_HELD);
+    for (int ms = 0; ms <= TTL_MS; ms += BEAT_MS) {
+        CU_ASSERT_EQUAL(bench_beat(b, &other), OK);
+        bench_run(b, BEAT_MS);
+    }
+    CU_ASSERT_TRUE(is_granted(b, &other, 1));
+    bool survives = lives(b, &holder);
+    bench_run(b, BEAT_MS + SLACK_MS);
+    CU_ASSERT_FALSE(lives(b, &holder)); /* the lease was extended only once */
+    bench_free(b);
+    return survives;
+}
+
+static void test_taken__a_release_blocked_by_a_cache_extends_the_lease_once(void)
+{
+    CU_ASSERT_TRUE(survives_blocked_release(1));
+    CU_ASSERT_FALSE(survives_blocked_release(2)); /* not the revoked lock */
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -209,6 +253,7 @@ int main(int argc, char **argv)
         TEST(test_taken__a_killed_session_gets_no_lease_any_more),
         TEST(test_taken__a_killed_session_that_is_opened_again_gets_no_lease_either),
         TEST(test_taken__from_one_grant_is_not_from_the_next),
+        TEST(test_taken__a_release_blocked_by_a_cache_extends_the_lease_once),
     };
 
     return run_suite("taken", cases, sizeof cases / sizeof cases[0], argc, argv);
