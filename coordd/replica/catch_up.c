@@ -113,19 +113,24 @@ static void behind_init(struct behind *b, struct replica *r, struct client_strea
 static void tell_those_at(struct replica *r, struct client_stream *s, struct behind *b,
                           struct slice name, const struct state_past *past)
 {
+    struct state_event event = {.not_elected = past->not_elected,
+                                .revision = past->revision,
+                                .index = past->index,
+                                .path = past->path};
     struct watch *w;
     uint32_t kind;
 
     for (size_t slot = slot_of(b, name); (w = b->by_name[slot]) != NULL;
-         slot = (slot + 1) & (b->capacity - 1))
-        if (w->told < past->revision && slice_equal(name_of(w), name) &&
-            watches_wants(w, past->kind, past->path, &kind))
-            watches_send(r, s, w, kind,
-                         &(struct state_event){.not_elected = past->not_elected,
-                                               .revision = past->revision,
-                                               .index = past->index,
-                                               .path = past->path,
-                                               .stat = stat_of(r, past, &b->stat)});
+         slot = (slot + 1) & (b->capacity - 1)) {
+        if (w->told >= past->revision || !slice_equal(name_of(w), name))
+            continue;
+        if (watches_wants_freed(w, past->kind, past->path, past->was_free))
+            watches_send(r, s, w, COORD__V1__EVENT__KIND__LOCK_FREE, &event);
+        if (watches_wants(w, past->kind, past->path, &kind)) {
+            event.stat = stat_of(r, past, &b->stat);
+            watches_send(r, s, w, kind, &event);
+        }
+    }
 }
 
 static void tell(struct replica *r, struct client_stream *s, struct behind *b,

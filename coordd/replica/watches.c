@@ -200,6 +200,15 @@ bool watches_wants(const struct watch *w, enum state_event_kind kind, struct sli
     return true;
 }
 
+bool watches_wants_freed(const struct watch *w, enum state_event_kind kind, struct slice path,
+                         bool was_free)
+{
+    uint32_t unused;
+
+    return kind == STATE_EVENT_DELETED && !was_free && !w->content &&
+           watches_wants(w, STATE_EVENT_LOCK_FREE, path, &unused);
+}
+
 void watches_send(struct replica *r, struct client_stream *s, const struct watch *w, uint32_t kind,
                   const struct state_event *change)
 {
@@ -259,6 +268,8 @@ static void tell_those_at(struct replica *r, struct slice name, const struct sta
         struct client_stream *s = streams_find(r, w->stream);
         uint32_t kind;
 
+        if (s != NULL && watches_wants_freed(w, event->kind, event->path, event->was_free))
+            tell(r, s, w, COORD__V1__EVENT__KIND__LOCK_FREE, event);
         if (s != NULL && watches_wants(w, event->kind, event->path, &kind))
             tell(r, s, w, kind, event);
     }

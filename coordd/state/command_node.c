@@ -174,5 +174,6 @@ enum err command_delete(struct step *step, const Coord__V1__Delete *c)
     }
     node_remove(step->state, node, step_revision(step));
     step_event(step, STATE_EVENT_DELETED, slice_of_string(c->path), NULL);
+    step->out->events[step->out->events_count - 1].was_free = own == NULL;
     return ERR_OK;
 }

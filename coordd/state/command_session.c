@@ -53,6 +53,7 @@ static void delete_ephemeral(struct step *step, struct node *node)
     char buffer[STATE_PATH_BYTES_HARD + 1];
     struct slice path = node_path(node, buffer);
     struct lock *lock = node->lock;
+    bool was_free = lock == NULL || lock->holders_count == 0;
     if (lock != NULL) {
         struct list *first;
         while ((first = list_first(&lock->line)) != NULL)
@@ -63,6 +64,7 @@ static void delete_ephemeral(struct step *step, struct node *node)
     }
     node_remove(step->state, node, step_revision(step));
     step_event(step, STATE_EVENT_DELETED, path, NULL);
+    step->out->events[step->out->events_count - 1].was_free = was_free;
 }
 
 /* Who waited is not answered: that the session is gone says it. */

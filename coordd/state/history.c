@@ -183,6 +183,7 @@ void history_add(struct state *s, const struct state_event *events, uint32_t cou
     for (uint32_t i = 0, nth = past->revisions_count; i < count; i++) {
         put_event(past, nth, (uint8_t)events[i].kind, events[i].path);
         past->events[past->events_count - 1].not_elected = events[i].not_elected;
+        past->events[past->events_count - 1].was_free = events[i].was_free;
     }
     h->bytes += past->bytes;
     h->count++;
@@ -279,6 +280,7 @@ bool state_history_next(const struct state *s, uint64_t revision, uint32_t index
             .index = next,
             .kind = (enum state_event_kind)past->events[at + next].kind,
             .not_elected = past->events[at + next].not_elected,
+            .was_free = past->events[at + next].was_free,
             .path = event_path(past, &past->events[at + next]),
         };
         return true;

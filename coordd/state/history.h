@@ -21,8 +21,10 @@ struct past_event {
     uint32_t offset;     /* of the path, in `paths` */
     uint32_t last_write; /* place of the last CONTENT or DELETED up to here, or 0; not saved */
     uint16_t length;
-    uint8_t kind;     /* enum state_event_kind */
-    bool not_elected; /* in memory only: the record and its hash are those of 0.1.0 */
+    uint8_t kind; /* enum state_event_kind */
+    /* In memory only: the record and its hash are those of 0.1.0. */
+    bool not_elected : 1;
+    bool was_free : 1;
 };
 
 struct past {

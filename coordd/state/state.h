@@ -100,6 +100,7 @@ enum state_event_kind { /* the numbers of coord.v1.Event.Kind */
 struct state_event {
     enum state_event_kind kind;
     bool not_elected; /* as in coord.v1.Event */
+    bool was_free;    /* of DELETED: nobody held the lock of the node */
     uint64_t revision;
     uint32_t index;    /* among those of its revision, from 0 */
     struct slice path; /* borrowed until the next apply; a NUL stands behind it */
@@ -305,6 +306,7 @@ struct state_past {
     uint32_t index; /* among those of its revision, from 0 */
     enum state_event_kind kind;
     bool not_elected;  /* as in coord.v1.Event */
+    bool was_free;     /* as in state_event; false if loaded from a checkpoint */
     struct slice path; /* borrowed until the next apply */
 };
 /* The first event behind (revision, index); index UINT32_MAX: behind the revision. */

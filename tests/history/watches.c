@@ -118,7 +118,12 @@ static void check_happened(struct watches *s, const struct watch *w, const struc
     bool lock = e->kind == HISTORY_EVENT_LOCK_HELD || e->kind == HISTORY_EVENT_LOCK_FREE;
     facts_of(&s->facts, e->path, &count);
     if (lock) {
-        if (before > 0)
+        /* A transaction can delete a node several times, and each may be reported as free. */
+        struct history_event deletion = *e;
+        deletion.kind = HISTORY_EVENT_DELETED;
+        bool frees =
+            e->kind == HISTORY_EVENT_LOCK_FREE && !covers(w, e->path, HISTORY_WATCH_CONTENT);
+        if (before > 0 && !(frees && before < can_come(s, &deletion)))
             wrong(s, w, e, "is told again");
         return;
     }

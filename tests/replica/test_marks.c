@@ -291,6 +291,67 @@ static void test_marks__values_add_little_to_the_cost_of_a_large_transaction(voi
     CU_ASSERT(cheap);
 }
 
+/* /l is created, locked if `held`, and deleted by its owner or with its owner's session. `kinds`
+ * has one digit per expected Event.Kind, for a live watch and for a replay. */
+static void expect_kinds(Coord__V1__Watch w, bool held, bool ends, const char *kinds)
+{
+    struct bench *b = bench_new(1);
+    struct bench_session live = bench_session(b, 1), late = bench_session(b, 2),
+                         owner = bench_session(b, 3);
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    Coord__V1__Create create = COORD__V1__CREATE__INIT;
+    Coord__V1__Delete removal = COORD__V1__DELETE__INIT;
+    Coord__V1__EndSession end = COORD__V1__END_SESSION__INIT;
+
+    create.path = removal.path = (char *)(uintptr_t) "/l";
+    create.ephemeral = true;
+    write.op_case = COORD__V1__WRITE__OP_CREATE;
+    write.create = &create;
+    bench_write(b, owner.stream, 1, &write);
+    w.known_revision = revision_of(b);
+    send_watch(b, &live, w);
+    if (held)
+        bench_acquire(b, &owner, 2, "/l", false);
+    removal.handle = 1;
+    write.op_case = ends ? COORD__V1__WRITE__OP_END_SESSION : COORD__V1__WRITE__OP_DELETE;
+    if (ends)
+        write.end_session = &end;
+    else
+        write.delete_ = &removal;
+    bench_write(b, owner.stream, 3, &write);
+    send_watch(b, &late, w);
+    for (int replayed = 0; replayed < 2; replayed++) {
+        Coord__V1__SessionReply *reply = bench_replies(b, replayed ? late.stream : live.stream);
+        char got[8] = "";
+
+        for (size_t i = 0, count = 0; i < reply->n_items && count + 1 < sizeof got; i++)
+            if (reply->items[i]->kind_case == COORD__V1__ITEM__KIND_EVENT)
+                got[count++] = (char)('0' + reply->items[i]->event->kind);
+        CU_ASSERT_STRING_EQUAL(got, kinds);
+        coord__v1__session_reply__free_unpacked(reply, NULL);
+    }
+    bench_free(b);
+}
+
+static void test_marks__deleting_a_locked_node_frees_it_for_a_lock_watch(void)
+{
+    for (int ends = 0; ends < 2; ends++) {
+        Coord__V1__Watch w = COORD__V1__WATCH__INIT;
+
+        w.path = (char *)(uintptr_t) "/l";
+        w.lock = 1;
+        expect_kinds(w, true, ends, "45"); /* LOCK_HELD, LOCK_FREE */
+        expect_kinds(w, false, ends, "");
+        w.path = (char *)(uintptr_t) "/";
+        w.children = 1;
+        expect_kinds(w, true, ends, "7"); /* CHILD_REMOVED */
+        w.subtree = 1;
+        expect_kinds(w, true, ends, "457");
+        w.content = 1;
+        expect_kinds(w, true, ends, "43"); /* LOCK_HELD, DELETED */
+    }
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -300,6 +361,7 @@ int main(int argc, char **argv)
         TEST(test_marks__an_idle_watch_is_told_how_far_it_was_told),
         TEST(test_marks__who_asks_for_more_than_the_history_has_reads_anew_once),
         TEST(test_marks__a_node_written_twice_in_a_transaction_has_its_value_in_the_last_event),
+        TEST(test_marks__deleting_a_locked_node_frees_it_for_a_lock_watch),
     };
 
     return run_suite("marks", cases, sizeof cases / sizeof cases[0], argc, argv);

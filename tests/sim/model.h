@@ -63,6 +63,7 @@ struct model_event {
     uint32_t path;
     int kind;
     bool begins_piece; /* of the history */
+    bool was_held;     /* of DELETED */
 };
 
 struct model_answer {

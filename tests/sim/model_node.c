@@ -169,9 +169,11 @@ static void remove_node(struct model *m, uint32_t node)
     char parent[MODEL_PATH_BYTES];
     struct model_version *v = model_change(m, node);
     uint64_t revision = v->revision;
+    bool was_held = v->holders_count > 0;
     *v = (struct model_version){.revision = revision, .lock_changed = v->lock_changed};
     model_forget_claims(m, node);
     model_event(m, node, COORD__V1__EVENT__KIND__DELETED);
+    m->events[m->events_count - 1].was_held = was_held;
     if (parent_of(m->paths[node].text, parent)) {
         struct model_version *above = model_change(m, model_name(m, parent));
         above->children_generation = revision;

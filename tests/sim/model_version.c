@@ -83,7 +83,8 @@ void model_event(struct model *m, uint32_t path, int kind)
         m->events_capacity = m->events_capacity == 0 ? 256 : 2 * m->events_capacity;
         m->events = check_realloc(m->events, m->events_capacity * sizeof(m->events[0]));
     }
-    m->events[m->events_count++] = (struct model_event){m->revision, path, kind, false};
+    m->events[m->events_count++] =
+        (struct model_event){.revision = m->revision, .path = path, .kind = kind};
 }
 
 uint32_t model_events_after(const struct model *m, uint64_t revision)

@@ -42,7 +42,8 @@ void watcher_add(struct watcher *w, uint32_t path, const Coord__V1__Watch *asked
                                          .value = asked->value,
                                          .from_past = asked->known_revision != 0,
                                          .revision = asked->known_revision,
-                                         .told = UINT64_MAX};
+                                         .told = UINT64_MAX,
+                                         .freed = UINT64_MAX};
 }
 
 static struct watch *find(struct watcher *w, uint64_t id)
@@ -84,6 +85,13 @@ static int kind_for(const struct model *m, const struct watch *w, const struct m
     return e->kind == COORD__V1__EVENT__KIND__DELETED ? COORD__V1__EVENT__KIND__CHILD_REMOVED : 0;
 }
 
+/* Whether this is a deletion that the watch may get as LOCK_FREE. It must if the lock was held. */
+static bool frees(const struct model *m, const struct watch *w, const struct model_event *e)
+{
+    struct model_event freed = {.path = e->path, .kind = COORD__V1__EVENT__KIND__LOCK_FREE};
+    return e->kind == COORD__V1__EVENT__KIND__DELETED && !w->content && kind_for(m, w, &freed) != 0;
+}
+
 /* The first event up to `revision` that it was not told; NULL: none. */
 static const struct model_event *untold(const struct model *m, const struct watch *w,
                                         uint64_t revision)
@@ -93,6 +101,10 @@ static const struct model_event *untold(const struct model *m, const struct watc
         bool told = m->events[i].revision == w->revision &&
                     (i - first >= 64 || (w->told >> (i - first) & 1) != 0);
         if (!told && kind_for(m, w, &m->events[i]) != 0)
+            return &m->events[i];
+        bool freed = m->events[i].revision == w->revision &&
+                     (i - first >= 64 || (w->freed >> (i - first) & 1) != 0);
+        if (!freed && m->events[i].was_held && frees(m, w, &m->events[i]))
             return &m->events[i];
     }
     return NULL;
@@ -107,7 +119,7 @@ void watcher_answer(struct client *c, uint64_t id, const Coord__V1__Answer *answ
     if (w->from_past)
         return; /* events tell all behind what it knew */
     w->revision = answer->revision;
-    w->told = UINT64_MAX;
+    w->told = w->freed = UINT64_MAX;
 }
 
 /* ---- events ---- */
@@ -171,6 +183,14 @@ static void match(struct client *c, struct watch *w, const Coord__V1__Event *eve
         if (strcmp(m->paths[e->path].text, path) != 0)
             continue;
         of_path++;
+        uint64_t bit = i - first < 64 ? UINT64_C(1) << (i - first) : 0;
+        if (event->kind == COORD__V1__EVENT__KIND__LOCK_FREE && frees(m, w, e) &&
+            (w->freed & bit) == 0) {
+            w->freed |= bit;
+            if (event->stat != NULL)
+                wrong(c, w, event, "has the Stat of a deleted node");
+            return;
+        }
         bool told = i - first < 64 && (w->told >> (i - first) & 1) != 0;
         if (found == UINT32_MAX && !told && kind_for(m, w, e) == (int)event->kind)
             found = i;
@@ -194,7 +214,7 @@ static void resynced(struct client *c, struct watch *w, const Coord__V1__Event *
     if (!slow && !gone)
         wrong(c, w, event, "makes it read anew, but it was not slow, and the history is there");
     w->revision = event->revision;
-    w->told = UINT64_MAX;
+    w->told = w->freed = UINT64_MAX;
 }
 
 void watcher_event(struct client *c, const Coord__V1__Event *event)
@@ -236,7 +256,7 @@ void watcher_event(struct client *c, const Coord__V1__Event *event)
             wrong(c, w, event, "comes, and one before it did not");
         }
         w->revision = event->revision;
-        w->told = 0;
+        w->told = w->freed = 0;
     }
     match(c, w, event);
 }

@@ -23,6 +23,7 @@ struct watch {
     bool from_past, answered;
     uint64_t revision; /* it was told all before, and of it ... */
     uint64_t told;     /* ... those: a bit for each event of the revision */
+    uint64_t freed;    /* likewise, for deletions reported as LOCK_FREE */
 };
 
 struct watcher {

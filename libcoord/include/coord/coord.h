@@ -640,7 +640,7 @@ typedef void coord_watch_callback(void *context, const coord_event *event);
 
 enum {
     COORD_WATCH_CONTENT = 1,  /* content, creation, deletion */
-    COORD_WATCH_LOCK = 2,     /* held, free; add CONTENT to learn that a locked node was deleted */
+    COORD_WATCH_LOCK = 2,     /* held, free; a deletion is LOCK_FREE, or DELETED with CONTENT */
     COORD_WATCH_CHILDREN = 4, /* added, removed; as CREATED, DELETED with SUBTREE and CONTENT */
     COORD_WATCH_SUBTREE = 8,  /* CONTENT and LOCK also of all descendants */
     COORD_WATCH_VALUE = 16,   /* content events include the content */
