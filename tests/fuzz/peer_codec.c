@@ -16,17 +16,20 @@ const ProtobufCMessageDescriptor *fuzz_type(uint8_t op)
     return op % 2 == 0 ? &coord__v1__envelope__descriptor : &coord__v1__message__descriptor;
 }
 
+static bool same_blob(const struct blob *a, const struct blob *b)
+{
+    return a == NULL || b == NULL ? a == b : slice_equal(blob_slice(a), blob_slice(b));
+}
+
 static void demand_same(const struct message *a, const struct message *b)
 {
     struct message x = *a, y = *b;
 
     x.entries = y.entries = NULL;
-    x.records = y.records = x.about = y.about = NULL;
+    x.records = y.records = x.about = y.about = x.positions = y.positions = NULL;
     DEMAND(memcmp(&x, &y, sizeof x) == 0);
-    DEMAND((a->records == NULL) == (b->records == NULL) &&
-           (a->about == NULL) == (b->about == NULL));
-    DEMAND(a->records == NULL || slice_equal(blob_slice(a->records), blob_slice(b->records)));
-    DEMAND(a->about == NULL || slice_equal(blob_slice(a->about), blob_slice(b->about)));
+    DEMAND(same_blob(a->records, b->records) && same_blob(a->about, b->about));
+    DEMAND(same_blob(a->positions, b->positions));
     DEMAND(a->entries_count <= MESSAGE_ENTRIES_MAX);
     for (uint32_t i = 0; i < a->entries_count; i++) {
         const struct log_entry *e = &a->entries[i], *f = &b->entries[i];
