@@ -53,8 +53,9 @@ struct node {
 struct replay {
     struct history_report *report;
     struct facts facts;
-    struct node *nodes; /* owned; by string number of the path */
-    struct look *looks; /* owned */
+    const struct floors *floors; /* borrowed */
+    struct node *nodes;          /* owned; by string number of the path */
+    struct look *looks;          /* owned */
     size_t count, capacity;
 };
 
@@ -70,21 +71,25 @@ __attribute__((format(printf, 3, 4))) static void wrong(struct replay *p, const 
                     history_call_name(l->call, name), l->revision, l->path, text);
 }
 
-/* A change of unknown revision that was made by then and may have done this. */
+/* A change of unknown revision that was made by then and may have done this. All resignations write
+ * the same value, so one that began too late is the last choice: check_found reports it. */
 static struct fact *perhaps(struct replay *p, const struct look *l, bool removal, const char *value,
                             uint64_t generation)
 {
     size_t count;
-    struct fact *list = facts_of(&p->facts, l->path, &count);
+    struct fact *list = facts_of(&p->facts, l->path, &count), *late = NULL;
     for (size_t i = 0; i < count && list[i].revision == 0; i++) {
         struct fact *f = &list[i];
         if ((f->kind == FACT_DELETE) != removal || f->call->invoked_ns > l->call->returned_ns)
             continue;
         bool taken = f->found != 0 && generation != 0 && f->found != generation;
-        if (!taken && (value == NULL || f->value == value))
+        if (taken || (value != NULL && f->value != value))
+            continue;
+        if (generation == 0 || floor_before(p->floors, f->call->invoked_ns).revision < generation)
             return f;
+        late = f;
     }
-    return NULL;
+    return late;
 }
 
 /* Between the last that is known and now it must have been removed; each call removes once. */
@@ -352,6 +357,7 @@ void history_replay(const struct history *h, struct history_report *r)
     }
     for (size_t i = 0; i < h->calls_count; i++)
         add_answer(&p, &h->calls[i]);
+    p.floors = &floors;
     if (p.count > 0)
         qsort(p.looks, p.count, sizeof(p.looks[0]), by_revision);
     for (size_t i = 0; i < p.count; i++)

@@ -204,6 +204,16 @@ static void test_judge__leaders_write_as_they_are_elected(void)
            "2 50-85 acquire /a value=you exclusive=1 -> OK revision=7 grant=7",
            "1 70-80 release /a generation=6 clears=1 -> OK revision=7",
            "3 90-95 get /a -> OK revision=7 content=7 value=you");
+    /* Of two resignations without a revision, only one began early enough. */
+    LAB_IS(0, MADE, "2 100 release /a clears=1",
+           "1 30-40 acquire /a value=me exclusive=1 -> OK revision=6 grant=6",
+           "1 70-80 release /a generation=6 clears=1 -> OK",
+           "3 85-90 put /b value=two makes=1 -> OK revision=8 instance=8 content=8",
+           "3 110-120 get /a -> OK revision=8 content=7 value=%");
+    /* None did. */
+    LAB_IS(LAB_REPLAY, MADE, "2 100 release /a clears=1",
+           "3 85-90 put /b value=two makes=1 -> OK revision=8 instance=8 content=8",
+           "3 110-120 get /a -> OK revision=8 content=7 value=%");
 }
 
 static void test_judge__finds_revisions_that_do_not_agree_with_time(void)
