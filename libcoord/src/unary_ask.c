@@ -142,8 +142,8 @@ static uint32_t probe(struct leader_search *s, int64_t wait_ms)
     return leader;
 }
 
-/* A hand-over to any member is not idempotent, so it is sent to one leader only. If that one
- * gives no verdict and another member leads afterwards, the request is fulfilled. */
+/* A hand-over is not idempotent, so it is sent to one leader only. If that one
+ * gives no verdict and a wanted member leads afterwards, the request is fulfilled. */
 coord_error unary_step_down(struct coord_client *client, const Coord__V1__ExecuteRequest *request,
                             int64_t deadline_ms)
 {
@@ -159,8 +159,12 @@ coord_error unary_step_down(struct coord_client *client, const Coord__V1__Execut
         uint32_t leader = probe(&s, wait_ms);
         if (leader == 0)
             continue;
-        if (asked != 0 && leader != asked && request->step_down->to == 0)
-            return COORD_OK;
+        if (asked != 0 && leader != asked) {
+            if (request->step_down->to == 0 || request->step_down->to == leader)
+                return COORD_OK;
+            return fail(COORD_ERR_MAYBE_APPLIED,
+                        "member %u did not answer, and member %u leads now", asked, leader);
+        }
         Coord__V1__Answer *a = ask_one(client, request, s.address,
                                        unary_wait_ms(s.deadline_ns, LEADER_WAIT_MS), s.why);
         enum err e = a != NULL ? client_status_of(a) : ERR_NOT_LEADER;
