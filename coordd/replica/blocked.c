@@ -79,8 +79,6 @@ bool blocked_take(struct replica *r, struct client_stream *s, uint64_t seq,
     h->origin = origin;
     h->number = ++s->blocked_last;
     link_blocked(r, s, h, false);
-    if (command->op_case == COORD__V1__COMMAND__OP_RELEASE)
-        leases_release_delayed(r, s->session, command->release->handle);
     return true;
 }
 

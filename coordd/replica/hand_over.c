@@ -61,7 +61,7 @@ static void gather_leases(struct replica *r, Coord__V1__HandOver *h)
 
         coord__v1__lease_left__init(left);
         left->session = l->session;
-        /* A holder whose Release was delayed here needs time to send it to the next leader. */
+        /* A holder that has released a revoked lock needs time to reach the next leader. */
         left->left_ms = l->extended ? l->ttl_ms : (uint32_t)leases_left_ms(r, l->session);
         h->leases[h->n_leases++] = left;
     }

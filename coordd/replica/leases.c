@@ -66,7 +66,7 @@ void leases_renew(struct replica *r, struct lease *l)
 
 /* KeepAlives renew nothing until that Release is applied, and the wait is not the holder's fault.
  * The client is not told, so its belief does not grow. */
-void leases_release_delayed(struct replica *r, uint64_t session, uint64_t handle)
+void leases_on_release(struct replica *r, uint64_t session, uint64_t handle)
 {
     struct lease *l = leases_find(r, session);
     struct state_revoked revoked;

@@ -203,6 +203,40 @@ static void test_taken__from_one_grant_is_not_from_the_next(void)
     bench_free(b);
 }
 
+static void revoke_holder(struct bench *b, struct bench_session *holder,
+                          struct bench_session *other)
+{
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    Coord__V1__ForceUnlock force = COORD__V1__FORCE_UNLOCK__INIT;
+
+    take_places(b, holder, other);
+    force.path = (char *)(uintptr_t) "/l";
+    write.op_case = COORD__V1__WRITE__OP_FORCE_UNLOCK;
+    write.force_unlock = &force;
+    CU_ASSERT_EQUAL(write_of(b, other, 2, &write), OK);
+}
+
+static void test_taken__a_late_release_leaves_time_for_the_next_keepalive(void)
+{
+    enum { LEFT_MS = 120, RETRY_MS = 500 };
+    struct bench *b = bench_new(1);
+    struct bench_session holder, other;
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    Coord__V1__Release release = COORD__V1__RELEASE__INIT;
+
+    revoke_holder(b, &holder, &other);
+    bench_run(b, TTL_MS - LEFT_MS);
+    CU_ASSERT_EQUAL(bench_beat(b, &holder), COORD__V1__STATUS__NOT_HELD);
+    release.path = (char *)(uintptr_t) "/l";
+    release.handle = 1;
+    write.op_case = COORD__V1__WRITE__OP_RELEASE;
+    write.release = &release;
+    CU_ASSERT_EQUAL(write_of(b, &holder, 3, &write), OK);
+    bench_run(b, RETRY_MS);
+    CU_ASSERT_EQUAL(bench_beat(b, &holder), OK);
+    bench_free(b);
+}
+
 /* Late in its lease, the revoked holder of /l sends a resignation with this handle, twice. It
  * waits for a client that caches /l and does not answer. Returns whether the holder survives. */
 static bool survives_blocked_release(uint64_t handle)
@@ -210,14 +244,10 @@ static bool survives_blocked_release(uint64_t handle)
     struct bench *b = bench_new(1);
     struct bench_session holder, other, stopped;
     Coord__V1__Write write = COORD__V1__WRITE__INIT;
-    Coord__V1__ForceUnlock force = COORD__V1__FORCE_UNLOCK__INIT;
     Coord__V1__Release release = COORD__V1__RELEASE__INIT;
 
-    take_places(b, &holder, &other);
-    release.path = force.path = (char *)(uintptr_t) "/l";
-    write.op_case = COORD__V1__WRITE__OP_FORCE_UNLOCK;
-    write.force_unlock = &force;
-    CU_ASSERT_EQUAL(write_of(b, &other, 2, &write), OK);
+    revoke_holder(b, &holder, &other);
+    release.path = (char *)(uintptr_t) "/l";
     bench_run(b, TTL_MS / 2);
     stopped = keeper_new(b, 3);
     CU_ASSERT_EQUAL(keeper_get(b, &stopped, "/l").cached, 1);
@@ -253,6 +283,7 @@ int main(int argc, char **argv)
         TEST(test_taken__a_killed_session_gets_no_lease_any_more),
         TEST(test_taken__a_killed_session_that_is_opened_again_gets_no_lease_either),
         TEST(test_taken__from_one_grant_is_not_from_the_next),
+        TEST(test_taken__a_late_release_leaves_time_for_the_next_keepalive),
         TEST(test_taken__a_release_blocked_by_a_cache_extends_the_lease_once),
     };
 
