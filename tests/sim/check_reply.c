@@ -195,7 +195,8 @@ static void check_execute(struct sim *s, const struct server *n, struct slice by
     replica_view(n->replica, clock_local(&n->clock, s->now_ns), &now);
     if (truth_same_state(&s->truth, &now))
         return; /* of this very step */
-    if (now.copied && !now.lost && !s->truth.slots[now.applied - 1].applied_by_someone)
+    bool replaced = !now.lost && (now.copied || now.compared > n->wrong_from);
+    if (replaced && !s->truth.slots[now.applied - 1].applied_by_someone)
         return; /* it has installed a snapshot, and no hash of this slot is known to compare */
     Coord__V1__Answer *a = coord__v1__answer__unpack(NULL, bytes.length, bytes.data);
     if (a != NULL && a->status == COORD__V1__STATUS__OK &&
