@@ -9,6 +9,7 @@
 #include "libcoord/base/check.h"
 
 struct blocked {
+    uint64_t released; /* the handle, if it is a Release; else 0 */
     struct list place;
     uint64_t seq, origin; /* as of requests_enter */
     uint64_t number;      /* in its stream */
@@ -22,6 +23,8 @@ static struct blocked *blocked_new(const Coord__V1__Command *command)
     struct blocked *h = check_calloc(1, sizeof *h + length);
 
     h->length = length;
+    if (command->op_case == COORD__V1__COMMAND__OP_RELEASE)
+        h->released = command->release->handle;
     coord__v1__command__pack(command, h->bytes);
     list_init(&h->place);
     return h;
@@ -56,6 +59,12 @@ static void link_blocked(struct replica *r, struct client_stream *s, struct bloc
         list_append(&s->blocked, &h->place);
     if (s->blocked_count++ == 0)
         list_append(&r->blocking, &s->blocking);
+}
+
+void blocked_on_revoked(struct replica *r, struct client_stream *s)
+{
+    for (struct list *at = s->blocked.next; at != &s->blocked; at = at->next)
+        leases_on_release(r, s->session, container_of(at, struct blocked, place)->released);
 }
 
 bool blocked_take(struct replica *r, struct client_stream *s, uint64_t seq,

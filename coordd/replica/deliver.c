@@ -67,6 +67,7 @@ static void session_changed(struct replica *r, const struct state_session_note *
         if (s != NULL && s->revoked_slot != slot) { /* each revoked share has a note */
             s->revoked_slot = slot;
             streams_revoked(r, s);
+            blocked_on_revoked(r, s);
         }
         break;
     case STATE_SESSION_EXPIRED:

@@ -163,7 +163,7 @@ coord_error unary_step_down(struct coord_client *client, const Coord__V1__Execut
             if (request->step_down->to == 0 || request->step_down->to == leader)
                 return COORD_OK;
             return fail(COORD_ERR_MAYBE_APPLIED,
-                        "member %u did not answer, and member %u leads now", asked, leader);
+                        "member %u did not confirm, and member %u leads now", asked, leader);
         }
         Coord__V1__Answer *a = ask_one(client, request, s.address,
                                        unary_wait_ms(s.deadline_ns, LEADER_WAIT_MS), s.why);

@@ -203,13 +203,11 @@ static void test_taken__from_one_grant_is_not_from_the_next(void)
     bench_free(b);
 }
 
-static void revoke_holder(struct bench *b, struct bench_session *holder,
-                          struct bench_session *other)
+static void revoke(struct bench *b, struct bench_session *other)
 {
     Coord__V1__Write write = COORD__V1__WRITE__INIT;
     Coord__V1__ForceUnlock force = COORD__V1__FORCE_UNLOCK__INIT;
 
-    take_places(b, holder, other);
     force.path = (char *)(uintptr_t) "/l";
     write.op_case = COORD__V1__WRITE__OP_FORCE_UNLOCK;
     write.force_unlock = &force;
@@ -224,7 +222,8 @@ static void test_taken__a_late_release_leaves_time_for_the_next_keepalive(void)
     Coord__V1__Write write = COORD__V1__WRITE__INIT;
     Coord__V1__Release release = COORD__V1__RELEASE__INIT;
 
-    revoke_holder(b, &holder, &other);
+    take_places(b, &holder, &other);
+    revoke(b, &other);
     bench_run(b, TTL_MS - LEFT_MS);
     CU_ASSERT_EQUAL(bench_beat(b, &holder), COORD__V1__STATUS__NOT_HELD);
     release.path = (char *)(uintptr_t) "/l";
@@ -239,14 +238,16 @@ static void test_taken__a_late_release_leaves_time_for_the_next_keepalive(void)
 
 /* Late in its lease, the revoked holder of /l sends a resignation with this handle, twice. It
  * waits for a client that caches /l and does not answer. Returns whether the holder survives. */
-static bool survives_blocked_release(uint64_t handle)
+static bool survives_blocked_release(uint64_t handle, bool revoked_first)
 {
     struct bench *b = bench_new(1);
     struct bench_session holder, other, stopped;
     Coord__V1__Write write = COORD__V1__WRITE__INIT;
     Coord__V1__Release release = COORD__V1__RELEASE__INIT;
 
-    revoke_holder(b, &holder, &other);
+    take_places(b, &holder, &other);
+    if (revoked_first)
+        revoke(b, &other);
     release.path = (char *)(uintptr_t) "/l";
     bench_run(b, TTL_MS / 2);
     stopped = keeper_new(b, 3);
@@ -257,6 +258,8 @@ static bool survives_blocked_release(uint64_t handle)
     write.release = &release;
     CU_ASSERT_EQUAL(write_of(b, &holder, 3, &write), -1);
     CU_ASSERT_EQUAL(write_of(b, &holder, 4, &write), -1);
+    if (!revoked_first)
+        revoke(b, &other);
     CU_ASSERT_EQUAL(bench_beat(b, &holder), COORD__V1__STATUS__NOT_HELD);
     for (int ms = 0; ms <= TTL_MS; ms += BEAT_MS) {
         CU_ASSERT_EQUAL(bench_beat(b, &other), OK);
@@ -272,8 +275,9 @@ static bool survives_blocked_release(uint64_t handle)
 
 static void test_taken__a_release_blocked_by_a_cache_extends_the_lease_once(void)
 {
-    CU_ASSERT_TRUE(survives_blocked_release(1));
-    CU_ASSERT_FALSE(survives_blocked_release(2)); /* not the revoked lock */
+    CU_ASSERT_TRUE(survives_blocked_release(1, true));
+    CU_ASSERT_TRUE(survives_blocked_release(1, false));
+    CU_ASSERT_FALSE(survives_blocked_release(2, true)); /* not the revoked lock */
 }
 
 int main(int argc, char **argv)

@@ -854,7 +854,7 @@ COORD_API COORD_MUST_USE coord_error coord_session_kill(coord_session *session, 
                                                         int64_t deadline_ms);
 /* Transfers the cell's leadership to member @to (0: the leader chooses). No data or session is
  * lost; calls may be delayed briefly. A lost answer does not cause a second transfer. Returns
- * COORD_ERR_MAYBE_APPLIED if the leader was asked and the outcome is unknown at the deadline. */
+ * COORD_ERR_MAYBE_APPLIED if the leader was asked and the outcome is unknown. */
 COORD_API COORD_MUST_USE coord_error coord_step_down(coord_client *client, uint32_t to,
                                                      int64_t deadline_ms);
 
