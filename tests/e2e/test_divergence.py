@@ -81,8 +81,12 @@ class Divergence(unittest.TestCase):
     def setUp(self):
         self.cell = self.enterContext(cell.Cell(options=SETTINGS))
         self.cell.ok("put", "/said", "the truth")
-        self.cell.write("/w", 150)  # so that there is a checkpoint with it
-        self.cell.wait_agree()
+        # Until a checkpoint has it. No member may fall behind the log meanwhile: a state from a
+        # snapshot does not count in comparisons.
+        for _ in range(4):
+            for _ in range(20):
+                self.cell.ok("put", "/w", "1")
+            self.cell.wait_agree()
 
     def lie(self, servers):
         """Each is stopped, gets a wrong state of its own, and is started again."""
@@ -158,11 +162,17 @@ class Divergence(unittest.TestCase):
             forge(server.directory, b"the truth", b"not that %d" % i)
         for _ in range(2):
             for server in self.cell.servers:
-                server.start(*SETTINGS)
+                # A member that links after the others have halted never learns why. The long
+                # lease delays the election at the second start.
+                server.start(*cell.STEADY)
             def gone():
                 self.cell.ctl("--deadline", "1s", "put", "/after", "1")
                 return not any(server.is_running() for server in self.cell.servers)
-            cell.until(gone, FOUND_S, "all have stopped")
+            try:
+                cell.until(gone, FOUND_S, "all have stopped")
+            except AssertionError:
+                self.cell.show_logs()
+                raise
             for server in self.cell.servers:
                 self.assertEqual(server.process.returncode, HALTED)
                 self.assertIn("no majority of them agrees", server.said())
