@@ -3,6 +3,7 @@
 those that no signal ends, that nobody reaps, and that went elsewhere."""
 
 import ctypes
+import fcntl
 import os
 import signal
 import struct
@@ -58,6 +59,20 @@ class Last(WithCell):
             self.assertEqual(running.wait(10), 0)
             self.assertEqual(cell.state_of(helper), "Z")
         self.cell.ok("lock", "--try", "/last/zombie", "--", "true")
+
+    def test_a_full_standard_error_does_not_delay_the_release(self):
+        unread, full = os.pipe()
+        self.addCleanup(os.close, unread)
+        self.addCleanup(os.close, full)
+        os.write(full, bytes(fcntl.fcntl(full, fcntl.F_GETPIPE_SZ)))
+        holder = self.enterContext(cell.spawn(
+            [cell.COORDCTL, "lock", *LONG, "/last/full", "--", "sh", "-c", "echo; exec sleep 1000"],
+            env=self.cell.environment(), stdout=subprocess.PIPE, stderr=full))
+        self.addCleanup(holder.kill)
+        holder.stdout.readline()
+        guardian, = children(holder.pid)
+        os.kill(guardian, signal.SIGKILL)
+        self.cell.ok("lock", "--wait", "20s", "/last/full", "--", "true")
 
     def test_what_does_not_die_holds_the_lock(self):
         """The guardian is killed, and one of the group does not end of a KILL."""

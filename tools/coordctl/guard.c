@@ -20,7 +20,6 @@
 #include "tools/coordctl/memory.h"
 #include "tools/coordctl/nested.h"
 #include "tools/coordctl/signals.h"
-#include "tools/coordctl/text.h"
 
 enum {
     NUMBER_BYTES = 24,
@@ -178,7 +177,7 @@ static void take_reports(struct guard *guard, int status)
         if (report == GUARD_REPORT_LOST)
             guard->end.lost = true;
         else if (report == GUARD_REPORT_NO_NAMESPACE)
-            text_message("no PID namespace was available; the command ran without one");
+            guard->end.uncontained = true;
         else if (report > 0 && !WIFEXITED(status))
             guard->left = report;
     }

@@ -11,8 +11,9 @@
 #include "tools/coordctl/guardian.h"
 
 struct guard_end {
-    bool lost; /* the command was ended because time ran low, or so was the guardian */
-    int code;  /* otherwise: what a shell would make of the command's end */
+    bool lost;        /* the command was ended because time ran low, or so was the guardian */
+    int code;         /* otherwise: what a shell would make of the command's end */
+    bool uncontained; /* --contain found no PID namespace */
 };
 
 struct guard {

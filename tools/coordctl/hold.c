@@ -136,12 +136,28 @@ static void look(const struct cell *cell, struct belief *b)
         b->until_ms = end_ms;
 }
 
-static int lost(const struct cell *cell, const char *path, const struct belief *b)
+/* Printed only after the release: standard error may be a pipe that nobody reads. */
+struct report {
+    const char *lost; /* the reason, or NULL */
+    int start_error;  /* an errno, or 0 */
+    bool uncontained;
+};
+
+static void print_report(const struct report *r, const struct arguments *a, const char *path)
 {
-    text_message("%s: lost: %s", path,
-                 b->killed                        ? "our session was killed"
-                 : atomic_load(&cell->lock_taken) ? "it was taken by force"
-                                                  : "the cell did not renew our lease in time");
+    if (r->start_error != 0)
+        text_message("%s: %s", a->child[0], strerror(r->start_error));
+    if (r->uncontained)
+        text_message("no PID namespace was available; the command ran without one");
+    if (r->lost != NULL)
+        text_message("%s: lost: %s", path, r->lost);
+}
+
+static int lost(const struct cell *cell, const struct belief *b, struct report *report)
+{
+    report->lost = b->killed                        ? "our session was killed"
+                   : atomic_load(&cell->lock_taken) ? "it was taken by force"
+                                                    : "the cell did not renew our lease in time";
     return EXIT_LOST;
 }
 
@@ -155,13 +171,13 @@ static struct guard_order order_of(const struct cell *cell, const struct belief 
 /* The command's code, or EXIT_LOST. It has ended when this returns, and so has
  * all of its group. */
 static int keep_with_child(const struct cell *cell, const struct holding *h,
-                           const struct arguments *a, struct belief *b)
+                           const struct arguments *a, struct belief *b, struct report *report)
 {
     struct guard guard;
     struct guard_order order = order_of(cell, b);
     int error = guard_start(&guard, a->child, a->contain, &order, h->sequencer(h->self), h->path);
     if (error != 0) {
-        text_message("%s: %s", a->child[0], strerror(error));
+        report->start_error = error;
         return EXIT_REFUSED;
     }
     struct guard_end end;
@@ -172,7 +188,8 @@ static int keep_with_child(const struct cell *cell, const struct holding *h,
         order.signal_number = taken;
         guard_order(&guard, &order);
     }
-    return end.lost ? lost(cell, h->path, b) : end.code;
+    report->uncontained = end.uncontained;
+    return end.lost ? lost(cell, b, report) : end.code;
 }
 
 /* False if nobody can be told of it: who waits for the sequencer would wait for ever. */
@@ -194,13 +211,13 @@ static bool announce(const struct arguments *a, const struct holding *h)
     return true;
 }
 
-static int keep_until_told(const struct cell *cell, const struct holding *h, struct belief *b)
+static int keep_until_told(const struct cell *cell, struct belief *b, struct report *report)
 {
     for (;;) {
         look(cell, b);
         int64_t left_ms = b->until_ms - signals_now_ms();
         if (left_ms <= 0 || b->taken)
-            return lost(cell, h->path, b);
+            return lost(cell, b, report);
         if (signals_is_end(signals_wait(left_ms)))
             return EXIT_DONE;
     }
@@ -224,14 +241,16 @@ int hold_run(struct cell *cell, const struct arguments *a, const struct holding 
         return not_acquired(cell, holding->path, &w);
 
     struct belief belief = {.until_ms = 0};
+    struct report report = {.lost = NULL};
     int code;
     look(cell, &belief);
     if (a->child != NULL) {
-        code = keep_with_child(cell, holding, a, &belief);
+        code = keep_with_child(cell, holding, a, &belief, &report);
     } else {
         /* If not announced: main says why we end with an error. */
-        code = announce(a, holding) ? keep_until_told(cell, holding, &belief) : EXIT_DONE;
+        code = announce(a, holding) ? keep_until_told(cell, &belief, &report) : EXIT_DONE;
     }
     let_go(cell, holding, &belief, code);
+    print_report(&report, a, holding->path);
     return code;
 }
