@@ -124,7 +124,7 @@ class Last(WithCell):
             with open(trace, encoding="ascii") as file:
                 last_ns = int(file.read().split("\n")[-2].split()[1])
             self.assertLess(last_ns, int(granted))
-            self.assertEqual(cell.state_of(inner), "gone")
+            self.assertFalse(cell.is_alive(inner))
 
 
 class GuardianAlone(unittest.TestCase):
