@@ -14,7 +14,7 @@
 struct client;
 struct host_input;
 
-enum { PLAYER_SEQUENCER_BYTES = 160, PLAYER_CHANGES_MAX = 3, PLAYER_REVOKED_MAX = 32 };
+enum { PLAYER_SEQUENCER_BYTES = 160, PLAYER_CHANGES_MAX = 3, PLAYER_REVOKED_MAX = 2048 };
 
 enum op {
     OP_PUT,
