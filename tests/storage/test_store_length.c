@@ -14,12 +14,7 @@ static struct fault_plan *plan;
 
 static struct store *start(struct fixture *f)
 {
-    if (plan == NULL)
-        plan = fault_vfs_register("fault-length");
-    CHECK(plan != NULL);
-    memset(plan, 0, sizeof *plan);
-    fixture_make(f);
-    f->options.vfs = "fault-length";
+    plan = fixture_make_faulty(f);
     f->options.checkpoint_frames = 1;
     return fixture_start(f);
 }
