@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "libcoord/src/session.h"
+#include "libcoord/src/session/session.h"
 
 struct address {
     char target[CLIENT_SESSION_ADDRESS_BYTES_MAX + 16]; /* as gRPC dials it */

@@ -28,7 +28,7 @@
 #include "libcoord/base/list.h"
 #include "libcoord/base/units.h"
 #include "libcoord/src/address.h"
-#include "libcoord/src/session.h"
+#include "libcoord/src/session/session.h"
 
 enum {
     DETAIL_BYTES = 256, /* of coord_error_detail, with the NUL */

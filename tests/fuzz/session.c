@@ -2,7 +2,7 @@
  * the input. What is demanded holds whatever they do: a call is answered once, states
  * come in order, nothing is asked for in the past, what is sent is well-formed; and
  * once the session is over and all deadlines are, no call is left unanswered. */
-#include "libcoord/src/session.h"
+#include "libcoord/src/session/session.h"
 
 #include <stdlib.h>
 #include <string.h>

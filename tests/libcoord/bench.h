@@ -4,7 +4,7 @@
 #define COORD_TESTS_LIBCOORD_BENCH_H
 
 #include "libcoord/base/units.h"
-#include "libcoord/src/session.h"
+#include "libcoord/src/session/session.h"
 
 enum {
     BENCH_LOG_MAX = 4096, /* of each kind, between two bench_clear */

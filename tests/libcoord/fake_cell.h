@@ -9,7 +9,7 @@
 #define COORD_TESTS_LIBCOORD_FAKE_CELL_H
 
 #include "libcoord/base/prng.h"
-#include "libcoord/src/session.h"
+#include "libcoord/src/session/session.h"
 
 enum {
     FAKE_SERVERS = 3,

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcoord/src/session.h"
+#include "libcoord/src/session/session.h"
 #include "tests/libcoord/clients.h"
 #include "tests/support/runner.h"
 

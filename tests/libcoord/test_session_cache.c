@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "libcoord/src/cache.h"
+#include "libcoord/src/session/cache.h"
 #include "tests/libcoord/bench.h"
 #include "tests/support/runner.h"
 

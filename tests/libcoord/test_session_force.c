@@ -1,5 +1,5 @@
 /* test_session_force.c - what an operator takes away: a lock, or the session. */
-#include "libcoord/src/session_internal.h"
+#include "libcoord/src/session/session_internal.h"
 #include "tests/libcoord/bench.h"
 #include "tests/support/runner.h"
 

@@ -1,5 +1,5 @@
 /* test_session_limits.c - a session whose request window or reply memory is full. */
-#include "libcoord/src/session_internal.h"
+#include "libcoord/src/session/session_internal.h"
 #include "tests/libcoord/bench.h"
 #include "tests/support/runner.h"
 

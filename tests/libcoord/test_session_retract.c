@@ -1,5 +1,5 @@
 /* test_session_retract.c - the value of a campaign that was abandoned, but won. */
-#include "libcoord/src/session_internal.h"
+#include "libcoord/src/session/session_internal.h"
 #include "tests/libcoord/bench.h"
 #include "tests/support/runner.h"
 

@@ -7,7 +7,7 @@
 
 #include "coordd/state/state.h"
 #include "libcoord/base/units.h"
-#include "libcoord/src/session.h"
+#include "libcoord/src/session/session.h"
 #include "tests/replica/bench.h"
 #include "tests/support/runner.h"
 

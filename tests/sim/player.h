@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "libcoord/src/session.h"
+#include "libcoord/src/session/session.h"
 
 struct client;
 struct host_input;

@@ -9,7 +9,7 @@
 #include "tests/state/lab.h"
 #include "tests/support/runner.h"
 
-/* libcoord/src/session_internal.h: no write is sent while so many are under way
+/* libcoord/src/session/session_internal.h: no write is sent while so many are under way
  * (CLIENT_SENT_MAX - CLIENT_SENT_RESERVE). */
 enum { UNDER_WAY_MAX = 1024 - 64, LINES = 100, HEARD_PUTS = 60 };
 

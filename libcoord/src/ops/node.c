@@ -1,4 +1,4 @@
-/* api_node.c - the public calls about nodes by name. */
+/* node.c - the public calls about nodes by name. */
 #include <stdlib.h>
 
 #include "libcoord/src/inner.h"

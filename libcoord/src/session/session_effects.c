@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/session_internal.h"
+#include "libcoord/src/session/session_internal.h"
 
 /* A buffer that grew beyond this is not kept for the next step. */
 enum { EFFECT_BUFFER_KEPT_BYTES = 64 * 1024 };

@@ -4,13 +4,13 @@
  * Time comes first: a deadline or a belief that has passed is dealt with before
  * the event that came with that time, except that a KeepAlive answered on a stream
  * of its own renews belief before it is judged. */
-#include "libcoord/src/session.h"
+#include "libcoord/src/session/session.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/session_internal.h"
+#include "libcoord/src/session/session_internal.h"
 
 enum { PPM = 1000000 };
 

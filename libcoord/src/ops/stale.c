@@ -1,4 +1,4 @@
-/* api_stale.c - what any one server has, asked without a session: there is none to be
+/* stale.c - what any one server has, asked without a session: there is none to be
  * had while nobody leads, and just then it may be wanted. */
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 /* cache.c - see cache.h. */
-#include "libcoord/src/cache.h"
+#include "libcoord/src/session/cache.h"
 
 #include <stdlib.h>
 #include <string.h>

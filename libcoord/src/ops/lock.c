@@ -1,4 +1,4 @@
-/* api_lock.c - locks.
+/* lock.c - locks.
  *
  * To the servers a holder is a number that is never used twice in a session, a
  * new one for each acquire: what is released or cancelled late then cannot touch

@@ -1,4 +1,4 @@
-/* api_session.c - the public calls about a session as a whole. */
+/* session.c - the public calls about a session as a whole. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* api_txn.c - several checks and changes, all of them or none.
+/* txn.c - several checks and changes, all of them or none.
  *
  * The messages are built while the application adds to them: each part is owned by
  * the transaction, and what could be refused without asking is refused at once. */

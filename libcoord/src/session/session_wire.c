@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/session_internal.h"
+#include "libcoord/src/session/session_internal.h"
 
 enum {
     WIRE_VARINT = 0,

@@ -4,7 +4,7 @@
  * a lock or ends the session: the servers may wait for just that before they renew the
  * lease. */
 #include "libcoord/base/check.h"
-#include "libcoord/src/session_internal.h"
+#include "libcoord/src/session/session_internal.h"
 
 static void put(struct client_session *s, struct client_call *c)
 {

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/session_internal.h"
+#include "libcoord/src/session/session_internal.h"
 
 static bool address_sound(const char *address)
 {

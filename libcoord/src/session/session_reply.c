@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/session_internal.h"
+#include "libcoord/src/session/session_internal.h"
 
 _Static_assert((int)ERR_NO_SPACE == (int)COORD__V1__STATUS__NO_SPACE, "one table of outcomes");
 _Static_assert((int)ERR_EXPIRED == (int)COORD__V1__STATUS__EXPIRED, "one table of outcomes");

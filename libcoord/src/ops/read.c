@@ -1,4 +1,4 @@
-/* api_read.c - reads as fresh as is asked for.
+/* read.c - reads as fresh as is asked for.
  *
  * What is of the present comes through the session, in order with its writes and its
  * watches; what may be old is asked of any one server, beside the session. */

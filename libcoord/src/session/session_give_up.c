@@ -1,7 +1,7 @@
 /* session_give_up.c - when a caller waits no longer: at the deadline, or by its own
  * wish. What was sent goes on without it. */
 #include "libcoord/base/check.h"
-#include "libcoord/src/session_internal.h"
+#include "libcoord/src/session/session_internal.h"
 
 /* A campaign that is given up may have been won already: then its value goes with the lock, in
  * one entry. It has to come before the Cancel, which would leave the value there. In line it does

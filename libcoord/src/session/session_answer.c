@@ -3,7 +3,7 @@
  * An answer is told while the session is SAFE. One that comes in jeopardy is kept
  * with its call, which stays where it is, and told when the session is SAFE again. */
 #include "libcoord/base/check.h"
-#include "libcoord/src/session_internal.h"
+#include "libcoord/src/session/session_internal.h"
 
 static bool must_come_through(const struct client_call *c)
 {

@@ -27,8 +27,8 @@
 #include "libcoord/base/list.h"
 #include "libcoord/base/prng.h"
 #include "libcoord/base/units.h"
-#include "libcoord/src/cache.h"
-#include "libcoord/src/session.h"
+#include "libcoord/src/session/cache.h"
+#include "libcoord/src/session/session.h"
 
 enum {
     /* The servers keep the newest 1024 answers of a session: as many writes may be

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/session_internal.h"
+#include "libcoord/src/session/session_internal.h"
 
 void client_calls_init(struct client_session *s)
 {

@@ -1,4 +1,4 @@
-/* api_list.c - the public calls that give lists: children, locks, sessions. */
+/* list.c - the public calls that give lists: children, locks, sessions. */
 #include <stdlib.h>
 #include <string.h>
 

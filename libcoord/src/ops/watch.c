@@ -1,4 +1,4 @@
-/* api_watch.c - watches. */
+/* watch.c - watches. */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -12,7 +12,7 @@
  *
  * Calls that wait in a lock's line are not counted. Else what lets go of something is not
  * held back, and neither are watches. */
-#include "libcoord/src/session_internal.h"
+#include "libcoord/src/session/session_internal.h"
 
 void client_hold_init(struct client_session *s)
 {

@@ -1,4 +1,4 @@
-/* api_async.c - calls that do not block.
+/* async.c - calls that do not block.
  *
  * A call is a token of the pure session, as a blocking one is. Its outcome goes
  * from session.results, with all others of the same step, to dispatch.c.

@@ -1,4 +1,4 @@
-/* api_force.c - what only an operator does: take locks and sessions away, and move
+/* force.c - what only an operator does: take locks and sessions away, and move
  * the leadership. */
 #include <stdlib.h>
 #include <string.h>

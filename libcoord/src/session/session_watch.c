@@ -18,7 +18,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/session_internal.h"
+#include "libcoord/src/session/session_internal.h"
 
 static int by_id(const void *key, const struct avl_node *node)
 {

@@ -1,4 +1,4 @@
-/* api_adopt.c - a lock that the session holds, though this process did not acquire it.
+/* adopt.c - a lock that the session holds, though this process did not acquire it.
  *
  * The list of locks says which handles the session holds. What is found there is linked
  * to the session while its answer is being taken in, so that a later REVOKED finds it. That answer

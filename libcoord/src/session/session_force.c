@@ -5,7 +5,7 @@
  * application asked for it: then it has what is left of the lease to end what relies on
  * the lock, and releases it by itself; a session that was killed ends with its lease. */
 #include "libcoord/base/check.h"
-#include "libcoord/src/session_internal.h"
+#include "libcoord/src/session/session_internal.h"
 
 static bool is_released_in(const struct list *calls, uint64_t handle)
 {

@@ -1,4 +1,4 @@
-/* api_cached.c - reads that mostly ask nobody (COORD_CACHED). What may be kept, and for how
+/* cached.c - reads that mostly ask nobody (COORD_CACHED). What may be kept, and for how
  * long it counts, the pure session knows: session_cache.c. */
 #include <stdlib.h>
 

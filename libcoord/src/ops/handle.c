@@ -1,4 +1,4 @@
-/* api_handle.c - handles on nodes: bound to the instance that was opened. */
+/* handle.c - handles on nodes: bound to the instance that was opened. */
 #include <stdlib.h>
 
 #include "libcoord/base/check.h"
