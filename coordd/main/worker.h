@@ -14,7 +14,7 @@
 #include <semaphore.h>
 #include <stdbool.h>
 
-#include "coordd/replica/effects.h"
+#include "coordd/contract/effects.h"
 
 struct worker {
     pthread_t thread;

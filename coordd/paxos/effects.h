@@ -1,5 +1,5 @@
 /* effects.h - what a step of the consensus core owes the world, in order. The
- * replica turns it into its own effects (coordd/replica/effects.h). */
+ * replica turns it into its own effects (coordd/contract/effects.h). */
 #ifndef COORD_PAXOS_EFFECTS_H
 #define COORD_PAXOS_EFFECTS_H
 

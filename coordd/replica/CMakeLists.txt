@@ -4,14 +4,11 @@ add_library(coord_replica STATIC
     caches.c
     catch_up.c
     checkpoint.c
-    checkpoint_about.c
-    chunk.c
     deferred.c
     delays.c
     deliver.c
     divergence.c
     drain.c
-    effects.c
     force.c
     hand_over.c
     incoming.c
@@ -26,4 +23,6 @@ add_library(coord_replica STATIC
     watches.c
     wire.c
 )
-target_link_libraries(coord_replica PUBLIC coord_paxos coord_state coord_proto PRIVATE coord_flags)
+target_link_libraries(coord_replica
+    PUBLIC coord_contract coord_paxos coord_state coord_proto
+    PRIVATE coord_flags)

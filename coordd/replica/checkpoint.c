@@ -16,7 +16,7 @@
  * of another takes its place. */
 #include "coordd/replica/checkpoint.h"
 
-#include "coordd/replica/chunk.h"
+#include "coordd/contract/chunk.h"
 #include "coordd/replica/inner.h"
 #include "libcoord/base/check.h"
 

@@ -2,7 +2,7 @@
 #ifndef COORD_REPLICA_CHECKPOINT_H
 #define COORD_REPLICA_CHECKPOINT_H
 
-#include "coordd/replica/checkpoint_about.h"
+#include "coordd/contract/checkpoint_about.h"
 #include "coordd/replica/replica.h"
 
 struct replica;

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "coord/v1/replica.pb-c.h"
-#include "coordd/replica/checkpoint_about.h"
+#include "coordd/contract/checkpoint_about.h"
 #include "coordd/replica/wire.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"

@@ -14,21 +14,11 @@
 #ifndef COORD_REPLICA_REPLICA_H
 #define COORD_REPLICA_REPLICA_H
 
-#include "coordd/replica/effects.h"
-#include "coordd/replica/event.h"
+#include "coordd/contract/durable.h"
+#include "coordd/contract/effects.h"
+#include "coordd/contract/event.h"
+#include "coordd/contract/member.h"
 #include "libcoord/base/err.h"
-
-enum {
-    REPLICA_MEMBERS_MAX = 16,
-    REPLICA_ADDRESS_BYTES_MAX = 255,
-    REPLICA_CELL_ID_BYTES = 16,
-    REPLICA_CELL_NAME_BYTES_MAX = 63,
-};
-
-struct replica_member {
-    uint32_t id;                                 /* 1 to 65535 */
-    char address[REPLICA_ADDRESS_BYTES_MAX + 1]; /* host:port, as clients and peers dial it */
-};
 
 struct replica_config {
     uint8_t cell[REPLICA_CELL_ID_BYTES];
@@ -62,17 +52,6 @@ struct replica_config {
     uint64_t pid;                   /* for status answers */
     const char *version;            /* constant */
     uint64_t seed;                  /* of back-off, session secrets and session ids; from the OS */
-};
-
-/* What the directory holds besides the log. */
-struct replica_durable {
-    uint64_t promised;         /* also the highest ballot ever used */
-    uint32_t longest_lease_ms; /* 0 only in a directory that was never used */
-    uint64_t used;             /* non-zero if this directory ever served */
-    uint64_t last_slot;        /* of the log; 0: it is empty */
-    bool log_damaged;          /* its rows cannot be read, and none is loaded: no vote before the
-                                  state of another reaches last_slot */
-    uint64_t floor;            /* of EFFECT_PERSIST_FLOOR: the log begins behind it; 0: at slot 1 */
 };
 
 struct replica;

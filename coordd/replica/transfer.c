@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "coordd/replica/chunk.h"
+#include "coordd/contract/chunk.h"
 #include "coordd/replica/inner.h"
 #include "coordd/replica/peer_codec.h"
 #include "libcoord/base/check.h"

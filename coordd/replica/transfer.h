@@ -11,8 +11,8 @@
 #ifndef COORD_REPLICA_TRANSFER_H
 #define COORD_REPLICA_TRANSFER_H
 
+#include "coordd/contract/effects.h"
 #include "coordd/paxos/message.h"
-#include "coordd/replica/effects.h"
 
 struct replica;
 struct state;

@@ -20,8 +20,8 @@
 #ifndef COORD_RPC_RPC_H
 #define COORD_RPC_RPC_H
 
-#include "coordd/replica/effects.h"
-#include "coordd/replica/replica.h"
+#include "coordd/contract/effects.h"
+#include "coordd/contract/member.h"
 #include "libcoord/base/err.h"
 
 enum {

@@ -7,4 +7,4 @@ add_library(coord_storage STATIC
     transaction.c wal_scan.c)
 target_link_libraries(coord_storage
     PRIVATE coord_flags
-    PUBLIC coord_replica coord_base PkgConfig::SQLITE)
+    PUBLIC coord_contract coord_base PkgConfig::SQLITE)

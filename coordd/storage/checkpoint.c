@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "coordd/replica/chunk.h"
+#include "coordd/contract/chunk.h"
 #include "coordd/storage/checkpoint_internal.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"

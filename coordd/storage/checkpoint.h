@@ -54,7 +54,7 @@ MUST_USE enum store_result checkpoint_load(struct checkpoint *c, checkpoint_take
 /* After STORE_FULL, in any of these, nothing of the transaction is left; the next
  * call is checkpoint_begin. */
 MUST_USE enum store_result checkpoint_begin(struct checkpoint *c, bool whole);
-/* Records to put and to remove (coordd/replica/chunk.h). */
+/* Records to put and to remove (coordd/contract/chunk.h). */
 MUST_USE enum store_result checkpoint_put(struct checkpoint *c, struct slice chunk);
 MUST_USE enum store_result checkpoint_commit(struct checkpoint *c, uint64_t slot,
                                              struct slice about);

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "coordd/replica/chunk.h"
+#include "coordd/contract/chunk.h"
 #include "coordd/storage/checkpoint_internal.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"

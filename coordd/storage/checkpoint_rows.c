@@ -1,8 +1,8 @@
 /* checkpoint_rows.c - the two rows in which a checkpoint says of itself what the replica wants
- * kept beside the records (coordd/replica/checkpoint_about.h). Invariants: internal.h. */
+ * kept beside the records (coordd/contract/checkpoint_about.h). Invariants: internal.h. */
 #include <string.h>
 
-#include "coordd/replica/checkpoint_about.h"
+#include "coordd/contract/checkpoint_about.h"
 #include "coordd/storage/checkpoint_internal.h"
 #include "libcoord/base/hash.h"
 

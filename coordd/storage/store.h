@@ -9,8 +9,10 @@
 #ifndef COORD_STORAGE_STORE_H
 #define COORD_STORAGE_STORE_H
 
-#include "coordd/replica/effects.h"
-#include "coordd/replica/replica.h"
+#include "coordd/contract/durable.h"
+#include "coordd/contract/effects.h"
+#include "coordd/contract/member.h"
+#include "libcoord/base/err.h"
 
 enum store_result {
     STORE_OK = 0,

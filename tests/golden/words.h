@@ -6,8 +6,8 @@
 
 #include <protobuf-c/protobuf-c.h>
 
+#include "coordd/contract/effects.h"
 #include "coordd/paxos/message.h"
-#include "coordd/replica/effects.h"
 
 /* All of them append. */
 __attribute__((format(printf, 2, 3))) void words(struct buffer *to, const char *format, ...);

@@ -11,8 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "coordd/contract/chunk.h"
 #include "coordd/main/exit_codes.h"
-#include "coordd/replica/chunk.h"
 #include "libcoord/base/check.h"
 #include "tests/support/runner.h"
 

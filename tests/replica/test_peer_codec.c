@@ -1,7 +1,7 @@
 /* test_peer_codec.c - what one replica encodes another decodes, and nothing else
  * gets through. */
 #include "coord/v1/replica.pb-c.h"
-#include "coordd/replica/checkpoint_about.h"
+#include "coordd/contract/checkpoint_about.h"
 #include "coordd/replica/peer_codec.h"
 #include "tests/support/runner.h"
 

@@ -9,7 +9,7 @@
 
 #include <stdbool.h>
 
-#include "coordd/replica/event.h"
+#include "coordd/contract/event.h"
 #include "libcoord/base/bytes.h"
 #include "tests/sim/pipe.h"
 

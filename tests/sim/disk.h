@@ -19,7 +19,7 @@
 
 #include <stdbool.h>
 
-#include "coordd/replica/effects.h"
+#include "coordd/contract/effects.h"
 #include "coordd/replica/replica.h"
 #include "libcoord/base/prng.h"
 

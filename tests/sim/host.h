@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "coordd/replica/event.h"
+#include "coordd/contract/event.h"
 #include "libcoord/base/bytes.h"
 #include "tests/sim/clock.h"
 #include "tests/sim/net.h"

@@ -10,7 +10,7 @@
 
 #include <stdbool.h>
 
-#include "coordd/replica/effects.h"
+#include "coordd/contract/effects.h"
 #include "libcoord/base/avl.h"
 #include "libcoord/base/prng.h"
 

@@ -1,5 +1,5 @@
 /* server.h - one server: a real replica, its disk, its clock, and the driver's
- * part of the contract (coordd/replica/effects.h).
+ * part of the contract (coordd/contract/effects.h).
  *
  * A server that is down has no replica; everything sent to it is lost. A paused one
  * (SIGSTOP, a long stall) takes what arrives meanwhile when it goes on, all at

@@ -13,7 +13,7 @@
 #include <sys/resource.h>
 #include <time.h>
 
-#include "coordd/replica/chunk.h"
+#include "coordd/contract/chunk.h"
 #include "coordd/storage/checkpoint.h"
 #include "libcoord/base/prng.h"
 

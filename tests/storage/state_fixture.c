@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "coordd/replica/chunk.h"
+#include "coordd/contract/chunk.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/prng.h"
 #include "tests/support/runner.h"

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "coordd/replica/checkpoint_about.h"
-#include "coordd/replica/chunk.h"
+#include "coordd/contract/checkpoint_about.h"
+#include "coordd/contract/chunk.h"
 #include "tests/storage/state_fixture.h"
 #include "tests/support/runner.h"
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "coordd/replica/chunk.h"
+#include "coordd/contract/chunk.h"
 #include "libcoord/base/check.h"
 #include "tests/storage/state_fixture.h"
 #include "tests/support/runner.h"

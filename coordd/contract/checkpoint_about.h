@@ -8,8 +8,8 @@
  * that has anything behind it there. So the rest is stored and sent apart from it, where they
  * do not look: checkpoint_about_first() tells where it begins. A later program may put more
  * behind it; this one passes over that. Pure. */
-#ifndef COORD_REPLICA_CHECKPOINT_ABOUT_H
-#define COORD_REPLICA_CHECKPOINT_ABOUT_H
+#ifndef COORD_CONTRACT_CHECKPOINT_ABOUT_H
+#define COORD_CONTRACT_CHECKPOINT_ABOUT_H
 
 #include "libcoord/base/bytes.h"
 

@@ -6,8 +6,8 @@
  * event is kept after the step unless the field says so.
  *
  * Pure: see docs/architecture.md. */
-#ifndef COORD_REPLICA_EVENT_H
-#define COORD_REPLICA_EVENT_H
+#ifndef COORD_CONTRACT_EVENT_H
+#define COORD_CONTRACT_EVENT_H
 
 #include <stdbool.h>
 #include <stdint.h>

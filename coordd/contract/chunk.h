@@ -4,8 +4,8 @@
  *   value length (4), value
  *
  * Little-endian. Pure. */
-#ifndef COORD_REPLICA_CHUNK_H
-#define COORD_REPLICA_CHUNK_H
+#ifndef COORD_CONTRACT_CHUNK_H
+#define COORD_CONTRACT_CHUNK_H
 
 #include "libcoord/base/bytes.h"
 

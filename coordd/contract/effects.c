@@ -1,5 +1,5 @@
 /* effects.c - see effects.h. */
-#include "coordd/replica/effects.h"
+#include "coordd/contract/effects.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* checkpoint_about.c - see checkpoint_about.h. */
-#include "coordd/replica/checkpoint_about.h"
+#include "coordd/contract/checkpoint_about.h"
 
 enum {
     ABOUT_VERSION_WRONG = 4, /* of a wrong state; to older programs it is damaged */

@@ -1,5 +1,5 @@
 /* chunk.c - see chunk.h. */
-#include "coordd/replica/chunk.h"
+#include "coordd/contract/chunk.h"
 
 enum { RECORD_REMOVED = 0, RECORD_PUT = 1 };
 

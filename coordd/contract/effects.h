@@ -7,13 +7,13 @@
  * not at all, and that messages to one peer or stream leave in order or the link breaks.
  *
  * Pure. */
-#ifndef COORD_REPLICA_EFFECTS_H
-#define COORD_REPLICA_EFFECTS_H
+#ifndef COORD_CONTRACT_EFFECTS_H
+#define COORD_CONTRACT_EFFECTS_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "coordd/replica/event.h"
+#include "coordd/contract/event.h"
 #include "libcoord/base/bytes.h"
 
 enum effect_kind {
