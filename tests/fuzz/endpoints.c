@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcoord/src/address.h"
+#include "libcoord/src/io/address.h"
 #include "tests/fuzz/fuzz.h"
 
 static bool ends_within(const char *text, size_t bytes)

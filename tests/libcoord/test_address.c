@@ -7,7 +7,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "libcoord/src/address.h"
+#include "libcoord/src/io/address.h"
 #include "tests/support/runner.h"
 
 static void check(const char *text, const char *target, const char *local)

@@ -12,7 +12,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/inner.h"
-#include "libcoord/src/unreached.h"
+#include "libcoord/src/io/unreached.h"
 
 _Static_assert((int)COORD_OK == (int)ERR_OK && (int)COORD_ERR_INVALID == (int)ERR_INVALID &&
                    (int)COORD_ERR_EXPIRED == (int)ERR_EXPIRED &&

@@ -9,7 +9,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/inner.h"
-#include "libcoord/src/unreached.h"
+#include "libcoord/src/io/unreached.h"
 
 enum { TTL_MS_MIN = 2000, TTL_MS_MAX = 60000 };
 

@@ -8,7 +8,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/inner.h"
-#include "libcoord/src/reason.h"
+#include "libcoord/src/io/reason.h"
 
 enum { ROUNDS = 2 };
 

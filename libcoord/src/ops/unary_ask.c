@@ -6,7 +6,7 @@
 #include <time.h>
 
 #include "libcoord/src/inner.h"
-#include "libcoord/src/unreached.h"
+#include "libcoord/src/io/unreached.h"
 
 enum {
     REPEAT_MS = 500, /* so long all are asked again although they failed at once */

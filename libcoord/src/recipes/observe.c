@@ -18,7 +18,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/dispatch.h"
+#include "libcoord/src/io/dispatch.h"
 
 struct coord_observer {
     atomic_uint references; /* the application's, and one of each read under way */

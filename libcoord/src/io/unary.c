@@ -8,8 +8,8 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/inner.h"
-#include "libcoord/src/reason.h"
-#include "libcoord/src/unreached.h"
+#include "libcoord/src/io/reason.h"
+#include "libcoord/src/io/unreached.h"
 
 enum {
     UNARY_MAX = CLIENT_SESSION_ENDPOINTS_MAX,

@@ -1,5 +1,5 @@
 /* unreached.c - see unreached.h. */
-#include "libcoord/src/unreached.h"
+#include "libcoord/src/io/unreached.h"
 
 #include <stdio.h>
 

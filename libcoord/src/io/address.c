@@ -4,7 +4,7 @@
  * one belongs to the same network namespace as the loopback port beside it, so
  * it cannot be reached where the port could not. */
 #define _GNU_SOURCE
-#include "libcoord/src/address.h"
+#include "libcoord/src/io/address.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

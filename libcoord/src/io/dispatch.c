@@ -12,7 +12,7 @@
 #include <time.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/dispatch.h"
+#include "libcoord/src/io/dispatch.h"
 
 static void item_free(struct dispatch_item *i)
 {

@@ -1,5 +1,5 @@
 /* reason.c - why a server gave no answer, in words for a person instead of gRPC's. */
-#include "libcoord/src/reason.h"
+#include "libcoord/src/io/reason.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -9,8 +9,8 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/inner.h"
-#include "libcoord/src/reason.h"
-#include "libcoord/src/unreached.h"
+#include "libcoord/src/io/reason.h"
+#include "libcoord/src/io/unreached.h"
 
 enum {
     ASK_WAIT_MS = 2000, /* for one server to say who it is; doubles ... */

@@ -15,7 +15,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/inner.h"
-#include "libcoord/src/lookup.h"
+#include "libcoord/src/io/lookup.h"
 
 static const struct {
     const char *key;

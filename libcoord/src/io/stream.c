@@ -16,7 +16,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/inner.h"
-#include "libcoord/src/reason.h"
+#include "libcoord/src/io/reason.h"
 
 enum { STREAM_MESSAGE_BYTES_MAX = CLIENT_SESSION_SEND_BYTES_MAX };
 

@@ -9,7 +9,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/inner.h"
-#include "libcoord/src/unreached.h"
+#include "libcoord/src/io/unreached.h"
 
 struct coord_session *session_ref(struct coord_session *s)
 {

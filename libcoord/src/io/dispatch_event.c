@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/dispatch.h"
+#include "libcoord/src/io/dispatch.h"
 
 enum aspect { ASPECT_NODE, ASPECT_LOCK, ASPECT_CHILD, ASPECT_ALL };
 

@@ -1,6 +1,6 @@
 /* lookup.c - see lookup.h. */
 #define _GNU_SOURCE
-#include "libcoord/src/lookup.h"
+#include "libcoord/src/io/lookup.h"
 
 #include <arpa/inet.h>
 #include <netdb.h>
