@@ -49,3 +49,12 @@ void effect_say(struct effect *e, const char *text)
 {
     snprintf(e->text, sizeof e->text, "%s", text);
 }
+
+void effects_note(struct effects *out, enum note_kind note, uint64_t number, const char *text)
+{
+    struct effect *e = effects_add(out, EFFECT_NOTE);
+
+    e->note = note;
+    e->number = number;
+    effect_say(e, text);
+}

@@ -98,5 +98,6 @@ void effects_release(struct effects *e);
 struct effect *effects_add(struct effects *e, enum effect_kind kind); /* zeroed */
 /* Copies the text, cut to what fits. */
 void effect_say(struct effect *e, const char *text);
+void effects_note(struct effects *out, enum note_kind note, uint64_t number, const char *text);
 
 #endif

@@ -335,8 +335,8 @@ static bool is_wanted(const struct replica *r)
 {
     const struct divergence *d = &r->divergence;
 
-    return r->config.members_count > 1 && !r->handing_over &&
-           d->proposed_ballot != r->leading_ballot &&
+    return r->config.members_count > 1 && !r->service.handing_over &&
+           d->proposed_ballot != r->service.leading_ballot &&
            (d->changed || (can_compare(r) && (d->points[0].fresh || told_differ(r))));
 }
 
@@ -360,7 +360,6 @@ void divergence_tick(struct replica *r)
     Coord__V1__CompareStates states = COORD__V1__COMPARE_STATES__INIT;
     Coord__V1__MemberHash hashes[REPLICA_MEMBERS_MAX], *pointers[REPLICA_MEMBERS_MAX];
     uint8_t bytes[REPLICA_MEMBERS_MAX][STATE_HASH_BYTES];
-    uint32_t ahead;
 
     if (r->now_ns < d->due_ns || !is_wanted(r))
         return;
@@ -381,8 +380,8 @@ void divergence_tick(struct replica *r)
     }
     command.op_case = COORD__V1__COMMAND__OP_COMPARE_STATES;
     command.compare_states = &states;
-    if (batch_queue_add(&r->queue, &command, 0, &ahead)) /* else in a later step */
-        d->proposed_ballot = r->leading_ballot;
+    if (service_queue_own(&r->service, &command)) /* else in a later step */
+        d->proposed_ballot = r->service.leading_ballot;
 }
 
 /* ---- everybody, in each step ---- */
@@ -483,7 +482,7 @@ int64_t divergence_wake_at(const struct replica *r)
         at = ns_max(d->halt_at_ns, r->now_ns);
     if (d->tells_left > 0 && leader != 0 && leader != r->config.self)
         at = d->tell_at_ns;
-    if (r->leading && is_wanted(r))
+    if (r->service.leading && is_wanted(r))
         at = ns_min(at, ns_max(d->due_ns, r->now_ns + ms_to_ns(1)));
     return at;
 }

@@ -4,11 +4,7 @@
 
 void replica_note(struct replica *r, enum note_kind note, uint64_t number, const char *text)
 {
-    struct effect *e = effects_add(r->out, EFFECT_NOTE);
-
-    e->note = note;
-    e->number = number;
-    effect_say(e, text);
+    effects_note(r->out, note, number, text);
 }
 
 static void put_persist(struct replica *r, struct paxos_persist *p)

@@ -45,6 +45,7 @@ void replica_load_positions(struct replica *r, struct slice bytes, bool copied)
 
 void replica_loaded(struct replica *r, int64_t now_ns)
 {
-    r->now_ns = r->last_step_ns = now_ns;
+    r->now_ns = now_ns;
+    service_loaded(&r->service, now_ns);
     paxos_loaded(r->paxos, now_ns);
 }

@@ -6,7 +6,7 @@
 
 #include "coord/v1/replica.pb-c.h"
 #include "coordd/contract/checkpoint_about.h"
-#include "coordd/replica/wire.h"
+#include "coordd/service/wire.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
 

@@ -238,6 +238,7 @@ static void install(struct replica *r)
     e.bytes = about.membership;
     state_free(r->state);
     r->state = in->state;
+    service_set_state(&r->service, r->state);
     in->state = NULL;
     checkpoint_loaded(r, &about);
     paxos_step(r->paxos, &e, &r->owed);

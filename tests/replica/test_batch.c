@@ -1,6 +1,6 @@
 /* test_batch.c - commands gather into values that decode to the same commands. */
-#include "coordd/replica/batch.h"
-#include "coordd/replica/wire.h"
+#include "coordd/service/batch.h"
+#include "coordd/service/wire.h"
 #include "tests/support/runner.h"
 
 #include <CUnit/CUnit.h>

@@ -2,7 +2,7 @@
 #include <CUnit/CUnit.h>
 #include <string.h>
 
-#include "coordd/replica/inner.h"
+#include "coordd/service/inner.h"
 #include "coordd/state/state.h"
 #include "libcoord/base/units.h"
 #include "tests/replica/cell.h"

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "coordd/replica/inner.h"
+#include "coordd/service/inner.h"
 #include "coordd/state/state.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
@@ -93,7 +94,7 @@ static void test_caches__what_lets_go_has_a_bound_too(void)
     write.release = &release;
     for (uint64_t seq = 2; seq < 2 * STREAM_BLOCKED_MAX + AT_ONCE; seq++)
         bench_write(b, writer.stream, seq, &write);
-    CU_ASSERT_EQUAL(b->replica->blocked_count, 2 * STREAM_BLOCKED_MAX);
+    CU_ASSERT_EQUAL(b->replica->service.blocked_count, 2 * STREAM_BLOCKED_MAX);
     CU_ASSERT_EQUAL(keeper_hear(b, &writer).status, COORD__V1__STATUS__THROTTLED);
     bench_free(b);
 }
@@ -167,8 +168,8 @@ static void test_caches__a_session_that_ended_leaves_nothing(void)
     keeper_say(b, &reader, 0, true, false);
     bench_unstick(b);
     CU_ASSERT_FALSE(state_session_exists(replica_state(b->replica), reader.session));
-    CU_ASSERT_EQUAL(b->replica->caches.cachers.count, 0);
-    CU_ASSERT_EQUAL(b->replica->caches.bytes, 0);
+    CU_ASSERT_EQUAL(b->replica->service.caches.cachers.count, 0);
+    CU_ASSERT_EQUAL(b->replica->service.caches.bytes, 0);
     bench_free(b);
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "coordd/replica/inner.h"
+#include "coordd/service/inner.h"
 #include "coordd/state/state.h"
 #include "tests/replica/cell.h"
 #include "tests/support/runner.h"
@@ -88,7 +89,8 @@ static void test_caches__a_delay_that_is_over_stays_over_when_leadership_is_hand
     stand(c, &dies, DELAY_MS, "first");
     stand(c, &waits, 0, "second");
     /* Until the delay is over, and its end waits for who keeps the node. */
-    for (; ms < PATIENCE_MS && (r->blocked_count == 0 || r->delays.count == 0); ms += STEP_MS) {
+    for (; ms < PATIENCE_MS && (r->service.blocked_count == 0 || r->service.delays.count == 0);
+         ms += STEP_MS) {
         if (ms % BEAT_MS == 0) {
             (void)cell_beat(c, leader, &waits, STEP_MS, &status);
             (void)cell_beat(c, leader, &reader, STEP_MS, &status);

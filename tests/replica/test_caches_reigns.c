@@ -4,7 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "coordd/replica/inner.h"
+#include "coordd/contract/checkpoint_about.h"
+#include "coordd/service/inner.h"
 #include "libcoord/base/units.h"
 #include "tests/replica/cell.h"
 #include "tests/support/runner.h"

@@ -2,7 +2,7 @@
  * which lets it in is in the same entry; nobody else waits. */
 #include <CUnit/CUnit.h>
 
-#include "coordd/replica/batch.h"
+#include "coordd/service/batch.h"
 #include "libcoord/base/units.h"
 #include "tests/replica/bench.h"
 #include "tests/replica/cell.h"

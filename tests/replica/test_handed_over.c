@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "coordd/replica/batch.h"
+#include "coordd/service/batch.h"
 #include "coordd/state/state.h"
 #include "tests/replica/cell.h"
 #include "tests/replica/message.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "coordd/replica/batch.h"
+#include "coordd/service/batch.h"
 #include "coordd/state/state.h"
 #include "tests/replica/bench.h"
 #include "tests/support/runner.h"

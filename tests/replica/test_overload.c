@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "coordd/paxos/paxos.h"
-#include "coordd/replica/batch.h"
+#include "coordd/service/batch.h"
 #include "tests/replica/bench.h"
 #include "tests/support/runner.h"
 

@@ -1,5 +1,5 @@
 /* test_replica.c - what a replica says to clients, on a cell of one. */
-#include "coordd/replica/inner.h"
+#include "coordd/service/inner.h"
 #include "coordd/state/state.h"
 #include "tests/replica/bench.h"
 #include "tests/support/runner.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "coordd/replica/inner.h"
+#include "coordd/service/inner.h"
 #include "coordd/state/state.h"
 #include "tests/replica/bench.h"
 #include "tests/replica/cell.h"

@@ -5,7 +5,7 @@
  * with its stream was never ordered. The leader's own commands wait each for itself. */
 #include <stdlib.h>
 
-#include "coordd/replica/inner.h"
+#include "coordd/service/inner.h"
 #include "libcoord/base/check.h"
 
 struct blocked {
@@ -31,55 +31,55 @@ static struct blocked *blocked_new(const Coord__V1__Command *command)
 }
 
 /* Its memory is the arena's. */
-static const Coord__V1__Command *command_of(struct replica *r, const struct blocked *h)
+static const Coord__V1__Command *command_of(struct service *sv, const struct blocked *h)
 {
-    ProtobufCAllocator allocator = arena_allocator(&r->arena);
+    ProtobufCAllocator allocator = arena_allocator(&sv->arena);
     const Coord__V1__Command *command = coord__v1__command__unpack(&allocator, h->length, h->bytes);
 
     CHECK(command != NULL); /* it was packed here */
     return command;
 }
 
-static void unlink_blocked(struct replica *r, struct client_stream *s, struct blocked *h)
+static void unlink_blocked(struct service *sv, struct client_stream *s, struct blocked *h)
 {
-    r->blocked_bytes -= h->length;
-    r->blocked_count--;
+    sv->blocked_bytes -= h->length;
+    sv->blocked_count--;
     list_remove(&h->place);
     if (--s->blocked_count == 0)
         list_remove(&s->blocking);
 }
 
-static void link_blocked(struct replica *r, struct client_stream *s, struct blocked *h, bool first)
+static void link_blocked(struct service *sv, struct client_stream *s, struct blocked *h, bool first)
 {
-    r->blocked_bytes += h->length;
-    r->blocked_count++;
+    sv->blocked_bytes += h->length;
+    sv->blocked_count++;
     if (first)
         list_prepend(&s->blocked, &h->place);
     else
         list_append(&s->blocked, &h->place);
     if (s->blocked_count++ == 0)
-        list_append(&r->blocking, &s->blocking);
+        list_append(&sv->blocking, &s->blocking);
 }
 
-void blocked_on_revoked(struct replica *r, struct client_stream *s)
+void blocked_on_revoked(struct service *sv, struct client_stream *s)
 {
     for (struct list *at = s->blocked.next; at != &s->blocked; at = at->next)
-        leases_on_release(r, s->session, container_of(at, struct blocked, place)->released);
+        leases_on_release(sv, s->session, container_of(at, struct blocked, place)->released);
 }
 
-bool blocked_take(struct replica *r, struct client_stream *s, uint64_t seq,
+bool blocked_take(struct service *sv, struct client_stream *s, uint64_t seq,
                   const Coord__V1__Command *command, uint64_t origin)
 {
     /* Also behind others: those who keep what it changes can forget it meanwhile. */
-    bool let = caches_let(r, command);
+    bool let = caches_let(sv, command);
     size_t times = command_traits(command)->queue == QUEUE_RESERVE ? 2 : 1;
     struct blocked *h;
 
     if (let && s->blocked_count == 0)
         return false;
     if (s->blocked_count >= times * STREAM_BLOCKED_MAX ||
-        r->blocked_bytes >= times * BLOCKED_BYTES_MAX) {
-        streams_answer_status(r, s, seq, false, COORD__V1__STATUS__THROTTLED,
+        sv->blocked_bytes >= times * BLOCKED_BYTES_MAX) {
+        streams_answer_status(sv, s, seq, false, COORD__V1__STATUS__THROTTLED,
                               "too many writes are waiting for client caches to be invalidated");
         return true;
     }
@@ -87,18 +87,18 @@ bool blocked_take(struct replica *r, struct client_stream *s, uint64_t seq,
     h->seq = seq;
     h->origin = origin;
     h->number = ++s->blocked_last;
-    link_blocked(r, s, h, false);
+    link_blocked(sv, s, h, false);
     return true;
 }
 
-void blocked_drop_all(struct replica *r, struct client_stream *s)
+void blocked_drop_all(struct service *sv, struct client_stream *s)
 {
     struct list *at;
 
     while ((at = list_first(&s->blocked)) != NULL) {
         struct blocked *h = container_of(at, struct blocked, place);
 
-        unlink_blocked(r, s, h);
+        unlink_blocked(sv, s, h);
         free(h);
     }
 }
@@ -106,22 +106,22 @@ void blocked_drop_all(struct replica *r, struct client_stream *s)
 /* What it came to for the first of a stream. */
 enum entry { ENTERED, BLOCKED_STILL, NO_ROOM, NO_ROOM_FOR_ANY };
 
-static enum entry enter_first(struct replica *r, struct client_stream *s, struct blocked *h)
+static enum entry enter_first(struct service *sv, struct client_stream *s, struct blocked *h)
 {
-    const Coord__V1__Command *command = command_of(r, h);
+    const Coord__V1__Command *command = command_of(sv, h);
 
-    if (!caches_let(r, command))
+    if (!caches_let(sv, command))
         return BLOCKED_STILL;
-    unlink_blocked(r, s, h); /* first: a refusal may end the stream */
-    if (requests_enter(r, s, h->seq, command, h->origin)) {
+    unlink_blocked(sv, s, h); /* first: a refusal may end the stream */
+    if (requests_enter(sv, s, h->seq, command, h->origin)) {
         free(h);
         return ENTERED;
     }
-    link_blocked(r, s, h, true);
+    link_blocked(sv, s, h, true);
     return command_traits(command)->queue == QUEUE_RESERVE ? NO_ROOM_FOR_ANY : NO_ROOM;
 }
 
-static enum entry serve(struct replica *r, struct client_stream *s)
+static enum entry serve(struct service *sv, struct client_stream *s)
 {
     enum entry entry = ENTERED;
     uint64_t number = 0;
@@ -131,93 +131,93 @@ static enum entry serve(struct replica *r, struct client_stream *s)
         struct blocked *h = container_of(at, struct blocked, place);
         uint64_t tried = h->number;
 
-        entry = enter_first(r, s, h);
+        entry = enter_first(sv, s, h);
         if (entry == ENTERED)
             number = tried;
-        arena_reset(&r->arena);
+        arena_reset(&sv->arena);
     }
     if (number != 0)
-        deferred_entered(r, s, number);
+        deferred_entered(sv, s, number);
     return entry;
 }
 
 /* ---- the leader's own ---- */
 
-static bool enter_own(struct replica *r, const Coord__V1__Command *command)
+static bool enter_own(struct service *sv, const Coord__V1__Command *command)
 {
-    if (requests_queue(r, command, 0) == 0)
+    if (requests_queue(sv, command, 0) == 0)
         return false;
-    delays_queued(r, command);
+    delays_queued(sv, command);
     return true;
 }
 
-bool blocked_own(struct replica *r, const Coord__V1__Command *command)
+bool blocked_own(struct service *sv, const Coord__V1__Command *command)
 {
-    if (caches_let(r, command))
-        return enter_own(r, command);
-    r->blocked_count++;
-    list_append(&r->blocked_own, &blocked_new(command)->place);
+    if (caches_let(sv, command))
+        return enter_own(sv, command);
+    sv->blocked_count++;
+    list_append(&sv->blocked_own, &blocked_new(command)->place);
     return true;
 }
 
-static void drop_own(struct replica *r, struct blocked *h)
+static void drop_own(struct service *sv, struct blocked *h)
 {
-    r->blocked_count--;
+    sv->blocked_count--;
     list_remove(&h->place);
     free(h);
 }
 
-void blocked_own_drop_all(struct replica *r)
+void blocked_own_drop_all(struct service *sv)
 {
     struct list *at;
 
-    while ((at = list_first(&r->blocked_own)) != NULL)
-        drop_own(r, container_of(at, struct blocked, place));
+    while ((at = list_first(&sv->blocked_own)) != NULL)
+        drop_own(sv, container_of(at, struct blocked, place));
 }
 
-static bool serve_own(struct replica *r)
+static bool serve_own(struct service *sv)
 {
     struct list *next;
     bool entered = true;
 
-    for (struct list *at = r->blocked_own.next; at != &r->blocked_own && entered; at = next) {
+    for (struct list *at = sv->blocked_own.next; at != &sv->blocked_own && entered; at = next) {
         struct blocked *h = container_of(at, struct blocked, place);
-        const Coord__V1__Command *command = command_of(r, h);
+        const Coord__V1__Command *command = command_of(sv, h);
 
         next = at->next;
-        if (caches_let(r, command)) {
-            entered = enter_own(r, command);
+        if (caches_let(sv, command)) {
+            entered = enter_own(sv, command);
             if (entered)
-                drop_own(r, h);
+                drop_own(sv, h);
         }
-        arena_reset(&r->arena);
+        arena_reset(&sv->arena);
     }
     return entered;
 }
 
-void blocked_serve(struct replica *r)
+void blocked_serve(struct service *sv)
 {
     struct list todo, *at;
     bool has_room;
 
-    if (!r->caches.look || r->handing_over)
+    if (!sv->caches.look || sv->handing_over)
         return;
-    r->caches.look = false;
-    if (r->blocked_count == 0)
+    sv->caches.look = false;
+    if (sv->blocked_count == 0)
         return;
-    has_room = serve_own(r);
+    has_room = serve_own(sv);
     list_init(&todo);
-    list_move_all(&todo, &r->blocking);
+    list_move_all(&todo, &sv->blocking);
     while ((at = list_first(&todo)) != NULL) {
         enum entry entry;
 
         list_remove(at);
-        list_append(&r->blocking, at);
+        list_append(&sv->blocking, at);
         if (!has_room)
             continue;
-        entry = serve(r, container_of(at, struct client_stream, blocking));
+        entry = serve(sv, container_of(at, struct client_stream, blocking));
         has_room = entry != NO_ROOM_FOR_ANY;
-        r->caches.look |= entry == NO_ROOM; /* again, when there is */
+        sv->caches.look |= entry == NO_ROOM; /* again, when there is */
     }
-    r->caches.look |= !has_room;
+    sv->caches.look |= !has_room;
 }

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "coordd/replica/inner.h"
-#include "coordd/replica/wire.h"
+#include "coordd/service/inner.h"
+#include "coordd/service/wire.h"
 #include "libcoord/base/check.h"
 
 /* Field numbers of proto/coord/v1/coord.proto. */
@@ -44,24 +44,24 @@ static int by_id(const void *key, const struct avl_node *node)
     return (a > b) - (a < b);
 }
 
-struct client_stream *streams_find(const struct replica *r, uint64_t id)
+struct client_stream *streams_find(const struct service *sv, uint64_t id)
 {
-    return container_of_or_null(avl_find(&r->streams, &id, by_id), struct client_stream, by_id);
+    return container_of_or_null(avl_find(&sv->streams, &id, by_id), struct client_stream, by_id);
 }
 
 /* ---- going out ---- */
 
-size_t streams_sent(const struct replica *r, const struct client_stream *s)
+size_t streams_sent(const struct service *sv, const struct client_stream *s)
 {
-    return s->out.length + (s->step == r->steps ? s->step_bytes : 0);
+    return s->out.length + (s->step == sv->steps ? s->step_bytes : 0);
 }
 
-static void send_out(struct replica *r, struct client_stream *s)
+static void send_out(struct service *sv, struct client_stream *s)
 {
-    struct effect *e = effects_add(r->out, EFFECT_SEND_STREAM);
+    struct effect *e = effects_add(sv->out, EFFECT_SEND_STREAM);
 
-    s->step_bytes = streams_sent(r, s);
-    s->step = r->steps;
+    s->step_bytes = streams_sent(sv, s);
+    s->step = sv->steps;
 
     e->stream = s->id;
     e->bytes = blob_copy(buffer_slice(&s->out));
@@ -69,29 +69,29 @@ static void send_out(struct replica *r, struct client_stream *s)
     list_remove(&s->dirty);
 }
 
-static void touched(struct replica *r, struct client_stream *s)
+static void touched(struct service *sv, struct client_stream *s)
 {
-    if (streams_sent(r, s) > STREAM_STEP_BYTES_MAX) {
+    if (streams_sent(sv, s) > STREAM_STEP_BYTES_MAX) {
         buffer_clear(&s->out);
         s->overflown = true; /* and not ended here: who sends may be going through its watches */
     }
     list_remove(&s->dirty);
-    list_append(&r->dirty, &s->dirty);
+    list_append(&sv->dirty, &s->dirty);
 }
 
-void streams_flush(struct replica *r)
+void streams_flush(struct service *sv)
 {
     struct list *at;
 
-    while ((at = list_first(&r->dirty)) != NULL) {
+    while ((at = list_first(&sv->dirty)) != NULL) {
         struct client_stream *s = container_of(at, struct client_stream, dirty);
 
         if (s->overflown) {
             list_remove(&s->dirty);
-            streams_end(r, s, STREAM_STATUS_RESOURCE_EXHAUSTED,
+            streams_end(sv, s, STREAM_STATUS_RESOURCE_EXHAUSTED,
                         "the replies to this stream exceed its send buffer");
         } else {
-            send_out(r, s);
+            send_out(sv, s);
         }
     }
 }
@@ -99,11 +99,11 @@ void streams_flush(struct replica *r)
 /* Close the message at hand if it is large enough. Not between two events of one
  * revision, nor before a RESYNC instead of the rest of it: a client that was told a
  * revision was told all of it, or to read anew. */
-static void cut(struct replica *r, struct client_stream *s, uint64_t revision)
+static void cut(struct service *sv, struct client_stream *s, uint64_t revision)
 {
     if (s->out.length >= STREAM_FLUSH_BYTES &&
         (revision == 0 || revision != s->last_event_revision))
-        send_out(r, s);
+        send_out(sv, s);
     s->last_event_revision = revision;
 }
 
@@ -115,31 +115,31 @@ static void item_header(struct client_stream *s, uint32_t field, size_t length)
 }
 
 /* An Answer is packed with its status first, and OK is left out. */
-static struct slice for_client(struct replica *r, struct slice answer)
+static struct slice for_client(struct service *sv, struct slice answer)
 {
     enum { STATUS_TAG = 1 << 3 };
 
     if (answer.length == 0 || answer.data[0] != STATUS_TAG)
         return answer;
-    return state_reword_error(r->state, answer, &r->reworded);
+    return state_reword_error(sv->state, answer, &sv->reworded);
 }
 
-static void put_answer(struct replica *r, struct client_stream *s, uint64_t seq, bool read,
+static void put_answer(struct service *sv, struct client_stream *s, uint64_t seq, bool read,
                        bool cached, struct slice answer)
 {
     if (s->closing || s->overflown)
         return;
     if (s->kind == REPLICA_STREAM_EXECUTE) {
-        answer = for_client(r, answer);
+        answer = for_client(sv, answer);
         buffer_put(&s->out, answer.data, answer.length);
-        touched(r, s);
-        streams_end(r, s, STREAM_STATUS_OK, "");
+        touched(sv, s);
+        streams_end(sv, s, STREAM_STATUS_OK, "");
         return;
     }
     if (s->missed_count > 0)
-        catch_up_before_answer(r, s);
-    cut(r, s, 0);
-    answer = for_client(r, answer);
+        catch_up_before_answer(sv, s);
+    cut(sv, s, 0);
+    answer = for_client(sv, answer);
     item_header(s, ITEM_ANSWERED,
                 wire_varint_size(ANSWERED_SEQ, seq) + wire_varint_size(ANSWERED_READ, read) +
                     wire_bytes_size(ANSWERED_ANSWER, answer.length) +
@@ -148,22 +148,22 @@ static void put_answer(struct replica *r, struct client_stream *s, uint64_t seq,
     wire_put_varint(&s->out, ANSWERED_READ, read);
     wire_put_bytes(&s->out, ANSWERED_ANSWER, answer);
     wire_put_varint(&s->out, ANSWERED_CACHED, cached);
-    touched(r, s);
+    touched(sv, s);
 }
 
-void streams_answer(struct replica *r, struct client_stream *s, uint64_t seq, bool read,
+void streams_answer(struct service *sv, struct client_stream *s, uint64_t seq, bool read,
                     struct slice answer)
 {
-    put_answer(r, s, seq, read, false, answer);
+    put_answer(sv, s, seq, read, false, answer);
 }
 
-void streams_answer_read(struct replica *r, struct client_stream *s, uint64_t seq, bool cached,
+void streams_answer_read(struct service *sv, struct client_stream *s, uint64_t seq, bool cached,
                          struct slice answer)
 {
-    put_answer(r, s, seq, true, cached, answer);
+    put_answer(sv, s, seq, true, cached, answer);
 }
 
-void streams_invalidate(struct replica *r, struct client_stream *s, uint64_t number,
+void streams_invalidate(struct service *sv, struct client_stream *s, uint64_t number,
                         struct slice path)
 {
     if (s->closing || s->overflown)
@@ -173,10 +173,10 @@ void streams_invalidate(struct replica *r, struct client_stream *s, uint64_t num
                     wire_bytes_size(INVALIDATE_PATH, path.length));
     wire_put_varint(&s->out, INVALIDATE_NUMBER, number);
     wire_put_bytes(&s->out, INVALIDATE_PATH, path);
-    touched(r, s);
+    touched(sv, s);
 }
 
-void streams_cache_lease(struct replica *r, struct client_stream *s, uint64_t stamp,
+void streams_cache_lease(struct service *sv, struct client_stream *s, uint64_t stamp,
                          uint32_t lease_ms)
 {
     if (s->closing || s->overflown)
@@ -185,10 +185,10 @@ void streams_cache_lease(struct replica *r, struct client_stream *s, uint64_t st
                 wire_varint_size(LEASE_STAMP, stamp) + wire_varint_size(LEASE_MS, lease_ms));
     wire_put_varint(&s->out, LEASE_STAMP, stamp);
     wire_put_varint(&s->out, LEASE_MS, lease_ms);
-    touched(r, s);
+    touched(sv, s);
 }
 
-void streams_answer_status(struct replica *r, struct client_stream *s, uint64_t seq, bool read,
+void streams_answer_status(struct service *sv, struct client_stream *s, uint64_t seq, bool read,
                            Coord__V1__Status status, const char *message)
 {
     Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
@@ -199,24 +199,24 @@ void streams_answer_status(struct replica *r, struct client_stream *s, uint64_t 
     /* What was only turned away is answered at once, and shows nothing of the state: the
      * stream's watches may not have been told of its revision yet. */
     if (status != COORD__V1__STATUS__THROTTLED && status != COORD__V1__STATUS__NO_SPACE)
-        answer.revision = state_revision(r->state);
+        answer.revision = state_revision(sv->state);
     coord__v1__answer__pack(&answer,
                             buffer_extend(&packed, coord__v1__answer__get_packed_size(&answer)));
-    streams_answer(r, s, seq, read, buffer_slice(&packed));
+    streams_answer(sv, s, seq, read, buffer_slice(&packed));
     buffer_release(&packed);
 }
 
-void streams_begun(struct replica *r, struct client_stream *s, struct slice answer)
+void streams_begun(struct service *sv, struct client_stream *s, struct slice answer)
 {
     if (s->closing || s->overflown)
         return;
-    answer = for_client(r, answer);
+    answer = for_client(sv, answer);
     item_header(s, ITEM_BEGUN, answer.length);
     buffer_put(&s->out, answer.data, answer.length);
-    touched(r, s);
+    touched(sv, s);
 }
 
-void streams_beat_answer(struct replica *r, struct client_stream *s, Coord__V1__BeatAnswer *answer)
+void streams_beat_answer(struct service *sv, struct client_stream *s, Coord__V1__BeatAnswer *answer)
 {
     Coord__V1__KeepAliveReply reply = COORD__V1__KEEP_ALIVE_REPLY__INIT;
     size_t length;
@@ -227,14 +227,14 @@ void streams_beat_answer(struct replica *r, struct client_stream *s, Coord__V1__
         length = coord__v1__beat_answer__get_packed_size(answer);
         item_header(s, ITEM_BEAT, length);
         coord__v1__beat_answer__pack(answer, buffer_extend(&s->out, length));
-        touched(r, s);
+        touched(sv, s);
         return;
     }
     reply.answers = &answer;
     reply.n_answers = 1;
     coord__v1__keep_alive_reply__pack(
         &reply, buffer_extend(&s->out, coord__v1__keep_alive_reply__get_packed_size(&reply)));
-    touched(r, s);
+    touched(sv, s);
 }
 
 static size_t slice_size(uint32_t field, struct slice bytes)
@@ -248,12 +248,12 @@ static void put_slice(struct buffer *b, uint32_t field, struct slice bytes)
         wire_put_bytes(b, field, bytes);
 }
 
-void streams_event(struct replica *r, struct client_stream *s, const struct event_text *e)
+void streams_event(struct service *sv, struct client_stream *s, const struct event_text *e)
 {
     if (s->closing || s->overflown)
         return;
     if (e->kind != COORD__V1__EVENT__KIND__RESYNC)
-        cut(r, s, e->revision);
+        cut(sv, s, e->revision);
     item_header(s, ITEM_EVENT,
                 wire_varint_size(EVENT_WATCH, e->watch) + wire_varint_size(EVENT_KIND, e->kind) +
                     wire_varint_size(EVENT_REVISION, e->revision) +
@@ -271,31 +271,31 @@ void streams_event(struct replica *r, struct client_stream *s, const struct even
     wire_put_varint(&s->out, EVENT_GENERATION, e->generation);
     wire_put_varint(&s->out, EVENT_HANDLE, e->handle);
     wire_put_varint(&s->out, EVENT_NOT_ELECTED, e->not_elected);
-    touched(r, s);
+    touched(sv, s);
 }
 
-void streams_lags(struct replica *r, const struct replica_event *e)
+void streams_lags(struct service *sv, const struct replica_event *e)
 {
-    struct client_stream *s = streams_find(r, e->stream);
+    struct client_stream *s = streams_find(sv, e->stream);
 
     if (s != NULL)
         s->lagging = true;
 }
 
-void streams_drained(struct replica *r, const struct replica_event *e)
+void streams_drained(struct service *sv, const struct replica_event *e)
 {
-    struct client_stream *s = streams_find(r, e->stream);
+    struct client_stream *s = streams_find(sv, e->stream);
 
     if (s == NULL || !s->lagging)
         return;
     s->lagging = false;
     if (!s->closing)
-        catch_up_stream(r, s);
+        catch_up_stream(sv, s);
 }
 
 /* ---- ending ---- */
 
-void streams_end(struct replica *r, struct client_stream *s, enum stream_status status,
+void streams_end(struct service *sv, struct client_stream *s, enum stream_status status,
                  const char *text)
 {
     struct effect *e;
@@ -304,21 +304,21 @@ void streams_end(struct replica *r, struct client_stream *s, enum stream_status 
     if (s->closing)
         return;
     if (s->out.length > 0)
-        send_out(r, s);
+        send_out(sv, s);
     s->closing = true;
-    watches_remove_all(r, s);
-    deferred_drop_all(r, s);
-    blocked_drop_all(r, s);
-    l = s->session == 0 ? NULL : leases_find(r, s->session);
+    watches_remove_all(sv, s);
+    deferred_drop_all(sv, s);
+    blocked_drop_all(sv, s);
+    l = s->session == 0 ? NULL : leases_find(sv, s->session);
     if (l != NULL && l->stream == s->id)
         l->stream = 0;
-    e = effects_add(r->out, EFFECT_CLOSE_STREAM);
+    e = effects_add(sv->out, EFFECT_CLOSE_STREAM);
     e->stream = s->id;
     e->status = status;
     effect_say(e, text);
 }
 
-void streams_redirect(struct replica *r, struct client_stream *s)
+void streams_redirect(struct service *sv, struct client_stream *s)
 {
     Coord__V1__Redirect redirect = COORD__V1__REDIRECT__INIT;
     Coord__V1__Item item = COORD__V1__ITEM__INIT, *items[1] = {&item};
@@ -328,10 +328,10 @@ void streams_redirect(struct replica *r, struct client_stream *s)
     if (s->closing)
         return;
     /* A leader that has fallen silent is not named: clients would blame their own network. */
-    redirect.leader = paxos_follows(r->paxos, r->now_ns) ? paxos_leader(r->paxos) : 0;
-    redirect.address = (char *)(uintptr_t)replica_address_of(r, redirect.leader);
+    redirect.leader = status_follows(sv) ? status_leader(sv) : 0;
+    redirect.address = (char *)(uintptr_t)status_address_of(sv, redirect.leader);
     if (s->kind == REPLICA_STREAM_EXECUTE) {
-        streams_answer_status(r, s, 0, true,
+        streams_answer_status(sv, s, 0, true,
                               s->last_slot != 0 ? COORD__V1__STATUS__MAYBE_APPLIED
                                                 : COORD__V1__STATUS__NOT_LEADER,
                               redirect.address);
@@ -350,19 +350,19 @@ void streams_redirect(struct replica *r, struct client_stream *s)
             &keepalive,
             buffer_extend(&s->out, coord__v1__keep_alive_reply__get_packed_size(&keepalive)));
     }
-    touched(r, s);
-    streams_end(r, s, STREAM_STATUS_OK, "");
+    touched(sv, s);
+    streams_end(sv, s, STREAM_STATUS_OK, "");
 }
 
-void streams_redirect_all(struct replica *r)
+void streams_redirect_all(struct service *sv)
 {
-    for (struct avl_node *at = avl_first(&r->streams); at != NULL; at = avl_next(at))
-        streams_redirect(r, container_of(at, struct client_stream, by_id));
+    for (struct avl_node *at = avl_first(&sv->streams); at != NULL; at = avl_next(at))
+        streams_redirect(sv, container_of(at, struct client_stream, by_id));
 }
 
 /* ---- life ---- */
 
-void streams_opened(struct replica *r, const struct replica_event *e)
+void streams_opened(struct service *sv, const struct replica_event *e)
 {
     struct client_stream *s = check_calloc(1, sizeof *s);
 
@@ -376,52 +376,52 @@ void streams_opened(struct replica *r, const struct replica_event *e)
     list_init(&s->deferred);
     list_init(&s->blocked);
     list_init(&s->blocking);
-    CHECK(avl_insert(&r->streams, &s->by_id, &s->id, by_id) == NULL);
+    CHECK(avl_insert(&sv->streams, &s->by_id, &s->id, by_id) == NULL);
 }
 
-static void free_stream(struct replica *r, struct client_stream *s)
+static void free_stream(struct service *sv, struct client_stream *s)
 {
-    struct lease *l = s->session == 0 ? NULL : leases_find(r, s->session);
+    struct lease *l = s->session == 0 ? NULL : leases_find(sv, s->session);
 
     if (l != NULL && l->stream == s->id)
         l->stream = 0;
-    watches_remove_all(r, s);
-    deferred_drop_all(r, s);
-    blocked_drop_all(r, s);
+    watches_remove_all(sv, s);
+    deferred_drop_all(sv, s);
+    blocked_drop_all(sv, s);
     list_remove(&s->dirty);
     list_remove(&s->redirects);
-    avl_remove(&r->streams, &s->by_id);
+    avl_remove(&sv->streams, &s->by_id);
     buffer_release(&s->out);
     free(s);
 }
 
-void streams_closed(struct replica *r, const struct replica_event *e)
+void streams_closed(struct service *sv, const struct replica_event *e)
 {
-    struct client_stream *s = streams_find(r, e->stream);
+    struct client_stream *s = streams_find(sv, e->stream);
 
     if (s != NULL)
-        free_stream(r, s);
+        free_stream(sv, s);
 }
 
-void streams_free_all(struct replica *r)
+void streams_free_all(struct service *sv)
 {
     struct avl_node *at;
 
-    while ((at = avl_first(&r->streams)) != NULL)
-        free_stream(r, container_of(at, struct client_stream, by_id));
+    while ((at = avl_first(&sv->streams)) != NULL)
+        free_stream(sv, container_of(at, struct client_stream, by_id));
 }
 
-void streams_revoked(struct replica *r, struct client_stream *s)
+void streams_revoked(struct service *sv, struct client_stream *s)
 {
     struct state_revoked taken = {.handle = 0};
 
-    while (state_revoked_next(r->state, s->session, taken.handle, &taken)) {
+    while (state_revoked_next(sv->state, s->session, taken.handle, &taken)) {
         struct event_text event = {.kind = COORD__V1__EVENT__KIND__REVOKED,
-                                   .revision = state_revision(r->state),
+                                   .revision = state_revision(sv->state),
                                    .generation = taken.generation,
                                    .handle = taken.handle,
                                    .path = taken.path};
 
-        streams_event(r, s, &event);
+        streams_event(sv, s, &event);
     }
 }

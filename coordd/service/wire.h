@@ -4,8 +4,8 @@
  * message for a stream is a tag, a length and a copy. So are the commands of a
  * batch. Only the wire types that the project's messages use: varint and
  * length-delimited. */
-#ifndef COORD_REPLICA_WIRE_H
-#define COORD_REPLICA_WIRE_H
+#ifndef COORD_SERVICE_WIRE_H
+#define COORD_SERVICE_WIRE_H
 
 #include "libcoord/base/bytes.h"
 

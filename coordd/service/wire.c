@@ -1,5 +1,5 @@
 /* wire.c - see wire.h. */
-#include "coordd/replica/wire.h"
+#include "coordd/service/wire.h"
 
 enum { WIRE_VARINT = 0, WIRE_LENGTH_DELIMITED = 2 };
 

@@ -7,8 +7,8 @@
  * refused (requests.c); when it is full, or its first has waited for too long, so are
  * writes. What lets go of a lock or ends a session has room even then: others wait for
  * it, and whoever sends it will not give up. */
-#ifndef COORD_REPLICA_BATCH_H
-#define COORD_REPLICA_BATCH_H
+#ifndef COORD_SERVICE_BATCH_H
+#define COORD_SERVICE_BATCH_H
 
 #include "coord/v1/command.pb-c.h"
 #include "libcoord/base/bytes.h"

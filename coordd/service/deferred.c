@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "coordd/replica/inner.h"
+#include "coordd/service/inner.h"
 #include "libcoord/base/check.h"
 
 static bool may(const struct client_stream *s, size_t length, uint32_t times)
@@ -19,10 +19,10 @@ bool deferred_may(const struct client_stream *s, size_t length)
     return may(s, length, 1);
 }
 
-bool deferred_may_request(const struct replica *r, const struct client_stream *s, size_t length)
+bool deferred_may_request(const struct service *sv, const struct client_stream *s, size_t length)
 {
     return deferred_may(s, length) &&
-           r->deferred_bytes + sizeof(struct deferred) + length <= DEFERRED_BYTES_MAX;
+           sv->deferred_bytes + sizeof(struct deferred) + length <= DEFERRED_BYTES_MAX;
 }
 
 bool deferred_may_message(const struct client_stream *s, size_t length)
@@ -36,7 +36,7 @@ static size_t *bytes_of(struct client_stream *s, enum deferred_kind kind)
     return kind == DEFERRED_MESSAGE ? &s->messages_bytes : &s->deferred_bytes;
 }
 
-static struct deferred *defer(struct replica *r, struct client_stream *s, enum deferred_kind kind,
+static struct deferred *defer(struct service *sv, struct client_stream *s, enum deferred_kind kind,
                               struct slice bytes)
 {
     struct deferred *p = check_calloc(1, sizeof *p + bytes.length);
@@ -50,17 +50,17 @@ static struct deferred *defer(struct replica *r, struct client_stream *s, enum d
     s->watches_deferred += kind == DEFERRED_WATCH;
     s->messages_deferred += kind == DEFERRED_MESSAGE;
     *bytes_of(s, kind) += bytes.length;
-    r->looked.again |= !deferred_reader_has_room(r, s);
-    r->deferred_bytes += sizeof *p + bytes.length;
+    sv->looked.again |= !deferred_reader_has_room(sv, s);
+    sv->deferred_bytes += sizeof *p + bytes.length;
     list_remove(&s->waiting);
-    list_append(&r->waiting, &s->waiting);
+    list_append(&sv->waiting, &s->waiting);
     return p;
 }
 
-void deferred_add(struct replica *r, struct client_stream *s, enum deferred_kind kind,
+void deferred_add(struct service *sv, struct client_stream *s, enum deferred_kind kind,
                   uint64_t wait_slot, uint64_t wait_round, struct slice bytes)
 {
-    struct deferred *p = defer(r, s, kind, bytes);
+    struct deferred *p = defer(sv, s, kind, bytes);
 
     p->wait_slot = wait_slot;
     p->wait_round = wait_round;
@@ -68,7 +68,7 @@ void deferred_add(struct replica *r, struct client_stream *s, enum deferred_kind
     p->wait_blocked = s->blocked_count > 0 && kind != DEFERRED_MESSAGE ? s->blocked_last : 0;
 }
 
-void deferred_entered(struct replica *r, struct client_stream *s, uint64_t number)
+void deferred_entered(struct service *sv, struct client_stream *s, uint64_t number)
 {
     for (struct list *at = s->deferred.next; at != &s->deferred; at = at->next) {
         struct deferred *p = container_of(at, struct deferred, place);
@@ -79,43 +79,44 @@ void deferred_entered(struct replica *r, struct client_stream *s, uint64_t numbe
             continue;
         p->wait_blocked = 0;
         p->wait_slot = s->last_slot;
-        r->looked.again = true;
+        sv->looked.again = true;
     }
 }
 
 /* An answer to a write may show what a watch that was asked for before it has still
  * to tell: while one waits to be registered, the answer waits behind it. */
-void deferred_answer(struct replica *r, struct client_stream *s, uint64_t seq, struct slice encoded)
+void deferred_answer(struct service *sv, struct client_stream *s, uint64_t seq,
+                     struct slice encoded)
 {
     if (s->watches_deferred == 0 || s->closing)
-        streams_answer(r, s, seq, false, encoded);
+        streams_answer(sv, s, seq, false, encoded);
     else if (!may(s, encoded.length, 2)) /* requests fill half of that */
-        streams_end(r, s, STREAM_STATUS_RESOURCE_EXHAUSTED, "too many requests are waiting");
+        streams_end(sv, s, STREAM_STATUS_RESOURCE_EXHAUSTED, "too many requests are waiting");
     else
-        defer(r, s, DEFERRED_ANSWER, encoded)->seq = seq;
+        defer(sv, s, DEFERRED_ANSWER, encoded)->seq = seq;
 }
 
 /* It is the caller's from now on. */
-static void take(struct replica *r, struct client_stream *s, struct deferred *p)
+static void take(struct service *sv, struct client_stream *s, struct deferred *p)
 {
     s->deferred_count--;
     s->watches_deferred -= p->kind == DEFERRED_WATCH;
     s->messages_deferred -= p->kind == DEFERRED_MESSAGE;
     *bytes_of(s, p->kind) -= p->length;
-    r->deferred_bytes -= sizeof *p + p->length;
+    sv->deferred_bytes -= sizeof *p + p->length;
     list_remove(&p->place);
     if (s->deferred_count == 0 && s->due_count == 0)
         list_remove(&s->waiting);
 }
 
-void deferred_drop_all(struct replica *r, struct client_stream *s)
+void deferred_drop_all(struct service *sv, struct client_stream *s)
 {
     struct list *at;
 
     while ((at = list_first(&s->deferred)) != NULL) {
         struct deferred *p = container_of(at, struct deferred, place);
 
-        take(r, s, p);
+        take(sv, s, p);
         free(p);
     }
 }
@@ -123,77 +124,77 @@ void deferred_drop_all(struct replica *r, struct client_stream *s)
 /* ---- rounds ---- */
 
 /* While one is under way all that come share the next. */
-uint64_t deferred_want_round(struct replica *r)
+uint64_t deferred_want_round(struct service *sv)
 {
-    r->round_wanted = true;
-    return paxos_round(r->paxos) + 1;
+    sv->round_wanted = true;
+    return status_round(sv) + 1;
 }
 
-/* Have a round sent now: every message of it leaves after the reads that wait for
- * it arrived. */
-static void ask_round(struct replica *r)
+/* Every message of the round leaves after the reads that wait for it arrived. */
+bool service_take_round(struct service *sv)
 {
-    r->round_wanted = false;
-    r->round_asked = replica_begin_round(r);
-}
-
-void deferred_rounds(struct replica *r)
-{
-    if (r->round_asked != 0 && paxos_round_answered(r->paxos, r->round_asked)) {
-        r->round_asked = 0;
-        r->round_answered = true;
+    if (sv->round_asked != 0 && status_round_answered(sv, sv->round_asked)) {
+        sv->round_asked = 0;
+        sv->round_answered = true;
     }
-    if (r->round_asked == 0 && r->round_wanted)
-        ask_round(r);
+    if (sv->round_asked != 0 || !sv->round_wanted)
+        return false;
+    sv->round_wanted = false;
+    return true;
+}
+
+void service_round_begun(struct service *sv, uint64_t round)
+{
+    sv->round_asked = round;
 }
 
 /* ---- serving ---- */
 
 /* A reader for whom much waits already is asked to read first. */
-bool deferred_reader_has_room(const struct replica *r, const struct client_stream *s)
+bool deferred_reader_has_room(const struct service *sv, const struct client_stream *s)
 {
-    return !s->lagging && streams_sent(r, s) < STREAM_LAG_BYTES;
+    return !s->lagging && streams_sent(sv, s) < STREAM_LAG_BYTES;
 }
 
 /* Only what is applied, under a valid lease or confirmed by a round, is the
  * present; and what a stream asked for is served in the order of asking. */
-bool deferred_ready(const struct replica *r, const struct client_stream *s, uint64_t wait_slot,
+bool deferred_ready(const struct service *sv, const struct client_stream *s, uint64_t wait_slot,
                     uint64_t wait_round)
 {
-    if (paxos_applied(r->paxos) < wait_slot || !deferred_reader_has_room(r, s))
+    if (status_applied(sv) < wait_slot || !deferred_reader_has_room(sv, s))
         return false;
-    return wait_round == 0 ? replica_lease_valid(r) : paxos_round_answered(r->paxos, wait_round);
+    return wait_round == 0 ? status_lease_valid(sv) : status_round_answered(sv, wait_round);
 }
 
-static void unpark(struct replica *r, struct client_stream *s, const struct deferred *p)
+static void unpark(struct service *sv, struct client_stream *s, const struct deferred *p)
 {
     struct slice bytes = slice_of(p->bytes, p->length);
-    ProtobufCAllocator allocator = arena_allocator(&r->arena);
+    ProtobufCAllocator allocator = arena_allocator(&sv->arena);
     Coord__V1__Request *q;
 
     if (s->kind == REPLICA_STREAM_KEEPALIVE) {
-        incoming_beats(r, s, bytes, true);
+        incoming_beats(sv, s, bytes, true);
     } else if (p->kind == DEFERRED_MESSAGE) {
-        incoming_session(r, s, bytes, p->wait_round);
+        incoming_session(sv, s, bytes, p->wait_round);
     } else {
         q = coord__v1__request__unpack(&allocator, bytes.length, bytes.data);
         CHECK(q != NULL); /* it was packed here */
-        requests_look_now(r, s, q);
+        requests_look_now(sv, s, q);
     }
-    arena_reset(&r->arena);
+    arena_reset(&sv->arena);
 }
 
 /* Once the leases are gathered, as they will be given on, none of them may be renewed. And
  * nobody attaches any more: the stream ends soon, and all of it comes again. */
-static bool comes_too_late(const struct replica *r, const struct client_stream *s,
+static bool comes_too_late(const struct service *sv, const struct client_stream *s,
                            const struct deferred *p)
 {
-    return s->kind == REPLICA_STREAM_KEEPALIVE ? hand_over_gathered(r)
-                                               : r->handing_over && p->kind == DEFERRED_MESSAGE;
+    return s->kind == REPLICA_STREAM_KEEPALIVE ? step_down_gathered(sv)
+                                               : sv->handing_over && p->kind == DEFERRED_MESSAGE;
 }
 
 /* No watch is still to be registered, so nothing that they show comes too early. */
-static void answer_all(struct replica *r, struct client_stream *s)
+static void answer_all(struct service *sv, struct client_stream *s)
 {
     struct list *next;
 
@@ -203,13 +204,13 @@ static void answer_all(struct replica *r, struct client_stream *s)
         next = at->next;
         if (p->kind != DEFERRED_ANSWER)
             continue;
-        take(r, s, p);
-        streams_answer(r, s, p->seq, false, slice_of(p->bytes, p->length));
+        take(sv, s, p);
+        streams_answer(sv, s, p->seq, false, slice_of(p->bytes, p->length));
         free(p);
     }
 }
 
-static void unpark_stream(struct replica *r, struct client_stream *s)
+static void unpark_stream(struct service *sv, struct client_stream *s)
 {
     struct list *at;
 
@@ -218,51 +219,51 @@ static void unpark_stream(struct replica *r, struct client_stream *s)
         bool watch = p->kind == DEFERRED_WATCH;
 
         if (p->kind != DEFERRED_ANSWER &&
-            (p->wait_blocked != 0 || !deferred_ready(r, s, p->wait_slot, p->wait_round) ||
-             comes_too_late(r, s, p)))
+            (p->wait_blocked != 0 || !deferred_ready(sv, s, p->wait_slot, p->wait_round) ||
+             comes_too_late(sv, s, p)))
             break;
-        take(r, s, p); /* first: what is in it may have to wait again, and needs the room */
+        take(sv, s, p); /* first: what is in it may have to wait again, and needs the room */
         if (p->kind == DEFERRED_ANSWER)
-            streams_answer(r, s, p->seq, false, slice_of(p->bytes, p->length));
+            streams_answer(sv, s, p->seq, false, slice_of(p->bytes, p->length));
         else
-            unpark(r, s, p);
+            unpark(sv, s, p);
         free(p);
         if (watch && s->watches_deferred == 0)
-            answer_all(r, s);
+            answer_all(sv, s);
     }
-    catch_up_due(r, s);
-    r->looked.again |= s->due_count > 0 || !deferred_reader_has_room(r, s);
+    catch_up_due(sv, s);
+    sv->looked.again |= s->due_count > 0 || !deferred_reader_has_room(sv, s);
 }
 
 /* With many clients many wait at any time, and each message of another is a step: to look
  * at all of them in each would cost every request as much as there are clients. */
-static bool is_worth_a_look(struct replica *r)
+static bool is_worth_a_look(struct service *sv)
 {
-    struct deferred_look was = r->looked;
+    struct deferred_look was = sv->looked;
 
-    r->looked = (struct deferred_look){.applied = paxos_applied(r->paxos),
-                                       .lease_valid = replica_lease_valid(r),
-                                       .handing_over = r->handing_over};
-    return was.again || was.applied != r->looked.applied ||
-           was.lease_valid != r->looked.lease_valid || was.handing_over != r->looked.handing_over ||
-           r->round_answered ||
-           (r->round_asked != 0 && paxos_round_answered(r->paxos, r->round_asked));
+    sv->looked = (struct deferred_look){.applied = status_applied(sv),
+                                        .lease_valid = status_lease_valid(sv),
+                                        .handing_over = sv->handing_over};
+    return was.again || was.applied != sv->looked.applied ||
+           was.lease_valid != sv->looked.lease_valid ||
+           was.handing_over != sv->looked.handing_over || sv->round_answered ||
+           (sv->round_asked != 0 && status_round_answered(sv, sv->round_asked));
 }
 
 /* To serve one may end another: whose session attaches here leaves the stream before. So the
  * next is taken from what is left of them, not from behind the last. */
-void deferred_serve(struct replica *r)
+void deferred_serve(struct service *sv)
 {
     struct list todo, *at;
 
-    if (!is_worth_a_look(r))
+    if (!is_worth_a_look(sv))
         return;
-    r->round_answered = false;
+    sv->round_answered = false;
     list_init(&todo);
-    list_move_all(&todo, &r->waiting);
+    list_move_all(&todo, &sv->waiting);
     while ((at = list_first(&todo)) != NULL) {
         list_remove(at);
-        list_append(&r->waiting, at);
-        unpark_stream(r, container_of(at, struct client_stream, waiting));
+        list_append(&sv->waiting, at);
+        unpark_stream(sv, container_of(at, struct client_stream, waiting));
     }
 }

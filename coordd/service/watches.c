@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "coordd/replica/inner.h"
+#include "coordd/service/inner.h"
 #include "coordd/state/path.h"
 #include "libcoord/base/check.h"
 
@@ -29,14 +29,14 @@ static int by_id(const void *key, const struct avl_node *node)
     return (a > b) - (a < b);
 }
 
-static struct watched *watched_at(const struct replica *r, struct slice path)
+static struct watched *watched_at(const struct service *sv, struct slice path)
 {
-    return container_of_or_null(avl_find(&r->watched, &path, by_path), struct watched, by_path);
+    return container_of_or_null(avl_find(&sv->watched, &path, by_path), struct watched, by_path);
 }
 
-static struct watched *watched_of(struct replica *r, struct slice path)
+static struct watched *watched_of(struct service *sv, struct slice path)
 {
-    struct watched *w = watched_at(r, path);
+    struct watched *w = watched_at(sv, path);
 
     if (w != NULL)
         return w;
@@ -44,11 +44,11 @@ static struct watched *watched_of(struct replica *r, struct slice path)
     w->length = path.length;
     memcpy(w->path, path.data, path.length);
     list_init(&w->watches);
-    avl_insert(&r->watched, &w->by_path, &path, by_path);
+    avl_insert(&sv->watched, &w->by_path, &path, by_path);
     return w;
 }
 
-static void drop(struct replica *r, struct client_stream *s, struct watch *watch)
+static void drop(struct service *sv, struct client_stream *s, struct watch *watch)
 {
     struct watched *w = watch->watched;
 
@@ -62,7 +62,7 @@ static void drop(struct replica *r, struct client_stream *s, struct watch *watch
     list_remove(&watch->place);
     free(watch);
     if (list_empty(&w->watches)) {
-        avl_remove(&r->watched, &w->by_path);
+        avl_remove(&sv->watched, &w->by_path);
         free(w);
     }
 }
@@ -70,7 +70,7 @@ static void drop(struct replica *r, struct client_stream *s, struct watch *watch
 /* ---- asking ---- */
 
 /* The present state as a GetStat would show it, packed in *bytes. */
-static enum err present_state(struct replica *r, char *path, struct buffer *bytes)
+static enum err present_state(struct service *sv, char *path, struct buffer *bytes)
 {
     Coord__V1__Read read = COORD__V1__READ__INIT;
     Coord__V1__GetStat get = COORD__V1__GET_STAT__INIT;
@@ -78,10 +78,10 @@ static enum err present_state(struct replica *r, char *path, struct buffer *byte
     get.path = path;
     read.op_case = COORD__V1__READ__OP_STAT;
     read.stat = &get;
-    return state_read(r->state, &read, leases_left_ms, delays_left_ms, r, bytes);
+    return state_read(sv->state, &read, leases_left_ms, delays_left_ms, sv, bytes);
 }
 
-static struct watch *add(struct replica *r, struct client_stream *s, const Coord__V1__Watch *asked)
+static struct watch *add(struct service *sv, struct client_stream *s, const Coord__V1__Watch *asked)
 {
     struct watch *w = check_calloc(1, sizeof *w);
 
@@ -92,46 +92,46 @@ static struct watch *add(struct replica *r, struct client_stream *s, const Coord
     w->subtree = asked->subtree;
     w->children = asked->children;
     w->value = asked->value;
-    w->watched = watched_of(r, slice_of_string(asked->path));
+    w->watched = watched_of(sv, slice_of_string(asked->path));
     list_append(&w->watched->watches, &w->place);
     avl_insert(&s->watches, &w->by_id, &w->id, by_id);
     return w;
 }
 
-void watches_add(struct replica *r, struct client_stream *s, uint64_t seq,
+void watches_add(struct service *sv, struct client_stream *s, uint64_t seq,
                  const Coord__V1__Watch *asked)
 {
     struct buffer bytes = BUFFER_INIT;
-    enum err status = present_state(r, asked->path, &bytes);
+    enum err status = present_state(sv, asked->path, &bytes);
     struct watch *w;
 
     if (status != ERR_OK && status != ERR_NO_NODE) {
-        streams_answer(r, s, seq, true, buffer_slice(&bytes)); /* no path at all */
+        streams_answer(sv, s, seq, true, buffer_slice(&bytes)); /* no path at all */
         goto out;
     }
     if (!asked->content && !asked->lock && !asked->children) {
-        streams_answer_status(r, s, seq, true, COORD__V1__STATUS__INVALID,
+        streams_answer_status(sv, s, seq, true, COORD__V1__STATUS__INVALID,
                               "watch: at least one of content, lock and children is required");
         goto out;
     }
-    if (asked->known_revision > state_revision(r->state)) {
-        streams_answer_status(r, s, seq, true, COORD__V1__STATUS__INVALID,
+    if (asked->known_revision > state_revision(sv->state)) {
+        streams_answer_status(sv, s, seq, true, COORD__V1__STATUS__INVALID,
                               "known_revision: is above the cell's current revision");
         goto out;
     }
-    watches_remove(r, s, asked->id); /* asked again: replaces */
+    watches_remove(sv, s, asked->id); /* asked again: replaces */
     if (s->watches.count >= STREAM_WATCHES_MAX) {
         _Static_assert(STREAM_WATCHES_MAX == 4096, "named in the message");
         streams_answer_status(
-            r, s, seq, true, COORD__V1__STATUS__QUOTA,
+            sv, s, seq, true, COORD__V1__STATUS__QUOTA,
             "watch: too many on one session; the limit is 4096 watches per session");
         goto out;
     }
     if (s->watches.count == 0)
-        s->progress = state_revision(r->state);
-    w = add(r, s, asked);
+        s->progress = state_revision(sv->state);
+    w = add(sv, s, asked);
     if (asked->known_revision == 0) {
-        streams_answer(r, s, seq, true, buffer_slice(&bytes));
+        streams_answer(sv, s, seq, true, buffer_slice(&bytes));
         goto out;
     }
     /* With all others that one message asks for: the history is gone through once. */
@@ -139,25 +139,25 @@ void watches_add(struct replica *r, struct client_stream *s, uint64_t seq,
     w->seq = seq;
     w->due = true;
     s->due_count++;
-    r->looked.again = true;
+    sv->looked.again = true;
     list_remove(&s->waiting);
-    list_append(&r->waiting, &s->waiting);
+    list_append(&sv->waiting, &s->waiting);
 out:
     buffer_release(&bytes);
 }
 
-void watches_answer(struct replica *r, struct client_stream *s, struct watch *w)
+void watches_answer(struct service *sv, struct client_stream *s, struct watch *w)
 {
     struct buffer bytes = BUFFER_INIT;
 
     w->due = false;
     s->due_count--;
-    (void)present_state(r, (char *)w->watched->path, &bytes);
-    streams_answer(r, s, w->seq, true, buffer_slice(&bytes));
+    (void)present_state(sv, (char *)w->watched->path, &bytes);
+    streams_answer(sv, s, w->seq, true, buffer_slice(&bytes));
     buffer_release(&bytes);
 }
 
-void watches_remove(struct replica *r, struct client_stream *s, uint64_t id)
+void watches_remove(struct service *sv, struct client_stream *s, uint64_t id)
 {
     struct avl_node *node = avl_find(&s->watches, &id, by_id);
     struct watch *w = container_of_or_null(node, struct watch, by_id);
@@ -165,18 +165,18 @@ void watches_remove(struct replica *r, struct client_stream *s, uint64_t id)
     uint64_t seq = due ? w->seq : 0;
 
     if (w != NULL)
-        drop(r, s, w);
+        drop(sv, s, w);
     if (due)
-        streams_answer_status(r, s, seq, true, COORD__V1__STATUS__CANCELLED,
+        streams_answer_status(sv, s, seq, true, COORD__V1__STATUS__CANCELLED,
                               "watch: cancelled before it was established");
 }
 
-void watches_remove_all(struct replica *r, struct client_stream *s)
+void watches_remove_all(struct service *sv, struct client_stream *s)
 {
     struct avl_node *node;
 
     while ((node = avl_first(&s->watches)) != NULL)
-        drop(r, s, container_of(node, struct watch, by_id));
+        drop(sv, s, container_of(node, struct watch, by_id));
 }
 
 /* ---- telling ---- */
@@ -209,7 +209,7 @@ bool watches_wants_freed(const struct watch *w, enum state_event_kind kind, stru
            watches_wants(w, STATE_EVENT_LOCK_FREE, path, &unused);
 }
 
-void watches_send(struct replica *r, struct client_stream *s, const struct watch *w, uint32_t kind,
+void watches_send(struct service *sv, struct client_stream *s, const struct watch *w, uint32_t kind,
                   const struct state_event *change)
 {
     struct event_text event = {.watch = w->id,
@@ -224,66 +224,66 @@ void watches_send(struct replica *r, struct client_stream *s, const struct watch
         event.path = path;
     if (w->value &&
         (kind == COORD__V1__EVENT__KIND__CREATED || kind == COORD__V1__EVENT__KIND__CONTENT) &&
-        state_content(r->state, path, &content, &generation) && generation == change->revision &&
-        !state_history_superseded(r->state, change->revision, change->index))
+        state_content(sv->state, path, &content, &generation) && generation == change->revision &&
+        !state_history_superseded(sv->state, change->revision, change->index))
         event.value = content;
-    streams_event(r, s, &event);
+    streams_event(sv, s, &event);
 }
 
 /* A stream that was sent enough in this step lags from here on. Who was told a
  * part of this revision is told the rest, unless it is far more than that. */
-static bool has_room(const struct replica *r, struct client_stream *s, uint64_t revision)
+static bool has_room(const struct service *sv, struct client_stream *s, uint64_t revision)
 {
     size_t max = revision == s->told_revision ? STREAM_TORN_BYTES_MAX : STREAM_EVENTS_BYTES_MAX;
 
-    if (!s->lagging && streams_sent(r, s) >= max)
+    if (!s->lagging && streams_sent(sv, s) >= max)
         s->lagging = true; /* the transport says when it has drained */
     return !s->lagging;
 }
 
-static void tell(struct replica *r, struct client_stream *s, struct watch *w, uint32_t kind,
+static void tell(struct service *sv, struct client_stream *s, struct watch *w, uint32_t kind,
                  const struct state_event *event)
 {
     if (w->missed)
         return; /* the history will tell */
-    if (!has_room(r, s, event->revision)) {
+    if (!has_room(sv, s, event->revision)) {
         if (w->last == event->revision)
-            catch_up_torn(r, s, w, event->revision);
+            catch_up_torn(sv, s, w, event->revision);
         else
             catch_up_later(s, w, event->revision - 1);
         return;
     }
     s->told_revision = w->last = event->revision;
-    watches_send(r, s, w, kind, event);
+    watches_send(sv, s, w, kind, event);
 }
 
-static void tell_those_at(struct replica *r, struct slice name, const struct state_event *event)
+static void tell_those_at(struct service *sv, struct slice name, const struct state_event *event)
 {
-    struct watched *at = watched_at(r, name);
+    struct watched *at = watched_at(sv, name);
 
     if (at == NULL)
         return;
     for (struct list *i = at->watches.next; i != &at->watches; i = i->next) {
         struct watch *w = container_of(i, struct watch, place);
-        struct client_stream *s = streams_find(r, w->stream);
+        struct client_stream *s = streams_find(sv, w->stream);
         uint32_t kind;
 
         if (s != NULL && watches_wants_freed(w, event->kind, event->path, event->was_free))
-            tell(r, s, w, COORD__V1__EVENT__KIND__LOCK_FREE, event);
+            tell(sv, s, w, COORD__V1__EVENT__KIND__LOCK_FREE, event);
         if (s != NULL && watches_wants(w, event->kind, event->path, &kind))
-            tell(r, s, w, kind, event);
+            tell(sv, s, w, kind, event);
     }
 }
 
-void watches_tell(struct replica *r, const struct state_event *event)
+void watches_tell(struct service *sv, const struct state_event *event)
 {
     struct slice name = event->path;
 
-    if (r->watched.count == 0)
+    if (sv->watched.count == 0)
         return;
-    tell_those_at(r, name, event);
+    tell_those_at(sv, name, event);
     while (name.length > 1) {
         name = path_parent(name);
-        tell_those_at(r, name, event);
+        tell_those_at(sv, name, event);
     }
 }

@@ -1,10 +1,10 @@
 /* batch.c - see batch.h. */
-#include "coordd/replica/batch.h"
+#include "coordd/service/batch.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "coordd/replica/wire.h"
+#include "coordd/service/wire.h"
 #include "coordd/state/command_table.h"
 #include "libcoord/base/avl.h"
 #include "libcoord/base/check.h"

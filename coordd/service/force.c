@@ -7,23 +7,23 @@
  * from then on, for it goes on with our slots or leaves them empty. */
 #include <string.h>
 
-#include "coordd/replica/inner.h"
+#include "coordd/service/inner.h"
 #include "libcoord/base/check.h"
 
-static struct force_slot *slot_of(struct replica *r, uint64_t session)
+static struct force_slot *slot_of(struct service *sv, uint64_t session)
 {
-    return &r->forces[session % FORCE_SLOTS];
+    return &sv->forces[session % FORCE_SLOTS];
 }
 
-void force_queued(struct replica *r, const Coord__V1__Command *command, uint64_t slot)
+void force_queued(struct service *sv, const Coord__V1__Command *command, uint64_t slot)
 {
     uint64_t session = command_traits(command)->ends == ENDS_NOTHING ? 0 : command_subject(command);
 
     if (session != 0)
-        slot_of(r, session)->last = slot;
+        slot_of(sv, session)->last = slot;
 }
 
-static bool batches_may_end_grant(const struct replica *r, const struct list *batches,
+static bool batches_may_end_grant(const struct service *sv, const struct list *batches,
                                   struct slice path)
 {
     bool found = false;
@@ -34,42 +34,42 @@ static bool batches_may_end_grant(const struct replica *r, const struct list *ba
 
         CHECK(batch != NULL); /* it was packed here */
         for (size_t i = 0; i < batch->n_commands && !found; i++)
-            found = state_may_end_grant(r->state, path, batch->commands[i]);
+            found = state_may_end_grant(sv->state, path, batch->commands[i]);
         coord__v1__batch__free_unpacked(batch, NULL);
     }
     return found;
 }
 
 /* The slot of the holder's session rules out most cases without decoding a batch. */
-static bool grant_may_end(struct replica *r, struct slice path, uint64_t holder)
+static bool grant_may_end(struct service *sv, struct slice path, uint64_t holder)
 {
-    return slot_of(r, holder)->last > paxos_applied(r->paxos) &&
-           (batches_may_end_grant(r, &r->in_flight, path) ||
-            batches_may_end_grant(r, &r->queue.batches, path));
+    return slot_of(sv, holder)->last > status_applied(sv) &&
+           (batches_may_end_grant(sv, &sv->in_flight, path) ||
+            batches_may_end_grant(sv, &sv->queue.batches, path));
 }
 
 /* A deposed leader may not have seen the grant, so the refusal goes through the log like any
  * other answer to a write: as the check of a sequencer of instance 0, which no node has. */
-static bool enter_refusal(struct replica *r, struct client_stream *s, uint64_t seq,
+static bool enter_refusal(struct service *sv, struct client_stream *s, uint64_t seq,
                           const Coord__V1__Command *command, uint64_t origin)
 {
     static const char no_grant[] = ":0:x:0:/";
-    char sequencer[2 * sizeof r->config.cell + sizeof no_grant];
+    char sequencer[2 * sizeof sv->config->cell + sizeof no_grant];
     Coord__V1__Command refused = *command;
     Coord__V1__Transaction transaction = COORD__V1__TRANSACTION__INIT;
     Coord__V1__Check check = COORD__V1__CHECK__INIT, *checks[] = {&check};
 
-    hex_encode(r->config.cell, sizeof r->config.cell, sequencer);
-    memcpy(sequencer + 2 * sizeof r->config.cell, no_grant, sizeof no_grant);
+    hex_encode(sv->config->cell, sizeof sv->config->cell, sequencer);
+    memcpy(sequencer + 2 * sizeof sv->config->cell, no_grant, sizeof no_grant);
     check.sequencer = sequencer;
     transaction.checks = checks;
     transaction.n_checks = 1;
     refused.op_case = COORD__V1__COMMAND__OP_TRANSACTION;
     refused.transaction = &transaction;
-    return requests_enter(r, s, seq, &refused, origin);
+    return requests_enter(sv, s, seq, &refused, origin);
 }
 
-bool force_enter(struct replica *r, struct client_stream *s, uint64_t seq,
+bool force_enter(struct service *sv, struct client_stream *s, uint64_t seq,
                  const Coord__V1__Command *command, uint64_t origin)
 {
     Coord__V1__Command plain = *command;
@@ -77,11 +77,11 @@ bool force_enter(struct replica *r, struct client_stream *s, uint64_t seq,
     struct slice path = slice_of_string(force.path);
     uint64_t holder, generation;
 
-    if (!state_lock_holder(r->state, path, &holder, &generation) || generation != force.generation)
-        return enter_refusal(r, s, seq, command, origin);
-    if (grant_may_end(r, path, holder))
+    if (!state_lock_holder(sv->state, path, &holder, &generation) || generation != force.generation)
+        return enter_refusal(sv, s, seq, command, origin);
+    if (grant_may_end(sv, path, holder))
         return false;
     force.generation = 0; /* servers up to 0.1.0 would refuse it in the log */
     plain.force_unlock = &force;
-    return requests_enter(r, s, seq, &plain, origin);
+    return requests_enter(sv, s, seq, &plain, origin);
 }

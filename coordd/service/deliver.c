@@ -1,9 +1,9 @@
 /* deliver.c - what an applied entry had to say goes to those who wait for it. */
-#include "coordd/replica/inner.h"
+#include "coordd/service/inner.h"
 #include "libcoord/base/check.h"
 
 /* The answer to an Open that came on this stream. */
-static void opened(struct replica *r, struct client_stream *s, struct slice encoded)
+static void opened(struct service *sv, struct client_stream *s, struct slice encoded)
 {
     Coord__V1__Answer *answer = coord__v1__answer__unpack(NULL, encoded.length, encoded.data);
     struct client_stream *old;
@@ -12,51 +12,52 @@ static void opened(struct replica *r, struct client_stream *s, struct slice enco
     CHECK(answer != NULL);
     if (answer->status == COORD__V1__STATUS__OK) {
         CHECK(answer->body_case == COORD__V1__ANSWER__BODY_OPENED);
-        l = leases_find(r, answer->opened->session);
-        if (l == NULL || l->expiring || !replica_lease_valid(r)) {
-            streams_redirect(r, s); /* it comes again, with the same nonce */
+        l = leases_find(sv, answer->opened->session);
+        if (l == NULL || l->expiring || !status_lease_valid(sv)) {
+            streams_redirect(sv, s); /* it comes again, with the same nonce */
             goto out;
         }
-        old = streams_find(r, l->stream);
+        old = streams_find(sv, l->stream);
         if (old != NULL && old != s)
-            streams_end(r, old, STREAM_STATUS_OK, "another stream took the session over");
+            streams_end(sv, old, STREAM_STATUS_OK, "another stream took the session over");
         l->stream = s->id;
         s->session = l->session;
         if (!answer->opened->held)
-            leases_renew(r, l);
+            leases_renew(sv, l);
     }
-    streams_begun(r, s, encoded);
+    streams_begun(sv, s, encoded);
     if (answer->status != COORD__V1__STATUS__OK)
-        streams_end(r, s, STREAM_STATUS_OK, "");
+        streams_end(sv, s, STREAM_STATUS_OK, "");
 out:
     coord__v1__answer__free_unpacked(answer, NULL);
 }
 
-static void route(struct replica *r, const struct state_answer *answer, const struct batch *batch)
+static void route(struct service *sv, const struct state_answer *answer, const struct batch *batch)
 {
     struct client_stream *s;
     struct lease *l;
 
     if (answer->session != 0) {
-        l = leases_find(r, answer->session);
-        s = l == NULL ? NULL : streams_find(r, l->stream);
+        l = leases_find(sv, answer->session);
+        s = l == NULL ? NULL : streams_find(sv, l->stream);
         if (s != NULL)
-            deferred_answer(r, s, answer->seq, answer->encoded);
+            deferred_answer(sv, s, answer->seq, answer->encoded);
         return;
     }
-    s = batch == NULL ? NULL : streams_find(r, batch->origins[answer->index]);
+    s = batch == NULL ? NULL : streams_find(sv, batch->origins[answer->index]);
     if (s == NULL)
         return;
     if (s->kind == REPLICA_STREAM_EXECUTE)
-        streams_answer(r, s, 0, false, answer->encoded);
+        streams_answer(sv, s, 0, false, answer->encoded);
     else
-        opened(r, s, answer->encoded);
+        opened(sv, s, answer->encoded);
 }
 
-static void session_changed(struct replica *r, const struct state_session_note *note, uint64_t slot)
+static void session_changed(struct service *sv, const struct state_session_note *note,
+                            uint64_t slot)
 {
-    struct lease *l = leases_find(r, note->session);
-    struct client_stream *s = l == NULL ? NULL : streams_find(r, l->stream);
+    struct lease *l = leases_find(sv, note->session);
+    struct client_stream *s = l == NULL ? NULL : streams_find(sv, l->stream);
 
     switch (note->change) {
     case STATE_SESSION_OPENED:
@@ -66,26 +67,26 @@ static void session_changed(struct replica *r, const struct state_session_note *
     case STATE_SESSION_REVOKED:
         if (s != NULL && s->revoked_slot != slot) { /* each revoked share has a note */
             s->revoked_slot = slot;
-            streams_revoked(r, s);
-            blocked_on_revoked(r, s);
+            streams_revoked(sv, s);
+            blocked_on_revoked(sv, s);
         }
         break;
     case STATE_SESSION_EXPIRED:
     case STATE_SESSION_ENDED:
-        caches_ended(r, note->session);
-        leases_ended(r, note->session);
+        caches_ended(sv, note->session);
+        leases_ended(sv, note->session);
         break;
     }
 }
 
 /* A session that expires, or ends after it was killed, may start delays. One scan finds all. */
-static void start_delays(struct replica *r, const struct state_output *said)
+static void start_delays(struct service *sv, const struct state_output *said)
 {
     for (uint32_t i = 0; i < said->sessions_count; i++) {
         enum state_session_change change = said->sessions[i].change;
 
         if (change == STATE_SESSION_EXPIRED || change == STATE_SESSION_ENDED) {
-            delays_look(r);
+            delays_look(sv);
             return;
         }
     }
@@ -93,29 +94,29 @@ static void start_delays(struct replica *r, const struct state_output *said)
 
 /* Every event is queued before any answer of its entry: an answer never shows a
  * state whose events are still to come. */
-void deliver_entry(struct replica *r, uint64_t slot)
+void deliver_entry(struct service *sv, uint64_t slot, const struct state_output *said)
 {
-    const struct state_output *said = &r->said;
-    struct list *first = list_first(&r->in_flight);
+    struct list *first = list_first(&sv->in_flight);
     struct batch *batch = first == NULL ? NULL : container_of(first, struct batch, place);
 
     if (batch != NULL && batch->slot != slot)
         batch = NULL;
     for (uint32_t i = 0; i < said->sessions_count; i++)
         if (said->sessions[i].change == STATE_SESSION_OPENED)
-            leases_opened(r, said->sessions[i].session, said->sessions[i].ttl_ms);
+            leases_opened(sv, said->sessions[i].session, said->sessions[i].ttl_ms);
     for (uint32_t i = 0; i < said->events_count; i++)
-        watches_tell(r, &said->events[i]);
+        watches_tell(sv, &said->events[i]);
     for (uint32_t i = 0; i < said->answers_count; i++)
-        route(r, &said->answers[i], batch);
+        route(sv, &said->answers[i], batch);
     for (uint32_t i = 0; i < said->sessions_count; i++) {
         static const char *const text[] = {"opened", "ended",   "expired",
                                            "killed", "revoked", "restored"};
 
-        replica_note(r, NOTE_SESSION, said->sessions[i].session, text[said->sessions[i].change]);
-        session_changed(r, &said->sessions[i], slot);
+        effects_note(sv->out, NOTE_SESSION, said->sessions[i].session,
+                     text[said->sessions[i].change]);
+        session_changed(sv, &said->sessions[i], slot);
     }
-    start_delays(r, said);
+    start_delays(sv, said);
     if (batch != NULL) {
         list_remove(&batch->place);
         batch_free(batch);

@@ -1,10 +1,10 @@
 /* caches.c - see caches.h. */
-#include "coordd/replica/caches.h"
+#include "coordd/service/caches.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "coordd/replica/inner.h"
+#include "coordd/service/inner.h"
 #include "coordd/state/path.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
@@ -52,200 +52,201 @@ static int by_path(const void *key, const struct avl_node *node)
     return slice_compare(*(const struct slice *)key, slice_of(c->path, c->length));
 }
 
-static struct cacher *cacher_of(const struct replica *r, uint64_t session)
+static struct cacher *cacher_of(const struct service *sv, uint64_t session)
 {
-    return container_of_or_null(avl_find(&r->caches.cachers, &session, by_session), struct cacher,
+    return container_of_or_null(avl_find(&sv->caches.cachers, &session, by_session), struct cacher,
                                 by_session);
 }
 
-static struct cached *cached_at(const struct replica *r, struct slice path)
+static struct cached *cached_at(const struct service *sv, struct slice path)
 {
-    return container_of_or_null(avl_find(&r->caches.names, &path, by_path), struct cached, by_path);
+    return container_of_or_null(avl_find(&sv->caches.names, &path, by_path), struct cached,
+                                by_path);
 }
 
-static uint64_t *busy_until(const struct replica *r, struct slice path)
+static uint64_t *busy_until(const struct service *sv, struct slice path)
 {
-    return &r->caches.busy[hash_bytes(0, path) & (CACHE_BUSY - 1)];
+    return &sv->caches.busy[hash_bytes(0, path) & (CACHE_BUSY - 1)];
 }
 
 /* ---- forgetting ---- */
 
-static void forget(struct replica *r, struct copy *copy)
+static void forget(struct service *sv, struct copy *copy)
 {
     struct cached *name = copy->name;
 
     copy->cacher->copies_count--;
-    r->caches.bytes -= sizeof *copy;
+    sv->caches.bytes -= sizeof *copy;
     list_remove(&copy->of_cacher);
     list_remove(&copy->of_name);
     free(copy);
     /* The last one may be of the session that is to end. */
-    r->caches.look |= name->copies.next == name->copies.previous;
+    sv->caches.look |= name->copies.next == name->copies.previous;
     if (!list_empty(&name->copies))
         return;
-    avl_remove(&r->caches.names, &name->by_path);
-    r->caches.bytes -= sizeof *name + name->length;
+    avl_remove(&sv->caches.names, &name->by_path);
+    sv->caches.bytes -= sizeof *name + name->length;
     free(name);
 }
 
 /* Nothing that it had of anybody. */
-static void forget_all(struct replica *r, struct cacher *c)
+static void forget_all(struct service *sv, struct cacher *c)
 {
     struct list *lists[] = {&c->fresh, &c->doomed}, *at;
 
     for (int i = 0; i < 2; i++)
         while ((at = list_first(lists[i])) != NULL)
-            forget(r, container_of(at, struct copy, of_cacher));
-    r->caches.unknown_count -= c->unknown;
-    r->caches.look |= c->unknown && r->caches.unknown_count == 0;
+            forget(sv, container_of(at, struct copy, of_cacher));
+    sv->caches.unknown_count -= c->unknown;
+    sv->caches.look |= c->unknown && sv->caches.unknown_count == 0;
     c->unknown = false;
 }
 
-static void drop(struct replica *r, struct cacher *c)
+static void drop(struct service *sv, struct cacher *c)
 {
-    forget_all(r, c);
-    avl_remove(&r->caches.cachers, &c->by_session);
+    forget_all(sv, c);
+    avl_remove(&sv->caches.cachers, &c->by_session);
     list_remove(&c->in_time);
     free(c);
 }
 
-void caches_ended(struct replica *r, uint64_t session)
+void caches_ended(struct service *sv, uint64_t session)
 {
-    struct cacher *c = cacher_of(r, session);
+    struct cacher *c = cacher_of(sv, session);
 
     if (c != NULL)
-        drop(r, c);
+        drop(sv, c);
 }
 
 /* ---- time ---- */
 
-static struct cacher *first_in_time(const struct replica *r)
+static struct cacher *first_in_time(const struct service *sv)
 {
-    return container_of_or_null(list_first(&r->caches.in_time), struct cacher, in_time);
+    return container_of_or_null(list_first(&sv->caches.in_time), struct cacher, in_time);
 }
 
-void caches_tick(struct replica *r)
+void caches_tick(struct service *sv)
 {
     struct cacher *c;
 
-    while ((c = first_in_time(r)) != NULL && c->until_ns <= r->now_ns) {
-        if (!list_empty(&c->doomed) || (c->unknown && r->blocked_count > 0))
-            replica_note(r, NOTE_WARNING, c->session,
+    while ((c = first_in_time(sv)) != NULL && c->until_ns <= sv->now_ns) {
+        if (!list_empty(&c->doomed) || (c->unknown && sv->blocked_count > 0))
+            effects_note(sv->out, NOTE_WARNING, c->session,
                          "a write was delayed until the cache lease of this session expired: its "
                          "client did not acknowledge the invalidation");
-        drop(r, c);
+        drop(sv, c);
     }
 }
 
-int64_t caches_wake_at(const struct replica *r)
+int64_t caches_wake_at(const struct service *sv)
 {
-    const struct cacher *c = r->blocked_count == 0 ? NULL : first_in_time(r);
+    const struct cacher *c = sv->blocked_count == 0 ? NULL : first_in_time(sv);
 
     return c == NULL ? NEVER_NS : c->until_ns;
 }
 
-static void renew_until(struct replica *r, struct cacher *c)
+static void renew_until(struct service *sv, struct cacher *c)
 {
-    c->until_ns = r->now_ns + ms_to_ns(CACHE_LEASE_MS);
+    c->until_ns = sv->now_ns + ms_to_ns(CACHE_LEASE_MS);
     list_remove(&c->in_time);
-    list_append(&r->caches.in_time, &c->in_time);
+    list_append(&sv->caches.in_time, &c->in_time);
 }
 
 /* ---- reigns ---- */
 
 /* What is on its way already was not looked at. */
-static struct cacher *add(struct replica *r, uint64_t session)
+static struct cacher *add(struct service *sv, uint64_t session)
 {
     struct cacher *c = check_calloc(1, sizeof *c);
 
-    if (r->caches.busy == NULL)
-        r->caches.busy = check_calloc(CACHE_BUSY, sizeof *r->caches.busy);
-    if (r->caches.cachers.count == 0)
-        r->caches.closed_slot = requests_last_slot(r);
+    if (sv->caches.busy == NULL)
+        sv->caches.busy = check_calloc(CACHE_BUSY, sizeof *sv->caches.busy);
+    if (sv->caches.cachers.count == 0)
+        sv->caches.closed_slot = requests_last_slot(sv);
     c->session = session;
     list_init(&c->fresh);
     list_init(&c->doomed);
     list_init(&c->in_time);
-    avl_insert(&r->caches.cachers, &c->by_session, &c->session, by_session);
-    renew_until(r, c);
+    avl_insert(&sv->caches.cachers, &c->by_session, &c->session, by_session);
+    renew_until(sv, c);
     return c;
 }
 
-void caches_init(struct replica *r)
+void caches_init(struct service *sv)
 {
-    r->caches = (struct caches){.busy = NULL};
-    list_init(&r->caches.in_time);
+    sv->caches = (struct caches){.busy = NULL};
+    list_init(&sv->caches.in_time);
 }
 
-void caches_begin(struct replica *r)
+void caches_begin(struct service *sv)
 {
     struct state_session session = {0};
 
-    while (state_session_next(r->state, session.session, &session)) {
+    while (state_session_next(sv->state, session.session, &session)) {
         if (!session.caches)
             continue;
-        add(r, session.session)->unknown = true;
-        r->caches.unknown_count++;
+        add(sv, session.session)->unknown = true;
+        sv->caches.unknown_count++;
     }
 }
 
-void caches_end(struct replica *r)
+void caches_end(struct service *sv)
 {
     struct avl_node *node;
 
-    while ((node = avl_first(&r->caches.cachers)) != NULL)
-        drop(r, container_of(node, struct cacher, by_session));
-    free(r->caches.busy);
-    caches_init(r);
+    while ((node = avl_first(&sv->caches.cachers)) != NULL)
+        drop(sv, container_of(node, struct cacher, by_session));
+    free(sv->caches.busy);
+    caches_init(sv);
 }
 
 /* ---- what clients say ---- */
 
 /* So that the next leader knows, before anything is kept. */
-static void begin_caching(struct replica *r, struct cacher *c)
+static void begin_caching(struct service *sv, struct cacher *c)
 {
     Coord__V1__Command command = COORD__V1__COMMAND__INIT;
     Coord__V1__BeginCaching begin = COORD__V1__BEGIN_CACHING__INIT;
     uint32_t ahead;
 
-    if (c->begins || state_session_caches(r->state, c->session))
+    if (c->begins || state_session_caches(sv->state, c->session))
         return;
     begin.session = c->session;
     command.op_case = COORD__V1__COMMAND__OP_BEGIN_CACHING;
     command.begin_caching = &begin;
-    c->begins = batch_queue_add(&r->queue, &command, 0, &ahead);
+    c->begins = batch_queue_add(&sv->queue, &command, 0, &ahead);
 }
 
 /* Whoever has something to forget, or may have, gets no more time before it says that it is
  * done. And who trusts no clock grants no lease that relies on one. */
-static void renew(struct replica *r, struct client_stream *s, struct cacher *c, uint64_t stamp)
+static void renew(struct service *sv, struct client_stream *s, struct cacher *c, uint64_t stamp)
 {
-    if (!replica_lease_valid(r) || r->config.distrusts_clocks || c->unknown ||
+    if (!status_lease_valid(sv) || sv->config->distrusts_clocks || c->unknown ||
         !list_empty(&c->doomed))
         return;
-    begin_caching(r, c);
-    renew_until(r, c);
-    streams_cache_lease(r, s, stamp, CACHE_LEASE_MS);
+    begin_caching(sv, c);
+    renew_until(sv, c);
+    streams_cache_lease(sv, s, stamp, CACHE_LEASE_MS);
 }
 
-void caches_request(struct replica *r, struct client_stream *s, const Coord__V1__CacheRequest *m)
+void caches_request(struct service *sv, struct client_stream *s, const Coord__V1__CacheRequest *m)
 {
-    const struct lease *l = leases_find(r, s->session);
-    struct cacher *c = cacher_of(r, s->session);
+    const struct lease *l = leases_find(sv, s->session);
+    struct cacher *c = cacher_of(sv, s->session);
     struct list *at;
 
     if (l == NULL || l->expiring || l->stream != s->id ||
-        (c == NULL && (m->stamp == 0 || r->config.distrusts_clocks)))
+        (c == NULL && (m->stamp == 0 || sv->config->distrusts_clocks)))
         return;
     if (c == NULL)
-        c = add(r, s->session);
+        c = add(sv, s->session);
     if (m->flush)
-        forget_all(r, c);
+        forget_all(sv, c);
     while ((at = list_first(&c->doomed)) != NULL &&
            container_of(at, struct copy, of_cacher)->number <= m->invalidated)
-        forget(r, container_of(at, struct copy, of_cacher));
+        forget(sv, container_of(at, struct copy, of_cacher));
     if (m->stamp != 0)
-        renew(r, s, c, m->stamp);
+        renew(sv, s, c, m->stamp);
 }
 
 /* ---- keeping ---- */
@@ -261,12 +262,12 @@ static bool may_be_sequential(struct slice path)
     return digits >= CACHE_SUFFIX_DIGITS;
 }
 
-static bool is_at_rest(const struct replica *r, struct slice path)
+static bool is_at_rest(const struct service *sv, struct slice path)
 {
-    uint64_t applied = paxos_applied(r->paxos);
+    uint64_t applied = status_applied(sv);
 
-    return r->blocked_count == 0 && applied >= r->caches.closed_slot &&
-           applied >= *busy_until(r, path);
+    return sv->blocked_count == 0 && applied >= sv->caches.closed_slot &&
+           applied >= *busy_until(sv, path);
 }
 
 static bool has_copy(const struct cached *name, const struct cacher *c)
@@ -277,9 +278,9 @@ static bool has_copy(const struct cached *name, const struct cacher *c)
     return false;
 }
 
-static struct cached *cached_of(struct replica *r, struct slice path)
+static struct cached *cached_of(struct service *sv, struct slice path)
 {
-    struct cached *name = cached_at(r, path);
+    struct cached *name = cached_at(sv, path);
 
     if (name != NULL)
         return name;
@@ -287,56 +288,56 @@ static struct cached *cached_of(struct replica *r, struct slice path)
     name->length = path.length;
     memcpy(name->path, path.data, path.length);
     list_init(&name->copies);
-    avl_insert(&r->caches.names, &name->by_path, &path, by_path);
-    r->caches.bytes += sizeof *name + path.length;
+    avl_insert(&sv->caches.names, &name->by_path, &path, by_path);
+    sv->caches.bytes += sizeof *name + path.length;
     return name;
 }
 
-bool caches_keep(struct replica *r, struct client_stream *s, struct slice path, bool exists)
+bool caches_keep(struct service *sv, struct client_stream *s, struct slice path, bool exists)
 {
-    struct cacher *c = cacher_of(r, s->session);
+    struct cacher *c = cacher_of(sv, s->session);
     struct cached *name;
     struct copy *copy;
 
-    if (c == NULL || c->unknown || r->config.distrusts_clocks || !replica_lease_valid(r) ||
-        r->handing_over || !state_session_caches(r->state, s->session) || !is_at_rest(r, path) ||
+    if (c == NULL || c->unknown || sv->config->distrusts_clocks || !status_lease_valid(sv) ||
+        sv->handing_over || !state_session_caches(sv->state, s->session) || !is_at_rest(sv, path) ||
         (!exists && may_be_sequential(path)))
         return false;
-    name = cached_at(r, path);
+    name = cached_at(sv, path);
     if (name != NULL && (name->doomed || has_copy(name, c)))
         return !name->doomed;
-    if (c->copies_count >= CACHE_COPIES_MAX || r->caches.bytes >= CACHE_BYTES_MAX)
+    if (c->copies_count >= CACHE_COPIES_MAX || sv->caches.bytes >= CACHE_BYTES_MAX)
         return false;
-    name = cached_of(r, path);
+    name = cached_of(sv, path);
     copy = check_calloc(1, sizeof *copy);
     copy->cacher = c;
     copy->name = name;
     list_append(&c->fresh, &copy->of_cacher);
     list_append(&name->copies, &copy->of_name);
     c->copies_count++;
-    r->caches.bytes += sizeof *copy;
+    sv->caches.bytes += sizeof *copy;
     return true;
 }
 
 /* ---- changes ---- */
 
 struct letting {
-    struct replica *r;
+    struct service *sv;
     uint64_t own; /* the session that the command ends, which uses nothing then */
     bool changes, clear;
 };
 
-static void doom(struct replica *r, struct copy *copy)
+static void doom(struct service *sv, struct copy *copy)
 {
     struct cacher *c = copy->cacher;
-    struct lease *l = leases_find(r, c->session);
-    struct client_stream *s = l == NULL ? NULL : streams_find(r, l->stream);
+    struct lease *l = leases_find(sv, c->session);
+    struct client_stream *s = l == NULL ? NULL : streams_find(sv, l->stream);
 
-    copy->number = ++r->caches.last_number;
+    copy->number = ++sv->caches.last_number;
     list_remove(&copy->of_cacher);
     list_append(&c->doomed, &copy->of_cacher);
     if (s != NULL)
-        streams_invalidate(r, s, copy->number, slice_of(copy->name->path, copy->name->length));
+        streams_invalidate(sv, s, copy->number, slice_of(copy->name->path, copy->name->length));
 }
 
 static bool others_keep(const struct cached *name, uint64_t own)
@@ -350,14 +351,14 @@ static bool others_keep(const struct cached *name, uint64_t own)
 static void let(void *context, struct slice path, bool now)
 {
     struct letting *l = context;
-    struct cached *name = now ? cached_at(l->r, path) : NULL;
+    struct cached *name = now ? cached_at(l->sv, path) : NULL;
 
     l->changes |= now;
     if (name == NULL || !others_keep(name, l->own))
         return;
     l->clear = false;
     for (struct list *at = name->copies.next; at != &name->copies && !name->doomed; at = at->next)
-        doom(l->r, container_of(at, struct copy, of_name));
+        doom(l->sv, container_of(at, struct copy, of_name));
     name->doomed = true;
 }
 
@@ -366,17 +367,17 @@ static uint64_t ended_by(const Coord__V1__Command *command)
     return command_traits(command)->ends >= ENDS_SESSION ? command_subject(command) : 0;
 }
 
-bool caches_let(struct replica *r, const Coord__V1__Command *command)
+bool caches_let(struct service *sv, const Coord__V1__Command *command)
 {
-    if (r->caches.cachers.count == 0)
+    if (sv->caches.cachers.count == 0)
         return true;
-    struct letting l = {r, ended_by(command), false, true};
-    (void)state_write_set(r->state, command, let, &l);
-    return l.clear && !(l.changes && r->caches.unknown_count > 0);
+    struct letting l = {sv, ended_by(command), false, true};
+    (void)state_write_set(sv->state, command, let, &l);
+    return l.clear && !(l.changes && sv->caches.unknown_count > 0);
 }
 
 struct marking {
-    struct replica *r;
+    struct service *sv;
     uint64_t slot;
 };
 
@@ -385,13 +386,13 @@ static void mark(void *context, struct slice path, bool now)
     const struct marking *m = context;
 
     (void)now;
-    *busy_until(m->r, path) = m->slot;
+    *busy_until(m->sv, path) = m->slot;
 }
 
-void caches_queued(struct replica *r, const Coord__V1__Command *command, uint64_t slot)
+void caches_queued(struct service *sv, const Coord__V1__Command *command, uint64_t slot)
 {
-    struct marking m = {r, slot};
+    struct marking m = {sv, slot};
 
-    if (r->caches.cachers.count > 0 && !state_write_set(r->state, command, mark, &m))
-        r->caches.closed_slot = slot;
+    if (sv->caches.cachers.count > 0 && !state_write_set(sv->state, command, mark, &m))
+        sv->caches.closed_slot = slot;
 }

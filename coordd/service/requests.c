@@ -2,7 +2,7 @@
  *
  * A read is served when everything that its stream wrote before it is applied
  * and the lease is valid; until then it is deferred (deferred.c). */
-#include "coordd/replica/inner.h"
+#include "coordd/service/inner.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -13,23 +13,23 @@ enum { WHY_BYTES_MAX = 200, MIB_BYTES = 1024 * 1024 };
 
 /* ---- writes ---- */
 
-uint64_t requests_last_slot(const struct replica *r)
+uint64_t requests_last_slot(const struct service *sv)
 {
-    return paxos_next_slot(r->paxos) - 1 + r->queue.count;
+    return status_next_slot(sv) - 1 + sv->queue.count;
 }
 
 /* The state machine must not judge this: members with different memory would get different
  * states. What is under way comes on top of it, some batches at most. */
-static bool is_state_full(struct replica *r, char *why, size_t why_bytes)
+static bool is_state_full(struct service *sv, char *why, size_t why_bytes)
 {
-    uint64_t most = paxos_state_bytes_max(r->paxos);
-    bool full = most != 0 && state_bytes(r->state) >= most;
+    uint64_t most = status_state_bytes_max(sv);
+    bool full = most != 0 && state_bytes(sv->state) >= most;
 
-    if (full && !r->state_full)
-        replica_note(r, NOTE_WARNING, most / MIB_BYTES,
+    if (full && !sv->state_full)
+        effects_note(sv->out, NOTE_WARNING, most / MIB_BYTES,
                      "the state has reached the smallest state_mib of the members: creating, "
                      "writing and locking are refused until nodes are deleted");
-    r->state_full = full;
+    sv->state_full = full;
     if (full)
         (void)snprintf(why, why_bytes,
                        "the state has reached the limit of %" PRIu64
@@ -41,48 +41,47 @@ static bool is_state_full(struct replica *r, char *why, size_t why_bytes)
 
 /* Refused for want of space, with `why`. Not while it may be on its way already: what the
  * session sent through another stream is in the log, or will be. */
-static bool lacks_space(struct replica *r, const struct client_stream *s,
+static bool lacks_space(struct service *sv, const struct client_stream *s,
                         const Coord__V1__Command *command, char *why, size_t why_bytes)
 {
-    if (command_allowed_when_full(command) || paxos_applied(r->paxos) < s->settled_slot)
+    if (command_allowed_when_full(command) || status_applied(sv) < s->settled_slot)
         return false;
-    if (paxos_short_of_space(r->paxos)) {
+    if (status_short_of_space(sv)) {
         (void)snprintf(
             why, why_bytes,
             "the disks of the cell are full, or members without a state are at their unapplied-log "
             "limit; deletes, unlocks and session requests are still accepted");
         return true;
     }
-    return is_state_full(r, why, why_bytes);
+    return is_state_full(sv, why, why_bytes);
 }
 
 /* Who goes in line is answered with the grant, which needs a Release that is still to
  * come: if both are in one entry, each hand-over costs the cell one instead of two. Each
  * slot under way may pass the lock on. */
-static bool can_wait(const struct replica *r, const Coord__V1__Command *command)
+static bool can_wait(const struct service *sv, const Coord__V1__Command *command)
 {
     const Coord__V1__Acquire *a = command->acquire;
 
     return command->op_case == COORD__V1__COMMAND__OP_ACQUIRE && a->wait &&
-           state_lock_line(r->state, slice_of_string(a->path), a->mode) >
-               paxos_outstanding(r->paxos);
+           state_lock_line(sv->state, slice_of_string(a->path), a->mode) > status_outstanding(sv);
 }
 
 /* Nothing but batches is proposed while we serve, so their slots are known. */
-uint64_t requests_queue(struct replica *r, const Coord__V1__Command *command, uint64_t origin)
+uint64_t requests_queue(struct service *sv, const Coord__V1__Command *command, uint64_t origin)
 {
     uint32_t ahead;
     uint64_t slot;
 
-    if (!batch_queue_add(&r->queue, command, origin, &ahead))
+    if (!batch_queue_add(&sv->queue, command, origin, &ahead))
         return 0;
-    slot = paxos_next_slot(r->paxos) + ahead;
-    force_queued(r, command, slot);
-    caches_queued(r, command, slot);
+    slot = status_next_slot(sv) + ahead;
+    force_queued(sv, command, slot);
+    caches_queued(sv, command, slot);
     return slot;
 }
 
-bool requests_enter(struct replica *r, struct client_stream *s, uint64_t seq,
+bool requests_enter(struct service *sv, struct client_stream *s, uint64_t seq,
                     const Coord__V1__Command *command, uint64_t origin)
 {
     char why[WHY_BYTES_MAX];
@@ -90,55 +89,55 @@ bool requests_enter(struct replica *r, struct client_stream *s, uint64_t seq,
 
     if (command->op_case == COORD__V1__COMMAND__OP_FORCE_UNLOCK &&
         command->force_unlock->generation != 0)
-        return force_enter(r, s, seq, command, origin);
+        return force_enter(sv, s, seq, command, origin);
 
-    if (lacks_space(r, s, command, why, sizeof why)) {
-        streams_answer_status(r, s, seq, false, COORD__V1__STATUS__NO_SPACE, why);
+    if (lacks_space(sv, s, command, why, sizeof why)) {
+        streams_answer_status(sv, s, seq, false, COORD__V1__STATUS__NO_SPACE, why);
         return true;
     }
-    slot = requests_queue(r, command, origin);
+    slot = requests_queue(sv, command, origin);
     if (slot == 0)
         return false;
-    if (can_wait(r, command))
-        batch_queue_last_can_wait(&r->queue);
+    if (can_wait(sv, command))
+        batch_queue_last_can_wait(&sv->queue);
     s->last_slot = slot;
-    leases_ordered(r, s->session, seq, slot);
+    leases_ordered(sv, s->session, seq, slot);
     return true;
 }
 
-static void gather(struct replica *r, struct client_stream *s, uint64_t seq,
+static void gather(struct service *sv, struct client_stream *s, uint64_t seq,
                    const Coord__V1__Command *command, uint64_t origin)
 {
     char why[WHY_BYTES_MAX] = "";
     enum err e = state_check_command(command, why, sizeof why);
 
     if (e == ERR_OK && command->op_case == COORD__V1__COMMAND__OP_RELEASE)
-        leases_on_release(r, s->session, command->release->handle);
+        leases_on_release(sv, s->session, command->release->handle);
     if (e != ERR_OK)
-        streams_answer_status(r, s, seq, false, (Coord__V1__Status)e, why);
-    else if (!blocked_take(r, s, seq, command, origin) &&
-             !requests_enter(r, s, seq, command, origin))
-        streams_answer_status(r, s, seq, false, COORD__V1__STATUS__THROTTLED,
+        streams_answer_status(sv, s, seq, false, (Coord__V1__Status)e, why);
+    else if (!blocked_take(sv, s, seq, command, origin) &&
+             !requests_enter(sv, s, seq, command, origin))
+        streams_answer_status(sv, s, seq, false, COORD__V1__STATUS__THROTTLED,
                               "too many writes are waiting in the leader's queue");
 }
 
-void requests_write(struct replica *r, struct client_stream *s, uint64_t seq, uint64_t lowest,
+void requests_write(struct service *sv, struct client_stream *s, uint64_t seq, uint64_t lowest,
                     const Coord__V1__Write *write)
 {
     Coord__V1__Command command = COORD__V1__COMMAND__INIT;
     struct slice kept;
 
     if (seq == 0 || !command_of_write(&command, write)) {
-        streams_answer_status(r, s, seq, false, COORD__V1__STATUS__INVALID,
+        streams_answer_status(sv, s, seq, false, COORD__V1__STATUS__INVALID,
                               seq == 0 ? "seq: must be at least 1 in a write"
                                        : "write: has no kind");
         return;
     }
-    if (state_session_exists(r->state, s->session)) {
-        enum state_seq known = state_session_seq(r->state, s->session, seq, &kept);
+    if (state_session_exists(sv->state, s->session)) {
+        enum state_seq known = state_session_seq(sv->state, s->session, seq, &kept);
 
         if (known == STATE_SEQ_ANSWERED) {
-            deferred_answer(r, s, seq, kept);
+            deferred_answer(sv, s, seq, kept);
             return;
         }
         if (known == STATE_SEQ_WAITING)
@@ -148,10 +147,10 @@ void requests_write(struct replica *r, struct client_stream *s, uint64_t seq, ui
     command.seq = seq;
     command.lowest = lowest;
     command.principal = s->principal;
-    gather(r, s, seq, &command, 0);
+    gather(sv, s, seq, &command, 0);
 }
 
-void requests_open(struct replica *r, struct client_stream *s, const Coord__V1__Open *open)
+void requests_open(struct service *sv, struct client_stream *s, const Coord__V1__Open *open)
 {
     Coord__V1__Command command = COORD__V1__COMMAND__INIT;
     Coord__V1__OpenSession asked = COORD__V1__OPEN_SESSION__INIT;
@@ -171,54 +170,54 @@ void requests_open(struct replica *r, struct client_stream *s, const Coord__V1__
     command.open_session = &asked;
     command.principal = s->principal;
     e = state_check_command(&command, why, sizeof why);
-    if (e == ERR_OK && batch_queue_add(&r->queue, &command, s->id, &ahead))
+    if (e == ERR_OK && batch_queue_add(&sv->queue, &command, s->id, &ahead))
         return;
     answer.status = e == ERR_OK ? COORD__V1__STATUS__THROTTLED : (Coord__V1__Status)e;
     answer.message =
         e == ERR_OK ? (char *)(uintptr_t) "too many writes are waiting in the leader's queue" : why;
     coord__v1__answer__pack(&answer,
                             buffer_extend(&packed, coord__v1__answer__get_packed_size(&answer)));
-    streams_begun(r, s, buffer_slice(&packed));
+    streams_begun(sv, s, buffer_slice(&packed));
     buffer_release(&packed);
-    streams_end(r, s, STREAM_STATUS_OK, "");
+    streams_end(sv, s, STREAM_STATUS_OK, "");
 }
 
-void requests_expire(struct replica *r, uint64_t session)
+void requests_expire(struct service *sv, uint64_t session)
 {
     Coord__V1__Command command = COORD__V1__COMMAND__INIT;
     Coord__V1__ExpireSession expire = COORD__V1__EXPIRE_SESSION__INIT;
 
     expire.session = session;
-    expire.ballot = r->leading_ballot;
+    expire.ballot = sv->leading_ballot;
     command.op_case = COORD__V1__COMMAND__OP_EXPIRE_SESSION;
     command.expire_session = &expire;
     /* A full queue costs nothing but time: it is tried again a little later. */
-    if (!blocked_own(r, &command))
-        leases_expire_later(r, session);
+    if (!blocked_own(sv, &command))
+        leases_expire_later(sv, session);
 }
 
 /* ---- reads ---- */
 
-static bool may_be_kept(struct replica *r, struct client_stream *s, const Coord__V1__Read *read,
+static bool may_be_kept(struct service *sv, struct client_stream *s, const Coord__V1__Read *read,
                         enum err outcome)
 {
     return read->cache && read->op_case == COORD__V1__READ__OP_GET && read->get->instance == 0 &&
            s->kind == REPLICA_STREAM_SESSION && (outcome == ERR_OK || outcome == ERR_NO_NODE) &&
-           caches_keep(r, s, slice_of_string(read->get->path), outcome == ERR_OK);
+           caches_keep(sv, s, slice_of_string(read->get->path), outcome == ERR_OK);
 }
 
-static void serve(struct replica *r, struct client_stream *s, uint64_t seq,
+static void serve(struct service *sv, struct client_stream *s, uint64_t seq,
                   const Coord__V1__Read *read)
 {
     enum err outcome;
 
-    buffer_clear(&r->scratch);
-    outcome = state_read(r->state, read, leases_left_ms, delays_left_ms, r, &r->scratch);
-    streams_answer_read(r, s, seq, may_be_kept(r, s, read, outcome), buffer_slice(&r->scratch));
+    buffer_clear(&sv->scratch);
+    outcome = state_read(sv->state, read, leases_left_ms, delays_left_ms, sv, &sv->scratch);
+    streams_answer_read(sv, s, seq, may_be_kept(sv, s, read, outcome), buffer_slice(&sv->scratch));
 }
 
 /* What this replica says of itself; no agreement is behind it. */
-static void serve_status(struct replica *r, struct client_stream *s, uint64_t seq)
+static void serve_status(struct service *sv, struct client_stream *s, uint64_t seq)
 {
     Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
     Coord__V1__MemberStatus member = COORD__V1__MEMBER_STATUS__INIT;
@@ -227,38 +226,38 @@ static void serve_status(struct replica *r, struct client_stream *s, uint64_t se
     struct replica_view view;
     uint8_t hash[STATE_HASH_BYTES];
 
-    replica_view(r, r->now_ns, &view);
+    service_view(sv, sv->health, sv->now_ns, &view);
     state_hash_put(view.state_hash, hash);
-    member.id = r->config.self;
-    member.address = (char *)(uintptr_t)replica_address_of(r, r->config.self);
+    member.id = status_self(sv);
+    member.address = (char *)(uintptr_t)status_address_of(sv, status_self(sv));
     member.role = (char *)(uintptr_t)view.role;
-    member.pid = r->config.pid;
+    member.pid = sv->config->pid;
     member.ballot = view.ballot;
     member.applied = view.applied;
     member.chosen = view.chosen;
     member.revision = view.revision;
     member.state_hash.data = hash;
     member.state_hash.len = sizeof hash;
-    if (view.leader == r->config.self || paxos_follows(r->paxos, r->now_ns))
+    if (view.leader == status_self(sv) || status_follows(sv))
         member.leader = view.leader;
     member.compared = view.compared;
     member.crowded = view.crowded;
     member.state_bytes = view.state_bytes;
     member.state_bytes_max = view.state_bytes_max;
-    member.version = (char *)(uintptr_t)r->config.version;
-    member.sessions_count = state_sessions_count(r->state);
-    member.nodes_count = state_nodes_count(r->state);
-    member.cell.data = r->config.cell;
-    member.cell.len = sizeof r->config.cell;
-    member.cell_name = r->config.cell_name;
-    for (uint32_t i = 0; i < r->config.members_count; i++) {
+    member.version = (char *)(uintptr_t)sv->config->version;
+    member.sessions_count = state_sessions_count(sv->state);
+    member.nodes_count = state_nodes_count(sv->state);
+    member.cell.data = (uint8_t *)(uintptr_t)sv->config->cell;
+    member.cell.len = sizeof sv->config->cell;
+    member.cell_name = (char *)(uintptr_t)sv->config->cell_name;
+    for (uint32_t i = 0; i < status_members_count(sv); i++) {
         coord__v1__member_address__init(&addresses[i]);
-        addresses[i].id = r->config.members[i].id;
-        addresses[i].address = r->config.members[i].address;
+        addresses[i].id = status_member_id(sv, i);
+        addresses[i].address = (char *)(uintptr_t)status_member_address(sv, i);
         pointers[i] = &addresses[i];
     }
     member.members = pointers;
-    member.n_members = r->config.members_count;
+    member.n_members = status_members_count(sv);
     member.awaited = view.awaited;
     member.n_awaited = view.awaited_count;
     answer.revision = view.revision;
@@ -266,30 +265,30 @@ static void serve_status(struct replica *r, struct client_stream *s, uint64_t se
     answer.member = &member;
     coord__v1__answer__pack(&answer,
                             buffer_extend(&packed, coord__v1__answer__get_packed_size(&answer)));
-    streams_answer(r, s, seq, true, buffer_slice(&packed));
+    streams_answer(sv, s, seq, true, buffer_slice(&packed));
     buffer_release(&packed);
 }
 
-void requests_look_now(struct replica *r, struct client_stream *s, const Coord__V1__Request *q)
+void requests_look_now(struct service *sv, struct client_stream *s, const Coord__V1__Request *q)
 {
     if (q->kind_case == COORD__V1__REQUEST__KIND_READ)
-        serve(r, s, q->seq, q->read);
+        serve(sv, s, q->seq, q->read);
     else if (q->kind_case == COORD__V1__REQUEST__KIND_WATCH)
-        watches_add(r, s, q->seq, q->watch);
+        watches_add(sv, s, q->seq, q->watch);
     else
-        watches_remove(r, s, q->unwatch->id);
+        watches_remove(sv, s, q->unwatch->id);
 }
 
 /* A read behind a write that is not even proposed waits as long as that: overload sheds
  * such reads before any write. */
-static bool is_shed(const struct replica *r, const struct client_stream *s,
+static bool is_shed(const struct service *sv, const struct client_stream *s,
                     const Coord__V1__Request *q)
 {
-    return q->kind_case == COORD__V1__REQUEST__KIND_READ && batch_queue_is_long(&r->queue) &&
-           s->last_slot >= paxos_next_slot(r->paxos);
+    return q->kind_case == COORD__V1__REQUEST__KIND_READ && batch_queue_is_long(&sv->queue) &&
+           s->last_slot >= status_next_slot(sv);
 }
 
-void requests_look(struct replica *r, struct client_stream *s, const Coord__V1__Request *q,
+void requests_look(struct service *sv, struct client_stream *s, const Coord__V1__Request *q,
                    uint64_t round)
 {
     struct buffer packed = BUFFER_INIT;
@@ -301,36 +300,36 @@ void requests_look(struct replica *r, struct client_stream *s, const Coord__V1__
 
     if (q->kind_case == COORD__V1__REQUEST__KIND_READ &&
         q->read->op_case == COORD__V1__READ__OP_STATUS) {
-        serve_status(r, s, q->seq);
+        serve_status(sv, s, q->seq);
         return;
     }
     if (q->kind_case == COORD__V1__REQUEST__KIND_READ &&
         q->read->op_case == COORD__V1__READ__OP__NOT_SET) {
-        streams_answer_status(r, s, q->seq, true, COORD__V1__STATUS__INVALID, "read: has no kind");
+        streams_answer_status(sv, s, q->seq, true, COORD__V1__STATUS__INVALID, "read: has no kind");
         return;
     }
-    if (freshness == COORD__V1__FRESHNESS__STALE && deferred_reader_has_room(r, s) &&
-        !paxos_lost(r->paxos)) {
-        serve(r, s, q->seq, q->read);
+    if (freshness == COORD__V1__FRESHNESS__STALE && deferred_reader_has_room(sv, s) &&
+        !status_lost(sv)) {
+        serve(sv, s, q->seq, q->read);
         return;
     }
-    if (freshness == COORD__V1__FRESHNESS__LEASE && r->config.distrusts_clocks)
+    if (freshness == COORD__V1__FRESHNESS__LEASE && sv->config->distrusts_clocks)
         freshness = COORD__V1__FRESHNESS__QUORUM;
     if (freshness == COORD__V1__FRESHNESS__QUORUM)
-        wait_round = round != 0 ? round : deferred_want_round(r);
+        wait_round = round != 0 ? round : deferred_want_round(sv);
     if (wait_round == round && s->deferred_count == s->messages_deferred && s->blocked_count == 0 &&
-        deferred_ready(r, s, s->last_slot, wait_round)) {
-        requests_look_now(r, s, q);
+        deferred_ready(sv, s, s->last_slot, wait_round)) {
+        requests_look_now(sv, s, q);
         return;
     }
     length = coord__v1__request__get_packed_size(q);
-    if (is_shed(r, s, q) || !deferred_may_request(r, s, length)) {
-        streams_answer_status(r, s, q->seq, true, COORD__V1__STATUS__THROTTLED,
+    if (is_shed(sv, s, q) || !deferred_may_request(sv, s, length)) {
+        streams_answer_status(sv, s, q->seq, true, COORD__V1__STATUS__THROTTLED,
                               "too many requests are waiting");
         return;
     }
     coord__v1__request__pack(q, buffer_extend(&packed, length));
-    deferred_add(r, s,
+    deferred_add(sv, s,
                  q->kind_case == COORD__V1__REQUEST__KIND_WATCH ? DEFERRED_WATCH : DEFERRED_REQUEST,
                  s->last_slot, wait_round, buffer_slice(&packed));
     buffer_release(&packed);
@@ -338,29 +337,29 @@ void requests_look(struct replica *r, struct client_stream *s, const Coord__V1__
 
 /* ---- without a session ---- */
 
-void requests_execute(struct replica *r, struct client_stream *s,
+void requests_execute(struct service *sv, struct client_stream *s,
                       const Coord__V1__ExecuteRequest *m)
 {
     Coord__V1__Command command = COORD__V1__COMMAND__INIT;
 
     if (m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_READ &&
-        ((r->leading && !r->handing_over) || m->read->op_case == COORD__V1__READ__OP_STATUS ||
-         (m->read->freshness == COORD__V1__FRESHNESS__STALE && !paxos_lost(r->paxos)))) {
+        ((sv->leading && !sv->handing_over) || m->read->op_case == COORD__V1__READ__OP_STATUS ||
+         (m->read->freshness == COORD__V1__FRESHNESS__STALE && !status_lost(sv)))) {
         Coord__V1__Request q = COORD__V1__REQUEST__INIT;
 
         q.kind_case = COORD__V1__REQUEST__KIND_READ;
         q.read = m->read;
-        requests_look(r, s, &q, 0);
+        requests_look(sv, s, &q, 0);
     } else if (m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST__NOT_SET) {
-        streams_answer_status(r, s, 0, true, COORD__V1__STATUS__INVALID, "request: has no kind");
-    } else if (!r->leading || r->handing_over) {
-        streams_redirect(r, s);
+        streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__INVALID, "request: has no kind");
+    } else if (!sv->leading || sv->handing_over) {
+        streams_redirect(sv, s);
     } else if (m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN) {
-        hand_over_asked(r, s, m->step_down);
+        step_down_asked(sv, s, m->step_down);
     } else if (!command_of_write(&command, m->write)) {
-        streams_answer_status(r, s, 0, true, COORD__V1__STATUS__INVALID, "write: has no kind");
+        streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__INVALID, "write: has no kind");
     } else {
         command.principal = s->principal;
-        gather(r, s, 0, &command, s->id);
+        gather(sv, s, 0, &command, s->id);
     }
 }

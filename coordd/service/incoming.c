@@ -1,81 +1,81 @@
 /* incoming.c - what comes in on clients' streams. */
 #include <stdio.h>
 
-#include "coordd/replica/inner.h"
+#include "coordd/service/inner.h"
 #include "coordd/state/scan.h"
 
 _Static_assert(KEEPALIVE_BEATS_MAX == 8192, "named in the message");
 static const char too_many_beats[] = "beats: too many in one message; the limit is 8192";
 
-static void attach(struct replica *r, struct client_stream *s, const Coord__V1__Attach *asked,
+static void attach(struct service *sv, struct client_stream *s, const Coord__V1__Attach *asked,
                    bool confirmed)
 {
     struct slice secret = slice_of(asked->secret.data, asked->secret.len);
-    struct lease *l = leases_find(r, asked->session);
+    struct lease *l = leases_find(sv, asked->session);
     Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
     Coord__V1__SessionOpened opened = COORD__V1__SESSION_OPENED__INIT;
     struct buffer packed = BUFFER_INIT;
     struct client_stream *old;
 
-    if ((!confirmed && !replica_lease_valid(r)) || (l != NULL && l->expiring)) {
-        streams_redirect(r, s); /* not to be judged now: it comes again */
+    if ((!confirmed && !status_lease_valid(sv)) || (l != NULL && l->expiring)) {
+        streams_redirect(sv, s); /* not to be judged now: it comes again */
         return;
     }
-    answer.revision = state_revision(r->state);
-    if (l == NULL || !state_session_authentic(r->state, asked->session, secret)) {
+    answer.revision = state_revision(sv->state);
+    if (l == NULL || !state_session_authentic(sv->state, asked->session, secret)) {
         answer.status = COORD__V1__STATUS__EXPIRED;
         answer.message = (char *)(uintptr_t) "attach: no such session, or wrong secret";
     } else {
-        old = streams_find(r, l->stream);
+        old = streams_find(sv, l->stream);
         l->stream = s->id;
         s->session = asked->session;
-        s->settled_slot = requests_last_slot(r);
+        s->settled_slot = requests_last_slot(sv);
         s->last_slot = l->last_slot; /* it may have let go of what would still look held */
         if (old != NULL)
-            streams_end(r, old, STREAM_STATUS_OK, "another stream took the session over");
-        opened.held = state_session_hold(r->state, asked->session) != STATE_HOLD_NONE;
+            streams_end(sv, old, STREAM_STATUS_OK, "another stream took the session over");
+        opened.held = state_session_hold(sv->state, asked->session) != STATE_HOLD_NONE;
         if (!opened.held)
-            leases_renew(r, l);
+            leases_renew(sv, l);
         opened.session = asked->session;
         opened.secret = asked->secret;
         opened.ttl_ms = l->ttl_ms;
-        opened.last_seq = leases_last_seq(r, l);
+        opened.last_seq = leases_last_seq(sv, l);
         answer.body_case = COORD__V1__ANSWER__BODY_OPENED;
         answer.opened = &opened;
     }
     coord__v1__answer__pack(&answer,
                             buffer_extend(&packed, coord__v1__answer__get_packed_size(&answer)));
-    streams_begun(r, s, buffer_slice(&packed));
+    streams_begun(sv, s, buffer_slice(&packed));
     buffer_release(&packed);
     if (answer.status != COORD__V1__STATUS__OK)
-        streams_end(r, s, STREAM_STATUS_OK, "");
+        streams_end(sv, s, STREAM_STATUS_OK, "");
     else
-        streams_revoked(r, s);
+        streams_revoked(sv, s);
 }
 
-static void request(struct replica *r, struct client_stream *s, const Coord__V1__Request *q,
+static void request(struct service *sv, struct client_stream *s, const Coord__V1__Request *q,
                     uint64_t lowest, uint64_t round)
 {
     switch (q->kind_case) {
     case COORD__V1__REQUEST__KIND_WRITE:
-        requests_write(r, s, q->seq, lowest, q->write);
+        requests_write(sv, s, q->seq, lowest, q->write);
         break;
     case COORD__V1__REQUEST__KIND_READ:
     case COORD__V1__REQUEST__KIND_WATCH:
     case COORD__V1__REQUEST__KIND_UNWATCH:
-        requests_look(r, s, q, round);
+        requests_look(sv, s, q, round);
         break;
     default:
-        streams_end(r, s, STREAM_STATUS_INVALID_ARGUMENT, "request: has no kind");
+        streams_end(sv, s, STREAM_STATUS_INVALID_ARGUMENT, "request: has no kind");
     }
 }
 
 /* NULL, and the stream is ended, if the bytes are no message of this type or
  * have a string that a decoder would misread. In the arena, until it is reset. */
-static void *unpack(struct replica *r, struct client_stream *s,
+static void *unpack(struct service *sv, struct client_stream *s,
                     const ProtobufCMessageDescriptor *type, struct slice bytes)
 {
-    ProtobufCAllocator allocator = arena_allocator(&r->arena);
+    ProtobufCAllocator allocator = arena_allocator(&sv->arena);
     const char *field = "";
     void *m = NULL;
     char why[80];
@@ -85,46 +85,47 @@ static void *unpack(struct replica *r, struct client_stream *s,
     if (m == NULL) {
         snprintf(why, sizeof why, "malformed %s%s%s", type->short_name,
                  field[0] == '\0' ? "" : ": ", field);
-        streams_end(r, s, STREAM_STATUS_INVALID_ARGUMENT, why);
+        streams_end(sv, s, STREAM_STATUS_INVALID_ARGUMENT, why);
     }
     return m;
 }
 
 /* The session is attached, and what came right behind that still waits for its round. */
-static void throttle(struct replica *r, struct client_stream *s, const Coord__V1__SessionRequest *m)
+static void throttle(struct service *sv, struct client_stream *s,
+                     const Coord__V1__SessionRequest *m)
 {
     for (size_t i = 0; i < m->n_requests && !s->closing; i++)
-        streams_answer_status(r, s, m->requests[i]->seq,
+        streams_answer_status(sv, s, m->requests[i]->seq,
                               m->requests[i]->kind_case != COORD__V1__REQUEST__KIND_WRITE,
                               COORD__V1__STATUS__THROTTLED, "too many requests are waiting");
 }
 
 /* Who is not to trust its clock may not say of a session that it lives, or does not,
  * before a round has come back; what follows on the stream waits behind that. */
-static bool attach_waits(struct replica *r, struct client_stream *s,
+static bool attach_waits(struct service *sv, struct client_stream *s,
                          const Coord__V1__SessionRequest *m, struct slice bytes)
 {
     bool attaches = m->begin_case == COORD__V1__SESSION_REQUEST__BEGIN_ATTACH;
 
-    if (!r->config.distrusts_clocks || (!attaches && s->messages_deferred == 0))
+    if (!sv->config->distrusts_clocks || (!attaches && s->messages_deferred == 0))
         return false;
     s->begun = true;
     if (deferred_may_message(s, bytes.length))
-        deferred_add(r, s, DEFERRED_MESSAGE, 0, deferred_want_round(r), bytes);
+        deferred_add(sv, s, DEFERRED_MESSAGE, 0, deferred_want_round(sv), bytes);
     else if (s->session != 0)
-        throttle(r, s, m);
+        throttle(sv, s, m);
     else
-        streams_end(r, s, STREAM_STATUS_RESOURCE_EXHAUSTED, "too many requests are waiting");
+        streams_end(sv, s, STREAM_STATUS_RESOURCE_EXHAUSTED, "too many requests are waiting");
     return true;
 }
 
 /* What was taken by force stops the answers that renew, so that the holder's
  * belief runs out even if it does not listen. */
-static Coord__V1__Status renew(struct replica *r, struct lease *l)
+static Coord__V1__Status renew(struct service *sv, struct lease *l)
 {
-    switch (state_session_hold(r->state, l->session)) {
+    switch (state_session_hold(sv->state, l->session)) {
     case STATE_HOLD_NONE:
-        leases_renew(r, l);
+        leases_renew(sv, l);
         return COORD__V1__STATUS__OK;
     case STATE_HOLD_REVOKED:
         return COORD__V1__STATUS__NOT_HELD;
@@ -135,128 +136,128 @@ static Coord__V1__Status renew(struct replica *r, struct lease *l)
 }
 
 /* Whether a KeepAlive may be answered at once, without asking others who leads. */
-static bool leads_for_certain(const struct replica *r)
+static bool leads_for_certain(const struct service *sv)
 {
-    return !r->config.distrusts_clocks && replica_lease_valid(r);
+    return !sv->config->distrusts_clocks && status_lease_valid(sv);
 }
 
 /* On whatever stream it came. The caller is certain that we lead. */
-static void answer_beat(struct replica *r, struct client_stream *s, const Coord__V1__Beat *beat)
+static void answer_beat(struct service *sv, struct client_stream *s, const Coord__V1__Beat *beat)
 {
-    struct lease *l = leases_find(r, beat->session);
+    struct lease *l = leases_find(sv, beat->session);
     Coord__V1__BeatAnswer answer = COORD__V1__BEAT_ANSWER__INIT;
 
     if (l != NULL && l->expiring)
         return; /* whether it lives is being decided */
     answer.session = beat->session;
     answer.stamp = beat->stamp;
-    if (l == NULL || !state_session_authentic(r->state, beat->session,
+    if (l == NULL || !state_session_authentic(sv->state, beat->session,
                                               slice_of(beat->secret.data, beat->secret.len)))
         answer.status = COORD__V1__STATUS__EXPIRED;
     else
-        answer.status = renew(r, l);
-    streams_beat_answer(r, s, &answer);
+        answer.status = renew(sv, l);
+    streams_beat_answer(sv, s, &answer);
 }
 
 /* They wait for nothing here: one that is not answered comes again on a KeepAlive stream. */
-static void session_beats(struct replica *r, struct client_stream *s,
+static void session_beats(struct service *sv, struct client_stream *s,
                           const Coord__V1__SessionRequest *m)
 {
     if (m->n_beats > KEEPALIVE_BEATS_MAX)
-        streams_end(r, s, STREAM_STATUS_INVALID_ARGUMENT, too_many_beats);
-    if (!leads_for_certain(r))
+        streams_end(sv, s, STREAM_STATUS_INVALID_ARGUMENT, too_many_beats);
+    if (!leads_for_certain(sv))
         return;
     for (size_t i = 0; i < m->n_beats && !s->closing; i++) {
         if (m->beats[i]->session == s->session)
-            answer_beat(r, s, m->beats[i]);
+            answer_beat(sv, s, m->beats[i]);
         else
-            streams_end(r, s, STREAM_STATUS_INVALID_ARGUMENT,
+            streams_end(sv, s, STREAM_STATUS_INVALID_ARGUMENT,
                         "beats: must belong to the session of this stream");
     }
 }
 
-void incoming_session(struct replica *r, struct client_stream *s, struct slice bytes,
+void incoming_session(struct service *sv, struct client_stream *s, struct slice bytes,
                       uint64_t round)
 {
-    Coord__V1__SessionRequest *m = unpack(r, s, &coord__v1__session_request__descriptor, bytes);
+    Coord__V1__SessionRequest *m = unpack(sv, s, &coord__v1__session_request__descriptor, bytes);
     bool begins;
 
     if (m == NULL)
         return;
-    if (!r->leading) {
-        if (!redirects_take(r, s))
-            streams_redirect(r, s);
+    if (!sv->leading) {
+        if (!redirects_take(sv, s))
+            streams_redirect(sv, s);
         return;
     }
     begins = m->begin_case != COORD__V1__SESSION_REQUEST__BEGIN__NOT_SET;
     if (round == 0 && begins == s->begun) {
-        streams_end(r, s, STREAM_STATUS_INVALID_ARGUMENT,
+        streams_end(sv, s, STREAM_STATUS_INVALID_ARGUMENT,
                     "begin: the first message, and no other, must contain open or attach");
         return;
     }
-    if (round == 0 && attach_waits(r, s, m, bytes))
+    if (round == 0 && attach_waits(sv, s, m, bytes))
         return;
     s->begun = true;
     if (m->begin_case == COORD__V1__SESSION_REQUEST__BEGIN_OPEN)
-        requests_open(r, s, m->open);
+        requests_open(sv, s, m->open);
     else if (m->begin_case == COORD__V1__SESSION_REQUEST__BEGIN_ATTACH)
-        attach(r, s, m->attach, round != 0);
+        attach(sv, s, m->attach, round != 0);
     if (m->n_requests + m->n_beats > 0 && s->session == 0) {
-        streams_end(r, s, STREAM_STATUS_INVALID_ARGUMENT, "requests: the session is not open yet");
+        streams_end(sv, s, STREAM_STATUS_INVALID_ARGUMENT, "requests: the session is not open yet");
         return;
     }
-    session_beats(r, s, m);
+    session_beats(sv, s, m);
     if (m->cache != NULL && s->session != 0 && !s->closing)
-        caches_request(r, s, m->cache);
+        caches_request(sv, s, m->cache);
     for (size_t i = 0; i < m->n_requests && !s->closing; i++)
-        request(r, s, m->requests[i], m->lowest, round);
+        request(sv, s, m->requests[i], m->lowest, round);
 }
 
-void incoming_beats(struct replica *r, struct client_stream *s, struct slice bytes, bool confirmed)
+void incoming_beats(struct service *sv, struct client_stream *s, struct slice bytes, bool confirmed)
 {
     Coord__V1__KeepAliveRequest *m =
-        unpack(r, s, &coord__v1__keep_alive_request__descriptor, bytes);
+        unpack(sv, s, &coord__v1__keep_alive_request__descriptor, bytes);
 
     if (m == NULL)
         return;
-    if (!r->leading) {
-        streams_redirect(r, s);
+    if (!sv->leading) {
+        streams_redirect(sv, s);
         return;
     }
     if (m->n_beats > KEEPALIVE_BEATS_MAX) {
-        streams_end(r, s, STREAM_STATUS_INVALID_ARGUMENT, too_many_beats);
+        streams_end(sv, s, STREAM_STATUS_INVALID_ARGUMENT, too_many_beats);
         return;
     }
-    if (!confirmed && !leads_for_certain(r)) {
+    if (!confirmed && !leads_for_certain(sv)) {
         if (deferred_may(s, bytes.length))
-            deferred_add(r, s, DEFERRED_REQUEST, 0,
-                         r->config.distrusts_clocks ? deferred_want_round(r) : 0, bytes);
+            deferred_add(sv, s, DEFERRED_REQUEST, 0,
+                         sv->config->distrusts_clocks ? deferred_want_round(sv) : 0, bytes);
         return; /* one that is dropped is asked again */
     }
     for (size_t i = 0; i < m->n_beats; i++)
-        answer_beat(r, s, m->beats[i]);
+        answer_beat(sv, s, m->beats[i]);
 }
 
-static void execute_message(struct replica *r, struct client_stream *s, struct slice bytes)
+static void execute_message(struct service *sv, struct client_stream *s, struct slice bytes)
 {
-    Coord__V1__ExecuteRequest *m = unpack(r, s, &coord__v1__execute_request__descriptor, bytes);
+    Coord__V1__ExecuteRequest *m = unpack(sv, s, &coord__v1__execute_request__descriptor, bytes);
 
     s->begun = true;
     if (m != NULL)
-        requests_execute(r, s, m);
+        requests_execute(sv, s, m);
 }
 
 /* Its client sends no KeepAlive until it is attached, so the attempt counts as one. */
-static void renew_unattached(struct replica *r, const Coord__V1__Attach *asked)
+static void renew_unattached(struct service *sv, const Coord__V1__Attach *asked)
 {
     struct slice secret = slice_of(asked->secret.data, asked->secret.len);
-    struct lease *l = leases_find(r, asked->session);
+    struct lease *l = leases_find(sv, asked->session);
 
-    if (l != NULL && !l->expiring && state_session_authentic(r->state, asked->session, secret))
-        (void)renew(r, l);
+    if (l != NULL && !l->expiring && state_session_authentic(sv->state, asked->session, secret))
+        (void)renew(sv, l);
 }
 
-static void note_dropped_releases(struct replica *r, uint64_t session,
+static void note_dropped_releases(struct service *sv, uint64_t session,
                                   const Coord__V1__SessionRequest *m)
 {
     for (size_t i = 0; i < m->n_requests; i++) {
@@ -264,48 +265,48 @@ static void note_dropped_releases(struct replica *r, uint64_t session,
 
         if (q->kind_case == COORD__V1__REQUEST__KIND_WRITE &&
             q->write->op_case == COORD__V1__WRITE__OP_RELEASE)
-            leases_on_release(r, session, q->write->release->handle);
+            leases_on_release(sv, session, q->write->release->handle);
     }
 }
 
 /* While leadership is handed over the stream ends soon, and all of it comes again. But what is
  * still to be chosen may take longer than a lease: until these are gathered they are renewed. */
-static void message_while_handing_over(struct replica *r, struct client_stream *s,
+static void message_while_handing_over(struct service *sv, struct client_stream *s,
                                        struct slice bytes)
 {
     Coord__V1__SessionRequest *m;
 
-    if (hand_over_gathered(r))
+    if (step_down_gathered(sv))
         return;
     if (s->kind == REPLICA_STREAM_KEEPALIVE) {
-        incoming_beats(r, s, bytes, false);
+        incoming_beats(sv, s, bytes, false);
         return;
     }
-    m = unpack(r, s, &coord__v1__session_request__descriptor, bytes);
+    m = unpack(sv, s, &coord__v1__session_request__descriptor, bytes);
     if (m == NULL)
         return;
-    note_dropped_releases(r, s->session, m);
+    note_dropped_releases(sv, s->session, m);
     if (s->session != 0)
-        session_beats(r, s, m);
+        session_beats(sv, s, m);
     else if (m->begin_case == COORD__V1__SESSION_REQUEST__BEGIN_ATTACH)
-        renew_unattached(r, m->attach);
+        renew_unattached(sv, m->attach);
 }
 
-void incoming_message(struct replica *r, const struct replica_event *e)
+void incoming_message(struct service *sv, const struct replica_event *e)
 {
-    struct client_stream *s = streams_find(r, e->stream);
+    struct client_stream *s = streams_find(sv, e->stream);
 
     if (s == NULL || s->closing)
         return;
-    if (r->handing_over && s->kind != REPLICA_STREAM_EXECUTE)
-        message_while_handing_over(r, s, e->bytes);
+    if (sv->handing_over && s->kind != REPLICA_STREAM_EXECUTE)
+        message_while_handing_over(sv, s, e->bytes);
     else if (s->kind == REPLICA_STREAM_SESSION)
-        incoming_session(r, s, e->bytes, 0);
+        incoming_session(sv, s, e->bytes, 0);
     else if (s->kind == REPLICA_STREAM_KEEPALIVE)
-        incoming_beats(r, s, e->bytes, false);
+        incoming_beats(sv, s, e->bytes, false);
     else if (s->begun)
-        streams_end(r, s, STREAM_STATUS_INVALID_ARGUMENT, "one request only");
+        streams_end(sv, s, STREAM_STATUS_INVALID_ARGUMENT, "one request only");
     else
-        execute_message(r, s, e->bytes);
-    arena_reset(&r->arena);
+        execute_message(sv, s, e->bytes);
+    arena_reset(&sv->arena);
 }

@@ -11,40 +11,40 @@
  * that a client which comes back asks for little. */
 #include <stdlib.h>
 
-#include "coordd/replica/inner.h"
+#include "coordd/service/inner.h"
 #include "coordd/state/path.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
 
-static void resync(struct replica *r, struct client_stream *s, const struct watch *w,
+static void resync(struct service *sv, struct client_stream *s, const struct watch *w,
                    uint64_t revision)
 {
     struct event_text event = {
         .watch = w->id, .kind = COORD__V1__EVENT__KIND__RESYNC, .revision = revision};
 
-    streams_event(r, s, &event);
+    streams_event(sv, s, &event);
 }
 
-void catch_up_torn(struct replica *r, struct client_stream *s, struct watch *w, uint64_t revision)
+void catch_up_torn(struct service *sv, struct client_stream *s, struct watch *w, uint64_t revision)
 {
-    resync(r, s, w, revision);
+    resync(sv, s, w, revision);
     catch_up_later(s, w, revision);
 }
 
 /* The Stat as it was after `revision`, if nothing changed it since. */
-static struct slice stat_of(const struct replica *r, const struct state_past *past,
+static struct slice stat_of(const struct service *sv, const struct state_past *past,
                             struct buffer *bytes)
 {
     Coord__V1__Stat *stat;
     bool current;
 
     buffer_clear(bytes);
-    if (past->kind == STATE_EVENT_DELETED || !state_stat(r->state, past->path, bytes))
+    if (past->kind == STATE_EVENT_DELETED || !state_stat(sv->state, past->path, bytes))
         return slice_of(NULL, 0);
     stat = coord__v1__stat__unpack(NULL, bytes->length, bytes->data);
     CHECK(stat != NULL);
     current = stat->modified_revision == past->revision &&
-              !state_history_superseded(r->state, past->revision, past->index);
+              !state_history_superseded(sv->state, past->revision, past->index);
     coord__v1__stat__free_unpacked(stat, NULL);
     return current ? buffer_slice(bytes) : slice_of(NULL, 0);
 }
@@ -85,7 +85,7 @@ static struct slice name_of(const struct watch *w)
 }
 
 /* Those whom the history has nothing for are told so here. */
-static void behind_init(struct behind *b, struct replica *r, struct client_stream *s)
+static void behind_init(struct behind *b, struct service *sv, struct client_stream *s)
 {
     *b = (struct behind){.capacity = 2, .told_min = UINT64_MAX, .stat = BUFFER_INIT};
     while (b->capacity < 2 * (size_t)s->missed_count)
@@ -97,8 +97,8 @@ static void behind_init(struct behind *b, struct replica *r, struct client_strea
 
         if (!w->missed)
             continue;
-        if (w->told < state_history_floor(r->state)) {
-            resync(r, s, w, state_revision(r->state));
+        if (w->told < state_history_floor(sv->state)) {
+            resync(sv, s, w, state_revision(sv->state));
             caught_up(s, w);
             continue;
         }
@@ -110,7 +110,7 @@ static void behind_init(struct behind *b, struct replica *r, struct client_strea
     }
 }
 
-static void tell_those_at(struct replica *r, struct client_stream *s, struct behind *b,
+static void tell_those_at(struct service *sv, struct client_stream *s, struct behind *b,
                           struct slice name, const struct state_past *past)
 {
     struct state_event event = {.not_elected = past->not_elected,
@@ -125,27 +125,27 @@ static void tell_those_at(struct replica *r, struct client_stream *s, struct beh
         if (w->told >= past->revision || !slice_equal(name_of(w), name))
             continue;
         if (watches_wants_freed(w, past->kind, past->path, past->was_free))
-            watches_send(r, s, w, COORD__V1__EVENT__KIND__LOCK_FREE, &event);
+            watches_send(sv, s, w, COORD__V1__EVENT__KIND__LOCK_FREE, &event);
         if (watches_wants(w, past->kind, past->path, &kind)) {
-            event.stat = stat_of(r, past, &b->stat);
-            watches_send(r, s, w, kind, &event);
+            event.stat = stat_of(sv, past, &b->stat);
+            watches_send(sv, s, w, kind, &event);
         }
     }
 }
 
-static void tell(struct replica *r, struct client_stream *s, struct behind *b,
+static void tell(struct service *sv, struct client_stream *s, struct behind *b,
                  const struct state_past *past)
 {
     struct slice name = past->path;
 
-    tell_those_at(r, s, b, name, past);
+    tell_those_at(sv, s, b, name, past);
     while (name.length > 1) {
         name = path_parent(name);
-        tell_those_at(r, s, b, name, past);
+        tell_those_at(sv, s, b, name, past);
     }
 }
 
-static void resync_all(struct replica *r, struct client_stream *s)
+static void resync_all(struct service *sv, struct client_stream *s)
 {
     for (struct avl_node *at = avl_first(&s->watches); at != NULL && s->missed_count > 0;
          at = avl_next(at)) {
@@ -153,7 +153,7 @@ static void resync_all(struct replica *r, struct client_stream *s)
 
         if (!w->missed)
             continue;
-        resync(r, s, w, state_revision(r->state));
+        resync(sv, s, w, state_revision(sv->state));
         caught_up(s, w);
     }
 }
@@ -173,23 +173,23 @@ static void stop_at(struct client_stream *s, uint64_t revision)
 /* One way through the history for all watches of a stream, in the order of
  * revisions. When as much was sent as makes a reader slow, the rest comes after
  * that has left: a part at a time, of whole revisions. */
-static void go_through(struct replica *r, struct client_stream *s, struct behind *b)
+static void go_through(struct service *sv, struct client_stream *s, struct behind *b)
 {
     struct state_past past = {.revision = b->told_min, .index = UINT32_MAX};
     uint64_t before = b->told_min;
 
-    for (uint32_t looked_at = 0; state_history_next(r->state, past.revision, past.index, &past);
+    for (uint32_t looked_at = 0; state_history_next(sv->state, past.revision, past.index, &past);
          looked_at++) {
-        if (past.revision != before && streams_sent(r, s) >= STREAM_LAG_BYTES) {
+        if (past.revision != before && streams_sent(sv, s) >= STREAM_LAG_BYTES) {
             stop_at(s, before);
             return;
         }
-        if (looked_at == CATCH_UP_EVENTS_MAX || streams_sent(r, s) >= STREAM_TORN_BYTES_MAX) {
-            resync_all(r, s);
+        if (looked_at == CATCH_UP_EVENTS_MAX || streams_sent(sv, s) >= STREAM_TORN_BYTES_MAX) {
+            resync_all(sv, s);
             return;
         }
         before = past.revision;
-        tell(r, s, b, &past);
+        tell(sv, s, b, &past);
     }
     for (struct avl_node *at = avl_first(&s->watches); at != NULL && s->missed_count > 0;
          at = avl_next(at)) {
@@ -200,35 +200,35 @@ static void go_through(struct replica *r, struct client_stream *s, struct behind
     }
 }
 
-void catch_up_stream(struct replica *r, struct client_stream *s)
+void catch_up_stream(struct service *sv, struct client_stream *s)
 {
     struct behind behind;
 
     if (s->missed_count == 0)
         return;
-    behind_init(&behind, r, s);
+    behind_init(&behind, sv, s);
     if (behind.count > 0)
-        go_through(r, s, &behind);
+        go_through(sv, s, &behind);
     buffer_release(&behind.stat);
     free(behind.by_name);
 }
 
 /* No answer shows a state whose events are still to come. */
-void catch_up_before_answer(struct replica *r, struct client_stream *s)
+void catch_up_before_answer(struct service *sv, struct client_stream *s)
 {
     if (!s->lagging)
-        catch_up_stream(r, s);
-    resync_all(r, s);
+        catch_up_stream(sv, s);
+    resync_all(sv, s);
 }
 
-void catch_up_due(struct replica *r, struct client_stream *s)
+void catch_up_due(struct service *sv, struct client_stream *s)
 {
     /* What shows the present waits until it is known again. Without trust in clocks a
      * round has confirmed it after the watch was asked for. */
-    if (s->due_count == 0 || (!r->config.distrusts_clocks && !replica_lease_valid(r)))
+    if (s->due_count == 0 || (!sv->config->distrusts_clocks && !status_lease_valid(sv)))
         return;
     if (!s->lagging)
-        catch_up_stream(r, s);
+        catch_up_stream(sv, s);
     if (s->missed_count > 0)
         return;
     for (struct avl_node *at = avl_first(&s->watches); at != NULL && s->due_count > 0;
@@ -236,7 +236,7 @@ void catch_up_due(struct replica *r, struct client_stream *s)
         struct watch *w = container_of(at, struct watch, by_id);
 
         if (w->due)
-            watches_answer(r, s, w);
+            watches_answer(sv, s, w);
     }
     if (s->deferred_count == 0)
         list_remove(&s->waiting);
@@ -244,25 +244,25 @@ void catch_up_due(struct replica *r, struct client_stream *s)
 
 /* ---- progress marks ---- */
 
-static void mark(struct replica *r, struct client_stream *s)
+static void mark(struct service *sv, struct client_stream *s)
 {
     struct event_text event = {.kind = COORD__V1__EVENT__KIND__PROGRESS,
-                               .revision = state_revision(r->state)};
+                               .revision = state_revision(sv->state)};
 
     if (s->watches.count == 0 || s->lagging || s->closing || s->missed_count > 0 ||
         s->progress == event.revision)
         return;
     s->progress = event.revision;
-    streams_event(r, s, &event);
+    streams_event(sv, s, &event);
 }
 
-void catch_up_tick(struct replica *r)
+void catch_up_tick(struct service *sv)
 {
-    if (r->now_ns < r->progress_at_ns)
+    if (sv->now_ns < sv->progress_at_ns)
         return;
-    r->progress_at_ns = r->now_ns + ms_to_ns(PROGRESS_MS);
-    if (!replica_lease_valid(r))
+    sv->progress_at_ns = sv->now_ns + ms_to_ns(PROGRESS_MS);
+    if (!status_lease_valid(sv))
         return;
-    for (struct avl_node *at = avl_first(&r->streams); at != NULL; at = avl_next(at))
-        mark(r, container_of(at, struct client_stream, by_id));
+    for (struct avl_node *at = avl_first(&sv->streams); at != NULL; at = avl_next(at))
+        mark(sv, container_of(at, struct client_stream, by_id));
 }

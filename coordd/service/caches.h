@@ -16,15 +16,15 @@
  *
  * All that a client is told of this goes in order on its session's stream. Source: Gray and
  * Cheriton, Leases, SOSP 1989; M. Burrows, The Chubby lock service, OSDI 2006, 2.7. */
-#ifndef COORD_REPLICA_CACHES_H
-#define COORD_REPLICA_CACHES_H
+#ifndef COORD_SERVICE_CACHES_H
+#define COORD_SERVICE_CACHES_H
 
 #include "coord/v1/coord.pb-c.h"
 #include "libcoord/base/avl.h"
 #include "libcoord/base/bytes.h"
 #include "libcoord/base/list.h"
 
-struct replica;
+struct service;
 struct client_stream;
 
 enum {
@@ -51,20 +51,20 @@ struct caches {
     bool look; /* what is held back may go on */
 };
 
-void caches_init(struct replica *r);
-void caches_begin(struct replica *r);
-void caches_end(struct replica *r);
+void caches_init(struct service *sv);
+void caches_begin(struct service *sv);
+void caches_end(struct service *sv);
 /* The session is over. */
-void caches_ended(struct replica *r, uint64_t session);
-void caches_request(struct replica *r, struct client_stream *s, const Coord__V1__CacheRequest *m);
+void caches_ended(struct service *sv, uint64_t session);
+void caches_request(struct service *sv, struct client_stream *s, const Coord__V1__CacheRequest *m);
 /* Whether the session may keep the answer that is about to be given. */
-bool caches_keep(struct replica *r, struct client_stream *s, struct slice path, bool exists);
+bool caches_keep(struct service *sv, struct client_stream *s, struct slice path, bool exists);
 /* Has everybody forget what the command changes; true if nobody keeps it. */
-bool caches_let(struct replica *r, const Coord__V1__Command *command);
+bool caches_let(struct service *sv, const Coord__V1__Command *command);
 /* The command will be in that slot. */
-void caches_queued(struct replica *r, const Coord__V1__Command *command, uint64_t slot);
+void caches_queued(struct service *sv, const Coord__V1__Command *command, uint64_t slot);
 /* First in each step: whose lease is over keeps nothing. */
-void caches_tick(struct replica *r);
-int64_t caches_wake_at(const struct replica *r);
+void caches_tick(struct service *sv);
+int64_t caches_wake_at(const struct service *sv);
 
 #endif

@@ -1,0 +1,43 @@
+/* config.h - the settings that a replica is started with. */
+#ifndef COORD_CONTRACT_CONFIG_H
+#define COORD_CONTRACT_CONFIG_H
+
+#include <stdbool.h>
+
+#include "coordd/contract/member.h"
+
+struct replica_config {
+    uint8_t cell[REPLICA_CELL_ID_BYTES];
+    char cell_name[REPLICA_CELL_NAME_BYTES_MAX + 1];
+    uint32_t self;
+    uint64_t incarnation; /* random at init, never 0 */
+    struct replica_member members[REPLICA_MEMBERS_MAX];
+    uint32_t members_count;
+    uint32_t prepare_quorum; /* 0: majority */
+    uint32_t accept_quorum;  /* 0: majority; the two must intersect */
+    uint32_t lease_ms;       /* leader's lease, 0: REPLICA_LEASE_MS_DEFAULT */
+    uint32_t heartbeat_ms;   /* 0: a seventh of the lease */
+    uint32_t rate_ppm;       /* bound on the drift of any two clocks' rates; 0: default */
+    /* Every read and KeepAlive waits for a round to a quorum that was sent after it came,
+     * so that no answer rests on this clock. */
+    bool distrusts_clocks;
+    uint32_t log_keep_entries; /* applied entries kept in memory for those who lag; 0: default */
+    /* Taken without a state to apply them to, at most; 0: default. */
+    uint32_t log_unapplied_entries;
+    uint32_t pipeline_commands; /* a smaller batch waits for the slots under way; 0: default */
+    uint32_t promise_entries;   /* in one piece of a promise, at most; 0: default */
+    /* A checkpoint begins when so many slots, or bytes of values, were applied since
+       the last one; the log keeps so many slots behind it, or to the one before. 0: default. */
+    uint32_t checkpoint_slots;
+    uint64_t checkpoint_bytes;
+    uint32_t log_keep_slots;
+    uint32_t checkpoint_step_bytes; /* of changes handed over in one step; 0: default */
+    uint64_t state_bytes_max;       /* how large a state this machine has memory for; 0: no limit */
+    uint32_t compare_ms;            /* between two comparisons of the states; 0: default */
+    uint32_t state_encoding;        /* 0: STATE_ENCODING */
+    uint64_t pid;                   /* for status answers */
+    const char *version;            /* constant */
+    uint64_t seed;                  /* of back-off, session secrets and session ids; from the OS */
+};
+
+#endif

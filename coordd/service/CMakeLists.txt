@@ -1,0 +1,23 @@
+add_library(coord_service STATIC
+    batch.c
+    blocked.c
+    caches.c
+    catch_up.c
+    deferred.c
+    delays.c
+    deliver.c
+    force.c
+    incoming.c
+    leases.c
+    redirects.c
+    requests.c
+    service.c
+    status.c
+    step_down.c
+    streams.c
+    watches.c
+    wire.c
+)
+target_link_libraries(coord_service
+    PUBLIC coord_contract coord_paxos coord_state coord_proto
+    PRIVATE coord_flags)

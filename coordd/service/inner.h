@@ -1,0 +1,347 @@
+/* inner.h - the types and functions that the files of this folder share; private.
+ *
+ *   service.c   the entry points of service.h
+ *   status.c    the read-only status of the replica: a header of its own
+ *   redirects.c clients that wait until a leader is known
+ *   streams.c   the queue of each client's stream
+ *   incoming.c  what clients send
+ *   requests.c  writes into batches, reads from the state
+ *   deferred.c  what has to wait before it is served
+ *   caches.c    what clients keep of their answers: a header of its own
+ *   blocked.c   writes that wait until nobody keeps what they change
+ *   force.c     locks that are taken from one grant and no other
+ *   deliver.c   what an entry had to say, to those who wait for it
+ *   leases.c    sessions' timers at the leader
+ *   watches.c   who is to be told of what, and telling it
+ *   catch_up.c  watches that come back, and slow readers
+ *   delays.c    locks whose holder died, at the leader
+ *   step_down.c the clients' side of a hand-over: the request, leases and delays */
+#ifndef COORD_SERVICE_INNER_H
+#define COORD_SERVICE_INNER_H
+
+#include "coord/v1/coord.pb-c.h"
+#include "coordd/service/service.h"
+#include "coordd/service/status.h"
+#include "coordd/state/command_table.h"
+#include "coordd/state/state.h"
+#include "libcoord/base/arena.h"
+#include "libcoord/base/avl.h"
+#include "libcoord/base/units.h"
+
+enum {
+    PRINCIPAL_BYTES_MAX = 255,                     /* longer ones are cut */
+    STREAM_WATCHES_MAX = 4096,                     /* beyond it QUOTA */
+    STREAM_DEFERRED_MAX = 4096,                    /* requests that wait; beyond it THROTTLED */
+    STREAM_DEFERRED_BYTES_MAX = 1024 * 1024,       /* of them; beyond it THROTTLED */
+    DEFERRED_BYTES_MAX = 64 * 1024 * 1024,         /* of all streams, as they are kept; likewise */
+    STREAM_BLOCKED_MAX = 2048,                     /* writes blocked; beyond it THROTTLED */
+    BLOCKED_BYTES_MAX = 64 * 1024 * 1024,          /* of all streams; likewise */
+    WATCH_BYTES_MAX = STATE_PATH_BYTES_HARD + 128, /* of the asking for one, about */
+    /* Of messages that wait with an Attach or behind it: room for the asking for every
+     * watch that a session may have, which a client sends right behind. */
+    STREAM_ATTACH_BYTES_MAX = STREAM_WATCHES_MAX * WATCH_BYTES_MAX,
+    /* Sent on a stream in one step; beyond it the stream ends. */
+    STREAM_STEP_BYTES_MAX = 8 * 1024 * 1024,
+    KEEPALIVE_BEATS_MAX = 8192,  /* in one message; more end the stream */
+    REDIRECT_WAIT_MS = 250,      /* less than the library waits for an answer */
+    PROGRESS_MS = 5000,          /* between two marks to a stream with watches */
+    CATCH_UP_EVENTS_MAX = 20000, /* of the history, looked at for a stream; else RESYNC */
+    /* Events of one step, beyond which its stream lags: behind a whole revision,
+     * and within one. */
+    STREAM_EVENTS_BYTES_MAX = 4 * 1024 * 1024,
+    STREAM_TORN_BYTES_MAX = 6 * 1024 * 1024,
+    STREAM_FLUSH_BYTES = 256 * 1024, /* a message to a client is closed at this size */
+    PIPELINE_BYTES_MIN = 128 * 1024,
+    LEASE_SLACK_MS = 250, /* by which expiry is later than the lease */
+    LEASE_STALL_MS = 200, /* longer between two steps: we stalled, not the clients */
+};
+
+/* One stream of a client. */
+struct client_stream {
+    struct avl_node by_id;
+    struct list dirty; /* in service.dirty while out is not empty */
+    uint64_t id;
+    enum replica_stream_kind kind;
+    char principal[PRINCIPAL_BYTES_MAX + 1];
+    uint8_t random[16];
+    bool begun;            /* SESSION: Open or Attach came; EXECUTE: the request came */
+    bool closing;          /* its end is under way: what it says is ignored */
+    bool overflown;        /* more was to be sent in this step than may be: it ends with the step */
+    uint64_t session;      /* once it is opened or attached */
+    uint64_t last_slot;    /* of its last write: later reads wait for it */
+    uint64_t settled_slot; /* what the session sent on another stream is not behind it */
+    struct list redirects; /* in service.redirects while it waits for a leader */
+    int64_t redirect_until_ns;
+    struct list waiting;  /* in service.waiting while something is deferred or due */
+    struct list deferred; /* of struct deferred, in the order in which they came */
+    uint32_t deferred_count;
+    uint32_t watches_deferred;  /* among them: answers to writes go behind them */
+    uint32_t messages_deferred; /* among them: an Attach, and what came behind it */
+    size_t deferred_bytes;      /* without the messages' */
+    struct list blocked;        /* of struct blocked, likewise in order */
+    struct list blocking;       /* in service.blocking while there are any */
+    uint64_t blocked_last;      /* the number of the last */
+    uint32_t blocked_count;
+    size_t messages_bytes;
+    uint64_t step; /* the last in which something was sent, and how much */
+    size_t step_bytes;
+    uint64_t last_event_revision; /* of the item queued last, 0: no event */
+    struct avl watches;           /* of struct watch, by id */
+    bool lagging;                 /* too much waits to leave: its watches are told nothing */
+    uint32_t missed_count;        /* watches that missed something */
+    uint32_t due_count;           /* watches whose asking is not answered yet */
+    uint64_t revoked_slot;        /* of the last entry whose revocations were reported */
+    uint64_t told_revision;       /* of the event told last as it happened */
+    uint64_t progress;            /* every watch was told all up to this revision */
+    struct buffer out;
+};
+
+enum deferred_kind { DEFERRED_REQUEST, DEFERRED_WATCH, DEFERRED_ANSWER, DEFERRED_MESSAGE };
+
+/* A request that cannot be served yet, or an answer behind one. */
+struct deferred {
+    struct list place;
+    enum deferred_kind kind;
+    uint64_t seq; /* of the write that it answers */
+    uint64_t wait_slot;
+    uint64_t
+        wait_blocked; /* number of the blocked write that it stands behind; 0: its slot is known */
+    uint64_t wait_round; /* of the leader's, to be answered by a quorum; 0: the lease will do */
+    size_t length;
+    /* A packed Request that is no write, an Answer, or a message: a KeepAliveRequest, or a
+     * SessionRequest that attaches or stands behind one that does. */
+    uint8_t bytes[];
+};
+
+/* A name that somebody watches; it need not exist. */
+struct watched {
+    struct avl_node by_path;
+    struct list watches; /* of struct watch, in the order of asking */
+    size_t length;
+    uint8_t path[]; /* with a NUL */
+};
+
+struct watch {
+    struct avl_node by_id;
+    struct list place; /* in watched.watches */
+    struct watched *watched;
+    uint64_t stream;
+    uint64_t id;
+    uint64_t told; /* every event up to this revision was told, while it is behind */
+    uint64_t last; /* revision of the event told last as it happened */
+    uint64_t seq;  /* of its asking, while that is due */
+    bool content, lock, subtree, children, value;
+    bool missed; /* behind: it comes back, or its stream lags */
+    bool due;    /* its asking is answered once it is not behind any more */
+};
+
+/* The delay of a lock whose holder died; only a leader has them. */
+struct delay {
+    struct avl_node by_path, by_deadline;
+    int64_t deadline_ns; /* on the leases' clock */
+    uint64_t instance, generation;
+    bool ends; /* its end is blocked (blocked.c); no more in `by_deadline` */
+    size_t length;
+    uint8_t path[]; /* with a NUL */
+};
+
+/* A session's timer; only a leader has them. */
+struct lease {
+    struct avl_node by_session, by_deadline;
+    uint64_t session;
+    int64_t deadline_ns; /* on the leases' clock, which stands still while we stall */
+    uint32_t ttl_ms;
+    uint64_t last_seq;  /* of its last write that this leader has ordered, 0: none */
+    uint64_t last_slot; /* ... and where: who attaches reads what is behind it */
+    bool expiring;      /* its Expire is proposed: no KeepAlive is answered any more */
+    bool extended;      /* by leases_on_release, since the last renewal */
+    uint64_t stream;    /* attached, 0: none */
+};
+
+/* force.c */
+void force_queued(struct service *sv, const Coord__V1__Command *command, uint64_t slot);
+/* requests_enter for a ForceUnlock that names a grant. Also false while a command that may end
+ * that grant is pending. */
+bool force_enter(struct service *sv, struct client_stream *s, uint64_t seq,
+                 const Coord__V1__Command *command, uint64_t origin);
+
+/* redirects.c */
+/* What a client's stream says to one that does not lead: false if it is to be redirected. */
+bool redirects_take(struct service *sv, struct client_stream *s);
+void redirects_tick(struct service *sv);
+int64_t redirects_wake_at(const struct service *sv);
+
+/* streams.c */
+void streams_opened(struct service *sv, const struct replica_event *e);
+void streams_closed(struct service *sv, const struct replica_event *e);
+struct client_stream *streams_find(const struct service *sv, uint64_t id);
+/* Bytes for this stream in the step under way. */
+size_t streams_sent(const struct service *sv, const struct client_stream *s);
+void streams_answer(struct service *sv, struct client_stream *s, uint64_t seq, bool read,
+                    struct slice answer);
+void streams_answer_status(struct service *sv, struct client_stream *s, uint64_t seq, bool read,
+                           Coord__V1__Status status, const char *message);
+/* To a read; `cached`: it may be kept. */
+void streams_answer_read(struct service *sv, struct client_stream *s, uint64_t seq, bool cached,
+                         struct slice answer);
+void streams_begun(struct service *sv, struct client_stream *s, struct slice answer);
+void streams_invalidate(struct service *sv, struct client_stream *s, uint64_t number,
+                        struct slice path);
+void streams_cache_lease(struct service *sv, struct client_stream *s, uint64_t stamp,
+                         uint32_t lease_ms);
+/* What an event says; empty slices and 0 are left out. */
+struct event_text {
+    uint64_t watch;
+    uint32_t kind;
+    bool not_elected;
+    uint64_t revision, generation, handle;
+    struct slice stat, path, value;
+};
+void streams_event(struct service *sv, struct client_stream *s, const struct event_text *event);
+/* Tell a session what was taken from it by force. */
+void streams_revoked(struct service *sv, struct client_stream *s);
+void streams_lags(struct service *sv, const struct replica_event *e);
+void streams_drained(struct service *sv, const struct replica_event *e);
+void streams_end(struct service *sv, struct client_stream *s, enum stream_status status,
+                 const char *text);
+void streams_redirect(struct service *sv, struct client_stream *s);
+void streams_redirect_all(struct service *sv);
+void streams_beat_answer(struct service *sv, struct client_stream *s,
+                         Coord__V1__BeatAnswer *answer);
+void streams_flush(struct service *sv);
+void streams_free_all(struct service *sv);
+
+/* requests.c */
+void requests_open(struct service *sv, struct client_stream *s, const Coord__V1__Open *open);
+void requests_write(struct service *sv, struct client_stream *s, uint64_t seq, uint64_t lowest,
+                    const Coord__V1__Write *write);
+/* A Request that is no write: served now, or deferred. `round`: the answered one that was
+ * asked for when it came, 0: none. */
+void requests_look(struct service *sv, struct client_stream *s, const Coord__V1__Request *q,
+                   uint64_t round);
+void requests_execute(struct service *sv, struct client_stream *s,
+                      const Coord__V1__ExecuteRequest *m);
+/* The same, when nothing is to be waited for any more. */
+void requests_look_now(struct service *sv, struct client_stream *s, const Coord__V1__Request *q);
+void requests_expire(struct service *sv, uint64_t session);
+/* Of all that was taken so far. */
+uint64_t requests_last_slot(const struct service *sv);
+/* A write that nothing holds back: into the open batch, or refused; false: there is no room. */
+bool requests_enter(struct service *sv, struct client_stream *s, uint64_t seq,
+                    const Coord__V1__Command *command, uint64_t origin);
+/* The slot in which the command will be; 0: it is to be THROTTLED. */
+uint64_t requests_queue(struct service *sv, const Coord__V1__Command *command, uint64_t origin);
+
+/* incoming.c */
+void incoming_message(struct service *sv, const struct replica_event *e);
+/* `round`: the answered one for which it has waited, 0: it has just come. */
+void incoming_session(struct service *sv, struct client_stream *s, struct slice bytes,
+                      uint64_t round);
+/* `confirmed`: it has waited for what it had to wait for. */
+void incoming_beats(struct service *sv, struct client_stream *s, struct slice bytes,
+                    bool confirmed);
+
+/* deferred.c */
+bool deferred_may(const struct client_stream *s, size_t length);
+/* The same, and whether all streams together leave room for it: of what may be refused. */
+bool deferred_may_request(const struct service *sv, const struct client_stream *s, size_t length);
+bool deferred_may_message(const struct client_stream *s, size_t length);
+void deferred_add(struct service *sv, struct client_stream *s, enum deferred_kind kind,
+                  uint64_t wait_slot, uint64_t wait_round, struct slice bytes);
+/* The answer to a write: now, or behind what it must not overtake. */
+void deferred_answer(struct service *sv, struct client_stream *s, uint64_t seq,
+                     struct slice encoded);
+bool deferred_reader_has_room(const struct service *sv, const struct client_stream *s);
+bool deferred_ready(const struct service *sv, const struct client_stream *s, uint64_t wait_slot,
+                    uint64_t wait_round);
+/* That blocked write, and all before it, will be in s->last_slot at the latest. */
+void deferred_entered(struct service *sv, struct client_stream *s, uint64_t number);
+void deferred_drop_all(struct service *sv, struct client_stream *s);
+/* The round that what came now has to wait for: one that is not sent yet. */
+uint64_t deferred_want_round(struct service *sv);
+void deferred_serve(struct service *sv);
+
+/* blocked.c */
+/* True: the write has to wait, or had to be refused. */
+bool blocked_take(struct service *sv, struct client_stream *s, uint64_t seq,
+                  const Coord__V1__Command *command, uint64_t origin);
+/* A lock of its session was revoked: a Release that is already waiting extends the lease too. */
+void blocked_on_revoked(struct service *sv, struct client_stream *s);
+/* Into the open batch, now or when nobody keeps what it changes; false: there is no room. */
+bool blocked_own(struct service *sv, const Coord__V1__Command *command);
+void blocked_serve(struct service *sv);
+void blocked_drop_all(struct service *sv, struct client_stream *s);
+void blocked_own_drop_all(struct service *sv);
+
+/* deliver.c */
+void deliver_entry(struct service *sv, uint64_t slot, const struct state_output *said);
+
+/* leases.c */
+void leases_begin(struct service *sv);
+void leases_end(struct service *sv);
+void leases_step(struct service *sv); /* notices our own stall */
+void leases_tick(struct service *sv); /* proposes what has run out */
+void leases_opened(struct service *sv, uint64_t session, uint32_t ttl_ms);
+int64_t leases_clock_ns(const struct service *sv);
+void leases_ended(struct service *sv, uint64_t session);
+struct lease *leases_find(const struct service *sv, uint64_t session);
+void leases_renew(struct service *sv, struct lease *l);
+/* A Release of this handle has arrived. If it is revoked, the lease is extended. */
+void leases_on_release(struct service *sv, uint64_t session, uint64_t handle);
+/* A write of the session with this number will be in that slot. */
+void leases_ordered(struct service *sv, uint64_t session, uint64_t seq, uint64_t slot);
+/* The highest number of a write of it that is ordered, applied or not. */
+uint64_t leases_last_seq(const struct service *sv, const struct lease *l);
+uint64_t leases_left_ms(void *service, uint64_t session);
+void leases_expire_later(struct service *sv, uint64_t session);
+int64_t leases_wake_at(const struct service *sv);
+
+/* watches.c */
+void watches_add(struct service *sv, struct client_stream *s, uint64_t seq,
+                 const Coord__V1__Watch *watch);
+void watches_remove(struct service *sv, struct client_stream *s, uint64_t id);
+void watches_remove_all(struct service *sv, struct client_stream *s);
+void watches_tell(struct service *sv, const struct state_event *event);
+/* Whether this watch wants to hear of this; *ret_kind is what it is to it. */
+bool watches_wants(const struct watch *w, enum state_event_kind kind, struct slice path,
+                   uint32_t *ret_kind);
+/* Whether it gets LOCK_FREE for this event: a locked node was deleted, and it gets no DELETED. */
+bool watches_wants_freed(const struct watch *w, enum state_event_kind kind, struct slice path,
+                         bool was_free);
+void watches_send(struct service *sv, struct client_stream *s, const struct watch *w, uint32_t kind,
+                  const struct state_event *change);
+
+/* The answer to its asking: the present state. */
+void watches_answer(struct service *sv, struct client_stream *s, struct watch *w);
+
+/* catch_up.c */
+/* Every event after `told` is still to be told. */
+void catch_up_later(struct client_stream *s, struct watch *w, uint64_t told);
+/* Likewise one that was told a part of `revision`: it is to read anew. That leaves in the same
+ * message as the part, for the client comes back as one who knows the whole revision. */
+void catch_up_torn(struct service *sv, struct client_stream *s, struct watch *w, uint64_t revision);
+/* Tell the watches that are behind what they missed, as far as there is room, or RESYNC. */
+void catch_up_stream(struct service *sv, struct client_stream *s);
+/* Before an answer leaves: no watch may be behind. */
+void catch_up_before_answer(struct service *sv, struct client_stream *s);
+/* Answer those who asked for watches, once none is behind. */
+void catch_up_due(struct service *sv, struct client_stream *s);
+void catch_up_tick(struct service *sv); /* progress marks */
+
+/* delays.c */
+void delays_look(struct service *sv); /* for new ones */
+void delays_end(struct service *sv);
+/* If that ends a delay, it is over for us too. */
+void delays_queued(struct service *sv, const Coord__V1__Command *command);
+void delays_tick(struct service *sv);
+uint64_t delays_left_ms(void *service, struct slice path);
+int64_t delays_wake_at(const struct service *sv);
+
+/* step_down.c */
+void step_down_asked(struct service *sv, struct client_stream *s, const Coord__V1__StepDown *asked);
+/* What is left of each lease is on its way to the next leader: none may be renewed any more. */
+bool step_down_gathered(const struct service *sv);
+void step_down_applied(struct service *sv, uint64_t slot);
+void step_down_drop(struct service *sv); /* leadership is gone */
+
+#endif

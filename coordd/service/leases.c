@@ -1,0 +1,207 @@
+/* leases.c - sessions' timers at the leader.
+ *
+ * A timer starts when a KeepAlive arrives, the client's belief before it left:
+ * belief ends first (docs/semantics.md). Every timer starts at its full length
+ * when the barrier of a new leader is applied. While this process stalls, the
+ * clock of the timers stands still: input that waits unread must not cost a
+ * session its life. */
+#include <stdlib.h>
+
+#include "coordd/service/inner.h"
+#include "libcoord/base/check.h"
+
+int64_t leases_clock_ns(const struct service *sv)
+{
+    return sv->now_ns - sv->stalled_ns;
+}
+
+static int by_session(const void *key, const struct avl_node *node)
+{
+    uint64_t a = *(const uint64_t *)key, b = container_of(node, struct lease, by_session)->session;
+
+    return (a > b) - (a < b);
+}
+
+static int by_deadline(const void *key, const struct avl_node *node)
+{
+    const struct lease *a = key, *b = container_of(node, struct lease, by_deadline);
+
+    if (a->deadline_ns != b->deadline_ns)
+        return a->deadline_ns < b->deadline_ns ? -1 : 1;
+    return (a->session > b->session) - (a->session < b->session);
+}
+
+struct lease *leases_find(const struct service *sv, uint64_t session)
+{
+    return container_of_or_null(avl_find(&sv->leases, &session, by_session), struct lease,
+                                by_session);
+}
+
+static void set_deadline(struct service *sv, struct lease *l)
+{
+    l->deadline_ns = leases_clock_ns(sv) + ms_to_ns(l->ttl_ms);
+    avl_insert(&sv->deadlines, &l->by_deadline, l, by_deadline);
+}
+
+void leases_opened(struct service *sv, uint64_t session, uint32_t ttl_ms)
+{
+    struct lease *l;
+
+    if (leases_find(sv, session) != NULL)
+        return;
+    l = check_calloc(1, sizeof *l);
+    l->session = session;
+    l->ttl_ms = ttl_ms;
+    avl_insert(&sv->leases, &l->by_session, &l->session, by_session);
+    set_deadline(sv, l);
+}
+
+void leases_renew(struct service *sv, struct lease *l)
+{
+    CHECK(!l->expiring);
+    avl_remove(&sv->deadlines, &l->by_deadline);
+    set_deadline(sv, l);
+    l->extended = false;
+}
+
+/* KeepAlives renew nothing until that Release is applied, and the wait is not the holder's fault.
+ * The client is not told, so its belief does not grow. */
+void leases_on_release(struct service *sv, uint64_t session, uint64_t handle)
+{
+    struct lease *l = leases_find(sv, session);
+    struct state_revoked revoked;
+
+    if (l == NULL || l->expiring || l->extended || handle == 0 ||
+        state_session_hold(sv->state, session) != STATE_HOLD_REVOKED ||
+        !state_revoked_next(sv->state, session, handle - 1, &revoked) || revoked.handle != handle)
+        return;
+    l->extended = true;
+    avl_remove(&sv->deadlines, &l->by_deadline);
+    l->deadline_ns += ms_to_ns(CACHE_LEASE_MS);
+    avl_insert(&sv->deadlines, &l->by_deadline, l, by_deadline);
+}
+
+void leases_ordered(struct service *sv, uint64_t session, uint64_t seq, uint64_t slot)
+{
+    struct lease *l = leases_find(sv, session);
+
+    if (l == NULL)
+        return;
+    l->last_seq = l->last_seq > seq ? l->last_seq : seq;
+    l->last_slot = slot;
+}
+
+/* What leaders before this one have ordered is applied, or never will be. */
+uint64_t leases_last_seq(const struct service *sv, const struct lease *l)
+{
+    uint64_t applied = state_session_last_seq(sv->state, l->session);
+
+    return l->last_seq > applied ? l->last_seq : applied;
+}
+
+static void drop(struct service *sv, struct lease *l)
+{
+    avl_remove(&sv->leases, &l->by_session);
+    if (!l->expiring)
+        avl_remove(&sv->deadlines, &l->by_deadline);
+    free(l);
+}
+
+void leases_ended(struct service *sv, uint64_t session)
+{
+    struct lease *l = leases_find(sv, session);
+
+    struct client_stream *s;
+
+    if (l == NULL)
+        return;
+    s = streams_find(sv, l->stream);
+    drop(sv, l);
+    if (s != NULL)
+        streams_end(sv, s, STREAM_STATUS_OK, "the session has ended");
+}
+
+/* The leader before handed over what is left of this lease. */
+static void shorten(struct service *sv, struct lease *l, uint32_t left_ms)
+{
+    avl_remove(&sv->deadlines, &l->by_deadline);
+    l->deadline_ns = leases_clock_ns(sv) + ms_to_ns(left_ms < l->ttl_ms ? left_ms : l->ttl_ms);
+    avl_insert(&sv->deadlines, &l->by_deadline, l, by_deadline);
+}
+
+void leases_begin(struct service *sv)
+{
+    struct state_session session = {0};
+
+    while (state_session_next(sv->state, session.session, &session)) {
+        uint32_t left_ms;
+
+        leases_opened(sv, session.session, session.ttl_ms);
+        if (state_lease_handed_over(sv->state, session.session, &left_ms))
+            shorten(sv, leases_find(sv, session.session), left_ms);
+    }
+}
+
+void leases_end(struct service *sv)
+{
+    struct avl_node *node;
+
+    while ((node = avl_first(&sv->leases)) != NULL)
+        drop(sv, container_of(node, struct lease, by_session));
+}
+
+void leases_step(struct service *sv)
+{
+    int64_t late_ns = sv->now_ns - ns_max(sv->wake_at_ns, sv->last_step_ns);
+
+    /* Later than it asked to be woken: it was this process, or its machine. */
+    if (sv->wake_at_ns != NEVER_NS && late_ns > ms_to_ns(LEASE_STALL_MS))
+        sv->stalled_ns += late_ns;
+}
+
+/* No room for its Expire now: it is looked at again a slack later. No KeepAlive
+ * of it was answered in between. */
+void leases_expire_later(struct service *sv, uint64_t session)
+{
+    struct lease *l = leases_find(sv, session);
+
+    CHECK(l != NULL && l->expiring);
+    l->expiring = false;
+    l->deadline_ns = leases_clock_ns(sv);
+    avl_insert(&sv->deadlines, &l->by_deadline, l, by_deadline);
+}
+
+void leases_tick(struct service *sv)
+{
+    struct avl_node *node;
+
+    while ((node = avl_first(&sv->deadlines)) != NULL) {
+        struct lease *l = container_of(node, struct lease, by_deadline);
+
+        if (l->deadline_ns + ms_to_ns(LEASE_SLACK_MS) > leases_clock_ns(sv))
+            break;
+        avl_remove(&sv->deadlines, node);
+        l->expiring = true;
+        requests_expire(sv, l->session);
+    }
+}
+
+int64_t leases_wake_at(const struct service *sv)
+{
+    const struct avl_node *node = avl_first(&sv->deadlines);
+
+    if (node == NULL)
+        return NEVER_NS;
+    return container_of(node, struct lease, by_deadline)->deadline_ns + sv->stalled_ns +
+           ms_to_ns(LEASE_SLACK_MS);
+}
+
+uint64_t leases_left_ms(void *service, uint64_t session)
+{
+    const struct service *sv = service;
+    const struct lease *l = leases_find(sv, session);
+
+    if (l == NULL || l->expiring || l->deadline_ns <= leases_clock_ns(sv))
+        return 0;
+    return (uint64_t)((l->deadline_ns - leases_clock_ns(sv)) / NS_PER_MS);
+}

@@ -1,0 +1,60 @@
+/* redirects.c - clients that come while nobody leads.
+ *
+ * Sent away at once they would ask one member after the other, with pauses that grow, and
+ * hear of the next leader a while after everybody else. So they wait here until this member
+ * knows one, but not as long as they are patient. Their first message is dropped: whoever is
+ * redirected says all of it again. */
+#include "coordd/service/inner.h"
+#include "libcoord/base/units.h"
+
+/* Whom we follow leads no longer, or we shall hear so, if our link to it is down. */
+static bool knows_leader(const struct service *sv)
+{
+    uint32_t leader = status_leader(sv);
+
+    for (uint32_t i = 0; i < status_members_count(sv); i++)
+        if (status_member_id(sv, i) == leader)
+            return leader != status_self(sv) && (sv->links_up >> i & 1) != 0;
+    return false;
+}
+
+void service_link(struct service *sv, uint32_t peer, bool up)
+{
+    for (uint32_t i = 0; i < status_members_count(sv); i++)
+        if (status_member_id(sv, i) == peer)
+            sv->links_up = up ? sv->links_up | 1u << i : sv->links_up & ~(1u << i);
+}
+
+bool redirects_take(struct service *sv, struct client_stream *s)
+{
+    if (!list_empty(&s->redirects))
+        return true; /* it says more */
+    if (s->kind != REPLICA_STREAM_SESSION || s->begun || knows_leader(sv))
+        return false;
+    s->redirect_until_ns = sv->now_ns + ms_to_ns(REDIRECT_WAIT_MS);
+    list_append(&sv->redirects, &s->redirects);
+    return true;
+}
+
+void redirects_tick(struct service *sv)
+{
+    bool known = sv->leading || knows_leader(sv);
+    struct list *first;
+
+    while ((first = list_first(&sv->redirects)) != NULL) {
+        struct client_stream *s = container_of(first, struct client_stream, redirects);
+
+        if (!known && s->redirect_until_ns > sv->now_ns)
+            return;
+        list_remove(first);
+        streams_redirect(sv, s);
+    }
+}
+
+int64_t redirects_wake_at(const struct service *sv)
+{
+    const struct list *first = list_first(&sv->redirects);
+
+    return first == NULL ? NEVER_NS
+                         : container_of(first, struct client_stream, redirects)->redirect_until_ns;
+}

@@ -1,0 +1,146 @@
+/* service.h - the part of a replica that serves clients: streams, requests, session leases,
+ * watches and client caches.
+ *
+ * The replica calls the service, never the reverse. The service reads the state machine and
+ * consensus (status.h) and changes neither: the replica collects its batches and its requests
+ * for a quorum round or a hand-over. The replica may read struct service, and changes it only
+ * through these functions. Pure. */
+#ifndef COORD_SERVICE_SERVICE_H
+#define COORD_SERVICE_SERVICE_H
+
+#include "coordd/contract/config.h"
+#include "coordd/contract/effects.h"
+#include "coordd/contract/view.h"
+#include "coordd/service/batch.h"
+#include "coordd/service/caches.h"
+#include "coordd/state/state.h"
+#include "libcoord/base/arena.h"
+
+enum {
+    ARENA_BYTES_MAX = 64 * 1024 * 1024, /* of one message, decoded */
+    PIPELINE_COMMANDS_MIN = 64,         /* a smaller batch waits for all slots under way */
+    FORCE_SLOTS = 256, /* sessions share them by their ids; then one waits for the other's */
+};
+
+/* What all that is deferred waits for, as it was when it was last looked at. */
+struct deferred_look {
+    uint64_t applied;
+    bool lease_valid, handing_over;
+    bool again; /* somebody waits for something of its own: room, or watches that are behind */
+};
+
+/* The last slot with a command that may pass a lock on, of sessions that share this. */
+struct force_slot {
+    uint64_t last;
+};
+
+struct paxos;
+
+/* The result of comparing the members' states; used only in status answers. */
+struct service_health {
+    bool quarantined;
+    uint64_t compared;
+};
+
+struct service {
+    /* Borrowed from the replica. */
+    const struct replica_config *config;
+    const struct state *state;
+    const struct paxos *paxos; /* read only by status.h and status.c */
+    struct service_health health;
+
+    struct arena arena;
+    struct buffer scratch;
+    struct buffer reworded; /* the error answer that is being sent */
+
+    struct effects *out; /* of the step under way */
+    int64_t now_ns, last_step_ns;
+    int64_t wake_at_ns; /* as the last step asked */
+
+    struct avl streams;
+    struct list dirty;
+    struct list waiting;   /* of struct client_stream */
+    struct list redirects; /* likewise, in the order in which they came */
+    uint32_t links_up;     /* to members, by place */
+    struct deferred_look looked;
+    size_t deferred_bytes; /* of all that is deferred, and what it takes to keep it */
+    struct caches caches;
+    struct list blocking;    /* of struct client_stream */
+    struct list blocked_own; /* of struct blocked: commands of the leader's own */
+    uint32_t blocked_count;  /* of all of them */
+    size_t blocked_bytes;    /* of the streams' */
+    struct avl watched;      /* of struct watched, by path */
+
+    int64_t progress_at_ns; /* of the next marks */
+
+    struct avl leases, deadlines;
+    struct avl delays, delay_deadlines;
+    int64_t stalled_ns; /* in sum */
+
+    struct batch_queue queue;
+    struct list in_flight; /* of struct batch, by slot */
+    struct force_slot forces[FORCE_SLOTS];
+    uint64_t steps;
+    bool leading; /* established, and the cell is open */
+    uint64_t leading_ballot;
+    bool state_full;           /* what makes the state larger was refused last, for its size */
+    bool handing_over;         /* nothing new is taken */
+    uint32_t successor;        /* member id, 0: whoever has most */
+    uint64_t hand_over_stream; /* who asked */
+    uint64_t hand_over_slot;   /* of the last entry, 0: not proposed yet */
+    bool hand_over_due;        /* it is applied */
+    uint64_t round_asked;      /* for reads by quorum: under way, 0: none */
+    bool round_wanted;         /* and another one after it */
+    bool round_answered;       /* since what is deferred was looked at */
+};
+
+/* ---- life ---- */
+
+/* *sv must be zeroed. */
+void service_init(struct service *sv, const struct replica_config *config,
+                  const struct paxos *paxos, const struct state *state);
+void service_release(struct service *sv);
+void service_loaded(struct service *sv, int64_t now_ns);
+/* A snapshot has replaced the state. */
+void service_set_state(struct service *sv, const struct state *state);
+/* Fills all fields but checkpoint and copied, which are left 0. */
+void service_view(const struct service *sv, struct service_health health, int64_t now_ns,
+                  struct replica_view *ret);
+
+/* ---- every step ---- */
+
+void service_begin_step(struct service *sv, int64_t now_ns, struct effects *out);
+/* Takes any REPLICA_EVENT_STREAM_* event. */
+void service_stream_event(struct service *sv, const struct replica_event *e,
+                          struct service_health health);
+void service_link(struct service *sv, uint32_t peer, bool up);
+/* Turns the streams' pending output into effects. */
+void service_flush(struct service *sv);
+/* Last in a step: lowers out->wake_at_ns to the service's next deadline. */
+void service_end_step(struct service *sv);
+
+/* ---- at the leader ---- */
+
+void service_begin_leading(struct service *sv, uint64_t ballot);
+void service_end_leading(struct service *sv);
+/* Queues unblocked writes and, if all input has been read, expired leases and delays. */
+void service_queue_due(struct service *sv, bool all_is_read);
+/* Queues a command of the replica that changes no node; false if the queue is full. */
+bool service_queue_own(struct service *sv, const Coord__V1__Command *command);
+/* Whether the first batch is held briefly so that more commands can join it. */
+bool service_batch_waits(const struct service *sv);
+/* The value for the next slot, or NULL. The caller must propose it and drop the reference. */
+struct blob *service_take_batch(struct service *sv, int64_t wall_ms);
+/* Delivers the answers and events of an applied batch. */
+void service_applied(struct service *sv, uint64_t slot, const struct state_output *said);
+/* If true, the caller must begin a quorum round now and call service_round_begun. */
+bool service_take_round(struct service *sv);
+void service_round_begun(struct service *sv, uint64_t round);
+/* Serves the deferred requests that are ready, and sends progress marks. */
+void service_answer_due(struct service *sv, struct service_health health);
+/* Stops taking requests. `successor` 0: any member; `stream` 0: no client asked. */
+void service_begin_hand_over(struct service *sv, uint32_t successor, uint64_t stream);
+/* During a hand-over: queues the HandOver entry once all earlier commands are chosen. */
+void service_queue_hand_over(struct service *sv);
+
+#endif

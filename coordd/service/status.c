@@ -1,0 +1,48 @@
+/* status.c - see status.h. */
+#include "coordd/service/status.h"
+
+#include <string.h>
+
+const char *status_address_of(const struct service *sv, uint32_t member)
+{
+    for (uint32_t i = 0; i < status_members_count(sv); i++)
+        if (status_member_id(sv, i) == member)
+            return status_member_address(sv, i);
+    return "";
+}
+
+const char *status_role_text(enum paxos_role role)
+{
+    static const char *const text[] = {"waiting", "follower", "candidate", "leader"};
+
+    return text[role];
+}
+
+void service_view(const struct service *sv, struct service_health health, int64_t now_ns,
+                  struct replica_view *ret)
+{
+    memset(ret, 0, sizeof *ret);
+    ret->quarantined = health.quarantined;
+    ret->compared = health.compared;
+    ret->role = ret->quarantined ? "quarantined" : status_role_text(paxos_role(sv->paxos));
+    ret->leader = paxos_leader(sv->paxos);
+    ret->ballot = paxos_ballot(sv->paxos);
+    ret->promised = paxos_promised(sv->paxos);
+    ret->chosen = paxos_chosen(sv->paxos);
+    ret->applied = paxos_applied(sv->paxos);
+    ret->last_slot = paxos_last_slot(sv->paxos);
+    ret->floor = paxos_floor(sv->paxos);
+    ret->lost = paxos_lost(sv->paxos);
+    ret->crowded = paxos_crowded(sv->paxos);
+    ret->revision = state_revision(sv->state);
+    ret->state_bytes = state_bytes(sv->state);
+    ret->state_bytes_max = paxos_state_bytes_max(sv->paxos);
+    state_hash(sv->state, ret->state_hash);
+    ret->serving = sv->leading && paxos_lease_valid(sv->paxos, now_ns);
+    ret->lease_until_ns = paxos_lease_until(sv->paxos);
+    ret->cell_open = paxos_open(sv->paxos);
+    ret->led = ret->serving || (ret->cell_open && paxos_follows(sv->paxos, now_ns));
+    for (uint32_t i = 0; !ret->cell_open && i < status_members_count(sv); i++)
+        if (paxos_awaits(sv->paxos, status_member_id(sv, i)))
+            ret->awaited[ret->awaited_count++] = status_member_id(sv, i);
+}

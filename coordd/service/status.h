@@ -1,0 +1,98 @@
+/* status.h - the read-only status of the replica: the service's only access to the member list
+ * and to consensus. Values are read when needed, so a step copies nothing and none is stale. */
+#ifndef COORD_SERVICE_STATUS_H
+#define COORD_SERVICE_STATUS_H
+
+#include "coordd/paxos/paxos.h"
+#include "coordd/service/service.h"
+
+/* ---- members; an index is below status_members_count() ---- */
+
+static inline uint32_t status_self(const struct service *sv)
+{
+    return sv->config->self;
+}
+
+static inline uint32_t status_members_count(const struct service *sv)
+{
+    return sv->config->members_count;
+}
+
+static inline uint32_t status_member_id(const struct service *sv, uint32_t index)
+{
+    return sv->config->members[index].id;
+}
+
+static inline const char *status_member_address(const struct service *sv, uint32_t index)
+{
+    return sv->config->members[index].address;
+}
+
+/* By member id; "" if unknown. */
+const char *status_address_of(const struct service *sv, uint32_t member);
+
+/* ---- consensus; paxos.h describes each value ---- */
+
+static inline bool status_lease_valid(const struct service *sv)
+{
+    return sv->leading && paxos_lease_valid(sv->paxos, sv->now_ns);
+}
+
+static inline bool status_follows(const struct service *sv)
+{
+    return paxos_follows(sv->paxos, sv->now_ns);
+}
+
+static inline uint32_t status_leader(const struct service *sv)
+{
+    return paxos_leader(sv->paxos);
+}
+
+static inline uint64_t status_applied(const struct service *sv)
+{
+    return paxos_applied(sv->paxos);
+}
+
+static inline uint64_t status_next_slot(const struct service *sv)
+{
+    return paxos_next_slot(sv->paxos);
+}
+
+static inline uint32_t status_outstanding(const struct service *sv)
+{
+    return paxos_outstanding(sv->paxos);
+}
+
+static inline bool status_can_propose(const struct service *sv)
+{
+    return paxos_can_propose(sv->paxos);
+}
+
+static inline bool status_lost(const struct service *sv)
+{
+    return paxos_lost(sv->paxos);
+}
+
+static inline bool status_short_of_space(const struct service *sv)
+{
+    return paxos_short_of_space(sv->paxos);
+}
+
+static inline uint64_t status_state_bytes_max(const struct service *sv)
+{
+    return paxos_state_bytes_max(sv->paxos);
+}
+
+static inline uint64_t status_round(const struct service *sv)
+{
+    return paxos_round(sv->paxos);
+}
+
+static inline bool status_round_answered(const struct service *sv, uint64_t round)
+{
+    return paxos_round_answered(sv->paxos, round);
+}
+
+const char *status_role_text(enum paxos_role role);
+
+#endif

@@ -1,0 +1,133 @@
+/* step_down.c - the clients' side of a hand-over: answers the StepDown request, and builds the
+ * HandOver entry from the remaining leases and delays. The replica's hand_over.c drives it. */
+#include <stdlib.h>
+
+#include "coordd/service/inner.h"
+#include "libcoord/base/check.h"
+
+/* Of all delays. What goes beyond is left out: the next leader begins those anew. An entry
+ * that is too large for a message would reach nobody. */
+enum { DELAYS_BYTES_MAX = 1024 * 1024, DELAY_BYTES = 32 /* beside its name */ };
+
+void step_down_asked(struct service *sv, struct client_stream *s, const Coord__V1__StepDown *asked)
+{
+    if (asked->to != 0 && status_address_of(sv, asked->to)[0] == '\0') {
+        streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__INVALID,
+                              "to: is not a member of the cell");
+        return;
+    }
+    if (asked->to == status_self(sv) && status_lease_valid(sv)) {
+        /* Perhaps it was handed over to this one, and the answer to that was lost. */
+        streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__OK, "");
+        return;
+    }
+    if (!status_lease_valid(sv) || status_members_count(sv) == 1) {
+        streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__UNAVAILABLE,
+                              "no other member can take over the leadership");
+        return;
+    }
+    service_begin_hand_over(sv, asked->to, s->id);
+}
+
+void service_begin_hand_over(struct service *sv, uint32_t successor, uint64_t stream)
+{
+    sv->handing_over = true;
+    sv->successor = successor;
+    sv->hand_over_stream = stream;
+    sv->hand_over_slot = 0;
+}
+
+static void gather_leases(struct service *sv, Coord__V1__HandOver *h)
+{
+    Coord__V1__LeaseLeft *list = check_calloc(sv->leases.count + 1, sizeof *list);
+
+    h->leases = check_calloc(sv->leases.count + 1, sizeof *h->leases);
+    for (struct avl_node *at = avl_first(&sv->leases); at != NULL; at = avl_next(at)) {
+        struct lease *l = container_of(at, struct lease, by_session);
+        Coord__V1__LeaseLeft *left = &list[h->n_leases];
+
+        coord__v1__lease_left__init(left);
+        left->session = l->session;
+        /* A holder that has released a revoked lock needs time to reach the next leader. */
+        left->left_ms = l->extended ? l->ttl_ms : (uint32_t)leases_left_ms(sv, l->session);
+        h->leases[h->n_leases++] = left;
+    }
+    if (h->n_leases == 0)
+        free(list); /* else h->leases[0] is its start */
+}
+
+static void gather_delays(struct service *sv, Coord__V1__HandOver *h)
+{
+    Coord__V1__DelayLeft *list = check_calloc(sv->delays.count + 1, sizeof *list);
+    size_t bytes = 0;
+
+    h->delays = check_calloc(sv->delays.count + 1, sizeof *h->delays);
+    for (struct avl_node *at = avl_first(&sv->delays); at != NULL && bytes < DELAYS_BYTES_MAX;
+         at = avl_next(at)) {
+        struct delay *d = container_of(at, struct delay, by_path);
+        Coord__V1__DelayLeft *left = &list[h->n_delays];
+
+        bytes += d->length + DELAY_BYTES;
+        coord__v1__delay_left__init(left);
+        left->path = (char *)d->path;
+        left->instance = d->instance;
+        left->generation = d->generation;
+        left->left_ms = (uint32_t)delays_left_ms(sv, slice_of(d->path, d->length));
+        h->delays[h->n_delays++] = left;
+    }
+    if (h->n_delays == 0)
+        free(list);
+}
+
+static void propose(struct service *sv)
+{
+    Coord__V1__Command command = COORD__V1__COMMAND__INIT;
+    Coord__V1__HandOver h = COORD__V1__HAND_OVER__INIT;
+    uint32_t ahead;
+
+    h.ballot = sv->leading_ballot;
+    gather_leases(sv, &h);
+    gather_delays(sv, &h);
+    command.op_case = COORD__V1__COMMAND__OP_HAND_OVER;
+    command.hand_over = &h;
+    if (batch_queue_add(&sv->queue, &command, 0, &ahead)) {
+        CHECK(ahead == 0);
+        sv->hand_over_slot = status_next_slot(sv);
+    }
+    if (h.n_leases > 0)
+        free(h.leases[0]);
+    if (h.n_delays > 0)
+        free(h.delays[0]);
+    free(h.leases);
+    free(h.delays);
+}
+
+bool step_down_gathered(const struct service *sv)
+{
+    return sv->handing_over && sv->hand_over_slot != 0;
+}
+
+void service_queue_hand_over(struct service *sv)
+{
+    if (sv->hand_over_slot == 0 && batch_queue_first(&sv->queue) == NULL &&
+        status_outstanding(sv) == 0)
+        propose(sv);
+}
+
+void step_down_applied(struct service *sv, uint64_t slot)
+{
+    struct client_stream *s;
+
+    if (!sv->handing_over || slot != sv->hand_over_slot)
+        return;
+    s = streams_find(sv, sv->hand_over_stream);
+    if (s != NULL)
+        streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__OK, "");
+    sv->hand_over_due = true;
+}
+
+void step_down_drop(struct service *sv)
+{
+    sv->handing_over = sv->hand_over_due = false;
+    sv->hand_over_slot = sv->hand_over_stream = 0;
+}
