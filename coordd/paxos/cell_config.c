@@ -1,0 +1,153 @@
+/* cell_config.c - see cell_config.h. The encodings are in docs/storage-format.md. */
+#include "coordd/paxos/cell_config.h"
+
+#include <string.h>
+
+int cell_place(const struct cell_config *c, uint32_t id)
+{
+    for (int i = 0; id != 0 && i < CELL_MEMBERS_MAX; i++)
+        if (c->members[i].id == id)
+            return i;
+    return -1;
+}
+
+const struct cell_member *cell_find(const struct cell_config *c, uint32_t id)
+{
+    int place = cell_place(c, id);
+
+    return place < 0 ? NULL : &c->members[place];
+}
+
+uint32_t cell_mask(const struct cell_config *c, enum member_role role)
+{
+    uint32_t mask = 0;
+
+    for (uint32_t i = 0; i < CELL_MEMBERS_MAX; i++)
+        if (c->members[i].role == role)
+            mask |= 1u << i;
+    return mask;
+}
+
+uint32_t cell_servers(const struct cell_config *c)
+{
+    return cell_mask(c, MEMBER_LEARNER) | cell_mask(c, MEMBER_VOTER) | cell_mask(c, MEMBER_LEAVING);
+}
+
+static void put_member(const struct cell_member *m, struct buffer *b)
+{
+    buffer_put_u8(b, (uint8_t)m->role);
+    if (m->role == MEMBER_NONE)
+        return;
+    buffer_put_u32(b, m->id);
+    buffer_put_u8(b, (uint8_t)m->pending);
+    buffer_put_u32(b, m->replaces);
+    buffer_put_u32(b, m->priority);
+    buffer_put_u8(b, m->moved);
+    buffer_put_u64(b, m->incarnation);
+    buffer_put_u64(b, m->joined_slot);
+    buffer_put_u64(b, m->token_hash);
+    buffer_put_u64(b, m->invited_until_ms);
+    buffer_put_slice(b, slice_of(m->address, strlen(m->address)));
+    buffer_put_slice(b, slice_of(m->zone, strlen(m->zone)));
+}
+
+void cell_encode(const struct cell_config *c, struct buffer *bytes)
+{
+    buffer_put_u32(bytes, c->level);
+    buffer_put_u64(bytes, c->epoch);
+    buffer_put_u64(bytes, c->version);
+    buffer_put_u32(bytes, c->configuration);
+    buffer_put_u64(bytes, c->voters_slot);
+    buffer_put_u32(bytes, c->next_id);
+    buffer_put_u64(bytes, c->auto_after_ms);
+    for (uint32_t i = 0; i < CELL_MEMBERS_MAX; i++)
+        put_member(&c->members[i], bytes);
+}
+
+/* `text` is zeroed. */
+static bool take_text(struct reader *r, char *text, size_t length_max)
+{
+    struct slice s = reader_slice(r);
+
+    if (s.length == 0)
+        return true;
+    if (s.length > length_max || memchr(s.data, '\0', s.length) != NULL)
+        return false;
+    memcpy(text, s.data, s.length);
+    return true;
+}
+
+static bool take_member(struct reader *r, struct cell_member *m)
+{
+    uint8_t role = reader_u8(r), pending;
+
+    if (role == MEMBER_NONE)
+        return true;
+    m->id = reader_u32(r);
+    pending = reader_u8(r);
+    if (m->id == 0 || role > MEMBER_LEAVING || pending > PENDING_DEMOTE)
+        return false;
+    m->role = (enum member_role)role;
+    m->pending = (enum member_pending)pending;
+    m->replaces = reader_u32(r);
+    m->priority = reader_u32(r);
+    m->moved = reader_u8(r) != 0;
+    m->incarnation = reader_u64(r);
+    m->joined_slot = reader_u64(r);
+    m->token_hash = reader_u64(r);
+    m->invited_until_ms = reader_u64(r);
+    return (m->incarnation == 0) == (role == MEMBER_INVITED) &&
+           take_text(r, m->address, CELL_ADDRESS_BYTES_MAX) &&
+           take_text(r, m->zone, CELL_ZONE_BYTES_MAX);
+}
+
+bool cell_decode(struct slice bytes, struct cell_config *ret)
+{
+    struct reader r = reader_of(bytes);
+
+    memset(ret, 0, sizeof *ret);
+    ret->level = reader_u32(&r);
+    ret->epoch = reader_u64(&r);
+    ret->version = reader_u64(&r);
+    ret->configuration = reader_u32(&r);
+    ret->voters_slot = reader_u64(&r);
+    ret->next_id = reader_u32(&r);
+    ret->auto_after_ms = reader_u64(&r);
+    for (int i = 0; i < CELL_MEMBERS_MAX; i++) {
+        struct cell_member *m = &ret->members[i];
+
+        if (!take_member(&r, m) || m->id >= ret->next_id ||
+            (m->id != 0 && cell_place(ret, m->id) != i))
+            return false;
+    }
+    return reader_done(&r) && ret->level >= LEVEL_MEMBERS && ret->level <= LEVEL_LATEST &&
+           ret->epoch > 0 && ret->version > 0 && ret->next_id <= CELL_ID_MAX + 1 &&
+           ret->configuration <= CELL_CONFIGURATION_MAX && cell_mask(ret, MEMBER_VOTER) != 0;
+}
+
+struct blob *member_record_encode(const struct member_record *record)
+{
+    struct buffer b = BUFFER_INIT;
+    struct blob *bytes;
+
+    buffer_put_u32(&b, record->level);
+    buffer_put_u8(&b, record->removed);
+    buffer_put_u64(&b, record->chosen);
+    if (record->list.version != 0)
+        cell_encode(&record->list, &b);
+    bytes = blob_copy(buffer_slice(&b));
+    buffer_release(&b);
+    return bytes;
+}
+
+bool member_record_decode(struct slice bytes, struct member_record *ret)
+{
+    struct reader r = reader_of(bytes);
+
+    memset(ret, 0, sizeof *ret);
+    ret->level = reader_u32(&r);
+    ret->removed = reader_u8(&r) != 0;
+    ret->chosen = reader_u64(&r);
+    return !r.failed && ret->level >= LEVEL_MEMBERS &&
+           (r.left == 0 || cell_decode(reader_bytes(&r, r.left), &ret->list));
+}

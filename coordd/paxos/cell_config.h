@@ -1,0 +1,101 @@
+/* cell_config.h - the member list: the one replicated configuration of a cell.
+ *
+ * Consensus owns it (membership.h); everything else reads it. It is the value of ENTRY_MEMBERS.
+ * A member keeps its place in `members` while it is listed, and masks have one bit per place.
+ *
+ * Pure. */
+#ifndef COORD_PAXOS_CELL_CONFIG_H
+#define COORD_PAXOS_CELL_CONFIG_H
+
+#include "libcoord/base/bytes.h"
+
+enum {
+    CELL_MEMBERS_MAX = 16, /* of all roles together */
+    CELL_ID_MAX = 65535,
+    CELL_ADDRESS_BYTES_MAX = 255,
+    CELL_ZONE_BYTES_MAX = 63,
+    CELL_CONFIGURATION_MAX = (1 << 18) - 1, /* ballots stay below 2^62 */
+    CELL_EPOCH_FIRST = 1,
+};
+
+/* Feature levels. */
+enum {
+    LEVEL_FIRST = 1,   /* release 0.1 */
+    LEVEL_MEMBERS = 2, /* ENTRY_MEMBERS and epochs */
+    LEVEL_LATEST = LEVEL_MEMBERS,
+};
+
+/* The numbers of both enums are stored and sent. */
+enum member_role {
+    MEMBER_NONE = 0,    /* a free place */
+    MEMBER_INVITED = 1, /* has a token, but no directory or address yet */
+    MEMBER_LEARNER = 2, /* receives the log; no quorum counts it */
+    MEMBER_VOTER = 3,
+    MEMBER_LEAVING = 4, /* voted out; needed until the new voters have chosen a barrier */
+};
+
+/* A requested change that the leader has not carried out yet. */
+enum member_pending {
+    PENDING_NONE = 0,
+    PENDING_PROMOTE = 1,
+    PENDING_REMOVE = 2,
+    PENDING_DEMOTE = 3,
+};
+
+struct cell_member {
+    uint32_t id; /* 0: a free place */
+    enum member_role role;
+    enum member_pending pending;
+    uint32_t replaces;         /* the id whose vote it takes when ready, or 0 */
+    uint32_t priority;         /* for leadership; the highest is preferred */
+    bool moved;                /* `address` overrides the one given to `coordd init` */
+    uint64_t incarnation;      /* of its data directory; 0: not bound yet */
+    uint64_t joined_slot;      /* of the list that bound it; 0: a founder */
+    uint64_t token_hash;       /* of its invitation */
+    uint64_t invited_until_ms; /* Unix time */
+    char address[CELL_ADDRESS_BYTES_MAX + 1];
+    char zone[CELL_ZONE_BYTES_MAX + 1];
+};
+
+struct cell_config {
+    uint64_t epoch;         /* changes only by a restore or a forced recovery */
+    uint64_t version;       /* rises by one with each list; 0: the founders */
+    uint64_t voters_slot;   /* of the last change of voters */
+    uint64_t auto_after_ms; /* a spare replaces a voter that is missed so long; 0: never */
+    uint32_t configuration; /* rises by one with each change of voters */
+    uint32_t level;
+    uint32_t next_id; /* ids are never reused */
+    struct cell_member members[CELL_MEMBERS_MAX];
+};
+
+/* The place of a member id, or -1. */
+int cell_place(const struct cell_config *c, uint32_t id);
+const struct cell_member *cell_find(const struct cell_config *c, uint32_t id); /* or NULL */
+uint32_t cell_mask(const struct cell_config *c, enum member_role role);
+uint32_t cell_servers(const struct cell_config *c); /* mask of learners, voters and leavers */
+
+static inline uint32_t mask_count(uint32_t mask)
+{
+    uint32_t count = 0;
+
+    for (; mask != 0; mask &= mask - 1)
+        count++;
+    return count;
+}
+
+void cell_encode(const struct cell_config *c, struct buffer *bytes);
+/* False unless the bytes are exactly one valid list of version 1 or later. */
+bool cell_decode(struct slice bytes, struct cell_config *ret);
+
+/* What a member stores about its cell in log.db, from LEVEL_MEMBERS on. */
+struct member_record {
+    uint32_t level;          /* a program of a lower level may not open the directory */
+    bool removed;            /* final */
+    uint64_t chosen;         /* the rows up to this slot hold chosen values */
+    struct cell_config list; /* the newest that it knows to be chosen; version 0: none yet */
+};
+
+struct blob *member_record_encode(const struct member_record *record);
+bool member_record_decode(struct slice bytes, struct member_record *ret);
+
+#endif
