@@ -350,7 +350,8 @@ void requests_execute(struct service *sv, struct client_stream *s,
         q.kind_case = COORD__V1__REQUEST__KIND_READ;
         q.read = m->read;
         requests_look(sv, s, &q, 0);
-    } else if (m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST__NOT_SET) {
+    } else if (m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST__NOT_SET ||
+               m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_ADMIN) {
         streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__INVALID, "request: has no kind");
     } else if (!sv->leading || sv->handing_over) {
         streams_redirect(sv, s);
