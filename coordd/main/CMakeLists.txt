@@ -5,7 +5,7 @@ add_library(coord_main STATIC
     relay.c saver.c serve.c settings.c text.c watchdog.c worker.c)
 target_compile_definitions(coord_main PRIVATE COORD_VERSION="${PROJECT_VERSION}")
 target_link_libraries(coord_main
-    PUBLIC coord_rpc coord_storage coord_replica coord_base
+    PUBLIC coord_progress coord_rpc coord_storage coord_replica coord_base
     PRIVATE coord_flags Threads::Threads)
 
 add_executable(coordd main.c)

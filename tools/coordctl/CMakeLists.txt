@@ -30,7 +30,7 @@ add_library(coordctl_parts STATIC
     watch.c)
 target_link_libraries(coordctl_parts
     PRIVATE coord_flags
-    PUBLIC coord PkgConfig::CJSON Threads::Threads)
+    PUBLIC coord coord_progress PkgConfig::CJSON Threads::Threads)
 
 add_executable(coordctl main.c)
 target_link_libraries(coordctl PRIVATE coordctl_parts coord_flags)

@@ -1,0 +1,35 @@
+/* backup_file.h - reads and writes a backup: one SQLite file with all records of the state at
+ * one slot (docs/storage-format.md). Every call blocks on the disk. */
+#ifndef COORD_STORAGE_BACKUP_FILE_H
+#define COORD_STORAGE_BACKUP_FILE_H
+
+#include "coordd/storage/checkpoint.h"
+
+enum { BACKUP_NAME_BYTES = 256, BACKUP_WHY_BYTES = 512 };
+
+/* The row of the table `backup`. */
+struct backup_info {
+    uint8_t cell[16];
+    char name[BACKUP_NAME_BYTES]; /* of the cell */
+    uint32_t member;              /* that made it */
+    uint32_t level;
+    uint64_t epoch, slot, revision;
+    uint64_t time_ms; /* Unix time of the snapshot, by that member's clock */
+    uint64_t records_count;
+    struct slice about; /* checkpoint_about.h; borrowed until the file is closed */
+};
+
+struct backup_file;
+
+/* Opens read-only, and checks the length and checksum of the whole file. STORE_CORRUPT: damaged or
+ * not a backup. STORE_MISMATCH: of a later format. STORE_FAILED: it cannot be read. `why` does not
+ * name the file. */
+MUST_USE enum store_result backup_file_open(const char *path, struct backup_file **ret, char *why,
+                                            size_t why_bytes);
+void backup_file_close(struct backup_file *f); /* accepts NULL */
+const struct backup_info *backup_file_info(const struct backup_file *f);
+/* All records in key order, until `take` returns false. May be called repeatedly. */
+MUST_USE enum store_result backup_file_read(struct backup_file *f, checkpoint_take_record *take,
+                                            void *context, char *why, size_t why_bytes);
+
+#endif
