@@ -6,6 +6,13 @@
 
 #include "coordd/contract/member.h"
 
+/* Of scheduled backups; the replica only repeats it in status answers. */
+struct backup_status {
+    uint64_t every_ms; /* 0: no schedule */
+    uint64_t time_ms;  /* Unix time of the newest backup; 0: none */
+    char error[512];   /* of the last attempt; "" if it succeeded */
+};
+
 struct replica_config {
     uint8_t cell[REPLICA_CELL_ID_BYTES];
     char cell_name[REPLICA_CELL_NAME_BYTES_MAX + 1];
@@ -38,6 +45,7 @@ struct replica_config {
     uint64_t pid;                   /* for status answers */
     const char *version;            /* constant */
     uint64_t seed;                  /* of back-off, session secrets and session ids; from the OS */
+    const struct backup_status *backups; /* borrowed; may be NULL */
 };
 
 #endif

@@ -301,6 +301,16 @@ void checkpoint_want(struct replica *r, uint64_t slot)
         c->wanted = true;
 }
 
+void replica_want_checkpoint(struct replica *r)
+{
+    checkpoint_want(r, paxos_applied(r->paxos));
+}
+
+void replica_report_backups(struct replica *r, const struct backup_status *status)
+{
+    r->config.backups = status;
+}
+
 int64_t checkpoint_wake_at(const struct replica *r)
 {
     const struct checkpointer *c = &r->checkpoint;

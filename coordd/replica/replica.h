@@ -54,6 +54,11 @@ void replica_step(struct replica *r, const struct replica_event *event, struct e
 
 void replica_view(const struct replica *r, int64_t now_ns, struct replica_view *ret);
 
+/* Between steps. The next step begins a checkpoint, unless one holds all that is applied. */
+void replica_want_checkpoint(struct replica *r);
+/* Borrowed; it may change between steps. */
+void replica_report_backups(struct replica *r, const struct backup_status *status);
+
 struct state;
 struct paxos;
 /* Borrowed, for inspection only. */

@@ -357,7 +357,8 @@ void requests_execute(struct service *sv, struct client_stream *s,
         streams_redirect(sv, s);
     } else if (m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN) {
         step_down_asked(sv, s, m->step_down);
-    } else if (!command_of_write(&command, m->write)) {
+    } else if (m->request_case != COORD__V1__EXECUTE_REQUEST__REQUEST_WRITE ||
+               !command_of_write(&command, m->write)) {
         streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__INVALID, "write: has no kind");
     } else {
         command.principal = s->principal;
