@@ -4,9 +4,11 @@
 
 #include <stdint.h>
 
+#include "coordd/paxos/cell_config.h"
+
 enum {
-    REPLICA_MEMBERS_MAX = 16,
-    REPLICA_ADDRESS_BYTES_MAX = 255,
+    REPLICA_MEMBERS_MAX = CELL_MEMBERS_MAX,
+    REPLICA_ADDRESS_BYTES_MAX = CELL_ADDRESS_BYTES_MAX,
     REPLICA_CELL_ID_BYTES = 16,
     REPLICA_CELL_NAME_BYTES_MAX = 63,
 };

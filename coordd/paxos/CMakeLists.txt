@@ -1,6 +1,9 @@
+# The contract shares the member list with rpc and storage.
+add_library(coord_cell_config STATIC cell_config.c)
+target_link_libraries(coord_cell_config PUBLIC coord_base PRIVATE coord_flags)
+
 add_library(coord_paxos STATIC
     acceptor.c
-    cell_config.c
     effects.c
     election.c
     follower.c
@@ -16,4 +19,4 @@ add_library(coord_paxos STATIC
     space.c
     view.c
 )
-target_link_libraries(coord_paxos PUBLIC coord_base PRIVATE coord_flags)
+target_link_libraries(coord_paxos PUBLIC coord_cell_config coord_base PRIVATE coord_flags)

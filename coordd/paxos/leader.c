@@ -17,7 +17,7 @@ static int64_t since_of_quorum(const struct paxos *p, bool granted)
 {
     int64_t each[PAXOS_MEMBERS_MAX];
 
-    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++)
+    for (uint32_t i = 0; i < p->membership.places; i++)
         each[i] = granted ? p->leader.peers[i].granted_ns : p->leader.peers[i].answered_ns;
     each[p->membership.self] = INT64_MAX;
     return quorum_accepted_since(&p->membership.quorums, each);
@@ -153,7 +153,7 @@ void leader_begin(struct paxos *p, struct paxos_effects *out)
     l->began_ns = l->progress_ns = p->now_ns;
     p->election.happy_until_ns = p->now_ns + lease_ns(p);
     p->election.patience = 0;
-    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++) {
+    for (uint32_t i = 0; i < p->membership.places; i++) {
         struct leader_peer *peer = &l->peers[i];
         uint64_t known = r->from[i].done && r->from[i].chosen < chosen ? r->from[i].chosen : chosen;
 
@@ -188,7 +188,7 @@ static void found(struct paxos *p, struct paxos_effects *out)
         }
         return;
     }
-    for (uint32_t i = 0; i < m->quorums.members_count; i++) {
+    for (uint32_t i = 0; i < m->places; i++) {
         uint64_t held = i == m->self ? acceptor_held_durable(&p->acceptor) : l->peers[i].held;
 
         if (held < m->founded_slot)
@@ -243,7 +243,7 @@ static uint32_t peers_at(const struct paxos *p, uint64_t next)
 {
     uint32_t mask = 0;
 
-    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++)
+    for (uint32_t i = 0; i < p->membership.places; i++)
         if (i != p->membership.self && (p->up_mask >> i & 1) != 0 &&
             p->leader.peers[i].next == next && p->leader.peers[i].read_token == 0)
             mask |= 1u << i;
@@ -260,7 +260,7 @@ static bool has_room_in_flight(const struct leader_peer *peer)
  * waited for, or has enough to do. */
 static uint32_t together(const struct paxos *p, uint32_t mask)
 {
-    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++)
+    for (uint32_t i = 0; i < p->membership.places; i++)
         if (p->leader.peers[i].probing || !has_room_in_flight(&p->leader.peers[i]))
             mask &= ~(1u << i);
     return mask;
@@ -299,7 +299,7 @@ static void go_back(struct leader_peer *peer, uint64_t held)
 
 static void advance_peers(struct paxos *p, uint32_t mask, const struct message *sent)
 {
-    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++) {
+    for (uint32_t i = 0; i < p->membership.places; i++) {
         struct leader_peer *peer = &p->leader.peers[i];
 
         if ((mask >> i & 1) == 0)
@@ -361,7 +361,7 @@ static uint32_t send_entries(struct paxos *p, uint32_t index, struct paxos_effec
 /* To those whose index is not in `told`. */
 static void send_heartbeats(struct paxos *p, uint32_t told, struct paxos_effects *out)
 {
-    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++) {
+    for (uint32_t i = 0; i < p->membership.places; i++) {
         uint32_t mask;
 
         if ((p->up_mask >> i & 1) == 0 || i == p->membership.self || (told >> i & 1) != 0)
@@ -395,7 +395,7 @@ void leader_flush(struct paxos *p, struct paxos_effects *out)
     l->dirty = false;
     if (l->round == 0 && outlasts_the_pause(p))
         send_heartbeats(p, 0, out); /* so that they hear of it first */
-    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++) {
+    for (uint32_t i = 0; i < p->membership.places; i++) {
         uint32_t mask;
 
         while ((mask = send_entries(p, i, out)) != 0)
@@ -422,7 +422,7 @@ static void count(struct paxos *p, struct paxos_effects *out)
     uint64_t each[PAXOS_MEMBERS_MAX];
     uint64_t chosen;
 
-    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++)
+    for (uint32_t i = 0; i < p->membership.places; i++)
         each[i] = l->peers[i].held;
     each[p->membership.self] = acceptor_held_durable(&p->acceptor);
     chosen = quorum_accepted_through(&p->membership.quorums, each);
@@ -496,7 +496,7 @@ bool leader_on_read(struct paxos *p, const struct paxos_event *e, struct paxos_e
 {
     if (p->role != PAXOS_LEADER)
         return false;
-    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++) {
+    for (uint32_t i = 0; i < p->membership.places; i++) {
         struct leader_peer *peer = &p->leader.peers[i];
         struct message *m;
 
@@ -545,7 +545,7 @@ void leader_tick(struct paxos *p, struct paxos_effects *out)
         election_back_off(p);
         return;
     }
-    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++) {
+    for (uint32_t i = 0; i < p->membership.places; i++) {
         struct leader_peer *peer = &l->peers[i];
 
         /* Until it has answered what left behind them, they may be on their way. Sent again all
@@ -579,7 +579,7 @@ bool paxos_round_answered(const struct paxos *p, uint64_t round)
 {
     uint32_t mask = 1u << p->membership.self;
 
-    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++)
+    for (uint32_t i = 0; i < p->membership.places; i++)
         if (p->leader.peers[i].answered_round >= round)
             mask |= 1u << i;
     return p->role == PAXOS_LEADER && round <= p->leader.round &&

@@ -96,7 +96,7 @@ void learner_on_fetch(struct paxos *p, uint32_t from, const struct message *m,
 
 bool learner_on_read(struct paxos *p, const struct paxos_event *e, struct paxos_effects *out)
 {
-    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++) {
+    for (uint32_t i = 0; i < p->membership.places; i++) {
         if (p->fetch_tokens[i] != e->token)
             continue;
         p->fetch_tokens[i] = 0;

@@ -5,7 +5,7 @@
 
 int membership_index(const struct membership *m, uint32_t id)
 {
-    for (uint32_t i = 0; i < m->quorums.members_count; i++)
+    for (uint32_t i = 0; i < m->places; i++)
         if (m->ids[i] == id)
             return (int)i;
     return -1;
@@ -13,7 +13,7 @@ int membership_index(const struct membership *m, uint32_t id)
 
 uint32_t membership_all(const struct membership *m)
 {
-    return (1u << m->quorums.members_count) - 1;
+    return (1u << m->places) - 1;
 }
 
 uint32_t membership_others(const struct membership *m)
@@ -33,7 +33,7 @@ bool membership_can_found(const struct membership *m)
 {
     if (m->founded_slot != 0)
         return false;
-    for (uint32_t i = 0; i < m->quorums.members_count; i++)
+    for (uint32_t i = 0; i < m->places; i++)
         if (m->heard[i] == 0)
             return false;
     return true;
@@ -41,8 +41,8 @@ bool membership_can_found(const struct membership *m)
 
 static void put_binding(const struct membership *m, const uint64_t incarnations[], struct buffer *b)
 {
-    buffer_put_u32(b, m->quorums.members_count);
-    for (uint32_t i = 0; i < m->quorums.members_count; i++) {
+    buffer_put_u32(b, m->places);
+    for (uint32_t i = 0; i < m->places; i++) {
         buffer_put_u32(b, m->ids[i]);
         buffer_put_u64(b, incarnations[i]);
     }
@@ -93,7 +93,7 @@ const char *membership_found(struct membership *m, uint64_t slot, struct slice v
 
     if (m->founded_slot != 0)
         return NULL; /* a second leader proposed it as well; the first binds */
-    if (count != m->quorums.members_count)
+    if (count != m->places)
         return "the cell was founded with a different number of members than configured here";
     for (uint32_t i = 0; i < count; i++) {
         if (reader_u32(&r) != m->ids[i])

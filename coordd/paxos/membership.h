@@ -10,10 +10,11 @@
 #ifndef COORD_PAXOS_MEMBERSHIP_H
 #define COORD_PAXOS_MEMBERSHIP_H
 
+#include "coordd/paxos/cell_config.h"
 #include "coordd/paxos/quorum.h"
 #include "libcoord/base/bytes.h"
 
-enum { PAXOS_MEMBERS_MAX = 16 };
+enum { PAXOS_MEMBERS_MAX = CELL_MEMBERS_MAX };
 
 /* Why a member with another incarnation than the bound one halts. */
 #define MEMBERSHIP_OTHER_DIRECTORY                                                               \
@@ -21,6 +22,8 @@ enum { PAXOS_MEMBERS_MAX = 16 };
     "this member down; the cell runs on without it"
 
 struct membership {
+    struct cell_config list;
+    uint32_t places; /* no member has this place or a later one */
     struct quorums quorums;
     uint32_t ids[PAXOS_MEMBERS_MAX];
     uint64_t heard[PAXOS_MEMBERS_MAX]; /* incarnation last heard of, 0: none */

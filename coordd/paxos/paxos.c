@@ -7,6 +7,7 @@
 #include "coordd/paxos/paxos.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "coordd/paxos/core.h"
 #include "libcoord/base/check.h"
@@ -47,6 +48,23 @@ static const char *config_defaults(struct paxos_config *c)
     return NULL;
 }
 
+static void list_founders(const struct paxos_config *c, struct cell_config *list)
+{
+    *list = (struct cell_config){.epoch = CELL_EPOCH_FIRST, .level = LEVEL_FIRST};
+    for (uint32_t i = 0; i < c->members_count; i++) {
+        struct cell_member *m = &list->members[i];
+        size_t length = c->addresses[i] == NULL ? 0 : strlen(c->addresses[i]);
+
+        CHECK(length < sizeof m->address);
+        m->id = c->ids[i];
+        m->role = MEMBER_VOTER;
+        if (length > 0)
+            memcpy(m->address, c->addresses[i], length);
+        if (m->id >= list->next_id)
+            list->next_id = m->id + 1;
+    }
+}
+
 enum err paxos_new(const struct paxos_config *config, struct paxos **ret, const char **ret_why)
 {
     struct paxos *p = check_calloc(1, sizeof *p);
@@ -62,6 +80,8 @@ enum err paxos_new(const struct paxos_config *config, struct paxos **ret, const 
         goto invalid;
     for (uint32_t i = 0; i < config->members_count; i++)
         p->membership.ids[i] = config->ids[i];
+    list_founders(config, &p->membership.list);
+    p->membership.places = config->members_count;
     *ret_why = "id: is not among the members";
     self = membership_index(&p->membership, config->self);
     if (self < 0)

@@ -29,6 +29,7 @@ enum {
 
 struct paxos_config {
     uint32_t ids[PAXOS_MEMBERS_MAX];
+    const char *addresses[PAXOS_MEMBERS_MAX]; /* read only by paxos_new; may be NULL */
     uint32_t members_count;
     uint32_t self; /* member id */
     uint64_t incarnation;
@@ -110,6 +111,9 @@ void paxos_step(struct paxos *p, const struct paxos_event *event, struct paxos_e
  * (a leader whose barrier is applied may propose). */
 const struct log_entry *paxos_next_chosen(struct paxos *p, struct paxos_effects *out);
 int64_t paxos_wake_at(const struct paxos *p);
+
+/* The newest member list known to be chosen. The pointer stays valid until paxos_free. */
+const struct cell_config *paxos_members(const struct paxos *p);
 
 enum paxos_role paxos_role(const struct paxos *p);
 uint64_t paxos_ballot(const struct paxos *p); /* of the leader followed or being; or promised */

@@ -89,7 +89,7 @@ static uint32_t promised_mask(const struct paxos *p)
 {
     uint32_t mask = 0;
 
-    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++)
+    for (uint32_t i = 0; i < p->membership.places; i++)
         if (p->proposer.from[i].done)
             mask |= 1u << i;
     return mask;

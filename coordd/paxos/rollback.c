@@ -16,7 +16,7 @@ static bool decode(const struct paxos *p, struct slice bytes, struct rollback_ta
     uint8_t verdict = reader_u8(&r);
 
     *table = (struct rollback_table){.verdict = (enum rollback_verdict)verdict};
-    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++) {
+    for (uint32_t i = 0; i < p->membership.places; i++) {
         table->incarnations[i] = reader_u64(&r);
         table->positions[i].ballot = reader_u64(&r);
         table->positions[i].slot = reader_u64(&r);
@@ -31,7 +31,7 @@ struct blob *paxos_positions(const struct paxos *p)
     struct blob *bytes;
 
     buffer_put_u8(&b, (uint8_t)table->verdict);
-    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++) {
+    for (uint32_t i = 0; i < p->membership.places; i++) {
         buffer_put_u64(&b, table->incarnations[i]);
         buffer_put_u64(&b, table->positions[i].ballot);
         buffer_put_u64(&b, table->positions[i].slot);
@@ -167,7 +167,7 @@ void rollback_on_link(struct paxos *p, uint32_t peer, bool up, struct paxos_effe
     p->rollback.leader_heard = false;
     if (!up)
         return;
-    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++)
+    for (uint32_t i = 0; i < p->membership.places; i++)
         empty &= p->rollback.table.incarnations[i] == 0;
     if (!empty)
         send_table(p, 1u << peer, out);
@@ -190,7 +190,7 @@ void rollback_on_positions(struct paxos *p, uint32_t from, const struct message 
     else
         p->rollback.copies_mask |= 1u << from;
     check_self(p, &table, out);
-    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++) {
+    for (uint32_t i = 0; i < p->membership.places; i++) {
         if (table.incarnations[i] != p->membership.bound[i] || !record(p, i, table.positions[i]))
             continue;
         out->save_positions = true;
@@ -257,8 +257,7 @@ void rollback_share_soon(struct paxos *p)
 {
     struct rollback *r = &p->rollback;
 
-    if (r->share_at_ns == NEVER_NS && p->membership.founded_slot != 0 &&
-        p->membership.quorums.members_count > 1)
+    if (r->share_at_ns == NEVER_NS && p->membership.founded_slot != 0 && p->membership.places > 1)
         r->share_at_ns = ns_max(p->now_ns + ms_to_ns(ROLLBACK_SHARE_DELAY_MS),
                                 r->shared_ns + ms_to_ns(ROLLBACK_SHARE_EVERY_MS));
 }

@@ -42,7 +42,7 @@ bool paxos_short_of_space(const struct paxos *p)
 
     if (p->role != PAXOS_LEADER)
         return false;
-    for (uint32_t i = 0; i < p->membership.quorums.members_count; i++) {
+    for (uint32_t i = 0; i < p->membership.places; i++) {
         anybody |= is_low(p, i);
         mask |= has_space(p, i) ? 1u << i : 0;
     }
@@ -54,7 +54,7 @@ uint64_t paxos_state_bytes_max(const struct paxos *p)
 {
     uint64_t least = p->config.state_bytes_max;
 
-    for (uint32_t i = 0; p->role == PAXOS_LEADER && i < p->membership.quorums.members_count; i++) {
+    for (uint32_t i = 0; p->role == PAXOS_LEADER && i < p->membership.places; i++) {
         uint64_t its = p->states_bytes_max[i];
 
         if (i != p->membership.self && its != 0 && (least == 0 || its < least))
@@ -74,7 +74,7 @@ static bool told_of_space(const struct paxos *p, uint32_t index)
  * not full, if there is one. Its index, or the number of members: none. */
 static uint32_t heir(const struct paxos *p, bool *ret_space)
 {
-    uint32_t count = p->membership.quorums.members_count, best = count;
+    uint32_t count = p->membership.places, best = count;
     uint64_t held = 0;
 
     *ret_space = false;
@@ -97,7 +97,7 @@ uint32_t leader_heir(const struct paxos *p)
     bool space;
     uint32_t index = heir(p, &space);
 
-    return index < p->membership.quorums.members_count ? p->membership.ids[index] : 0;
+    return index < p->membership.places ? p->membership.ids[index] : 0;
 }
 
 /* The others get on without its disk, and one of them has said that its own is better.

@@ -23,6 +23,11 @@ int64_t paxos_wake_at(const struct paxos *p)
     return p->acceptor.full ? ns_min(at, p->full_retry_ns) : at;
 }
 
+const struct cell_config *paxos_members(const struct paxos *p)
+{
+    return &p->membership.list;
+}
+
 enum paxos_role paxos_role(const struct paxos *p)
 {
     if (p->role == PAXOS_FOLLOWER && p->leader_id == 0 &&

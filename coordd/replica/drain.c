@@ -25,14 +25,15 @@ static void put_persist(struct replica *r, struct paxos_persist *p)
 static void put_send(struct replica *r, const struct paxos_send *send)
 {
     struct blob *bytes = peer_encode(&r->config, &send->message);
+    const struct cell_member *members = replica_members(r)->members;
 
-    for (uint32_t i = 0; i < r->config.members_count; i++) {
+    for (uint32_t i = 0; send->to_mask >> i != 0; i++) {
         struct effect *e;
 
         if ((send->to_mask >> i & 1) == 0)
             continue;
         e = effects_add(r->out, EFFECT_SEND_PEER);
-        e->peer = r->config.members[i].id;
+        e->peer = members[i].id;
         e->bytes = blob_ref(bytes);
     }
     blob_unref(bytes);

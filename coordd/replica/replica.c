@@ -40,8 +40,10 @@ enum err replica_new(const struct replica_config *config, const struct replica_d
         *ret_why = "members: too many";
         return ERR_INVALID;
     }
-    for (uint32_t i = 0; i < config->members_count; i++)
+    for (uint32_t i = 0; i < config->members_count; i++) {
         pc.ids[i] = config->members[i].id;
+        pc.addresses[i] = config->members[i].address;
+    }
     if (paxos_new(&pc, &paxos, ret_why) != ERR_OK)
         return ERR_INVALID;
     r = check_calloc(1, sizeof *r);
@@ -82,6 +84,11 @@ void replica_free(struct replica *r)
 const struct state *replica_state(const struct replica *r)
 {
     return r->state;
+}
+
+const struct cell_config *replica_members(const struct replica *r)
+{
+    return paxos_members(r->paxos);
 }
 
 const struct paxos *replica_paxos(const struct replica *r)
@@ -242,7 +249,6 @@ static void dispatch(struct replica *r, const struct replica_event *e)
         pe.kind = PAXOS_EVENT_LINK;
         pe.from = e->peer;
         pe.up = e->link == REPLICA_LINK_UP;
-        service_link(&r->service, e->peer, pe.up);
         break;
     case REPLICA_EVENT_PEER_MESSAGE:
         peer_message(r, e);

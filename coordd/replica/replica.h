@@ -63,6 +63,7 @@ struct state;
 struct paxos;
 /* Borrowed, for inspection only. */
 const struct state *replica_state(const struct replica *r);
+const struct cell_config *replica_members(const struct replica *r);
 const struct paxos *replica_paxos(const struct replica *r);
 
 #endif

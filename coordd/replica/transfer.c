@@ -60,14 +60,15 @@ static void ask(struct replica *r)
  * is known to be wrong. */
 static uint32_t member_after(const struct replica *r, uint32_t id)
 {
-    uint32_t at = 0, count = r->config.members_count;
+    const struct cell_config *list = replica_members(r);
+    int at = cell_place(list, id);
 
-    while (at < count && r->config.members[at].id != id)
-        at++;
-    for (uint32_t i = 1; i <= count; i++) {
-        uint32_t next = r->config.members[(at + i) % count].id;
+    for (int i = 1; i <= CELL_MEMBERS_MAX; i++) {
+        int place = (at + i) % CELL_MEMBERS_MAX;
+        uint32_t next = list->members[place].id;
 
-        if (next != r->config.self && divergence_trusts(r, next))
+        if ((cell_servers(list) >> place & 1) != 0 && next != r->config.self &&
+            divergence_trusts(r, next))
             return next;
     }
     return 0;

@@ -12,17 +12,7 @@ static bool knows_leader(const struct service *sv)
 {
     uint32_t leader = status_leader(sv);
 
-    for (uint32_t i = 0; i < status_members_count(sv); i++)
-        if (status_member_id(sv, i) == leader)
-            return leader != status_self(sv) && (sv->links_up >> i & 1) != 0;
-    return false;
-}
-
-void service_link(struct service *sv, uint32_t peer, bool up)
-{
-    for (uint32_t i = 0; i < status_members_count(sv); i++)
-        if (status_member_id(sv, i) == peer)
-            sv->links_up = up ? sv->links_up | 1u << i : sv->links_up & ~(1u << i);
+    return leader != status_self(sv) && status_linked(sv, leader);
 }
 
 bool redirects_take(struct service *sv, struct client_stream *s)
@@ -38,13 +28,12 @@ bool redirects_take(struct service *sv, struct client_stream *s)
 
 void redirects_tick(struct service *sv)
 {
-    bool known = sv->leading || knows_leader(sv);
     struct list *first;
 
     while ((first = list_first(&sv->redirects)) != NULL) {
         struct client_stream *s = container_of(first, struct client_stream, redirects);
 
-        if (!known && s->redirect_until_ns > sv->now_ns)
+        if (!sv->leading && !knows_leader(sv) && s->redirect_until_ns > sv->now_ns)
             return;
         list_remove(first);
         streams_redirect(sv, s);

@@ -250,14 +250,17 @@ static void serve_status(struct service *sv, struct client_stream *s, uint64_t s
     member.cell.data = (uint8_t *)(uintptr_t)sv->config->cell;
     member.cell.len = sizeof sv->config->cell;
     member.cell_name = (char *)(uintptr_t)sv->config->cell_name;
-    for (uint32_t i = 0; i < status_members_count(sv); i++) {
+    for (uint32_t i = 0; i < CELL_MEMBERS_MAX; i++) {
+        const struct cell_member *m = &status_members(sv)->members[i];
+
+        if (m->role != MEMBER_VOTER)
+            continue;
         coord__v1__member_address__init(&addresses[i]);
-        addresses[i].id = status_member_id(sv, i);
-        addresses[i].address = (char *)(uintptr_t)status_member_address(sv, i);
-        pointers[i] = &addresses[i];
+        addresses[i].id = m->id;
+        addresses[i].address = (char *)(uintptr_t)m->address;
+        pointers[member.n_members++] = &addresses[i];
     }
     member.members = pointers;
-    member.n_members = status_members_count(sv);
     member.awaited = view.awaited;
     member.n_awaited = view.awaited_count;
     answer.revision = view.revision;

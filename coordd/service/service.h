@@ -61,7 +61,6 @@ struct service {
     struct list dirty;
     struct list waiting;   /* of struct client_stream */
     struct list redirects; /* likewise, in the order in which they came */
-    uint32_t links_up;     /* to members, by place */
     struct deferred_look looked;
     size_t deferred_bytes; /* of all that is deferred, and what it takes to keep it */
     struct caches caches;
@@ -113,7 +112,6 @@ void service_begin_step(struct service *sv, int64_t now_ns, struct effects *out)
 /* Takes any REPLICA_EVENT_STREAM_* event. */
 void service_stream_event(struct service *sv, const struct replica_event *e,
                           struct service_health health);
-void service_link(struct service *sv, uint32_t peer, bool up);
 /* Turns the streams' pending output into effects. */
 void service_flush(struct service *sv);
 /* Last in a step: lowers out->wake_at_ns to the service's next deadline. */

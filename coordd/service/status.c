@@ -5,10 +5,9 @@
 
 const char *status_address_of(const struct service *sv, uint32_t member)
 {
-    for (uint32_t i = 0; i < status_members_count(sv); i++)
-        if (status_member_id(sv, i) == member)
-            return status_member_address(sv, i);
-    return "";
+    const struct cell_member *m = cell_find(status_members(sv), member);
+
+    return m == NULL ? "" : m->address;
 }
 
 const char *status_role_text(enum paxos_role role)
@@ -42,7 +41,7 @@ void service_view(const struct service *sv, struct service_health health, int64_
     ret->lease_until_ns = paxos_lease_until(sv->paxos);
     ret->cell_open = paxos_open(sv->paxos);
     ret->led = ret->serving || (ret->cell_open && paxos_follows(sv->paxos, now_ns));
-    for (uint32_t i = 0; !ret->cell_open && i < status_members_count(sv); i++)
-        if (paxos_awaits(sv->paxos, status_member_id(sv, i)))
-            ret->awaited[ret->awaited_count++] = status_member_id(sv, i);
+    for (uint32_t i = 0; !ret->cell_open && i < CELL_MEMBERS_MAX; i++)
+        if (paxos_awaits(sv->paxos, status_members(sv)->members[i].id))
+            ret->awaited[ret->awaited_count++] = status_members(sv)->members[i].id;
 }

@@ -6,26 +6,21 @@
 #include "coordd/paxos/paxos.h"
 #include "coordd/service/service.h"
 
-/* ---- members; an index is below status_members_count() ---- */
+/* ---- members ---- */
 
 static inline uint32_t status_self(const struct service *sv)
 {
     return sv->config->self;
 }
 
-static inline uint32_t status_members_count(const struct service *sv)
+static inline const struct cell_config *status_members(const struct service *sv)
 {
-    return sv->config->members_count;
+    return paxos_members(sv->paxos);
 }
 
-static inline uint32_t status_member_id(const struct service *sv, uint32_t index)
+static inline bool status_linked(const struct service *sv, uint32_t member)
 {
-    return sv->config->members[index].id;
-}
-
-static inline const char *status_member_address(const struct service *sv, uint32_t index)
-{
-    return sv->config->members[index].address;
+    return paxos_linked(sv->paxos, member);
 }
 
 /* By member id; "" if unknown. */

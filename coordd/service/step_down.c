@@ -21,7 +21,7 @@ void step_down_asked(struct service *sv, struct client_stream *s, const Coord__V
         streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__OK, "");
         return;
     }
-    if (!status_lease_valid(sv) || status_members_count(sv) == 1) {
+    if (!status_lease_valid(sv) || mask_count(cell_mask(status_members(sv), MEMBER_VOTER)) == 1) {
         streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__UNAVAILABLE,
                               "no other member can take over the leadership");
         return;
