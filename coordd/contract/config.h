@@ -17,8 +17,8 @@ struct replica_config {
     uint8_t cell[REPLICA_CELL_ID_BYTES];
     char cell_name[REPLICA_CELL_NAME_BYTES_MAX + 1];
     uint32_t self;
-    uint64_t incarnation; /* random at init, never 0 */
-    struct replica_member members[REPLICA_MEMBERS_MAX];
+    uint64_t incarnation;                               /* random at init, never 0 */
+    struct replica_member members[REPLICA_MEMBERS_MAX]; /* the founders; none if it joined */
     uint32_t members_count;
     uint32_t prepare_quorum; /* 0: majority */
     uint32_t accept_quorum;  /* 0: majority; the two must intersect */
@@ -42,9 +42,13 @@ struct replica_config {
     uint64_t state_bytes_max;       /* how large a state this machine has memory for; 0: no limit */
     uint32_t compare_ms;            /* between two comparisons of the states; 0: default */
     uint32_t state_encoding;        /* 0: STATE_ENCODING */
-    uint64_t pid;                   /* for status answers */
-    const char *version;            /* constant */
-    uint64_t seed;                  /* of back-off, session secrets and session ids; from the OS */
+    uint32_t level;          /* the highest feature level that this program knows; 0: LEVEL_FIRST */
+    bool level_hold;         /* the cell's level rises only on command */
+    uint64_t level_after_ms; /* ... or so long after all members know a higher one; 0: default */
+    uint64_t epoch;          /* set by replica_new from the stored list; 0: CELL_EPOCH_FIRST */
+    uint64_t pid;            /* for status answers */
+    const char *version;     /* constant */
+    uint64_t seed;           /* of back-off, session secrets and session ids; from the OS */
     const struct backup_status *backups; /* borrowed; may be NULL */
 };
 

@@ -5,6 +5,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "libcoord/base/bytes.h"
+
 /* What the directory holds besides the log. */
 struct replica_durable {
     uint64_t promised;         /* also the highest ballot ever used */
@@ -14,6 +16,7 @@ struct replica_durable {
     bool log_damaged;          /* its rows cannot be read, and none is loaded: no vote before the
                                   state of another reaches last_slot */
     uint64_t floor;            /* of EFFECT_PERSIST_FLOOR: the log begins behind it; 0: at slot 1 */
+    struct slice record;       /* of the last EFFECT_PERSIST_RECORD, or empty; borrowed */
 };
 
 #endif

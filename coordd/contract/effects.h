@@ -43,12 +43,17 @@ enum effect_kind {
                                counts, and only EFFECT_HALT waits for it */
     EFFECT_NOTE,            /* .note, .text, .number: for the log file */
     EFFECT_HALT,            /* .text: stop the process now; going on would be unsafe */
+    EFFECT_PERSIST_RECORD,  /* .bytes: replaces the member_record; .number: its level, below which
+                               no program may open the directory any more */
+    EFFECT_MEMBERS,         /* replica_members() has changed */
 };
 
 enum {
     CHECKPOINT_READERS_MAX = 2,
     CHECKPOINT_PUTS_MAX = 8, /* not yet spoken of by CHECKPOINT_TAKEN, but for a last lot */
 };
+
+enum { HALT_REMOVED = 1 }; /* .number of an EFFECT_HALT */
 
 /* How a stream ends, in gRPC's terms. */
 enum stream_status {

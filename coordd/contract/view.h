@@ -26,6 +26,7 @@ struct replica_view {
     int64_t lease_until_ns; /* own lease as leader, 0 if none */
     uint64_t cell_open;     /* the founding entry is held by all */
     uint64_t state_bytes, state_bytes_max; /* in memory; as the leader knows it. 0: no limit */
+    uint64_t transfer_bytes;               /* state_bytes of the snapshot that is arriving */
     uint32_t awaited[REPLICA_MEMBERS_MAX]; /* ids that it waits for until then */
     uint32_t awaited_count;
 };

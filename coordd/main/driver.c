@@ -69,9 +69,12 @@ static void execute(struct driver *d, const struct effect *e)
     case EFFECT_PERSIST_ENTRY:
     case EFFECT_PERSIST_LEASE:
     case EFFECT_PERSIST_FLOOR:
+    case EFFECT_PERSIST_RECORD:
         break; /* handed to the log thread already, all of the step together */
     case EFFECT_SEND_PEER:
         break; /* sent already */
+    case EFFECT_MEMBERS:
+        break;
     case EFFECT_SEND_STREAM:
         rpc_send_stream(d->rpc, e->stream, e->bytes);
         break;

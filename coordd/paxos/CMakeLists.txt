@@ -7,6 +7,7 @@ add_library(coord_paxos STATIC
     effects.c
     election.c
     follower.c
+    hello.c
     leader.c
     learner.c
     log_tail.c
@@ -15,8 +16,11 @@ add_library(coord_paxos STATIC
     paxos.c
     proposer.c
     quorum.c
+    reconfigure.c
+    record.c
     rollback.c
     space.c
+    start.c
     view.c
 )
 target_link_libraries(coord_paxos PUBLIC coord_cell_config coord_base PRIVATE coord_flags)

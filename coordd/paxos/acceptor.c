@@ -17,6 +17,8 @@ void acceptor_init(struct acceptor *a, uint64_t promised, uint32_t longest_lease
 void acceptor_release(struct acceptor *a)
 {
     log_release(&a->log);
+    blob_unref(a->record);
+    a->record = NULL;
     free(a->pending);
     a->pending = NULL;
 }
@@ -62,6 +64,14 @@ static void persist_lease(struct acceptor *a, struct paxos_effects *out)
 static void persist_floor(struct acceptor *a, struct paxos_effects *out)
 {
     hand_out(a, PAXOS_PERSIST_FLOOR, 0, out)->floor = a->floor;
+}
+
+static void persist_record(struct acceptor *a, struct paxos_effects *out)
+{
+    struct paxos_persist *p = hand_out(a, PAXOS_PERSIST_RECORD, 0, out);
+
+    p->level = a->record_level;
+    p->entry.value = blob_ref(a->record);
 }
 
 static void persist_entry(struct acceptor *a, uint64_t slot, struct paxos_effects *out)
@@ -127,6 +137,8 @@ void acceptor_learn(struct acceptor *a, const struct log_entry *entry, struct pa
         learned.chosen = a->chosen;
         if (learned.ballot > a->promised) /* the source has accepted it again since (A1) */
             learned.ballot = a->promised;
+        if (mine != NULL && learned.ballot < mine->ballot) /* a position never falls (rollback.h) */
+            learned.ballot = mine->ballot;
         log_put(&a->log, &learned);
         persist_entry(a, entry->slot, out);
     }
@@ -147,6 +159,15 @@ void acceptor_remember_lease(struct acceptor *a, uint32_t lease_ms, struct paxos
         return;
     a->longest_lease_ms = lease_ms;
     persist_lease(a, out);
+}
+
+void acceptor_save_record(struct acceptor *a, struct blob *record, uint32_t level,
+                          struct paxos_effects *out)
+{
+    blob_unref(a->record);
+    a->record = record;
+    a->record_level = level;
+    persist_record(a, out);
 }
 
 void acceptor_cut(struct acceptor *a, uint64_t slot, struct paxos_effects *out)
@@ -195,7 +216,7 @@ void acceptor_retry(struct acceptor *a, struct paxos_effects *out)
 {
     struct acceptor_pending *old = a->pending;
     uint32_t old_count = a->pending_count;
-    bool promise = false, lease = false, floor = false;
+    bool promise = false, lease = false, floor = false, record = false;
 
     a->full = false;
     a->pending = NULL;
@@ -204,6 +225,7 @@ void acceptor_retry(struct acceptor *a, struct paxos_effects *out)
         promise |= old[i].kind == PAXOS_PERSIST_PROMISE;
         lease |= old[i].kind == PAXOS_PERSIST_LEASE;
         floor |= old[i].kind == PAXOS_PERSIST_FLOOR;
+        record |= old[i].kind == PAXOS_PERSIST_RECORD;
     }
     if (promise)
         persist_promise(a, out);
@@ -214,6 +236,8 @@ void acceptor_retry(struct acceptor *a, struct paxos_effects *out)
     for (uint32_t i = 0; i < old_count; i++)
         if (old[i].kind == PAXOS_PERSIST_ENTRY && old[i].slot > a->floor)
             persist_entry(a, old[i].slot, out);
+    if (record)
+        persist_record(a, out);
     free(old);
 }
 
@@ -235,6 +259,11 @@ static bool pending_of(const struct acceptor *a, enum paxos_persist_kind kind)
 bool acceptor_promise_durable(const struct acceptor *a)
 {
     return !pending_of(a, PAXOS_PERSIST_PROMISE);
+}
+
+bool acceptor_record_durable(const struct acceptor *a)
+{
+    return !pending_of(a, PAXOS_PERSIST_RECORD);
 }
 
 bool acceptor_lease_durable(const struct acceptor *a, uint32_t lease_ms)

@@ -38,6 +38,8 @@ struct acceptor {
     bool sequence_open;   /* ... in the step under way */
     bool full;            /* the storage had no space: nothing new is taken */
     bool promise_unsaved; /* only rows record it, as release 0.1 can leave them */
+    struct blob *record;  /* the member_record handed out last, or NULL */
+    uint32_t record_level;
 };
 
 void acceptor_init(struct acceptor *a, uint64_t promised, uint32_t longest_lease_ms);
@@ -61,6 +63,9 @@ void acceptor_learn(struct acceptor *a, const struct log_entry *entry, struct pa
 /* `chosen` has risen to `slot` (at most held). */
 void acceptor_chosen(struct acceptor *a, uint64_t slot);
 void acceptor_remember_lease(struct acceptor *a, uint32_t lease_ms, struct paxos_effects *out);
+/* Takes over the reference. */
+void acceptor_save_record(struct acceptor *a, struct blob *record, uint32_t level,
+                          struct paxos_effects *out);
 
 /* Nobody needs slots up to `slot`, which is at most chosen, any more. */
 void acceptor_cut(struct acceptor *a, uint64_t slot, struct paxos_effects *out);
@@ -77,6 +82,7 @@ void acceptor_retry(struct acceptor *a, struct paxos_effects *out);
 /* May it promise a ballot to somebody new now? */
 bool acceptor_free(const struct acceptor *a, int64_t now_ns);
 bool acceptor_promise_durable(const struct acceptor *a);
+bool acceptor_record_durable(const struct acceptor *a);
 bool acceptor_lease_durable(const struct acceptor *a, uint32_t lease_ms);
 /* Every slot to here is chosen or accepted in `promised`, and durable here. */
 uint64_t acceptor_held_durable(const struct acceptor *a);

@@ -55,6 +55,7 @@ void cell_encode(const struct cell_config *c, struct buffer *bytes)
 {
     buffer_put_u32(bytes, c->level);
     buffer_put_u64(bytes, c->epoch);
+    buffer_put_u64(bytes, c->origin);
     buffer_put_u64(bytes, c->version);
     buffer_put_u32(bytes, c->configuration);
     buffer_put_u64(bytes, c->voters_slot);
@@ -108,6 +109,7 @@ bool cell_decode(struct slice bytes, struct cell_config *ret)
     memset(ret, 0, sizeof *ret);
     ret->level = reader_u32(&r);
     ret->epoch = reader_u64(&r);
+    ret->origin = reader_u64(&r);
     ret->version = reader_u64(&r);
     ret->configuration = reader_u32(&r);
     ret->voters_slot = reader_u64(&r);
@@ -123,6 +125,18 @@ bool cell_decode(struct slice bytes, struct cell_config *ret)
     return reader_done(&r) && ret->level >= LEVEL_MEMBERS && ret->level <= LEVEL_LATEST &&
            ret->epoch > 0 && ret->version > 0 && ret->next_id <= CELL_ID_MAX + 1 &&
            ret->configuration <= CELL_CONFIGURATION_MAX && cell_mask(ret, MEMBER_VOTER) != 0;
+}
+
+enum cell_change cell_apply(struct cell_config *c, struct slice value)
+{
+    struct cell_config next;
+    bool new_voters;
+
+    if (!cell_decode(value, &next) || next.version != c->version + 1)
+        return CELL_VOID;
+    new_voters = next.configuration != c->configuration;
+    *c = next;
+    return new_voters ? CELL_NEW_VOTERS : CELL_SAME_VOTERS;
 }
 
 struct blob *member_record_encode(const struct member_record *record)

@@ -59,6 +59,7 @@ struct cell_member {
 
 struct cell_config {
     uint64_t epoch;         /* changes only by a restore or a forced recovery */
+    uint64_t origin;        /* hash of ENTRY_FOUND: tells two foundings with one cell id apart */
     uint64_t version;       /* rises by one with each list; 0: the founders */
     uint64_t voters_slot;   /* of the last change of voters */
     uint64_t auto_after_ms; /* a spare replaces a voter that is missed so long; 0: never */
@@ -86,6 +87,10 @@ static inline uint32_t mask_count(uint32_t mask)
 void cell_encode(const struct cell_config *c, struct buffer *bytes);
 /* False unless the bytes are exactly one valid list of version 1 or later. */
 bool cell_decode(struct slice bytes, struct cell_config *ret);
+
+enum cell_change { CELL_VOID, CELL_SAME_VOTERS, CELL_NEW_VOTERS };
+/* Applies the value of an ENTRY_MEMBERS to *c. It is void unless it builds on c's version. */
+enum cell_change cell_apply(struct cell_config *c, struct slice value);
 
 /* What a member stores about its cell in log.db, from LEVEL_MEMBERS on. */
 struct member_record {

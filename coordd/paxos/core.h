@@ -3,6 +3,7 @@
 #define COORD_PAXOS_CORE_H
 
 #include "coordd/paxos/acceptor.h"
+#include "coordd/paxos/hello.h"
 #include "coordd/paxos/leader.h"
 #include "coordd/paxos/paxos.h"
 #include "coordd/paxos/proposer.h"
@@ -23,9 +24,10 @@ enum {
     PROMISE_PAUSE_MS = 120,     /* having promised, how long to leave the field to the other */
     BACKOFF_MIN_MS = 15,        /* after an attempt that came to nothing */
     BACKOFF_MAX_MS = 90,
-    FULL_RETRY_MS = 500, /* between attempts to write when there was no space */
-    LOW_STAND_MS = 100,  /* with a full disk one leaves the field to others so long */
-    LOW_YIELD_MS = 5000, /* and leads so long at least, its disk being full all the time */
+    FETCH_RETRY_MS = 100, /* before a follower asks the next peer for a change of voters */
+    FULL_RETRY_MS = 500,  /* between attempts to write when there was no space */
+    LOW_STAND_MS = 100,   /* with a full disk one leaves the field to others so long */
+    LOW_YIELD_MS = 5000,  /* and leads so long at least, its disk being full all the time */
     LOW_YIELD_AGAIN_MS = 60 * 1000,  /* between two times */
     LOG_KEEP_ENTRIES_DEFAULT = 1024, /* applied entries kept in memory for those who lag */
     LOG_KEEP_BYTES = 4 * 1024 * 1024,
@@ -49,6 +51,16 @@ struct election {
     int64_t stand_at_ns;           /* not before */
     bool spread;                   /* stand_at_ns bears in mind what the answers took */
     uint32_t patience;             /* attempts since the last that found a quorum, bounded */
+    uint64_t heir_of; /* the ballot whose leader named this one after a change of voters; 0 */
+};
+
+/* The state of the member_record in the storage (record.c). */
+struct record {
+    uint32_t level, level_durable;
+    uint64_t chosen; /* as it was handed out last */
+    bool removed;
+    bool owed; /* changed, and not handed out yet */
+    bool busy; /* record_tick has something to do */
 };
 
 struct paxos {
@@ -59,6 +71,9 @@ struct paxos {
     struct leader leader;
     struct election election;
     struct rollback rollback;
+    struct hellos hellos;
+    struct record record;
+    bool started; /* loading is over */
     struct prng prng;
     enum paxos_role role;
     uint32_t leader_id; /* whom it follows or is; 0: unknown */
@@ -99,24 +114,62 @@ struct paxos {
     uint64_t fetched_first[PAXOS_MEMBERS_MAX]; /* the slot from which each was sent values last, */
     int64_t fetched_again_ns[PAXOS_MEMBERS_MAX]; /* and until when these may be on their way */
     uint64_t last_token;
+    /* A follower fetches the log up to a change of voters that it has heard of. */
+    uint32_t fetch_place; /* whom to ask next */
+    int64_t fetch_at_ns;
+    bool fetch_on; /* an answer came: ask again as soon as it is durable */
 };
 
 /* paxos.c */
 void become_follower(struct paxos *p, struct paxos_effects *out);
+void set_link(struct paxos *p, uint32_t place, bool up, struct paxos_effects *out);
+void relinquish(struct paxos *p, uint32_t to, struct paxos_effects *out);
+/* start.c */
+void start_first_step(struct paxos *p, struct paxos_effects *out);
+/* hello.c */
+static inline bool hello_admits(const struct paxos *p, uint32_t place)
+{
+    return p->hellos.peers[place].level >= p->record.level || p->record.level == LEVEL_FIRST;
+}
+void hello_tell(struct paxos *p, uint32_t id, struct paxos_effects *out);
+void hello_tell_all(struct paxos *p, struct paxos_effects *out);
+void hello_repeat(struct paxos *p, struct paxos_effects *out);
+void hello_hold(struct paxos *p, uint32_t level, struct paxos_effects *out);
+void hello_ignore(struct paxos *p, uint32_t place, struct paxos_effects *out);
+void hello_on_link(struct paxos *p, uint32_t place, bool up, struct paxos_effects *out);
+void hello_on_message(struct paxos *p, const struct paxos_event *e, struct paxos_effects *out);
+uint32_t hello_level(const struct paxos *p, uint32_t place); /* of its program; 0: no link */
+/* record.c */
+void record_save(struct paxos *p, struct paxos_effects *out);
+void record_tick(struct paxos *p, struct paxos_effects *out);
+void record_raise(struct paxos *p, uint32_t level, struct paxos_effects *out);
+void record_before_entries(struct paxos *p, const struct message *m, struct paxos_effects *out);
+/* reconfigure.c */
+/* `list` is chosen. It replaces membership.list if it is newer. */
+void reconfigure_adopt(struct paxos *p, const struct cell_config *list, struct paxos_effects *out);
+/* membership.applied has changed. */
+void reconfigure_applied(struct paxos *p, struct paxos_effects *out);
+bool reconfigure_allows(const struct paxos *p, uint64_t ballot); /* M1 */
+void reconfigure_propose(struct paxos *p, const struct cell_config *wanted,
+                         struct paxos_effects *out);
 /* learner.c */
+void learner_fetch_from(struct paxos *p, uint32_t id);
+void learner_fetch(struct paxos *p, struct paxos_effects *out);
 bool learner_is_mute(const struct paxos *p); /* has no vote: see mute_through */
 bool learner_is_half_crowded(const struct paxos *p);
 void learner_advance(struct paxos *p, uint64_t chosen);
 void learner_trim(struct paxos *p);
 void learner_tell_cut(struct paxos *p, uint32_t to, uint64_t slot, struct paxos_effects *out);
-const char *learner_install(struct paxos *p, uint64_t slot, struct slice membership,
-                            struct paxos_effects *out);
+void learner_install(struct paxos *p, uint64_t slot, struct slice membership,
+                     struct paxos_effects *out);
 void learner_on_fetch(struct paxos *p, uint32_t from, const struct message *m,
                       struct paxos_effects *out);
 bool learner_on_read(struct paxos *p, const struct paxos_event *e, struct paxos_effects *out);
 void learner_on_fetched(struct paxos *p, uint32_t from, const struct message *m,
                         struct paxos_effects *out);
 /* election.c */
+void election_inherit(struct paxos *p, struct paxos_effects *out);
+void election_hear_ballot(struct paxos *p, uint64_t ballot);
 void election_tick(struct paxos *p, struct paxos_effects *out);
 void election_back_off(struct paxos *p);
 void election_on_probe(struct paxos *p, uint32_t from, const struct message *m,
@@ -145,6 +198,8 @@ void follower_on_relinquish(struct paxos *p, uint32_t from, const struct message
                             struct paxos_effects *out);
 void follower_refuse(struct paxos *p, uint32_t to, bool lease, struct paxos_effects *out);
 /* leader.c */
+void leader_clear_place(struct paxos *p, uint32_t place, uint64_t held);
+void leader_found(struct paxos *p, struct paxos_effects *out);
 void leader_begin(struct paxos *p, struct paxos_effects *out);
 void leader_tick(struct paxos *p, struct paxos_effects *out);
 void leader_on_accepted(struct paxos *p, uint32_t from, const struct message *m,
@@ -163,6 +218,7 @@ static inline bool rollback_may_vote(const struct paxos *p)
 {
     return p->rollback.table.verdict == ROLLBACK_CURRENT;
 }
+void rollback_clear_place(struct paxos *p, uint32_t place);
 void rollback_start(struct paxos *p, struct paxos_effects *out);
 void rollback_before_promise(struct paxos *p, uint64_t ballot);
 void rollback_on_link(struct paxos *p, uint32_t peer, bool up, struct paxos_effects *out);
@@ -179,6 +235,6 @@ void rollback_share_soon(struct paxos *p);
 void rollback_share(struct paxos *p, struct paxos_effects *out); /* now, if one is planned */
 /* space.c */
 void space_on_event(struct paxos *p, bool low);
-uint32_t leader_heir(const struct paxos *p);
+uint32_t leader_heir(const struct paxos *p, uint32_t among); /* an id, or 0 */
 
 #endif

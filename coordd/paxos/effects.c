@@ -18,7 +18,7 @@ void paxos_effects_clear(struct paxos_effects *e)
     for (uint32_t i = 0; i < e->sends_count; i++)
         message_release(&e->sends[i].message);
     e->persists_count = e->sends_count = e->reads_count = e->notes_count = 0;
-    e->save_positions = false;
+    e->save_positions = e->members_changed = e->removed = false;
     e->halt = NULL;
 }
 

@@ -10,6 +10,7 @@ enum paxos_persist_kind {
     PAXOS_PERSIST_ENTRY,
     PAXOS_PERSIST_LEASE,
     PAXOS_PERSIST_FLOOR,
+    PAXOS_PERSIST_RECORD, /* .level; the member_record is in .entry.value */
 };
 
 struct paxos_persist {
@@ -17,12 +18,14 @@ struct paxos_persist {
     uint64_t sequence;
     uint64_t ballot;
     uint32_t lease_ms;
+    uint32_t level;
     uint64_t floor;
     struct log_entry entry; /* with a reference */
 };
 
 struct paxos_send {
-    uint32_t to_mask; /* members by index */
+    uint32_t to_mask; /* members by place */
+    uint32_t to_id;   /* and this server, which need not be listed; 0: none */
     struct message message;
 };
 
@@ -44,6 +47,8 @@ enum paxos_note_kind {
     PAXOS_NOTE_COPY_CONFIRMED,
     PAXOS_NOTE_ROLLBACK,      /* .member found its directory outdated, and halts */
     PAXOS_NOTE_ROLLBACK_LATE, /* this directory was outdated, and has voted since */
+    PAXOS_NOTE_LOW_LEVEL,     /* .member's program is below the stored level, and is ignored */
+    PAXOS_NOTE_FOREIGN_LIST,  /* .member belongs to another founding of this cell id */
 };
 
 struct paxos_note {
@@ -62,8 +67,10 @@ struct paxos_effects {
     uint32_t reads_count, reads_capacity;
     struct paxos_note notes[PAXOS_NOTES_MAX]; /* more in one step are dropped */
     uint32_t notes_count;
-    bool save_positions; /* paxos_positions has changed */
-    const char *halt;    /* a constant: why going on would be unsafe; NULL: go on */
+    bool save_positions;  /* paxos_positions has changed */
+    bool members_changed; /* paxos_members has changed */
+    bool removed;         /* the reason for `halt` */
+    const char *halt;     /* a constant: why going on would be unsafe; NULL: go on */
 };
 
 void paxos_effects_init(struct paxos_effects *e);

@@ -55,7 +55,7 @@ static void ask(struct paxos *p, struct paxos_effects *out)
     e->stand_at_ns = ns_max(p->now_ns, p->acceptor.grant_until_ns) +
                      (int64_t)prng_below(&p->prng, (uint64_t)ms_to_ns(STAGGER_MS)) +
                      (p->low ? ms_to_ns(LOW_STAND_MS) : 0);
-    m = paxos_effects_send(out, membership_others(&p->membership), MESSAGE_PROBE);
+    m = paxos_effects_send(out, membership_other_voters(&p->membership), MESSAGE_PROBE);
     m->number = e->number;
 }
 
@@ -63,7 +63,7 @@ static void ask(struct paxos *p, struct paxos_effects *out)
  * that we miss. */
 static uint32_t expected(const struct paxos *p)
 {
-    uint32_t mask = p->up_mask | 1u << p->membership.self;
+    uint32_t mask = (p->up_mask & p->membership.quorums.voters) | 1u << p->membership.self;
     int leader = membership_index(&p->membership, p->leader_id);
 
     if (leader >= 0 && (uint32_t)leader != p->membership.self)
@@ -116,15 +116,36 @@ static void judge(struct paxos *p, struct paxos_effects *out)
 bool election_can_stand(const struct paxos *p)
 {
     return !p->stopped && !p->acceptor.full && !p->lost && rollback_may_vote(p) &&
-           acceptor_promise_durable(&p->acceptor);
+           acceptor_promise_durable(&p->acceptor) &&
+           membership_votes(&p->membership, p->membership.self) &&
+           ballot_configuration(p->acceptor.promised) <= p->membership.applied.configuration;
+}
+
+void election_inherit(struct paxos *p, struct paxos_effects *out)
+{
+    const struct election *e = &p->election;
+
+    if (e->heir_of != 0 && e->heir_of == p->acceptor.promised && e->yielding &&
+        p->now_ns < e->pause_until_ns &&
+        ballot_configuration(e->heir_of) < p->membership.applied.configuration &&
+        election_can_stand(p) && acceptor_free(&p->acceptor, p->now_ns))
+        proposer_stand(p, out);
+}
+
+/* A ballot of a later configuration cannot be outbid; the change has to be fetched first. */
+void election_hear_ballot(struct paxos *p, uint64_t ballot)
+{
+    if (ballot > p->election.highest_ballot &&
+        ballot_configuration(ballot) <= p->membership.applied.configuration)
+        p->election.highest_ballot = ballot;
 }
 
 void election_tick(struct paxos *p, struct paxos_effects *out)
 {
     struct election *e = &p->election;
 
-    if (!election_can_stand(p) || p->now_ns < p->acceptor.wait_until_ns ||
-        p->now_ns < e->happy_until_ns || p->now_ns < e->pause_until_ns) {
+    if (p->now_ns < e->happy_until_ns || p->now_ns < e->pause_until_ns ||
+        p->now_ns < p->acceptor.wait_until_ns || !election_can_stand(p)) {
         e->probing = false;
         return;
     }
@@ -169,8 +190,7 @@ void election_on_probed(struct paxos *p, uint32_t from, const struct message *m,
 {
     struct election *e = &p->election;
 
-    if (m->ballot > e->highest_ballot)
-        e->highest_ballot = m->ballot;
+    election_hear_ballot(p, m->ballot);
     if (!e->probing || m->number != e->number)
         return;
     e->answered_mask |= 1u << from;

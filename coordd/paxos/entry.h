@@ -14,6 +14,7 @@ enum entry_kind {
     ENTRY_FOUND = 3,        /* binds member ids to data directories (membership.h) */
     ENTRY_OPEN = 4,         /* every member holds ENTRY_FOUND durably: clients may be served */
     ENTRY_BATCH = 5,        /* opaque to consensus: commands of the state machine */
+    ENTRY_MEMBERS = 6,      /* the next member list (cell_config.h) */
 };
 
 struct log_entry {

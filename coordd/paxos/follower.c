@@ -110,7 +110,7 @@ static bool lacks_its_past(const struct paxos *p, uint64_t first_slot)
 void follower_on_prepare(struct paxos *p, uint32_t from, const struct message *m,
                          struct paxos_effects *out)
 {
-    if (ballot_member(m->ballot) != p->membership.ids[from])
+    if (ballot_member(m->ballot) != p->membership.ids[from] || !reconfigure_allows(p, m->ballot))
         return;
     if (learner_is_mute(p) || lacks_its_past(p, m->first_slot)) {
         if (!p->silent_told)
@@ -216,6 +216,8 @@ void follower_on_accept(struct paxos *p, uint32_t from, const struct message *m,
         p->leader_id = m->healthy ? p->membership.ids[from] : p->leader_id;
         return;
     }
+    if (!reconfigure_allows(p, m->ballot))
+        return;
     if (refuses(p, from, m->ballot, out))
         return;
     if (m->ballot > p->acceptor.promised)
@@ -274,7 +276,11 @@ void follower_on_relinquish(struct paxos *p, uint32_t from, const struct message
     p->acceptor.grant_until_ns = 0;
     p->election.happy_until_ns = 0;
     p->round_healthy = false;
-    if (m->number == p->config.self && election_can_stand(p) &&
+    if (m->chosen != 0) { /* a change of voters: the heir stands when it has applied it */
+        learner_advance(p, m->chosen < p->acceptor.held ? m->chosen : p->acceptor.held);
+        p->election.heir_of = m->number == p->config.self ? m->ballot : 0;
+    }
+    if (m->number == p->config.self && m->chosen == 0 && election_can_stand(p) &&
         acceptor_free(&p->acceptor, p->now_ns)) {
         p->election.probing = false;
         proposer_stand(p, out);
@@ -282,4 +288,5 @@ void follower_on_relinquish(struct paxos *p, uint32_t from, const struct message
         p->election.yielding = true;
         p->election.pause_until_ns = p->now_ns + ms_to_ns(PROMISE_PAUSE_MS);
     }
+    election_inherit(p, out);
 }

@@ -124,17 +124,41 @@ static void propose_again(struct paxos *p, const struct log_entry *best, uint64_
     leader_propose(p, best->kind, best->value, out);
 }
 
-/* What phase 1 found behind what is chosen. */
-static void propose_found(struct paxos *p, struct paxos_effects *out)
+/* Advances *list over the entry in `slot`. True if that changes the voters. */
+static bool changes_voters(const struct paxos *p, uint64_t slot, struct cell_config *list)
+{
+    const struct log_entry *entry = log_get(&p->acceptor.log, slot);
+
+    return entry->kind == ENTRY_MEMBERS &&
+           cell_apply(list, blob_slice(entry->value)) == CELL_NEW_VOTERS;
+}
+
+/* What phase 1 found behind what is chosen, up to a change of voters. */
+static void propose_found(struct paxos *p, struct cell_config *list, struct paxos_effects *out)
 {
     const struct proposer *r = &p->proposer;
     uint64_t chosen = p->acceptor.chosen, barrier = p->barrier;
 
+    barrier = higher(barrier, ballot_base(list->configuration)); /* M3 */
     for (uint64_t slot = p->applied + 1; slot <= chosen; slot++)
         barrier = higher(barrier, barrier_ballot(log_get(&p->acceptor.log, slot)));
-    for (uint64_t i = 0; i < r->best_count; i++)
-        if (r->base + i > chosen) /* else learned meanwhile */
-            propose_again(p, &r->best[i], &barrier, out);
+    for (uint64_t slot = chosen + 1; slot < r->base + r->best_count; slot++) {
+        propose_again(p, &r->best[slot - r->base], &barrier, out);
+        if (changes_voters(p, slot, list)) {
+            p->leader.last_slot = slot;
+            p->leader.next_voters = cell_mask(list, MEMBER_VOTER);
+            return;
+        }
+    }
+}
+
+void leader_clear_place(struct paxos *p, uint32_t place, uint64_t held)
+{
+    struct leader_peer *peer = &p->leader.peers[place];
+
+    *peer = (struct leader_peer){.next = held + 1, .anchor = held};
+    peer->answered_ns = peer->granted_ns = peer->cut_told_ns = LEADER_LONG_AGO_NS;
+    peer->progress_ns = peer->listed_ns = p->now_ns;
 }
 
 void leader_begin(struct paxos *p, struct paxos_effects *out)
@@ -142,36 +166,58 @@ void leader_begin(struct paxos *p, struct paxos_effects *out)
     struct proposer *r = &p->proposer;
     struct leader *l = &p->leader;
     uint64_t chosen = p->acceptor.chosen;
+    struct cell_config list = p->membership.applied;
 
     CHECK(p->acceptor.promised == r->ballot && p->acceptor.held == chosen);
     CHECK(r->base <= chosen + 1); /* nothing is left out between */
+    for (uint64_t slot = p->applied + 1; slot <= chosen; slot++) {
+        if (changes_voters(p, slot, &list)) {
+            become_follower(p, out); /* it has the promises of the wrong voters */
+            return;
+        }
+    }
     memset(l, 0, sizeof *l);
     p->role = PAXOS_LEADER;
     p->leader_id = p->config.self;
     l->ballot = r->ballot;
     l->next_slot = chosen + 1;
+    l->last_slot = UINT64_MAX;
     l->began_ns = l->progress_ns = p->now_ns;
     p->election.happy_until_ns = p->now_ns + lease_ns(p);
     p->election.patience = 0;
     for (uint32_t i = 0; i < p->membership.places; i++) {
-        struct leader_peer *peer = &l->peers[i];
         uint64_t known = r->from[i].done && r->from[i].chosen < chosen ? r->from[i].chosen : chosen;
 
-        peer->next = known + 1;
-        peer->anchor = known;
-        peer->answered_ns = peer->granted_ns = peer->cut_told_ns = LEADER_LONG_AGO_NS;
-        peer->progress_ns = p->now_ns;
+        leader_clear_place(p, i, known);
     }
     l->granted_ns = since_of_quorum(p, true);
-    propose_found(p, out);
+    propose_found(p, &list, out);
     l->barrier_slot = l->next_slot;
-    propose_barrier(p, out);
+    if (l->next_slot <= l->last_slot)
+        propose_barrier(p, out);
     proposer_reset(r);
     paxos_effects_note(out, PAXOS_NOTE_ROLE, p->config.self);
 }
 
-/* The two entries that found a cell (membership.h). */
-static void found(struct paxos *p, struct paxos_effects *out)
+/* A new cell opens at the highest level that all founders know. True while it is rising. */
+static bool raises_level(struct paxos *p, struct paxos_effects *out)
+{
+    uint32_t level = p->config.level;
+
+    for (uint32_t i = 0; i < p->membership.places; i++)
+        if (hello_level(p, i) < level)
+            level = hello_level(p, i);
+    if (!paxos_level_on_hold(p))
+        record_raise(p, level, out);
+    if (paxos_level_due(p)) {
+        reconfigure_propose(p, &p->membership.list, out);
+        p->leader.opening = true;
+    }
+    return p->record.level > p->membership.list.level;
+}
+
+/* The entries that found a cell (membership.h). */
+void leader_found(struct paxos *p, struct paxos_effects *out)
 {
     struct membership *m = &p->membership;
     struct leader *l = &p->leader;
@@ -194,6 +240,8 @@ static void found(struct paxos *p, struct paxos_effects *out)
         if (held < m->founded_slot)
             return;
     }
+    if (raises_level(p, out))
+        return;
     propose_empty(p, ENTRY_OPEN, out);
     l->opening = true;
 }
@@ -204,9 +252,9 @@ void leader_on_applied(struct paxos *p, const struct log_entry *entry, struct pa
 
     if (entry->slot == l->barrier_slot)
         l->established = true;
-    if (entry->kind == ENTRY_FOUND || entry->kind == ENTRY_OPEN)
+    if (entry->kind == ENTRY_FOUND || entry->kind == ENTRY_OPEN || entry->kind == ENTRY_MEMBERS)
         l->opening = false;
-    found(p, out);
+    leader_found(p, out);
 }
 
 /* ---- sending ---- */
@@ -416,6 +464,16 @@ static void rewind_peer(struct paxos *p, struct leader_peer *peer)
     p->leader.dirty = true;
 }
 
+/* The change of voters is chosen. This step must not tell so under the lease (M4). */
+static void end_reign(struct paxos *p, struct paxos_effects *out)
+{
+    const struct leader *l = &p->leader;
+    bool votes = (l->next_voters >> p->membership.self & 1) != 0;
+
+    p->election.heir_of = votes ? l->ballot : 0;
+    relinquish(p, votes ? p->config.self : leader_heir(p, l->next_voters), out);
+}
+
 static void count(struct paxos *p, struct paxos_effects *out)
 {
     struct leader *l = &p->leader;
@@ -431,7 +489,10 @@ static void count(struct paxos *p, struct paxos_effects *out)
         learner_advance(p, chosen);
         rollback_on_chosen(p, out);
     }
-    found(p, out);
+    if (chosen >= l->last_slot)
+        end_reign(p, out);
+    else
+        leader_found(p, out);
 }
 
 /* Every message behind a gap reports it. One rewinding is enough, unless the peer has seen a

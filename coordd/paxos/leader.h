@@ -37,6 +37,7 @@ struct leader_peer {
     uint64_t flight_bytes; /* so much of it */
     uint32_t lengths[LEADER_FLIGHT_MAX]; /* of each slot in flight, by slot modulo that */
     uint64_t answered_round;
+    int64_t listed_ns;   /* since when this leader has had it as a peer */
     int64_t answered_ns; /* sending time of the latest round it answered */
     int64_t granted_ns;  /* ... and granted the lease for */
     uint64_t gap_held;   /* what it said when it last reported a gap, */
@@ -53,8 +54,11 @@ struct leader {
     uint64_t ballot;
     uint64_t next_slot;
     uint64_t barrier_slot;
-    bool established; /* the barrier is applied */
-    bool opening;     /* ENTRY_FOUND or ENTRY_OPEN is proposed, not applied */
+    uint64_t list_slot;   /* of the member list proposed last */
+    uint64_t last_slot;   /* a change of voters ends the reign here; UINT64_MAX: none */
+    uint32_t next_voters; /* mask, of that change */
+    bool established;     /* the barrier is applied */
+    bool opening;         /* an entry of the founding is proposed, not applied */
     int64_t began_ns;
     int64_t granted_ns;  /* sending time of the latest round that a quorum granted */
     int64_t progress_ns; /* when something was last chosen, or nothing was outstanding */

@@ -165,18 +165,67 @@ bool paxos_can_install(const struct paxos *p, uint64_t slot)
 }
 
 /* The state behind the slot is here. */
-const char *learner_install(struct paxos *p, uint64_t slot, struct slice membership,
-                            struct paxos_effects *out)
+void learner_install(struct paxos *p, uint64_t slot, struct slice membership,
+                     struct paxos_effects *out)
 {
     const char *why = membership_load(&p->membership, membership);
 
-    if (why != NULL)
-        return why;
+    if (why != NULL) {
+        out->halt = why;
+        return;
+    }
     if (slot > p->acceptor.chosen)
         acceptor_install(&p->acceptor, slot, out);
     p->applied = slot;
     p->lost = p->crowded_told = p->silent_told = false;
-    return NULL;
+    reconfigure_applied(p, out);
+    hello_tell_all(p, out);
+    p->fetch_on = true;
+}
+
+/* It has heard of voters whose leader it may not follow yet (M1). */
+static bool lacks_a_change(const struct paxos *p)
+{
+    return p->acceptor.chosen < p->membership.list.voters_slot;
+}
+
+void learner_fetch_from(struct paxos *p, uint32_t id)
+{
+    int place = membership_index(&p->membership, id);
+
+    if (place >= 0)
+        p->fetch_place = (uint32_t)place;
+    p->fetch_at_ns = p->now_ns + ms_to_ns(FETCH_RETRY_MS);
+    p->fetch_on = true;
+}
+
+void learner_fetch(struct paxos *p, struct paxos_effects *out)
+{
+    struct message *m;
+
+    if (!lacks_a_change(p)) {
+        p->fetch_at_ns = NEVER_NS;
+        return;
+    }
+    if (p->now_ns >= p->fetch_at_ns)
+        learner_fetch_from(p, 0);
+    if (!p->fetch_on || p->role != PAXOS_FOLLOWER || p->lost || p->up_mask == 0 ||
+        p->acceptor.pending_count > 0 || !rollback_may_vote(p))
+        return;
+    while ((p->up_mask >> p->fetch_place & 1) == 0)
+        p->fetch_place = (p->fetch_place + 1) % PAXOS_MEMBERS_MAX;
+    m = paxos_effects_send(out, 1u << p->fetch_place, MESSAGE_FETCH);
+    m->first_slot = p->acceptor.chosen + 1;
+    m->last_slot = p->membership.list.voters_slot;
+    p->fetch_place = (p->fetch_place + 1) % PAXOS_MEMBERS_MAX;
+    p->fetch_on = false;
+}
+
+static bool takes_fetched(const struct paxos *p)
+{
+    if (p->role == PAXOS_FOLLOWER)
+        return lacks_a_change(p) && !p->lost;
+    return p->role == PAXOS_CANDIDATE && p->proposer.phase == PROPOSER_RECOVERING;
 }
 
 void learner_on_fetched(struct paxos *p, uint32_t from, const struct message *m,
@@ -188,7 +237,7 @@ void learner_on_fetched(struct paxos *p, uint32_t from, const struct message *m,
         told_cut(p, from, m->checkpoint, out);
         return;
     }
-    if (p->role != PAXOS_CANDIDATE || p->proposer.phase != PROPOSER_RECOVERING || p->acceptor.full)
+    if (!takes_fetched(p) || p->acceptor.full)
         return;
     for (uint32_t i = 0; i < m->entries_count; i++) {
         if (m->entries[i].slot != p->acceptor.chosen + 1)
@@ -196,6 +245,8 @@ void learner_on_fetched(struct paxos *p, uint32_t from, const struct message *m,
         acceptor_learn(&p->acceptor, &m->entries[i], out);
         learned = true;
     }
-    if (learned)
+    if (learned && p->role == PAXOS_FOLLOWER)
+        learner_fetch_from(p, p->membership.ids[from]);
+    else if (learned)
         proposer_on_learned(p, out);
 }

@@ -15,7 +15,8 @@ void message_release(struct message *m)
     blob_unref(m->records);
     blob_unref(m->about);
     blob_unref(m->positions);
-    m->records = m->about = m->positions = NULL;
+    blob_unref(m->hello);
+    m->records = m->about = m->positions = m->hello = NULL;
 }
 
 bool message_add(struct message *m, const struct log_entry *entry)

@@ -21,6 +21,7 @@ enum message_kind {
     MESSAGE_FETCHED,
     MESSAGE_RELINQUISH,
     MESSAGE_POSITIONS, /* rollback.h */
+    MESSAGE_HELLO,     /* hello.h */
     /* Not of consensus (coordd/replica): state for one whose log the others have cut. */
     MESSAGE_TRANSFER,
     MESSAGE_TRANSFERRED,
@@ -56,6 +57,7 @@ struct message {
     uint32_t entries_count;
     struct blob *records, *about; /* of TRANSFERRED: references, or NULL */
     struct blob *positions;       /* of POSITIONS: a reference, or NULL */
+    struct blob *hello;           /* of HELLO: likewise */
 };
 
 /* Frees the entries. */

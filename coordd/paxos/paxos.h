@@ -25,10 +25,11 @@ enum {
     PAXOS_WINDOW = 4, /* slots proposed and not yet chosen */
     PAXOS_RATE_PPM_DEFAULT = 5000,
     PAXOS_LEASE_MS_DEFAULT = 350,
+    PAXOS_READY_SLOTS = 1000, /* a member that is further behind is not made a voter */
 };
 
 struct paxos_config {
-    uint32_t ids[PAXOS_MEMBERS_MAX];
+    uint32_t ids[PAXOS_MEMBERS_MAX];          /* of the founders; ignored at a member that joined */
     const char *addresses[PAXOS_MEMBERS_MAX]; /* read only by paxos_new; may be NULL */
     uint32_t members_count;
     uint32_t self; /* member id */
@@ -41,6 +42,9 @@ struct paxos_config {
     uint32_t promise_entries;                  /* in one piece of a promise, at most; 0: as many as
                                                   a message takes */
     uint64_t state_bytes_max;                  /* that this member has memory for; 0: no limit */
+    uint32_t level;      /* the highest that this program knows; 0: LEVEL_FIRST */
+    bool level_hold;     /* start as after PAXOS_EVENT_HOLD */
+    struct slice record; /* from the storage, or empty; read only by paxos_new */
     uint64_t seed;
     uint64_t promised;         /* from the storage */
     uint32_t longest_lease_ms; /* from the storage; 0: a directory never used */
@@ -67,6 +71,10 @@ enum paxos_event_kind {
     PAXOS_EVENT_CUT,     /* .slot, at most what is applied and saved: nothing up to it is needed */
     PAXOS_EVENT_INSTALL, /* .slot, .bytes: the state behind it came from a peer and is durable, and
                             what paxos_put_membership said there. paxos_can_install holds */
+    PAXOS_EVENT_MEMBERS, /* .members: an edited copy of paxos_members, to be proposed.
+                            paxos_can_change holds. A change of voters ends the reign */
+    PAXOS_EVENT_RAISE,   /* store this program's level, here and at all peers; irreversible */
+    PAXOS_EVENT_HOLD,    /* the level does not rise by itself */
 };
 
 struct paxos_event {
@@ -84,6 +92,7 @@ struct paxos_event {
     struct blob *value;
     uint64_t slot;
     struct slice bytes;
+    const struct cell_config *members;
 };
 
 struct paxos;
@@ -114,6 +123,30 @@ int64_t paxos_wake_at(const struct paxos *p);
 
 /* The newest member list known to be chosen. The pointer stays valid until paxos_free. */
 const struct cell_config *paxos_members(const struct paxos *p);
+/* The list in force at the applied slot. */
+const struct cell_config *paxos_members_applied(const struct paxos *p);
+
+/* What this member knows of another, or of itself. All zero for an id that is no server. */
+struct paxos_peer {
+    bool linked, has_state;
+    uint32_t level;         /* of its program; 0: no link */
+    int64_t level_since_ns; /* it has run that program at least since then */
+    /* Only a leader knows the rest. */
+    bool alive; /* linked, and answered within two leases */
+    bool ready; /* ... has its state, and is at most PAXOS_READY_SLOTS behind */
+    bool low;
+    int64_t silent_ns; /* in this reign */
+    uint64_t behind;   /* slots */
+};
+void paxos_peer(const struct paxos *p, uint32_t id, struct paxos_peer *ret);
+/* An established leader may propose a list now: none is under way, and the level allows it. */
+bool paxos_can_change(const struct paxos *p);
+/* Every new voter of `next` is ready, and so is a majority of all its voters. */
+bool paxos_ready_for(const struct paxos *p, const struct cell_config *next);
+bool paxos_level_on_hold(const struct paxos *p);
+uint32_t paxos_level_stored(const struct paxos *p);
+/* A quorum has stored a higher level than the list's. The next list will have it. */
+bool paxos_level_due(const struct paxos *p);
 
 enum paxos_role paxos_role(const struct paxos *p);
 uint64_t paxos_ballot(const struct paxos *p); /* of the leader followed or being; or promised */

@@ -24,7 +24,8 @@ void proposer_stand(struct paxos *p, struct paxos_effects *out)
 
     proposer_reset(r);
     r->phase = PROPOSER_PERSISTING;
-    r->ballot = ballot_make(ballot_round(highest) + 1, p->config.self);
+    r->ballot = ballot_base(p->membership.applied.configuration) +
+                ballot_make(ballot_round(highest) + 1, p->config.self);
     r->attempt_until_ns = p->now_ns + election_patience_ns(p, ATTEMPT_MS);
     p->role = PAXOS_CANDIDATE;
     p->leader_id = 0;
@@ -189,7 +190,7 @@ static void name_best(const struct proposer *r, struct message *m)
 static void send_prepare(struct paxos *p, struct paxos_effects *out)
 {
     struct proposer *r = &p->proposer;
-    uint32_t to = membership_others(&p->membership) & ~promised_mask(p);
+    uint32_t to = membership_other_voters(&p->membership) & ~promised_mask(p);
 
     if (to != 0) {
         struct message *m = paxos_effects_send(out, to, MESSAGE_PREPARE);

@@ -1,6 +1,8 @@
 /* quorum.h - how many are enough.
  *
- * Sets of members are bit masks over their index in the configuration. A prepare
+ * Sets of members are bit masks over their places; only voters count.
+ *
+ * A prepare
  * quorum meets every accept quorum: prepare + accept > members (Howard, Malkhi,
  * Spiegelman 2016); majorities by default. A lease needs an accept quorum, so
  * that whoever gathers promises meets a member that granted it. */
@@ -11,12 +13,13 @@
 #include <stdint.h>
 
 struct quorums {
-    uint32_t members_count;
+    uint32_t voters; /* mask */
     uint32_t prepare;
     uint32_t accept;
 };
 
-/* 0 asks for the majority. False if the two would not meet, or exceed the members. */
+/* The first places vote. 0 asks for the majority. False if the two would not meet, or exceed the
+ * members. */
 bool quorums_init(struct quorums *q, uint32_t members_count, uint32_t prepare, uint32_t accept);
 bool quorum_prepared(const struct quorums *q, uint32_t members_mask);
 bool quorum_accepted(const struct quorums *q, uint32_t members_mask);

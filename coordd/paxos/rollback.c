@@ -3,6 +3,8 @@
 
 #include "coordd/paxos/core.h"
 
+enum { ROW_BYTES = 24 };
+
 static bool is_before(struct position a, struct position b)
 {
     return a.ballot < b.ballot || (a.ballot == b.ballot && a.slot < b.slot);
@@ -10,18 +12,19 @@ static bool is_before(struct position a, struct position b)
 
 /* ---- the table ---- */
 
-static bool decode(const struct paxos *p, struct slice bytes, struct rollback_table *table)
+static bool decode(struct slice bytes, struct rollback_table *table, uint32_t *ret_hold)
 {
     struct reader r = reader_of(bytes);
     uint8_t verdict = reader_u8(&r);
 
     *table = (struct rollback_table){.verdict = (enum rollback_verdict)verdict};
-    for (uint32_t i = 0; i < p->membership.places; i++) {
+    for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX && r.left >= ROW_BYTES; i++) {
         table->incarnations[i] = reader_u64(&r);
         table->positions[i].ballot = reader_u64(&r);
         table->positions[i].slot = reader_u64(&r);
     }
-    return !r.failed && verdict <= ROLLBACK_OUTDATED;
+    *ret_hold = r.left == 0 ? 0 : reader_u32(&r);
+    return reader_done(&r) && bytes.length > ROW_BYTES && verdict <= ROLLBACK_OUTDATED;
 }
 
 struct blob *paxos_positions(const struct paxos *p)
@@ -36,6 +39,8 @@ struct blob *paxos_positions(const struct paxos *p)
         buffer_put_u64(&b, table->positions[i].ballot);
         buffer_put_u64(&b, table->positions[i].slot);
     }
+    if (p->hellos.hold != 0)
+        buffer_put_u32(&b, p->hellos.hold);
     bytes = blob_copy(buffer_slice(&b));
     buffer_release(&b);
     return bytes;
@@ -46,11 +51,19 @@ static bool record(struct paxos *p, uint32_t index, struct position position)
 {
     struct rollback_table *table = &p->rollback.table;
 
-    if (!is_before(table->positions[index], position) || p->membership.bound[index] == 0)
+    if (p->membership.bound[index] == 0 ||
+        (table->incarnations[index] == p->membership.bound[index] &&
+         !is_before(table->positions[index], position)))
         return false;
     table->incarnations[index] = p->membership.bound[index];
     table->positions[index] = position;
     return true;
+}
+
+void rollback_clear_place(struct paxos *p, uint32_t place)
+{
+    p->rollback.heard_mask &= ~(1u << place);
+    p->rollback.copies_mask &= ~(1u << place);
 }
 
 static void record_self(struct paxos *p)
@@ -91,7 +104,7 @@ static void halt(struct paxos *p, struct paxos_effects *out)
     send_table(p, p->up_mask, out);
     out->save_positions = true;
     out->halt = "this data directory is an old copy (a snapshot, backup or clone) and lacks "
-                "votes that the member has cast: leave it down; the cell runs on without it";
+                "votes that the member has cast: leave it down and run `coordctl member replace`";
 }
 
 static void check_self(struct paxos *p, const struct rollback_table *table,
@@ -119,19 +132,23 @@ static void check_self(struct paxos *p, const struct rollback_table *table,
 static bool heard_enough(const struct paxos *p)
 {
     const struct membership *m = &p->membership;
-    uint32_t unheard = membership_all(m) & ~p->rollback.heard_mask;
+    struct quorums quorums = membership_quorums(m, &m->list);
+    uint32_t unheard = (quorums.voters | 1u << m->self) & ~p->rollback.heard_mask;
     uint32_t rest = unheard | p->rollback.copies_mask;
 
     return unheard == 1u << m->self ||
-           (!quorum_accepted(&m->quorums, rest) && !quorum_prepared(&m->quorums, rest));
+           (!quorum_accepted(&quorums, rest) && !quorum_prepared(&quorums, rest));
 }
 
 void paxos_load_positions(struct paxos *p, struct slice bytes, bool copied)
 {
     struct rollback_table table;
+    uint32_t hold;
 
-    if (decode(p, bytes, &table))
+    if (decode(bytes, &table, &hold)) {
         p->rollback.table = table;
+        p->hellos.hold = hold;
+    }
     if (copied && rollback_may_vote(p) && !heard_enough(p))
         p->rollback.table.verdict = ROLLBACK_UNCONFIRMED;
 }
@@ -140,7 +157,6 @@ void rollback_start(struct paxos *p, struct paxos_effects *out)
 {
     struct rollback *r = &p->rollback;
 
-    r->started = true;
     if (r->table.verdict == ROLLBACK_OUTDATED)
         halt(p, out);
     else
@@ -179,9 +195,10 @@ void rollback_on_positions(struct paxos *p, uint32_t from, const struct message 
                            struct paxos_effects *out)
 {
     struct rollback_table table;
+    uint32_t hold;
 
     if (p->rollback.table.verdict == ROLLBACK_OUTDATED ||
-        !decode(p, blob_slice(m->positions), &table))
+        !decode(blob_slice(m->positions), &table, &hold))
         return;
     if (table.verdict == ROLLBACK_OUTDATED)
         paxos_effects_note(out, PAXOS_NOTE_ROLLBACK, p->membership.ids[from]);
@@ -257,7 +274,8 @@ void rollback_share_soon(struct paxos *p)
 {
     struct rollback *r = &p->rollback;
 
-    if (r->share_at_ns == NEVER_NS && p->membership.founded_slot != 0 && p->membership.places > 1)
+    if (r->share_at_ns == NEVER_NS && p->membership.founded_slot != 0 &&
+        membership_others(&p->membership) != 0)
         r->share_at_ns = ns_max(p->now_ns + ms_to_ns(ROLLBACK_SHARE_DELAY_MS),
                                 r->shared_ns + ms_to_ns(ROLLBACK_SHARE_EVERY_MS));
 }

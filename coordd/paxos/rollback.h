@@ -40,8 +40,8 @@ enum rollback_verdict {
     ROLLBACK_OUTDATED = 2,    /* final */
 };
 
-/* Encoded little-endian: verdict (1), then for each member in the order of the configuration
- * incarnation (8), ballot (8), slot (8). */
+/* Encoded little-endian: verdict (1), then for each place incarnation (8), ballot (8), slot (8).
+ * A level hold (hello.h) is saved behind the rows (4): log.db has no room for it at level 1. */
 struct rollback_table {
     enum rollback_verdict verdict; /* on the table's owner */
     uint64_t incarnations[PAXOS_MEMBERS_MAX];
@@ -57,7 +57,6 @@ struct rollback {
      * directory was never between the two, so a new promise does not hide a rollback. */
     uint64_t first_promise;
     struct position before_first_promise;
-    bool started;      /* the saved table has been checked against the log */
     bool leader_heard; /* while UNCONFIRMED, since a link last changed */
     bool late_told;    /* PAXOS_NOTE_ROLLBACK_LATE */
     int64_t share_at_ns, shared_ns, chosen_ns, confirm_at_ns;

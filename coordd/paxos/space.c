@@ -43,9 +43,10 @@ bool paxos_short_of_space(const struct paxos *p)
     if (p->role != PAXOS_LEADER)
         return false;
     for (uint32_t i = 0; i < p->membership.places; i++) {
-        anybody |= is_low(p, i);
-        mask |= has_space(p, i) ? 1u << i : 0;
+        anybody |= is_low(p, i) && membership_votes(&p->membership, i);
     }
+    for (uint32_t i = 0; anybody && i < p->membership.places; i++)
+        mask |= has_space(p, i) ? 1u << i : 0;
     return anybody && !quorum_accepted(&p->membership.quorums, mask);
 }
 
@@ -57,7 +58,7 @@ uint64_t paxos_state_bytes_max(const struct paxos *p)
     for (uint32_t i = 0; p->role == PAXOS_LEADER && i < p->membership.places; i++) {
         uint64_t its = p->states_bytes_max[i];
 
-        if (i != p->membership.self && its != 0 && (least == 0 || its < least))
+        if (its != 0 && (least == 0 || its < least) && membership_votes(&p->membership, i))
             least = its;
     }
     return least;
@@ -72,7 +73,7 @@ static bool told_of_space(const struct paxos *p, uint32_t index)
 
 /* The one that should follow: its link stands, and it holds most; with a disk that is
  * not full, if there is one. Its index, or the number of members: none. */
-static uint32_t heir(const struct paxos *p, bool *ret_space)
+static uint32_t heir(const struct paxos *p, uint32_t among, bool *ret_space)
 {
     uint32_t count = p->membership.places, best = count;
     uint64_t held = 0;
@@ -82,7 +83,7 @@ static uint32_t heir(const struct paxos *p, bool *ret_space)
         const struct leader_peer *peer = &p->leader.peers[i];
         bool space = told_of_space(p, i);
 
-        if (i == p->membership.self || (p->up_mask >> i & 1) == 0 || space < *ret_space ||
+        if (i == p->membership.self || ((p->up_mask & among) >> i & 1) == 0 || space < *ret_space ||
             (space == *ret_space && peer->held < held))
             continue;
         best = i;
@@ -92,10 +93,10 @@ static uint32_t heir(const struct paxos *p, bool *ret_space)
     return best;
 }
 
-uint32_t leader_heir(const struct paxos *p)
+uint32_t leader_heir(const struct paxos *p, uint32_t among)
 {
     bool space;
-    uint32_t index = heir(p, &space);
+    uint32_t index = heir(p, among, &space);
 
     return index < p->membership.places ? p->membership.ids[index] : 0;
 }
@@ -112,7 +113,7 @@ bool paxos_should_yield(const struct paxos *p)
         (p->yielded_ns != LEADER_LONG_AGO_NS &&
          p->now_ns - p->yielded_ns < ms_to_ns(LOW_YIELD_AGAIN_MS)))
         return false;
-    (void)heir(p, &space);
+    (void)heir(p, p->membership.quorums.voters, &space);
     return space;
 }
 

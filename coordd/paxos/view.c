@@ -20,12 +20,18 @@ int64_t paxos_wake_at(const struct paxos *p)
         break;
     }
     at = ns_min(at, ns_min(p->rollback.share_at_ns, p->rollback.confirm_at_ns));
+    at = ns_min(at, ns_min(p->hellos.repeat_at_ns, p->fetch_at_ns));
     return p->acceptor.full ? ns_min(at, p->full_retry_ns) : at;
 }
 
 const struct cell_config *paxos_members(const struct paxos *p)
 {
     return &p->membership.list;
+}
+
+const struct cell_config *paxos_members_applied(const struct paxos *p)
+{
+    return &p->membership.applied;
 }
 
 enum paxos_role paxos_role(const struct paxos *p)
@@ -78,7 +84,7 @@ uint32_t paxos_outstanding(const struct paxos *p)
 bool paxos_can_propose(const struct paxos *p)
 {
     return paxos_established(p) && p->membership.open && !p->acceptor.full && !p->stopped &&
-           paxos_outstanding(p) < PAXOS_WINDOW;
+           paxos_outstanding(p) < PAXOS_WINDOW && p->leader.next_slot <= p->leader.last_slot;
 }
 
 uint64_t paxos_next_slot(const struct paxos *p)
@@ -141,7 +147,7 @@ bool paxos_knows(const struct paxos *p, uint32_t member, uint64_t incarnation)
 {
     int index = membership_index(&p->membership, member);
 
-    return index >= 0 &&
+    return index >= 0 && hello_admits(p, (uint32_t)index) &&
            (p->membership.bound[index] == 0 || p->membership.bound[index] == incarnation);
 }
 
@@ -160,6 +166,23 @@ uint64_t paxos_barrier(const struct paxos *p)
 void paxos_put_membership(const struct paxos *p, struct buffer *bytes)
 {
     membership_save(&p->membership, bytes);
+}
+
+static const char *check_configuration(const struct paxos *p)
+{
+    const struct membership *m = &p->membership;
+    uint32_t promised = ballot_configuration(p->acceptor.promised);
+
+    if (!p->lost && p->applied == p->acceptor.chosen && promised > m->applied.configuration)
+        return "promised a ballot of a configuration that it has not applied (M1)";
+    if (p->role != PAXOS_FOLLOWER &&
+        (promised != m->applied.configuration || !membership_votes(m, m->self)))
+        return "stands or leads without a vote in its ballot's configuration (M2)";
+    if (p->role == PAXOS_LEADER && p->leader.next_slot - 1 > p->leader.last_slot)
+        return "proposed behind a change of voters (M3)";
+    if (p->role == PAXOS_LEADER && p->acceptor.chosen >= p->leader.last_slot)
+        return "leads although a change of voters is chosen (M4)";
+    return NULL;
 }
 
 const char *paxos_check(const struct paxos *p)
@@ -195,5 +218,5 @@ const char *paxos_check(const struct paxos *p)
         return "leads a ballot that it does not promise (L2)";
     if (p->role == PAXOS_LEADER && p->leader.next_slot != a->held + 1)
         return "a leader proposed more than it accepted";
-    return NULL;
+    return check_configuration(p);
 }

@@ -10,15 +10,31 @@ void replica_note(struct replica *r, enum note_kind note, uint64_t number, const
 static void put_persist(struct replica *r, struct paxos_persist *p)
 {
     static const enum effect_kind kinds[] = {EFFECT_PERSIST_PROMISE, EFFECT_PERSIST_ENTRY,
-                                             EFFECT_PERSIST_LEASE, EFFECT_PERSIST_FLOOR};
+                                             EFFECT_PERSIST_LEASE, EFFECT_PERSIST_FLOOR,
+                                             EFFECT_PERSIST_RECORD};
     struct effect *e = effects_add(r->out, kinds[p->kind]);
 
     e->sequence = p->sequence;
     e->ballot = p->ballot;
     e->lease_ms = p->lease_ms;
     e->last_slot = p->floor;
-    e->entry = p->entry; /* the reference moves */
-    p->entry.value = NULL;
+    e->number = p->level;
+    if (p->kind == PAXOS_PERSIST_RECORD)
+        e->bytes = p->entry.value;
+    else
+        e->entry = p->entry;
+    p->entry.value = NULL; /* the reference has moved */
+}
+
+static void send_to(struct replica *r, uint32_t id, struct blob *bytes)
+{
+    struct effect *e;
+
+    if (id == 0)
+        return;
+    e = effects_add(r->out, EFFECT_SEND_PEER);
+    e->peer = id;
+    e->bytes = blob_ref(bytes);
 }
 
 /* Encoded once, however many it goes to. */
@@ -27,71 +43,56 @@ static void put_send(struct replica *r, const struct paxos_send *send)
     struct blob *bytes = peer_encode(&r->config, &send->message);
     const struct cell_member *members = replica_members(r)->members;
 
-    for (uint32_t i = 0; send->to_mask >> i != 0; i++) {
-        struct effect *e;
-
-        if ((send->to_mask >> i & 1) == 0)
-            continue;
-        e = effects_add(r->out, EFFECT_SEND_PEER);
-        e->peer = members[i].id;
-        e->bytes = blob_ref(bytes);
-    }
+    for (uint32_t i = 0; send->to_mask >> i != 0; i++)
+        if ((send->to_mask >> i & 1) != 0)
+            send_to(r, members[i].id, bytes);
+    send_to(r, send->to_id, bytes);
     blob_unref(bytes);
 }
 
+/* PAXOS_NOTE_ROLE has no text: it is told at the end of the step, if it lasted. */
+static const struct {
+    enum note_kind kind;
+    const char *text;
+} notes[] = {
+    [PAXOS_NOTE_COPY] = {NOTE_WARNING,
+                         "vote withheld: this data directory is a copy; it votes once enough other "
+                         "members (2 in a cell of 3, 3 in a cell of 5) confirm that it is current"},
+    [PAXOS_NOTE_COPY_CONFIRMED] = {NOTE_WARNING,
+                                   "the copied data directory is current; this member votes again"},
+    [PAXOS_NOTE_ROLLBACK] = {NOTE_PEER,
+                             "runs on an old copy of its data directory; it has no vote and halts"},
+    [PAXOS_NOTE_ROLLBACK_LATE] =
+        {NOTE_WARNING, "this data directory was an old copy, and voted before a peer could tell: "
+                       "acknowledged writes may be lost"},
+    [PAXOS_NOTE_STRANGER] =
+        {NOTE_PEER, "this peer uses a data directory that is not the one bound to its id; its "
+                    "messages are ignored"},
+    [PAXOS_NOTE_FULL] = {NOTE_WARNING,
+                         "no space on disk: accepting no new log entries until space is freed"},
+    [PAXOS_NOTE_CROWDED] =
+        {NOTE_WARNING, "unapplied-log limit reached: accepting no new log entries until a snapshot "
+                       "from another member is installed"},
+    [PAXOS_NOTE_SILENT] =
+        {NOTE_WARNING,
+         "vote withheld: this member has lost its state and cannot supply log entries "
+         "that the candidate may need; it votes again after installing a snapshot"},
+    [PAXOS_NOTE_BEHIND] =
+        {NOTE_WARNING, "too far behind: the other member has truncated the missing log entries, so "
+                       "its state is fetched as a snapshot"},
+    [PAXOS_NOTE_STALLED] =
+        {NOTE_WARNING,
+         "stepped down: no quorum answered, or no log entry became durable, for too long"},
+    [PAXOS_NOTE_LOW_LEVEL] = {NOTE_PEER, "this peer's program is too old for the cell's feature "
+                                         "level; its messages are ignored until it is upgraded"},
+    [PAXOS_NOTE_FOREIGN_LIST] = {NOTE_PEER, "this peer's cell has the same id but was not founded "
+                                            "with this data directory; its member list is ignored"},
+};
+
 static void put_note(struct replica *r, const struct paxos_note *note)
 {
-    switch (note->kind) {
-    case PAXOS_NOTE_ROLE:
-        break; /* told at the end of the step, if it lasted */
-    case PAXOS_NOTE_COPY:
-        replica_note(r, NOTE_WARNING, note->member,
-                     "vote withheld: this data directory is a copy; it votes once enough other "
-                     "members (2 in a cell of 3, 3 in a cell of 5) confirm that it is current");
-        break;
-    case PAXOS_NOTE_COPY_CONFIRMED:
-        replica_note(r, NOTE_WARNING, note->member,
-                     "the copied data directory is current; this member votes again");
-        break;
-    case PAXOS_NOTE_ROLLBACK:
-        replica_note(r, NOTE_PEER, note->member,
-                     "runs on an old copy of its data directory; it has no vote and halts");
-        break;
-    case PAXOS_NOTE_ROLLBACK_LATE:
-        replica_note(r, NOTE_WARNING, note->member,
-                     "this data directory was an old copy, and voted before a peer could tell: "
-                     "acknowledged writes may be lost");
-        break;
-    case PAXOS_NOTE_STRANGER:
-        replica_note(r, NOTE_PEER, note->member,
-                     "this peer uses a data directory that is not the one bound to its id; its "
-                     "messages are ignored");
-        break;
-    case PAXOS_NOTE_FULL:
-        replica_note(r, NOTE_WARNING, note->member,
-                     "no space on disk: accepting no new log entries until space is freed");
-        break;
-    case PAXOS_NOTE_CROWDED:
-        replica_note(r, NOTE_WARNING, note->member,
-                     "unapplied-log limit reached: accepting no new log entries until a snapshot "
-                     "from another member is installed");
-        break;
-    case PAXOS_NOTE_SILENT:
-        replica_note(r, NOTE_WARNING, note->member,
-                     "vote withheld: this member has lost its state and cannot supply log entries "
-                     "that the candidate may need; it votes again after installing a snapshot");
-        break;
-    case PAXOS_NOTE_BEHIND:
-        replica_note(r, NOTE_WARNING, note->member,
-                     "too far behind: the other member has truncated the missing log entries, so "
-                     "its state is fetched as a snapshot");
-        break;
-    case PAXOS_NOTE_STALLED:
-        replica_note(
-            r, NOTE_WARNING, note->member,
-            "stepped down: no quorum answered, or no log entry became durable, for too long");
-        break;
-    }
+    if (notes[note->kind].text != NULL)
+        replica_note(r, notes[note->kind].kind, note->member, notes[note->kind].text);
 }
 
 void replica_drain(struct replica *r)
@@ -114,7 +115,13 @@ void replica_drain(struct replica *r)
         put_note(r, &owed->notes[i]);
     if (owed->save_positions)
         effects_add(r->out, EFFECT_SAVE_POSITIONS)->bytes = paxos_positions(r->paxos);
-    if (owed->halt != NULL)
-        effect_say(effects_add(r->out, EFFECT_HALT), owed->halt);
+    if (owed->members_changed)
+        (void)effects_add(r->out, EFFECT_MEMBERS);
+    if (owed->halt != NULL) {
+        struct effect *e = effects_add(r->out, EFFECT_HALT);
+
+        e->number = owed->removed ? HALT_REMOVED : 0;
+        effect_say(e, owed->halt);
+    }
     paxos_effects_clear(owed);
 }

@@ -10,6 +10,11 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
 
+static uint64_t epoch_of(const struct replica_config *config)
+{
+    return config->epoch == 0 ? CELL_EPOCH_FIRST : config->epoch;
+}
+
 /* ---- encoding ---- */
 
 struct packed {
@@ -142,6 +147,21 @@ static void put_prepare(struct packed *p, const struct message *m)
     p->message.body_case = COORD__V1__MESSAGE__BODY_PREPARE;
 }
 
+static void put_probed(struct packed *p, const struct message *m)
+{
+    coord__v1__probed__init(&p->probed);
+    if (m->kind == MESSAGE_POSITIONS)
+        p->probed.positions = (ProtobufCBinaryData){m->positions->length, m->positions->data};
+    if (m->kind == MESSAGE_HELLO)
+        p->probed.hello = (ProtobufCBinaryData){m->hello->length, m->hello->data};
+    p->probed.number = m->number;
+    p->probed.happy = m->happy;
+    p->probed.promised = m->ballot;
+    p->probed.chosen = m->chosen;
+    p->message.probed = &p->probed;
+    p->message.body_case = COORD__V1__MESSAGE__BODY_PROBED;
+}
+
 static void put_small(struct packed *p, const struct message *m)
 {
     switch (m->kind) {
@@ -164,15 +184,8 @@ static void put_small(struct packed *p, const struct message *m)
         break;
     case MESSAGE_PROBED:
     case MESSAGE_POSITIONS:
-        coord__v1__probed__init(&p->probed);
-        if (m->kind == MESSAGE_POSITIONS)
-            p->probed.positions = (ProtobufCBinaryData){m->positions->length, m->positions->data};
-        p->probed.number = m->number;
-        p->probed.happy = m->happy;
-        p->probed.promised = m->ballot;
-        p->probed.chosen = m->chosen;
-        p->message.probed = &p->probed;
-        p->message.body_case = COORD__V1__MESSAGE__BODY_PROBED;
+    case MESSAGE_HELLO:
+        put_probed(p, m);
         break;
     case MESSAGE_FETCH:
         coord__v1__fetch__init(&p->fetch);
@@ -185,6 +198,7 @@ static void put_small(struct packed *p, const struct message *m)
         coord__v1__relinquish__init(&p->relinquish);
         p->relinquish.ballot = m->ballot;
         p->relinquish.heir = (uint32_t)m->number;
+        p->relinquish.chosen = m->chosen;
         p->message.relinquish = &p->relinquish;
         p->message.body_case = COORD__V1__MESSAGE__BODY_RELINQUISH;
         break;
@@ -244,7 +258,7 @@ struct blob *peer_encode(const struct replica_config *config, const struct messa
     body_length = coord__v1__message__get_packed_size(&p.message);
     envelope.cell.data = (uint8_t *)(uintptr_t)config->cell;
     envelope.cell.len = sizeof config->cell;
-    envelope.epoch = PEER_EPOCH;
+    envelope.epoch = epoch_of(config);
     envelope.from = config->self;
     envelope.incarnation = config->incarnation;
     head_length = coord__v1__envelope__get_packed_size(&envelope);
@@ -275,7 +289,7 @@ static bool is_kind(const struct message *m, const Coord__V1__Entry *e)
 {
     if (e->kind == MESSAGE_ENTRY_NAMED)
         return m->kind == MESSAGE_PROMISE && e->value.len == 0;
-    return e->kind >= ENTRY_NOOP && e->kind <= ENTRY_BATCH;
+    return e->kind >= ENTRY_NOOP && e->kind <= ENTRY_MEMBERS;
 }
 
 static bool take_entries(struct message *m, Coord__V1__Entry **entries, size_t count)
@@ -330,7 +344,7 @@ static bool take_with_entries(struct message *m, const Coord__V1__Message *p)
 }
 
 /* Numbers so large that counting on from them would wrap come from no replica. */
-static bool in_range(const struct message *m)
+static bool in_range(const struct message *m, uint32_t level)
 {
     const uint64_t numbers[] = {m->ballot, m->first_slot, m->last_slot, m->previous_slot,
                                 m->chosen, m->checkpoint, m->held,      m->round};
@@ -342,6 +356,7 @@ static bool in_range(const struct message *m)
         const struct log_entry *entry = &m->entries[i];
 
         if (entry->slot > PEER_NUMBER_MAX || entry->ballot > PEER_NUMBER_MAX ||
+            (entry->kind == ENTRY_MEMBERS && level < LEVEL_MEMBERS) ||
             (entry->kind == ENTRY_LEADER_START && entry->value->length != sizeof(uint64_t)))
             return false;
     }
@@ -366,6 +381,22 @@ static bool take_transferred(struct message *m, const Coord__V1__Transferred *t)
     if (t->later.len > 0)
         memcpy(m->about->data + t->about.len, t->later.data, t->later.len);
     return true;
+}
+
+static void take_probed(struct message *m, const Coord__V1__Probed *p)
+{
+    m->kind = MESSAGE_PROBED;
+    m->number = p->number;
+    m->happy = p->happy;
+    m->ballot = p->promised;
+    m->chosen = p->chosen;
+    if (p->positions.len > 0) {
+        m->kind = MESSAGE_POSITIONS;
+        m->positions = blob_copy(slice_of(p->positions.data, p->positions.len));
+    } else if (p->hello.len > 0) {
+        m->kind = MESSAGE_HELLO;
+        m->hello = blob_copy(slice_of(p->hello.data, p->hello.len));
+    }
 }
 
 static bool take_message(struct message *m, const Coord__V1__Message *p)
@@ -399,15 +430,7 @@ static bool take_message(struct message *m, const Coord__V1__Message *p)
         m->number = p->probe->number;
         return true;
     case COORD__V1__MESSAGE__BODY_PROBED:
-        m->kind = MESSAGE_PROBED;
-        m->number = p->probed->number;
-        m->happy = p->probed->happy;
-        m->ballot = p->probed->promised;
-        m->chosen = p->probed->chosen;
-        if (p->probed->positions.len > 0) {
-            m->kind = MESSAGE_POSITIONS;
-            m->positions = blob_copy(slice_of(p->probed->positions.data, p->probed->positions.len));
-        }
+        take_probed(m, p->probed);
         return true;
     case COORD__V1__MESSAGE__BODY_FETCH:
         m->kind = MESSAGE_FETCH;
@@ -418,6 +441,7 @@ static bool take_message(struct message *m, const Coord__V1__Message *p)
         m->kind = MESSAGE_RELINQUISH;
         m->ballot = p->relinquish->ballot;
         m->number = p->relinquish->heir;
+        m->chosen = p->relinquish->chosen;
         return true;
     case COORD__V1__MESSAGE__BODY_TRANSFER:
         m->kind = MESSAGE_TRANSFER;
@@ -452,12 +476,12 @@ bool peer_decode(const struct replica_config *config, struct arena *arena, struc
     envelope = coord__v1__envelope__unpack(&allocator, bytes.length, bytes.data);
     if (envelope == NULL || envelope->cell.len != sizeof config->cell ||
         memcmp(envelope->cell.data, config->cell, sizeof config->cell) != 0 ||
-        envelope->epoch != PEER_EPOCH)
+        envelope->epoch != epoch_of(config))
         goto out;
     ret_envelope->from = envelope->from;
     ret_envelope->incarnation = envelope->incarnation;
     message = coord__v1__message__unpack(&allocator, envelope->body.len, envelope->body.data);
-    sound = message != NULL && take_message(ret, message) && in_range(ret);
+    sound = message != NULL && take_message(ret, message) && in_range(ret, config->level);
     if (!sound)
         message_release(ret);
 out:

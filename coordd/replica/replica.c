@@ -27,6 +27,9 @@ enum err replica_new(const struct replica_config *config, const struct replica_d
                               .log_unapplied_entries = config->log_unapplied_entries,
                               .promise_entries = config->promise_entries,
                               .state_bytes_max = config->state_bytes_max,
+                              .level = config->level,
+                              .level_hold = config->level_hold,
+                              .record = durable->record,
                               .seed = config->seed,
                               .promised = durable->promised,
                               .longest_lease_ms = durable->longest_lease_ms,
@@ -49,6 +52,7 @@ enum err replica_new(const struct replica_config *config, const struct replica_d
     r = check_calloc(1, sizeof *r);
     r->room = UINT64_MAX; /* until the storage says */
     r->config = *config;
+    r->config.epoch = paxos_members(paxos)->epoch;
     if (r->config.version == NULL)
         r->config.version = "";
     if (r->config.pipeline_commands == 0)
@@ -106,6 +110,7 @@ void replica_view(const struct replica *r, int64_t now_ns, struct replica_view *
 {
     service_view(&r->service, health_of(r), now_ns, ret);
     ret->copied = r->divergence.copied;
+    ret->transfer_bytes = transfer_received_bytes(r);
     ret->checkpoint = r->checkpoint.slot;
 }
 

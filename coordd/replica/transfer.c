@@ -467,6 +467,11 @@ int64_t transfer_wake_at(const struct replica *r)
     return at;
 }
 
+uint64_t transfer_received_bytes(const struct replica *r)
+{
+    return r->transfers.in.state == NULL ? 0 : state_bytes(r->transfers.in.state);
+}
+
 void transfer_release(struct replica *r)
 {
     forget(&r->transfers.in);

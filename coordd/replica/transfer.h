@@ -68,6 +68,7 @@ void transfer_room(struct replica *r); /* the storage has written some */
 bool transfer_saved(struct replica *r, uint64_t slot);
 void transfer_lost(struct replica *r); /* no space */
 void transfer_step(struct replica *r);
+uint64_t transfer_received_bytes(const struct replica *r); /* as state_bytes counts them */
 int64_t transfer_wake_at(const struct replica *r);
 /* This member's state turned out to be wrong: nothing of it is sent any more, and what is
  * being got may be too old. */

@@ -140,6 +140,7 @@ static void carry_out(struct cell *c, const struct effects *out, struct owed *ow
         case EFFECT_PERSIST_LEASE:
         case EFFECT_PERSIST_ENTRY:
         case EFFECT_PERSIST_FLOOR:
+        case EFFECT_PERSIST_RECORD:
             persist(c, e);
             break;
         case EFFECT_CHECKPOINT_BEGIN:
@@ -151,6 +152,8 @@ static void carry_out(struct cell *c, const struct effects *out, struct owed *ow
             break;
         case EFFECT_SEND_PEER:
             judge_peer(c, e);
+            break;
+        case EFFECT_MEMBERS:
             break;
         case EFFECT_SEND_STREAM:
             DEMAND(s->open);

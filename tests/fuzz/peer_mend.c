@@ -85,7 +85,7 @@ bool peer_mend(const struct replica_config *config, uint32_t from, uint64_t aske
     }
     envelope.cell.data = (uint8_t *)(uintptr_t)config->cell;
     envelope.cell.len = sizeof config->cell;
-    envelope.epoch = PEER_EPOCH;
+    envelope.epoch = CELL_EPOCH_FIRST;
     envelope.from = from;
     envelope.incarnation = INCARNATION + from;
     envelope.body.data = mended.data;

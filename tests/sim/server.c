@@ -138,6 +138,7 @@ static void execute(struct server *n, const struct effect *e)
     case EFFECT_PERSIST_ENTRY:
     case EFFECT_PERSIST_LEASE:
     case EFFECT_PERSIST_FLOOR:
+    case EFFECT_PERSIST_RECORD:
         break; /* handed over together, before the first effect */
     case EFFECT_SEND_PEER:
         journal_mix(&s->journal, 4, (uint64_t)n->id << 32 | e->peer);
@@ -149,6 +150,8 @@ static void execute(struct server *n, const struct effect *e)
             break; /* it never arrives: a second wrong state could make a majority */
         if (e->peer >= 1 && e->peer <= s->swarm.members && e->peer != n->id)
             link_send(s, n->index, e->peer - 1, e->bytes);
+        break;
+    case EFFECT_MEMBERS:
         break;
     case EFFECT_SEND_STREAM:
         journal_mix(&s->journal, 5, e->stream);

@@ -1,0 +1,181 @@
+/* hello.c - see hello.h. */
+#include "coordd/paxos/hello.h"
+
+#include "coordd/paxos/core.h"
+
+/* ---- sending ---- */
+
+static void send_hello(struct paxos *p, uint32_t to_mask, uint32_t to_id, bool ask,
+                       struct paxos_effects *out)
+{
+    struct buffer b = BUFFER_INIT, list = BUFFER_INIT;
+
+    if (p->config.level == LEVEL_FIRST || !p->started || (to_mask == 0 && to_id == 0))
+        return;
+    if (p->membership.list.version != 0)
+        cell_encode(&p->membership.list, &list);
+    buffer_put_u32(&b, p->config.level);
+    buffer_put_u32(&b, p->record.level_durable);
+    buffer_put_u32(&b, p->hellos.hold);
+    buffer_put_u8(&b, !p->lost);
+    buffer_put_u8(&b, ask);
+    buffer_put_slice(&b, buffer_slice(&list));
+    paxos_effects_send(out, to_mask, MESSAGE_HELLO)->hello = blob_copy(buffer_slice(&b));
+    out->sends[out->sends_count - 1].to_id = to_id;
+    buffer_release(&list);
+    buffer_release(&b);
+    p->hellos.repeat_at_ns = ns_min(p->hellos.repeat_at_ns, p->now_ns + ms_to_ns(HELLO_REPEAT_MS));
+}
+
+void hello_tell(struct paxos *p, uint32_t id, struct paxos_effects *out)
+{
+    send_hello(p, 0, id, false, out);
+}
+
+void hello_tell_all(struct paxos *p, struct paxos_effects *out)
+{
+    send_hello(p, p->up_mask, 0, false, out);
+    /* A link to a new member may have come up before it was listed. */
+    send_hello(p, membership_others(&p->membership) & ~p->up_mask, 0, true, out);
+}
+
+void hello_repeat(struct paxos *p, struct paxos_effects *out)
+{
+    uint32_t differ = 0;
+
+    p->hellos.repeat_at_ns = NEVER_NS;
+    for (uint32_t i = 0; i < p->membership.places; i++) {
+        const struct hello *h = &p->hellos.peers[i];
+
+        if (!h->has_state || h->stored != p->record.level_durable || h->hold != p->hellos.hold ||
+            h->version != p->membership.list.version)
+            differ |= 1u << i;
+    }
+    send_hello(p, differ & (p->up_mask | p->hellos.ignored_mask), 0, true, out);
+}
+
+void hello_on_link(struct paxos *p, uint32_t place, bool up, struct paxos_effects *out)
+{
+    p->hellos.peers[place] = (struct hello){0};
+    p->hellos.since_ns[place] = p->now_ns;
+    p->hellos.ignored_mask &= ~(1u << place);
+    if (up)
+        send_hello(p, 1u << place, 0, false, out);
+}
+
+void hello_hold(struct paxos *p, uint32_t level, struct paxos_effects *out)
+{
+    if (level <= p->hellos.hold)
+        return;
+    p->hellos.hold = level;
+    out->save_positions = true;
+    hello_tell_all(p, out);
+}
+
+/* ---- receiving ---- */
+
+static bool decode(struct slice bytes, struct hello *h, bool *ret_asks, struct cell_config *list)
+{
+    struct reader r = reader_of(bytes);
+
+    h->level = reader_u32(&r);
+    h->stored = reader_u32(&r);
+    h->hold = reader_u32(&r);
+    h->has_state = reader_u8(&r) != 0;
+    *ret_asks = reader_u8(&r) != 0;
+    h->version = cell_decode(reader_slice(&r), list) ? list->version : 0;
+    return !r.failed;
+}
+
+/* A server left over from an earlier cell with the same id must not remove our members. */
+static bool is_ours(const struct paxos *p, const struct cell_config *list)
+{
+    const struct cell_config *own = &p->membership.list;
+    const struct cell_member *self = cell_find(list, p->config.self);
+
+    if (self != NULL)
+        return self->incarnation == p->config.incarnation;
+    return list->origin == own->origin;
+}
+
+static void take_list(struct paxos *p, uint32_t from, const struct cell_config *list,
+                      struct paxos_effects *out)
+{
+    if (is_ours(p, list)) {
+        reconfigure_adopt(p, list, out);
+        learner_fetch_from(p, from);
+    } else if (p->hellos.foreign_id != from) {
+        p->hellos.foreign_id = from;
+        paxos_effects_note(out, PAXOS_NOTE_FOREIGN_LIST, from);
+    }
+}
+
+void hello_on_message(struct paxos *p, const struct paxos_event *e, struct paxos_effects *out)
+{
+    struct cell_config list;
+    struct hello h;
+    bool asks;
+    int place;
+
+    if (p->config.level == LEVEL_FIRST || !decode(blob_slice(e->message->hello), &h, &asks, &list))
+        return;
+    if (h.version > p->membership.list.version)
+        take_list(p, e->from, &list, out);
+    if (asks)
+        hello_tell(p, e->from, out);
+    place = membership_index(&p->membership, e->from);
+    if (place < 0 || h.level < p->record.level ||
+        !membership_hear(&p->membership, (uint32_t)place, e->incarnation))
+        return;
+    if ((p->up_mask >> place & 1) == 0)
+        set_link(p, (uint32_t)place, true, out);
+    p->hellos.peers[place] = h;
+    hello_hold(p, h.hold, out);
+    if (h.stored <= p->config.level)
+        record_raise(p, h.stored, out);
+    if (p->role == PAXOS_LEADER)
+        leader_found(p, out);
+}
+
+void hello_ignore(struct paxos *p, uint32_t place, struct paxos_effects *out)
+{
+    if ((p->hellos.ignored_mask >> place & 1) != 0)
+        return;
+    set_link(p, place, false, out);
+    p->hellos.ignored_mask |= 1u << place;
+    paxos_effects_note(out, PAXOS_NOTE_LOW_LEVEL, p->membership.ids[place]);
+    send_hello(p, 1u << place, 0, true, out);
+}
+
+/* ---- levels ---- */
+
+uint32_t hello_level(const struct paxos *p, uint32_t place)
+{
+    if (place == p->membership.self)
+        return p->config.level;
+    if (p->hellos.peers[place].level != 0)
+        return p->hellos.peers[place].level;
+    return ((p->up_mask | p->hellos.ignored_mask) >> place & 1) != 0 ? LEVEL_FIRST : 0;
+}
+
+bool paxos_level_on_hold(const struct paxos *p)
+{
+    return p->hellos.hold >= p->record.level;
+}
+
+uint32_t paxos_level_stored(const struct paxos *p)
+{
+    return p->record.level;
+}
+
+bool paxos_level_due(const struct paxos *p)
+{
+    uint32_t stored = 1u << p->membership.self;
+
+    if (p->record.level_durable <= p->membership.list.level)
+        return false;
+    for (uint32_t i = 0; i < p->membership.places; i++)
+        if (p->hellos.peers[i].stored >= p->record.level_durable)
+            stored |= 1u << i;
+    return quorum_accepted(&p->membership.quorums, stored);
+}

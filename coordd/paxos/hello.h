@@ -1,0 +1,39 @@
+/* hello.h - members tell each other their feature levels and their newest member list.
+ *
+ * A Hello is the first message on every link. It is sent again when its content changes, and
+ * repeated while a peer's differs. Levels and list versions only rise, so each member takes the
+ * highest that it hears. A server outside the list is heard too: either its list is newer, or it
+ * learns from ours that it was removed.
+ *
+ * Invariants:
+ *   H1  a member that has stored a level ignores programs below it.
+ *   H2  a list of a level is proposed only after an accept quorum has stored that level, so an
+ *       older program can never lead behind it.
+ *
+ * Encoded little-endian: level (4), stored level (4), hold (4), has state (1), wants an answer (1),
+ * the list: length (4) and bytes. A later program may append fields. */
+#ifndef COORD_PAXOS_HELLO_H
+#define COORD_PAXOS_HELLO_H
+
+#include "coordd/paxos/membership.h"
+
+enum { HELLO_REPEAT_MS = 500 };
+
+struct hello {
+    uint32_t level;  /* of the program; 0: no Hello on this link */
+    uint32_t stored; /* the level that is durable in its directory */
+    uint32_t hold;   /* the cell stays at this level until the operator raises it */
+    bool has_state;
+    uint64_t version; /* of its list */
+};
+
+struct hellos {
+    struct hello peers[PAXOS_MEMBERS_MAX];
+    int64_t since_ns[PAXOS_MEMBERS_MAX]; /* when each link came up; for self, the start */
+    uint32_t ignored_mask;               /* linked, but treated as down (H1) */
+    uint32_t hold;
+    uint32_t foreign_id; /* of the last PAXOS_NOTE_FOREIGN_LIST */
+    int64_t repeat_at_ns;
+};
+
+#endif
