@@ -63,20 +63,29 @@ static enum err find(struct reading *r, const char *path, uint64_t instance,
     return ERR_OK;
 }
 
+static ProtobufCBinaryData data_of(const struct node *node)
+{
+    struct slice bytes = node_content(node);
+    return (ProtobufCBinaryData){.len = bytes.length, .data = (uint8_t *)bytes.data};
+}
+
+static Coord__V1__Content *content_of(struct reading *r, const struct node *node, char *path)
+{
+    coord__v1__content__init(&r->content);
+    r->content.data = data_of(node);
+    r->content.stat = &r->stat;
+    node_stat(node, path, &r->stat);
+    return &r->content;
+}
+
 static enum err read_get(struct reading *r, const Coord__V1__Get *get)
 {
     const struct node *node;
     enum err e = find(r, get->path, get->instance, &node);
     if (e != ERR_OK)
         return e;
-    coord__v1__content__init(&r->content);
-    struct slice bytes = node_content(node);
-    r->content.data.data = (uint8_t *)bytes.data;
-    r->content.data.len = bytes.length;
-    r->content.stat = &r->stat;
-    node_stat(node, get->path, &r->stat);
     r->answer.body_case = COORD__V1__ANSWER__BODY_CONTENT;
-    r->answer.content = &r->content;
+    r->answer.content = content_of(r, node, get->path);
     return ERR_OK;
 }
 
@@ -135,6 +144,38 @@ static enum err read_list(struct reading *r, const Coord__V1__List *list)
         child = node_child_above(node, node_name(child));
     }
     listing->more = child != NULL;
+    r->answer.body_case = COORD__V1__ANSWER__BODY_LISTING;
+    r->answer.listing = listing;
+    return ERR_OK;
+}
+
+static enum err read_children(struct reading *r, const Coord__V1__List *list)
+{
+    const struct node *node;
+    if (*list->after != '\0' || list->limit != 0)
+        return no(r, ERR_INVALID, "contents: not valid with after or limit");
+    enum err e = find(r, list->path, list->instance, &node);
+    if (e != ERR_OK)
+        return e;
+    if (node->children.count > READ_CHILDREN_MAX)
+        return no(r, ERR_TOO_LARGE, "path: has more than 10000 children; list them in pages");
+
+    Coord__V1__Listing *listing = take(r, sizeof *listing);
+    coord__v1__listing__init(listing);
+    listing->node = content_of(r, node, list->path);
+    listing->children = take(r, node->children.count * sizeof(Coord__V1__Stat *));
+    listing->contents = take(r, node->children.count * sizeof *listing->contents);
+    size_t bytes = listing->node->data.len;
+    for (struct node *child = node_child_above(node, slice_of_string("")); child != NULL;
+         child = node_child_above(node, node_name(child))) {
+        Coord__V1__Stat *stat = take(r, sizeof *stat);
+        node_stat(child, child_path(r, list->path, child), stat);
+        listing->children[listing->n_children++] = stat;
+        listing->contents[listing->n_contents++] = data_of(child);
+        bytes += coord__v1__stat__get_packed_size(stat) + stat->content_bytes;
+        if (bytes > READ_CHILDREN_BYTES_MAX)
+            return no(r, ERR_TOO_LARGE, "path: its children exceed 2 MiB; list them in pages");
+    }
     r->answer.body_case = COORD__V1__ANSWER__BODY_LISTING;
     r->answer.listing = listing;
     return ERR_OK;
@@ -283,7 +324,7 @@ static enum err serve(struct reading *r, const Coord__V1__Read *read)
     case COORD__V1__READ__OP_STAT:
         return read_stat(r, read->stat);
     case COORD__V1__READ__OP_LIST:
-        return read_list(r, read->list);
+        return read->list->contents ? read_children(r, read->list) : read_list(r, read->list);
     case COORD__V1__READ__OP_CHECK:
         return read_check(r, read->check);
     case COORD__V1__READ__OP_LOCKS:

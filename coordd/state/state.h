@@ -45,6 +45,9 @@ enum {
     READ_SESSIONS_MAX = 1000,
     READ_CLAIMS_MAX = 4096, /* a page stays below gRPC's default limit of 4 MiB */
     READ_PAGE_BYTES_MAX = 256 * 1024,
+    /* A listing with contents has no pages. Beyond these it is TOO_LARGE. */
+    READ_CHILDREN_MAX = 10000,
+    READ_CHILDREN_BYTES_MAX = 2 * 1024 * 1024,
 };
 
 /* Replicated; these are the values of a new cell. */

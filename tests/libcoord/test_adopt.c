@@ -12,7 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "libcoord/src/inner.h"
+#include "libcoord/src/ops/ops.h"
 #include "tests/libcoord/clients.h"
 #include "tests/support/runner.h"
 
@@ -281,28 +281,27 @@ static void test_adopt__what_was_taken_by_force_is_no_more_to_be_had(void)
 /* The answer to the next listing of locks is delayed until this lock has been released. */
 static coord_lock *released_meanwhile;
 
-static void keep_answer(void *kept, const Coord__V1__Answer *answer)
+static struct buffer kept;
+
+static bool keep_answer(struct call *c, const Coord__V1__Answer *answer)
 {
+    (void)c;
     coord__v1__answer__pack(answer,
-                            buffer_extend(kept, coord__v1__answer__get_packed_size(answer)));
+                            buffer_extend(&kept, coord__v1__answer__get_packed_size(answer)));
+    return true;
 }
 
-coord_error __real_call_read(const struct call *c, const Coord__V1__Read *read, call_take *take,
-                             void *context);
-coord_error __wrap_call_read(const struct call *c, const Coord__V1__Read *read, call_take *take,
-                             void *context);
-coord_error __wrap_call_read(const struct call *c, const Coord__V1__Read *read, call_take *take,
-                             void *context)
+__typeof__(call_read) __real_call_read, __wrap_call_read;
+coord_error __wrap_call_read(struct call *c, const Coord__V1__Read *read, call_take *take)
 {
     if (released_meanwhile == NULL || read->op_case != COORD__V1__READ__OP_LOCKS)
-        return __real_call_read(c, read, take, context);
-    struct buffer kept = BUFFER_INIT;
-    CU_ASSERT_EQUAL_FATAL(__real_call_read(c, read, keep_answer, &kept), COORD_OK);
+        return __real_call_read(c, read, take);
+    CU_ASSERT_EQUAL_FATAL(__real_call_read(c, read, keep_answer), COORD_OK);
     CU_ASSERT_EQUAL(coord_unlock(released_meanwhile, 0), COORD_ERR_MAYBE_APPLIED);
     released_meanwhile = NULL;
     Coord__V1__Answer *answer = coord__v1__answer__unpack(NULL, kept.length, kept.data);
     pthread_mutex_lock(&c->session->mutex);
-    take(context, answer);
+    CU_ASSERT(take(c, answer));
     pthread_mutex_unlock(&c->session->mutex);
     coord__v1__answer__free_unpacked(answer, NULL);
     buffer_release(&kept);

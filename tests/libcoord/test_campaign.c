@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcoord/src/inner.h"
+#include "libcoord/src/ops/ops.h"
 #include "tests/libcoord/clients.h"
 #include "tests/libcoord/leaders.h"
 #include "tests/support/runner.h"
@@ -19,16 +19,12 @@ static struct rules told;
 /* Another thread's coord_session_cancel comes exactly here: between two steps of a call. */
 static atomic_bool cancels;
 
-coord_error __real_lock_acquire(struct coord_node *node, const struct lock_wish *wish,
-                                int64_t timeout_ms, struct coord_lock **ret);
-coord_error __wrap_lock_acquire(struct coord_node *node, const struct lock_wish *wish,
-                                int64_t timeout_ms, struct coord_lock **ret);
-coord_error __wrap_lock_acquire(struct coord_node *node, const struct lock_wish *wish,
-                                int64_t timeout_ms, struct coord_lock **ret)
+__typeof__(lock_acquire) __real_lock_acquire, __wrap_lock_acquire;
+coord_error __wrap_lock_acquire(struct call *c, const struct lock_wish *wish)
 {
     if (atomic_exchange(&cancels, false))
-        coord_session_cancel(node->session);
-    return __real_lock_acquire(node, wish, timeout_ms, ret);
+        coord_session_cancel(c->session);
+    return __real_lock_acquire(c, wish);
 }
 
 static void test_campaign__hears_a_cancel_between_its_steps(void)
@@ -166,7 +162,7 @@ void __wrap_session_step(struct coord_session *s, struct client_event *event)
         event->write->op_case != COORD__V1__WRITE__OP_CREATE)
         return;
     if (after_create == CANCEL)
-        session_cancel_waiters(s);
+        calls_cancel(&s->calls);
     while (after_create == TIME_OUT && now_ns() <= event->deadline_ns)
         sleep_ms(1);
 }
@@ -195,9 +191,8 @@ static bool is_free(void *session)
            !stat.lock_exclusive;
 }
 
-coord_error __real_call_until_safe(const struct call *c);
-coord_error __wrap_call_until_safe(const struct call *c);
-coord_error __wrap_call_until_safe(const struct call *c)
+__typeof__(call_until_safe) __real_call_until_safe, __wrap_call_until_safe;
+coord_error __wrap_call_until_safe(struct call *c)
 {
     if (forcer != NULL) {
         CU_ASSERT_EQUAL(coord_unlock_force(forcer, "/forced", DEADLINE_MS), COORD_OK);
@@ -252,16 +247,12 @@ static void resign_to_a_brief_plain_lock(void)
 
 static bool from_history; /* the events happen before the observer's watch is registered */
 
-coord_error __real_call_watch(const struct call *c, const Coord__V1__Watch *watch, call_take *take,
-                              void *context);
-coord_error __wrap_call_watch(const struct call *c, const Coord__V1__Watch *watch, call_take *take,
-                              void *context);
-coord_error __wrap_call_watch(const struct call *c, const Coord__V1__Watch *watch, call_take *take,
-                              void *context)
+__typeof__(call_watch) __real_call_watch, __wrap_call_watch;
+coord_error __wrap_call_watch(struct call *c, const Coord__V1__Watch *watch, call_take *take)
 {
     if (from_history)
         resign_to_a_brief_plain_lock();
-    return __real_call_watch(c, watch, take, context);
+    return __real_call_watch(c, watch, take);
 }
 
 static void observe_a_brief_plain_lock(void)

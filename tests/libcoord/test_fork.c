@@ -21,13 +21,14 @@ static struct cell cell;
 /* One of each kind. */
 struct opened {
     coord_client *client;
-    coord_session *session;
+    coord_session *session, *other_session;
     coord_node *node, *free_node;
-    coord_lock *lock;
+    coord_lock *lock, *other_lock;
     coord_watch *watch;
-    coord_election *election;
+    coord_election *election, *other_election;
     coord_observer *observer;
     coord_txn *txn;
+    coord_keeper *keeper;
 };
 
 /* ---- in the child ---- */
@@ -69,6 +70,11 @@ static void on_done(void *context, const coord_result *result)
     (void)context, (void)result;
 }
 
+static void on_start(void *context, coord_session *session)
+{
+    (void)context, (void)session;
+}
+
 static void use_nodes(const struct opened *o)
 {
     coord_session *s = o->session;
@@ -99,6 +105,8 @@ static void use_nodes(const struct opened *o)
     REFUSED(coord_node_delete(o->node, DEADLINE_MS));
     REFUSED(coord_set_async(s, "/fork", "x", 1, NULL, DEADLINE_MS, on_done, NULL));
     REFUSED(coord_get_async(s, "/fork", DEADLINE_MS, on_done, NULL));
+    coord_children *children = NULL;
+    REFUSED(coord_children_get(s, "/", DEADLINE_MS, &children));
     NOTHING(coord_node_path(o->node)[0] == '\0');
 }
 
@@ -154,6 +162,7 @@ static void use_watches_and_elections(const struct opened *o)
     REFUSED(coord_leader(s, "/fork/led", DEADLINE_MS, &value, &length, NULL));
     REFUSED(coord_observe(s, "/fork/led", on_leader, NULL, DEADLINE_MS, &observer));
     NOTHING(coord_election_sequencer(o->election)[0] == '\0');
+    NOTHING(coord_election_lock(o->election) == NULL);
     NOTHING(coord_election_safe_ms(o->election) == 0);
 }
 
@@ -172,11 +181,59 @@ static void use_sessions(const struct opened *o)
     REFUSED(coord_status_get(o->client, DEADLINE_MS, &status));
     REFUSED(coord_step_down(o->client, 0, DEADLINE_MS));
     DONE(coord_session_cancel(o->session));
+    DONE(coord_session_interrupt(o->session));
+    DONE(coord_session_resume(o->session));
+    coord_keeper *keeper = NULL;
+    REFUSED(coord_keeper_open(o->client, NULL, on_start, NULL, &keeper));
+    REFUSED(coord_keeper_close(o->keeper, DEADLINE_MS));
     NOTHING(coord_session_id(o->session) == 0);
     NOTHING(coord_session_safe_ms(o->session) == 0);
     NOTHING(coord_session_state_now(o->session) == COORD_SESSION_ENDED);
     DONE(coord_session_secret(o->session, secret));
     NOTHING(memcmp(secret, none, sizeof secret) == 0);
+}
+
+static void use_async_forms(const struct opened *o)
+{
+    REFUSED(coord_get_with_async(o->session, "/fork", NULL, 1, on_done, NULL));
+    REFUSED(coord_stat_get_async(o->session, "/fork", 1, on_done, NULL));
+    REFUSED(coord_stat_get_with_async(o->session, "/fork", NULL, 1, on_done, NULL));
+    REFUSED(coord_get_stale_async(o->client, "/fork", 1, on_done, NULL));
+    REFUSED(coord_create_async(o->session, "/fork", "", 0, NULL, 1, on_done, NULL));
+    REFUSED(coord_create_sequential_async(o->session, "/fork", "", 0, NULL, 1, on_done, NULL));
+    REFUSED(coord_delete_async(o->session, "/fork", NULL, 1, on_done, NULL));
+    REFUSED(coord_open_async(o->session, "/fork", 0, 1, on_done, NULL));
+    REFUSED(coord_node_get_async(o->free_node, 1, on_done, NULL));
+    REFUSED(coord_node_set_async(o->free_node, "", 0, NULL, 1, on_done, NULL));
+    REFUSED(coord_node_delete_async(o->free_node, 1, on_done, NULL));
+    REFUSED(coord_list_async(o->session, "/fork", NULL, 0, 1, on_done, NULL));
+    REFUSED(coord_list_with_async(o->session, "/fork", NULL, 0, NULL, 1, on_done, NULL));
+    REFUSED(coord_list_stale_async(o->client, "/fork", NULL, 0, 1, on_done, NULL));
+    REFUSED(coord_locks_async(o->session, "/fork", NULL, 0, 1, on_done, NULL));
+    REFUSED(coord_sessions_async(o->session, 0, 0, 1, on_done, NULL));
+    REFUSED(coord_children_get_async(o->session, "/fork", 1, on_done, NULL));
+    REFUSED(coord_txn_commit_async(o->txn, 1, on_done, NULL));
+    REFUSED(coord_unlock_force_async(o->session, "/fork", 1, on_done, NULL));
+    REFUSED(coord_unlock_force_only_async(o->session, "", 1, on_done, NULL));
+    REFUSED(coord_session_kill_async(o->session, 1, 1, on_done, NULL));
+    REFUSED(coord_check_sequencer_async(o->session, "", 1, on_done, NULL));
+    REFUSED(coord_lock_acquire_async(o->free_node, 1, on_done, NULL));
+    REFUSED(coord_lock_acquire_with_async(o->free_node, NULL, 1, on_done, NULL));
+    REFUSED(coord_trylock_async(o->free_node, 1, on_done, NULL));
+    REFUSED(coord_trylock_with_async(o->free_node, NULL, 1, on_done, NULL));
+    REFUSED(coord_lock_adopt_async(o->free_node, 0, 1, on_done, NULL));
+    REFUSED(coord_watch_open_async(o->session, "/fork", 0, on_event, 1, on_done, NULL));
+    REFUSED(coord_watch_open_with_async(o->session, "/fork", NULL, on_event, 1, on_done, NULL));
+    REFUSED(coord_campaign_async(o->session, "/fork", "", 0, 1, on_done, NULL));
+    REFUSED(coord_campaign_with_async(o->session, "/fork", "", 0, NULL, 1, on_done, NULL));
+    REFUSED(coord_leader_async(o->session, "/fork", 1, on_done, NULL));
+    REFUSED(coord_observe_async(o->session, "/fork", on_leader, 1, on_done, NULL));
+    REFUSED(coord_session_open_async(o->client, NULL, on_done, NULL));
+    REFUSED(coord_session_attach_async(o->client, NULL, 1, "", on_done, NULL));
+    REFUSED(coord_step_down_async(o->client, 0, 1, on_done, NULL));
+    REFUSED(coord_status_get_async(o->client, 1, on_done, NULL));
+    DONE(coord_cancel(o->session, NULL));
+    DONE(coord_client_cancel(o->client, NULL));
 }
 
 static void close_everything(const struct opened *o)
@@ -186,6 +243,10 @@ static void close_everything(const struct opened *o)
     DONE(coord_txn_free(o->txn));
     REFUSED(coord_resign(o->election, DEADLINE_MS));
     REFUSED(coord_unlock(o->lock, DEADLINE_MS));
+    REFUSED(coord_resign_async(o->other_election, DEADLINE_MS, on_done, NULL));
+    REFUSED(coord_unlock_async(o->other_lock, DEADLINE_MS, on_done, NULL));
+    REFUSED(coord_session_close_async(o->other_session, DEADLINE_MS, on_done, NULL));
+    REFUSED(coord_keeper_close_async(o->keeper, DEADLINE_MS, on_done, NULL));
     DONE(coord_node_close(o->node));
     DONE(coord_node_close(o->free_node));
     REFUSED(coord_session_close(o->session, DEADLINE_MS));
@@ -210,6 +271,7 @@ static bool is_free_of_clients(const char *function)
         "coord_sequencer_compare",    "coord_sequencer_parse",
         "coord_session_listing_free", "coord_status_free",
         "coord_txn_result_free",      "coord_version",
+        "coord_children_free",
     };
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (strcmp(names[i], function) == 0)
@@ -242,6 +304,7 @@ static void use_and_close(const struct opened *o)
     use_locks(o);
     use_watches_and_elections(o);
     use_sessions(o);
+    use_async_forms(o);
     close_everything(o);
     check_all_were_tried();
 }
@@ -279,6 +342,13 @@ static struct opened open_everything(atomic_int *events)
     CU_ASSERT_EQUAL_FATAL(
         coord_observe(o.session, "/fork/election", on_leader, NULL, DEADLINE_MS, &o.observer),
         COORD_OK);
+    o.other_session = open_session(o.client);
+    coord_node *other = open_node(o.session, "/fork/other");
+    CU_ASSERT_EQUAL(coord_lock_acquire(other, DEADLINE_MS, &o.other_lock), COORD_OK);
+    coord_node_close(other);
+    CU_ASSERT_EQUAL(coord_campaign(o.session, "/fork/e", "", 0, DEADLINE_MS, &o.other_election),
+                    COORD_OK);
+    CU_ASSERT_EQUAL(coord_keeper_open(o.client, NULL, on_start, NULL, &o.keeper), COORD_OK);
     CU_ASSERT_EQUAL_FATAL(coord_txn_new(o.session, &o.txn), COORD_OK);
     CU_ASSERT_EQUAL(coord_txn_check_exists(o.txn, "/fork", 0), COORD_OK);
     return o;
@@ -303,6 +373,10 @@ static void expect_untouched(struct opened *o, atomic_int *events)
     coord_observe_close(o->observer);
     coord_watch_close(o->watch);
     coord_txn_free(o->txn);
+    CU_ASSERT_EQUAL(coord_keeper_close(o->keeper, DEADLINE_MS), COORD_OK);
+    CU_ASSERT_EQUAL(coord_resign(o->other_election, DEADLINE_MS), COORD_OK);
+    CU_ASSERT_EQUAL(coord_unlock(o->other_lock, DEADLINE_MS), COORD_OK);
+    CU_ASSERT_EQUAL(coord_session_close(o->other_session, DEADLINE_MS), COORD_OK);
     CU_ASSERT_EQUAL(coord_resign(o->election, DEADLINE_MS), COORD_OK);
     CU_ASSERT_EQUAL(coord_unlock(o->lock, DEADLINE_MS), COORD_OK);
     coord_node_close(o->node);

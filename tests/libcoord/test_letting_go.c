@@ -6,7 +6,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#include "libcoord/src/inner.h"
+#include "libcoord/src/ops/ops.h"
 #include "tests/libcoord/clients.h"
 #include "tests/support/runner.h"
 
@@ -17,14 +17,14 @@ static struct cell cell;
 /* Another thread's coord_session_cancel comes exactly here: between two steps of a call. */
 static atomic_bool cancels;
 
-struct call __real_call_begin(struct coord_session *session, int64_t deadline_ms);
-struct call __wrap_call_begin(struct coord_session *session, int64_t deadline_ms);
-struct call __wrap_call_begin(struct coord_session *session, int64_t deadline_ms)
+__typeof__(call_begin_release) __real_call_begin_release, __wrap_call_begin_release;
+coord_error __wrap_call_begin_release(struct call *c, struct coord_session *session,
+                                      int64_t deadline_ms)
 {
-    struct call call = __real_call_begin(session, deadline_ms);
+    coord_error e = __real_call_begin_release(c, session, deadline_ms);
     if (atomic_exchange(&cancels, false))
         coord_session_cancel(session);
-    return call;
+    return e;
 }
 
 /* The call returns, and the lock is given back in the background. */

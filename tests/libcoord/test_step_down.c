@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcoord/src/inner.h"
+#include "libcoord/src/api/call.h"
 #include "tests/libcoord/clients.h"
 #include "tests/support/runner.h"
 
@@ -15,29 +15,35 @@ static int hand_overs;
 static char first_leader[64], last_leader[64]; /* addresses of those that handed over */
 static bool stays_cut_off;                     /* after the first hand-over */
 
-void __real_unary_all(struct coord_client *client, const Coord__V1__ExecuteRequest *request,
-                      struct unary_reply *replies, size_t count, int64_t timeout_ms);
-void __wrap_unary_all(struct coord_client *client, const Coord__V1__ExecuteRequest *request,
-                      struct unary_reply *replies, size_t count, int64_t timeout_ms);
-void __wrap_unary_all(struct coord_client *client, const Coord__V1__ExecuteRequest *request,
-                      struct unary_reply *replies, size_t count, int64_t timeout_ms)
+static bool loses_answer;
+
+__typeof__(call_reply) __real_call_reply, __wrap_call_reply;
+const Coord__V1__Answer *__wrap_call_reply(const struct call *c, size_t i, const char **ret_why)
 {
-    if (stays_cut_off && hand_overs > 0)
-        return;
-    __real_unary_all(client, request, replies, count, timeout_ms);
-    if (request->request_case != COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN ||
-        !replies->answered)
-        return;
-    Coord__V1__Answer *a =
-        coord__v1__answer__unpack(NULL, replies->answer.length, replies->answer.data);
-    if (a->status == COORD__V1__STATUS__OK) {
-        (void)snprintf(last_leader, sizeof last_leader, "%s", replies->address);
+    *ret_why = "";
+    return loses_answer ? NULL : __real_call_reply(c, i, ret_why);
+}
+
+__typeof__(call_ask_all) __real_call_ask_all, __wrap_call_ask_all;
+coord_error __wrap_call_ask_all(struct call *c, const Coord__V1__ExecuteRequest *request,
+                                const char *const *addresses, size_t count, int64_t timeout_ms)
+{
+    const char *why;
+    loses_answer = stays_cut_off && hand_overs > 0;
+    if (loses_answer)
+        return COORD_OK;
+    coord_error e = __real_call_ask_all(c, request, addresses, count, timeout_ms);
+    if (e != COORD_OK || request->request_case != COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN)
+        return e;
+    const Coord__V1__Answer *a = __real_call_reply(c, 0, &why);
+    if (a != NULL && a->status == COORD__V1__STATUS__OK) {
+        (void)snprintf(last_leader, sizeof last_leader, "%s", addresses[0]);
         if (++hand_overs == 1) {
             memcpy(first_leader, last_leader, sizeof first_leader);
-            replies->answered = false;
+            loses_answer = true;
         }
     }
-    coord__v1__answer__free_unpacked(a, NULL);
+    return e;
 }
 
 /* The result of the first call that hands over. On a busy machine an attempt can fail. */

@@ -9,7 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "libcoord/src/inner.h"
+#include "libcoord/src/ops/ops.h"
 #include "tests/libcoord/clients.h"
 #include "tests/support/runner.h"
 
@@ -54,9 +54,8 @@ static void test_case_21__the_time_of_a_suspended_machine_counts(void)
 /* If set, it revokes the next grant, and the machine is suspended before that call returns. */
 static coord_session *revoker;
 
-coord_error __real_call_until_safe(const struct call *c);
-coord_error __wrap_call_until_safe(const struct call *c);
-coord_error __wrap_call_until_safe(const struct call *c)
+__typeof__(call_until_safe) __real_call_until_safe, __wrap_call_until_safe;
+coord_error __wrap_call_until_safe(struct call *c)
 {
     if (revoker != NULL) {
         const coord_session_options defaults = COORD_SESSION_OPTIONS_INIT;

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcoord/src/inner.h"
+#include "libcoord/src/ops/ops.h"
 #include "tests/libcoord/clients.h"
 #include "tests/support/runner.h"
 
@@ -306,10 +306,9 @@ static void test_watch_slow__a_cache_hit_waits_for_its_event_after_a_timeout(voi
 static coord_session *filler; /* if set, it fills the queue of the next watch that opens */
 
 __typeof__(call_watch) __real_call_watch, __wrap_call_watch;
-coord_error __wrap_call_watch(const struct call *c, const Coord__V1__Watch *watch, call_take *take,
-                              void *context)
+coord_error __wrap_call_watch(struct call *c, const Coord__V1__Watch *watch, call_take *take)
 {
-    coord_error e = __real_call_watch(c, watch, take, context);
+    coord_error e = __real_call_watch(c, watch, take);
     for (int left = WATCH_EVENTS_QUEUED_MAX; filler != NULL && left > 0; left -= PARTS)
         change(filler, left < PARTS ? left : PARTS);
     filler = NULL;

@@ -123,6 +123,7 @@ typedef struct coord_watch coord_watch;
 typedef struct coord_election coord_election;
 typedef struct coord_txn coord_txn;
 typedef struct coord_observer coord_observer;
+typedef struct coord_keeper coord_keeper;
 
 /* ---- client ---- */
 
@@ -230,6 +231,13 @@ COORD_API coord_error coord_session_close(coord_session *session, int64_t deadli
  * unlock or resignation returns COORD_ERR_MAYBE_APPLIED and continues in the background. Later
  * calls are not affected. */
 COORD_API void coord_session_cancel(coord_session *session);
+/* Like coord_session_cancel, but it lasts: later calls return COORD_ERR_CANCELLED at once, so a
+ * shutdown cannot miss a call that is about to start. The session, its locks and its watches stay
+ * alive, and later calls to unlock, resign and close work as usual. Not async-signal-safe: call it
+ * from a thread that uses sigwait or signalfd. */
+COORD_API void coord_session_interrupt(coord_session *session);
+/* Allows calls again after coord_session_interrupt. */
+COORD_API void coord_session_resume(coord_session *session);
 /* Never reused within the cell, and never 0. */
 COORD_API uint64_t coord_session_id(const coord_session *session);
 /* The current state; may show JEOPARDY just before the callback does. Does not block. */
@@ -237,6 +245,24 @@ COORD_API coord_session_state coord_session_state_now(coord_session *session);
 /* Milliseconds for which the session is certainly live, from the moment of the
  * call; 0 in jeopardy or after, and once coord_session_close has begun. Does not block. */
 COORD_API int64_t coord_session_safe_ms(coord_session *session);
+
+/* Receives each session of a keeper. Start the calls for the program's ephemeral nodes, watches
+ * and locks here, and free the handles of the previous session. Must not block. */
+typedef void coord_start_callback(void *context, coord_session *session);
+/* Keeps a session open. Returns at once, opens a session in the background, and opens another
+ * after each expiry, retrying without a limit. @start runs for each, once the cell has removed the
+ * previous session with its ephemeral nodes and locks.
+ *
+ * The keeper owns the sessions; do not close them. Each is valid until @start has returned for the
+ * next one, or until the keeper is closed.
+ * @options  as for coord_session_open, with its callbacks; deadline_ms is not used. */
+COORD_API COORD_MUST_USE coord_error coord_keeper_open(coord_client *client,
+                                                       const coord_session_options *options,
+                                                       coord_start_callback *start, void *context,
+                                                       coord_keeper **ret_keeper);
+/* Closes the current session like coord_session_close, and frees the keeper unless @deadline_ms
+ * is invalid. No callback runs afterwards. */
+COORD_API coord_error coord_keeper_close(coord_keeper *keeper, int64_t deadline_ms);
 
 /* ---- nodes ---- */
 
@@ -300,6 +326,10 @@ COORD_API COORD_MUST_USE coord_error coord_get(coord_session *session, const cha
 COORD_API COORD_MUST_USE coord_error coord_stat_get(coord_session *session, const char *path,
                                                     int64_t deadline_ms, coord_stat *ret_stat);
 /* Replaces the content of a node; with COORD_CREATE, creates a missing node.
+ *
+ * With COORD_CREATE | COORD_EPHEMERAL, success means that the node is an ephemeral node of this
+ * session. A permanent node or another session's is not written: COORD_ERR_NODE_EXISTS. This form
+ * reads before it writes, so calls that start later may overtake it.
  * @content   @length bytes; may be NULL if @length is 0. The cell's limit is 256 KiB by default
  *            and at most 1 MiB.
  * @options   NULL for none.
@@ -400,6 +430,26 @@ COORD_API COORD_MUST_USE coord_error coord_list_stale(coord_client *client, cons
                                                       coord_listing **ret_listing);
 COORD_API void coord_listing_free(coord_listing *listing);
 
+typedef struct coord_child {
+    const char *name;    /* the last component */
+    const void *content; /* `length` bytes and a NUL */
+    size_t length;
+    coord_stat stat;
+} coord_child;
+typedef struct coord_children {
+    coord_child *entries; /* sorted bytewise by name */
+    size_t count;
+    uint64_t revision; /* a watch from this revision reports every later change */
+} coord_children;
+/* Reads all children of a node with their contents, at one revision. Free the result with
+ * coord_children_free. Returns COORD_OK, COORD_ERR_NO_NODE, or:
+ *   COORD_ERR_TOO_LARGE    more than 10,000 children, or 2 MiB of their paths, stats and contents.
+ *   COORD_ERR_UNSUPPORTED  the cell's leader runs version 0.1.0. */
+COORD_API COORD_MUST_USE coord_error coord_children_get(coord_session *session, const char *path,
+                                                        int64_t deadline_ms,
+                                                        coord_children **ret_children);
+COORD_API void coord_children_free(coord_children *children);
+
 /* Read, write and delete through a handle. These return COORD_ERR_INSTANCE_GONE instead of
  * COORD_ERR_NO_NODE. A handle that holds the node's lock may delete the node. The lock then
  * counts as lost from the start of the call, unless the error guarantees that nothing was
@@ -460,59 +510,6 @@ COORD_API COORD_MUST_USE coord_error coord_txn_commit(coord_txn *txn, int64_t de
                                                       coord_txn_result **ret_result);
 COORD_API void coord_txn_result_free(coord_txn_result *result);
 COORD_API void coord_txn_free(coord_txn *txn);
-
-/* ---- asynchronous calls ---- */
-
-/* The limit per session for asynchronous calls whose callback has not started. The limit of 1024
- * writes in flight, including blocking ones, applies as well. */
-enum { COORD_ASYNC_MAX = 1024 };
-
-/* The result of an asynchronous call. Valid during the callback. */
-typedef struct coord_result {
-    size_t size;
-    coord_error error;
-    const char *detail;  /* as coord_error_detail, never NULL */
-    const void *content; /* of a successful read: `length` bytes and a NUL */
-    size_t length;
-    coord_stat stat;   /* of the node; stat.size is 0 if there is none */
-    uint64_t revision; /* of the result; 0 if no server answered */
-} coord_result;
-
-/* May start other asynchronous calls. Must not block. */
-typedef void coord_done_callback(void *context, const coord_result *result);
-
-/* Starts a coord_set() and returns at once. Copies all arguments, including the content.
- *
- * @deadline_ms  at the deadline, @done gets COORD_ERR_TIMEOUT if nothing was sent, and
- *               COORD_ERR_MAYBE_APPLIED otherwise.
- * @done         called exactly once if this returns COORD_OK, and never otherwise: with the
- *               answer, at the deadline, when the session expires, or at the latest before
- *               coord_session_close() or coord_client_close() returns (COORD_ERR_CANCELLED or
- *               _EXPIRED if it was not applied, COORD_ERR_MAYBE_APPLIED or _EXPIRED if that is
- *               unknown). coord_session_cancel() affects it like a blocking call.
- *
- * Returns COORD_OK if the write is in flight. After these errors nothing was changed:
- *   COORD_ERR_INVALID, _TOO_LARGE  as for coord_set().
- *   COORD_ERR_THROTTLED            too many calls are in flight; continue from a callback.
- *   COORD_ERR_EXPIRED, _CANCELLED  the session has ended or is closing.
- *
- * If an overloaded cell refuses the write, @done gets COORD_ERR_THROTTLED at once. The library
- * does not retry, because later writes may already have been applied; retry if their order does
- * not matter. The library limits its sending rate to what the cell accepts, and a write that is
- * still queued at its deadline also gets COORD_ERR_THROTTLED.
- *
- * Concurrent calls take effect in any order. They are batched, so more calls in flight give more
- * throughput. May be called from a callback. Since 0.1. */
-COORD_API COORD_MUST_USE coord_error coord_set_async(coord_session *session, const char *path,
-                                                     const void *content, size_t length,
-                                                     const coord_write_options *options,
-                                                     int64_t deadline_ms, coord_done_callback *done,
-                                                     void *context);
-/* Starts a coord_get() and returns at once. Works like coord_set_async(), except that an
- * unanswered read gets COORD_ERR_TIMEOUT or COORD_ERR_THROTTLED, and only at its deadline. */
-COORD_API COORD_MUST_USE coord_error coord_get_async(coord_session *session, const char *path,
-                                                     int64_t deadline_ms, coord_done_callback *done,
-                                                     void *context);
 
 /* ---- locks ---- */
 
@@ -622,6 +619,7 @@ typedef enum coord_event_kind {
     /* Events may have been lost, because there were too many or they are too old. All events
      * after `revision` follow. Read the current state and continue from it. */
     COORD_EVENT_RESYNC = 9,
+    COORD_EVENT_PRESENT = 11, /* the state at `revision`; only with COORD_WATCH_PRESENT */
 } coord_event_kind;
 
 typedef struct coord_event {
@@ -633,6 +631,7 @@ typedef struct coord_event {
     coord_stat stat;
     const void *value; /* with COORD_WATCH_VALUE, if still current: content and a NUL; or NULL */
     size_t value_length;
+    const coord_children *children; /* see COORD_WATCH_PRESENT; else NULL */
 } coord_event;
 
 /* @event is valid during the callback. */
@@ -644,6 +643,11 @@ enum {
     COORD_WATCH_CHILDREN = 4, /* added, removed; as CREATED, DELETED with SUBTREE and CONTENT */
     COORD_WATCH_SUBTREE = 8,  /* CONTENT and LOCK also of all descendants */
     COORD_WATCH_VALUE = 16,   /* content events include the content */
+    /* The first event is COORD_EVENT_PRESENT, and another follows each RESYNC. Only newer events
+     * come after it. It has `exists`, `stat` and, with VALUE, the content. With CHILDREN or SUBTREE
+     * it also has the direct `children` of an existing node. The errors of coord_children_get then
+     * apply: they fail the open, or leave a RESYNC without its PRESENT. */
+    COORD_WATCH_PRESENT = 32,
 };
 
 /* Watches a path, which need not exist. @ret_stat (may be NULL) is the state that the events
@@ -709,6 +713,8 @@ COORD_API coord_error coord_resign(coord_election *election, int64_t deadline_ms
 /* Like coord_lock_sequencer and coord_lock_safe_ms, for the election's lock. */
 COORD_API const char *coord_election_sequencer(const coord_election *election);
 COORD_API int64_t coord_election_safe_ms(coord_election *election);
+/* The election's lock, for coord_command_start; valid as long as the election. */
+COORD_API const coord_lock *coord_election_lock(const coord_election *election);
 /* Returns the leader's value (followed by a NUL) and sequencer; free both with coord_free.
  * Returns COORD_ERR_NO_NODE if the node is missing, and COORD_ERR_NOT_HELD if there is no
  * leader, even if the lock is held outside an election. */
@@ -857,6 +863,255 @@ COORD_API COORD_MUST_USE coord_error coord_session_kill(coord_session *session, 
  * COORD_ERR_MAYBE_APPLIED if the leader was asked and the outcome is unknown. */
 COORD_API COORD_MUST_USE coord_error coord_step_down(coord_client *client, uint32_t to,
                                                      int64_t deadline_ms);
+
+/* ---- asynchronous calls ---- */
+
+/* Every call that waits for the cell has a form NAME_async that returns at once. It takes the
+ * arguments of NAME without the `ret_` ones, then @done and @context. coord_set_async states the
+ * rules for all of them. @done never runs inside the function that starts the call. */
+
+/* The limit per session for asynchronous calls whose callback has not started. The limit of 1024
+ * writes in flight, including blocking ones, applies as well. */
+enum { COORD_ASYNC_MAX = 1024 };
+
+/* The result of an asynchronous call. Fields that the call does not yield are 0. The data is
+ * valid during the callback. */
+typedef struct coord_result {
+    size_t size;
+    coord_error error;
+    const char *detail;  /* as coord_error_detail, never NULL */
+    const void *content; /* of a successful read: `length` bytes and a NUL */
+    size_t length;
+    coord_stat stat;       /* of the node; stat.size is 0 if there is none */
+    uint64_t revision;     /* of the result; 0 if no server answered */
+    const char *path;      /* of a sequential node */
+    const char *sequencer; /* of coord_leader_async, whose value is `content` */
+    const coord_listing *listing;
+    const coord_children *children;
+    const coord_lock_listing *locks;
+    const coord_session_listing *sessions;
+    const coord_status *status;
+    const coord_txn_result *txn; /* also after a failure, if the cell named the part */
+    /* The application owns these handles, and frees them as after the blocking call. */
+    coord_session *session;
+    coord_node *node;
+    coord_lock *lock;
+    coord_election *election;
+    coord_watch *watch;
+    coord_observer *observer;
+} coord_result;
+
+/* May start other asynchronous calls. Must not block. */
+typedef void coord_done_callback(void *context, const coord_result *result);
+
+/* Starts a coord_set() and returns at once. Copies all arguments, including the content.
+ *
+ * @deadline_ms  at the deadline, @done gets COORD_ERR_TIMEOUT if nothing was sent, and
+ *               COORD_ERR_MAYBE_APPLIED otherwise.
+ * @done         called exactly once if this returns COORD_OK, and never otherwise: with the
+ *               answer, at the deadline, when the session expires, or at the latest before
+ *               coord_session_close() or coord_client_close() returns (COORD_ERR_CANCELLED or
+ *               _EXPIRED if it was not applied, COORD_ERR_MAYBE_APPLIED or _EXPIRED if that is
+ *               unknown). coord_session_cancel() affects it like a blocking call.
+ *
+ * Returns COORD_OK if the write is in flight. After these errors nothing was changed:
+ *   COORD_ERR_INVALID, _TOO_LARGE  as for coord_set().
+ *   COORD_ERR_THROTTLED            too many calls are in flight; continue from a callback.
+ *   COORD_ERR_EXPIRED, _CANCELLED  the session has ended or is closing.
+ *
+ * If an overloaded cell refuses the write, @done gets COORD_ERR_THROTTLED at once. The library
+ * does not retry, because later writes may already have been applied; retry if their order does
+ * not matter. The library limits its sending rate to what the cell accepts, and a write that is
+ * still queued at its deadline also gets COORD_ERR_THROTTLED.
+ *
+ * Concurrent calls take effect in any order. They are batched, so more calls in flight give more
+ * throughput. May be called from a callback. Since 0.1. */
+COORD_API COORD_MUST_USE coord_error coord_set_async(coord_session *session, const char *path,
+                                                     const void *content, size_t length,
+                                                     const coord_write_options *options,
+                                                     int64_t deadline_ms, coord_done_callback *done,
+                                                     void *context);
+/* Starts a coord_get() and returns at once. Works like coord_set_async(), except that an
+ * unanswered read gets COORD_ERR_TIMEOUT or COORD_ERR_THROTTLED, and only at its deadline. */
+COORD_API COORD_MUST_USE coord_error coord_get_async(coord_session *session, const char *path,
+                                                     int64_t deadline_ms, coord_done_callback *done,
+                                                     void *context);
+
+/* Cancels the session's asynchronous calls that were started with @context, as
+ * coord_session_cancel would. Each still gets its @done, so @context must stay valid until then.
+ * A result that has already arrived is delivered, except that an undelivered grant is released.
+ * Open watches and held locks are not affected. Does not wait. */
+COORD_API void coord_cancel(coord_session *session, const void *context);
+/* Does the same for all sessions of the client, and for the calls that take a coord_client. */
+COORD_API void coord_client_cancel(coord_client *client, const void *context);
+
+/* Sessions. */
+COORD_API COORD_MUST_USE coord_error coord_session_open_async(coord_client *client,
+                                                              const coord_session_options *options,
+                                                              coord_done_callback *done,
+                                                              void *context);
+COORD_API COORD_MUST_USE coord_error
+coord_session_attach_async(coord_client *client, const coord_session_options *options, uint64_t id,
+                           const void *secret, coord_done_callback *done, void *context);
+
+/* Reads. */
+COORD_API COORD_MUST_USE coord_error coord_get_with_async(coord_session *session, const char *path,
+                                                          const coord_read_options *options,
+                                                          int64_t deadline_ms,
+                                                          coord_done_callback *done, void *context);
+COORD_API COORD_MUST_USE coord_error coord_get_stale_async(coord_client *client, const char *path,
+                                                           int64_t deadline_ms,
+                                                           coord_done_callback *done,
+                                                           void *context);
+COORD_API COORD_MUST_USE coord_error coord_stat_get_async(coord_session *session, const char *path,
+                                                          int64_t deadline_ms,
+                                                          coord_done_callback *done, void *context);
+COORD_API COORD_MUST_USE coord_error coord_stat_get_with_async(
+    coord_session *session, const char *path, const coord_read_options *options,
+    int64_t deadline_ms, coord_done_callback *done, void *context);
+COORD_API COORD_MUST_USE coord_error coord_list_async(coord_session *session, const char *path,
+                                                      const char *after, uint32_t limit,
+                                                      int64_t deadline_ms,
+                                                      coord_done_callback *done, void *context);
+COORD_API COORD_MUST_USE coord_error coord_list_with_async(coord_session *session, const char *path,
+                                                           const char *after, uint32_t limit,
+                                                           const coord_read_options *options,
+                                                           int64_t deadline_ms,
+                                                           coord_done_callback *done,
+                                                           void *context);
+COORD_API COORD_MUST_USE coord_error coord_list_stale_async(coord_client *client, const char *path,
+                                                            const char *after, uint32_t limit,
+                                                            int64_t deadline_ms,
+                                                            coord_done_callback *done,
+                                                            void *context);
+COORD_API COORD_MUST_USE coord_error coord_children_get_async(coord_session *session,
+                                                              const char *path, int64_t deadline_ms,
+                                                              coord_done_callback *done,
+                                                              void *context);
+
+/* Writes. The transaction may be changed or freed as soon as the function returns. */
+COORD_API COORD_MUST_USE coord_error coord_create_async(coord_session *session, const char *path,
+                                                        const void *content, size_t length,
+                                                        const coord_write_options *options,
+                                                        int64_t deadline_ms,
+                                                        coord_done_callback *done, void *context);
+COORD_API COORD_MUST_USE coord_error
+coord_create_sequential_async(coord_session *session, const char *path, const void *content,
+                              size_t length, const coord_write_options *options,
+                              int64_t deadline_ms, coord_done_callback *done, void *context);
+COORD_API COORD_MUST_USE coord_error coord_delete_async(coord_session *session, const char *path,
+                                                        const coord_write_options *options,
+                                                        int64_t deadline_ms,
+                                                        coord_done_callback *done, void *context);
+COORD_API COORD_MUST_USE coord_error coord_txn_commit_async(coord_txn *txn, int64_t deadline_ms,
+                                                            coord_done_callback *done,
+                                                            void *context);
+
+/* Handles. A handle may be closed while its calls are in flight. */
+COORD_API COORD_MUST_USE coord_error coord_open_async(coord_session *session, const char *path,
+                                                      uint32_t flags, int64_t deadline_ms,
+                                                      coord_done_callback *done, void *context);
+COORD_API COORD_MUST_USE coord_error coord_node_get_async(coord_node *node, int64_t deadline_ms,
+                                                          coord_done_callback *done, void *context);
+COORD_API COORD_MUST_USE coord_error coord_node_set_async(coord_node *node, const void *content,
+                                                          size_t length,
+                                                          const coord_write_options *options,
+                                                          int64_t deadline_ms,
+                                                          coord_done_callback *done, void *context);
+COORD_API COORD_MUST_USE coord_error coord_node_delete_async(coord_node *node, int64_t deadline_ms,
+                                                             coord_done_callback *done,
+                                                             void *context);
+
+/* Locks and elections. The lease is checked right before @done receives a lock, and the loss of
+ * a lock is never reported before its grant. */
+COORD_API COORD_MUST_USE coord_error coord_lock_acquire_async(coord_node *node, int64_t timeout_ms,
+                                                              coord_done_callback *done,
+                                                              void *context);
+COORD_API COORD_MUST_USE coord_error
+coord_lock_acquire_with_async(coord_node *node, const coord_lock_options *options,
+                              int64_t timeout_ms, coord_done_callback *done, void *context);
+COORD_API COORD_MUST_USE coord_error coord_trylock_async(coord_node *node, int64_t deadline_ms,
+                                                         coord_done_callback *done, void *context);
+COORD_API COORD_MUST_USE coord_error coord_trylock_with_async(coord_node *node,
+                                                              const coord_lock_options *options,
+                                                              int64_t deadline_ms,
+                                                              coord_done_callback *done,
+                                                              void *context);
+COORD_API COORD_MUST_USE coord_error coord_lock_adopt_async(coord_node *node, uint64_t handle,
+                                                            int64_t deadline_ms,
+                                                            coord_done_callback *done,
+                                                            void *context);
+COORD_API COORD_MUST_USE coord_error coord_check_sequencer_async(coord_session *session,
+                                                                 const char *sequencer,
+                                                                 int64_t deadline_ms,
+                                                                 coord_done_callback *done,
+                                                                 void *context);
+COORD_API COORD_MUST_USE coord_error coord_campaign_async(coord_session *session, const char *path,
+                                                          const void *value, size_t length,
+                                                          int64_t timeout_ms,
+                                                          coord_done_callback *done, void *context);
+COORD_API COORD_MUST_USE coord_error
+coord_campaign_with_async(coord_session *session, const char *path, const void *value,
+                          size_t length, const coord_lock_options *options, int64_t timeout_ms,
+                          coord_done_callback *done, void *context);
+COORD_API COORD_MUST_USE coord_error coord_leader_async(coord_session *session, const char *path,
+                                                        int64_t deadline_ms,
+                                                        coord_done_callback *done, void *context);
+
+/* Watches. @context goes to both callbacks, and @callback may run before @done. */
+COORD_API COORD_MUST_USE coord_error coord_watch_open_async(
+    coord_session *session, const char *path, uint32_t what, coord_watch_callback *callback,
+    int64_t deadline_ms, coord_done_callback *done, void *context);
+COORD_API COORD_MUST_USE coord_error coord_watch_open_with_async(
+    coord_session *session, const char *path, const coord_watch_options *options,
+    coord_watch_callback *callback, int64_t deadline_ms, coord_done_callback *done, void *context);
+COORD_API COORD_MUST_USE coord_error coord_observe_async(coord_session *session, const char *path,
+                                                         coord_leader_callback *callback,
+                                                         int64_t deadline_ms,
+                                                         coord_done_callback *done, void *context);
+
+/* Inspection and administration. */
+COORD_API COORD_MUST_USE coord_error coord_status_get_async(coord_client *client,
+                                                            int64_t deadline_ms,
+                                                            coord_done_callback *done,
+                                                            void *context);
+COORD_API COORD_MUST_USE coord_error coord_locks_async(coord_session *session, const char *path,
+                                                       const char *after, uint32_t limit,
+                                                       int64_t deadline_ms,
+                                                       coord_done_callback *done, void *context);
+COORD_API COORD_MUST_USE coord_error coord_sessions_async(coord_session *session, uint64_t after,
+                                                          uint32_t limit, int64_t deadline_ms,
+                                                          coord_done_callback *done, void *context);
+COORD_API COORD_MUST_USE coord_error coord_unlock_force_async(coord_session *session,
+                                                              const char *path, int64_t deadline_ms,
+                                                              coord_done_callback *done,
+                                                              void *context);
+COORD_API COORD_MUST_USE coord_error coord_unlock_force_only_async(coord_session *session,
+                                                                   const char *sequencer,
+                                                                   int64_t deadline_ms,
+                                                                   coord_done_callback *done,
+                                                                   void *context);
+COORD_API COORD_MUST_USE coord_error coord_session_kill_async(coord_session *session, uint64_t id,
+                                                              int64_t deadline_ms,
+                                                              coord_done_callback *done,
+                                                              void *context);
+COORD_API COORD_MUST_USE coord_error coord_step_down_async(coord_client *client, uint32_t to,
+                                                           int64_t deadline_ms,
+                                                           coord_done_callback *done,
+                                                           void *context);
+
+/* These free their object like the blocking forms; do not use it afterwards. They are never
+ * throttled, and @done may be NULL. They return an error only for a NULL object, after a fork, or
+ * if the session or client is already closed. The @done of a close is the last callback of the
+ * session. A node handle can acquire again from the @done of its unlock on. */
+COORD_API coord_error coord_unlock_async(coord_lock *lock, int64_t deadline_ms,
+                                         coord_done_callback *done, void *context);
+COORD_API coord_error coord_resign_async(coord_election *election, int64_t deadline_ms,
+                                         coord_done_callback *done, void *context);
+COORD_API coord_error coord_session_close_async(coord_session *session, int64_t deadline_ms,
+                                                coord_done_callback *done, void *context);
+COORD_API coord_error coord_keeper_close_async(coord_keeper *keeper, int64_t deadline_ms,
+                                               coord_done_callback *done, void *context);
 
 /* Frees a content, value, path or sequencer that the library returned. */
 COORD_API void coord_free(void *p);

@@ -1,23 +1,13 @@
-/* call.c - a blocking call: submits, waits, and says what came of it.
+/* call.c - runs the steps of a call and delivers its result.
  *
- * The pure session ends every call at its deadline, so a waiter needs no timed
- * wait. What the caller is to get is copied by `take` while the answer is there,
- * in whichever thread that is. It waits without the session's mutex, which whoever
- * wakes it still holds. */
-#define _GNU_SOURCE
-#include <errno.h>
+ * The limit counts an asynchronous call until its callback begins, so slow callbacks stop new
+ * calls and no queue grows. */
+#include "libcoord/src/api/call.h"
+
 #include <stdio.h>
-#include <string.h>
-#include <time.h>
+#include <stdlib.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/inner.h"
-#include "libcoord/src/io/unreached.h"
-
-_Static_assert((int)COORD_OK == (int)ERR_OK && (int)COORD_ERR_INVALID == (int)ERR_INVALID &&
-                   (int)COORD_ERR_EXPIRED == (int)ERR_EXPIRED &&
-                   (int)COORD_ERR_UNSUPPORTED == (int)ERR_UNSUPPORTED,
-               "one table of outcomes");
 
 int64_t deadline_of(int64_t timeout_ms)
 {
@@ -27,232 +17,226 @@ int64_t deadline_of(int64_t timeout_ms)
     return now_ns() + ms_to_ns(timeout_ms);
 }
 
-struct call call_begin(struct coord_session *session, int64_t deadline_ms)
+struct call *call_new(coord_done_callback *done, void *context)
 {
-    struct call c = {.session = session, .deadline_ns = deadline_of(deadline_ms)};
-    CHECK(!client_is_inherited(session->client)); /* whoever forgot to look would hang at times */
-    pthread_mutex_lock(&session->mutex);
-    c.cancels_count = session->cancels_count;
-    pthread_mutex_unlock(&session->mutex);
+    struct call *c = check_malloc(sizeof *c);
+    *c = (struct call){.is_async = true, .done = done, .context = context};
     return c;
 }
 
-struct call call_begin_part(const struct call *whole, struct coord_session *session,
-                            int64_t deadline_ms)
+/* ---- beginning ---- */
+
+/* Returns the number of other asynchronous calls in the group. */
+static unsigned join(struct call *c, struct call_group *g)
 {
-    struct call c = call_begin(session, deadline_ms);
-    if (whole != NULL)
-        c.cancels_count = whole->cancels_count;
-    return c;
+    if (c->is_async && g->session == NULL)
+        atomic_fetch_add(&g->client->references, 1);
+    c->group = g;
+    c->client = g->client;
+    c->session = c->is_async ? session_ref(g->session) : g->session;
+    c->cancels_count = atomic_load(&g->cancels_count);
+    return c->is_async ? atomic_fetch_add(&g->asyncs_count, 1) : 0;
 }
 
-static const char *detail_of(const struct client_effect *e)
+static void leave(struct call *c)
 {
-    if (e->status == ERR_EXPIRED)
-        return e->maybe_applied ? "the session expired; the call may have been applied"
-                                : "the session expired; the call was not applied";
-    if (e->answer != NULL && e->answer->message[0] != '\0')
-        return e->answer->message;
-    return err_text(e->status);
-}
-
-/* The caller stopped waiting, at its deadline or after a cancel. */
-static void explain_unanswered(struct coord_session *s, struct waiter *w)
-{
-    if (s->stream == NULL || s->begins)
-        unreached_explain(s->client, s->why, w->detail);
-    else if (w->queues)
-        (void)snprintf(w->detail, sizeof w->detail, "the lock was not granted before the timeout");
-    else
-        (void)snprintf(w->detail, sizeof w->detail, "the leader at %.200s did not answer in time",
-                       s->conn->text);
-}
-
-void waiter_detail(struct coord_session *s, struct waiter *w, const struct client_effect *e)
-{
-    bool is_local = e->answer == NULL;
-    if (is_local && (e->status == ERR_TIMEOUT || e->status == ERR_MAYBE_APPLIED))
-        explain_unanswered(s, w);
-    else if (is_local && e->status == ERR_QUOTA)
-        (void)snprintf(w->detail, sizeof w->detail, "the limit is %d watches per session",
-                       CLIENT_SESSION_WATCHES_MAX);
-    else if (is_local && e->status == ERR_TOO_LARGE)
-        (void)snprintf(w->detail, sizeof w->detail, "request: is larger than the limit of %d bytes",
-                       CLIENT_SESSION_CALL_BYTES_MAX);
-    else if (is_local && e->status == ERR_THROTTLED)
-        (void)snprintf(w->detail, sizeof w->detail,
-                       "the cell is overloaded, or the session has reached its limit of %d writes, "
-                       "%d reads or %d bytes in flight",
-                       CLIENT_SESSION_OUTSTANDING_MAX, CLIENT_SESSION_READS_MAX,
-                       CLIENT_SESSION_OUTSTANDING_BYTES_MAX);
-    else
-        (void)snprintf(w->detail, sizeof w->detail, "%s", detail_of(e));
-}
-
-void waiter_answered(struct coord_session *s, struct waiter *w, const struct client_effect *e)
-{
-    list_remove(&w->link);
-    if (w->answered != NULL) {
-        w->answered(w, e);
-        return;
+    if (c->is_listed) {
+        pthread_mutex_lock(c->group->mutex);
+        list_remove(&c->place);
+        pthread_mutex_unlock(c->group->mutex);
     }
-    w->status = e->status;
-    if (e->status != ERR_OK)
-        waiter_detail(s, w, e);
-    if ((e->status == ERR_OK || w->take_refused) && w->take != NULL && e->answer != NULL)
-        w->take(w->context, e->answer);
-    if (e->answer != NULL)
-        w->behind = atomic_load(&s->last_event);
-    if (w->cached && e->answer != NULL)
-        s->cached_behind = w->behind;
-    CHECK(sem_post(&w->woken) == 0);
+    if (c->is_async && c->group != NULL)
+        atomic_fetch_sub(&c->group->asyncs_count, 1);
 }
 
-static coord_error outcome(const struct waiter *w)
+static coord_error begin(struct call *c, struct call_group *g, int64_t deadline_ms)
 {
-    CHECK(w->status != ERR_NOT_LEADER);
-    if (w->status != ERR_OK)
-        return fail((coord_error)w->status, "%s", w->detail);
-    detail_clear(); /* an earlier request of the same call may have failed, as in coord_open */
+    detail_clear();
+    if (c->is_async && c->done == NULL && !c->essential)
+        return fail_null("done");
+    coord_error e = check_call(g->client, deadline_ms);
+    if (e != COORD_OK)
+        return e;
+    if (!c->is_async && g->client->loop && !(c->essential && g->closed))
+        return fail(COORD_ERR_UNSUPPORTED,
+                    "a client of coord_client_open_loop cannot block: use the _async form");
+    c->deadline_ns = deadline_of(deadline_ms);
+    if (join(c, g) >= ASYNCS_MAX && !c->essential)
+        return fail(COORD_ERR_THROTTLED, "the limit is %d asynchronous calls in flight per %s",
+                    ASYNCS_MAX, g->session != NULL ? "session" : "client");
+    if (atomic_load(&g->interrupted) && !c->essential)
+        return fail(COORD_ERR_CANCELLED, "the session is interrupted");
     return COORD_OK;
 }
 
-static bool is_release(const struct client_event *event)
+coord_error call_begin(struct call *c, struct coord_session *session, int64_t deadline_ms)
 {
-    return event->kind == CLIENT_EVENT_LET_GO ||
-           (event->kind == CLIENT_EVENT_SUBMIT_WRITE &&
-            event->write->op_case == COORD__V1__WRITE__OP_RELEASE);
+    return session == NULL ? fail_null("session") : begin(c, &session->calls, deadline_ms);
 }
 
-static void give_up(struct coord_session *s, const struct waiter *w)
+coord_error call_begin_client(struct call *c, struct coord_client *client, int64_t deadline_ms)
 {
-    struct client_event event = {.kind = CLIENT_EVENT_GIVE_UP, .token = (uint64_t)(uintptr_t)w};
-    session_step(s, &event);
+    return client == NULL ? fail_null("client") : begin(c, &client->own_calls, deadline_ms);
 }
 
-/* A cancel that comes before the call is sent keeps it from being sent; but not a Release, for
- * whose lock nobody would ask again: its caller just waits no longer. */
-static coord_error submit_waiter(const struct call *c, struct client_event *event, struct waiter w)
+coord_error call_begin_path(struct call *c, struct coord_session *session, const char *path,
+                            int64_t deadline_ms)
 {
-    struct coord_session *s = c->session;
-    CHECK(sem_init(&w.woken, 0, 0) == 0);
-    event->token = (uint64_t)(uintptr_t)&w;
-    event->deadline_ns = c->deadline_ns;
-    w.queues = event->kind == CLIENT_EVENT_SUBMIT_WRITE &&
-               event->write->op_case == COORD__V1__WRITE__OP_ACQUIRE && event->write->acquire->wait;
-    pthread_mutex_lock(&s->mutex);
-    bool cancelled = s->cancels_count != c->cancels_count;
-    bool waits = !s->closed && (!cancelled || is_release(event));
-    if (waits) {
-        list_append(&s->waiters, &w.link);
-        session_step(s, event);
-        if (cancelled)
-            give_up(s, &w);
-    } else {
-        w.status = s->closed ? ERR_EXPIRED : ERR_CANCELLED;
-    }
-    pthread_mutex_unlock(&s->mutex);
-    while (waits && sem_wait(&w.woken) != 0)
-        CHECK(errno == EINTR);
-    CHECK(sem_destroy(&w.woken) == 0);
-    event->token = 0; /* it named this frame */
-    dispatch_await(&s->client->dispatch, w.behind, c->deadline_ns);
-    return outcome(&w);
+    coord_error e = call_begin(c, session, deadline_ms);
+    return e != COORD_OK ? e : path_take(c->client, "path", path, &c->path);
 }
 
-static coord_error submit(const struct call *c, struct client_event *event, call_take *take,
-                          void *context)
+coord_error call_begin_node(struct call *c, struct coord_node *node, int64_t deadline_ms)
 {
-    return submit_waiter(c, event, (struct waiter){.take = take, .context = context});
+    if (node == NULL)
+        return fail_null("node");
+    c->node = node_ref(node);
+    return call_begin(c, node->session, deadline_ms);
 }
 
-coord_error call_write_refused(const struct call *c, const Coord__V1__Write *write, call_take *take,
-                               void *context)
+static coord_error report_bad_deadline(struct call *c, coord_error e)
 {
-    struct client_event event = {.kind = CLIENT_EVENT_SUBMIT_WRITE, .write = write};
-    return submit_waiter(c, &event,
-                         (struct waiter){.take = take, .context = context, .take_refused = true});
+    (void)c, (void)e;
+    return fail(COORD_ERR_INVALID, "deadline_ms: is negative");
 }
 
-coord_error call_write(const struct call *c, const Coord__V1__Write *write, call_take *take,
-                       void *context)
+coord_error call_begin_release(struct call *c, struct coord_session *session, int64_t deadline_ms)
 {
-    struct client_event event = {.kind = CLIENT_EVENT_SUBMIT_WRITE, .write = write};
-    return submit(c, &event, take, context);
-}
-
-coord_error call_let_go(const struct call *c, const Coord__V1__Write *write)
-{
-    struct client_event event = {.kind = CLIENT_EVENT_LET_GO, .write = write};
-    return submit(c, &event, NULL, NULL);
-}
-
-coord_error call_read(const struct call *c, const Coord__V1__Read *read, call_take *take,
-                      void *context)
-{
-    struct client_event event = {.kind = CLIENT_EVENT_SUBMIT_READ, .read = read};
-    return submit(c, &event, take, context);
-}
-
-coord_error call_read_cached(const struct call *c, const Coord__V1__Read *read, call_take *take,
-                             void *context)
-{
-    struct client_event event = {.kind = CLIENT_EVENT_SUBMIT_READ, .read = read};
-    return submit_waiter(c, &event,
-                         (struct waiter){.take = take, .context = context, .cached = true});
-}
-
-coord_error call_read_refused(const struct call *c, const Coord__V1__Read *read, call_take *take,
-                              void *context)
-{
-    struct client_event event = {.kind = CLIENT_EVENT_SUBMIT_READ, .read = read};
-    return submit_waiter(c, &event,
-                         (struct waiter){.take = take, .context = context, .take_refused = true});
-}
-
-coord_error call_watch(const struct call *c, const Coord__V1__Watch *watch, call_take *take,
-                       void *context)
-{
-    struct client_event event = {.kind = CLIENT_EVENT_WATCH, .watch = watch};
-    return submit(c, &event, take, context);
-}
-
-coord_error call_close(const struct call *c)
-{
-    struct client_event event = {.kind = CLIENT_EVENT_CLOSE};
-    return submit(c, &event, NULL, NULL);
-}
-
-/* Not through a waiter: it asks the servers nothing. The wait is cut into pieces,
- * since nobody signals a deadline here; it is rare. */
-static void wait_a_little(struct coord_session *s)
-{
-    struct timespec until;
-    CHECK(clock_gettime(CLOCK_MONOTONIC, &until) == 0);
-    until.tv_nsec += 50 * NS_PER_MS;
-    if (until.tv_nsec >= NS_PER_S) {
-        until.tv_nsec -= NS_PER_S;
-        until.tv_sec++;
-    }
-    (void)pthread_cond_timedwait(&s->changed, &s->mutex, &until);
-}
-
-coord_error call_until_safe(const struct call *c)
-{
-    struct coord_session *s = c->session;
-    coord_error e = COORD_OK;
-    pthread_mutex_lock(&s->mutex);
-    while (client_session_safe_ns(s->pure, now_ns()) == 0) {
-        if (s->closed || s->state == COORD_SESSION_EXPIRED || s->state == COORD_SESSION_ENDED)
-            e = COORD_ERR_EXPIRED;
-        else if (s->cancels_count != c->cancels_count)
-            e = COORD_ERR_CANCELLED;
-        else if (c->deadline_ns <= now_ns())
-            e = COORD_ERR_TIMEOUT;
-        if (e != COORD_OK)
-            break;
-        wait_a_little(s);
-    }
-    pthread_mutex_unlock(&s->mutex);
+    bool is_bad = deadline_ms < COORD_FOREVER;
+    c->essential = true;
+    coord_error e = call_begin(c, session, is_bad ? 0 : deadline_ms);
+    if (e == COORD_OK && is_bad)
+        call_then(c, report_bad_deadline);
     return e;
+}
+
+coord_error call_begin_own(struct call *c, struct coord_session *session, const char *path)
+{
+    c->essential = true;
+    c->path = check_strdup(path);
+    return call_begin(c, session, COORD_FOREVER);
+}
+
+void call_move(struct call *c, struct coord_session *session)
+{
+    CHECK(c->session == NULL && !c->is_listed);
+    leave(c);
+    if (c->is_async)
+        client_unref(c->client); /* the session has its own reference */
+    (void)join(c, &session->calls);
+}
+
+/* ---- steps ---- */
+
+void call_then(struct call *c, call_step *step)
+{
+    CHECK(c->steps_count < CALL_STEPS_MAX);
+    c->steps[c->steps_count++] = step;
+}
+
+void *call_state(struct call *c, size_t bytes)
+{
+    CHECK(c->state == NULL);
+    c->state = check_calloc(1, bytes);
+    return c->state;
+}
+
+bool call_is_cancelled(const struct call *c)
+{
+    return atomic_load(&c->cancelled) || atomic_load(&c->group->cancels_count) != c->cancels_count;
+}
+
+static coord_error run_steps(struct call *c, coord_error e)
+{
+    while (e != CALL_PENDING && c->steps_count > 0)
+        e = c->steps[--c->steps_count](c, e);
+    return e;
+}
+
+/* ---- ending ---- */
+
+static void conclude(struct call *c, coord_error e)
+{
+    leave(c);
+    c->result.size = sizeof c->result;
+    c->result.error = e;
+    if (e == COORD_OK)
+        detail_clear(); /* an earlier step may have failed */
+    else
+        result_fail(&c->result);
+}
+
+static void release(struct call *c)
+{
+    result_clear(&c->result);
+    exchange_unref(c->exchange);
+    coord_node_close(c->node);
+    free(c->path);
+    free(c->state);
+}
+
+static void call_free(struct call *c)
+{
+    release(c);
+    if (c->session == NULL && c->client != NULL)
+        client_unref(c->client);
+    session_unref(c->session);
+    free(c);
+}
+
+/* `done` never runs inside the function that starts the call. */
+static coord_error report_later(struct call *c, coord_error e)
+{
+    struct call_group *g = c->group;
+    struct coord_session *s = session_ref(c->session); /* the call may end before the unlock */
+    pthread_mutex_lock(g->mutex);
+    if (!g->closed)
+        e = call_requeue(c, e);
+    else if (e == COORD_OK)
+        e = call_refusal(c);
+    pthread_mutex_unlock(g->mutex);
+    session_unref(s);
+    return e;
+}
+
+coord_error call_run(struct call *c, coord_error e)
+{
+    e = run_steps(c, e);
+    if (e != CALL_PENDING && c->is_async && (e == COORD_OK || c->reports_later))
+        e = report_later(c, e);
+    if (e == CALL_PENDING) {
+        detail_clear();
+        return COORD_OK;
+    }
+    conclude(c, e);
+    if (c->is_async) {
+        call_free(c);
+    } else {
+        result_return(&c->result, &c->ret);
+        release(c);
+    }
+    return e;
+}
+
+static void resume(struct call *c)
+{
+    coord_error e = c->status;
+    e = run_steps(c, e == COORD_OK ? e : fail(e, "%s", c->detail));
+    if (e == CALL_PENDING)
+        return;
+    conclude(c, e);
+    if (e != COORD_OK)
+        (void)snprintf(c->detail, sizeof c->detail, "%s", coord_error_detail());
+    c->result.detail = e != COORD_OK ? c->detail : "";
+    if (c->done != NULL)
+        c->done(c->context, &c->result);
+    call_free(c);
+}
+
+void calls_resume(struct list *results)
+{
+    for (struct list *at; (at = list_first(results)) != NULL;) {
+        list_remove(at);
+        resume(container_of(at, struct call, link));
+    }
 }

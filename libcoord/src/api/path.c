@@ -134,23 +134,3 @@ coord_error check_content(const char *name, const void *content, size_t length)
                     name, CONTENT_BYTES_MAX);
     return COORD_OK;
 }
-
-coord_error check_by_name(const struct coord_session *session, const char *path,
-                          int64_t deadline_ms, char **ret_path)
-{
-    detail_clear();
-    if (session == NULL)
-        return fail(COORD_ERR_INVALID, "session: is NULL");
-    coord_error e = check_call(session->client, deadline_ms);
-    return e != COORD_OK ? e : path_take(session->client, "path", path, ret_path);
-}
-
-coord_error check_by_sequencer(const struct coord_session *session, const char *sequencer,
-                               int64_t deadline_ms, coord_sequencer *ret)
-{
-    detail_clear();
-    if (session == NULL)
-        return fail(COORD_ERR_INVALID, "session: is NULL");
-    coord_error e = check_sequencer("sequencer", sequencer, ret);
-    return e != COORD_OK ? e : check_call(session->client, deadline_ms);
-}

@@ -38,6 +38,7 @@ void client_unref(struct coord_client *c)
 {
     if (atomic_fetch_sub(&c->references, 1) != 1)
         return;
+    pthread_mutex_destroy(&c->own_mutex);
     dispatch_release(&c->dispatch);
     pthread_cond_destroy(&c->idle);
     pthread_mutex_destroy(&c->mutex);
@@ -70,6 +71,8 @@ static struct coord_client *client_new(const struct address_list *endpoints)
     list_init(&c->turns_waiting);
     c->by_id = (struct avl)AVL_INIT;
     c->endpoints = *endpoints;
+    CHECK(pthread_mutex_init(&c->own_mutex, NULL) == 0);
+    calls_init(&c->own_calls, c, NULL, &c->own_mutex);
     dispatch_init(&c->dispatch);
     start_threads(c);
     return c;
@@ -196,10 +199,11 @@ static void abandon_sessions(struct coord_client *c)
         if (s == NULL)
             return;
         pthread_mutex_lock(&s->mutex);
-        session_abandon(s);
+        bool was_open = session_abandon(s);
         pthread_mutex_unlock(&s->mutex);
         session_unref(s); /* ours */
-        session_unref(s); /* the client's */
+        if (was_open)
+            session_unref(s); /* the application's */
     }
 }
 
@@ -210,6 +214,9 @@ void coord_client_close(coord_client *c)
     pthread_mutex_lock(&c->mutex);
     c->closing = true;
     pthread_mutex_unlock(&c->mutex);
+    pthread_mutex_lock(&c->own_mutex);
+    calls_close(&c->own_calls);
+    pthread_mutex_unlock(&c->own_mutex);
     abandon_sessions(c);
     dispatch_stop(&c->dispatch);
     for (struct list *at = c->conns.next; at != &c->conns; at = at->next)

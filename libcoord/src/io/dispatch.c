@@ -105,13 +105,14 @@ void dispatch_loss(struct dispatch *d, struct coord_session *s, const struct coo
     push(d, i);
 }
 
-void dispatch_results(struct dispatch *d, struct coord_session *s)
+void dispatch_results(struct dispatch *d, struct coord_session *s, struct list *results)
 {
     struct dispatch_item *i = dispatch_item_new();
     i->session = session_ref(s);
-    list_move_all(&i->results, &s->results);
+    list_move_all(&i->results, results);
     pthread_mutex_lock(&d->mutex);
-    s->results_queued_count++;
+    if (s != NULL)
+        s->results_queued_count++;
     dispatch_append(d, i);
     pthread_mutex_unlock(&d->mutex);
 }
@@ -222,7 +223,7 @@ void dispatch_forget(struct dispatch *d, const void *who)
 static void call_back(struct dispatch_item *i)
 {
     if (!list_empty(&i->results))
-        asyncs_tell(i->session, &i->results);
+        calls_resume(&i->results);
     else if (i->loss.size != 0)
         i->session->on_loss(i->session->context, i->session, &i->loss);
     else if (i->session != NULL)
@@ -253,7 +254,7 @@ void dispatch_run(struct dispatch *d)
         d->running = NULL;
         d->running_session = NULL;
         is_told(d);
-        if (results)
+        if (results && i->session != NULL)
             i->session->results_queued_count--;
         if (d->listeners_count > 0)
             pthread_cond_broadcast(&d->told);

@@ -13,7 +13,7 @@ struct dispatch_item {
     struct coord_session *session; /* counted; NULL if it is of a watch */
     coord_session_state state;
     coord_loss loss;           /* size 0: it is of something else */
-    struct list results;       /* of struct async, of one session; else empty */
+    struct list results;       /* of struct call, of one group; else empty */
     struct coord_watch *watch; /* counted */
     coord_event event;
     bool not_elected; /* as in coord.v1.Event */

@@ -15,6 +15,8 @@ enum aspect { ASPECT_NODE, ASPECT_LOCK, ASPECT_CHILD, ASPECT_ALL };
 /* What of a node an event tells. */
 static enum aspect aspect_of(const struct dispatch_item *i)
 {
+    if ((int)i->event.kind == DISPATCH_EVENT_BEGIN)
+        return ASPECT_ALL;
     switch (i->event.kind) {
     case COORD_EVENT_LOCK_HELD:
     case COORD_EVENT_LOCK_FREE:
@@ -22,6 +24,7 @@ static enum aspect aspect_of(const struct dispatch_item *i)
     case COORD_EVENT_CHILD_ADDED:
     case COORD_EVENT_CHILD_REMOVED:
         return ASPECT_CHILD;
+    case COORD_EVENT_PRESENT:
     case COORD_EVENT_RESYNC:
         return ASPECT_ALL;
     case COORD_EVENT_CREATED:
@@ -51,8 +54,9 @@ static struct dispatch_item *outdated_by(struct dispatch *d, const struct dispat
 static bool has_value(const struct coord_watch *w, const Coord__V1__Event *event)
 {
     const Coord__V1__Stat *stat = event->stat;
-    return event->value.len > 0 || (w->value && stat != NULL && stat->content_bytes == 0 &&
-                                    stat->content_generation == event->revision);
+    return event->value.len > 0 ||
+           ((w->what & COORD_WATCH_VALUE) != 0 && stat != NULL && stat->content_bytes == 0 &&
+            stat->content_generation == event->revision);
 }
 
 /* The oldest queued event of the watch becomes a RESYNC, and the others are dropped. In that

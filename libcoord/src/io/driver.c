@@ -22,10 +22,9 @@ void session_unref(struct coord_session *s)
 {
     if (s == NULL || atomic_fetch_sub(&s->references, 1) != 1)
         return;
-    CHECK(s->stream == NULL && list_empty(&s->waiters) && list_empty(&s->orphans));
+    CHECK(s->stream == NULL && list_empty(&s->calls.waiters) && list_empty(&s->orphans));
     client_effects_release(&s->out);
     client_session_free(s->pure);
-    pthread_cond_destroy(&s->changed);
     pthread_mutex_destroy(&s->mutex);
     client_unref(s->client);
     free(s);
@@ -140,7 +139,6 @@ static void state_changed(struct coord_session *s, const struct client_effect *e
         if (e->answer != NULL)
             (void)snprintf(s->why, sizeof s->why, "%s", e->answer->message);
     }
-    pthread_cond_broadcast(&s->changed);
     /* The outcome of opening and of closing is what those calls return. */
     bool told = s->callback != NULL && !opening && s->state != COORD_SESSION_ENDED;
     if (told)
@@ -219,8 +217,8 @@ static void carry_out(struct coord_session *s, struct client_effect *e)
             conn_beat(s->conn, buffer_slice(&e->bytes));
         break;
     case CLIENT_EFFECT_ANSWER:
-        /* The pure session answers each token once, so the waiter is still there. */
-        waiter_answered(s, (struct waiter *)(uintptr_t)e->token, e);
+        /* The pure session answers each token once, so the call is still there. */
+        call_answered((struct call *)(uintptr_t)e->token, e);
         break;
     case CLIENT_EFFECT_WATCHED:
         watched(s, e->event);
@@ -262,12 +260,7 @@ static void step_quietly(struct coord_session *s, struct client_event *event)
         s->link_made = s->link_failed = false;
         step(s, &link);
     }
-    /* Behind the events of the same message, once for all. */
-    if (!list_empty(&s->results))
-        dispatch_results(&s->client->dispatch, s);
-    int64_t at_ns = s->out.wake_at_ns;
-    if (!s->opened)
-        at_ns = ns_min(at_ns, s->open_deadline_ns);
+    int64_t at_ns = ns_min(s->out.wake_at_ns, calls_stepped(&s->calls));
     timers_set(&s->client->engine->timers, s, at_ns);
     for (struct orphan *o; (o = take_orphan(s)) != NULL; orphan_free(o))
         lock_let_go(s, o->path, o->handle); /* a step of its own */
@@ -282,11 +275,6 @@ void session_step(struct coord_session *s, struct client_event *event)
 void session_time(struct coord_session *s)
 {
     struct client_event event = {.kind = CLIENT_EVENT_TIME};
-    if (!s->opened && s->open_deadline_ns <= now_ns()) {
-        s->open_deadline_ns = NEVER_NS;
-        s->overdue = true;
-        pthread_cond_broadcast(&s->changed);
-    }
     if (s->stream == NULL && s->conn != NULL && !s->closed)
         make_stream(s);
     session_step(s, &event);
@@ -386,24 +374,11 @@ void session_keepalive(struct coord_client *c, const Coord__V1__KeepAliveReply *
 
 /* ---- leaving ---- */
 
-void session_cancel_waiters(struct coord_session *s)
-{
-    s->cancels_count++;
-    pthread_cond_broadcast(&s->changed);
-    while (!list_empty(&s->waiters)) {
-        struct list *first = list_first(&s->waiters);
-        struct waiter *w = container_of(first, struct waiter, link);
-        struct client_event event = {.kind = CLIENT_EVENT_GIVE_UP, .token = (uint64_t)(uintptr_t)w};
-        session_step(s, &event);
-        CHECK(list_first(&s->waiters) != first); /* it may be gone already */
-    }
-}
-
-void session_abandon(struct coord_session *s)
+bool session_abandon(struct coord_session *s)
 {
     if (s->closed)
-        return;
-    session_cancel_waiters(s);
+        return false;
+    calls_close(&s->calls);
     s->closed = true;
     leave(s);
     timers_remove(&s->client->engine->timers, s);
@@ -412,5 +387,5 @@ void session_abandon(struct coord_session *s)
         avl_remove(&s->client->by_id, &s->by_id);
     list_remove(&s->place);
     pthread_mutex_unlock(&s->client->mutex);
-    pthread_cond_broadcast(&s->changed);
+    return true;
 }

@@ -27,6 +27,7 @@
 #include "libcoord/base/avl.h"
 #include "libcoord/base/list.h"
 #include "libcoord/base/units.h"
+#include "libcoord/src/api/group.h"
 #include "libcoord/src/io/address.h"
 #include "libcoord/src/session/session.h"
 
@@ -152,8 +153,8 @@ void dispatch_wake(struct dispatch *d);
 void dispatch_state(struct dispatch *d, struct coord_session *s, coord_session_state state);
 void dispatch_loss(struct dispatch *d, struct coord_session *s, const struct coord_lock *lock);
 void dispatch_event(struct dispatch *d, struct coord_watch *w, const Coord__V1__Event *event);
-/* Takes all of s->results, of which there is one; session.mutex is held. */
-void dispatch_results(struct dispatch *d, struct coord_session *s);
+/* Takes a list of calls that is not empty; their group's mutex is held. `s` may be NULL. */
+void dispatch_results(struct dispatch *d, struct coord_session *s, struct list *results);
 /* Waits until the callbacks are over for all that was queued up to this number, if they are
  * quick: at most until the deadline, and never for long. */
 void dispatch_await(struct dispatch *d, uint64_t number, int64_t deadline_ns);
@@ -274,16 +275,8 @@ Coord__V1__Answer *unary_first(struct coord_client *client,
                                const struct unary_search *search, const char **ret_address,
                                char why[DETAIL_BYTES]);
 
-/* The answer of any server that has the cell's state; `take` sees it if it is OK. Of a
- * session, if one is named, coord_session_cancel ends it. */
-coord_error unary_any(struct coord_client *client, struct coord_session *session,
-                      const Coord__V1__ExecuteRequest *request, int64_t deadline_ms,
-                      void (*take)(void *, const Coord__V1__Answer *), void *context);
 /* Asks a member for its status; a constant. */
 const Coord__V1__ExecuteRequest *unary_status_request(void);
-/* Sends a StepDown to the leader, wherever it is. */
-coord_error unary_step_down(struct coord_client *client, const Coord__V1__ExecuteRequest *request,
-                            int64_t deadline_ms);
 enum err client_status_of(const Coord__V1__Answer *answer); /* session_reply.c */
 
 /* ---- client (client.c) ---- */
@@ -315,6 +308,8 @@ struct coord_client {
 
     struct engine *engine; /* joined until the client is closed */
     struct dispatch dispatch;
+    pthread_mutex_t own_mutex; /* of own_calls; ranks like a session.mutex */
+    struct call_group own_calls;
 };
 /* Another process opened it, of which this one came. */
 static inline bool client_is_inherited(const struct coord_client *c)

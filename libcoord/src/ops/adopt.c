@@ -8,34 +8,22 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/inner.h"
-
-/* No handle of a lock; keeps the coord_node for us until we know which it is. */
-#define HANDLE_RESERVED UINT64_MAX
+#include "libcoord/src/ops/ops.h"
 
 struct adoption {
-    struct coord_lock *lock;
     uint64_t handle; /* 0: any */
     bool found;
 };
 
-/* session.mutex is held. */
-static bool is_known(const struct coord_session *s, uint64_t handle)
+static bool is_ours(const struct call *c, const Coord__V1__LockClaim *holder)
 {
-    for (const struct list *at = s->locks.next; at != &s->locks; at = at->next)
-        if (container_of(at, const struct coord_lock, place)->handle == handle)
-            return true;
-    return false;
+    return holder->session == c->session->id && !holder->revoking;
 }
 
-static bool is_ours(const struct adoption *a, const Coord__V1__LockClaim *holder)
+static bool is_meant(const struct call *c, const Coord__V1__LockClaim *holder)
 {
-    return holder->session == a->lock->node->session->id && !holder->revoking;
-}
-
-static bool is_meant(const struct adoption *a, const Coord__V1__LockClaim *holder)
-{
-    if (!is_ours(a, holder) || is_known(a->lock->node->session, holder->handle))
+    const struct adoption *a = c->state;
+    if (!is_ours(c, holder) || lock_of(c->session, holder->handle) != NULL)
         return false;
     return a->handle == 0 || a->handle == holder->handle;
 }
@@ -50,15 +38,15 @@ static const Coord__V1__LockState *state_of(const struct coord_node *node,
     return answer->locks->locks[0];
 }
 
-static void take_lock(void *context, const Coord__V1__Answer *answer)
+static bool take_lock(struct call *c, const Coord__V1__Answer *answer)
 {
-    struct adoption *a = context;
-    struct coord_lock *lock = a->lock;
+    struct adoption *a = c->state;
+    struct coord_lock *lock = c->lock;
     struct coord_node *node = lock->node;
     const Coord__V1__LockState *state = state_of(node, answer);
     for (size_t i = 0; state != NULL && i < state->n_holders && !a->found; i++) {
         const Coord__V1__LockClaim *holder = state->holders[i];
-        if (!is_meant(a, holder))
+        if (!is_meant(c, holder))
             continue;
         bool exclusive = holder->mode == COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE;
         a->found = true;
@@ -68,39 +56,16 @@ static void take_lock(void *context, const Coord__V1__Answer *answer)
                                          holder->generation, node->path);
         list_append(&node->session->locks, &lock->place);
     }
+    return true;
 }
 
-static void confirm_lock(void *context, const Coord__V1__Answer *answer)
+static bool confirm_lock(struct call *c, const Coord__V1__Answer *answer)
 {
-    struct adoption *a = context;
-    const Coord__V1__LockState *state = state_of(a->lock->node, answer);
+    struct adoption *a = c->state;
+    const Coord__V1__LockState *state = state_of(c->lock->node, answer);
     for (size_t i = 0; state != NULL && i < state->n_holders; i++)
-        a->found |= is_ours(a, state->holders[i]) && state->holders[i]->handle == a->lock->handle;
-}
-
-static coord_error list_holders(const struct call *call, call_take *take, struct adoption *a)
-{
-    Coord__V1__ListLocks m = COORD__V1__LIST_LOCKS__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
-    m.path = a->lock->node->path;
-    m.session = a->lock->node->session->id;
-    m.limit = 1; /* the first at a path and below is the path's own */
-    read.op_case = COORD__V1__READ__OP_LOCKS;
-    read.locks = &m;
-    a->found = false;
-    return call_read(call, &read, take, a);
-}
-
-/* That it is the lock of the instance which was opened. */
-static coord_error check_instance(const struct call *call, const struct coord_node *node)
-{
-    Coord__V1__GetStat m = COORD__V1__GET_STAT__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
-    m.path = node->path;
-    m.instance = node->instance;
-    read.op_case = COORD__V1__READ__OP_STAT;
-    read.stat = &m;
-    return call_read(call, &read, NULL, NULL);
+        a->found |= is_ours(c, state->holders[i]) && state->holders[i]->handle == c->lock->handle;
+    return true;
 }
 
 /* Undoes take_lock. */
@@ -115,61 +80,94 @@ static void unlink_lock(struct coord_lock *lock)
     lock->sequencer = NULL;
 }
 
-/* COORD_OK also if the session holds none: a->found tells. */
-static coord_error find(const struct call *call, struct adoption *a)
+static coord_error list_holders(struct call *c, call_take *take, call_step *next)
 {
-    while (true) {
-        coord_error e = list_holders(call, take_lock, a);
-        if (e != COORD_OK || !a->found)
-            return e;
-        e = list_holders(call, confirm_lock, a);
-        if (e != COORD_OK || a->found)
-            return e;
-        unlink_lock(a->lock); /* the session may hold another share */
-    }
+    struct adoption *a = c->state;
+    a->found = false;
+    call_then(c, next);
+    return op_first_lock(c, c->session->id, take);
 }
 
-static coord_error adopt(struct adoption *a, int64_t deadline_ms)
+static call_step listed;
+
+static coord_error confirmed(struct call *c, coord_error e)
 {
-    struct coord_node *node = a->lock->node;
-    struct call call = call_begin(node->session, deadline_ms);
-    coord_error e = find(&call, a);
-    if (e == COORD_OK)
-        e = check_instance(&call, node);
+    struct adoption *a = c->state;
+    if (e != COORD_OK || a->found)
+        return e;
+    unlink_lock(c->lock); /* the session may hold another share */
+    return list_holders(c, take_lock, listed);
+}
+
+static coord_error listed(struct call *c, coord_error e)
+{
+    const struct adoption *a = c->state;
+    return e != COORD_OK || !a->found ? e : list_holders(c, confirm_lock, confirmed);
+}
+
+static coord_error explain_jeopardy(struct call *c, coord_error e)
+{
+    (void)c;
+    return e == COORD_ERR_TIMEOUT ? fail(e, "the session is in jeopardy") : e;
+}
+
+static coord_error instance_checked(struct call *c, coord_error e)
+{
+    const struct adoption *a = c->state;
     if (e != COORD_OK)
         return e;
     if (!a->found)
         return fail(COORD_ERR_NOT_HELD, "the session holds no such lock");
-    e = call_until_safe(&call);
+    call_then(c, explain_jeopardy);
+    return call_until_safe(c);
+}
+
+/* The lock must be that of the instance which was opened. */
+static coord_error check_instance(struct call *c, coord_error e)
+{
+    call_then(c, instance_checked);
+    return e != COORD_OK ? e : op_stat(c, COORD_LEASE);
+}
+
+static coord_error hand_out(struct call *c, coord_error e)
+{
+    if (e == COORD_OK) {
+        atomic_store(&c->node->holding, c->lock->handle);
+        e = lock_hand_out(c->lock);
+    }
+    if (e == COORD_OK)
+        c->result.lock = c->lock;
+    else
+        lock_free(c->lock); /* the session holds it as before */
+    return e;
+}
+
+static coord_error adopt(struct call *c, coord_node *node, uint64_t handle, int64_t deadline_ms)
+{
+    coord_error e = call_begin_node(c, node, deadline_ms);
+    if (e == COORD_OK)
+        e = lock_new(node, &c->lock);
     if (e != COORD_OK)
-        return fail(e, "the session is in jeopardy");
-    atomic_store(&node->holding, a->lock->handle);
-    return lock_hand_out(a->lock);
+        return e;
+    struct adoption *a = call_state(c, sizeof *a);
+    a->handle = handle;
+    call_then(c, hand_out);
+    call_then(c, check_instance);
+    return list_holders(c, take_lock, listed);
 }
 
 coord_error coord_lock_adopt(coord_node *node, uint64_t handle, int64_t deadline_ms,
                              coord_lock **ret_lock)
 {
-    detail_clear();
-    if (node == NULL || ret_lock == NULL)
-        return fail(COORD_ERR_INVALID, "%s: is NULL", node == NULL ? "node" : "ret_lock");
-    coord_error e = check_call(node->session->client, deadline_ms);
-    if (e != COORD_OK)
-        return e;
-    uint_fast64_t none = 0;
-    if (!atomic_compare_exchange_strong(&node->holding, &none, HANDLE_RESERVED))
-        return fail(COORD_ERR_INVALID, "node: this handle already holds or waits for the lock");
-    struct coord_lock *lock = check_calloc(1, sizeof *lock);
-    struct adoption a = {.lock = lock, .handle = handle};
-    lock->node = node;
-    list_init(&lock->place);
-    e = adopt(&a, deadline_ms);
-    if (e != COORD_OK) { /* it stays held: it was so before */
-        unlink_lock(lock);
-        atomic_store(&node->holding, 0);
-        lock_free(lock);
-        return e;
-    }
-    *ret_lock = lock;
-    return COORD_OK;
+    if (ret_lock == NULL)
+        return fail_null("ret_lock");
+    struct call c = {.ret = {.lock = ret_lock}};
+    return call_run(&c, adopt(&c, node, handle, deadline_ms));
+}
+
+coord_error coord_lock_adopt_async(coord_node *node, uint64_t handle, int64_t deadline_ms,
+                                   coord_done_callback *done, void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, adopt(c, node, handle, deadline_ms));
 }

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/inner.h"
+#include "libcoord/src/ops/ops.h"
 
 enum {
     MAKE_FLAGS = COORD_CREATE | COORD_EPHEMERAL | COORD_EXCLUSIVE | COORD_PARENTS,
@@ -10,62 +10,103 @@ enum {
     OPEN_TRIES_MAX = 16, /* a node that is made and deleted again and again */
 };
 
-/* Finds the node or makes it, whichever the flags allow and comes first. */
-static coord_error find_or_make(const struct call *call, char *path, uint32_t flags,
-                                coord_stat *ret)
+/* ---- opening ---- */
+
+static call_step create_if_missing;
+
+static coord_error find(struct call *c)
 {
+    call_then(c, create_if_missing);
+    return (c->flags & COORD_EXCLUSIVE) != 0 ? COORD_ERR_NO_NODE : op_stat(c, COORD_LEASE);
+}
+
+static coord_error created(struct call *c, coord_error e)
+{
+    bool overtaken = e == COORD_ERR_NODE_EXISTS && (c->flags & COORD_EXCLUSIVE) == 0;
+    return overtaken && ++c->tries < OPEN_TRIES_MAX ? find(c) : e;
+}
+
+static coord_error create_if_missing(struct call *c, coord_error e)
+{
+    if (e != COORD_ERR_NO_NODE || (c->flags & COORD_CREATE) == 0)
+        return e;
     coord_write_options o = COORD_WRITE_OPTIONS_INIT;
-    o.flags = flags & (COORD_EPHEMERAL | COORD_PARENTS);
-    coord_error e = COORD_ERR_NO_NODE;
-    for (int i = 0; i < OPEN_TRIES_MAX; i++) {
-        if ((flags & COORD_EXCLUSIVE) == 0)
-            e = call_stat(call, path, ret);
-        if (e != COORD_ERR_NO_NODE || (flags & COORD_CREATE) == 0)
-            return e;
-        e = call_create(call, path, NULL, 0, &o, ret, NULL);
-        if (e != COORD_ERR_NODE_EXISTS || (flags & COORD_EXCLUSIVE) != 0)
-            return e;
-    }
+    o.flags = c->flags & (COORD_EPHEMERAL | COORD_PARENTS);
+    call_then(c, created);
+    return op_create(c, slice_of("", 0), &o);
+}
+
+static coord_error make_handle(struct call *c, coord_error e)
+{
+    if (e != COORD_OK)
+        return e;
+    if (c->result.stat.size == 0)
+        return call_odd_answer();
+    struct coord_node *node = check_calloc(1, sizeof *node);
+    node->session = session_ref(c->session);
+    node->path = c->path;
+    node->instance = c->result.stat.instance;
+    node->caches = (c->flags & COORD_CACHING) != 0;
+    c->path = NULL;
+    c->node = node_ref(node);
+    return COORD_OK;
+}
+
+coord_error op_open(struct call *c, uint32_t flags)
+{
+    c->flags = flags;
+    call_then(c, make_handle);
+    return find(c);
+}
+
+static coord_error opened(struct call *c, coord_error e)
+{
+    if (e == COORD_OK)
+        c->result.node = node_ref(c->node);
     return e;
+}
+
+static coord_error open_node(struct call *c, coord_session *session, const char *path,
+                             uint32_t flags, int64_t deadline_ms)
+{
+    coord_error e = call_begin_path(c, session, path, deadline_ms);
+    if (e != COORD_OK)
+        return e;
+    if ((flags & ~(uint32_t)OPEN_FLAGS) != 0)
+        return fail(COORD_ERR_INVALID, "flags: 0x%x are unknown", flags & ~(uint32_t)OPEN_FLAGS);
+    if ((flags & MAKE_FLAGS) != 0 && (flags & COORD_CREATE) == 0)
+        return fail(
+            COORD_ERR_INVALID,
+            "flags: COORD_EPHEMERAL, COORD_EXCLUSIVE and COORD_PARENTS require COORD_CREATE");
+    call_then(c, opened);
+    return op_open(c, flags);
 }
 
 coord_error coord_open(coord_session *session, const char *path, uint32_t flags,
                        int64_t deadline_ms, coord_node **ret_node)
 {
-    char *inside = NULL;
-    coord_stat stat = {.size = 0};
-    coord_error e = check_by_name(session, path, deadline_ms, &inside);
-    if (e != COORD_OK)
-        return e;
-    if ((flags & ~(uint32_t)OPEN_FLAGS) != 0)
-        e = fail(COORD_ERR_INVALID, "flags: 0x%x are unknown", flags & ~(uint32_t)OPEN_FLAGS);
-    else if ((flags & MAKE_FLAGS) != 0 && (flags & COORD_CREATE) == 0)
-        e = fail(COORD_ERR_INVALID,
-                 "flags: COORD_EPHEMERAL, COORD_EXCLUSIVE and COORD_PARENTS require COORD_CREATE");
-    else if (ret_node == NULL)
-        e = fail(COORD_ERR_INVALID, "ret_node: is NULL");
-    if (e == COORD_OK) {
-        struct call call = call_begin(session, deadline_ms);
-        e = find_or_make(&call, inside, flags, &stat);
-    }
-    if (e == COORD_OK && stat.size == 0)
-        e = call_odd_answer();
-    if (e != COORD_OK) {
-        free(inside);
-        return e;
-    }
-    struct coord_node *node = check_calloc(1, sizeof *node);
-    node->session = session_ref(session);
-    node->path = inside;
-    node->instance = stat.instance;
-    node->caches = (flags & COORD_CACHING) != 0;
-    *ret_node = node;
-    return COORD_OK;
+    if (ret_node == NULL)
+        return fail_null("ret_node");
+    struct call c = {.ret = {.node = ret_node}};
+    return call_run(&c, open_node(&c, session, path, flags, deadline_ms));
+}
+
+coord_error coord_open_async(coord_session *session, const char *path, uint32_t flags,
+                             int64_t deadline_ms, coord_done_callback *done, void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, open_node(c, session, path, flags, deadline_ms));
+}
+
+struct coord_node *node_ref(struct coord_node *node)
+{
+    atomic_fetch_add(&node->references, 1);
+    return node;
 }
 
 void coord_node_close(coord_node *node)
 {
-    if (node == NULL)
+    if (node == NULL || atomic_fetch_sub(&node->references, 1) != 1)
         return;
     session_unref(node->session);
     free(node->path);
@@ -77,43 +118,34 @@ const char *coord_node_path(const coord_node *node)
     return node == NULL || client_is_inherited(node->session->client) ? "" : node->path;
 }
 
-static coord_error begin_node(coord_node *node, int64_t deadline_ms)
+/* ---- reading and writing ---- */
+
+static coord_error get(struct call *c, coord_node *node, int64_t deadline_ms)
 {
-    detail_clear();
-    if (node == NULL)
-        return fail(COORD_ERR_INVALID, "node: is NULL");
-    return check_call(node->session->client, deadline_ms);
+    coord_error e = call_begin_node(c, node, deadline_ms);
+    return e != COORD_OK ? e : op_get(c, node->caches ? COORD_CACHED : COORD_LEASE);
 }
 
 coord_error coord_node_get(coord_node *node, int64_t deadline_ms, void **ret_content,
                            size_t *ret_length, coord_stat *ret_stat)
 {
-    coord_error e = begin_node(node, deadline_ms);
-    if (e != COORD_OK)
-        return e;
     if (ret_content == NULL || ret_length == NULL)
-        return fail(COORD_ERR_INVALID, "%s: is NULL",
-                    ret_content == NULL ? "ret_content" : "ret_length");
-    if (node->caches) {
-        struct content content;
-        e = cached_node_get(node, deadline_ms, &content);
-        if (e != COORD_OK)
-            return e;
-        *ret_content = content.data;
-        *ret_length = content.length;
-        if (ret_stat != NULL)
-            *ret_stat = content.stat;
-        return COORD_OK;
-    }
-    struct call call = call_begin(node->session, deadline_ms);
-    return call_get(&call, node->path, node->instance, ret_content, ret_length, ret_stat);
+        return fail_null(ret_content == NULL ? "ret_content" : "ret_length");
+    struct call c = {.ret = {.content = ret_content, .length = ret_length, .stat = ret_stat}};
+    return call_run(&c, get(&c, node, deadline_ms));
 }
 
-coord_error coord_node_set(coord_node *node, const void *content, size_t length,
-                           const coord_write_options *options, int64_t deadline_ms,
-                           coord_stat *ret_stat)
+coord_error coord_node_get_async(coord_node *node, int64_t deadline_ms, coord_done_callback *done,
+                                 void *context)
 {
-    coord_error e = begin_node(node, deadline_ms);
+    struct call *c = call_new(done, context);
+    return call_run(c, get(c, node, deadline_ms));
+}
+
+static coord_error set(struct call *c, coord_node *node, const void *content, size_t length,
+                       const coord_write_options *options, int64_t deadline_ms)
+{
+    coord_error e = call_begin_node(c, node, deadline_ms);
     if (e == COORD_OK)
         e = check_content("content", content, length);
     if (e == COORD_OK)
@@ -124,23 +156,58 @@ coord_error coord_node_set(coord_node *node, const void *content, size_t length,
     if (o.if_instance != 0 && o.if_instance != node->instance)
         return fail(COORD_ERR_INVALID, "options: if_instance differs from the handle's instance");
     o.if_instance = node->instance;
-    struct call call = call_begin(node->session, deadline_ms);
-    return call_put(&call, node->path, content, length, &o, ret_stat);
+    c->in_order = c->is_async;
+    return op_put(c, slice_of(content, length), &o);
 }
 
-coord_error coord_node_delete(coord_node *node, int64_t deadline_ms)
+coord_error coord_node_set(coord_node *node, const void *content, size_t length,
+                           const coord_write_options *options, int64_t deadline_ms,
+                           coord_stat *ret_stat)
 {
-    coord_error e = begin_node(node, deadline_ms);
+    struct call c = {.ret = {.stat = ret_stat}};
+    return call_run(&c, set(&c, node, content, length, options, deadline_ms));
+}
+
+coord_error coord_node_set_async(coord_node *node, const void *content, size_t length,
+                                 const coord_write_options *options, int64_t deadline_ms,
+                                 coord_done_callback *done, void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, set(c, node, content, length, options, deadline_ms));
+}
+
+static coord_error deleted(struct call *c, coord_error e)
+{
+    const uint64_t *handle = c->state;
+    lock_doubt_over(c->session, *handle, e);
+    return e;
+}
+
+static coord_error delete_node(struct call *c, coord_node *node, int64_t deadline_ms)
+{
+    coord_error e = call_begin_node(c, node, deadline_ms);
     if (e != COORD_OK)
         return e;
     coord_write_options o = COORD_WRITE_OPTIONS_INIT;
     o.if_instance = node->instance;
-    /* With the node goes the lock, and others may have a new one before we hear of it. So it is
-     * not believed in from before the servers are asked. */
-    uint64_t handle = atomic_load(&node->holding);
-    lock_doubt(node->session, handle);
-    struct call call = call_begin(node->session, deadline_ms);
-    e = call_delete(&call, node->path, &o, handle);
-    lock_doubt_over(node->session, handle, e);
-    return e;
+    /* The lock ends with the node, and another client may lock a new one before the answer. */
+    uint64_t *handle = call_state(c, sizeof *handle);
+    *handle = atomic_load(&node->holding);
+    lock_doubt(node->session, *handle);
+    c->in_order = c->is_async;
+    call_then(c, deleted);
+    return op_delete(c, &o, *handle);
+}
+
+coord_error coord_node_delete(coord_node *node, int64_t deadline_ms)
+{
+    struct call c = {.is_async = false};
+    return call_run(&c, delete_node(&c, node, deadline_ms));
+}
+
+coord_error coord_node_delete_async(coord_node *node, int64_t deadline_ms,
+                                    coord_done_callback *done, void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, delete_node(c, node, deadline_ms));
 }

@@ -1,9 +1,9 @@
-/* list.c - the public calls that give lists: children, locks, sessions. */
+/* list.c - paged lists of children, locks and sessions. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/inner.h"
+#include "libcoord/src/ops/ops.h"
 
 /* A name is shown as it came, but an answer without one is not an error here. */
 static char *copy(const char *s)
@@ -11,21 +11,18 @@ static char *copy(const char *s)
     return check_strdup(s != NULL ? s : "");
 }
 
-static coord_error begin(const coord_session *session, int64_t deadline_ms, const void *ret)
-{
-    detail_clear();
-    if (session == NULL || ret == NULL)
-        return fail(COORD_ERR_INVALID, "%s: is NULL", session == NULL ? "session" : "ret_listing");
-    return check_call(session->client, deadline_ms);
-}
-
 /* ---- children ---- */
 
-static void take_children(void *context, const Coord__V1__Answer *answer)
+char *name_of(const char *path)
 {
-    coord_listing **ret = context;
+    const char *slash = strrchr(path, '/');
+    return copy(slash != NULL ? slash + 1 : path);
+}
+
+static bool take_children(struct call *c, const Coord__V1__Answer *answer)
+{
     if (answer->body_case != COORD__V1__ANSWER__BODY_LISTING)
-        return;
+        return false;
     const Coord__V1__Listing *from = answer->listing;
     coord_listing *l = check_calloc(1, sizeof *l);
     l->entries = check_calloc(from->n_children, sizeof *l->entries);
@@ -33,45 +30,99 @@ static void take_children(void *context, const Coord__V1__Answer *answer)
     l->revision = answer->revision;
     l->more = from->more;
     for (size_t i = 0; i < l->count; i++) {
-        const char *slash = strrchr(from->children[i]->path, '/');
-        l->entries[i].name = copy(slash != NULL ? slash + 1 : from->children[i]->path);
+        l->entries[i].name = name_of(from->children[i]->path);
         stat_take(&l->entries[i].stat, from->children[i]);
     }
-    *ret = l;
+    c->result.listing = l;
+    return true;
 }
 
-coord_error listing_ask(struct coord_client *client, const char *path, const char *after,
-                        uint32_t limit, listing_asker *ask, void *context,
-                        coord_listing **ret_listing)
+static coord_error read_page(struct call *c, const char *path, const char *after, uint32_t limit,
+                             coord_freshness freshness)
 {
-    char *inside = NULL;
-    coord_listing *listing = NULL;
     if (after != NULL && strchr(after, '/') != NULL)
         return fail(COORD_ERR_INVALID, "after: must be a name without /");
-    coord_error e = path_take(client, "path", path, &inside);
+    coord_error e = path_take(c->client, "path", path, &c->path);
     if (e != COORD_OK)
         return e;
     Coord__V1__List m = COORD__V1__LIST__INIT;
     Coord__V1__Read read = COORD__V1__READ__INIT;
-    m.path = inside;
+    m.path = c->path;
     if (after != NULL)
-        m.after = (char *)(uintptr_t)after;
+        m.after = unconst(after);
     m.limit = limit;
     read.op_case = COORD__V1__READ__OP_LIST;
     read.list = &m;
-    e = ask(context, &read, take_children, &listing);
-    free(inside);
-    if (e == COORD_OK && listing == NULL)
-        e = call_odd_answer();
+    return op_read(c, &read, freshness, take_children);
+}
+
+static coord_error list(struct call *c, coord_session *session, const char *path, const char *after,
+                        uint32_t limit, const coord_read_options *options, int64_t deadline_ms)
+{
+    coord_freshness freshness = COORD_LEASE;
+    coord_error e = call_begin(c, session, deadline_ms);
     if (e == COORD_OK)
-        *ret_listing = listing;
-    return e;
+        e = read_options_check(options, &freshness);
+    return e != COORD_OK ? e : read_page(c, path, after, limit, freshness);
 }
 
 coord_error coord_list(coord_session *session, const char *path, const char *after, uint32_t limit,
                        int64_t deadline_ms, coord_listing **ret_listing)
 {
-    return coord_list_with(session, path, after, limit, NULL, deadline_ms, ret_listing);
+    if (ret_listing == NULL)
+        return fail_null("ret_listing");
+    struct call c = {.ret = {.listing = ret_listing}};
+    return call_run(&c, list(&c, session, path, after, limit, NULL, deadline_ms));
+}
+
+coord_error coord_list_async(coord_session *session, const char *path, const char *after,
+                             uint32_t limit, int64_t deadline_ms, coord_done_callback *done,
+                             void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, list(c, session, path, after, limit, NULL, deadline_ms));
+}
+
+coord_error coord_list_with(coord_session *session, const char *path, const char *after,
+                            uint32_t limit, const coord_read_options *options, int64_t deadline_ms,
+                            coord_listing **ret_listing)
+{
+    if (ret_listing == NULL)
+        return fail_null("ret_listing");
+    struct call c = {.ret = {.listing = ret_listing}};
+    return call_run(&c, list(&c, session, path, after, limit, options, deadline_ms));
+}
+
+coord_error coord_list_with_async(coord_session *session, const char *path, const char *after,
+                                  uint32_t limit, const coord_read_options *options,
+                                  int64_t deadline_ms, coord_done_callback *done, void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, list(c, session, path, after, limit, options, deadline_ms));
+}
+
+static coord_error list_stale(struct call *c, coord_client *client, const char *path,
+                              const char *after, uint32_t limit, int64_t deadline_ms)
+{
+    coord_error e = call_begin_client(c, client, deadline_ms);
+    return e != COORD_OK ? e : read_page(c, path, after, limit, COORD_STALE);
+}
+
+coord_error coord_list_stale(coord_client *client, const char *path, const char *after,
+                             uint32_t limit, int64_t deadline_ms, coord_listing **ret_listing)
+{
+    if (ret_listing == NULL)
+        return fail_null("ret_listing");
+    struct call c = {.ret = {.listing = ret_listing}};
+    return call_run(&c, list_stale(&c, client, path, after, limit, deadline_ms));
+}
+
+coord_error coord_list_stale_async(coord_client *client, const char *path, const char *after,
+                                   uint32_t limit, int64_t deadline_ms, coord_done_callback *done,
+                                   void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, list_stale(c, client, path, after, limit, deadline_ms));
 }
 
 void coord_listing_free(coord_listing *listing)
@@ -104,11 +155,10 @@ static coord_claim *take_claims(Coord__V1__LockClaim **from, size_t count)
     return claims;
 }
 
-static void take_locks(void *context, const Coord__V1__Answer *answer)
+bool take_locks(struct call *c, const Coord__V1__Answer *answer)
 {
-    coord_lock_listing **ret = context;
     if (answer->body_case != COORD__V1__ANSWER__BODY_LOCKS)
-        return;
+        return false;
     const Coord__V1__LockListing *from = answer->locks;
     coord_lock_listing *l = check_calloc(1, sizeof *l);
     l->locks = check_calloc(from->n_locks, sizeof *l->locks);
@@ -128,40 +178,46 @@ static void take_locks(void *context, const Coord__V1__Answer *answer)
             .delay_left_ms = lock->delay_left_ms,
         };
     }
-    *ret = l;
+    c->result.locks = l;
+    return true;
 }
 
-coord_error coord_locks(coord_session *session, const char *path, const char *after, uint32_t limit,
-                        int64_t deadline_ms, coord_lock_listing **ret_listing)
+static coord_error list_locks(struct call *c, coord_session *session, const char *path,
+                              const char *after, uint32_t limit, int64_t deadline_ms)
 {
-    char *inside = NULL, *behind = NULL;
-    coord_lock_listing *listing = NULL;
-    coord_error e = begin(session, deadline_ms, ret_listing);
-    if (e == COORD_OK)
-        e = path_take(session->client, "path", path, &inside);
+    char *behind = NULL;
+    coord_error e = call_begin_path(c, session, path, deadline_ms);
+    if (e == COORD_OK && after != NULL)
+        e = path_take(c->client, "after", after, &behind);
     if (e != COORD_OK)
         return e;
-    if (after != NULL)
-        e = path_take(session->client, "after", after, &behind);
     Coord__V1__ListLocks m = COORD__V1__LIST_LOCKS__INIT;
     Coord__V1__Read read = COORD__V1__READ__INIT;
-    m.path = inside;
+    m.path = c->path;
     if (behind != NULL)
         m.after = behind;
     m.limit = limit;
     read.op_case = COORD__V1__READ__OP_LOCKS;
     read.locks = &m;
-    if (e == COORD_OK) {
-        struct call call = call_begin(session, deadline_ms);
-        e = call_read(&call, &read, take_locks, &listing);
-    }
-    free(inside);
-    free(behind);
-    if (e == COORD_OK && listing == NULL)
-        e = call_odd_answer();
-    if (e == COORD_OK)
-        *ret_listing = listing;
-    return e;
+    c->state = behind;
+    return call_read(c, &read, take_locks);
+}
+
+coord_error coord_locks(coord_session *session, const char *path, const char *after, uint32_t limit,
+                        int64_t deadline_ms, coord_lock_listing **ret_listing)
+{
+    if (ret_listing == NULL)
+        return fail_null("ret_listing");
+    struct call c = {.ret = {.locks = ret_listing}};
+    return call_run(&c, list_locks(&c, session, path, after, limit, deadline_ms));
+}
+
+coord_error coord_locks_async(coord_session *session, const char *path, const char *after,
+                              uint32_t limit, int64_t deadline_ms, coord_done_callback *done,
+                              void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, list_locks(c, session, path, after, limit, deadline_ms));
 }
 
 static void claims_free(coord_claim *claims, size_t count)
@@ -188,11 +244,10 @@ void coord_lock_listing_free(coord_lock_listing *listing)
 
 /* ---- sessions ---- */
 
-static void take_sessions(void *context, const Coord__V1__Answer *answer)
+static bool take_sessions(struct call *c, const Coord__V1__Answer *answer)
 {
-    coord_session_listing **ret = context;
     if (answer->body_case != COORD__V1__ANSWER__BODY_SESSIONS)
-        return;
+        return false;
     const Coord__V1__SessionListing *from = answer->sessions;
     coord_session_listing *l = check_calloc(1, sizeof *l);
     l->sessions = check_calloc(from->n_sessions, sizeof *l->sessions);
@@ -215,14 +270,14 @@ static void take_sessions(void *context, const Coord__V1__Answer *answer)
             .killed = s->killed,
         };
     }
-    *ret = l;
+    c->result.sessions = l;
+    return true;
 }
 
-coord_error coord_sessions(coord_session *session, uint64_t after, uint32_t limit,
-                           int64_t deadline_ms, coord_session_listing **ret_listing)
+static coord_error list_sessions(struct call *c, coord_session *session, uint64_t after,
+                                 uint32_t limit, int64_t deadline_ms)
 {
-    coord_session_listing *listing = NULL;
-    coord_error e = begin(session, deadline_ms, ret_listing);
+    coord_error e = call_begin(c, session, deadline_ms);
     if (e != COORD_OK)
         return e;
     Coord__V1__ListSessions m = COORD__V1__LIST_SESSIONS__INIT;
@@ -231,13 +286,23 @@ coord_error coord_sessions(coord_session *session, uint64_t after, uint32_t limi
     m.limit = limit;
     read.op_case = COORD__V1__READ__OP_SESSIONS;
     read.sessions = &m;
-    struct call call = call_begin(session, deadline_ms);
-    e = call_read(&call, &read, take_sessions, &listing);
-    if (e == COORD_OK && listing == NULL)
-        e = call_odd_answer();
-    if (e == COORD_OK)
-        *ret_listing = listing;
-    return e;
+    return call_read(c, &read, take_sessions);
+}
+
+coord_error coord_sessions(coord_session *session, uint64_t after, uint32_t limit,
+                           int64_t deadline_ms, coord_session_listing **ret_listing)
+{
+    if (ret_listing == NULL)
+        return fail_null("ret_listing");
+    struct call c = {.ret = {.sessions = ret_listing}};
+    return call_run(&c, list_sessions(&c, session, after, limit, deadline_ms));
+}
+
+coord_error coord_sessions_async(coord_session *session, uint64_t after, uint32_t limit,
+                                 int64_t deadline_ms, coord_done_callback *done, void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, list_sessions(c, session, after, limit, deadline_ms));
 }
 
 void coord_session_listing_free(coord_session_listing *listing)

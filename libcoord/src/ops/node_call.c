@@ -1,10 +1,9 @@
-/* node_call.c - what is asked of a node, whether by name or through a handle: the
- * messages, and what is taken from the answers. */
+/* node_call.c - the requests about one node, by name or through a handle. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/inner.h"
+#include "libcoord/src/ops/ops.h"
 
 void stat_take(coord_stat *ret, const Coord__V1__Stat *stat)
 {
@@ -30,82 +29,109 @@ void stat_take(coord_stat *ret, const Coord__V1__Stat *stat)
     };
 }
 
-static void take_stat(void *context, const Coord__V1__Answer *answer)
+bool take_stat(struct call *c, const Coord__V1__Answer *answer)
 {
+    const Coord__V1__Stat *stat = NULL;
     if (answer->body_case == COORD__V1__ANSWER__BODY_STAT)
-        stat_take(context, answer->stat);
+        stat = answer->stat;
+    else if (answer->body_case == COORD__V1__ANSWER__BODY_CONTENT) /* from the cache */
+        stat = answer->content->stat;
+    if (stat != NULL)
+        stat_take(&c->result.stat, stat);
+    return stat != NULL;
 }
 
-void content_take(void *context, const Coord__V1__Answer *answer)
+bool take_any_stat(struct call *c, const Coord__V1__Answer *answer)
 {
-    struct content *c = context;
-    c->revision = answer->revision; /* also if there is no such node */
+    if (!take_stat(c, answer))
+        c->result.stat = (coord_stat){.size = 0};
+    return true;
+}
+
+void content_take(coord_result *r, const Coord__V1__Content *content)
+{
+    r->length = content->data.len;
+    r->content = check_strndup((const char *)content->data.data, r->length);
+    if (content->stat != NULL)
+        stat_take(&r->stat, content->stat);
+}
+
+bool take_content(struct call *c, const Coord__V1__Answer *answer)
+{
     if (answer->body_case != COORD__V1__ANSWER__BODY_CONTENT)
-        return;
-    c->length = answer->content->data.len;
-    c->data = check_strndup((const char *)answer->content->data.data, c->length);
-    if (answer->content->stat != NULL)
-        stat_take(&c->stat, answer->content->stat);
+        return false;
+    content_take(&c->result, answer->content);
+    return true;
 }
 
-/* A server that says OK and shows nothing is not one of ours. */
-coord_error call_odd_answer(void)
+char *op_path(const struct call *c)
 {
-    return fail(COORD_ERR_INTERNAL, "the server's answer is incomplete");
+    return c->node != NULL ? c->node->path : c->path;
 }
 
 /* ---- reading ---- */
 
-coord_error call_get(const struct call *call, char *path, uint64_t instance, void **ret_content,
-                     size_t *ret_length, coord_stat *ret_stat)
+coord_error read_options_check(const coord_read_options *o, coord_freshness *ret)
 {
-    struct content content = {.data = NULL};
-    Coord__V1__Get m = COORD__V1__GET__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
-    m.path = path;
-    m.instance = instance;
-    read.op_case = COORD__V1__READ__OP_GET;
-    read.get = &m;
-    coord_error e = call_read(call, &read, content_take, &content);
-    if (e != COORD_OK)
-        return e;
-    if (content.data == NULL)
-        return call_odd_answer();
-    *ret_content = content.data;
-    *ret_length = content.length;
-    if (ret_stat != NULL)
-        *ret_stat = content.stat;
+    if (o != NULL && o->size != sizeof *o)
+        return fail(COORD_ERR_INVALID, "options: size does not match coord_read_options");
+    if (o != NULL && (o->freshness < COORD_LEASE || o->freshness > COORD_CACHED))
+        return fail(COORD_ERR_INVALID, "options: freshness %d is unknown", (int)o->freshness);
+    *ret = o != NULL ? o->freshness : COORD_LEASE;
     return COORD_OK;
 }
 
-coord_error call_stat(const struct call *call, char *path, coord_stat *ret_stat)
+coord_error op_read(struct call *c, Coord__V1__Read *read, coord_freshness freshness,
+                    call_take *take)
 {
-    coord_stat stat = {.size = 0};
+    if (freshness == COORD_STALE) {
+        read->freshness = COORD__V1__FRESHNESS__STALE;
+        return op_stale(c, read, take);
+    }
+    if (freshness == COORD_QUORUM)
+        read->freshness = COORD__V1__FRESHNESS__QUORUM;
+    return call_read(c, read, take);
+}
+
+coord_error op_get(struct call *c, coord_freshness freshness)
+{
+    if (freshness == COORD_CACHED)
+        return op_cached(c, take_content);
+    Coord__V1__Get m = COORD__V1__GET__INIT;
+    Coord__V1__Read read = COORD__V1__READ__INIT;
+    m.path = op_path(c);
+    m.instance = c->node != NULL ? c->node->instance : 0;
+    read.op_case = COORD__V1__READ__OP_GET;
+    read.get = &m;
+    return op_read(c, &read, freshness, take_content);
+}
+
+coord_error op_stat(struct call *c, coord_freshness freshness)
+{
+    if (freshness == COORD_CACHED)
+        return op_cached(c, take_stat);
     Coord__V1__GetStat m = COORD__V1__GET_STAT__INIT;
     Coord__V1__Read read = COORD__V1__READ__INIT;
-    m.path = path;
+    m.path = op_path(c);
+    m.instance = c->node != NULL ? c->node->instance : 0;
     read.op_case = COORD__V1__READ__OP_STAT;
     read.stat = &m;
-    coord_error e = call_read(call, &read, take_stat, &stat);
-    if (e != COORD_OK)
-        return e;
-    if (stat.size == 0)
-        return call_odd_answer();
-    *ret_stat = stat;
-    return COORD_OK;
+    return op_read(c, &read, freshness, take_stat);
+}
+
+coord_error op_first_lock(struct call *c, uint64_t session, call_take *take)
+{
+    Coord__V1__ListLocks m = COORD__V1__LIST_LOCKS__INIT;
+    Coord__V1__Read read = COORD__V1__READ__INIT;
+    m.path = op_path(c);
+    m.session = session;
+    m.limit = 1;
+    read.op_case = COORD__V1__READ__OP_LOCKS;
+    read.locks = &m;
+    return call_read(c, &read, take);
 }
 
 /* ---- writing ---- */
-
-static coord_error write_stat(const struct call *call, const Coord__V1__Write *write,
-                              coord_stat *ret_stat)
-{
-    coord_stat stat = {.size = 0};
-    coord_error e = call_write(call, write, take_stat, &stat);
-    if (e == COORD_OK && ret_stat != NULL)
-        *ret_stat = stat;
-    return e;
-}
 
 const coord_write_options *write_options_or_default(const coord_write_options *options)
 {
@@ -141,85 +167,60 @@ static Coord__V1__Condition condition_of(const coord_write_options *o)
     return c;
 }
 
-static ProtobufCBinaryData bytes_of(const void *content, size_t length)
+ProtobufCBinaryData message_data(struct slice content)
 {
     static uint8_t nothing[1];
-    return (ProtobufCBinaryData){length, length > 0 ? (uint8_t *)(uintptr_t)content : nothing};
+    return (ProtobufCBinaryData){content.length,
+                                 content.length > 0 ? unconst(content.data) : nothing};
 }
 
-void put_message_init(struct put_message *m, char *path, const void *content, size_t length,
-                      const coord_write_options *o)
+coord_error op_put(struct call *c, struct slice content, const coord_write_options *o)
 {
-    m->condition = condition_of(o);
-    m->put = (Coord__V1__Put)COORD__V1__PUT__INIT;
-    m->put.path = path;
-    m->put.content = bytes_of(content, length);
-    m->put.create = (o->flags & COORD_CREATE) != 0;
-    m->put.parents = (o->flags & COORD_PARENTS) != 0;
-    m->put.condition = &m->condition;
-    m->write = (Coord__V1__Write)COORD__V1__WRITE__INIT;
-    m->write.op_case = COORD__V1__WRITE__OP_PUT;
-    m->write.put = &m->put;
+    Coord__V1__Condition condition = condition_of(o);
+    Coord__V1__Put m = COORD__V1__PUT__INIT;
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    m.path = op_path(c);
+    m.content = message_data(content);
+    m.create = (o->flags & COORD_CREATE) != 0;
+    m.parents = (o->flags & COORD_PARENTS) != 0;
+    m.condition = &condition;
+    write.op_case = COORD__V1__WRITE__OP_PUT;
+    write.put = &m;
+    return call_write(c, &write, take_any_stat);
 }
 
-coord_error call_put(const struct call *call, char *path, const void *content, size_t length,
-                     const coord_write_options *o, coord_stat *ret_stat)
+static bool take_name(struct call *c, const Coord__V1__Answer *answer)
 {
-    struct put_message m;
-    put_message_init(&m, path, content, length, o);
-    return write_stat(call, &m.write, ret_stat);
-}
-
-struct created {
-    coord_stat stat;
-    char *path;
-};
-
-static void take_created(void *context, const Coord__V1__Answer *answer)
-{
-    struct created *c = context;
     if (answer->body_case != COORD__V1__ANSWER__BODY_STAT)
-        return;
-    stat_take(&c->stat, answer->stat);
-    c->path = check_strdup(answer->stat->path);
+        return false;
+    c->result.path = check_strdup(answer->stat->path);
+    return take_stat(c, answer);
 }
 
-coord_error call_create(const struct call *call, char *path, const void *content, size_t length,
-                        const coord_write_options *o, coord_stat *ret_stat, char **ret_path)
+coord_error op_create(struct call *c, struct slice content, const coord_write_options *o)
 {
     Coord__V1__Create m = COORD__V1__CREATE__INIT;
     Coord__V1__Write write = COORD__V1__WRITE__INIT;
-    m.path = path;
-    m.content = bytes_of(content, length);
+    m.path = op_path(c);
+    m.content = message_data(content);
     m.ephemeral = (o->flags & COORD_EPHEMERAL) != 0;
     m.parents = (o->flags & COORD_PARENTS) != 0;
-    m.sequential = ret_path != NULL;
+    m.sequential = (o->flags & COORD_SEQUENTIAL) != 0;
     m.sequencer = sequencer_of(o);
     write.op_case = COORD__V1__WRITE__OP_CREATE;
     write.create = &m;
-    struct created created = {.path = NULL};
-    coord_error e = call_write(call, &write, take_created, &created);
-    if (e == COORD_OK && ret_path != NULL && created.path == NULL)
-        return call_odd_answer();
-    if (e == COORD_OK && ret_stat != NULL)
-        *ret_stat = created.stat;
-    if (e == COORD_OK && ret_path != NULL)
-        *ret_path = created.path;
-    else
-        free(created.path);
-    return e;
+    return call_write(c, &write, m.sequential ? take_name : take_any_stat);
 }
 
-coord_error call_delete(const struct call *call, char *path, const coord_write_options *o,
-                        uint64_t handle)
+coord_error op_delete(struct call *c, const coord_write_options *o, uint64_t handle)
 {
     Coord__V1__Condition condition = condition_of(o);
     Coord__V1__Delete m = COORD__V1__DELETE__INIT;
     Coord__V1__Write write = COORD__V1__WRITE__INIT;
-    m.path = path;
+    m.path = op_path(c);
     m.condition = &condition;
     m.handle = handle;
     write.op_case = COORD__V1__WRITE__OP_DELETE;
     write.delete_ = &m;
-    return call_write(call, &write, NULL, NULL);
+    return call_write(c, &write, NULL);
 }

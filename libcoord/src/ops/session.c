@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/inner.h"
 #include "libcoord/src/io/unreached.h"
+#include "libcoord/src/ops/ops.h"
 
 enum { TTL_MS_MIN = 2000, TTL_MS_MAX = 60000 };
 
@@ -25,7 +25,7 @@ static void random_fill(void *out, size_t length)
     }
 }
 
-static coord_error check_options(const coord_session_options *o)
+coord_error session_options_check(const coord_session_options *o)
 {
     if (o->size != sizeof *o)
         return fail(COORD_ERR_INVALID, "options: size does not match coord_session_options");
@@ -86,14 +86,8 @@ static struct coord_session *session_new(struct coord_client *client,
     atomic_init(&s->references, 1); /* the application's: coord_session_close */
     atomic_init(&s->timer_ns, NEVER_NS);
     CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
-    pthread_condattr_t monotonic;
-    CHECK(pthread_condattr_init(&monotonic) == 0);
-    CHECK(pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC) == 0);
-    CHECK(pthread_cond_init(&s->changed, &monotonic) == 0);
-    pthread_condattr_destroy(&monotonic);
     list_init(&s->place);
-    list_init(&s->waiters);
-    list_init(&s->results);
+    calls_init(&s->calls, client, s, &s->mutex);
     list_init(&s->locks);
     list_init(&s->orphans);
     s->watches = (struct avl)AVL_INIT;
@@ -109,105 +103,42 @@ static struct coord_session *session_new(struct coord_client *client,
     s->on_loss = options->on_loss;
     s->lets_go_late = options->lets_go_late;
     s->context = options->context;
-    s->open_deadline_ns = deadline_of(options->deadline_ms);
-    pthread_mutex_lock(&client->mutex);
-    list_append(&client->sessions, &s->place);
-    pthread_mutex_unlock(&client->mutex);
     return s;
 }
 
-static coord_error no_leader(struct coord_session *s)
+/* False: the client is closing, and a callback has started this call. */
+static bool add_to_client(struct coord_session *s)
 {
-    char detail[DETAIL_BYTES];
-    unreached_explain(s->client, s->why, detail);
-    return fail(COORD_ERR_UNAVAILABLE, "%s", detail);
+    pthread_mutex_lock(&s->client->mutex);
+    bool open = !s->client->closing;
+    if (open)
+        list_append(&s->client->sessions, &s->place);
+    pthread_mutex_unlock(&s->client->mutex);
+    return open;
 }
 
-/* COORD_ERR_EXPIRED: the nonce was used up by a session that died meanwhile. */
-static coord_error wait_open(struct coord_session *s)
+/* ---- ending ---- */
+
+static coord_error drop_callbacks(struct call *c, coord_error e)
 {
-    coord_error e = COORD_OK;
-    pthread_mutex_lock(&s->mutex);
-    session_time(s); /* its first step: it connects */
-    while (!s->opened && s->failed == ERR_OK && s->state != COORD_SESSION_EXPIRED && !s->overdue)
-        pthread_cond_wait(&s->changed, &s->mutex);
-    if (s->failed != ERR_OK)
-        e = fail((coord_error)s->failed, "%s", s->why);
-    else if (!s->opened && s->state == COORD_SESSION_EXPIRED)
-        e = fail(COORD_ERR_EXPIRED,
-                 "the session has expired or does not exist, or the secret is wrong");
-    else if (!s->opened)
-        e = no_leader(s);
-    pthread_mutex_unlock(&s->mutex);
+    dispatch_settle(&c->client->dispatch, c->session);
+    dispatch_forget(&c->client->dispatch, c->session);
+    session_unref(c->session); /* the application's */
     return e;
 }
 
-static void discard(struct coord_session *s)
+/* The results of the session's other calls are delivered first. */
+static coord_error discard(struct call *c, coord_error e)
 {
+    struct coord_session *s = session_ref(c->session);
     pthread_mutex_lock(&s->mutex);
-    session_abandon(s);
-    pthread_mutex_unlock(&s->mutex);
-    dispatch_settle(&s->client->dispatch, s);
-    dispatch_forget(&s->client->dispatch, s);
-    session_unref(s);
-}
-
-static coord_error session_begin(coord_client *client, const coord_session_options *options,
-                                 const struct origin *origin, coord_session **ret_session)
-{
-    static const coord_session_options defaults = COORD_SESSION_OPTIONS_INIT;
-    if (options == NULL)
-        options = &defaults;
-    coord_error e = check_options(options);
-    if (e != COORD_OK)
-        return e;
-    struct coord_session *s = session_new(client, options, origin);
-    e = wait_open(s);
-    if (e != COORD_OK) {
-        discard(s);
-        return e;
+    if (session_abandon(s)) { /* else coord_client_close has done it */
+        call_then(c, drop_callbacks);
+        e = call_requeue(c, e);
     }
-    *ret_session = s;
-    return COORD_OK;
-}
-
-coord_error coord_session_open(coord_client *client, const coord_session_options *options,
-                               coord_session **ret_session)
-{
-    static const struct origin none = {.session = 0};
-    detail_clear();
-    if (client == NULL || ret_session == NULL)
-        return fail(COORD_ERR_INVALID, "%s: is NULL", client == NULL ? "client" : "ret_session");
-    coord_error e = check_process(client);
-    return e != COORD_OK ? e : session_begin(client, options, &none, ret_session);
-}
-
-coord_error coord_session_attach(coord_client *client, const coord_session_options *options,
-                                 uint64_t id, const void *secret, coord_session **ret_session)
-{
-    detail_clear();
-    if (client == NULL || secret == NULL || ret_session == NULL)
-        return fail(COORD_ERR_INVALID, "%s: is NULL",
-                    client == NULL   ? "client"
-                    : secret == NULL ? "secret"
-                                     : "ret_session");
-    if (id == 0)
-        return fail(COORD_ERR_INVALID, "id: must not be 0");
-    const struct origin origin = {id, secret};
-    coord_error e = check_process(client);
-    return e != COORD_OK ? e : session_begin(client, options, &origin, ret_session);
-}
-
-/* None that this process may use. */
-static bool is_none(const struct coord_session *s)
-{
-    return s == NULL || client_is_inherited(s->client);
-}
-
-void coord_session_secret(const coord_session *session, void *ret_secret)
-{
-    if (!is_none(session) && ret_secret != NULL)
-        (void)memcpy(ret_secret, client_session_secret(session->pure), COORD_SECRET_BYTES);
+    pthread_mutex_unlock(&s->mutex);
+    session_unref(s);
+    return e;
 }
 
 /* The parent's process goes on with it. What a thread of that was just changing is left. */
@@ -220,39 +151,161 @@ static void forget(struct coord_session *s)
     s->pure = NULL;
 }
 
-coord_error coord_session_close(coord_session *s, int64_t deadline_ms)
+coord_error op_session_close(struct call *c)
 {
-    detail_clear();
-    if (s == NULL)
-        return COORD_OK;
-    if (is_none(s)) {
-        forget(s);
-        return check_process(s->client);
-    }
-    coord_error wrong = check_deadline(deadline_ms);
-    struct call call = call_begin(s, wrong == COORD_OK ? deadline_ms : 0);
-    coord_error e = call_close(&call);
-    discard(s);
-    return wrong != COORD_OK ? fail(wrong, "deadline_ms: is negative") : e;
+    call_then(c, discard);
+    return call_close(c);
 }
 
-void coord_session_cancel(coord_session *s)
+static coord_error close_session(struct call *c, coord_session *s, int64_t deadline_ms)
 {
-    if (is_none(s))
-        return;
+    if (s == NULL)
+        return c->is_async ? fail_null("session") : COORD_OK;
+    if (!session_is_usable(s))
+        forget(s);
+    coord_error e = call_begin_release(c, s, deadline_ms);
+    if (e != COORD_OK)
+        return e;
+    return op_session_close(c);
+}
+
+coord_error coord_session_close(coord_session *session, int64_t deadline_ms)
+{
+    struct call c = {.is_async = false};
+    return call_run(&c, close_session(&c, session, deadline_ms));
+}
+
+coord_error coord_session_close_async(coord_session *session, int64_t deadline_ms,
+                                      coord_done_callback *done, void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, close_session(c, session, deadline_ms));
+}
+
+/* ---- opening ---- */
+
+static coord_error is_open(const struct call *c)
+{
+    const struct coord_session *s = c->session;
+    if (s->closed)
+        return COORD_ERR_CANCELLED;
+    if (s->failed != ERR_OK)
+        return (coord_error)s->failed;
+    if (s->opened)
+        return COORD_OK;
+    return s->state == COORD_SESSION_EXPIRED ? COORD_ERR_EXPIRED : CALL_PENDING;
+}
+
+static coord_error explain(struct coord_session *s, coord_error e)
+{
+    char detail[DETAIL_BYTES];
+    if (s->failed != ERR_OK)
+        return fail(e, "%s", s->why);
+    if (e == COORD_ERR_EXPIRED)
+        return fail(e, "the session has expired or does not exist, or the secret is wrong");
+    if (e != COORD_ERR_TIMEOUT)
+        return e;
+    unreached_explain(s->client, s->why, detail);
+    return fail(COORD_ERR_UNAVAILABLE, "%s", detail);
+}
+
+static coord_error opened(struct call *c, coord_error e)
+{
+    struct coord_session *s = c->session;
+    if (e == COORD_OK) {
+        c->result.session = s;
+        return COORD_OK;
+    }
     pthread_mutex_lock(&s->mutex);
-    session_cancel_waiters(s);
+    e = explain(s, e);
     pthread_mutex_unlock(&s->mutex);
+    return discard(c, e);
+}
+
+static coord_error begin(struct call *c, coord_client *client, const coord_session_options *options,
+                         const struct origin *origin)
+{
+    static const coord_session_options defaults = COORD_SESSION_OPTIONS_INIT;
+    if (options == NULL)
+        options = &defaults;
+    coord_error e = session_options_check(options);
+    if (e == COORD_OK)
+        e = call_begin_client(c, client, options->deadline_ms);
+    if (e != COORD_OK)
+        return e;
+    struct coord_session *s = session_new(client, options, origin);
+    call_move(c, s);
+    if (!add_to_client(s)) {
+        session_unref(s);
+        return fail(COORD_ERR_CANCELLED, "the client is closed");
+    }
+    call_then(c, opened);
+    return call_until(c, is_open); /* steps the session, which connects */
+}
+
+static const struct origin new_session = {.session = 0};
+
+coord_error coord_session_open(coord_client *client, const coord_session_options *options,
+                               coord_session **ret_session)
+{
+    if (ret_session == NULL)
+        return fail_null("ret_session");
+    struct call c = {.ret = {.session = ret_session}};
+    return call_run(&c, begin(&c, client, options, &new_session));
+}
+
+coord_error coord_session_open_async(coord_client *client, const coord_session_options *options,
+                                     coord_done_callback *done, void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, begin(c, client, options, &new_session));
+}
+
+static coord_error attach(struct call *c, coord_client *client,
+                          const coord_session_options *options, uint64_t id, const void *secret)
+{
+    if (secret == NULL)
+        return fail_null("secret");
+    if (id == 0)
+        return fail(COORD_ERR_INVALID, "id: must not be 0");
+    const struct origin origin = {id, secret};
+    return begin(c, client, options, &origin);
+}
+
+coord_error coord_session_attach(coord_client *client, const coord_session_options *options,
+                                 uint64_t id, const void *secret, coord_session **ret_session)
+{
+    if (ret_session == NULL)
+        return fail_null("ret_session");
+    struct call c = {.ret = {.session = ret_session}};
+    return call_run(&c, attach(&c, client, options, id, secret));
+}
+
+coord_error coord_session_attach_async(coord_client *client, const coord_session_options *options,
+                                       uint64_t id, const void *secret, coord_done_callback *done,
+                                       void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, attach(c, client, options, id, secret));
+}
+
+/* ---- state ---- */
+
+void coord_session_secret(const coord_session *session, void *ret_secret)
+{
+    if (session_is_usable(session) && ret_secret != NULL)
+        (void)memcpy(ret_secret, client_session_secret(session->pure), COORD_SECRET_BYTES);
 }
 
 uint64_t coord_session_id(const coord_session *session)
 {
-    return is_none(session) ? 0 : session->id; /* set before the session was handed out */
+    return !session_is_usable(session) ? 0
+                                       : session->id; /* set before the session was handed out */
 }
 
 coord_session_state coord_session_state_now(coord_session *s)
 {
-    if (is_none(s))
+    if (!session_is_usable(s))
         return COORD_SESSION_ENDED;
     pthread_mutex_lock(&s->mutex);
     coord_session_state state = s->state;
@@ -265,7 +318,7 @@ coord_session_state coord_session_state_now(coord_session *s)
 
 int64_t coord_session_safe_ms(coord_session *s)
 {
-    if (is_none(s))
+    if (!session_is_usable(s))
         return 0;
     pthread_mutex_lock(&s->mutex);
     int64_t safe_ns = s->closed ? 0 : client_session_safe_ns(s->pure, now_ns());

@@ -1,77 +1,78 @@
-/* stale.c - what any one server has, asked without a session: there is none to be
- * had while nobody leads, and just then it may be wanted. */
-#include <stdlib.h>
+/* stale.c - reads from any server that has the cell's state. This needs no leader. */
 
-#include "libcoord/src/inner.h"
+#include "libcoord/base/check.h"
+#include "libcoord/src/ops/ops.h"
 
-static coord_error ask(struct coord_client *client, Coord__V1__Read *read, int64_t deadline_ms,
-                       call_take *take, void *context)
-{
-    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
-    read->freshness = COORD__V1__FRESHNESS__STALE;
-    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
-    request.read = read;
-    return unary_any(client, NULL, &request, deadline_ms, take, context);
-}
-
-coord_error coord_get_stale(coord_client *client, const char *path, int64_t deadline_ms,
-                            void **ret_content, size_t *ret_length, coord_stat *ret_stat,
-                            uint64_t *ret_revision)
-{
-    char *inside = NULL;
-    detail_clear();
-    if (client == NULL || ret_content == NULL || ret_length == NULL)
-        return fail(COORD_ERR_INVALID, "%s: is NULL",
-                    client == NULL        ? "client"
-                    : ret_content == NULL ? "ret_content"
-                                          : "ret_length");
-    coord_error e = check_call(client, deadline_ms);
-    if (e == COORD_OK)
-        e = path_take(client, "path", path, &inside);
-    if (e != COORD_OK)
-        return e;
-    struct content content = {.data = NULL};
-    Coord__V1__Get m = COORD__V1__GET__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
-    m.path = inside;
-    read.op_case = COORD__V1__READ__OP_GET;
-    read.get = &m;
-    e = ask(client, &read, deadline_ms, content_take, &content);
-    free(inside);
-    if (e != COORD_OK)
-        return e;
-    if (content.data == NULL)
-        return call_odd_answer();
-    *ret_content = content.data;
-    *ret_length = content.length;
-    if (ret_stat != NULL)
-        *ret_stat = content.stat;
-    if (ret_revision != NULL)
-        *ret_revision = content.revision;
-    return COORD_OK;
-}
-
-struct listing_call {
-    coord_client *client;
-    int64_t deadline_ms;
+enum {
+    REPEAT_MS = 500, /* for this long, a round that failed at once is repeated */
+    REPEAT_PAUSE_MS = 50,
+    SILENT_MS = 250, /* a round that took this long did not fail at once */
 };
 
-static coord_error ask_listing(void *context, Coord__V1__Read *read, call_take *take,
-                               void *take_context)
+struct stale {
+    call_take *take;
+    int64_t first_ns, round_ns; /* when the first and the latest round began */
+    size_t length;
+    uint8_t read[]; /* packed */
+};
+
+/* It has lost its state, or has a wrong one, and waits for another's. */
+static const char *has_no_state(const Coord__V1__Answer *a)
 {
-    const struct listing_call *l = context;
-    return ask(l->client, read, l->deadline_ms, take, take_context);
+    return client_status_of(a) == ERR_NOT_LEADER ? "the server is waiting for a snapshot" : NULL;
 }
 
-coord_error coord_list_stale(coord_client *client, const char *path, const char *after,
-                             uint32_t limit, int64_t deadline_ms, coord_listing **ret_listing)
+static call_step ask;
+
+/* A round that failed at once may have joined an attempt to connect that was about to fail. */
+static coord_error asked(struct call *c, coord_error e)
 {
-    struct listing_call l = {client, deadline_ms};
-    detail_clear();
-    if (client == NULL || ret_listing == NULL)
-        return fail(COORD_ERR_INVALID, "%s: is NULL", client == NULL ? "client" : "ret_listing");
-    coord_error e = check_call(client, deadline_ms);
+    const struct stale *s = c->state;
+    const char *why;
     if (e != COORD_OK)
         return e;
-    return listing_ask(client, path, after, limit, ask_listing, &l, ret_listing);
+    const Coord__V1__Answer *answer = call_reply(c, 0, &why);
+    if (answer != NULL)
+        return call_take_answer(c, answer, s->take);
+    if (unary_wait_ms(c->deadline_ns, 1) <= 0)
+        return fail(COORD_ERR_TIMEOUT, "%s", why);
+    if (now_ns() - s->round_ns >= ms_to_ns(SILENT_MS))
+        return ask(c, COORD_OK);
+    if (now_ns() - s->first_ns >= ms_to_ns(REPEAT_MS))
+        return fail(COORD_ERR_UNAVAILABLE, "%s", why);
+    call_then(c, ask);
+    return call_pause(c, REPEAT_PAUSE_MS);
+}
+
+static coord_error ask(struct call *c, coord_error e)
+{
+    struct stale *s = c->state;
+    if (e != COORD_OK)
+        return e;
+    if (c->session != NULL && coord_session_state_now(c->session) == COORD_SESSION_EXPIRED)
+        return fail(COORD_ERR_EXPIRED, "the session expired");
+    const struct unary_search search = {
+        .deadline_ns = c->deadline_ns,
+        .patience_ms = client_patience_ms(c->client),
+        .first = (uint32_t)((uint64_t)s->first_ns % c->client->endpoints.count),
+        .refuses = has_no_state,
+    };
+    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
+    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
+    request.read = coord__v1__read__unpack(NULL, s->length, s->read);
+    CHECK(request.read != NULL);
+    s->round_ns = now_ns();
+    call_then(c, asked);
+    e = call_ask_first(c, &request, &search);
+    coord__v1__read__free_unpacked(request.read, NULL);
+    return e;
+}
+
+coord_error op_stale(struct call *c, const Coord__V1__Read *read, call_take *take)
+{
+    struct stale *s = call_state(c, sizeof *s + coord__v1__read__get_packed_size(read));
+    s->length = coord__v1__read__pack(read, s->read);
+    s->take = take;
+    s->first_ns = now_ns();
+    return ask(c, COORD_OK);
 }

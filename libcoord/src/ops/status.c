@@ -3,18 +3,21 @@
  * Every known address is asked at once; members that only an answer names are
  * asked in a second round. Who does not answer is listed as unreachable, under
  * the address that its peers know. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/inner.h"
 #include "libcoord/src/io/reason.h"
+#include "libcoord/src/ops/ops.h"
 
 enum { ROUNDS = 2 };
 
 struct survey {
     struct address_list asked;
-    coord_status *status;
+    uint32_t first;                                       /* in `asked`, of the current round */
+    int64_t wait_ms;                                      /* for a round */
+    coord_status *status;                                 /* borrowed from the result */
     char why[CLIENT_SESSION_ENDPOINTS_MAX][DETAIL_BYTES]; /* of each asked; "" if it answered */
     bool awaited_by_leader;
     uint32_t named_leader; /* by the member with the highest ballot */
@@ -89,34 +92,6 @@ static void note_member(struct survey *survey, const Coord__V1__MemberStatus *fr
     }
 }
 
-static void note_reply(struct survey *survey, uint32_t place, struct unary_reply *reply)
-{
-    Coord__V1__Answer *a = NULL;
-    if (reply->answered)
-        a = coord__v1__answer__unpack(NULL, reply->answer.length, reply->answer.data);
-    if (a != NULL && a->body_case == COORD__V1__ANSWER__BODY_MEMBER) {
-        note_member(survey, a->member);
-    } else {
-        (void)memcpy(survey->why[place], reply->why, sizeof survey->why[place]);
-    }
-    coord__v1__answer__free_unpacked(a, NULL);
-    buffer_release(&reply->answer);
-}
-
-/* Asks those in the list from `first` on. */
-static void ask(struct coord_client *client, struct survey *survey, uint32_t first,
-                int64_t timeout_ms)
-{
-    const Coord__V1__ExecuteRequest *request = unary_status_request();
-    struct unary_reply replies[CLIENT_SESSION_ENDPOINTS_MAX];
-    size_t count = survey->asked.count - first;
-    for (size_t i = 0; i < count; i++)
-        replies[i] = (struct unary_reply){.address = survey->asked.list[first + i]};
-    unary_all(client, request, replies, count, timeout_ms);
-    for (size_t i = 0; i < count; i++)
-        note_reply(survey, first + (uint32_t)i, &replies[i]);
-}
-
 static int by_id(const void *a, const void *b)
 {
     const coord_member *x = a, *y = b;
@@ -162,37 +137,82 @@ static void conclude(struct survey *survey)
         qsort(s->members, s->members_count, sizeof *s->members, by_id);
 }
 
-coord_error coord_status_get(coord_client *client, int64_t deadline_ms, coord_status **ret_status)
+static call_step asked;
+
+static coord_error ask(struct call *c)
 {
-    detail_clear();
-    if (client == NULL || ret_status == NULL)
-        return fail(COORD_ERR_INVALID, "%s: is NULL", client == NULL ? "client" : "ret_status");
-    coord_error e = check_call(client, deadline_ms);
+    const struct survey *survey = c->state;
+    const char *addresses[CLIENT_SESSION_ENDPOINTS_MAX];
+    size_t count = 0;
+    for (uint32_t i = survey->first; i < survey->asked.count; i++)
+        addresses[count++] = survey->asked.list[i];
+    call_then(c, asked);
+    return call_ask_all(c, unary_status_request(), addresses, count, survey->wait_ms);
+}
+
+static void note_replies(const struct call *c, struct survey *survey)
+{
+    for (uint32_t i = survey->first; i < survey->asked.count; i++) {
+        const char *why;
+        const Coord__V1__Answer *a = call_reply(c, i - survey->first, &why);
+        if (a != NULL && a->body_case == COORD__V1__ANSWER__BODY_MEMBER)
+            note_member(survey, a->member);
+        else
+            (void)snprintf(survey->why[i], sizeof survey->why[i], "%s", why);
+    }
+}
+
+static coord_error asked(struct call *c, coord_error e)
+{
+    struct survey *survey = c->state;
+    const coord_status *status = survey->status;
     if (e != COORD_OK)
         return e;
-    int64_t wait_ms = client_patience_ms(client);
-    if (deadline_ms != COORD_FOREVER && deadline_ms < wait_ms)
-        wait_ms = deadline_ms;
-    struct survey survey = {.asked = client->endpoints,
-                            .status = check_calloc(1, sizeof(coord_status))};
-    uint32_t first = 0;
-    for (int round = 0; round < ROUNDS && first < survey.asked.count; round++) {
-        ask(client, &survey, first, wait_ms);
-        first = survey.asked.count;
-        for (size_t i = 0; i < survey.status->members_count; i++)
-            if (survey.status->members[i].role == NULL)
-                (void)address_list_add(&survey.asked, survey.status->members[i].address);
-    }
-    conclude(&survey);
-    if (survey.status->members_count == 0) {
-        char why[DETAIL_BYTES] = "";
-        for (uint32_t i = 0; i < survey.asked.count; i++)
-            reason_add(why, survey.asked.list[i], survey.why[i]);
-        coord_status_free(survey.status);
-        return fail(COORD_ERR_UNAVAILABLE, "%s", why);
-    }
-    *ret_status = survey.status;
-    return COORD_OK;
+    note_replies(c, survey);
+    survey->first = survey->asked.count;
+    for (size_t i = 0; i < status->members_count; i++)
+        if (status->members[i].role == NULL)
+            (void)address_list_add(&survey->asked, status->members[i].address);
+    if (++c->tries < ROUNDS && survey->first < survey->asked.count)
+        return ask(c);
+    conclude(survey);
+    c->result.revision = status->revision;
+    if (status->members_count > 0)
+        return COORD_OK;
+    char why[DETAIL_BYTES] = "";
+    for (uint32_t i = 0; i < survey->asked.count; i++)
+        reason_add(why, survey->asked.list[i], survey->why[i]);
+    return fail(COORD_ERR_UNAVAILABLE, "%s", why);
+}
+
+static coord_error get(struct call *c, coord_client *client, int64_t deadline_ms)
+{
+    coord_error e = call_begin_client(c, client, deadline_ms);
+    if (e != COORD_OK)
+        return e;
+    struct survey *survey = call_state(c, sizeof *survey);
+    survey->wait_ms = client_patience_ms(client);
+    if (deadline_ms != COORD_FOREVER && deadline_ms < survey->wait_ms)
+        survey->wait_ms = deadline_ms;
+    survey->asked = client->endpoints;
+    survey->status = check_calloc(1, sizeof *survey->status);
+    c->result.status = survey->status;
+    return ask(c);
+}
+
+coord_error coord_status_get(coord_client *client, int64_t deadline_ms, coord_status **ret_status)
+{
+    if (ret_status == NULL)
+        return fail_null("ret_status");
+    struct call c = {.ret = {.status = ret_status}};
+    return call_run(&c, get(&c, client, deadline_ms));
+}
+
+coord_error coord_status_get_async(coord_client *client, int64_t deadline_ms,
+                                   coord_done_callback *done, void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, get(c, client, deadline_ms));
 }
 
 void coord_status_free(coord_status *status)

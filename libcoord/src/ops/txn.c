@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/inner.h"
+#include "libcoord/src/ops/ops.h"
 
 enum { CHANGE_BYTES_MAX = 4 * CONTENT_BYTES_MAX }; /* no cell takes more in one entry */
 
@@ -247,9 +247,8 @@ coord_error coord_txn_delete(coord_txn *t, const char *path, const coord_write_o
 
 /* ---- all of it ---- */
 
-static void take_done(void *context, const Coord__V1__Answer *answer)
+static void fill_result(coord_txn_result *ret, const Coord__V1__Answer *answer)
 {
-    coord_txn_result *ret = context;
     ret->revision = answer->revision;
     if (answer->body_case != COORD__V1__ANSWER__BODY_DONE)
         return;
@@ -277,12 +276,22 @@ void coord_txn_result_free(coord_txn_result *result)
     free(result);
 }
 
-coord_error coord_txn_commit(coord_txn *t, int64_t deadline_ms, coord_txn_result **ret_result)
+static bool take_done(struct call *c, const Coord__V1__Answer *answer)
 {
-    detail_clear();
+    coord_txn_result *result = check_calloc(1, sizeof *result);
+    fill_result(result, answer);
+    if (answer->status == COORD__V1__STATUS__OK || result->failed != 0)
+        c->result.txn = result;
+    else
+        coord_txn_result_free(result);
+    return true;
+}
+
+static coord_error commit(struct call *c, coord_txn *t, int64_t deadline_ms)
+{
     if (t == NULL)
-        return fail(COORD_ERR_INVALID, "txn: is NULL");
-    coord_error e = check_call(t->session->client, deadline_ms);
+        return fail_null("txn");
+    coord_error e = call_begin(c, t->session, deadline_ms);
     if (e != COORD_OK)
         return e;
     Coord__V1__Check *checks[COORD_TXN_PARTS_MAX];
@@ -299,13 +308,20 @@ coord_error coord_txn_commit(coord_txn *t, int64_t deadline_ms, coord_txn_result
     m.n_changes = t->changes_count;
     write.op_case = COORD__V1__WRITE__OP_TRANSACTION;
     write.transaction = &m;
-    struct call call = call_begin(t->session, deadline_ms);
-    coord_txn_result *result = check_calloc(1, sizeof *result);
-    e = call_write_refused(&call, &write, take_done, result);
-    bool told = e == COORD_OK || result->failed != 0;
-    if (told && ret_result != NULL)
-        *ret_result = result;
-    else
-        coord_txn_result_free(result);
-    return e;
+    c->in_order = c->is_async;
+    c->takes_refusals = true;
+    return call_write(c, &write, take_done);
+}
+
+coord_error coord_txn_commit(coord_txn *txn, int64_t deadline_ms, coord_txn_result **ret_result)
+{
+    struct call c = {.ret = {.txn = ret_result}};
+    return call_run(&c, commit(&c, txn, deadline_ms));
+}
+
+coord_error coord_txn_commit_async(coord_txn *txn, int64_t deadline_ms, coord_done_callback *done,
+                                   void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, commit(c, txn, deadline_ms));
 }

@@ -1,34 +1,29 @@
-/* watch.c - watches. */
-#include <stdio.h>
+/* watch.c - opens and closes watches. */
 #include <stdlib.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/inner.h"
+#include "libcoord/src/io/dispatch.h"
+#include "libcoord/src/ops/ops.h"
 
 void watch_unref(struct coord_watch *w)
 {
     if (w == NULL || atomic_fetch_sub(&w->references, 1) != 1)
         return;
     session_unref(w->session);
+    present_free(w->present);
     free(w->path);
     free(w);
 }
 
-static void take_stat(void *context, const Coord__V1__Answer *answer)
+struct coord_watch *watch_new(const struct call *c, uint32_t what, coord_watch_callback *callback,
+                              void *context)
 {
-    if (answer->body_case == COORD__V1__ANSWER__BODY_STAT)
-        stat_take(context, answer->stat);
-}
-
-static struct coord_watch *watch_new(struct coord_session *s, char *path,
-                                     const coord_watch_options *o, bool in_full,
-                                     coord_watch_callback *callback, void *context)
-{
+    struct coord_session *s = c->session;
     struct coord_watch *w = check_calloc(1, sizeof *w);
     w->session = session_ref(s);
-    w->path = path;
-    w->in_full = in_full;
-    w->value = (o->what & COORD_WATCH_VALUE) != 0;
+    w->path = check_strdup(c->path);
+    w->in_full = true;
+    w->what = what;
     w->callback = callback;
     w->context = context;
     atomic_init(&w->references, 1);
@@ -39,29 +34,38 @@ static struct coord_watch *watch_new(struct coord_session *s, char *path,
     return w;
 }
 
-static coord_error watch(const struct call *call, struct coord_watch *w,
-                         const coord_watch_options *o, coord_stat *ret_stat)
+coord_error watch_register(struct call *c, struct coord_watch *w, uint64_t from_revision)
 {
-    coord_stat stat = {.size = 0};
     Coord__V1__Watch m = COORD__V1__WATCH__INIT;
     m.id = w->id;
     m.path = w->path;
-    m.content = (o->what & COORD_WATCH_CONTENT) != 0;
-    m.lock = (o->what & COORD_WATCH_LOCK) != 0;
-    m.children = (o->what & COORD_WATCH_CHILDREN) != 0;
-    m.subtree = (o->what & COORD_WATCH_SUBTREE) != 0;
-    m.value = (o->what & COORD_WATCH_VALUE) != 0;
-    m.known_revision = o->from_revision;
-    coord_error e = call_watch(call, &m, take_stat, &stat);
-    if (e == COORD_OK && ret_stat != NULL)
-        *ret_stat = stat;
-    return e;
+    m.content = (w->what & COORD_WATCH_CONTENT) != 0;
+    m.lock = (w->what & COORD_WATCH_LOCK) != 0;
+    m.children = (w->what & COORD_WATCH_CHILDREN) != 0;
+    m.subtree = (w->what & COORD_WATCH_SUBTREE) != 0;
+    m.value = (w->what & COORD_WATCH_VALUE) != 0;
+    m.known_revision = from_revision;
+    return call_watch(c, &m, take_any_stat);
+}
+
+void watch_prompt(struct coord_watch *w)
+{
+    struct coord_session *s = w->session;
+    Coord__V1__Event event = COORD__V1__EVENT__INIT;
+    event.kind = (Coord__V1__Event__Kind)DISPATCH_EVENT_BEGIN;
+    event.revision = UINT64_MAX; /* no RESYNC covers it */
+    pthread_mutex_lock(&s->mutex);
+    if (!s->closed) {
+        dispatch_event(&s->client->dispatch, w, &event);
+        dispatch_wake(&s->client->dispatch);
+    }
+    pthread_mutex_unlock(&s->mutex);
 }
 
 static coord_error check(const coord_watch_options *o)
 {
     const uint32_t kinds = COORD_WATCH_CONTENT | COORD_WATCH_LOCK | COORD_WATCH_CHILDREN;
-    const uint32_t known = kinds | COORD_WATCH_SUBTREE | COORD_WATCH_VALUE;
+    const uint32_t known = kinds | COORD_WATCH_SUBTREE | COORD_WATCH_VALUE | COORD_WATCH_PRESENT;
     if (o == NULL)
         return fail(COORD_ERR_INVALID, "options: is NULL");
     if (o->size != sizeof *o)
@@ -71,49 +75,62 @@ static coord_error check(const coord_watch_options *o)
             COORD_ERR_INVALID,
             "what: 0x%x has unknown flags, or none of COORD_WATCH_CONTENT, _LOCK and _CHILDREN",
             o->what);
+    if ((o->what & COORD_WATCH_PRESENT) != 0 && o->from_revision != 0)
+        return fail(COORD_ERR_INVALID,
+                    "options: from_revision is not valid with COORD_WATCH_PRESENT");
     return COORD_OK;
 }
 
-static coord_error watch_open(const struct call *whole, coord_session *session, const char *path,
-                              const coord_watch_options *options, bool in_full,
-                              coord_watch_callback *callback, void *context, int64_t deadline_ms,
-                              coord_stat *ret_stat, coord_watch **ret_watch)
+static coord_error opened(struct call *c, coord_error e)
 {
-    char *inside = NULL;
-    detail_clear();
-    if (session == NULL || callback == NULL || ret_watch == NULL)
-        return fail(COORD_ERR_INVALID, "%s: is NULL",
-                    session == NULL    ? "session"
-                    : callback == NULL ? "callback"
-                                       : "ret_watch");
-    coord_error e = check(options);
+    if (e != COORD_OK)
+        coord_watch_close(c->result.watch);
+    return e;
+}
+
+static coord_error open_watch(struct call *c, coord_session *session, const char *path,
+                              const coord_watch_options *options, bool in_full,
+                              coord_watch_callback *callback, void *context, int64_t deadline_ms)
+{
+    coord_error e = call_begin_path(c, session, path, deadline_ms);
     if (e == COORD_OK)
-        e = check_call(session->client, deadline_ms);
-    if (e == COORD_OK)
-        e = path_take(session->client, "path", path, &inside);
+        e = callback == NULL ? fail_null("callback") : check(options);
     if (e != COORD_OK)
         return e;
-    struct coord_watch *w = watch_new(session, inside, options, in_full, callback, context);
-    struct call call = call_begin_part(whole, session, deadline_ms);
-    e = watch(&call, w, options, ret_stat);
-    if (e != COORD_OK) {
-        char kept[DETAIL_BYTES];
-        (void)snprintf(kept, sizeof kept, "%s", coord_error_detail());
-        coord_watch_close(w);
-        return fail(e, "%s", kept);
-    }
-    *ret_watch = w;
-    return COORD_OK;
+    struct coord_watch *w = watch_new(c, options->what, callback, context);
+    w->in_full = in_full;
+    c->result.watch = w;
+    call_then(c, opened);
+    if ((w->what & COORD_WATCH_PRESENT) != 0)
+        return present_open(c);
+    return watch_register(c, w, options->from_revision);
+}
+
+static coord_error open_plain(struct call *c, coord_session *session, const char *path,
+                              uint32_t what, coord_watch_callback *callback, void *context,
+                              int64_t deadline_ms)
+{
+    coord_watch_options o = COORD_WATCH_OPTIONS_INIT;
+    o.what = what;
+    return open_watch(c, session, path, &o, false, callback, context, deadline_ms);
 }
 
 coord_error coord_watch_open(coord_session *session, const char *path, uint32_t what,
                              coord_watch_callback *callback, void *context, int64_t deadline_ms,
                              coord_stat *ret_stat, coord_watch **ret_watch)
 {
-    coord_watch_options o = COORD_WATCH_OPTIONS_INIT;
-    o.what = what;
-    return watch_open(NULL, session, path, &o, false, callback, context, deadline_ms, ret_stat,
-                      ret_watch);
+    if (ret_watch == NULL)
+        return fail_null("ret_watch");
+    struct call c = {.ret = {.stat = ret_stat, .watch = ret_watch}};
+    return call_run(&c, open_plain(&c, session, path, what, callback, context, deadline_ms));
+}
+
+coord_error coord_watch_open_async(coord_session *session, const char *path, uint32_t what,
+                                   coord_watch_callback *callback, int64_t deadline_ms,
+                                   coord_done_callback *done, void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, open_plain(c, session, path, what, callback, context, deadline_ms));
 }
 
 coord_error coord_watch_open_with(coord_session *session, const char *path,
@@ -122,16 +139,20 @@ coord_error coord_watch_open_with(coord_session *session, const char *path,
                                   int64_t deadline_ms, coord_stat *ret_stat,
                                   coord_watch **ret_watch)
 {
-    return watch_open(NULL, session, path, options, true, callback, context, deadline_ms, ret_stat,
-                      ret_watch);
+    if (ret_watch == NULL)
+        return fail_null("ret_watch");
+    struct call c = {.ret = {.stat = ret_stat, .watch = ret_watch}};
+    return call_run(&c,
+                    open_watch(&c, session, path, options, true, callback, context, deadline_ms));
 }
 
-coord_error watch_open_part(const struct call *whole, const char *path,
-                            const coord_watch_options *options, coord_watch_callback *callback,
-                            void *context, int64_t deadline_ms, coord_watch **ret_watch)
+coord_error coord_watch_open_with_async(coord_session *session, const char *path,
+                                        const coord_watch_options *options,
+                                        coord_watch_callback *callback, int64_t deadline_ms,
+                                        coord_done_callback *done, void *context)
 {
-    return watch_open(whole, whole->session, path, options, true, callback, context, deadline_ms,
-                      NULL, ret_watch);
+    struct call *c = call_new(done, context);
+    return call_run(c, open_watch(c, session, path, options, true, callback, context, deadline_ms));
 }
 
 void coord_watch_close(coord_watch *w)

@@ -19,6 +19,14 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/io/dispatch.h"
+#include "libcoord/src/recipes/leads.h"
+
+struct content {
+    void *data; /* owned; NULL if the node is missing */
+    size_t length;
+    coord_stat stat;
+    uint64_t revision;
+};
 
 struct coord_observer {
     atomic_uint references; /* the application's, and one of each read under way */
@@ -143,7 +151,9 @@ static void read_present(struct coord_observer *o)
     if (o->reading || o->closed || (!o->missed && o->untold == 0))
         return;
     atomic_fetch_add(&o->references, 1);
-    o->reading = async_get_always(o->session, o->path, on_read, o) == COORD_OK;
+    struct call *c = call_new(on_read, o);
+    coord_error e = call_begin_own(c, o->session, o->path);
+    o->reading = call_run(c, e != COORD_OK ? e : op_get(c, COORD_LEASE)) == COORD_OK;
     if (!o->reading)
         (void)atomic_fetch_sub(&o->references, 1); /* not the last: the caller has one */
 }
@@ -152,7 +162,9 @@ static void read_present(struct coord_observer *o)
 static void read_holder(struct coord_observer *o)
 {
     atomic_fetch_add(&o->references, 1);
-    o->reading = async_holder_always(o->session, o->path, on_holder, o) == COORD_OK;
+    struct call *c = call_new(on_holder, o);
+    coord_error e = call_begin_own(c, o->session, o->path);
+    o->reading = call_run(c, e != COORD_OK ? e : op_first_lock(c, 0, take_locks)) == COORD_OK;
     if (!o->reading)
         (void)atomic_fetch_sub(&o->references, 1);
 }
@@ -164,14 +176,19 @@ static bool is_over(const coord_result *result)
     return result->error == COORD_ERR_EXPIRED;
 }
 
-static void take_present(struct coord_observer *o, const coord_result *result)
+static void keep_present(struct coord_observer *o, const coord_result *result)
 {
     o->seen = result->revision;
     forget_present(o);
     o->present = (struct content){
         .stat = result->stat, .length = result->length, .revision = result->revision};
-    if (result->error == COORD_OK)
+    if (result->content != NULL)
         o->present.data = check_strndup(result->content, result->length);
+}
+
+static void take_present(struct coord_observer *o, const coord_result *result)
+{
+    keep_present(o, result);
     o->present_leads = result->error == COORD_OK ? leads(&result->stat) : LEADS_NOBODY;
     if (o->present_leads == LEADS_PERHAPS) {
         read_holder(o);
@@ -201,7 +218,7 @@ static void on_holder(void *context, const coord_result *result)
     pthread_mutex_lock(&o->mutex);
     o->reading = false;
     if (result->error == COORD_OK && o->seen == o->present.revision)
-        o->present_leads = leads_by_holder(&o->present.stat, o->path, result->content);
+        o->present_leads = leads_by_holder(&o->present.stat, o->path, result->locks);
     bool known = o->present_leads != LEADS_PERHAPS;
     if (known)
         tell_present(o);
@@ -267,6 +284,7 @@ static void take_event(struct coord_observer *o, const coord_event *event)
         o->untold = 0; /* then it is one of those that are missed */
         o->missed = true;
         break;
+    case COORD_EVENT_PRESENT:
     case COORD_EVENT_CHILD_ADDED:
     case COORD_EVENT_CHILD_REMOVED:
         break; /* not asked for */
@@ -305,50 +323,58 @@ static struct coord_observer *observer_new(coord_session *session, char *path,
     return o;
 }
 
-static coord_error start(struct coord_observer *o, int64_t deadline_ms)
+static coord_error started(struct call *c, coord_error e)
 {
-    int64_t deadline_ns = deadline_of(deadline_ms);
-    struct call call = call_begin(o->session, deadline_ms);
-    coord_error e = leader_read(&call, o->path, &o->present, &o->present_leads);
+    if (e == COORD_OK)
+        watch_prompt(c->result.observer->watch);
+    else
+        coord_observe_close(c->result.observer);
+    return e;
+}
+
+static coord_error watch_from_present(struct call *c, coord_error e)
+{
+    struct coord_observer *o = c->result.observer;
     if (e != COORD_OK && e != COORD_ERR_NO_NODE)
         return e;
-    o->seen = o->present.revision;
-    if (o->seen == 0)
+    if (c->result.revision == 0)
         return call_odd_answer();
-    coord_watch_options options = COORD_WATCH_OPTIONS_INIT;
-    options.what = COORD_WATCH_CONTENT | COORD_WATCH_LOCK | COORD_WATCH_VALUE;
-    options.from_revision = o->seen;
-    int64_t left_ms = deadline_ms;
-    if (deadline_ns != NEVER_NS)
-        left_ms = ns_max(deadline_ns - now_ns(), 0) / NS_PER_MS;
-    return watch_open_part(&call, o->path, &options, on_event, o, left_ms, &o->watch);
+    keep_present(o, &c->result);
+    o->present_leads = c->result.sequencer != NULL ? LEADS : LEADS_NOBODY;
+    o->watch =
+        watch_new(c, COORD_WATCH_CONTENT | COORD_WATCH_LOCK | COORD_WATCH_VALUE, on_event, o);
+    return watch_register(c, o->watch, o->seen);
+}
+
+static coord_error observe(struct call *c, coord_session *session, const char *path,
+                           coord_leader_callback *callback, void *context, int64_t deadline_ms)
+{
+    coord_error e = call_begin_path(c, session, path, deadline_ms);
+    if (e != COORD_OK)
+        return e;
+    if (callback == NULL)
+        return fail_null("callback");
+    c->result.observer = observer_new(session, check_strdup(c->path), callback, context);
+    call_then(c, started);
+    call_then(c, watch_from_present);
+    return leader_read(c);
 }
 
 coord_error coord_observe(coord_session *session, const char *path, coord_leader_callback *callback,
                           void *context, int64_t deadline_ms, coord_observer **ret_observer)
 {
-    char *inside = NULL;
-    coord_error e = check_by_name(session, path, deadline_ms, &inside);
-    if (e != COORD_OK)
-        return e;
-    if (callback == NULL || ret_observer == NULL) {
-        free(inside);
-        return fail(COORD_ERR_INVALID, "%s: is NULL",
-                    callback == NULL ? "callback" : "ret_observer");
-    }
-    struct coord_observer *o = observer_new(session, inside, callback, context);
-    e = start(o, deadline_ms);
-    if (e != COORD_OK) {
-        coord_observe_close(o);
-        return e;
-    }
-    Coord__V1__Event event = COORD__V1__EVENT__INIT;
-    event.kind = (Coord__V1__Event__Kind)DISPATCH_EVENT_BEGIN;
-    event.revision = 1;
-    dispatch_event(&session->client->dispatch, o->watch, &event);
-    dispatch_wake(&session->client->dispatch);
-    *ret_observer = o;
-    return COORD_OK;
+    if (ret_observer == NULL)
+        return fail_null("ret_observer");
+    struct call c = {.ret = {.observer = ret_observer}};
+    return call_run(&c, observe(&c, session, path, callback, context, deadline_ms));
+}
+
+coord_error coord_observe_async(coord_session *session, const char *path,
+                                coord_leader_callback *callback, int64_t deadline_ms,
+                                coord_done_callback *done, void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, observe(c, session, path, callback, context, deadline_ms));
 }
 
 void coord_observe_close(coord_observer *o)

@@ -1,0 +1,187 @@
+/* call.h - one public call in progress, blocking or asynchronous.
+ *
+ * An operation (ops/, recipes/) is written once, as a chain of steps. A step names its successor
+ * with call_then, and ends with `return call_read(...)` or another function that can wait:
+ *
+ *   blocking      the function waits, and the next step runs in the caller's thread.
+ *   asynchronous  the function returns CALL_PENDING, and the next step runs in the client's
+ *                 callback queue, behind the events that arrived before the answer.
+ *
+ * After CALL_PENDING the call belongs to another thread and must not be touched. Steps run without
+ * locks, and every step runs, also after an error. Only the first may use the caller's arguments.
+ */
+#ifndef LIBCOORD_CALL_H
+#define LIBCOORD_CALL_H
+
+#include <semaphore.h>
+
+#include "libcoord/src/inner.h"
+
+#define CALL_PENDING ((coord_error)-1)
+enum { CALL_STEPS_MAX = 6 }; /* scheduled at a time */
+
+/* `e` and the thread's error detail are the outcome of the previous step. */
+typedef coord_error call_step(struct call *c, coord_error e);
+/* Copies from a successful answer, under the group's mutex. False: the answer is incomplete. */
+typedef bool call_take(struct call *c, const Coord__V1__Answer *answer);
+/* Returns the outcome of a wait, or CALL_PENDING. Runs under session.mutex. */
+typedef coord_error call_condition(const struct call *c);
+
+/* The ret_ arguments of a blocking call; NULL where it has none. */
+struct call_returns {
+    void **content;
+    size_t *length;
+    coord_stat *stat;
+    uint64_t *revision;
+    char **path, **sequencer;
+    coord_listing **listing;
+    coord_children **children;
+    coord_lock_listing **locks;
+    coord_session_listing **sessions;
+    coord_status **status;
+    coord_txn_result **txn;
+    coord_session **session;
+    coord_node **node;
+    coord_lock **lock;
+    coord_election **election;
+    coord_watch **watch;
+    coord_observer **observer;
+};
+
+/* A blocking call is on the caller's stack, and zero except for `ret`. */
+struct call {
+    struct call_returns ret;
+    bool is_async;
+    coord_done_callback *done;
+    void *context;
+    /* For releases and the library's own reads: the limit of calls and
+     * coord_session_interrupt do not apply, and `done` may be NULL. */
+    bool essential;
+
+    /* Set by call_begin. */
+    struct coord_client *client;
+    struct coord_session *session; /* NULL for a call of the client; counted if is_async */
+    struct call_group *group;
+    int64_t deadline_ns;
+    uint64_t cancels_count;
+
+    /* For the operation. */
+    coord_result result;     /* owns the data that it points to, but not the handles */
+    char *path;              /* owned; inside the cell */
+    struct coord_node *node; /* counted */
+    struct coord_lock *lock;
+    void *state; /* owned: freed with free() */
+    uint32_t flags, tries;
+    bool in_order;       /* as in struct client_event */
+    bool takes_refusals; /* `take` also sees an answer that is not OK */
+    bool reports_later;  /* an immediate error also goes to `done` */
+
+    call_step *steps[CALL_STEPS_MAX];
+    uint32_t steps_count;
+    atomic_bool cancelled; /* by coord_cancel */
+    bool is_listed;        /* `place` is in group->chains */
+    struct list place;
+
+    /* The current wait; under the group's mutex. */
+    struct list link; /* in the group's waiters, then in a list of results */
+    enum { WAIT_NONE, WAIT_ANSWER, WAIT_CONDITION, WAIT_EXCHANGE } wait;
+    call_take *take;
+    call_condition *condition;
+    struct exchange *exchange; /* counted; the last one */
+    bool cached;               /* the answer may be cached */
+    bool queues;               /* for a lock */
+    uint64_t behind;           /* the last event before the answer, which is delivered first */
+    sem_t woken;
+    coord_error status;
+    char detail[DETAIL_BYTES];
+};
+
+/* ---- running a call (call.c) ---- */
+
+/* An asynchronous call. call_run takes it over. */
+struct call *call_new(coord_done_callback *done, void *context);
+/* Runs the call on from the outcome of its first step; returns the public function's result. */
+coord_error call_run(struct call *c, coord_error e);
+
+/* The first step begins with one of these, which check the common arguments. */
+coord_error call_begin(struct call *c, struct coord_session *session, int64_t deadline_ms);
+coord_error call_begin_client(struct call *c, struct coord_client *client, int64_t deadline_ms);
+/* Also sets c->path. */
+coord_error call_begin_path(struct call *c, struct coord_session *session, const char *path,
+                            int64_t deadline_ms);
+/* Also sets c->node. */
+coord_error call_begin_node(struct call *c, struct coord_node *node, int64_t deadline_ms);
+/* For a call that frees its object. It runs even with a bad deadline, and then fails. */
+coord_error call_begin_release(struct call *c, struct coord_session *session, int64_t deadline_ms);
+/* For a read of the library's own, without a deadline. `path` is inside the cell. */
+coord_error call_begin_own(struct call *c, struct coord_session *session, const char *path);
+/* Turns a call of the client into one of this session, before its first wait. */
+void call_move(struct call *c, struct coord_session *session);
+
+/* Schedules a step. The one scheduled last runs first. */
+void call_then(struct call *c, call_step *step);
+/* Allocates c->state, zeroed. */
+void *call_state(struct call *c, size_t bytes);
+bool call_is_cancelled(const struct call *c);
+
+/* ---- results (result.c) ---- */
+
+/* Frees the data of a result, and leaves it empty. */
+void result_clear(coord_result *r);
+/* Removes what a failed call must not show. */
+void result_fail(coord_result *r);
+/* Moves the result to the ret_ arguments. */
+void result_return(coord_result *r, const struct call_returns *ret);
+
+/* ---- requests through the session (request.c) ---- */
+
+/* `take` may be NULL. */
+coord_error call_write(struct call *c, const Coord__V1__Write *write, call_take *take);
+coord_error call_read(struct call *c, const Coord__V1__Read *read, call_take *take);
+coord_error call_watch(struct call *c, const Coord__V1__Watch *watch, call_take *take);
+/* Releases a revoked lock. */
+coord_error call_let_go(struct call *c, const Coord__V1__Write *write);
+coord_error call_close(struct call *c);
+/* The outcome of an answer that did not come through one of these. */
+coord_error call_take_answer(struct call *c, const Coord__V1__Answer *answer, call_take *take);
+/* COORD_ERR_INTERNAL: a successful answer lacks the data. */
+coord_error call_odd_answer(void);
+
+/* ---- waiting (wait.c) ---- */
+
+/* Waits until the condition gives an outcome, or COORD_ERR_TIMEOUT or COORD_ERR_CANCELLED. */
+coord_error call_until(struct call *c, call_condition *condition);
+/* Succeeds if the session is SAFE when the next step begins. */
+coord_error call_until_safe(struct call *c);
+
+/* The functions below need the group's mutex. A wait is: lock, call_wait_begin, start the work,
+ * call_wait_unlock. */
+
+/* Why the call may not start a wait, or COORD_OK. */
+coord_error call_refusal(const struct call *c);
+void call_wait_begin(struct call *c);
+coord_error call_wait_unlock(struct call *c);
+/* Ends the wait, with c->detail. Afterwards the call must not be touched. */
+void call_wait_end(struct call *c, coord_error e);
+/* Ends the wait as a cancel does. */
+void call_give_up(struct call *c);
+/* An asynchronous call continues with `e` behind the callbacks that are queued now. */
+coord_error call_requeue(struct call *c, coord_error e);
+/* Queues the asynchronous calls whose wait has ended outside a step of the session. */
+void calls_flush(struct call_group *g);
+
+/* ---- requests outside a session (exchange.c) ---- */
+
+/* These succeed even if no server answers; call_reply has the outcome until the next of them. */
+coord_error call_ask_all(struct call *c, const Coord__V1__ExecuteRequest *request,
+                         const char *const *addresses, size_t count, int64_t timeout_ms);
+coord_error call_ask_first(struct call *c, const Coord__V1__ExecuteRequest *request,
+                           const struct unary_search *search);
+/* The answer of the i-th address, or NULL and the reason. */
+const Coord__V1__Answer *call_reply(const struct call *c, size_t i, const char **ret_why);
+coord_error call_pause(struct call *c, int64_t pause_ms);
+/* The call no longer waits for it. The group's mutex is held. */
+void exchange_abandon(struct exchange *x);
+void exchange_unref(struct exchange *x);
+
+#endif

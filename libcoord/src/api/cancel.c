@@ -1,0 +1,119 @@
+/* cancel.c - ends calls early. A call that is between two steps sees the cancel at its next
+ * wait. */
+#include <stdlib.h>
+
+#include "libcoord/base/check.h"
+#include "libcoord/src/api/call.h"
+
+void call_give_up(struct call *c)
+{
+    if (c->wait == WAIT_ANSWER) {
+        struct client_event event = {.kind = CLIENT_EVENT_GIVE_UP, .token = (uint64_t)(uintptr_t)c};
+        session_step(c->session, &event);
+    } else if (c->wait != WAIT_NONE) {
+        if (c->wait == WAIT_EXCHANGE)
+            exchange_abandon(c->exchange);
+        call_wait_end(c, COORD_ERR_CANCELLED);
+    }
+}
+
+static bool has_context(const struct call *c, const void *context)
+{
+    return c->is_async && c->context == context;
+}
+
+/* Giving up one call can end the waits of others, so the calls are collected first. */
+static void give_up(struct list *waits, bool all, const void *context)
+{
+    struct list chosen;
+    list_init(&chosen);
+    for (struct list *at = waits->next, *next; at != waits; at = next) {
+        next = at->next;
+        if (all || has_context(container_of(at, struct call, link), context)) {
+            list_remove(at);
+            list_append(&chosen, at);
+        }
+    }
+    for (struct list *first; (first = list_first(&chosen)) != NULL;) {
+        call_give_up(container_of(first, struct call, link));
+        CHECK(list_first(&chosen) != first);
+    }
+}
+
+void calls_cancel(struct call_group *g)
+{
+    atomic_fetch_add(&g->cancels_count, 1);
+    give_up(&g->waiters, true, NULL);
+    give_up(&g->conditions, true, NULL);
+    calls_flush(g);
+}
+
+void calls_close(struct call_group *g)
+{
+    calls_cancel(g);
+    g->closed = true;
+}
+
+static void cancel_context(struct call_group *g, const void *context)
+{
+    pthread_mutex_lock(g->mutex);
+    for (struct list *at = g->chains.next; at != &g->chains; at = at->next) {
+        struct call *c = container_of(at, struct call, place);
+        if (has_context(c, context))
+            atomic_store(&c->cancelled, true);
+    }
+    give_up(&g->waiters, false, context);
+    give_up(&g->conditions, false, context);
+    calls_flush(g);
+    pthread_mutex_unlock(g->mutex);
+}
+
+void coord_cancel(coord_session *s, const void *context)
+{
+    if (session_is_usable(s))
+        cancel_context(&s->calls, context);
+}
+
+void coord_client_cancel(coord_client *client, const void *context)
+{
+    if (client == NULL || client_is_inherited(client))
+        return;
+    cancel_context(&client->own_calls, context);
+    /* A session's mutex cannot be taken under the client's. */
+    size_t count = 0;
+    pthread_mutex_lock(&client->mutex);
+    for (struct list *at = client->sessions.next; at != &client->sessions; at = at->next)
+        count++;
+    struct coord_session **sessions = check_calloc(count, sizeof(struct coord_session *));
+    struct list *at = client->sessions.next;
+    for (size_t i = 0; i < count; i++, at = at->next)
+        sessions[i] = session_ref(container_of(at, struct coord_session, place));
+    pthread_mutex_unlock(&client->mutex);
+    for (size_t i = 0; i < count; i++) {
+        cancel_context(&sessions[i]->calls, context);
+        session_unref(sessions[i]);
+    }
+    free(sessions);
+}
+
+void coord_session_cancel(coord_session *s)
+{
+    if (!session_is_usable(s))
+        return;
+    pthread_mutex_lock(&s->mutex);
+    calls_cancel(&s->calls);
+    pthread_mutex_unlock(&s->mutex);
+}
+
+/* call_begin reads the count of cancels and then the flag, so it sees at least one of them. */
+void coord_session_interrupt(coord_session *s)
+{
+    if (session_is_usable(s) && !atomic_exchange(&s->calls.interrupted, true))
+        coord_session_cancel(s);
+}
+
+void coord_session_resume(coord_session *s)
+{
+    if (session_is_usable(s))
+        atomic_store(&s->calls.interrupted, false);
+}

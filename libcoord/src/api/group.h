@@ -1,0 +1,40 @@
+/* group.h - the calls in progress of one session, or those of a client that need no session. */
+#ifndef LIBCOORD_GROUP_H
+#define LIBCOORD_GROUP_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "libcoord/base/list.h"
+#include "libcoord/src/session/session.h"
+
+struct call;
+
+struct call_group {
+    struct coord_client *client;
+    struct coord_session *session; /* NULL: the client's own group */
+    pthread_mutex_t *mutex;        /* the session's, or client.own_mutex; guards the lists */
+    struct list waiters;           /* calls that wait for a server */
+    struct list conditions;        /* calls that wait for a state of the session */
+    struct list chains;            /* asynchronous calls with several steps */
+    struct list results;           /* asynchronous calls on their way to the callback queue */
+    struct call *starting;         /* its wait is being started, and may end at once */
+    atomic_uint asyncs_count;      /* whose callback has not begun */
+    atomic_uint_fast64_t cancels_count;
+    atomic_bool interrupted;
+    atomic_bool closed;
+};
+void calls_init(struct call_group *g, struct coord_client *client, struct coord_session *session,
+                pthread_mutex_t *mutex);
+/* Runs the next steps and the callbacks of a list of results, and empties it. No lock is held. */
+void calls_resume(struct list *results);
+
+/* The functions below need the group's mutex. */
+void call_answered(struct call *c, const struct client_effect *effect);
+/* After each step of the session. Returns the time at which another step is needed. */
+int64_t calls_stepped(struct call_group *g);
+void calls_cancel(struct call_group *g);
+/* Also refuses all later calls. */
+void calls_close(struct call_group *g);
+
+#endif

@@ -1,0 +1,157 @@
+/* request.c - sends a call's request through the session, and explains the outcome. */
+#include <stdio.h>
+
+#include "libcoord/base/check.h"
+#include "libcoord/src/api/call.h"
+#include "libcoord/src/io/unreached.h"
+
+_Static_assert((int)COORD_OK == (int)ERR_OK && (int)COORD_ERR_INVALID == (int)ERR_INVALID &&
+                   (int)COORD_ERR_EXPIRED == (int)ERR_EXPIRED &&
+                   (int)COORD_ERR_UNSUPPORTED == (int)ERR_UNSUPPORTED,
+               "one table of outcomes");
+
+static const char incomplete[] = "the server's answer is incomplete";
+
+static const char *detail_of(const struct client_effect *e)
+{
+    if (e->status == ERR_EXPIRED)
+        return e->maybe_applied ? "the session expired; the call may have been applied"
+                                : "the session expired; the call was not applied";
+    if (e->answer != NULL && e->answer->message[0] != '\0')
+        return e->answer->message;
+    return err_text(e->status);
+}
+
+/* The caller stopped waiting, at its deadline or after a cancel. */
+static void explain_unanswered(struct coord_session *s, struct call *c)
+{
+    if (s->stream == NULL || s->begins)
+        unreached_explain(s->client, s->why, c->detail);
+    else if (c->queues)
+        (void)snprintf(c->detail, sizeof c->detail, "the lock was not granted before the timeout");
+    else
+        (void)snprintf(c->detail, sizeof c->detail, "the leader at %.200s did not answer in time",
+                       s->conn->text);
+}
+
+static void explain(struct coord_session *s, struct call *c, const struct client_effect *e)
+{
+    bool is_local = e->answer == NULL;
+    if (is_local && (e->status == ERR_TIMEOUT || e->status == ERR_MAYBE_APPLIED))
+        explain_unanswered(s, c);
+    else if (is_local && e->status == ERR_QUOTA)
+        (void)snprintf(c->detail, sizeof c->detail, "the limit is %d watches per session",
+                       CLIENT_SESSION_WATCHES_MAX);
+    else if (is_local && e->status == ERR_TOO_LARGE)
+        (void)snprintf(c->detail, sizeof c->detail, "request: is larger than the limit of %d bytes",
+                       CLIENT_SESSION_CALL_BYTES_MAX);
+    else if (is_local && e->status == ERR_THROTTLED)
+        (void)snprintf(c->detail, sizeof c->detail,
+                       "the cell is overloaded, or the session has reached its limit of %d writes, "
+                       "%d reads or %d bytes in flight",
+                       CLIENT_SESSION_OUTSTANDING_MAX, CLIENT_SESSION_READS_MAX,
+                       CLIENT_SESSION_OUTSTANDING_BYTES_MAX);
+    else
+        (void)snprintf(c->detail, sizeof c->detail, "%s", detail_of(e));
+}
+
+coord_error call_odd_answer(void)
+{
+    return fail(COORD_ERR_INTERNAL, "%s", incomplete);
+}
+
+coord_error call_take_answer(struct call *c, const Coord__V1__Answer *answer, call_take *take)
+{
+    coord_error e = (coord_error)client_status_of(answer);
+    c->result.revision = answer->revision;
+    if (e != COORD_OK)
+        return fail(e, "%s", answer->message);
+    return take == NULL || take(c, answer) ? COORD_OK : call_odd_answer();
+}
+
+void call_answered(struct call *c, const struct client_effect *e)
+{
+    static const Coord__V1__Answer empty = COORD__V1__ANSWER__INIT;
+    const Coord__V1__Answer *answer = e->answer != NULL ? e->answer : &empty;
+    struct coord_session *s = c->session;
+    coord_error status = (coord_error)e->status;
+    CHECK(e->status != ERR_NOT_LEADER);
+    c->result.revision = answer->revision;
+    if (status != COORD_OK) {
+        explain(s, c, e);
+        if (c->takes_refusals && e->answer != NULL)
+            (void)c->take(c, answer);
+    } else if (c->take != NULL && !c->take(c, answer)) {
+        status = COORD_ERR_INTERNAL;
+        (void)snprintf(c->detail, sizeof c->detail, "%s", incomplete);
+    }
+    if (e->answer != NULL)
+        c->behind = atomic_load(&s->last_event);
+    if (c->cached && e->answer != NULL)
+        s->cached_behind = c->behind;
+    call_wait_end(c, status);
+}
+
+static bool is_release(const struct client_event *event)
+{
+    return event->kind == CLIENT_EVENT_LET_GO || event->kind == CLIENT_EVENT_CLOSE ||
+           (event->kind == CLIENT_EVENT_SUBMIT_WRITE &&
+            event->write->op_case == COORD__V1__WRITE__OP_RELEASE);
+}
+
+/* A cancelled call sends nothing more, except a release, which the application cannot repeat. */
+static coord_error submit(struct call *c, struct client_event *event, call_take *take)
+{
+    struct coord_session *s = c->session;
+    event->token = (uint64_t)(uintptr_t)c;
+    event->deadline_ns = c->deadline_ns;
+    c->take = take;
+    c->cached = event->kind == CLIENT_EVENT_SUBMIT_READ && event->read->cache;
+    c->queues = event->kind == CLIENT_EVENT_SUBMIT_WRITE &&
+                event->write->op_case == COORD__V1__WRITE__OP_ACQUIRE &&
+                event->write->acquire->wait;
+    pthread_mutex_lock(&s->mutex);
+    coord_error refusal = call_refusal(c);
+    if (refusal != COORD_OK && (s->closed || !is_release(event))) {
+        pthread_mutex_unlock(&s->mutex);
+        return refusal;
+    }
+    c->wait = WAIT_ANSWER;
+    call_wait_begin(c);
+    session_step(s, event);
+    if (refusal != COORD_OK)
+        call_give_up(c);
+    return call_wait_unlock(c);
+}
+
+coord_error call_write(struct call *c, const Coord__V1__Write *write, call_take *take)
+{
+    struct client_event event = {
+        .kind = CLIENT_EVENT_SUBMIT_WRITE, .write = write, .in_order = c->in_order};
+    return submit(c, &event, take);
+}
+
+coord_error call_let_go(struct call *c, const Coord__V1__Write *write)
+{
+    struct client_event event = {.kind = CLIENT_EVENT_LET_GO, .write = write};
+    return submit(c, &event, NULL);
+}
+
+coord_error call_read(struct call *c, const Coord__V1__Read *read, call_take *take)
+{
+    struct client_event event = {
+        .kind = CLIENT_EVENT_SUBMIT_READ, .read = read, .always = c->essential};
+    return submit(c, &event, take);
+}
+
+coord_error call_watch(struct call *c, const Coord__V1__Watch *watch, call_take *take)
+{
+    struct client_event event = {.kind = CLIENT_EVENT_WATCH, .watch = watch};
+    return submit(c, &event, take);
+}
+
+coord_error call_close(struct call *c)
+{
+    struct client_event event = {.kind = CLIENT_EVENT_CLOSE};
+    return submit(c, &event, NULL);
+}

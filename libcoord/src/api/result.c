@@ -1,0 +1,56 @@
+/* result.c - the ownership of a call's result. Its pointers are const only for the application. */
+#include <stdlib.h>
+
+#include "libcoord/src/api/call.h"
+
+void result_clear(coord_result *r)
+{
+    free(unconst(r->content));
+    free(unconst(r->path));
+    free(unconst(r->sequencer));
+    coord_listing_free(unconst(r->listing));
+    coord_children_free(unconst(r->children));
+    coord_lock_listing_free(unconst(r->locks));
+    coord_session_listing_free(unconst(r->sessions));
+    coord_status_free(unconst(r->status));
+    coord_txn_result_free(unconst(r->txn));
+    *r = (coord_result){.size = sizeof *r};
+}
+
+void result_fail(coord_result *r)
+{
+    const coord_result kept = {
+        .size = r->size, .error = r->error, .revision = r->revision, .txn = r->txn};
+    r->txn = NULL;
+    result_clear(r);
+    *r = kept;
+}
+
+#define COPY(field) (ret->field != NULL ? (void)(*ret->field = r->field) : (void)0)
+#define MOVE(field) \
+    (ret->field != NULL ? (void)(*ret->field = unconst(r->field), r->field = NULL) : (void)0)
+
+void result_return(coord_result *r, const struct call_returns *ret)
+{
+    if (r->txn != NULL) /* it names the part that failed */
+        MOVE(txn);
+    if (r->error != COORD_OK)
+        return;
+    COPY(length);
+    COPY(stat);
+    COPY(revision);
+    MOVE(content);
+    MOVE(path);
+    MOVE(sequencer);
+    MOVE(listing);
+    MOVE(children);
+    MOVE(locks);
+    MOVE(sessions);
+    MOVE(status);
+    COPY(session);
+    COPY(node);
+    COPY(lock);
+    COPY(election);
+    COPY(watch);
+    COPY(observer);
+}

@@ -1,0 +1,201 @@
+/* acquire.c - acquires a lock.
+ *
+ * Each acquire has a handle number that the session never uses again, so a late release or cancel
+ * cannot affect a later grant. */
+
+#include "libcoord/base/check.h"
+#include "libcoord/src/ops/ops.h"
+
+enum { DELAY_MS_MAX = 60000 };
+
+static bool take_grant(struct call *c, const Coord__V1__Answer *answer)
+{
+    if (answer->body_case != COORD__V1__ANSWER__BODY_GRANTED ||
+        answer->granted->cell.len != CELL_ID_BYTES)
+        return true; /* `granted` releases it */
+    const Coord__V1__Sequencer *s = answer->granted;
+    char cell[2 * CELL_ID_BYTES + 1];
+    hex_encode(s->cell.data, CELL_ID_BYTES, cell);
+    c->lock->sequencer = sequencer_text(
+        cell, s->instance, s->mode == COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE, s->generation, s->path);
+    c->lock->generation = s->generation;
+    return true;
+}
+
+/* Before the request, because a revocation can arrive ahead of the grant. */
+static void link_lock(struct coord_lock *lock)
+{
+    struct coord_session *s = lock->node->session;
+    pthread_mutex_lock(&s->mutex);
+    if ((++s->last_handle & HANDLE_ELECTS_NOBODY) != 0)
+        s->last_handle += HANDLE_ELECTS_NOBODY; /* the count goes on above it */
+    lock->handle = s->last_handle | (lock->elects ? 0 : HANDLE_ELECTS_NOBODY);
+    list_append(&s->locks, &lock->place);
+    pthread_mutex_unlock(&s->mutex);
+    atomic_store(&lock->node->holding, lock->handle);
+}
+
+static void retract_value(struct coord_node *node, uint64_t generation)
+{
+    Coord__V1__Sequencer grant = COORD__V1__SEQUENCER__INIT;
+    grant.path = node->path;
+    grant.generation = generation;
+    struct client_event event = {.kind = CLIENT_EVENT_RETRACT, .grant = &grant};
+    pthread_mutex_lock(&node->session->mutex);
+    session_step(node->session, &event);
+    pthread_mutex_unlock(&node->session->mutex);
+}
+
+static coord_error hand_out(struct call *c, coord_error e)
+{
+    struct coord_lock *lock = c->lock;
+    if (e == COORD_OK)
+        e = lock_hand_out(lock); /* if not, the session has released it */
+    if (e == COORD_OK) {
+        c->result.lock = lock;
+        return COORD_OK;
+    }
+    if (lock->elects && lock->generation != 0)
+        retract_value(lock->node, lock->generation);
+    lock_free(lock);
+    return e;
+}
+
+static coord_error release_unless_safe(struct call *c, coord_error e)
+{
+    if (e == COORD_OK)
+        return e;
+    lock_release_in_background(c->lock);
+    return e == COORD_ERR_TIMEOUT
+               ? fail(e, "the lock was granted while the session was in jeopardy")
+               : e;
+}
+
+static coord_error granted(struct call *c, coord_error e)
+{
+    if (e != COORD_OK)
+        return e;
+    call_then(c, release_unless_safe);
+    /* The lease may have run out since the answer arrived. */
+    return c->lock->sequencer == NULL ? call_odd_answer() : call_until_safe(c);
+}
+
+coord_error lock_acquire(struct call *c, const struct lock_wish *wish)
+{
+    coord_error e = lock_new(c->node, &c->lock);
+    if (e != COORD_OK)
+        return e;
+    c->lock->elects = wish->elects;
+    link_lock(c->lock);
+    Coord__V1__Acquire m = COORD__V1__ACQUIRE__INIT;
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    m.path = c->node->path;
+    m.handle = c->lock->handle;
+    m.instance = c->node->instance;
+    m.mode =
+        wish->shared ? COORD__V1__LOCK_MODE__LOCK_SHARED : COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE;
+    m.wait = wish->wait;
+    m.lock_delay_ms = wish->delay_ms;
+    if (wish->elects) {
+        m.on_grant_case = COORD__V1__ACQUIRE__ON_GRANT_CONTENT;
+        m.content = message_data(wish->content);
+    }
+    write.op_case = COORD__V1__WRITE__OP_ACQUIRE;
+    write.acquire = &m;
+    call_then(c, hand_out);
+    call_then(c, granted);
+    return call_write(c, &write, take_grant);
+}
+
+coord_error lock_options_check(const coord_lock_options *o)
+{
+    if (o != NULL && o->size != sizeof *o)
+        return fail(COORD_ERR_INVALID, "options: size does not match coord_lock_options");
+    if (o != NULL && o->delay_ms > DELAY_MS_MAX)
+        return fail(COORD_ERR_INVALID, "options: delay_ms is above %d", DELAY_MS_MAX);
+    return COORD_OK;
+}
+
+static coord_error begin(struct call *c, coord_node *node, const coord_lock_options *o, bool wait,
+                         int64_t deadline_ms)
+{
+    coord_error e = call_begin_node(c, node, deadline_ms);
+    if (e == COORD_OK)
+        e = lock_options_check(o);
+    if (e != COORD_OK)
+        return e;
+    const struct lock_wish wish = {
+        .wait = wait, .shared = o != NULL && o->shared, .delay_ms = o != NULL ? o->delay_ms : 0};
+    return lock_acquire(c, &wish);
+}
+
+static coord_error acquire(struct call *c, coord_node *node, const coord_lock_options *o,
+                           int64_t timeout_ms)
+{
+    if (timeout_ms < COORD_FOREVER)
+        return fail(COORD_ERR_INVALID, "timeout_ms: is negative");
+    return begin(c, node, o, timeout_ms != 0, timeout_ms != 0 ? timeout_ms : TRY_DEADLINE_MS);
+}
+
+coord_error coord_lock_acquire(coord_node *node, int64_t timeout_ms, coord_lock **ret_lock)
+{
+    if (ret_lock == NULL)
+        return fail_null("ret_lock");
+    struct call c = {.ret = {.lock = ret_lock}};
+    return call_run(&c, acquire(&c, node, NULL, timeout_ms));
+}
+
+coord_error coord_lock_acquire_async(coord_node *node, int64_t timeout_ms,
+                                     coord_done_callback *done, void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, acquire(c, node, NULL, timeout_ms));
+}
+
+coord_error coord_lock_acquire_with(coord_node *node, const coord_lock_options *options,
+                                    int64_t timeout_ms, coord_lock **ret_lock)
+{
+    if (ret_lock == NULL)
+        return fail_null("ret_lock");
+    struct call c = {.ret = {.lock = ret_lock}};
+    return call_run(&c, acquire(&c, node, options, timeout_ms));
+}
+
+coord_error coord_lock_acquire_with_async(coord_node *node, const coord_lock_options *options,
+                                          int64_t timeout_ms, coord_done_callback *done,
+                                          void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, acquire(c, node, options, timeout_ms));
+}
+
+coord_error coord_trylock(coord_node *node, int64_t deadline_ms, coord_lock **ret_lock)
+{
+    if (ret_lock == NULL)
+        return fail_null("ret_lock");
+    struct call c = {.ret = {.lock = ret_lock}};
+    return call_run(&c, begin(&c, node, NULL, false, deadline_ms));
+}
+
+coord_error coord_trylock_async(coord_node *node, int64_t deadline_ms, coord_done_callback *done,
+                                void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, begin(c, node, NULL, false, deadline_ms));
+}
+
+coord_error coord_trylock_with(coord_node *node, const coord_lock_options *options,
+                               int64_t deadline_ms, coord_lock **ret_lock)
+{
+    if (ret_lock == NULL)
+        return fail_null("ret_lock");
+    struct call c = {.ret = {.lock = ret_lock}};
+    return call_run(&c, begin(&c, node, options, false, deadline_ms));
+}
+
+coord_error coord_trylock_with_async(coord_node *node, const coord_lock_options *options,
+                                     int64_t deadline_ms, coord_done_callback *done, void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, begin(c, node, options, false, deadline_ms));
+}

@@ -1,0 +1,95 @@
+/* ops.h - the parts of operations that other operations use. Those with a `struct call` can wait
+ * (api/call.h), and leave their outcome in c->result. */
+#ifndef LIBCOORD_OPS_H
+#define LIBCOORD_OPS_H
+
+#include "libcoord/src/api/call.h"
+
+/* ---- nodes (node_call.c) ---- */
+
+call_take take_stat;     /* the answer must have a stat */
+call_take take_any_stat; /* it may have none */
+call_take take_content;
+void content_take(coord_result *r, const Coord__V1__Content *content);
+
+/* These act on c->node if it is set, else on c->path. */
+char *op_path(const struct call *c);
+coord_error op_read(struct call *c, Coord__V1__Read *read, coord_freshness freshness,
+                    call_take *take);
+coord_error op_get(struct call *c, coord_freshness freshness);
+coord_error op_stat(struct call *c, coord_freshness freshness);
+coord_error op_put(struct call *c, struct slice content, const coord_write_options *o);
+coord_error op_create(struct call *c, struct slice content, const coord_write_options *o);
+/* `handle`: of the lock that the caller holds on the node, or 0. */
+coord_error op_delete(struct call *c, const coord_write_options *o, uint64_t handle);
+/* Lists the lock of the node, or else the first below it. `session` 0: with all claims. */
+coord_error op_first_lock(struct call *c, uint64_t session, call_take *take);
+
+ProtobufCBinaryData message_data(struct slice content);
+const coord_write_options *write_options_or_default(const coord_write_options *options);
+/* `flags`: those that the call accepts. */
+coord_error write_options_check(const coord_write_options *o, uint32_t flags);
+/* `o` may be NULL. */
+coord_error read_options_check(const coord_read_options *o, coord_freshness *ret);
+
+/* cached.c: a Get from the cache, or one that fills it. */
+coord_error op_cached(struct call *c, call_take *take);
+/* stale.c: asks any server. Uses c->state. */
+coord_error op_stale(struct call *c, const Coord__V1__Read *read, call_take *take);
+/* ephemeral.c: creates or writes the session's ephemeral node. Uses c->state. */
+coord_error op_put_ephemeral(struct call *c, struct slice content, const coord_write_options *o);
+/* handle.c: opens c->path as c->node. */
+coord_error op_open(struct call *c, uint32_t flags);
+/* children.c */
+coord_error op_children(struct call *c);
+/* session.c */
+coord_error session_options_check(const coord_session_options *o);
+/* Ends and frees c->session. */
+coord_error op_session_close(struct call *c);
+/* list.c */
+call_take take_locks;
+/* The last component; to be freed. */
+char *name_of(const char *path);
+
+/* ---- locks (lock.c, acquire.c, release.c) ---- */
+
+struct lock_wish {
+    bool wait, shared;
+    uint32_t delay_ms;
+    bool elects;
+    struct slice content; /* of an election: written with the grant */
+};
+coord_error lock_options_check(const coord_lock_options *options); /* accepts NULL */
+/* Acquires the lock of c->node as c->result.lock. */
+coord_error lock_acquire(struct call *c, const struct lock_wish *wish);
+/* A first step. Sets c->lock and frees it in the end, unless the call is not allowed to block. */
+coord_error lock_release(struct call *c, struct coord_lock *lock, int64_t deadline_ms);
+/* No call waits for it; it is retried as long as the session lives. */
+void lock_release_in_background(const struct coord_lock *lock);
+
+/* Makes the one lock that a node handle can have. It has no handle number yet. */
+coord_error lock_new(struct coord_node *node, struct coord_lock **ret);
+void lock_free(struct coord_lock *lock); /* does not release it */
+/* session.mutex is held. NULL if this process has none with the handle. */
+struct coord_lock *lock_of(struct coord_session *s, uint64_t handle);
+/* Marks the lock as the application's; COORD_ERR_NOT_HELD if it was revoked meanwhile. */
+coord_error lock_hand_out(struct coord_lock *lock);
+/* Before and after the holder deletes the node. Meanwhile the lock does not count as held. */
+void lock_doubt(struct coord_session *s, uint64_t handle);
+void lock_doubt_over(struct coord_session *s, uint64_t handle, coord_error outcome);
+char *sequencer_text(const char *cell, uint64_t instance, bool exclusive, uint64_t generation,
+                     const char *path);
+
+/* ---- watches (watch.c, present.c) ---- */
+
+/* A watch of c->path, which the servers do not know yet. */
+struct coord_watch *watch_new(const struct call *c, uint32_t what, coord_watch_callback *callback,
+                              void *context);
+coord_error watch_register(struct call *c, struct coord_watch *w, uint64_t from_revision);
+/* Makes sure that the callback runs, if only with a DISPATCH_EVENT_BEGIN. */
+void watch_prompt(struct coord_watch *w);
+/* Reads the present state and registers c->result.watch from there. */
+coord_error present_open(struct call *c);
+void present_free(struct present *p);
+
+#endif

@@ -1,0 +1,96 @@
+/* release.c - releases a lock. */
+
+#include "libcoord/base/check.h"
+#include "libcoord/src/ops/ops.h"
+
+static void fill_release(const struct coord_node *node, uint64_t handle, bool clear_content,
+                         Coord__V1__Release *m, Coord__V1__Write *write)
+{
+    coord__v1__release__init(m);
+    coord__v1__write__init(write);
+    m->path = node->path;
+    m->handle = handle;
+    m->instance = node->instance;
+    m->clear_content = clear_content;
+    write->op_case = COORD__V1__WRITE__OP_RELEASE;
+    write->release = m;
+}
+
+void lock_let_go(struct coord_session *s, char *path, uint64_t handle)
+{
+    const struct coord_node node = {.path = path};
+    Coord__V1__Release m;
+    Coord__V1__Write write;
+    fill_release(&node, handle, false, &m, &write);
+    struct client_event event = {
+        .kind = CLIENT_EVENT_LET_GO, .write = &write, .deadline_ns = NEVER_NS};
+    session_step(s, &event);
+}
+
+void lock_release_in_background(const struct coord_lock *lock)
+{
+    const struct coord_node *node = lock->node;
+    Coord__V1__Release m;
+    Coord__V1__Write write;
+    fill_release(node, lock->handle, lock->elects, &m, &write);
+    struct client_event event = {
+        .kind = CLIENT_EVENT_SUBMIT_WRITE, .write = &write, .deadline_ns = NEVER_NS};
+    pthread_mutex_lock(&node->session->mutex);
+    session_step(node->session, &event);
+    pthread_mutex_unlock(&node->session->mutex);
+}
+
+static bool is_revoked(struct coord_lock *lock)
+{
+    struct coord_session *s = lock->node->session;
+    pthread_mutex_lock(&s->mutex);
+    bool lost = lock->lost;
+    pthread_mutex_unlock(&s->mutex);
+    return lost;
+}
+
+static coord_error free_lock(struct call *c, coord_error e)
+{
+    lock_free(c->lock);
+    return e;
+}
+
+static coord_error report_revoked(struct call *c, coord_error e)
+{
+    (void)c, (void)e;
+    return fail(COORD_ERR_NOT_HELD, "the lock was taken by force");
+}
+
+coord_error lock_release(struct call *c, struct coord_lock *lock, int64_t deadline_ms)
+{
+    if (lock == NULL)
+        return c->is_async ? fail_null("lock") : COORD_OK;
+    coord_error e = call_begin_release(c, lock->node->session, deadline_ms);
+    if (e == COORD_ERR_UNSUPPORTED)
+        return e;
+    c->lock = lock;
+    call_then(c, free_lock);
+    if (e != COORD_OK)
+        return e; /* after a fork: the parent keeps the lock */
+    c->reports_later = true;
+    Coord__V1__Release m;
+    Coord__V1__Write write;
+    fill_release(lock->node, lock->handle, lock->elects, &m, &write);
+    if (!is_revoked(lock))
+        return call_write(c, &write, NULL);
+    call_then(c, report_revoked);
+    return c->session->lets_go_late ? call_let_go(c, &write) : COORD_OK;
+}
+
+coord_error coord_unlock(coord_lock *lock, int64_t deadline_ms)
+{
+    struct call c = {.is_async = false};
+    return call_run(&c, lock_release(&c, lock, deadline_ms));
+}
+
+coord_error coord_unlock_async(coord_lock *lock, int64_t deadline_ms, coord_done_callback *done,
+                               void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, lock_release(c, lock, deadline_ms));
+}

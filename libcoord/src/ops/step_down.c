@@ -1,0 +1,149 @@
+/* step_down.c - transfers the cell's leadership.
+ *
+ * A hand-over is not idempotent, so it is sent to one leader only. If that one gives no verdict
+ * and a wanted member leads afterwards, the request is fulfilled. */
+#include <stdio.h>
+#include <string.h>
+
+#include "libcoord/base/check.h"
+#include "libcoord/src/io/unreached.h"
+#include "libcoord/src/ops/ops.h"
+
+enum {
+    LEADER_WAIT_MS = 3000, /* for one server */
+    LEADER_PAUSE_MS = 50,
+};
+
+struct hand_over {
+    uint32_t to;
+    uint32_t asked; /* the member that may have acted on the request */
+    bool repeated;  /* it was asked more than once */
+    uint32_t turn;  /* in the client's endpoints */
+    char address[CLIENT_SESSION_ADDRESS_BYTES_MAX + 1];
+    char why[DETAIL_BYTES];
+};
+
+static call_step probe;
+
+static coord_error ask(struct call *c, const Coord__V1__ExecuteRequest *request, call_step *next)
+{
+    const struct hand_over *h = c->state;
+    const char *address = h->address;
+    call_then(c, next);
+    return call_ask_all(c, request, &address, 1, unary_wait_ms(c->deadline_ns, LEADER_WAIT_MS));
+}
+
+static const Coord__V1__Answer *reply(struct call *c)
+{
+    struct hand_over *h = c->state;
+    const char *why;
+    const Coord__V1__Answer *answer = call_reply(c, 0, &why);
+    if (answer == NULL)
+        (void)snprintf(h->why, sizeof h->why, "%.80s: %.160s", h->address, why);
+    return answer;
+}
+
+/* At the deadline, or after a cancel. */
+static coord_error give_up(struct call *c, coord_error e)
+{
+    const struct hand_over *h = c->state;
+    char detail[DETAIL_BYTES] = "cancelled";
+    if (e == COORD_ERR_TIMEOUT)
+        unreached_explain(c->client, h->why, detail);
+    return fail(h->asked != 0 ? COORD_ERR_MAYBE_APPLIED : e, "%s", detail);
+}
+
+static coord_error try_again(struct call *c)
+{
+    call_then(c, probe);
+    /* The first member mostly names the leader. */
+    return ++c->tries > 1 ? call_pause(c, LEADER_PAUSE_MS) : COORD_OK;
+}
+
+static coord_error requested(struct call *c, coord_error e)
+{
+    const struct hand_over *h = c->state;
+    if (e != COORD_OK)
+        return give_up(c, e);
+    const Coord__V1__Answer *answer = reply(c);
+    enum err status = answer != NULL ? client_status_of(answer) : ERR_NOT_LEADER;
+    bool unknown = status == ERR_NOT_LEADER || (h->repeated && status == ERR_UNAVAILABLE);
+    return unknown ? try_again(c) : call_take_answer(c, answer, NULL);
+}
+
+static coord_error leader_found(struct call *c, uint32_t leader)
+{
+    struct hand_over *h = c->state;
+    if (h->asked != 0 && leader != h->asked) {
+        if (h->to == 0 || h->to == leader)
+            return COORD_OK;
+        return fail(COORD_ERR_MAYBE_APPLIED, "member %u did not confirm, and member %u leads now",
+                    h->asked, leader);
+    }
+    Coord__V1__StepDown m = COORD__V1__STEP_DOWN__INIT;
+    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
+    m.to = h->to;
+    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN;
+    request.step_down = &m;
+    h->repeated = h->asked != 0;
+    h->asked = leader;
+    return ask(c, &request, requested);
+}
+
+static const char *leader_named_by(const Coord__V1__MemberStatus *m)
+{
+    for (size_t i = 0; i < m->n_members; i++)
+        if (m->members[i]->id == m->leader && m->leader != m->id)
+            return m->members[i]->address;
+    return "";
+}
+
+static coord_error probed(struct call *c, coord_error e)
+{
+    struct hand_over *h = c->state;
+    if (e != COORD_OK)
+        return give_up(c, e);
+    const Coord__V1__Answer *a = reply(c);
+    const char *next = "";
+    if (a != NULL && a->body_case == COORD__V1__ANSWER__BODY_MEMBER) {
+        if (strcmp(a->member->role, "leader") == 0 && a->member->id != 0)
+            return leader_found(c, a->member->id);
+        next = leader_named_by(a->member);
+        unreached_note_leader(c->client, next);
+    }
+    if (next[0] == '\0')
+        next = c->client->endpoints.list[++h->turn % c->client->endpoints.count];
+    (void)snprintf(h->address, sizeof h->address, "%s", next);
+    return try_again(c);
+}
+
+static coord_error probe(struct call *c, coord_error e)
+{
+    if (e == COORD_OK && unary_wait_ms(c->deadline_ns, 1) <= 0)
+        e = COORD_ERR_TIMEOUT;
+    return e != COORD_OK ? give_up(c, e) : ask(c, unary_status_request(), probed);
+}
+
+static coord_error step_down(struct call *c, coord_client *client, uint32_t to, int64_t deadline_ms)
+{
+    coord_error e = call_begin_client(c, client, deadline_ms);
+    if (e != COORD_OK)
+        return e;
+    struct hand_over *h = call_state(c, sizeof *h);
+    h->to = to;
+    (void)snprintf(h->address, sizeof h->address, "%s", client->endpoints.list[0]);
+    return probe(c, COORD_OK);
+}
+
+coord_error coord_step_down(coord_client *client, uint32_t to, int64_t deadline_ms)
+{
+    struct call c = {.is_async = false};
+    return call_run(&c, step_down(&c, client, to, deadline_ms));
+}
+
+coord_error coord_step_down_async(coord_client *client, uint32_t to, int64_t deadline_ms,
+                                  coord_done_callback *done, void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, step_down(c, client, to, deadline_ms));
+}
