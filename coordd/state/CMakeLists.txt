@@ -10,6 +10,7 @@ add_library(coord_state STATIC
     command_session.c
     command_table.c
     command_transaction.c
+    epoch.c
     hand_over.c
     history.c
     invariants.c

@@ -28,8 +28,10 @@ void hand_over_free(struct hand_over *h)
     free(h);
 }
 
-static void drop(struct state *s)
+void hand_over_drop(struct state *s)
 {
+    if (s->hand_over == NULL)
+        return;
     ledger_remove(s, &s->hand_over->record);
     hand_over_free(s->hand_over);
     s->hand_over = NULL;
@@ -65,8 +67,7 @@ void hand_over_give(struct state *s, const Coord__V1__HandOver *given)
                                    .left_ms = delay->left_ms};
         at = add_delay(h, at, slice_of_string(delay->path), &terms);
     }
-    if (s->hand_over != NULL)
-        drop(s);
+    hand_over_drop(s);
     s->hand_over = h;
     ledger_touch(&s->ledger, &h->record);
 }
@@ -74,7 +75,7 @@ void hand_over_give(struct state *s, const Coord__V1__HandOver *given)
 void hand_over_see_batch(struct state *s)
 {
     if (s->hand_over != NULL && !s->hand_over->taken)
-        drop(s);
+        hand_over_drop(s);
 }
 
 void hand_over_see_barrier(struct state *s)
@@ -82,7 +83,7 @@ void hand_over_see_barrier(struct state *s)
     if (s->hand_over == NULL)
         return;
     if (s->hand_over->taken) {
-        drop(s);
+        hand_over_drop(s);
     } else {
         s->hand_over->taken = true;
         ledger_touch(&s->ledger, &s->hand_over->record);

@@ -40,6 +40,7 @@ void hand_over_give(struct state *s, const Coord__V1__HandOver *h);
 /* A batch, and a barrier, as seen by what was handed over; there may be nothing. */
 void hand_over_see_batch(struct state *s);
 void hand_over_see_barrier(struct state *s);
+void hand_over_drop(struct state *s); /* if there is one */
 
 void hand_over_put_value(const struct hand_over *h, struct buffer *value);
 /* For loading: NULL if the value is not that of such a record. */

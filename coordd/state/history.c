@@ -192,6 +192,13 @@ void history_add(struct state *s, const struct state_event *events, uint32_t cou
         drop_oldest(s);
 }
 
+void history_restart(struct state *s)
+{
+    while (s->history.pieces_count > 0)
+        drop_oldest(s);
+    s->history.floor = s->revision;
+}
+
 /* ---- loading ---- */
 
 static bool take_event(struct reader *r, struct past *past)

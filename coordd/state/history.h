@@ -50,6 +50,8 @@ struct history {
 void history_begin_batch(struct state *s);
 /* What one command brought about, in the cell's present revision. */
 void history_add(struct state *s, const struct state_event *events, uint32_t count);
+/* Drops all events: the present revision becomes the floor. */
+void history_restart(struct state *s);
 /* The nth piece, from 0: the oldest. */
 struct past *history_piece(const struct history *h, uint32_t nth);
 void past_put_value(const struct past *past, struct buffer *value);

@@ -6,6 +6,7 @@
  * state_free only. */
 #include <string.h>
 
+#include "coordd/state/epoch.h"
 #include "coordd/state/hand_over.h"
 #include "coordd/state/lock.h"
 #include "coordd/state/machine.h"
@@ -41,6 +42,11 @@ static struct record *load_meta(struct state *s, struct slice key, struct slice 
     };
     for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++)
         *limits[i] = reader_u32(&r);
+    if (r.left > 0) {
+        s->epoch = reader_u64(&r);
+        if (s->epoch == 0 || s->epoch > s->sessions_opened >> EPOCH_COUNTER_BITS)
+            return NULL;
+    }
     if (!reader_done(&r) || key.length != 1 || format != RECORD_FORMAT)
         return NULL;
     s->history.floor = s->revision; /* as long as no other record says more */

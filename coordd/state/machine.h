@@ -36,6 +36,7 @@ struct state {
     uint64_t sessions_opened; /* the last session's id: ids never repeat */
     uint64_t tickets_given;   /* the last ticket: places in lines never repeat */
     uint64_t suffixes_given;  /* the last number of a sequential name */
+    uint64_t epoch;           /* epoch.h; 0 in the first epoch, and then not in the record */
     struct limits limits;
 
     struct node *root; /* owned, never NULL */

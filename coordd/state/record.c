@@ -136,6 +136,8 @@ static void put_meta(const struct state *s, struct buffer *value)
     buffer_put_u32(value, s->limits.transaction_parts);
     buffer_put_u32(value, s->limits.transaction_bytes);
     buffer_put_u32(value, s->limits.history_bytes);
+    if (s->epoch != 0)
+        buffer_put_u64(value, s->epoch);
 }
 
 static void put_session(const struct session *session, struct buffer *value)

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "coordd/state/epoch.h"
 #include "coordd/state/lock.h"
 #include "coordd/state/node.h"
 #include "coordd/state/path.h"
@@ -115,6 +116,10 @@ enum err sequencer_check(const struct state *s, struct slice text, const char **
     *ret_why = "sequencer: the lock that it names is no longer held";
     if (memcmp(wanted.cell, s->cell, sizeof s->cell) != 0) {
         *ret_why = "sequencer: of another cell";
+        return ERR_STALE_SEQUENCER;
+    }
+    if (state_predates_epoch(s, wanted.generation)) {
+        *ret_why = "sequencer: is from an earlier epoch; the cell has been restored or recovered";
         return ERR_STALE_SEQUENCER;
     }
     const struct node *node = node_find(s, wanted.path);

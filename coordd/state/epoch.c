@@ -1,0 +1,108 @@
+/* epoch.c - see epoch.h. */
+#include "coordd/state/epoch.h"
+
+#include <string.h>
+
+#include "coordd/state/hand_over.h"
+#include "coordd/state/lock.h"
+#include "coordd/state/node.h"
+#include "coordd/state/session.h"
+#include "libcoord/base/check.h"
+
+static uint64_t first_number(const struct state *s)
+{
+    return s->epoch << EPOCH_COUNTER_BITS;
+}
+
+uint64_t state_next_epoch_min(const struct state *s)
+{
+    const uint64_t counters[] = {s->revision, s->sessions_opened, s->tickets_given,
+                                 s->suffixes_given};
+    uint64_t last = 1;
+    for (size_t i = 0; i < sizeof counters / sizeof counters[0]; i++)
+        if (counters[i] >> EPOCH_COUNTER_BITS > last)
+            last = counters[i] >> EPOCH_COUNTER_BITS;
+    return last + 1;
+}
+
+static void vacate(struct state *s, struct lock *lock, bool keeps_delay)
+{
+    struct list *first;
+    while ((first = list_first(&lock->line)) != NULL)
+        lock_leave(s, container_of(first, struct claim, place));
+    while ((first = list_first(&lock->holders)) != NULL) {
+        struct claim *holder = container_of(first, struct claim, place);
+        uint32_t delay_ms = holder->lock_delay_ms;
+        lock_leave(s, holder);
+        if (delay_ms > 0)
+            lock_begin_delay(s, lock, delay_ms, s->revision);
+    }
+    if (lock->delay != NULL && !keeps_delay)
+        lock_end_delay(s, lock);
+    lock_settled(s, lock);
+}
+
+static void end_session(struct state *s, struct session *session)
+{
+    struct avl_node *first;
+    while ((first = avl_first(&session->ephemerals)) != NULL)
+        node_remove(s, container_of(first, struct ephemeral, by_instance)->node, s->revision);
+    sessions_remove(s, session);
+}
+
+/* A killed session is never renewed, so its secret need not be one. */
+static void begin_wait(struct state *s, uint32_t wait_ms)
+{
+    static const uint8_t nonce[STATE_NONCE_BYTES], secret[STATE_SECRET_BYTES];
+    struct session_terms terms = {.nonce = nonce,
+                                  .secret = secret,
+                                  .ttl_ms = wait_ms,
+                                  .host = slice_of_string("earlier-epoch"),
+                                  .principal = slice_of_string("")};
+    struct session *session = sessions_add(s, first_number(s), &terms);
+    session->opened_ms = s->time_ms;
+    session->killed = true;
+    ledger_touch(&s->ledger, &session->record);
+}
+
+struct epoch_losses state_begin_epoch(struct state *s, const struct epoch_terms *terms)
+{
+    struct epoch_losses losses = {.sessions_count = s->sessions.count - (state_epoch_wait(s) != 0)};
+    CHECK(terms->epoch >= state_next_epoch_min(s) && terms->epoch <= EPOCH_MAX);
+    memmove(s->cell, terms->cell, sizeof s->cell);
+    s->epoch = terms->epoch;
+    if (s->time_ms < s->epoch * 1000)
+        s->time_ms = s->epoch * 1000;
+    s->revision = s->tickets_given = s->suffixes_given = first_number(s);
+    s->sessions_opened = first_number(s);
+
+    /* Any lock may have been granted in the lost part of the history. */
+    for (struct node *node = s->root; node != NULL; node = node_next(node)) {
+        if (node->lock != NULL) {
+            losses.locks_count += node->lock->holders_count > 0;
+            vacate(s, node->lock, terms->wait_ms > 0 && node->ephemeral == NULL);
+        }
+        node_lock_changed(s, node, s->revision);
+    }
+    for (struct session *session; (session = sessions_above(s, 0)) != NULL;) {
+        losses.ephemerals_count += session->ephemerals.count;
+        end_session(s, session);
+    }
+    history_restart(s);
+    hand_over_drop(s);
+    if (terms->wait_ms > 0)
+        begin_wait(s, terms->wait_ms);
+    ledger_touch(&s->ledger, &s->record);
+    ledger_settle(s);
+    return losses;
+}
+
+uint64_t state_epoch_wait(const struct state *s)
+{
+    return s->epoch != 0 && sessions_find(s, first_number(s)) != NULL ? first_number(s) : 0;
+}
+
+bool state_predates_epoch(const struct state *s, uint64_t number)
+{
+    return s->epoch != 0 && number <= first_number(s);
+}

@@ -1,0 +1,39 @@
+/* epoch.h - turns a restored or recovered state into the first state of a new epoch.
+ *
+ * An epoch is a Unix time in seconds. Its counters start at epoch * 2^20. No counter grows by
+ * 2^20 in a second, so they start above every number of earlier epochs, including lost ones.
+ *
+ * Clients of the earlier epoch may still believe that they hold locks. One killed session stands
+ * in for all of theirs, and the cell serves no client until it has expired. As an ordinary lease,
+ * the wait runs on a monotonic clock and survives restarts and leader changes. */
+#ifndef COORD_STATE_EPOCH_H
+#define COORD_STATE_EPOCH_H
+
+#include "coordd/state/state.h"
+
+enum { EPOCH_COUNTER_BITS = 20 };
+/* Counters stay below 2^53, so JSON readers keep them exact. It is reached in the year 2242. */
+#define EPOCH_MAX ((UINT64_C(1) << (53 - EPOCH_COUNTER_BITS)) - 1)
+
+struct epoch_terms {
+    uint64_t epoch;      /* from state_next_epoch_min() to EPOCH_MAX */
+    const uint8_t *cell; /* the cell id from now on; borrowed */
+    uint32_t wait_ms;    /* a valid session lease; 0: no wait, and no lock delays */
+};
+
+struct epoch_losses {
+    uint64_t sessions_count, ephemerals_count, locks_count;
+};
+
+/* The lowest epoch that starts above all counters of this state. */
+uint64_t state_next_epoch_min(const struct state *s);
+/* Ends all sessions, drops the event history and raises all counters and lock generations. No
+ * waiter is granted its lock. Permanent nodes keep their content and content generation. */
+struct epoch_losses state_begin_epoch(struct state *s, const struct epoch_terms *terms);
+
+/* The id of the session whose expiry ends the wait; 0 if the cell does not wait. */
+uint64_t state_epoch_wait(const struct state *s);
+/* Whether a session id or generation was issued in an earlier epoch. */
+bool state_predates_epoch(const struct state *s, uint64_t number);
+
+#endif
