@@ -18,6 +18,17 @@ const struct cell_member *cell_find(const struct cell_config *c, uint32_t id)
     return place < 0 ? NULL : &c->members[place];
 }
 
+int cell_next_by_id(const struct cell_config *c, uint32_t mask, uint32_t after)
+{
+    int found = -1;
+
+    for (int i = 0; i < CELL_MEMBERS_MAX; i++)
+        if ((mask >> i & 1) != 0 && c->members[i].id > after &&
+            (found < 0 || c->members[i].id < c->members[found].id))
+            found = i;
+    return found;
+}
+
 uint32_t cell_mask(const struct cell_config *c, enum member_role role)
 {
     uint32_t mask = 0;

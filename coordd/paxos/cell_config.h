@@ -72,6 +72,8 @@ struct cell_config {
 /* The place of a member id, or -1. */
 int cell_place(const struct cell_config *c, uint32_t id);
 const struct cell_member *cell_find(const struct cell_config *c, uint32_t id); /* or NULL */
+/* The place in `mask` with the lowest id above `after`, or -1. */
+int cell_next_by_id(const struct cell_config *c, uint32_t mask, uint32_t after);
 uint32_t cell_mask(const struct cell_config *c, enum member_role role);
 uint32_t cell_servers(const struct cell_config *c); /* mask of learners, voters and leavers */
 

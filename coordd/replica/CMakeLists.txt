@@ -4,6 +4,10 @@ add_library(coord_replica STATIC
     drain.c
     hand_over.c
     loading.c
+    member_level.c
+    member_plan.c
+    member_policy.c
+    member_rules.c
     peer_codec.c
     replica.c
     transfer.c

@@ -1,0 +1,101 @@
+/* member_policy.h - the leader's decisions about the member list and the feature level.
+ *
+ *   member_policy.c  queries and edits that the other files share
+ *   member_rules.c   validates an operator's request and records it in the list
+ *   member_plan.c    decides what the leader does next about the list
+ *   member_level.c   decides when the feature level may rise
+ *
+ * A request never changes a vote itself. It is recorded in the list, so any later leader carries
+ * it out. All functions depend only on their arguments; member_admin.h connects them to a replica.
+ */
+#ifndef COORD_REPLICA_MEMBER_POLICY_H
+#define COORD_REPLICA_MEMBER_POLICY_H
+
+#include "coord/v1/coord.pb-c.h"
+#include "coordd/paxos/cell_config.h"
+#include "libcoord/base/err.h"
+
+enum {
+    MEMBER_SECRET_BYTES = 16,
+    MEMBER_INVITATION_MS = 24 * 60 * 60 * 1000,
+    MEMBER_AUTO_DAYS_MAX = 365,
+    MEMBER_TEXT_BYTES = 512, /* a longer message is cut */
+};
+
+/* What the leader knows. Masks and arrays are by place in `list`. */
+struct member_survey {
+    const struct cell_config *list; /* borrowed */
+    struct slice cell;              /* the cell's id */
+    uint32_t self;
+    uint64_t wall_ms;
+    uint32_t program_level, stored_level;
+    bool level_hold;
+    uint32_t alive, ready, disk_low;
+    uint32_t levels[CELL_MEMBERS_MAX]; /* of their programs; 0: not connected */
+    int64_t level_since_ns[CELL_MEMBERS_MAX];
+    uint64_t silent_ms[CELL_MEMBERS_MAX];
+};
+
+struct member_edit {
+    struct cell_config list;
+    bool changed;
+    uint32_t invited;             /* the id for the token, or 0 */
+    char text[MEMBER_TEXT_BYTES]; /* the change, for the log, or the reason for a refusal */
+};
+
+/* Takes any request but hold and raise_level. ERR_OK without `changed`: it is already in force.
+ * After an error only edit->text is valid. */
+MUST_USE enum err member_request(const struct member_survey *s, const Coord__V1__Admin *request,
+                                 struct member_edit *edit);
+
+enum member_plan {
+    PLAN_NOTHING,
+    PLAN_LIST,     /* propose edit->list, which has the same voters */
+    PLAN_VOTERS,   /* propose it after a HandOver entry */
+    PLAN_NO_SPARE, /* an automatic swap is due but impossible; edit->text says why */
+};
+
+enum member_plan member_plan(const struct member_survey *s, struct member_edit *edit);
+/* The id of a healthy voter that should lead instead, or 0. */
+uint32_t member_preferred_leader(const struct member_survey *s);
+/* True if neither of the two can find work until the list changes. */
+bool member_plan_is_idle(const struct cell_config *list);
+
+/* ERR_UNSUPPORTED unless the cell's level allows changes to the list. */
+MUST_USE enum err member_level_check(const struct member_survey *s, struct member_edit *edit);
+MUST_USE enum err member_level_check_raise(const struct member_survey *s,
+                                           const Coord__V1__LevelRaise *request,
+                                           struct member_edit *edit);
+/* The time of the automatic rise, or NEVER_NS. `after_ms` 0: the default. */
+int64_t member_level_rise_at(const struct member_survey *s, uint64_t after_ms);
+
+/* ---- shared by the files above ---- */
+
+struct member_ids {
+    char text[CELL_MEMBERS_MAX * sizeof "65535,"];
+};
+
+static inline bool member_in(uint32_t mask, int place)
+{
+    return (mask >> place & 1) != 0;
+}
+
+struct member_ids member_ids(const struct cell_config *list, uint32_t mask); /* "1,2" or "none" */
+bool member_majority(uint32_t mask, uint32_t voters);
+uint32_t member_pending(const struct cell_config *list, enum member_pending pending);
+/* The voters after the pending promotions, demotions and removals. */
+uint32_t member_future_voters(const struct cell_config *list);
+/* The place of the member that is to replace `id`, or -1. */
+int member_successor(const struct cell_config *list, uint32_t id);
+/* Withdraws the change that this member is part of. Pending promotions, demotions and removals are
+ * one change: a part of it could leave an even number of voters, or none. */
+void member_withdraw(struct cell_config *list, int place);
+void member_drop(struct cell_config *list, int place);
+
+void member_edit_init(struct member_edit *edit, const struct cell_config *list);
+/* Sets the text and returns `outcome`. ERR_OK marks the list as changed. */
+__attribute__((format(printf, 3, 4))) enum err
+member_conclude(struct member_edit *edit, enum err outcome, const char *format, ...);
+enum err member_unknown(struct member_edit *edit, uint32_t id);
+
+#endif
