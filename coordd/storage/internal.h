@@ -50,13 +50,14 @@ struct database_kind {
     const char *vfs;      /* NULL: SQLite's default */
     const char *settings; /* PRAGMAs of its own, "" if none */
     uint32_t application_id;
-    uint32_t version;   /* user_version; a later one is not touched */
-    uint32_t cache_kib; /* SQLite's page cache; more is spilled to the -wal */
-    uint64_t wal_bytes; /* the -wal is made so long beforehand, and stays so; 0: it
-                           is cut when something was rolled back */
-    bool joins_writes;  /* joined_writes.h, instead of `vfs` */
-    bool gives_back;    /* free pages can be given back to the disk */
-    bool has_readers;   /* connections that may hold up the moving of the -wal */
+    uint32_t version;     /* user_version of a new file */
+    uint32_t version_max; /* a later one is not touched; 0: `version` */
+    uint32_t cache_kib;   /* SQLite's page cache; more is spilled to the -wal */
+    uint64_t wal_bytes;   /* the -wal is made so long beforehand, and stays so; 0: it
+                             is cut when something was rolled back */
+    bool joins_writes;    /* joined_writes.h, instead of `vfs` */
+    bool gives_back;      /* free pages can be given back to the disk */
+    bool has_readers;     /* connections that may hold up the moving of the -wal */
 };
 
 struct database {
@@ -140,6 +141,8 @@ struct store {
     int lock;                                                     /* file descriptor */
     struct reserve *reserve;                                      /* owned; NULL: none */
     struct store_identity identity;
+    struct buffer record;
+    uint32_t level; /* of the record; 0: there is none */
     uint64_t promised;
     uint64_t lease_ms;
     uint64_t used;
@@ -153,14 +156,11 @@ struct store {
 
 extern const struct database_kind log_database;
 
-/* Everything that a fresh log.db holds. */
-int schema_create(sqlite3 *db, const void *identity);
-/* The same, with the numbers of a log that was lost up to `unreadable`; the context is
- * a struct store. */
+/* Fills a new log.db with the identity, numbers and record of a struct store. */
 int schema_create_anew(sqlite3 *db, const void *store);
 /* Inside a transaction. */
 int schema_replace_identity(sqlite3 *db, const struct store_identity *identity);
-/* Fills identity and numbers; checks them. */
+/* Fills identity, numbers and record; checks them. */
 enum store_result schema_load_numbers(struct store *s);
 /* Is what no row is read from sound, too? To be called before anything is written. */
 enum store_result schema_check_pages(struct store *s);
@@ -180,6 +180,23 @@ bool log_row_is_sound(sqlite3_stmt *row);
 /* To be called once the -wal has been moved: notes how far the log reaches, and
  * deletes some of what lies below the floor. */
 enum store_result log_note(struct store *s);
+
+/* ---- record.c: SQLite result codes ---- */
+
+#define RECORD_TABLE                                                                 \
+    "membership (zero INTEGER PRIMARY KEY CHECK (zero = 0), level INTEGER NOT NULL," \
+    " checksum INTEGER NOT NULL, value BLOB NOT NULL)"
+/* Both inside a transaction. */
+int record_set_version(sqlite3 *db, uint32_t level);
+int record_put(sqlite3 *db, uint32_t level, struct slice bytes);
+int record_load(struct store *s, bool *sound);
+/* Copies it into the struct. */
+void record_keep(struct store *s, uint32_t level, struct slice bytes);
+
+/* ---- joining.c ---- */
+
+/* Deletes JOINING_FILE; the caller syncs the directory. */
+enum store_result joining_forget(const char *directory, char *why, size_t why_bytes);
 
 /* ---- repair.c ---- */
 

@@ -212,21 +212,55 @@ static enum store_result refuse_failed(struct store *s)
     return STORE_FAILED;
 }
 
+/* An older program reads user_version from the database file and not from the WAL. It would take
+ * anything of a later level for damage, and repair it away. So the version is committed and
+ * checkpointed first. */
+static enum store_result raise_version(struct store *s, uint32_t level)
+{
+    int rc;
+    struct pending pending = begin(s, &rc);
+    enum store_result r;
+
+    if (rc == SQLITE_OK)
+        rc = record_set_version(s->database.db, level);
+    r = finish(s, rc, &pending, "raise the format version");
+    return r == STORE_OK ? database_move_wal(&s->database) : r;
+}
+
+static const struct effect *last_record(const struct effect *effects, uint32_t count)
+{
+    while (count-- > 0)
+        if (effects[count].kind == EFFECT_PERSIST_RECORD)
+            return &effects[count];
+    return NULL;
+}
+
 static enum store_result commit(struct store *s, const struct effect *effects, uint32_t count)
 {
     struct pending pending;
+    const struct effect *record = last_record(effects, count);
+    enum store_result r;
     int rc;
 
+    if (record != NULL && record->number > s->level) {
+        r = raise_version(s, (uint32_t)record->number);
+        if (r != STORE_OK)
+            return r;
+    }
     if (s->database.wal_frames >= STORE_WAL_FRAMES_MAX && !s->database.moved) {
-        enum store_result r = upkeep(s);
-
+        r = upkeep(s);
         if (r != STORE_OK && r != STORE_FULL)
             return r;
     }
     pending = begin(s, &rc);
     for (uint32_t i = 0; rc == SQLITE_OK && i < count; i++)
         rc = put_effect(s, &effects[i], &pending);
-    return finish(s, rc, &pending, "commit");
+    if (rc == SQLITE_OK && record != NULL)
+        rc = record_put(s->database.db, (uint32_t)record->number, blob_slice(record->bytes));
+    r = finish(s, rc, &pending, "commit");
+    if (r == STORE_OK && record != NULL)
+        record_keep(s, (uint32_t)record->number, blob_slice(record->bytes));
+    return r;
 }
 
 enum store_result store_commit(struct store *s, const struct effect *effects, uint32_t count)

@@ -60,9 +60,11 @@ static enum store_result check_header(struct database *d, sqlite3_file *file, co
                   big(header + HEADER_APPLICATION_ID));
         return STORE_FOREIGN;
     }
-    if (big(header + HEADER_VERSION) != d->kind->version) {
-        store_say(d->why, sizeof d->why, "%s has format %u; this version supports only format %u",
-                  path, big(header + HEADER_VERSION), d->kind->version);
+    uint32_t version = big(header + HEADER_VERSION);
+    uint32_t latest = d->kind->version_max != 0 ? d->kind->version_max : d->kind->version;
+    if (version < d->kind->version || version > latest) {
+        store_say(d->why, sizeof d->why, "%s has format %u; this version supports formats up to %u",
+                  path, version, latest);
         return STORE_FOREIGN;
     }
     if (!header_is_sound(header)) {

@@ -211,7 +211,7 @@ static enum store_result take_stock(struct store *s, const char *directory,
         r = schema_load_numbers(s);
     if (r != STORE_OK)
         return r;
-    if (s->identity.members_count == 1) {
+    if (store_is_alone(s)) {
         store_say(d->why, sizeof d->why, "%s is damaged, and the cell has no other member",
                   d->kind->file);
         return STORE_CORRUPT;
@@ -235,6 +235,7 @@ static const struct database_kind repaired_database = {
     .settings = "PRAGMA locking_mode=EXCLUSIVE",
     .application_id = STORE_APPLICATION_ID,
     .version = STORE_VERSION,
+    .version_max = LEVEL_LATEST,
     .cache_kib = 64,
 };
 
@@ -271,6 +272,7 @@ static enum store_result judge_repaired(const char *directory, const struct stor
     if (r != STORE_OK)
         store_say(why, why_bytes, "%s", s->database.why);
     database_close(&s->database);
+    buffer_release(&s->record);
     free(s);
     return directory_remove(n->repaired_wal, why, why_bytes) == STORE_OK ? r : STORE_FAILED;
 }
@@ -338,6 +340,7 @@ enum store_result store_repair(const char *directory, const struct store_options
     store_say(why, why_bytes, "%s", s->database.why);
     if (s->lock >= 0)
         close(s->lock);
+    buffer_release(&s->record);
     free(s);
     return r;
 }

@@ -21,6 +21,7 @@ static const char SCHEMA[] =
     "CREATE TABLE log (slot INTEGER PRIMARY KEY, ballot INTEGER NOT NULL,"
     " kind INTEGER NOT NULL, chosen INTEGER NOT NULL, checksum INTEGER NOT NULL,"
     " value BLOB NOT NULL);";
+static const char RECORD_SCHEMA[] = "CREATE TABLE " RECORD_TABLE ";";
 
 /* ---- checksums ---- */
 
@@ -98,7 +99,7 @@ static int create_identity(sqlite3 *db, const struct store_identity *identity)
     return finish(insert);
 }
 
-int schema_create(sqlite3 *db, const void *identity)
+static int create_tables(sqlite3 *db, const struct store_identity *identity)
 {
     int rc = database_execute(db, SCHEMA);
 
@@ -142,12 +143,15 @@ int schema_create_anew(sqlite3 *db, const void *store)
         {STORE_NUMBER_FLOOR, s->floor},
         {STORE_NUMBER_UNREADABLE, s->unreadable},
     };
-    int rc = schema_create(db, &s->identity);
+    int rc = create_tables(db, &s->identity);
 
     for (size_t i = 0; rc == SQLITE_OK && i < sizeof numbers / sizeof numbers[0]; i++)
         if (numbers[i].value != 0)
             rc = create_number(db, numbers[i].name, numbers[i].value);
-    return rc;
+    if (rc != SQLITE_OK || s->level == 0)
+        return rc;
+    rc = record_set_version(db, s->level);
+    return rc == SQLITE_OK ? record_put(db, s->level, buffer_slice(&s->record)) : rc;
 }
 
 /* ---- reading ---- */
@@ -295,6 +299,16 @@ static int quick_check(struct database *d, const char *pragma, bool *sound)
     return rc == SQLITE_ROW ? SQLITE_OK : rc;
 }
 
+static int check_schema_page(struct store *s, bool *sound)
+{
+    int64_t version;
+    int rc = database_ask_number(s->database.db, "PRAGMA user_version", &version);
+
+    if (rc != SQLITE_OK || version == LEVEL_FIRST)
+        return rc;
+    return quick_check(&s->database, "PRAGMA quick_check(sqlite_schema)", sound);
+}
+
 enum store_result schema_load_numbers(struct store *s)
 {
     bool sound = true;
@@ -316,13 +330,21 @@ enum store_result schema_load_numbers(struct store *s)
         return database_judge(&s->database, schema_error(rc), "read the metadata");
     if (!sound)
         return damaged(s, "the metadata (promise, lease, in-use flag or log bounds)");
-    return STORE_OK;
+    rc = record_load(s, &sound);
+    /* Without a record, make sure that the schema has not lost its table. */
+    if (rc == SQLITE_OK && s->level == 0)
+        rc = check_schema_page(s, &sound);
+    if (rc != SQLITE_OK)
+        return database_judge(&s->database, schema_error(rc), "read the member record");
+    return sound ? STORE_OK : damaged(s, "the member record");
 }
 
 /* The text of the tables, as it was given. */
 static int check_tables(struct store *s, bool *sound)
 {
-    struct slice rest = slice_of_string(SCHEMA);
+    char expected[sizeof SCHEMA + sizeof RECORD_SCHEMA];
+    snprintf(expected, sizeof expected, "%s%s", SCHEMA, s->level == 0 ? "" : RECORD_SCHEMA);
+    struct slice rest = slice_of_string(expected);
     sqlite3_stmt *row;
     int rc = sqlite3_prepare_v2(s->database.db, "SELECT sql FROM sqlite_schema ORDER BY rowid", -1,
                                 &row, NULL);

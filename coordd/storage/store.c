@@ -1,4 +1,5 @@
 /* store.c - making, opening and closing a directory. Invariants: internal.h. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -44,6 +45,7 @@ const struct database_kind log_database = {
     .settings = "PRAGMA locking_mode=EXCLUSIVE",
     .application_id = STORE_APPLICATION_ID,
     .version = STORE_VERSION,
+    .version_max = LEVEL_LATEST,
     .cache_kib = 1024,
     .wal_bytes = STORE_WAL_BYTES,
     .joins_writes = true,
@@ -51,16 +53,24 @@ const struct database_kind log_database = {
 
 /* ---- initialise ---- */
 
-static bool names_itself(const struct store_identity *identity)
+static void keep_record(struct store *s, const struct member_record *record)
 {
-    for (uint32_t i = 0; i < identity->members_count; i++)
-        if (identity->members[i].id == identity->self)
-            return true;
-    return false;
+    struct blob *bytes = member_record_encode(record);
+
+    record_keep(s, record->level, blob_slice(bytes));
+    blob_unref(bytes);
+}
+
+static bool names_itself(const struct store *s)
+{
+    struct member_record record;
+
+    store_record(s, &record);
+    return cell_find(&record.list, s->identity.self) != NULL;
 }
 
 /* The directory is locked. */
-static enum store_result initialise(const char *directory, const struct store_identity *identity,
+static enum store_result initialise(const char *directory, const struct store *content,
                                     const char *vfs, char *why, size_t why_bytes)
 {
     char path[STORE_PATH_BYTES];
@@ -80,29 +90,42 @@ static enum store_result initialise(const char *directory, const struct store_id
     }
     if (r != STORE_OK)
         return r;
-    return database_create(&log_database, directory, vfs, schema_create, identity, why, why_bytes);
+    return database_create(&log_database, directory, vfs, schema_create_anew, content, why,
+                           why_bytes);
 }
 
 enum store_result store_initialise(const char *directory, const struct store_identity *identity,
                                    const struct store_options *options, char *why, size_t why_bytes)
 {
-    enum store_result r;
-    int lock;
+    return store_initialise_with(directory, identity, NULL, 0, options, why, why_bytes);
+}
+
+enum store_result store_initialise_with(const char *directory,
+                                        const struct store_identity *identity,
+                                        const struct member_record *record, uint64_t floor,
+                                        const struct store_options *options, char *why,
+                                        size_t why_bytes)
+{
+    struct store *s = check_calloc(1, sizeof *s);
+    enum store_result r = STORE_MISMATCH;
 
     CHECK(identity->members_count <= REPLICA_MEMBERS_MAX && identity->incarnation != 0);
-    if (!names_itself(identity)) {
+    s->lock = -1;
+    s->identity = *identity;
+    s->floor = floor;
+    if (record != NULL)
+        keep_record(s, record);
+    if (names_itself(s))
+        r = access_check(directory, why, why_bytes);
+    else
         store_say(why, why_bytes, "member %u is not among the cell's members", identity->self);
-        return STORE_MISMATCH;
-    }
-    r = access_check(directory, why, why_bytes);
     if (r == STORE_OK)
         r = directory_make(directory, why, why_bytes);
     if (r == STORE_OK)
-        r = directory_lock(directory, &lock, why, why_bytes);
-    if (r != STORE_OK)
-        return r;
-    r = initialise(directory, identity, options == NULL ? NULL : options->vfs, why, why_bytes);
-    close(lock);
+        r = directory_lock(directory, &s->lock, why, why_bytes);
+    if (r == STORE_OK)
+        r = initialise(directory, s, options == NULL ? NULL : options->vfs, why, why_bytes);
+    store_close(s);
     return r;
 }
 
@@ -122,8 +145,10 @@ static enum store_result lock(struct store *s, const char *directory)
     if (!directory_has(path)) {
         store_say(
             d->why, sizeof d->why,
-            "%s does not exist. For a new member, run `coordd init` first. If this member has "
-            "served before, check that its disk is mounted, and do not initialise it again",
+            "%s does not exist. For a new cell, run `coordd init` first; for a new member of a "
+            "running cell, `coordd join`. If this member has served before, check that its disk "
+            "is mounted, and do not initialise it again; if its data is lost, run "
+            "`coordctl member replace`",
             path);
         return STORE_NOT_INITIALISED;
     }
@@ -135,6 +160,8 @@ static enum store_result open_checked(struct store *s, const char *directory,
 {
     enum store_result r = lock(s, directory);
 
+    if (r == STORE_OK)
+        r = joining_forget(directory, s->database.why, sizeof s->database.why);
     if (r == STORE_OK)
         r = repair_go_on(directory, options, s->database.why, sizeof s->database.why);
     if (r == STORE_OK)
@@ -197,32 +224,84 @@ void store_close(struct store *s)
     log_drop_statements(s);
     database_close(&s->database);
     reserve_close(s->reserve);
+    buffer_release(&s->record);
     if (s->lock >= 0)
         close(s->lock);
     free(s);
 }
 
+/* An immutable database is read without its WAL, which cannot change what is asked here. */
+enum store_result store_peek(const char *directory, struct store_identity *ret, uint64_t *ret_epoch)
+{
+    struct store *s = check_calloc(1, sizeof *s);
+    struct member_record record;
+    sqlite3_str *text = sqlite3_str_new(NULL);
+
+    sqlite3_str_appendall(text, "file:");
+    for (const char *c = directory; *c != '\0'; c++)
+        sqlite3_str_appendf(text, "%%%02x", (unsigned char)*c);
+    sqlite3_str_appendf(text, "/%s?immutable=1", log_database.file);
+    char *uri = sqlite3_str_finish(text);
+    int rc = sqlite3_open_v2(uri, &s->database.db, SQLITE_OPEN_READONLY | SQLITE_OPEN_URI, NULL);
+    sqlite3_free(uri);
+    s->lock = -1;
+    s->database.kind = &log_database;
+    enum store_result r = rc == SQLITE_OK ? schema_load_numbers(s) : STORE_NOT_INITIALISED;
+    if (r == STORE_OK) {
+        store_record(s, &record);
+        *ret = s->identity;
+        *ret_epoch = record.list.epoch;
+    }
+    store_close(s);
+    return r;
+}
+
 /* ---- addresses ---- */
+
+static enum store_result refuse_ids(struct database *d, const struct cell_config *list)
+{
+    char ids[CELL_MEMBERS_MAX * sizeof "65535,"] = "";
+
+    for (uint32_t i = 0; i < CELL_MEMBERS_MAX; i++)
+        if (cell_servers(list) >> i & 1)
+            snprintf(ids + strlen(ids), sizeof ids - strlen(ids), "%s%u", ids[0] == '\0' ? "" : ",",
+                     list->members[i].id);
+    store_say(d->why, sizeof d->why,
+              "the member ids differ from the stored ones, %s; only addresses can change here, "
+              "and `coordctl member` changes the members",
+              ids);
+    return STORE_MISMATCH;
+}
 
 static enum store_result set_addresses(struct store *s, const struct replica_member *members,
                                        uint32_t count)
 {
     struct database *d = &s->database;
-    bool same_ids = count == s->identity.members_count;
+    struct member_record record;
+    uint32_t given = 0;
     int rc;
 
-    for (uint32_t i = 0; same_ids && i < count; i++)
-        same_ids = members[i].id == s->identity.members[i].id;
-    if (!same_ids) {
-        store_say(
-            d->why, sizeof d->why,
-            "the member ids differ from those given to `coordd init`; only addresses can change");
-        return STORE_MISMATCH;
+    store_record(s, &record);
+    for (const struct replica_member *m = members; m < members + count; m++) {
+        int place = cell_place(&record.list, m->id);
+
+        if (place < 0)
+            return refuse_ids(d, &record.list);
+        given |= 1u << place;
+        memcpy(record.list.members[place].address, m->address, sizeof m->address);
+        for (uint32_t i = 0; i < s->identity.members_count; i++)
+            if (s->identity.members[i].id == m->id)
+                s->identity.members[i] = *m;
     }
-    memcpy(s->identity.members, members, count * sizeof *members);
+    if (given != cell_servers(&record.list))
+        return refuse_ids(d, &record.list);
     rc = database_run(d->begin);
     if (rc == SQLITE_OK)
         rc = schema_replace_identity(d->db, &s->identity);
+    if (rc == SQLITE_OK && record.list.version != 0) {
+        keep_record(s, &record);
+        rc = record_put(d->db, s->level, buffer_slice(&s->record));
+    }
     return database_finish(d, rc, "write the member addresses");
 }
 
@@ -268,6 +347,7 @@ void store_durable(const struct store *s, struct replica_durable *ret)
         .last_slot = s->last_slot,
         .log_damaged = s->unreadable > s->floor,
         .floor = s->floor,
+        .record = buffer_slice(&s->record),
     };
 }
 

@@ -29,7 +29,8 @@ enum store_result {
 };
 const char *store_result_text(enum store_result r);
 
-/* Set by `coordd init`. Only the addresses can change later. */
+/* Only the addresses can change. `members` are the founders, as given to `coordd init`; a member
+ * that joined or was restored has none. */
 struct store_identity {
     uint8_t cell[REPLICA_CELL_ID_BYTES];
     char cell_name[REPLICA_CELL_NAME_BYTES_MAX + 1];
@@ -57,6 +58,17 @@ MUST_USE enum store_result store_initialise(const char *directory,
                                             const struct store_options *options, char *why,
                                             size_t why_bytes);
 
+/* The same with a member record, and a log that begins behind `floor`. All or nothing. */
+MUST_USE enum store_result store_initialise_with(const char *directory,
+                                                 const struct store_identity *identity,
+                                                 const struct member_record *record, uint64_t floor,
+                                                 const struct store_options *options, char *why,
+                                                 size_t why_bytes);
+
+/* Reads whose directory it is, without a lock and without changing a file. */
+MUST_USE enum store_result store_peek(const char *directory, struct store_identity *ret,
+                                      uint64_t *ret_epoch);
+
 /* Replaces the member addresses in a directory that is not open, atomically and durably.
  * STORE_MISMATCH if the ids differ from the stored ones: that would change the quorums. */
 MUST_USE enum store_result store_set_addresses(const char *directory,
@@ -73,7 +85,7 @@ void store_close(struct store *s); /* accepts NULL */
 
 /* After STORE_CORRUPT, and store_close. If nothing but the log is damaged, gives log.db
  * the name STORE_LOG_DAMAGED, and puts a new one in its place, durably and at once: with
- * the same identity, promise, lease and use, and without a log; store_durable says
+ * the same identity, member record, promise, lease and use, and without a log; store_durable says
  * log_damaged, until the floor is at or above last_slot. Until then an older one keeps that
  * name, and what is damaged next is deleted: it never had a log.
  * STORE_CORRUPT: more is damaged, or may be; nothing was changed. */
@@ -88,7 +100,12 @@ const char *store_why(const struct store *s);
 const struct store_identity *store_identity(const struct store *s);
 /* STORE_MISMATCH unless it is this member's directory of this cell. NULL, 0: any. */
 MUST_USE enum store_result store_expect(struct store *s, const uint8_t *cell, uint32_t self);
+/* ret->record is borrowed until the next commit. */
 void store_durable(const struct store *s, struct replica_durable *ret);
+/* The member record, decoded. Until a list is stored, its list holds the founders. */
+void store_record(const struct store *s, struct member_record *ret);
+/* That list names no other server. */
+bool store_is_alone(const struct store *s);
 /* Note durably that the directory is in use: from now on a restart waits. */
 MUST_USE enum store_result store_mark_used(struct store *s);
 
@@ -103,7 +120,8 @@ MUST_USE enum store_result store_read(struct store *s, uint64_t first, uint64_t 
 static inline bool store_persists(enum effect_kind kind)
 {
     return kind == EFFECT_PERSIST_PROMISE || kind == EFFECT_PERSIST_ENTRY ||
-           kind == EFFECT_PERSIST_LEASE || kind == EFFECT_PERSIST_FLOOR;
+           kind == EFFECT_PERSIST_LEASE || kind == EFFECT_PERSIST_FLOOR ||
+           kind == EFFECT_PERSIST_RECORD;
 }
 
 /* One transaction with all persist effects of the list (other kinds are
