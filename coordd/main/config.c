@@ -20,6 +20,8 @@ enum {
     RATE_PPM_MAX = 100 * 1000,
     DISK_TIMEOUT_MS_DEFAULT = 30 * 1000,
     DISK_TIMEOUT_MS_MAX = 3600 * 1000,
+    JOIN_TIMEOUT_MS_DEFAULT = 60 * 1000,
+    DAY_MS = 24 * 3600 * 1000,
     WAL_MIB_MAX = 1024,
     RESERVE_MIB_MAX = 4096,
     STATE_MIB_MAX = 64 * 1024 * 1024,
@@ -217,7 +219,9 @@ enum err config_set_addresses(int argc, char **argv, struct init_config *ret, ch
     return e;
 }
 
-enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why)
+/* Reads the settings of `coordd serve`, and `more` besides. */
+static enum err parse_serve(int argc, char **argv, const struct setting *more, size_t more_count,
+                            struct serve_config *ret, char *why)
 {
     static const struct serve_config empty;
     struct serve_config c = empty;
@@ -225,11 +229,12 @@ enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why
     uint64_t id = 0, lease_ms = 0, heartbeat_ms = 0, rate_ppm = 0, wal_mib = 0, frames = 0;
     uint64_t slots = 0, bytes = 0, keep = 0, trust = 1, reserve_mib = RESERVE_MIB_MAX + 1;
     uint64_t state_mib = STATE_MIB_MAX + 1, compare = 1, disk_ms = DISK_TIMEOUT_MS_DEFAULT;
-    const struct setting settings[] = {
+    struct setting settings[SETTINGS_MAX] = {
         {.key = "dir", .kind = SETTING_TEXT, .value = c.dir},
         {.key = "config", .kind = SETTING_TEXT, .value = file},
         {.key = "listen", .kind = SETTING_TEXT, .in_file = true, .value = c.listen},
         {.key = "cell", .kind = SETTING_TEXT, .in_file = true, .value = cell},
+        {"level_after", SETTING_DELAY, true, &c.level_after_ms, 1, UINT64_C(365) * DAY_MS},
         {"id", SETTING_NUMBER, true, &id, 1, MEMBER_ID_MAX},
         {"lease_ms", SETTING_NUMBER, true, &lease_ms, 20, LEASE_MS_MAX},
         {"heartbeat_ms", SETTING_NUMBER, true, &heartbeat_ms, 1, HEARTBEAT_MS_MAX},
@@ -245,7 +250,11 @@ enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why
         {"checkpoint_bytes", SETTING_NUMBER, true, &bytes, 1, CHECKPOINT_BYTES_MAX},
         {"log_keep_slots", SETTING_NUMBER, true, &keep, 1, SLOTS_MAX},
     };
-    const size_t count = sizeof settings / sizeof settings[0];
+    size_t count = 0;
+    while (settings[count].key != NULL)
+        count++;
+    for (size_t i = 0; i < more_count; i++)
+        settings[count++] = more[i];
     enum err e = settings_take_arguments(settings, count, argc, argv, why);
     if (e == ERR_OK && file[0] != '\0') {
         e = settings_take_file(settings, count, file, why);
@@ -273,6 +282,9 @@ enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why
         return ERR_INVALID;
     }
     c.id = (uint32_t)id;
+    c.level_hold = c.level_after_ms == SETTING_NEVER;
+    if (c.level_hold)
+        c.level_after_ms = 0;
     c.lease_ms = (uint32_t)lease_ms;
     c.heartbeat_ms = (uint32_t)heartbeat_ms;
     c.rate_ppm = (uint32_t)rate_ppm;
@@ -288,4 +300,72 @@ enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why
     c.log_keep_slots = (uint32_t)keep;
     *ret = c;
     return ERR_OK;
+}
+
+enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why)
+{
+    return parse_serve(argc, argv, NULL, 0, ret, why);
+}
+
+static enum err check_address(const char *what, const char *text, bool may_be_wildcard, char *why)
+{
+    struct address address;
+    if (strlen(text) > CELL_ADDRESS_BYTES_MAX || !address_parse(text, &address) ||
+        address_is_mistyped(&address))
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s: expected HOST:PORT, not '%.64s'", what, text);
+    else if (!may_be_wildcard && address_is_wildcard(&address))
+        (void)snprintf(why, SETTINGS_WHY_BYTES,
+                       "%s: other machines cannot connect to %.64s; give this machine's address, "
+                       "and the wildcard with --listen",
+                       what, text);
+    else
+        return ERR_OK;
+    return ERR_INVALID;
+}
+
+/* The token also says which directory may be served. */
+static enum err parse_token(char *text, struct join_config *c, char *why)
+{
+    text_normalise(text);
+    const char *wrong = join_token_parse(text_trim(text), &c->token);
+    if (wrong == NULL && c->serve.id != 0 && c->serve.id != c->token.id)
+        wrong = "id: the token is for another member";
+    if (wrong == NULL && c->serve.has_cell &&
+        memcmp(c->serve.cell, c->token.cell, sizeof c->token.cell) != 0)
+        wrong = "cell: the token is for another cell";
+    if (wrong != NULL) {
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s", wrong);
+        return ERR_INVALID;
+    }
+    for (uint32_t i = 0; i < c->token.addresses_count; i++) {
+        if (check_address("an address in the token", c->token.addresses[i], true, why) != ERR_OK)
+            return ERR_INVALID;
+    }
+    c->serve.id = c->token.id;
+    c->serve.has_cell = true;
+    memcpy(c->serve.cell, c->token.cell, sizeof c->serve.cell);
+    return ERR_OK;
+}
+
+enum err config_join(int argc, char **argv, struct join_config *ret, char *why)
+{
+    struct join_config c = {.address = ""};
+    char token[SETTING_TEXT_BYTES_MAX] = "";
+    uint64_t timeout_ms = JOIN_TIMEOUT_MS_DEFAULT;
+    const struct setting more[] = {
+        {.key = "address", .kind = SETTING_TEXT, .value = c.address},
+        {.key = "TOKEN", .kind = SETTING_OPERAND, .value = token},
+        {"timeout", SETTING_DURATION, false, &timeout_ms, 100, DAY_MS},
+    };
+    enum err e = parse_serve(argc, argv, more, sizeof more / sizeof more[0], &c.serve, why);
+    if (e == ERR_OK && (c.address[0] == '\0' || token[0] == '\0'))
+        e = missing(token[0] == '\0' ? "the token" : "--address", why);
+    if (e == ERR_OK)
+        e = check_address("--address", c.address, false, why);
+    if (e == ERR_OK)
+        e = parse_token(token, &c, why);
+    c.timeout_ms = (uint32_t)timeout_ms;
+    if (e == ERR_OK)
+        *ret = c;
+    return e;
 }

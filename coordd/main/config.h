@@ -1,9 +1,10 @@
-/* config.h - what `coordd init` and `coordd serve` are told. */
+/* config.h - what `coordd init`, `coordd join` and `coordd serve` are told. */
 #ifndef COORD_MAIN_CONFIG_H
 #define COORD_MAIN_CONFIG_H
 
 #include "coordd/main/settings.h"
 #include "coordd/replica/replica.h"
+#include "libcoord/base/join_token.h"
 
 struct init_config {
     char dir[SETTING_TEXT_BYTES_MAX];
@@ -32,8 +33,19 @@ struct serve_config {
     uint64_t checkpoint_bytes;
     uint32_t log_keep_slots;
     uint64_t state_bytes_max; /* 0: no limit; STATE_BYTES_AUTO: from the machine's memory */
+    uint64_t level_after_ms;
+    bool level_hold;
+    const char *join_address;  /* borrowed; NULL unless the command is `coordd join` */
+    uint64_t join_state_bytes; /* the expected size of the first snapshot; 0: unknown */
 };
 #define STATE_BYTES_AUTO UINT64_MAX
+
+struct join_config {
+    struct serve_config serve;
+    struct join_token token;
+    char address[SETTING_TEXT_BYTES_MAX];
+    uint32_t timeout_ms;
+};
 
 /* `argv` begins behind the subcommand. ERR_INVALID and `why`
  * (SETTINGS_WHY_BYTES) if not all is well. */
@@ -41,6 +53,7 @@ MUST_USE enum err config_init(int argc, char **argv, struct init_config *ret, ch
 /* Sets only the directory and the members. */
 MUST_USE enum err config_set_addresses(int argc, char **argv, struct init_config *ret, char *why);
 MUST_USE enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why);
+MUST_USE enum err config_join(int argc, char **argv, struct join_config *ret, char *why);
 
 /* 32 hexadecimal digits; dashes are ignored, letters may be large. */
 bool config_parse_cell(const char *text, uint8_t ret[REPLICA_CELL_ID_BYTES]);

@@ -29,6 +29,8 @@ static const char usage[] =
     "    --listen HOST:PORT     listen here (default: this member's own address)\n"
     "    --id N, --cell HEX     refuse a directory of another member or cell\n"
     "    --compare-members 0    found the cell even if member lists differ (NAT)\n"
+    "    --level-after TIME     raise the feature level this long after all members\n"
+    "                           support a higher one, or `never` (default: 1h)\n"
     "    --lease-ms N           the leader's lease (default: 350)\n"
     "    --heartbeat-ms N       heartbeat interval (default: a seventh of the lease)\n"
     "    --rate-ppm N           maximum drift between two clocks (default: 5000)\n"
@@ -44,6 +46,11 @@ static const char usage[] =
     "    --checkpoint-slots N   save the state after N log entries,\n"
     "    --checkpoint-bytes N   or after N bytes of values\n"
     "    --log-keep-slots N     log entries kept after they are saved in the state\n"
+    "\n"
+    "coordd join --dir DIR --address HOST:PORT TOKEN\n"
+    "    Join a running cell with a token from `coordctl member add` or `replace`,\n"
+    "    then serve. Takes all options of `serve`, and is safe to run again.\n"
+    "    --timeout TIME         give up if no leader answers (default: 1m)\n"
     "\n"
     "coordd set-addresses --dir DIR --members 1=HOST:PORT,2=HOST:PORT,...\n"
     "    Correct the member addresses of a stopped member. The ids cannot change.\n"
@@ -93,6 +100,15 @@ static int run_serve(int argc, char **argv, const struct store_options *storage)
     return serve_run(&config, storage);
 }
 
+static int run_join(int argc, char **argv, const struct store_options *storage)
+{
+    struct join_config config;
+    char why[SETTINGS_WHY_BYTES];
+    if (config_join(argc, argv, &config, why) != ERR_OK)
+        return wrong_usage(why);
+    return join_run(&config, storage);
+}
+
 static int run_dev(int argc, char **argv, const struct store_options *storage)
 {
     struct dev_config config;
@@ -127,6 +143,8 @@ int coordd_main(int argc, char **argv, const struct store_options *storage)
         return run_init(argc - 2, argv + 2, storage);
     if (strcmp(command, "set-addresses") == 0)
         return run_set_addresses(argc - 2, argv + 2, storage);
+    if (strcmp(command, "join") == 0)
+        return run_join(argc - 2, argv + 2, storage);
     if (strcmp(command, "serve") == 0)
         return run_serve(argc - 2, argv + 2, storage);
     if (strcmp(command, "dev") == 0)

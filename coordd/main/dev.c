@@ -76,8 +76,13 @@ static void say_plan(const struct dev_cell *c)
     say("\n");
     for (uint32_t i = 0; i < c->members_count; i++) {
         const struct dev_member *m = &c->members[i];
-        say("member %" PRIu32 " at %s, pid %d, start it again: %s\n", m->id, m->address,
-            (int)m->pid, m->command);
+        if (m->external)
+            say("member %" PRIu32 " at %s has no data in %s: start it yourself, or run `coordctl "
+                                  "member replace %" PRIu32 "`\n",
+                m->id, m->address, m->dir, m->id);
+        else
+            say("member %" PRIu32 " at %s, pid %d, start it again: %s\n", m->id, m->address,
+                (int)m->pid, m->command);
     }
 }
 
@@ -115,6 +120,10 @@ static void show_last_line(const struct dev_member *m)
 static void report_death(const struct dev_member *m, int status)
 {
     bool killed = WIFSIGNALED(status);
+    if (!killed && WEXITSTATUS(status) == COORDD_EXIT_REMOVED) {
+        say("member %" PRIu32 " (pid %d) was removed from the cell\n", m->id, (int)m->pid);
+        return;
+    }
     say("member %" PRIu32 " (pid %d) died: %s %d; start it again: %s\n", m->id, (int)m->pid,
         killed ? "signal" : "exit status", killed ? WTERMSIG(status) : WEXITSTATUS(status),
         m->command);
@@ -201,10 +210,23 @@ static void stop_all(struct dev_cell *c)
     }
 }
 
+static bool may_run(const struct dev_member *m)
+{
+    return m->pid != 0 || m->external;
+}
+
+static bool majority_may_run(const struct dev_cell *c)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < c->members_count; i++)
+        count += may_run(&c->members[i]);
+    return count > c->members_count / 2;
+}
+
 static bool anybody_serves(const struct dev_cell *c)
 {
     for (uint32_t i = 0; i < c->members_count; i++) {
-        if (c->members[i].pid != 0 && probe_serves(c->members[i].address, PROBE_MS))
+        if (may_run(&c->members[i]) && probe_serves(c->members[i].address, PROBE_MS))
             return true;
     }
     return false;
@@ -220,7 +242,7 @@ static int wait_ready(struct dev_cell *c, bool *ret_stop)
         *ret_stop = signal_number != 0 && signal_number != SIGCHLD;
         if (*ret_stop || status != COORDD_EXIT_OK)
             return status;
-        if (running_count(c) <= c->members_count / 2) {
+        if (!majority_may_run(c)) {
             (void)fprintf(stderr, "coordd dev: fewer than a majority of the members are running\n");
             return COORDD_EXIT_OTHER;
         }
@@ -257,11 +279,12 @@ int dev_run(const struct dev_config *config, const struct store_options *storage
         return COORDD_EXIT_OTHER;
     }
     int status = dev_cell_plan(&c, config);
-    if (status == COORDD_EXIT_OK)
+    if (status == COORDD_EXIT_OK && !c.founded)
         status = dev_cell_initialise(&c, storage);
     /* All processes are started before gRPC is touched here: it must not be forked. */
     for (uint32_t i = 0; status == COORDD_EXIT_OK && i < c.members_count; i++)
-        status = dev_cell_start(&c, &c.members[i]);
+        if (!c.members[i].external)
+            status = dev_cell_start(&c, &c.members[i]);
     if (status == COORDD_EXIT_OK) {
         say_plan(&c);
         status = wait_ready(&c, &stop);

@@ -3,6 +3,7 @@
 #include "coordd/main/dev_cell.h"
 
 #include <arpa/inet.h>
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -20,6 +21,7 @@
 #include "coordd/main/memory.h"
 #include "coordd/main/random.h"
 #include "coordd/main/serve.h"
+#include "coordd/rpc/address.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 
@@ -141,6 +143,57 @@ static int name_member(const struct dev_cell *c, struct dev_member *m, uint32_t 
     return COORDD_EXIT_OK;
 }
 
+/* ---- members that changed since the founding ---- */
+
+/* A directory that does not open is skipped; its server reports why. */
+static void take_newer_list(const struct dev_cell *c, const char *name, struct cell_config *list)
+{
+    char path[DEV_PATH_BYTES_MAX + NAME_MAX + 2];
+    struct store *store = NULL;
+    struct member_record record;
+    (void)snprintf(path, sizeof path, "%s/%s", c->dir, name);
+    if (store_open(path, NULL, &store, NULL, 0) != STORE_OK)
+        return;
+    store_record(store, &record);
+    bool newer = record.list.epoch != list->epoch ? record.list.epoch > list->epoch
+                                                  : record.list.version > list->version;
+    if (newer && store_expect(store, c->id, 0) == STORE_OK)
+        *list = record.list;
+    store_close(store);
+}
+
+/* Replaces the founders by the servers of the newest list in DIR/1, DIR/2, ... */
+static int follow_member_list(struct dev_cell *c)
+{
+    struct cell_config list = {.version = 0};
+    DIR *entries = opendir(c->dir);
+    if (entries == NULL)
+        return complain_errno(c->dir);
+    for (const struct dirent *e; (e = readdir(entries)) != NULL;)
+        if (e->d_name[strspn(e->d_name, "0123456789")] == '\0')
+            take_newer_list(c, e->d_name, &list);
+    (void)closedir(entries);
+    c->founded = list.version != 0;
+    if (!c->founded)
+        return COORDD_EXIT_OK;
+    c->members_count = 0;
+    for (uint32_t i = 0; i < CELL_MEMBERS_MAX; i++) {
+        char path[FILE_NAME_BYTES_MAX];
+        if ((cell_servers(&list) >> i & 1) == 0)
+            continue;
+        struct dev_member *m = &c->members[c->members_count++];
+        int status = name_member(c, m, list.members[i].id);
+        if (status != COORDD_EXIT_OK)
+            return status;
+        memcpy(m->address, list.members[i].address, sizeof m->address);
+        (void)snprintf(path, sizeof path, "%s/log.db", m->dir);
+        m->external = access(path, F_OK) != 0 && errno == ENOENT;
+    }
+    return COORDD_EXIT_OK;
+}
+
+/* ---- the directory ---- */
+
 /* With its parents. made[i]: what the first i bytes of the path name was not there; to be all
  * false before. */
 static bool make_directory(const char *path, bool made[DEV_PATH_BYTES_MAX])
@@ -183,6 +236,8 @@ static int plan(struct dev_cell *c, const char *dir)
     int status = read_plan(c, path, &found);
     for (uint32_t i = 0; status == COORDD_EXIT_OK && i < c->members_count; i++)
         status = name_member(c, &c->members[i], i + 1);
+    if (status == COORDD_EXIT_OK && found)
+        status = follow_member_list(c);
     if (status == COORDD_EXIT_OK)
         status = dev_cell_check_ports(c);
     if (status != COORDD_EXIT_OK || found)
@@ -214,8 +269,12 @@ int dev_cell_plan(struct dev_cell *c, const struct dev_config *config)
 int dev_cell_check_ports(const struct dev_cell *c)
 {
     for (uint32_t i = 0; i < c->members_count; i++) {
-        struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = htons((uint16_t)(c->port + i))};
-        at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+        struct address address;
+        struct sockaddr_in at = {.sin_family = AF_INET};
+        if (c->members[i].external || !address_parse(c->members[i].address, &address) ||
+            inet_pton(AF_INET, address.host, &at.sin_addr) != 1)
+            continue;
+        at.sin_port = htons(address.port);
         int yes = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
         if (fd < 0)
             return complain_errno("socket");
@@ -224,7 +283,7 @@ int dev_cell_check_ports(const struct dev_cell *c)
         (void)close(fd);
         if (failure == EADDRINUSE) {
             (void)fprintf(stderr, "coordd dev: port %" PRIu32 " is taken by another process\n",
-                          c->port + i);
+                          (uint32_t)address.port);
             return COORDD_EXIT_PORT_TAKEN;
         }
         if (failure != 0)
@@ -247,9 +306,7 @@ int dev_cell_initialise(const struct dev_cell *c, const struct store_options *st
     for (uint32_t i = 0; i < c->members_count; i++) {
         char why[SETTINGS_WHY_BYTES] = "";
         identity.self = c->members[i].id;
-        do
-            random_fill(&identity.incarnation, sizeof identity.incarnation);
-        while (identity.incarnation == 0);
+        identity.incarnation = random_incarnation();
         enum store_result result =
             store_initialise(c->members[i].dir, &identity, storage, why, sizeof why);
         if (result != STORE_OK && result != STORE_EXISTS) {

@@ -17,6 +17,7 @@ struct dev_member {
     char address[REPLICA_ADDRESS_BYTES_MAX + 1];
     char dir[DEV_PATH_BYTES_MAX + 16];
     char command[DEV_COMMAND_BYTES]; /* starts it again, for a shell */
+    bool external;                   /* listed, but without a directory here: it is not started */
     pid_t pid;                       /* 0: not running as our child */
 };
 
@@ -26,6 +27,7 @@ struct dev_cell {
     uint16_t port;
     uint8_t id[REPLICA_CELL_ID_BYTES];
     uint32_t members_count;
+    bool founded;       /* `members` is the stored member list, and nothing is initialised */
     char state_mib[24]; /* of the memory, a part for each member */
     struct dev_member members[REPLICA_MEMBERS_MAX];
 };

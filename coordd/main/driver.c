@@ -57,9 +57,28 @@ _Noreturn static void halt(struct driver *d, const struct effect *e)
 {
     rpc_flush_peers(d->rpc);
     positions_close(d->positions);
-    LOG_ERROR("halt", log_text("text", e->text));
+    bool removed = e->number == HALT_REMOVED;
+    LOG_ERROR(removed ? "removed" : "halt", log_text("text", e->text));
     relay_flush();
-    _exit(COORDD_EXIT_HALTED);
+    _exit(removed ? COORDD_EXIT_REMOVED : COORDD_EXIT_HALTED);
+}
+
+static void take_members(struct driver *d)
+{
+    static const char *const roles[] = {[MEMBER_NONE] = "removed",
+                                        [MEMBER_INVITED] = "invited",
+                                        [MEMBER_LEARNER] = "learner",
+                                        [MEMBER_VOTER] = "voter",
+                                        [MEMBER_LEAVING] = "leaving"};
+    const struct cell_config *list = replica_members(d->replica);
+    const struct cell_member *self = cell_find(list, d->self);
+    rpc_set_members(d->rpc, list);
+    d->alone = mask_count(cell_servers(list)) == 1;
+    LOG_INFO("members", log_number("version", list->version),
+             log_number("configuration", list->configuration), log_number("epoch", list->epoch),
+             log_number("level", list->level),
+             log_number("voters", mask_count(cell_mask(list, MEMBER_VOTER))),
+             log_text("self", roles[self == NULL ? MEMBER_NONE : self->role]));
 }
 
 static void execute(struct driver *d, const struct effect *e)
@@ -74,6 +93,7 @@ static void execute(struct driver *d, const struct effect *e)
     case EFFECT_SEND_PEER:
         break; /* sent already */
     case EFFECT_MEMBERS:
+        take_members(d);
         break;
     case EFFECT_SEND_STREAM:
         rpc_send_stream(d->rpc, e->stream, e->bytes);
@@ -144,10 +164,8 @@ static void tell_health(struct driver *d, const struct replica_view *view)
 
 static const char *address_of(const struct driver *d, uint32_t id)
 {
-    for (uint32_t i = 0; i < d->members_count; i++)
-        if (d->members[i].id == id)
-            return d->members[i].address;
-    return "";
+    const struct cell_member *m = cell_find(replica_members(d->replica), id);
+    return m == NULL ? "" : m->address;
 }
 
 /* Until it is founded a cell does nothing, and waits for whoever was never up. */

@@ -9,6 +9,8 @@
 #ifndef COORD_MAIN_DRIVER_H
 #define COORD_MAIN_DRIVER_H
 
+#include <stdatomic.h>
+
 #include "coordd/main/journal.h"
 #include "coordd/main/positions.h"
 #include "coordd/main/saver.h"
@@ -22,10 +24,10 @@ struct driver {
     struct saver *saver;         /* borrowed; likewise */
     struct positions *positions; /* borrowed; likewise */
     struct effects effects;
-    int64_t wake_at_ns;                   /* as the last step said */
-    bool led;                             /* what rpc was told */
-    const struct replica_member *members; /* borrowed; set like rpc */
-    uint32_t members_count;
+    int64_t wake_at_ns;       /* as the last step said */
+    bool led;                 /* what rpc was told */
+    uint32_t self;            /* set like rpc */
+    atomic_bool alone;        /* the list names no other server; the disk threads read it */
     int64_t founding_said_ns; /* since when, or when last, members were awaited; 0: none are */
 };
 

@@ -14,12 +14,15 @@ enum coordd_exit {
     COORDD_EXIT_MISMATCH = 15, /* another cell's or member's directory */
     COORDD_EXIT_DISK = 16,     /* an error of the disk: what is durable is not known */
     COORDD_EXIT_FULL = 17,     /* no space to begin with */
-    COORDD_EXIT_EXISTS = 18,   /* init: initialised already */
+    COORDD_EXIT_EXISTS = 18,   /* init, join: initialised already */
     COORDD_EXIT_HALTED = 19,   /* going on would have been unsafe */
-    /* 20 and 21 are reserved. */
+    COORDD_EXIT_REMOVED = 20,  /* this member was removed from the cell */
+    /* 21 is reserved. */
     COORDD_EXIT_NO_ADDRESS = 22, /* the machine does not have the listen address (yet) */
     COORDD_EXIT_DENIED = 23,     /* the directory or a file has the wrong owner or mode */
     COORDD_EXIT_DISK_HUNG = 24,  /* a disk operation did not return */
+    COORDD_EXIT_REFUSED = 25,    /* join: the cell refused the token or the address */
+    COORDD_EXIT_NO_CELL = 26,    /* join: no leader answered in time */
 };
 
 #endif

@@ -45,8 +45,7 @@ int init_run(const struct init_config *config, const struct store_options *stora
     memcpy(identity.cell, config->cell, sizeof identity.cell);
     memcpy(identity.cell_name, config->name, sizeof identity.cell_name);
     identity.self = config->id;
-    while (identity.incarnation == 0)
-        random_fill(&identity.incarnation, sizeof identity.incarnation);
+    identity.incarnation = random_incarnation();
     memcpy(identity.members, config->members, sizeof identity.members);
     identity.members_count = config->members_count;
 

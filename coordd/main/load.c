@@ -61,8 +61,9 @@ static int repair_log(struct loading *l)
     if (result != STORE_CORRUPT)
         return fail_store(result, why);
     LOG_ERROR("storage", log_text("problem", store_result_text(result)), log_text("text", why),
-              log_text("so", "this member's Paxos promises may be lost; keep the directory and "
-                             "leave the member down; the cell works while a majority is up"));
+              log_text("so", "this member's Paxos promises may be lost, so it must not vote again; "
+                             "keep the directory, and run `coordctl member replace`, or restore a "
+                             "backup if the cell has no other member"));
     return COORDD_EXIT_CORRUPT;
 }
 
@@ -83,6 +84,18 @@ static void restrict_access(const char *directory)
                     log_text("so", "other local users may be able to read the data"));
 }
 
+static bool was_removed(const struct store *store)
+{
+    struct member_record record;
+    store_record(store, &record);
+    if (record.removed)
+        LOG_ERROR("removed", log_number("member", store_identity(store)->self),
+                  log_text("text", "this member was removed from the cell"),
+                  log_text("so", "to use this machine again, run `coordctl member add` and join "
+                                 "with an empty directory"));
+    return record.removed;
+}
+
 static int open_store(struct loading *l)
 {
     const struct serve_config *config = l->config;
@@ -97,6 +110,8 @@ static int open_store(struct loading *l)
     result = store_expect(store, config->has_cell ? config->cell : NULL, config->id);
     if (result != STORE_OK)
         return fail_store(result, store_why(store));
+    if (was_removed(store))
+        return COORDD_EXIT_REMOVED;
     tell_reserve(store);
     store_durable(store, &l->durable);
     if (l->durable.log_damaged)
@@ -174,11 +189,11 @@ static int open_checkpoint(struct loading *l)
             return status;
     }
     bool needs_snapshot = checkpoint_slot(l->to->checkpoint) < l->durable.floor;
-    if (needs_snapshot && own->members_count == 1)
+    if (needs_snapshot && store_is_alone(l->to->store))
         return fail_store(STORE_CORRUPT,
                           "state.db is missing, damaged or older than the start of the log, and "
                           "the cell has no other member to fetch it from; put the intact file "
-                          "back, or create a new cell");
+                          "back, restore a backup, or create a new cell");
     if (needs_snapshot)
         LOG_ERROR("checkpoint",
                   log_text("problem", made ? "the checkpoint is missing"
@@ -206,6 +221,9 @@ static int make_replica(struct loading *l)
         .log_keep_slots = set->log_keep_slots,
         .state_bytes_max =
             set->state_bytes_max == STATE_BYTES_AUTO ? memory_for_state("") : set->state_bytes_max,
+        .level = LEVEL_LATEST,
+        .level_hold = set->level_hold,
+        .level_after_ms = set->level_after_ms,
         .pid = (uint64_t)getpid(),
         .version = COORD_VERSION,
     };

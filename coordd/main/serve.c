@@ -25,6 +25,7 @@
 #include "coordd/main/watchdog.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
+#include "tools/progress/progress.h"
 
 enum {
     STOP_LOOK_MS = 100, /* how often is there a signal? */
@@ -40,6 +41,7 @@ struct serve {
     struct saver *saver;
     struct watchdog *watchdog;
     struct driver driver;
+    struct progress transfer;
 };
 
 /* ---- signals ---- */
@@ -81,7 +83,7 @@ static void wake(void *context)
 
 static bool is_alone(const struct serve *s)
 {
-    return store_identity(s->loaded.store)->members_count == 1;
+    return s->driver.alone;
 }
 
 /* What is durable is not known any more, so nobody may hear another word of this
@@ -124,16 +126,18 @@ static void look_for_space(void *context)
     journal_look(((struct serve *)context)->journal);
 }
 
-static const char *own_address(const struct store_identity *own)
+static const char *listen_address(const struct serve *s)
 {
-    for (uint32_t i = 0; i < own->members_count; i++) {
-        if (own->members[i].id == own->self)
-            return own->members[i].address;
-    }
-    return "";
+    const struct cell_member *self = cell_find(replica_members(s->loaded.replica), s->driver.self);
+    const char *listed = self == NULL ? "" : self->address, *given = s->config->join_address;
+    if (given != NULL && strcmp(given, listed) != 0)
+        LOG_WARNING("listen", log_text("listed", listed),
+                    log_text("text", "--address is ignored, because this member has joined "
+                                     "already; change its address with `coordctl member move`"));
+    return s->config->listen[0] != '\0' ? s->config->listen : listed;
 }
 
-static int exit_for_rpc(enum rpc_result result)
+int exit_for_rpc(enum rpc_result result)
 {
     if (result == RPC_ADDRESS_TAKEN)
         return COORDD_EXIT_PORT_TAKEN;
@@ -157,16 +161,16 @@ static void warn_about_addresses(const char *listen, const struct rpc_addresses 
 static int open_network(struct serve *s)
 {
     const struct store_identity *own = store_identity(s->loaded.store);
-    const char *listen = s->config->listen[0] != '\0' ? s->config->listen : own_address(own);
+    const struct cell_config *members = replica_members(s->loaded.replica);
     char why[RPC_WHY_BYTES] = "", cell[2 * REPLICA_CELL_ID_BYTES + 1];
     driver_init(&s->driver, s->loaded.replica);
-    s->driver.members = own->members;
-    s->driver.members_count = own->members_count;
+    s->driver.self = own->self;
+    s->driver.alone = mask_count(cell_servers(members)) == 1;
+    const char *listen = listen_address(s);
     struct rpc_options options = {
         .self = own->self,
         .incarnation = own->incarnation,
-        .members = own->members,
-        .members_count = own->members_count,
+        .members = members,
         .founding = s->config->compares_members && !s->loaded.founded,
         .cell_name = own->cell_name,
         .listen = listen,
@@ -186,7 +190,8 @@ static int open_network(struct serve *s)
              log_number("checkpoint", checkpoint_slot(s->loaded.checkpoint)),
              log_number("records", s->loaded.records), log_number("entries", s->loaded.entries),
              log_number("load_ms", s->loaded.took_ms), log_text("version", COORD_VERSION),
-             log_text("bound", addresses->bound));
+             log_text("bound", addresses->bound), log_number("epoch", members->epoch),
+             log_number("level", members->level));
     return COORDD_EXIT_OK;
 }
 
@@ -218,6 +223,21 @@ static int start_threads(struct serve *s)
 
 /* ---- middle and end ---- */
 
+/* Only for `coordd join`: `coordd serve` writes nothing but log lines. */
+static void show_transfer(struct serve *s, int64_t now_ns)
+{
+    struct replica_view view;
+    replica_view(s->loaded.replica, now_ns, &view);
+    if (view.lost && view.transfer_bytes > 0) {
+        progress_update(&s->transfer, view.transfer_bytes, s->config->join_state_bytes);
+        if (s->transfer.columns > 0)
+            (void)fputc('\r', stderr); /* a log line overwrites the bar */
+    } else if (!view.lost && s->transfer.shown) {
+        progress_update(&s->transfer, view.state_bytes, view.state_bytes);
+        progress_end(&s->transfer);
+    }
+}
+
 static void run(struct serve *s)
 {
     int64_t look_at_ns = 0;
@@ -227,6 +247,8 @@ static void run(struct serve *s)
         if (now_ns >= look_at_ns) {
             if (stop_asked())
                 break;
+            if (s->config->join_address != NULL)
+                show_transfer(s, now_ns);
             look_at_ns = now_ns + ms_to_ns(STOP_LOOK_MS);
         }
         driver_round(&s->driver, look_at_ns);
@@ -273,6 +295,7 @@ int serve_run(const struct serve_config *config, const struct store_options *sto
     /* A terminal that is closed, or a supervisor that means "read your settings again", must
      * not end a server. */
     (void)signal(SIGHUP, SIG_IGN);
+    progress_begin(&s.transfer, "transfer", PROGRESS_BYTES); /* while stderr is the terminal */
     if (!relay_begin(STDERR_FILENO))
         return fail("thread", COORDD_EXIT_OTHER, "cannot create a thread or a file descriptor");
     driver_init(&s.driver, NULL);

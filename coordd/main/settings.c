@@ -18,7 +18,6 @@ enum {
     FILE_BYTES_MAX = 1024 * 1024,
     LINE_BYTES_MAX = SETTING_TEXT_BYTES_MAX + 256,
     NUMBER_DIGITS_MAX = 19, /* what surely fits into 64 bits */
-    SETTINGS_MAX = 64,      /* as many as a mask has bits */
 };
 
 /* Each is given once: of two values one would be dropped without a word. */
@@ -40,10 +39,44 @@ static const struct setting *find(const struct setting *settings, size_t count, 
     for (size_t i = 0; i <= length; i++)
         plain[i] = key[i] == '-' ? '_' : key[i];
     for (size_t i = 0; i < count; i++) {
-        if (strcasecmp(settings[i].key, plain) == 0)
+        if (settings[i].kind != SETTING_OPERAND && strcasecmp(settings[i].key, plain) == 0)
             return &settings[i];
     }
     return NULL;
+}
+
+static const struct unit {
+    const char *name;
+    uint64_t ms;
+} units[] = {{"d", 86400000}, {"h", 3600000}, {"m", 60000}, {"s", 1000}, {"ms", 1}};
+
+static const struct unit *largest_unit(uint64_t ms)
+{
+    const struct unit *unit = units;
+    while (ms % unit->ms != 0)
+        unit++;
+    return unit;
+}
+
+static enum err take_duration(const struct setting *s, const char *where, const char *key,
+                              const char *value, char *why)
+{
+    size_t digits = strspn(value, "0123456789");
+    uint64_t count = strtoull(value, NULL, 10);
+    for (size_t i = 0; digits > 0 && i < sizeof units / sizeof units[0]; i++) {
+        if (strcmp(value + digits, units[i].name) == 0 && count <= s->high / units[i].ms &&
+            count * units[i].ms >= s->low) {
+            *(uint64_t *)s->value = count * units[i].ms;
+            return ERR_OK;
+        }
+    }
+    const struct unit *low = largest_unit(s->low), *high = largest_unit(s->high);
+    (void)snprintf(why, SETTINGS_WHY_BYTES,
+                   "%s%s: expected %sa duration from %" PRIu64 "%s to %" PRIu64
+                   "%s, such as 15m or 6h, not '%.64s'",
+                   where, key, s->kind == SETTING_DELAY ? "never, or " : "", s->low / low->ms,
+                   low->name, s->high / high->ms, high->name, value);
+    return ERR_INVALID;
 }
 
 /* `where` and `key` name the place for the error. */
@@ -54,7 +87,13 @@ static enum err take(const struct setting *s, const char *where, const char *key
         (void)snprintf(why, SETTINGS_WHY_BYTES, "%s%s: a value is missing", where, key);
         return ERR_INVALID;
     }
-    if (s->kind == SETTING_TEXT) {
+    if (s->kind == SETTING_DELAY && strcasecmp(value, "never") == 0) {
+        *(uint64_t *)s->value = SETTING_NEVER;
+        return ERR_OK;
+    }
+    if (s->kind == SETTING_DURATION || s->kind == SETTING_DELAY)
+        return take_duration(s, where, key, value, why);
+    if (s->kind == SETTING_TEXT || s->kind == SETTING_OPERAND) {
         if (strlen(value) >= SETTING_TEXT_BYTES_MAX) {
             (void)snprintf(why, SETTINGS_WHY_BYTES, "%s%s: too long", where, key);
             return ERR_INVALID;
@@ -77,6 +116,17 @@ static enum err take(const struct setting *s, const char *where, const char *key
     return ERR_OK;
 }
 
+static enum err take_operand(const struct setting *settings, size_t count, const char *argument,
+                             uint64_t *given, char *why)
+{
+    for (const struct setting *s = settings; s < settings + count && argument[0] != '-'; s++) {
+        if (s->kind == SETTING_OPERAND && is_first(settings, s, given))
+            return take(s, "", s->key, argument, why);
+    }
+    (void)snprintf(why, SETTINGS_WHY_BYTES, "unexpected argument '%.64s'", argument);
+    return ERR_INVALID;
+}
+
 enum err settings_take_arguments(const struct setting *settings, size_t count, int argc,
                                  char **argv, char *why)
 {
@@ -86,8 +136,9 @@ enum err settings_take_arguments(const struct setting *settings, size_t count, i
         char key[KEY_BYTES_MAX];
         const char *argument = argv[i];
         if (strncmp(argument, "--", 2) != 0 || argument[2] == '\0') {
-            (void)snprintf(why, SETTINGS_WHY_BYTES, "unexpected argument '%.64s'", argument);
-            return ERR_INVALID;
+            if (take_operand(settings, count, argument, &given, why) != ERR_OK)
+                return ERR_INVALID;
+            continue;
         }
         const char *equals = strchr(argument, '=');
         size_t length = equals == NULL ? strlen(argument + 2) : (size_t)(equals - argument) - 2;

@@ -15,12 +15,17 @@
 enum {
     SETTING_TEXT_BYTES_MAX = 4096, /* of a value, with its NUL */
     SETTINGS_WHY_BYTES = 512,
+    SETTINGS_MAX = 64, /* in one table */
 };
 
 enum setting_kind {
-    SETTING_TEXT,   /* char[SETTING_TEXT_BYTES_MAX] */
-    SETTING_NUMBER, /* uint64_t, decimal, low <= value <= high */
+    SETTING_TEXT,     /* char[SETTING_TEXT_BYTES_MAX] */
+    SETTING_NUMBER,   /* uint64_t, decimal, low <= value <= high */
+    SETTING_DURATION, /* the same in milliseconds, written with a unit: ms, s, m, h or d */
+    SETTING_DELAY,    /* a duration, or `never` for SETTING_NEVER */
+    SETTING_OPERAND,  /* text: the one argument that is not an option */
 };
+#define SETTING_NEVER UINT64_MAX
 
 struct setting {
     const char *key; /* with underscores */

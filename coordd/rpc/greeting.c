@@ -3,6 +3,8 @@
  *   coord-cell         32 hexadecimal digits; from a client too, if it knows
  *   coord-member       who speaks, decimal
  *   coord-incarnation  of the speaker's data directory, 16 hexadecimal digits
+ *   coord-epoch        decimal; absent: 1
+ *   coord-list         the version of the speaker's member list, decimal; absent: 0
  *   coord-target       whom the dialler thinks it reached, decimal
  *
  * Until it has founded the cell, the dialler adds what `coordd init` was given:
@@ -37,13 +39,26 @@ static void add(struct greeting *g, const char *key, const char *value)
     m->value = grpc_slice_from_copied_string(value);
 }
 
+static void add_number(struct greeting *g, const char *key, uint64_t value)
+{
+    char number[NUMBER_TEXT_BYTES];
+    (void)snprintf(number, sizeof number, "%" PRIu64, value);
+    add(g, key, number);
+}
+
+/* The founders' list has no free places between members. */
+static uint32_t founders_count(const struct rpc *rpc)
+{
+    return mask_count(cell_servers(&rpc->members));
+}
+
 static void format_ids(const struct rpc *rpc, char out[IDS_TEXT_BYTES])
 {
     out[0] = '\0';
-    for (uint32_t i = 0; i < rpc->members_count; i++) {
+    for (uint32_t i = 0; i < founders_count(rpc); i++) {
         size_t length = strlen(out);
         (void)snprintf(out + length, IDS_TEXT_BYTES - length, "%s%" PRIu32, i == 0 ? "" : ",",
-                       rpc->members[i].id);
+                       rpc->members.members[i].id);
     }
 }
 
@@ -59,8 +74,8 @@ static void add_member_list(struct greeting *g, const struct rpc *rpc)
     format_ids(rpc, ids);
     add(g, "coord-name", rpc->cell_name);
     add(g, "coord-ids", ids);
-    for (uint32_t i = 0; i < rpc->members_count; i++)
-        add(g, address_key(rpc->members[i].id, key), rpc->members[i].address);
+    for (uint32_t i = 0; i < founders_count(rpc); i++)
+        add(g, address_key(rpc->members.members[i].id, key), rpc->members.members[i].address);
 }
 
 void greeting_init(struct greeting *g, const struct rpc *rpc, uint32_t target)
@@ -69,13 +84,13 @@ void greeting_init(struct greeting *g, const struct rpc *rpc, uint32_t target)
     g->count = 0;
     hex_encode(rpc->cell, sizeof rpc->cell, cell);
     add(g, "coord-cell", cell);
-    (void)snprintf(number, sizeof number, "%" PRIu32, rpc->self);
-    add(g, "coord-member", number);
+    add_number(g, "coord-member", rpc->self);
     (void)snprintf(number, sizeof number, "%016" PRIx64, rpc->incarnation);
     add(g, "coord-incarnation", number);
-    (void)snprintf(number, sizeof number, "%" PRIu32, target);
+    add_number(g, "coord-epoch", rpc->members.epoch);
+    add_number(g, "coord-list", rpc->members.version);
     if (target != 0)
-        add(g, "coord-target", number);
+        add_number(g, "coord-target", target);
     if (target != 0 && rpc->founding)
         add_member_list(g, rpc);
 }
@@ -106,15 +121,36 @@ static bool metadata_text(const grpc_metadata_array *metadata, const char *key, 
     return false;
 }
 
+/* 0 if it is not a number. */
+static uint64_t metadata_number(const grpc_metadata_array *metadata, const char *key,
+                                uint64_t absent)
+{
+    char text[NUMBER_TEXT_BYTES];
+    if (!metadata_text(metadata, key, text, sizeof text))
+        return absent;
+    return text[strspn(text, "0123456789")] == '\0' ? strtoull(text, NULL, 10) : 0;
+}
+
 /* 0 if it is missing or no member id. */
 static uint32_t metadata_member(const grpc_metadata_array *metadata, const char *key)
 {
-    char text[NUMBER_TEXT_BYTES];
-    if (!metadata_text(metadata, key, text, sizeof text) || text[0] == '\0' ||
-        text[strspn(text, "0123456789")] != '\0')
-        return 0;
-    unsigned long id = strtoul(text, NULL, 10);
-    return id <= UINT16_MAX ? (uint32_t)id : 0;
+    uint64_t id = metadata_number(metadata, key, 0);
+    return id <= CELL_ID_MAX ? (uint32_t)id : 0;
+}
+
+static uint64_t member_epoch(const grpc_metadata_array *metadata)
+{
+    return metadata_number(metadata, "coord-epoch", CELL_EPOCH_FIRST);
+}
+
+uint32_t greeting_target(const grpc_metadata_array *metadata)
+{
+    return metadata_member(metadata, "coord-target");
+}
+
+uint64_t greeting_list_version(const grpc_metadata_array *metadata)
+{
+    return metadata_number(metadata, "coord-list", 0);
 }
 
 static bool is_cell(const char *text)
@@ -146,7 +182,7 @@ uint32_t greeting_judge_caller(const struct rpc *rpc, const grpc_metadata_array 
     uint8_t number[8];
     hex_encode(rpc->cell, sizeof rpc->cell, ours);
     uint32_t id = metadata_member(metadata, "coord-member");
-    uint32_t target = metadata_member(metadata, "coord-target");
+    uint32_t target = greeting_target(metadata);
     if (id == 0 || target == 0 || !metadata_text(metadata, "coord-cell", theirs, sizeof theirs) ||
         !is_cell(theirs) ||
         !metadata_text(metadata, "coord-incarnation", incarnation, sizeof incarnation) ||
@@ -161,7 +197,15 @@ uint32_t greeting_judge_caller(const struct rpc *rpc, const grpc_metadata_array 
                        ours);
         return 0;
     }
-    if (target != rpc->self) {
+    if (member_epoch(metadata) != rpc->members.epoch) {
+        (void)snprintf(why, why_bytes,
+                       "wrong epoch: member %u is in epoch %" PRIu64 ", member %u in epoch %" PRIu64
+                       "; the cell was restored or recovered, so stop the server of the lower "
+                       "epoch and let it join with an empty directory",
+                       id, member_epoch(metadata), rpc->self, rpc->members.epoch);
+        return 0;
+    }
+    if (target != rpc->self || id == rpc->self) {
         (void)snprintf(why, why_bytes,
                        "wrong member: member %" PRIu32 " dialled member %" PRIu32
                        " but reached member %" PRIu32,
@@ -174,8 +218,8 @@ uint32_t greeting_judge_caller(const struct rpc *rpc, const grpc_metadata_array 
 static bool addresses_agree(const struct rpc *rpc, const grpc_metadata_array *metadata,
                             uint32_t caller, char *why, size_t why_bytes)
 {
-    for (uint32_t i = 0; i < rpc->members_count; i++) {
-        const struct replica_member *m = &rpc->members[i];
+    for (uint32_t i = 0; i < founders_count(rpc); i++) {
+        const struct cell_member *m = &rpc->members.members[i];
         char key[KEY_BYTES], text[REPLICA_ADDRESS_BYTES_MAX + 1] = "";
         struct address ours, theirs;
         if (metadata_text(metadata, address_key(m->id, key), text, sizeof text) &&
@@ -227,6 +271,7 @@ bool greeting_is_from(const struct rpc *rpc, const grpc_metadata_array *metadata
     char theirs[CELL_TEXT_BYTES], ours[CELL_TEXT_BYTES];
     hex_encode(rpc->cell, sizeof rpc->cell, ours);
     return metadata_member(metadata, "coord-member") == id &&
+           member_epoch(metadata) == rpc->members.epoch &&
            metadata_text(metadata, "coord-cell", theirs, sizeof theirs) &&
            strcmp(theirs, ours) == 0;
 }

@@ -21,7 +21,11 @@ enum {
     /* An unusual number on purpose: door.c recognises members by it. */
     RPC_METADATA_BYTES_MAX = 16 * 1024 + 67,
     RPC_LINK_NOTE_BYTES = 768,
+    RPC_PEERS_MAX = CELL_MEMBERS_MAX + RPC_GUESTS_MAX,
 };
+
+#define LINK_METHOD      "/coord.v1.Replica/Link"
+#define CALL_BACK_METHOD "/coord.v1.Replica/CallBack"
 
 struct rpc_tag {
     void (*done)(struct rpc_tag *tag, bool ok);
@@ -34,13 +38,14 @@ struct door;
 struct peer {
     struct rpc *rpc; /* borrowed */
     uint32_t id;
-    bool dial;                 /* its id is lower: we open the link, otherwise it does */
-    const char *address;       /* borrowed from rpc->members */
-    struct resolver *resolver; /* owned; NULL unless `dial` */
+    bool listed;   /* false: a guest */
+    bool announce; /* it was listed while linked, and the replica has not been told */
+    char address[CELL_ADDRESS_BYTES_MAX + 1];
+    struct resolver *resolver; /* owned; NULL: it is not dialled */
     bool unresolved;           /* a failed lookup was logged since the last link */
     struct link *link;         /* the one that counts, or NULL; links that end may outlive it */
     enum replica_link told;    /* what the replica believes */
-    int64_t dial_at_ns;        /* NEVER_NS while a link stands or is being made */
+    int64_t due_ns;            /* when to dial, or to close a guest's link; or NEVER_NS */
     uint32_t backoff_ms;
     char noted[RPC_LINK_NOTE_BYTES]; /* last trouble told, so that it is told once */
 };
@@ -73,8 +78,7 @@ struct rpc {
     uint8_t cell[REPLICA_CELL_ID_BYTES];
     uint32_t self;
     uint64_t incarnation;
-    struct replica_member members[REPLICA_MEMBERS_MAX];
-    uint32_t members_count;
+    struct cell_config members;
     bool founding;
     const char *cell_name; /* borrowed until rpc_free */
     rpc_take_event *take_event;
@@ -106,7 +110,7 @@ struct rpc {
     struct list health_calls; /* of struct health_call */
     uint32_t health_calls_count;
 
-    struct peer peers[REPLICA_MEMBERS_MAX];
+    struct peer peers[RPC_PEERS_MAX];
     uint32_t peers_count;
     struct list links_dirty;
     struct list links_unread; /* no receive is posted; oldest first */
@@ -160,10 +164,10 @@ void rpc_health_accept(struct rpc *rpc, grpc_call *call, bool watch);
 void rpc_health_stop(struct rpc *rpc, const char *text);
 
 /* links.c */
-/* False if a member's address is none. */
-bool rpc_links_init(struct rpc *rpc, const struct replica_member *members, uint32_t count);
-void rpc_link_accept(struct rpc *rpc, grpc_call *call, const grpc_metadata_array *metadata);
-void rpc_links_dial_due(struct rpc *rpc, int64_t now_ns);
+void rpc_link_accept(struct rpc *rpc, grpc_call *call, const grpc_metadata_array *metadata,
+                     bool call_back);
+/* True if an event was emitted. */
+bool rpc_links_serve_due(struct rpc *rpc, int64_t now_ns);
 int64_t rpc_links_wake_at_ns(const struct rpc *rpc);
 void rpc_links_flush(struct rpc *rpc);
 void rpc_links_hurry_due(struct rpc *rpc, int64_t now_ns);

@@ -52,9 +52,23 @@ void link_send(struct link *l, grpc_slice bytes);
 /* When rpc_links_hurry_due has something to do: NEVER_NS for nothing. */
 int64_t link_wake_at_ns(const struct rpc *rpc);
 
+/* peers.c */
+struct peer *peer_find(struct rpc *rpc, uint32_t id);
+/* The entry for a caller; NULL if it would be one guest too many. */
+struct peer *peer_admit(struct rpc *rpc, uint32_t id);
+/* A member that joined later has its address. */
+bool peer_is_displaced(const struct rpc *rpc, uint32_t id);
+/* Sets the time of the first attempt to dial. */
+void peer_schedule(struct peer *p);
+
+static inline bool peer_is_higher(const struct peer *p)
+{
+    return p->id > p->rpc->self;
+}
+
 /* What a member says of itself in a call's first metadata (greeting.c). */
 struct greeting {
-    grpc_metadata list[6 + REPLICA_MEMBERS_MAX];
+    grpc_metadata list[8 + REPLICA_MEMBERS_MAX];
     size_t count;
 };
 /* `target` is 0 in an acceptor's answer. */
@@ -66,7 +80,9 @@ uint32_t greeting_judge_caller(const struct rpc *rpc, const grpc_metadata_array 
 /* False, with `why`, if neither side has founded the cell and they were initialised differently. */
 bool greeting_agrees(const struct rpc *rpc, const grpc_metadata_array *metadata, uint32_t caller,
                      char *why, size_t why_bytes);
-/* Is it the answer of member `id` of our cell? */
+uint32_t greeting_target(const grpc_metadata_array *metadata);
+uint64_t greeting_list_version(const grpc_metadata_array *metadata);
+/* Is it the answer of member `id` of our cell and epoch? */
 bool greeting_is_from(const struct rpc *rpc, const grpc_metadata_array *metadata, uint32_t id);
 
 #endif

@@ -6,7 +6,7 @@
  * their logs. (Every envelope repeats cell and incarnation; the replica judges
  * those.)
  *
- *            dial_at came         greeted
+ *             due_ns came         greeted
  *   waiting --------------> dialling ---> up
  *      ^                       |           |
  *      +------ the call ended -+-----------+
@@ -15,6 +15,10 @@
  *   it has given the old one up.
  * - LINK_UP is told when the acceptor has answered, LINK_REFUSED when nobody
  *   listens at the address, LINK_DOWN otherwise; each only when it changes.
+ * - A higher id cannot dial a member that it no longer lists, or lists at an old address. So the
+ *   lower id calls back when it has had no link for a while. A listed member's call is accepted
+ *   only if there is no link and the two lists differ. Calling back is a method of its own, which
+ *   release 0.1 refuses without a log line, and its failures are not reported as link events.
  * - A channel lives for one attempt: core's own back-off would hide from us
  *   when and why an attempt failed. */
 #include <grpc/grpc_security.h>
@@ -36,8 +40,6 @@ enum {
     REDIAL_REJECTED_MS = 2000, /* a wrong cell does not mend itself quickly */
     REFUSAL_QUIET_MS = 60000,  /* an equal refusal is told once in this time */
 };
-
-#define LINK_METHOD "/coord.v1.Replica/Link"
 
 static void peer_tell(struct peer *p, enum replica_link now)
 {
@@ -72,30 +74,25 @@ static void peer_up(struct link *l)
 
 /* ---- accepting ---- */
 
-static struct peer *peer_find(struct rpc *rpc, uint32_t id)
-{
-    for (uint32_t i = 0; i < rpc->peers_count; i++) {
-        if (rpc->peers[i].id == id)
-            return &rpc->peers[i];
-    }
-    return NULL;
-}
-
-/* NULL if the caller must be refused; `why` then says so for both sides. */
-static struct peer *find_caller(struct rpc *rpc, const grpc_metadata_array *metadata, char *why,
-                                size_t why_bytes)
+/* 0 if the caller must be refused; `why` then says so for both sides. */
+static uint32_t judge_caller(struct rpc *rpc, const grpc_metadata_array *metadata, bool call_back,
+                             char *why, size_t why_bytes)
 {
     uint32_t id = greeting_judge_caller(rpc, metadata, why, why_bytes);
     if (id == 0 || !greeting_agrees(rpc, metadata, id, why, why_bytes))
-        return NULL;
-    struct peer *p = peer_find(rpc, id);
-    if (p == NULL)
-        (void)snprintf(why, why_bytes, "unknown member: %" PRIu32, id);
-    else if (p->dial)
-        (void)snprintf(why, why_bytes,
-                       "member %" PRIu32 " must wait to be dialled by member %" PRIu32, id,
-                       rpc->self);
-    return p != NULL && !p->dial ? p : NULL;
+        return 0;
+    if (call_back || id > rpc->self)
+        return id;
+    (void)snprintf(why, why_bytes, "member %" PRIu32 " must wait to be dialled by member %" PRIu32,
+                   id, rpc->self);
+    return 0;
+}
+
+static bool wants_call_back(const struct peer *p, const grpc_metadata_array *metadata)
+{
+    if (p->link != NULL && p->link->up)
+        return p->link->channel == NULL; /* the caller has given up its earlier call */
+    return p->resolver == NULL || greeting_list_version(metadata) != p->rpc->members.version;
 }
 
 static void link_on_accepted_end(struct rpc_tag *tag, bool ok)
@@ -107,6 +104,7 @@ static void link_on_accepted_end(struct rpc_tag *tag, bool ok)
     l->ended = true;
     if (p->link == l) {
         p->link = NULL;
+        peer_schedule(p);
         rpc_tell(l->rpc, RPC_NOTE_LINK_BROKEN, p->id, "the connection from the peer was closed");
         peer_tell(p, REPLICA_LINK_DOWN);
     }
@@ -130,27 +128,42 @@ static bool is_new_refusal(struct rpc *rpc, const char *why)
     return true;
 }
 
-static void refuse_link(struct rpc *rpc, grpc_call *call, const char *why)
-{
-    if (is_new_refusal(rpc, why))
-        rpc_tell(rpc, RPC_NOTE_LINK_REFUSED, 0, why);
-    rpc_refuse_call(rpc, call, GRPC_STATUS_FAILED_PRECONDITION, why);
-}
-
-void rpc_link_accept(struct rpc *rpc, grpc_call *call, const grpc_metadata_array *metadata)
+/* Refuses the call and returns NULL, unless it is to become the peer's link. */
+static struct peer *admit_call(struct rpc *rpc, grpc_call *call,
+                               const grpc_metadata_array *metadata, bool call_back)
 {
     char why[RPC_LINK_NOTE_BYTES];
-    struct peer *p = find_caller(rpc, metadata, why, sizeof why);
-    if (p == NULL) {
-        refuse_link(rpc, call, why);
-        return;
+    uint32_t id = judge_caller(rpc, metadata, call_back, why, sizeof why);
+    struct peer *p = id == 0 ? NULL : peer_admit(rpc, id);
+    if (id == 0 && peer_is_displaced(rpc, greeting_target(metadata))) {
+        rpc_refuse_call(rpc, call, GRPC_STATUS_UNAVAILABLE, why); /* the caller's list is behind */
+    } else if (id == 0) {
+        if (!call_back && is_new_refusal(rpc, why))
+            rpc_tell(rpc, RPC_NOTE_LINK_REFUSED, 0, why);
+        rpc_refuse_call(rpc, call, GRPC_STATUS_FAILED_PRECONDITION, why);
+    } else if (p == NULL) {
+        rpc_refuse_call(rpc, call, GRPC_STATUS_RESOURCE_EXHAUSTED, "too many unlisted members");
+    } else if (call_back && !wants_call_back(p, metadata)) {
+        rpc_refuse_call(rpc, call, GRPC_STATUS_ALREADY_EXISTS, "the higher id dials");
+    } else {
+        return p;
     }
+    return NULL;
+}
+
+void rpc_link_accept(struct rpc *rpc, grpc_call *call, const grpc_metadata_array *metadata,
+                     bool call_back)
+{
+    struct peer *p = admit_call(rpc, call, metadata, call_back);
+    if (p == NULL)
+        return;
     struct link *old = p->link;
-    p->link = NULL;
     if (old != NULL) {
         link_break(old);
-        peer_tell(p, REPLICA_LINK_DOWN);
+        if (old->up)
+            peer_tell(p, REPLICA_LINK_DOWN);
     }
+    p->due_ns = p->listed ? NEVER_NS : rpc_now_ns() + ms_to_ns(RPC_GUEST_MS);
     struct link *l = link_new(p);
     l->call = call;
     l->on_end.done = link_on_accepted_end;
@@ -196,6 +209,16 @@ static bool is_refused(const char *details)
     return strstr(details, "Connection refused") != NULL;
 }
 
+/* Then a rejected call back is the other side of a mismatch that is logged already. */
+static bool has_refused_lately(const struct rpc *rpc, int64_t now_ns)
+{
+    for (uint32_t i = 0; i < REPLICA_MEMBERS_MAX; i++) {
+        if (now_ns < rpc->refusals[i].until_ns)
+            return true;
+    }
+    return false;
+}
+
 /* A dialled link that counted has ended: when is the next attempt, and what is
  * told? After a link that held the next one is made at once, for whether anybody
  * listens is worth knowing; one that breaks as soon as it stands waits longer
@@ -207,20 +230,24 @@ static void peer_lost(struct peer *p, const struct link *l, const char *details)
         p->backoff_ms = 0;
         p->noted[0] = '\0';
     }
-    p->dial_at_ns = now_ns + ms_to_ns(p->backoff_ms);
+    p->due_ns = now_ns + ms_to_ns(p->backoff_ms);
     p->backoff_ms = p->backoff_ms == 0 ? REDIAL_MS_MIN : p->backoff_ms * 2;
     if (p->backoff_ms > REDIAL_MS_MAX)
         p->backoff_ms = REDIAL_MS_MAX;
 
-    if (l->status == GRPC_STATUS_FAILED_PRECONDITION) {
-        peer_note(p, RPC_NOTE_LINK_REJECTED, details);
-        p->dial_at_ns = now_ns + ms_to_ns(REDIAL_REJECTED_MS);
+    bool regular = p->resolver != NULL && !peer_is_higher(p);
+    if (!regular)
+        peer_schedule(p);
+    if (l->status == GRPC_STATUS_FAILED_PRECONDITION && p->resolver != NULL) {
+        if (regular || !has_refused_lately(p->rpc, now_ns))
+            peer_note(p, RPC_NOTE_LINK_REJECTED, details);
+        p->due_ns = now_ns + ms_to_ns(REDIAL_REJECTED_MS);
     } else if (l->up) {
         peer_note(p, RPC_NOTE_LINK_BROKEN, details);
     }
     bool refused = !l->up && l->status == GRPC_STATUS_UNAVAILABLE && is_refused(details);
     /* A failure at another address of the name says nothing about the member. */
-    if (resolver_is_preferred(p->resolver))
+    if (l->up || (regular && resolver_is_preferred(p->resolver)))
         peer_tell(p, refused ? REPLICA_LINK_REFUSED : REPLICA_LINK_DOWN);
 }
 
@@ -245,7 +272,7 @@ static const struct address *peer_resolve(struct peer *p, int64_t now_ns)
 {
     const char *error = resolver_refresh(p->resolver, now_ns);
     const struct address *address = resolver_next(p->resolver);
-    if (error != NULL && !p->unresolved) {
+    if (error != NULL && !p->unresolved && !peer_is_higher(p)) {
         char text[RPC_LINK_NOTE_BYTES];
         (void)snprintf(text, sizeof text, "cannot resolve %s: %s; %s", p->address, error,
                        address == NULL ? "retrying" : "using the last known address");
@@ -261,11 +288,11 @@ static void peer_dial(struct peer *p, int64_t now_ns)
     char target[ADDRESS_TARGET_BYTES_MAX];
     const struct address *address = peer_resolve(p, now_ns);
     if (address == NULL) {
-        p->dial_at_ns = now_ns + ms_to_ns(REDIAL_MS_MIN);
+        p->due_ns = now_ns + ms_to_ns(REDIAL_MS_MIN);
         return;
     }
     address_target(address, target, sizeof target);
-    p->dial_at_ns = NEVER_NS;
+    p->due_ns = NEVER_NS;
     struct link *l = link_new(p);
     l->on_start.done = link_on_greeted;
     l->on_end.done = link_on_dialled_end;
@@ -276,8 +303,9 @@ static void peer_dial(struct peer *p, int64_t now_ns)
     grpc_channel_credentials *insecure = grpc_insecure_credentials_create();
     l->channel = grpc_channel_create(target, insecure, &args.args);
     grpc_channel_credentials_release(insecure);
+    const char *method = peer_is_higher(p) ? CALL_BACK_METHOD : LINK_METHOD;
     l->call = grpc_channel_create_call(l->channel, NULL, GRPC_PROPAGATE_DEFAULTS, rpc->queue,
-                                       grpc_slice_from_static_string(LINK_METHOD), NULL,
+                                       grpc_slice_from_static_string(method), NULL,
                                        gpr_inf_future(GPR_CLOCK_REALTIME), NULL);
 
     struct greeting g;
@@ -301,40 +329,39 @@ static void peer_dial(struct peer *p, int64_t now_ns)
 
 /* ---- the door ---- */
 
-bool rpc_links_init(struct rpc *rpc, const struct replica_member *members, uint32_t count)
+static bool peer_announce(struct peer *p)
 {
-    for (uint32_t i = 0; i < count; i++) {
-        struct address address;
-        rpc->members[rpc->members_count++] = members[i];
-        if (!address_parse(members[i].address, &address))
-            return false;
-        if (members[i].id == rpc->self)
-            continue;
-        struct peer *p = &rpc->peers[rpc->peers_count++];
-        p->rpc = rpc;
-        p->id = members[i].id;
-        p->dial = p->id < rpc->self;
-        p->told = REPLICA_LINK_DOWN;
-        p->dial_at_ns = p->dial ? 0 : NEVER_NS;
-        p->address = rpc->members[i].address;
-        p->resolver = p->dial ? resolver_new(&address) : NULL;
-    }
+    p->announce = false;
+    if (p->told != REPLICA_LINK_UP)
+        return false;
+    p->told = REPLICA_LINK_DOWN;
+    peer_tell(p, REPLICA_LINK_UP);
     return true;
 }
 
-void rpc_links_dial_due(struct rpc *rpc, int64_t now_ns)
+bool rpc_links_serve_due(struct rpc *rpc, int64_t now_ns)
 {
+    bool told = false;
     for (uint32_t i = 0; i < rpc->peers_count; i++) {
-        if (rpc->peers[i].dial_at_ns <= now_ns)
-            peer_dial(&rpc->peers[i], now_ns);
+        struct peer *p = &rpc->peers[i];
+        if (p->announce)
+            told |= peer_announce(p);
+        if (p->due_ns > now_ns)
+            continue;
+        p->due_ns = NEVER_NS;
+        if (p->listed)
+            peer_dial(p, now_ns);
+        else
+            link_break(p->link);
     }
+    return told;
 }
 
 int64_t rpc_links_wake_at_ns(const struct rpc *rpc)
 {
     int64_t at_ns = link_wake_at_ns(rpc);
     for (uint32_t i = 0; i < rpc->peers_count; i++)
-        at_ns = ns_min(at_ns, rpc->peers[i].dial_at_ns);
+        at_ns = ns_min(at_ns, rpc->peers[i].due_ns);
     return at_ns;
 }
 
@@ -359,7 +386,7 @@ void rpc_links_stop(struct rpc *rpc)
 {
     for (uint32_t i = 0; i < rpc->peers_count; i++) {
         struct peer *p = &rpc->peers[i];
-        p->dial_at_ns = NEVER_NS;
+        p->due_ns = NEVER_NS;
         if (p->link != NULL)
             link_break(p->link);
     }

@@ -1,60 +1,55 @@
 /* probe.c - see probe.h. */
+#define _GNU_SOURCE
 #include "coordd/rpc/probe.h"
 
 #include <grpc/byte_buffer_reader.h>
 #include <grpc/grpc.h>
 #include <grpc/grpc_security.h>
+#include <netdb.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "coord/v1/coord.pb-c.h"
 #include "coordd/rpc/internal.h"
 #include "libcoord/base/check.h"
 
-enum {
-    PROBE_REQUEST_BYTES_MAX = 64,
+struct exchange {
+    Coord__V1__ExecuteRequest request;
+    uint32_t timeout_ms;
+    Coord__V1__Answer *answer; /* owned; NULL: see `error` */
+    bool connected;
+    char error[PROBE_TEXT_BYTES];
 };
 
-static grpc_byte_buffer *request_bytes(void)
+static grpc_byte_buffer *request_bytes(const Coord__V1__ExecuteRequest *request)
 {
-    static char root[] = "/";
-    Coord__V1__GetStat stat = COORD__V1__GET_STAT__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
-    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
-    stat.path = root;
-    read.op_case = COORD__V1__READ__OP_STAT;
-    read.stat = &stat;
-    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
-    request.read = &read;
-
-    uint8_t packed[PROBE_REQUEST_BYTES_MAX];
-    CHECK(coord__v1__execute_request__get_packed_size(&request) <= sizeof packed);
-    size_t length = coord__v1__execute_request__pack(&request, packed);
-    grpc_slice slice = grpc_slice_from_copied_buffer((const char *)packed, length);
+    grpc_slice slice = grpc_slice_malloc(coord__v1__execute_request__get_packed_size(request));
+    (void)coord__v1__execute_request__pack(request, GRPC_SLICE_START_PTR(slice));
     grpc_byte_buffer *bytes = grpc_raw_byte_buffer_create(&slice, 1);
     grpc_slice_unref(slice);
     return bytes;
 }
 
-static bool says_ok(grpc_byte_buffer *message)
+static Coord__V1__Answer *unpack_answer(grpc_byte_buffer *message)
 {
     grpc_byte_buffer_reader reader;
     if (message == NULL || !grpc_byte_buffer_reader_init(&reader, message))
-        return false;
+        return NULL;
     grpc_slice bytes = grpc_byte_buffer_reader_readall(&reader);
     grpc_byte_buffer_reader_destroy(&reader);
     Coord__V1__Answer *answer =
         coord__v1__answer__unpack(NULL, GRPC_SLICE_LENGTH(bytes), GRPC_SLICE_START_PTR(bytes));
-    bool ok = answer != NULL && answer->status == COORD__V1__STATUS__OK;
-    coord__v1__answer__free_unpacked(answer, NULL);
     grpc_slice_unref(bytes);
-    return ok;
+    return answer;
 }
 
-static bool ask(grpc_call *call, grpc_completion_queue *queue)
+static void ask(grpc_call *call, grpc_completion_queue *queue, struct exchange *x)
 {
     grpc_metadata_array initial, trailing;
     grpc_metadata_array_init(&initial);
     grpc_metadata_array_init(&trailing);
-    grpc_byte_buffer *request = request_bytes(), *answer = NULL;
+    grpc_byte_buffer *request = request_bytes(&x->request), *answer = NULL;
     grpc_status_code status = GRPC_STATUS_UNKNOWN;
     grpc_slice details = grpc_empty_slice();
     grpc_op ops[6] = {
@@ -72,23 +67,27 @@ static bool ask(grpc_call *call, grpc_completion_queue *queue)
     /* The call's deadline ends it; no other is needed here. */
     (void)grpc_completion_queue_next(queue, gpr_inf_future(GPR_CLOCK_MONOTONIC), NULL);
 
-    bool ok = status == GRPC_STATUS_OK && says_ok(answer);
+    x->answer = status == GRPC_STATUS_OK ? unpack_answer(answer) : NULL;
+    (void)snprintf(x->error, sizeof x->error, "%.*s", (int)GRPC_SLICE_LENGTH(details),
+                   (const char *)GRPC_SLICE_START_PTR(details));
+    /* gRPC has no status code for it; tests/e2e/test_join.py pins the words. */
+    x->connected = strstr(x->error, "failed to connect") == NULL;
     grpc_byte_buffer_destroy(request);
     grpc_byte_buffer_destroy(answer);
     grpc_slice_unref(details);
     grpc_metadata_array_destroy(&initial);
     grpc_metadata_array_destroy(&trailing);
-    return ok;
 }
 
-bool probe_serves(const char *address, uint32_t timeout_ms)
+static void exchange_at(const struct address *address, struct exchange *x)
 {
-    struct address parsed;
     char target[ADDRESS_TARGET_BYTES_MAX];
-    if (!address_parse(address, &parsed) || parsed.kind == ADDRESS_NAME)
-        return false;
-    address_target(&parsed, target, sizeof target);
+    sigset_t all, before;
+    address_target(address, target, sizeof target);
 
+    /* gRPC's threads may outlive the call, and must not take the server's signals later. */
+    (void)sigfillset(&all);
+    (void)pthread_sigmask(SIG_BLOCK, &all, &before);
     grpc_init();
     struct args args;
     rpc_args_peer(&args);
@@ -96,13 +95,13 @@ bool probe_serves(const char *address, uint32_t timeout_ms)
     grpc_channel *channel = grpc_channel_create(target, insecure, &args.args);
     grpc_channel_credentials_release(insecure);
     grpc_completion_queue *queue = grpc_completion_queue_create_for_next(NULL);
-    gpr_timespec deadline =
-        gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_millis(timeout_ms, GPR_TIMESPAN));
+    gpr_timespec deadline = gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
+                                         gpr_time_from_millis(x->timeout_ms, GPR_TIMESPAN));
     grpc_call *call = grpc_channel_create_call(
         channel, NULL, GRPC_PROPAGATE_DEFAULTS, queue,
         grpc_slice_from_static_string("/coord.v1.Coord/Execute"), NULL, deadline, NULL);
 
-    bool serves = ask(call, queue);
+    ask(call, queue, x);
 
     grpc_call_unref(call);
     grpc_channel_destroy(channel);
@@ -112,5 +111,102 @@ bool probe_serves(const char *address, uint32_t timeout_ms)
         continue;
     grpc_completion_queue_destroy(queue);
     grpc_shutdown();
+    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+}
+
+/* Tries the addresses of a name until one accepts the connection. */
+static void exchange(const char *text, struct exchange *x)
+{
+    struct address address;
+    struct addrinfo *all = NULL;
+    int error = address_parse(text, &address) ? address_resolve(&address, &all) : EAI_NONAME;
+    if (error != 0) {
+        (void)snprintf(x->error, sizeof x->error, "cannot resolve it: %s", gai_strerror(error));
+        return;
+    }
+    for (const struct addrinfo *at = all; at != NULL && !x->connected; at = at->ai_next) {
+        address = address_of_socket(at->ai_addr);
+        exchange_at(&address, x);
+    }
+    freeaddrinfo(all);
+}
+
+bool probe_serves(const char *address, uint32_t timeout_ms)
+{
+    static char root[] = "/";
+    Coord__V1__GetStat stat = COORD__V1__GET_STAT__INIT;
+    Coord__V1__Read read = COORD__V1__READ__INIT;
+    struct exchange x = {.request = COORD__V1__EXECUTE_REQUEST__INIT, .timeout_ms = timeout_ms};
+    stat.path = root;
+    read.op_case = COORD__V1__READ__OP_STAT;
+    read.stat = &stat;
+    x.request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
+    x.request.read = &read;
+    exchange(address, &x);
+    bool serves = x.answer != NULL && x.answer->status == COORD__V1__STATUS__OK;
+    coord__v1__answer__free_unpacked(x.answer, NULL);
     return serves;
+}
+
+static enum join_outcome because(enum join_outcome outcome, const char *text,
+                                 struct join_answer *to)
+{
+    (void)snprintf(to->text, sizeof to->text, "%s", text);
+    return outcome;
+}
+
+static enum join_outcome read_joined(const Coord__V1__Answer *a, struct join_answer *to)
+{
+    if (a->body_case != COORD__V1__ANSWER__BODY_JOINED ||
+        !cell_decode(slice_of(a->joined->list.data, a->joined->list.len), &to->list))
+        return because(JOIN_UNKNOWN, "the answer has no valid member list", to);
+    (void)snprintf(to->cell_name, sizeof to->cell_name, "%s", a->joined->cell_name);
+    to->state_bytes = a->joined->state_bytes;
+    return JOIN_ACCEPTED;
+}
+
+static enum join_outcome judge_join(const struct exchange *x, struct join_answer *to)
+{
+    if (x->answer == NULL)
+        return because(x->connected ? JOIN_UNKNOWN : JOIN_UNAVAILABLE, x->error, to);
+    const char *message = x->answer->message;
+    switch ((enum err)x->answer->status) {
+    case ERR_OK:
+        return read_joined(x->answer, to);
+    case ERR_NOT_LEADER:
+        return message[0] != '\0' ? because(JOIN_REDIRECTED, message, to)
+                                  : because(JOIN_UNAVAILABLE, "the cell has no leader", to);
+    case ERR_MAYBE_APPLIED:
+        return because(JOIN_UNKNOWN, "the leader has changed", to);
+    case ERR_TIMEOUT:
+    case ERR_THROTTLED:
+    case ERR_UNAVAILABLE:
+        return because(JOIN_UNAVAILABLE, message, to);
+    default:
+        return because(JOIN_REFUSED, message, to);
+    }
+}
+
+enum join_outcome probe_join(const char *address, const struct join_request *request,
+                             uint32_t timeout_ms, struct join_answer *answer)
+{
+    struct join_token token = *request->token;
+    Coord__V1__MemberJoin join = COORD__V1__MEMBER_JOIN__INIT;
+    Coord__V1__Admin admin = COORD__V1__ADMIN__INIT;
+    struct exchange x = {.request = COORD__V1__EXECUTE_REQUEST__INIT, .timeout_ms = timeout_ms};
+    join.cell = (ProtobufCBinaryData){sizeof token.cell, token.cell};
+    join.epoch = token.epoch;
+    join.id = token.id;
+    join.secret = (ProtobufCBinaryData){sizeof token.secret, token.secret};
+    join.incarnation = request->incarnation;
+    join.address = (char *)(uintptr_t)request->address;
+    join.level = LEVEL_LATEST;
+    admin.op_case = COORD__V1__ADMIN__OP_JOIN;
+    admin.join = &join;
+    x.request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_ADMIN;
+    x.request.admin = &admin;
+    exchange(address, &x);
+    enum join_outcome outcome = judge_join(&x, answer);
+    coord__v1__answer__free_unpacked(x.answer, NULL);
+    return outcome;
 }

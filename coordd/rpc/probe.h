@@ -1,13 +1,39 @@
-/* probe.h - one question to one server, for a program that only waits until a
- * cell serves. Blocks; has nothing to do with struct rpc. */
+/* probe.h - single blocking requests to one server, for `coordd dev` and `coordd join`. They do
+ * not use a struct rpc. */
 #ifndef COORD_RPC_PROBE_H
 #define COORD_RPC_PROBE_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "coordd/contract/member.h"
+#include "libcoord/base/join_token.h"
 
-/* Does the server at `address` (IP:port) answer a linearizable read within
- * the time? Only a leader that serves does. */
+enum { PROBE_TEXT_BYTES = 512 };
+
+/* Does the server at `address` answer a linearizable read within the time? Only a leader that
+ * serves does. */
 bool probe_serves(const char *address, uint32_t timeout_ms);
+
+enum join_outcome {
+    JOIN_ACCEPTED,
+    JOIN_REDIRECTED, /* `text` is the leader's address */
+    JOIN_REFUSED,
+    JOIN_UNAVAILABLE, /* nothing was changed; ask again */
+    JOIN_UNKNOWN,     /* the token may have been bound; ask again */
+};
+
+struct join_request {
+    const struct join_token *token; /* borrowed */
+    const char *address;            /* borrowed; of the new member */
+    uint64_t incarnation;
+};
+
+struct join_answer {
+    char text[PROBE_TEXT_BYTES]; /* the reason, unless accepted */
+    struct cell_config list;
+    char cell_name[REPLICA_CELL_NAME_BYTES_MAX + 1];
+    uint64_t state_bytes;
+};
+
+enum join_outcome probe_join(const char *address, const struct join_request *request,
+                             uint32_t timeout_ms, struct join_answer *answer);
 
 #endif

@@ -41,6 +41,12 @@ enum {
     RPC_ALL_QUEUES_BYTES_MAX = 256 * 1024 * 1024,
     /* What may wait for one peer; at the bound the link is broken. */
     RPC_LINK_QUEUE_BYTES_MAX = 64 * 1024 * 1024,
+    /* Links of callers that the member list does not name; one more is refused. */
+    RPC_GUESTS_MAX = 16,
+    RPC_GUEST_MS = 10000,  /* until such a link is closed */
+    RPC_DROPPED_MS = 2000, /* the same for a member that left the list */
+    /* A higher id that has not dialled for this long is dialled instead. */
+    RPC_CALL_BACK_MS = 1000,
     /* A stream that is to end waits this long for its client to read the rest. */
     RPC_LINGER_MS = 5000,
     /* Completions taken before what they caused is written. */
@@ -76,8 +82,7 @@ struct rpc_options {
     uint8_t cell[REPLICA_CELL_ID_BYTES];
     uint32_t self;
     uint64_t incarnation;
-    const struct replica_member *members; /* copied; includes self */
-    uint32_t members_count;
+    const struct cell_config *members; /* copied */
     /* Until rpc_set_founded, refuse links with members that were initialised differently. */
     bool founding;
     const char *cell_name; /* borrowed until rpc_free; needed only if `founding` */
@@ -100,6 +105,9 @@ struct rpc;
  * abstract UNIX socket coord-<IP address>-<port>. Links are dialled by the first
  * rpc_poll. `why` (RPC_WHY_BYTES) names what was wrong, for a person. */
 MUST_USE enum rpc_result rpc_new(const struct rpc_options *options, struct rpc **ret, char *why);
+
+/* Listens as rpc_new would, and closes the sockets again. */
+MUST_USE enum rpc_result rpc_try_listen(const char *listen, char *why);
 
 /* Ends every client's stream with UNAVAILABLE and `text`, breaks the links, and
  * gives what is under way a moment to leave. No callbacks any more. Accepts NULL. */
@@ -130,6 +138,10 @@ void rpc_send_peer(struct rpc *rpc, uint32_t peer, struct blob *bytes);
 void rpc_set_serving(struct rpc *rpc, bool serving);
 /* The health service "coord.v1.Leader" is SERVING only if this is true as well. */
 void rpc_set_leading(struct rpc *rpc, bool leading);
+
+/* Adds, drops and re-addresses links. Makes no callback, and may be called from one. If a guest
+ * becomes a member its link stays, and the next rpc_poll reports LINK_UP again. */
+void rpc_set_members(struct rpc *rpc, const struct cell_config *members);
 
 /* The cell is founded: member lists are no longer compared. */
 void rpc_set_founded(struct rpc *rpc);

@@ -108,8 +108,10 @@ static void accept_dispatch(struct accept *a)
         rpc_stream_accept(rpc, a->call, REPLICA_STREAM_KEEPALIVE);
     else if (rpc_slice_is(a->details.method, "/coord.v1.Coord/Execute"))
         rpc_stream_accept(rpc, a->call, REPLICA_STREAM_EXECUTE);
-    else if (rpc_slice_is(a->details.method, "/coord.v1.Replica/Link"))
-        rpc_link_accept(rpc, a->call, &a->metadata);
+    else if (rpc_slice_is(a->details.method, LINK_METHOD))
+        rpc_link_accept(rpc, a->call, &a->metadata, false);
+    else if (rpc_slice_is(a->details.method, CALL_BACK_METHOD))
+        rpc_link_accept(rpc, a->call, &a->metadata, true);
     else if (rpc_slice_is(a->details.method, "/grpc.health.v1.Health/Check"))
         rpc_health_accept(rpc, a->call, false);
     else if (rpc_slice_is(a->details.method, "/grpc.health.v1.Health/Watch"))
@@ -176,10 +178,10 @@ void rpc_poll(struct rpc *rpc, int64_t deadline_ns)
 {
     int64_t now_ns = rpc_now_ns();
     tell_shortage(rpc);
-    rpc_links_dial_due(rpc, now_ns);
+    bool told = rpc_links_serve_due(rpc, now_ns);
     rpc_streams_end_lingering(rpc, now_ns);
     /* What was queued since the last round; the deadline is from before. */
-    bool told = rpc_streams_tell_lagging(rpc);
+    told |= rpc_streams_tell_lagging(rpc);
     rpc_flush(rpc);
     rpc_links_hurry_due(rpc, now_ns);
     int64_t until_ns = ns_min(deadline_ns, rpc_links_wake_at_ns(rpc));
@@ -282,11 +284,8 @@ enum rpc_result rpc_new(const struct rpc_options *options, struct rpc **ret, cha
     open_wake_call(rpc);
     rpc->insecure = grpc_insecure_server_credentials_create();
     struct listeners listeners = {.count = 0};
-    enum rpc_result result = RPC_ADDRESS_INVALID;
-    if (!rpc_links_init(rpc, options->members, options->members_count))
-        (void)snprintf(why, RPC_WHY_BYTES, "a member's address is not host:port");
-    else
-        result = listeners_open(options->listen, &listeners, why);
+    rpc_set_members(rpc, options->members);
+    enum rpc_result result = listeners_open(options->listen, &listeners, why);
     if (result == RPC_OK)
         result = begin(rpc, &listeners, why);
     if (result != RPC_OK) {
@@ -295,6 +294,15 @@ enum rpc_result rpc_new(const struct rpc_options *options, struct rpc **ret, cha
     }
     *ret = rpc;
     return RPC_OK;
+}
+
+enum rpc_result rpc_try_listen(const char *listen, char *why)
+{
+    struct listeners listeners = {.count = 0};
+    enum rpc_result result = listeners_open(listen, &listeners, why);
+    if (result == RPC_OK)
+        listeners_close(&listeners);
+    return result;
 }
 
 /* ---- end ---- */

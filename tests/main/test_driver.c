@@ -104,6 +104,20 @@ void rpc_set_leading(struct rpc *rpc, bool leading)
     (void)leading;
 }
 
+const struct cell_config *replica_members(const struct replica *r)
+{
+    static const struct cell_config list;
+    (void)r;
+    return &list;
+}
+
+void rpc_set_members(struct rpc *rpc, const struct cell_config *members)
+{
+    (void)rpc;
+    (void)members;
+    tell("members");
+}
+
 void rpc_set_founded(struct rpc *rpc)
 {
     (void)rpc;

@@ -90,20 +90,32 @@ const char *bench_target(uint32_t member)
     return target;
 }
 
+struct cell_config bench_members(void)
+{
+    struct cell_config list = {.epoch = CELL_EPOCH_FIRST};
+    for (uint32_t i = 0; i < MEMBERS; i++) {
+        struct cell_member *m = &list.members[i];
+        m->id = i + 1;
+        m->role = MEMBER_VOTER;
+        (void)snprintf(m->address, sizeof m->address, "%s", bench_address(m->id));
+    }
+    return list;
+}
+
 void server_open(struct server *s, uint32_t self, uint8_t cell)
 {
-    struct replica_member members[MEMBERS];
-    memset(members, 0, sizeof members);
-    for (uint32_t i = 0; i < MEMBERS; i++) {
-        members[i].id = i + 1;
-        (void)snprintf(members[i].address, sizeof members[i].address, "%s", bench_address(i + 1));
-    }
+    struct cell_config members = bench_members();
+    server_open_with(s, self, cell, &members);
+}
+
+void server_open_with(struct server *s, uint32_t self, uint8_t cell,
+                      const struct cell_config *members)
+{
     struct rpc_options options = {
         .self = self,
         .incarnation = 1000 + self,
         .members = members,
-        .members_count = MEMBERS,
-        .listen = members[self - 1].address,
+        .listen = cell_find(members, self)->address,
         .take_event = on_event,
         .take_note = on_note,
         .context = s,

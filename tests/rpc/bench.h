@@ -52,6 +52,9 @@ const char *bench_target(uint32_t member);
 
 /* Member `self` of a cell of 1 to 3; `cell` fills the cell id. */
 void server_open(struct server *s, uint32_t self, uint8_t cell);
+struct cell_config bench_members(void);
+void server_open_with(struct server *s, uint32_t self, uint8_t cell,
+                      const struct cell_config *members);
 void server_close(struct server *s);
 enum replica_link server_link(const struct server *s, uint32_t peer); /* as told last */
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "coordd/rpc/internal.h"
+#include "coordd/rpc/link.h"
 #include "tests/rpc/bench.h"
 #include "tests/support/runner.h"
 
@@ -275,8 +275,7 @@ static void test_links__strangers_are_refused_with_a_reason(void)
         {"07070707070707070707070707070708", "3", "00000000000003eb", "2", "wrong cell"},
         {CELL_TEXT, "3", "00000000000003eb", "1",
          "wrong member: member 3 dialled member 1 but reached member 2"},
-        {CELL_TEXT, "4", "00000000000003eb", "2", "unknown member: 4"},
-        {CELL_TEXT, "2", "00000000000003eb", "2", "unknown member: 2"}, /* ourselves */
+        {CELL_TEXT, "2", "00000000000003eb", "2", "wrong member: member 2"}, /* ourselves */
         {CELL_TEXT, "1", "00000000000003eb", "2", "member 1 must wait to be dialled by member 2"},
         {CELL_TEXT, "0", "00000000000003eb", "2", "greeting incomplete"},
         {CELL_TEXT, "-3", "00000000000003eb", "2", "greeting incomplete"},
@@ -361,6 +360,125 @@ static void test_links__a_peer_that_does_not_read_loses_its_link_at_the_bound(vo
     server_close(&f->one);
 }
 
+/* ---- changing members ---- */
+
+static void add_server_with(struct fixture *f, struct server *s, uint32_t self,
+                            const struct cell_config *list)
+{
+    server_open_with(s, self, CELL, list);
+    f->bench.servers[f->bench.servers_count++] = s;
+}
+
+static struct cell_config list_without(uint32_t id)
+{
+    struct cell_config list = bench_members();
+    list.version = 1;
+    list.members[id - 1] = (struct cell_member){.id = 0};
+    return list;
+}
+
+static void move_member(struct cell_config *list, uint32_t id, uint32_t to)
+{
+    (void)snprintf(list->members[id - 1].address, CELL_ADDRESS_BYTES_MAX, "%s", bench_address(to));
+}
+
+static unsigned link_events(const struct server *s, enum replica_link link)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < s->seen_count; i++)
+        count += s->seen[i].kind == REPLICA_EVENT_PEER_LINK && s->seen[i].link == link;
+    return count;
+}
+
+static void expect_delivery(struct fixture *f)
+{
+    struct wanted at_two = {&f->two, peer_messages(&f->two) + 1};
+    send_to(&f->one, 2, "news");
+    CU_ASSERT_TRUE(bench_until(&f->bench, has_come, &at_two));
+}
+
+static void close_both(struct fixture *f)
+{
+    server_close(&f->one);
+    server_close(&f->two);
+}
+
+static void test_links__a_guest_becomes_a_member_and_leaves_after_its_last_message(void)
+{
+    struct fixture *f = fixture_open();
+    struct cell_config without = list_without(2), all = bench_members();
+    add_server_with(f, &f->one, 1, &without);
+    add_server(f, &f->two, 2, CELL);
+    CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, both_up, f));
+    expect_delivery(f);
+    rpc_set_members(f->one.rpc, &all);
+    expect_delivery(f);
+    CU_ASSERT_EQUAL(link_events(&f->one, REPLICA_LINK_UP), 2);
+    CU_ASSERT_EQUAL(link_events(&f->one, REPLICA_LINK_DOWN), 0);
+    CU_ASSERT_EQUAL(link_events(&f->two, REPLICA_LINK_UP), 1);
+
+    without = list_without(1);
+    send_to(&f->two, 1, "you were removed");
+    rpc_set_members(f->two.rpc, &without);
+    CU_ASSERT_TRUE(bench_until(&f->bench, one_down, f));
+    CU_ASSERT_EQUAL(peer_messages(&f->one), 1);
+    /* Nobody dials member 1 any more, so it calls back. */
+    CU_ASSERT_TRUE(bench_until(&f->bench, both_up, f));
+    close_both(f);
+}
+
+static void test_links__guests_are_bounded_and_leave_room_for_all_members(void)
+{
+    struct fixture *f = fixture_open();
+    struct cell_config full = bench_members();
+    struct link held = {.up = true};
+    add_server(f, &f->one, 1, CELL);
+    for (uint32_t i = 0; i < RPC_GUESTS_MAX; i++)
+        peer_admit(f->one.rpc, 100 + i)->link = &held;
+    CU_ASSERT_PTR_NULL(peer_admit(f->one.rpc, 99));
+    for (uint32_t i = 1; i < CELL_MEMBERS_MAX; i++)
+        full.members[i] = (struct cell_member){.id = 10 + i, .role = MEMBER_LEARNER};
+    rpc_set_members(f->one.rpc, &full);
+    for (uint32_t i = 1; i < CELL_MEMBERS_MAX; i++)
+        CU_ASSERT_PTR_NOT_NULL(peer_admit(f->one.rpc, 10 + i));
+    for (uint32_t i = 0; i < RPC_GUESTS_MAX; i++)
+        peer_find(f->one.rpc, 100 + i)->link = NULL;
+    CU_ASSERT_PTR_NOT_NULL(peer_admit(f->one.rpc, 99));
+    server_close(&f->one);
+}
+
+static void test_links__a_moved_member_calls_back_and_is_then_dialled_at_its_new_address(void)
+{
+    struct fixture *f = fixture_open();
+    struct cell_config moved = list_without(3);
+    move_member(&moved, 1, 3);
+    add_server_with(f, &f->one, 1, &moved);
+    add_server(f, &f->two, 2, CELL);
+    CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, both_up, f));
+    rpc_set_members(f->two.rpc, &moved);
+    expect_delivery(f);
+    CU_ASSERT_EQUAL(link_events(&f->one, REPLICA_LINK_DOWN), 0);
+    server_close(&f->one);
+    CU_ASSERT_TRUE(bench_until(&f->bench, two_refused, f));
+    server_open_with(&f->one, 1, CELL, &moved);
+    CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, both_up, f));
+    CU_ASSERT_PTR_NOT_NULL(peer_find(f->two.rpc, 1)->link->channel);
+    close_both(f);
+}
+
+static void test_links__another_epoch_is_refused(void)
+{
+    struct fixture *f = fixture_open();
+    struct cell_config restored = bench_members();
+    restored.epoch = 1798171234;
+    add_server_with(f, &f->one, 1, &restored);
+    add_server(f, &f->two, 2, CELL);
+    CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, rejected, f));
+    CU_ASSERT_PTR_NOT_NULL(strstr(f->two.noted, "in epoch 1, member 1 in epoch 1798171234"));
+    CU_ASSERT_EQUAL(link_events(&f->one, REPLICA_LINK_UP), 0);
+    close_both(f);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -373,6 +491,10 @@ int main(int argc, char **argv)
         TEST(test_links__strangers_are_refused_with_a_reason),
         TEST(test_links__a_second_call_of_a_peer_replaces_the_first),
         TEST(test_links__a_peer_that_does_not_read_loses_its_link_at_the_bound),
+        TEST(test_links__a_guest_becomes_a_member_and_leaves_after_its_last_message),
+        TEST(test_links__guests_are_bounded_and_leave_room_for_all_members),
+        TEST(test_links__a_moved_member_calls_back_and_is_then_dialled_at_its_new_address),
+        TEST(test_links__another_epoch_is_refused),
     };
     return run_suite("links", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -111,10 +111,9 @@ static void test_server__a_client_of_another_cell_is_refused(void)
 
 static enum rpc_result try_listen(const char *address, char *why)
 {
-    struct replica_member member = {.id = 1};
-    (void)snprintf(member.address, sizeof member.address, "%s", bench_address(1));
+    struct cell_config members = bench_members();
     struct rpc_options options = {
-        .self = 1, .incarnation = 1, .members = &member, .members_count = 1, .listen = address};
+        .self = 1, .incarnation = 1, .members = &members, .listen = address};
     struct rpc *rpc = NULL;
     enum rpc_result result = rpc_new(&options, &rpc, why);
     rpc_free(rpc, "");
