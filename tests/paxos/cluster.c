@@ -22,6 +22,11 @@ static void write_down(struct machine *m, struct paxos_persist *p)
         m->promised = p->ballot;
     } else if (p->kind == PAXOS_PERSIST_LEASE) {
         m->longest_lease_ms = p->lease_ms;
+    } else if (p->kind == PAXOS_PERSIST_FLOOR) {
+        m->floor = p->floor;
+    } else if (p->kind == PAXOS_PERSIST_RECORD) {
+        blob_unref(m->record);
+        m->record = p->entry.value;
     } else {
         struct log_entry *at = &m->log[p->entry.slot - 1];
 
@@ -92,7 +97,7 @@ static void carry_out(struct cluster *c, int i, struct paxos_effects *out)
             struct letter *l = &c->letters[c->letters_count];
             const struct message *sent = &out->sends[k].message;
 
-            if ((out->sends[k].to_mask >> to & 1) == 0)
+            if ((out->sends[k].to_mask >> to & 1) == 0 && out->sends[k].to_id != (uint32_t)to + 1)
                 continue;
             CHECK(c->letters_count < CLUSTER_QUEUE_MAX);
             l->from = i;
@@ -103,6 +108,8 @@ static void carry_out(struct cluster *c, int i, struct paxos_effects *out)
             l->message.entries_count = 0;
             if (sent->positions != NULL)
                 blob_ref(sent->positions);
+            if (sent->hello != NULL)
+                blob_ref(sent->hello);
             for (uint32_t n = 0; n < sent->entries_count; n++)
                 CHECK(message_add(&l->message, &sent->entries[n]));
             c->letters_count++;
@@ -151,7 +158,9 @@ static void links(struct cluster *c, int i, int other, bool up)
 void cluster_start(struct cluster *c, int i)
 {
     struct machine *m = &c->machines[i];
-    struct paxos_config config = {.members_count = (uint32_t)c->count,
+    struct paxos_config config = {.members_count = (uint32_t)c->founders,
+                                  .level = m->level,
+                                  .floor = m->floor,
                                   .self = (uint32_t)i + 1,
                                   .incarnation = m->incarnation,
                                   .seed = (uint64_t)i + 77,
@@ -164,10 +173,15 @@ void cluster_start(struct cluster *c, int i)
 
     for (int k = 0; k < c->count; k++)
         config.ids[k] = (uint32_t)k + 1;
+    if (m->record != NULL)
+        config.record = blob_slice(m->record);
     CHECK(paxos_new(&config, &m->paxos, &why) == ERR_OK);
     paxos_effects_init(&out);
-    m->applied_count = 0;
-    for (int slot = 0; slot < CLUSTER_TAKEN_MAX && m->log[slot].value != NULL; slot++) {
+    if (m->floor != 0)
+        CHECK(paxos_load_checkpoint(m->paxos, m->floor, buffer_slice(&m->membership), &why) ==
+              ERR_OK);
+    m->applied_count = m->floor;
+    for (uint64_t slot = m->floor; slot < CLUSTER_TAKEN_MAX && m->log[slot].value != NULL; slot++) {
         CHECK(paxos_load(m->paxos, &m->log[slot]) == ERR_OK);
         take_chosen(c, i, &out);
     }
@@ -209,6 +223,10 @@ static void forget(struct machine *m)
     m->longest_lease_ms = 0;
     blob_unref(m->positions);
     m->positions = NULL;
+    blob_unref(m->record);
+    m->record = NULL;
+    m->floor = 0;
+    buffer_release(&m->membership);
 }
 
 void cluster_back_up(const struct cluster *c, int i, struct backup *ret)
@@ -246,15 +264,57 @@ void cluster_wipe(struct cluster *c, int i)
 
 struct cluster *cluster_new(int count)
 {
+    return cluster_new_at(count, LEVEL_FIRST);
+}
+
+struct cluster *cluster_new_at(int count, uint32_t level)
+{
     struct cluster *c = check_calloc(1, sizeof *c);
 
-    c->count = count;
+    c->count = c->founders = count;
     c->now_ns = NS_PER_S;
-    for (int i = 0; i < count; i++)
+    for (int i = 0; i < count; i++) {
         c->machines[i].incarnation = (uint64_t)i + 1;
+        c->machines[i].level = level;
+    }
     for (int i = 0; i < count; i++)
         cluster_start(c, i);
     return c;
+}
+
+void cluster_propose_list(struct cluster *c, int leader, const struct cell_config *list)
+{
+    struct paxos_event e = {.kind = PAXOS_EVENT_MEMBERS, .members = list};
+
+    CU_ASSERT_TRUE_FATAL(paxos_can_change(c->machines[leader].paxos));
+    cluster_step(c, leader, &e);
+}
+
+int cluster_join(struct cluster *c, int leader)
+{
+    const struct machine *source = &c->machines[leader];
+    struct member_record record = {.level = LEVEL_MEMBERS, .list = *paxos_members(source->paxos)};
+    struct paxos_event install = {.kind = PAXOS_EVENT_INSTALL};
+    int i = c->count++;
+    struct machine *m = &c->machines[i];
+
+    m->level = LEVEL_LATEST;
+    m->incarnation = (uint64_t)i + 1;
+    record.list.members[i] = (struct cell_member){
+        .id = record.list.next_id++, .role = MEMBER_LEARNER, .incarnation = m->incarnation};
+    cluster_propose_list(c, leader, &record.list);
+    cluster_run(c, 10);
+    record.list = *paxos_members(source->paxos);
+    m->record = member_record_encode(&record);
+    cluster_start(c, i);
+    paxos_put_membership(source->paxos, &m->membership);
+    install.slot = m->applied_count = source->applied_count;
+    install.bytes = buffer_slice(&m->membership);
+    memcpy(m->applied_hash, source->applied_hash, sizeof m->applied_hash);
+    CU_ASSERT_TRUE_FATAL(paxos_lost(m->paxos) && paxos_can_install(m->paxos, install.slot));
+    cluster_step(c, i, &install);
+    cluster_run(c, 100);
+    return i;
 }
 
 void cluster_free(struct cluster *c)

@@ -6,7 +6,12 @@
 
 #include "coordd/paxos/paxos.h"
 
-enum { CLUSTER_MAX = 5, CLUSTER_QUEUE_MAX = 4096, CLUSTER_TAKEN_MAX = 256 };
+enum {
+    CLUSTER_MAX = 5,
+    CLUSTER_JOINERS_MAX = 2,
+    CLUSTER_QUEUE_MAX = 4096,
+    CLUSTER_TAKEN_MAX = 256
+};
 
 struct letter {
     int from, to;
@@ -22,12 +27,16 @@ struct machine {
     uint32_t cut_mask;   /* members (by index) that it neither hears nor reaches */
     uint64_t incarnation;
     uint64_t state_bytes_max; /* that it has memory for, from its next start on */
+    uint32_t level;           /* of its program, from its next start on */
     /* the disk */
     uint64_t promised;
     uint32_t longest_lease_ms;
     struct log_entry log[CLUSTER_TAKEN_MAX]; /* by slot - 1; value NULL: none */
     struct blob *positions;                  /* owned, or NULL */
     bool copied;                             /* since `positions` was saved */
+    struct blob *record;                     /* owned, or NULL */
+    uint64_t floor;                          /* of a joiner: the slot of its snapshot, */
+    struct buffer membership;                /* and the members there */
     /* handed out, not durable yet */
     struct paxos_persist waiting[CLUSTER_QUEUE_MAX];
     int waiting_count;
@@ -46,9 +55,9 @@ struct backup {
 };
 
 struct cluster {
-    int count;
+    int count, founders;
     int64_t now_ns;
-    struct machine machines[CLUSTER_MAX];
+    struct machine machines[CLUSTER_MAX + CLUSTER_JOINERS_MAX];
     struct letter letters[CLUSTER_QUEUE_MAX];
     int letters_count;
     int delay_ms; /* of each letter, beyond the step of 1 ms that it takes anyway */
@@ -56,6 +65,10 @@ struct cluster {
 };
 
 struct cluster *cluster_new(int count);
+struct cluster *cluster_new_at(int count, uint32_t level);
+/* Adds a machine as a learner, with a snapshot of the leader. Returns its index. */
+int cluster_join(struct cluster *c, int leader);
+void cluster_propose_list(struct cluster *c, int leader, const struct cell_config *list);
 void cluster_free(struct cluster *c);
 void cluster_crash(struct cluster *c, int i);
 void cluster_start(struct cluster *c, int i);

@@ -1,0 +1,113 @@
+/* test_levels.c - the feature level reaches the disks before the log. */
+#include "tests/paxos/cluster.h"
+#include "tests/support/runner.h"
+
+#include <CUnit/CUnit.h>
+
+static struct cluster *c;
+
+static const struct paxos *core(int i)
+{
+    return c->machines[i].paxos;
+}
+
+static void restart(int i, uint32_t level)
+{
+    cluster_crash(c, i);
+    cluster_run(c, 2);
+    c->machines[i].level = level;
+    cluster_start(c, i);
+}
+
+static void order(int i, enum paxos_event_kind kind)
+{
+    struct paxos_event e = {.kind = kind};
+
+    cluster_step(c, i, &e);
+    cluster_run(c, 20);
+}
+
+/* Old programs found the cell. Machines 0 and 1 are upgraded, and one of them leads. */
+static int begin_mixed(void)
+{
+    int leader;
+
+    c = cluster_new(3);
+    CU_ASSERT_TRUE_FATAL(cluster_leader(c, 2000) >= 0);
+    cluster_crash(c, 2);
+    restart(0, LEVEL_LATEST);
+    restart(1, LEVEL_LATEST);
+    leader = cluster_leader(c, 2000);
+    CU_ASSERT_TRUE_FATAL(leader >= 0);
+    cluster_start(c, 2);
+    cluster_run(c, 1000);
+    return leader;
+}
+
+static void test_levels__a_cell_opens_at_the_level_that_all_founders_know(void)
+{
+    for (uint32_t level = LEVEL_FIRST; level <= LEVEL_LATEST; level++) {
+        c = cluster_new_at(3, LEVEL_LATEST);
+        restart(2, level);
+        int leader = cluster_leader(c, 2000);
+        CU_ASSERT_TRUE_FATAL(leader >= 0);
+        CU_ASSERT_EQUAL(paxos_members(core(leader))->level, level);
+        CU_ASSERT_EQUAL(c->machines[0].record == NULL, level == LEVEL_FIRST);
+        cluster_free(c);
+    }
+}
+
+static void test_levels__no_list_before_a_quorum_has_stored_the_level(void)
+{
+    int leader = begin_mixed();
+
+    CU_ASSERT_FALSE(paxos_can_change(core(leader)));
+    cluster_disk(c, 1 - leader, true);
+    order(leader, PAXOS_EVENT_RAISE);
+    CU_ASSERT_FALSE(paxos_can_change(core(leader)));
+    cluster_disk(c, 1 - leader, false);
+    cluster_run(c, 10);
+    cluster_propose_list(c, leader, paxos_members(core(leader)));
+    cluster_run(c, 10);
+    CU_ASSERT_EQUAL(paxos_members(core(1 - leader))->level, LEVEL_LATEST);
+    cluster_free(c);
+}
+
+static void test_levels__an_old_program_has_no_vote_until_it_is_upgraded(void)
+{
+    int leader = begin_mixed();
+
+    order(leader, PAXOS_EVENT_RAISE);
+    cluster_crash(c, leader);
+    CU_ASSERT_EQUAL(cluster_leader(c, 3000), -1);
+    restart(2, LEVEL_LATEST);
+    CU_ASSERT_TRUE(cluster_leader(c, 3000) >= 0);
+    CU_ASSERT_PTR_NOT_NULL(c->machines[2].record);
+    cluster_free(c);
+}
+
+static void test_levels__a_hold_spreads_and_lasts_until_the_level_rises(void)
+{
+    int leader = begin_mixed();
+
+    order(1 - leader, PAXOS_EVENT_HOLD);
+    cluster_crash(c, 1 - leader);
+    restart(leader, LEVEL_LATEST);
+    CU_ASSERT_TRUE(paxos_level_on_hold(core(leader)));
+    CU_ASSERT_PTR_NULL(c->machines[leader].record);
+    order(leader, PAXOS_EVENT_RAISE);
+    CU_ASSERT_FALSE(paxos_level_on_hold(core(leader)));
+    cluster_free(c);
+}
+
+static const struct test_case cases[] = {
+    TEST(test_levels__a_cell_opens_at_the_level_that_all_founders_know),
+    TEST(test_levels__no_list_before_a_quorum_has_stored_the_level),
+    TEST(test_levels__an_old_program_has_no_vote_until_it_is_upgraded),
+    TEST(test_levels__a_hold_spreads_and_lasts_until_the_level_rises),
+};
+
+int main(int argc, char **argv)
+{
+    return run_suite("levels", cases, sizeof cases / sizeof *cases, argc, argv);
+}
