@@ -15,9 +15,8 @@ enum { BATCH_TIME_MS = 1, BATCH_COMMANDS = 2 };
 
 void batch_queue_init(struct batch_queue *q)
 {
+    *q = (struct batch_queue){.bytes_max = BATCH_BYTES_FIRST};
     list_init(&q->batches);
-    q->count = 0;
-    q->now_ns = 0;
 }
 
 void batch_queue_clear(struct batch_queue *q)
@@ -26,6 +25,7 @@ void batch_queue_clear(struct batch_queue *q)
 
     while ((b = batch_queue_take(q)) != NULL)
         batch_free(b);
+    q->bytes_max = BATCH_BYTES_FIRST;
 }
 
 static struct batch *of(struct list *place)
@@ -40,7 +40,18 @@ static int64_t waited_ns(const struct batch_queue *q)
 
 bool batch_queue_is_long(const struct batch_queue *q)
 {
-    return q->count > BATCH_QUEUE_LONG || waited_ns(q) > ms_to_ns(BATCH_WAIT_MS_LONG);
+    return q->count - q->split_count > BATCH_QUEUE_LONG ||
+           waited_ns(q) > ms_to_ns(BATCH_WAIT_MS_LONG);
+}
+
+static struct batch *open_batch(struct batch_queue *q)
+{
+    struct batch *b = check_calloc(1, sizeof *b);
+
+    b->since_ns = q->now_ns;
+    list_append(&q->batches, &b->place);
+    q->count++;
+    return b;
 }
 
 bool batch_queue_add(struct batch_queue *q, const Coord__V1__Command *command, uint64_t origin,
@@ -51,17 +62,22 @@ bool batch_queue_add(struct batch_queue *q, const Coord__V1__Command *command, u
     bool spared = command_traits(command)->queue == QUEUE_RESERVE;
     uint32_t count_max = spared ? BATCH_QUEUE_MAX + BATCH_QUEUE_SPARED : BATCH_QUEUE_MAX;
 
-    if (q->count > count_max || (!spared && waited_ns(q) > ms_to_ns(BATCH_WAIT_MS_MAX)))
+    if (q->count - q->split_count > count_max ||
+        (!spared && waited_ns(q) > ms_to_ns(BATCH_WAIT_MS_MAX)))
         return false;
-    if (b == NULL || b->commands_count == BATCH_COMMANDS_MAX ||
-        b->bytes.length + length > BATCH_BYTES_MAX) {
-        if (q->count == count_max)
+    if (b == NULL || q->whole_commands == BATCH_COMMANDS_MAX ||
+        q->whole_bytes + length > BATCH_BYTES_MAX) {
+        if (q->count - q->split_count == count_max)
             return false;
-        b = check_calloc(1, sizeof *b);
-        b->since_ns = q->now_ns;
-        list_append(&q->batches, &b->place);
-        q->count++;
+        q->whole_bytes = q->whole_commands = 0;
+        b = open_batch(q);
+    } else if (b->bytes.length + length > q->bytes_max) {
+        b->split = true;
+        q->split_count++;
+        b = open_batch(q);
     }
+    q->whole_commands++;
+    q->whole_bytes += length;
     if (b->commands_count == b->origins_capacity) {
         b->origins_capacity = b->origins_capacity == 0 ? 16 : b->origins_capacity * 2;
         b->origins = check_realloc(b->origins, b->origins_capacity * sizeof *b->origins);
@@ -103,7 +119,20 @@ struct batch *batch_queue_take(struct batch_queue *q)
     b = of(q->batches.next);
     list_remove(&b->place);
     q->count--;
+    q->split_count -= b->split;
+    b->taken_ns = q->now_ns;
     return b;
+}
+
+void batch_queue_chosen(struct batch_queue *q, const struct batch *b, int64_t lease_ns)
+{
+    int64_t took_ns = q->now_ns - b->taken_ns;
+
+    if (took_ns > lease_ns / 2 && q->bytes_max > BATCH_BYTES_FIRST)
+        q->bytes_max /= 2;
+    else if (took_ns < lease_ns / 4 && b->bytes.length >= q->bytes_max / 2 &&
+             q->bytes_max < BATCH_BYTES_MAX)
+        q->bytes_max *= 2;
 }
 
 struct blob *batch_value(const struct batch *b, uint64_t time_ms)

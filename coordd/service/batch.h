@@ -6,7 +6,11 @@
  * The queue is where overload shows. When it is long, reads that stand behind it are
  * refused (requests.c); when it is full, or its first has waited for too long, so are
  * writes. What lets go of a lock or ends a session has room even then: others wait for
- * it, and whoever sends it will not give up. */
+ * it, and whoever sends it will not give up.
+ *
+ * A heartbeat cannot overtake a batch on a link, so a batch that travels longer than the lease
+ * deposes the leader. Each reign therefore starts with small batches, which grow while they are
+ * chosen quickly. The queue's bounds count full-size batches, however they are split. */
 #ifndef COORD_SERVICE_BATCH_H
 #define COORD_SERVICE_BATCH_H
 
@@ -17,6 +21,7 @@
 enum {
     BATCH_COMMANDS_MAX = 1024,
     BATCH_BYTES_MAX = 1024 * 1024, /* unless one command alone is larger */
+    BATCH_BYTES_FIRST = 32 * 1024, /* ... at the start of a reign, and on slow links */
     BATCH_QUEUE_MAX = 16,          /* closed and waiting; beyond it commands are THROTTLED */
     BATCH_QUEUE_SPARED = 8,        /* ... but those that let go: they have so many more */
     BATCH_WAIT_MS_MAX = 500,       /* for the first; beyond it likewise */
@@ -34,12 +39,18 @@ struct batch {
     int64_t since_ns;       /* its first command came */
     uint32_t patient_count; /* of the commands: those that can wait for company */
     uint64_t slot;          /* once proposed */
+    int64_t taken_ns;       /* likewise */
+    bool split;             /* the next batch continues it */
 };
 
 struct batch_queue {
     struct list batches;
     uint32_t count;
-    int64_t now_ns; /* of the step under way: set by the owner */
+    uint32_t split_count;    /* of these */
+    uint32_t whole_commands; /* of the last batch and the pieces that it continues */
+    size_t whole_bytes;
+    size_t bytes_max; /* of a new batch */
+    int64_t now_ns;   /* of the step under way: set by the owner */
 };
 
 void batch_queue_init(struct batch_queue *q);
@@ -56,6 +67,8 @@ bool batch_queue_is_long(const struct batch_queue *q);
 /* The oldest, now the caller's, to batch_free; NULL when there is none. */
 struct batch *batch_queue_take(struct batch_queue *q);
 const struct batch *batch_queue_first(const struct batch_queue *q);
+/* The batch is chosen: adapts the size of later ones to the time that it took. */
+void batch_queue_chosen(struct batch_queue *q, const struct batch *b, int64_t lease_ns);
 /* The value to propose. */
 struct blob *batch_value(const struct batch *b, uint64_t time_ms);
 void batch_free(struct batch *b);

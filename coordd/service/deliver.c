@@ -118,6 +118,7 @@ void deliver_entry(struct service *sv, uint64_t slot, const struct state_output 
     }
     start_delays(sv, said);
     if (batch != NULL) {
+        batch_queue_chosen(&sv->queue, batch, status_lease_ns(sv));
         list_remove(&batch->place);
         batch_free(batch);
     }

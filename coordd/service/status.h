@@ -5,6 +5,7 @@
 
 #include "coordd/paxos/paxos.h"
 #include "coordd/service/service.h"
+#include "libcoord/base/units.h"
 
 /* ---- members ---- */
 
@@ -31,6 +32,11 @@ const char *status_address_of(const struct service *sv, uint32_t member);
 static inline bool status_lease_valid(const struct service *sv)
 {
     return sv->leading && paxos_lease_valid(sv->paxos, sv->now_ns);
+}
+
+static inline int64_t status_lease_ns(const struct service *sv)
+{
+    return ms_to_ns(sv->config->lease_ms == 0 ? PAXOS_LEASE_MS_DEFAULT : sv->config->lease_ms);
 }
 
 static inline bool status_follows(const struct service *sv)

@@ -86,10 +86,54 @@ static void test_batch__sizes_are_what_is_written(void)
     }
 }
 
+enum { LEASE_NS = 1000, VALUE_BYTES = 10000 };
+
+/* Fills the queue, and has all of it chosen. Returns the size of the largest batch. */
+static size_t burst(struct batch_queue *q, int64_t each_ns)
+{
+    static uint8_t value[VALUE_BYTES];
+    Coord__V1__Command c = command(1);
+    Coord__V1__Put large = put;
+    size_t largest = 0, all = 0;
+    struct batch *b;
+    uint32_t ahead;
+
+    large.content = (ProtobufCBinaryData){sizeof value, value};
+    c.put = &large;
+    while (batch_queue_add(q, &c, 0, &ahead))
+        all++;
+    CU_ASSERT_EQUAL(all, (size_t)BATCH_QUEUE_MAX * (BATCH_BYTES_MAX / VALUE_BYTES));
+    while ((b = batch_queue_take(q)) != NULL) {
+        largest = b->bytes.length > largest ? b->bytes.length : largest;
+        q->now_ns += each_ns;
+        batch_queue_chosen(q, b, LEASE_NS);
+        batch_free(b);
+    }
+    return largest;
+}
+
+static void test_batch__size_follows_the_speed_of_the_links(void)
+{
+    struct batch_queue q;
+
+    batch_queue_init(&q);
+    CU_ASSERT_TRUE(burst(&q, LEASE_NS / 3) <= BATCH_BYTES_FIRST);
+    for (size_t size = BATCH_BYTES_FIRST; size <= BATCH_BYTES_MAX; size *= 2) {
+        size_t largest = burst(&q, 1);
+
+        CU_ASSERT_TRUE(largest > size / 2 && largest <= size);
+    }
+    (void)burst(&q, LEASE_NS);
+    CU_ASSERT_TRUE(burst(&q, 1) <= BATCH_BYTES_FIRST);
+    batch_queue_clear(&q);
+    CU_ASSERT_TRUE(burst(&q, 1) <= BATCH_BYTES_FIRST);
+}
+
 static const struct test_case cases[] = {
     TEST(test_batch__a_value_decodes_to_what_was_gathered),
     TEST(test_batch__a_full_one_is_closed_and_a_full_queue_refuses),
     TEST(test_batch__sizes_are_what_is_written),
+    TEST(test_batch__size_follows_the_speed_of_the_links),
 };
 
 int main(int argc, char **argv)
