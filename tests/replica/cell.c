@@ -12,7 +12,7 @@ enum { PATIENCE_MS = 5000, CHUNK_READ_BYTES = 2048 };
 
 /* ---- the world's side of a step ---- */
 
-static void keep(struct cell_member *m, struct effect *e)
+static void keep(struct cell_server *m, struct effect *e)
 {
     if (e->kind == EFFECT_PERSIST_PROMISE) {
         m->durable.promised = e->ballot;
@@ -34,7 +34,7 @@ static void keep(struct cell_member *m, struct effect *e)
 
 static void sync_disk(struct cell *c, int i)
 {
-    struct cell_member *m = &c->members[i];
+    struct cell_server *m = &c->members[i];
     struct replica_event e = {.kind = REPLICA_EVENT_PERSISTED};
 
     if (m->disk_stuck || m->waiting_count == 0)
@@ -66,7 +66,7 @@ static void read_log(struct cell *c, int i, const struct effect *e)
     cell_step(c, i, &read);
 }
 
-static void ask_saved(struct cell_member *m, const struct effect *e)
+static void ask_saved(struct cell_server *m, const struct effect *e)
 {
     if (!saver_hand_over(&m->saver, e))
         return;
@@ -76,7 +76,7 @@ static void ask_saved(struct cell_member *m, const struct effect *e)
         m->told_count++;
 }
 
-static void forget_told(struct cell_member *m)
+static void forget_told(struct cell_server *m)
 {
     for (int k = 0; k < m->told_count; k++) {
         blob_unref(m->told[k].bytes);
@@ -87,7 +87,7 @@ static void forget_told(struct cell_member *m)
 
 static void tell(struct cell *c, int i)
 {
-    struct cell_member *m = &c->members[i];
+    struct cell_server *m = &c->members[i];
 
     while (m->told_count > 0) {
         struct saver_said told = m->told[0];
@@ -110,7 +110,7 @@ static void tell(struct cell *c, int i)
 
 static void carry_out(struct cell *c, int i, struct effect *e)
 {
-    struct cell_member *m = &c->members[i];
+    struct cell_server *m = &c->members[i];
 
     if (e->kind == EFFECT_SEND_PEER) {
         post(c, i, e);
@@ -199,7 +199,7 @@ struct replica_config cell_config(const struct cell *c, int i)
 
 void cell_start(struct cell *c, int i)
 {
-    struct cell_member *m = &c->members[i];
+    struct cell_server *m = &c->members[i];
     struct replica_config config = cell_config(c, i);
     struct replica_event e = {.kind = REPLICA_EVENT_TIME};
     const char *why = NULL;
@@ -223,7 +223,7 @@ void cell_start(struct cell *c, int i)
 
 void cell_crash(struct cell *c, int i)
 {
-    struct cell_member *m = &c->members[i];
+    struct cell_server *m = &c->members[i];
 
     for (int k = 0; k < m->waiting_count; k++)
         blob_unref(m->waiting[k].entry.value);

@@ -23,7 +23,7 @@ struct cell_letter {
     struct blob *bytes;
 };
 
-struct cell_member {
+struct cell_server {
     struct replica *replica; /* NULL: down */
     struct replica_durable durable;
     struct log_entry rows[CELL_ROWS_MAX]; /* by slot - 1; value NULL: none */
@@ -51,7 +51,7 @@ struct cell_stream {
 struct cell {
     struct replica_config config; /* of all; what a test sets before cell_start_all */
     int64_t now_ns, wall_offset_ms;
-    struct cell_member members[CELL_MEMBERS];
+    struct cell_server members[CELL_MEMBERS];
     struct cell_letter letters[CELL_LETTERS_MAX];
     int letters_count;
     bool (*intercept)(struct cell *c, const struct cell_letter *l); /* true: it is lost */

@@ -52,7 +52,7 @@ static int rehearse(int *ret_ms)
 static void test_case_19__who_learns_that_its_log_is_full_writes_nothing_with_that(void)
 {
     struct replica_event full = {.kind = REPLICA_EVENT_PERSIST_FULL};
-    struct cell_member *m;
+    struct cell_server *m;
     struct cell *c;
     uint64_t slot;
     int ms, first = rehearse(&ms);
