@@ -71,7 +71,7 @@ bool batch_queue_add(struct batch_queue *q, const Coord__V1__Command *command, u
             return false;
         q->whole_bytes = q->whole_commands = 0;
         b = open_batch(q);
-    } else if (b->bytes.length + length > q->bytes_max) {
+    } else if (b->bytes.length + length > q->bytes_max && b->bytes.length >= q->bytes_max / 8) {
         b->split = true;
         q->split_count++;
         b = open_batch(q);

@@ -49,7 +49,7 @@ struct batch_queue {
     uint32_t split_count;    /* of these */
     uint32_t whole_commands; /* of the last batch and the pieces that it continues */
     size_t whole_bytes;
-    size_t bytes_max; /* of a new batch */
+    size_t bytes_max; /* of a new batch; a nearly empty one takes any command */
     int64_t now_ns;   /* of the step under way: set by the owner */
 };
 
