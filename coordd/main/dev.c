@@ -78,7 +78,7 @@ static void say_plan(const struct dev_cell *c)
         const struct dev_member *m = &c->members[i];
         if (m->external)
             say("member %" PRIu32 " at %s has no data in %s: start it yourself, or run `coordctl "
-                                  "member replace %" PRIu32 "`\n",
+                "member replace %" PRIu32 "`\n",
                 m->id, m->address, m->dir, m->id);
         else
             say("member %" PRIu32 " at %s, pid %d, start it again: %s\n", m->id, m->address,

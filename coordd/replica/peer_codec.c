@@ -17,6 +17,9 @@ static uint64_t epoch_of(const struct replica_config *config)
 
 /* ---- encoding ---- */
 
+/* Field numbers of coord.v1.Envelope. */
+enum { ENVELOPE_CELL = 1, ENVELOPE_EPOCH, ENVELOPE_FROM, ENVELOPE_INCARNATION, ENVELOPE_BODY };
+
 struct packed {
     Coord__V1__Message message;
     Coord__V1__Prepare prepare;
@@ -249,22 +252,17 @@ static void put_message(struct packed *p, const struct message *m)
 struct blob *peer_encode(const struct replica_config *config, const struct message *m)
 {
     struct packed p;
-    Coord__V1__Envelope envelope = COORD__V1__ENVELOPE__INIT;
     struct buffer head = BUFFER_INIT;
-    size_t body_length, head_length;
+    size_t body_length;
     struct blob *blob;
 
     put_message(&p, m);
     body_length = coord__v1__message__get_packed_size(&p.message);
-    envelope.cell.data = (uint8_t *)(uintptr_t)config->cell;
-    envelope.cell.len = sizeof config->cell;
-    envelope.epoch = epoch_of(config);
-    envelope.from = config->self;
-    envelope.incarnation = config->incarnation;
-    head_length = coord__v1__envelope__get_packed_size(&envelope);
-    coord__v1__envelope__pack(&envelope, buffer_extend(&head, head_length));
-    /* The body goes behind as field 5, packed once and in its place. */
-    wire_put_header(&head, 5, body_length);
+    wire_put_bytes(&head, ENVELOPE_CELL, slice_of(config->cell, sizeof config->cell));
+    wire_put_varint(&head, ENVELOPE_EPOCH, epoch_of(config));
+    wire_put_varint(&head, ENVELOPE_FROM, config->self);
+    wire_put_fixed64(&head, ENVELOPE_INCARNATION, config->incarnation);
+    wire_put_header(&head, ENVELOPE_BODY, body_length);
     blob = blob_new(head.length + body_length);
     memcpy(blob->data, head.data, head.length);
     coord__v1__message__pack(&p.message, blob->data + head.length);

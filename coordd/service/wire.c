@@ -1,7 +1,7 @@
 /* wire.c - see wire.h. */
 #include "coordd/service/wire.h"
 
-enum { WIRE_VARINT = 0, WIRE_LENGTH_DELIMITED = 2 };
+enum { WIRE_VARINT = 0, WIRE_FIXED64 = 1, WIRE_LENGTH_DELIMITED = 2 };
 
 static void put_raw(struct buffer *b, uint64_t value)
 {
@@ -27,6 +27,14 @@ void wire_put_varint(struct buffer *b, uint32_t field, uint64_t value)
         return;
     put_raw(b, (uint64_t)field << 3 | WIRE_VARINT);
     put_raw(b, value);
+}
+
+void wire_put_fixed64(struct buffer *b, uint32_t field, uint64_t value)
+{
+    if (value == 0)
+        return;
+    put_raw(b, (uint64_t)field << 3 | WIRE_FIXED64);
+    buffer_put_u64(b, value);
 }
 
 void wire_put_header(struct buffer *b, uint32_t field, size_t length)
