@@ -21,6 +21,10 @@ class Memory(unittest.TestCase):
         own.wait_ready()
         done = cell.run([FILLER, "make", "/f", "100000", "10000"], 60, env=own.environment())
         self.assertEqual(done.returncode, 3, done.stdout + done.stderr)
+        # The filler's session has ended, which may have made room again.
+        for n in range(MIB // 50000):
+            if own.ctl("put", f"/f/rest{n}", "x" * 50000).returncode != 0:
+                break
         refused = own.ctl("put", "/more", "1")
         self.assertEqual(refused.returncode, 1)
         self.assertIn("the state has reached the limit of 4 MiB", refused.stderr)
