@@ -749,10 +749,61 @@ COORD_API void coord_observe_close(coord_observer *observer);
 
 /* ---- inspection ---- */
 
+typedef enum coord_member_role {
+    COORD_ROLE_INVITED = 1, /* has a token, but has not joined */
+    COORD_ROLE_LEARNER = 2, /* receives the log without a vote */
+    COORD_ROLE_VOTER = 3,
+    COORD_ROLE_LEAVING = 4 /* voted out, and about to be dropped from the list */
+} coord_member_role;
+/* A requested change that waits for members to be ready. */
+typedef enum coord_member_pending {
+    COORD_PENDING_NONE = 0,
+    COORD_PENDING_PROMOTE = 1,
+    COORD_PENDING_REMOVE = 2,
+    COORD_PENDING_DEMOTE = 3
+} coord_member_pending;
+/* An entry of the cell's member list. */
+typedef struct coord_member_info {
+    uint32_t id;
+    coord_member_role role;
+    coord_member_pending pending;
+    uint32_t replaces;    /* the member whose vote it takes when it is ready, or 0 */
+    char *address, *zone; /* "" if it has none */
+    uint32_t priority;
+    uint32_t program_level;    /* the highest feature level that it supports; 0: unknown */
+    uint64_t invited_until_ms; /* Unix time */
+    /* As the leader sees it; zero unless the list is `from_leader`. */
+    uint64_t behind, silent_ms; /* log slots; time since its last answer */
+    bool alive, ready;          /* it answers; it has also caught up */
+    /* As the member reports it; zero unless it answered the call. */
+    uint32_t stored_level;    /* the lowest level of a program that can open its data */
+    uint32_t configuration;   /* in which its ballot counts */
+    uint64_t transfer_bytes;  /* of the snapshot that it is receiving */
+    uint64_t backup_every_ms; /* 0: it makes no scheduled backups */
+    uint64_t backup_time_ms;  /* Unix time of the newest one */
+    char *backup_error;       /* why the last attempt failed, or "" */
+} coord_member_info;
+typedef struct coord_member_list {
+    coord_member_info **members; /* by id */
+    size_t count;
+    uint64_t epoch;         /* rises with a restore or a forced recovery */
+    uint64_t version;       /* rises with each change of the list */
+    uint32_t configuration; /* rises with each change of voters */
+    uint32_t level;         /* the cell's feature level */
+    bool level_hold;
+    bool from_leader;       /* never with a leader of 0.1.0 */
+    uint64_t level_rise_ms; /* time until the level rises by itself; 0: no rise is due */
+    uint64_t auto_after_ms; /* see COORD_MEMBER_AUTO */
+    uint64_t state_bytes;   /* the size of the state, which a new member must fetch */
+    uint32_t invited;       /* after an invitation: the new member's id; else 0 */
+    char *token;            /* after an invitation: the argument of `coordd join`; else NULL */
+} coord_member_list;
+
 typedef struct coord_member {
     uint32_t id;
-    /* role: leader, follower, candidate, waiting, unreachable or quarantined. A quarantined
-     * member's state differs from the majority's and is unused until a snapshot replaces it. */
+    /* role: leader, follower, candidate, learner, waiting, unreachable or quarantined. A
+     * quarantined member's state differs from the majority's and is unused until a snapshot
+     * replaces it. */
     char *address, *role;
     uint64_t pid, ballot, applied, chosen, revision;
     uint64_t sessions_count, nodes_count;
@@ -768,8 +819,8 @@ typedef struct coord_status {
     uint64_t revision; /* of the leader, or the highest seen */
     uint32_t leader;   /* member id; 0 if no leader answered */
     coord_member *members;
-    size_t members_count;
-    uint32_t *awaited; /* ids of members that must start before the cell is founded */
+    size_t members_count; /* of the voters, which come first */
+    uint32_t *awaited;    /* ids of members that must start before the cell is founded */
     size_t awaited_count;
     /* The size of the state in the leader's memory, and its limit (0: none). At the limit, only
      * writes that shrink the state succeed; others return COORD_ERR_NO_SPACE. */
@@ -777,6 +828,8 @@ typedef struct coord_status {
     /* If `leader` is 0: the id of a member that the others name as their leader, but that cannot
      * be reached from here. Otherwise 0. */
     uint32_t unreachable_leader;
+    size_t servers_count;    /* all entries of `members`, including those without a vote */
+    coord_member_list *list; /* the newest that a member reported */
 } coord_status;
 /* Asks every member for its status; needs no session. Free the result with coord_status_free.
  * Returns COORD_ERR_UNAVAILABLE if none answers within @deadline_ms. */
@@ -864,6 +917,47 @@ COORD_API COORD_MUST_USE coord_error coord_session_kill(coord_session *session, 
 COORD_API COORD_MUST_USE coord_error coord_step_down(coord_client *client, uint32_t to,
                                                      int64_t deadline_ms);
 
+/* The changes of `coordctl member` and `coordctl level`, with the fields that each one reads. */
+typedef enum coord_member_change_kind {
+    COORD_MEMBER_ADD = 1, /* zone */
+    COORD_MEMBER_REPLACE, /* one id; spare or zone; force */
+    COORD_MEMBER_PROMOTE, /* ids, even */
+    COORD_MEMBER_DEMOTE,  /* ids, even */
+    COORD_MEMBER_REMOVE,  /* ids, even */
+    COORD_MEMBER_MOVE,    /* one id, address */
+    COORD_MEMBER_CANCEL,  /* one id */
+    COORD_MEMBER_SET,     /* one id, zone, priority */
+    COORD_MEMBER_AUTO,    /* after_ms */
+    COORD_LEVEL_HOLD,
+    COORD_LEVEL_RAISE /* ids: lost members that need not support the level */
+} coord_member_change_kind;
+typedef struct coord_member_change {
+    size_t size; /* sizeof(coord_member_change); unused fields are zero */
+    coord_member_change_kind kind;
+    const uint32_t *ids;
+    size_t ids_count;
+    const char *address;
+    const char *zone;  /* NULL: unchanged, or that of the replaced member */
+    uint32_t spare;    /* the successor; 0: invite a new machine */
+    uint32_t priority; /* read if has_priority is set */
+    bool has_priority;
+    bool even;         /* allow an even number of voters */
+    bool force;        /* replace a member that still answers */
+    uint64_t after_ms; /* a spare replaces a voter that is silent for this long; 0: never */
+} coord_member_change;
+/* Returns the leader's list as soon as the cell has stored the request. Votes change later, when
+ * the members are ready: poll coord_members_get. A refusal changes nothing: COORD_ERR_INVALID,
+ * NO_NODE (unknown id), QUOTA, UNAVAILABLE (too few members are ready) or UNSUPPORTED (the feature
+ * level is too low). After COORD_ERR_MAYBE_APPLIED, read the list. */
+COORD_API COORD_MUST_USE coord_error coord_members_change(coord_client *client,
+                                                          const coord_member_change *change,
+                                                          int64_t deadline_ms,
+                                                          coord_member_list **ret_list);
+/* Asks the leader for the member list. Without a leader, use coord_status_get. */
+COORD_API COORD_MUST_USE coord_error coord_members_get(coord_client *client, int64_t deadline_ms,
+                                                       coord_member_list **ret_list);
+COORD_API void coord_member_list_free(coord_member_list *list);
+
 /* ---- asynchronous calls ---- */
 
 /* Every call that waits for the cell has a form NAME_async that returns at once. It takes the
@@ -891,6 +985,7 @@ typedef struct coord_result {
     const coord_lock_listing *locks;
     const coord_session_listing *sessions;
     const coord_status *status;
+    const coord_member_list *members;
     const coord_txn_result *txn; /* also after a failure, if the cell named the part */
     /* The application owns these handles, and frees them as after the blocking call. */
     coord_session *session;
@@ -1095,6 +1190,15 @@ COORD_API COORD_MUST_USE coord_error coord_session_kill_async(coord_session *ses
                                                               int64_t deadline_ms,
                                                               coord_done_callback *done,
                                                               void *context);
+COORD_API COORD_MUST_USE coord_error coord_members_get_async(coord_client *client,
+                                                             int64_t deadline_ms,
+                                                             coord_done_callback *done,
+                                                             void *context);
+COORD_API COORD_MUST_USE coord_error coord_members_change_async(coord_client *client,
+                                                                const coord_member_change *change,
+                                                                int64_t deadline_ms,
+                                                                coord_done_callback *done,
+                                                                void *context);
 COORD_API COORD_MUST_USE coord_error coord_step_down_async(coord_client *client, uint32_t to,
                                                            int64_t deadline_ms,
                                                            coord_done_callback *done,

@@ -39,6 +39,7 @@ struct call_returns {
     coord_lock_listing **locks;
     coord_session_listing **sessions;
     coord_status **status;
+    coord_member_list **members;
     coord_txn_result **txn;
     coord_session **session;
     coord_node **node;

@@ -13,6 +13,7 @@ void result_clear(coord_result *r)
     coord_lock_listing_free(unconst(r->locks));
     coord_session_listing_free(unconst(r->sessions));
     coord_status_free(unconst(r->status));
+    coord_member_list_free(unconst(r->members));
     coord_txn_result_free(unconst(r->txn));
     *r = (coord_result){.size = sizeof *r};
 }
@@ -47,6 +48,7 @@ void result_return(coord_result *r, const struct call_returns *ret)
     MOVE(locks);
     MOVE(sessions);
     MOVE(status);
+    MOVE(members);
     COPY(session);
     COPY(node);
     COPY(lock);

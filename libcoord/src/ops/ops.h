@@ -43,6 +43,7 @@ coord_error op_open(struct call *c, uint32_t flags);
 /* children.c */
 coord_error op_children(struct call *c);
 /* session.c */
+void random_fill(void *out, size_t length); /* from the kernel */
 coord_error session_options_check(const coord_session_options *o);
 /* Ends and frees c->session. */
 coord_error op_session_close(struct call *c);

@@ -13,7 +13,7 @@
 
 enum { TTL_MS_MIN = 2000, TTL_MS_MAX = 60000 };
 
-static void random_fill(void *out, size_t length)
+void random_fill(void *out, size_t length)
 {
     for (uint8_t *at = out; length > 0;) {
         ssize_t got = getrandom(at, length, 0);

@@ -1,7 +1,7 @@
 /* status.c - what each member of the cell says of itself.
  *
  * Every known address is asked at once; members that only an answer names are
- * asked in a second round. Who does not answer is listed as unreachable, under
+ * asked in further rounds. Who does not answer is listed as unreachable, under
  * the address that its peers know. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,9 +9,27 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/io/reason.h"
+#include "libcoord/src/ops/member_list.h"
 #include "libcoord/src/ops/ops.h"
 
-enum { ROUNDS = 2 };
+enum { ROUNDS = 3 };
+
+/* Orders leaders: a deposed one may not know yet. */
+struct rank {
+    uint64_t epoch, configuration, ballot;
+};
+
+/* Raises the rank to that of a member. False if the member's is lower. */
+static bool rank_raise(struct rank *r, const Coord__V1__MemberStatus *m)
+{
+    const struct rank own = {member_epoch(m), m->configuration, m->ballot};
+    bool is_lower = own.epoch != r->epoch                   ? own.epoch < r->epoch
+                    : own.configuration != r->configuration ? own.configuration < r->configuration
+                                                            : own.ballot < r->ballot;
+    if (!is_lower)
+        *r = own;
+    return !is_lower;
+}
 
 struct survey {
     struct address_list asked;
@@ -20,8 +38,8 @@ struct survey {
     coord_status *status;                                 /* borrowed from the result */
     char why[CLIENT_SESSION_ENDPOINTS_MAX][DETAIL_BYTES]; /* of each asked; "" if it answered */
     bool awaited_by_leader;
-    uint32_t named_leader; /* by the member with the highest ballot */
-    uint64_t named_ballot;
+    uint32_t named_leader; /* by the member with the highest rank */
+    struct rank named_rank, leader_rank;
 };
 
 static coord_member *member_of(coord_status *s, uint32_t id)
@@ -31,6 +49,7 @@ static coord_member *member_of(coord_status *s, uint32_t id)
             return &s->members[i];
     s->members = check_realloc(s->members, (s->members_count + 1) * sizeof *s->members);
     coord_member *m = &s->members[s->members_count++];
+    s->servers_count = s->members_count;
     *m = (coord_member){.id = id};
     return m;
 }
@@ -45,7 +64,7 @@ static void set_text(char **text, const char *value)
 static void note_awaited(struct survey *survey, const Coord__V1__MemberStatus *from)
 {
     coord_status *s = survey->status;
-    bool leads = strcmp(from->role, "leader") == 0;
+    bool leads = member_leads(from);
     if (survey->awaited_by_leader || (s->awaited_count > 0 && !leads))
         return;
     survey->awaited_by_leader = leads;
@@ -59,10 +78,10 @@ static void note_member(struct survey *survey, const Coord__V1__MemberStatus *fr
 {
     coord_status *s = survey->status;
     note_awaited(survey, from);
-    if (from->leader != 0 && from->ballot >= survey->named_ballot) {
+    if (from->leader != 0 && rank_raise(&survey->named_rank, from))
         survey->named_leader = from->leader;
-        survey->named_ballot = from->ballot;
-    }
+    bool leads = member_leads(from) && rank_raise(&survey->leader_rank, from);
+    member_list_note(&s->list, from, leads);
     coord_member *m = member_of(s, from->id);
     set_text(&m->address, from->address);
     set_text(&m->role, from->role);
@@ -76,7 +95,8 @@ static void note_member(struct survey *survey, const Coord__V1__MemberStatus *fr
     m->nodes_count = from->nodes_count;
     m->compared = from->compared;
     m->crowded = from->crowded;
-    if (strcmp(from->role, "leader") == 0) {
+    if (leads) {
+        s->leader = from->id;
         s->state_bytes = from->state_bytes;
         s->state_bytes_max = from->state_bytes_max;
     }
@@ -85,10 +105,11 @@ static void note_member(struct survey *survey, const Coord__V1__MemberStatus *fr
     if (from->cell.len == CELL_ID_BYTES)
         hex_encode(from->cell.data, from->cell.len, s->cell);
     set_text(&s->cell_name, from->cell_name);
-    for (size_t i = 0; i < from->n_members; i++) {
-        coord_member *other = member_of(s, from->members[i]->id);
-        if (other->address == NULL)
-            set_text(&other->address, from->members[i]->address);
+    for (size_t i = 0; i < s->list->count; i++) {
+        const coord_member_info *listed = s->list->members[i];
+        coord_member *other = listed->role != COORD_ROLE_INVITED ? member_of(s, listed->id) : NULL;
+        if (other != NULL && other->role == NULL)
+            set_text(&other->address, listed->address);
     }
 }
 
@@ -106,9 +127,51 @@ static const char *why_unreached(const struct survey *survey, const coord_member
     return "";
 }
 
+static void member_release(coord_member *m)
+{
+    free(m->address);
+    free(m->role);
+    free(m->version);
+    free(m->unreached);
+}
+
+/* Servers that lag behind may name members that have left. */
+static void drop_removed(coord_status *s)
+{
+    s->members_count = 0;
+    for (size_t i = 0; i < s->servers_count; i++) {
+        if (s->list->version == 0 || member_list_find(s->list, s->members[i].id) != NULL)
+            s->members[s->members_count++] = s->members[i];
+        else
+            member_release(&s->members[i]);
+    }
+    s->servers_count = s->members_count;
+}
+
+static void sort_voters_first(coord_status *s)
+{
+    s->members_count = 0;
+    for (size_t i = 0; i < s->servers_count; i++) {
+        coord_member m = s->members[i];
+        const coord_member_info *listed = member_list_find(s->list, m.id);
+        if (listed == NULL || listed->role == COORD_ROLE_VOTER) {
+            s->members[i] = s->members[s->members_count];
+            s->members[s->members_count++] = m;
+        } else if (strcmp(m.role, "follower") == 0) {
+            set_text(&s->members[i].role, "learner");
+        }
+    }
+    qsort(s->members, s->members_count, sizeof *s->members, by_id);
+    qsort(s->members + s->members_count, s->servers_count - s->members_count, sizeof *s->members,
+          by_id);
+}
+
 static void conclude(struct survey *survey)
 {
     coord_status *s = survey->status;
+    if (s->list == NULL)
+        return;
+    drop_removed(s);
     uint64_t highest = 0;
     for (size_t i = 0; i < s->members_count; i++) {
         coord_member *m = &s->members[i];
@@ -123,18 +186,16 @@ static void conclude(struct survey *survey)
             highest = m->revision;
     }
     s->revision = highest;
-    uint64_t ballot = 0; /* one that was deposed may not know yet */
+    const uint32_t leader = s->leader;
+    s->leader = 0;
     for (size_t i = 0; i < s->members_count; i++) {
-        const coord_member *m = &s->members[i];
-        if (strcmp(m->role, "leader") == 0 && m->ballot >= ballot) {
-            ballot = m->ballot;
-            s->leader = m->id;
+        if (s->members[i].id == leader) {
+            s->leader = leader;
             s->unreachable_leader = 0;
-            s->revision = m->revision;
+            s->revision = s->members[i].revision;
         }
     }
-    if (s->members_count > 0)
-        qsort(s->members, s->members_count, sizeof *s->members, by_id);
+    sort_voters_first(s);
 }
 
 static call_step asked;
@@ -219,12 +280,9 @@ void coord_status_free(coord_status *status)
 {
     if (status == NULL)
         return;
-    for (size_t i = 0; i < status->members_count; i++) {
-        free(status->members[i].address);
-        free(status->members[i].role);
-        free(status->members[i].version);
-        free(status->members[i].unreached);
-    }
+    for (size_t i = 0; i < status->servers_count; i++)
+        member_release(&status->members[i]);
+    coord_member_list_free(status->list);
     free(status->members);
     free(status->awaited);
     free(status->cell_name);
