@@ -18,7 +18,8 @@ static coord_member said(uint32_t id, uint64_t applied, const char *hash)
 
 static size_t add(coord_member *members, size_t count)
 {
-    const coord_status status = {.members = members, .members_count = count};
+    const coord_status status = {
+        .members = members, .members_count = count, .servers_count = count};
     return agreement_add(&a, &status);
 }
 
@@ -73,7 +74,7 @@ static void test_agreement__other_places_are_not_compared(void)
     memset(&a, 0, sizeof(a));
     CU_ASSERT_EQUAL(add(all, 3), 2); /* who says nothing is not waited for */
     CU_ASSERT_FALSE(a.differs);
-    CU_ASSERT_EQUAL(a.compared, 0);
+    CU_ASSERT_EQUAL(a.compared_count, 0);
 }
 
 static void test_agreement__what_was_said_before_counts(void)

@@ -30,7 +30,7 @@ static void test_units__what_is_no_duration_leaves_the_result_alone(void)
                                       " 1s",
                                       "1s ",
                                       "1.5s",
-                                      "1h",
+                                      "25h",
                                       "1S",
                                       "0x1s",
                                       "1ss",

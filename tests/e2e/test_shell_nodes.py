@@ -307,6 +307,7 @@ class ShellNodes(unittest.TestCase):
         names = first + [n for n in names if n not in first + ["rm"]] + ["rm"]
         # Nobody leads, holds or is to be killed; and no lock set the variable.
         codes = {"leader": 1, "resign": 1, "unlock": 1, "session kill": 1, "check": 2}
+        names = [n for n in names if not n.startswith(("member", "level"))]  # see test_members.py
         environment = self.cell.environment()
         environment["PATH"] = cell.BIN + ":" + environment["PATH"]
         for name in names:

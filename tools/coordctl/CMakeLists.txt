@@ -14,12 +14,16 @@ add_library(coordctl_parts STATIC
     leader.c
     lock.c
     locks.c
+    member.c
+    member_show.c
+    member_wait.c
     memory.c
     nested.c
     node_read.c
     node_tree.c
     node_write.c
     output.c
+    roster.c
     signals.c
     standing.c
     status.c

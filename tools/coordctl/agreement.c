@@ -8,14 +8,15 @@ static bool has_hash(const coord_member *m)
     return m->state_hash[0] != '\0';
 }
 
-static uint64_t bit_of(uint32_t id)
+static void mark_compared(struct agreement *a, uint32_t id)
 {
-    return UINT64_C(1) << (id % 64);
+    if (!agreement_compared(a, id) && a->compared_count < AGREEMENT_IDS_MAX)
+        a->compared[a->compared_count++] = id;
 }
 
-static struct agreement_seen seen_of(const coord_member *m)
+static struct agreement_seen seen_of(const coord_member *m, bool votes)
 {
-    struct agreement_seen s = {.applied = m->applied, .id = m->id};
+    struct agreement_seen s = {.applied = m->applied, .id = m->id, .votes = votes};
     memcpy(s.hash, m->state_hash, sizeof(s.hash));
     return s;
 }
@@ -28,17 +29,19 @@ static void keep(struct agreement *a, const struct agreement_seen *seen)
 }
 
 /* With all that was said of the same place, also by itself: that must not change. */
-static void compare(struct agreement *a, const coord_member *m)
+static void compare(struct agreement *a, const coord_member *m, bool votes)
 {
-    const struct agreement_seen mine = seen_of(m);
+    const struct agreement_seen mine = seen_of(m, votes);
     bool known = false;
     for (size_t i = 0; i < a->count; i++) {
         const struct agreement_seen *other = &a->seen[i];
         if (other->applied != mine.applied)
             continue;
         known = known || (other->id == mine.id && strcmp(other->hash, mine.hash) == 0);
-        if (other->id != mine.id)
-            a->compared |= bit_of(mine.id) | bit_of(other->id);
+        if (other->id != mine.id) {
+            mark_compared(a, mine.id);
+            mark_compared(a, other->id);
+        }
         if (strcmp(other->hash, mine.hash) != 0 && !a->differs) {
             a->differs = true;
             a->one = *other;
@@ -57,22 +60,23 @@ bool agreement_quarantined(const coord_member *m)
 size_t agreement_add(struct agreement *a, const coord_status *status)
 {
     size_t left = 0;
-    for (size_t i = 0; i < status->members_count; i++)
+    for (size_t i = 0; i < status->servers_count; i++)
         if (has_hash(&status->members[i]))
-            compare(a, &status->members[i]);
-    for (size_t i = 0; i < status->members_count; i++) {
+            compare(a, &status->members[i], i < status->members_count);
+    for (size_t i = 0; i < status->servers_count; i++) {
         const coord_member *m = &status->members[i];
         left += has_hash(m) && !agreement_quarantined(m) && !agreement_compared(a, m->id);
     }
     return left;
 }
 
-/* Of those who said something of that place, how many said this. */
+/* The number of voters that reported this hash for that slot. */
 static size_t count_of(const struct agreement *a, uint64_t applied, const char *hash)
 {
     size_t count = 0;
     for (size_t i = 0; i < a->count; i++)
-        count += a->seen[i].applied == applied && strcmp(a->seen[i].hash, hash) == 0;
+        count +=
+            a->seen[i].votes && a->seen[i].applied == applied && strcmp(a->seen[i].hash, hash) == 0;
     return count;
 }
 
@@ -93,5 +97,8 @@ bool agreement_is_odd(const struct agreement *a, uint32_t id, size_t members_cou
 
 bool agreement_compared(const struct agreement *a, uint32_t id)
 {
-    return (a->compared & bit_of(id)) != 0;
+    for (size_t i = 0; i < a->compared_count; i++)
+        if (a->compared[i] == id)
+            return true;
+    return false;
 }

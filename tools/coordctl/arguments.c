@@ -14,10 +14,12 @@ enum option_kind {
     OPTION_NUMBER,   /* uint64_t, at least 1 */
     OPTION_DURATION, /* int64_t, minimum_ms to maximum_ms */
     OPTION_FORMAT,   /* enum output_format */
+    OPTION_JSON,     /* the same, without a value */
+    OPTION_IDS,      /* struct member_ids; may be repeated */
 };
 
 struct option_row {
-    uint32_t takes;
+    uint64_t takes;
     const char *name;
     char letter; /* 0: none */
     enum option_kind kind;
@@ -91,12 +93,32 @@ static const struct option_row rows[] = {
      "the node's content while leading, such as an address", 0, 0},
     {TAKES_VALUE_SHOWN, "value", 0, OPTION_SWITCH, FIELD(show_value), NULL, "include the content",
      0, 0},
+    {TAKES_SUCCESSOR, "with", 0, OPTION_TEXT, FIELD(spare), "ID",
+     "use this spare instead of a new machine", 0, 0},
+    {TAKES_SUCCESSOR, "force", 0, OPTION_SWITCH, FIELD(force), NULL,
+     "replace the member although it still answers", 0, 0},
+    {TAKES_ZONE, "zone", 0, OPTION_TEXT, FIELD(zone), "ZONE",
+     "the member's failure domain, such as a rack", 0, 0},
+    {TAKES_PRIORITY, "priority", 0, OPTION_TEXT, FIELD(priority), "N",
+     "preference for leadership (initially 0)", 0, 0},
+    {TAKES_EVEN, "even", 0, OPTION_SWITCH, FIELD(even), NULL, "allow an even number of voters", 0,
+     0},
+    {TAKES_AFTER, "after", 0, OPTION_DURATION, FIELD(after_ms), "DURATION",
+     "replace a voter that has not answered for this long", 0, UNITS_DURATION_MS_MAX},
+    {TAKES_AFTER, "off", 0, OPTION_SWITCH, FIELD(off), NULL, "stop replacing voters", 0, 0},
+    {TAKES_WITHOUT, "without", 0, OPTION_IDS, FIELD(without), "ID,...",
+     "lost members; they can return only with a new program", 0, 0},
+    {TAKES_WAIT_CHANGE, "no-wait", 0, OPTION_SWITCH, FIELD(no_wait), NULL,
+     "return as soon as the cell has accepted the change", 0, 0},
+    {TAKES_WAIT_CHANGE, "wait", 0, OPTION_DURATION, FIELD(wait_ms), "DURATION",
+     "maximum wait for completion (default: no limit)", 0, UNITS_DURATION_MS_MAX},
     {TAKES_GLOBAL, "endpoints", 0, OPTION_TEXT, FIELD(endpoints), "HOST:PORT,...",
      "one or more servers of the cell (default $COORD_ENDPOINTS)", 0, 0},
     {TAKES_GLOBAL, "deadline", 0, OPTION_DURATION, FIELD(deadline_ms), "DURATION",
      "timeout of each request, such as 250ms, 5s, 2m (default 10s)", 1, UNITS_DURATION_MS_MAX},
     {TAKES_GLOBAL, "output", 'o', OPTION_FORMAT, FIELD(format), "table|json|raw",
      "output format (default table)", 0, 0},
+    {TAKES_GLOBAL, "json", 0, OPTION_JSON, FIELD(format), NULL, "the same as -o json", 0, 0},
     {TAKES_GLOBAL, "help", 'h', OPTION_SWITCH, FIELD(help), NULL, "print help", 0, 0},
     {TAKES_GLOBAL, "version", 0, OPTION_SWITCH, FIELD(version), NULL, "print the version", 0, 0},
 };
@@ -108,6 +130,7 @@ void arguments_init(struct arguments *a)
         .deadline_ms = ARGUMENTS_DEADLINE_MS_DEFAULT,
         .ttl_ms = ARGUMENTS_TTL_MS_DEFAULT,
         .wait_ms = -1,
+        .after_ms = -1,
     };
 }
 
@@ -159,6 +182,13 @@ static bool take_option(struct arguments *a, const struct option_row *row, const
                           (long long)row->minimum_ms, (long long)row->maximum_ms / 1000);
         *(int64_t *)field = duration_ms;
         return true;
+    case OPTION_IDS:
+        if (!units_parse_ids(text, field))
+            return refuse(why, "--%s: '%.64s' is not a list of distinct member ids", row->name,
+                          text);
+        return true;
+    case OPTION_JSON:
+        return parse_format("json", field);
     case OPTION_FORMAT:
         if (!parse_format(text, field))
             return refuse(why, "-o: '%.64s' is not table, json or raw", text);
@@ -175,7 +205,7 @@ struct getopt_form {
     struct option names[ROWS_COUNT + 1];
 };
 
-static void describe(uint32_t takes, const char *prefix, struct getopt_form *ret)
+static void describe(uint64_t takes, const char *prefix, struct getopt_form *ret)
 {
     memset(ret, 0, sizeof(*ret));
     char *letter = ret->letters;
@@ -185,7 +215,7 @@ static void describe(uint32_t takes, const char *prefix, struct getopt_form *ret
     for (int i = 0; i < ROWS_COUNT; i++) {
         if ((rows[i].takes & takes) == 0)
             continue;
-        int has_argument = rows[i].kind == OPTION_SWITCH ? no_argument : required_argument;
+        int has_argument = rows[i].argument == NULL ? no_argument : required_argument;
         ret->names[count++] = (struct option){rows[i].name, has_argument, NULL, ROW_BASE + i};
         if (rows[i].letter != 0) {
             *letter++ = rows[i].letter;
@@ -195,7 +225,7 @@ static void describe(uint32_t takes, const char *prefix, struct getopt_form *ret
     }
 }
 
-static const struct option_row *row_of(uint32_t takes, int found)
+static const struct option_row *row_of(uint64_t takes, int found)
 {
     if (found >= ROW_BASE)
         return &rows[found - ROW_BASE];
@@ -219,7 +249,7 @@ static void take_operand(struct arguments *a, const char *text)
 enum { FOUND_OPERAND = 1 };
 
 /* Options up to the first operand (prefix "+:") or among operands (prefix "-:"). */
-static bool parse_options(struct arguments *a, uint32_t takes, const char *prefix, int argc,
+static bool parse_options(struct arguments *a, uint64_t takes, const char *prefix, int argc,
                           char **argv, char *why)
 {
     struct getopt_form form;
@@ -269,7 +299,7 @@ static bool missing(const struct arguments_form *form, uint32_t count, char *why
         at += strcspn(at, " ");
         at += strspn(at, " ");
     }
-    return refuse(why, "%.*s is missing", (int)strcspn(at, " "), at);
+    return refuse(why, "%.*s is missing", (int)strcspn(at, " ."), at);
 }
 
 static bool check_together(const struct arguments_form *form, const struct arguments *a, char *why)
@@ -280,6 +310,14 @@ static bool check_together(const struct arguments_form *form, const struct argum
         return refuse(why, "-f is missing");
     if ((form->takes & TAKES_FORCE) != 0 && !a->force)
         return refuse(why, "--force is missing: unlock revokes the lock of another session");
+    if ((form->takes & TAKES_PRIORITY) != 0 && a->priority == NULL && a->zone == NULL)
+        return refuse(why, "--zone or --priority is missing");
+    if ((form->takes & TAKES_AFTER) != 0 && a->off == (a->after_ms >= 0))
+        return refuse(why, "give either --after or --off");
+    if (a->spare != NULL && a->zone != NULL)
+        return refuse(why, "--with and --zone exclude each other: a spare keeps its zone");
+    if (a->no_wait && a->wait_ms >= 0)
+        return refuse(why, "--no-wait and --wait exclude each other");
     if (a->stale && a->quorum)
         return refuse(why, "--stale and --quorum exclude each other");
     if (a->try_once && a->wait_ms >= 0)
@@ -334,7 +372,7 @@ bool arguments_parse(struct arguments *a, const struct arguments_form *form, int
     return check_together(form, a, why);
 }
 
-void arguments_print_options(FILE *out, uint32_t takes)
+void arguments_print_options(FILE *out, uint64_t takes)
 {
     for (int i = 0; i < ROWS_COUNT; i++) {
         if ((rows[i].takes & takes) == 0)

@@ -9,8 +9,10 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "tools/coordctl/units.h"
+
 enum {
-    ARGUMENTS_OPERANDS_MAX = 2,
+    ARGUMENTS_OPERANDS_MAX = UNITS_IDS_MAX,
     ARGUMENTS_WHY_BYTES = 256,
     ARGUMENTS_DEADLINE_MS_DEFAULT = 10000,
     ARGUMENTS_TTL_MS_DEFAULT = 12000,
@@ -19,35 +21,40 @@ enum {
 enum output_format { OUTPUT_TABLE, OUTPUT_JSON, OUTPUT_RAW };
 
 /* Which options a command takes besides the global ones. */
-enum option_set {
-    TAKES_LONG = 1 << 0,           /* -l */
-    TAKES_RECURSIVE_LIST = 1 << 1, /* -R */
-    TAKES_RECURSIVE = 1 << 2,      /* -r, of rm */
-    TAKES_PARENTS = 1 << 3,
-    TAKES_EPHEMERAL = 1 << 4,
-    TAKES_IF_GENERATION = 1 << 5,
-    TAKES_IF_SEQUENCER = 1 << 6,
-    TAKES_TRY = 1 << 7,
-    TAKES_WAIT = 1 << 8,
-    TAKES_TTL = 1 << 9,
-    TAKES_VALUE_TEXT = 1 << 10,  /* --value V */
-    TAKES_VALUE_SHOWN = 1 << 11, /* --value, of watch */
-    TAKES_GLOBAL = 1 << 12,
-    TAKES_CONTAIN = 1 << 13,
-    TAKES_FRESHNESS = 1 << 14, /* --stale, --quorum */
-    TAKES_FILE = 1 << 15,
-    TAKES_FORCE = 1 << 16,
-    TAKES_SUBTREE = 1 << 17, /* -r, of watch */
-    TAKES_FROM = 1 << 18,
-    TAKES_CHILDREN = 1 << 19,
-    TAKES_EXEC = 1 << 20,
-    TAKES_TO = 1 << 21,
-    TAKES_FOLLOW = 1 << 22,
-    TAKES_SHARED = 1 << 23,
-    TAKES_DELAY = 1 << 24,
-    TAKES_SEQUENTIAL = 1 << 25,
-    TAKES_WAIT_FORCE = 1 << 26, /* --wait, of what takes something away */
-};
+#define TAKES_LONG           (UINT64_C(1) << 0) /* -l */
+#define TAKES_RECURSIVE_LIST (UINT64_C(1) << 1) /* -R */
+#define TAKES_RECURSIVE      (UINT64_C(1) << 2) /* -r, of rm */
+#define TAKES_PARENTS        (UINT64_C(1) << 3)
+#define TAKES_EPHEMERAL      (UINT64_C(1) << 4)
+#define TAKES_IF_GENERATION  (UINT64_C(1) << 5)
+#define TAKES_IF_SEQUENCER   (UINT64_C(1) << 6)
+#define TAKES_TRY            (UINT64_C(1) << 7)
+#define TAKES_WAIT           (UINT64_C(1) << 8)
+#define TAKES_TTL            (UINT64_C(1) << 9)
+#define TAKES_VALUE_TEXT     (UINT64_C(1) << 10) /* --value V */
+#define TAKES_VALUE_SHOWN    (UINT64_C(1) << 11) /* --value, of watch */
+#define TAKES_GLOBAL         (UINT64_C(1) << 12)
+#define TAKES_CONTAIN        (UINT64_C(1) << 13)
+#define TAKES_FRESHNESS      (UINT64_C(1) << 14) /* --stale, --quorum */
+#define TAKES_FILE           (UINT64_C(1) << 15)
+#define TAKES_FORCE          (UINT64_C(1) << 16)
+#define TAKES_SUBTREE        (UINT64_C(1) << 17) /* -r, of watch */
+#define TAKES_FROM           (UINT64_C(1) << 18)
+#define TAKES_CHILDREN       (UINT64_C(1) << 19)
+#define TAKES_EXEC           (UINT64_C(1) << 20)
+#define TAKES_TO             (UINT64_C(1) << 21)
+#define TAKES_FOLLOW         (UINT64_C(1) << 22)
+#define TAKES_SHARED         (UINT64_C(1) << 23)
+#define TAKES_DELAY          (UINT64_C(1) << 24)
+#define TAKES_SEQUENTIAL     (UINT64_C(1) << 25)
+#define TAKES_WAIT_FORCE     (UINT64_C(1) << 26) /* --wait, of what takes something away */
+#define TAKES_WAIT_CHANGE    (UINT64_C(1) << 27) /* --wait, --no-wait */
+#define TAKES_EVEN           (UINT64_C(1) << 28)
+#define TAKES_ZONE           (UINT64_C(1) << 29)
+#define TAKES_PRIORITY       (UINT64_C(1) << 30)
+#define TAKES_SUCCESSOR      (UINT64_C(1) << 31) /* --with, --force */
+#define TAKES_AFTER          (UINT64_C(1) << 32) /* --after, --off */
+#define TAKES_WITHOUT        (UINT64_C(1) << 33)
 
 struct arguments {
     const char *endpoints; /* NULL: not given */
@@ -69,6 +76,11 @@ struct arguments {
     int64_t delay_ms;
     int64_t ttl_ms;
 
+    bool no_wait, even, off;
+    const char *zone, *priority, *spare; /* NULL: not given */
+    int64_t after_ms;                    /* -1: not given */
+    struct member_ids without;
+
     const char *operands[ARGUMENTS_OPERANDS_MAX];
     uint32_t operands_count;
     const char *too_many; /* the first for which there was no room, or NULL */
@@ -80,7 +92,7 @@ struct arguments {
 /* What a command line must look like. */
 struct arguments_form {
     const char *operands; /* for a person, one word for each */
-    uint32_t takes;       /* of enum option_set */
+    uint64_t takes;       /* TAKES_* bits */
     uint32_t operands_min, operands_max;
     bool takes_child;
 };
@@ -98,6 +110,6 @@ bool arguments_parse(struct arguments *a, const struct arguments_form *form, int
                      char why[ARGUMENTS_WHY_BYTES]);
 
 /* One line for each option of the set. */
-void arguments_print_options(FILE *out, uint32_t takes);
+void arguments_print_options(FILE *out, uint64_t takes);
 
 #endif

@@ -22,6 +22,9 @@ enum { CLOSE_MS_MAX = 2000 };
 /* So long we ask each server how it is, when the cell gave no answer. */
 enum { LOOK_MS_MAX = 500, DETAIL_BYTES = 256 };
 
+/* While connections are refused: a status request waits for no server to start. */
+enum { CONNECT_MS_MAX = 2000 };
+
 /* So long nothing is said to a person who waits for the cell. */
 enum { SILENT_S = 2 };
 
@@ -161,6 +164,16 @@ int cell_need_client_within(struct cell *cell, int64_t connect_ms)
 int cell_need_client(struct cell *cell)
 {
     return cell_need_client_within(cell, cell->deadline_ms);
+}
+
+int cell_ask_all(struct cell *cell, coord_status **ret)
+{
+    int64_t connect_ms = cell->deadline_ms < CONNECT_MS_MAX ? cell->deadline_ms : CONNECT_MS_MAX;
+    int code = cell_need_client_within(cell, connect_ms);
+    if (code != EXIT_DONE)
+        return code;
+    coord_error error = coord_status_get(cell->client, cell->deadline_ms, ret);
+    return error == COORD_OK ? EXIT_DONE : cell_refused(cell, "", error);
 }
 
 static void session_changed(void *context, coord_session *session, coord_session_state state)

@@ -27,6 +27,8 @@ void cell_release(struct cell *cell);
 int cell_need_client(struct cell *cell);
 /* Gives up after connect_ms, unless a server is silent: then at the deadline. */
 int cell_need_client_within(struct cell *cell, int64_t connect_ms);
+/* Connects, and asks every server for its status. */
+int cell_ask_all(struct cell *cell, coord_status **ret);
 int cell_need_session(struct cell *cell);
 /* The same, for what goes on until it is told to end, and is done then. */
 int cell_need_session_to_follow(struct cell *cell);

@@ -40,7 +40,7 @@ _coordctl() {
     COMPREPLY=()
     if [ -z "$command" ] && [[ $current != -* ]]; then
         mapfile -t COMPREPLY < <(compgen -W "$(cut -d ' ' -f 1 <<<"$commands")" -- "$current" | sort -u)
-    elif [ -z "$second" ] && ! grep -qx "$command" <<<"$commands" && [[ $current != -* ]]; then
+    elif [ -z "$second" ] && grep -q "^$command " <<<"$commands" && [[ $current != -* ]]; then
         mapfile -t COMPREPLY < <(compgen -W "$(sed -n "s/^$command //p" <<<"$commands")" -- "$current")
     elif [[ $current == -* ]]; then
         # shellcheck disable=SC2086 # a command may be two words, or none

@@ -22,7 +22,7 @@ static void print_overview(FILE *out)
 {
     fputs("Usage: coordctl [OPTION...] COMMAND [OPTION...] [OPERAND...]\n\nCommands:\n", out);
     for (const struct command *c = commands; c->name != NULL; c++)
-        fprintf(out, "  %-12s  %s\n", c->name, c->summary);
+        fprintf(out, "  %-14s  %s\n", c->name, c->summary);
     fputs("\nGlobal options:\n", out);
     arguments_print_options(out, TAKES_GLOBAL);
     fputs("\nExit codes: 0 done, 1 refused, 2 usage, 69 cell not reachable, 70 no leader reachable "
@@ -177,7 +177,7 @@ int main(int argc, char **argv)
     if (!a.help && !a.version)
         return run(c, &a);
     /* "put /a -h" stores nothing, so it must not look like a success. */
-    if (a.operands_count > 0 && c->form.operands_max == ARGUMENTS_OPERANDS_MAX)
+    if (a.operands_count > 0 && strstr(c->form.operands, "[VALUE") != NULL)
         return usage(
             c, "--help and --version take no PATH; write a value that starts with - after --");
     if (a.help)

@@ -8,15 +8,16 @@
 
 #include "tools/coordctl/agreement.h"
 #include "tools/coordctl/command.h"
+#include "tools/coordctl/member_show.h"
 #include "tools/coordctl/memory.h"
 #include "tools/coordctl/output.h"
+#include "tools/coordctl/roster.h"
 #include "tools/coordctl/signals.h"
 #include "tools/coordctl/standing.h"
 #include "tools/coordctl/text.h"
 #include "tools/coordctl/units.h"
 
 enum {
-    CONNECT_MS_MAX = 2000, /* while connections are refused: status waits for no server to start */
     HASH_PAUSE_MS = 100,
     NS_PER_MS = 1000000,
 };
@@ -44,6 +45,20 @@ static void add_own_words(cJSON *member, const coord_member *m)
     json_add_bool(member, "crowded", m->crowded);
 }
 
+static void add_listed(cJSON *member, const coord_member_info *m)
+{
+    if (m == NULL)
+        return;
+    json_add_u64(member, "configuration", m->configuration);
+    json_add_bool(member, "voter", m->role == COORD_ROLE_VOTER);
+    json_add_text(member, "zone", m->zone);
+    json_add_u64(member, "program_level", m->program_level);
+    json_add_u64(member, "stored_level", m->stored_level);
+    json_add_u64(member, "backup_time_ms", m->backup_time_ms);
+    json_add_u64(member, "backup_every_ms", m->backup_every_ms);
+    json_add_text(member, "backup_error", m->backup_error);
+}
+
 static void status_json(const coord_status *status)
 {
     cJSON *object = cJSON_CreateObject(), *members = cJSON_CreateArray();
@@ -57,7 +72,8 @@ static void status_json(const coord_status *status)
     json_add_u64(object, "failures_tolerated", tolerated > 0 ? (uint64_t)tolerated : 0);
     json_add_u64(object, "state_bytes", status->state_bytes);
     json_add_u64(object, "state_bytes_max", status->state_bytes_max);
-    for (size_t i = 0; i < status->members_count; i++) {
+    json_add_cell(object, status->list);
+    for (size_t i = 0; i < status->servers_count; i++) {
         const coord_member *m = &status->members[i];
         cJSON *member = cJSON_CreateObject();
         json_add_u64(member, "id", m->id);
@@ -65,6 +81,7 @@ static void status_json(const coord_status *status)
         json_add_text(member, "role", m->role);
         json_add_text(member, "unreached", m->unreached);
         add_own_words(member, m);
+        add_listed(member, roster_find(status->list, m->id));
         cJSON_AddItemToArray(members, member);
     }
     for (size_t i = 0; i < status->awaited_count; i++)
@@ -80,13 +97,14 @@ static void members_table(const coord_status *status)
                                          "APPLIED", "REVISION", "SESSIONS", "NODES"};
     struct table t;
     table_begin(&t, titles, sizeof(titles) / sizeof(titles[0]));
-    for (size_t i = 0; i < status->members_count; i++) {
+    for (size_t i = 0; i < status->servers_count; i++) {
         const coord_member *m = &status->members[i];
         const uint64_t numbers[] = {
             m->id, m->pid, m->ballot, m->applied, m->revision, m->sessions_count, m->nodes_count};
         table_add_number(&t, numbers[0], numbers[0] != 0);
         table_add(&t, "%s", m->address);
-        table_add(&t, "%s", m->role);
+        bool has_hidden_role = i >= status->members_count && strcmp(m->role, "learner") != 0;
+        table_add(&t, "%s%s", m->role, has_hidden_role ? ",learner" : "");
         for (size_t n = 1; n < sizeof(numbers) / sizeof(numbers[0]); n++)
             table_add_number(&t, numbers[n], m->pid != 0);
     }
@@ -94,10 +112,35 @@ static void members_table(const coord_status *status)
     table_release(&t);
 }
 
+/* One line for each member that makes scheduled backups. */
+static void backup_lines(const coord_member_list *list)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    uint64_t now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / NS_PER_MS;
+    for (size_t i = 0; i < list->count; i++) {
+        const coord_member_info *m = list->members[i];
+        char age[UNITS_TIME_BYTES] = "none";
+        if (m->backup_time_ms != 0)
+            units_format_span(now_ms > m->backup_time_ms ? now_ms - m->backup_time_ms : 0, age);
+        if (m->backup_every_ms != 0)
+            text_line("backup    %s %s on member %" PRIu32 "%s%s", age,
+                      m->backup_time_ms != 0 ? "ago" : "yet", m->id,
+                      m->backup_error[0] != '\0' ? "; the last attempt failed: " : "",
+                      m->backup_error);
+    }
+}
+
 static void status_table(const coord_status *status)
 {
-    char crowded[STANDING_BYTES];
+    char crowded[STANDING_BYTES], level[ROSTER_TEXT_BYTES];
+    roster_level(status->list, level);
     text_line("cell      %s (%s)", status->cell_name, status->cell);
+    printf("epoch     %" PRIu64 "\n", status->list->epoch);
+    printf("level     %s\n", level);
+    printf("voters    %zu (configuration %" PRIu32 ")\n", status->members_count,
+           status->list->configuration);
+    backup_lines(status->list);
     printf("revision  %" PRIu64 "\n", status->revision);
     if (status->leader != 0)
         printf("leader    %" PRIu32 "\n\n", status->leader);
@@ -117,6 +160,7 @@ static void status_table(const coord_status *status)
         printf(
             "\nwarning: only %zu of %zu members are available; one more failure stops the cell\n",
             status->members_count / 2 + 1, status->members_count);
+    member_warn_of_zone(status->list);
 }
 
 /* Nobody said who he is: what is known is where they were looked for. */
@@ -125,7 +169,7 @@ static void status_of_nobody(const struct arguments *a)
     static char unreachable[] = "unreachable", unknown[] = "";
     char *list = memory_join(a->endpoints, "", "");
     const char *next = a->endpoints;
-    coord_status status = {.cell_name = unknown};
+    coord_status status = {.cell_name = unknown, .list = &(coord_member_list){0}};
     for (size_t length; (length = units_next_endpoint(&next)) > 0; next += length) {
         char *at = list + (next - a->endpoints);
         at[length] = '\0';
@@ -134,6 +178,7 @@ static void status_of_nobody(const struct arguments *a)
         status.members[status.members_count++] =
             (coord_member){.address = at, .role = unreachable, .version = unknown};
     }
+    status.servers_count = status.members_count;
     if (a->format == OUTPUT_JSON)
         status_json(&status);
     else
@@ -142,21 +187,10 @@ static void status_of_nobody(const struct arguments *a)
     free(list);
 }
 
-/* EXIT_DONE, or it was said why not. */
-static int ask_all(struct cell *cell, const struct arguments *a, coord_status **ret)
-{
-    int64_t connect_ms = a->deadline_ms < CONNECT_MS_MAX ? a->deadline_ms : CONNECT_MS_MAX;
-    int code = cell_need_client_within(cell, connect_ms);
-    if (code != EXIT_DONE)
-        return code;
-    coord_error error = coord_status_get(cell->client, a->deadline_ms, ret);
-    return error == COORD_OK ? EXIT_DONE : cell_refused(cell, "", error);
-}
-
 int status_show(struct cell *cell, const struct arguments *a)
 {
     coord_status *status;
-    int code = ask_all(cell, a, &status);
+    int code = cell_ask_all(cell, &status);
     if (code == EXIT_UNREACHABLE)
         status_of_nobody(a);
     if (code != EXIT_DONE)
@@ -180,7 +214,7 @@ int status_show(struct cell *cell, const struct arguments *a)
 
 static bool any_quarantined(const coord_status *status)
 {
-    for (size_t i = 0; i < status->members_count; i++)
+    for (size_t i = 0; i < status->servers_count; i++)
         if (agreement_quarantined(&status->members[i]))
             return true;
     return false;
@@ -203,7 +237,7 @@ static void hash_table(const coord_status *status, const struct agreement *c)
     static const char *const titles[] = {"ID", "ADDRESS", "APPLIED", "HASH", "COMPARED", "BY-LOG"};
     struct table t;
     table_begin(&t, titles, sizeof(titles) / sizeof(titles[0]));
-    for (size_t i = 0; i < status->members_count; i++) {
+    for (size_t i = 0; i < status->servers_count; i++) {
         const coord_member *m = &status->members[i];
         bool reached = m->state_hash[0] != '\0';
         table_add(&t, "%" PRIu32, m->id);
@@ -221,7 +255,7 @@ static void hash_table(const coord_status *status, const struct agreement *c)
     else if (any_quarantined(status))
         puts("DIFFER");
     else
-        puts(c->compared != 0 ? "AGREE" : "UNDECIDED");
+        puts(c->compared_count != 0 ? "AGREE" : "UNDECIDED");
 }
 
 static void hash_json(const coord_status *status, const struct agreement *c)
@@ -229,11 +263,11 @@ static void hash_json(const coord_status *status, const struct agreement *c)
     cJSON *object = cJSON_CreateObject(), *members = cJSON_CreateArray();
     json_add_text(object, "result",
                   c->differs || any_quarantined(status) ? "differ"
-                  : c->compared != 0                    ? "agree"
+                  : c->compared_count != 0              ? "agree"
                                                         : "undecided");
     if (c->differs)
         json_add_u64(object, "differ_at", c->one.applied);
-    for (size_t i = 0; i < status->members_count; i++) {
+    for (size_t i = 0; i < status->servers_count; i++) {
         const coord_member *m = &status->members[i];
         cJSON *member = cJSON_CreateObject();
         json_add_u64(member, "id", m->id);
@@ -264,7 +298,7 @@ int status_hash(struct cell *cell, const struct arguments *a)
     for (;;) {
         coord_status_free(status);
         status = NULL;
-        code = ask_all(cell, a, &status);
+        code = cell_ask_all(cell, &status);
         if (code != EXIT_DONE || agreement_add(c, status) == 0 || c->differs ||
             signals_now_ms() + HASH_PAUSE_MS > end_ms)
             break;
@@ -276,7 +310,7 @@ int status_hash(struct cell *cell, const struct arguments *a)
         else
             hash_table(status, c);
         code = c->differs || any_quarantined(status) ? EXIT_REFUSED
-               : c->compared == 0                    ? EXIT_UNREACHABLE
+               : c->compared_count == 0              ? EXIT_UNREACHABLE
                                                      : EXIT_DONE;
     }
     if (code == EXIT_UNREACHABLE && status != NULL)

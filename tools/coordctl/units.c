@@ -38,12 +38,39 @@ bool units_parse_u64(const char *text, uint64_t *ret)
     return true;
 }
 
+bool units_parse_ids(const char *text, struct member_ids *ids)
+{
+    for (;; text++) {
+        uint64_t id;
+        text = parse_digits(text, &id);
+        if (text == NULL || id == 0 || id > UINT32_MAX || ids->count == UNITS_IDS_MAX)
+            return false;
+        for (uint32_t i = 0; i < ids->count; i++)
+            if (ids->list[i] == id)
+                return false;
+        ids->list[ids->count++] = (uint32_t)id;
+        if (*text != ',')
+            return *text == '\0';
+    }
+}
+
+void units_format_span(uint64_t ms, char text[UNITS_TIME_BYTES])
+{
+    static const char *const names[] = {"ms", "s", "min", "h", "days"};
+    static const uint64_t factors[] = {1000, 60, 60, 24};
+    unsigned long long value = ms;
+    size_t unit = 0;
+    for (; unit < sizeof(factors) / sizeof(factors[0]) && value >= 2 * factors[unit]; unit++)
+        value /= factors[unit];
+    snprintf(text, UNITS_TIME_BYTES, "%llu %s", value, names[unit]);
+}
+
 bool units_parse_duration_ms(const char *text, int64_t *ret_ms)
 {
     static const struct {
         const char *name;
         uint64_t ms;
-    } units[] = {{"ms", 1}, {"s", 1000}, {"m", 60 * 1000}};
+    } units[] = {{"ms", 1}, {"s", 1000}, {"m", 60 * 1000}, {"h", 60 * 60 * 1000}};
 
     uint64_t value;
     const char *unit = parse_digits(text, &value);

@@ -9,14 +9,25 @@
 enum {
     UNITS_DURATION_MS_MAX = 24 * 60 * 60 * 1000,
     UNITS_TIME_BYTES = 32,
+    UNITS_IDS_MAX = 16, /* a cell has no more members */
 };
 
 /* Digits and nothing else. False, and *ret untouched, if it is no number or too large. */
 bool units_parse_u64(const char *text, uint64_t *ret);
 
-/* A whole number with its unit, "250ms", "5s" or "2m", at most a day; a bare 0
+/* A whole number with its unit, "250ms", "5s", "2m" or "1h", at most a day; a bare 0
  * needs none. */
 bool units_parse_duration_ms(const char *text, int64_t *ret_ms);
+
+/* A duration rounded down for a reader: "250 ms", "90 s", "14 min", "24 h", "3 days". */
+void units_format_span(uint64_t ms, char text[UNITS_TIME_BYTES]);
+
+struct member_ids {
+    uint32_t list[UNITS_IDS_MAX];
+    uint32_t count;
+};
+/* Appends comma-separated member ids. False if one is invalid or repeated, or does not fit. */
+bool units_parse_ids(const char *text, struct member_ids *ids);
 
 /* Moves *at to the next endpoint of a list and returns its length; 0 at the end. Splits like
  * coord_client_open. */
