@@ -126,10 +126,17 @@ class Server:
             raise AssertionError("coordd init: " + done.stderr + done.stdout)
 
     def start(self, *arguments, program=COORDD):
+        self._launch([program, "serve", "--dir", self.directory, *arguments])
+
+    def join(self, token, *arguments, program=COORDD):
+        self.id = int(token.split(".")[1])
+        self._launch([program, "join", "--dir", self.directory, "--address", self.address,
+                      *arguments, token])
+
+    def _launch(self, command):
         with open(self.log, "ab") as log:
             self._log_start = log.tell()
-            self.process = spawn([program, "serve", "--dir", self.directory, *arguments],
-                                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.process = spawn(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def has_started(self):
         """Whether the process of the last start() listens and handles signals."""
@@ -191,6 +198,7 @@ class Cell:
         port = port or free_ports(members)
         self.servers = [Server(i + 1, port + i, os.path.join(self.top, str(i + 1)))
                         for i in range(members)]
+        self.retired = []  # servers that are no members any more
         self.endpoints = ",".join(s.address for s in self.servers)
         self.members = ",".join(f"{s.id}={s.address}" for s in self.servers)
 
@@ -223,6 +231,8 @@ class Cell:
                 with contextlib.suppress(OSError):
                     print(f"member {server.id} had ended with {server.process.returncode}: "
                           + server.said()[-1000:], file=sys.stderr)
+            server.kill()
+        for server in self.retired:
             server.kill()
         shutil.rmtree(self.top, ignore_errors=True)
 
@@ -302,7 +312,61 @@ class Cell:
             leading = [m["id"] for m in json.loads(done.stdout)["members"]
                        if m["role"] == "leader"]
             return leading[0] if len(leading) == 1 else None
-        return self.servers[until(look, seconds, "there is one leader") - 1]
+        return self.server(until(look, seconds, "there is one leader"))
+
+    def server(self, number):
+        return next(s for s in self.servers if s.id == number)
+
+    def listed(self):
+        """The entries of `member ls` by id, as a leader reports them."""
+        def look():
+            members = self.json("member", "ls")["members"]
+            return members[0]["ready"] is not None and {m["id"]: m for m in members}
+        return until(look, READY_S, "a leader reports the member list")
+
+    def voters(self):
+        return [number for number, m in self.listed().items() if m["role"] == "voter"]
+
+    def invite(self, *arguments):
+        """The token of `member add` or `member replace ID`."""
+        return self.ok("member", *arguments, "--no-wait", "-o", "raw").strip()
+
+    def machine(self):
+        """A Server with a free port, and without an id or a directory."""
+        port = free_ports(1)
+        return Server(0, port, os.path.join(self.top, f"port-{port}"))
+
+    def join(self, token):
+        """Runs `coordd join` on a new machine. Returns its Server without waiting."""
+        server = self.machine()
+        server.join(token, *self.options, program=self.program)
+        self.servers.append(server)
+        self.endpoints = ",".join(s.address for s in self.servers)
+        return server
+
+    def retire(self, server):
+        """Stops treating a server as a member. Its process is left alone until close()."""
+        self.servers.remove(server)
+        self.retired.append(server)
+        self.endpoints = ",".join(s.address for s in self.servers)
+
+    def _admit(self, *arguments):
+        with self.begin("member", *arguments, "-o", "raw") as command:
+            server = self.join(command.line())
+            server.wait_started()
+            if command.wait(READY_S) != 0:
+                raise AssertionError(f"member {arguments}: {command.complained()}")
+        return server
+
+    def add(self, *arguments):
+        """Adds a spare, and returns its Server when it has caught up."""
+        return self._admit("add", *arguments)
+
+    def replace(self, old):
+        """Replaces a dead or running member, and returns the successor when it votes."""
+        new = self._admit("replace", str(old.id), "--force")
+        self.retire(old)
+        return new
 
     def followers(self):
         leader = self.leader()
