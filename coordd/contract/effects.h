@@ -69,6 +69,7 @@ enum note_kind {
     NOTE_SESSION, /* opened, ended, expired; number: id */
     NOTE_PEER,    /* something is wrong with a peer; number: its id */
     NOTE_WARNING,
+    NOTE_ADMIN, /* text: a change of members, level or preferred leader */
 };
 
 struct effect {

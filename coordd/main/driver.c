@@ -42,6 +42,9 @@ static void write_note(const struct effect *e)
     case NOTE_SESSION:
         LOG_INFO("session", log_text("what", e->text), log_number("session", e->number));
         break;
+    case NOTE_ADMIN:
+        LOG_INFO("admin", log_text("text", e->text));
+        break;
     case NOTE_PEER:
         LOG_WARNING("peer", log_number("peer", e->number), log_text("text", e->text));
         break;

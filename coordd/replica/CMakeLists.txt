@@ -4,6 +4,7 @@ add_library(coord_replica STATIC
     drain.c
     hand_over.c
     loading.c
+    member_admin.c
     member_level.c
     member_plan.c
     member_policy.c

@@ -5,7 +5,6 @@
 
 #include "coordd/replica/inner.h"
 #include "coordd/replica/peer_codec.h"
-#include "libcoord/base/check.h"
 
 enum {
     COMPARE_MS = 5000,         /* default of the configuration */
@@ -28,27 +27,33 @@ static bool same(const uint64_t a[2], const uint64_t b[2])
     return a[0] == b[0] && a[1] == b[1];
 }
 
-static uint32_t count_of(uint32_t mask)
+static const struct cell_config *list_of(const struct replica *r)
 {
-    uint32_t count = 0;
-
-    for (; mask != 0; mask &= mask - 1)
-        count++;
-    return count;
+    return paxos_members_applied(r->paxos);
 }
 
-/* Its place in the configuration, or -1. */
+/* Its place in the applied list, or -1. */
 static int place_of(const struct replica *r, uint32_t member)
 {
-    for (uint32_t i = 0; i < r->config.members_count; i++)
-        if (r->config.members[i].id == member)
-            return (int)i;
-    return -1;
+    return cell_place(list_of(r), member);
 }
 
-static bool is_majority(const struct replica *r, uint32_t count)
+static bool is_majority(const struct replica *r, uint32_t mask)
 {
-    return 2 * count > r->config.members_count;
+    return member_majority(mask, r->divergence.voters);
+}
+
+/* A place is free in at least one list before another member gets it. */
+static void follow_list(struct replica *r)
+{
+    struct divergence *d = &r->divergence;
+    uint32_t servers = cell_servers(list_of(r));
+
+    d->voters = cell_mask(list_of(r), MEMBER_VOTER);
+    d->alone = mask_count(servers) == 1;
+    d->told_mask &= servers;
+    d->copies_mask &= servers;
+    d->others_mask &= servers;
 }
 
 bool divergence_found(const struct replica *r)
@@ -56,14 +61,25 @@ bool divergence_found(const struct replica *r)
     return r->divergence.quarantined || r->divergence.halt != NULL;
 }
 
+/* A voter that joined after the verdict is trusted: all who were compared may be gone. */
 bool divergence_trusts(const struct replica *r, uint32_t member)
 {
-    int place = place_of(r, member);
+    const struct divergence *d = &r->divergence;
+    const struct cell_config *newest = replica_members(r);
+    int place = cell_place(newest, member);
 
     if (!divergence_found(r))
         return true;
-    return r->divergence.halt == NULL &&
-           (place >= 0 && (r->divergence.trusted_mask >> (uint32_t)place & 1) != 0);
+    if (d->halt != NULL || place < 0)
+        return false;
+    if (newest->members[place].joined_slot > d->wrong_at)
+        return newest->members[place].role == MEMBER_VOTER;
+    /* So is any voter, once none of the majority is left. */
+    for (int i = 0; i < CELL_MEMBERS_MAX; i++)
+        if (member_in(d->trusted_mask & cell_servers(newest), i) &&
+            newest->members[i].joined_slot <= d->wrong_at)
+            return member_in(d->trusted_mask, place);
+    return newest->members[place].role == MEMBER_VOTER;
 }
 
 /* ---- judging ---- */
@@ -77,7 +93,7 @@ struct verdict {
 static struct verdict judge(const struct replica *r, const struct state_comparison *c)
 {
     struct verdict v = {.said_mask = 0};
-    uint32_t silent;
+    uint32_t voters = r->divergence.voters;
 
     for (uint32_t i = 0; i < c->count; i++) {
         uint32_t mask = 0;
@@ -89,15 +105,14 @@ static struct verdict judge(const struct replica *r, const struct state_comparis
                 mask |= 1u << (uint32_t)place;
         }
         v.said_mask |= mask;
-        if (count_of(mask) > count_of(v.agree_mask)) {
+        if (mask_count(mask & voters) > mask_count(v.agree_mask & voters)) {
             v.agree_mask = mask;
             memcpy(v.hash, c->said[i].hash, sizeof v.hash);
         }
     }
-    silent = r->config.members_count - count_of(v.said_mask);
     v.differ = v.said_mask != v.agree_mask;
-    v.majority = is_majority(r, count_of(v.agree_mask));
-    v.hopeless = !is_majority(r, count_of(v.agree_mask) + silent);
+    v.majority = is_majority(r, v.agree_mask);
+    v.hopeless = !is_majority(r, v.agree_mask | ~v.said_mask);
     return v;
 }
 
@@ -166,7 +181,7 @@ static void compare(struct replica *r, const struct state_comparison *c)
     const uint64_t *own = noted != NULL ? noted : told;
     struct verdict v;
 
-    if (c->encoding != r->config.state_encoding)
+    if (c->encoding != r->config.state_encoding || c->slot < list_of(r)->voters_slot)
         return;
     v = judge(r, c);
     d->shown_at = c->slot;
@@ -197,10 +212,12 @@ static void add_point(struct replica *r, uint64_t slot, bool fresh)
     p->slot = slot;
     p->fresh = fresh;
     state_hash(r->state, p->hash);
-    CHECK(self >= 0);
-    d->told_mask = 1u << (uint32_t)self;
+    d->told_mask = 0;
+    if (self >= 0) { /* a newcomer may apply entries from before it joined */
+        d->told_mask = 1u << (uint32_t)self;
+        memcpy(d->told[self], p->hash, sizeof p->hash);
+    }
     d->copies_mask = d->copied ? d->told_mask : 0;
-    memcpy(d->told[self], p->hash, sizeof p->hash);
     d->tell_at_ns = r->now_ns;
     d->tells_left = TELLS_MAX;
     d->due_ns = r->now_ns + ms_to_ns((int64_t)r->config.compare_ms);
@@ -212,15 +229,17 @@ void divergence_applied(struct replica *r, const struct log_entry *entry)
     struct divergence *d = &r->divergence;
     const struct state_comparison *c = &r->said.comparison;
 
-    if (entry->kind == ENTRY_LEADER_START)
+    if (entry->kind != ENTRY_BATCH) {
+        follow_list(r);
         d->changed = true;
-    if (entry->kind != ENTRY_BATCH)
         return;
+    }
     if (!c->asked) {
         d->changed = true;
         return;
     }
     d->proposed_ballot = 0;
+    follow_list(r);
     compare(r, c);
     if (!divergence_found(r))
         add_point(r, entry->slot, d->changed || !c->alone);
@@ -283,24 +302,39 @@ uint64_t divergence_copied(const struct replica *r)
 
 /* ---- the leader ---- */
 
+/* The members in `mask` that reported this hash. */
+static uint32_t reporting(const struct divergence *d, uint32_t mask, const uint64_t hash[2])
+{
+    for (int i = 0; mask >> i != 0; i++)
+        if (member_in(mask, i) && !same(d->told[i], hash))
+            mask &= ~(1u << i);
+    return mask;
+}
+
 static bool told_differ(const struct replica *r)
 {
     const struct divergence *d = &r->divergence;
 
-    for (uint32_t i = 0; i < r->config.members_count; i++)
-        if ((d->told_mask >> i & 1) != 0 && !same(d->told[i], d->points[0].hash))
-            return true;
-    return false;
+    return reporting(d, d->told_mask, d->points[0].hash) != d->told_mask;
 }
 
-/* Whose word counts, by place. A copy's does if all have the same. */
+/* The members whose hash is listed; divergence.h says when a copy's is. */
 static uint32_t listed_mask(const struct replica *r)
 {
     const struct divergence *d = &r->divergence;
+    uint32_t copies = d->copies_mask & d->voters, originals = d->voters & ~copies;
+    uint32_t listed = d->told_mask & ~copies, agreeing;
 
-    if (count_of(d->told_mask) == r->config.members_count && !told_differ(r))
+    if (copies == 0 || (d->voters & ~d->told_mask) != 0)
+        return listed;
+    if (reporting(d, d->voters, d->points[0].hash) == d->voters)
         return d->told_mask;
-    return d->told_mask & ~d->copies_mask;
+    if (list_of(r)->configuration == 0)
+        return listed;
+    if (originals == 0)
+        return d->told_mask;
+    agreeing = reporting(d, d->voters, d->told[cell_next_by_id(list_of(r), originals, 0)]);
+    return (originals & ~agreeing) == 0 ? listed | agreeing : listed;
 }
 
 /* If states differ it is worth waiting for all. */
@@ -317,7 +351,7 @@ void divergence_message(struct replica *r, uint32_t from, const struct message *
     memcpy(d->told[place], m->hash, sizeof m->hash);
     if (!told_differ(r))
         return;
-    if (count_of(listed_mask(r)) == r->config.members_count)
+    if ((d->voters & ~listed_mask(r)) == 0)
         d->due_ns = ns_min(d->due_ns, r->now_ns);
     else
         d->due_ns = ns_max(d->due_ns, r->now_ns + ms_to_ns((int64_t)r->config.compare_ms));
@@ -326,7 +360,8 @@ void divergence_message(struct replica *r, uint32_t from, const struct message *
 /* What was told is worth saying. */
 static bool can_compare(const struct replica *r)
 {
-    return is_majority(r, count_of(listed_mask(r)));
+    return is_majority(r, listed_mask(r)) &&
+           r->divergence.points[0].slot >= list_of(r)->voters_slot;
 }
 
 /* Something happened since the last point; or before it, and nobody said yet what
@@ -335,22 +370,15 @@ static bool is_wanted(const struct replica *r)
 {
     const struct divergence *d = &r->divergence;
 
-    return r->config.members_count > 1 && !r->service.handing_over &&
+    return !d->alone && !r->service.handing_over &&
            d->proposed_ballot != r->service.leading_ballot &&
-           (d->changed || (can_compare(r) && (d->points[0].fresh || told_differ(r))));
+           (d->changed || ((d->points[0].fresh || told_differ(r)) && can_compare(r)));
 }
 
 /* The member with the lowest id above `after` among those whose word counts, by place; or -1. */
 static int next_listed(const struct replica *r, uint32_t after)
 {
-    uint32_t mask = listed_mask(r);
-    int found = -1;
-
-    for (uint32_t i = 0; i < r->config.members_count; i++)
-        if ((mask >> i & 1) != 0 && r->config.members[i].id > after &&
-            (found < 0 || r->config.members[i].id < r->config.members[found].id))
-            found = (int)i;
-    return found;
+    return cell_next_by_id(list_of(r), listed_mask(r), after);
 }
 
 void divergence_tick(struct replica *r)
@@ -365,15 +393,19 @@ void divergence_tick(struct replica *r)
         return;
     states.hashes = pointers;
     states.encoding = r->config.state_encoding;
-    if (can_compare(r))
+    if (can_compare(r)) {
         states.slot = d->points[0].slot;
+    } else if (list_of(r)->configuration != 0 && told_differ(r)) {
+        d->undecided = true;
+        d->shown_at = d->points[0].slot;
+    }
     for (int i = next_listed(r, 0); i >= 0 && states.slot != 0;
-         i = next_listed(r, r->config.members[i].id)) {
+         i = next_listed(r, list_of(r)->members[i].id)) {
         size_t n = states.n_hashes++;
 
         coord__v1__member_hash__init(&hashes[n]);
         state_hash_put(d->told[i], bytes[n]);
-        hashes[n].member = r->config.members[i].id;
+        hashes[n].member = list_of(r)->members[i].id;
         hashes[n].hash.data = bytes[n];
         hashes[n].hash.len = STATE_HASH_BYTES;
         pointers[n] = &hashes[n];
@@ -414,9 +446,9 @@ static void warn(struct replica *r)
         replica_note(r, NOTE_WARNING, d->shown_at,
                      "the members' states differ at this slot, and too few members reported a hash "
                      "to determine which is correct");
-    for (uint32_t i = 0; i < r->config.members_count; i++)
-        if ((d->others_mask >> i & 1) != 0 && r->config.members[i].id != r->config.self)
-            replica_note(r, NOTE_PEER, r->config.members[i].id,
+    for (uint32_t i = 0; d->others_mask >> i != 0; i++)
+        if ((d->others_mask >> i & 1) != 0 && list_of(r)->members[i].id != r->config.self)
+            replica_note(r, NOTE_PEER, list_of(r)->members[i].id,
                          "this peer's state differs from the majority's; it is quarantined");
     if (d->replayed_at != 0)
         replica_note(r, NOTE_WARNING, d->replayed_at,

@@ -7,15 +7,18 @@
  * member that applies it sees the same list, and compares with it what it knows of
  * itself:
  *
- *   the majority of all members has another state  -> it is quarantined
+ *   the majority of the voters has another state   -> it is quarantined
  *   no majority can have the same any more         -> all stop
  *   else                                           -> nothing
  *
+ * Learners are compared but not counted. Hashes from before a change of voters are not used.
+ *
  * Who got its state from another is not listed before it has seen that a majority has the
  * same: until then it is that other one's opinion once more, and if that one was wrong, the
- * two of them could be a wrong majority. It judges itself like everybody. Only if all members
+ * two of them could be a wrong majority. It judges itself like everybody. Only if all voters
  * told the same all are listed: there is nobody whom a copy could outvote, and too many copies
- * would else never be compared.
+ * would else never be compared. After a change of voters most states may be copies. If all
+ * voters have reported, a copy is then also listed if it agrees with every voter that is no copy.
  *
  * Programs whose states cannot be compared (STATE_ENCODING) are not: who has another
  * number than the leader is as one who says nothing, and judges nothing.
@@ -51,6 +54,8 @@ struct divergence {
     uint64_t compared;  /* the last slot behind which this state was the majority's */
     uint64_t installed; /* the state up to here is another's: what this one told of it is void */
     bool copied;        /* it is another's, and no majority was seen to have it since */
+    uint32_t voters;    /* of the applied list, by place */
+    bool alone;         /* that list has one server */
     /* telling the leader */
     int64_t tell_at_ns;
     uint32_t tells_left;

@@ -1,8 +1,10 @@
-/* hand_over.c - leadership that is passed on by request, or because the disk is full.
+/* hand_over.c - passes leadership on: by request, by priority, because the disk is full, or
+ * for a change of voters.
  *
  * asked      nothing new is taken but KeepAlives; what is under way gets chosen
  * last entry HandOver: what is left of each lease and delay
- * applied    the lease ends, and then the others are told, with the successor
+ * applied    the lease ends, and then the others are told, with the successor;
+ *            or the change of voters is proposed, and that happens when it is chosen
  *
  * Clients are redirected and send again what was not answered: one slow call, no
  * write lost. Should leadership be lost on the way it is just another change of
@@ -29,7 +31,7 @@ void hand_over_tick(struct replica *r)
 
 void hand_over_finish(struct replica *r)
 {
-    if (r->service.hand_over_due) {
+    if (r->service.hand_over_due && !member_admin_change_voters(r)) {
         struct paxos_event e = {
             .kind = PAXOS_EVENT_HAND_OVER, .now_ns = r->now_ns, .from = r->service.successor};
 

@@ -30,7 +30,7 @@ struct member_survey {
     uint64_t wall_ms;
     uint32_t program_level, stored_level;
     bool level_hold;
-    uint32_t alive, ready, disk_low;
+    uint32_t linked, alive, ready, disk_low;
     uint32_t levels[CELL_MEMBERS_MAX]; /* of their programs; 0: not connected */
     int64_t level_since_ns[CELL_MEMBERS_MAX];
     uint64_t silent_ms[CELL_MEMBERS_MAX];

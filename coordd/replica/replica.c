@@ -140,6 +140,8 @@ static void apply(struct replica *r, const struct log_entry *entry)
         CHECK(reader_done(&reader));
         state_apply_leader_start(r->state, ballot);
         divergence_applied(r, entry);
+    } else if (entry->kind == ENTRY_MEMBERS) {
+        divergence_applied(r, entry);
     }
 }
 
@@ -159,8 +161,10 @@ static void follow_leadership(struct replica *r)
 
     if (r->service.leading && !leads_still(r))
         service_end_leading(&r->service);
-    if (leading && !r->service.leading)
+    if (leading && !r->service.leading) {
         service_begin_leading(&r->service, paxos_ballot(r->paxos));
+        member_admin_begin_leading(r);
+    }
 }
 
 static void propose(struct replica *r)
@@ -172,6 +176,8 @@ static void propose(struct replica *r)
     while ((value = service_take_batch(&r->service, r->wall_ms)) != NULL) {
         struct paxos_event e = {.kind = PAXOS_EVENT_PROPOSE, .now_ns = r->now_ns, .value = value};
 
+        if (r->admin.phase == ADMIN_RESERVED)
+            member_admin_fill_slot(r, &e);
         paxos_step(r->paxos, &e, &r->owed);
         blob_unref(e.value);
         replica_apply_chosen(r); /* a cell of one may choose at once */
@@ -186,9 +192,10 @@ static void tell_role(struct replica *r)
 
     if (role == r->role_told && leader == r->leader_told)
         return;
+    member_admin_leader_changed(r, r->leader_told, leader);
     r->role_told = role;
     r->leader_told = leader;
-    replica_note(r, NOTE_ROLE, paxos_ballot(r->paxos), status_role_text(role));
+    replica_note(r, NOTE_ROLE, ballot_plain(paxos_ballot(r->paxos)), status_role_text(role));
     r->out->list[r->out->count - 1].peer = leader;
 }
 
@@ -291,11 +298,15 @@ static void dispatch(struct replica *r, const struct replica_event *e)
         transfer_read(r, e);
         return;
     case REPLICA_EVENT_STREAM_OPENED:
+        service_set_transfer_bytes(&r->service, transfer_received_bytes(r));
+        /* fall through */
     case REPLICA_EVENT_STREAM_MESSAGE:
     case REPLICA_EVENT_STREAM_CLOSED:
     case REPLICA_EVENT_STREAM_LAGS:
     case REPLICA_EVENT_STREAM_DRAINED:
         service_stream_event(&r->service, e, health_of(r));
+        if (r->service.admin.asked)
+            member_admin_asked(r);
         return;
     case REPLICA_EVENT_STOP:
         pe.kind = PAXOS_EVENT_STOP;
@@ -317,6 +328,8 @@ static uint64_t begin_round(struct replica *r)
 static void serve_step(struct replica *r, bool all_is_read)
 {
     service_queue_due(&r->service, all_is_read);
+    if (r->now_ns >= r->admin.due_ns)
+        member_admin_tick(r);
     hand_over_tick(r);
     divergence_tick(r);
     propose(r);

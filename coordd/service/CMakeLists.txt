@@ -1,4 +1,5 @@
 add_library(coord_service STATIC
+    admin.c
     batch.c
     blocked.c
     caches.c
@@ -13,6 +14,7 @@ add_library(coord_service STATIC
     requests.c
     service.c
     status.c
+    status_answer.c
     step_down.c
     streams.c
     watches.c

@@ -54,6 +54,12 @@ static struct batch *open_batch(struct batch_queue *q)
     return b;
 }
 
+void batch_queue_reserve(struct batch_queue *q)
+{
+    (void)open_batch(q);
+    q->whole_commands = BATCH_COMMANDS_MAX; /* no command joins it */
+}
+
 bool batch_queue_add(struct batch_queue *q, const Coord__V1__Command *command, uint64_t origin,
                      uint32_t *ret_index)
 {
@@ -99,7 +105,7 @@ int64_t batch_queue_patient_until_ns(const struct batch_queue *q)
     const struct batch *b = q->count != 1 ? NULL : of(q->batches.next);
     int64_t until_ns;
 
-    if (b == NULL || b->patient_count < b->commands_count)
+    if (b == NULL || b->patient_count < b->commands_count || b->commands_count == 0)
         return NEVER_NS;
     until_ns = b->since_ns + ms_to_ns(BATCH_PATIENCE_MS);
     return until_ns > q->now_ns ? until_ns : NEVER_NS;
@@ -144,7 +150,8 @@ struct blob *batch_value(const struct batch *b, uint64_t time_ms)
     value = blob_new(head.length + b->bytes.length);
     if (head.length > 0)
         memcpy(value->data, head.data, head.length);
-    memcpy(value->data + head.length, b->bytes.data, b->bytes.length);
+    if (b->bytes.length > 0)
+        memcpy(value->data + head.length, b->bytes.data, b->bytes.length);
     buffer_release(&head);
     return value;
 }

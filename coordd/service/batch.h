@@ -58,6 +58,8 @@ void batch_queue_clear(struct batch_queue *q);
 /* False if the command is to be THROTTLED. *ret_index: how many batches stand before it. */
 bool batch_queue_add(struct batch_queue *q, const Coord__V1__Command *command, uint64_t origin,
                      uint32_t *ret_index);
+/* Appends a batch that stays empty, even to a full queue. The caller has one at a time. */
+void batch_queue_reserve(struct batch_queue *q);
 /* The command that was added last gains nothing by being the only one of a slot. */
 void batch_queue_last_can_wait(struct batch_queue *q);
 /* Until when the first is to wait for company: NEVER_NS if it is not, or has. */

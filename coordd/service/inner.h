@@ -2,6 +2,8 @@
  *
  *   service.c   the entry points of service.h
  *   status.c    the read-only status of the replica: a header of its own
+ *   status_answer.c  the status and the member list, as clients get them
+ *   admin.c     requests about members and levels, until the replica has decided them
  *   redirects.c clients that wait until a leader is known
  *   streams.c   the queue of each client's stream
  *   incoming.c  what clients send
@@ -158,6 +160,15 @@ struct lease {
     uint64_t stream;    /* attached, 0: none */
 };
 
+/* admin.c */
+void admin_asked(struct service *sv, struct client_stream *s, const Coord__V1__Admin *request);
+void admin_drop_all(struct service *sv);
+
+/* status_answer.c */
+void status_answer(struct service *sv, struct client_stream *s, uint64_t seq, uint32_t invited);
+/* Sends the servers' addresses if the stream has a session and the list has ever changed. */
+void status_tell_members(struct service *sv, struct client_stream *s);
+
 /* force.c */
 void force_queued(struct service *sv, const Coord__V1__Command *command, uint64_t slot);
 /* requests_enter for a ForceUnlock that names a grant. Also false while a command that may end
@@ -179,6 +190,10 @@ struct client_stream *streams_find(const struct service *sv, uint64_t id);
 size_t streams_sent(const struct service *sv, const struct client_stream *s);
 void streams_answer(struct service *sv, struct client_stream *s, uint64_t seq, bool read,
                     struct slice answer);
+void streams_member_list(struct service *sv, struct client_stream *s,
+                         const Coord__V1__MemberList *list);
+void streams_answer_message(struct service *sv, struct client_stream *s, uint64_t seq, bool read,
+                            const Coord__V1__Answer *answer);
 void streams_answer_status(struct service *sv, struct client_stream *s, uint64_t seq, bool read,
                            Coord__V1__Status status, const char *message);
 /* To a read; `cached`: it may be kept. */

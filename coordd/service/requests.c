@@ -67,7 +67,7 @@ static bool can_wait(const struct service *sv, const Coord__V1__Command *command
            state_lock_line(sv->state, slice_of_string(a->path), a->mode) > status_outstanding(sv);
 }
 
-/* Nothing but batches is proposed while we serve, so their slots are known. */
+/* Every slot that is proposed while we serve has a batch in the queue, so slots are known. */
 uint64_t requests_queue(struct service *sv, const Coord__V1__Command *command, uint64_t origin)
 {
     uint32_t ahead;
@@ -216,62 +216,6 @@ static void serve(struct service *sv, struct client_stream *s, uint64_t seq,
     streams_answer_read(sv, s, seq, may_be_kept(sv, s, read, outcome), buffer_slice(&sv->scratch));
 }
 
-/* What this replica says of itself; no agreement is behind it. */
-static void serve_status(struct service *sv, struct client_stream *s, uint64_t seq)
-{
-    Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
-    Coord__V1__MemberStatus member = COORD__V1__MEMBER_STATUS__INIT;
-    Coord__V1__MemberAddress addresses[REPLICA_MEMBERS_MAX], *pointers[REPLICA_MEMBERS_MAX];
-    struct buffer packed = BUFFER_INIT;
-    struct replica_view view;
-    uint8_t hash[STATE_HASH_BYTES];
-
-    service_view(sv, sv->health, sv->now_ns, &view);
-    state_hash_put(view.state_hash, hash);
-    member.id = status_self(sv);
-    member.address = (char *)(uintptr_t)status_address_of(sv, status_self(sv));
-    member.role = (char *)(uintptr_t)view.role;
-    member.pid = sv->config->pid;
-    member.ballot = view.ballot;
-    member.applied = view.applied;
-    member.chosen = view.chosen;
-    member.revision = view.revision;
-    member.state_hash.data = hash;
-    member.state_hash.len = sizeof hash;
-    if (view.leader == status_self(sv) || status_follows(sv))
-        member.leader = view.leader;
-    member.compared = view.compared;
-    member.crowded = view.crowded;
-    member.state_bytes = view.state_bytes;
-    member.state_bytes_max = view.state_bytes_max;
-    member.version = (char *)(uintptr_t)sv->config->version;
-    member.sessions_count = state_sessions_count(sv->state);
-    member.nodes_count = state_nodes_count(sv->state);
-    member.cell.data = (uint8_t *)(uintptr_t)sv->config->cell;
-    member.cell.len = sizeof sv->config->cell;
-    member.cell_name = (char *)(uintptr_t)sv->config->cell_name;
-    for (uint32_t i = 0; i < CELL_MEMBERS_MAX; i++) {
-        const struct cell_member *m = &status_members(sv)->members[i];
-
-        if (m->role != MEMBER_VOTER)
-            continue;
-        coord__v1__member_address__init(&addresses[i]);
-        addresses[i].id = m->id;
-        addresses[i].address = (char *)(uintptr_t)m->address;
-        pointers[member.n_members++] = &addresses[i];
-    }
-    member.members = pointers;
-    member.awaited = view.awaited;
-    member.n_awaited = view.awaited_count;
-    answer.revision = view.revision;
-    answer.body_case = COORD__V1__ANSWER__BODY_MEMBER;
-    answer.member = &member;
-    coord__v1__answer__pack(&answer,
-                            buffer_extend(&packed, coord__v1__answer__get_packed_size(&answer)));
-    streams_answer(sv, s, seq, true, buffer_slice(&packed));
-    buffer_release(&packed);
-}
-
 void requests_look_now(struct service *sv, struct client_stream *s, const Coord__V1__Request *q)
 {
     if (q->kind_case == COORD__V1__REQUEST__KIND_READ)
@@ -303,7 +247,7 @@ void requests_look(struct service *sv, struct client_stream *s, const Coord__V1_
 
     if (q->kind_case == COORD__V1__REQUEST__KIND_READ &&
         q->read->op_case == COORD__V1__READ__OP_STATUS) {
-        serve_status(sv, s, q->seq);
+        status_answer(sv, s, q->seq, 0);
         return;
     }
     if (q->kind_case == COORD__V1__REQUEST__KIND_READ &&
@@ -353,6 +297,9 @@ void requests_execute(struct service *sv, struct client_stream *s,
         q.kind_case = COORD__V1__REQUEST__KIND_READ;
         q.read = m->read;
         requests_look(sv, s, &q, 0);
+    } else if (m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_ADMIN &&
+               sv->config->level >= LEVEL_MEMBERS) {
+        admin_asked(sv, s, m->admin);
     } else if (m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST__NOT_SET ||
                m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_ADMIN) {
         streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__INVALID, "request: has no kind");

@@ -38,6 +38,7 @@ static void drop_in_flight(struct service *sv)
 
 static void drop_leader_state(struct service *sv)
 {
+    admin_drop_all(sv);
     leases_end(sv);
     delays_end(sv);
     caches_end(sv);
@@ -133,7 +134,7 @@ void service_begin_leading(struct service *sv, uint64_t ballot)
     caches_begin(sv);
     delays_look(sv);
     sv->progress_at_ns = sv->now_ns + ms_to_ns(PROGRESS_MS);
-    effects_note(sv->out, NOTE_SERVING, ballot, "");
+    effects_note(sv->out, NOTE_SERVING, ballot_plain(ballot), "");
 }
 
 void service_end_leading(struct service *sv)
@@ -162,6 +163,12 @@ bool service_queue_own(struct service *sv, const Coord__V1__Command *command)
     return batch_queue_add(&sv->queue, command, 0, &ahead);
 }
 
+uint64_t service_reserve_slot(struct service *sv)
+{
+    batch_queue_reserve(&sv->queue);
+    return requests_last_slot(sv);
+}
+
 bool service_batch_waits(const struct service *sv)
 {
     return batch_queue_patient_until_ns(&sv->queue) != NEVER_NS;
@@ -185,13 +192,19 @@ struct blob *service_take_batch(struct service *sv, int64_t wall_ms)
 {
     const struct batch *first = batch_queue_first(&sv->queue);
     struct batch *batch;
+    struct blob *value;
 
     if (first == NULL || !status_can_propose(sv) || !is_worth_a_slot(sv, first))
         return NULL;
     batch = batch_queue_take(&sv->queue);
+    value = batch_value(batch, wall_ms < 0 ? 0 : (uint64_t)wall_ms);
+    if (batch->commands_count == 0) { /* reserved: nothing is delivered */
+        batch_free(batch);
+        return value;
+    }
     batch->slot = status_next_slot(sv);
     list_append(&sv->in_flight, &batch->place);
-    return batch_value(batch, wall_ms < 0 ? 0 : (uint64_t)wall_ms);
+    return value;
 }
 
 void service_applied(struct service *sv, uint64_t slot, const struct state_output *said)

@@ -8,6 +8,7 @@
 #ifndef COORD_SERVICE_SERVICE_H
 #define COORD_SERVICE_SERVICE_H
 
+#include "coord/v1/coord.pb-c.h"
 #include "coordd/contract/config.h"
 #include "coordd/contract/effects.h"
 #include "coordd/contract/view.h"
@@ -19,6 +20,7 @@
 enum {
     ARENA_BYTES_MAX = 64 * 1024 * 1024, /* of one message, decoded */
     PIPELINE_COMMANDS_MIN = 64,         /* a smaller batch waits for all slots under way */
+    ADMIN_WAITING_MAX = 32,             /* requests; beyond it THROTTLED */
     FORCE_SLOTS = 256, /* sessions share them by their ids; then one waits for the other's */
 };
 
@@ -32,6 +34,18 @@ struct deferred_look {
 /* The last slot with a command that may pass a lock on, of sessions that share this. */
 struct force_slot {
     uint64_t last;
+};
+
+struct admin_request {
+    uint64_t stream;
+    Coord__V1__Admin *request; /* owned */
+};
+
+struct admin_queue {
+    bool asked;           /* a request came in this step */
+    uint64_t hold_stream; /* not 0: it is a LevelHold, which is never queued */
+    uint32_t count;
+    struct admin_request waiting[ADMIN_WAITING_MAX];
 };
 
 struct paxos;
@@ -91,6 +105,10 @@ struct service {
     uint64_t round_asked;      /* for reads by quorum: under way, 0: none */
     bool round_wanted;         /* and another one after it */
     bool round_answered;       /* since what is deferred was looked at */
+
+    struct admin_queue admin;
+    int64_t level_rise_at_ns; /* these two are only for status answers */
+    uint64_t transfer_bytes;
 };
 
 /* ---- life ---- */
@@ -140,5 +158,21 @@ void service_answer_due(struct service *sv, struct service_health health);
 void service_begin_hand_over(struct service *sv, uint32_t successor, uint64_t stream);
 /* During a hand-over: queues the HandOver entry once all earlier commands are chosen. */
 void service_queue_hand_over(struct service *sv);
+
+/* ---- members and levels ---- */
+
+void service_set_level_rise(struct service *sv, int64_t at_ns); /* NEVER_NS: none is due */
+void service_set_transfer_bytes(struct service *sv, uint64_t bytes);
+/* Clears admin.asked, and answers the LevelHold if there is one. */
+void service_admin_noticed(struct service *sv);
+/* The oldest request whose client still waits, or NULL. The next three functions refer to it. */
+const Coord__V1__Admin *service_admin_first(struct service *sv);
+void service_admin_refuse(struct service *sv, enum err why, const char *text);
+void service_admin_ordered(struct service *sv, uint64_t slot); /* it may take effect from now on */
+void service_admin_done(struct service *sv, uint32_t invited);
+/* Queues an empty batch and returns its slot. The caller may propose another entry in its place. */
+uint64_t service_reserve_slot(struct service *sv);
+/* Sends the list to every attached session. */
+void service_announce_members(struct service *sv);
 
 #endif

@@ -24,6 +24,21 @@ static inline bool status_linked(const struct service *sv, uint32_t member)
     return paxos_linked(sv->paxos, member);
 }
 
+static inline void status_peer(const struct service *sv, uint32_t member, struct paxos_peer *ret)
+{
+    paxos_peer(sv->paxos, member, ret);
+}
+
+static inline uint32_t status_level_stored(const struct service *sv)
+{
+    return paxos_level_stored(sv->paxos);
+}
+
+static inline bool status_level_on_hold(const struct service *sv)
+{
+    return paxos_level_on_hold(sv->paxos);
+}
+
 /* By member id; "" if unknown. */
 const char *status_address_of(const struct service *sv, uint32_t member);
 

@@ -21,6 +21,11 @@ void step_down_asked(struct service *sv, struct client_stream *s, const Coord__V
         streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__OK, "");
         return;
     }
+    if (asked->to != 0 && cell_find(status_members(sv), asked->to)->role != MEMBER_VOTER) {
+        streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__INVALID,
+                              "to: is not a voter, so it cannot lead");
+        return;
+    }
     if (!status_lease_valid(sv) || mask_count(cell_mask(status_members(sv), MEMBER_VOTER)) == 1) {
         streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__UNAVAILABLE,
                               "no other member can take over the leadership");

@@ -18,6 +18,7 @@ enum {
     ITEM_BEAT = 5,
     ITEM_INVALIDATE = 6,
     ITEM_CACHE_LEASE = 7,
+    ITEM_MEMBERS = 8,
     ANSWERED_SEQ = 1,
     ANSWERED_READ = 2,
     ANSWERED_ANSWER = 3,
@@ -188,11 +189,33 @@ void streams_cache_lease(struct service *sv, struct client_stream *s, uint64_t s
     touched(sv, s);
 }
 
+void streams_member_list(struct service *sv, struct client_stream *s,
+                         const Coord__V1__MemberList *list)
+{
+    size_t length = coord__v1__member_list__get_packed_size(list);
+
+    if (s->closing || s->overflown)
+        return;
+    item_header(s, ITEM_MEMBERS, length);
+    coord__v1__member_list__pack(list, buffer_extend(&s->out, length));
+    touched(sv, s);
+}
+
+void streams_answer_message(struct service *sv, struct client_stream *s, uint64_t seq, bool read,
+                            const Coord__V1__Answer *answer)
+{
+    struct buffer packed = BUFFER_INIT;
+
+    coord__v1__answer__pack(answer,
+                            buffer_extend(&packed, coord__v1__answer__get_packed_size(answer)));
+    streams_answer(sv, s, seq, read, buffer_slice(&packed));
+    buffer_release(&packed);
+}
+
 void streams_answer_status(struct service *sv, struct client_stream *s, uint64_t seq, bool read,
                            Coord__V1__Status status, const char *message)
 {
     Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
-    struct buffer packed = BUFFER_INIT;
 
     answer.status = status;
     answer.message = (char *)(uintptr_t)message;
@@ -200,10 +223,7 @@ void streams_answer_status(struct service *sv, struct client_stream *s, uint64_t
      * stream's watches may not have been told of its revision yet. */
     if (status != COORD__V1__STATUS__THROTTLED && status != COORD__V1__STATUS__NO_SPACE)
         answer.revision = state_revision(sv->state);
-    coord__v1__answer__pack(&answer,
-                            buffer_extend(&packed, coord__v1__answer__get_packed_size(&answer)));
-    streams_answer(sv, s, seq, read, buffer_slice(&packed));
-    buffer_release(&packed);
+    streams_answer_message(sv, s, seq, read, &answer);
 }
 
 void streams_begun(struct service *sv, struct client_stream *s, struct slice answer)
@@ -214,6 +234,7 @@ void streams_begun(struct service *sv, struct client_stream *s, struct slice ans
     item_header(s, ITEM_BEGUN, answer.length);
     buffer_put(&s->out, answer.data, answer.length);
     touched(sv, s);
+    status_tell_members(sv, s);
 }
 
 void streams_beat_answer(struct service *sv, struct client_stream *s, Coord__V1__BeatAnswer *answer)

@@ -20,6 +20,9 @@ static void keep(struct cell_server *m, struct effect *e)
         m->durable.longest_lease_ms = e->lease_ms;
     } else if (e->kind == EFFECT_PERSIST_FLOOR) {
         m->durable.floor = e->last_slot;
+    } else if (e->kind == EFFECT_PERSIST_RECORD) {
+        blob_unref(m->record);
+        m->record = e->bytes;
     } else {
         struct log_entry *row = &m->rows[e->entry.slot - 1];
 
@@ -120,10 +123,10 @@ static void carry_out(struct cell *c, int i, struct effect *e)
         c->streams[e->stream].closed = true;
     } else if (e->kind == EFFECT_HALT) {
         m->halted = true;
-    } else if (e->kind <= EFFECT_PERSIST_FLOOR) {
+    } else if (e->kind <= EFFECT_PERSIST_FLOOR || e->kind == EFFECT_PERSIST_RECORD) {
         CHECK(m->waiting_count < CELL_ROWS_MAX);
         m->waiting[m->waiting_count++] = *e;
-        e->entry.value = NULL;
+        e->entry.value = e->bytes = NULL;
     } else {
         ask_saved(m, e);
     }
@@ -205,6 +208,8 @@ void cell_start(struct cell *c, int i)
     const char *why = NULL;
     uint64_t slot;
 
+    if (m->record != NULL)
+        m->durable.record = blob_slice(m->record);
     CHECK(replica_new(&config, &m->durable, &m->replica, &why) == ERR_OK);
     CHECK(cell_load_saved(m->saver.durable, m->replica) == ERR_OK);
     slot = saver_slot(&m->saver) > m->durable.floor ? saver_slot(&m->saver) : m->durable.floor;
@@ -225,8 +230,10 @@ void cell_crash(struct cell *c, int i)
 {
     struct cell_server *m = &c->members[i];
 
-    for (int k = 0; k < m->waiting_count; k++)
+    for (int k = 0; k < m->waiting_count; k++) {
         blob_unref(m->waiting[k].entry.value);
+        blob_unref(m->waiting[k].bytes);
+    }
     m->waiting_count = 0;
     forget_told(m);
     saver_crash(&m->saver, false, NULL);
@@ -271,6 +278,7 @@ void cell_free(struct cell *c)
             cell_crash(c, i);
         for (int k = 0; k < CELL_ROWS_MAX; k++)
             blob_unref(c->members[i].rows[k].value);
+        blob_unref(c->members[i].record);
         saver_release(&c->members[i].saver);
     }
     for (int k = 0; k < c->letters_count; k++)

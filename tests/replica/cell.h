@@ -26,6 +26,7 @@ struct cell_letter {
 struct cell_server {
     struct replica *replica; /* NULL: down */
     struct replica_durable durable;
+    struct blob *record;                  /* owned: the durable member_record, or NULL */
     struct log_entry rows[CELL_ROWS_MAX]; /* by slot - 1; value NULL: none */
     struct saver saver;
     uint32_t chunk_bytes;                  /* of one read of a checkpoint */

@@ -1,0 +1,270 @@
+/* member_admin.c - see member_admin.h. */
+#include "coordd/replica/member_admin.h"
+
+#include "coordd/replica/inner.h"
+#include "coordd/service/status.h"
+
+enum {
+    PLAN_EVERY_MS = 20,
+    SETTLE_MS = 1000,            /* a new leader waits at most so long to hear from its peers */
+    PREFER_STEADY_MS = 1000,     /* a preferred leader must be healthy for so long */
+    PREFER_EVERY_MS = 60 * 1000, /* between two hand-overs by priority */
+};
+
+static void take_survey(const struct replica *r, struct member_survey *s)
+{
+    *s = (struct member_survey){.list = replica_members(r),
+                                .cell = slice_of(r->config.cell, sizeof r->config.cell),
+                                .self = r->config.self,
+                                .wall_ms = r->wall_ms < 0 ? 0 : (uint64_t)r->wall_ms,
+                                .program_level = r->config.level,
+                                .stored_level = paxos_level_stored(r->paxos),
+                                .level_hold = paxos_level_on_hold(r->paxos)};
+    for (int i = 0; i < CELL_MEMBERS_MAX; i++) {
+        struct paxos_peer peer;
+
+        if (s->list->members[i].id == 0)
+            continue;
+        paxos_peer(r->paxos, s->list->members[i].id, &peer);
+        s->linked |= (uint32_t)peer.linked << i;
+        s->alive |= (uint32_t)peer.alive << i;
+        s->ready |= (uint32_t)peer.ready << i;
+        s->disk_low |= (uint32_t)peer.low << i;
+        s->levels[i] = peer.level;
+        s->level_since_ns[i] = peer.level_since_ns;
+        s->silent_ms[i] = (uint64_t)(peer.silent_ns / NS_PER_MS);
+    }
+}
+
+static void tell_paxos(struct replica *r, enum paxos_event_kind kind)
+{
+    struct paxos_event e = {.kind = kind, .now_ns = r->now_ns, .members = &r->admin.edit.list};
+
+    paxos_step(r->paxos, &e, &r->owed);
+    replica_apply_chosen(r);
+    replica_drain(r);
+}
+
+static void note(struct replica *r, const char *text)
+{
+    replica_note(r, NOTE_ADMIN, 0, text);
+}
+
+/* ---- a list with the same voters ---- */
+
+static void reserve_slot(struct replica *r, bool answers)
+{
+    r->admin.phase = ADMIN_RESERVED;
+    r->admin.answers = answers;
+    r->admin.slot = service_reserve_slot(&r->service);
+    if (answers)
+        service_admin_ordered(&r->service, r->admin.slot);
+}
+
+void member_admin_fill_slot(struct replica *r, struct paxos_event *proposal)
+{
+    struct member_admin *a = &r->admin;
+
+    if (paxos_next_slot(r->paxos) != a->slot)
+        return;
+    a->phase = ADMIN_IDLE;
+    if (!paxos_can_change(r->paxos) || a->edit.list.version != replica_members(r)->version)
+        return; /* the batch stays empty, and the edit is decided again */
+    a->phase = ADMIN_PROPOSED;
+    proposal->kind = PAXOS_EVENT_MEMBERS;
+    proposal->members = &a->edit.list;
+}
+
+static void list_applied(struct replica *r)
+{
+    struct member_admin *a = &r->admin;
+
+    a->phase = ADMIN_IDLE;
+    note(r, a->edit.text);
+    service_announce_members(&r->service);
+    if (a->answers)
+        service_admin_done(&r->service, a->edit.invited);
+}
+
+/* ---- the level ---- */
+
+static void store_level(struct replica *r)
+{
+    if (paxos_level_stored(r->paxos) >= r->config.level)
+        return;
+    note(r, "the feature level rises: older programs can no longer serve in this cell");
+    tell_paxos(r, PAXOS_EVENT_RAISE);
+}
+
+static void advance_level(struct replica *r, const struct member_survey *s)
+{
+    int64_t rise_at_ns = member_level_rise_at(s, r->config.level_after_ms);
+
+    service_set_level_rise(&r->service, rise_at_ns);
+    if (r->now_ns >= rise_at_ns)
+        store_level(r);
+    if (!paxos_level_due(r->paxos) || !paxos_can_change(r->paxos))
+        return;
+    member_edit_init(&r->admin.edit, s->list);
+    member_conclude(&r->admin.edit, ERR_OK, "the cell is at feature level %u", s->stored_level);
+    reserve_slot(r, false);
+}
+
+/* ---- requests ---- */
+
+void member_admin_asked(struct replica *r)
+{
+    r->admin.due_ns = 0;
+    if (r->service.admin.hold_stream != 0 && !paxos_level_on_hold(r->paxos)) {
+        note(r, "the feature level is held until `coordctl level raise`");
+        tell_paxos(r, PAXOS_EVENT_HOLD);
+    }
+    service_admin_noticed(&r->service);
+}
+
+/* False if the request has to wait. */
+static bool serve_request(struct replica *r, const struct member_survey *s,
+                          const Coord__V1__Admin *request)
+{
+    struct member_edit *edit = &r->admin.edit;
+    bool raises = request->op_case == COORD__V1__ADMIN__OP_RAISE_LEVEL;
+    enum err e;
+
+    if (s->list->level < paxos_level_stored(r->paxos))
+        return false;
+    member_edit_init(edit, s->list);
+    e = raises ? member_level_check_raise(s, request->raise_level, edit)
+               : member_request(s, request, edit);
+    if (e != ERR_OK) {
+        service_admin_refuse(&r->service, e, edit->text);
+        return true;
+    }
+    if (raises && s->list->level < s->program_level) {
+        store_level(r);
+        return false;
+    }
+    if (!edit->changed)
+        service_admin_done(&r->service, edit->invited);
+    else if (paxos_can_change(r->paxos))
+        reserve_slot(r, true);
+    return !edit->changed;
+}
+
+static void serve_requests(struct replica *r, const struct member_survey *s)
+{
+    const Coord__V1__Admin *request;
+
+    /* A member that has not answered a new leader yet would be taken for dead. */
+    if ((s->linked & ~s->ready) != 0 && r->now_ns < r->admin.leading_since_ns + ms_to_ns(SETTLE_MS))
+        return;
+    do
+        request = service_admin_first(&r->service);
+    while (request != NULL && serve_request(r, s, request));
+}
+
+/* ---- the plan ---- */
+
+static void follow_plan(struct replica *r, const struct member_survey *s)
+{
+    struct member_admin *a = &r->admin;
+    enum member_plan plan = member_plan(s, &a->edit);
+
+    if (plan == PLAN_LIST) {
+        reserve_slot(r, false);
+    } else if (plan == PLAN_VOTERS) {
+        a->phase = ADMIN_HANDING_OVER;
+        service_begin_hand_over(&r->service, 0, 0);
+    } else if (plan == PLAN_NO_SPARE && !a->warned) {
+        replica_note(r, NOTE_WARNING, 0, a->edit.text);
+    }
+    a->warned = plan == PLAN_NO_SPARE;
+}
+
+bool member_admin_change_voters(struct replica *r)
+{
+    struct member_admin *a = &r->admin;
+    struct member_survey s;
+
+    if (a->phase != ADMIN_HANDING_OVER)
+        return a->phase == ADMIN_LAST_ENTRY;
+    take_survey(r, &s); /* a member may have failed during the hand-over */
+    if (!paxos_can_change(r->paxos) || member_plan(&s, &a->edit) != PLAN_VOTERS ||
+        !paxos_ready_for(r->paxos, &a->edit.list)) {
+        note(r, "the change of voters is postponed until the members are ready again");
+        return false;
+    }
+    a->phase = ADMIN_LAST_ENTRY;
+    note(r, a->edit.text);
+    tell_paxos(r, PAXOS_EVENT_MEMBERS);
+    return true;
+}
+
+/* ---- the preferred leader ---- */
+
+static bool has_priority(const struct replica *r, uint32_t id)
+{
+    const struct cell_member *m = cell_find(replica_members(r), id);
+
+    return m != NULL && m->priority != 0;
+}
+
+/* Every member keeps the time, so the limit holds whoever leads next. */
+void member_admin_leader_changed(struct replica *r, uint32_t before, uint32_t now)
+{
+    if (before != now && (has_priority(r, before) || has_priority(r, now)))
+        r->admin.prefer_after_ns = r->now_ns + ms_to_ns(PREFER_EVERY_MS);
+}
+
+static void prefer_leader(struct replica *r, const struct member_survey *s)
+{
+    struct member_admin *a = &r->admin;
+    uint32_t preferred = member_preferred_leader(s);
+
+    if (preferred != a->preferred)
+        a->prefer_after_ns = ns_max(a->prefer_after_ns, r->now_ns + ms_to_ns(PREFER_STEADY_MS));
+    a->preferred = preferred;
+    if (preferred == 0 || r->now_ns < a->prefer_after_ns)
+        return;
+    a->prefer_after_ns = r->now_ns + ms_to_ns(PREFER_EVERY_MS);
+    member_conclude(&a->edit, ERR_OK, "member %u has a higher priority and takes over as leader",
+                    preferred);
+    note(r, a->edit.text);
+    service_begin_hand_over(&r->service, preferred, 0);
+}
+
+/* ---- the tick ---- */
+
+void member_admin_begin_leading(struct replica *r)
+{
+    struct member_admin *a = &r->admin;
+
+    a->phase = ADMIN_IDLE;
+    a->due_ns = r->config.level >= LEVEL_MEMBERS ? 0 : NEVER_NS;
+    a->leading_since_ns = r->now_ns;
+    a->preferred = 0;
+    a->warned = false;
+}
+
+void member_admin_tick(struct replica *r)
+{
+    struct member_admin *a = &r->admin;
+    struct member_survey s;
+
+    if (a->phase == ADMIN_PROPOSED && paxos_applied(r->paxos) >= a->slot)
+        list_applied(r);
+    /* Without the lease, a refusal could rest on an outdated list. */
+    if (a->phase != ADMIN_IDLE || r->service.handing_over || !status_lease_valid(&r->service))
+        return;
+    take_survey(r, &s);
+    advance_level(r, &s);
+    if (a->phase == ADMIN_IDLE && paxos_can_change(r->paxos))
+        follow_plan(r, &s);
+    if (a->phase == ADMIN_IDLE)
+        serve_requests(r, &s);
+    if (a->phase != ADMIN_IDLE || r->service.admin.count != 0)
+        return; /* still due in the next step */
+    prefer_leader(r, &s);
+    a->due_ns = s.list->level >= s.program_level && member_plan_is_idle(s.list)
+                    ? NEVER_NS
+                    : r->now_ns + ms_to_ns(PLAN_EVERY_MS);
+}

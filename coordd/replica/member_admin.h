@@ -1,0 +1,48 @@
+/* member_admin.h - runs the decisions of member_policy.h at a replica.
+ *
+ * One list is under way at a time. A list with the same voters gets a reserved slot behind the
+ * queued batches, so it neither shifts their slots nor waits for an empty queue. A change of
+ * voters follows a HandOver entry (hand_over.c).
+ *
+ * It needs no timer: the leader's heartbeats bring steps often enough. */
+#ifndef COORD_REPLICA_MEMBER_ADMIN_H
+#define COORD_REPLICA_MEMBER_ADMIN_H
+
+#include "coordd/replica/member_policy.h"
+
+struct replica;
+struct paxos_event;
+
+enum member_admin_phase {
+    ADMIN_IDLE,
+    ADMIN_RESERVED,     /* `edit` waits for `slot` */
+    ADMIN_PROPOSED,     /* `edit` is in `slot` */
+    ADMIN_HANDING_OVER, /* a change of voters waits for the HandOver entry */
+    ADMIN_LAST_ENTRY,   /* it is proposed; the leader steps down when it is chosen */
+};
+
+struct member_admin {
+    int64_t due_ns; /* of the next member_admin_tick */
+    enum member_admin_phase phase;
+    uint64_t slot;
+    bool answers; /* `edit` belongs to the service's first request */
+    bool warned;  /* of PLAN_NO_SPARE */
+    int64_t leading_since_ns;
+    uint32_t preferred;      /* the member that should lead instead, or 0 */
+    int64_t prefer_after_ns; /* no hand-over by priority before this */
+    struct member_edit edit;
+};
+
+/* At any member, when the service has taken an Admin request. */
+void member_admin_asked(struct replica *r);
+/* At any member; either id may be 0. */
+void member_admin_leader_changed(struct replica *r, uint32_t before, uint32_t now);
+
+void member_admin_begin_leading(struct replica *r);
+void member_admin_tick(struct replica *r);
+/* In ADMIN_RESERVED, before each proposal: puts the list in place of the reserved empty batch. */
+void member_admin_fill_slot(struct replica *r, struct paxos_event *proposal);
+/* The HandOver entry is applied. True if a change of voters ends this leadership. */
+bool member_admin_change_voters(struct replica *r);
+
+#endif

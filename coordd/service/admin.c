@@ -1,0 +1,111 @@
+/* admin.c - queues Admin requests for the replica and sends their answers. */
+#include <string.h>
+
+#include "coordd/service/inner.h"
+#include "libcoord/base/check.h"
+
+enum { ADMIN_BYTES_MAX = 4096 /* of a request; beyond it TOO_LARGE */ };
+
+static void drop_first(struct admin_queue *q)
+{
+    coord__v1__admin__free_unpacked(q->waiting[0].request, NULL);
+    q->count--;
+    memmove(q->waiting, q->waiting + 1, q->count * sizeof *q->waiting);
+}
+
+void admin_drop_all(struct service *sv)
+{
+    while (sv->admin.count > 0)
+        drop_first(&sv->admin);
+}
+
+static void enqueue(struct admin_queue *q, uint64_t stream, const Coord__V1__Admin *request)
+{
+    uint8_t bytes[ADMIN_BYTES_MAX];
+    size_t length = coord__v1__admin__pack(request, bytes);
+    Coord__V1__Admin *copy = coord__v1__admin__unpack(NULL, length, bytes);
+
+    CHECK(copy != NULL);
+    q->waiting[q->count++] = (struct admin_request){.stream = stream, .request = copy};
+    q->asked = true;
+}
+
+void admin_asked(struct service *sv, struct client_stream *s, const Coord__V1__Admin *request)
+{
+    if (request->op_case == COORD__V1__ADMIN__OP_HOLD) {
+        sv->admin.hold_stream = s->id;
+        sv->admin.asked = true;
+    } else if (!sv->leading || sv->handing_over) {
+        streams_redirect(sv, s);
+    } else if (coord__v1__admin__get_packed_size(request) > ADMIN_BYTES_MAX) {
+        streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__TOO_LARGE,
+                              "admin: the request is too large");
+    } else if (sv->admin.count == ADMIN_WAITING_MAX) {
+        streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__THROTTLED,
+                              "too many member requests are waiting");
+    } else {
+        enqueue(&sv->admin, s->id, request);
+    }
+}
+
+void service_admin_noticed(struct service *sv)
+{
+    struct client_stream *s = streams_find(sv, sv->admin.hold_stream);
+
+    if (s != NULL)
+        status_answer(sv, s, 0, 0);
+    sv->admin.hold_stream = 0;
+    sv->admin.asked = false;
+}
+
+static struct client_stream *first_stream(const struct service *sv)
+{
+    CHECK(sv->admin.count > 0);
+    return streams_find(sv, sv->admin.waiting[0].stream);
+}
+
+const Coord__V1__Admin *service_admin_first(struct service *sv)
+{
+    while (sv->admin.count > 0 && first_stream(sv) == NULL)
+        drop_first(&sv->admin);
+    return sv->admin.count == 0 ? NULL : sv->admin.waiting[0].request;
+}
+
+void service_admin_ordered(struct service *sv, uint64_t slot)
+{
+    first_stream(sv)->last_slot = slot;
+}
+
+void service_admin_refuse(struct service *sv, enum err why, const char *text)
+{
+    streams_answer_status(sv, first_stream(sv), 0, true, (Coord__V1__Status)why, text);
+    drop_first(&sv->admin);
+}
+
+static void answer_join(struct service *sv, struct client_stream *s)
+{
+    Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
+    Coord__V1__Joined joined = COORD__V1__JOINED__INIT;
+    struct buffer list = BUFFER_INIT;
+
+    cell_encode(status_members(sv), &list);
+    joined.list = (ProtobufCBinaryData){.len = list.length, .data = list.data};
+    joined.cell_name = (char *)(uintptr_t)sv->config->cell_name;
+    joined.state_bytes = state_bytes(sv->state);
+    answer.revision = state_revision(sv->state);
+    answer.body_case = COORD__V1__ANSWER__BODY_JOINED;
+    answer.joined = &joined;
+    streams_answer_message(sv, s, 0, true, &answer);
+    buffer_release(&list);
+}
+
+void service_admin_done(struct service *sv, uint32_t invited)
+{
+    struct client_stream *s = first_stream(sv);
+
+    if (s != NULL && sv->admin.waiting[0].request->op_case == COORD__V1__ADMIN__OP_JOIN)
+        answer_join(sv, s);
+    else if (s != NULL)
+        status_answer(sv, s, 0, invited);
+    drop_first(&sv->admin);
+}

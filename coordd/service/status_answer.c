@@ -1,0 +1,172 @@
+/* status_answer.c - tells clients about this member and about the member list. */
+#include "coordd/service/inner.h"
+
+_Static_assert((int)MEMBER_LEAVING == COORD__V1__MEMBER_INFO__ROLE__LEAVING &&
+                   (int)PENDING_DEMOTE == COORD__V1__MEMBER_INFO__PENDING__DEMOTE,
+               "sent as they are");
+
+struct addresses {
+    Coord__V1__MemberAddress items[CELL_MEMBERS_MAX], *pointers[CELL_MEMBERS_MAX];
+};
+
+struct infos {
+    Coord__V1__MemberInfo items[CELL_MEMBERS_MAX], *pointers[CELL_MEMBERS_MAX];
+};
+
+static size_t list_addresses(const struct cell_config *list, uint32_t mask, struct addresses *to)
+{
+    size_t count = 0;
+
+    for (uint32_t i = 0; mask >> i != 0; i++) {
+        if ((mask >> i & 1) == 0)
+            continue;
+        coord__v1__member_address__init(&to->items[i]);
+        to->items[i].id = list->members[i].id;
+        to->items[i].address = (char *)(uintptr_t)list->members[i].address;
+        to->pointers[count++] = &to->items[i];
+    }
+    return count;
+}
+
+/* ---- the list, for sessions ---- */
+
+void status_tell_members(struct service *sv, struct client_stream *s)
+{
+    const struct cell_config *list = status_members(sv);
+    Coord__V1__MemberList message;
+    struct addresses addresses;
+
+    /* The first list only raises the level. */
+    if ((list->version <= 1 && list->epoch == CELL_EPOCH_FIRST) || s->session == 0)
+        return;
+    coord__v1__member_list__init(&message);
+    message.epoch = list->epoch;
+    message.version = list->version;
+    message.n_members = list_addresses(list, cell_servers(list), &addresses);
+    message.members = addresses.pointers;
+    streams_member_list(sv, s, &message);
+}
+
+void service_announce_members(struct service *sv)
+{
+    for (struct avl_node *at = avl_first(&sv->streams); at != NULL; at = avl_next(at))
+        status_tell_members(sv, container_of(at, struct client_stream, by_id));
+}
+
+/* ---- MemberStatus ---- */
+
+void service_set_level_rise(struct service *sv, int64_t at_ns)
+{
+    sv->level_rise_at_ns = at_ns;
+}
+
+void service_set_transfer_bytes(struct service *sv, uint64_t bytes)
+{
+    sv->transfer_bytes = bytes;
+}
+
+static void describe_member(const struct service *sv, const struct cell_member *m,
+                            Coord__V1__MemberInfo *info)
+{
+    struct paxos_peer peer;
+
+    status_peer(sv, m->id, &peer);
+    coord__v1__member_info__init(info);
+    info->id = m->id;
+    info->address = (char *)(uintptr_t)m->address;
+    info->role = (Coord__V1__MemberInfo__Role)m->role;
+    info->pending = (Coord__V1__MemberInfo__Pending)m->pending;
+    info->replaces = m->replaces;
+    info->zone = (char *)(uintptr_t)m->zone;
+    info->priority = m->priority;
+    info->invited_until_ms = m->invited_until_ms;
+    info->program_level = peer.level;
+    if (!sv->leading)
+        return;
+    info->behind = peer.behind;
+    info->silent_ms = (uint64_t)(peer.silent_ns / NS_PER_MS);
+    info->alive = peer.alive;
+    info->ready = peer.ready;
+}
+
+static void describe_cell(const struct service *sv, Coord__V1__MemberStatus *member,
+                          struct infos *infos)
+{
+    const struct cell_config *list = status_members(sv);
+
+    member->epoch = list->epoch;
+    member->list_version = list->version;
+    member->configuration = list->configuration;
+    member->auto_after_ms = list->auto_after_ms;
+    member->level = list->level;
+    member->program_level = sv->config->level;
+    member->stored_level = status_level_stored(sv);
+    member->level_hold = status_level_on_hold(sv);
+    if (sv->leading && !member->level_hold && sv->level_rise_at_ns != NEVER_NS &&
+        sv->level_rise_at_ns > sv->now_ns)
+        member->level_rise_ms = (uint64_t)((sv->level_rise_at_ns - sv->now_ns - 1) / NS_PER_MS + 1);
+    member->transfer_bytes = sv->transfer_bytes;
+    member->list = infos->pointers;
+    for (int i = cell_next_by_id(list, UINT32_MAX, 0); i >= 0;
+         i = cell_next_by_id(list, UINT32_MAX, list->members[i].id)) {
+        describe_member(sv, &list->members[i], &infos->items[i]);
+        member->list[member->n_list++] = &infos->items[i];
+    }
+}
+
+static void describe_backups(const struct backup_status *backups, Coord__V1__MemberStatus *member)
+{
+    member->backup_time_ms = backups->time_ms;
+    member->backup_every_ms = backups->every_ms;
+    member->backup_error = (char *)(uintptr_t)backups->error;
+}
+
+/* What this replica says of itself; no agreement is behind it. */
+void status_answer(struct service *sv, struct client_stream *s, uint64_t seq, uint32_t invited)
+{
+    Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
+    Coord__V1__MemberStatus member = COORD__V1__MEMBER_STATUS__INIT;
+    const struct cell_config *list = status_members(sv);
+    struct addresses voters;
+    struct infos infos;
+    struct replica_view view;
+    uint8_t hash[STATE_HASH_BYTES];
+
+    service_view(sv, sv->health, sv->now_ns, &view);
+    state_hash_put(view.state_hash, hash);
+    member.id = status_self(sv);
+    member.address = (char *)(uintptr_t)status_address_of(sv, status_self(sv));
+    member.role = (char *)(uintptr_t)view.role;
+    member.pid = sv->config->pid;
+    member.ballot = ballot_plain(view.ballot);
+    member.applied = view.applied;
+    member.chosen = view.chosen;
+    member.revision = view.revision;
+    member.state_hash.data = hash;
+    member.state_hash.len = sizeof hash;
+    if (view.leader == status_self(sv) || status_follows(sv))
+        member.leader = view.leader;
+    member.compared = view.compared;
+    member.crowded = view.crowded;
+    member.state_bytes = view.state_bytes;
+    member.state_bytes_max = view.state_bytes_max;
+    member.version = (char *)(uintptr_t)sv->config->version;
+    member.sessions_count = state_sessions_count(sv->state);
+    member.nodes_count = state_nodes_count(sv->state);
+    member.cell.data = (uint8_t *)(uintptr_t)sv->config->cell;
+    member.cell.len = sizeof sv->config->cell;
+    member.cell_name = (char *)(uintptr_t)sv->config->cell_name;
+    member.n_members = list_addresses(list, cell_mask(list, MEMBER_VOTER), &voters);
+    member.members = voters.pointers;
+    member.invited = invited;
+    if (sv->config->level >= LEVEL_MEMBERS)
+        describe_cell(sv, &member, &infos);
+    if (sv->config->backups != NULL)
+        describe_backups(sv->config->backups, &member);
+    member.awaited = view.awaited;
+    member.n_awaited = view.awaited_count;
+    answer.revision = view.revision;
+    answer.body_case = COORD__V1__ANSWER__BODY_MEMBER;
+    answer.member = &member;
+    streams_answer_message(sv, s, seq, true, &answer);
+}
