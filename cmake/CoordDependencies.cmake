@@ -1,10 +1,11 @@
 # What is taken from the system (tools/dev/install-deps installs it).
 #
 # PkgConfig::PROTOBUF_C, PkgConfig::SQLITE, PkgConfig::XXHASH, PkgConfig::CJSON,
-# PkgConfig::CUNIT; coord_grpc, gRPC's C core.
+# PkgConfig::NGHTTP2, PkgConfig::CUNIT; coord_grpc, gRPC's C core, for the server and the tests.
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 pkg_check_modules(PROTOBUF_C REQUIRED IMPORTED_TARGET libprotobuf-c>=1.4)
+pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2>=1.47)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash>=0.8)
 if(COORD_PROGRAMS)
     pkg_check_modules(SQLITE REQUIRED IMPORTED_TARGET sqlite3>=3.40)
@@ -15,18 +16,23 @@ if(COORD_TESTS)
 endif()
 
 find_program(PROTOC_C protoc-c REQUIRED)
-find_path(GRPC_INCLUDE_DIR grpc/grpc.h REQUIRED)
-mark_as_advanced(PROTOC_C GRPC_INCLUDE_DIR)
+mark_as_advanced(PROTOC_C)
+if(NOT COORD_PROGRAMS)
+    return()
+endif()
 
-# Core is two libraries that need fifty others. A program that ships carries all of them in
+find_path(GRPC_INCLUDE_DIR grpc/grpc.h REQUIRED)
+mark_as_advanced(GRPC_INCLUDE_DIR)
+
+# Core is two libraries that need fifty others. The server carries all of them in
 # itself (coord_carry_grpc): it starts in a third of the time, and gRPC need not be installed
 # where it runs. Whatever else is linked takes the shared ones.
-if(COORD_SANITIZE OR NOT PROJECT_IS_TOP_LEVEL OR NOT COORD_PROGRAMS)
+if(COORD_SANITIZE OR NOT PROJECT_IS_TOP_LEVEL)
     set(carry_grpc_default OFF) # the thread sanitizer must be able to tell core from us
 else()
     set(carry_grpc_default ON)
 endif()
-option(COORD_CARRY_GRPC "Link gRPC's core into the programs" ${carry_grpc_default})
+option(COORD_CARRY_GRPC "Link gRPC's core into the server" ${carry_grpc_default})
 add_library(coord_grpc_shared INTERFACE)
 target_link_libraries(coord_grpc_shared INTERFACE grpc gpr)
 add_library(coord_grpc_carried INTERFACE)

@@ -12,16 +12,17 @@ enum turn { TURN_NONE, TURN_WAITS, TURN_HAS };
 struct coord_session {
     struct coord_client *client;
     atomic_uint references;
-    struct list place;             /* in client->sessions */
-    struct avl_node by_id;         /* in client->by_id */
-    struct avl_node by_time;       /* in timers, unless timer_ns is NEVER_NS */
-    atomic_int_least64_t timer_ns; /* changed under timers.mutex */
+    struct list place;     /* in client->sessions */
+    struct avl_node by_id; /* in client->by_id */
+    struct timer timer;
 
     pthread_mutex_t mutex;
     struct client_session *pure;
     struct client_effects out;
     struct stream *stream;
     struct conn *conn; /* of `stream`, or of the one that is to be made when it is our turn */
+    bool located;      /* `pure` knows where the servers are */
+    bool timer_fired;  /* and no message has come since */
     uint64_t link;
     uint32_t channel;            /* of `conn`, that `stream` was made on */
     bool alone;                  /* with `conn`, when `stream` was made */
@@ -54,6 +55,9 @@ bool turn_take(struct coord_session *s);
 /* It has begun, or wants to no more. */
 void turn_over(struct coord_session *s);
 
+void session_timer_init(struct coord_session *s);
+/* session_time is called not later than this. */
+void session_wake_at(struct coord_session *s, int64_t at_ns);
 struct coord_session *session_ref(struct coord_session *s);
 void session_unref(struct coord_session *s);
 /* All with session.mutex held. */

@@ -52,6 +52,7 @@ target_link_libraries(fuzz-records-of PRIVATE coord_fuzz_records coord_flags)
 coord_fuzz(session PARTS LIBS coord_session)
 coord_fuzz(sequencer LIBS coord coord_state)
 coord_fuzz(endpoints LIBS coord)
+coord_fuzz(http2 PARTS LIBS coord)
 
 # Files and command lines.
 coord_fuzz(wal_scan PARTS LIBS coord_storage)

@@ -25,9 +25,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         }
     }
     if (address_parse_endpoint(text, &address)) {
-        DEMAND(ends_within(address.target, sizeof address.target));
-        DEMAND(ends_within(address.local, sizeof address.local));
-        DEMAND(address.target[0] != 0);
+        DEMAND(address.literal.length <= sizeof address.literal.as);
+        DEMAND(address.local.length <= sizeof address.local.as);
+        DEMAND(address.is_name == (address.literal.length == 0));
     }
     free(list);
     free(text);

@@ -458,9 +458,37 @@ def wal():
         save("wal_scan", name, rows(*story))
 
 
+# ---- a server's frames: http2 ----
+
+def http2():
+    raw, begin, send, cancel, data, headers, _, reset, settings, _, ping, goaway, window = range(13)
+    first, second, whole, last = 0x40, 0x80, 4, 5  # streams and flags
+
+    def block(*pairs):
+        return b"".join(b"\0%c%s%c%s" % (len(k), k, len(v), v) for k, v in pairs)
+    start = block((b":status", b"200"), (b"content-type", b"application/grpc"))
+    good = block((b"grpc-status", b"0"))
+    bad = block((b"grpc-status", b"14"), (b"grpc-message", b"a%20b%0A%"))
+    both = [(begin, 0, b"unary"), (begin, 10, b"stream"), (settings, 0, b"\0\4\0\0\0\x0c"),
+            (headers, first | whole, start), (headers, second | whole, start)]
+    stories_of = {
+        "answers": [(data, first, b"\0\0\0\0\2ok"), (headers, first | last, good),
+                    (data, second, b"\0\0\0"), (data, second, b"\0\1a\0\0\0\0\0"),
+                    (headers, second | last, bad)],
+        "window": [(send, 1, b"more"), (send, 1, b"x"), (window, second, b"\0\0\1\0"),
+                   (ping, 0, b"12345678"), (data, second, b"\0\0\2\0\0a"), (cancel, 1)],
+        "refused": [(data, first, b"\1\0\0\0\0"), (data, second, b"\0\xff\0\0\0")],
+        "goaway": [(goaway, 0, b"\0\0\0\1\0\0\0\0"), (begin, 2), (reset, first, b"\0\0\0\7")],
+    }
+    for name, story in stories_of.items():
+        save("http2", name, rows(*both, *story))
+    save("http2", "http1", rows((begin, 0), (raw, 0, b"HTTP/1.1 400 Bad Request\r\n")))
+
+
 client_stream()
 peer()
 state()
 replies()
 texts()
 wal()
+http2()

@@ -48,8 +48,7 @@ bool eventually(bool (*condition)(void *context), void *context, int ms)
     return true;
 }
 
-/* Between fork and exec only what a child of many threads may do; gRPC has no handlers
- * for fork unless it is told to. */
+/* Between fork and exec only what a child of many threads may do. */
 pid_t child_spawn(const char *const *arguments, int out)
 {
     pid_t parent = getpid(), pid = fork();

@@ -1,36 +1,55 @@
 /* test_address.c - endpoints as a person writes them. */
 #define _GNU_SOURCE
+#include <netdb.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <sys/un.h>
-#include <unistd.h>
 
 #include "libcoord/src/io/address.h"
 #include "tests/support/runner.h"
+
+static const char *text_of(const struct socket_address *a)
+{
+    static char text[160];
+    char host[64], port[8];
+    const char *path = a->as.un.sun_path;
+    int length = (int)(a->length - offsetof(struct sockaddr_un, sun_path) - 1);
+    if (a->length == 0)
+        return "";
+    if (a->as.any.sa_family == AF_UNIX) {
+        (void)snprintf(text, sizeof text, "%s%.*s", path[0] == '\0' ? "@" : "", length,
+                       path + (path[0] == '\0'));
+        return text;
+    }
+    CU_ASSERT_EQUAL_FATAL(getnameinfo(&a->as.any, a->length, host, sizeof host, port, sizeof port,
+                                      NI_NUMERICHOST | NI_NUMERICSERV),
+                          0);
+    (void)snprintf(text, sizeof text, "%s %s", host, port);
+    return text;
+}
 
 static void check(const char *text, const char *target, const char *local)
 {
     struct address a;
     CU_ASSERT_TRUE_FATAL(address_parse_endpoint(text, &a));
-    CU_ASSERT_STRING_EQUAL(a.target, target);
-    CU_ASSERT_STRING_EQUAL(a.local, local);
+    CU_ASSERT_STRING_EQUAL(text_of(&a.literal), target);
+    CU_ASSERT_STRING_EQUAL(text_of(&a.local), local);
 }
 
-static void test_address__becomes_what_grpc_dials(void)
+static void test_address__becomes_a_socket_address(void)
 {
-    check("10.1.2.3:7400", "ipv4:10.1.2.3:7400", "");
-    check("127.0.0.1:7400", "ipv4:127.0.0.1:7400", "coord-127.0.0.1-7400");
-    check("127.9.9.9:1", "ipv4:127.9.9.9:1", "coord-127.9.9.9-1");
-    check("[::1]:7400", "ipv6:[::1]:7400", "coord-::1-7400");
-    check("[fe80::2]:7400", "ipv6:[fe80::2]:7400", "");
-    check("db-1.example.org:7400", "dns:///db-1.example.org:7400", "");
-    check("localhost:7400", "dns:///localhost:7400", "coord-127.0.0.1-7400");
-    check("LOCALHOST:65535", "dns:///LOCALHOST:65535", "coord-127.0.0.1-65535");
-    check("[0:0:0::1]:07400", "ipv6:[0:0:0::1]:07400", "coord-::1-7400");
-    check("unix:/run/coord", "unix:/run/coord", "");
-    check("unix-abstract:coord-7400", "unix-abstract:coord-7400", "");
+    check("10.1.2.3:7400", "10.1.2.3 7400", "");
+    check("127.0.0.1:7400", "127.0.0.1 7400", "@coord-127.0.0.1-7400");
+    check("127.9.9.9:1", "127.9.9.9 1", "@coord-127.9.9.9-1");
+    check("[::1]:7400", "::1 7400", "@coord-::1-7400");
+    check("[fe80::2]:7400", "fe80::2 7400", "");
+    check("db-1.example.org:7400", "", "");
+    check("localhost:7400", "", "@coord-127.0.0.1-7400");
+    check("LOCALHOST:65535", "", "@coord-127.0.0.1-65535");
+    check("[0:0:0::1]:07400", "::1 7400", "@coord-::1-7400");
+    check("unix:/run/coord", "/run/coord", "");
+    check("unix:/a%20b c", "/a b c", "");
+    check("unix-abstract:coord-7400", "@coord-7400", "");
 }
 
 static void test_address__what_is_none_is_refused(void)
@@ -78,32 +97,12 @@ static void test_address__lists_are_parted_at_commas(void)
     CU_ASSERT_EQUAL(l.count, CLIENT_SESSION_ENDPOINTS_MAX);
 }
 
-static void test_address__knows_whether_somebody_listens_beside_the_port(void)
-{
-    struct address a = {.local = ""};
-    CU_ASSERT_FALSE(address_local_listens(&a));
-    (void)snprintf(a.local, sizeof a.local, "coord-test-%d", (int)getpid());
-    CU_ASSERT_FALSE(address_local_listens(&a));
-    struct sockaddr_un name = {.sun_family = AF_UNIX};
-    (void)memcpy(name.sun_path + 1, a.local, strlen(a.local));
-    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    CU_ASSERT_EQUAL_FATAL(
-        bind(fd, (struct sockaddr *)&name,
-             (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + strlen(a.local))),
-        0);
-    CU_ASSERT_EQUAL_FATAL(listen(fd, 4), 0);
-    CU_ASSERT_TRUE(address_local_listens(&a));
-    (void)close(fd);
-    CU_ASSERT_FALSE(address_local_listens(&a));
-}
-
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
-        TEST(test_address__becomes_what_grpc_dials),
+        TEST(test_address__becomes_a_socket_address),
         TEST(test_address__what_is_none_is_refused),
         TEST(test_address__lists_are_parted_at_commas),
-        TEST(test_address__knows_whether_somebody_listens_beside_the_port),
     };
     return run_suite("address", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -209,40 +209,6 @@ static void test_conn__a_slow_server_that_answers_others_keeps_it(void)
     coord_client_close(client);
 }
 
-/* Its address, in front of a name that only it is asked for. */
-static int silent_nameserver(char address[64])
-{
-    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t length = sizeof at;
-    int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    CU_ASSERT_FATAL(fd >= 0 && bind(fd, (struct sockaddr *)&at, length) == 0);
-    CU_ASSERT_EQUAL_FATAL(getsockname(fd, (struct sockaddr *)&at, &length), 0);
-    (void)snprintf(address, 64, "dns://127.0.0.1:%d/a.test:1", ntohs(at.sin_port));
-    return fd;
-}
-
-static void test_conn__a_slow_lookup_of_its_name_is_not_begun_anew(void)
-{
-    coord_client *client = open_client(&cell);
-    struct conn *c = known(conn_get(client, "127.0.0.1:1")); /* asks no real name server */
-    int nameserver = silent_nameserver(c->address.target);
-    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
-    for (int i = 0; i < 3; i++) {
-        struct unary_reply reply = {.address = c->text};
-        unary_all(client, &request, &reply, 1, UNANSWERED_MS);
-        CU_ASSERT_FALSE(reply.answered);
-        buffer_release(&reply.answer);
-        pthread_mutex_lock(&c->mutex);
-        c->channel_since_ns -= ms_to_ns(CONN_TRUSTED_MS); /* as if it had taken that long */
-        pthread_mutex_unlock(&c->mutex);
-    }
-    char query[512];
-    CU_ASSERT(recv(nameserver, query, sizeof query, MSG_DONTWAIT) > 0);
-    CU_ASSERT_EQUAL(c->channels_count, 1);
-    coord_client_close(client);
-    (void)close(nameserver);
-}
-
 static int64_t believed_until_ns(coord_session *session)
 {
     pthread_mutex_lock(&session->mutex);
@@ -323,7 +289,6 @@ int main(int argc, char **argv)
         TEST(test_conn__a_session_that_ended_leaves_word_of_the_leader),
         TEST(test_conn__the_connection_that_found_the_leader_is_kept),
         TEST(test_conn__another_channel_leaves_the_streams_of_the_first_alone),
-        TEST(test_conn__a_slow_lookup_of_its_name_is_not_begun_anew),
         TEST(test_conn__after_calls_without_an_answer_another_is_made),
         TEST(test_conn__it_is_doubted_also_while_others_wait),
         TEST(test_conn__a_slow_server_that_answers_others_keeps_it),

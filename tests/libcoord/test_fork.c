@@ -1,7 +1,8 @@
 /* test_fork.c - a process forks while it has a client, and its child uses the library, against
- * five real servers. Whatever the child does is refused at once, and its parent feels nothing. */
+ * five real servers. Inherited objects refuse every call, and the parent is not affected. */
 #define _GNU_SOURCE
 #include <coord/coord.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -15,12 +16,13 @@
 #include "tests/support/runner.h"
 
 enum { DEADLINE_MS = 10000, CHILD_SECONDS = 10, FUNCTIONS_MAX = 256, FORKS = 100 };
+enum { ROUNDS = 50 / RUNNER_ONE_IN };
 
 static struct cell cell;
 
 /* One of each kind. */
 struct opened {
-    coord_client *client;
+    coord_client *client, *loop;
     coord_session *session, *other_session;
     coord_node *node, *free_node;
     coord_lock *lock, *other_lock;
@@ -170,10 +172,10 @@ static void use_sessions(const struct opened *o)
 {
     uint8_t secret[COORD_SECRET_BYTES] = {0}, none[COORD_SECRET_BYTES] = {0};
     coord_session *s = NULL;
-    coord_client *own = NULL;
     coord_status *status = NULL;
     coord_session_listing *sessions = NULL;
-    REFUSED(coord_client_open(cell.endpoints, NULL, &own));
+    NOTHING(coord_client_fd(o->loop) == -1);
+    DONE(coord_client_dispatch(o->loop));
     REFUSED(coord_session_open(o->client, NULL, &s));
     REFUSED(coord_session_attach(o->client, NULL, 1, secret, &s));
     REFUSED(coord_session_kill(o->session, 1, DEADLINE_MS));
@@ -251,6 +253,7 @@ static void close_everything(const struct opened *o)
     DONE(coord_node_close(o->free_node));
     REFUSED(coord_session_close(o->session, DEADLINE_MS));
     DONE(coord_client_close(o->client));
+    DONE(coord_client_close(o->loop));
 }
 
 static bool was_tried(const char *function)
@@ -271,7 +274,8 @@ static bool is_free_of_clients(const char *function)
         "coord_sequencer_compare",    "coord_sequencer_parse",
         "coord_session_listing_free", "coord_status_free",
         "coord_txn_result_free",      "coord_version",
-        "coord_children_free",
+        "coord_children_free",        "coord_client_open",
+        "coord_client_open_loop",
     };
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (strcmp(names[i], function) == 0)
@@ -311,8 +315,7 @@ static void use_and_close(const struct opened *o)
 
 /* ---- in the parent ---- */
 
-/* The child's exit status, or less than 0 if it crashed or hung. */
-static int in_child(void (*run)(const struct opened *), const struct opened *o)
+static pid_t begin_child(void (*run)(const struct opened *), const struct opened *o)
 {
     (void)fflush(NULL);
     pid_t pid = fork();
@@ -322,14 +325,26 @@ static int in_child(void (*run)(const struct opened *), const struct opened *o)
         run(o);
         _exit(wrong == 0 ? EXIT_SUCCESS : EXIT_FAILURE);
     }
+    return pid;
+}
+
+/* The child's exit status, or less than 0 if it crashed or hung. */
+static int end_child(pid_t pid)
+{
     int status = 0;
     CU_ASSERT_EQUAL_FATAL(waitpid(pid, &status, 0), pid);
     return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
+static int in_child(void (*run)(const struct opened *), const struct opened *o)
+{
+    return end_child(begin_child(run, o));
+}
+
 static struct opened open_everything(atomic_int *events)
 {
     struct opened o = {.client = open_client(&cell)};
+    CU_ASSERT_EQUAL_FATAL(coord_client_open_loop(cell.endpoints, NULL, &o.loop), COORD_OK);
     o.session = open_session(o.client);
     o.node = open_node(o.session, "/fork");
     o.free_node = open_node(o.session, "/fork/free");
@@ -382,6 +397,7 @@ static void expect_untouched(struct opened *o, atomic_int *events)
     coord_node_close(o->node);
     coord_node_close(o->free_node);
     close_all(o->client, o->session);
+    coord_client_close(o->loop);
 }
 
 static void test_fork__a_child_is_refused_everything_and_its_parent_goes_on(void)
@@ -395,12 +411,12 @@ static void test_fork__a_child_is_refused_everything_and_its_parent_goes_on(void
 static void leave_by_exit(const struct opened *o)
 {
     close_everything(o);
-    if (RUNNER_ONE_IN > 1) /* a search for leaks finds what gRPC's threads had on their stacks */
+    if (RUNNER_ONE_IN > 1) /* a search for leaks finds what the other threads had on their stacks */
         _exit(EXIT_SUCCESS);
     exit(EXIT_SUCCESS);
 }
 
-/* With all that gRPC and the C library have to say at the end of a process. */
+/* With all that the C library has to say at the end of a process. */
 static void test_fork__a_child_that_returns_from_main_disturbs_nobody(void)
 {
     atomic_int events = 0;
@@ -445,19 +461,77 @@ static void test_fork__no_child_hangs_on_what_other_threads_were_doing(void)
 
 static void open_its_own(const struct opened *o)
 {
-    (void)o;
-    coord_client *client = open_client(&cell);
-    close_all(client, open_session(client));
+    coord_client *client = NULL;
+    coord_session *s = NULL;
+    coord_node *node = NULL;
+    coord_lock *lock = NULL;
+    check("open", coord_client_open(cell.endpoints, NULL, &client) == COORD_OK);
+    check("session", coord_session_open(client, NULL, &s) == COORD_OK);
+    if (o != NULL) /* the new client may have the numbers of its descriptors */
+        close_everything(o);
+    check("node", coord_open(s, "/children", COORD_CREATE, DEADLINE_MS, &node) == COORD_OK);
+    check("lock", coord_lock_acquire(node, DEADLINE_MS, &lock) == COORD_OK);
+    check("close", coord_session_close(s, DEADLINE_MS) == COORD_OK);
+    coord_client_close(client);
+}
+
+static void run_children(const struct opened *o)
+{
+    pid_t children[4];
+    for (int i = 0; i < 4; i++)
+        children[i] = begin_child(open_its_own, o);
+    for (int i = 0; i < 4; i++)
+        CU_ASSERT_EQUAL(end_child(children[i]), EXIT_SUCCESS);
 }
 
 /* As daemons do: look at something, fork, and begin. */
 static void test_fork__a_child_opens_a_client_if_its_parent_had_none_left(void)
 {
-    coord_client *client = open_client(&cell);
-    close_all(client, open_session(client));
-    CU_ASSERT_EQUAL(in_child(open_its_own, NULL), EXIT_SUCCESS);
-    client = open_client(&cell);
-    close_all(client, open_session(client));
+    for (int round = 0; round < ROUNDS; round++) {
+        coord_client *client = open_client(&cell);
+        close_all(client, open_session(client));
+        run_children(NULL);
+    }
+}
+
+/* The sanitizers' runtimes do not support new threads after the fork of a threaded process. */
+#if !defined RUNNER_SANITIZED && !defined __SANITIZE_THREAD__ && !defined __SANITIZE_ADDRESS__
+#define THREADS_AFTER_FORK
+static void test_fork__children_open_clients_beside_their_parents(void)
+{
+    atomic_int events = 0;
+    struct opened o = open_everything(&events);
+    for (int round = 0; round < ROUNDS; round++)
+        run_children(&o);
+    expect_untouched(&o, &events);
+}
+#endif
+
+static int descriptors_before;
+
+static int count_descriptors(void)
+{
+    int count = 0;
+    for (int fd = 0; fd < 1024; fd++)
+        count += fcntl(fd, F_GETFD) >= 0;
+    return count;
+}
+
+static void expect_no_descriptor(const struct opened *o)
+{
+    (void)o;
+    NOTHING(count_descriptors() == descriptors_before);
+}
+
+static void test_fork__a_child_keeps_no_descriptor_of_the_library(void)
+{
+    atomic_int events = 0;
+    descriptors_before = count_descriptors();
+    struct opened o = open_everything(&events);
+    CU_ASSERT(count_descriptors() > descriptors_before);
+    CU_ASSERT_EQUAL(in_child(expect_no_descriptor, &o), EXIT_SUCCESS);
+    expect_untouched(&o, &events);
+    CU_ASSERT_EQUAL(count_descriptors(), descriptors_before);
 }
 
 int main(int argc, char **argv)
@@ -467,6 +541,10 @@ int main(int argc, char **argv)
         TEST(test_fork__a_child_that_returns_from_main_disturbs_nobody),
         TEST(test_fork__no_child_hangs_on_what_other_threads_were_doing),
         TEST(test_fork__a_child_opens_a_client_if_its_parent_had_none_left),
+#ifdef THREADS_AFTER_FORK
+        TEST(test_fork__children_open_clients_beside_their_parents),
+#endif
+        TEST(test_fork__a_child_keeps_no_descriptor_of_the_library),
     };
     if (!cell_start(&cell))
         return EXIT_FAILURE;

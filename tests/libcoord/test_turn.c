@@ -1,9 +1,6 @@
 /* test_turn.c - how many sessions of a client begin at the same time. */
 #define _GNU_SOURCE
 #include <string.h>
-#include <sys/timerfd.h>
-#include <time.h>
-#include <unistd.h>
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/inner.h"
@@ -17,24 +14,21 @@ static struct coord_session sessions[SESSIONS];
 
 static bool is_timed(struct coord_session *s)
 {
-    return atomic_load(&s->timer_ns) != NEVER_NS;
+    return atomic_load(&s->timer.at_ns) != NEVER_NS;
 }
 
-/* A clock whose thread does not run: who is to be called is seen by `timer_ns`. */
+/* A clock whose thread does not run: who is to be called is seen by its timer. */
 static void begin(void)
 {
     memset(&client, 0, sizeof client);
     memset(sessions, 0, sizeof sessions);
     client.engine = &engine;
     CHECK(pthread_mutex_init(&client.mutex, NULL) == 0);
-    CHECK(pthread_mutex_init(&engine.timers.mutex, NULL) == 0);
-    engine.timers.by_time = (struct avl)AVL_INIT;
-    engine.timers.fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
-    CHECK(engine.timers.fd >= 0);
+    CHECK(poller_init(&engine.poller) == 0);
     list_init(&client.turns_waiting);
     for (int i = 0; i < SESSIONS; i++) {
         sessions[i].client = &client;
-        atomic_init(&sessions[i].timer_ns, NEVER_NS);
+        session_timer_init(&sessions[i]);
         CU_ASSERT_EQUAL(turn_take(&sessions[i]), i < AT_ONCE);
     }
 }
@@ -45,8 +39,7 @@ static void end(void)
         turn_over(&sessions[i]);
     CU_ASSERT_EQUAL(client.turns_count, 0);
     CU_ASSERT(list_empty(&client.turns_waiting));
-    (void)close(engine.timers.fd);
-    pthread_mutex_destroy(&engine.timers.mutex);
+    poller_release(&engine.poller);
     pthread_mutex_destroy(&client.mutex);
 }
 

@@ -1,7 +1,7 @@
 /* trouble.c - what comes between the calls of a round: leaders of the cell change all the time, and
  * besides that whatever the round is for.
  *
- * The library's connections are made and broken here, in its own process: gRPC calls connect(), and
+ * The library's connections are made and broken here, in its own process: it calls connect(), and
  * finds ours. What happens meanwhile in the rest of the world is done by coordctl. */
 #define _DEFAULT_SOURCE
 #include <errno.h>

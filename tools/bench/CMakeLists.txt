@@ -17,4 +17,3 @@ add_executable(coord-bench
     waiting.c
     watches.c)
 target_link_libraries(coord-bench PRIVATE coord coord_flags Threads::Threads)
-coord_carry_grpc(coord-bench)

@@ -80,7 +80,6 @@ static void command_for(uint32_t id, char command[COMMAND_BYTES])
     }
 }
 
-/* Not system(): gRPC does not bear a fork. */
 void server_restart(uint32_t id)
 {
     char command[COMMAND_BYTES] = "";

@@ -38,7 +38,6 @@ target_link_libraries(coordctl_parts
 
 add_executable(coordctl main.c)
 target_link_libraries(coordctl PRIVATE coordctl_parts coord_flags)
-coord_carry_grpc(coordctl)
 install(TARGETS coordctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(FILES completion.bash RENAME coordctl
     DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)

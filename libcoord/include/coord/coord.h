@@ -15,21 +15,20 @@
  * Threads. Any thread may call any function, but callbacks must not call blocking functions.
  * Callbacks run on library threads, not always the same one. The callbacks of one client run one
  * at a time, in order. A slow callback delays the other callbacks of its client, and delays
- * other clients by a few milliseconds.
+ * other clients by a few milliseconds. For a client without threads, see coord_client_open_loop.
  *
  * Fork. Objects belong to the process that opened them, which may fork at any time. In the
  * child, every call on an inherited object returns COORD_ERR_INVALID, and coord_error_detail()
- * names the fork. Functions without an error result behave as for NULL. Closing frees only the
- * child's memory: the parent keeps its session, locks and connections. Before exec, the child
- * can open a client only if the parent had none when it forked. A callback that forks must not
- * return in the child.
+ * names the fork. Functions without an error result behave as for NULL. The library's descriptors
+ * are closed in the child, and the parent keeps its sessions, locks and connections. The child may
+ * open its own clients. A callback that forks must not return in the child.
  *
  * Ownership. Arguments are borrowed for the call; the library copies the data it keeps. The
  * caller owns results in `ret_` arguments, and each comment names the function that frees them.
  * Structs such as coord_stat are plain values. Do not use an object while another thread frees
  * it. Objects may be freed in any order; the recommended one is locks, nodes, session, client.
  *
- * Memory. If memory runs out, the library prints a line on stderr and aborts, as gRPC does.
+ * Memory. If memory runs out, the library prints a line on stderr and aborts.
  *
  * Deadlines. At its deadline, a write returns COORD_ERR_TIMEOUT if it was certainly not applied,
  * or COORD_ERR_MAYBE_APPLIED if it was or may still be applied. It is never applied twice. A
@@ -127,28 +126,54 @@ typedef struct coord_keeper coord_keeper;
 
 /* ---- client ---- */
 
+enum {
+    /* coord_client_open returns at once, and the client connects whenever the cell is there.
+     * Until then its calls wait, each until its own deadline. */
+    COORD_CLIENT_NO_WAIT = 1,
+};
+
 typedef struct coord_client_options {
     size_t size;
     int64_t connect_timeout_ms; /* for coord_client_open to find a server; default 10000 */
+    uint64_t flags;             /* 0 or COORD_CLIENT_NO_WAIT */
 } coord_client_options;
-#define COORD_CLIENT_OPTIONS_INIT           \
-    {                                       \
-        sizeof(coord_client_options), 10000 \
+#define COORD_CLIENT_OPTIONS_INIT              \
+    {                                          \
+        sizeof(coord_client_options), 10000, 0 \
     }
 
 /* Connects to a cell.
  * @endpoints  up to 16 of "host:port", "[address]:port" or "unix:/path", separated by commas or
  *             white space; a socket path ends only at a comma or line break. One server is
- *             enough: the library discovers the others.
+ *             enough: the library discovers the others. NULL reads the environment variable
+ *             COORD_ENDPOINTS.
  * @options    NULL for the defaults.
- * Returns COORD_OK, COORD_ERR_UNAVAILABLE or COORD_ERR_INVALID (a malformed endpoint, or see
- * Fork above). */
+ * Returns COORD_OK, COORD_ERR_UNAVAILABLE or COORD_ERR_INVALID (missing or malformed endpoints). */
 COORD_API COORD_MUST_USE coord_error coord_client_open(const char *endpoints,
                                                        const coord_client_options *options,
                                                        coord_client **ret_client);
 /* Abandons the client's open sessions without notifying the servers, and waits for its threads.
  * Afterwards its handles may only be closed, and its sessions must not be used at all. */
 COORD_API void coord_client_close(coord_client *client);
+
+/* Opens a client for the application's event loop. Arguments are as for coord_client_open, with
+ * COORD_CLIENT_NO_WAIT implied. It starts no thread, except briefly to resolve a host name.
+ * - Any thread may call the _async functions. Blocking calls return COORD_ERR_UNSUPPORTED.
+ * - Callbacks run only inside coord_client_dispatch, and inside coord_client_close, which reports
+ *   the calls that it ends. A callback may close the client; that takes effect when dispatch
+ * returns.
+ * - Leases are renewed only while the loop runs. A pause is safe: the _safe_ms functions read the
+ *   clock, and the next dispatch reports JEOPARDY. */
+COORD_API COORD_MUST_USE coord_error coord_client_open_loop(const char *endpoints,
+                                                            const coord_client_options *options,
+                                                            coord_client **ret_client);
+/* The descriptor to poll for reading, level-triggered; no timeout is needed. It is constant until
+ * coord_client_close. Do not read or close it. Returns -1 unless this process opened the client
+ * with coord_client_open_loop. */
+COORD_API int coord_client_fd(const coord_client *client);
+/* Does the pending I/O and runs the callbacks that are due. Never blocks; the descriptor stays
+ * readable if work remains. Does nothing if the client has no descriptor or is being dispatched. */
+COORD_API void coord_client_dispatch(coord_client *client);
 
 /* ---- session ---- */
 

@@ -5,7 +5,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/api/call.h"
-#include "libcoord/src/io/unary_begin.h"
+#include "libcoord/src/io/unary.h"
 
 struct exchange {
     atomic_uint references; /* the call's, and one until `unary` is done */

@@ -90,7 +90,10 @@ coord_error path_take(const struct coord_client *client, const char *name, const
         const char *cell = path + sizeof prefix - 1;
         size_t length = strcspn(cell, "/");
         bool local = length == strlen("local") && strncmp(cell, "local", length) == 0;
-        bool named = length == strlen(client->cell_name) && length > 0 &&
+        if (!local && !client_has_cell(client))
+            return fail(COORD_ERR_UNAVAILABLE,
+                        "%s: names a cell, but the client has not found its cell yet", name);
+        bool named = !local && length == strlen(client->cell_name) && length > 0 &&
                      strncmp(cell, client->cell_name, length) == 0;
         if (!local && !named)
             return fail(COORD_ERR_INVALID, "%s: names the cell \"%.*s\", this one is \"%s\"", name,

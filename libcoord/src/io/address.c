@@ -7,15 +7,13 @@
 #include "libcoord/src/io/address.h"
 
 #include <arpa/inet.h>
-#include <errno.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/socket.h>
-#include <sys/un.h>
-#include <unistd.h>
+
+#include "libcoord/src/io/reason.h"
 
 enum { PORT_DIGITS_MAX = 5 };
 
@@ -35,24 +33,34 @@ static bool name_sound(const char *host)
     return host[0] != '\0' && host[strspn(host, letters)] == '\0';
 }
 
+/* A path ends with a NUL, and an abstract name begins with one. */
+static bool unix_address(const char *name, bool abstract, struct socket_address *ret)
+{
+    size_t length = strlen(name);
+    if (length == 0 || length >= sizeof ret->as.un.sun_path)
+        return false;
+    ret->as.un = (struct sockaddr_un){.sun_family = AF_UNIX};
+    memcpy(ret->as.un.sun_path + abstract, name, length);
+    ret->length = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + length + 1);
+    return true;
+}
+
+/* As in a URI, %20 stands for a space. */
 static bool parse_unix(const char *text, struct address *ret)
 {
-    static const char *const schemes[] = {"unix:", "unix-abstract:"};
-    for (size_t i = 0; i < sizeof schemes / sizeof schemes[0]; i++) {
-        size_t length = strlen(schemes[i]);
-        if (strncmp(text, schemes[i], length) != 0)
-            continue;
-        if (strlen(text + length) == 0 ||
-            strlen(text + length) >= sizeof((struct sockaddr_un *)0)->sun_path)
+    char name[DETAIL_BYTES];
+    bool abstract = strncmp(text, "unix-abstract:", strlen("unix-abstract:")) == 0;
+    if (!abstract && strncmp(text, "unix:", strlen("unix:")) != 0)
+        return false;
+    for (const char *at = text; *at != '\0'; at++)
+        if ((unsigned char)*at < ' ' || *at == 0x7f)
             return false;
-        (void)snprintf(ret->target, sizeof ret->target, "%s", text);
-        return true;
-    }
-    return false;
+    percent_decode(slice_of_string(strchr(text, ':') + 1), name);
+    return unix_address(name, abstract, &ret->literal);
 }
 
 /* ret_local: the address, if it is this machine's own. */
-static bool parse_host(const char *host, const char *port, struct address *ret,
+static bool parse_host(const char *host, uint16_t port, struct address *ret,
                        char ret_local[INET6_ADDRSTRLEN])
 {
     struct in_addr v4;
@@ -68,18 +76,21 @@ static bool parse_host(const char *host, const char *port, struct address *ret,
             return false;
         if (IN6_IS_ADDR_LOOPBACK(&v6))
             (void)inet_ntop(AF_INET6, &v6, ret_local, INET6_ADDRSTRLEN);
-        (void)snprintf(ret->target, sizeof ret->target, "ipv6:%s:%s", host, port);
+        ret->literal.as.v6 = (struct sockaddr_in6){
+            .sin6_family = AF_INET6, .sin6_port = htons(port), .sin6_addr = v6};
+        ret->literal.length = sizeof ret->literal.as.v6;
     } else if (inet_pton(AF_INET, host, &v4) == 1) {
         if (ntohl(v4.s_addr) >> 24 == 127)
             (void)inet_ntop(AF_INET, &v4, ret_local, INET6_ADDRSTRLEN);
-        (void)snprintf(ret->target, sizeof ret->target, "ipv4:%s:%s", host, port);
+        ret->literal.as.v4 =
+            (struct sockaddr_in){.sin_family = AF_INET, .sin_port = htons(port), .sin_addr = v4};
+        ret->literal.length = sizeof ret->literal.as.v4;
     } else {
         if (!name_sound(host))
             return false;
         ret->is_name = true;
         if (strcasecmp(host, "localhost") == 0)
             (void)snprintf(ret_local, INET6_ADDRSTRLEN, "127.0.0.1");
-        (void)snprintf(ret->target, sizeof ret->target, "dns:///%s:%s", host, port);
     }
     return true;
 }
@@ -100,30 +111,16 @@ bool address_parse_endpoint(const char *text, struct address *ret)
     memcpy(host, text, (size_t)(colon - text));
     host[colon - text] = '\0';
     char local[INET6_ADDRSTRLEN] = "";
-    if (!parse_host(host, colon + 1, &a, local))
+    uint16_t port = (uint16_t)strtoul(colon + 1, NULL, 10);
+    if (!parse_host(host, port, &a, local))
         return false;
-    if (local[0] != '\0') /* a port may be written with zeros in front */
-        (void)snprintf(a.local, sizeof a.local, "coord-%s-%lu", local,
-                       strtoul(colon + 1, NULL, 10));
+    if (local[0] != '\0') {
+        char name[sizeof a.local.as.un.sun_path];
+        (void)snprintf(name, sizeof name, "coord-%s-%u", local, port);
+        (void)unix_address(name, true, &a.local);
+    }
     *ret = a;
     return true;
-}
-
-bool address_local_listens(const struct address *a)
-{
-    if (a->local[0] == '\0')
-        return false;
-    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd < 0)
-        return false;
-    struct sockaddr_un name = {.sun_family = AF_UNIX};
-    size_t length = strlen(a->local);
-    memcpy(name.sun_path + 1, a->local, length);
-    int result = connect(fd, (const struct sockaddr *)&name,
-                         (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + length));
-    bool listens = result == 0 || errno == EAGAIN; /* EAGAIN: its backlog is full */
-    (void)close(fd);
-    return listens;
 }
 
 bool address_list_add(struct address_list *l, const char *text)

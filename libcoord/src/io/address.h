@@ -2,22 +2,32 @@
 #ifndef LIBCOORD_ADDRESS_H
 #define LIBCOORD_ADDRESS_H
 
+#include <netinet/in.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 
 #include "libcoord/src/session/session.h"
 
+struct socket_address {
+    socklen_t length; /* 0: there is none */
+    union {
+        struct sockaddr_un un; /* the largest, so that {0} clears all */
+        struct sockaddr_in v4;
+        struct sockaddr_in6 v6;
+        struct sockaddr any;
+    } as;
+};
+
 struct address {
-    char target[CLIENT_SESSION_ADDRESS_BYTES_MAX + 16]; /* as gRPC dials it */
-    /* A server on this machine also listens on the abstract UNIX socket of this
-     * name, without the leading NUL: coord-<IP address>-<port>, as there; "" if it is
-     * not on this machine. */
-    char local[64];
+    struct socket_address literal; /* none for a name */
+    /* A server on this machine also listens on the abstract UNIX socket coord-<IP address>-<port>.
+     */
+    struct socket_address local;
     bool is_name; /* the host has to be resolved */
 };
 bool address_parse_endpoint(const char *text, struct address *ret);
-/* Somebody listens on that socket now. */
-bool address_local_listens(const struct address *a);
 
 struct address_list {
     char list[CLIENT_SESSION_ENDPOINTS_MAX][CLIENT_SESSION_ADDRESS_BYTES_MAX + 1];

@@ -29,7 +29,7 @@ bool turn_take(struct coord_session *s)
     return has;
 }
 
-/* The timer's thread makes its stream: we hold the mutex of another session. It cannot
+/* The polling thread makes its stream: we hold the mutex of another session. It cannot
  * be gone: before it goes it gives up its turn, under this mutex. */
 static void pass_on(struct coord_client *c)
 {
@@ -41,7 +41,7 @@ static void pass_on(struct coord_client *c)
     struct coord_session *next = container_of(first, struct coord_session, in_turn);
     list_remove(first);
     next->turn = TURN_HAS;
-    timers_set(&c->engine->timers, next, now_ns());
+    session_wake_at(next, now_ns());
 }
 
 void turn_over(struct coord_session *s)

@@ -13,6 +13,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/io/dispatch.h"
+#include "libcoord/src/io/thread.h"
 
 static void item_free(struct dispatch_item *i)
 {
@@ -76,7 +77,10 @@ void dispatch_wake(struct dispatch *d)
     if (!due)
         return;
     atomic_fetch_add(&client_of(d)->references, 1);
-    workers_tell(&client_of(d)->engine->workers, d);
+    if (client_of(d)->loop)
+        loop_tell(client_of(d));
+    else
+        workers_tell(&client_of(d)->engine->workers, d);
 }
 
 void dispatch_over(struct dispatch *d)
@@ -118,7 +122,7 @@ void dispatch_results(struct dispatch *d, struct coord_session *s, struct list *
 }
 
 /* Until a callback is over, unless we are in one. */
-static bool listen(struct dispatch *d)
+static bool await_callback(struct dispatch *d)
 {
     if (d->runs && pthread_equal(pthread_self(), d->thread))
         return false;
@@ -130,8 +134,10 @@ static bool listen(struct dispatch *d)
 
 void dispatch_settle(struct dispatch *d, struct coord_session *s)
 {
+    if (client_of(d)->loop)
+        return; /* the caller may be the thread that dispatches */
     pthread_mutex_lock(&d->mutex);
-    while (s->results_queued_count > 0 && listen(d)) {
+    while (s->results_queued_count > 0 && await_callback(d)) {
     }
     pthread_mutex_unlock(&d->mutex);
 }
@@ -165,7 +171,7 @@ static void await(struct dispatch *d, uint64_t number, int64_t patience_ns)
 
 void dispatch_await(struct dispatch *d, uint64_t number, int64_t deadline_ns)
 {
-    if (number <= atomic_load_explicit(&d->over_number, memory_order_acquire))
+    if (number <= atomic_load_explicit(&d->over_number, memory_order_acquire) || client_of(d)->loop)
         return;
     int64_t patience_ns = ms_to_ns(CALLBACKS_AWAITED_MS);
     if (deadline_ns != NEVER_NS)
@@ -214,7 +220,7 @@ void dispatch_forget(struct dispatch *d, const void *who)
     }
     if (d->awaited_number != UINT64_MAX) /* perhaps for what will not be told now */
         pthread_cond_broadcast(&d->in_order);
-    while ((d->running == who || d->running_session == who) && listen(d)) {
+    while ((d->running == who || d->running_session == who) && await_callback(d)) {
     }
     pthread_mutex_unlock(&d->mutex);
     dispatch_items_free(&dropped);
@@ -273,28 +279,32 @@ void dispatch_init(struct dispatch *d)
 {
     CHECK(pthread_mutex_init(&d->mutex, NULL) == 0);
     CHECK(pthread_cond_init(&d->told, NULL) == 0);
-    pthread_condattr_t monotonic;
-    CHECK(pthread_condattr_init(&monotonic) == 0);
-    CHECK(pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC) == 0);
-    CHECK(pthread_cond_init(&d->in_order, &monotonic) == 0);
-    pthread_condattr_destroy(&monotonic);
+    cond_init(&d->in_order);
     d->awaited_number = UINT64_MAX;
     list_init(&d->link);
     list_init(&d->queue);
 }
 
-/* Results are told before, what else is queued is dropped. */
 void dispatch_stop(struct dispatch *d)
 {
     pthread_mutex_lock(&d->mutex);
     d->stop = true;
     pthread_mutex_unlock(&d->mutex);
+}
+
+void dispatch_drain(struct dispatch *d)
+{
+    struct list dropped;
+    list_init(&dropped);
     dispatch_wake(d);
+    if (client_of(d)->loop)
+        loop_turn(client_of(d), false);
     pthread_mutex_lock(&d->mutex);
-    while (d->due && listen(d)) {
+    while ((d->due || next_of(d) != NULL) && await_callback(d)) {
     }
+    list_move_all(&dropped, &d->queue);
     pthread_mutex_unlock(&d->mutex);
-    dispatch_items_free(&d->queue);
+    dispatch_items_free(&dropped);
 }
 
 void dispatch_release(struct dispatch *d)

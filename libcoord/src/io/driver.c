@@ -1,6 +1,6 @@
 /* driver.c - runs one pure session: hands it events, carries its effects out.
  *
- * A stream counts as up as soon as it is made: what is sent waits inside gRPC
+ * A stream counts as up as soon as it is made: what is sent waits in the channel
  * for the connection, which saves a round trip, and a connection that cannot be
  * made ends the stream. */
 #include <stdio.h>
@@ -234,8 +234,29 @@ static void carry_out(struct coord_session *s, struct client_effect *e)
     }
 }
 
+/* Tells the pure session where the servers are. Until then it does not connect. */
+static void locate(struct coord_session *s)
+{
+    struct coord_client *c = s->client;
+    const char *endpoints[CLIENT_SESSION_ENDPOINTS_MAX];
+    pthread_mutex_lock(&c->mutex);
+    for (uint32_t i = 0; i < c->endpoints.count; i++)
+        endpoints[i] = c->endpoints.list[i];
+    const struct client_session_config config = {
+        .round_trip_ms = c->round_trip_ms,
+        .endpoints = endpoints,
+        .endpoints_count = c->endpoints.count,
+        .leader = c->leader != NULL ? c->leader->text : NULL,
+    };
+    client_session_locate(s->pure, &config);
+    pthread_mutex_unlock(&c->mutex);
+    s->located = true;
+}
+
 static void step(struct coord_session *s, struct client_event *event)
 {
+    if (!s->located && client_has_cell(s->client))
+        locate(s);
     event->now_ns = now_ns();
     client_session_step(s->pure, event, &s->out);
     publish_id(s);
@@ -260,8 +281,7 @@ static void step_quietly(struct coord_session *s, struct client_event *event)
         s->link_made = s->link_failed = false;
         step(s, &link);
     }
-    int64_t at_ns = ns_min(s->out.wake_at_ns, calls_stepped(&s->calls));
-    timers_set(&s->client->engine->timers, s, at_ns);
+    session_wake_at(s, ns_min(s->out.wake_at_ns, calls_stepped(&s->calls)));
     for (struct orphan *o; (o = take_orphan(s)) != NULL; orphan_free(o))
         lock_let_go(s, o->path, o->handle); /* a step of its own */
 }
@@ -280,6 +300,37 @@ void session_time(struct coord_session *s)
     session_step(s, &event);
 }
 
+/* ---- the timer ---- */
+
+static void on_timer(struct timer *timer)
+{
+    struct coord_session *s = container_of(timer, struct coord_session, timer);
+    pthread_mutex_lock(&s->mutex);
+    session_time(s);
+    s->timer_fired = true;
+    pthread_mutex_unlock(&s->mutex);
+    session_unref(s);
+}
+
+void session_timer_init(struct coord_session *s)
+{
+    timer_init(&s->timer, &s->client->engine->poller.timers, on_timer, &s->references);
+}
+
+void session_wake_at(struct coord_session *s, int64_t at_ns)
+{
+    timer_set(&s->timer, at_ns);
+}
+
+/* Before a step, which sets the timer again. The answer to a KeepAlive makes the time of its retry
+ * obsolete, and an idle process should not wake up for that. Once per firing, to stay cheap. */
+static void drop_obsolete_timer(struct coord_session *s)
+{
+    if (s->timer_fired && s->stream != NULL)
+        timer_cancel(&s->timer);
+    s->timer_fired = false;
+}
+
 /* ---- what arrives ---- */
 
 static void stream_message(void *owner, struct stream *stream, struct slice bytes)
@@ -289,6 +340,7 @@ static void stream_message(void *owner, struct stream *stream, struct slice byte
     if (s->stream == stream) {
         conn_heard(s->conn, s->channel);
         struct client_event event = {.kind = CLIENT_EVENT_MESSAGE, .link = s->link, .bytes = bytes};
+        drop_obsolete_timer(s);
         step_quietly(s, &event);
         if (s->begins && s->stream == stream) { /* it was no redirect */
             s->begins = false;
@@ -300,31 +352,28 @@ static void stream_message(void *owner, struct stream *stream, struct slice byte
     dispatch_wake(&s->client->dispatch); /* callbacks often want the mutex */
 }
 
-static void stream_end(void *owner, struct stream *stream, const char *why)
+static void stream_end(void *owner, struct stream *stream, enum h2_outcome outcome, const char *why)
 {
     struct coord_session *s = owner;
     pthread_mutex_lock(&s->mutex);
     if (s->stream == stream) {
         (void)snprintf(s->why, sizeof s->why, "%.80s: %.160s", s->conn->text,
-                       why[0] != '\0' ? why : "not the leader");
-        if (why[0] != '\0')
+                       outcome != H2_OK ? why : "not the leader");
+        if (outcome != H2_OK)
             unreached_note_failure(s->conn, why);
         leave(s);
         struct client_event event = {.kind = CLIENT_EVENT_LINK_DOWN, .link = s->link};
         session_step(s, &event);
     }
     pthread_mutex_unlock(&s->mutex);
-}
-
-static void stream_gone(void *owner)
-{
-    session_unref(owner);
+    session_unref(s);
 }
 
 const struct stream_calls session_stream_calls = {
     .message = stream_message,
     .end = stream_end,
-    .gone = stream_gone,
+    .method = "/coord.v1.Coord/Session",
+    .joined_bytes_max = CLIENT_SESSION_SEND_BYTES_MAX,
 };
 
 /* The server does not lead: whoever of our sessions is with it must look on. */
@@ -364,6 +413,7 @@ void session_keepalive(struct coord_client *c, const Coord__V1__KeepAliveReply *
             .stamp = a->stamp,
         };
         pthread_mutex_lock(&s->mutex);
+        drop_obsolete_timer(s);
         session_step(s, &event);
         pthread_mutex_unlock(&s->mutex);
         session_unref(s);
@@ -381,11 +431,11 @@ bool session_abandon(struct coord_session *s)
     calls_close(&s->calls);
     s->closed = true;
     leave(s);
-    timers_remove(&s->client->engine->timers, s);
     pthread_mutex_lock(&s->client->mutex);
     if (s->id != 0)
         avl_remove(&s->client->by_id, &s->by_id);
     list_remove(&s->place);
     pthread_mutex_unlock(&s->client->mutex);
+    timer_cancel(&s->timer); /* last: discovery sets it while the session is listed */
     return true;
 }

@@ -1,13 +1,13 @@
 /* io.h - clients, their connections and their threads.
  *
- * Threads, for all clients of the process: one keeps the time (deadlines, KeepAlives), and
- * some take in what arrives and run callbacks (workers.c). The application's own threads
- * step their session themselves and start what it wants to send. So no callback, however
- * slow, delays a KeepAlive, or another client for more than a moment.
+ * One thread polls for all clients of the process: it reads sockets, fires timers and runs
+ * callbacks, and another takes over if a callback is slow (workers.c). For a client of the
+ * application's loop, the caller of coord_client_dispatch does that (loop.c). Application threads
+ * step their session and write to the socket themselves.
  *
- * Locks, outer before inner: session.mutex (of one session), conn.mutex, client.mutex,
- * timers.mutex. Under any of the first two also dispatch.mutex or stream.mutex, and under
- * stream.mutex workers.mutex. No application code runs under any.
+ * Locks, outer before inner: session.mutex (of one session), unary.mutex, conn.mutex,
+ * client.mutex or channel.mutex, lookup.mutex. Those of dispatch, workers, poller and timers are
+ * innermost. No application code runs under any.
  *
  * A session is counted: by the client, by each handle, by each stream that may still call
  * it, by each thread inside a call.
@@ -19,7 +19,6 @@
 #define LIBCOORD_IO_H
 
 #include <coord/coord.h>
-#include <grpc/grpc.h>
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdatomic.h>
@@ -29,10 +28,12 @@
 #include "libcoord/base/units.h"
 #include "libcoord/src/api/group.h"
 #include "libcoord/src/io/address.h"
+#include "libcoord/src/io/channel.h"
+#include "libcoord/src/io/poller.h"
+#include "libcoord/src/io/unary.h"
 #include "libcoord/src/session/session.h"
 
 enum {
-    DETAIL_BYTES = 256, /* of coord_error_detail, with the NUL */
     CELL_ID_BYTES = 16,
     CELL_NAME_BYTES_MAX = 63,
     CLIENT_CONNS_MAX = 64,           /* servers' addresses ever met; one more is not reachable */
@@ -48,75 +49,56 @@ enum {
     CONN_AVOIDED_MS = 10000,         /* so long whoever gave no answer is asked last */
 };
 
-int64_t now_ns(void);       /* CLOCK_BOOTTIME */
-int64_t monotonic_ns(void); /* CLOCK_MONOTONIC: for timed waits */
-
-/* ---- time (timer.c) ---- */
-
-struct timers {
-    pthread_mutex_t mutex;
-    pthread_t thread;
-    int fd;             /* a timerfd on CLOCK_BOOTTIME */
-    struct avl by_time; /* of struct coord_session */
-    bool stop;
-};
-void timers_start(struct timers *t);
-void timers_stop(struct timers *t);
-/* Step the session not later than at_ns. Cheap if it will be anyway. */
-void timers_set(struct timers *t, struct coord_session *s, int64_t at_ns);
-void timers_remove(struct timers *t, struct coord_session *s);
-
-/* ---- who takes in what arrives and runs callbacks (workers.c) ---- */
+/* ---- the threads that poll and run callbacks (workers.c) ---- */
 
 struct dispatch;
-struct stream;
 
 struct workers {
-    grpc_completion_queue *queue;
+    struct poller *poller;
     pthread_mutex_t mutex;
-    pthread_cond_t work;      /* there is some for one of those that wait */
+    pthread_cond_t work;      /* there is some for a waiting thread */
     struct list all;          /* of struct worker */
-    uint32_t waiting_count;   /* one always stays behind */
-    struct worker *puller;    /* who takes in what arrives; NULL: the next one who can */
-    struct list own;          /* of struct dispatch: for the puller to run */
-    struct list ready;        /* of struct dispatch: for anybody */
-    struct list resting;      /* of struct stream: for the puller to go on with */
-    uint32_t rest_events;     /* that arrived since `resting` was empty */
-    struct dispatch *running; /* by the puller, or NULL */
-    uint64_t turns_count;     /* that a puller ever began */
-    bool looks;               /* somebody is to look at the puller, at look_ns */
-    bool somebody_looks;
-    uint64_t looked_at;   /* turns_count, then */
-    int64_t look_ns;      /* CLOCK_MONOTONIC */
-    uint32_t busy_looks;  /* in a row */
-    uint32_t apart_turns; /* so often not by the puller, whatever client it is */
+    struct worker *retired;   /* owned: the spare thread that ended last, not joined yet */
+    uint32_t waiting_count;   /* one always stays, as the standby */
+    struct worker *polling;   /* NULL: the next thread that can */
+    struct list own;          /* of struct dispatch: for the polling thread to run */
+    struct list ready;        /* of struct dispatch: for any other */
+    struct dispatch *running; /* in the polling thread, or NULL */
+    uint64_t turns_count;     /* how often a polling thread began to run callbacks */
+    bool checks;              /* the polling thread is to be checked at check_ns */
+    bool somebody_checks;
+    uint64_t checked_turn; /* turns_count at the last check */
+    int64_t check_ns;      /* CLOCK_MONOTONIC */
+    uint32_t busy_checks;  /* in a row */
+    uint32_t apart_turns;  /* so many go to `ready`, of whatever client */
     uint32_t taken_over_count;
     bool over;
 };
-void workers_start(struct workers *ws, grpc_completion_queue *queue);
-/* Behind the queue's shutdown. */
-void workers_join(struct workers *ws);
+/* Returns 0 or an errno value. Either way workers_stop follows. */
+int workers_start(struct workers *ws, struct poller *poller);
+void workers_stop(struct workers *ws);
 /* dispatch_run and then dispatch_over will be called, once. */
 void workers_tell(struct workers *ws, struct dispatch *d);
-/* From the puller: stream_go_on will be called with it, soon. */
-void workers_rest(struct workers *ws, struct list *stream);
-/* True: stream_flush will be called, as soon as the callbacks are over that run in this
- * thread. stream.mutex is held. */
-bool workers_gather(struct stream *stream);
 
-/* ---- what all clients of the process share (engine.c) ---- */
+/* ---- the application's loop instead (loop.c) ---- */
+
+/* Like workers_tell. */
+void loop_tell(struct coord_client *c);
+/* Polls once, and does all the work that results. */
+void loop_turn(struct coord_client *c, bool wait);
+
+/* ---- engine.c ---- */
 
 struct engine {
     uint32_t clients_count;
-    grpc_completion_queue *queue;
-    struct timers timers;
+    struct poller poller;
+    bool has_workers;
     struct workers workers;
 };
-struct engine *engine_join(void);
+/* Returns 0 or an errno value. */
+int engine_join(bool loop, struct engine **ret);
 /* The last one to leave waits for the threads. */
 void engine_leave(struct engine *e);
-/* This process came of fork(), and its parent had an engine: it is to make none. */
-bool engine_is_inherited(void);
 /* So often this process and those it came of did: names the process that opened a client. */
 extern atomic_uint engine_forks_count;
 
@@ -140,10 +122,13 @@ struct dispatch {
     uint64_t awaited_number;          /* the least that somebody waits for; UINT64_MAX: nobody */
     int64_t unawaited_until_ns;       /* CLOCK_MONOTONIC: callbacks were too slow for that */
     struct list link;                 /* workers.mutex: in `own` or `ready` */
-    uint32_t apart_turns;             /* workers.mutex: so often not by the puller */
+    uint32_t apart_turns;             /* workers.mutex: so often not by the polling thread */
 };
 void dispatch_init(struct dispatch *d);
+/* From now on only results are told. */
 void dispatch_stop(struct dispatch *d);
+/* After that: waits until they are, and drops the rest. */
+void dispatch_drain(struct dispatch *d);
 void dispatch_release(struct dispatch *d);
 /* Runs all callbacks that are to be run. */
 void dispatch_run(struct dispatch *d);
@@ -164,33 +149,7 @@ void dispatch_settle(struct dispatch *d, struct coord_session *s);
  * session (then of its watches too) or a watch. */
 void dispatch_forget(struct dispatch *d, const void *who);
 
-/* ---- gRPC (stream.c, unary.c, conn.c) ---- */
-
-struct tag {
-    void (*done)(struct tag *tag, bool ok); /* from the puller */
-};
-grpc_slice slice_to_grpc(struct slice s);
-/* Borrowed from `message` or held in *joined. */
-struct slice message_bytes(grpc_byte_buffer *message, grpc_slice *joined);
-void batch_start(grpc_call *call, const grpc_op *ops, size_t count, struct tag *tag);
-
-/* From the puller, without locks. */
-struct stream_calls {
-    void (*message)(void *owner, struct stream *stream, struct slice bytes);
-    void (*end)(void *owner, struct stream *stream, const char *why);
-    void (*gone)(void *owner); /* the last call for this owner */
-    size_t joined_bytes_max;   /* of a message that was joined; 0: STREAM_MESSAGE_BYTES_MAX */
-};
-struct stream *stream_open(struct coord_client *client, grpc_channel *channel, const char *method,
-                           void *owner, const struct stream_calls *calls);
-void stream_send(struct stream *stream, struct slice bytes);
-struct stream *stream_ref(struct stream *stream);
-/* Of one that rested: it waits for its next message. */
-void stream_go_on(struct list *rests);
-/* Sends what was held back, and gives the reference back. Accepts NULL. */
-void stream_flush(struct stream *stream);
-/* The owner wants it no more. Accepts NULL. */
-void stream_drop(struct stream *stream);
+/* ---- servers (conn.c) ---- */
 
 /* One server, whoever uses it. A connection costs a server 30 KiB: one that nobody uses is
  * closed as soon as the leader is found elsewhere. */
@@ -200,7 +159,7 @@ struct conn {
     pthread_mutex_t mutex;
     struct address address;
     char text[CLIENT_SESSION_ADDRESS_BYTES_MAX + 1];
-    grpc_channel *channel; /* owned; NULL until used */
+    struct channel *channel; /* owned; NULL until used */
     struct stream *keepalive;
     uint32_t users_count;           /* sessions with a stream to it, and calls */
     atomic_uint channels_count;     /* that it ever had: names `channel` */
@@ -210,8 +169,7 @@ struct conn {
     int64_t channel_since_ns;
     bool doubted;               /* `channel` may be dead: whoever needs one next gets another */
     struct lookup *lookup;      /* owned; NULL unless the address has a host name */
-    uint32_t lookup_version;    /* of the addresses that `channel` dials */
-    uint32_t member;            /* its id, or 0; set while the client opens */
+    uint32_t member;            /* client.mutex: its id, or 0 */
     char failure[DETAIL_BYTES]; /* client.mutex: unreached.c */
     int64_t failure_ns;
 };
@@ -221,8 +179,8 @@ struct conn *conn_get(struct coord_client *client, const char *address);
  * is no stream of KeepAlives. */
 struct stream *conn_session_stream(struct conn *c, struct coord_session *s, bool *ret_alone,
                                    uint32_t *ret_channel);
-grpc_call *conn_call(struct conn *c, const char *method, gpr_timespec deadline,
-                     uint32_t *ret_channel);
+struct stream *conn_call(struct conn *c, const struct stream_calls *calls, void *owner,
+                         uint32_t *ret_channel);
 void conn_leave(struct conn *c);
 /* Something came over this channel of it. */
 void conn_heard(struct conn *c, uint32_t channel);
@@ -239,45 +197,20 @@ void conn_beat(struct conn *c, struct slice beat);
 void conn_leads(struct conn *c);
 /* No longer, it seems. */
 void conn_leads_not(struct conn *c);
-/* Fills a SEND_INITIAL_METADATA: whose cell we want, if we know. */
-void conn_greet(struct coord_client *client, grpc_op *op);
-void conn_close(struct conn *c); /* streams first */
+/* Its channel closes after the last stream; then it may be freed. */
+void conn_close(struct conn *c);
 void conn_free(struct conn *c);
 
-/* One Execute to each of several servers at once. */
-struct unary_reply {
-    const char *address;  /* in */
-    struct buffer answer; /* out: a packed Answer; empty if there was none */
-    bool answered;
-    char why[DETAIL_BYTES];
-};
-void unary_all(struct coord_client *client, const Coord__V1__ExecuteRequest *request,
-               struct unary_reply *replies, size_t count, int64_t timeout_ms);
-
-/* To be freed; NULL: there was none. Frees what the reply has of it. */
-Coord__V1__Answer *unary_answer(struct unary_reply *reply);
-/* So long until the deadline, and at most so long. */
-int64_t unary_wait_ms(int64_t deadline_ns, int64_t most_ms);
-
-/* The answer that will do and comes first; to be freed. One after the other is asked, the
- * next one when the last has failed, or says nothing for a moment: mostly the first one
- * answers, and is enough. Those that gave no answer a moment ago are the last. NULL, and
- * why, if there was none. */
-struct unary_search {
-    int64_t deadline_ns; /* of all */
-    int64_t patience_ms; /* for each */
-    uint32_t first;      /* of the client's endpoints */
-    /* NULL: the answer will do. Else why not. */
-    const char *(*refuses)(const Coord__V1__Answer *answer);
-};
-Coord__V1__Answer *unary_first(struct coord_client *client,
-                               const Coord__V1__ExecuteRequest *request,
-                               const struct unary_search *search, const char **ret_address,
-                               char why[DETAIL_BYTES]);
-
-/* Asks a member for its status; a constant. */
-const Coord__V1__ExecuteRequest *unary_status_request(void);
 enum err client_status_of(const Coord__V1__Answer *answer); /* session_reply.c */
+
+/* ---- finding the cell (discover.c) ---- */
+
+enum discovery_state { DISCOVERY_RUNS, DISCOVERY_FOUND, DISCOVERY_FAILED };
+void discover_begin(struct coord_client *c, int64_t deadline_ns);
+/* Blocks until it has ended, and returns whether the cell was found. */
+bool discover_wait(struct coord_client *c);
+/* Writes why the cell has not been found. */
+void discover_explain(struct coord_client *c, char ret[DETAIL_BYTES]);
 
 /* ---- client (client.c) ---- */
 
@@ -288,7 +221,7 @@ struct coord_client {
     unsigned process; /* engine_forks_count where it was opened */
     bool loop;        /* coord_client_open_loop: no thread may block for it */
     pthread_mutex_t mutex;
-    pthread_cond_t idle; /* calls_count fell to 0 */
+    pthread_cond_t changed; /* calls_count fell to 0, or discovery ended */
     struct list conns;
     uint32_t conns_count;
     struct conn *leader;       /* as far as is known, or NULL */
@@ -296,13 +229,20 @@ struct coord_client {
     struct list turns_waiting; /* of struct coord_session: attach_limit.c */
     uint32_t turns_count;
     struct avl by_id;     /* those that are open at the servers */
-    uint32_t calls_count; /* gRPC calls that are not over */
-    bool closing;
-    char cell[2 * CELL_ID_BYTES + 1]; /* "" until a server said; then for ever */
+    struct list unaries;  /* of struct unary */
+    uint32_t calls_count; /* channels and unary calls that are not over */
+    atomic_bool closing;
+    _Atomic enum discovery_state discovery;
+    char undiscovered[DETAIL_BYTES]; /* why the last round failed */
+    /* Constant once client_has_cell, and not to be read before. */
+    char cell[2 * CELL_ID_BYTES + 1];
     char cell_name[CELL_NAME_BYTES_MAX + 1];
-    grpc_metadata greeting;        /* owned, once `cell` is known */
+    struct metadata {
+        const char *key; /* a constant; NULL: unused */
+        char *value;     /* owned */
+    } metadata[H2_METADATA_MAX];
     struct address_list endpoints; /* as given, then the other members */
-    uint32_t round_trip_ms;        /* measured at open; 0 for a nearby cell */
+    atomic_uint round_trip_ms;     /* measured by discovery; 0 for a nearby cell */
     struct conn *named_leader;     /* unreached.c */
     int64_t named_leader_ns;
 
@@ -310,7 +250,15 @@ struct coord_client {
     struct dispatch dispatch;
     pthread_mutex_t own_mutex; /* of own_calls; ranks like a session.mutex */
     struct call_group own_calls;
+
+    /* loop.c */
+    atomic_bool callbacks_due, dispatching;
+    bool close_wanted; /* by a callback */
 };
+static inline bool client_has_cell(const struct coord_client *c)
+{
+    return atomic_load(&c->discovery) == DISCOVERY_FOUND;
+}
 /* Another process opened it, of which this one came. */
 static inline bool client_is_inherited(const struct coord_client *c)
 {
@@ -321,6 +269,14 @@ static inline int64_t client_patience_ms(const struct coord_client *c)
 {
     return STATUS_WAIT_MS + 3 * (int64_t)c->round_trip_ms;
 }
+/* A copy; the list grows as members become known. */
+void client_endpoints(struct coord_client *c, struct address_list *ret);
+/* Adds or replaces a header of all later calls. `key` is a lower-case constant, and `value` is
+ * printable ASCII. */
+void client_metadata_set(struct coord_client *c, const char *key, const char *value);
+/* For stream_open. */
+struct buffer client_metadata(struct coord_client *c);
+void client_close(struct coord_client *c);
 void client_unref(struct coord_client *c);
 void client_call_began(struct coord_client *c);
 void client_call_over(struct coord_client *c);

@@ -1,24 +1,35 @@
-/* lookup.h - resolves a server's host name with getaddrinfo, in a background thread.
+/* lookup.h - resolves a server's host name with getaddrinfo, in a short-lived thread.
  *
- * gRPC's resolver asks DNS for AAAA records even if /etc/hosts has the name, so it fails when the
- * DNS server is down. getaddrinfo follows nsswitch.conf, like other programs on the machine.
- * A failed lookup keeps the previous addresses. */
+ * getaddrinfo follows nsswitch.conf, like other programs on the machine. A failed lookup keeps the
+ * previous addresses. No function waits for a lookup. */
 #ifndef LIBCOORD_LOOKUP_H
 #define LIBCOORD_LOOKUP_H
 
-#include <stdint.h>
+#include "libcoord/base/list.h"
+#include "libcoord/src/io/address.h"
+#include "libcoord/src/io/timer.h"
 
-enum { LOOKUP_TARGET_BYTES = 1024 }; /* addresses that do not fit are not tried */
+enum { LOOKUP_ADDRESSES_MAX = 16 }; /* further addresses of a name are not tried */
 
 struct lookup;
+struct lookup_result {
+    struct socket_address list[LOOKUP_ADDRESSES_MAX];
+    uint32_t count;
+};
+struct lookup_listener {
+    struct list link;
+    struct timer *timer; /* borrowed; fired whenever a lookup ends */
+};
 
-/* Starts to resolve "host:port". */
+/* Of "host:port". */
 struct lookup *lookup_new(const char *endpoint);
-/* Does not wait for a running lookup. Accepts NULL. */
+/* Accepts NULL. */
 void lookup_free(struct lookup *l);
-/* Writes the known addresses as a gRPC target, and refreshes them in the background. Returns a
- * version that rises when a new address appears; 0 if none is known or `l` is NULL. Blocks only
- * during the first moments after lookup_new, long enough for an answer from /etc/hosts. */
-uint32_t lookup_target(struct lookup *l, char ret_target[LOOKUP_TARGET_BYTES]);
+/* Starts a lookup, unless one is running or has just ended. */
+void lookup_refresh(struct lookup *l);
+/* Writes the known addresses, and returns whether a lookup is running. */
+bool lookup_read(struct lookup *l, struct lookup_result *ret);
+void lookup_listen(struct lookup *l, struct lookup_listener *listener);
+void lookup_unlisten(struct lookup *l, struct lookup_listener *listener);
 
 #endif

@@ -1,36 +1,45 @@
-/* reason.c - why a server gave no answer, in words for a person instead of gRPC's. */
+/* reason.c - see reason.h. */
 #include "libcoord/src/io/reason.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
-static bool says(const char *details, const char *phrase)
+const char *reason_of_errno(int error)
 {
-    return strstr(details, phrase) != NULL;
+    switch (error) {
+    case ECONNREFUSED:
+        return "connection refused";
+    case EHOSTUNREACH:
+    case ENETUNREACH:
+        return "no route to host";
+    case ETIMEDOUT:
+        return "no answer in time";
+    case ECONNRESET:
+    case EPIPE:
+        return "connection closed by the server";
+    case ENOENT:
+        return "no such socket";
+    default:
+        return strerror(error);
+    }
 }
 
-void reason_of(grpc_status_code status, grpc_slice details, char why[DETAIL_BYTES])
+void percent_decode(struct slice encoded, char ret[DETAIL_BYTES])
 {
-    char text[DETAIL_BYTES];
-    size_t length = GRPC_SLICE_LENGTH(details);
-    (void)snprintf(text, sizeof text, "%.*s",
-                   (int)(length < sizeof text ? length : sizeof text - 1),
-                   (const char *)GRPC_SLICE_START_PTR(details));
-    const char *plain = text;
-    if (says(text, "Connection refused"))
-        plain = "connection refused";
-    else if (says(text, "No route to host") || says(text, "Network is unreachable"))
-        plain = "no route to host";
-    else if (says(text, "DNS resolution failed") || says(text, "Domain name not found"))
-        plain = "cannot resolve the host name";
-    else if (status == GRPC_STATUS_DEADLINE_EXCEEDED || says(text, "Connection timed out"))
-        plain = "no answer in time";
-    else if (status == GRPC_STATUS_UNIMPLEMENTED || says(text, "http2 header") ||
-             says(text, "HTTP"))
-        plain = "not a Coord server";
-    else if (status == GRPC_STATUS_UNAVAILABLE)
-        plain = "connection failed";
-    (void)snprintf(why, DETAIL_BYTES, "%s", plain);
+    size_t length = 0;
+    for (size_t i = 0; i < encoded.length && length < DETAIL_BYTES - 1; i++) {
+        uint8_t byte = encoded.data[i], decoded;
+        if (byte == '%' && i + 2 < encoded.length) {
+            const char digits[] = {(char)encoded.data[i + 1], (char)encoded.data[i + 2], '\0'};
+            if (hex_decode(digits, &decoded, 1)) {
+                byte = decoded;
+                i += 2;
+            }
+        }
+        ret[length++] = (char)(byte < ' ' || byte == 0x7f ? ' ' : byte);
+    }
+    ret[length] = '\0';
 }
 
 void reason_add(char all[DETAIL_BYTES], const char *address, const char *why)

@@ -1,13 +1,16 @@
-/* reason.h - see reason.c. */
+/* reason.h - why a server gave no answer, in words for a person. */
 #ifndef COORD_REASON_H
 #define COORD_REASON_H
 
-#include "libcoord/src/inner.h"
+#include "libcoord/base/bytes.h"
 
-/* Of a call or stream that ended; "" if the server had nothing to say. */
-void reason_of(grpc_status_code status, grpc_slice details, char why[DETAIL_BYTES]);
-/* Of one server more: "address: why", behind those there are already. What does not fit any
- * more is left out. */
+enum { DETAIL_BYTES = 256 }; /* of coord_error_detail, with the NUL */
+
+/* A constant. */
+const char *reason_of_errno(int error);
+/* Decodes text such as a grpc-message. Control characters become spaces. */
+void percent_decode(struct slice encoded, char ret[DETAIL_BYTES]);
+/* Appends "address: why" for one more server, if it fits. */
 void reason_add(char all[DETAIL_BYTES], const char *address, const char *why);
 
 #endif

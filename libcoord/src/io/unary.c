@@ -1,142 +1,56 @@
-/* unary.c - Execute: one question to each of several servers at once, or to one after the
- * other until somebody answers it. */
+/* unary.c - see unary.h.
+ *
+ * The caller's thread sends the first requests; the polling thread does the rest. A struct unary
+ * is referenced by its handle, by itself until `done`, and by each stream until its end. */
 #define _GNU_SOURCE
-#include <grpc/grpc.h>
+#include "libcoord/src/io/unary.h"
+
+#include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/inner.h"
-#include "libcoord/src/io/reason.h"
 #include "libcoord/src/io/unreached.h"
 
 enum {
-    UNARY_MAX = CLIENT_SESSION_ENDPOINTS_MAX,
-    NEXT_MS = 500, /* so long one server is waited for before the next is asked, too */
+    SERVERS_MAX = CLIENT_SESSION_ENDPOINTS_MAX,
+    NEXT_MS = 500, /* a search waits so long for one server before it also asks the next */
+    SENDS_MAX = 3, /* of a request that the server refuses unseen */
 };
 
-/* Calls that one thread waits for. */
-struct group {
+/* The call to one server. */
+struct leg {
+    struct unary *unary;
+    struct conn *conn;     /* NULL: the address is none */
+    uint32_t channel;      /* of `conn` */
+    struct stream *stream; /* owned; NULL unless it is under way */
+    int64_t deadline_ns;
+    uint32_t sends_count;
+    bool has_answer;
+    struct buffer answer;
+};
+
+struct unary {
+    struct coord_client *client;
+    atomic_uint references;
+    struct list link; /* client.mutex: in client->unaries until it is done */
+    struct timer timer;
+    atomic_bool cancelled;
+    unary_done *done;
+    void *context;
+    struct buffer request;
+    struct unary_search search;
+    /* A pause has neither. */
+    struct unary_reply *replies;
+    struct unary_found *found;
+
     pthread_mutex_t mutex;
-    pthread_cond_t done;
-    uint32_t count;
-    uint32_t over_count;
-    struct unary {
-        struct tag tag;
-        struct group *group;
-        struct unary_reply *reply;
-        struct conn *conn;
-        uint32_t channel; /* of `conn` */
-        grpc_call *call;  /* owned */
-        grpc_byte_buffer *received;
-        grpc_metadata_array initial, trailing;
-        grpc_status_code status;
-        grpc_slice details;
-        bool over; /* group.mutex */
-        bool seen; /* by the thread that waits */
-    } calls[UNARY_MAX];
+    bool planned; /* `legs` is filled */
+    uint32_t legs_count, begun_count, ended_count;
+    int64_t next_ns, interval_ns; /* when the next leg begins, and between two */
+    struct leg legs[SERVERS_MAX];
 };
-
-static void on_done(struct tag *tag, bool ok)
-{
-    struct unary *u = container_of(tag, struct unary, tag);
-    struct unary_reply *r = u->reply;
-    if (ok && u->status == GRPC_STATUS_OK && u->received != NULL) {
-        grpc_slice joined;
-        struct slice bytes = message_bytes(u->received, &joined);
-        buffer_put(&r->answer, bytes.data, bytes.length);
-        r->answered = true;
-        conn_heard(u->conn, u->channel);
-        grpc_slice_unref(joined);
-    } else {
-        reason_of(u->status, u->details, r->why);
-        if (u->status == GRPC_STATUS_DEADLINE_EXCEEDED)
-            conn_unanswered(u->conn, u->channel);
-        if (u->status != GRPC_STATUS_CANCELLED) {
-            conn_failed(u->conn);
-            unreached_note_failure(u->conn, r->why);
-        }
-    }
-    grpc_byte_buffer_destroy(u->received);
-    grpc_metadata_array_destroy(&u->initial);
-    grpc_metadata_array_destroy(&u->trailing);
-    grpc_slice_unref(u->details);
-    conn_leave(u->conn);
-    pthread_mutex_lock(&u->group->mutex);
-    u->over = true;
-    u->group->over_count++;
-    pthread_cond_signal(&u->group->done);
-    pthread_mutex_unlock(&u->group->mutex);
-}
-
-static grpc_byte_buffer *pack(const Coord__V1__ExecuteRequest *request)
-{
-    struct buffer bytes = BUFFER_INIT;
-    size_t length = coord__v1__execute_request__get_packed_size(request);
-    coord__v1__execute_request__pack(request, buffer_extend(&bytes, length));
-    grpc_slice slice = slice_to_grpc(buffer_slice(&bytes));
-    buffer_release(&bytes);
-    grpc_byte_buffer *message = grpc_raw_byte_buffer_create(&slice, 1);
-    grpc_slice_unref(slice);
-    return message;
-}
-
-static void start(struct group *g, struct conn *c, const Coord__V1__ExecuteRequest *request,
-                  struct unary_reply *reply, int64_t timeout_ms)
-{
-    struct unary *u = &g->calls[g->count++];
-    gpr_timespec deadline =
-        gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_millis(timeout_ms, GPR_TIMESPAN));
-    grpc_byte_buffer *message = pack(request);
-    reply->answer = (struct buffer)BUFFER_INIT;
-    u->group = g;
-    u->reply = reply;
-    u->tag.done = on_done;
-    u->details = grpc_empty_slice();
-    grpc_metadata_array_init(&u->initial);
-    grpc_metadata_array_init(&u->trailing);
-    u->conn = c;
-    u->call = conn_call(c, "/coord.v1.Coord/Execute", deadline, &u->channel);
-    grpc_op ops[] = {
-        {.op = GRPC_OP_SEND_INITIAL_METADATA},  {.op = GRPC_OP_SEND_MESSAGE},
-        {.op = GRPC_OP_SEND_CLOSE_FROM_CLIENT}, {.op = GRPC_OP_RECV_INITIAL_METADATA},
-        {.op = GRPC_OP_RECV_MESSAGE},           {.op = GRPC_OP_RECV_STATUS_ON_CLIENT},
-    };
-    conn_greet(c->client, &ops[0]);
-    ops[1].data.send_message.send_message = message;
-    ops[3].data.recv_initial_metadata.recv_initial_metadata = &u->initial;
-    ops[4].data.recv_message.recv_message = &u->received;
-    ops[5].data.recv_status_on_client.trailing_metadata = &u->trailing;
-    ops[5].data.recv_status_on_client.status = &u->status;
-    ops[5].data.recv_status_on_client.status_details = &u->details;
-    batch_start(u->call, ops, sizeof ops / sizeof ops[0], &u->tag);
-    grpc_byte_buffer_destroy(message);
-}
-
-static void group_init(struct group *g)
-{
-    memset(g, 0, sizeof *g);
-    pthread_condattr_t monotonic;
-    CHECK(pthread_mutex_init(&g->mutex, NULL) == 0);
-    CHECK(pthread_condattr_init(&monotonic) == 0);
-    CHECK(pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC) == 0);
-    CHECK(pthread_cond_init(&g->done, &monotonic) == 0);
-    pthread_condattr_destroy(&monotonic);
-}
-
-/* When all are over. */
-static void group_release(struct group *g)
-{
-    pthread_mutex_lock(&g->mutex);
-    while (g->over_count < g->count)
-        pthread_cond_wait(&g->done, &g->mutex);
-    pthread_mutex_unlock(&g->mutex);
-    for (uint32_t i = 0; i < g->count; i++)
-        grpc_call_unref(g->calls[i].call);
-    pthread_cond_destroy(&g->done);
-    pthread_mutex_destroy(&g->mutex);
-}
 
 const Coord__V1__ExecuteRequest *unary_status_request(void)
 {
@@ -151,21 +65,6 @@ const Coord__V1__ExecuteRequest *unary_status_request(void)
     return &request;
 }
 
-void unary_all(struct coord_client *client, const Coord__V1__ExecuteRequest *request,
-               struct unary_reply *replies, size_t count, int64_t timeout_ms)
-{
-    struct group group;
-    CHECK(count <= UNARY_MAX);
-    group_init(&group);
-    for (size_t i = 0; i < count; i++) {
-        struct conn *c = conn_get(client, replies[i].address);
-        replies[i] = (struct unary_reply){.address = replies[i].address, .answer = BUFFER_INIT};
-        if (c != NULL)
-            start(&group, c, request, &replies[i], timeout_ms);
-    }
-    group_release(&group);
-}
-
 Coord__V1__Answer *unary_answer(struct unary_reply *reply)
 {
     Coord__V1__Answer *a = NULL;
@@ -175,83 +74,343 @@ Coord__V1__Answer *unary_answer(struct unary_reply *reply)
     return a;
 }
 
-/* ---- one answer, of whoever is the first to give it ---- */
-
 int64_t unary_wait_ms(int64_t deadline_ns, int64_t most_ms)
 {
     int64_t left_ms = (deadline_ns - now_ns()) / NS_PER_MS;
     return left_ms < most_ms ? left_ms : most_ms;
 }
 
-/* Those that gave no answer a moment ago come last. */
-static uint32_t put_in_order(struct coord_client *client, uint32_t first,
-                             struct conn *order[UNARY_MAX])
+void unary_release(struct unary *u)
 {
-    struct conn *last[UNARY_MAX];
-    uint32_t count = 0, last_count = 0, all = client->endpoints.count;
-    for (uint32_t i = 0; i < all; i++) {
-        struct conn *c = conn_get(client, client->endpoints.list[(first + i) % all]);
+    if (u == NULL || atomic_fetch_sub(&u->references, 1) != 1)
+        return;
+    buffer_release(&u->request);
+    pthread_mutex_destroy(&u->mutex);
+    free(u);
+}
+
+/* ---- one server; the mutex is held ---- */
+
+static void on_message(void *owner, struct stream *stream, struct slice bytes);
+static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, const char *why);
+
+static void leg_send(struct leg *l)
+{
+    static const struct stream_calls calls = {
+        .method = "/coord.v1.Coord/Execute", .message = on_message, .end = on_end};
+    atomic_fetch_add(&l->unary->references, 1);
+    l->sends_count++;
+    l->stream = conn_call(l->conn, &calls, l, &l->channel);
+    stream_send(l->stream, buffer_slice(&l->unary->request));
+}
+
+static void leg_drop(struct leg *l)
+{
+    if (l->stream == NULL)
+        return;
+    stream_drop(l->stream);
+    l->stream = NULL;
+    conn_leave(l->conn);
+    buffer_release(&l->answer);
+}
+
+/* Ends the search if the answer is acceptable. */
+static void judge(struct leg *l)
+{
+    struct unary *u = l->unary;
+    Coord__V1__Answer *a = coord__v1__answer__unpack(NULL, l->answer.length, l->answer.data);
+    const char *refused = a != NULL ? u->search.refuses(a) : "the server sent an invalid answer";
+    if (refused != NULL) {
+        reason_add(u->found->why, l->conn->text, refused);
+        coord__v1__answer__free_unpacked(a, NULL);
+        return;
+    }
+    u->found->answer = a;
+    u->found->address = l->conn->text;
+    for (struct leg *earlier = u->legs; earlier < l; earlier++)
+        if (earlier->stream != NULL) /* it is slow, or not there */
+            conn_failed(earlier->conn);
+}
+
+/* `failure` is NULL if it has an answer. */
+static void leg_end(struct leg *l, const char *failure)
+{
+    struct unary *u = l->unary;
+    if (failure == NULL) {
+        conn_heard(l->conn, l->channel);
+    } else if (l->conn != NULL) {
+        conn_failed(l->conn);
+        unreached_note_failure(l->conn, failure);
+    }
+    if (u->replies != NULL) {
+        struct unary_reply *reply = &u->replies[l - u->legs];
+        (void)snprintf(reply->why, sizeof reply->why, "%s", failure != NULL ? failure : "");
+        reply->answered = failure == NULL;
+        if (reply->answered) {
+            reply->answer = l->answer;
+            l->answer = (struct buffer)BUFFER_INIT;
+        }
+    } else if (failure == NULL) {
+        judge(l);
+    } else {
+        reason_add(u->found->why, l->conn->text, failure);
+    }
+    leg_drop(l);
+    u->ended_count++;
+    u->next_ns = 0;
+}
+
+static void leg_begin(struct unary *u, int64_t now)
+{
+    struct leg *l = &u->legs[u->begun_count++];
+    l->unary = u;
+    l->deadline_ns = ns_min(u->search.deadline_ns, deadline_of(u->search.patience_ms));
+    u->next_ns = now + u->interval_ns;
+    if (l->conn != NULL)
+        leg_send(l);
+    else
+        leg_end(l, "invalid server address");
+}
+
+/* ---- all servers; the mutex is held ---- */
+
+/* Servers that failed recently come last. */
+static void plan_search(struct unary *u, int64_t left_ns)
+{
+    struct address_list endpoints = {.count = 0};
+    struct conn *last[SERVERS_MAX];
+    uint32_t last_count = 0;
+    if (u->search.only != NULL)
+        (void)address_list_add(&endpoints, u->search.only);
+    else
+        client_endpoints(u->client, &endpoints);
+    for (uint64_t i = 0; i < endpoints.count; i++) {
+        struct conn *c =
+            conn_get(u->client, endpoints.list[(u->search.first + i) % endpoints.count]);
         if (c != NULL && conn_failed_lately(c))
             last[last_count++] = c;
         else if (c != NULL)
-            order[count++] = c;
+            u->legs[u->legs_count++].conn = c;
     }
     for (uint32_t i = 0; i < last_count; i++)
-        order[count++] = last[i];
-    return count;
+        u->legs[u->legs_count++].conn = last[i];
+    /* The last server still gets half of the time. */
+    u->interval_ns = ns_min(left_ns / (2 * (int64_t)u->legs_count + 1), ms_to_ns(NEXT_MS));
 }
 
-/* One that is over and was not seen yet; NULL if there is none until then. */
-static struct unary *wait_for_one(struct group *g, int64_t until_ns)
+/* Returns false if it has to wait. */
+static bool plan(struct unary *u, int64_t now)
 {
-    struct unary *found = NULL;
-    pthread_mutex_lock(&g->mutex);
-    while (true) {
-        for (uint32_t i = 0; i < g->count && found == NULL; i++)
-            if (g->calls[i].over && !g->calls[i].seen)
-                found = &g->calls[i];
-        int64_t left_ns = until_ns - now_ns();
-        if (found != NULL || left_ns <= 0)
-            break;
-        struct timespec at;
-        CHECK(clock_gettime(CLOCK_MONOTONIC, &at) == 0);
-        left_ns = ns_min(left_ns, NS_PER_S) + at.tv_nsec;
-        at.tv_sec += left_ns / NS_PER_S;
-        at.tv_nsec = left_ns % NS_PER_S;
-        (void)pthread_cond_timedwait(&g->done, &g->mutex, &at);
+    if (!u->search.finds_cell && !client_has_cell(u->client))
+        return false;
+    if (u->found != NULL && u->search.deadline_ns - now >= NS_PER_MS)
+        plan_search(u, u->search.deadline_ns - now);
+    u->planned = u->found != NULL || u->replies != NULL;
+    return u->planned;
+}
+
+/* Begins and times out legs. Returns when it has to be called again; 0 if the call is over. */
+static int64_t advance(struct unary *u)
+{
+    int64_t now = now_ns(), at_ns = NEVER_NS;
+    if (atomic_load(&u->cancelled) || atomic_load(&u->client->closing) ||
+        (u->found != NULL && u->found->answer != NULL))
+        return 0;
+    if (!u->planned && !plan(u, now))
+        return now < u->search.deadline_ns ? u->search.deadline_ns : 0;
+    for (struct leg *l = u->legs; l < u->legs + u->begun_count; l++) {
+        if (l->stream != NULL && l->deadline_ns <= now) {
+            conn_unanswered(l->conn, l->channel);
+            leg_end(l, stream_overdue(l->stream));
+        }
     }
-    pthread_mutex_unlock(&g->mutex);
-    if (found != NULL)
-        found->seen = true;
-    return found;
+    while (u->begun_count < u->legs_count && u->next_ns <= now)
+        leg_begin(u, now);
+    for (struct leg *l = u->legs; l < u->legs + u->begun_count; l++)
+        if (l->stream != NULL)
+            at_ns = ns_min(at_ns, l->deadline_ns);
+    if (u->begun_count < u->legs_count)
+        at_ns = ns_min(at_ns, u->next_ns);
+    return u->ended_count < u->legs_count ? at_ns : 0;
 }
 
-/* Nobody waits for the others any more. Whoever was asked before and says nothing yet is
- * slow, or not there. */
-static void leave_others(struct group *g, const struct unary *winner)
+/* Gives a reason for each server that was not asked, or not waited for. */
+static void explain_rest(struct unary *u)
 {
-    for (struct unary *u = g->calls; u < g->calls + g->count; u++) {
-        pthread_mutex_lock(&g->mutex);
-        bool over = u->over;
-        pthread_mutex_unlock(&g->mutex);
-        if (!over && u < winner)
-            conn_failed(u->conn);
-        if (!over)
-            (void)grpc_call_cancel(u->call, NULL);
+    if (u->found != NULL && !u->planned)
+        discover_explain(u->client, u->found->why);
+    for (uint32_t i = 0; u->replies != NULL && i < u->legs_count; i++)
+        if (!u->replies[i].answered && u->replies[i].why[0] == '\0')
+            unreached_last_failure(u->legs[i].conn, u->replies[i].why);
+}
+
+/* In the polling thread. Unlocks. */
+static void advance_or_finish(struct unary *u)
+{
+    struct coord_client *client = u->client;
+    int64_t at_ns = advance(u);
+    if (at_ns != 0) {
+        timer_set(&u->timer, at_ns);
+        pthread_mutex_unlock(&u->mutex);
+        return;
     }
+    for (uint32_t i = 0; i < u->begun_count; i++)
+        leg_drop(&u->legs[i]);
+    explain_rest(u);
+    pthread_mutex_unlock(&u->mutex);
+    pthread_mutex_lock(&client->mutex);
+    list_remove(&u->link);
+    pthread_mutex_unlock(&client->mutex);
+    timer_cancel(&u->timer);
+    u->done(u->context);
+    unary_release(u);
+    client_call_over(client);
 }
 
-/* Its answer, if it will do; else it is told why not. */
-static Coord__V1__Answer *judge(const struct unary_search *search, struct unary_reply *reply,
-                                char why[DETAIL_BYTES])
+/* ---- events ---- */
+
+static void on_message(void *owner, struct stream *stream, struct slice bytes)
 {
-    Coord__V1__Answer *a = unary_answer(reply);
-    const char *refused = a != NULL ? search->refuses(a) : reply->why;
-    if (refused == NULL)
-        return a;
-    reason_add(why, reply->address, refused);
-    coord__v1__answer__free_unpacked(a, NULL);
-    return NULL;
+    struct leg *l = owner;
+    struct unary *u = l->unary;
+    pthread_mutex_lock(&u->mutex);
+    if (l->stream == stream && l->has_answer) {
+        leg_end(l, "the server sent more than one answer");
+        advance_or_finish(u);
+        return;
+    }
+    if (l->stream == stream) {
+        buffer_put(&l->answer, bytes.data, bytes.length);
+        l->has_answer = true;
+    }
+    pthread_mutex_unlock(&u->mutex);
+}
+
+static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, const char *why)
+{
+    struct leg *l = owner;
+    struct unary *u = l->unary;
+    pthread_mutex_lock(&u->mutex);
+    if (l->stream != stream) {
+        pthread_mutex_unlock(&u->mutex);
+    } else if (outcome == H2_REFUSED && l->sends_count < SENDS_MAX) {
+        leg_drop(l);
+        leg_send(l);
+        pthread_mutex_unlock(&u->mutex);
+    } else {
+        if (outcome == H2_OK)
+            why = l->has_answer ? NULL : "the server ended the call without an answer";
+        leg_end(l, why);
+        advance_or_finish(u);
+    }
+    unary_release(u);
+}
+
+static void on_timer(struct timer *timer)
+{
+    struct unary *u = container_of(timer, struct unary, timer);
+    pthread_mutex_lock(&u->mutex);
+    advance_or_finish(u);
+}
+
+void unary_cancel(struct unary *u)
+{
+    atomic_store(&u->cancelled, true);
+    pthread_mutex_lock(&u->client->mutex);
+    if (!list_empty(&u->link))
+        timer_set(&u->timer, 0);
+    pthread_mutex_unlock(&u->client->mutex);
+}
+
+void unary_wake_all(struct coord_client *client)
+{
+    for (struct list *at = client->unaries.next; at != &client->unaries; at = at->next)
+        timer_set(&container_of(at, struct unary, link)->timer, 0);
+}
+
+/* ---- beginning ---- */
+
+static struct unary *begin(struct unary *u, struct coord_client *client,
+                           const Coord__V1__ExecuteRequest *request, unary_done *done,
+                           void *context)
+{
+    u->client = client;
+    u->done = done;
+    u->context = context;
+    atomic_init(&u->references, 2);
+    timer_init(&u->timer, &client->engine->poller.timers, on_timer, NULL);
+    CHECK(pthread_mutex_init(&u->mutex, NULL) == 0);
+    if (request != NULL) {
+        size_t length = coord__v1__execute_request__get_packed_size(request);
+        coord__v1__execute_request__pack(request, buffer_extend(&u->request, length));
+    }
+    client_call_began(client);
+    pthread_mutex_lock(&u->mutex);
+    pthread_mutex_lock(&client->mutex);
+    list_append(&client->unaries, &u->link);
+    pthread_mutex_unlock(&client->mutex);
+    timer_set(&u->timer, advance(u));
+    pthread_mutex_unlock(&u->mutex);
+    return u;
+}
+
+struct unary *unary_all_begin(struct coord_client *client, const Coord__V1__ExecuteRequest *request,
+                              struct unary_reply *replies, size_t count, int64_t timeout_ms,
+                              unary_done *done, void *context)
+{
+    struct unary *u = check_calloc(1, sizeof *u);
+    CHECK(count <= SERVERS_MAX);
+    u->replies = replies;
+    u->search.patience_ms = timeout_ms > 0 ? timeout_ms : 0;
+    u->search.deadline_ns = deadline_of(u->search.patience_ms);
+    for (size_t i = 0; i < count; i++) {
+        replies[i] = (struct unary_reply){.address = replies[i].address};
+        u->legs[u->legs_count++].conn = conn_get(client, replies[i].address);
+    }
+    return begin(u, client, request, done, context);
+}
+
+struct unary *unary_first_begin(struct coord_client *client,
+                                const Coord__V1__ExecuteRequest *request,
+                                const struct unary_search *search, struct unary_found *ret,
+                                unary_done *done, void *context)
+{
+    struct unary *u = check_calloc(1, sizeof *u);
+    u->search = *search;
+    u->found = ret;
+    *ret = (struct unary_found){.answer = NULL};
+    return begin(u, client, request, done, context);
+}
+
+struct unary *unary_pause_begin(struct coord_client *client, int64_t until_ns, unary_done *done,
+                                void *context)
+{
+    struct unary *u = check_calloc(1, sizeof *u);
+    u->search.deadline_ns = until_ns;
+    return begin(u, client, NULL, done, context);
+}
+
+/* ---- blocking ---- */
+
+static void post(void *over)
+{
+    CHECK(sem_post(over) == 0);
+}
+
+static void await(struct unary *u, sem_t *over)
+{
+    unary_release(u);
+    while (sem_wait(over) != 0)
+        CHECK(errno == EINTR);
+    CHECK(sem_destroy(over) == 0);
+}
+
+void unary_all(struct coord_client *client, const Coord__V1__ExecuteRequest *request,
+               struct unary_reply *replies, size_t count, int64_t timeout_ms)
+{
+    sem_t over;
+    CHECK(!client->loop && sem_init(&over, 0, 0) == 0);
+    await(unary_all_begin(client, request, replies, count, timeout_ms, post, &over), &over);
 }
 
 Coord__V1__Answer *unary_first(struct coord_client *client,
@@ -259,39 +418,11 @@ Coord__V1__Answer *unary_first(struct coord_client *client,
                                const struct unary_search *search, const char **ret_address,
                                char why[DETAIL_BYTES])
 {
-    struct conn *order[UNARY_MAX];
-    struct unary_reply replies[UNARY_MAX];
-    struct group group;
-    Coord__V1__Answer *a = NULL;
-    uint32_t count = 0, judged_count = 0;
-    int64_t left_ns = search->deadline_ns - now_ns();
-    if (left_ns >= NS_PER_MS)
-        count = put_in_order(client, search->first, order);
-    /* So that also the last one has half of the time. */
-    int64_t pause_ns = ns_min(left_ns / (2 * (int64_t)count + 1), ms_to_ns(NEXT_MS));
-    group_init(&group);
-    why[0] = '\0';
-    for (int64_t next_ns = 0; a == NULL && judged_count < count;) {
-        if (group.count < count && next_ns <= now_ns()) {
-            struct unary_reply *reply = &replies[group.count];
-            *reply = (struct unary_reply){.address = order[group.count]->text};
-            start(&group, order[group.count], request, reply,
-                  unary_wait_ms(search->deadline_ns, search->patience_ms));
-            next_ns = now_ns() + pause_ns;
-        }
-        struct unary *u = wait_for_one(&group, group.count < count ? next_ns : NEVER_NS);
-        if (u == NULL)
-            continue;
-        judged_count++;
-        next_ns = 0;
-        a = judge(search, u->reply, why);
-        if (a != NULL) {
-            *ret_address = u->reply->address;
-            leave_others(&group, u);
-        }
-    }
-    group_release(&group);
-    for (uint32_t i = 0; i < group.count; i++)
-        buffer_release(&replies[i].answer); /* of those that were not waited for */
-    return a;
+    struct unary_found found;
+    sem_t over;
+    CHECK(!client->loop && sem_init(&over, 0, 0) == 0);
+    await(unary_first_begin(client, request, search, &found, post, &over), &over);
+    memcpy(why, found.why, DETAIL_BYTES);
+    *ret_address = found.address;
+    return found.answer;
 }

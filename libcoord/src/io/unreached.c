@@ -28,10 +28,25 @@ void unreached_note_failure(struct conn *c, const char *why)
     pthread_mutex_unlock(&c->client->mutex);
 }
 
+void unreached_last_failure(struct conn *c, char ret[DETAIL_BYTES])
+{
+    (void)snprintf(ret, DETAIL_BYTES, "no answer in time");
+    if (c == NULL)
+        return;
+    pthread_mutex_lock(&c->client->mutex);
+    if (is_recent(c->failure_ns))
+        (void)snprintf(ret, DETAIL_BYTES, "%s", c->failure);
+    pthread_mutex_unlock(&c->client->mutex);
+}
+
 void unreached_explain(struct coord_client *client, const char *last_failure,
                        char ret[DETAIL_BYTES])
 {
     char member[24] = "a member";
+    if (!client_has_cell(client)) {
+        discover_explain(client, ret);
+        return;
+    }
     pthread_mutex_lock(&client->mutex);
     const struct conn *c = client->named_leader;
     if (c != NULL && is_recent(client->named_leader_ns) &&

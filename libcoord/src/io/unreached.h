@@ -9,6 +9,8 @@
 void unreached_note_leader(struct coord_client *client, const char *address);
 /* A call or stream to this server failed. */
 void unreached_note_failure(struct conn *c, const char *why);
+/* Writes why this server failed last. Accepts NULL. */
+void unreached_last_failure(struct conn *c, char ret[DETAIL_BYTES]);
 /* Writes why no leader answered; `last_failure` may be "". */
 void unreached_explain(struct coord_client *client, const char *last_failure,
                        char ret[DETAIL_BYTES]);

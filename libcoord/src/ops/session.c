@@ -43,29 +43,18 @@ struct origin {
     const uint8_t *secret;
 };
 
-static struct client_session *pure_new(struct coord_client *client,
-                                       const coord_session_options *options,
+static struct client_session *pure_new(const coord_session_options *options,
                                        const struct origin *origin)
 {
     char host[CLIENT_SESSION_HOST_BYTES_MAX + 1] = "";
     (void)gethostname(host, sizeof host);
     host[sizeof host - 1] = '\0';
-    const char *endpoints[CLIENT_SESSION_ENDPOINTS_MAX];
-    for (uint32_t i = 0; i < client->endpoints.count; i++)
-        endpoints[i] = client->endpoints.list[i];
-    pthread_mutex_lock(&client->mutex);
-    const struct conn *leader = client->leader; /* lives as long as the client */
-    pthread_mutex_unlock(&client->mutex);
     struct client_session_config config = {
         .ttl_ms = options->ttl_ms,
         .grace_ms = options->grace_ms,
         .host = host,
         .pid = (uint32_t)getpid(),
-        .round_trip_ms = client->round_trip_ms,
         .lets_go_late = options->lets_go_late,
-        .endpoints = endpoints,
-        .endpoints_count = client->endpoints.count,
-        .leader = leader != NULL ? leader->text : NULL,
     };
     if (origin->session != 0) {
         config.session = origin->session;
@@ -84,7 +73,7 @@ static struct coord_session *session_new(struct coord_client *client,
     s->client = client;
     atomic_fetch_add(&client->references, 1);
     atomic_init(&s->references, 1); /* the application's: coord_session_close */
-    atomic_init(&s->timer_ns, NEVER_NS);
+    session_timer_init(s);
     CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
     list_init(&s->place);
     calls_init(&s->calls, client, s, &s->mutex);
@@ -92,7 +81,7 @@ static struct coord_session *session_new(struct coord_client *client,
     list_init(&s->orphans);
     s->watches = (struct avl)AVL_INIT;
     client_effects_init(&s->out);
-    s->pure = pure_new(client, options, origin);
+    s->pure = pure_new(options, origin);
     if (origin->session != 0) { /* so that no handle is one that was used before */
         uint32_t high = 0;
         random_fill(&high, sizeof high);

@@ -54,7 +54,7 @@ static coord_error ask(struct call *c, coord_error e)
     const struct unary_search search = {
         .deadline_ns = c->deadline_ns,
         .patience_ms = client_patience_ms(c->client),
-        .first = (uint32_t)((uint64_t)s->first_ns % c->client->endpoints.count),
+        .first = (uint32_t)s->first_ns,
         .refuses = has_no_state,
     };
     Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;

@@ -255,7 +255,7 @@ static coord_error get(struct call *c, coord_client *client, int64_t deadline_ms
     survey->wait_ms = client_patience_ms(client);
     if (deadline_ms != COORD_FOREVER && deadline_ms < survey->wait_ms)
         survey->wait_ms = deadline_ms;
-    survey->asked = client->endpoints;
+    client_endpoints(client, &survey->asked);
     survey->status = check_calloc(1, sizeof *survey->status);
     c->result.status = survey->status;
     return ask(c);

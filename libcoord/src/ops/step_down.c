@@ -111,8 +111,10 @@ static coord_error probed(struct call *c, coord_error e)
         next = leader_named_by(a->member);
         unreached_note_leader(c->client, next);
     }
+    struct address_list endpoints;
+    client_endpoints(c->client, &endpoints);
     if (next[0] == '\0')
-        next = c->client->endpoints.list[++h->turn % c->client->endpoints.count];
+        next = endpoints.list[++h->turn % endpoints.count];
     (void)snprintf(h->address, sizeof h->address, "%s", next);
     return try_again(c);
 }
@@ -130,8 +132,10 @@ static coord_error step_down(struct call *c, coord_client *client, uint32_t to, 
     if (e != COORD_OK)
         return e;
     struct hand_over *h = call_state(c, sizeof *h);
+    struct address_list endpoints;
+    client_endpoints(client, &endpoints);
     h->to = to;
-    (void)snprintf(h->address, sizeof h->address, "%s", client->endpoints.list[0]);
+    (void)snprintf(h->address, sizeof h->address, "%s", endpoints.list[0]);
     return probe(c, COORD_OK);
 }
 

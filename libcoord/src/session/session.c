@@ -38,7 +38,10 @@ struct client_session *client_session_new(const struct client_session_config *co
     s->watches = (struct avl)AVL_INIT;
     list_init(&s->watch_queue);
     list_init(&s->watch_asked);
-    client_link_init(s, config);
+    s->link = CLIENT_LINK_NONE;
+    s->retry_at_ns = NEVER_NS;
+    if (config->endpoints_count > 0)
+        client_session_locate(s, config);
     arena_init_small(&s->arena, CLIENT_SESSION_MESSAGE_BYTES_MAX, CLIENT_ARENA_KEPT_BYTES);
     return s;
 }

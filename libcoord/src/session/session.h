@@ -102,7 +102,7 @@ struct client_session_config {
     uint8_t secret[16];
     /* Where servers are: host:port. Copied. More are learned from redirects. */
     const char *const *endpoints;
-    uint32_t endpoints_count; /* 1 to CLIENT_SESSION_ENDPOINTS_MAX */
+    uint32_t endpoints_count; /* up to CLIENT_SESSION_ENDPOINTS_MAX */
     const char *leader;       /* who is asked first: host:port, copied; NULL: any of them */
 };
 
@@ -198,6 +198,9 @@ void client_effects_release(struct client_effects *e);
 
 struct client_session;
 struct client_session *client_session_new(const struct client_session_config *config);
+/* A session that was made without endpoints connects only after this call, which reads
+ * `endpoints`, `leader` and `round_trip_ms`. */
+void client_session_locate(struct client_session *s, const struct client_session_config *config);
 void client_session_free(struct client_session *s);
 /* The first event is TIME; it asks for a connection. *out is cleared first. */
 void client_session_step(struct client_session *s, const struct client_event *event,

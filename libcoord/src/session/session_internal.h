@@ -224,7 +224,6 @@ void client_finish(struct client_session *s, enum client_session_state state, en
 void client_gone(struct client_session *s);
 
 /* session_link.c */
-void client_link_init(struct client_session *s, const struct client_session_config *config);
 void client_link_up(struct client_session *s, bool alone);
 /* The stream is of no use: `avoid_ms` without this server. */
 void client_link_lost(struct client_session *s, int64_t avoid_ms);

@@ -18,8 +18,10 @@ static bool address_sound(const char *address)
     size_t length = strlen(address);
     if (length == 0 || length > CLIENT_SESSION_ADDRESS_BYTES_MAX)
         return false;
+    bool is_path = length > 4 && memcmp(address, "unix", 4) == 0;
     for (size_t i = 0; i < length; i++)
-        if ((unsigned char)address[i] <= ' ' || address[i] == 0x7f)
+        if ((unsigned char)address[i] < ' ' || address[i] == 0x7f ||
+            (address[i] == ' ' && !is_path))
             return false;
     return true;
 }
@@ -152,7 +154,7 @@ static bool endpoint_learn(struct client_session *s, const char *address, uint32
     return true;
 }
 
-void client_link_init(struct client_session *s, const struct client_session_config *config)
+void client_session_locate(struct client_session *s, const struct client_session_config *config)
 {
     CHECK(config->endpoints_count >= 1 && config->endpoints_count <= CLIENT_SESSION_ENDPOINTS_MAX);
     for (uint32_t i = 0; i < config->endpoints_count; i++) {
@@ -164,7 +166,7 @@ void client_link_init(struct client_session *s, const struct client_session_conf
     uint32_t leader = 0;
     if (config->leader != NULL && endpoint_learn(s, config->leader, &leader))
         s->turn = (leader + s->endpoints_count - 1) % s->endpoints_count; /* so that it is next */
-    s->link = CLIENT_LINK_NONE;
+    s->retry_at_ns = 0;
     s->backoff_ms = 2 * CLIENT_SESSION_BACKOFF_MIN_MS;
     s->round_trip_ms = config->round_trip_ms;
     /* Two round trips to connect, one for the answer. */

@@ -1,0 +1,359 @@
+/* channel.c - see channel.h.
+ *
+ * One mutex guards a channel and its streams. An application thread writes to the socket itself,
+ * which saves a wake-up. Only the polling thread connects, reads and closes. nghttp2's callbacks
+ * only queue tasks, so nothing is flushed or freed inside them.
+ *
+ * A channel is referenced by its owner, by itself until it is closed, by each stream, and by its
+ * queued task. A stream is referenced by its owner, and by itself until `end` has been called. */
+#include "libcoord/src/io/channel.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "libcoord/base/check.h"
+#include "libcoord/src/io/dial.h"
+#include "libcoord/src/io/io.h"
+#include "libcoord/src/io/wire.h"
+
+enum {
+    HANDSHAKE_TIMEOUT_MS = 4000, /* for the server's SETTINGS */
+    PING_AFTER_MS = 10000,       /* of silence; sessions notice sooner, by their KeepAlives */
+    PING_TIMEOUT_MS = 2000,
+    WRITE_BYTES = 112 * 1024, /* of one write, give or take a frame */
+    BURST_NS = 20000,         /* messages that follow each other so closely are sent together */
+};
+
+struct channel {
+    struct conn *server; /* borrowed: the client waits for its channels */
+    struct poller *poller;
+    atomic_uint references;
+    struct timer timer;
+    struct task task;
+
+    pthread_mutex_t mutex;
+    bool task_queued, released;
+    const char *closed; /* why, a constant; NULL while it is open */
+    struct dial *dial;  /* owned, while it connects */
+    struct wire wire;
+    struct h2 h2;
+    struct buffer out; /* frames that the socket has not taken */
+    int64_t heard_ns;  /* of the last read, or of the connect */
+    int64_t pinged_ns; /* 0: no PING since then */
+    int64_t sent_ns;   /* of an application thread's last write; 0: none since then */
+};
+
+struct stream {
+    struct h2_call call;
+    struct channel *channel; /* counted */
+    const struct stream_calls *calls;
+    void *owner;
+    atomic_uint references;
+    struct task ending;
+    enum h2_outcome outcome;
+    char *why; /* owned; NULL until it has ended */
+};
+
+struct delivery {
+    struct task task;
+    struct stream *stream; /* its `ending` runs later */
+    struct buffer bytes;
+};
+
+static void channel_unref(struct channel *c)
+{
+    if (atomic_fetch_sub(&c->references, 1) != 1)
+        return;
+    struct coord_client *client = c->server->client;
+    pthread_mutex_destroy(&c->mutex);
+    free(c);
+    client_call_over(client);
+}
+
+static void stream_unref(struct stream *s)
+{
+    if (atomic_fetch_sub(&s->references, 1) != 1)
+        return;
+    channel_unref(s->channel);
+    free(s->why);
+    free(s);
+}
+
+/* ---- results ---- */
+
+static void deliver_message(struct task *task)
+{
+    struct delivery *d = container_of(task, struct delivery, task);
+    d->stream->calls->message(d->stream->owner, d->stream, buffer_slice(&d->bytes));
+    buffer_release(&d->bytes);
+    free(d);
+}
+
+static void deliver_end(struct task *task)
+{
+    struct stream *s = container_of(task, struct stream, ending);
+    s->calls->end(s->owner, s, s->outcome, s->why);
+    stream_unref(s);
+}
+
+/* The queue is bounded by one read: the poller empties it before the next. */
+static void on_message(struct h2_call *call, struct buffer bytes)
+{
+    struct stream *s = container_of(call, struct stream, call);
+    struct delivery *d = check_malloc(sizeof *d);
+    *d = (struct delivery){.task.run = deliver_message, .stream = s, .bytes = bytes};
+    poller_defer(s->channel->poller, &d->task);
+}
+
+static void on_end(struct h2_call *call, enum h2_outcome outcome, const char *why)
+{
+    struct stream *s = container_of(call, struct stream, call);
+    s->outcome = outcome;
+    s->why = check_strdup(why);
+    s->ending.run = deliver_end;
+    poller_post(s->channel->poller, &s->ending);
+}
+
+/* ---- writing; the mutex is held ---- */
+
+static bool is_connected(const struct channel *c)
+{
+    return c->wire.poller != NULL;
+}
+
+static void flush(struct channel *c)
+{
+    for (bool more = is_connected(c); more;) {
+        h2_output(&c->h2, &c->out, WRITE_BYTES);
+        if (c->out.length == 0)
+            return;
+        size_t taken = wire_write(&c->wire, buffer_slice(&c->out));
+        c->out.length -= taken;
+        memmove(c->out.data, c->out.data + taken, c->out.length);
+        more = taken >= WRITE_BYTES && !c->wire.full;
+    }
+}
+
+/* The polling thread will flush, and close the channel if that is due. */
+static void queue_task(struct channel *c)
+{
+    if (c->task_queued || c->closed != NULL)
+        return;
+    c->task_queued = true;
+    atomic_fetch_add(&c->references, 1);
+    poller_post(c->poller, &c->task);
+}
+
+/* The answers of one read often cause as many new calls, and they leave together. */
+static void flush_now_or_soon(struct channel *c)
+{
+    if (c->task_queued || c->wire.full || !c->h2.ready)
+        return;
+    if (poller_is_current(c->poller) || (c->sent_ns != 0 && now_ns() - c->sent_ns < BURST_NS)) {
+        queue_task(c);
+        return;
+    }
+    flush(c);
+    c->sent_ns = now_ns();
+    if (h2_failure(&c->h2) != NULL)
+        queue_task(c);
+}
+
+/* ---- the polling thread ---- */
+
+/* Ends each visit: flushes, closes the channel if it has failed or is not needed, and unlocks. */
+static void settle(struct channel *c, const char *failure)
+{
+    if (failure == NULL) {
+        flush(c);
+        failure = h2_failure(&c->h2);
+    }
+    if (failure == NULL && c->released && !h2_has_calls(&c->h2))
+        failure = "the connection is not needed";
+    if (failure != NULL) {
+        c->closed = failure;
+        dial_free(c->dial);
+        c->dial = NULL;
+        timer_cancel(&c->timer);
+        wire_close(&c->wire);
+        h2_release(&c->h2, failure);
+        buffer_release(&c->out);
+    }
+    pthread_mutex_unlock(&c->mutex);
+    if (failure != NULL)
+        channel_unref(c);
+}
+
+static void on_socket(struct source *source, uint32_t events)
+{
+    struct channel *c = container_of(source, struct channel, wire.source);
+    struct slice bytes = slice_of(NULL, 0);
+    pthread_mutex_lock(&c->mutex);
+    const char *failure = events != EPOLLOUT ? wire_read(&c->wire, &bytes) : NULL;
+    if (bytes.length > 0) {
+        h2_input(&c->h2, bytes);
+        if (c->h2.ready)
+            c->heard_ns = now_ns();
+        c->pinged_ns = c->sent_ns = 0;
+    }
+    settle(c, failure);
+}
+
+static const char *overdue(const struct channel *c)
+{
+    if (c->dial != NULL)
+        return dial_overdue(c->dial);
+    return is_connected(c) && !c->h2.ready ? "connected, but no answer in time"
+                                           : "no answer in time";
+}
+
+static const char *check_silence(struct channel *c)
+{
+    int64_t now = now_ns();
+    int64_t at_ns = c->heard_ns + ms_to_ns(c->h2.ready ? PING_AFTER_MS : HANDSHAKE_TIMEOUT_MS);
+    if (c->h2.ready && c->pinged_ns == 0 && at_ns <= now) {
+        h2_ping(&c->h2);
+        c->pinged_ns = now;
+    }
+    if (c->pinged_ns != 0)
+        at_ns = c->pinged_ns + ms_to_ns(PING_TIMEOUT_MS);
+    if (at_ns <= now)
+        return overdue(c);
+    timer_set(&c->timer, at_ns);
+    return NULL;
+}
+
+static const char *advance_connect(struct channel *c)
+{
+    int fd;
+    if (c->dial == NULL)
+        c->dial = dial_new(c->poller, &c->timer, &c->server->address, c->server->lookup);
+    const char *failure = dial_advance(c->dial, &fd);
+    if (fd < 0)
+        return failure;
+    dial_free(c->dial);
+    c->dial = NULL;
+    c->heard_ns = now_ns();
+    int error = wire_open(&c->wire, c->poller, fd, on_socket);
+    return error != 0 ? reason_of_errno(error) : check_silence(c);
+}
+
+static void on_timer(struct timer *timer)
+{
+    struct channel *c = container_of(timer, struct channel, timer);
+    pthread_mutex_lock(&c->mutex);
+    settle(c, is_connected(c) ? check_silence(c) : advance_connect(c));
+}
+
+static void on_task(struct task *task)
+{
+    struct channel *c = container_of(task, struct channel, task);
+    pthread_mutex_lock(&c->mutex);
+    c->task_queued = false;
+    if (c->closed == NULL)
+        settle(c, is_connected(c) ? NULL : advance_connect(c));
+    else
+        pthread_mutex_unlock(&c->mutex);
+    channel_unref(c);
+}
+
+/* ---- channels ---- */
+
+struct channel *channel_new(struct conn *server)
+{
+    static const struct h2_events events = {.message = on_message, .end = on_end};
+    struct channel *c = check_calloc(1, sizeof *c);
+    bool is_unix = server->address.literal.as.any.sa_family == AF_UNIX;
+    c->server = server;
+    c->poller = &server->client->engine->poller;
+    c->task.run = on_task;
+    atomic_init(&c->references, 2);
+    timer_init(&c->timer, &c->poller->timers, on_timer, NULL);
+    CHECK(pthread_mutex_init(&c->mutex, NULL) == 0);
+    h2_init(&c->h2, is_unix ? "localhost" : server->text, &events);
+    client_call_began(server->client);
+    queue_task(c);
+    return c;
+}
+
+enum channel_state channel_state(struct channel *c)
+{
+    pthread_mutex_lock(&c->mutex);
+    enum channel_state state = c->h2.ready ? CHANNEL_READY : CHANNEL_CONNECTING;
+    if (c->closed != NULL || c->h2.draining)
+        state = CHANNEL_OVER;
+    pthread_mutex_unlock(&c->mutex);
+    return state;
+}
+
+void channel_release(struct channel *c)
+{
+    if (c == NULL)
+        return;
+    pthread_mutex_lock(&c->mutex);
+    c->released = true;
+    queue_task(c);
+    pthread_mutex_unlock(&c->mutex);
+    channel_unref(c);
+}
+
+/* ---- streams ---- */
+
+struct stream *stream_open(struct channel *c, const struct stream_calls *calls, void *owner,
+                           struct buffer metadata)
+{
+    struct stream *s = check_calloc(1, sizeof *s);
+    s->call.method = calls->method;
+    s->call.joined_bytes_max = calls->joined_bytes_max;
+    s->call.metadata = metadata;
+    s->channel = c;
+    s->calls = calls;
+    s->owner = owner;
+    atomic_init(&s->references, 2);
+    atomic_fetch_add(&c->references, 1);
+    pthread_mutex_lock(&c->mutex);
+    if (c->closed == NULL) {
+        h2_begin(&c->h2, &s->call);
+    } else {
+        buffer_release(&s->call.metadata);
+        on_end(&s->call, c->h2.ready ? H2_REFUSED : H2_FAILED, c->closed);
+    }
+    pthread_mutex_unlock(&c->mutex);
+    return s;
+}
+
+void stream_send(struct stream *s, struct slice bytes)
+{
+    struct channel *c = s->channel;
+    pthread_mutex_lock(&c->mutex);
+    if (s->why == NULL) {
+        h2_send(&c->h2, &s->call, bytes);
+        flush_now_or_soon(c);
+    }
+    pthread_mutex_unlock(&c->mutex);
+}
+
+const char *stream_overdue(struct stream *s)
+{
+    pthread_mutex_lock(&s->channel->mutex);
+    const char *why = overdue(s->channel);
+    pthread_mutex_unlock(&s->channel->mutex);
+    return why;
+}
+
+void stream_drop(struct stream *s)
+{
+    if (s == NULL)
+        return;
+    struct channel *c = s->channel;
+    pthread_mutex_lock(&c->mutex);
+    if (s->why == NULL) {
+        if (!list_empty(&s->call.queue) && !c->wire.full)
+            flush(c); /* its last message may be the end of a session */
+        if (s->why == NULL)
+            h2_cancel(&c->h2, &s->call);
+        queue_task(c);
+    }
+    pthread_mutex_unlock(&c->mutex);
+    stream_unref(s);
+}

@@ -1,0 +1,43 @@
+/* channel.h - one connection to a server, and the gRPC streams on it.
+ *
+ * A channel connects once; a failed one is replaced by its owner. Any thread may call these
+ * functions. None blocks, and none calls back: results come from the polling thread. */
+#ifndef LIBCOORD_CHANNEL_H
+#define LIBCOORD_CHANNEL_H
+
+#include "libcoord/src/io/h2.h"
+
+struct channel;
+struct conn;
+struct stream;
+
+enum channel_state {
+    CHANNEL_CONNECTING, /* streams wait */
+    CHANNEL_READY,
+    CHANNEL_OVER, /* it has failed, or the server accepts no new stream on it */
+};
+
+struct channel *channel_new(struct conn *server);
+enum channel_state channel_state(struct channel *c);
+/* Its streams go on, and it closes after the last one. Accepts NULL. */
+void channel_release(struct channel *c);
+
+/* Called by the polling thread with no lock held. `message` and `end` may still come after
+ * stream_drop, so the owner compares the stream with the one it has. */
+struct stream_calls {
+    const char *method;
+    size_t joined_bytes_max; /* as in struct h2_call */
+    void (*message)(void *owner, struct stream *stream, struct slice bytes);
+    /* Exactly once, and last. `why` is "" for H2_OK. */
+    void (*end)(void *owner, struct stream *stream, enum h2_outcome outcome, const char *why);
+};
+/* Takes `metadata`, which is as in struct h2_call. */
+struct stream *stream_open(struct channel *c, const struct stream_calls *calls, void *owner,
+                           struct buffer metadata);
+void stream_send(struct stream *s, struct slice bytes);
+/* The reason for an owner that stops waiting now; a constant. */
+const char *stream_overdue(struct stream *s);
+/* Cancels the stream unless it has ended, and gives it up. Accepts NULL. */
+void stream_drop(struct stream *s);
+
+#endif

@@ -1,0 +1,107 @@
+/* descriptor.c - see descriptor.h. */
+#define _GNU_SOURCE
+#include "libcoord/src/io/descriptor.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+#include <sys/timerfd.h>
+#include <unistd.h>
+
+#include "libcoord/base/bytes.h"
+#include "libcoord/base/check.h"
+
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* held across fork() */
+static struct buffer is_ours;                             /* a byte for each descriptor number */
+static size_t open_count;
+
+static void lock(void)
+{
+    pthread_mutex_lock(&mutex);
+}
+
+static void unlock(void)
+{
+    pthread_mutex_unlock(&mutex);
+}
+
+static void in_child(void)
+{
+    for (size_t fd = 0; fd < is_ours.length; fd++)
+        if (is_ours.data[fd] != 0)
+            (void)close((int)fd);
+    buffer_clear(&is_ours);
+    open_count = 0;
+    unlock();
+}
+
+static void watch_forks(void)
+{
+    CHECK(pthread_atfork(lock, unlock, in_child) == 0);
+}
+
+static void begin_open(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    CHECK(pthread_once(&once, watch_forks) == 0);
+    lock();
+}
+
+static int end_open(int fd)
+{
+    int error = errno;
+    if (fd >= 0 && fd <= STDERR_FILENO) {
+        int low = fd;
+        fd = fcntl(low, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+        error = errno;
+        (void)close(low);
+    }
+    if (fd >= 0) {
+        while (is_ours.length <= (size_t)fd)
+            buffer_put_u8(&is_ours, 0);
+        is_ours.data[fd] = 1;
+        open_count++;
+    }
+    unlock();
+    errno = error;
+    return fd;
+}
+
+int descriptor_socket(int family)
+{
+    begin_open();
+    return end_open(socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+}
+
+int descriptor_epoll(void)
+{
+    begin_open();
+    return end_open(epoll_create1(EPOLL_CLOEXEC));
+}
+
+int descriptor_timer(void)
+{
+    begin_open();
+    return end_open(timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC));
+}
+
+int descriptor_event(void)
+{
+    begin_open();
+    return end_open(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
+}
+
+void descriptor_close(int fd)
+{
+    if (fd < 0)
+        return;
+    lock();
+    is_ours.data[fd] = 0;
+    (void)close(fd);
+    if (--open_count == 0)
+        buffer_release(&is_ours);
+    unlock();
+}

@@ -1,0 +1,18 @@
+/* descriptor.h - every file descriptor of the library is opened and closed here.
+ *
+ * The child of a fork closes its copies before fork() returns. So it cannot change the parent's
+ * epoll set or keep the parent's connections open, and it never closes a number that the
+ * application has reused. Descriptors are non-blocking, close on exec, and are never 0, 1 or 2,
+ * to which a daemon may still print. */
+#ifndef LIBCOORD_DESCRIPTOR_H
+#define LIBCOORD_DESCRIPTOR_H
+
+/* Each returns -1 and sets errno on failure. */
+int descriptor_socket(int family);
+int descriptor_epoll(void);
+int descriptor_timer(void); /* on CLOCK_BOOTTIME */
+int descriptor_event(void);
+/* Accepts -1. */
+void descriptor_close(int fd);
+
+#endif

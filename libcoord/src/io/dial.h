@@ -1,0 +1,24 @@
+/* dial.h - connects to one server: by its UNIX socket if it is on this machine, else by its
+ * addresses, with a further attempt every 250 ms until one succeeds (RFC 8305). Only the polling
+ * thread uses it. */
+#ifndef LIBCOORD_DIAL_H
+#define LIBCOORD_DIAL_H
+
+#include "libcoord/src/io/lookup.h"
+#include "libcoord/src/io/poller.h"
+
+struct dial;
+
+/* `address` and `lookup` (NULL unless it is a name) are borrowed. The owner calls dial_advance at
+ * once, and whenever its timer fires. */
+struct dial *dial_new(struct poller *poller, struct timer *timer, const struct address *address,
+                      struct lookup *lookup);
+/* Returns NULL, or why it has failed. *ret_fd is the connected socket, which the caller takes, or
+ * -1 if there is none yet. */
+const char *dial_advance(struct dial *d, int *ret_fd);
+/* The reason for a caller that stops waiting now. */
+const char *dial_overdue(const struct dial *d);
+/* Accepts NULL. */
+void dial_free(struct dial *d);
+
+#endif

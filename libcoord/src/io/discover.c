@@ -1,0 +1,163 @@
+/* discover.c - a new client finds its cell: it asks its endpoints for their status until one
+ * names the cell and its members. Until then the client's sessions and calls wait. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "libcoord/base/check.h"
+#include "libcoord/src/io/unreached.h"
+
+enum {
+    ASK_WAIT_MS = 2000, /* for one server, in the first round */
+    ASK_WAIT_MS_MAX = 4000,
+    PAUSE_MS_MIN = 100, /* between two rounds */
+    PAUSE_MS_MAX = 1000,
+    PAUSE_PART = 30,  /* within these bounds, this fraction of the time since the start */
+    DISTANT_MS = 250, /* after a slower first answer, the round trip time is measured */
+};
+
+struct discovery {
+    struct coord_client *client;
+    struct unary_search search;
+    struct unary_found found, again;
+    int64_t start_ns, asked_ns;
+};
+
+static const char *is_no_member(const Coord__V1__Answer *a)
+{
+    bool good = a->body_case == COORD__V1__ANSWER__BODY_MEMBER &&
+                a->member->cell.len == CELL_ID_BYTES &&
+                strlen(a->member->cell_name) <= CELL_NAME_BYTES_MAX;
+    return good ? NULL : "the server did not identify its cell";
+}
+
+/* Each later call names the cell, so that a server of another cell that has taken over an address
+ * refuses it. */
+static void learn(struct coord_client *c, const Coord__V1__MemberStatus *from, const char *address)
+{
+    hex_encode(from->cell.data, CELL_ID_BYTES, c->cell);
+    client_metadata_set(c, "coord-cell", c->cell);
+    (void)snprintf(c->cell_name, sizeof c->cell_name, "%s", from->cell_name);
+    const char *leader = NULL;
+    for (size_t i = 0; i < from->n_members; i++) {
+        struct conn *member = conn_get(c, from->members[i]->address);
+        if (member != NULL) {
+            pthread_mutex_lock(&c->mutex);
+            member->member = from->members[i]->id;
+            (void)address_list_add(&c->endpoints, member->text);
+            pthread_mutex_unlock(&c->mutex);
+        }
+        if (from->members[i]->id == from->leader)
+            leader = from->members[i]->address;
+    }
+    /* By the address that worked, if there is one. */
+    if (from->id == from->leader)
+        leader = address;
+    else if (leader != NULL)
+        unreached_note_leader(c, leader);
+    struct conn *conn = leader != NULL ? conn_get(c, leader) : NULL;
+    if (conn != NULL)
+        conn_leads(conn);
+}
+
+static void finish(struct discovery *d)
+{
+    struct coord_client *c = d->client;
+    if (d->found.answer != NULL)
+        learn(c, d->found.answer->member, d->found.address);
+    pthread_mutex_lock(&c->mutex);
+    atomic_store(&c->discovery, d->found.answer != NULL ? DISCOVERY_FOUND : DISCOVERY_FAILED);
+    unary_wake_all(c);
+    for (struct list *at = c->sessions.next; at != &c->sessions; at = at->next)
+        session_wake_at(container_of(at, struct coord_session, place), 0);
+    pthread_cond_broadcast(&c->changed);
+    pthread_mutex_unlock(&c->mutex);
+    coord__v1__answer__free_unpacked(d->found.answer, NULL);
+    free(d);
+}
+
+static void ask(struct discovery *d, struct unary_found *ret, unary_done *done)
+{
+    d->asked_ns = now_ns();
+    unary_release(unary_first_begin(d->client, unary_status_request(), &d->search, ret, done, d));
+}
+
+static void on_measured(void *context)
+{
+    struct discovery *d = context;
+    int64_t took_ms = (now_ns() - d->asked_ns) / NS_PER_MS;
+    if (d->again.answer != NULL && took_ms <= ASK_WAIT_MS) /* else this process was paused */
+        d->client->round_trip_ms = (uint32_t)took_ms;
+    coord__v1__answer__free_unpacked(d->again.answer, NULL);
+    finish(d);
+}
+
+static void begin_round(void *context);
+
+static void retry_or_fail(struct discovery *d)
+{
+    struct coord_client *c = d->client;
+    int64_t now = now_ns(), least_ns = ms_to_ns(PAUSE_MS_MIN);
+    int64_t left_ns = d->search.deadline_ns - now - least_ns; /* servers need time to answer */
+    pthread_mutex_lock(&c->mutex);
+    if (d->found.why[0] != '\0')
+        memcpy(c->undiscovered, d->found.why, DETAIL_BYTES);
+    pthread_mutex_unlock(&c->mutex);
+    if (left_ns < least_ns || atomic_load(&c->closing)) {
+        finish(d);
+        return;
+    }
+    int64_t pause_ns = ns_min(ns_max((now - d->start_ns) / PAUSE_PART, least_ns),
+                              ns_min(left_ns, ms_to_ns(PAUSE_MS_MAX)));
+    d->search.patience_ms = ASK_WAIT_MS_MAX;
+    unary_release(unary_pause_begin(c, now + pause_ns, begin_round, d));
+}
+
+static void on_round(void *context)
+{
+    struct discovery *d = context;
+    if (d->found.answer == NULL) {
+        retry_or_fail(d);
+    } else if (now_ns() - d->start_ns < ms_to_ns(DISTANT_MS)) {
+        finish(d);
+    } else { /* the first answer included the time to connect */
+        d->search.only = d->found.address;
+        d->search.patience_ms = ASK_WAIT_MS;
+        ask(d, &d->again, on_measured);
+    }
+}
+
+static void begin_round(void *context)
+{
+    struct discovery *d = context;
+    ask(d, &d->found, on_round);
+}
+
+void discover_begin(struct coord_client *c, int64_t deadline_ns)
+{
+    struct discovery *d = check_calloc(1, sizeof *d);
+    d->client = c;
+    d->start_ns = now_ns();
+    d->search = (struct unary_search){.deadline_ns = deadline_ns,
+                                      .patience_ms = ASK_WAIT_MS,
+                                      .refuses = is_no_member,
+                                      .finds_cell = true};
+    begin_round(d);
+}
+
+bool discover_wait(struct coord_client *c)
+{
+    pthread_mutex_lock(&c->mutex);
+    while (atomic_load(&c->discovery) == DISCOVERY_RUNS)
+        pthread_cond_wait(&c->changed, &c->mutex);
+    pthread_mutex_unlock(&c->mutex);
+    return client_has_cell(c);
+}
+
+void discover_explain(struct coord_client *c, char ret[DETAIL_BYTES])
+{
+    pthread_mutex_lock(&c->mutex);
+    (void)snprintf(ret, DETAIL_BYTES, "%s",
+                   c->undiscovered[0] != '\0' ? c->undiscovered : "no server answered in time");
+    pthread_mutex_unlock(&c->mutex);
+}

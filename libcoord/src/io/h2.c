@@ -1,0 +1,354 @@
+/* h2.c - see h2.h. nghttp2 holds no pointer to a call: calls are looked up by stream id, so one may
+ * end while nghttp2 still has frames of its stream. */
+#include "libcoord/src/io/h2.h"
+
+#include <nghttp2/nghttp2.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "libcoord/base/check.h"
+
+enum {
+    /* A stream has HTTP/2's default window of 64 KiB, unless it carries a larger message, which
+     * would take a round trip for each window. */
+    WIDE_WINDOW_BYTES = 1024 * 1024,
+    CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024,
+    FIXED_HEADERS_COUNT = 6,
+};
+
+static const char going_away[] = "the server is closing the connection";
+
+struct outgoing {
+    struct list link;
+    struct buffer bytes; /* with the prefix */
+};
+
+/* ---- calls ---- */
+
+static int by_id(const void *key, const struct avl_node *node)
+{
+    int32_t a = *(const int32_t *)key, b = container_of(node, struct h2_call, by_id)->id;
+    return a < b ? -1 : a > b;
+}
+
+static struct h2_call *call_of(const struct h2 *h, int32_t id)
+{
+    struct avl_node *node = avl_find(&h->open, &id, by_id);
+    return container_of_or_null(node, struct h2_call, by_id);
+}
+
+static void outgoing_free(struct outgoing *o)
+{
+    list_remove(&o->link);
+    buffer_release(&o->bytes);
+    free(o);
+}
+
+static void finish(struct h2 *h, struct h2_call *call, enum h2_outcome outcome, const char *why)
+{
+    if (call->id != 0)
+        avl_remove(&h->open, &call->by_id);
+    list_remove(&call->waits);
+    for (struct list *at; (at = list_first(&call->queue)) != NULL;)
+        outgoing_free(container_of(at, struct outgoing, link));
+    buffer_release(&call->metadata);
+    response_release(&call->response);
+    h->events->end(call, outcome, why);
+}
+
+static void reset(struct h2 *h, struct h2_call *call, const char *why)
+{
+    if (call->id != 0)
+        (void)nghttp2_submit_rst_stream(h->session, NGHTTP2_FLAG_NONE, call->id, NGHTTP2_CANCEL);
+    finish(h, call, H2_FAILED, why);
+}
+
+void h2_begin(struct h2 *h, struct h2_call *call)
+{
+    list_init(&call->queue);
+    list_append(&h->waiting, &call->waits);
+}
+
+void h2_cancel(struct h2 *h, struct h2_call *call)
+{
+    reset(h, call, "cancelled");
+}
+
+bool h2_has_calls(const struct h2 *h)
+{
+    return h->open.count > 0 || !list_empty(&h->waiting);
+}
+
+/* ---- out ---- */
+
+static struct outgoing *room_for(struct h2_call *call, size_t length)
+{
+    struct list *last = call->queue.previous;
+    if (last != &call->queue && (last != call->queue.next || call->sent_bytes == 0)) {
+        struct outgoing *o = container_of(last, struct outgoing, link);
+        if (o->bytes.length - MESSAGE_PREFIX_BYTES + length <= call->joined_bytes_max)
+            return o;
+    }
+    struct outgoing *o = check_calloc(1, sizeof *o);
+    buffer_extend(&o->bytes, MESSAGE_PREFIX_BYTES)[0] = 0; /* not compressed */
+    list_append(&call->queue, &o->link);
+    return o;
+}
+
+void h2_send(struct h2 *h, struct h2_call *call, struct slice message)
+{
+    struct buffer *bytes = &room_for(call, message.length)->bytes;
+    buffer_put(bytes, message.data, message.length);
+    size_t length = bytes->length - MESSAGE_PREFIX_BYTES;
+    for (int i = MESSAGE_PREFIX_BYTES - 1; i > 0; i--, length >>= 8)
+        bytes->data[i] = (uint8_t)length;
+    if (call->deferred)
+        (void)nghttp2_session_resume_data(h->session, call->id);
+    call->deferred = false;
+}
+
+static ssize_t provide(nghttp2_session *session, int32_t id, uint8_t *out, size_t room,
+                       uint32_t *flags, nghttp2_data_source *source, void *context)
+{
+    (void)session, (void)source;
+    struct h2_call *call = call_of(context, id);
+    if (call == NULL)
+        return NGHTTP2_ERR_DEFERRED; /* its RST_STREAM is queued */
+    call->deferred = list_empty(&call->queue);
+    if (call->deferred)
+        return NGHTTP2_ERR_DEFERRED;
+    struct outgoing *o = container_of(call->queue.next, struct outgoing, link);
+    size_t left = o->bytes.length - call->sent_bytes, length = left < room ? left : room;
+    memcpy(out, o->bytes.data + call->sent_bytes, length);
+    call->sent_bytes += length;
+    if (length == left) {
+        outgoing_free(o);
+        call->sent_bytes = 0;
+        if (call->joined_bytes_max == 0)
+            *flags |= NGHTTP2_DATA_FLAG_EOF;
+    }
+    return (ssize_t)length;
+}
+
+static nghttp2_nv header(const char *name, const char *value)
+{
+    return (nghttp2_nv){(uint8_t *)(uintptr_t)name, (uint8_t *)(uintptr_t)value, strlen(name),
+                        strlen(value), NGHTTP2_NV_FLAG_NONE};
+}
+
+static void open_stream(struct h2 *h, struct h2_call *call)
+{
+    static const nghttp2_data_provider provider = {.read_callback = provide};
+    /* gRPC's core refuses a call that lacks one of these. */
+    nghttp2_nv headers[FIXED_HEADERS_COUNT + H2_METADATA_MAX] = {
+        header(":method", "POST"),     header(":scheme", "http"),
+        header(":path", call->method), header(":authority", h->authority),
+        header("te", "trailers"),      header("content-type", "application/grpc"),
+    };
+    size_t count = FIXED_HEADERS_COUNT;
+    for (size_t at = 0; at < call->metadata.length; count++) {
+        const char *key = (const char *)call->metadata.data + at;
+        CHECK(count < sizeof headers / sizeof headers[0]);
+        headers[count] = header(key, key + strlen(key) + 1);
+        at += headers[count].namelen + headers[count].valuelen + 2;
+    }
+    call->id = nghttp2_submit_request(h->session, NULL, headers, count, &provider, NULL);
+    CHECK(call->id > 0);
+    buffer_release(&call->metadata);
+    list_remove(&call->waits);
+    avl_insert(&h->open, &call->by_id, &call->id, by_id);
+}
+
+static void open_waiting(struct h2 *h)
+{
+    for (struct list *at; h->ready && (at = list_first(&h->waiting)) != NULL;) {
+        struct h2_call *call = container_of(at, struct h2_call, waits);
+        if (!nghttp2_session_check_request_allowed(h->session))
+            h->draining = true; /* also when the stream ids are used up */
+        if (h->draining)
+            finish(h, call, H2_REFUSED, going_away);
+        else if (h->open.count < nghttp2_session_get_remote_settings(
+                                     h->session, NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS))
+            open_stream(h, call);
+        else
+            break;
+    }
+}
+
+void h2_output(struct h2 *h, struct buffer *out, size_t enough_bytes)
+{
+    while (!h->violated && out->length < enough_bytes) {
+        const uint8_t *frame;
+        open_waiting(h); /* the previous frame may have ended a stream */
+        ssize_t length = nghttp2_session_mem_send(h->session, &frame);
+        if (length < 0)
+            h->violated = true;
+        if (length <= 0)
+            break;
+        buffer_put(out, frame, (size_t)length);
+    }
+}
+
+void h2_ping(struct h2 *h)
+{
+    (void)nghttp2_submit_ping(h->session, NGHTTP2_FLAG_NONE, NULL);
+}
+
+/* ---- in ---- */
+
+static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const uint8_t *name,
+                     size_t name_length, const uint8_t *value, size_t value_length, uint8_t flags,
+                     void *context)
+{
+    (void)session, (void)flags;
+    struct h2_call *call = call_of(context, frame->hd.stream_id);
+    if (call != NULL && frame->hd.type == NGHTTP2_HEADERS)
+        response_header(&call->response, slice_of(name, name_length),
+                        slice_of(value, value_length));
+    return 0;
+}
+
+static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const uint8_t *data,
+                   size_t length, void *context)
+{
+    (void)flags;
+    struct h2 *h = context;
+    struct h2_call *call = call_of(h, id);
+    for (struct slice left = slice_of(data, length); call != NULL && left.length > 0;) {
+        char why[DETAIL_BYTES];
+        struct buffer message;
+        if (!response_data(&call->response, &left, why)) {
+            reset(h, call, why);
+            break;
+        }
+        if (call->response.length > NGHTTP2_INITIAL_WINDOW_SIZE && !call->widened) {
+            call->widened = true;
+            (void)nghttp2_session_set_local_window_size(session, NGHTTP2_FLAG_NONE, id,
+                                                        WIDE_WINDOW_BYTES);
+        }
+        if (response_take(&call->response, &message))
+            h->events->message(call, message);
+    }
+    return 0;
+}
+
+static void on_end_of_stream(struct h2 *h, int32_t id)
+{
+    struct h2_call *call = call_of(h, id);
+    char why[DETAIL_BYTES] = "";
+    if (call == NULL)
+        return;
+    /* A server may end a call while our side is open; the stream would stay for ever. */
+    if (nghttp2_session_get_stream_local_close(h->session, id) == 0)
+        (void)nghttp2_submit_rst_stream(h->session, NGHTTP2_FLAG_NONE, id, NGHTTP2_NO_ERROR);
+    finish(h, call, response_end(&call->response, why) ? H2_OK : H2_FAILED, why);
+}
+
+static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *context)
+{
+    (void)session;
+    struct h2 *h = context;
+    uint8_t type = frame->hd.type;
+    if (type == NGHTTP2_SETTINGS)
+        h->ready = true;
+    else if (type == NGHTTP2_GOAWAY)
+        h->draining = true;
+    else if ((type == NGHTTP2_HEADERS || type == NGHTTP2_DATA) &&
+             (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0)
+        on_end_of_stream(h, frame->hd.stream_id);
+    return 0;
+}
+
+static int on_stream_close(nghttp2_session *session, int32_t id, uint32_t error, void *context)
+{
+    (void)session;
+    struct h2 *h = context;
+    struct h2_call *call = call_of(h, id);
+    char why[DETAIL_BYTES];
+    if (call == NULL)
+        return 0;
+    bool refused = error == NGHTTP2_REFUSED_STREAM && call->response.http_status == 0;
+    (void)snprintf(why, sizeof why, "the call was reset: %s", nghttp2_http2_strerror(error));
+    finish(h, call, refused ? H2_REFUSED : H2_FAILED, refused && h->draining ? going_away : why);
+    return 0;
+}
+
+void h2_input(struct h2 *h, struct slice bytes)
+{
+    /* Every frame of a legal size begins with 0. nghttp2 would wait for 9 bytes, and a TLS alert
+     * has 7. */
+    if (!h->heard && bytes.length > 0) {
+        h->heard = true;
+        h->violated |= bytes.data[0] != 0;
+    }
+    if (!h->violated && nghttp2_session_mem_recv(h->session, bytes.data, bytes.length) < 0)
+        h->violated = true;
+}
+
+/* For most protocol errors nghttp2 returns success, queues a GOAWAY and wants nothing more. */
+const char *h2_failure(const struct h2 *h)
+{
+    if (!h->violated &&
+        (nghttp2_session_want_read(h->session) || nghttp2_session_want_write(h->session)))
+        return NULL;
+    if (!h->ready)
+        return "not a Coord server: it does not speak HTTP/2";
+    return h->draining && !h->violated ? going_away : "the server violated the HTTP/2 protocol";
+}
+
+/* ---- the connection ---- */
+
+/* nghttp2 allocates as the rest of the library does, so none of its calls fails for memory. */
+static void *allocate(size_t size, void *context)
+{
+    (void)context;
+    return check_malloc(size);
+}
+
+static void *allocate_zeroed(size_t count, size_t size, void *context)
+{
+    (void)context;
+    return check_calloc(count, size);
+}
+
+static void *reallocate(void *old, size_t size, void *context)
+{
+    (void)context;
+    return check_realloc(old, size);
+}
+
+static void deallocate(void *old, void *context)
+{
+    (void)context;
+    free(old);
+}
+
+void h2_init(struct h2 *h, const char *authority, const struct h2_events *events)
+{
+    static const nghttp2_settings_entry no_push = {NGHTTP2_SETTINGS_ENABLE_PUSH, 0};
+    nghttp2_mem memory = {NULL, allocate, deallocate, allocate_zeroed, reallocate};
+    nghttp2_session_callbacks *callbacks;
+    *h = (struct h2){.authority = authority, .events = events};
+    list_init(&h->waiting);
+    CHECK(nghttp2_session_callbacks_new(&callbacks) == 0);
+    nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
+    nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
+    nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame);
+    nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_close);
+    CHECK(nghttp2_session_client_new3(&h->session, callbacks, h, NULL, &memory) == 0);
+    nghttp2_session_callbacks_del(callbacks);
+    CHECK(nghttp2_submit_settings(h->session, NGHTTP2_FLAG_NONE, &no_push, 1) == 0);
+    CHECK(nghttp2_session_set_local_window_size(h->session, NGHTTP2_FLAG_NONE, 0,
+                                                CONNECTION_WINDOW_BYTES) == 0);
+}
+
+void h2_release(struct h2 *h, const char *why)
+{
+    for (struct avl_node *at; (at = avl_first(&h->open)) != NULL;)
+        finish(h, container_of(at, struct h2_call, by_id), H2_FAILED, why);
+    for (struct list *at; (at = list_first(&h->waiting)) != NULL;)
+        finish(h, container_of(at, struct h2_call, waits), h->ready ? H2_REFUSED : H2_FAILED, why);
+    nghttp2_session_del(h->session);
+    h->session = NULL;
+}

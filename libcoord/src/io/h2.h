@@ -1,0 +1,71 @@
+/* h2.h - gRPC calls on one HTTP/2 connection, with nghttp2. Bytes in, bytes out: no socket, clock
+ * or lock. Requests leave only after the server's SETTINGS, so a stopped server gets none. */
+#ifndef LIBCOORD_H2_H
+#define LIBCOORD_H2_H
+
+#include "libcoord/base/avl.h"
+#include "libcoord/base/list.h"
+#include "libcoord/src/io/response.h"
+
+enum { H2_METADATA_MAX = 8 }; /* entries of one call */
+
+enum h2_outcome {
+    H2_OK,
+    H2_FAILED,
+    H2_REFUSED, /* the server did nothing, as after a GOAWAY: safe to send again */
+};
+
+struct h2_call {
+    /* Set by the caller, the rest zeroed. */
+    const char *method;     /* a constant */
+    struct buffer metadata; /* taken; keys and values in turn, each with its NUL */
+    /* Queued messages are concatenated up to this size until they begin to leave, which merges
+     * protobuf messages. 0: a unary call, whose side ends after one message. */
+    size_t joined_bytes_max;
+
+    int32_t id;            /* 0 until it has a stream */
+    struct list waits;     /* in h2.waiting, until then */
+    struct avl_node by_id; /* in h2.open, from then */
+    struct list queue;     /* of messages; bounded by what the session keeps outstanding */
+    size_t sent_bytes;     /* of the first one */
+    bool deferred;         /* nghttp2 found the queue empty */
+    bool widened;          /* its window was raised for a large message */
+    struct response response;
+};
+
+/* They must not call functions of this file. */
+struct h2_events {
+    void (*message)(struct h2_call *call, struct buffer bytes); /* takes the bytes */
+    /* Exactly once per call, which is not touched afterwards. `why` is "" for H2_OK. */
+    void (*end)(struct h2_call *call, enum h2_outcome outcome, const char *why);
+};
+
+struct h2 {
+    struct nghttp2_session *session; /* owned */
+    const char *authority;           /* borrowed */
+    const struct h2_events *events;
+    struct list waiting; /* of struct h2_call */
+    struct avl open;     /* of struct h2_call */
+    bool heard;          /* a byte has arrived */
+    bool ready;          /* the server's SETTINGS have arrived */
+    bool draining;       /* no new call can begin */
+    bool violated;       /* the peer broke the protocol */
+};
+
+void h2_init(struct h2 *h, const char *authority, const struct h2_events *events);
+/* Ends the remaining calls with this reason. */
+void h2_release(struct h2 *h, const char *why);
+
+void h2_begin(struct h2 *h, struct h2_call *call);
+void h2_send(struct h2 *h, struct h2_call *call, struct slice message);
+void h2_cancel(struct h2 *h, struct h2_call *call);
+void h2_ping(struct h2 *h);
+
+void h2_input(struct h2 *h, struct slice bytes);
+/* Appends whole frames until there are no more, or `out` has at least `enough_bytes`. */
+void h2_output(struct h2 *h, struct buffer *out, size_t enough_bytes);
+/* NULL, or why the connection is over. To be asked after each input and output. */
+const char *h2_failure(const struct h2 *h);
+bool h2_has_calls(const struct h2 *h);
+
+#endif

@@ -1,0 +1,46 @@
+/* loop.c - a client that the application's event loop drives. Its descriptor is the epoll set of
+ * its own poller, which includes the timers, so the application needs no timeout. */
+#include "libcoord/src/io/io.h"
+
+void loop_tell(struct coord_client *c)
+{
+    atomic_store(&c->callbacks_due, true);
+    if (!poller_is_current(&c->engine->poller))
+        poller_wake(&c->engine->poller);
+}
+
+void loop_turn(struct coord_client *c, bool wait)
+{
+    struct poller *p = &c->engine->poller;
+    struct poller *outer = poller_set_current(p); /* this may be a callback of another client */
+    poller_poll(p, wait);
+    do {
+        if (atomic_exchange(&c->callbacks_due, false)) {
+            dispatch_run(&c->dispatch);
+            dispatch_over(&c->dispatch);
+        }
+    } while (poller_step(p));
+    poller_rest(p);
+    (void)poller_set_current(outer);
+}
+
+static bool is_usable(const struct coord_client *c)
+{
+    return c != NULL && c->loop && !client_is_inherited(c);
+}
+
+int coord_client_fd(const coord_client *c)
+{
+    return is_usable(c) ? c->engine->poller.fd : -1;
+}
+
+void coord_client_dispatch(coord_client *c)
+{
+    if (!is_usable(c) || atomic_exchange(&c->dispatching, true))
+        return;
+    loop_turn(c, false);
+    if (c->close_wanted)
+        client_close(c);
+    else
+        atomic_store(&c->dispatching, false);
+}

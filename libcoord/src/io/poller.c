@@ -1,0 +1,179 @@
+/* poller.c - see poller.h. */
+#define _GNU_SOURCE
+#include "libcoord/src/io/poller.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/eventfd.h>
+
+#include "libcoord/base/check.h"
+#include "libcoord/src/io/descriptor.h"
+
+static _Thread_local struct poller *current;
+
+static void on_wake(struct source *source, uint32_t events)
+{
+    eventfd_t count;
+    (void)events;
+    (void)eventfd_read(source->fd, &count);
+}
+
+/* Timers fire after the sockets of the same poll were read: an answer that arrived while the
+ * process was paused is no timeout. */
+static void on_clock(struct source *source, uint32_t events)
+{
+    (void)events;
+    container_of(source, struct poller, clock)->timers_due = true;
+}
+
+static int add_new(struct poller *p, struct source *source, int fd)
+{
+    source->fd = fd;
+    return fd < 0 ? errno : poller_add(p, source, EPOLLIN);
+}
+
+int poller_init(struct poller *p)
+{
+    *p = (struct poller){.wake = {-1, on_wake}, .clock = {-1, on_clock}, .resting = true};
+    CHECK(pthread_mutex_init(&p->mutex, NULL) == 0);
+    CHECK(pthread_mutex_init(&p->timers.mutex, NULL) == 0);
+    list_init(&p->posted);
+    list_init(&p->running);
+    p->scratch = check_malloc(POLLER_READ_BYTES);
+    p->fd = descriptor_epoll();
+    int error = p->fd < 0 ? errno : add_new(p, &p->wake, descriptor_event());
+    if (error == 0)
+        error = add_new(p, &p->clock, descriptor_timer());
+    p->timers.fd = p->clock.fd;
+    return error;
+}
+
+void poller_release(struct poller *p)
+{
+    descriptor_close(p->clock.fd);
+    descriptor_close(p->wake.fd);
+    descriptor_close(p->fd);
+    free(p->scratch);
+    pthread_mutex_destroy(&p->timers.mutex);
+    pthread_mutex_destroy(&p->mutex);
+}
+
+struct poller *poller_set_current(struct poller *p)
+{
+    struct poller *before = current;
+    current = p;
+    return before;
+}
+
+bool poller_is_current(const struct poller *p)
+{
+    return current == p;
+}
+
+/* ---- sources ---- */
+
+static int control(struct poller *p, int operation, struct source *source, uint32_t events)
+{
+    struct epoll_event event = {.events = events, .data.ptr = source};
+    return epoll_ctl(p->fd, operation, source->fd, &event) == 0 ? 0 : errno;
+}
+
+int poller_add(struct poller *p, struct source *source, uint32_t events)
+{
+    return control(p, EPOLL_CTL_ADD, source, events);
+}
+
+void poller_modify(struct poller *p, struct source *source, uint32_t events)
+{
+    CHECK(control(p, EPOLL_CTL_MOD, source, events) == 0);
+}
+
+void poller_remove(struct poller *p, struct source *source)
+{
+    (void)control(p, EPOLL_CTL_DEL, source, 0); /* fails if poller_add did */
+    for (int i = p->events_done; i < p->events_count; i++)
+        if (p->events[i].data.ptr == source)
+            p->events[i].data.ptr = NULL;
+}
+
+/* ---- tasks ---- */
+
+void poller_wake(struct poller *p)
+{
+    CHECK(eventfd_write(p->wake.fd, 1) == 0);
+}
+
+void poller_post(struct poller *p, struct task *task)
+{
+    pthread_mutex_lock(&p->mutex);
+    list_append(&p->posted, &task->link);
+    bool wakes = p->resting;
+    p->resting = false;
+    pthread_mutex_unlock(&p->mutex);
+    if (wakes)
+        poller_wake(p);
+}
+
+void poller_defer(struct poller *p, struct task *task)
+{
+    list_append(&p->running, &task->link);
+}
+
+/* ---- polling ---- */
+
+/* Returns whether it rests: it does not while tasks are posted. */
+static bool set_resting(struct poller *p, bool wanted)
+{
+    pthread_mutex_lock(&p->mutex);
+    bool resting = wanted && list_empty(&p->posted);
+    p->resting = resting;
+    pthread_mutex_unlock(&p->mutex);
+    return resting;
+}
+
+void poller_rest(struct poller *p)
+{
+    if (!set_resting(p, true))
+        poller_wake(p);
+}
+
+void poller_poll(struct poller *p, bool wait)
+{
+    int timeout_ms = wait && set_resting(p, true) ? -1 : 0;
+    int count = epoll_wait(p->fd, p->events, POLLER_EVENTS_MAX, timeout_ms);
+    CHECK(count >= 0 || errno == EINTR);
+    (void)set_resting(p, false);
+    p->events_count = count > 0 ? count : 0;
+    p->events_done = 0;
+    p->posted_due = count <= 0;
+}
+
+bool poller_step(struct poller *p)
+{
+    if (p->posted_due && list_empty(&p->running)) {
+        p->posted_due = false;
+        pthread_mutex_lock(&p->mutex);
+        list_move_all(&p->running, &p->posted);
+        pthread_mutex_unlock(&p->mutex);
+    }
+    struct list *first = list_first(&p->running);
+    if (first != NULL) {
+        struct task *task = container_of(first, struct task, link);
+        list_remove(first);
+        task->run(task);
+        return true;
+    }
+    if (p->events_done < p->events_count) {
+        struct epoll_event event = p->events[p->events_done++];
+        struct source *source = event.data.ptr;
+        if (source != NULL)
+            source->ready(source, event.events);
+    } else if (p->timers_due) {
+        p->timers_due = false;
+        timers_fire(&p->timers);
+    } else {
+        return false;
+    }
+    p->posted_due = true;
+    return true;
+}

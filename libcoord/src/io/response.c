@@ -1,0 +1,114 @@
+/* response.c - see response.h. */
+#include "libcoord/src/io/response.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "libcoord/base/check.h"
+#include "libcoord/src/session/session.h"
+
+enum {
+    HTTP_OK = 200,
+    STATUS_DIGITS_MAX = 3,
+    STATUS_DEADLINE_EXCEEDED = 4,
+    STATUS_UNIMPLEMENTED = 12,
+};
+
+#define refuse(why, ...) ((void)snprintf(why, DETAIL_BYTES, __VA_ARGS__), false)
+
+void response_release(struct response *r)
+{
+    free(r->text);
+    buffer_release(&r->message);
+    *r = (struct response){0};
+}
+
+/* -1 if it is no number. */
+static int status_of(struct slice text)
+{
+    int status = 0;
+    for (size_t i = 0; i < text.length; i++) {
+        if (i == STATUS_DIGITS_MAX || text.data[i] < '0' || text.data[i] > '9')
+            return -1;
+        status = 10 * status + (text.data[i] - '0');
+    }
+    return text.length > 0 ? status : -1;
+}
+
+void response_header(struct response *r, struct slice name, struct slice value)
+{
+    static const char type[] = "application/grpc";
+    if (slice_equal(name, slice_of_string(":status"))) {
+        r->http_status = status_of(value);
+    } else if (slice_equal(name, slice_of_string("content-type"))) {
+        r->is_grpc = value.length >= strlen(type) && memcmp(value.data, type, strlen(type)) == 0;
+    } else if (slice_equal(name, slice_of_string("grpc-status"))) {
+        r->grpc_status = status_of(value);
+        r->has_status = r->grpc_status >= 0;
+    } else if (slice_equal(name, slice_of_string("grpc-message")) && value.length > 0) {
+        r->text = check_realloc(r->text, DETAIL_BYTES);
+        percent_decode(value, r->text);
+    }
+}
+
+static bool check_headers(const struct response *r, char why[DETAIL_BYTES])
+{
+    if (r->http_status != HTTP_OK)
+        return refuse(why, "not a Coord server: HTTP status %d", r->http_status);
+    return r->is_grpc || refuse(why, "not a Coord server: it does not speak gRPC");
+}
+
+static struct slice consume(struct slice *data, size_t most)
+{
+    struct slice part = slice_of(data->data, data->length < most ? data->length : most);
+    *data = slice_of(data->data + part.length, data->length - part.length);
+    return part;
+}
+
+bool response_data(struct response *r, struct slice *data, char why[DETAIL_BYTES])
+{
+    if (!check_headers(r, why))
+        return false;
+    struct slice part = consume(data, MESSAGE_PREFIX_BYTES - r->prefix_bytes);
+    for (size_t i = 0; i < part.length; i++)
+        r->prefix[r->prefix_bytes++] = part.data[i];
+    if (r->prefix_bytes < MESSAGE_PREFIX_BYTES)
+        return true;
+    r->length = 0;
+    for (int i = 1; i < MESSAGE_PREFIX_BYTES; i++)
+        r->length = r->length << 8 | r->prefix[i];
+    if (r->prefix[0] != 0)
+        return refuse(why, "the server sent a compressed message");
+    if (r->length > CLIENT_SESSION_MESSAGE_BYTES_MAX)
+        return refuse(why, "the server sent a message of %u bytes; the limit is %d", r->length,
+                      CLIENT_SESSION_MESSAGE_BYTES_MAX);
+    part = consume(data, r->length - r->message.length);
+    buffer_put(&r->message, part.data, part.length);
+    return true;
+}
+
+bool response_take(struct response *r, struct buffer *ret)
+{
+    if (r->prefix_bytes < MESSAGE_PREFIX_BYTES || r->message.length < r->length)
+        return false;
+    *ret = r->message;
+    r->message = (struct buffer)BUFFER_INIT;
+    r->prefix_bytes = 0;
+    return true;
+}
+
+bool response_end(const struct response *r, char why[DETAIL_BYTES])
+{
+    if (!r->has_status)
+        return check_headers(r, why) && refuse(why, "the server ended the call without a status");
+    if (r->grpc_status == STATUS_UNIMPLEMENTED)
+        return refuse(why, "not a Coord server: it does not know the method");
+    if (r->grpc_status == STATUS_DEADLINE_EXCEEDED)
+        return refuse(why, "no answer in time");
+    if (r->grpc_status != 0 && r->text != NULL)
+        return refuse(why, "%s", r->text);
+    if (r->grpc_status != 0)
+        return refuse(why, "the server ended the call with gRPC status %d", r->grpc_status);
+    return r->prefix_bytes == 0 || refuse(why, "the server ended the call inside a message");
+}

@@ -1,0 +1,29 @@
+/* response.h - parses the response of one gRPC call: headers, length-prefixed messages and
+ * trailers ("gRPC over HTTP2", in gRPC's documentation). No I/O. */
+#ifndef LIBCOORD_RESPONSE_H
+#define LIBCOORD_RESPONSE_H
+
+#include "libcoord/src/io/reason.h"
+
+enum { MESSAGE_PREFIX_BYTES = 5 }; /* a compression flag and a big-endian length */
+
+/* Begins zeroed. */
+struct response {
+    int http_status, grpc_status;
+    bool is_grpc, has_status;
+    char *text; /* owned; the decoded grpc-message, or NULL */
+    uint8_t prefix[MESSAGE_PREFIX_BYTES];
+    uint8_t prefix_bytes;  /* that have arrived */
+    uint32_t length;       /* of the message, once its prefix is complete */
+    struct buffer message; /* grows with the bytes that arrive, not with the announced length */
+};
+void response_release(struct response *r);
+void response_header(struct response *r, struct slice name, struct slice value);
+/* Consumes *data up to the end of one message. Returns false, and why, if the call must end. */
+bool response_data(struct response *r, struct slice *data, char why[DETAIL_BYTES]);
+/* Hands over the message if it is complete. */
+bool response_take(struct response *r, struct buffer *ret);
+/* The server has ended the stream. Returns false, and why, unless the call succeeded. */
+bool response_end(const struct response *r, char why[DETAIL_BYTES]);
+
+#endif

@@ -1,0 +1,42 @@
+/* timer.h - clocks, and one-shot timers that share a timerfd.
+ *
+ * Timers use CLOCK_BOOTTIME: after a suspend they fire at once, and sessions learn without delay
+ * that they may have expired. Any thread may set or cancel one; the polling thread fires them. */
+#ifndef LIBCOORD_TIMER_H
+#define LIBCOORD_TIMER_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "libcoord/base/avl.h"
+#include "libcoord/base/units.h"
+
+int64_t now_ns(void);       /* CLOCK_BOOTTIME */
+int64_t monotonic_ns(void); /* CLOCK_MONOTONIC: for timed waits */
+
+struct timers {
+    pthread_mutex_t mutex;
+    int fd;             /* a timerfd; borrowed from the poller */
+    struct avl by_time; /* of struct timer */
+    bool firing;        /* `fd` will be set afterwards */
+};
+/* Fires a bounded number of due timers; `fd` becomes readable again if more are due. */
+void timers_fire(struct timers *all);
+
+struct timer {
+    struct timers *all;
+    struct avl_node by_time;
+    atomic_int_least64_t at_ns; /* NEVER_NS: not set; changed under timers.mutex */
+    void (*fire)(struct timer *t);
+    atomic_uint *references;
+};
+/* `references` is incremented for each call of `fire`. It may be NULL if only the polling thread
+ * ends the timer's owner. */
+void timer_init(struct timer *t, struct timers *all, void (*fire)(struct timer *t),
+                atomic_uint *references);
+/* Fires not later than at_ns; 0 means now. An earlier time stays, which costs one comparison, so
+ * `fire` must expect to be early and set the timer again. */
+void timer_set(struct timer *t, int64_t at_ns);
+void timer_cancel(struct timer *t);
+
+#endif

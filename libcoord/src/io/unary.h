@@ -1,0 +1,75 @@
+/* unary.h - the Execute call: one request to several servers at once, or to one after the other
+ * until one gives an acceptable answer. Requests wait until the client has found its cell. */
+#ifndef LIBCOORD_UNARY_H
+#define LIBCOORD_UNARY_H
+
+#include "libcoord/src/io/reason.h"
+#include "libcoord/src/session/session.h"
+
+struct coord_client;
+
+struct unary_reply {
+    const char *address;  /* in */
+    struct buffer answer; /* out: a packed Answer; empty if there was none */
+    bool answered;
+    char why[DETAIL_BYTES];
+};
+/* Unpacks the answer and releases the reply's buffer. To be freed; NULL if there was none. */
+Coord__V1__Answer *unary_answer(struct unary_reply *reply);
+/* The time until the deadline, but at most `most_ms`. */
+int64_t unary_wait_ms(int64_t deadline_ns, int64_t most_ms);
+/* Asks a member for its status; a constant. */
+const Coord__V1__ExecuteRequest *unary_status_request(void);
+
+/* The next server is asked when the previous one has failed, or is silent for a moment. Servers
+ * that failed recently are asked last. */
+struct unary_search {
+    int64_t deadline_ns; /* of the whole search */
+    int64_t patience_ms; /* for each server */
+    uint32_t first;      /* index into the client's endpoints, modulo their count */
+    /* Returns NULL if the answer is acceptable, else the reason. */
+    const char *(*refuses)(const Coord__V1__Answer *answer);
+    const char *only; /* the one address to ask instead of the endpoints, or NULL */
+    bool finds_cell;  /* does not wait for the cell to be found */
+};
+struct unary_found {
+    Coord__V1__Answer *answer; /* to be freed; NULL if there was none */
+    const char *address;       /* of the server that answered; valid until the client closes */
+    char why[DETAIL_BYTES];    /* if there was none */
+};
+
+/* ---- without blocking ---- */
+
+/* Any thread may begin, cancel or release, also under session.mutex. The request and the search
+ * are copied; `replies` and `ret` are borrowed until `done`. It is called exactly once, by the
+ * polling thread with no lock held, possibly before the begin function returns in another thread.
+ * coord_client_close cancels the client's calls and waits for their `done`. */
+struct unary;
+typedef void unary_done(void *context);
+struct unary *unary_all_begin(struct coord_client *client, const Coord__V1__ExecuteRequest *request,
+                              struct unary_reply *replies, size_t count, int64_t timeout_ms,
+                              unary_done *done, void *context);
+struct unary *unary_first_begin(struct coord_client *client,
+                                const Coord__V1__ExecuteRequest *request,
+                                const struct unary_search *search, struct unary_found *ret,
+                                unary_done *done, void *context);
+/* Asks nobody and is done at that time: a pause between two attempts. */
+struct unary *unary_pause_begin(struct coord_client *client, int64_t until_ns, unary_done *done,
+                                void *context);
+/* Makes `done` come soon, unless it has come. */
+void unary_cancel(struct unary *u);
+/* Gives the handle up, before, in or after `done`; does not cancel. Accepts NULL. */
+void unary_release(struct unary *u);
+/* The client has found its cell, or is closing. client.mutex is held. */
+void unary_wake_all(struct coord_client *client);
+
+/* ---- blocking; not for a client of the application's loop ---- */
+
+void unary_all(struct coord_client *client, const Coord__V1__ExecuteRequest *request,
+               struct unary_reply *replies, size_t count, int64_t timeout_ms);
+Coord__V1__Answer *unary_first(struct coord_client *client,
+                               const Coord__V1__ExecuteRequest *request,
+                               const struct unary_search *search, const char **ret_address,
+                               char why[DETAIL_BYTES]);
+
+#endif
