@@ -20,6 +20,9 @@ enum {
     RATE_PPM_MAX = 100 * 1000,
     DISK_TIMEOUT_MS_DEFAULT = 30 * 1000,
     DISK_TIMEOUT_MS_MAX = 3600 * 1000,
+    BACKUP_EVERY_MS_DEFAULT = 3600 * 1000,
+    BACKUP_KEEP_DEFAULT = 24,
+    BACKUP_KEEP_MAX = 10000,
     JOIN_TIMEOUT_MS_DEFAULT = 60 * 1000,
     DAY_MS = 24 * 3600 * 1000,
     WAL_MIB_MAX = 1024,
@@ -30,6 +33,7 @@ enum {
     MIB_BYTES = 1024 * 1024,
 };
 static const uint64_t CHECKPOINT_BYTES_MAX = UINT64_C(1) << 40;
+static const uint64_t BACKUP_EVERY_MS_MAX = UINT64_C(365) * DAY_MS;
 static const char default_name[] = "local";
 
 bool config_parse_cell(const char *text, uint8_t ret[REPLICA_CELL_ID_BYTES])
@@ -219,6 +223,17 @@ enum err config_set_addresses(int argc, char **argv, struct init_config *ret, ch
     return e;
 }
 
+static enum err complete_backup(struct backup_config *c, char *why)
+{
+    if (c->dir[0] == '\0')
+        return c->every_ms == 0 && c->keep == 0 ? ERR_OK : missing("backup_dir", why);
+    if (c->every_ms == 0)
+        c->every_ms = BACKUP_EVERY_MS_DEFAULT;
+    if (c->keep == 0)
+        c->keep = BACKUP_KEEP_DEFAULT;
+    return ERR_OK;
+}
+
 /* Reads the settings of `coordd serve`, and `more` besides. */
 static enum err parse_serve(int argc, char **argv, const struct setting *more, size_t more_count,
                             struct serve_config *ret, char *why)
@@ -242,6 +257,9 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
         {"trust_clocks", SETTING_NUMBER, true, &trust, 0, 1},
         {"compare_members", SETTING_NUMBER, true, &compare, 0, 1},
         {"disk_timeout_ms", SETTING_NUMBER, true, &disk_ms, 0, DISK_TIMEOUT_MS_MAX},
+        {.key = "backup_dir", .kind = SETTING_TEXT, .in_file = true, .value = c.backup.dir},
+        {"backup_every", SETTING_DURATION, true, &c.backup.every_ms, 1000, BACKUP_EVERY_MS_MAX},
+        {"backup_keep", SETTING_NUMBER, true, &c.backup.keep, 1, BACKUP_KEEP_MAX},
         {"wal_mib", SETTING_NUMBER, true, &wal_mib, 1, WAL_MIB_MAX},
         {"reserve_mib", SETTING_NUMBER, true, &reserve_mib, 0, RESERVE_MIB_MAX},
         {"state_mib", SETTING_NUMBER, true, &state_mib, 0, STATE_MIB_MAX},
@@ -266,6 +284,8 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
         return ERR_INVALID;
     if (c.dir[0] == '\0')
         return missing("--dir", why);
+    if (complete_backup(&c.backup, why) != ERR_OK)
+        return ERR_INVALID;
     c.has_cell = cell[0] != '\0';
     if (c.has_cell && !config_parse_cell(cell, c.cell))
         return wrong_cell(why);

@@ -15,6 +15,11 @@ struct init_config {
     uint32_t members_count;
 };
 
+struct backup_config {
+    char dir[SETTING_TEXT_BYTES_MAX]; /* empty: no scheduled backups */
+    uint64_t every_ms, keep;
+};
+
 /* 0 in a number means: the default. */
 struct serve_config {
     char dir[SETTING_TEXT_BYTES_MAX];
@@ -26,6 +31,7 @@ struct serve_config {
     bool distrusts_clocks;
     bool compares_members;    /* until the cell is founded */
     uint32_t disk_timeout_ms; /* 0: no limit */
+    struct backup_config backup;
     uint64_t wal_bytes;
     uint64_t reserve_bytes; /* 0: none; RESERVE_BYTES_AUTO */
     uint32_t checkpoint_frames;

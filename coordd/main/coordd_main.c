@@ -2,7 +2,6 @@
 #define _GNU_SOURCE
 #include "coordd/main/coordd_main.h"
 
-#include <ctype.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -13,6 +12,8 @@
 #include "coordd/main/dev.h"
 #include "coordd/main/exit_codes.h"
 #include "coordd/main/serve.h"
+#include "coordd/main/text.h"
+#include "coordd/main/verify.h"
 
 static const char usage[] =
     "usage: coordd COMMAND [OPTION VALUE]...\n"
@@ -37,6 +38,9 @@ static const char usage[] =
     "    --trust-clocks 0       confirm every read and KeepAlive with a quorum\n"
     "    --disk-timeout-ms N    exit if a disk operation hangs this long; 0: never\n"
     "                           (default: 30000)\n"
+    "    --backup-dir DIR       write scheduled backups there\n"
+    "    --backup-every TIME    their interval, such as 15m or 1d (default: 1h)\n"
+    "    --backup-keep N        how many of them to keep (default: 24)\n"
     "    --wal-mib N            size of the write-ahead log (default: 8)\n"
     "    --reserve-mib N        space reserved for a full disk; 0: none\n"
     "                           (default: 64, at most a sixteenth of the file system)\n"
@@ -60,6 +64,10 @@ static const char usage[] =
     "    keeps its data in DIR/N, logs to DIR/N/log and listens on PORT+N-1.\n"
     "    --members N            number of members (default: 5)\n"
     "\n"
+    "coordd verify FILE|DIR\n"
+    "    Check a backup, or the data directory of a stopped member, without changing\n"
+    "    it. Exits with 0 if it is intact, and with 13 if it is not.\n"
+    "\n"
     "coordd version\n"
     "coordd help\n";
 
@@ -67,8 +75,7 @@ static int wrong_usage(const char *why)
 {
     /* The message quotes the user's input, which must not control the terminal. */
     (void)fputs("coordd: ", stderr);
-    for (const unsigned char *c = (const unsigned char *)why; *c != '\0'; c++)
-        (void)fprintf(stderr, iscntrl(*c) ? "\\x%02x" : "%c", *c);
+    text_print(stderr, why);
     (void)fputs("\nRun `coordd help` for usage.\n", stderr);
     return COORDD_EXIT_USAGE;
 }
@@ -118,6 +125,15 @@ static int run_dev(int argc, char **argv, const struct store_options *storage)
     return dev_run(&config, storage);
 }
 
+static int run_verify(int argc, char **argv)
+{
+    if (argc == 2 && strcmp(argv[0], "--dir") == 0)
+        return verify_run(argv[1]);
+    if (argc != 1 || argv[0][0] == '-')
+        return wrong_usage("verify: expected one backup file or data directory");
+    return verify_run(argv[0]);
+}
+
 /* Else the next file or socket that is opened is where log lines go. */
 static void open_standard_descriptors(void)
 {
@@ -149,6 +165,8 @@ int coordd_main(int argc, char **argv, const struct store_options *storage)
         return run_serve(argc - 2, argv + 2, storage);
     if (strcmp(command, "dev") == 0)
         return run_dev(argc - 2, argv + 2, storage);
+    if (strcmp(command, "verify") == 0)
+        return run_verify(argc - 2, argv + 2);
     if (argc > 2 && strcmp(command, "help") != 0) {
         char why[SETTINGS_WHY_BYTES];
         (void)snprintf(why, sizeof why, "unexpected argument '%.64s'", argv[2]);

@@ -193,6 +193,8 @@ static void tell_awaited(struct driver *d, const struct replica_view *view, int6
 void driver_take_event(void *driver, struct replica_event *event)
 {
     struct driver *d = driver;
+    if (d->intercept != NULL && d->intercept(d->intercept_context, event))
+        return;
     if (event->kind == REPLICA_EVENT_PEER_LINK)
         write_link(event);
     if (event->kind == REPLICA_EVENT_STREAM_OPENED)

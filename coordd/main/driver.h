@@ -23,6 +23,9 @@ struct driver {
     struct journal *journal;     /* borrowed; likewise */
     struct saver *saver;         /* borrowed; likewise */
     struct positions *positions; /* borrowed; likewise */
+    /* Sees each event first; the replica gets it only if this returns false. May be NULL. */
+    bool (*intercept)(void *context, const struct replica_event *event);
+    void *intercept_context;
     struct effects effects;
     int64_t wake_at_ns;       /* as the last step said */
     bool led;                 /* what rpc was told */

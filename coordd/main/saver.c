@@ -11,6 +11,7 @@
 #include "libcoord/base/list.h"
 
 enum {
+    READERS_MAX = CHECKPOINT_READERS_MAX + 2, /* also a download and a scheduled backup */
     NICENESS = 10,
     OWES_MS = 500, /* between pieces of what is given back to a full disk */
 };
@@ -37,7 +38,7 @@ struct saver {
 
     /* The checkpoint thread's: */
     struct checkpoint *checkpoint;
-    struct transfer transfers[CHECKPOINT_READERS_MAX];
+    struct transfer transfers[READERS_MAX];
     struct effects batch; /* taken out of `waiting`; those before `next` are done */
     uint32_t next;
 
@@ -139,7 +140,7 @@ static bool write_next(struct saver *s)
 static struct transfer *transfer_of(struct saver *s, uint64_t token)
 {
     struct transfer *vacant = NULL;
-    for (uint32_t i = 0; i < CHECKPOINT_READERS_MAX; i++) {
+    for (uint32_t i = 0; i < READERS_MAX; i++) {
         struct transfer *t = &s->transfers[i];
         if (t->reader != NULL && t->token == token)
             return t;
@@ -245,7 +246,7 @@ static void *run(void *context)
             more = serve_read(s, &reads.list[i]);
         reads.count = 0; /* a read refers to nothing */
     }
-    for (uint32_t i = 0; i < CHECKPOINT_READERS_MAX; i++)
+    for (uint32_t i = 0; i < READERS_MAX; i++)
         end_transfer(&s->transfers[i]);
     effects_release(&reads);
     return NULL;

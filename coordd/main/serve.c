@@ -16,6 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "coordd/main/backups.h"
 #include "coordd/main/clock.h"
 #include "coordd/main/driver.h"
 #include "coordd/main/exit_codes.h"
@@ -39,6 +40,7 @@ struct serve {
     struct rpc *rpc;
     struct journal *journal;
     struct saver *saver;
+    struct backups *backups;
     struct watchdog *watchdog;
     struct driver driver;
     struct progress transfer;
@@ -218,6 +220,9 @@ static int start_threads(struct serve *s)
     s->driver.journal = s->journal;
     s->driver.saver = s->saver;
     s->driver.positions = s->loaded.positions;
+    s->backups = backups_new(&s->driver, s->loaded.store, s->config);
+    if (s->backups == NULL)
+        return fail("thread", COORDD_EXIT_OTHER, "cannot create a thread");
     return COORDD_EXIT_OK;
 }
 
@@ -252,6 +257,7 @@ static void run(struct serve *s)
             look_at_ns = now_ns + ms_to_ns(STOP_LOOK_MS);
         }
         driver_round(&s->driver, look_at_ns);
+        backups_round(s->backups);
     }
     LOG_INFO("stopping", log_number("pid", (uint64_t)getpid()));
     watchdog_shorten(s->watchdog);
@@ -266,6 +272,7 @@ static void run(struct serve *s)
 /* The transaction under way is finished; nobody hears of it any more. */
 static void take_apart(struct serve *s)
 {
+    backups_free(s->backups);
     saver_free(s->saver); /* it speaks to the other */
     journal_free(s->journal);
     rpc_free(s->rpc, stopping_text);

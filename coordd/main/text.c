@@ -99,3 +99,9 @@ char *text_decode(char *bytes, size_t length)
     text_normalise(text);
     return text;
 }
+
+void text_print(FILE *out, const char *text)
+{
+    for (const unsigned char *c = (const unsigned char *)text; *c != '\0'; c++)
+        (void)fprintf(out, iscntrl(*c) ? "\\x%02x" : "%c", *c);
+}

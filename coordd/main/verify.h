@@ -2,6 +2,7 @@
 #ifndef COORD_MAIN_VERIFY_H
 #define COORD_MAIN_VERIFY_H
 
+#include "coordd/contract/checkpoint_about.h"
 #include "coordd/state/state.h"
 #include "coordd/storage/backup_file.h"
 
@@ -10,6 +11,9 @@
  * returns coordd's exit status. */
 int verify_load_backup(const char *path, const char *task, struct backup_file **ret_file,
                        struct state **ret_state);
+
+/* Also true if the hash in `about` is of another state encoding, and cannot be compared. */
+bool verify_hash_matches(const struct checkpoint_about *about, const uint64_t hash[2]);
 
 /* `coordd verify`; returns the exit status. */
 int verify_run(const char *path);

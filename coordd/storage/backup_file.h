@@ -1,4 +1,4 @@
-/* backup_file.h - reads and writes a backup: one SQLite file with all records of the state at
+/* backup_file.h - reads a backup: one SQLite file with all records of the state at
  * one slot (docs/storage-format.md). Every call blocks on the disk. */
 #ifndef COORD_STORAGE_BACKUP_FILE_H
 #define COORD_STORAGE_BACKUP_FILE_H
@@ -22,8 +22,7 @@ struct backup_info {
 struct backup_file;
 
 /* Opens read-only, and checks the length and checksum of the whole file. STORE_CORRUPT: damaged or
- * not a backup. STORE_MISMATCH: of a later format. STORE_FAILED: it cannot be read. `why` does not
- * name the file. */
+ * not a backup. STORE_MISMATCH: of a later format. Otherwise it cannot be read. */
 MUST_USE enum store_result backup_file_open(const char *path, struct backup_file **ret, char *why,
                                             size_t why_bytes);
 void backup_file_close(struct backup_file *f); /* accepts NULL */

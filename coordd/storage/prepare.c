@@ -4,25 +4,11 @@
 #include <string.h>
 
 #include "coordd/storage/internal.h"
+#include "coordd/storage/sqlite_header.h"
 #include "coordd/storage/wal_scan.h"
 #include "libcoord/base/check.h"
 
-enum {
-    HEADER_BYTES = 100, /* of the first page; offsets from SQLite's file format */
-    HEADER_PAGE_SIZE = 16,
-    HEADER_JOURNAL = 18, /* for writers, for readers: 1 without, 2 with a -wal */
-    HEADER_FIXED = 20,   /* to 23 */
-    HEADER_SCHEMA_FORMAT = 44,
-    HEADER_ENCODING = 56,
-    HEADER_VERSION = 60,
-    HEADER_APPLICATION_ID = 68,
-    PIECE_BYTES = 64 * 1024,
-};
-
-static uint32_t big(const uint8_t *at)
-{
-    return (uint32_t)at[0] << 24 | (uint32_t)at[1] << 16 | (uint32_t)at[2] << 8 | at[3];
-}
+enum { PIECE_BYTES = 64 * 1024 };
 
 /* What SQLite would stumble over, or make something else of. */
 static bool header_is_sound(const uint8_t *header)
@@ -33,7 +19,8 @@ static bool header_is_sound(const uint8_t *header)
     return header[HEADER_PAGE_SIZE] << 8 == STORE_PAGE_BYTES && (journal == 1 || journal == 2) &&
            header[HEADER_JOURNAL + 1] == journal &&
            memcmp(header + HEADER_FIXED, fixed, sizeof fixed) == 0 &&
-           big(header + HEADER_SCHEMA_FORMAT) == 4 && big(header + HEADER_ENCODING) == 1;
+           header_number(header + HEADER_SCHEMA_FORMAT) == 4 &&
+           header_number(header + HEADER_ENCODING) == 1;
 }
 
 /* Judges the first page without SQLite, so that nothing of a database that is
@@ -54,13 +41,13 @@ static enum store_result check_header(struct database *d, sqlite3_file *file, co
                   path);
         return STORE_FOREIGN;
     }
-    if (big(header + HEADER_APPLICATION_ID) != d->kind->application_id) {
+    if (header_number(header + HEADER_APPLICATION_ID) != d->kind->application_id) {
         store_say(d->why, sizeof d->why,
                   "%s is an SQLite database of another program (application_id %u)", path,
-                  big(header + HEADER_APPLICATION_ID));
+                  header_number(header + HEADER_APPLICATION_ID));
         return STORE_FOREIGN;
     }
-    uint32_t version = big(header + HEADER_VERSION);
+    uint32_t version = header_number(header + HEADER_VERSION);
     uint32_t latest = d->kind->version_max != 0 ? d->kind->version_max : d->kind->version;
     if (version < d->kind->version || version > latest) {
         store_say(d->why, sizeof d->why, "%s has format %u; this version supports formats up to %u",

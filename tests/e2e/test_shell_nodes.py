@@ -316,7 +316,7 @@ class ShellNodes(unittest.TestCase):
             if name == "watch":  # which has no end
                 example = "timeout -s INT 1 " + example.strip() + "; test $? = 124"
             with self.subTest(name):
-                done = cell.run(["sh", "-c", example], env=environment)
+                done = cell.run(["sh", "-c", example], env=environment, cwd=self.cell.top)
                 self.assertEqual(done.returncode, codes.get(name, 0), example + done.stderr)
 
     def test_a_value_that_is_taken_for_an_option_empties_no_node(self):

@@ -2,6 +2,7 @@
 add_library(coordctl_parts STATIC
     agreement.c
     arguments.c
+    backup.c
     cell.c
     child.c
     commands.c
@@ -19,6 +20,7 @@ add_library(coordctl_parts STATIC
     member_wait.c
     memory.c
     nested.c
+    new_file.c
     node_read.c
     node_tree.c
     node_write.c

@@ -43,6 +43,7 @@ int node_create(struct cell *cell, const struct arguments *a);
 int node_make_directory(struct cell *cell, const struct arguments *a);
 int node_remove(struct cell *cell, const struct arguments *a);
 int node_tree(struct cell *cell, const struct arguments *a);
+int backup_save(struct cell *cell, const struct arguments *a);
 int txn_run(struct cell *cell, const struct arguments *a);
 int watch_node(struct cell *cell, const struct arguments *a);
 int lock_hold(struct cell *cell, const struct arguments *a);

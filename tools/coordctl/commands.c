@@ -28,6 +28,17 @@ const struct command commands[] = {
      {"", 0, 0, 0, false},
      false,
      status_hash},
+    {"backup",
+     "save the cell's state in a file",
+     "The backup contains every write that was acknowledged before the command began.\n"
+     "FILE is replaced only by a complete backup. The deadline applies to each answer,\n"
+     "not to the whole download. With --stale no leader is needed, but recent writes\n"
+     "may be missing. Exits with 1 if FILE cannot be written, and with 69 if no member\n"
+     "can supply a backup.\n",
+     "backup prod.backup",
+     {"FILE", TAKES_FRESHNESS, 1, 1, false},
+     false,
+     backup_save},
     {"ls",
      "list the children of a node",
      "With -R, prints full paths. Each page of a long listing is consistent, and a\n"

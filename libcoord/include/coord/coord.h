@@ -772,6 +772,35 @@ COORD_API COORD_MUST_USE coord_error coord_observe(coord_session *session, const
 /* After it returns the callback does not run any more. */
 COORD_API void coord_observe_close(coord_observer *observer);
 
+/* ---- backup ---- */
+
+typedef struct coord_backup_info {
+    char cell[33], cell_name[256];
+    uint32_t member; /* that made it */
+    uint64_t epoch, revision, records_count, bytes;
+    uint64_t time_ms; /* Unix time of the snapshot */
+} coord_backup_info;
+typedef struct coord_backup_piece {
+    const void *data; /* valid during the callback */
+    size_t length;    /* 0: the file is not ready yet */
+    uint64_t offset;
+    uint64_t prepared_bytes; /* the server's progress until the file is ready */
+    coord_backup_info file;  /* set if `length` is not 0 */
+} coord_backup_piece;
+/* coord_backup runs it in the calling thread, coord_backup_async like other callbacks.
+ * Pieces come in order. If a server fails, the download starts again
+ * at offset 0 with another file: discard the earlier pieces then. Return false to cancel. */
+typedef bool coord_backup_callback(void *context, const coord_backup_piece *piece);
+/* Downloads a backup file, from a follower if possible, and checks its checksum. It contains every
+ * write that was acknowledged before the call. With @stale it needs no leader, and contains what
+ * the most advanced reachable member has. @deadline_ms limits the wait for a leader and for each
+ * answer, not the whole download.
+ * Returns COORD_ERR_TIMEOUT without a leader, COORD_ERR_UNAVAILABLE if every member has failed,
+ * COORD_ERR_UNSUPPORTED if all are too old, or COORD_ERR_CANCELLED. */
+COORD_API COORD_MUST_USE coord_error coord_backup(coord_client *client, bool stale,
+                                                  coord_backup_callback *callback, void *context,
+                                                  int64_t deadline_ms);
+
 /* ---- inspection ---- */
 
 typedef enum coord_member_role {
@@ -1224,6 +1253,10 @@ COORD_API COORD_MUST_USE coord_error coord_members_change_async(coord_client *cl
                                                                 int64_t deadline_ms,
                                                                 coord_done_callback *done,
                                                                 void *context);
+COORD_API COORD_MUST_USE coord_error coord_backup_async(coord_client *client, bool stale,
+                                                        coord_backup_callback *callback,
+                                                        void *callback_context, int64_t deadline_ms,
+                                                        coord_done_callback *done, void *context);
 COORD_API COORD_MUST_USE coord_error coord_step_down_async(coord_client *client, uint32_t to,
                                                            int64_t deadline_ms,
                                                            coord_done_callback *done,

@@ -1,0 +1,99 @@
+/* backup_make.c - see backup_make.h. */
+#define _GNU_SOURCE
+#include "coordd/main/backup_make.h"
+
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "coordd/contract/chunk.h"
+#include "coordd/main/verify.h"
+#include "coordd/state/ledger.h"
+#include "coordd/storage/backup_writer.h"
+#include "coordd/storage/reserve.h"
+
+static bool failed(const char *text, char *why)
+{
+    (void)snprintf(why, BACKUP_WHY_BYTES, "%s", text);
+    return false;
+}
+
+static bool share_a_disk(const char *a, const char *b)
+{
+    struct stat x, y;
+
+    return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev;
+}
+
+/* The first record holds the counters. */
+static uint64_t revision_in_first_chunk(const struct backup_feed *f)
+{
+    struct reader r = reader_of(buffer_slice(&f->chunk));
+    struct state *state = state_new(f->info.cell);
+    struct chunk_record first;
+    uint64_t revision = 0;
+
+    if (chunk_next(&r, &first) && state_load_record(state, first.key, first.value) == ERR_OK)
+        revision = state_revision(state);
+    state_free(state);
+    return revision;
+}
+
+/* Gives up before the log runs short of space, if `reserve` is not NULL. */
+static bool copy_records(struct backup_feed *f, struct backup_writer *w, struct reserve *reserve,
+                         uint64_t min_revision, char *why)
+{
+    for (bool first = true; first || !f->last; first = false) {
+        if (reserve_is_scarce(reserve))
+            return failed("the member's disk is nearly full: no space for a backup", why);
+        const char *error = backup_feed_next(f, min_revision);
+        if (error != NULL)
+            return failed(error, why);
+        if (first)
+            f->info.revision = revision_in_first_chunk(f);
+        if (!backup_writer_put(w, buffer_slice(&f->chunk), why))
+            return false;
+    }
+    return backup_writer_finish(w, &f->info, why);
+}
+
+static bool add_to_hash(void *hash, struct slice key, struct slice value)
+{
+    ledger_hash(hash, key, value);
+    return true;
+}
+
+/* The state hash shows that the file holds the state that was in memory. Loading the file, as
+ * `coordd verify` does, would double the server's memory. */
+static bool read_back(const char *path, char *why)
+{
+    struct backup_file *file = NULL;
+    struct checkpoint_about about;
+    uint64_t hash[2] = {0};
+    bool ok = backup_file_open(path, &file, why, BACKUP_WHY_BYTES) == STORE_OK &&
+              backup_file_read(file, add_to_hash, hash, why, BACKUP_WHY_BYTES) == STORE_OK;
+
+    if (ok && !(checkpoint_read_about(backup_file_info(file)->about, &about) &&
+                verify_hash_matches(&about, hash)))
+        ok = failed("the member's checkpoint does not match its state hash", why);
+    backup_file_close(file);
+    return ok;
+}
+
+bool backup_make(struct backup_feed *f, const char *path, uint64_t min_revision,
+                 struct backup_info *info, char *why)
+{
+    (void)unlink(path);
+    struct backup_writer *w = backup_writer_new(path, why);
+    struct reserve *reserve = share_a_disk(path, f->host->dir) ? f->host->reserve : NULL;
+    bool written = w != NULL && copy_records(f, w, reserve, min_revision, why);
+
+    backup_writer_free(w);
+    backup_feed_end(f);
+    *info = f->info;
+    info->about = slice_of(NULL, 0);
+    if (written && read_back(path, why))
+        return true;
+    (void)unlink(path);
+    return false;
+}

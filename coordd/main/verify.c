@@ -1,0 +1,202 @@
+/* verify.c - see verify.h. */
+#define _GNU_SOURCE
+#include "coordd/main/verify.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <time.h>
+
+#include "coordd/main/exit_codes.h"
+#include "coordd/main/serve.h"
+#include "coordd/main/text.h"
+#include "coordd/paxos/cell_config.h"
+#include "coordd/storage/inspect.h"
+#include "tools/progress/progress.h"
+
+struct verifier {
+    struct state *state; /* owned */
+    struct progress progress;
+    uint64_t records_count, records_total, entries_count;
+    bool invalid; /* a record was */
+    char why[BACKUP_WHY_BYTES];
+};
+
+bool verify_hash_matches(const struct checkpoint_about *about, const uint64_t hash[2])
+{
+    bool comparable = about->encoding == 0 || about->encoding == STATE_ENCODING;
+
+    return !comparable || (hash[0] == about->hash[0] && hash[1] == about->hash[1]);
+}
+
+static enum store_result conclude(struct verifier *v, enum store_result r, const char *why)
+{
+    (void)snprintf(v->why, sizeof v->why, "%s", why);
+    return r;
+}
+
+static bool load_record(void *context, struct slice key, struct slice value)
+{
+    struct verifier *v = context;
+
+    v->invalid = state_load_record(v->state, key, value) != ERR_OK;
+    progress_update(&v->progress, ++v->records_count, v->records_total);
+    return !v->invalid;
+}
+
+/* After the last record. */
+static enum store_result check_state(struct verifier *v, uint64_t slot, struct slice metadata)
+{
+    struct checkpoint_about about;
+    uint64_t hash[2];
+
+    if (!checkpoint_read_about(metadata, &about) || about.slot != slot)
+        return conclude(v, STORE_CORRUPT, "the metadata of the state is damaged");
+    if (about.wrong_at != 0)
+        return conclude(v, STORE_CORRUPT,
+                        "the state is quarantined: it differs from the majority's");
+    if (v->invalid || state_loaded(v->state) != ERR_OK)
+        return conclude(v, STORE_CORRUPT, "a record of the state is invalid or missing");
+    state_hash(v->state, hash);
+    if (!verify_hash_matches(&about, hash))
+        return conclude(v, STORE_CORRUPT, "the records do not match the state hash");
+    const char *broken = state_check(v->state);
+    if (broken == NULL)
+        return STORE_OK;
+    (void)snprintf(v->why, sizeof v->why, "the state breaks an invariant: %s", broken);
+    return STORE_CORRUPT;
+}
+
+/* Returns the exit status. It is not 13 if the failure says nothing about the data. */
+static int report(const char *path, enum store_result r, const char *why)
+{
+    (void)fputs("coordd: ", stderr);
+    text_print(stderr, path);
+    (void)fputs(": ", stderr);
+    text_print(stderr, why);
+    (void)fputc('\n', stderr);
+    bool unchecked = r == STORE_LOCKED || r == STORE_DENIED || r == STORE_FULL;
+    return unchecked ? exit_for_store(r) : COORDD_EXIT_CORRUPT;
+}
+
+/* ---- a backup ---- */
+
+static enum store_result check_backup(struct verifier *v, struct backup_file *file)
+{
+    const struct backup_info *info = backup_file_info(file);
+
+    if (info->level > LEVEL_LATEST)
+        return conclude(v, STORE_MISMATCH, "the backup's feature level needs a newer coordd");
+    v->state = state_new(info->cell);
+    v->records_total = info->records_count;
+    enum store_result r = backup_file_read(file, load_record, v, v->why, sizeof v->why);
+    if (r == STORE_OK)
+        r = check_state(v, info->slot, info->about);
+    if (r == STORE_OK &&
+        (v->records_count != info->records_count || state_revision(v->state) != info->revision))
+        return conclude(v, STORE_CORRUPT, "the table `backup` does not match the records");
+    return r;
+}
+
+int verify_load_backup(const char *path, const char *task, struct backup_file **ret_file,
+                       struct state **ret_state)
+{
+    struct verifier v = {0};
+    struct backup_file *file = NULL;
+
+    progress_begin(&v.progress, task, PROGRESS_RECORDS);
+    enum store_result r = backup_file_open(path, &file, v.why, sizeof v.why);
+    if (r == STORE_OK)
+        r = check_backup(&v, file);
+    progress_end(&v.progress);
+    if (r != STORE_OK) {
+        backup_file_close(file);
+        state_free(v.state);
+        return report(path, r, v.why);
+    }
+    *ret_file = file;
+    *ret_state = v.state;
+    return COORDD_EXIT_OK;
+}
+
+static int verify_backup(const char *path)
+{
+    struct backup_file *file = NULL;
+    struct state *state = NULL;
+    char when[32] = "";
+    struct tm utc;
+    int status = verify_load_backup(path, "verify", &file, &state);
+
+    if (status != COORDD_EXIT_OK)
+        return status;
+    const struct backup_info *info = backup_file_info(file);
+    time_t seconds = (time_t)(info->time_ms / 1000);
+    if (gmtime_r(&seconds, &utc) != NULL)
+        (void)strftime(when, sizeof when, "%Y-%m-%d %H:%M", &utc);
+    text_print(stdout, info->name);
+    (void)printf(", epoch %" PRIu64 ", revision %" PRIu64 " of %s: %" PRIu64 " records, whole\n",
+                 info->epoch, info->revision, when, info->records_count);
+    backup_file_close(file);
+    state_free(state);
+    return COORDD_EXIT_OK;
+}
+
+/* ---- a data directory ---- */
+
+static bool count_entry(void *context, const struct log_entry *entry)
+{
+    (void)entry;
+    ((struct verifier *)context)->entries_count++;
+    return true;
+}
+
+static enum store_result check_directory(struct verifier *v, const struct inspection *i)
+{
+    uint64_t slot = checkpoint_slot(i->checkpoint);
+    struct replica_durable durable;
+
+    store_durable(i->store, &durable);
+    if (durable.log_damaged)
+        return conclude(v, STORE_CORRUPT, "the log was damaged and has not been recovered yet");
+    if (slot < durable.floor)
+        return conclude(v, STORE_CORRUPT, "state.db is missing or older than the start of the log");
+    enum store_result r = store_read(i->store, durable.floor + 1, UINT64_MAX, 0, count_entry, v);
+    if (r != STORE_OK || slot == 0)
+        return conclude(v, r, store_why(i->store));
+    v->state = state_new(store_identity(i->store)->cell);
+    r = checkpoint_load(i->checkpoint, load_record, v);
+    if (r != STORE_OK)
+        return conclude(v, r, checkpoint_why(i->checkpoint));
+    return check_state(v, slot, checkpoint_about(i->checkpoint));
+}
+
+static int verify_directory(const char *path)
+{
+    struct verifier v = {0};
+    struct inspection i;
+
+    progress_begin(&v.progress, "verify", PROGRESS_RECORDS);
+    enum store_result r = inspection_open(path, &i, v.why, sizeof v.why);
+    if (r == STORE_OK)
+        r = check_directory(&v, &i);
+    progress_end(&v.progress);
+    if (r == STORE_OK) {
+        text_print(stdout, store_identity(i.store)->cell_name);
+        (void)printf(", member %" PRIu32 ", checkpoint at slot %" PRIu64 ": %" PRIu64
+                     " records, %" PRIu64 " log entries, whole\n",
+                     store_identity(i.store)->self, checkpoint_slot(i.checkpoint), v.records_count,
+                     v.entries_count);
+    }
+    inspection_close(&i);
+    state_free(v.state);
+    return r == STORE_OK ? COORDD_EXIT_OK : report(path, r, v.why);
+}
+
+int verify_run(const char *path)
+{
+    struct stat found;
+
+    if (stat(path, &found) == 0 && S_ISDIR(found.st_mode))
+        return verify_directory(path);
+    return verify_backup(path);
+}

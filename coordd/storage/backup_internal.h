@@ -1,0 +1,17 @@
+/* backup_internal.h - what the reader and the writer of backup files share. Neither goes through
+ * disk_vfs.h: a backup disk that hangs must not end the server. */
+#ifndef COORD_STORAGE_BACKUP_INTERNAL_H
+#define COORD_STORAGE_BACKUP_INTERNAL_H
+
+#include "coordd/storage/backup_file.h"
+#include "coordd/storage/checkpoint_internal.h"
+#include "libcoord/base/seal.h"
+
+enum { BACKUP_APPLICATION_ID = 0x436f7262 /* "Corb" */, BACKUP_FORMAT = 1 };
+
+/* Without file locks, which network file systems may lack. *ret is to be closed in any case. */
+int backup_connect(const char *path, int flags, sqlite3 **ret);
+/* Reads the whole file. False, and errno, if that fails. */
+bool backup_compute_seal(int fd, struct seal *ret);
+
+#endif

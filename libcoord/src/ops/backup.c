@@ -1,0 +1,337 @@
+/* backup.c - coord_backup: downloads a backup from the most suitable member.
+ *
+ * A quorum read gives a revision that covers every acknowledged write. Any member that has applied
+ * it can supply the backup, so the leader may run a program that knows nothing of backups. */
+#define _GNU_SOURCE
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "libcoord/base/seal.h"
+#include "libcoord/src/io/reason.h"
+#include "libcoord/src/ops/ops.h"
+
+enum {
+    POLL_MS = 25,
+    RETRY_MS = 200,
+    CLOSE_MS = 1000,
+    ANSWER_MS = 60 * 1000, /* without a deadline, a member that is silent this long has failed */
+    SURVEY_ROUNDS = 2,
+};
+
+struct backup_source {
+    const char *address; /* borrowed from download.addresses */
+    uint32_t id;
+    uint64_t revision;
+    bool leads, follows, failed;
+};
+
+struct download {
+    coord_backup_callback *callback;
+    void *context;
+    int64_t wait_ms; /* for one answer */
+    bool stale;
+    Coord__V1__BackupRequest request;
+    struct address_list addresses;
+    struct backup_source sources[CLIENT_SESSION_ENDPOINTS_MAX];
+    uint32_t sources_count;
+    uint32_t asked_count, rounds; /* of the survey */
+    uint32_t current;             /* index of the source in use */
+    uint32_t failed_count, old_count;
+    struct seal seal; /* of the file so far */
+    enum err outcome; /* with the current source */
+    char why[DETAIL_BYTES];
+};
+
+static call_step begin_survey, try_source, ask_piece;
+static coord_error survey(struct call *c);
+static coord_error ask_leader(struct call *c);
+
+static coord_error ask(struct call *c, const Coord__V1__ExecuteRequest *request, int64_t wait_ms,
+                       call_step *next)
+{
+    const struct download *d = c->state;
+    call_then(c, next);
+    return call_ask_all(c, request, &d->sources[d->current].address, 1, wait_ms);
+}
+
+static coord_error cancelled(void)
+{
+    return fail(COORD_ERR_CANCELLED, "the callback cancelled the backup");
+}
+
+static coord_error retry(struct call *c, call_step *next)
+{
+    const struct download *d = c->state;
+    if (!d->callback(d->context, &(coord_backup_piece){0}))
+        return cancelled();
+    call_then(c, next);
+    return call_pause(c, RETRY_MS);
+}
+
+/* ---- choosing a member ---- */
+
+static bool is_source(const struct download *d, uint32_t id)
+{
+    for (uint32_t i = 0; i < d->sources_count; i++)
+        if (d->sources[i].id == id)
+            return true;
+    return false;
+}
+
+static int newest_first(const void *a, const void *b)
+{
+    const struct backup_source *x = a, *y = b;
+    return x->revision > y->revision ? -1 : x->revision < y->revision;
+}
+
+static int followers_first(const void *a, const void *b)
+{
+    const struct backup_source *x = a, *y = b;
+    return x->follows != y->follows ? y->follows - x->follows : newest_first(a, b);
+}
+
+static int64_t survey_wait_ms(const struct call *c)
+{
+    return ns_min(((const struct download *)c->state)->wait_ms, client_patience_ms(c->client));
+}
+
+static coord_error begin_download(struct call *c)
+{
+    struct download *d = c->state;
+    qsort(d->sources, d->sources_count, sizeof *d->sources,
+          d->stale ? newest_first : followers_first);
+    d->current = 0;
+    c->deadline_ns = NEVER_NS;
+    return try_source(c, COORD_OK);
+}
+
+static coord_error leader_answered(struct call *c, coord_error e)
+{
+    struct download *d = c->state;
+    const char *why;
+    if (e != COORD_OK)
+        return e;
+    const Coord__V1__Answer *a = call_reply(c, 0, &why);
+    if (a == NULL || client_status_of(a) != ERR_OK) {
+        d->current++; /* a deposed leader may not know yet */
+        return ask_leader(c);
+    }
+    d->request.min_revision = a->revision;
+    return begin_download(c);
+}
+
+static coord_error ask_leader(struct call *c)
+{
+    struct download *d = c->state;
+    while (d->current < d->sources_count && !d->sources[d->current].leads)
+        d->current++;
+    if (d->current == d->sources_count && now_ns() < c->deadline_ns)
+        return retry(c, begin_survey);
+    if (d->sources_count == 0)
+        return fail(COORD_ERR_TIMEOUT, "no server answered");
+    if (d->current == d->sources_count)
+        return fail(COORD_ERR_TIMEOUT,
+                    "no leader confirmed the current revision; only a stale backup is possible");
+    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
+    Coord__V1__Read read = COORD__V1__READ__INIT;
+    Coord__V1__GetStat stat = COORD__V1__GET_STAT__INIT;
+    char root[] = "/";
+    stat.path = root;
+    read.freshness = COORD__V1__FRESHNESS__QUORUM;
+    read.op_case = COORD__V1__READ__OP_STAT;
+    read.stat = &stat;
+    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
+    request.read = &read;
+    return ask(c, &request, survey_wait_ms(c), leader_answered);
+}
+
+/* The given endpoints come first: behind NAT, the members' own addresses may be unreachable. */
+static coord_error surveyed(struct call *c, coord_error e)
+{
+    struct download *d = c->state;
+    const Coord__V1__MemberStatus *m = NULL;
+    const char *why;
+    if (e != COORD_OK)
+        return e;
+    for (uint32_t i = d->asked_count; i < d->addresses.count; i++) {
+        const Coord__V1__Answer *a = call_reply(c, i - d->asked_count, &why);
+        if (a == NULL || a->body_case != COORD__V1__ANSWER__BODY_MEMBER ||
+            is_source(d, a->member->id))
+            continue;
+        m = a->member;
+        bool leads = strcmp(m->role, "leader") == 0;
+        d->sources[d->sources_count++] =
+            (struct backup_source){.address = d->addresses.list[i],
+                                   .id = m->id,
+                                   .revision = m->revision,
+                                   .leads = leads,
+                                   .follows = !leads && m->leader != 0};
+    }
+    d->asked_count = d->addresses.count;
+    for (size_t i = 0; m != NULL && i < m->n_members; i++)
+        if (!is_source(d, m->members[i]->id))
+            (void)address_list_add(&d->addresses, m->members[i]->address);
+    if (++d->rounds < SURVEY_ROUNDS && d->asked_count < d->addresses.count)
+        return survey(c);
+    return d->stale && d->sources_count > 0 ? begin_download(c) : ask_leader(c);
+}
+
+static coord_error survey(struct call *c)
+{
+    const struct download *d = c->state;
+    const char *addresses[CLIENT_SESSION_ENDPOINTS_MAX];
+    size_t count = 0;
+    for (uint32_t i = d->asked_count; i < d->addresses.count; i++)
+        addresses[count++] = d->addresses.list[i];
+    call_then(c, surveyed);
+    return call_ask_all(c, unary_status_request(), addresses, count, survey_wait_ms(c));
+}
+
+static coord_error begin_survey(struct call *c, coord_error e)
+{
+    struct download *d = c->state;
+    if (e != COORD_OK)
+        return e;
+    client_endpoints(c->client, &d->addresses);
+    d->sources_count = d->asked_count = d->rounds = d->current = 0;
+    return survey(c);
+}
+
+/* ---- downloading ---- */
+
+/* Each member may fail once. One that serves another download is asked until it is free. */
+static coord_error source_ended(struct call *c, coord_error e)
+{
+    struct download *d = c->state;
+    if (e != COORD_OK || d->outcome == ERR_OK)
+        return e;
+    if (d->outcome == ERR_CANCELLED)
+        return cancelled();
+    d->sources[d->current].failed = d->outcome != ERR_THROTTLED;
+    d->failed_count += d->outcome != ERR_THROTTLED;
+    d->old_count += d->outcome == ERR_UNSUPPORTED;
+    if (d->old_count == d->sources_count)
+        return fail(COORD_ERR_UNSUPPORTED,
+                    "every reachable server is too old to make backups; upgrade one");
+    if (d->failed_count == d->sources_count)
+        return fail(COORD_ERR_UNAVAILABLE, "%s", d->why);
+    do
+        d->current = (d->current + 1) % d->sources_count;
+    while (d->sources[d->current].failed);
+    return d->outcome == ERR_THROTTLED ? retry(c, try_source) : try_source(c, COORD_OK);
+}
+
+static coord_error send_request(struct call *c, bool close, call_step *next)
+{
+    struct download *d = c->state;
+    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
+    d->request.offset = d->seal.bytes;
+    d->request.close = close;
+    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_BACKUP;
+    request.backup = &d->request;
+    return ask(c, &request, close ? CLOSE_MS : d->wait_ms, next);
+}
+
+/* `why` is given for ERR_UNAVAILABLE. */
+static coord_error end_source(struct call *c, enum err outcome, const char *why)
+{
+    struct download *d = c->state;
+    d->outcome = outcome;
+    if (why != NULL)
+        reason_add(d->why, d->sources[d->current].address, why);
+    return send_request(c, true, source_ended);
+}
+
+static bool deliver(struct download *d, const Coord__V1__BackupPiece *p)
+{
+    coord_backup_piece piece = {.data = p->data.data,
+                                .length = p->data.len,
+                                .offset = d->seal.bytes,
+                                .prepared_bytes = p->prepared_bytes,
+                                .file = {.member = d->sources[d->current].id,
+                                         .epoch = p->epoch,
+                                         .revision = p->revision,
+                                         .time_ms = p->time_ms,
+                                         .records_count = p->records_count,
+                                         .bytes = p->file_bytes}};
+    if (p->cell.len == CELL_ID_BYTES)
+        hex_encode(p->cell.data, p->cell.len, piece.file.cell);
+    (void)snprintf(piece.file.cell_name, sizeof piece.file.cell_name, "%s", p->cell_name);
+    seal_add(&d->seal, slice_of(piece.data, piece.length));
+    return d->callback(d->context, &piece);
+}
+
+static coord_error take_piece(struct call *c, coord_error e)
+{
+    struct download *d = c->state;
+    const char *why;
+    if (e != COORD_OK)
+        return e;
+    const Coord__V1__Answer *a = call_reply(c, 0, &why);
+    if (a == NULL)
+        return end_source(c, ERR_UNAVAILABLE, why);
+    enum err status = client_status_of(a);
+    if (status == ERR_THROTTLED)
+        return end_source(c, ERR_THROTTLED, NULL);
+    if (status == ERR_INVALID || status == ERR_UNSUPPORTED)
+        return end_source(c, ERR_UNSUPPORTED, NULL);
+    if (status != ERR_OK || a->body_case != COORD__V1__ANSWER__BODY_BACKUP)
+        return end_source(c, ERR_UNAVAILABLE, a->message);
+    if (!deliver(d, a->backup))
+        return end_source(c, ERR_CANCELLED, NULL);
+    if (a->backup->data.len == 0) {
+        call_then(c, ask_piece);
+        return call_pause(c, POLL_MS);
+    }
+    if (d->seal.bytes < a->backup->file_bytes)
+        return ask_piece(c, COORD_OK);
+    if (!seal_matches(&d->seal))
+        return end_source(c, ERR_UNAVAILABLE, "the downloaded file has a wrong checksum");
+    return end_source(c, ERR_OK, NULL);
+}
+
+static coord_error ask_piece(struct call *c, coord_error e)
+{
+    return e != COORD_OK ? e : send_request(c, false, take_piece);
+}
+
+static coord_error try_source(struct call *c, coord_error e)
+{
+    ((struct download *)c->state)->seal = (struct seal){0};
+    return ask_piece(c, e);
+}
+
+static coord_error backup(struct call *c, coord_client *client, bool stale,
+                          coord_backup_callback *callback, void *context, int64_t deadline_ms)
+{
+    coord_error e = call_begin_client(c, client, deadline_ms);
+    if (e != COORD_OK)
+        return e;
+    if (callback == NULL)
+        return fail(COORD_ERR_INVALID, "callback: is NULL");
+    struct download *d = call_state(c, sizeof *d);
+    d->callback = callback;
+    d->context = context;
+    d->wait_ms = deadline_ms == COORD_FOREVER ? ANSWER_MS : deadline_ms;
+    d->stale = stale;
+    coord__v1__backup_request__init(&d->request);
+    d->request.id = ((uint64_t)getpid() << 40 ^ (uint64_t)now_ns()) | 1;
+    return begin_survey(c, COORD_OK);
+}
+
+coord_error coord_backup(coord_client *client, bool stale, coord_backup_callback *callback,
+                         void *context, int64_t deadline_ms)
+{
+    struct call c = {.is_async = false};
+    return call_run(&c, backup(&c, client, stale, callback, context, deadline_ms));
+}
+
+coord_error coord_backup_async(coord_client *client, bool stale, coord_backup_callback *callback,
+                               void *callback_context, int64_t deadline_ms,
+                               coord_done_callback *done, void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, backup(c, client, stale, callback, callback_context, deadline_ms));
+}

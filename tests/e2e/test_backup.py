@@ -1,0 +1,342 @@
+#!/usr/bin/env python3
+"""coordctl backup, coordd verify and scheduled backups, with real servers."""
+
+import contextlib
+import os
+import pathlib
+import re
+import select
+import signal
+import socket
+import socketserver
+import sqlite3
+import threading
+import unittest
+
+import cell
+import release
+import small_disk
+import test_divergence
+import wire
+
+CORRUPT, LOCKED, UNREACHABLE = 13, 14, 69
+INVALID, THROTTLED, UNAVAILABLE = 1, 16, 22
+NO_MOUNTS = small_disk.be_apart()
+
+
+def nodes(path):
+    with contextlib.closing(sqlite3.connect(path)) as db:
+        return dict(db.execute("SELECT path, CAST(content AS BLOB) FROM node"))
+
+
+def contents(folder):
+    return {path.name: path.read_bytes() for path in pathlib.Path(folder).iterdir()}
+
+
+def request(server, download, min_revision=0, offset=0, close=0):
+    """One BackupRequest: the status, and the fields of the BackupPiece."""
+    body = wire.message((1, download), (2, min_revision), (3, offset), (4, close))
+    reply = wire.call(server.address, "/coord.v1.Coord/Execute", wire.message((5, body)))
+    answer = reply.messages[0]
+    return wire.answer_status(answer), wire.fields(wire.fields(answer).get(20, [b""])[0])
+
+
+class Proxy(socketserver.ThreadingTCPServer):
+    """Forwards to a server, and passes its bytes through `midway` after the first piece."""
+    daemon_threads = True
+
+    def __init__(self, server, midway):
+        super().__init__(("127.0.0.1", 0), socketserver.BaseRequestHandler)
+        self.target, self.midway = server, midway
+        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
+
+    def finish_request(self, client, _):
+        passed = 0
+        with contextlib.suppress(OSError), \
+                socket.create_connection(("127.0.0.1", self.target.port)) as server:
+            while True:
+                source = select.select([client, server], [], [])[0][0]
+                data = source.recv(65536)
+                if not data:
+                    return
+                passed += len(data)
+                if source is server and passed > 400_000:
+                    data = self.midway(self.target, data)
+                (client if source is server else server).sendall(data)
+
+
+class Case(unittest.TestCase):
+    def begin(self, members, kind=cell.Cell, **more):
+        self.cell = self.enterContext(kind(members=members, name="prod", **more))
+        self.server = self.cell.servers[0]
+        self.folder = pathlib.Path(self.cell.top, "backups")
+        self.folder.mkdir()
+        self.file = self.folder / "prod.backup"
+
+    def fill(self):
+        for i in range(5):
+            self.cell.ok("put", f"/big{i}", "-", input="x" * 250_000)
+
+    def verify(self, path, status=0, text="whole"):
+        done = cell.run([cell.COORDD, "verify", path])
+        self.assertEqual(done.returncode, status, done.stderr)
+        self.assertIn(text, done.stderr if status else done.stdout)
+
+    def back_up(self, *options):
+        result = self.cell.json("backup", str(self.file), *options)
+        self.verify(self.file, text=f"epoch {result['epoch']}, revision {result['revision']} of")
+        return result
+
+    def refused(self, status, text, *options):
+        self.file.write_bytes(b"old")
+        done = self.cell.ctl("backup", self.file, *options)
+        self.assertEqual(done.returncode, status, done.stderr)
+        self.assertIn(text, done.stderr)
+        self.assertEqual(contents(self.folder), {self.file.name: b"old"})
+
+    def through_proxies(self, midway):
+        proxies = [self.enterContext(Proxy(server, midway)) for server in self.cell.servers]
+        for proxy in proxies:
+            self.addCleanup(proxy.shutdown)
+        return "--endpoints=" + ",".join(f"127.0.0.1:{p.server_address[1]}" for p in proxies)
+
+    def shrink_folder(self):
+        cell.run(["mount", "-t", "tmpfs", "-o", "size=512k", "tmpfs", self.folder], check=True)
+        self.addCleanup(cell.run, ["umount", "-l", self.folder])
+
+
+class Download(Case):
+    def test_a_backup_under_load_has_every_acknowledged_write(self):
+        self.begin(3, options=cell.STEADY)
+        leader = self.cell.leader()
+        with cell.Writer(self.cell, "/w") as writer:
+            for _ in range(3):
+                writer.line(len(writer.lines()) + 20)
+                acknowledged = {f"/w/{number}" for number in writer.acknowledged()}
+                result = self.back_up("--endpoints", leader.address)
+                self.assertLessEqual(acknowledged, set(nodes(self.file)))
+                self.assertNotEqual(result["member"], leader.id)
+        self.assertEqual(self.file.stat().st_mode & 0o777, 0o600)
+        self.assertEqual(self.file.stat().st_size, result["bytes"])
+
+    def test_a_member_waits_until_it_has_the_requested_revision(self):
+        self.begin(1)
+        wanted = self.back_up()["revision"] + 1
+        cell.stays(lambda: request(self.server, 7, wanted) == (0, {}), 0.3, "nothing is prepared")
+        self.assertEqual(request(self.server, 8)[0], THROTTLED)
+        self.cell.ok("put", "/late", "1")
+        revision = cell.until(lambda: request(self.server, 7, wanted)[1].get(7), 20, "it is ready")
+        self.assertGreaterEqual(revision[0], wanted)
+        for offset in 1, 2**63:
+            self.assertEqual(request(self.server, 7, offset=offset)[0], INVALID)
+        self.assertEqual(request(self.server, 0)[0], INVALID)
+        self.assertEqual(request(self.server, 8, offset=4096)[0], UNAVAILABLE)
+
+    def test_the_view_has_exact_paths_and_contents(self):
+        self.begin(1)
+        values = {"/ä b/it's": "ünï\n".encode(), "/ä b/binary": bytes(range(256))}
+        for path, value in values.items():
+            self.cell.ok("put", "--parents", path, "-", input=value, text=False)
+        self.back_up()
+        self.assertEqual(nodes(self.file), {"/": b"", "/ready": b"1", "/ä b": b"", **values})
+
+    def test_a_second_download_waits_and_reports_progress(self):
+        self.begin(1)
+        request(self.server, 7)
+        with self.cell.begin("backup", self.file) as second:
+            cell.until(lambda: request(self.server, 7) and second.complained(), 20, "progress")
+            request(self.server, 7, close=1)
+            self.assertEqual(second.wait(), 0)
+            self.assertRegex(second.complained(), r"\A(progress task=.*\n)+\Z")
+            self.assertIn("percent=100", second.complained())
+
+    def test_without_a_leader_only_a_stale_backup_works_and_never_a_quarantined_one(self):
+        self.begin(3)
+        source = self.cell.servers[self.back_up()["member"] - 1]
+        self.cell.kill_all()
+        source.start()
+        source.wait_started()
+        self.refused(UNREACHABLE, "no leader", "--deadline", "1s")
+        self.back_up("--stale")
+        self.assertIn("/ready", nodes(self.file))
+        source.stop()
+        test_divergence.mark(source.directory)
+        self.verify(source.directory, CORRUPT, "quarantined")
+        source.start()
+        source.wait_started()
+        self.refused(UNREACHABLE, "quarantined", "--stale")
+
+    @unittest.skipIf(release.missing(), release.missing())
+    def test_one_upgraded_member_is_enough(self):
+        release.build()
+        self.begin(3, program=release.COORDD)
+        self.refused(1, "too old")
+        upgraded = self.cell.followers()[0]
+        upgraded.stop()
+        self.verify(upgraded.directory)
+        self.cell.ok("put", "/missed", "1")
+        upgraded.start()
+        upgraded.wait_started()
+        self.assertEqual(self.back_up()["member"], upgraded.id)
+        self.assertIn("/missed", nodes(self.file))
+
+    def test_another_member_takes_over_when_the_source_is_killed(self):
+        def kill_the_first(server, data):
+            if all(s.is_running() for s in self.cell.servers):
+                server.kill()
+            return data
+        self.begin(3)
+        self.fill()
+        self.back_up(self.through_proxies(kill_the_first))
+        self.assertEqual(sum(s.is_running() for s in self.cell.servers), 2)
+
+    def test_a_failed_download_leaves_the_existing_file(self):
+        self.begin(1)
+        self.fill()
+        self.refused(UNREACHABLE, "checksum",
+                     self.through_proxies(lambda _, data: data.replace(b"x" * 99, b"y" * 99)))
+        self.refused(UNREACHABLE, "backup failed",
+                     self.through_proxies(lambda server, data: server.kill() or data))
+        self.assertNotIn("backup.partial", os.listdir(self.server.directory))
+
+    def test_ctrl_c_leaves_the_existing_file(self):
+        self.begin(1)
+        self.fill()
+        self.file.write_bytes(b"old")
+        with self.cell.begin("backup", self.file, self.through_proxies(lambda *_: b""),
+                             preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL)) as run:
+            cell.until(lambda: sum(map(len, contents(self.folder).values())) > 3, 20, "a piece")
+            run.signal(signal.SIGINT)
+            self.assertEqual(run.wait(), -signal.SIGINT)
+        self.assertEqual(contents(self.folder), {self.file.name: b"old"})
+        if cell.FULL:
+            self.back_up()  # waits until the abandoned download gives way
+        self.assertEqual(self.server.stop(), 0)
+
+    def test_a_wrong_target_is_refused(self):
+        self.begin(1)
+        os.mkfifo(self.file)
+        for target, status in (self.file, 2), (self.folder, 2), ("", 2), (self.folder / "a/b", 1):
+            done = self.cell.ctl("backup", target)
+            self.assertEqual(done.returncode, status, done.stderr)
+            self.assertIn(str(target), done.stderr)
+        self.assertTrue(self.file.is_fifo())
+
+    @unittest.skipIf(NO_MOUNTS, NO_MOUNTS)
+    def test_a_full_disk_at_either_end_is_an_error(self):
+        self.begin(1, small_disk.SmallCell, size_mib=64)
+        self.fill()
+        self.shrink_folder()
+        self.refused(1, "No space left on device")
+        small_disk.fill_up(self.server)
+        self.refused(UNREACHABLE, "space")
+        self.assertNotIn("backup.partial", os.listdir(self.server.directory))
+        self.assertEqual(self.cell.ok("get", "/ready"), "1\n")
+
+
+class Verify(Case):
+    def test_damaged_and_foreign_files_are_refused(self):
+        self.begin(1)
+        self.verify(self.file, CORRUPT, "No such file")
+        self.verify(self.folder, CORRUPT, "not a data directory")
+        self.back_up()
+        good = self.file.read_bytes()
+        for data, text in ((b"", "empty"), (good[:-1], "cut off"), (good + b"\0", "checksum"),
+                           (good.replace(b"ready", b"reaDy"), "checksum"),
+                           (b"text\n" * 999, "not a Coord backup"),
+                           (contents(self.server.directory)["state.db"], "not a Coord backup")):
+            self.file.write_bytes(data)
+            self.verify(self.file, CORRUPT, text)
+            self.assertEqual(contents(self.folder), {self.file.name: data})
+
+    def test_a_directory_is_checked_and_not_changed(self):
+        self.begin(1, options=("--reserve-mib", "0", "--wal-mib", "1"))
+        directory = pathlib.Path(self.server.directory)
+        self.back_up()  # makes a checkpoint
+        self.verify(directory, LOCKED, "running")
+        self.server.kill()
+        before = contents(directory)
+        self.verify(directory)
+        self.assertTrue(contents(directory) == before)
+        for name, damage, text in (
+                ("state.db", "UPDATE record SET checksum = 1", "checksum"),
+                ("state.db", "DELETE FROM record WHERE substr(key, 1, 1) = x'04'", "state"),
+                ("log.db", "UPDATE log SET checksum = 1 WHERE slot = 2", "log.db")):
+            with contextlib.closing(sqlite3.connect(directory / name)) as db, db:
+                db.execute(damage)
+            self.verify(directory, CORRUPT, text)
+            for file, data in before.items():
+                (directory / file).write_bytes(data)
+
+
+class Schedule(Case):
+    def schedule(self, server, every, keep):
+        self.assertEqual(server.stop(), 0)
+        server.start("--backup-dir", self.folder, "--backup-every", every, "--backup-keep", keep)
+        server.wait_started()
+
+    def files(self, server):
+        return sorted(self.folder.glob(f"prod-{cell.CELL_ID}-m{server.id}-*.backup"))
+
+    def test_a_scheduled_backup_replaces_the_oldest_of_its_own_member(self):
+        self.begin(3)
+        self.file.write_bytes(b"old")
+        other = self.cell.servers[1]
+        self.schedule(other, "1d", "1")
+        self.schedule(self.server, "1s", "2")
+        oldest = cell.until(lambda: self.files(self.server), 20, "the first backup")[0]
+        self.cell.ok("put", "/later", "1")
+        self.cell.wait_agree()
+        earlier = self.files(self.server)[-1]
+        cell.until(lambda: not earlier.exists() and self.files(other), 30, "it is replaced")
+        self.assertEqual(self.server.stop(), 0)
+        self.assertFalse(oldest.exists())
+        self.assertEqual(len(self.files(self.server)), 2)
+        self.assertEqual(len(contents(self.folder)), 4)
+        for file in self.files(self.server) + self.files(other):
+            self.verify(file)
+            self.assertEqual(file.stat().st_mode & 0o777, 0o600)
+        self.assertIn("/later", nodes(self.files(self.server)[-1]))
+
+    def test_the_schedule_survives_a_restart(self):
+        self.begin(1)
+        self.schedule(self.server, "1h", "5")
+        made = cell.until(lambda: self.files(self.server), 20, "the first backup")
+        self.schedule(self.server, "1h", "5")
+        cell.stays(lambda: self.files(self.server) == made, 1.5, "no backup is due")
+        #STATUS1
+
+    @unittest.skipIf(NO_MOUNTS, NO_MOUNTS)
+    def test_a_failed_backup_deletes_nothing_and_is_retried(self):
+        self.begin(1)
+        self.fill()
+        self.shrink_folder()
+        old = self.folder / f"prod-{cell.CELL_ID}-m1-20200101T000000Z.backup"
+        old.write_bytes(b"old")
+        self.schedule(self.server, "1h", "1")
+        cell.until(lambda: "No space left" in self.server.said(), 20, "the backup fails")
+        self.assertEqual(self.files(self.server), [old])
+        cell.run(["mount", "-o", "remount,size=8m", self.folder], check=True)
+        cell.until(lambda: not old.exists(), 30, "the retry replaces it")
+        self.verify(*self.files(self.server))
+
+
+class Manual(Case):
+    def test_each_command_prints_what_the_manual_shows(self):
+        self.begin(1)
+        manual = pathlib.Path(cell.ROOT, "docs/backup.md").read_text(encoding="utf-8")
+        steps = re.findall(r"^\$ (.*)\n((?:[^$`].*\n)*)", manual, re.M)
+        self.assertGreater(len(steps), 8)
+        environment = {**self.cell.environment(), "PATH": cell.BIN + ":" + os.environ["PATH"]}
+        for command, shown in steps:
+            if "/var/lib/coord" in command:
+                self.server.stop()
+            done = cell.run(["sh", "-c", command.replace("/var/lib/coord", self.server.directory)],
+                            env=environment, cwd=self.folder)
+            self.assertEqual(done.returncode, 0, command + done.stderr)
+            printed = re.sub(r"progress .*\n", "", done.stderr) + done.stdout
+            self.assertEqual(re.sub(r"\d+", "N", printed), re.sub(r"\d+", "N", shown), command)
+
+
+if __name__ == "__main__":
+    cell.main()

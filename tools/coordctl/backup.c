@@ -1,0 +1,101 @@
+/* backup.c - the backup command. */
+#define _GNU_SOURCE
+#include <inttypes.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "tools/coordctl/command.h"
+#include "tools/coordctl/new_file.h"
+#include "tools/coordctl/output.h"
+#include "tools/coordctl/text.h"
+#include "tools/progress/progress.h"
+
+struct saving {
+    struct new_file file;
+    struct progress progress;
+    coord_backup_info info;
+    int error; /* an errno of the file */
+};
+
+static bool take_piece(void *context, const coord_backup_piece *piece)
+{
+    struct saving *s = context;
+    if (piece->length == 0) {
+        s->progress.task = "snapshot";
+        progress_update(&s->progress, piece->prepared_bytes, 0);
+        return true;
+    }
+    s->info = piece->file;
+    s->error = new_file_write(&s->file, piece->offset, piece->data, piece->length);
+    s->progress.task = "backup";
+    progress_update(&s->progress, piece->offset + piece->length, piece->file.bytes);
+    return s->error == 0;
+}
+
+static void print_result(const struct arguments *a, const coord_backup_info *info)
+{
+    if (a->format != OUTPUT_JSON) {
+        text_line("%s: %s, epoch %" PRIu64 ", revision %" PRIu64 ", %" PRIu64 " records, %" PRIu64
+                  " bytes, from member %" PRIu32,
+                  a->operands[0], info->cell_name, info->epoch, info->revision, info->records_count,
+                  info->bytes, info->member);
+        return;
+    }
+    cJSON *object = cJSON_CreateObject();
+    json_add_content(object, "file", a->operands[0], strlen(a->operands[0]));
+    json_add_text(object, "cell", info->cell);
+    json_add_text(object, "name", info->cell_name);
+    json_add_u64(object, "epoch", info->epoch);
+    json_add_u64(object, "revision", info->revision);
+    json_add_u64(object, "time_ms", info->time_ms);
+    json_add_u64(object, "records", info->records_count);
+    json_add_u64(object, "bytes", info->bytes);
+    json_add_u64(object, "member", info->member);
+    json_finish(object, false, stdout);
+}
+
+/* The caller reports s->error. */
+static int download(struct cell *cell, const struct arguments *a, struct saving *s)
+{
+    int code = cell_need_client(cell);
+    if (code != EXIT_DONE)
+        return code;
+    progress_begin(&s->progress, "backup", PROGRESS_BYTES);
+    coord_error error = coord_backup(cell->client, a->stale, take_piece, s, a->deadline_ms);
+    if (error == COORD_OK)
+        s->error = new_file_commit(&s->file);
+    progress_end(&s->progress);
+    if (s->error != 0)
+        return EXIT_REFUSED;
+    if (error != COORD_OK) {
+        text_message("backup failed: %s", coord_error_detail());
+        return cell_exit_code(error);
+    }
+    print_result(a, &s->info);
+    return EXIT_DONE;
+}
+
+/* The rename would replace a device or a pipe, not write to it. */
+static bool names_regular_file(const char *path)
+{
+    struct stat found;
+    if (path[0] == '\0' || strcmp(path, "-") == 0 || path[strlen(path) - 1] == '/')
+        return false;
+    return stat(path, &found) != 0 || S_ISREG(found.st_mode);
+}
+
+int backup_save(struct cell *cell, const struct arguments *a)
+{
+    const char *path = a->operands[0];
+    struct saving s;
+    if (!names_regular_file(path)) {
+        text_message("'%s': FILE must be a regular file, not a directory, device or pipe", path);
+        return EXIT_USAGE;
+    }
+    s.error = new_file_begin(&s.file, path);
+    int code = s.error == 0 ? download(cell, a, &s) : EXIT_REFUSED;
+    new_file_release(&s.file);
+    if (s.error != 0)
+        text_message("cannot write %s: %s", path, strerror(s.error));
+    return code;
+}
