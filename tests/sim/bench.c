@@ -18,7 +18,7 @@ static void on_write(void *context, const struct disk *d, const struct disk_job 
 void bench_begin(struct sim *s)
 {
     memset(s, 0, sizeof(*s));
-    s->swarm.members = 1;
+    s->servers_count = s->swarm.members = 1;
     s->swarm.hosts = 1;
     s->swarm.clients = 3;
     s->swarm.rate_ppm = 5000;
@@ -29,7 +29,7 @@ void bench_begin(struct sim *s)
     net_init(&s->net, &s->swarm, &s->journal, 1);
     prng_init(&s->channel_random, 1);
     prng_init(&s->work_random, 1);
-    truth_init(&s->truth, &s->journal, 1, 1);
+    truth_init(&s->truth, &s->journal, 1);
     model_init(&s->model, &s->journal,
                &(struct model_listener){check_belief_on_grant, check_belief_on_expiry,
                                         check_delay_began, check_delay_over, s},

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "coordd/state/state.h"
+#include "tests/sim/check_members.h"
 #include "tests/sim/check_read.h"
 #include "tests/sim/sim.h"
 
@@ -41,9 +42,9 @@ static bool is_any_locked(const struct sim *s, char *why, size_t why_bytes)
 
 bool check_end_reached(const struct sim *s, char *why, size_t why_bytes)
 {
-    for (uint32_t i = 0; i < s->swarm.members; i++) {
+    for (uint32_t i = 0; i < s->servers_count; i++) {
         const struct server *n = &s->servers[i];
-        if (n->is_sick)
+        if (!server_is_sound(s, n->id))
             continue;
         if (n->flipped) {
             snprintf(why, why_bytes, "member %" PRIu32 " (%s) has a wrong state still", n->id,
@@ -65,7 +66,7 @@ bool check_end_reached(const struct sim *s, char *why, size_t why_bytes)
             return false;
         }
     }
-    if (is_any_locked(s, why, why_bytes))
+    if (is_any_locked(s, why, why_bytes) || !check_members_done(s, why, why_bytes))
         return false;
     uint32_t alive = 0;
     for (uint32_t i = 0; i < s->model.sessions_count; i++)
@@ -125,8 +126,8 @@ static void compare_state(struct sim *s, const struct server *n)
 
 void check_end(struct sim *s)
 {
-    for (uint32_t i = 0; i < s->swarm.members; i++)
-        if (!s->servers[i].is_sick)
+    for (uint32_t i = 0; i < s->servers_count; i++)
+        if (server_is_sound(s, s->servers[i].id))
             compare_state(s, &s->servers[i]);
     for (uint32_t i = 0; i < s->swarm.clients; i++)
         watcher_settled(&s->clients[i]);

@@ -16,25 +16,39 @@ static bool is_free(const struct server *n)
 /* So that nobody can be elected while a lease is valid. */
 static void check_bound(struct sim *s, const struct server *n)
 {
-    uint32_t free_count = 0;
-    for (uint32_t i = 0; i < s->swarm.members; i++)
-        free_count += is_free(&s->servers[i]);
-    if (free_count > s->swarm.members / 2)
+    uint64_t ballot = paxos_ballot(replica_paxos(n->replica));
+    uint32_t free_mask = 0;
+    for (uint32_t i = 0; i < s->servers_count; i++)
+        free_mask |= (uint32_t)is_free(&s->servers[i]) << s->servers[i].id;
+    if (truth_is_quorum(&s->truth, ballot, free_mask))
         journal_fail(&s->journal, VERDICT_SAFETY,
                      "member %" PRIu32 " (ballot %" PRIu64 ") has the leader's lease, but %" PRIu32
                      " are free to promise another",
-                     n->id, n->view.ballot, free_count);
+                     n->id, ballot, mask_count(free_mask));
+}
+
+/* New voters have granted nothing, so they can elect a leader as soon as they know the change. */
+static void check_change_unknown(struct sim *s, const struct server *leader, const struct server *n)
+{
+    uint64_t ballot = paxos_ballot(replica_paxos(leader->replica));
+    if (n->view.chosen >= truth_configuration(&s->truth, ballot).last_slot)
+        journal_fail(&s->journal, VERDICT_SAFETY,
+                     "member %" PRIu32 " (ballot %" PRIu64
+                     ") has the leader's lease, but member %" PRIu32
+                     " knows that the voters have changed",
+                     leader->id, ballot, n->id);
 }
 
 void check_lease(struct sim *s, const struct server *n)
 {
     if (s->swarm.wild_clocks != 0)
         return;
-    for (uint32_t i = 0; i < s->swarm.members; i++) {
+    for (uint32_t i = 0; i < s->servers_count; i++) {
         const struct server *other = &s->servers[i];
         if (!server_has_lease(other))
             continue;
         check_bound(s, other);
+        check_change_unknown(s, other, n);
         if (other != n && server_has_lease(n))
             journal_fail(&s->journal, VERDICT_SAFETY,
                          "members %" PRIu32 " (ballot %" PRIu64 ") and %" PRIu32 " (ballot %" PRIu64

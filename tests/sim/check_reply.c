@@ -118,7 +118,7 @@ static void check_keeper(struct sim *s, const struct server *n)
 {
     if (n->is_late || s->swarm.wild_clocks != 0 || n->config.distrusts_clocks)
         return;
-    for (uint32_t i = 0; i < s->swarm.members; i++)
+    for (uint32_t i = 0; i < s->servers_count; i++)
         if (&s->servers[i] != n && server_has_lease(&s->servers[i]))
             journal_fail(&s->journal, VERDICT_SAFETY,
                          "member %" PRIu32 " answers a KeepAlive while member %" PRIu32

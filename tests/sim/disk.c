@@ -18,6 +18,7 @@ static void job_release(struct disk_job *job)
     for (uint32_t i = 0; i < job->entries_count; i++)
         blob_unref(job->entries[i].value);
     free(job->entries);
+    blob_unref(job->record);
 }
 
 /* The first `count` jobs are dealt with. */
@@ -38,7 +39,16 @@ void disk_release(struct disk *d)
     for (uint64_t i = 0; i < d->rows_count; i++)
         blob_unref(d->rows[i].value);
     free(d->rows);
+    blob_unref(d->record);
     disk_init(d, NULL, NULL);
+}
+
+void disk_set_record(struct disk *d, struct blob *record, uint32_t level)
+{
+    blob_unref(d->record);
+    d->record = blob_ref(record);
+    d->durable.record = blob_slice(record);
+    d->level = level;
 }
 
 static struct disk_job *add_job(struct disk *d)
@@ -55,7 +65,8 @@ static struct disk_job *add_job(struct disk *d)
 static bool persists(const struct effect *e)
 {
     return e->kind == EFFECT_PERSIST_PROMISE || e->kind == EFFECT_PERSIST_ENTRY ||
-           e->kind == EFFECT_PERSIST_LEASE || e->kind == EFFECT_PERSIST_FLOOR;
+           e->kind == EFFECT_PERSIST_LEASE || e->kind == EFFECT_PERSIST_FLOOR ||
+           e->kind == EFFECT_PERSIST_RECORD;
 }
 
 uint32_t disk_would_write(const struct effect *effects, uint32_t count)
@@ -90,6 +101,11 @@ bool disk_hand_over(struct disk *d, const struct effect *effects, uint32_t count
             job->lease_ms = e->lease_ms;
         if (e->kind == EFFECT_PERSIST_FLOOR)
             job->floor = e->last_slot;
+        if (e->kind == EFFECT_PERSIST_RECORD) {
+            blob_unref(job->record);
+            job->record = blob_ref(e->bytes);
+            job->level = (uint32_t)e->number;
+        }
         if (e->kind == EFFECT_PERSIST_ENTRY) {
             struct log_entry *entry = &job->entries[job->entries_count++];
             *entry = e->entry;
@@ -166,6 +182,8 @@ static void make_durable(struct disk *d, const struct disk_job *job)
 {
     if (d->on_write != NULL)
         d->on_write(d->context, d, job);
+    if (job->record != NULL)
+        disk_set_record(d, job->record, job->level);
     if (job->promise != 0)
         d->durable.promised = job->promise;
     if (job->lease_ms != 0)

@@ -30,6 +30,8 @@ struct disk_job {
     uint64_t promise;                       /* 0: none */
     uint32_t lease_ms;                      /* 0: none */
     uint64_t floor;                         /* 0: none */
+    struct blob *record;                    /* owned reference; NULL: none */
+    uint32_t level;                         /* of the record */
     struct log_entry *entries;              /* owned, with the references */
     uint32_t entries_count;
     /* A read. */
@@ -42,6 +44,8 @@ typedef void disk_writes(void *context, const struct disk *d, const struct disk_
 
 struct disk {
     struct replica_durable durable;
+    struct blob *record;    /* owned reference: the bytes of durable.record, or NULL */
+    uint32_t level;         /* no lower program opens this disk; 0 without a record */
     struct log_entry *rows; /* owned; rows[slot - 1]; value NULL: no such row */
     uint64_t rows_count, rows_capacity;
     uint64_t rotten;       /* the slot of a row that has rotted; 0: none */
@@ -55,6 +59,8 @@ struct disk {
 
 void disk_init(struct disk *d, disk_writes *on_write, void *context);
 void disk_release(struct disk *d);
+/* Makes a member record durable at once. */
+void disk_set_record(struct disk *d, struct blob *record, uint32_t level);
 
 uint32_t disk_would_write(const struct effect *effects, uint32_t count); /* how many of them */
 /* The persist effects of one step, all with one sequence; others are skipped.

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "tests/sim/fault_members.h"
 #include "tests/sim/fault_net.h"
 #include "tests/sim/sim.h"
 
@@ -18,10 +19,10 @@ bool fault_chance(struct sim *s, uint32_t ppm)
 struct server *fault_victim(struct sim *s)
 {
     if (fault_chance(s, s->swarm.leader_bias_ppm))
-        for (uint32_t i = 0; i < s->swarm.members; i++)
+        for (uint32_t i = 0; i < s->servers_count; i++)
             if (server_is_up(&s->servers[i]) && s->servers[i].view.serving)
                 return &s->servers[i];
-    return &s->servers[prng_below(&s->fault_random, s->swarm.members)];
+    return server_draw_member(s, &s->fault_random);
 }
 
 static int64_t restart_after(struct sim *s)
@@ -59,11 +60,11 @@ static void power_cut(struct sim *s)
     kill_one(s, SERVER_POWER_CUT);
 }
 
-static void blackout(struct sim *s)
+void fault_blackout(struct sim *s)
 {
     s->journal.counts[COUNT_BLACKOUTS]++;
     journal_trace(&s->journal, "all lose power");
-    for (uint32_t i = 0; i < s->swarm.members; i++)
+    for (uint32_t i = 0; i < s->servers_count; i++)
         server_die(&s->servers[i], SERVER_POWER_CUT, restart_after(s));
 }
 
@@ -159,7 +160,7 @@ static void fill(struct sim *s)
         return;
     }
     s->journal.counts[COUNT_ALL_FULL]++;
-    for (uint32_t i = 0; i < s->swarm.members; i++)
+    for (uint32_t i = 0; i < s->servers_count; i++)
         fill_one(s, &s->servers[i]);
 }
 
@@ -184,8 +185,8 @@ static void flip(struct sim *s)
 
 static struct clock *some_clock(struct sim *s)
 {
-    uint64_t at = prng_below(&s->clock_random, s->swarm.members + s->swarm.hosts);
-    return at < s->swarm.members ? &s->servers[at].clock : &s->hosts[at - s->swarm.members].clock;
+    uint64_t at = prng_below(&s->clock_random, s->servers_count + s->swarm.hosts);
+    return at < s->servers_count ? &s->servers[at].clock : &s->hosts[at - s->servers_count].clock;
 }
 
 static void turn(struct sim *s)
@@ -199,11 +200,11 @@ static void turn(struct sim *s)
 /* Time that nobody lived through: only where clocks may do what they want. */
 static void leap(struct sim *s)
 {
-    uint64_t at = prng_below(&s->clock_random, s->swarm.members + s->swarm.hosts);
+    uint64_t at = prng_below(&s->clock_random, s->servers_count + s->swarm.hosts);
     int64_t ahead_ns = sim_around_ms(&s->clock_random, s->swarm.leap_ms);
-    bool is_server = at < s->swarm.members;
+    bool is_server = at < s->servers_count;
     s->journal.counts[COUNT_CLOCK_LEAPS]++;
-    clock_leap(is_server ? &s->servers[at].clock : &s->hosts[at - s->swarm.members].clock,
+    clock_leap(is_server ? &s->servers[at].clock : &s->hosts[at - s->servers_count].clock,
                s->now_ns, ahead_ns);
     if (is_server) /* its timers ring */
         server_take(&s->servers[at], &(struct server_input){.kind = REPLICA_EVENT_TIME});
@@ -212,7 +213,7 @@ static void leap(struct sim *s)
 static void calm_clocks(struct sim *s)
 {
     s->swarm.clock_ppm = s->swarm.rate_ppm / 2;
-    for (uint32_t i = 0; i < s->swarm.members; i++)
+    for (uint32_t i = 0; i < s->servers_count; i++)
         clock_turn(&s->servers[i].clock, s->now_ns, 0);
     for (uint32_t i = 0; i < s->swarm.hosts; i++)
         clock_turn(&s->hosts[i].clock, s->now_ns, 0);
@@ -228,10 +229,27 @@ static void jump(struct sim *s)
 
 /* ---- timers ---- */
 
-static fault *const faults[] = {
-    crash,     power_cut,         blackout,   pause_server, pause_host, crash_client,
-    fault_cut, fault_cut_clients, fault_flap, stall,        fill,       turn,
-    jump,      slow_down,         rot,        fail_sync,    leap,       flip};
+static fault *const faults[] = {crash,
+                                power_cut,
+                                fault_blackout,
+                                pause_server,
+                                pause_host,
+                                crash_client,
+                                fault_cut,
+                                fault_cut_clients,
+                                fault_flap,
+                                stall,
+                                fill,
+                                turn,
+                                jump,
+                                slow_down,
+                                rot,
+                                fail_sync,
+                                leap,
+                                flip,
+                                operator_command,
+                                fault_outage,
+                                fault_program};
 enum { FAULT_KINDS = sizeof(faults) / sizeof(faults[0]) };
 
 static uint32_t mean_of(const struct swarm *w, uint32_t kind)
@@ -243,6 +261,7 @@ static uint32_t mean_of(const struct swarm *w, uint32_t kind)
         w->stall_every_ms,     w->full_every_ms,         w->turn_every_ms,
         w->wall_jump_every_ms, w->slow_every_ms,         w->rot_every_ms,
         w->sync_fail_every_ms, w->leap_every_ms,         w->flip_every_ms,
+        w->command_every_ms,   w->outage_every_ms,       w->program_every_ms,
     };
     return means[kind];
 }
@@ -297,7 +316,7 @@ void fault_heal(struct sim *s)
         calm_clocks(s);
     net_calm(&s->net);
     uint32_t dead = s->swarm.dead_at_end;
-    for (uint32_t i = 0; i < s->swarm.members; i++) {
+    for (uint32_t i = 0; i < s->servers_count; i++) {
         struct server *n = &s->servers[i];
         n->disk_full = n->disk_scarce = false;
         server_space_changed(n);
@@ -312,7 +331,7 @@ void fault_heal(struct sim *s)
     while (dead > 0) {
         struct server *n = fault_victim(s);
         if (n->is_sick)
-            n = &s->servers[prng_below(&s->fault_random, s->swarm.members)];
+            n = server_draw_member(s, &s->fault_random);
         if (n->is_sick)
             continue;
         let_down(s, n);

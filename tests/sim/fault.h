@@ -10,5 +10,7 @@ void fault_begin(struct sim *s);
  * many as swarm.dead_at_end say stay dead; disks have space, the network is
  * calm. Clocks keep their rates. */
 void fault_heal(struct sim *s);
+/* All servers lose power. */
+void fault_blackout(struct sim *s);
 
 #endif

@@ -62,7 +62,7 @@ static void cut_for_a_while(struct sim *s, uint64_t from, uint64_t to)
 
 static uint64_t all_servers(const struct sim *s)
 {
-    return (UINT64_C(1) << s->swarm.members) - 1;
+    return (UINT64_C(1) << s->servers_count) - 1;
 }
 
 static uint64_t some_hosts(struct sim *s)
@@ -124,8 +124,8 @@ static void on_flap(void *object, const struct queue_item *item)
 
 void fault_flap(struct sim *s)
 {
-    uint32_t one = (uint32_t)prng_below(&s->fault_random, s->swarm.members);
-    uint32_t other = (uint32_t)prng_below(&s->fault_random, s->swarm.members);
+    uint32_t one = server_draw_member(s, &s->fault_random)->index;
+    uint32_t other = server_draw_member(s, &s->fault_random)->index;
     if (one == other)
         return;
     sim_after(s, 0, on_flap, s, one | (uint64_t)other << 8,
@@ -140,7 +140,8 @@ void fault_leave_alone(struct sim *s, const struct server *n)
 
 void fault_isolate(struct sim *s, const struct server *n)
 {
-    uint64_t self = UINT64_C(1) << n->index, others = all_servers(s) & ~self;
+    uint64_t self = UINT64_C(1) << n->index,
+             others = ((UINT64_C(1) << NET_REPLICAS_MAX) - 1) & ~self;
     for_pairs(s, self, others, net_cut);
     for_pairs(s, others, self, net_cut);
 }

@@ -104,7 +104,10 @@ static void handle(struct host *h, const struct host_input *input)
         client_channel_input(&s->clients[input->owner], input);
         break;
     case REPLICA_STREAM_EXECUTE:
-        player_execute_input(&s->clients[input->owner], input);
+        if (input->owner == OPERATOR_OWNER)
+            operator_input(s, input);
+        else
+            player_execute_input(&s->clients[input->owner], input);
         break;
     }
 }

@@ -6,6 +6,8 @@
 #include "tests/sim/said.h"
 #include "tests/sim/sim.h"
 
+enum { CALL_BACK_MS = 1000, GUEST_MS = 10000, DROPPED_MS = 2000 }; /* as in coordd/rpc/rpc.h */
+
 static uint32_t low_of(uint32_t one, uint32_t other)
 {
     return one < other ? one : other;
@@ -48,10 +50,45 @@ static bool both_ways(const struct sim *s, uint32_t one, uint32_t other)
     return net_reaches(&s->net, one, other) && net_reaches(&s->net, other, one);
 }
 
+static bool lists(const struct sim *s, uint32_t server, uint32_t peer)
+{
+    return server_is_up(&s->servers[server]) && s->servers[server].peer_ports[peer] != 0;
+}
+
+static bool finds(const struct sim *s, uint32_t server, uint32_t peer)
+{
+    return lists(s, server, peer) && server_is_up(&s->servers[peer]) &&
+           s->servers[server].peer_ports[peer] == s->servers[peer].port;
+}
+
+/* The higher id would accept a call from the lower one. */
+static bool can_call_back(const struct sim *s, uint32_t low, uint32_t high)
+{
+    const struct server *caller = &s->servers[low], *called = &s->servers[high];
+    return finds(s, low, high) && !server_is_old(caller) && !server_is_old(called) &&
+           (called->peer_ports[low] != caller->id /* unlisted or moved */ ||
+            replica_members(caller->replica)->version != replica_members(called->replica)->version);
+}
+
+static bool is_wanted(const struct sim *s, uint32_t low, uint32_t high)
+{
+    return lists(s, high, low) || finds(s, low, high);
+}
+
+/* a: one end, b: the other, c: the link's number */
+static void on_guest_timeout(void *object, const struct queue_item *item)
+{
+    struct sim *s = object;
+    uint32_t one = (uint32_t)item->a, other = (uint32_t)item->b;
+    if (s->links.pair[low_of(one, other)][high_of(one, other)].number == item->c &&
+        (!lists(s, one, other) || !lists(s, other, one)))
+        link_break(s, one, other);
+}
+
 static void dial_later(struct sim *s, uint32_t low, uint32_t high)
 {
     struct link *l = &s->links.pair[low][high];
-    if (l->up || l->dialling || !server_is_up(&s->servers[high]))
+    if (l->up || l->dialling || !is_wanted(s, low, high))
         return;
     l->dialling = true;
     sim_after(s, sim_around_ms(&s->net.random, s->swarm.reconnect_ms) + net_delay_ns(&s->net),
@@ -65,10 +102,13 @@ static void on_dial(void *object, const struct queue_item *item)
     uint32_t low = (uint32_t)item->a, high = (uint32_t)item->b;
     struct link *l = &s->links.pair[low][high];
     l->dialling = false;
-    if (l->up || !server_is_up(&s->servers[high]))
+    if (l->up || !is_wanted(s, low, high))
         return;
-    if (both_ways(s, low, high) && !server_is_up(&s->servers[low])) {
-        tell(s, high, low, REPLICA_LINK_REFUSED);
+    bool calls_back =
+        can_call_back(s, low, high) && s->now_ns - l->down_ns >= ms_to_ns(CALL_BACK_MS);
+    if (!finds(s, high, low) && !calls_back) {
+        if (both_ways(s, low, high) && lists(s, high, low))
+            tell(s, high, low, REPLICA_LINK_REFUSED);
         dial_later(s, low, high);
         return;
     }
@@ -87,6 +127,8 @@ static void on_dial(void *object, const struct queue_item *item)
     journal_trace(&s->journal, "link %" PRIu32 "-%" PRIu32 " up", s->servers[low].id,
                   s->servers[high].id);
     sim_after(s, delay, on_tell_up, s, high, low, l->number, NULL);
+    if (!lists(s, low, high) || !lists(s, high, low))
+        sim_after(s, ms_to_ns(GUEST_MS), on_guest_timeout, s, low, high, l->number, NULL);
     /* Whoever takes a new link knows that the old one is gone. */
     tell_down(s, low, high);
     tell_down(s, high, low);
@@ -108,6 +150,7 @@ void link_break(struct sim *s, uint32_t one, uint32_t other)
     if (!l->up)
         return;
     l->up = false;
+    l->down_ns = s->now_ns;
     l->number++;
     journal_trace(&s->journal, "link %" PRIu32 "-%" PRIu32 " down", s->servers[low].id,
                   s->servers[high].id);
@@ -154,15 +197,30 @@ static void review_pair(struct sim *s, uint32_t low, uint32_t high)
 
 void link_review(struct sim *s, uint32_t server)
 {
-    for (uint32_t peer = 0; peer < s->swarm.members; peer++)
+    for (uint32_t peer = 0; peer < s->servers_count; peer++)
         if (peer != server)
             review_pair(s, low_of(server, peer), high_of(server, peer));
 }
 
+void link_set_port(struct sim *s, uint32_t server, uint32_t peer, uint32_t port)
+{
+    const struct link *l = &s->links.pair[low_of(server, peer)][high_of(server, peer)];
+    uint32_t before = s->servers[server].peer_ports[peer];
+    s->servers[server].peer_ports[peer] = port;
+    if (port == before || peer >= s->servers_count)
+        return;
+    if (!l->up)
+        dial_later(s, low_of(server, peer), high_of(server, peer));
+    else if (port == 0)
+        sim_after(s, ms_to_ns(DROPPED_MS), on_guest_timeout, s, server, peer, l->number, NULL);
+    else if (before == 0)
+        sim_after(s, 0, on_tell_up, s, server, peer, l->number, NULL);
+}
+
 void link_review_all(struct sim *s)
 {
-    for (uint32_t low = 0; low < s->swarm.members; low++)
-        for (uint32_t high = low + 1; high < s->swarm.members; high++)
+    for (uint32_t low = 0; low < s->servers_count; low++)
+        for (uint32_t high = low + 1; high < s->servers_count; high++)
             review_pair(s, low, high);
 }
 
@@ -173,6 +231,9 @@ static void on_arrive(void *object, const struct queue_item *item)
     uint32_t from = (uint32_t)item->a, to = (uint32_t)item->b;
     const struct link *l = &s->links.pair[low_of(from, to)][high_of(from, to)];
     if (l->number != item->c || !net_reaches(&s->net, from, to))
+        return;
+    if (server_is_old(&s->servers[to]) && !server_is_old(&s->servers[from]) &&
+        said_has_list(blob_slice(item->bytes)))
         return;
     struct server_input input = {
         .kind = REPLICA_EVENT_PEER_MESSAGE, .peer = s->servers[from].id, .bytes = item->bytes};

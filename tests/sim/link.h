@@ -3,7 +3,10 @@
  * One for each pair, dialled by the higher id. It breaks when an end dies or when
  * a cut outlasts its keep-alive; what was in flight is lost. Single messages may
  * be lost, doubled or overtaken even while it stands: more than TCP would do,
- * but the core has to bear it. */
+ * but the core has to bear it.
+ *
+ * As in coordd/rpc, a server dials only those that it lists, at the listed address. The lower id
+ * calls back after a while without a link. An unlisted peer's link is closed after a while. */
 #ifndef TESTS_SIM_LINK_H
 #define TESTS_SIM_LINK_H
 
@@ -18,6 +21,7 @@ struct sim;
 struct link {
     bool up;
     bool dialling;      /* an attempt is queued */
+    int64_t down_ns;    /* when it last broke */
     uint64_t number;    /* rises with each up and each down: older messages are lost */
     bool mourning[2];   /* the end does not know yet that it is down: [0] the lower */
     int64_t sent_ns[2]; /* until then it is busy with what was sent so far */
@@ -31,6 +35,8 @@ struct links {
 /* Something changed for this replica: it died, started, or a way was cut or mended. */
 void link_review(struct sim *s, uint32_t server);
 void link_review_all(struct sim *s);
+/* The server lists this peer at another port from now on; 0: not at all. */
+void link_set_port(struct sim *s, uint32_t server, uint32_t peer, uint32_t port);
 /* Breaks, and comes again by itself. */
 void link_break(struct sim *s, uint32_t one, uint32_t other);
 /* An in-order send; nothing happens when the link is down. */

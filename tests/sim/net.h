@@ -14,7 +14,8 @@
 #include "tests/sim/swarm.h"
 
 enum {
-    NET_REPLICAS_MAX = 8,
+    NET_REPLICAS_MAX = 24,
+    NET_NOBODY = NET_REPLICAS_MAX - 1, /* no server ever runs in this place */
     NET_HOSTS_MAX = 8,
     NET_PLACES_MAX = NET_REPLICAS_MAX + NET_HOSTS_MAX,
 };

@@ -1,7 +1,6 @@
 /* player_execute.c - calls without a session, as any gRPC client can make them:
  * one request, one answer, at most once. */
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "libcoord/base/check.h"
@@ -36,8 +35,8 @@ static void send_execute(struct client *c, struct call *call, const Coord__V1__E
     CHECK(coord__v1__execute_request__get_packed_size(r) <= sizeof(bytes));
     size_t length = coord__v1__execute_request__pack(r, bytes);
     uint32_t server = c->player.guess_leader;
-    if (server >= s->swarm.members || call->stale || prng_chance(&s->work_random, 1, 10))
-        server = (uint32_t)prng_below(&s->work_random, s->swarm.members);
+    if (server >= s->servers_count || call->stale || prng_chance(&s->work_random, 1, 10))
+        server = server_draw_member(s, &s->work_random)->index;
     call->server = server;
     journal_trace(&s->journal, "c%" PRIu32 " #%" PRIu64 " %s %s without a session, to %" PRIu32,
                   c->index, call->token, op_text(call->op), path_text(call->path), server + 1);
@@ -134,7 +133,7 @@ void player_step_down(struct client *c)
     Coord__V1__ExecuteRequest r = COORD__V1__EXECUTE_REQUEST__INIT;
     Coord__V1__StepDown m = COORD__V1__STEP_DOWN__INIT;
     struct call *call = new_execute(c, OP_STEP_DOWN, 0);
-    m.to = (uint32_t)prng_below(&s->work_random, s->swarm.members + 1);
+    m.to = (uint32_t)prng_below(&s->work_random, s->servers_count + 1);
     r.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN;
     r.step_down = &m;
     send_execute(c, call, &r);
@@ -149,10 +148,7 @@ static void answered(struct client *c, const struct call *call, const Coord__V1_
                   call->token, op_text(call->op), err_name(status), a->revision);
     if (status == ERR_NOT_LEADER) {
         s->journal.counts[COUNT_REDIRECTS]++;
-        unsigned id = 0;
-        c->player.guess_leader = UINT32_MAX;
-        if (a->message != NULL && sscanf(a->message, "sim:%u", &id) == 1)
-            c->player.guess_leader = id - 1;
+        c->player.guess_leader = server_at(s, server_parse_port(a->message));
     } else if (status == ERR_OK && call->op == OP_STEP_DOWN) {
         s->journal.counts[COUNT_STEP_DOWNS]++;
         c->player.guess_leader = UINT32_MAX;

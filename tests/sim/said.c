@@ -138,6 +138,9 @@ void said_check(struct truth *t, uint32_t from, uint32_t life, const struct disk
     case COORD__V1__MESSAGE__BODY_FETCHED:
         check_fetched(t, from, m->fetched);
         break;
+    case COORD__V1__MESSAGE__BODY_RELINQUISH:
+        check_chosen(t, from, m->relinquish->chosen, "Relinquish");
+        break;
     default:
         break;
     }
@@ -153,6 +156,30 @@ uint64_t said_state_slot(struct slice envelope)
     uint64_t slot = gives ? m->transferred->slot : 0;
     scratch_release(&scratch);
     return slot;
+}
+
+static bool has_list(Coord__V1__Entry *const *entries, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (entries[i]->kind == ENTRY_MEMBERS)
+            return true;
+    return false;
+}
+
+bool said_has_list(struct slice envelope)
+{
+    struct scratch scratch;
+    scratch_init(&scratch);
+    const Coord__V1__Message *m = decode(&scratch, envelope);
+    bool found = false;
+    if (m != NULL && m->body_case == COORD__V1__MESSAGE__BODY_ACCEPT)
+        found = has_list(m->accept->entries, m->accept->n_entries);
+    else if (m != NULL && m->body_case == COORD__V1__MESSAGE__BODY_PROMISE)
+        found = has_list(m->promise->entries, m->promise->n_entries);
+    else if (m != NULL && m->body_case == COORD__V1__MESSAGE__BODY_FETCHED)
+        found = has_list(m->fetched->entries, m->fetched->n_entries);
+    scratch_release(&scratch);
+    return found;
 }
 
 void said_text(struct slice bytes, char *out, size_t out_bytes)
@@ -197,6 +224,8 @@ void said_text(struct slice bytes, char *out, size_t out_bytes)
     case COORD__V1__MESSAGE__BODY_PROBED:
         if (m->probed->positions.len > 0)
             snprintf(out, out_bytes, "Positions");
+        else if (m->probed->hello.len > 0)
+            snprintf(out, out_bytes, "Hello");
         else
             snprintf(out, out_bytes, "Probed %s b %" PRIu64, m->probed->happy ? "happy" : "unhappy",
                      m->probed->promised);

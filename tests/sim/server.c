@@ -11,6 +11,7 @@
 #include "tests/sim/check_lease.h"
 #include "tests/sim/check_reply.h"
 #include "tests/sim/check_stall.h"
+#include "tests/sim/fault_members.h"
 #include "tests/sim/said.h"
 #include "tests/sim/server_step.h"
 #include "tests/sim/sim.h"
@@ -20,6 +21,7 @@
 static void on_disk_write(void *context, const struct disk *d, const struct disk_job *job)
 {
     struct server *n = context;
+    fault_on_write(n, job);
     truth_writes(&n->sim->truth, n->id, d, job);
     if (job->floor > saver_slot(&n->saver) && !n->view.lost)
         journal_fail(&n->sim->journal, VERDICT_SAFETY,
@@ -35,7 +37,7 @@ void server_init(struct sim *s, uint32_t index)
     memset(n, 0, sizeof(*n));
     n->sim = s;
     n->index = index;
-    n->id = index + 1;
+    n->port = n->id = index + 1;
     effects_init(&n->effects);
     disk_init(&n->disk, on_disk_write, n);
 
@@ -44,11 +46,7 @@ void server_init(struct sim *s, uint32_t index)
     snprintf(c->cell_name, sizeof(c->cell_name), "sim");
     c->self = n->id;
     c->incarnation = prng_next(&s->fault_random) | 1;
-    c->members_count = s->swarm.members;
-    for (uint32_t i = 0; i < c->members_count; i++) {
-        c->members[i].id = i + 1;
-        snprintf(c->members[i].address, sizeof(c->members[i].address), "sim:%" PRIu32, i + 1);
-    }
+    c->level_after_ms = s->swarm.level_after_ms;
     c->lease_ms = s->swarm.lease_ms;
     c->rate_ppm = s->swarm.rate_ppm;
     c->log_keep_entries = s->swarm.log_keep_entries;
@@ -109,7 +107,7 @@ void server_die(struct server *n, enum server_death death, int64_t restart_after
     n->replica = NULL;
     server_inbox_drop(n);
     n->saver_busy = false;
-    n->paused = false;
+    n->paused = n->halting = false;
     n->doom = SERVER_NEVER;
     n->pauses_in_step = n->effects_left = false;
     n->failing_syncs = 0;
@@ -148,10 +146,11 @@ static void execute(struct server *n, const struct effect *e)
         n->judged_message = e->bytes;
         if (server_gives_wrong_state(n, blob_slice(e->bytes)))
             break; /* it never arrives: a second wrong state could make a majority */
-        if (e->peer >= 1 && e->peer <= s->swarm.members && e->peer != n->id)
+        if (e->peer >= 1 && e->peer <= s->servers_count && e->peer != n->id)
             link_send(s, n->index, e->peer - 1, e->bytes);
         break;
     case EFFECT_MEMBERS:
+        server_list_peers(n);
         break;
     case EFFECT_SEND_STREAM:
         journal_mix(&s->journal, 5, e->stream);
@@ -184,7 +183,10 @@ static void execute(struct server *n, const struct effect *e)
         note(n, e);
         break;
     case EFFECT_HALT:
-        journal_fail(&s->journal, VERDICT_SAFETY, "member %" PRIu32 " halts: %s", n->id, e->text);
+        n->halting = e->number == HALT_REMOVED && truth_is_removed(&s->truth, n->id);
+        if (!n->halting)
+            journal_fail(&s->journal, VERDICT_SAFETY, "member %" PRIu32 " halts: %s", n->id,
+                         e->text);
         break;
     }
 }
@@ -239,9 +241,11 @@ static void look(struct server *n)
     replica_view(n->replica, clock_local(&n->clock, s->now_ns), &n->view);
     server_judge_state(n, was_quarantined);
     judge_crowded(n, was_crowded, last_before);
-    for (uint32_t i = 0; i < s->swarm.members; i++)
+    for (uint32_t i = 0; i < s->servers_count; i++)
         truth_counted(&s->truth, n->id, n->view.ballot, s->servers[i].id,
                       paxos_counted(replica_paxos(n->replica), s->servers[i].id));
+    if (paxos_role(replica_paxos(n->replica)) == PAXOS_LEADER)
+        truth_leads(&s->truth, n->id, paxos_ballot(replica_paxos(n->replica)));
     check_lease(s, n);
     if (n->view.floor > floor_before && n->view.floor == n->view.checkpoint)
         s->journal.counts[COUNT_TRANSFERS]++;
@@ -297,6 +301,7 @@ void server_step(struct server *n, const struct server_input *input)
     if (input->kind == REPLICA_EVENT_STREAM_LAGS || input->kind == REPLICA_EVENT_STREAM_DRAINED)
         channel_server_knows_lag(s, input->stream, input->kind == REPLICA_EVENT_STREAM_LAGS);
     replica_step(n->replica, &event, &n->effects);
+    truth_applied(&s->truth, n->id, paxos_applied(replica_paxos(n->replica)));
     judge_refused(n, input->kind);
 
     uint32_t count = n->effects.count;
@@ -329,7 +334,10 @@ void server_finish_step(struct server *n, uint32_t until)
     if (until < n->effects.count)
         return;
     look(n);
-    wake_later(n, n->effects.wake_at_ns);
+    if (n->halting)
+        server_halt_removed(n);
+    else
+        wake_later(n, n->effects.wake_at_ns);
 }
 
 bool server_is_doomed(struct server *n, enum server_moment at)
@@ -348,6 +356,13 @@ bool server_is_doomed(struct server *n, enum server_moment at)
  * was paused, and which gave the lease up. */
 bool server_has_lease(const struct server *n)
 {
-    return n->replica != NULL &&
-           paxos_lease_until(replica_paxos(n->replica)) > clock_local(&n->clock, n->sim->now_ns);
+    if (n->replica == NULL)
+        return false;
+    const struct paxos *p = replica_paxos(n->replica);
+    if (paxos_lease_until(p) <= clock_local(&n->clock, n->sim->now_ns))
+        return false;
+    /* Former voters may elect a leader that proposes their chosen change again. It collects grants,
+     * but never gets a barrier, so it serves nobody. */
+    return paxos_established(p) ||
+           truth_configuration(&n->sim->truth, paxos_ballot(p)).last_slot == UINT64_MAX;
 }

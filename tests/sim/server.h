@@ -12,6 +12,7 @@
 #include "coordd/replica/replica.h"
 #include "tests/sim/clock.h"
 #include "tests/sim/disk.h"
+#include "tests/sim/net.h"
 #include "tests/sim/saver.h"
 
 struct sim;
@@ -44,6 +45,10 @@ enum server_moment {
 struct server {
     struct sim *sim; /* borrowed */
     uint32_t index, id;
+    bool has_directory;                    /* false before it joins, and once that is lost */
+    bool halting;                          /* the step under way ends the process: it was removed */
+    uint32_t port;                         /* it listens at "sim:PORT" */
+    uint32_t peer_ports[NET_REPLICAS_MAX]; /* where its transport dials each server; 0: unlisted */
     struct replica_config config;
     struct replica *replica; /* owned; NULL while down */
     struct clock clock;
@@ -132,6 +137,32 @@ bool server_may_lose(const struct server *n);
 void server_ends(struct server *n, const char *why);
 /* True if this sync was to fail: then it has ended. */
 bool server_sync_fails(struct server *n, enum server_file file);
+
+/* ---- server_member.c ---- */
+
+/* A port is the member's id, plus this for each move. */
+enum { SERVER_PORT_STEP = 100, SERVER_ADDRESS_BYTES = 16 };
+void server_format_address(char out[SERVER_ADDRESS_BYTES], uint32_t port);
+uint32_t server_parse_port(const char *address); /* 0: malformed */
+/* The index of the server with this port, or NET_NOBODY. */
+uint32_t server_at(const struct sim *s, uint32_t port);
+/* It has a directory and is not removed. */
+bool server_is_member(const struct server *n);
+/* After healing: a member that is not one of those that stay faulty. */
+bool server_is_sound(const struct sim *s, uint32_t id);
+struct server *server_draw_member(struct sim *s, struct prng *random);
+/* What `coordd init` and `coordd join` do. The second also starts the server. */
+void server_found(struct server *n);
+void server_join(struct sim *s, uint32_t id, const struct cell_config *list);
+/* Hands the replica's list to the transport. */
+void server_list_peers(struct server *n);
+void server_halt_removed(struct server *n);
+/* Restarts it with the other program, if its disk allows that. */
+void server_switch_program(struct server *n);
+static inline bool server_is_old(const struct server *n)
+{
+    return n->config.level < LEVEL_MEMBERS;
+}
 
 /* Believes, by its own clock, that nobody else leads. */
 bool server_has_lease(const struct server *n);

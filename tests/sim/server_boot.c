@@ -44,6 +44,9 @@ void server_start(struct server *n)
     struct sim *s = n->sim;
     const char *why = NULL;
     CHECK(n->replica == NULL);
+    if (!n->has_directory)
+        return;
+    s->journal.counts[COUNT_REMOVED_STARTS] += truth_is_removed(&s->truth, n->id);
     n->life++;
     n->config.seed = prng_next(&s->fault_random);
     server_find_damage(n);
@@ -78,6 +81,7 @@ void server_start(struct server *n)
     if (n->positions != NULL)
         replica_load_positions(n->replica, blob_slice(n->positions), false);
     replica_loaded(n->replica, clock_local(&n->clock, s->now_ns));
+    server_list_peers(n);
     server_take(n, &(struct server_input){.kind = REPLICA_EVENT_TIME});
     n->low_told = false;
     n->room_told = UINT64_MAX;

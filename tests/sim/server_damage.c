@@ -10,6 +10,11 @@
 
 static bool is_damaged(const struct server *n)
 {
+    bool served = n->disk.durable.promised != 0, joined = n->config.members_count == 0;
+    if (truth_is_removed(&n->sim->truth, n->id))
+        return false;
+    if (served && (!n->has_directory || (joined && n->saver.durable == NULL)))
+        return true;
     return n->flipped || n->disk.durable.log_damaged || n->disk.rotten != 0 ||
            saver_is_rotten(&n->saver) || n->disk.durable.floor > saver_slot(&n->saver);
 }
@@ -17,9 +22,9 @@ static bool is_damaged(const struct server *n)
 bool server_may_lose(const struct server *n)
 {
     const struct sim *s = n->sim;
-    if (s->phase != PHASE_FAULTS || s->swarm.dead_at_end >= (s->swarm.members - 1) / 2)
+    if (s->phase != PHASE_FAULTS || s->swarm.dead_at_end >= (s->swarm.voters_min - 1) / 2)
         return false;
-    for (uint32_t i = 0; i < s->swarm.members; i++)
+    for (uint32_t i = 0; i < s->servers_count; i++)
         if (&s->servers[i] != n && is_damaged(&s->servers[i]))
             return false;
     return true;

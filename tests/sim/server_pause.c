@@ -87,7 +87,7 @@ void server_resume(struct server *n)
     uint32_t life = n->life;
     /* Its timer is late too, before or behind the rest. */
     bool timer_first = prng_chance(&n->sim->fault_random, 1, 2);
-    if (timer_first)
+    if (n->replica != NULL && timer_first)
         server_step(n, &(struct server_input){.kind = REPLICA_EVENT_TIME});
     for (uint32_t i = 0; i < count; i++) {
         if (n->replica != NULL && n->life == life)

@@ -66,15 +66,24 @@ static void draw_clock(struct sim *s, struct clock *c)
  * leases leave for it is used up. */
 static void draw_clocks_apart(struct sim *s)
 {
-    uint64_t slow = prng_below(&s->clock_random, s->swarm.members);
-    for (uint32_t i = 0; i < s->swarm.members; i++)
+    uint64_t slow = prng_below(&s->clock_random, s->servers_count);
+    for (uint32_t i = 0; i < s->servers_count; i++)
         s->servers[i].clock.ppm = i == slow ? -(int64_t)s->swarm.clock_ppm : s->swarm.clock_ppm;
+}
+
+void sim_add_server(struct sim *s)
+{
+    uint32_t index = s->servers_count++;
+    CHECK(index < NET_NOBODY);
+    server_init(s, index);
+    draw_clock(s, &s->servers[index].clock);
 }
 
 static void on_boot(void *object, const struct queue_item *item)
 {
     (void)item;
-    server_start(object);
+    if (!server_is_up(object))
+        server_start(object);
 }
 
 static void on_tick(void *object, const struct queue_item *item);
@@ -91,13 +100,14 @@ static void set_up(struct sim *s)
     prng_init(&s->work_random, stream_seed(s->seed, "work"));
     prng_init(&s->fault_random, stream_seed(s->seed, "fault"));
     prng_init(&s->channel_random, stream_seed(s->seed, "channel"));
-    truth_init(&s->truth, &s->journal, s->swarm.members, s->swarm.members / 2 + 1);
+    prng_init(&s->member_random, stream_seed(s->seed, "member"));
+    truth_init(&s->truth, &s->journal, s->swarm.members);
     model_init(&s->model, &s->journal, &listener, s->swarm.history_bytes);
     recorder_begin(s);
     s->next_content = 1;
     for (uint32_t i = 0; i < s->swarm.members; i++) {
-        server_init(s, i);
-        draw_clock(s, &s->servers[i].clock);
+        sim_add_server(s);
+        server_found(&s->servers[i]);
         sim_after(s, sim_around_ms(&s->fault_random, BOOT_MS), on_boot, &s->servers[i], 0, 0, 0,
                   NULL);
     }
@@ -126,15 +136,6 @@ static void begin_faults(struct sim *s)
     }
 }
 
-/* A cell that was never opened needs all its members for that. */
-static bool is_open(const struct sim *s)
-{
-    for (uint64_t slot = 1; slot <= s->truth.prefix; slot++)
-        if (truth_chosen(&s->truth, slot)->kind == ENTRY_OPEN)
-            return true;
-    return false;
-}
-
 /* Where most messages take longer than a lease nobody can lead for long. */
 static void found_calmly(struct sim *s)
 {
@@ -144,7 +145,7 @@ static void found_calmly(struct sim *s)
 
 static void heal(struct sim *s)
 {
-    if (!is_open(s))
+    if (!s->truth.open) /* it needs all its members for that */
         s->swarm.dead_at_end = 0;
     s->phase = PHASE_HEALED;
     s->healed_ns = s->now_ns;
@@ -176,9 +177,9 @@ static void call_the_operator(struct sim *s)
     bool copied = false;
     if (s->operator_came || s->now_ns - s->phase_began_ns < ms_to_ns(OPERATOR_COMES_MS))
         return;
-    for (uint32_t i = 0; i < s->swarm.members; i++)
+    for (uint32_t i = 0; i < s->servers_count; i++)
         copied |= s->servers[i].view.copied;
-    for (uint32_t i = 0; copied && i < s->swarm.members; i++) {
+    for (uint32_t i = 0; copied && i < s->servers_count; i++) {
         struct server *n = &s->servers[i];
         if (!n->flipped || n->is_sick || !server_is_up(n) || n->view.quarantined)
             continue;
@@ -190,7 +191,7 @@ static void call_the_operator(struct sim *s)
 
 static void look_for_the_end(struct sim *s)
 {
-    char why[160];
+    char why[160] = "entries are still being chosen";
     call_the_operator(s);
     if (s->truth.prefix != s->quiet_prefix || !check_end_reached(s, why, sizeof(why))) {
         s->quiet_prefix = s->truth.prefix;
@@ -212,16 +213,18 @@ static void on_tick(void *object, const struct queue_item *item)
     (void)item;
     int64_t passed = s->now_ns - s->phase_began_ns, length = ms_to_ns(s->swarm.fault_ms);
     sim_after(s, ms_to_ns(TICK_MS), on_tick, s, 0, 0, 0, NULL);
-    for (uint32_t i = 0; i < s->swarm.members; i++) {
+    for (uint32_t i = 0; i < s->servers_count; i++) {
         const struct server *n = &s->servers[i];
         const char *broken = server_is_up(n) ? paxos_check(replica_paxos(n->replica)) : NULL;
         if (broken != NULL)
             journal_fail(&s->journal, VERDICT_SAFETY, "member %" PRIu32 ": %s", n->id, broken);
         check_stall(s, n);
     }
+    if (s->swarm.command_every_ms != 0)
+        operator_tick(s);
     switch (s->phase) {
     case PHASE_FOUNDING:
-        if (s->swarm.faults_from_start || is_open(s))
+        if (s->swarm.faults_from_start || s->truth.open)
             begin_faults(s);
         else if (passed > ms_to_ns(FOUNDING_MS_MAX) && !s->net.calm)
             found_calmly(s);
@@ -272,7 +275,7 @@ void sim_release(struct sim *s)
         client_release(&s->clients[i]);
     for (uint32_t i = 0; i < s->swarm.hosts; i++)
         host_release(&s->hosts[i]);
-    for (uint32_t i = 0; i < s->swarm.members; i++)
+    for (uint32_t i = 0; i < s->servers_count; i++)
         server_release(&s->servers[i]);
     channels_release(&s->channels);
     recorder_end(s);

@@ -16,6 +16,7 @@
 #include "tests/sim/link.h"
 #include "tests/sim/model.h"
 #include "tests/sim/net.h"
+#include "tests/sim/operator.h"
 #include "tests/sim/paths.h"
 #include "tests/sim/queue.h"
 #include "tests/sim/server.h"
@@ -44,14 +45,16 @@ struct sim {
     uint32_t successors;  /* leaders since then, but for the first seconds */
     bool over, finishing; /* the clients make no new calls */
     bool operator_came;   /* because nobody can know whose state is right */
-    struct prng disk_random, clock_random, work_random, fault_random, channel_random;
+    struct prng disk_random, clock_random, work_random, fault_random, channel_random, member_random;
     struct net net;
     struct links links;
     struct channels channels;
     struct truth truth;
     struct model model;
     struct history *history; /* owned: what clients did and were told; NULL: not recorded */
-    struct server servers[NET_REPLICAS_MAX];
+    struct server servers[NET_REPLICAS_MAX]; /* by id - 1 */
+    uint32_t servers_count;                  /* the highest id that has had a directory */
+    struct operator_state operations;
     struct host hosts[NET_HOSTS_MAX];
     struct client clients[SIM_CLIENTS_MAX];
     uint64_t acknowledged_revision; /* highest that any client was shown */
@@ -67,6 +70,9 @@ struct sim {
  * hash is made if it is there, or if asked for. */
 void sim_run(struct sim *s, uint64_t seed, const struct swarm *swarm, FILE *trace, bool hash_trace);
 void sim_release(struct sim *s);
+
+/* Sets up the machine for the next id. */
+void sim_add_server(struct sim *s);
 
 /* `run(object, item)` after delay_ns. */
 void sim_after(struct sim *s, int64_t delay_ns, queue_run *run, void *object, uint64_t a,

@@ -65,6 +65,16 @@ struct swarm {
     uint32_t pause_every_ms, pause_ms, pause_in_step_ppm, client_pause_every_ms, client_pause_ms,
         client_crash_every_ms;
     uint32_t leader_bias_ppm; /* chance that a fault looks for the leader */
+    /* members and levels */
+    uint32_t command_every_ms; /* of the operator; 0: all servers run the first release's level */
+    uint32_t commands_mask;    /* the kinds that it uses */
+    uint32_t voters_min, listed_max; /* it asks for no fewer voters, and no more members */
+    uint32_t old_programs;           /* at most so many at a time */
+    uint32_t level_hold, level_after_ms;
+    uint32_t program_every_ms, outage_every_ms;
+    uint32_t lose_directory_ppm;  /* of outages */
+    uint32_t change_blackout_ppm; /* of the promises in a configuration without a barrier */
+    uint32_t change_fault_ppm;    /* of the rows with a list that is not chosen: its leader fails */
 };
 
 void swarm_draw(struct swarm *s, uint64_t seed);

@@ -173,3 +173,29 @@ void swarm_full_windows(struct swarm *s, struct prng *p)
     s->client_cut_every_ms = between(p, 300, 2000);
     s->cut_ms = spread(p, 100, 1000);
 }
+
+/* An operator changes members and programs. This combines with every other kind of run. */
+void swarm_member_changes(struct swarm *s, struct prng *p)
+{
+    s->command_every_ms = spread(p, 60, 1000);
+    s->commands_mask = (uint32_t)prng_next(p);
+    s->commands_mask |= (uint32_t)prng_next(p);
+    if (often(p, 30)) {
+        s->voters_min = 1;
+        s->members = between(p, 1, s->members);
+    } else if (often(p, 80)) {
+        s->voters_min = 3;
+        s->members = between(p, 3, s->members);
+    }
+    if (s->dead_at_end > (s->voters_min - 1) / 2)
+        s->dead_at_end = (s->voters_min - 1) / 2;
+    s->listed_max = often(p, 3) ? 17 : s->members + between(p, 2, 4); /* 17 is one too many */
+    s->old_programs = often(p, 25) ? (s->members - 1) / 2 : 0;
+    s->program_every_ms = s->old_programs == 0 ? 0 : spread(p, 300, 4000);
+    s->level_hold = often(p, 10);
+    s->level_after_ms = maybe(p, 70, 50, 3000);
+    s->outage_every_ms = maybe(p, 50, 2000, 10000);
+    s->lose_directory_ppm = maybe(p, 70, 200000, 900000);
+    s->change_blackout_ppm = maybe(p, 60, 50000, 400000);
+    s->change_fault_ppm = maybe(p, 50, 5000, 100000);
+}

@@ -38,7 +38,7 @@ static void begin(struct court *c)
 {
     memset(c, 0, sizeof *c);
     journal_init(&c->journal, &c->now_ns, NULL);
-    truth_init(&c->truth, &c->journal, 5, 3);
+    truth_init(&c->truth, &c->journal, 5);
     for (uint32_t id = 1; id <= 5; id++) {
         seats[id] = (struct seat){c, id};
         disk_init(&c->disks[id], on_write, &seats[id]);

@@ -8,12 +8,11 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
 
-void truth_init(struct truth *t, struct journal *journal, uint32_t members, uint32_t quorum)
+void truth_init(struct truth *t, struct journal *journal, uint32_t founders)
 {
     memset(t, 0, sizeof(*t));
     t->journal = journal;
-    t->members = members;
-    t->quorum = quorum;
+    truth_found(t, founders);
 }
 
 void truth_release(struct truth *t)
@@ -22,6 +21,8 @@ void truth_release(struct truth *t)
         free(t->slots[i].claims);
         blob_unref(t->slots[i].entry.value);
     }
+    free(t->configurations);
+    t->configurations = NULL;
     free(t->slots);
     t->slots = NULL;
     t->slots_count = t->slots_capacity = 0;
@@ -71,14 +72,6 @@ static struct truth_claim *claim_of(struct truth_slot *s, uint64_t ballot, uint6
     return claim;
 }
 
-static uint32_t bits(uint32_t mask)
-{
-    uint32_t count = 0;
-    for (; mask != 0; mask &= mask - 1)
-        count++;
-    return count;
-}
-
 /* T9, for the slot that has just joined the prefix. */
 static void check_barrier(struct truth *t, const struct truth_slot *s)
 {
@@ -91,6 +84,20 @@ static void check_barrier(struct truth *t, const struct truth_slot *s)
                          "slot %" PRIu64 ": a batch of ballot %" PRIu64
                          " is chosen after the barrier of ballot %" PRIu64,
                          s->entry.slot, s->claims[i].ballot, t->barrier);
+}
+
+static void extend_prefix(struct truth *t)
+{
+    const struct truth_slot *s = &t->slots[t->prefix++];
+    if (t->prefix > truth_configuration(t, s->entry.ballot).last_slot) /* T12 */
+        journal_fail(t->journal, VERDICT_SAFETY,
+                     "slot %" PRIu64 " is chosen in ballot %" PRIu64
+                     ", behind the change of its voters",
+                     t->prefix, s->entry.ballot);
+    check_barrier(t, s);
+    t->open |= s->entry.kind == ENTRY_OPEN;
+    if (s->entry.kind == ENTRY_MEMBERS)
+        truth_take_list(t, &s->entry);
 }
 
 static void choose(struct truth *t, struct truth_slot *s, const struct log_entry *entry,
@@ -109,7 +116,7 @@ static void choose(struct truth *t, struct truth_slot *s, const struct log_entry
     s->entry = *entry;
     blob_ref(s->entry.value);
     while (t->prefix < t->slots_count && t->slots[t->prefix].chosen)
-        check_barrier(t, &t->slots[t->prefix++]);
+        extend_prefix(t);
 }
 
 /* T1. */
@@ -117,6 +124,8 @@ static void take_row(struct truth *t, uint32_t id, const struct log_entry *entry
 {
     struct truth_slot *s = slot_of(t, entry->slot);
     uint64_t value_hash = truth_value_hash(entry);
+    if (t->list.configuration > 0 && truth_is_chosen(t, entry->slot, value_hash))
+        return; /* a member that fetches a change stores chosen values under its own promise */
     struct truth_claim *claim = claim_of(s, entry->ballot, value_hash);
     if (claim->value_hash != value_hash) {
         journal_fail(t->journal, VERDICT_SAFETY,
@@ -126,7 +135,7 @@ static void take_row(struct truth *t, uint32_t id, const struct log_entry *entry
         return;
     }
     claim->members_mask |= UINT32_C(1) << id;
-    if (bits(claim->members_mask) >= t->quorum)
+    if (truth_is_quorum(t, entry->ballot, claim->members_mask))
         choose(t, s, entry, value_hash);
 }
 
@@ -153,6 +162,8 @@ static void check_row(struct truth *t, uint32_t id, const struct disk *d, uint64
 void truth_writes(struct truth *t, uint32_t id, const struct disk *d, const struct disk_job *job)
 {
     uint64_t promised = d->durable.promised;
+    truth_check_promise(t, id, job->promise);
+    truth_check_level(t, id, d, job);
     /* T4. */
     if (job->promise != 0 && job->promise < promised)
         journal_fail(t->journal, VERDICT_SAFETY,

@@ -18,6 +18,17 @@
  *       one's disk in that ballot;
  *   T9  no batch is chosen after the barrier of a later ballot than its own.
  *
+ * A quorum is a majority of the voters of the ballot's configuration. truth_members.c derives the
+ * configurations from the chosen lists, and shares only their decoding with the product:
+ *
+ *   T10 a member promises no ballot of a configuration that it has never applied;
+ *   T11 a leader votes in its ballot's configuration;
+ *   T12 no slot behind a change of voters is chosen in a ballot of the earlier configuration;
+ *   T13 a removed id is in no later list, and a member keeps its place and its directory;
+ *   T14 a former voter stays listed until the new voters have chosen a barrier;
+ *   T15 a list is written only to a disk that states its level, and only after a majority of the
+ *       founders' disks do. The level of a disk never falls.
+ *
  * A broken rule is reported through journal_fail as a safety failure. */
 #ifndef TESTS_SIM_TRUTH_H
 #define TESTS_SIM_TRUTH_H
@@ -25,7 +36,12 @@
 #include "tests/sim/disk.h"
 #include "tests/sim/journal.h"
 
-enum { TRUTH_MEMBERS_MAX = REPLICA_MEMBERS_MAX };
+enum { TRUTH_MEMBERS_MAX = 31 }; /* the highest id of a server; masks have one bit per id */
+
+struct truth_configuration {
+    uint32_t voters_mask;
+    uint64_t last_slot; /* of the change that ended it; UINT64_MAX while it is in force */
+};
 
 struct truth_claim { /* in one ballot */
     uint64_t ballot, value_hash;
@@ -44,9 +60,14 @@ struct truth_slot {
 };
 
 struct truth {
-    struct journal *journal; /* borrowed */
-    uint32_t members, quorum;
-    struct truth_slot *slots; /* owned; slots[slot - 1] */
+    struct journal *journal;                    /* borrowed */
+    struct cell_config list;                    /* in force behind the prefix */
+    struct truth_configuration *configurations; /* owned; 0 to list.configuration */
+    uint32_t raised_mask;                       /* members whose disk has stated LEVEL_MEMBERS */
+    uint32_t vacated_places;                    /* mask of the places that a server has left */
+    bool open;                                  /* ENTRY_OPEN is in the prefix */
+    uint64_t applied[TRUTH_MEMBERS_MAX + 1]; /* by member: the highest slot in any of its lives */
+    struct truth_slot *slots;                /* owned; slots[slot - 1] */
     uint64_t slots_count, slots_capacity;
     uint64_t prefix;  /* every slot to here is chosen */
     uint64_t barrier; /* the ballot that the last barrier in the prefix names */
@@ -55,7 +76,8 @@ struct truth {
     uint32_t said_life[TRUTH_MEMBERS_MAX + 1];
 };
 
-void truth_init(struct truth *t, struct journal *journal, uint32_t members, uint32_t quorum);
+/* The founders have the ids 1 to `founders`. */
+void truth_init(struct truth *t, struct journal *journal, uint32_t founders);
 void truth_release(struct truth *t);
 
 uint64_t truth_value_hash(const struct log_entry *entry);
@@ -75,5 +97,23 @@ void truth_counted(struct truth *t, uint32_t leader, uint64_t ballot, uint32_t m
 /* T7. Rows up to *judged were looked at before: T3 watches what replaces them. */
 void truth_rows(struct truth *t, uint32_t id, const struct disk *d, const struct replica_view *view,
                 uint64_t *judged);
+
+/* ---- truth_members.c ---- */
+
+/* The configuration of a ballot. One that was never chosen has no voters and no slots. */
+struct truth_configuration truth_configuration(const struct truth *t, uint64_t ballot);
+bool truth_is_quorum(const struct truth *t, uint64_t ballot, uint32_t members_mask);
+bool truth_is_removed(const struct truth *t, uint32_t id);
+/* The voters in force have chosen a barrier. */
+bool truth_is_settled(const struct truth *t);
+void truth_applied(struct truth *t, uint32_t id, uint64_t slot);
+void truth_leads(struct truth *t, uint32_t id, uint64_t ballot);
+
+/* For truth.c. */
+void truth_found(struct truth *t, uint32_t founders);
+void truth_take_list(struct truth *t, const struct log_entry *entry);
+void truth_check_promise(struct truth *t, uint32_t id, uint64_t ballot);
+void truth_check_level(struct truth *t, uint32_t id, const struct disk *d,
+                       const struct disk_job *job);
 
 #endif

@@ -1,0 +1,41 @@
+/* operator.h - an operator who changes members and levels with the real Admin requests.
+ *
+ * operator_command.c draws the commands. operator.c plays coordctl and `coordd join`: it repeats
+ * each request over the faulty network until the answer is final, and acts on that answer. */
+#ifndef TESTS_SIM_OPERATOR_H
+#define TESTS_SIM_OPERATOR_H
+
+#include "coord/v1/coord.pb-c.h"
+#include "tests/sim/host.h"
+
+enum {
+    OPERATOR_OWNER = 1000, /* of its channels; no client has this index */
+    OPERATOR_REQUESTS_MAX = 4,
+    OPERATOR_REQUEST_BYTES_MAX = 128,
+    OPERATOR_SECRET_BYTES = 16,
+};
+
+struct operator_request {
+    Coord__V1__Admin__OpCase kind;
+    uint8_t bytes[OPERATOR_REQUEST_BYTES_MAX]; /* an ExecuteRequest */
+    size_t length;                             /* 0: this entry is free */
+    uint64_t channel;                          /* 0 between two attempts */
+};
+
+struct operator_state {
+    struct operator_request requests[OPERATOR_REQUESTS_MAX];
+    uint32_t server; /* the index that it asks next */
+};
+
+/* Does nothing if OPERATOR_REQUESTS_MAX are under way. */
+void operator_send(struct sim *s, Coord__V1__Admin *admin);
+void operator_input(struct sim *s, const struct host_input *input);
+bool operator_awaits(const struct sim *s, Coord__V1__Admin__OpCase kind);
+/* After healing: upgrades programs that the cell has left behind, and restarts stranded clients. */
+void operator_tick(struct sim *s);
+
+/* operator_command.c */
+void operator_command(struct sim *s);
+void operator_replace(struct sim *s, uint32_t id);
+
+#endif
