@@ -17,8 +17,9 @@
  *   listens at the address, LINK_DOWN otherwise; each only when it changes.
  * - A higher id cannot dial a member that it no longer lists, or lists at an old address. So the
  *   lower id calls back when it has had no link for a while. A listed member's call is accepted
- *   only if there is no link and the two lists differ. Calling back is a method of its own, which
- *   release 0.1 refuses without a log line, and its failures are not reported as link events.
+ *   only if there is no link, and it was moved or the two lists differ. Calling back is a method of
+ *   its own, which release 0.1 refuses without a log line, and its failures are not reported as
+ *   link events.
  * - A channel lives for one attempt: core's own back-off would hide from us
  *   when and why an attempt failed. */
 #include <grpc/grpc_security.h>
@@ -92,6 +93,9 @@ static bool wants_call_back(const struct peer *p, const grpc_metadata_array *met
 {
     if (p->link != NULL && p->link->up)
         return p->link->channel == NULL; /* the caller has given up its earlier call */
+    const struct cell_member *m = cell_find(&p->rpc->members, p->id);
+    if (m != NULL && m->moved)
+        return true; /* it may still listen at its old address */
     return p->resolver == NULL || greeting_list_version(metadata) != p->rpc->members.version;
 }
 
