@@ -15,8 +15,8 @@ struct exchange {
     struct unary *unary;
     struct unary_found found;
     size_t count;                                             /* of replies; 0 in a search */
-    char *addresses[CLIENT_SESSION_ENDPOINTS_MAX];            /* owned */
-    Coord__V1__Answer *answers[CLIENT_SESSION_ENDPOINTS_MAX]; /* owned */
+    char *addresses[CLIENT_SESSION_ADDRESSES_MAX];            /* owned */
+    Coord__V1__Answer *answers[CLIENT_SESSION_ADDRESSES_MAX]; /* owned */
     struct unary_reply replies[];
 };
 
@@ -56,7 +56,7 @@ static void on_done(void *context)
 /* After COORD_OK, c->exchange is new and the group's mutex is held. */
 static coord_error begin(struct call *c, size_t count)
 {
-    CHECK(count <= CLIENT_SESSION_ENDPOINTS_MAX);
+    CHECK(count <= CLIENT_SESSION_ADDRESSES_MAX);
     exchange_unref(c->exchange);
     c->exchange = NULL;
     pthread_mutex_lock(c->group->mutex);

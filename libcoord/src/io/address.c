@@ -128,7 +128,7 @@ bool address_list_add(struct address_list *l, const char *text)
     for (uint32_t i = 0; i < l->count; i++)
         if (strcmp(l->list[i], text) == 0)
             return true;
-    if (l->count == CLIENT_SESSION_ENDPOINTS_MAX)
+    if (l->count == CLIENT_SESSION_ADDRESSES_MAX)
         return false;
     (void)snprintf(l->list[l->count++], sizeof l->list[0], "%s", text);
     return true;
@@ -161,7 +161,7 @@ const char *address_list_parse(const char *text, struct address_list *ret)
         one[length] = '\0';
         if (!address_parse_endpoint(one, &ignored))
             return "one is not host:port";
-        if (!address_list_add(&list, one))
+        if (!address_list_add(&list, one) || list.count > CLIENT_SESSION_ENDPOINTS_MAX)
             return "too many endpoints; the limit is 16";
     }
     if (list.count == 0)

@@ -30,7 +30,7 @@ struct address {
 bool address_parse_endpoint(const char *text, struct address *ret);
 
 struct address_list {
-    char list[CLIENT_SESSION_ENDPOINTS_MAX][CLIENT_SESSION_ADDRESS_BYTES_MAX + 1];
+    char list[CLIENT_SESSION_ADDRESSES_MAX][CLIENT_SESSION_ADDRESS_BYTES_MAX + 1];
     uint32_t count;
 };
 /* False if it is full; an address that is there already is not added again. */

@@ -81,6 +81,7 @@ static struct coord_client *client_new(const struct address_list *endpoints, str
     list_init(&c->turns_waiting);
     c->by_id = (struct avl)AVL_INIT;
     c->endpoints = *endpoints;
+    c->given_count = endpoints->count;
     CHECK(pthread_mutex_init(&c->own_mutex, NULL) == 0);
     calls_init(&c->own_calls, c, NULL, &c->own_mutex);
     dispatch_init(&c->dispatch);

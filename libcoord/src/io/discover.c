@@ -38,15 +38,9 @@ static void learn(struct coord_client *c, const Coord__V1__MemberStatus *from, c
     hex_encode(from->cell.data, CELL_ID_BYTES, c->cell);
     client_metadata_set(c, "coord-cell", c->cell);
     (void)snprintf(c->cell_name, sizeof c->cell_name, "%s", from->cell_name);
+    client_learn_status(c, from);
     const char *leader = NULL;
     for (size_t i = 0; i < from->n_members; i++) {
-        struct conn *member = conn_get(c, from->members[i]->address);
-        if (member != NULL) {
-            pthread_mutex_lock(&c->mutex);
-            member->member = from->members[i]->id;
-            (void)address_list_add(&c->endpoints, member->text);
-            pthread_mutex_unlock(&c->mutex);
-        }
         if (from->members[i]->id == from->leader)
             leader = from->members[i]->address;
     }

@@ -238,7 +238,7 @@ static void carry_out(struct coord_session *s, struct client_effect *e)
 static void locate(struct coord_session *s)
 {
     struct coord_client *c = s->client;
-    const char *endpoints[CLIENT_SESSION_ENDPOINTS_MAX];
+    const char *endpoints[CLIENT_SESSION_ADDRESSES_MAX];
     pthread_mutex_lock(&c->mutex);
     for (uint32_t i = 0; i < c->endpoints.count; i++)
         endpoints[i] = c->endpoints.list[i];
@@ -246,6 +246,7 @@ static void locate(struct coord_session *s)
         .round_trip_ms = c->round_trip_ms,
         .endpoints = endpoints,
         .endpoints_count = c->endpoints.count,
+        .learned_count = c->endpoints.count - c->given_count,
         .leader = c->leader != NULL ? c->leader->text : NULL,
     };
     client_session_locate(s->pure, &config);
@@ -260,6 +261,8 @@ static void step(struct coord_session *s, struct client_event *event)
     event->now_ns = now_ns();
     client_session_step(s->pure, event, &s->out);
     publish_id(s);
+    if (s->out.members != NULL)
+        client_learn_list(s->client, s->out.members);
     if (s->out.named_leader != NULL)
         unreached_note_leader(s->client, s->out.named_leader);
     for (uint32_t i = 0; i < s->out.count; i++)

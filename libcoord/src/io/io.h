@@ -36,7 +36,7 @@
 enum {
     CELL_ID_BYTES = 16,
     CELL_NAME_BYTES_MAX = 63,
-    CLIENT_CONNS_MAX = 64,           /* servers' addresses ever met; one more is not reachable */
+    CLIENT_CONNS_MAX = 4096,         /* servers' addresses ever met; one more is not reachable */
     WATCH_EVENTS_QUEUED_MAX = 1024,  /* of one watch; then some are dropped: dispatch_event.c */
     CONTENT_BYTES_MAX = 1024 * 1024, /* no cell is configured to take more */
     ASYNCS_MAX = COORD_ASYNC_MAX,    /* of one session, whose callback did not begin */
@@ -242,8 +242,10 @@ struct coord_client {
         char *value;     /* owned */
     } metadata[H2_METADATA_MAX];
     struct address_list endpoints; /* as given, then the other members */
-    atomic_uint round_trip_ms;     /* measured by discovery; 0 for a nearby cell */
-    struct conn *named_leader;     /* unreached.c */
+    uint32_t given_count;
+    struct list_version members; /* from which the others are */
+    atomic_uint round_trip_ms;   /* measured by discovery; 0 for a nearby cell */
+    struct conn *named_leader;   /* unreached.c */
     int64_t named_leader_ns;
 
     struct engine *engine; /* joined until the client is closed */
@@ -269,7 +271,10 @@ static inline int64_t client_patience_ms(const struct coord_client *c)
 {
     return STATUS_WAIT_MS + 3 * (int64_t)c->round_trip_ms;
 }
-/* A copy; the list grows as members become known. */
+/* learn.c: a later member list replaces the learned endpoints, never the given ones. */
+void client_learn_list(struct coord_client *c, const Coord__V1__MemberList *list);
+void client_learn_status(struct coord_client *c, const Coord__V1__MemberStatus *from);
+/* A copy; the list changes with the members of the cell. */
 void client_endpoints(struct coord_client *c, struct address_list *ret);
 /* Adds or replaces a header of all later calls. `key` is a lower-case constant, and `value` is
  * printable ASCII. */

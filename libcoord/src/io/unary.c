@@ -14,7 +14,7 @@
 #include "libcoord/src/io/unreached.h"
 
 enum {
-    SERVERS_MAX = CLIENT_SESSION_ENDPOINTS_MAX,
+    SERVERS_MAX = CLIENT_SESSION_ADDRESSES_MAX,
     NEXT_MS = 500, /* a search waits so long for one server before it also asks the next */
     SENDS_MAX = 3, /* of a request that the server refuses unseen */
 };
@@ -119,6 +119,8 @@ static void judge(struct leg *l)
 {
     struct unary *u = l->unary;
     Coord__V1__Answer *a = coord__v1__answer__unpack(NULL, l->answer.length, l->answer.data);
+    if (a != NULL && a->body_case == COORD__V1__ANSWER__BODY_MEMBER && !u->search.finds_cell)
+        client_learn_status(u->client, a->member);
     const char *refused = a != NULL ? u->search.refuses(a) : "the server sent an invalid answer";
     if (refused != NULL) {
         reason_add(u->found->why, l->conn->text, refused);

@@ -36,7 +36,7 @@ struct survey {
     uint32_t first;                                       /* in `asked`, of the current round */
     int64_t wait_ms;                                      /* for a round */
     coord_status *status;                                 /* borrowed from the result */
-    char why[CLIENT_SESSION_ENDPOINTS_MAX][DETAIL_BYTES]; /* of each asked; "" if it answered */
+    char why[CLIENT_SESSION_ADDRESSES_MAX][DETAIL_BYTES]; /* of each asked; "" if it answered */
     bool awaited_by_leader;
     uint32_t named_leader; /* by the member with the highest rank */
     struct rank named_rank, leader_rank;
@@ -203,7 +203,7 @@ static call_step asked;
 static coord_error ask(struct call *c)
 {
     const struct survey *survey = c->state;
-    const char *addresses[CLIENT_SESSION_ENDPOINTS_MAX];
+    const char *addresses[CLIENT_SESSION_ADDRESSES_MAX];
     size_t count = 0;
     for (uint32_t i = survey->first; i < survey->asked.count; i++)
         addresses[count++] = survey->asked.list[i];
@@ -216,10 +216,12 @@ static void note_replies(const struct call *c, struct survey *survey)
     for (uint32_t i = survey->first; i < survey->asked.count; i++) {
         const char *why;
         const Coord__V1__Answer *a = call_reply(c, i - survey->first, &why);
-        if (a != NULL && a->body_case == COORD__V1__ANSWER__BODY_MEMBER)
+        if (a != NULL && a->body_case == COORD__V1__ANSWER__BODY_MEMBER) {
+            client_learn_status(c->client, a->member);
             note_member(survey, a->member);
-        else
+        } else {
             (void)snprintf(survey->why[i], sizeof survey->why[i], "%s", why);
+        }
     }
 }
 

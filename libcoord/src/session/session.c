@@ -56,6 +56,7 @@ void client_session_free(struct client_session *s)
     cache_release(&s->caching.cache);
     arena_release(&s->arena);
     free(s->host);
+    client_link_release(s);
     free(s);
 }
 

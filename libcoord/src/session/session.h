@@ -52,7 +52,8 @@ enum {
     CLIENT_SESSION_OUTSTANDING_BYTES_MAX = 64 * 1024 * 1024, /* of calls; beyond: THROTTLED */
     CLIENT_SESSION_READS_MAX = 4096,                         /* one more is THROTTLED */
     CLIENT_SESSION_WATCHES_MAX = 4096,                       /* one more is QUOTA */
-    CLIENT_SESSION_ENDPOINTS_MAX = 16, /* the oldest one learned from a redirect makes room */
+    CLIENT_SESSION_ENDPOINTS_MAX = 16,                       /* given by the application */
+    CLIENT_SESSION_ADDRESSES_MAX = 32, /* with the learned ones, of which the oldest makes room */
     CLIENT_SESSION_ADDRESS_BYTES_MAX = 255,
     CLIENT_SESSION_HOST_BYTES_MAX = 255,
     CLIENT_SESSION_SEND_BYTES_MAX = 1024 * 1024, /* of one SEND, unless one call is larger */
@@ -102,7 +103,8 @@ struct client_session_config {
     uint8_t secret[16];
     /* Where servers are: host:port. Copied. More are learned from redirects. */
     const char *const *endpoints;
-    uint32_t endpoints_count; /* up to CLIENT_SESSION_ENDPOINTS_MAX */
+    uint32_t endpoints_count; /* up to CLIENT_SESSION_ADDRESSES_MAX */
+    uint32_t learned_count;   /* the last so many of them give way to a later member list */
     const char *leader;       /* who is asked first: host:port, copied; NULL: any of them */
 };
 
@@ -191,10 +193,18 @@ struct client_effects {
     /* After a redirect the leader's address, or "" if there is none; else NULL. Borrowed until the
      * next step. */
     const char *named_leader;
+    const Coord__V1__MemberList *members; /* a later list, or NULL; borrowed likewise */
 };
 void client_effects_init(struct client_effects *e);
 void client_effects_clear(struct client_effects *e); /* keeps the memory */
 void client_effects_release(struct client_effects *e);
+
+/* Orders member lists. Zero is before every list. */
+struct list_version {
+    uint64_t epoch, version;
+};
+/* Moves to a later version; false if this one is not later. */
+bool list_version_advance(struct list_version *v, uint64_t epoch, uint64_t version);
 
 struct client_session;
 struct client_session *client_session_new(const struct client_session_config *config);

@@ -57,8 +57,9 @@ enum client_link {
 };
 
 struct client_endpoint {
-    char address[CLIENT_SESSION_ADDRESS_BYTES_MAX + 1];
-    bool learned;           /* from a redirect; may be forgotten for another */
+    char *address; /* owned */
+    bool learned;  /* from a redirect or a member list; may be forgotten */
+    bool unlisted; /* not in the latest member list: a former member, an alias or a proxy */
     int64_t avoid_until_ns; /* it was silent, or its stream broke */
 };
 
@@ -154,9 +155,12 @@ struct client_session {
     int64_t belief_until_ns;
     int64_t jeopardy_until_ns;
 
-    struct client_endpoint endpoints[CLIENT_SESSION_ENDPOINTS_MAX];
+    struct client_endpoint endpoints[CLIENT_SESSION_ADDRESSES_MAX];
     uint32_t endpoints_count, current;
-    uint32_t turn; /* the endpoint that was tried last of itself, not for a redirect */
+    struct list_version members;
+    uint32_t listed_credit; /* failures until unlisted endpoints are tried too */
+    uint32_t pauses_count;  /* since the last attachment */
+    uint32_t turn;          /* the endpoint that was tried last of itself, not for a redirect */
     enum client_link link;
     uint64_t link_number;
     int64_t link_since_ns;    /* CONNECT */
@@ -228,6 +232,9 @@ void client_link_up(struct client_session *s, bool alone);
 /* The stream is of no use: `avoid_ms` without this server. */
 void client_link_lost(struct client_session *s, int64_t avoid_ms);
 void client_link_drop(struct client_session *s);
+/* Replaces the learned addresses if the list is later than the last one. */
+void client_link_members(struct client_session *s, const Coord__V1__MemberList *list);
+void client_link_release(struct client_session *s);
 void client_link_attached(struct client_session *s);
 void client_link_redirect(struct client_session *s, const char *address);
 void client_link_tick(struct client_session *s);

@@ -7,11 +7,18 @@
  * Servers are tried in turn, each at most once before a pause, and a redirect is
  * followed unless it names one that was silent or broke a moment ago: then the
  * followers do not know yet that their leader is gone. The pause is random and
- * grows, for many clients lose one leader at the same time. */
+ * grows, for many clients lose one leader at the same time.
+ *
+ * The leader sends the member list when it changes. It replaces the learned addresses. Given
+ * addresses stay, but those outside the list are skipped while listed servers answer: a machine
+ * that is gone costs a timeout, and several of them would cost the lease. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/session/session_internal.h"
+
+enum { LISTED_ONLY_PAUSES = 32 }; /* after so many, the leader may be behind an unlisted address */
 
 static bool address_sound(const char *address)
 {
@@ -28,8 +35,30 @@ static bool address_sound(const char *address)
 
 static void endpoint_set(struct client_endpoint *e, const char *address, bool learned)
 {
-    *e = (struct client_endpoint){.learned = learned};
-    memcpy(e->address, address, strlen(address) + 1);
+    free(e->address);
+    *e = (struct client_endpoint){.address = check_strdup(address), .learned = learned};
+}
+
+void client_link_release(struct client_session *s)
+{
+    for (uint32_t i = 0; i < s->endpoints_count; i++)
+        free(s->endpoints[i].address);
+}
+
+/* If the server that answered is listed, every listed one gets a try before the others. */
+static void note_answer(struct client_session *s)
+{
+    if (s->endpoints[s->current].unlisted)
+        return;
+    s->listed_credit = 0;
+    for (uint32_t i = 0; i < s->endpoints_count; i++)
+        s->listed_credit += !s->endpoints[i].unlisted;
+}
+
+static bool is_skipped(const struct client_session *s, const struct client_endpoint *e)
+{
+    return e->avoid_until_ns > s->now_ns ||
+           (e->unlisted && s->listed_credit > 0 && s->pauses_count < LISTED_ONLY_PAUSES);
 }
 
 static void connect_to(struct client_session *s, uint32_t endpoint)
@@ -52,6 +81,7 @@ uint32_t client_link_patience_ms(const struct client_session *s, uint32_t most_m
 static void pause(struct client_session *s)
 {
     s->link = CLIENT_LINK_NONE;
+    s->pauses_count++;
     s->tried_count = 0;
     s->redirects_count = 0;
     s->retry_at_ns =
@@ -76,7 +106,7 @@ static bool connect_next(struct client_session *s, bool any)
     CHECK(s->endpoints_count > 0);
     for (uint32_t i = 1; i <= s->endpoints_count; i++) {
         uint32_t next = (s->turn + i) % s->endpoints_count;
-        if (s->endpoints[next].avoid_until_ns <= s->now_ns) {
+        if (!is_skipped(s, &s->endpoints[next])) {
             connect_in_turn(s, next);
             return true;
         }
@@ -119,6 +149,7 @@ void client_link_lost(struct client_session *s, int64_t avoid_ms)
 {
     unlink_stream(s);
     s->endpoints[s->current].avoid_until_ns = s->now_ns + ms_to_ns(avoid_ms);
+    s->listed_credit -= s->listed_credit > 0;
     try_next(s);
 }
 
@@ -140,7 +171,7 @@ static bool endpoint_learn(struct client_session *s, const char *address, uint32
     if (!address_sound(address))
         return false;
     uint32_t i = s->endpoints_count;
-    if (i < CLIENT_SESSION_ENDPOINTS_MAX) {
+    if (i < CLIENT_SESSION_ADDRESSES_MAX) {
         s->endpoints_count++;
     } else {
         for (i = 0; i < s->endpoints_count; i++)
@@ -156,10 +187,11 @@ static bool endpoint_learn(struct client_session *s, const char *address, uint32
 
 void client_session_locate(struct client_session *s, const struct client_session_config *config)
 {
-    CHECK(config->endpoints_count >= 1 && config->endpoints_count <= CLIENT_SESSION_ENDPOINTS_MAX);
+    CHECK(config->endpoints_count >= 1 && config->endpoints_count <= CLIENT_SESSION_ADDRESSES_MAX);
     for (uint32_t i = 0; i < config->endpoints_count; i++) {
         CHECK(address_sound(config->endpoints[i]));
-        endpoint_set(&s->endpoints[i], config->endpoints[i], false);
+        endpoint_set(&s->endpoints[i], config->endpoints[i],
+                     i + config->learned_count >= config->endpoints_count);
     }
     s->endpoints_count = config->endpoints_count;
     s->current = s->turn = (uint32_t)prng_below(&s->prng, s->endpoints_count);
@@ -173,12 +205,54 @@ void client_session_locate(struct client_session *s, const struct client_session
     s->begin_timeout_ms = CLIENT_SESSION_BEGIN_TIMEOUT_MS + 3 * s->round_trip_ms;
 }
 
+bool list_version_advance(struct list_version *v, uint64_t epoch, uint64_t version)
+{
+    if (epoch != v->epoch ? epoch < v->epoch : version <= v->version)
+        return false;
+    *v = (struct list_version){epoch, version};
+    return true;
+}
+
+static bool is_listed(const Coord__V1__MemberList *list, const char *address)
+{
+    for (size_t i = 0; i < list->n_members; i++)
+        if (strcmp(list->members[i]->address, address) == 0)
+            return true;
+    return false;
+}
+
+void client_link_members(struct client_session *s, const Coord__V1__MemberList *list)
+{
+    uint32_t kept = 0, ignored;
+    if (list->n_members == 0 || !list_version_advance(&s->members, list->epoch, list->version))
+        return;
+    for (uint32_t i = 0; i < s->endpoints_count; i++) {
+        struct client_endpoint e = s->endpoints[i];
+        s->endpoints[i].address = NULL;
+        e.unlisted = !is_listed(list, e.address);
+        if (e.unlisted && e.learned && i != s->current) {
+            free(e.address);
+            continue;
+        }
+        if (i == s->current)
+            s->current = s->turn = kept;
+        s->endpoints[kept++] = e;
+    }
+    s->endpoints_count = kept;
+    for (size_t i = 0; i < list->n_members; i++)
+        (void)endpoint_learn(s, list->members[i]->address, &ignored);
+    s->listed_credit = 0;
+    note_answer(s);
+    s->out->members = list;
+}
+
 void client_link_redirect(struct client_session *s, const char *address)
 {
     if (s->link == CLIENT_LINK_NONE)
         return;
     uint32_t from = s->current, to = 0;
     unlink_stream(s);
+    note_answer(s);
     bool named = address != NULL && endpoint_learn(s, address, &to);
     s->out->named_leader = named && to != from ? s->endpoints[to].address : "";
     if (!named) {
@@ -214,6 +288,8 @@ void client_link_attached(struct client_session *s)
 {
     s->link = CLIENT_LINK_ATTACHED;
     s->turn = s->current;
+    s->pauses_count = s->listed_credit = 0;
+    note_answer(s);
     s->tried_count = 0;
     s->redirects_count = 0;
     s->backoff_ms = 2 * CLIENT_SESSION_BACKOFF_MIN_MS;

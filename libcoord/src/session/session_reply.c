@@ -168,6 +168,10 @@ static bool item(struct client_session *s, const Coord__V1__Item *i)
         if (attached)
             client_cache_invalidate(s, i->invalidate);
         break;
+    case COORD__V1__ITEM__KIND_MEMBERS:
+        if (attached)
+            client_link_members(s, i->members);
+        break;
     case COORD__V1__ITEM__KIND_CACHE_LEASE:
         if (attached)
             client_cache_lease(s, i->cache_lease);

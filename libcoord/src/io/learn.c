@@ -1,0 +1,48 @@
+/* learn.c - keeps a client's endpoints up to date with the cell's member list. */
+#include "libcoord/src/io/io.h"
+
+enum { LEARNED_MAX = CLIENT_SESSION_ADDRESSES_MAX - CLIENT_SESSION_ENDPOINTS_MAX };
+
+struct learned {
+    struct conn *conns[LEARNED_MAX];
+    uint32_t ids[LEARNED_MAX], count;
+};
+
+/* Skips an invalid address, such as the empty one of an invited member. */
+static void add(struct coord_client *c, struct learned *l, uint32_t id, const char *address)
+{
+    if (l->count < LEARNED_MAX && (l->conns[l->count] = conn_get(c, address)) != NULL)
+        l->ids[l->count++] = id;
+}
+
+static void adopt(struct coord_client *c, const struct learned *l, uint64_t epoch, uint64_t version)
+{
+    pthread_mutex_lock(&c->mutex);
+    if (l->count > 0 && list_version_advance(&c->members, epoch, version)) {
+        c->endpoints.count = c->given_count;
+        for (uint32_t i = 0; i < l->count; i++) {
+            l->conns[i]->member = l->ids[i];
+            (void)address_list_add(&c->endpoints, l->conns[i]->text);
+        }
+    }
+    pthread_mutex_unlock(&c->mutex);
+}
+
+void client_learn_list(struct coord_client *c, const Coord__V1__MemberList *list)
+{
+    struct learned l = {.count = 0};
+    for (size_t i = 0; i < list->n_members; i++)
+        add(c, &l, list->members[i]->id, list->members[i]->address);
+    adopt(c, &l, list->epoch, list->version);
+}
+
+/* A server of 0.1.0 sends only `members`, and its epoch is the first. */
+void client_learn_status(struct coord_client *c, const Coord__V1__MemberStatus *from)
+{
+    struct learned l = {.count = 0};
+    for (size_t i = 0; i < from->n_list; i++)
+        add(c, &l, from->list[i]->id, from->list[i]->address);
+    for (size_t i = 0; from->n_list == 0 && i < from->n_members; i++)
+        add(c, &l, from->members[i]->id, from->members[i]->address);
+    adopt(c, &l, from->epoch != 0 ? from->epoch : 1, from->list_version);
+}
