@@ -17,9 +17,11 @@ enum {
      * send it soon is not there. */
     REPEATS_MAX_FIRST = 2,
     REPEATS_MAX = 4,
-    FULL_PAUSE_MS = 5000, /* when there was no space for it */
-    NEXT_TRY_MS = 200,    /* between two members */
-    HOLD_MS = 30000,      /* a transfer that is not asked on for is given up */
+    FULL_PAUSE_MS = 5000,   /* when there was no space for it */
+    NEXT_TRY_MS = 200,      /* between two members */
+    NO_SOURCE_MS = 50,      /* before it looks again for a linked member */
+    JOIN_REFUSALS_MAX = 10, /* that a joining member takes from one source */
+    HOLD_MS = 30000,        /* a transfer that is not asked on for is given up */
     CHUNK_SENT_BYTES = 512 * 1024,
     CHUNK_SENT_BYTES_FIRST = 16 * 1024,
     SENT_BYTES_PER_MS = 128, /* so slow a link may be before a chunk is sent on it again */
@@ -56,19 +58,21 @@ static void ask(struct replica *r)
     (void)say(r, in->source, &m);
 }
 
-/* The member behind `id` in the configuration, but never this one, nor one whose state
- * is known to be wrong. */
+static bool can_supply(const struct replica *r, uint32_t id)
+{
+    return id != r->config.self && paxos_linked(r->paxos, id) && divergence_trusts(r, id);
+}
+
+/* The next member behind `id` in the list that can be asked for its state, or 0. */
 static uint32_t member_after(const struct replica *r, uint32_t id)
 {
     const struct cell_config *list = replica_members(r);
     int at = cell_place(list, id);
 
     for (int i = 1; i <= CELL_MEMBERS_MAX; i++) {
-        int place = (at + i) % CELL_MEMBERS_MAX;
-        uint32_t next = list->members[place].id;
+        uint32_t next = list->members[(at + i) % CELL_MEMBERS_MAX].id;
 
-        if ((cell_servers(list) >> place & 1) != 0 && next != r->config.self &&
-            divergence_trusts(r, next))
+        if (can_supply(r, next))
             return next;
     }
     return 0;
@@ -98,12 +102,12 @@ static void start(struct replica *r)
     if (!paxos_behind(r->paxos, &from) || r->now_ns < in->ask_again_ns ||
         r->checkpoint.phase == CHECKPOINT_COMMITTING)
         return;
-    if (in->source == 0 || !divergence_trusts(r, in->source))
-        in->source = from != 0 && from != r->config.self && divergence_trusts(r, from)
-                         ? from
-                         : member_after(r, r->config.self);
-    if (in->source == 0)
-        return; /* a cell of one */
+    if (!can_supply(r, in->source))
+        in->source = can_supply(r, from) ? from : member_after(r, r->config.self);
+    if (in->source == 0) {
+        in->ask_again_ns = r->now_ns + ms_to_ns(NO_SOURCE_MS);
+        return;
+    }
     in->phase = TRANSFER_ASKING;
     in->number = (uint64_t)r->now_ns > in->number ? (uint64_t)r->now_ns : in->number + 1;
     in->next_chunk = in->repeats = 0;
@@ -163,6 +167,21 @@ static bool is_whole(const struct replica *r)
            about.wrong_at == 0 && checkpoint_is_of(r, &about, in->state);
 }
 
+/* No checkpoint lists a member that has just joined. Its request makes the source take one. */
+static void refused(struct replica *r)
+{
+    struct transfer_in *in = &r->transfers.in;
+    bool joining = paxos_applied(r->paxos) == 0 &&
+                   cell_find(replica_members(r), r->config.self)->joined_slot != 0;
+
+    if (!joining || in->next_chunk > 0 || ++in->refusals > JOIN_REFUSALS_MAX) {
+        give_up(r, "this peer has no usable snapshot");
+        return;
+    }
+    in->phase = TRANSFER_NONE;
+    in->ask_again_ns = r->now_ns + ms_to_ns((int64_t)in->refusals * NO_SOURCE_MS);
+}
+
 static void take_chunk(struct replica *r, const struct message *m)
 {
     struct transfer_in *in = &r->transfers.in;
@@ -170,7 +189,7 @@ static void take_chunk(struct replica *r, const struct message *m)
 
     if (m->first_slot == 0 || m->about == NULL || m->records == NULL ||
         (in->next_chunk == 0 && m->first_slot < paxos_needs(r->paxos))) {
-        give_up(r, "this peer has no usable snapshot");
+        refused(r);
         return;
     }
     if (in->next_chunk == 0)

@@ -30,9 +30,10 @@ struct transfer_in {
     uint32_t source; /* member id */
     uint64_t number; /* of this attempt */
     uint32_t next_chunk;
-    uint32_t repeats; /* of the question for this chunk */
-    int64_t wait_ms;  /* for an answer: it rises while none comes, over a narrow link */
-    bool owed;        /* the next question waits until the storage has room */
+    uint32_t repeats;  /* of the question for this chunk */
+    uint32_t refusals; /* by this source */
+    int64_t wait_ms;   /* for an answer: it rises while none comes, over a narrow link */
+    bool owed;         /* the next question waits until the storage has room */
     uint64_t slot;
     struct state *state;  /* owned: being loaded */
     struct buffer about;  /* of the sender's checkpoint */

@@ -62,10 +62,11 @@ static void test_admin__a_lost_member_is_replaced_and_sessions_learn_the_address
     CU_ASSERT(m->list[3]->replaces == 3 && m->list[1]->ready && m->list[2]->silent_ms >= 400);
     admin_join(c, 4);
     CU_ASSERT_EQUAL(addresses_told(c, &s), 4);
-    for (int t = 0; t < 3000; t += 500) {
+    for (int t = 0; t < 1000; t += 500) {
         CU_ASSERT(cell_beat(c, cell_leader(c), &s, 0, &beat) == 1 && beat == OK);
         cell_run(c, 500);
     }
+    CU_ASSERT_EQUAL(status(c)->configuration, 1); /* it has not waited for the dead member */
     CU_ASSERT_FATAL(admin_voters_become(c, "1,2,4"));
     CU_ASSERT(state_handed_over(replica_state(c->members[0].replica)));
     CU_ASSERT(status(c)->configuration == 1 && status(c)->ballot < 1u << 24);
