@@ -6,6 +6,7 @@
  * command goes on: the cell accepts the same incarnation again, and once log.db exists the command
  * is `coordd serve`. */
 #define _GNU_SOURCE
+#include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -134,16 +135,26 @@ static int join_cell(struct join *j, const struct store_options *storage)
     return status == COORDD_EXIT_OK ? create_log(j, storage) : status;
 }
 
-/* If log.db cannot be read without its WAL, loading it decides whose it is. */
-static bool has_joined(const struct join_config *c)
+static int prepare_directory(struct join *j, const struct store_options *storage)
 {
+    const struct join_config *c = j->config;
+    char why[SETTINGS_WHY_BYTES], cell[2 * REPLICA_CELL_ID_BYTES + 1];
     struct store_identity own;
     uint64_t epoch;
     enum store_result result = store_peek(c->serve.dir, &own, &epoch);
+    if (result == STORE_CORRUPT)
+        return COORDD_EXIT_OK; /* it may need its WAL; loading it checks the cell and the id */
     if (result != STORE_OK)
-        return result == STORE_CORRUPT;
-    return own.self == c->token.id && epoch == c->token.epoch &&
-           memcmp(own.cell, c->token.cell, sizeof own.cell) == 0;
+        return join_cell(j, storage);
+    if (own.self == c->token.id && epoch == c->token.epoch &&
+        memcmp(own.cell, c->token.cell, sizeof own.cell) == 0)
+        return COORDD_EXIT_OK;
+    hex_encode(own.cell, sizeof own.cell, cell);
+    (void)snprintf(why, sizeof why,
+                   "%.256s already holds member %u of cell %s (%s), epoch %" PRIu64, c->serve.dir,
+                   own.self, cell, own.cell_name, epoch);
+    return fail(COORDD_EXIT_EXISTS, why,
+                "nothing was changed; a new member needs an empty directory");
 }
 
 int join_run(const struct join_config *config, const struct store_options *storage)
@@ -151,7 +162,7 @@ int join_run(const struct join_config *config, const struct store_options *stora
     struct join j = {.config = config};
     struct serve_config serve = config->serve;
     (void)setenv("GRPC_VERBOSITY", "NONE", 0);
-    int status = has_joined(config) ? COORDD_EXIT_OK : join_cell(&j, storage);
+    int status = prepare_directory(&j, storage);
     serve.join_address = config->address;
     serve.join_state_bytes = j.answer.state_bytes;
     return status == COORDD_EXIT_OK ? serve_run(&serve, storage) : status;

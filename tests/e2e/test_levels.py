@@ -1,0 +1,141 @@
+#!/usr/bin/env python3
+"""Feature levels, with servers of release 0.1."""
+
+import pathlib
+import unittest
+
+import cell
+import release
+
+AT_ONCE = ("--level-after", "1ms")
+
+
+def databases(server):
+    return {path.name: path.read_bytes() for path in pathlib.Path(server.directory).glob("*.db*")}
+
+
+@unittest.skipIf(release.missing(), release.missing())
+class Levels(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        release.build()
+
+    def found(self, members, program=release.COORDD, options=()):
+        self.cell = self.enterContext(cell.Cell(members, program=program, options=options))
+        return self.cell.servers
+
+    def restart(self, server, *options, program=cell.COORDD):
+        self.assertEqual(server.stop(), 0)
+        server.start(*options, program=program)
+        self.cell.wait_ready()
+
+    def lead(self, server):
+        cell.until(lambda: self.cell.leader() is server or self.cell.ctl(
+            "step-down", "--to", str(server.id)).returncode == 0, 30, f"{server.id} leads")
+
+    def shows(self, **fields):
+        return fields.items() <= self.cell.json("status").items()
+
+    def wait_for(self, **fields):
+        cell.until(lambda: self.shows(**fields), 20, f"status shows {fields}")
+
+    def refused(self, text, *arguments):
+        done = self.cell.ctl(*arguments)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn(text, done.stderr)
+
+    def assert_old_program_ends(self, server):
+        cell.until(lambda: self.cell.listed()[server.id]["stored_level"] == 2, 20, "it has level 2")
+        server.kill()
+        before = databases(server)
+        server.start(program=release.COORDD)
+        self.assertEqual(server.wait(), 12)
+        self.assertIn("format 2", server.said())
+        self.assertTrue(databases(server) == before, "the old program changed a database")
+        server.start()
+        self.cell.wait_ready()
+
+    def test_upgrade_downgrade_and_raise_while_the_cell_is_written_to(self):
+        first, second, third = self.found(3)
+        with cell.Writer(self.cell, "/w") as writer:
+            self.restart(first, *AT_ONCE)
+            self.wait_for(level=1, level_held_back_by=[2, 3])
+            self.restart(second)
+            for leader in (third, first):
+                self.lead(leader)
+                self.wait_for(level=1, level_held_back_by=[3])
+                self.assertIn("held back by 3 (older program)", self.cell.ok("status"))
+                self.refused("upgrade", "level", "raise")
+                self.refused("upgrade", "member", "add", "--no-wait")
+            self.restart(first, program=release.COORDD)
+            self.restart(third)
+            self.lead(first)
+            self.wait_for(level=1, level_held_back_by=[1])
+            self.restart(first)
+            cell.until(lambda: self.cell.json("status")["level_rise_ms"] > 50 * 60 * 1000, 20,
+                       "the level is due to rise in an hour")
+            self.cell.ok("level", "raise")
+            self.wait_for(level=2)
+            self.assert_old_program_ends(second)
+            self.cell.replace(third)
+            writer.line(len(writer.lines()) + 10, 30)
+            writer.end()
+            self.assertEqual(self.cell.missing("/w", writer.acknowledged()), set())
+        self.cell.wait_agree()
+        for server in (first, second, third):
+            self.assertNotRegex(server.said(), "quarantine|link-refused|link-rejected")
+
+    def test_the_level_rises_by_itself_after_the_last_upgrade(self):
+        for server in self.found(3):
+            self.assertTrue(self.shows(level=1))
+            self.restart(server, *AT_ONCE)
+        self.wait_for(level=2)
+        self.assert_old_program_ends(self.cell.servers[0])
+
+    def test_a_hold_is_taken_under_an_old_leader_and_survives_restarts(self):
+        first, second, third = self.found(3)
+        self.restart(first, *AT_ONCE)
+        self.lead(third)
+        self.cell.ok("level", "hold")
+        for server in (second, third, first):
+            self.restart(server, *AT_ONCE)
+        self.cell.kill_all()
+        self.cell.program, self.cell.options = cell.COORDD, AT_ONCE
+        self.cell.start()
+        self.wait_for(level_hold=True, level_held_back_by=[])
+        cell.stays(lambda: self.shows(level=1), 1, "the level is held")
+        self.cell.ok("level", "raise")
+        self.wait_for(level=2, level_hold=False)
+
+    def test_raise_without_a_lost_member_which_must_return_upgraded(self):
+        lost, *others = self.found(3)
+        for server in others:
+            self.restart(server)
+        lost.kill()
+        self.wait_for(level_held_back_by=[1])
+        self.refused("--without 1", "level", "raise")
+        self.cell.ok("level", "raise", "--without", "1")
+        self.wait_for(level=2)
+        lost.start(program=release.COORDD)
+        lost.wait_started()
+        others[0].kill()
+        self.assertNotEqual(self.cell.ctl("--deadline", "2s", "put", "/x", "1").returncode, 0,
+                            "the old program counted for a quorum")
+        others[0].start()
+        self.restart(lost)
+        self.cell.wait_agree()
+        self.assert_old_program_ends(lost)
+
+    def test_a_new_cell_starts_at_the_latest_level_unless_told_never(self):
+        self.found(1, cell.COORDD)
+        self.assertTrue(self.shows(level=2))
+        server, = self.found(1, cell.COORDD, ("--level-after", "never", "--checkpoint-slots", "5"))
+        written = self.cell.write("/w", 20)
+        self.assertTrue(self.shows(level=1, level_hold=True))
+        self.restart(server, program=release.COORDD)
+        self.assertEqual(self.cell.missing("/w", written), set())
+        self.assertNotIn(" error ", server.said())
+
+
+if __name__ == "__main__":
+    cell.main()
