@@ -96,6 +96,11 @@ static bool wants_call_back(const struct peer *p, const grpc_metadata_array *met
     const struct cell_member *m = cell_find(&p->rpc->members, p->id);
     if (m != NULL && m->moved)
         return true; /* it may still listen at its old address */
+    /* Founders may know each other by different addresses (NAT, wildcards). A member that joined
+     * has only those of the list, which need not work from here. */
+    const struct cell_member *self = cell_find(&p->rpc->members, p->rpc->self);
+    if (self != NULL && self->joined_slot != 0)
+        return true;
     return p->resolver == NULL || greeting_list_version(metadata) != p->rpc->members.version;
 }
 

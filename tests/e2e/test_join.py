@@ -110,6 +110,13 @@ class OneVoter(unittest.TestCase):
         os.rmdir(obstacle)
         self.join()
 
+    def test_a_founder_that_is_unreachable_at_its_listed_address_calls_back(self):
+        self.cell.kill_all()
+        self.cell.endpoints = self.cell.machine().address
+        self.cell.servers[0].start("--listen", self.cell.endpoints)
+        self.new.join(via(self.token, self.cell.endpoints))
+        cell.until(lambda: "link peer=1 state=up" in self.new.said(), 20, "the founder calls")
+
     def test_a_slow_transfer_reports_its_progress(self):
         filled = cell.run([os.path.join(cell.HELPERS, "filler"), "make", "/n", "2000", "1000"],
                           env=self.cell.environment())
