@@ -61,9 +61,9 @@ static int repair_log(struct loading *l)
     if (result != STORE_CORRUPT)
         return fail_store(result, why);
     LOG_ERROR("storage", log_text("problem", store_result_text(result)), log_text("text", why),
-              log_text("so", "this member's Paxos promises may be lost, so it must not vote again; "
-                             "keep the directory, and run `coordctl member replace`, or restore a "
-                             "backup if the cell has no other member"));
+              log_text("so", "this member's Paxos promises may be lost; keep the directory, "
+                             "leave the member down and run `coordctl member replace`, or "
+                             "restore a backup if the cell has no other member"));
     return COORDD_EXIT_CORRUPT;
 }
 

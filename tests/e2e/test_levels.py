@@ -22,6 +22,7 @@ class Levels(unittest.TestCase):
 
     def found(self, members, program=release.COORDD, options=()):
         self.cell = self.enterContext(cell.Cell(members, program=program, options=options))
+        self.cell.program = cell.COORDD
         return self.cell.servers
 
     def restart(self, server, *options, program=cell.COORDD):
@@ -100,7 +101,7 @@ class Levels(unittest.TestCase):
         for server in (second, third, first):
             self.restart(server, *AT_ONCE)
         self.cell.kill_all()
-        self.cell.program, self.cell.options = cell.COORDD, AT_ONCE
+        self.cell.options = AT_ONCE
         self.cell.start()
         self.wait_for(level_hold=True, level_held_back_by=[])
         cell.stays(lambda: self.shows(level=1), 1, "the level is held")

@@ -118,7 +118,7 @@ class Repair(unittest.TestCase):
         self.execute(lame, "UPDATE number SET value = value - 65536 WHERE name = 1")
         done = cell.run([cell.COORDD, "serve", "--dir", lame.directory], 20)
         self.assertEqual(done.returncode, CORRUPT, done)
-        self.assertIn("leave the member down", done.stderr)
+        self.assertIn("leave the member down and run `coordctl member replace`", done.stderr)
         self.assertFalse(os.path.exists(os.path.join(lame.directory, ASIDE)))
         self.cell.write("/u", 20)
 
