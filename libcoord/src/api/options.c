@@ -3,16 +3,15 @@
 
 #include <string.h>
 
-#include "libcoord/src/inner.h"
-
-coord_error options_take(void *options, const void *given, const char *type)
+const void *options_complete(void *defaults, const void *given)
 {
+    size_t *size = defaults;
     if (given == NULL)
-        return COORD_OK;
-    size_t ours = *(const size_t *)options, theirs = *(const size_t *)given;
-    if (theirs == 0 || theirs % _Alignof(size_t) != 0 || theirs > ours)
-        return fail(COORD_ERR_INVALID, "options: size does not match %s", type);
-    memcpy(options, given, theirs);
-    *(size_t *)options = ours;
-    return COORD_OK;
+        return defaults;
+    size_t theirs = *(const size_t *)given;
+    if (theirs < sizeof theirs || theirs % _Alignof(size_t) != 0 || theirs > *size)
+        *size = theirs;
+    else
+        memcpy(size + 1, (const size_t *)given + 1, theirs - sizeof theirs);
+    return defaults;
 }

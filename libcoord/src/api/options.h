@@ -7,8 +7,19 @@
 
 #include <coord/coord.h>
 
-/* `options` holds the defaults, and gets the fields that `given` has; NULL has none. Returns
- * COORD_ERR_INVALID, naming `type`, for a size that no version up to this one can have. */
-coord_error options_take(void *options, const void *given, const char *type);
+/* Copies the fields that `given` has into `defaults`, and returns that. NULL has none. If no
+ * version up to this one can have its size, only that size is copied, for the caller to refuse. */
+const void *options_complete(void *defaults, const void *given);
+
+/* A complete struct that lives until the end of the enclosing block. */
+/* NOLINTNEXTLINE(bugprone-macro-parentheses): `init` is a list in braces */
+#define OPTIONS_OF(type, init, given) ((const type *)options_complete(&(type)init, given))
+#define client_options_or_default(o)  OPTIONS_OF(coord_client_options, COORD_CLIENT_OPTIONS_INIT, o)
+#define session_options_or_default(o) \
+    OPTIONS_OF(coord_session_options, COORD_SESSION_OPTIONS_INIT, o)
+#define write_options_or_default(o) OPTIONS_OF(coord_write_options, COORD_WRITE_OPTIONS_INIT, o)
+#define read_options_or_default(o)  OPTIONS_OF(coord_read_options, COORD_READ_OPTIONS_INIT, o)
+#define lock_options_or_default(o)  OPTIONS_OF(coord_lock_options, COORD_LOCK_OPTIONS_INIT, o)
+#define watch_options_or_default(o) OPTIONS_OF(coord_watch_options, COORD_WATCH_OPTIONS_INIT, o)
 
 #endif

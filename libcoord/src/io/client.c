@@ -103,11 +103,10 @@ static coord_error endpoints_take(const char *given, struct address_list *ret)
     return COORD_OK;
 }
 
-static coord_error client_options_take(coord_client_options *o, const coord_client_options *given)
+static coord_error check_options(const coord_client_options *o)
 {
-    coord_error e = options_take(o, given, "coord_client_options");
-    if (e != COORD_OK)
-        return e;
+    if (o->size != sizeof *o)
+        return fail(COORD_ERR_INVALID, "options: size does not match coord_client_options");
     if (o->connect_timeout_ms < COORD_FOREVER)
         return fail(COORD_ERR_INVALID, "options: connect_timeout_ms is negative");
     if ((o->flags & ~(uint64_t)COORD_CLIENT_NO_WAIT) != 0)
@@ -118,13 +117,13 @@ static coord_error client_options_take(coord_client_options *o, const coord_clie
 static coord_error client_open(const char *endpoints, const coord_client_options *options,
                                bool loop, coord_client **ret_client)
 {
-    coord_client_options o = COORD_CLIENT_OPTIONS_INIT;
+    const coord_client_options o = *client_options_or_default(options);
     struct address_list list;
     struct engine *engine = NULL;
     detail_clear();
     if (ret_client == NULL)
         return fail(COORD_ERR_INVALID, "ret_client: is NULL");
-    coord_error e = client_options_take(&o, options);
+    coord_error e = check_options(&o);
     if (e == COORD_OK)
         e = endpoints_take(endpoints, &list);
     if (e != COORD_OK)

@@ -109,9 +109,9 @@ coord_error lock_acquire(struct call *c, const struct lock_wish *wish)
 
 coord_error lock_options_check(const coord_lock_options *o)
 {
-    if (o != NULL && o->size != sizeof *o)
+    if (o->size != sizeof *o)
         return fail(COORD_ERR_INVALID, "options: size does not match coord_lock_options");
-    if (o != NULL && o->delay_ms > DELAY_MS_MAX)
+    if (o->delay_ms > DELAY_MS_MAX)
         return fail(COORD_ERR_INVALID, "options: delay_ms is above %d", DELAY_MS_MAX);
     return COORD_OK;
 }
@@ -119,13 +119,13 @@ coord_error lock_options_check(const coord_lock_options *o)
 static coord_error begin(struct call *c, coord_node *node, const coord_lock_options *o, bool wait,
                          int64_t deadline_ms)
 {
+    o = lock_options_or_default(o);
     coord_error e = call_begin_node(c, node, deadline_ms);
     if (e == COORD_OK)
         e = lock_options_check(o);
     if (e != COORD_OK)
         return e;
-    const struct lock_wish wish = {
-        .wait = wait, .shared = o != NULL && o->shared, .delay_ms = o != NULL ? o->delay_ms : 0};
+    const struct lock_wish wish = {.wait = wait, .shared = o->shared, .delay_ms = o->delay_ms};
     return lock_acquire(c, &wish);
 }
 

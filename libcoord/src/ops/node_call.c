@@ -73,11 +73,12 @@ char *op_path(const struct call *c)
 
 coord_error read_options_check(const coord_read_options *o, coord_freshness *ret)
 {
-    if (o != NULL && o->size != sizeof *o)
+    o = read_options_or_default(o);
+    if (o->size != sizeof *o)
         return fail(COORD_ERR_INVALID, "options: size does not match coord_read_options");
-    if (o != NULL && (o->freshness < COORD_LEASE || o->freshness > COORD_CACHED))
+    if (o->freshness < COORD_LEASE || o->freshness > COORD_CACHED)
         return fail(COORD_ERR_INVALID, "options: freshness %d is unknown", (int)o->freshness);
-    *ret = o != NULL ? o->freshness : COORD_LEASE;
+    *ret = o->freshness;
     return COORD_OK;
 }
 
@@ -132,12 +133,6 @@ coord_error op_first_lock(struct call *c, uint64_t session, call_take *take)
 }
 
 /* ---- writing ---- */
-
-const coord_write_options *write_options_or_default(const coord_write_options *options)
-{
-    static const coord_write_options defaults = COORD_WRITE_OPTIONS_INIT;
-    return options != NULL ? options : &defaults;
-}
 
 coord_error write_options_check(const coord_write_options *o, uint32_t flags)
 {

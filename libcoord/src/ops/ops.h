@@ -4,6 +4,7 @@
 #define LIBCOORD_OPS_H
 
 #include "libcoord/src/api/call.h"
+#include "libcoord/src/api/options.h"
 
 /* ---- nodes (node_call.c) ---- */
 
@@ -26,7 +27,6 @@ coord_error op_delete(struct call *c, const coord_write_options *o, uint64_t han
 coord_error op_first_lock(struct call *c, uint64_t session, call_take *take);
 
 ProtobufCBinaryData message_data(struct slice content);
-const coord_write_options *write_options_or_default(const coord_write_options *options);
 /* `flags`: those that the call accepts. */
 coord_error write_options_check(const coord_write_options *o, uint32_t flags);
 /* `o` may be NULL. */
@@ -60,7 +60,7 @@ struct lock_wish {
     bool elects;
     struct slice content; /* of an election: written with the grant */
 };
-coord_error lock_options_check(const coord_lock_options *options); /* accepts NULL */
+coord_error lock_options_check(const coord_lock_options *options);
 /* Acquires the lock of c->node as c->result.lock. */
 coord_error lock_acquire(struct call *c, const struct lock_wish *wish);
 /* A first step. Sets c->lock and frees it in the end, unless the call is not allowed to block. */

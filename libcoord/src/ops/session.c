@@ -214,9 +214,7 @@ static coord_error opened(struct call *c, coord_error e)
 static coord_error begin(struct call *c, coord_client *client, const coord_session_options *options,
                          const struct origin *origin)
 {
-    static const coord_session_options defaults = COORD_SESSION_OPTIONS_INIT;
-    if (options == NULL)
-        options = &defaults;
+    options = session_options_or_default(options);
     coord_error e = session_options_check(options);
     if (e == COORD_OK)
         e = call_begin_client(c, client, options->deadline_ms);

@@ -92,6 +92,7 @@ static coord_error open_watch(struct call *c, coord_session *session, const char
                               const coord_watch_options *options, bool in_full,
                               coord_watch_callback *callback, void *context, int64_t deadline_ms)
 {
+    options = options != NULL ? watch_options_or_default(options) : NULL;
     coord_error e = call_begin_path(c, session, path, deadline_ms);
     if (e == COORD_OK)
         e = callback == NULL ? fail_null("callback") : check(options);

@@ -46,10 +46,11 @@ static coord_error campaign(struct call *c, coord_session *session, const char *
                             const void *value, size_t length, const coord_lock_options *options,
                             int64_t timeout_ms)
 {
+    options = lock_options_or_default(options);
     coord_error e = lock_options_check(options);
     if (e != COORD_OK)
         return e;
-    if (options != NULL && options->shared)
+    if (options->shared)
         return fail(COORD_ERR_INVALID, "options: an election cannot use a shared lock");
     if (timeout_ms < COORD_FOREVER)
         return fail(COORD_ERR_INVALID, "timeout_ms: is negative");
@@ -62,7 +63,7 @@ static coord_error campaign(struct call *c, coord_session *session, const char *
     if (length > 0)
         (void)memcpy(state->value, value, length);
     state->wish = (struct lock_wish){.wait = timeout_ms != 0,
-                                     .delay_ms = options != NULL ? options->delay_ms : 0,
+                                     .delay_ms = options->delay_ms,
                                      .elects = true,
                                      .content = slice_of(state->value, length)};
     call_then(c, opened);

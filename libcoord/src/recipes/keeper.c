@@ -155,11 +155,9 @@ static void on_state(void *context, coord_session *session, coord_session_state 
 coord_error coord_keeper_open(coord_client *client, const coord_session_options *options,
                               coord_start_callback *start, void *context, coord_keeper **ret_keeper)
 {
-    static const coord_session_options defaults = COORD_SESSION_OPTIONS_INIT;
     if (client == NULL || start == NULL || ret_keeper == NULL)
         return fail_null(client == NULL ? "client" : start == NULL ? "start" : "ret_keeper");
-    if (options == NULL)
-        options = &defaults;
+    options = session_options_or_default(options);
     coord_error e = check_process(client);
     if (e == COORD_OK)
         e = session_options_check(options);
