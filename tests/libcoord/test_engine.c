@@ -90,6 +90,15 @@ static void test_engine__a_callback_that_blocks_holds_back_no_other_client(void)
     close_all(clients[0], sessions[0]);
 }
 
+static bool has_two_threads(void *context)
+{
+    struct workers *ws = context;
+    pthread_mutex_lock(&ws->mutex);
+    bool two = ws->all.next->next->next == &ws->all;
+    pthread_mutex_unlock(&ws->mutex);
+    return two;
+}
+
 /* One after the other they would be found slow. */
 static void test_engine__many_slow_clients_are_told_at_the_same_time(void)
 {
@@ -119,6 +128,7 @@ static void test_engine__many_slow_clients_are_told_at_the_same_time(void)
     pthread_mutex_unlock(&workers->mutex);
     for (int i = 0; i < CLIENTS; i++)
         (void)sem_post(&gates[i].opened);
+    CU_ASSERT(eventually(has_two_threads, workers, DEADLINE_MS)); /* spare ones end */
     for (int i = 0; i < CLIENTS; i++) {
         coord_watch_close(watches[i]);
         close_all(clients[i], sessions[i]);

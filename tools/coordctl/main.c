@@ -128,7 +128,7 @@ static int run(const struct command *c, struct arguments *a)
 }
 
 /* Else a connection gets the number of one that was closed, and what we say goes there. Before
- * main, for gRPC opens something before that, too. */
+ * main, because a library may open a file in its constructor. */
 __attribute__((constructor(101))) static void open_standard_streams(void)
 {
     int fd;
