@@ -42,6 +42,19 @@ static void enter(struct backup_feed *f, enum feed_phase phase)
 
 /* ---- backup thread ---- */
 
+static const char *interruption(const struct backup_feed *f)
+{
+    return f->cancelled || f->worker.stopping ? "the backup was cancelled" : NULL;
+}
+
+const char *backup_feed_interruption(struct backup_feed *f)
+{
+    worker_lock(&f->worker);
+    const char *why = interruption(f);
+    worker_unlock(&f->worker);
+    return why;
+}
+
 const char *backup_feed_next(struct backup_feed *f, uint64_t min_revision)
 {
     worker_lock(&f->worker);
@@ -49,9 +62,8 @@ const char *backup_feed_next(struct backup_feed *f, uint64_t min_revision)
     enter(f, f->phase == FEED_IDLE ? FEED_CATCHING_UP : FEED_WANTS_CHUNK);
     backup_host_wake(f->host);
     while (f->phase != FEED_HAS_CHUNK && f->error == NULL) {
-        if (f->cancelled || f->worker.stopping)
-            f->error = "the backup was cancelled";
-        else
+        f->error = interruption(f);
+        if (f->error == NULL)
             worker_wait(&f->worker);
     }
     const char *error = f->error;

@@ -58,6 +58,8 @@ struct backup_feed {
 
 /* Waits for the first or next chunk. Returns NULL, or a constant that says why there is none. */
 const char *backup_feed_next(struct backup_feed *f, uint64_t min_revision);
+/* NULL, or a constant if the client has given up or the server is stopping. */
+const char *backup_feed_interruption(struct backup_feed *f);
 void backup_feed_end(struct backup_feed *f);
 
 /* ---- network thread ---- */

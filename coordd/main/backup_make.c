@@ -57,24 +57,35 @@ static bool copy_records(struct backup_feed *f, struct backup_writer *w, struct 
     return backup_writer_finish(w, &f->info, why);
 }
 
-static bool add_to_hash(void *hash, struct slice key, struct slice value)
+struct reading {
+    struct backup_feed *feed;
+    uint64_t hash[2];
+    const char *interruption;
+};
+
+static bool add_to_hash(void *context, struct slice key, struct slice value)
 {
-    ledger_hash(hash, key, value);
-    return true;
+    struct reading *r = context;
+
+    ledger_hash(r->hash, key, value);
+    r->interruption = backup_feed_interruption(r->feed);
+    return r->interruption == NULL;
 }
 
 /* The state hash shows that the file holds the state that was in memory. Loading the file, as
  * `coordd verify` does, would double the server's memory. */
-static bool read_back(const char *path, char *why)
+static bool read_back(struct backup_feed *f, const char *path, char *why)
 {
     struct backup_file *file = NULL;
     struct checkpoint_about about;
-    uint64_t hash[2] = {0};
+    struct reading r = {.feed = f};
     bool ok = backup_file_open(path, &file, why, BACKUP_WHY_BYTES) == STORE_OK &&
-              backup_file_read(file, add_to_hash, hash, why, BACKUP_WHY_BYTES) == STORE_OK;
+              backup_file_read(file, add_to_hash, &r, why, BACKUP_WHY_BYTES) == STORE_OK;
 
+    if (r.interruption != NULL)
+        ok = failed(r.interruption, why);
     if (ok && !(checkpoint_read_about(backup_file_info(file)->about, &about) &&
-                verify_hash_matches(&about, hash)))
+                verify_hash_matches(&about, r.hash)))
         ok = failed("the member's checkpoint does not match its state hash", why);
     backup_file_close(file);
     return ok;
@@ -92,7 +103,7 @@ bool backup_make(struct backup_feed *f, const char *path, uint64_t min_revision,
     backup_feed_end(f);
     *info = f->info;
     info->about = slice_of(NULL, 0);
-    if (written && read_back(path, why))
+    if (written && read_back(f, path, why))
         return true;
     (void)unlink(path);
     return false;

@@ -17,13 +17,15 @@
 enum { SYNC_EVERY_BYTES = 8 * 1024 * 1024 };
 
 /* `seal` is the first table, so its only value ends page 2: that is SEAL_OFFSET. The keys that the
- * view decodes are described in coordd/state/record.h. */
+ * view decodes are described in coordd/state/record.h. `record` has a rowid: without one, a value
+ * of 1 KiB would take an overflow page of 4 KiB. */
 static const char SCHEMA[] =
     "CREATE TABLE seal (checksum BLOB NOT NULL);"
     "INSERT INTO seal VALUES (zeroblob(8));"
     "CREATE TABLE backup (cell TEXT, name TEXT, member INTEGER, level INTEGER, epoch INTEGER,"
     " slot INTEGER, revision INTEGER, time_ms INTEGER, time TEXT, records INTEGER,"
-    " encoding INTEGER, hash TEXT, list BLOB, about BLOB);" RECORD_SCHEMA
+    " encoding INTEGER, hash TEXT, list BLOB, about BLOB);"
+    "CREATE TABLE record (key BLOB PRIMARY KEY, value BLOB NOT NULL, checksum INTEGER NOT NULL);"
     "CREATE VIEW node (path, content) AS"
     " SELECT '/' || replace(CAST(substr(n.key, 3) AS TEXT), char(1), '/'),"
     " CAST(coalesce(c.value, '') AS TEXT)"

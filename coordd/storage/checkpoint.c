@@ -29,9 +29,11 @@ const struct database_kind state_database = {
 };
 
 static const char SCHEMA[] =
-    RECORD_SCHEMA "CREATE TABLE about (one INTEGER PRIMARY KEY CHECK (one = 1), cell BLOB NOT NULL,"
-                  " self INTEGER NOT NULL, incarnation INTEGER NOT NULL, slot INTEGER NOT NULL,"
-                  " about BLOB NOT NULL, checksum INTEGER NOT NULL);";
+    "CREATE TABLE record (key BLOB PRIMARY KEY, value BLOB NOT NULL, checksum INTEGER NOT NULL)"
+    " WITHOUT ROWID;"
+    "CREATE TABLE about (one INTEGER PRIMARY KEY CHECK (one = 1), cell BLOB NOT NULL,"
+    " self INTEGER NOT NULL, incarnation INTEGER NOT NULL, slot INTEGER NOT NULL,"
+    " about BLOB NOT NULL, checksum INTEGER NOT NULL);";
 
 /* ---- opening ---- */
 

@@ -61,9 +61,6 @@ int checkpoint_make_room(struct checkpoint *c, sqlite3_int64 *ret_before);
 /* Nothing was committed: what was made for it would be in the way of the next. */
 enum store_result checkpoint_cut_back(struct checkpoint *c, sqlite3_int64 before);
 
-#define RECORD_SCHEMA                                                                            \
-    "CREATE TABLE record (key BLOB PRIMARY KEY, value BLOB NOT NULL, checksum INTEGER NOT NULL)" \
-    " WITHOUT ROWID;"
 #define RECORDS_IN_ORDER "SELECT key, value, checksum FROM record ORDER BY key"
 sqlite3_int64 record_checksum(struct slice key, struct slice value);
 /* Of the row a statement of RECORDS_IN_ORDER stands on; the slices are its own. */

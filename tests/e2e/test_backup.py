@@ -14,6 +14,7 @@ import threading
 import unittest
 
 import cell
+import manual
 import release
 import small_disk
 import test_divergence
@@ -139,6 +140,12 @@ class Download(Case):
             self.cell.ok("put", "--parents", path, "-", input=value, text=False)
         self.back_up()
         self.assertEqual(nodes(self.file), {"/": b"", "/ready": b"1", "/ä b": b"", **values})
+
+    def test_the_file_is_not_much_larger_than_the_data(self):
+        self.begin(1)
+        cell.run([cell.HELPERS + "/filler", "make", "/n", "1000", "1024"],
+                 env=self.cell.environment(), check=True)
+        self.assertLess(self.back_up()["bytes"], 2 * 1000 * 1024)
 
     def test_a_second_download_waits_and_reports_progress(self):
         self.begin(1)
@@ -304,7 +311,8 @@ class Schedule(Case):
         made = cell.until(lambda: self.files(self.server), 20, "the first backup")
         self.schedule(self.server, "1h", "5")
         cell.stays(lambda: self.files(self.server) == made, 1.5, "no backup is due")
-        #STATUS1
+        cell.until(lambda: re.search(r"backup +\d.* ago on member 1\n", self.cell.ctl("status").stdout),
+                   20, "status shows the age")
 
     @unittest.skipIf(NO_MOUNTS, NO_MOUNTS)
     def test_a_failed_backup_deletes_nothing_and_is_retried(self):
@@ -314,7 +322,7 @@ class Schedule(Case):
         old = self.folder / f"prod-{cell.CELL_ID}-m1-20200101T000000Z.backup"
         old.write_bytes(b"old")
         self.schedule(self.server, "1h", "1")
-        cell.until(lambda: "No space left" in self.server.said(), 20, "the backup fails")
+        cell.until(lambda: "No space left" in self.cell.ctl("status").stdout, 20, "it fails")
         self.assertEqual(self.files(self.server), [old])
         cell.run(["mount", "-o", "remount,size=8m", self.folder], check=True)
         cell.until(lambda: not old.exists(), 30, "the retry replaces it")
@@ -324,18 +332,18 @@ class Schedule(Case):
 class Manual(Case):
     def test_each_command_prints_what_the_manual_shows(self):
         self.begin(1)
-        manual = pathlib.Path(cell.ROOT, "docs/backup.md").read_text(encoding="utf-8")
-        steps = re.findall(r"^\$ (.*)\n((?:[^$`].*\n)*)", manual, re.M)
+        steps = sum(manual.steps_by_heading("backup.md").values(), [])
         self.assertGreater(len(steps), 8)
         environment = {**self.cell.environment(), "PATH": cell.BIN + ":" + os.environ["PATH"]}
-        for command, shown in steps:
+        for _, command, shown in steps:
             if "/var/lib/coord" in command:
                 self.server.stop()
             done = cell.run(["sh", "-c", command.replace("/var/lib/coord", self.server.directory)],
                             env=environment, cwd=self.folder)
             self.assertEqual(done.returncode, 0, command + done.stderr)
             printed = re.sub(r"progress .*\n", "", done.stderr) + done.stdout
-            self.assertEqual(re.sub(r"\d+", "N", printed), re.sub(r"\d+", "N", shown), command)
+            self.assertEqual(re.sub(r"\d+", "N", printed).splitlines(),
+                             [re.sub(r"\d+", "N", line) for line in shown], command)
 
 
 if __name__ == "__main__":

@@ -232,6 +232,8 @@ static void use_async_forms(const struct opened *o)
     REFUSED(coord_observe_async(o->session, "/fork", on_leader, 1, on_done, NULL));
     REFUSED(coord_session_open_async(o->client, NULL, on_done, NULL));
     REFUSED(coord_session_attach_async(o->client, NULL, 1, "", on_done, NULL));
+    REFUSED(coord_backup(o->client, false, NULL, NULL, 1));
+    REFUSED(coord_backup_async(o->client, false, NULL, NULL, 1, on_done, NULL));
     REFUSED(coord_step_down_async(o->client, 0, 1, on_done, NULL));
     REFUSED(coord_status_get_async(o->client, 1, on_done, NULL));
     DONE(coord_cancel(o->session, NULL));
