@@ -138,19 +138,26 @@ static enum err wrong_cell(char *why)
     return ERR_INVALID;
 }
 
-static enum err name_cell(const char *name, struct init_config *c, char *why)
+enum err config_check_name(const char *what, const char *name, char *why)
 {
     size_t length = strlen(name);
     size_t plain =
         strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.");
     if (length > REPLICA_CELL_NAME_BYTES_MAX || plain != length || name[0] == '.') {
         (void)snprintf(why, SETTINGS_WHY_BYTES,
-                       "--name: expected at most %d letters, digits, dashes, dots",
+                       "%s: expected at most %d letters, digits, dashes, dots", what,
                        REPLICA_CELL_NAME_BYTES_MAX);
         return ERR_INVALID;
     }
-    memcpy(c->name, name, length + 1);
     return ERR_OK;
+}
+
+static enum err name_cell(const char *name, struct init_config *c, char *why)
+{
+    enum err e = config_check_name("--name", name, why);
+    if (e == ERR_OK)
+        memcpy(c->name, name, strlen(name) + 1);
+    return e;
 }
 
 static bool is_member(const struct init_config *c, uint32_t id)
@@ -327,7 +334,7 @@ enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why
     return parse_serve(argc, argv, NULL, 0, ret, why);
 }
 
-static enum err check_address(const char *what, const char *text, bool may_be_wildcard, char *why)
+enum err config_check_address(const char *what, const char *text, bool may_be_wildcard, char *why)
 {
     struct address address;
     if (strlen(text) > CELL_ADDRESS_BYTES_MAX || !address_parse(text, &address) ||
@@ -358,7 +365,8 @@ static enum err parse_token(char *text, struct join_config *c, char *why)
         return ERR_INVALID;
     }
     for (uint32_t i = 0; i < c->token.addresses_count; i++) {
-        if (check_address("an address in the token", c->token.addresses[i], true, why) != ERR_OK)
+        if (config_check_address("an address in the token", c->token.addresses[i], true, why) !=
+            ERR_OK)
             return ERR_INVALID;
     }
     c->serve.id = c->token.id;
@@ -381,7 +389,7 @@ enum err config_join(int argc, char **argv, struct join_config *ret, char *why)
     if (e == ERR_OK && (c.address[0] == '\0' || token[0] == '\0'))
         e = missing(token[0] == '\0' ? "the token" : "--address", why);
     if (e == ERR_OK)
-        e = check_address("--address", c.address, false, why);
+        e = config_check_address("--address", c.address, false, why);
     if (e == ERR_OK)
         e = parse_token(token, &c, why);
     c.timeout_ms = (uint32_t)timeout_ms;

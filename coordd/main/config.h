@@ -61,6 +61,10 @@ MUST_USE enum err config_set_addresses(int argc, char **argv, struct init_config
 MUST_USE enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why);
 MUST_USE enum err config_join(int argc, char **argv, struct join_config *ret, char *why);
 
+/* A cell name and a HOST:PORT; `what` names the option in the error. */
+MUST_USE enum err config_check_name(const char *what, const char *name, char *why);
+MUST_USE enum err config_check_address(const char *what, const char *text, bool may_be_wildcard,
+                                       char *why);
 /* 32 hexadecimal digits; dashes are ignored, letters may be large. */
 bool config_parse_cell(const char *text, uint8_t ret[REPLICA_CELL_ID_BYTES]);
 /* 1=host:port,2=host:port,... Newlines also separate; blanks and a trailing comma are ignored. */

@@ -11,6 +11,7 @@
 
 #include "coordd/main/dev.h"
 #include "coordd/main/exit_codes.h"
+#include "coordd/main/new_epoch.h"
 #include "coordd/main/serve.h"
 #include "coordd/main/text.h"
 #include "coordd/main/verify.h"
@@ -58,6 +59,22 @@ static const char usage[] =
     "\n"
     "coordd set-addresses --dir DIR --members 1=HOST:PORT,2=HOST:PORT,...\n"
     "    Correct the member addresses of a stopped member. The ids cannot change.\n"
+    "\n";
+/* ISO C limits the length of one string. */
+static const char usage_rest[] =
+    "coordd restore --dir DIR --address HOST:PORT FILE\n"
+    "    Create a cell of one voter from a backup, in a new epoch. Needs one of:\n"
+    "    --first                the cell was not restored or recovered since the backup\n"
+    "    --after EPOCH          it was, and this is its last epoch\n"
+    "    --clone NAME           create a separate cell with a new id\n"
+    "\n"
+    "coordd recover --look|--force --dir DIR\n"
+    "    After the loss of a majority: show what a stopped member has (--look), or\n"
+    "    make it the only voter in a new epoch (--force). Also takes --address.\n"
+    "    Options of both restore and recover:\n"
+    "    --cell HEX|NAME        refuse the data of another cell\n"
+    "    --wait TIME, --no-wait wait for old leases before serving (default: 60s)\n"
+    "    --trust-clock          accept a clock that is behind the time of the data\n"
     "\n"
     "coordd dev --dir DIR --port PORT\n"
     "    Run a development cell on this machine until SIGTERM or Ctrl-C. Member N\n"
@@ -116,6 +133,24 @@ static int run_join(int argc, char **argv, const struct store_options *storage)
     return join_run(&config, storage);
 }
 
+static int run_restore(int argc, char **argv, const struct store_options *storage)
+{
+    struct epoch_config config;
+    char why[SETTINGS_WHY_BYTES];
+    if (config_restore(argc, argv, &config, why) != ERR_OK)
+        return wrong_usage(why);
+    return restore_run(&config, storage);
+}
+
+static int run_recover(int argc, char **argv, const struct store_options *storage)
+{
+    struct epoch_config config;
+    char why[SETTINGS_WHY_BYTES];
+    if (config_recover(argc, argv, &config, why) != ERR_OK)
+        return wrong_usage(why);
+    return recover_run(&config, storage);
+}
+
 static int run_dev(int argc, char **argv, const struct store_options *storage)
 {
     struct dev_config config;
@@ -163,6 +198,10 @@ int coordd_main(int argc, char **argv, const struct store_options *storage)
         return run_join(argc - 2, argv + 2, storage);
     if (strcmp(command, "serve") == 0)
         return run_serve(argc - 2, argv + 2, storage);
+    if (strcmp(command, "restore") == 0)
+        return run_restore(argc - 2, argv + 2, storage);
+    if (strcmp(command, "recover") == 0)
+        return run_recover(argc - 2, argv + 2, storage);
     if (strcmp(command, "dev") == 0)
         return run_dev(argc - 2, argv + 2, storage);
     if (strcmp(command, "verify") == 0)
@@ -177,7 +216,7 @@ int coordd_main(int argc, char **argv, const struct store_options *storage)
         return COORDD_EXIT_OK;
     }
     if (strcmp(command, "help") == 0 || strcmp(command, "--help") == 0) {
-        (void)fputs(usage, stdout);
+        (void)fprintf(stdout, "%s%s", usage, usage_rest);
         return COORDD_EXIT_OK;
     }
     if (command[0] != '\0') {
@@ -185,6 +224,6 @@ int coordd_main(int argc, char **argv, const struct store_options *storage)
         (void)snprintf(why, sizeof why, "unknown command '%.64s'", command);
         return wrong_usage(why);
     }
-    (void)fputs(usage, stderr);
+    (void)fprintf(stderr, "%s%s", usage, usage_rest);
     return COORDD_EXIT_USAGE;
 }

@@ -156,6 +156,14 @@ enum err settings_take_arguments(const struct setting *settings, size_t count, i
             (void)snprintf(why, SETTINGS_WHY_BYTES, "--%s is given twice", key);
             return ERR_INVALID;
         }
+        if (s->kind == SETTING_FLAG && equals != NULL) {
+            (void)snprintf(why, SETTINGS_WHY_BYTES, "--%s takes no value", key);
+            return ERR_INVALID;
+        }
+        if (s->kind == SETTING_FLAG) {
+            *(bool *)s->value = true;
+            continue;
+        }
         /* What looks like an option is one: a value like that is written behind a "=". */
         if (equals == NULL && (++i == argc || strncmp(argv[i], "--", 2) == 0)) {
             (void)snprintf(why, SETTINGS_WHY_BYTES, "%s: a value is missing", argument);

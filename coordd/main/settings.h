@@ -23,6 +23,7 @@ enum setting_kind {
     SETTING_NUMBER,   /* uint64_t, decimal, low <= value <= high */
     SETTING_DURATION, /* the same in milliseconds, written with a unit: ms, s, m, h or d */
     SETTING_DELAY,    /* a duration, or `never` for SETTING_NEVER */
+    SETTING_FLAG,     /* bool: an option without a value */
     SETTING_OPERAND,  /* text: the one argument that is not an option */
 };
 #define SETTING_NEVER UINT64_MAX

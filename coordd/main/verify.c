@@ -11,7 +11,6 @@
 #include "coordd/main/serve.h"
 #include "coordd/main/text.h"
 #include "coordd/paxos/cell_config.h"
-#include "coordd/storage/inspect.h"
 #include "tools/progress/progress.h"
 
 struct verifier {
@@ -150,24 +149,48 @@ static bool count_entry(void *context, const struct log_entry *entry)
     return true;
 }
 
-static enum store_result check_directory(struct verifier *v, const struct inspection *i)
+static enum store_result check_checkpoint(struct verifier *v, const struct inspection *i)
 {
     uint64_t slot = checkpoint_slot(i->checkpoint);
     struct replica_durable durable;
 
     store_durable(i->store, &durable);
-    if (durable.log_damaged)
-        return conclude(v, STORE_CORRUPT, "the log was damaged and has not been recovered yet");
     if (slot < durable.floor)
         return conclude(v, STORE_CORRUPT, "state.db is missing or older than the start of the log");
-    enum store_result r = store_read(i->store, durable.floor + 1, UINT64_MAX, 0, count_entry, v);
-    if (r != STORE_OK || slot == 0)
-        return conclude(v, r, store_why(i->store));
     v->state = state_new(store_identity(i->store)->cell);
-    r = checkpoint_load(i->checkpoint, load_record, v);
+    if (slot == 0)
+        return STORE_OK;
+    enum store_result r = checkpoint_load(i->checkpoint, load_record, v);
     if (r != STORE_OK)
         return conclude(v, r, checkpoint_why(i->checkpoint));
     return check_state(v, slot, checkpoint_about(i->checkpoint));
+}
+
+enum store_result verify_load_checkpoint(const struct inspection *i, struct state **ret, char *why,
+                                         size_t why_bytes)
+{
+    struct verifier v = {0};
+
+    progress_begin(&v.progress, "verify", PROGRESS_RECORDS);
+    enum store_result r = check_checkpoint(&v, i);
+    progress_end(&v.progress);
+    (void)snprintf(why, why_bytes, "%s", v.why);
+    if (r == STORE_OK)
+        *ret = v.state;
+    else
+        state_free(v.state);
+    return r;
+}
+
+static enum store_result check_directory(struct verifier *v, const struct inspection *i)
+{
+    struct replica_durable durable;
+
+    store_durable(i->store, &durable);
+    if (durable.log_damaged)
+        return conclude(v, STORE_CORRUPT, "the log was damaged and has not been recovered yet");
+    enum store_result r = store_read(i->store, durable.floor + 1, UINT64_MAX, 0, count_entry, v);
+    return r == STORE_OK ? check_checkpoint(v, i) : conclude(v, r, store_why(i->store));
 }
 
 static int verify_directory(const char *path)
@@ -176,7 +199,7 @@ static int verify_directory(const char *path)
     struct inspection i;
 
     progress_begin(&v.progress, "verify", PROGRESS_RECORDS);
-    enum store_result r = inspection_open(path, &i, v.why, sizeof v.why);
+    enum store_result r = inspection_open(path, false, &i, v.why, sizeof v.why);
     if (r == STORE_OK)
         r = check_directory(&v, &i);
     progress_end(&v.progress);

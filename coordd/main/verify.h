@@ -5,6 +5,7 @@
 #include "coordd/contract/checkpoint_about.h"
 #include "coordd/state/state.h"
 #include "coordd/storage/backup_file.h"
+#include "coordd/storage/inspect.h"
 
 /* Opens a backup, loads its state and checks checksums, state hash and invariants. Reports progress
  * under the name `task`. Returns 0, and the caller owns both results; or prints the error and
@@ -14,6 +15,11 @@ int verify_load_backup(const char *path, const char *task, struct backup_file **
 
 /* Also true if the hash in `about` is of another state encoding, and cannot be compared. */
 bool verify_hash_matches(const struct checkpoint_about *about, const uint64_t hash[2]);
+
+/* Loads and checks the checkpoint of a directory; without one, the state is new. The caller owns
+ * it. */
+MUST_USE enum store_result verify_load_checkpoint(const struct inspection *i, struct state **ret,
+                                                  char *why, size_t why_bytes);
 
 /* `coordd verify`; returns the exit status. */
 int verify_run(const char *path);

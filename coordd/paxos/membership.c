@@ -136,6 +136,25 @@ bool membership_saved_list(struct slice bytes, struct cell_config *ret)
            cell_decode(reader_bytes(&r, r.left), ret);
 }
 
+uint32_t membership_saved_next_id(struct slice bytes)
+{
+    struct reader r = reader_of(bytes);
+    struct cell_config list;
+    uint32_t highest = 0;
+
+    if (membership_saved_list(bytes, &list))
+        return list.next_id;
+    if (reader_u8(&r) > SAVED_OPEN)
+        return 0;
+    for (uint32_t left = reader_u64(&r) != 0 ? reader_u32(&r) : 0; left > 0 && !r.failed; left--) {
+        uint32_t id = reader_u32(&r);
+
+        (void)reader_u64(&r);
+        highest = id > highest ? id : highest;
+    }
+    return r.failed ? 0 : highest + 1;
+}
+
 static const char *load_list(struct membership *m, const struct cell_config *list)
 {
     const struct cell_member *self = cell_find(list, m->ids[m->self]);

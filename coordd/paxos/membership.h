@@ -69,6 +69,8 @@ void membership_save(const struct membership *m, struct buffer *bytes);
 void membership_save_list(const struct cell_config *list, struct buffer *bytes);
 /* The list in saved bytes. False if they are damaged or of level 1. */
 bool membership_saved_list(struct slice bytes, struct cell_config *ret);
+/* The first unused member id by saved bytes of any level; 0 if they are damaged. */
+uint32_t membership_saved_next_id(struct slice bytes);
 /* NULL, or a constant that says why it does not fit. */
 const char *membership_load(struct membership *m, struct slice bytes);
 /* Apply ENTRY_FOUND. NULL, or a constant that says why this replica cannot be

@@ -11,6 +11,7 @@ add_library(coord_replica STATIC
     member_rules.c
     peer_codec.c
     replica.c
+    salvage.c
     transfer.c
 )
 target_link_libraries(coord_replica

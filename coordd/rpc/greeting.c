@@ -3,7 +3,7 @@
  *   coord-cell         32 hexadecimal digits; from a client too, if it knows
  *   coord-member       who speaks, decimal
  *   coord-incarnation  of the speaker's data directory, 16 hexadecimal digits
- *   coord-epoch        decimal; absent: 1
+ *   coord-epoch        decimal; absent: 1. From a client: the highest that it has seen
  *   coord-list         the version of the speaker's member list, decimal; absent: 0
  *   coord-target       whom the dialler thinks it reached, decimal
  *
@@ -23,6 +23,7 @@
 #include <string.h>
 
 #include "coordd/rpc/link.h"
+#include "libcoord/base/epoch.h"
 
 enum {
     CELL_TEXT_BYTES = 2 * REPLICA_CELL_ID_BYTES + 1,
@@ -169,9 +170,13 @@ bool rpc_greeting_allows(const struct rpc *rpc, const grpc_metadata_array *metad
         member |= rpc_slice_is(m->key, "coord-member"); /* which is judged more strictly */
         wrong |= rpc_slice_is(m->key, "coord-cell") && !rpc_slice_is(m->value, ours);
     }
-    if (member || !wrong)
+    if (member || (!wrong && member_epoch(metadata) <= rpc->members.epoch))
         return true;
-    (void)snprintf(why, why_bytes, "wrong cell: this server belongs to cell %s", ours);
+    if (wrong)
+        (void)snprintf(why, why_bytes, "wrong cell: this server belongs to cell %s", ours);
+    else
+        (void)snprintf(why, why_bytes, EPOCH_OUTDATED_FORMAT, rpc->members.epoch,
+                       member_epoch(metadata));
     return false;
 }
 

@@ -7,6 +7,7 @@ add_library(coord_service STATIC
     deferred.c
     delays.c
     deliver.c
+    epoch_wait.c
     force.c
     incoming.c
     leases.c

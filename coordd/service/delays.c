@@ -61,6 +61,8 @@ void delays_look(struct service *sv)
 {
     struct state_delay delay = {.path = {NULL, 0}};
 
+    if (epoch_wait_left_ms(sv) != 0)
+        return; /* a delay begins when its holder's lease has run out */
     while (state_delay_next(sv->state, delay.path, &delay))
         start(sv, &delay);
 }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "coordd/service/inner.h"
+#include "coordd/state/epoch.h"
 #include "coordd/state/scan.h"
 
 _Static_assert(KEEPALIVE_BEATS_MAX == 8192, "named in the message");
@@ -22,7 +23,13 @@ static void attach(struct service *sv, struct client_stream *s, const Coord__V1_
         return;
     }
     answer.revision = state_revision(sv->state);
-    if (l == NULL || !state_session_authentic(sv->state, asked->session, secret)) {
+    answer.epoch = status_later_epoch(sv);
+    if (state_predates_epoch(sv->state, asked->session)) {
+        answer.status = COORD__V1__STATUS__EXPIRED;
+        answer.message = (char *)(uintptr_t) "attach: the session is from an earlier epoch; the "
+                                             "cell has been restored or recovered";
+    } else if (l == NULL || asked->session == state_epoch_wait(sv->state) ||
+               !state_session_authentic(sv->state, asked->session, secret)) {
         answer.status = COORD__V1__STATUS__EXPIRED;
         answer.message = (char *)(uintptr_t) "attach: no such session, or wrong secret";
     } else {

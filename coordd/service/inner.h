@@ -359,4 +359,10 @@ bool step_down_gathered(const struct service *sv);
 void step_down_applied(struct service *sv, uint64_t slot);
 void step_down_drop(struct service *sv); /* leadership is gone */
 
+/* epoch_wait.c */
+/* 0: the cell does not wait. Only the leader counts down. */
+uint64_t epoch_wait_left_ms(struct service *sv);
+/* If the cell waits, ends the stream with the reason. */
+bool epoch_wait_refuses(struct service *sv, struct client_stream *s);
+
 #endif

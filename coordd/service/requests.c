@@ -160,6 +160,8 @@ void requests_open(struct service *sv, struct client_stream *s, const Coord__V1_
     enum err e;
     uint32_t ahead;
 
+    if (epoch_wait_refuses(sv, s))
+        return;
     asked.nonce = open->nonce;
     asked.ttl_ms = open->ttl_ms;
     asked.secret.data = s->random;
@@ -288,7 +290,12 @@ void requests_execute(struct service *sv, struct client_stream *s,
                       const Coord__V1__ExecuteRequest *m)
 {
     Coord__V1__Command command = COORD__V1__COMMAND__INIT;
+    bool uses_state = m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_WRITE ||
+                      (m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_READ &&
+                       m->read->op_case != COORD__V1__READ__OP_STATUS);
 
+    if (uses_state && epoch_wait_refuses(sv, s))
+        return;
     if (m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_READ &&
         ((sv->leading && !sv->handing_over) || m->read->op_case == COORD__V1__READ__OP_STATUS ||
          (m->read->freshness == COORD__V1__FRESHNESS__STALE && !status_lost(sv)))) {

@@ -39,6 +39,12 @@ static inline bool status_level_on_hold(const struct service *sv)
     return paxos_level_on_hold(sv->paxos);
 }
 
+/* 0 in the first epoch, so that it is left out of messages. */
+static inline uint64_t status_later_epoch(const struct service *sv)
+{
+    return status_members(sv)->epoch > CELL_EPOCH_FIRST ? status_members(sv)->epoch : 0;
+}
+
 /* By member id; "" if unknown. */
 const char *status_address_of(const struct service *sv, uint32_t member);
 

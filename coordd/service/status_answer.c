@@ -159,6 +159,7 @@ void status_answer(struct service *sv, struct client_stream *s, uint64_t seq, ui
     member.n_members = list_addresses(list, cell_mask(list, MEMBER_VOTER), &voters);
     member.members = voters.pointers;
     member.invited = invited;
+    member.epoch_wait_ms = epoch_wait_left_ms(sv);
     if (sv->config->level >= LEVEL_MEMBERS)
         describe_cell(sv, &member, &infos);
     if (sv->config->backups != NULL)

@@ -19,6 +19,7 @@ enum {
     ITEM_INVALIDATE = 6,
     ITEM_CACHE_LEASE = 7,
     ITEM_MEMBERS = 8,
+    ANSWER_EPOCH = 40,
     ANSWERED_SEQ = 1,
     ANSWERED_READ = 2,
     ANSWERED_ANSWER = 3,
@@ -133,6 +134,7 @@ static void put_answer(struct service *sv, struct client_stream *s, uint64_t seq
     if (s->kind == REPLICA_STREAM_EXECUTE) {
         answer = for_client(sv, answer);
         buffer_put(&s->out, answer.data, answer.length);
+        wire_put_varint(&s->out, ANSWER_EPOCH, status_later_epoch(sv));
         touched(sv, s);
         streams_end(sv, s, STREAM_STATUS_OK, "");
         return;

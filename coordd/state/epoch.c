@@ -104,5 +104,5 @@ uint64_t state_epoch_wait(const struct state *s)
 
 bool state_predates_epoch(const struct state *s, uint64_t number)
 {
-    return s->epoch != 0 && number <= first_number(s);
+    return epoch_is_after(s->epoch, number);
 }

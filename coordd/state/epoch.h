@@ -10,8 +10,8 @@
 #define COORD_STATE_EPOCH_H
 
 #include "coordd/state/state.h"
+#include "libcoord/base/epoch.h"
 
-enum { EPOCH_COUNTER_BITS = 20 };
 /* Counters stay below 2^53, so JSON readers keep them exact. It is reached in the year 2242. */
 #define EPOCH_MAX ((UINT64_C(1) << (53 - EPOCH_COUNTER_BITS)) - 1)
 

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "coordd/storage/internal.h"
+#include "coordd/storage/stage.h"
 
 enum { COPY_BYTES = 16 * 1024 * 1024 };
 
@@ -39,8 +40,8 @@ static enum store_result copy_file(int source, const char *name, const char *scr
     return r;
 }
 
-static enum store_result copy_files(const char *directory, const char *scratch, char *why,
-                                    size_t why_bytes)
+static enum store_result copy_files(const char *directory, bool locked, const char *scratch,
+                                    char *why, size_t why_bytes)
 {
     static const char *const names[] = {"log.db", "log.db-wal", STORE_LOG_REPAIRED, "state.db",
                                         "state.db-wal"};
@@ -49,9 +50,13 @@ static enum store_result copy_files(const char *directory, const char *scratch, 
 
     if (source < 0)
         return store_say_errno(why, why_bytes, "open", "the directory");
-    int lock = openat(source, "lock", O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    int lock = locked ? -1 : openat(source, "lock", O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (lock >= 0 && flock(lock, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
         store_say(why, why_bytes, "a server is running in this directory; stop it first");
+        r = STORE_LOCKED;
+    } else if (stage_pending(directory)) {
+        store_say(why, why_bytes,
+                  "a restore or recovery was interrupted; `coordd serve` finishes it");
         r = STORE_LOCKED;
     }
     for (size_t i = 0; r == STORE_OK && i < sizeof names / sizeof names[0]; i++)
@@ -91,8 +96,8 @@ static void remove_copy(const char *scratch)
     (void)rmdir(scratch);
 }
 
-enum store_result inspection_open(const char *directory, struct inspection *ret, char *why,
-                                  size_t why_bytes)
+enum store_result inspection_open(const char *directory, bool locked, struct inspection *ret,
+                                  char *why, size_t why_bytes)
 {
     const char *parent = getenv("TMPDIR");
     char scratch[STORE_PATH_BYTES];
@@ -110,7 +115,7 @@ enum store_result inspection_open(const char *directory, struct inspection *ret,
     if (mkdtemp(scratch) == NULL) {
         r = store_say_errno(why, why_bytes, "create a temporary directory in", parent);
     } else {
-        r = copy_files(directory, scratch, why, why_bytes);
+        r = copy_files(directory, locked, scratch, why, why_bytes);
         if (r == STORE_OK)
             r = open_copy(scratch, ret, why, why_bytes);
         remove_copy(scratch);

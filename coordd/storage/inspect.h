@@ -13,9 +13,9 @@ struct inspection {
     struct checkpoint *checkpoint;
 };
 
-/* STORE_LOCKED if a server runs in the directory. */
-MUST_USE enum store_result inspection_open(const char *directory, struct inspection *ret, char *why,
-                                           size_t why_bytes);
+/* STORE_LOCKED if a server runs in the directory. `locked`: the caller holds its lock. */
+MUST_USE enum store_result inspection_open(const char *directory, bool locked,
+                                           struct inspection *ret, char *why, size_t why_bytes);
 void inspection_close(struct inspection *i);
 
 #endif

@@ -10,6 +10,7 @@
 
 #include "coordd/storage/access.h"
 #include "coordd/storage/internal.h"
+#include "coordd/storage/stage.h"
 #include "libcoord/base/hash.h"
 
 enum { CONTENT_BYTES = 16 };
@@ -44,7 +45,8 @@ static enum store_result check_unused(const char *directory, char *why, size_t w
             r = STORE_EXISTS;
         }
     }
-    return r;
+    return r == STORE_OK && stage_pending(directory) ? stage_check_unused(directory, why, why_bytes)
+                                                     : r;
 }
 
 static void read_incarnation(struct joining *j)

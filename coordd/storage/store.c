@@ -7,6 +7,7 @@
 #include "coordd/storage/access.h"
 #include "coordd/storage/internal.h"
 #include "coordd/storage/reserve.h"
+#include "coordd/storage/stage.h"
 #include "libcoord/base/check.h"
 
 static const struct store_options DEFAULTS;
@@ -78,6 +79,8 @@ static enum store_result initialise(const char *directory, const struct store *c
 
     if (r != STORE_OK)
         return r;
+    if (stage_pending(directory))
+        return stage_check_unused(directory, why, why_bytes);
     if (directory_has(path)) {
         store_say(why, why_bytes, "%s exists: the directory is initialised already", path);
         return STORE_EXISTS;
@@ -132,19 +135,18 @@ enum store_result store_initialise_with(const char *directory,
 /* ---- open ---- */
 
 /* Nothing is locked, or made, in a directory that is not ours. */
-static enum store_result lock(struct store *s, const char *directory)
+enum store_result store_lock(const char *directory, int *ret, char *why, size_t why_bytes)
 {
-    struct database *d = &s->database;
     char path[STORE_PATH_BYTES];
-    enum store_result r = directory_path(directory, log_database.file, path, d->why, sizeof d->why);
+    enum store_result r = directory_path(directory, log_database.file, path, why, why_bytes);
 
     if (r == STORE_OK)
-        r = access_check(directory, d->why, sizeof d->why);
+        r = access_check(directory, why, why_bytes);
     if (r != STORE_OK)
         return r;
-    if (!directory_has(path)) {
+    if (!directory_has(path) && !stage_pending(directory)) {
         store_say(
-            d->why, sizeof d->why,
+            why, why_bytes,
             "%s does not exist. For a new cell, run `coordd init` first; for a new member of a "
             "running cell, `coordd join`. If this member has served before, check that its disk "
             "is mounted, and do not initialise it again; if its data is lost, run "
@@ -152,13 +154,14 @@ static enum store_result lock(struct store *s, const char *directory)
             path);
         return STORE_NOT_INITIALISED;
     }
-    return directory_lock(directory, &s->lock, d->why, sizeof d->why);
+    r = directory_lock(directory, ret, why, why_bytes);
+    return r == STORE_OK ? stage_finish(directory, why, why_bytes) : r;
 }
 
 static enum store_result open_checked(struct store *s, const char *directory,
                                       const struct store_options *options)
 {
-    enum store_result r = lock(s, directory);
+    enum store_result r = store_lock(directory, &s->lock, s->database.why, sizeof s->database.why);
 
     if (r == STORE_OK)
         r = joining_forget(directory, s->database.why, sizeof s->database.why);

@@ -76,6 +76,10 @@ MUST_USE enum store_result store_set_addresses(const char *directory,
                                                const struct store_options *options, char *why,
                                                size_t why_bytes);
 
+/* Locks a member's directory without opening it, and finishes an interrupted replacement of its
+ * files (stage.h). If *ret was set, the caller closes it, also after a failure. */
+MUST_USE enum store_result store_lock(const char *directory, int *ret, char *why, size_t why_bytes);
+
 /* Lock the directory, judge the -wal (a bad frame followed by a later commit of
  * the same salt is corruption, not a torn tail), open, and check that the
  * database is ours. */

@@ -12,6 +12,7 @@ void json_add_cell(cJSON *object, const coord_member_list *list)
 {
     size_t count;
     json_add_u64(object, "epoch", list->epoch);
+    json_add_u64(object, "epoch_wait_ms", list->epoch_wait_ms);
     json_add_u64(object, "configuration", list->configuration);
     json_add_u64(object, "list_version", list->version);
     json_add_u64(object, "voters_count", roster_voters_count(list));

@@ -851,6 +851,7 @@ typedef struct coord_member_list {
     uint64_t state_bytes;   /* the size of the state, which a new member must fetch */
     uint32_t invited;       /* after an invitation: the new member's id; else 0 */
     char *token;            /* after an invitation: the argument of `coordd join`; else NULL */
+    uint64_t epoch_wait_ms; /* after a restore or recovery: time until clients are served */
 } coord_member_list;
 
 typedef struct coord_member {

@@ -73,6 +73,7 @@ coord_member_list *member_list_new(const Coord__V1__MemberStatus *from)
     coord_member_list *list = check_calloc(1, sizeof *list);
     *list = (coord_member_list){
         .epoch = member_epoch(from),
+        .epoch_wait_ms = from->epoch_wait_ms,
         .version = from->list_version,
         .configuration = from->configuration,
         .from_leader = member_leads(from) && from->n_list > 0,

@@ -1,0 +1,45 @@
+/* salvage.h - what a new epoch keeps of one member's checkpoint and log.
+ *
+ * Entries that are not known to be chosen are applied too, because they may have been
+ * acknowledged. Only those that cannot have been chosen are discarded: entries behind a barrier
+ * of a higher ballot, and entries of an earlier configuration behind a change of voters. Pure. */
+#ifndef COORD_REPLICA_SALVAGE_H
+#define COORD_REPLICA_SALVAGE_H
+
+#include "coordd/paxos/cell_config.h"
+#include "coordd/paxos/entry.h"
+#include "coordd/state/state.h"
+
+struct salvage {
+    struct state *state;     /* owned */
+    struct cell_config list; /* in force at `slot`; version 0: the founders */
+    uint64_t slot;           /* the last that was applied or discarded */
+    uint64_t chosen;         /* entries up to this slot are known to be chosen */
+    uint64_t barrier;
+    uint32_t next_id; /* above every member id that it has seen */
+    /* The highest ballot, and the last slot in it. The survivor with the highest pair has all
+     * acknowledged writes that a later leader had taken over. */
+    uint64_t best_ballot, best_slot;
+    uint64_t unconfirmed_count, discarded_count; /* batches behind `chosen` */
+    struct state_output output;
+};
+
+/* Takes over the state of a checkpoint; `about` is empty for a new state. Returns NULL, or why
+ * the checkpoint is unusable. Release it in both cases. */
+const char *salvage_init(struct salvage *s, struct state *state, struct slice about);
+void salvage_release(struct salvage *s);
+
+/* First pass: the member's record, and every entry of the log. */
+void salvage_scan_record(struct salvage *s, const struct member_record *record);
+void salvage_scan(struct salvage *s, const struct log_entry *entry);
+/* Second pass: the entries behind the checkpoint, in order. */
+void salvage_apply(struct salvage *s, const struct log_entry *entry);
+
+/* The list of the new epoch, in force at the next slot. Its only member votes and has an unused
+ * id. False if ids or configurations are exhausted. */
+bool salvage_list(const struct salvage *s, uint64_t epoch, uint64_t incarnation,
+                  const char *address, struct cell_config *ret);
+/* The metadata of the checkpoint that holds the state and this list. */
+struct blob *salvage_about(const struct salvage *s, const struct cell_config *list);
+
+#endif

@@ -1,0 +1,35 @@
+/* epoch_wait.c - turns clients away while a new epoch waits for the leases of the earlier one
+ * (state/epoch.h). Status and member changes are served meanwhile. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "coordd/service/inner.h"
+#include "coordd/state/epoch.h"
+
+uint64_t epoch_wait_left_ms(struct service *sv)
+{
+    uint64_t id = state_epoch_wait(sv->state), left_ms;
+    struct state_session session;
+
+    if (id == 0 || !state_session_next(sv->state, id - 1, &session))
+        return 0;
+    left_ms = sv->leading ? leases_left_ms(sv, id) : session.ttl_ms;
+    return left_ms > 0 ? left_ms : 1;
+}
+
+bool epoch_wait_refuses(struct service *sv, struct client_stream *s)
+{
+    uint64_t left_ms = epoch_wait_left_ms(sv);
+    char why[128];
+
+    if (left_ms == 0)
+        return false;
+    (void)snprintf(why, sizeof why,
+                   EPOCH_WAITS " %" PRIu64 " s more for the leases of the earlier epoch",
+                   (left_ms + 999) / 1000);
+    if (s->kind == REPLICA_STREAM_EXECUTE)
+        streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__UNAVAILABLE, why);
+    else
+        streams_end(sv, s, STREAM_STATUS_UNAVAILABLE, why);
+    return true;
+}

@@ -1,0 +1,33 @@
+/* stage.h - replaces all of a member's files at once, for a restore or a forced recovery.
+ *
+ * The new files are built in a subdirectory, because the data directory may be a mount point.
+ * One rename commits them. After a crash before that rename the directory is as it was; after a
+ * later crash, the next store_open finishes the replacement. */
+#ifndef COORD_STORAGE_STAGE_H
+#define COORD_STORAGE_STAGE_H
+
+#include "coordd/storage/store.h"
+
+/* Replaced files are kept in a subdirectory with this name and the first free number. */
+#define STAGE_KEPT "before-recovery."
+
+/* Creates a complete member directory at `path`, and closes it. */
+typedef enum store_result stage_fill(void *context, const char *path, char *why, size_t why_bytes);
+
+/* STORE_EXISTS if the directory holds files of a member. Changes nothing. */
+MUST_USE enum store_result stage_check_unused(const char *directory, char *why, size_t why_bytes);
+/* Fills an unused directory, which is created if it is missing. */
+MUST_USE enum store_result stage_create(const char *directory, stage_fill *fill, void *context,
+                                        char *why, size_t why_bytes);
+/* Replaces the files of a directory. The caller holds its lock, and has no database of it open. */
+MUST_USE enum store_result stage_replace(const char *directory, stage_fill *fill, void *context,
+                                         char *why, size_t why_bytes);
+/* The number that the next replacement appends to STAGE_KEPT. */
+uint32_t stage_kept_number(const char *directory);
+
+/* Whether a replacement is committed but not finished. */
+bool stage_pending(const char *directory);
+/* Finishes it, if there is one. The caller holds the lock. */
+MUST_USE enum store_result stage_finish(const char *directory, char *why, size_t why_bytes);
+
+#endif

@@ -1,0 +1,329 @@
+#!/usr/bin/env python3
+"""`coordd restore` and `coordd recover` with real servers, and the commands of docs/recovery.md."""
+
+import concurrent.futures
+import contextlib
+import json
+import os
+import pathlib
+import re
+import shutil
+import signal
+import time
+import unittest
+
+import cell
+import manual
+import release
+import small_disk
+
+NO_SMALL_DISK = small_disk.be_apart()
+
+
+def coordd(*arguments, **faults):
+    """Each fault NAME=VALUE preloads tests/support/failing_NAME.c."""
+    env = dict(os.environ)
+    for name, value in faults.items():
+        env["LD_PRELOAD"] = os.path.join(cell.HELPERS, f"failing-{name}.so")
+        env["ASAN_OPTIONS"] = env.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+        env["COORD_FAILING_" + name.upper()] = str(value)
+    return cell.run([cell.COORDD, *arguments], env=env)
+
+
+def files(directory):
+    return {path: path.is_file() and path.read_bytes()
+            for path in pathlib.Path(directory).rglob("*") if path.name != "lock"}
+
+
+def documented(heading):
+    """[(words of a command, lines of its output)] in a section of the manual."""
+    return [(step.command.split(), step.output)
+            for step in manual.steps_by_heading("recovery.md")[heading]]
+
+
+def counters(own):
+    """Newly issued: a sequential name, a lock generation, a session id and a revision."""
+    name = own.json("create", "--sequential", "/item-")["path"]
+    with own.begin("lock", "/counted") as holder:
+        generation = int(holder.line().split(":")[3])
+        session = int(own.lock("/counted")["holders"][0]["session"])
+        holder.signal(signal.SIGTERM)
+        holder.wait()
+    return name, generation, session, own.json("put", "/written", "x")["content_generation"]
+
+
+class Case(unittest.TestCase):
+    backup = None
+
+    def machine(self, **more):
+        """A cell of one server without a directory."""
+        return self.enterContext(contextlib.closing(cell.Cell(1, **more)))
+
+    def refused(self, done, status, text):
+        self.assertEqual(done.returncode, status, done.stderr)
+        self.assertIn(text, done.stderr)
+
+    def began_epoch(self, server, done):
+        self.assertEqual(done.returncode, 0, done.stderr)
+        found = re.search(r"Promised:.*Lost:.*Done: member (\d+) .*, epoch (\d+)", done.stdout, re.S)
+        server.id = int(found[1])
+        return int(found[2])
+
+    def localised(self, words, server):
+        names = {"/var/lib/coord": server.directory, "prod.backup": self.backup}
+        return [server.address if w.endswith(":7400") else names.get(w, w) for w in words[1:]]
+
+    def follow(self, heading, server, *more):
+        """Runs the offline commands of a section; `more` is appended to each."""
+        for words, lines in documented(heading):
+            done = coordd(*self.localised(words, server), *more)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            for line in lines:
+                pattern = re.escape(line.replace("a:7400", server.address))
+                self.assertRegex(done.stdout, re.sub(r"\d+", r"\\d+", pattern))
+        return self.began_epoch(server, done)
+
+    def start_and_grow(self, own):
+        invitation = None
+        for words, _ in documented("Start and grow the cell"):
+            if words[1] == "serve":
+                own.servers[0].start(*self.localised(words, own.servers[0])[3:])
+                own.leader()
+            elif words[1] == "join":
+                self.assertEqual(words[2::2], ["--dir", "--address", "TOKEN"])
+                own.join(invitation.line()).wait_started()
+                self.assertEqual(invitation.wait(), 0, invitation.complained())
+            elif words[1:] == ["member", "add"]:
+                invitation = self.enterContext(own.begin(*words[1:], "-o", "raw"))
+            else:
+                own.ok(*words[1:])
+        self.assertEqual(own.voters(), [4, 5, 6])
+
+
+class Restore(Case):
+    """The original cell keeps running throughout."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.old = old = cls.enterClassContext(cell.Cell(3, name="prod"))
+        cls.backup = os.path.join(old.top, "prod.backup")
+        old.ok("put", "/kept", "before")
+        cls.sequencer = cls.enterClassContext(old.begin("lock", "--ttl", "60s", "/held")).line()
+        old.ok("backup", cls.backup)
+        old.ok("put", "/kept", "after")
+
+    def restore(self, server, *arguments, file=None, **faults):
+        return coordd("restore", "--dir", server.directory, "--address", server.address,
+                      *arguments, file or self.backup, **faults)
+
+    def restored(self, *arguments, **more):
+        own = self.machine(**more)
+        own.epoch = self.began_epoch(own.servers[0], self.restore(own.servers[0], *arguments))
+        return own
+
+    def test_a_restored_cell_grows_to_three_beside_the_old_servers(self):
+        own = self.machine()
+        epoch = self.follow("Restore a backup", own.servers[0], "--wait", "2s")
+        self.start_and_grow(own)
+        own.wait_ready()
+        own.wait_agree()
+        self.assertEqual(own.json("status")["epoch"], epoch)
+        own.servers[0].kill()
+        self.assertEqual(own.ok("get", "/kept").strip(), "before")
+        self.assertEqual(self.old.ok("get", "/kept").strip(), "after")
+        done = own.ctl("check", self.sequencer)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("earlier epoch", done.stdout + done.stderr)
+        own.ok("lock", "--try", "/held", "--", "true")
+        with own.begin("watch", "--from", "2", "-o", "json", "/kept") as watch:
+            self.assertEqual(json.loads(watch.line())["event"], "resync")
+
+    def test_counters_rise_with_each_restore_of_one_backup(self):
+        first, second = [self.restored("--first", "--no-wait") for _ in range(2)]
+        first.start()
+        second.start()
+        again = os.path.join(second.top, "again.backup")
+        second.ok("backup", again)
+        third = self.machine()
+        server = third.servers[0]
+        self.refused(self.restore(server, "--after", "1", file=again), 2, str(second.epoch))
+        self.began_epoch(server, self.restore(server, "--after", str(second.epoch), "--no-wait",
+                                              file=again))
+        third.start()
+        for values in zip(*map(counters, (self.old, first, second, third))):
+            self.assertEqual(list(values), sorted(set(values)))
+        self.assertLess(max(counters(third)[1:]), 2 ** 53)
+
+    def test_no_client_is_served_during_the_wait(self):
+        own = self.restored("--first")
+        for _ in range(2):
+            own.servers[0].start()
+            own.leader()
+            self.assertGreater(own.json("status")["epoch_wait_ms"], 0)
+            own.servers[0].kill()
+        own.servers[0].start()
+        for command in (["status"], ["get", "--stale", "/kept"], ["lock", "--try", "/held"]):
+            def says_why(command=command):
+                done = own.ctl("--deadline", "500ms", *command)
+                self.assertTrue(done.returncode != 0 or command == ["status"])
+                return "leases of the earlier epoch" in done.stdout + done.stderr
+            cell.until(says_why, 10, f"{command} explains the wait")
+
+    def test_a_clone_is_another_cell(self):
+        own = self.machine()
+        self.follow("Clone a cell", own.servers[0])
+        own.start()
+        self.assertEqual(own.ok("get", "/ls/staging/kept").strip(), "before")
+        with own.begin("lock", "/held") as holder:
+            self.assertNotIn(cell.CELL_ID, holder.line())
+        self.assertEqual(own.ctl("check", self.sequencer).returncode, 1)
+
+    def test_bad_input_changes_nothing(self):
+        own = self.machine()
+        server, cut = own.servers[0], pathlib.Path(own.top, "cut")
+        cut.write_bytes(pathlib.Path(self.backup).read_bytes()[:-100])
+        for arguments, more, status, text in (
+                ([], {}, 2, "--first"),
+                (["--first", "--after", "1"], {}, 2, "cannot be combined"),
+                (["--first=no"], {}, 2, "takes no value"),
+                (["--clone", "a/b"], {}, 2, "--clone"),
+                (["--first", "--cell", "f" * 32], {}, 15, "another cell"),
+                (["--first", "--cell", "staging"], {}, 15, "another cell"),
+                (["--first"], {"file": str(cut)}, 13, str(cut)),
+                (["--first"], {"clock": -86400}, 1, "clock is behind"),
+                (["--after", str(int(time.time()) + 86400), "--trust-clock"], {}, 1,
+                 "clock is behind")):
+            with self.subTest(arguments=arguments, more=more):
+                self.refused(self.restore(server, *arguments, **more), status, text)
+                self.assertFalse(os.path.exists(server.directory))
+        self.refused(self.restore(self.old.servers[0], "--first"), 18, "already holds")
+        self.began_epoch(server, self.restore(server, "--first", "--cell", cell.CELL_ID,
+                                              "--trust-clock", clock=-86400))
+        before = files(server.directory)
+        self.refused(self.restore(server, "--first"), 18, "already holds")
+        self.assertEqual(files(server.directory), before)
+
+    @unittest.skipIf(NO_SMALL_DISK, NO_SMALL_DISK)
+    def test_a_full_disk_changes_nothing(self):
+        with small_disk.SmallCell(32, members=1) as own:
+            server = own.servers[0]
+            server.kill()
+            small_disk.fill_up(server)
+            foreign = os.path.join(server.directory, "foreign")
+            target = cell.Server(0, server.port, os.path.join(server.directory, "new"))
+            for freed in (0, 40000):
+                os.truncate(foreign, os.path.getsize(foreign) - freed)
+                before = files(server.directory)
+                self.refused(self.restore(target, "--first"), 17, "nothing was changed")
+                self.refused(coordd("recover", "--force", "--dir", server.directory), 17,
+                             "nothing was changed")
+                self.assertTrue(files(server.directory) == before)
+
+    def crash_at_each_step(self, steps, attempt, value):
+        """attempt(server, step) returns the exit status of the command that was to be killed."""
+        machines = [self.machine() for _ in range(steps)]
+        with concurrent.futures.ThreadPoolExecutor(steps) as pool:  # each waits for its epoch
+            ends = list(pool.map(attempt, [m.servers[0] for m in machines], range(1, steps + 1)))
+        self.assertEqual((ends[0], ends[-1]), (-signal.SIGKILL, 0))
+        for own in machines:
+            own.servers[0].start("--reserve-mib", "0", "--wal-mib", "1")
+        for own in machines:
+            own.servers[0].wait_started()
+            self.assertEqual(own.ok("get", "/kept").strip(), value)
+            own.close()
+
+    def test_a_restore_survives_a_crash_at_each_step(self):
+        def attempt(server, step):
+            status = self.restore(server, "--first", "--no-wait", rename=step).returncode
+            self.assertIn(self.restore(server, "--first", "--no-wait").returncode, (0, 18))
+            return status
+        self.crash_at_each_step(10, attempt, "before")
+
+    def test_a_recovery_survives_a_crash_at_each_step(self):
+        def attempt(server, step):
+            shutil.copytree(source.servers[0].directory, server.directory)
+            command = ("recover", "--force", "--no-wait", "--dir", server.directory, "--address",
+                       server.address)
+            status = coordd(*command, rename=step).returncode
+            if step % 2 == 0 or "epoch 1," in coordd("recover", "--look", *command[3:5]).stdout:
+                self.began_epoch(server, coordd(*command))
+            return status
+        with cell.Cell(1, options=("--reserve-mib", "0", "--wal-mib", "1")) as source:
+            source.ok("put", "/kept", "in the log")
+            source.kill_all()
+            self.crash_at_each_step(17, attempt, "in the log")
+
+
+class Recover(Case):
+    def position(self, server):
+        before = files(server.directory)
+        done = coordd("recover", "--look", "--dir", server.directory)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertTrue(files(server.directory) == before)
+        found = re.search(r"epoch (\d+), ballot (\d+), slot (\d+)", done.stdout)
+        return [int(number) for number in found.groups()]
+
+    def lose_majority(self, program):
+        """Returns the recovered cell, not started, the writes to expect, and another survivor."""
+        own = self.enterContext(cell.Cell(3, name="prod", program=program, options=(
+            "--checkpoint-slots", "20", "--log-keep-slots", "5", "--reserve-mib", "1")))
+        own.wait_agree()
+        behind, best = own.followers()
+        behind.kill()
+        written = own.write("/w", 50)
+        for mode in ("--look", "--force"):
+            self.refused(coordd("recover", mode, "--dir", best.directory), 14, "running")
+        own.kill_all()
+        self.assertGreater(self.position(best), self.position(behind))
+        for server in [s for s in own.servers if s is not best]:
+            own.retire(server)
+        self.follow("Recover from a survivor", best, "--no-wait")
+        own.program = cell.COORDD
+        return own, written, behind
+
+    def test_the_best_survivor_continues_and_old_members_stay_out(self):
+        own, written, behind = self.lose_majority(cell.COORDD)
+        before = self.position(behind)
+        behind.start()
+        self.start_and_grow(own)
+        self.assertEqual(own.missing("/w", written), set())
+        own.wait_agree()
+        behind.kill()
+        self.assertEqual(self.position(behind), before)
+        kept = os.path.join(own.servers[0].directory, "before-recovery.1")
+        self.assertEqual(coordd("verify", kept).returncode, 0)
+
+    @unittest.skipIf(release.missing(), release.missing())
+    def test_a_directory_and_clients_of_release_0_1(self):
+        release.build()
+        own, written, _ = self.lose_majority(release.COORDD)
+        self.assertEqual(cell.run([release.COORDD, "serve", "--dir",
+                                   own.servers[0].directory]).returncode, 12)
+        own.start()
+        self.assertEqual(own.missing("/w", written), set())
+        done = cell.run([release.COORDCTL, "lock", "/l", "--", "sh", "-c",
+                         '"$0" check "$COORD_LOCK_SEQUENCER" >&2 && "$0" stat -o json /l',
+                         release.COORDCTL], env=own.environment())
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(json.loads(done.stdout)["lock_generation"] >> 20,
+                         own.json("status")["epoch"])
+
+    def test_an_unusable_directory_is_refused(self):
+        own = self.machine(options=("--checkpoint-slots", "2", "--log-keep-slots", "1"))
+        directory = own.servers[0].directory
+        force = ("recover", "--force", "--dir", directory)
+        self.refused(coordd(*force, "--look"), 2, "either")
+        self.refused(coordd(*force), 11, "log.db")
+        own.init()
+        self.refused(coordd(*force), 13, "no data")
+        own.start()
+        own.kill_all()
+        self.refused(coordd(*force, "--cell", "other"), 15, "another cell")
+        self.refused(coordd(*force, clock=-86400), 1, "clock is behind")
+        self.began_epoch(own.servers[0], coordd(*force))
+        os.unlink(os.path.join(directory, "state.db"))
+        self.refused(coordd(*force), 13, "state.db is missing")
+
+
+if __name__ == "__main__":
+    cell.main()
