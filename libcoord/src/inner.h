@@ -42,8 +42,9 @@ struct coord_session {
     uint64_t cached_behind;          /* the event before the last answer that may be kept */
     struct avl watches;              /* of struct coord_watch, by id */
     uint64_t last_watch_id, last_handle;
-    struct list locks;   /* of struct coord_lock: held, or being asked for */
-    struct list orphans; /* of struct orphan: taken by force, and no lock of this process */
+    struct list locks;    /* of struct coord_lock: held, or being asked for */
+    struct list commands; /* of struct coord_command: running */
+    struct list orphans;  /* of struct orphan: taken by force, and no lock of this process */
 
     coord_session_callback *callback;
     coord_loss_callback *on_loss;
@@ -127,7 +128,7 @@ struct coord_lock {
     bool lost;         /* session.mutex: taken by force */
     bool handed_out;   /* session.mutex: the application is to hear of its loss */
     bool deleted;      /* session.mutex: with its node, by the holder */
-    /* session.mutex: of deletions of its node that are under way, or may have been applied */
+    /* session.mutex: of releases and deletions that are under way, or may have been applied */
     uint32_t doubts_count;
     bool elects;             /* its release clears the content */
     struct coord_node *node; /* counted */
@@ -143,6 +144,8 @@ bool locks_revoked(struct coord_session *s, uint64_t handle);
 /* Of a lock that was taken by force, in a session that lets go late. session.mutex is
  * held. */
 void lock_let_go(struct coord_session *s, char *path, uint64_t handle);
+/* After each step: terminates the commands whose lock is lost. session.mutex is held. */
+void commands_stepped(struct coord_session *s);
 
 struct coord_watch {
     struct coord_session *session;

@@ -160,6 +160,20 @@ class GuardianAlone(unittest.TestCase):
         self.assertEqual(struct.unpack("<i", os.read(report, 4)), (command,))
         self.assertEqual(guardian.stdout.read(), b"ran\n")
 
+    def test_the_command_does_not_start_after_its_holder_died(self):
+        """A missing program shows an attempt to start it as a report of ENOENT."""
+        for _ in range(5):
+            orders, pipe = os.pipe2(os.O_CLOEXEC)
+            os.write(pipe, struct.pack("<4q", *3 * [2**62], 0) * 2000)  # they take time to read
+            os.close(pipe)
+            done = subprocess.run(
+                [cell.COORDCTL, "--guard", str(orders), "1", "", "/no/such/program"], check=False,
+                pass_fds=(orders,), stdout=subprocess.PIPE, timeout=cell.deadline(30))
+            os.close(orders)
+            killed = 128 + signal.SIGKILL
+            self.assertEqual(done.returncode, killed)
+            self.assertEqual(done.stdout[4:], struct.pack("<2i", -1, -100 - killed))
+
 
 if __name__ == "__main__":
     cell.main()

@@ -31,6 +31,7 @@ struct opened {
     coord_observer *observer;
     coord_txn *txn;
     coord_keeper *keeper;
+    coord_command *command;
 };
 
 /* ---- in the child ---- */
@@ -144,6 +145,12 @@ static void use_locks(const struct opened *o)
     REFUSED(coord_unlock_force_only(o->session, sequencer, DEADLINE_MS));
     NOTHING(coord_lock_sequencer(o->lock)[0] == '\0');
     NOTHING(coord_lock_safe_ms(o->lock) == 0);
+    coord_command *command = NULL;
+    coord_command_end end;
+    REFUSED(coord_command_start(o->lock, NULL, NULL, &command));
+    REFUSED(coord_command_wait(o->command, DEADLINE_MS, &end));
+    REFUSED(coord_command_wait_async(o->command, DEADLINE_MS, on_done, NULL));
+    DONE(coord_command_signal(o->command, 9));
     NOTHING(coord_lock_lost(o->lock));
 }
 
@@ -244,6 +251,7 @@ static void close_everything(const struct opened *o)
 {
     DONE(coord_observe_close(o->observer));
     DONE(coord_watch_close(o->watch));
+    DONE(coord_command_close(o->command));
     DONE(coord_txn_free(o->txn));
     REFUSED(coord_resign(o->election, DEADLINE_MS));
     REFUSED(coord_unlock(o->lock, DEADLINE_MS));
@@ -278,6 +286,7 @@ static bool is_free_of_clients(const char *function)
         "coord_txn_result_free",      "coord_version",
         "coord_children_free",        "coord_client_open",
         "coord_client_open_loop",
+        "coord_guardian_main",
     };
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (strcmp(names[i], function) == 0)
@@ -359,10 +368,14 @@ static struct opened open_everything(atomic_int *events)
     CU_ASSERT_EQUAL_FATAL(
         coord_observe(o.session, "/fork/election", on_leader, NULL, DEADLINE_MS, &o.observer),
         COORD_OK);
-    o.other_session = open_session(o.client);
-    coord_node *other = open_node(o.session, "/fork/other");
+    coord_session_options late = COORD_SESSION_OPTIONS_INIT;
+    late.lets_go_late = true;
+    CU_ASSERT_EQUAL_FATAL(coord_session_open(o.client, &late, &o.other_session), COORD_OK);
+    coord_node *other = open_node(o.other_session, "/fork/other");
     CU_ASSERT_EQUAL(coord_lock_acquire(other, DEADLINE_MS, &o.other_lock), COORD_OK);
     coord_node_close(other);
+    char *argv[] = {(char[]){"sleep"}, (char[]){"600"}, NULL};
+    CU_ASSERT_EQUAL(coord_command_start(o.other_lock, argv, NULL, &o.command), COORD_OK);
     CU_ASSERT_EQUAL(coord_campaign(o.session, "/fork/e", "", 0, DEADLINE_MS, &o.other_election),
                     COORD_OK);
     CU_ASSERT_EQUAL(coord_keeper_open(o.client, NULL, on_start, NULL, &o.keeper), COORD_OK);
@@ -390,6 +403,9 @@ static void expect_untouched(struct opened *o, atomic_int *events)
     coord_observe_close(o->observer);
     coord_watch_close(o->watch);
     coord_txn_free(o->txn);
+    coord_command_end end;
+    CU_ASSERT_EQUAL(coord_command_wait(o->command, 0, &end), COORD_ERR_TIMEOUT);
+    coord_command_close(o->command);
     CU_ASSERT_EQUAL(coord_keeper_close(o->keeper, DEADLINE_MS), COORD_OK);
     CU_ASSERT_EQUAL(coord_resign(o->other_election, DEADLINE_MS), COORD_OK);
     CU_ASSERT_EQUAL(coord_unlock(o->other_lock, DEADLINE_MS), COORD_OK);
@@ -548,6 +564,7 @@ int main(int argc, char **argv)
 #endif
         TEST(test_fork__a_child_keeps_no_descriptor_of_the_library),
     };
+    coord_guardian_main(argc, argv);
     if (!cell_start(&cell))
         return EXIT_FAILURE;
     int result = run_suite("fork", cases, sizeof cases / sizeof cases[0], argc, argv);

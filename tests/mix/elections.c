@@ -99,14 +99,14 @@ static void pretend(struct worker *w, const char *path)
     coord_node *node = NULL;
     coord_lock *lock = NULL;
     coord_write_options o = COORD_WRITE_OPTIONS_INIT;
-    if (coord_open(w->session, path, COORD_CREATE, CALL_MS, &node) == COORD_OK &&
+    if (any_open(w, w->session, path, COORD_CREATE, CALL_MS, &node) == COORD_OK &&
         coord_lock_acquire(node, some_ms(w), &lock) == COORD_OK) {
         o.if_sequencer = coord_lock_sequencer(lock);
         sane(w->mix, "a write",
              coord_set(w->session, path, IMPOSTOR, strlen(IMPOSTOR), &o, CALL_MS, NULL));
         check_not_leader(w, path, lock);
         sane(w->mix, "a write", coord_set(w->session, path, NULL, 0, &o, CALL_MS, NULL));
-        sane(w->mix, "an unlock", coord_unlock(lock, CALL_MS));
+        sane(w->mix, "an unlock", any_unlock(w, lock, CALL_MS));
     }
     coord_node_close(node);
 }
@@ -125,7 +125,7 @@ void elections_act(struct worker *w)
     int length = snprintf(reign.value, sizeof reign.value, "%d.%" PRIu64, w->number,
                           prng_next(&w->prng) >> 32);
     struct timed t = timed("campaign", ms);
-    coord_error e = coord_campaign(w->session, path, reign.value, (size_t)length, ms, &election);
+    coord_error e = any_campaign(w, w->session, path, reign.value, (size_t)length, ms, &election);
     in_time(w->mix, &t);
     sane(w->mix, "a campaign", e);
     if (e != COORD_OK)
@@ -135,7 +135,7 @@ void elections_act(struct worker *w)
     add(&ours, &reign);
     ms = some_ms(w);
     t = timed("resign", ms);
-    sane(w->mix, "a resignation", coord_resign(election, ms));
+    sane(w->mix, "a resignation", any_resign(w, election, ms));
     in_time(w->mix, &t);
 }
 

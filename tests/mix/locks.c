@@ -57,7 +57,7 @@ static bool open_node_of(struct worker *w, int lock)
     if (w->nodes[lock] != NULL)
         return true;
     struct timed t = timed("open", CALL_MS);
-    coord_error e = coord_open(w->session, path, COORD_CREATE, CALL_MS, &w->nodes[lock]);
+    coord_error e = any_open(w, w->session, path, COORD_CREATE, CALL_MS, &w->nodes[lock]);
     in_time(w->mix, &t);
     return e == COORD_OK;
 }
@@ -67,7 +67,7 @@ static void check(struct worker *w, coord_lock *lock)
 {
     bool before = coord_lock_safe_ms(lock) > 0;
     struct timed t = timed("check", CALL_MS);
-    coord_error e = coord_check_sequencer(w->session, coord_lock_sequencer(lock), CALL_MS);
+    coord_error e = any_check_sequencer(w, w->session, coord_lock_sequencer(lock), CALL_MS);
     in_time(w->mix, &t);
     if (before && e == COORD_ERR_STALE_SEQUENCER && coord_lock_safe_ms(lock) > 0)
         wrong(w->mix, "worker %d believes in a lock that the cell does not know", w->number);
@@ -86,7 +86,7 @@ static void hold(struct worker *w, int lock, coord_lock *held, bool shared)
         sleep_ms(HOLD_MS_MAX);
     if (!shared && prng_chance(&w->prng, 1, 8)) {
         struct timed t = timed("delete", CALL_MS);
-        sane(w->mix, "deleting", coord_node_delete(w->nodes[lock], CALL_MS));
+        sane(w->mix, "deleting", any_node_delete(w, w->nodes[lock], CALL_MS));
         in_time(w->mix, &t);
         check(w, held);
         /* Somebody else makes it anew, and locks that. */
@@ -106,15 +106,15 @@ void locks_act(struct worker *w)
     o.shared = prng_chance(&w->prng, 1, 4);
     bool tries = prng_chance(&w->prng, 1, 8);
     struct timed t = timed(tries ? "try" : "acquire", ms);
-    coord_error e = tries ? coord_trylock_with(w->nodes[lock], &o, ms, &held)
-                          : coord_lock_acquire_with(w->nodes[lock], &o, ms, &held);
+    coord_error e = tries ? any_trylock_with(w, w->nodes[lock], &o, ms, &held)
+                          : any_lock_acquire_with(w, w->nodes[lock], &o, ms, &held);
     in_time(w->mix, &t);
     sane(w->mix, "a lock", e);
     if (e == COORD_OK) {
         hold(w, lock, held, o.shared);
         ms = some_ms(w);
         t = timed("unlock", ms);
-        sane(w->mix, "an unlock", coord_unlock(held, ms));
+        sane(w->mix, "an unlock", any_unlock(w, held, ms));
         in_time(w->mix, &t);
     }
     if (e == COORD_ERR_INSTANCE_GONE || prng_chance(&w->prng, 1, 16))

@@ -77,6 +77,21 @@ void sane(struct mix *m, const char *what, coord_error error);
 /* "<folder>/<name><number>" */
 void path_of(const struct mix *m, const char *name, int number, char ret[PATH_BYTES]);
 
+/* Like coord_open and so on, but half of the calls take the asynchronous form. */
+coord_error any_open(struct worker *w, coord_session *s, const char *path, uint32_t flags,
+                     int64_t ms, coord_node **ret);
+coord_error any_trylock_with(struct worker *w, coord_node *node, const coord_lock_options *o,
+                             int64_t ms, coord_lock **ret);
+coord_error any_lock_acquire_with(struct worker *w, coord_node *node, const coord_lock_options *o,
+                                  int64_t ms, coord_lock **ret);
+coord_error any_campaign(struct worker *w, coord_session *s, const char *path, const void *value,
+                         size_t length, int64_t ms, coord_election **ret);
+coord_error any_unlock(struct worker *w, coord_lock *lock, int64_t ms);
+coord_error any_resign(struct worker *w, coord_election *election, int64_t ms);
+coord_error any_node_delete(struct worker *w, coord_node *node, int64_t ms);
+coord_error any_check_sequencer(struct worker *w, coord_session *s, const char *sequencer,
+                                int64_t ms);
+
 /* Each part: before a round, once of what a worker does, and behind the round, when nobody calls
  * anything and the sessions live still. */
 void locks_act(struct worker *w);

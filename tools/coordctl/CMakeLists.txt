@@ -4,13 +4,9 @@ add_library(coordctl_parts STATIC
     arguments.c
     backup.c
     cell.c
-    child.c
     commands.c
     event_run.c
     force.c
-    group.c
-    guard.c
-    guardian.c
     hold.c
     leader.c
     lock.c
@@ -19,7 +15,6 @@ add_library(coordctl_parts STATIC
     member_show.c
     member_wait.c
     memory.c
-    nested.c
     new_file.c
     node_read.c
     node_tree.c

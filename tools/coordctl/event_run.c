@@ -14,7 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "tools/coordctl/child.h"
+#include "libcoord/src/guard/process.h"
 #include "tools/coordctl/memory.h"
 #include "tools/coordctl/signals.h"
 #include "tools/coordctl/text.h"

@@ -9,21 +9,11 @@
 #include <unistd.h>
 
 #include "tools/coordctl/command.h"
-#include "tools/coordctl/guard.h"
 #include "tools/coordctl/output.h"
 #include "tools/coordctl/signals.h"
 #include "tools/coordctl/text.h"
 
-/* Of the lease: with less left than a sixth the command is asked to end, with less
- * than a twentieth it is killed, and with less than a fortieth the kernel ends the
- * guardian. What is left of it then is for dying. KeepAlives come each third of the
- * lease, so that one may be lost before anything happens; the guardian is told of
- * it soon after. */
-enum { TERM_PART = 6, KILL_PART = 20, END_PART = 40, ORDER_PART = 24 };
-
 enum {
-    CANCEL_AGAIN_MS = 20,
-    NS_PER_MS = 1000000,
     SILENT_MS = 1000, /* of waiting in line; then a person is told for whom */
     LOOK_MS_MAX = 2000,
 };
@@ -74,13 +64,13 @@ static coord_error acquire(struct cell *cell, struct waiting *w)
     bool silent = isatty(STDERR_FILENO);
     while (!atomic_load(&w->done)) {
         int64_t wait_ms = silent ? SILENT_MS : -1;
-        int taken = signals_wait(w->told ? CANCEL_AGAIN_MS : wait_ms);
+        int taken = signals_wait(wait_ms);
         w->told = signals_is_end(taken) || w->told;
         if (silent && taken == 0 && !w->told && !atomic_load(&w->done))
             say_who_holds(cell, w->holding->path);
         silent = silent && taken != 0;
-        if (w->told) /* again and again: the thread may not have begun to wait */
-            coord_session_cancel(cell->session);
+        if (w->told)
+            coord_session_interrupt(cell->session);
     }
     pthread_join(thread, NULL);
     if (!w->told || w->error != COORD_OK)
@@ -119,8 +109,6 @@ struct belief {
     bool taken, killed;
 };
 
-/* What is taken is not renewed any more, but it is ours until we let go of it or the
- * lease ends. The command has as long to end as if the lease ran low now. */
 static void look(const struct cell *cell, struct belief *b)
 {
     if (b->taken)
@@ -131,15 +119,13 @@ static void look(const struct cell *cell, struct belief *b)
         b->until_ms = now_ms + safe_ms;
     b->killed = atomic_load(&cell->session_lost) && now_ms < b->until_ms;
     b->taken = b->killed || atomic_load(&cell->lock_taken);
-    int64_t end_ms = now_ms + cell->ttl_ms / TERM_PART;
-    if (b->taken && end_ms < b->until_ms)
-        b->until_ms = end_ms;
 }
 
 /* Printed only after the release: standard error may be a pipe that nobody reads. */
 struct report {
-    const char *lost; /* the reason, or NULL */
-    int start_error;  /* an errno, or 0 */
+    const char *lost;  /* the reason, or NULL */
+    int start_error;   /* an errno, or 0 */
+    char failure[256]; /* why no guardian was started */
     bool uncontained;
 };
 
@@ -147,49 +133,59 @@ static void print_report(const struct report *r, const struct arguments *a, cons
 {
     if (r->start_error != 0)
         text_message("%s: %s", a->child[0], strerror(r->start_error));
+    if (r->failure[0] != '\0')
+        text_message("%s: %s", a->child[0], r->failure);
     if (r->uncontained)
         text_message("no PID namespace was available; the command ran without one");
     if (r->lost != NULL)
         text_message("%s: lost: %s", path, r->lost);
 }
 
-static int lost(const struct cell *cell, const struct belief *b, struct report *report)
+static int lost(const struct belief *b, struct report *report)
 {
-    report->lost = b->killed                        ? "our session was killed"
-                   : atomic_load(&cell->lock_taken) ? "it was taken by force"
-                                                    : "the cell did not renew our lease in time";
+    report->lost = b->killed  ? "our session was killed"
+                   : b->taken ? "it was taken by force"
+                              : "the cell did not renew our lease in time";
     return EXIT_LOST;
 }
 
-static struct guard_order order_of(const struct cell *cell, const struct belief *b)
+static void wake(void *context, const coord_result *result)
 {
-    return (struct guard_order){.term_ns = (b->until_ms - cell->ttl_ms / TERM_PART) * NS_PER_MS,
-                                .kill_ns = (b->until_ms - cell->ttl_ms / KILL_PART) * NS_PER_MS,
-                                .end_ns = (b->until_ms - cell->ttl_ms / END_PART) * NS_PER_MS};
+    (void)context, (void)result;
+    signals_wake();
 }
 
-/* The command's code, or EXIT_LOST. It has ended when this returns, and so has
- * all of its group. */
+/* The command's code, or EXIT_LOST. Its whole process group is dead when this returns. */
 static int keep_with_child(const struct cell *cell, const struct holding *h,
                            const struct arguments *a, struct belief *b, struct report *report)
 {
-    struct guard guard;
-    struct guard_order order = order_of(cell, b);
-    int error = guard_start(&guard, a->child, a->contain, &order, h->sequencer(h->self), h->path);
-    if (error != 0) {
-        report->start_error = error;
+    coord_command_options options = COORD_COMMAND_OPTIONS_INIT;
+    options.contain = a->contain;
+    options.foreground = options.reaps = true;
+    options.ignores_sigchld = signals_was_ignored(SIGCHLD);
+    coord_command *command = NULL;
+    coord_error error = coord_command_start(h->lock(h->self), a->child, &options, &command);
+    if (error == COORD_OK)
+        error = coord_command_wait_async(command, COORD_FOREVER, wake, NULL);
+    if (error == COORD_ERR_NOT_HELD || error == COORD_ERR_JEOPARDY) {
+        look(cell, b);
+        b->taken = error == COORD_ERR_NOT_HELD;
+        return lost(b, report);
+    }
+    if (error != COORD_OK) {
+        snprintf(report->failure, sizeof(report->failure), "%s", coord_error_detail());
+        coord_command_close(command);
         return EXIT_REFUSED;
     }
-    struct guard_end end;
-    while (!guard_ended(&guard, &end)) {
-        int taken = signals_wait_to_forward(cell->ttl_ms / ORDER_PART);
-        look(cell, b);
-        order = order_of(cell, b);
-        order.signal_number = taken;
-        guard_order(&guard, &order);
-    }
+    coord_command_end end;
+    while (coord_command_wait(command, 0, &end) != COORD_OK)
+        coord_command_signal(command, signals_wait_to_forward(-1));
+    coord_command_close(command);
     report->uncontained = end.uncontained;
-    return end.lost ? lost(cell, b, report) : end.code;
+    report->start_error = end.start_error;
+    b->killed = end.cause == COORD_COMMAND_SESSION_KILLED;
+    b->taken = b->killed || end.cause == COORD_COMMAND_REVOKED;
+    return end.cause == COORD_COMMAND_EXITED ? end.code : lost(b, report);
 }
 
 /* False if nobody can be told of it: who waits for the sequencer would wait for ever. */
@@ -199,10 +195,10 @@ static bool announce(const struct arguments *a, const struct holding *h)
     if (a->format == OUTPUT_JSON) {
         cJSON *object = cJSON_CreateObject();
         json_add_text(object, "path", h->path);
-        json_add_text(object, "sequencer", h->sequencer(h->self));
+        json_add_text(object, "sequencer", coord_lock_sequencer(h->lock(h->self)));
         json_finish(object, true, stdout);
     } else {
-        puts(h->sequencer(h->self));
+        puts(coord_lock_sequencer(h->lock(h->self)));
     }
     if (!output_flush())
         return false;
@@ -217,7 +213,7 @@ static int keep_until_told(const struct cell *cell, struct belief *b, struct rep
         look(cell, b);
         int64_t left_ms = b->until_ms - signals_now_ms();
         if (left_ms <= 0 || b->taken)
-            return lost(cell, b, report);
+            return lost(b, report);
         if (signals_is_end(signals_wait(left_ms)))
             return EXIT_DONE;
     }

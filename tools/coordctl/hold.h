@@ -18,7 +18,7 @@ struct holding {
     void *self;
     const char *path;
     coord_error (*acquire)(void *self, int64_t timeout_ms); /* blocks; in a thread of its own */
-    const char *(*sequencer)(void *self);
+    const coord_lock *(*lock)(void *self);
     coord_error (*release)(void *self, int64_t deadline_ms);
 };
 

@@ -28,9 +28,9 @@ static coord_error lock_acquire(void *self, int64_t timeout_ms)
     return coord_lock_acquire_with(l->node, &l->options, timeout_ms, &l->lock);
 }
 
-static const char *lock_sequencer(void *self)
+static const coord_lock *lock_held(void *self)
 {
-    return coord_lock_sequencer(((struct lock_self *)self)->lock);
+    return ((struct lock_self *)self)->lock;
 }
 
 static coord_error lock_release(void *self, int64_t deadline_ms)
@@ -49,7 +49,7 @@ int lock_hold(struct cell *cell, const struct arguments *a)
         coord_open(cell->session, path, COORD_CREATE | COORD_PARENTS, a->deadline_ms, &self.node);
     if (error != COORD_OK)
         return cell_refused(cell, path, error);
-    const struct holding holding = {&self, path, lock_acquire, lock_sequencer, lock_release};
+    const struct holding holding = {&self, path, lock_acquire, lock_held, lock_release};
     code = hold_run(cell, a, &holding);
     coord_node_close(self.node);
     return code;
@@ -69,9 +69,9 @@ static coord_error elect_acquire(void *self, int64_t timeout_ms)
                                timeout_ms, &e->election);
 }
 
-static const char *elect_sequencer(void *self)
+static const coord_lock *elect_held(void *self)
 {
-    return coord_election_sequencer(((struct elect_self *)self)->election);
+    return coord_election_lock(((struct elect_self *)self)->election);
 }
 
 static coord_error elect_release(void *self, int64_t deadline_ms)
@@ -87,6 +87,6 @@ int lock_elect(struct cell *cell, const struct arguments *a)
         return code;
     struct elect_self self = {
         .session = cell->session, .path = path, .value = a->value, .options = options_of(a)};
-    const struct holding holding = {&self, path, elect_acquire, elect_sequencer, elect_release};
+    const struct holding holding = {&self, path, elect_acquire, elect_held, elect_release};
     return hold_run(cell, a, &holding);
 }

@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #include "tools/coordctl/command.h"
-#include "tools/coordctl/guardian.h"
 #include "tools/coordctl/output.h"
 #include "tools/coordctl/signals.h"
 #include "tools/coordctl/text.h"
@@ -141,8 +140,7 @@ __attribute__((constructor(101))) static void open_standard_streams(void)
 
 int main(int argc, char **argv)
 {
-    if (guardian_is_meant(argc, argv))
-        guardian_run(argv);
+    coord_guardian_main(argc, argv);
 
     struct arguments a;
     char why[ARGUMENTS_WHY_BYTES];

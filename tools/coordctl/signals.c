@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "libcoord/src/guard/process.h"
 #include "tools/coordctl/text.h"
 
 /* Written once, before there is a second thread. */
@@ -25,48 +26,14 @@ static struct {
     atomic_bool over;
 } ender;
 
-void signals_get_ignored(sigset_t *ret)
-{
-    struct sigaction now;
-    sigemptyset(ret);
-    for (int number = 1; number <= SIGRTMAX; number++)
-        if (sigaction(number, NULL, &now) == 0 && now.sa_handler == SIG_IGN)
-            sigaddset(ret, number);
-}
-
 bool signals_was_ignored(int number)
 {
     return sigismember(&ignored_at_start, number) == 1;
 }
 
-/* Faults concern this process. So does job control: a stopped command would keep the lock, and
- * the shell, which does not know its process group, could not continue it. */
-static bool is_forwarded(int number)
-{
-    static const int own[] = {SIGKILL, SIGCHLD, SIGSEGV, SIGBUS,  SIGFPE,  SIGILL,
-                              SIGTRAP, SIGSYS,  SIGSTOP, SIGTSTP, SIGTTIN, SIGTTOU};
-    for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++)
-        if (number == own[i])
-            return false;
-    return true;
-}
-
-void signals_add_forwarded(sigset_t *set, const sigset_t *ignored)
-{
-    for (int number = 1; number <= SIGRTMAX; number++)
-        if (is_forwarded(number) && sigismember(ignored, number) != 1)
-            sigaddset(set, number);
-}
-
 void signals_set_spawn_defaults(posix_spawnattr_t *attributes)
 {
-    sigset_t reset;
-    /* sigfillset omits glibc's two internal signals, which posix_spawn would leave ignored. */
-    memset(&reset, 0xff, sizeof(reset));
-    for (int number = 1; number <= SIGRTMAX; number++)
-        if (signals_was_ignored(number))
-            sigdelset(&reset, number);
-    posix_spawnattr_setsigdefault(attributes, &reset);
+    signals_reset_at_spawn(attributes, &ignored_at_start);
 }
 
 void signals_hold(void)

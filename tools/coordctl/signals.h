@@ -16,12 +16,8 @@ void signals_hold(void);
 /* After signals_hold, if a command will be run: also blocks every signal that can be forwarded. */
 void signals_hold_for_command(void);
 
-/* The signals that this process ignores now. */
-void signals_get_ignored(sigset_t *ret);
 /* Whether the signal was ignored before signals_hold. */
 bool signals_was_ignored(int number);
-/* Adds the signals that are forwarded to a command, except the ignored ones. */
-void signals_add_forwarded(sigset_t *set, const sigset_t *ignored);
 /* For POSIX_SPAWN_SETSIGDEF: resets every signal that was not ignored at startup. */
 void signals_set_spawn_defaults(posix_spawnattr_t *attributes);
 

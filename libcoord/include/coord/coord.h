@@ -672,7 +672,7 @@ enum {
      * come after it. It has `exists`, `stat` and, with VALUE, the content. With CHILDREN or SUBTREE
      * it also has the direct `children` of an existing node. The errors of coord_children_get then
      * apply: they fail the open, or leave a RESYNC without its PRESENT. */
-    COORD_WATCH_PRESENT = 32,
+    COORD_WATCH_PRESENT = 256,
 };
 
 /* Watches a path, which need not exist. @ret_stat (may be NULL) is the state that the events
@@ -800,6 +800,66 @@ typedef bool coord_backup_callback(void *context, const coord_backup_piece *piec
 COORD_API COORD_MUST_USE coord_error coord_backup(coord_client *client, bool stale,
                                                   coord_backup_callback *callback, void *context,
                                                   int64_t deadline_ms);
+
+/* ---- commands under a lock ---- */
+
+/* A program that starts commands calls this first in main. Each command gets a guardian process,
+ * which is the same program with the first argument "--guard"; there this function does not
+ * return. Anyone who chooses the program's arguments can thus run any command as its user. In a
+ * set-user-ID program it does nothing. */
+COORD_API void coord_guardian_main(int argc, char **argv);
+
+typedef struct coord_command coord_command;
+typedef struct coord_command_options {
+    size_t size;
+    bool contain;    /* use a PID namespace, if possible: all descendants end with the command */
+    bool foreground; /* give the terminal to the command, if this process has it */
+    /* For a program without other children: it becomes a subreaper, and the library reaps all its
+     * children. If the guardian is killed, nested commands are then waited for as well. */
+    bool reaps;
+    bool ignores_sigchld; /* the command ignores SIGCHLD; it inherits other ignored signals */
+} coord_command_options;
+#define COORD_COMMAND_OPTIONS_INIT                                \
+    {                                                             \
+        sizeof(coord_command_options), false, false, false, false \
+    }
+
+typedef enum coord_command_cause {
+    COORD_COMMAND_EXITED = 0,    /* it ended while the lock was held */
+    COORD_COMMAND_LEASE_LOW = 1, /* the lease was not renewed in time, or the guardian died */
+    COORD_COMMAND_REVOKED = 2,
+    COORD_COMMAND_SESSION_KILLED = 3,
+    COORD_COMMAND_RELEASED = 4, /* the application closed the command, or gave up the lock */
+} coord_command_cause;
+typedef struct coord_command_end {
+    size_t size; /* set by the library */
+    coord_command_cause cause;
+    int code;         /* the exit code, or 128 + N after signal N */
+    int start_error;  /* an errno if it could not be executed; `code` is then 126 or 127 */
+    bool uncontained; /* `contain` was set, but no PID namespace was available */
+} coord_command_end;
+
+/* Runs a command as `coordctl lock` does: its process group is dead before another client gets
+ * the lock, even if this process is killed, stopped or cut off. It has COORD_LOCK_SEQUENCER and
+ * COORD_LOCK_PATH in its environment. Does not wait for the cell; uses one thread.
+ * @lock     of a session with lets_go_late. Close the command before releasing the lock or closing
+ *           the session; otherwise it is killed, but possibly after the next grant.
+ * @argv     ends with NULL; argv[0] is searched in PATH.
+ * @options  NULL for the defaults.
+ * Returns COORD_OK, COORD_ERR_NOT_HELD, COORD_ERR_JEOPARDY (too little of the lease is left),
+ * COORD_ERR_UNAVAILABLE (no process could be created), COORD_ERR_UNSUPPORTED (see
+ * coord_guardian_main) or COORD_ERR_INVALID. */
+COORD_API COORD_MUST_USE coord_error coord_command_start(const coord_lock *lock, char *const *argv,
+                                                         const coord_command_options *options,
+                                                         coord_command **ret_command);
+/* Waits until the command's process group is dead. After COORD_ERR_TIMEOUT or
+ * COORD_ERR_CANCELLED, the command keeps running. */
+COORD_API COORD_MUST_USE coord_error coord_command_wait(coord_command *command, int64_t deadline_ms,
+                                                        coord_command_end *ret_end);
+/* Sends a signal to the command's process group, unless it has ended. Does not block. */
+COORD_API void coord_command_signal(coord_command *command, int signal_number);
+/* Frees the command. If it still runs, kills it and blocks until it is dead. */
+COORD_API void coord_command_close(coord_command *command);
 
 /* ---- inspection ---- */
 
@@ -1042,6 +1102,7 @@ typedef struct coord_result {
     const coord_status *status;
     const coord_member_list *members;
     const coord_txn_result *txn; /* also after a failure, if the cell named the part */
+    coord_command_end end;
     /* The application owns these handles, and frees them as after the blocking call. */
     coord_session *session;
     coord_node *node;
@@ -1207,6 +1268,10 @@ coord_campaign_with_async(coord_session *session, const char *path, const void *
 COORD_API COORD_MUST_USE coord_error coord_leader_async(coord_session *session, const char *path,
                                                         int64_t deadline_ms,
                                                         coord_done_callback *done, void *context);
+COORD_API COORD_MUST_USE coord_error coord_command_wait_async(coord_command *command,
+                                                              int64_t deadline_ms,
+                                                              coord_done_callback *done,
+                                                              void *context);
 
 /* Watches. @context goes to both callbacks, and @callback may run before @done. */
 COORD_API COORD_MUST_USE coord_error coord_watch_open_async(

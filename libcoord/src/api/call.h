@@ -32,6 +32,7 @@ struct call_returns {
     void **content;
     size_t *length;
     coord_stat *stat;
+    coord_command_end *end;
     uint64_t *revision;
     char **path, **sequencer;
     coord_listing **listing;

@@ -39,6 +39,7 @@ void result_return(coord_result *r, const struct call_returns *ret)
         return;
     COPY(length);
     COPY(stat);
+    COPY(end);
     COPY(revision);
     MOVE(content);
     MOVE(path);

@@ -285,6 +285,7 @@ static void step_quietly(struct coord_session *s, struct client_event *event)
         step(s, &link);
     }
     session_wake_at(s, ns_min(s->out.wake_at_ns, calls_stepped(&s->calls)));
+    commands_stepped(s);
     for (struct orphan *o; (o = take_orphan(s)) != NULL; orphan_free(o))
         lock_let_go(s, o->path, o->handle); /* a step of its own */
 }

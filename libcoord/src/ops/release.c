@@ -40,10 +40,12 @@ void lock_release_in_background(const struct coord_lock *lock)
     pthread_mutex_unlock(&node->session->mutex);
 }
 
-static bool is_revoked(struct coord_lock *lock)
+/* From here on the lock does not count as held. Returns whether it was revoked. */
+static bool stop_holding(struct coord_lock *lock)
 {
     struct coord_session *s = lock->node->session;
     pthread_mutex_lock(&s->mutex);
+    lock->doubts_count++;
     bool lost = lock->lost;
     pthread_mutex_unlock(&s->mutex);
     return lost;
@@ -76,7 +78,7 @@ coord_error lock_release(struct call *c, struct coord_lock *lock, int64_t deadli
     Coord__V1__Release m;
     Coord__V1__Write write;
     fill_release(lock->node, lock->handle, lock->elects, &m, &write);
-    if (!is_revoked(lock))
+    if (!stop_holding(lock))
         return call_write(c, &write, NULL);
     call_then(c, report_revoked);
     return c->session->lets_go_late ? call_let_go(c, &write) : COORD_OK;

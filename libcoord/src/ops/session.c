@@ -78,6 +78,7 @@ static struct coord_session *session_new(struct coord_client *client,
     list_init(&s->place);
     calls_init(&s->calls, client, s, &s->mutex);
     list_init(&s->locks);
+    list_init(&s->commands);
     list_init(&s->orphans);
     s->watches = (struct avl)AVL_INIT;
     client_effects_init(&s->out);

@@ -4,15 +4,14 @@
  * dies. Contained, it is the second process of a PID namespace; the first is a
  * small init of ours, with which the kernel ends everything in there, and which
  * is what the guardian then sees as its child and as the group. */
-#ifndef COORDCTL_CHILD_H
-#define COORDCTL_CHILD_H
+#ifndef LIBCOORD_CHILD_H
+#define LIBCOORD_CHILD_H
 
 #include <signal.h>
 #include <stdbool.h>
 #include <sys/types.h>
 
-/* Codes that shells use. */
-enum { CODE_NOT_EXECUTABLE = 126, CODE_NOT_FOUND = 127, CODE_SIGNAL = 128 };
+#include "libcoord/src/guard/process.h"
 
 enum { CHILD_REST_MS = 1000 }; /* for what the command left behind to end by itself */
 
@@ -28,11 +27,5 @@ int child_contain(void);
 pid_t child_start(char **argv, bool is_contained, bool has_terminal, const sigset_t *ignored,
                   int *ret_go);
 void child_go(int go);
-
-/* Reaps exited children until there is none, or `kept` is the next. */
-void child_reap_others(pid_t kept);
-
-/* What a shell makes of a status of waitpid. */
-int child_code(int status);
 
 #endif

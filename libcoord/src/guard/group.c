@@ -1,6 +1,6 @@
 /* group.c - see group.h. */
 #define _GNU_SOURCE
-#include "tools/coordctl/group.h"
+#include "libcoord/src/guard/group.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -1,13 +1,16 @@
 /* guardian.c - see guardian.h. One thread, no library but libc: it may fork. */
 #define _GNU_SOURCE
-#include "tools/coordctl/guardian.h"
+#include "libcoord/src/guard/guardian.h"
 
+#include <coord/coord.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/auxv.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/timerfd.h>
@@ -15,12 +18,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "tools/coordctl/child.h"
-#include "tools/coordctl/group.h"
-#include "tools/coordctl/nested.h"
-#include "tools/coordctl/signals.h"
-#include "tools/coordctl/text.h"
-#include "tools/coordctl/units.h"
+#include "libcoord/src/guard/child.h"
+#include "libcoord/src/guard/group.h"
+#include "libcoord/src/guard/nested.h"
 
 enum {
     NS_PER_MS = 1000000,
@@ -30,8 +30,8 @@ enum {
 };
 
 struct guardian {
-    int orders, report, signals, alarm;
-    sigset_t ignored; /* when coordctl started */
+    int orders, signals, alarm;
+    sigset_t ignored; /* when the holder started */
     timer_t own_end;
     struct guard_order order;
     pid_t child;     /* also its group */
@@ -43,6 +43,9 @@ struct guardian {
     int64_t rest_ns; /* once it ended: when the rest is killed */
     int poll_ms;     /* so long until we look again whether all are dead */
 };
+
+static bool is_available;
+static int report_fd = -1; /* in the guardian and its child */
 
 static int64_t now_ns(void)
 {
@@ -59,10 +62,10 @@ static struct itimerspec at(int64_t when_ns)
         .it_value = {.tv_sec = (time_t)(ns / NS_PER_S), .tv_nsec = (long)(ns % NS_PER_S)}};
 }
 
-static void say(const struct guardian *g, guard_report what)
+static void say(guard_report what)
 {
-    if (write(g->report, &what, sizeof(what)) < 0)
-        return; /* coordctl is gone, and nobody asks */
+    if (write(report_fd, &what, sizeof(what)) < 0)
+        return; /* the holder is gone, and nobody asks */
 }
 
 /* The command itself may have gone into another group of its session; its number is its own
@@ -95,7 +98,7 @@ static void read_orders(struct guardian *g)
         if (got == (ssize_t)sizeof(order)) {
             take_order(g, &order);
         } else if (got >= 0 || (errno != EAGAIN && errno != EINTR)) {
-            g->lost = g->killing = true; /* coordctl is gone */
+            g->lost = g->killing = true; /* the holder is gone */
             return;
         } else if (errno == EAGAIN) {
             return;
@@ -201,40 +204,54 @@ static bool arm(struct guardian *g)
     struct itimerspec end = at(g->order.end_ns);
     return timer_settime(g->own_end, TIMER_ABSTIME, &end, NULL) == 0 &&
            fcntl(g->orders, F_SETFD, FD_CLOEXEC) == 0 &&
-           fcntl(g->report, F_SETFD, FD_CLOEXEC) == 0 && fcntl(g->orders, F_SETFL, O_NONBLOCK) == 0;
+           fcntl(report_fd, F_SETFD, FD_CLOEXEC) == 0 && fcntl(g->orders, F_SETFL, O_NONBLOCK) == 0;
 }
 
-bool guardian_is_meant(int argc, char **argv)
+_Noreturn void guardian_fail(int error)
 {
-    return argc > GUARDIAN_ARGUMENTS && strcmp(argv[1], GUARDIAN_ARGUMENT) == 0;
+    say(GUARD_REPORT_ERRNO - error);
+    _exit(error == ENOENT ? CODE_NOT_FOUND : CODE_NOT_EXECUTABLE);
 }
 
-_Noreturn void guardian_run(char **argv)
+static int descriptor_of(const char *text)
 {
-    uint64_t orders, report;
-    if (!units_parse_u64(argv[2], &orders) || !units_parse_u64(argv[3], &report))
+    char *end;
+    long fd = strtol(text, &end, 10);
+    if (end == text || *end != '\0' || fd < 0 || fd > INT_MAX)
         _exit(CODE_NOT_EXECUTABLE);
-    struct guardian g = {.orders = (int)orders, .report = (int)report, .poll_ms = REST_POLL_MS};
+    return (int)fd;
+}
+
+/* The holder may have died or lost the lock since it wrote the first order. */
+static bool may_start(struct guardian *g)
+{
+    read_orders(g);
+    if (now_ns() >= g->order.term_ns)
+        g->lost = g->killing = true;
+    return !g->lost;
+}
+
+_Noreturn static void run(char **argv)
+{
+    struct guardian g = {.orders = descriptor_of(argv[2]), .poll_ms = REST_POLL_MS};
+    report_fd = descriptor_of(argv[3]);
     bool has_terminal = strchr(argv[4], GUARDIAN_TERMINAL) != NULL;
     bool is_contained = strchr(argv[4], GUARDIAN_CONTAIN) != NULL;
-    if (!arm(&g)) {
-        perror("coordctl: cannot start the guardian process");
-        _exit(CODE_NOT_EXECUTABLE);
-    }
+    if (!arm(&g))
+        guardian_fail(errno);
     if (is_contained && child_contain() != 0) {
-        say(&g, GUARD_REPORT_NO_NAMESPACE);
+        say(GUARD_REPORT_NO_NAMESPACE);
         is_contained = false;
     }
     if (strchr(argv[4], GUARDIAN_NO_CHLD) != NULL)
         sigaddset(&g.ignored, SIGCHLD);
     int go;
     g.child = child_start(argv + GUARDIAN_ARGUMENTS, is_contained, has_terminal, &g.ignored, &go);
-    if (g.child < 0) {
-        text_message("%s: %s", argv[GUARDIAN_ARGUMENTS], strerror(-g.child));
-        _exit(CODE_NOT_EXECUTABLE);
-    }
-    say(&g, g.child); /* first: if we are killed, coordctl ends the rest of its group */
-    child_go(go);
+    if (g.child < 0)
+        guardian_fail(-g.child);
+    say(g.child); /* first: if we are killed, the holder ends the rest of its group */
+    if (may_start(&g))
+        child_go(go);
     while (go_on(&g)) {
         wait_for_more(&g);
         if (!(g.lost && g.killing))
@@ -242,6 +259,21 @@ _Noreturn void guardian_run(char **argv)
         read_signals(&g);
     }
     if (g.lost)
-        say(&g, GUARD_REPORT_LOST);
+        say(GUARD_REPORT_LOST);
+    say(GUARD_REPORT_EXIT - g.code);
     _exit(g.code);
+}
+
+bool guardian_is_available(void)
+{
+    return is_available;
+}
+
+void coord_guardian_main(int argc, char **argv)
+{
+    if (getauxval(AT_SECURE) != 0) /* it would run any command with the program's privileges */
+        return;
+    if (argc > GUARDIAN_ARGUMENTS && strcmp(argv[1], GUARDIAN_ARGUMENT) == 0)
+        run(argv);
+    is_available = true;
 }

@@ -1,6 +1,6 @@
 /* child.c - see child.h. */
 #define _GNU_SOURCE
-#include "tools/coordctl/child.h"
+#include "libcoord/src/guard/child.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,7 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "tools/coordctl/text.h"
+#include "libcoord/src/guard/guardian.h"
 
 enum { REST_POLL_MS = 10, MAP_BYTES = 64 };
 
@@ -60,24 +60,7 @@ int child_contain(void)
     int error = contain();
     if (error == 0)
         return 0;
-    text_message("PID namespace: %s", strerror(error));
-    _exit(CODE_NOT_EXECUTABLE);
-}
-
-int child_code(int status)
-{
-    return WIFSIGNALED(status) ? CODE_SIGNAL + WTERMSIG(status) : WEXITSTATUS(status);
-}
-
-void child_reap_others(pid_t kept)
-{
-    for (;;) {
-        siginfo_t info = {.si_pid = 0};
-        if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid == 0 ||
-            info.si_pid == kept)
-            return;
-        waitpid(info.si_pid, NULL, 0);
-    }
+    guardian_fail(error);
 }
 
 /* On a terminal, who is stopped by Ctrl-Z would stay so: the shell that could go on
@@ -92,9 +75,7 @@ _Noreturn static void become(char **argv, bool has_terminal, const sigset_t *ign
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     execvp(argv[0], argv);
-    int error = errno;
-    text_message("%s: %s", argv[0], strerror(error));
-    _exit(error == ENOENT ? CODE_NOT_FOUND : CODE_NOT_EXECUTABLE);
+    guardian_fail(errno);
 }
 
 /* All others in our namespace are asked to end; the kernel kills those that are

@@ -1,7 +1,7 @@
-/* guardian.h - the process between coordctl and the command: it ends the command
- * in time, whatever becomes of coordctl.
+/* guardian.h - the process between a lock holder and the command: it ends the command
+ * in time, whatever becomes of the holder. It is the holder's program, started again:
  *
- *   coordctl --guard ORDERS REPORT FLAGS CMD ARG...
+ *   PROGRAM --guard ORDERS REPORT FLAGS CMD ARG...
  *
  * ORDERS and REPORT are file descriptors, FLAGS is made of the letters below.
  * Orders come by a pipe and say until when it is safe to go on; the first is in
@@ -12,8 +12,8 @@
  *   end_ns            a timer of the kernel kills the guardian
  *   its death         makes the kernel kill the command
  * What ran low once is lost: later orders do not prolong it. */
-#ifndef COORDCTL_GUARDIAN_H
-#define COORDCTL_GUARDIAN_H
+#ifndef LIBCOORD_GUARDIAN_H
+#define LIBCOORD_GUARDIAN_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -31,14 +31,18 @@ struct guard_order {
     int64_t signal_number; /* to be passed on; 0: none */
 };
 
-/* What the guardian says, in this order and each at most once. A group is named
- * by its pid, everything else is negative. */
+/* The guardian sends each report at most once. A positive one is the command's process group. */
 typedef int32_t guard_report;
-enum { GUARD_REPORT_LOST = -1, GUARD_REPORT_NO_NAMESPACE = -2 };
+enum {
+    GUARD_REPORT_LOST = -1,
+    GUARD_REPORT_NO_NAMESPACE = -2,
+    GUARD_REPORT_EXIT = -100,   /* minus the exit code; the last report: the group is dead */
+    GUARD_REPORT_ERRNO = -1000, /* minus the errno with which the command failed to start */
+};
 
-/* True if these are the arguments of a guardian. */
-bool guardian_is_meant(int argc, char **argv);
-/* Exits with what a shell would make of the command's end. */
-_Noreturn void guardian_run(char **argv);
+/* Whether this program calls coord_guardian_main. */
+bool guardian_is_available(void);
+/* In the guardian or its child: reports that the command cannot be started, and exits. */
+_Noreturn void guardian_fail(int error);
 
 #endif

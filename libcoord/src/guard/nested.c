@@ -1,6 +1,6 @@
 /* nested.c - see nested.h. */
 #define _GNU_SOURCE
-#include "tools/coordctl/nested.h"
+#include "libcoord/src/guard/nested.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -8,7 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "tools/coordctl/guardian.h"
+#include "libcoord/src/guard/guardian.h"
 
 enum { NAME_BYTES = 64, WORDS_BYTES = 256 };
 

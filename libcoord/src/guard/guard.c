@@ -1,6 +1,6 @@
 /* guard.c - see guard.h. */
 #define _GNU_SOURCE
-#include "tools/coordctl/guard.h"
+#include "libcoord/src/guard/guard.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,11 +15,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "tools/coordctl/child.h"
-#include "tools/coordctl/group.h"
-#include "tools/coordctl/memory.h"
-#include "tools/coordctl/nested.h"
-#include "tools/coordctl/signals.h"
+#include "libcoord/base/check.h"
+#include "libcoord/src/guard/group.h"
+#include "libcoord/src/guard/nested.h"
+#include "libcoord/src/guard/process.h"
 
 enum {
     NUMBER_BYTES = 24,
@@ -34,7 +33,7 @@ static char **environment_with(char *sequencer, char *path)
     size_t count = 0, kept = 0;
     while (environ[count] != NULL)
         count++;
-    char **list = memory_resize(NULL, count + 3, sizeof(*list));
+    char **list = check_calloc(count + 3, sizeof(*list));
     for (size_t i = 0; i < count; i++) {
         if (strncmp(environ[i], "COORD_LOCK_SEQUENCER=", 21) != 0 &&
             strncmp(environ[i], "COORD_LOCK_PATH=", 16) != 0)
@@ -66,7 +65,10 @@ static int spawn(struct guard *g, int orders, int report, char **argv, char **en
                              (short)(apart | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF));
     posix_spawnattr_setpgroup(&attributes, 0);
     posix_spawnattr_setsigmask(&attributes, &all);
-    signals_set_spawn_defaults(&attributes);
+    sigset_t ignored;
+    signals_get_ignored(&ignored);
+    sigdelset(&ignored, SIGCHLD); /* the guardian needs the command's exit status */
+    signals_reset_at_spawn(&attributes, &ignored);
     /* Onto itself: kept open in the guardian, and in nobody else. */
     posix_spawn_file_actions_adddup2(&actions, orders, orders);
     posix_spawn_file_actions_adddup2(&actions, report, report);
@@ -76,30 +78,32 @@ static int spawn(struct guard *g, int orders, int report, char **argv, char **en
     return error;
 }
 
-static int spawn_with(struct guard *g, int orders, int report, char **argv, bool contain,
+static int spawn_with(struct guard *g, int orders, int report, char *const *argv,
                       const char *sequencer, const char *path)
 {
-    char self[] = "coordctl", meant[] = GUARDIAN_ARGUMENT;
+    char meant[] = GUARDIAN_ARGUMENT;
     char orders_text[NUMBER_BYTES], report_text[NUMBER_BYTES], flags[FLAGS_BYTES] = "";
     size_t flags_count = 0, count = 0;
     snprintf(orders_text, sizeof(orders_text), "%d", orders);
     snprintf(report_text, sizeof(report_text), "%d", report);
     if (g->has_terminal)
         flags[flags_count++] = GUARDIAN_TERMINAL;
-    if (contain)
+    if (g->options.contain)
         flags[flags_count++] = GUARDIAN_CONTAIN;
-    if (signals_was_ignored(SIGCHLD))
+    if (g->options.ignores_sigchld)
         flags[flags_count++] = GUARDIAN_NO_CHLD;
 
     while (argv[count] != NULL)
         count++;
-    char **list = memory_resize(NULL, count + GUARDIAN_ARGUMENTS + 1, sizeof(*list));
-    char *const own[GUARDIAN_ARGUMENTS] = {self, meant, orders_text, report_text, flags};
+    char **list = check_calloc(count + GUARDIAN_ARGUMENTS + 1, sizeof(*list));
+    char *const own[GUARDIAN_ARGUMENTS] = {program_invocation_short_name, meant, orders_text,
+                                           report_text, flags};
     memcpy(list, own, sizeof(own));
     memcpy(list + GUARDIAN_ARGUMENTS, argv, (count + 1) * sizeof(*list));
 
-    char *sequencer_variable = memory_join("COORD_LOCK_SEQUENCER=", sequencer, "");
-    char *path_variable = memory_join("COORD_LOCK_PATH=", path, "");
+    char *sequencer_variable, *path_variable;
+    CHECK(asprintf(&sequencer_variable, "COORD_LOCK_SEQUENCER=%s", sequencer) > 0);
+    CHECK(asprintf(&path_variable, "COORD_LOCK_PATH=%s", path) > 0);
     char **environment = environment_with(sequencer_variable, path_variable);
     int error = spawn(g, orders, report, list, environment);
     free(environment);
@@ -109,14 +113,20 @@ static int spawn_with(struct guard *g, int orders, int report, char **argv, bool
     return error;
 }
 
-int guard_start(struct guard *ret, char **argv, bool contain, const struct guard_order *first,
-                const char *sequencer, const char *path)
+void guard_release(struct guard *guard)
+{
+    close(guard->orders[0]);
+    close(guard->orders[1]);
+    close(guard->report);
+}
+
+int guard_start(struct guard *ret, char *const *argv, const coord_command_options *options,
+                const struct guard_order *first, const char *sequencer, const char *path)
 {
     int orders[2], report[2];
-    /* A write to a guardian that is gone is to be an error; and should it die, what
-     * it guarded becomes our child, so that its numbers stay taken until we are done. */
-    signal(SIGPIPE, SIG_IGN);
-    if (prctl(PR_SET_CHILD_SUBREAPER, 1) != 0 || pipe2(orders, O_CLOEXEC | O_NONBLOCK) != 0)
+    /* If the guardian dies, a subreaper inherits its children, whose pids then stay reserved. */
+    if ((options->reaps && prctl(PR_SET_CHILD_SUBREAPER, 1) != 0) ||
+        pipe2(orders, O_CLOEXEC | O_NONBLOCK) != 0)
         return errno;
     if (pipe2(report, O_CLOEXEC | O_NONBLOCK) != 0) {
         int error = errno;
@@ -124,35 +134,36 @@ int guard_start(struct guard *ret, char **argv, bool contain, const struct guard
         close(orders[1]);
         return error;
     }
-    *ret =
-        (struct guard){.orders = orders[1], .report = report[0], .has_terminal = owns_terminal()};
+    *ret = (struct guard){.orders = {orders[0], orders[1]},
+                          .options = *options,
+                          .report = report[0],
+                          .has_terminal = options->foreground && owns_terminal()};
     guard_order(ret, first);
-    int error = spawn_with(ret, orders[0], report[1], argv, contain, sequencer, path);
-    close(orders[0]);
+    int error = spawn_with(ret, orders[0], report[1], argv, sequencer, path);
     close(report[1]);
-    if (error != 0) {
-        close(ret->orders);
-        close(ret->report);
-    }
+    if (error != 0)
+        guard_release(ret);
     return error;
 }
 
 void guard_order(const struct guard *guard, const struct guard_order *order)
 {
-    if (write(guard->orders, order, sizeof(*order)) < 0)
+    if (write(guard->orders[1], order, sizeof(*order)) < 0)
         return; /* it does not read: the last order it had holds */
 }
 
 /* The guardian is dead, and did not see to this. True when all of it is dead, too, and so is the
- * command, which may have left its group: the kernel kills it, and made it our child. */
-static bool end_group(pid_t group)
+ * command, which may have left its group: the kernel kills it. Only a subreaper can wait for that.
+ */
+static bool end_group(pid_t group, bool reaps)
 {
     const struct timespec pause = {.tv_nsec = CLEAR_POLL_MS * 1000000L};
     for (int waited_ms = 0; waited_ms < CLEAR_MS_MAX; waited_ms += CLEAR_POLL_MS) {
         kill(-group, SIGKILL);
         while (waitpid(-group, NULL, WNOHANG) > 0)
             continue;
-        if (waitpid(group, NULL, WNOHANG) != 0 && group_is_dead(group) && nested_are_dead())
+        if (waitpid(group, NULL, WNOHANG) != 0 && group_is_dead(group) &&
+            (!reaps || nested_are_dead()))
             return true;
         nanosleep(&pause, NULL);
     }
@@ -169,38 +180,44 @@ static void take_terminal_back(void)
     pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
 
-/* Of the guardian that has ended. */
-static void take_reports(struct guard *guard, int status)
+/* The exit code is a report too, because the application may reap the guardian first. */
+static void take_reports(struct guard *guard)
 {
+    struct guard_end *end = &guard->end;
     guard_report report;
+    bool exited = false;
     while (read(guard->report, &report, sizeof(report)) == (ssize_t)sizeof(report)) {
-        if (report == GUARD_REPORT_LOST)
-            guard->end.lost = true;
-        else if (report == GUARD_REPORT_NO_NAMESPACE)
-            guard->end.uncontained = true;
-        else if (report > 0 && !WIFEXITED(status))
+        if (report > 0) {
             guard->left = report;
+        } else if (report <= GUARD_REPORT_ERRNO) {
+            end->start_error = GUARD_REPORT_ERRNO - report;
+        } else if (report <= GUARD_REPORT_EXIT) {
+            end->code = GUARD_REPORT_EXIT - report;
+            guard->left = 0;
+            exited = true;
+        }
+        end->lost |= report == GUARD_REPORT_LOST;
+        end->uncontained |= report == GUARD_REPORT_NO_NAMESPACE;
+    }
+    if (!exited) {
+        end->lost = end->start_error == 0;
+        end->code = end->lost ? CODE_SIGNAL + SIGKILL : CODE_NOT_EXECUTABLE;
     }
 }
 
-bool guard_ended(struct guard *guard, struct guard_end *ret)
+bool guard_ended(struct guard *guard)
 {
-    int status;
     if (!guard->over) {
-        child_reap_others(guard->pid);
-        if (waitpid(guard->pid, &status, WNOHANG) != guard->pid)
+        if (guard->options.reaps)
+            child_reap_others(guard->pid);
+        if (waitpid(guard->pid, NULL, WNOHANG) == 0)
             return false;
         guard->over = true;
-        guard->end = (struct guard_end){.lost = !WIFEXITED(status),
-                                        .code = WIFEXITED(status) ? WEXITSTATUS(status) : 0};
-        take_reports(guard, status);
+        take_reports(guard);
     }
-    if (guard->left != 0 && !end_group(guard->left))
+    if (guard->left != 0 && !end_group(guard->left, guard->options.reaps))
         return false;
-    *ret = guard->end;
     if (guard->has_terminal)
         take_terminal_back();
-    close(guard->orders);
-    close(guard->report);
     return true;
 }

@@ -1,0 +1,281 @@
+/* command.c - a command that runs under a lock.
+ *
+ * Each command has a thread that passes renewals of the lease on to its guardian and waits for its
+ * end, so neither depends on the application. */
+#define _GNU_SOURCE
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "libcoord/base/check.h"
+#include "libcoord/src/guard/guard.h"
+#include "libcoord/src/ops/ops.h"
+
+/* Fractions of the lease. With a sixth left the command gets TERM, with a twentieth KILL, and with
+ * a fortieth the kernel kills the guardian. KeepAlives are a third apart, so one may be lost. */
+enum { TERM_PART = 6, KILL_PART = 20, END_PART = 40, ORDER_PART = 24 };
+
+struct coord_command {
+    atomic_uint references;        /* the application's, and one of each wait */
+    struct coord_session *session; /* counted; its mutex guards the fields from `place` on */
+    uint64_t handle;               /* of the lock */
+    int64_t ttl_ns;
+    pthread_t thread;
+    struct guard guard;
+    struct list place;        /* in session->commands, while it runs */
+    int64_t until_ns;         /* the lock is certainly held until then */
+    coord_command_cause lost; /* COORD_COMMAND_EXITED: it is not */
+    coord_command_end end;    /* size 0 while it runs */
+};
+
+static void command_unref(struct coord_command *m)
+{
+    if (atomic_fetch_sub(&m->references, 1) != 1)
+        return;
+    session_unref(m->session);
+    free(m);
+}
+
+/* ---- orders; session.mutex is held ---- */
+
+static coord_command_cause loss_of(const struct coord_command *m)
+{
+    struct coord_session *s = m->session;
+    const struct coord_lock *lock = lock_of(s, m->handle);
+    if (lock == NULL || lock->doubts_count > 0 || s->closed || s->state == COORD_SESSION_ENDED)
+        return COORD_COMMAND_RELEASED;
+    if (s->state == COORD_SESSION_EXPIRED)
+        return now_ns() < m->until_ns ? COORD_COMMAND_SESSION_KILLED : COORD_COMMAND_LEASE_LOW;
+    return lock->lost ? COORD_COMMAND_REVOKED : COORD_COMMAND_EXITED;
+}
+
+/* A revoked lock is held until it is released or the lease ends. The command then gets as much
+ * time as if the lease ran low now. */
+static void lose(struct coord_command *m, coord_command_cause cause)
+{
+    int part = cause == COORD_COMMAND_RELEASED ? KILL_PART : TERM_PART;
+    m->lost = cause;
+    m->until_ns = ns_min(m->until_ns, now_ns() + m->ttl_ns / part);
+}
+
+static struct guard_order order_of(struct coord_command *m)
+{
+    if (m->lost == COORD_COMMAND_EXITED) {
+        int64_t at_ns = now_ns(), safe_ns = client_session_safe_ns(m->session->pure, at_ns);
+        if (safe_ns > 0)
+            m->until_ns = at_ns + safe_ns;
+        coord_command_cause cause = loss_of(m);
+        if (cause != COORD_COMMAND_EXITED)
+            lose(m, cause);
+    }
+    return (struct guard_order){.term_ns = m->until_ns - m->ttl_ns / TERM_PART,
+                                .kill_ns = m->until_ns - m->ttl_ns / KILL_PART,
+                                .end_ns = m->until_ns - m->ttl_ns / END_PART};
+}
+
+static void send_order(struct coord_command *m, int signal_number)
+{
+    struct guard_order order = order_of(m);
+    order.signal_number = signal_number;
+    guard_order(&m->guard, &order);
+}
+
+void commands_stepped(struct coord_session *s)
+{
+    for (struct list *at = s->commands.next; at != &s->commands; at = at->next) {
+        struct coord_command *m = container_of(at, struct coord_command, place);
+        if (m->lost == COORD_COMMAND_EXITED && loss_of(m) != COORD_COMMAND_EXITED)
+            send_order(m, 0);
+    }
+}
+
+void coord_command_signal(coord_command *m, int signal_number)
+{
+    if (m == NULL || !session_is_usable(m->session))
+        return;
+    pthread_mutex_lock(&m->session->mutex);
+    send_order(m, signal_number);
+    pthread_mutex_unlock(&m->session->mutex);
+}
+
+/* ---- running ---- */
+
+static void *supervise(void *context)
+{
+    struct coord_command *m = context;
+    struct pollfd report = {.fd = m->guard.report};
+    while (!guard_ended(&m->guard)) {
+        coord_command_signal(m, 0);
+        if (report.revents != 0) /* the pipe closes just before the guardian can be reaped */
+            (void)poll(NULL, 0, 1);
+        (void)poll(&report, 1, (int)(m->ttl_ns / ORDER_PART / NS_PER_MS));
+    }
+    const struct guard_end *end = &m->guard.end;
+    pthread_mutex_lock(&m->session->mutex);
+    m->end = (coord_command_end){.size = sizeof m->end,
+                                 .code = end->code,
+                                 .start_error = end->start_error,
+                                 .uncontained = end->uncontained};
+    if (end->lost)
+        m->end.cause = m->lost != COORD_COMMAND_EXITED ? m->lost : COORD_COMMAND_LEASE_LOW;
+    list_remove(&m->place);
+    if (!m->session->closed)
+        session_time(m->session); /* ends the waits */
+    pthread_mutex_unlock(&m->session->mutex);
+    return NULL;
+}
+
+static void kill_now(struct coord_command *m)
+{
+    pthread_mutex_lock(&m->session->mutex);
+    lose(m, COORD_COMMAND_RELEASED);
+    send_order(m, SIGKILL);
+    pthread_mutex_unlock(&m->session->mutex);
+}
+
+/* Returns 0 or an errno; the command is dead then. */
+static int start_thread(struct coord_command *m)
+{
+    sigset_t all, before;
+    pthread_mutex_lock(&m->session->mutex);
+    list_append(&m->session->commands, &m->place);
+    pthread_mutex_unlock(&m->session->mutex);
+    sigfillset(&all);
+    pthread_sigmask(SIG_BLOCK, &all, &before);
+    int error = pthread_create(&m->thread, NULL, supervise, m);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    if (error != 0) {
+        kill_now(m);
+        (void)supervise(m);
+        guard_release(&m->guard);
+    }
+    return error;
+}
+
+static coord_error start(struct coord_command *m, const coord_lock *lock, char *const *argv,
+                         const coord_command_options *options)
+{
+    pthread_mutex_lock(&m->session->mutex);
+    m->ttl_ns = ms_to_ns(client_session_ttl_ms(m->session->pure));
+    struct guard_order first = order_of(m);
+    pthread_mutex_unlock(&m->session->mutex);
+    if (m->lost != COORD_COMMAND_EXITED)
+        return fail(COORD_ERR_NOT_HELD, "the lock is lost");
+    if (first.term_ns <= now_ns())
+        return fail(COORD_ERR_JEOPARDY, "the lease is about to expire");
+    int error = guard_start(&m->guard, argv, options, &first, lock->sequencer, lock->node->path);
+    if (error == 0)
+        error = start_thread(m);
+    if (error != 0)
+        return fail(COORD_ERR_UNAVAILABLE, "cannot start the guardian process: %s",
+                    strerror(error));
+    return COORD_OK;
+}
+
+static coord_error check(const coord_lock *lock, char *const *argv,
+                         const coord_command_options *options)
+{
+    coord_error e = check_process(lock->node->session->client);
+    if (e != COORD_OK)
+        return e;
+    if (argv == NULL || argv[0] == NULL)
+        return fail(COORD_ERR_INVALID, "argv: names no command");
+    if (options->size != sizeof *options)
+        return fail(COORD_ERR_INVALID, "options: size does not match coord_command_options");
+    if (!lock->node->session->lets_go_late)
+        return fail(COORD_ERR_INVALID, "lock: its session must be opened with lets_go_late");
+    if (!guardian_is_available())
+        return fail(COORD_ERR_UNSUPPORTED,
+                    "main must call coord_guardian_main, and the program must not be set-user-ID");
+    return COORD_OK;
+}
+
+coord_error coord_command_start(const coord_lock *lock, char *const *argv,
+                                const coord_command_options *options, coord_command **ret_command)
+{
+    static const coord_command_options defaults = COORD_COMMAND_OPTIONS_INIT;
+    detail_clear();
+    if (lock == NULL || ret_command == NULL)
+        return fail_null(lock == NULL ? "lock" : "ret_command");
+    if (options == NULL)
+        options = &defaults;
+    coord_error e = check(lock, argv, options);
+    if (e != COORD_OK)
+        return e;
+    struct coord_command *m = check_calloc(1, sizeof *m);
+    atomic_init(&m->references, 1);
+    m->session = session_ref(lock->node->session);
+    m->handle = lock->handle;
+    e = start(m, lock, argv, options);
+    if (e == COORD_OK)
+        *ret_command = m;
+    else
+        command_unref(m);
+    return e;
+}
+
+void coord_command_close(coord_command *m)
+{
+    if (m == NULL)
+        return;
+    if (session_is_usable(m->session)) {
+        kill_now(m);
+        pthread_join(m->thread, NULL);
+    }
+    guard_release(&m->guard);
+    command_unref(m);
+}
+
+/* ---- waiting ---- */
+
+struct wait {
+    struct coord_command *command; /* counted */
+};
+
+static coord_error has_ended(const struct call *c)
+{
+    const struct wait *w = c->state;
+    return w->command->end.size != 0 ? COORD_OK : CALL_PENDING;
+}
+
+static coord_error waited(struct call *c, coord_error e)
+{
+    const struct wait *w = c->state;
+    if (e == COORD_OK)
+        c->result.end = w->command->end;
+    command_unref(w->command);
+    return e == COORD_ERR_TIMEOUT ? fail(e, "the command is still running") : e;
+}
+
+static coord_error wait_for_end(struct call *c, coord_command *command, int64_t deadline_ms)
+{
+    if (command == NULL)
+        return fail_null("command");
+    coord_error e = call_begin(c, command->session, deadline_ms);
+    if (e != COORD_OK)
+        return e;
+    struct wait *w = call_state(c, sizeof *w);
+    w->command = command;
+    atomic_fetch_add(&command->references, 1);
+    call_then(c, waited);
+    return call_until(c, has_ended);
+}
+
+coord_error coord_command_wait(coord_command *command, int64_t deadline_ms,
+                               coord_command_end *ret_end)
+{
+    if (ret_end == NULL)
+        return fail_null("ret_end");
+    struct call c = {.ret = {.end = ret_end}};
+    return call_run(&c, wait_for_end(&c, command, deadline_ms));
+}
+
+coord_error coord_command_wait_async(coord_command *command, int64_t deadline_ms,
+                                     coord_done_callback *done, void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, wait_for_end(c, command, deadline_ms));
+}

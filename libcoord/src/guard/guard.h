@@ -1,0 +1,39 @@
+/* guard.h - the lock holder's side of the guardian: starts it, sends it orders, and learns how the
+ * command ended. The holder has threads, so the guardian is spawned and not forked. */
+#ifndef LIBCOORD_GUARD_H
+#define LIBCOORD_GUARD_H
+
+#include <coord/coord.h>
+#include <sys/types.h>
+
+#include "libcoord/src/guard/guardian.h"
+
+struct guard_end {
+    bool lost;        /* time ran low, or the guardian was killed */
+    int code;         /* as a shell reports it */
+    int start_error;  /* an errno, or 0 */
+    bool uncontained; /* no PID namespace was available */
+};
+
+struct guard {
+    pid_t pid;
+    int orders[2]; /* the reading end stays open, so that an order never raises SIGPIPE */
+    int report;    /* hangs up when the guardian exits */
+    coord_command_options options;
+    bool has_terminal;
+    bool over;  /* the guardian has ended, as `end` says */
+    pid_t left; /* the group that it left to us, or 0 */
+    struct guard_end end;
+};
+
+/* Returns 0 or an errno. */
+int guard_start(struct guard *ret, char *const *argv, const coord_command_options *options,
+                const struct guard_order *first, const char *sequencer, const char *path);
+/* Never blocks: the order is dropped if the guardian does not read. */
+void guard_order(const struct guard *guard, const struct guard_order *order);
+/* True once the guardian and the command's group are dead. Kills the group if the guardian was
+ * killed, and may block for a moment then. */
+bool guard_ended(struct guard *guard);
+void guard_release(struct guard *guard);
+
+#endif

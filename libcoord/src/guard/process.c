@@ -1,0 +1,62 @@
+/* process.c - see process.h. */
+#define _GNU_SOURCE
+#include "libcoord/src/guard/process.h"
+
+#include <stdbool.h>
+#include <string.h>
+#include <sys/wait.h>
+
+int child_code(int status)
+{
+    return WIFSIGNALED(status) ? CODE_SIGNAL + WTERMSIG(status) : WEXITSTATUS(status);
+}
+
+void child_reap_others(pid_t kept)
+{
+    for (;;) {
+        siginfo_t info = {.si_pid = 0};
+        if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid == 0 ||
+            info.si_pid == kept)
+            return;
+        waitpid(info.si_pid, NULL, 0);
+    }
+}
+
+void signals_get_ignored(sigset_t *ret)
+{
+    struct sigaction now;
+    sigemptyset(ret);
+    for (int number = 1; number <= SIGRTMAX; number++)
+        if (sigaction(number, NULL, &now) == 0 && now.sa_handler == SIG_IGN)
+            sigaddset(ret, number);
+}
+
+/* Faults concern this process. So does job control: a stopped command would keep the lock, and
+ * the shell, which does not know its process group, could not continue it. */
+static bool is_forwarded(int number)
+{
+    static const int own[] = {SIGKILL, SIGCHLD, SIGSEGV, SIGBUS,  SIGFPE,  SIGILL,
+                              SIGTRAP, SIGSYS,  SIGSTOP, SIGTSTP, SIGTTIN, SIGTTOU};
+    for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++)
+        if (number == own[i])
+            return false;
+    return true;
+}
+
+void signals_add_forwarded(sigset_t *set, const sigset_t *ignored)
+{
+    for (int number = 1; number <= SIGRTMAX; number++)
+        if (is_forwarded(number) && sigismember(ignored, number) != 1)
+            sigaddset(set, number);
+}
+
+void signals_reset_at_spawn(posix_spawnattr_t *attributes, const sigset_t *ignored)
+{
+    sigset_t reset;
+    /* sigfillset omits glibc's two internal signals, which posix_spawn would leave ignored. */
+    memset(&reset, 0xff, sizeof(reset));
+    for (int number = 1; number <= SIGRTMAX; number++)
+        if (sigismember(ignored, number) == 1)
+            sigdelset(&reset, number);
+    posix_spawnattr_setsigdefault(attributes, &reset);
+}

@@ -1,0 +1,23 @@
+/* process.h - signals and exit codes of child processes. Needs only libc; coordctl uses it too. */
+#ifndef LIBCOORD_PROCESS_H
+#define LIBCOORD_PROCESS_H
+
+#include <signal.h>
+#include <spawn.h>
+
+/* Codes that shells use. */
+enum { CODE_NOT_EXECUTABLE = 126, CODE_NOT_FOUND = 127, CODE_SIGNAL = 128 };
+
+/* A shell's exit code for a status of waitpid. */
+int child_code(int status);
+/* Reaps exited children until there is none, or `kept` is the next. */
+void child_reap_others(pid_t kept);
+
+/* The signals that this process ignores now. */
+void signals_get_ignored(sigset_t *ret);
+/* Adds the signals that are forwarded to a command, except the ignored ones. */
+void signals_add_forwarded(sigset_t *set, const sigset_t *ignored);
+/* For POSIX_SPAWN_SETSIGDEF: resets every signal except the ignored ones. */
+void signals_reset_at_spawn(posix_spawnattr_t *attributes, const sigset_t *ignored);
+
+#endif
