@@ -1,0 +1,127 @@
+#!/usr/bin/env python3
+"""Builds the programs of docs/library.md as a user would, and runs them through their failures."""
+
+import os
+import signal
+import socket
+import tempfile
+import unittest
+
+import cell
+from test_guardian import children
+from test_readme import build_example, read
+
+
+class Examples(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cell = cls.enterClassContext(cell.Cell(members=1, options=cell.STEADY))
+        cls.top = cls.enterClassContext(tempfile.TemporaryDirectory())
+
+    def start(self, name, *arguments):
+        program = os.path.join(self.top, name)
+        if not os.path.exists(program):
+            self.assertLess(len(read(f"docs/examples/{name}.c").splitlines()), 120)
+            build_example(name, self.top)
+        return self.enterContext(cell.Running([program, *arguments], env=self.cell.environment()))
+
+    def stop(self, running):
+        running.terminate()
+        self.assertEqual(running.wait(30), 0, running.complained())
+
+    def content(self, path):
+        return self.cell.ctl("get", path).stdout.strip()
+
+    def wait_content(self, path, content):
+        cell.until(lambda: self.content(path) == content, 30, f"{path} holds {content}")
+
+    def kill_session(self, running):
+        session, = (s["session"] for s in self.cell.json("sessions")["sessions"]
+                    if s["pid"] == running.pid)
+        self.cell.ok("session", "kill", str(session))
+
+    def test_cron_runs_each_slot_once_and_retries_a_failure(self):
+        self.assertEqual(self.start("cron", "1", "sh", "-c", "exit 3").wait(30), 3)
+        for slot in "12":
+            hosts = [self.start("cron", slot, "echo", "ran") for _ in range(3)]
+            self.assertEqual([host.wait(30) for host in hosts], [0, 0, 0])
+            self.assertEqual("".join(host.said() for host in hosts), "ran\n")
+        host = self.start("cron", "3", "sh", "-c", "echo $$; exec sleep 600")
+        command = int(host.line())
+        host.kill()
+        cell.until(lambda: not os.path.exists(f"/proc/{command}"), 30, "the command is dead")
+
+    def test_the_standby_takes_over_from_the_primary(self):
+        first = self.start("primary", "a")
+        self.wait_content("/demo/state", "a")
+        self.assertEqual(len(os.listdir(f"/proc/{first.pid}/task")), 1)
+        second = self.start("primary", "b")
+        self.cell.wait_in_line("/demo/primary")
+        self.kill_session(first)
+        self.wait_content("/demo/state", "b")
+        self.assertEqual(first.line(1), "standby")
+        third = self.start("primary", "c")
+        self.cell.wait_in_line("/demo/primary", 2)
+        self.stop(third)  # during its campaign
+        self.stop(second)
+        self.wait_content("/demo/state", "a")
+        self.stop(first)
+
+    def wait_balanced(self, pool):
+        def shards(worker):
+            last = {int(shard): verb for verb, shard in map(str.split, worker.lines())}
+            return sorted(shard for shard, verb in last.items() if verb == "took")
+        wanted = [list(range(i, 8, len(pool))) for i in range(len(pool))]
+        cell.until(lambda: [shards(worker) for worker in pool] == wanted, 30, "shards are divided")
+
+    def test_workers_divide_the_shards_after_each_change(self):
+        pool = []
+        for _ in range(3):
+            pool.append(self.start("workers"))
+            self.wait_balanced(pool)
+        self.kill_session(pool[0])
+        pool.append(pool.pop(0))  # it joins again, as the newest
+        while pool:
+            self.wait_balanced(pool)
+            self.stop(pool.pop())
+
+    def test_the_service_follows_its_configuration_across_sessions(self):
+        self.cell.servers[0].pause()
+        try:
+            service = self.start("config", "web", "host:80")
+        finally:
+            self.cell.servers[0].resume()
+        self.assertEqual(service.line(), "config: defaults")
+        self.wait_content("/demo/services/web", "host:80")
+        self.cell.ok("put", "/demo/config", "one")
+        self.assertEqual(service.line(1), "config: one")
+        self.kill_session(service)
+        self.assertEqual(service.line(2), "config: one")
+        self.cell.ok("put", "/demo/config", "two")
+        self.assertEqual(service.line(3), "config: two")
+        self.wait_content("/demo/services/web", "host:80")
+        self.stop(service)
+        self.assertEqual(self.content("/demo/services/web"), "")
+
+    def test_forked_workers_serve_and_are_replaced(self):
+        server = self.start("prefork")
+        address = cell.until(lambda: self.content("/demo/server"), 30, "it is announced")
+
+        def ticket():
+            port = int(address.split(":")[1])
+            with socket.create_connection(("127.0.0.1", port), cell.deadline(30)) as peer:
+                return int(peer.recv(64))
+        tickets = [ticket() for _ in range(5)]
+        workers = set(children(server.pid))
+        for worker in workers:
+            os.kill(worker, signal.SIGKILL)
+        cell.until(lambda: not workers & set(children(server.pid)), 30, "the workers are reaped")
+        tickets += [ticket() for _ in range(5)]
+        self.assertEqual(tickets, sorted(set(tickets)))
+        self.assertEqual(self.content("/demo/server"), address)
+        self.stop(server)
+        self.assertEqual(self.content("/demo/server"), "")
+
+
+if __name__ == "__main__":
+    cell.main()
