@@ -37,6 +37,8 @@ struct coord_session {
     enum err failed;        /* why it could not be opened */
     char why[DETAIL_BYTES]; /* what the servers last had to say about it */
     struct call_group calls;
+    struct task interrupt; /* has a reference while interrupt_posted */
+    atomic_bool interrupt_posted;
     uint32_t results_queued_count;   /* dispatch.mutex: handed over, not told to the last */
     atomic_uint_fast64_t last_event; /* its number in `dispatch`; 0: none yet */
     uint64_t cached_behind;          /* the event before the last answer that may be kept */

@@ -26,6 +26,18 @@ def blocks(language, page="README.md"):
     return re.findall(rf"^```{language}\n(.*?)^```$", read(page), re.M | re.S)
 
 
+def build_example(name, directory):
+    """The example of that name, compiled as a user would."""
+    path = os.path.join(directory, name)
+    libraries = os.path.join(os.path.dirname(cell.BIN), "lib")
+    done = cell.run(["cc", "-Wall", "-Wextra", "-Werror",
+                     os.path.join(cell.ROOT, f"docs/examples/{name}.c"), "-o", path,
+                     "-I" + os.path.join(cell.ROOT, "libcoord/include"), "-L" + libraries,
+                     "-Wl,-rpath," + libraries, "-lcoord"], 60)
+    assert done.returncode == 0, done.stderr
+    return path
+
+
 class Readme(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -34,15 +46,7 @@ class Readme(unittest.TestCase):
         cls.addClassCleanup(shutil.rmtree, cls.top)
 
     def build(self, name):
-        """The example of that name, compiled as a user would."""
-        path = os.path.join(self.top, name)
-        libraries = os.path.join(os.path.dirname(cell.BIN), "lib")
-        done = cell.run(["cc", "-Wall", "-Wextra", "-Werror",
-                         os.path.join(cell.ROOT, f"docs/examples/{name}.c"), "-o", path,
-                         "-I" + os.path.join(cell.ROOT, "libcoord/include"), "-L" + libraries,
-                         "-Wl,-rpath," + libraries, "-lcoord"], 60)
-        self.assertEqual(done.returncode, 0, done.stderr)
-        return path
+        return build_example(name, self.top)
 
     def test_it_shows_two_of_the_examples(self):
         self.assertEqual(blocks("c"), [read(f"docs/examples/{name}.c") for name in ("lock", "election")])

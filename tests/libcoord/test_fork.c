@@ -285,8 +285,7 @@ static bool is_free_of_clients(const char *function)
         "coord_session_listing_free", "coord_status_free",
         "coord_txn_result_free",      "coord_version",
         "coord_children_free",        "coord_client_open",
-        "coord_client_open_loop",
-        "coord_guardian_main",
+        "coord_client_open_loop",     "coord_guardian_main",
     };
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (strcmp(names[i], function) == 0)

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/time.h>
 
 #include "tests/libcoord/clients.h"
 #include "tests/libcoord/future.h"
@@ -213,6 +214,32 @@ static void test_forms__an_interrupt_lasts_and_spares_releases(void)
     close_all(client, s);
 }
 
+static coord_session *_Atomic signalled;
+
+static void on_alarm(int number)
+{
+    (void)number;
+    coord_session_interrupt(signalled);
+}
+
+/* The signal comes before the call, inside the library's locks, and during the wait. */
+static void test_forms__a_signal_handler_interrupts_a_campaign_at_any_moment(void)
+{
+    coord_client *client = open_client(&cell);
+    coord_session *s = signalled = open_session(client);
+    coord_election *first = NULL, *none = NULL;
+    OK(coord_campaign(s, "/alarm", "", 0, MS, &first));
+    signal(SIGALRM, on_alarm);
+    for (int i = 1; i <= 100; i++) {
+        setitimer(ITIMER_REAL, &(struct itimerval){.it_value.tv_usec = i * i / 4 + 1}, NULL);
+        CU_ASSERT_EQUAL_FATAL(coord_campaign(s, "/alarm", "", 0, MS, &none), COORD_ERR_CANCELLED);
+        coord_session_resume(s);
+    }
+    OK(coord_resign(first, MS));
+    expect_lock(s, "/alarm", 0, 0);
+    close_all(client, s);
+}
+
 static void signal_all(int number)
 {
     for (uint32_t member = 1; member <= CELL_MEMBERS; member++)
@@ -264,6 +291,7 @@ int main(int argc, char **argv)
         TEST(test_forms__a_cancel_reaches_a_call_between_its_steps),
         TEST(test_forms__a_queued_grant_that_is_cancelled_or_revoked_is_not_delivered),
         TEST(test_forms__an_interrupt_lasts_and_spares_releases),
+        TEST(test_forms__a_signal_handler_interrupts_a_campaign_at_any_moment),
         TEST(test_forms__a_close_ends_every_call_first),
     };
     if (!cell_start(&cell))

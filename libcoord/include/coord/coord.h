@@ -258,8 +258,8 @@ COORD_API coord_error coord_session_close(coord_session *session, int64_t deadli
 COORD_API void coord_session_cancel(coord_session *session);
 /* Like coord_session_cancel, but it lasts: later calls return COORD_ERR_CANCELLED at once, so a
  * shutdown cannot miss a call that is about to start. The session, its locks and its watches stay
- * alive, and later calls to unlock, resign and close work as usual. Not async-signal-safe: call it
- * from a thread that uses sigwait or signalfd. */
+ * alive, and unlock, resign and close work as usual. A signal handler may call it, until the
+ * session is closed. */
 COORD_API void coord_session_interrupt(coord_session *session);
 /* Allows calls again after coord_session_interrupt. */
 COORD_API void coord_session_resume(coord_session *session);

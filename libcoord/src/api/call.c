@@ -34,6 +34,7 @@ static unsigned join(struct call *c, struct call_group *g)
     c->group = g;
     c->client = g->client;
     c->session = c->is_async ? session_ref(g->session) : g->session;
+    c->interrupts_count = atomic_load(&g->interrupts_count);
     c->cancels_count = atomic_load(&g->cancels_count);
     return c->is_async ? atomic_fetch_add(&g->asyncs_count, 1) : 0;
 }
@@ -143,6 +144,8 @@ void *call_state(struct call *c, size_t bytes)
 
 bool call_is_cancelled(const struct call *c)
 {
+    if (!c->essential && atomic_load(&c->group->interrupts_count) != c->interrupts_count)
+        return true;
     return atomic_load(&c->cancelled) || atomic_load(&c->group->cancels_count) != c->cancels_count;
 }
 

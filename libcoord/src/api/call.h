@@ -65,7 +65,7 @@ struct call {
     struct coord_session *session; /* NULL for a call of the client; counted if is_async */
     struct call_group *group;
     int64_t deadline_ns;
-    uint64_t cancels_count;
+    uint64_t cancels_count, interrupts_count; /* of the group */
 
     /* For the operation. */
     coord_result result;     /* owns the data that it points to, but not the handles */

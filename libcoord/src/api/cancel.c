@@ -17,19 +17,14 @@ void call_give_up(struct call *c)
     }
 }
 
-static bool has_context(const struct call *c, const void *context)
-{
-    return c->is_async && c->context == context;
-}
-
 /* Giving up one call can end the waits of others, so the calls are collected first. */
-static void give_up(struct list *waits, bool all, const void *context)
+static void give_up_in(struct list *waits)
 {
     struct list chosen;
     list_init(&chosen);
     for (struct list *at = waits->next, *next; at != waits; at = next) {
         next = at->next;
-        if (all || has_context(container_of(at, struct call, link), context)) {
+        if (call_is_cancelled(container_of(at, struct call, link))) {
             list_remove(at);
             list_append(&chosen, at);
         }
@@ -40,12 +35,17 @@ static void give_up(struct list *waits, bool all, const void *context)
     }
 }
 
+static void give_up_cancelled(struct call_group *g)
+{
+    give_up_in(&g->waiters);
+    give_up_in(&g->conditions);
+    calls_flush(g);
+}
+
 void calls_cancel(struct call_group *g)
 {
     atomic_fetch_add(&g->cancels_count, 1);
-    give_up(&g->waiters, true, NULL);
-    give_up(&g->conditions, true, NULL);
-    calls_flush(g);
+    give_up_cancelled(g);
 }
 
 void calls_close(struct call_group *g)
@@ -54,17 +54,20 @@ void calls_close(struct call_group *g)
     g->closed = true;
 }
 
+static void mark(struct call *c, const void *context)
+{
+    if (c->is_async && c->context == context)
+        atomic_store(&c->cancelled, true);
+}
+
 static void cancel_context(struct call_group *g, const void *context)
 {
     pthread_mutex_lock(g->mutex);
-    for (struct list *at = g->chains.next; at != &g->chains; at = at->next) {
-        struct call *c = container_of(at, struct call, place);
-        if (has_context(c, context))
-            atomic_store(&c->cancelled, true);
-    }
-    give_up(&g->waiters, false, context);
-    give_up(&g->conditions, false, context);
-    calls_flush(g);
+    for (struct list *at = g->chains.next; at != &g->chains; at = at->next)
+        mark(container_of(at, struct call, place), context);
+    for (struct list *at = g->waiters.next; at != &g->waiters; at = at->next)
+        mark(container_of(at, struct call, link), context);
+    give_up_cancelled(g);
     pthread_mutex_unlock(g->mutex);
 }
 
@@ -105,11 +108,28 @@ void coord_session_cancel(coord_session *s)
     pthread_mutex_unlock(&s->mutex);
 }
 
-/* call_begin reads the count of cancels and then the flag, so it sees at least one of them. */
+static void on_interrupt(struct task *task)
+{
+    struct coord_session *s = container_of(task, struct coord_session, interrupt);
+    atomic_store(&s->interrupt_posted, false);
+    pthread_mutex_lock(&s->mutex);
+    give_up_cancelled(&s->calls);
+    pthread_mutex_unlock(&s->mutex);
+    session_unref(s);
+}
+
+/* Takes no lock, because a signal handler may call it. call_begin reads the count and then the
+ * flag, so it sees at least one of them. */
 void coord_session_interrupt(coord_session *s)
 {
-    if (session_is_usable(s) && !atomic_exchange(&s->calls.interrupted, true))
-        coord_session_cancel(s);
+    if (!session_is_usable(s))
+        return;
+    atomic_store(&s->calls.interrupted, true);
+    atomic_fetch_add(&s->calls.interrupts_count, 1);
+    if (atomic_exchange(&s->interrupt_posted, true))
+        return;
+    session_ref(s)->interrupt.run = on_interrupt;
+    poller_post_from_signal(&s->client->engine->poller, &s->interrupt);
 }
 
 void coord_session_resume(coord_session *s)

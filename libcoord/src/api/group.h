@@ -20,7 +20,7 @@ struct call_group {
     struct list results;           /* asynchronous calls on their way to the callback queue */
     struct call *starting;         /* its wait is being started, and may end at once */
     atomic_uint asyncs_count;      /* whose callback has not begun */
-    atomic_uint_fast64_t cancels_count;
+    atomic_uint_fast64_t cancels_count, interrupts_count;
     atomic_bool interrupted;
     atomic_bool closed;
 };

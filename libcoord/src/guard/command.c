@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/src/api/options.h"
 #include "libcoord/src/guard/guard.h"
 #include "libcoord/src/ops/ops.h"
 
@@ -175,16 +176,13 @@ static coord_error start(struct coord_command *m, const coord_lock *lock, char *
     return COORD_OK;
 }
 
-static coord_error check(const coord_lock *lock, char *const *argv,
-                         const coord_command_options *options)
+static coord_error check(const coord_lock *lock, char *const *argv)
 {
     coord_error e = check_process(lock->node->session->client);
     if (e != COORD_OK)
         return e;
     if (argv == NULL || argv[0] == NULL)
         return fail(COORD_ERR_INVALID, "argv: names no command");
-    if (options->size != sizeof *options)
-        return fail(COORD_ERR_INVALID, "options: size does not match coord_command_options");
     if (!lock->node->session->lets_go_late)
         return fail(COORD_ERR_INVALID, "lock: its session must be opened with lets_go_late");
     if (!guardian_is_available())
@@ -196,20 +194,20 @@ static coord_error check(const coord_lock *lock, char *const *argv,
 coord_error coord_command_start(const coord_lock *lock, char *const *argv,
                                 const coord_command_options *options, coord_command **ret_command)
 {
-    static const coord_command_options defaults = COORD_COMMAND_OPTIONS_INIT;
+    coord_command_options o = COORD_COMMAND_OPTIONS_INIT;
     detail_clear();
     if (lock == NULL || ret_command == NULL)
         return fail_null(lock == NULL ? "lock" : "ret_command");
-    if (options == NULL)
-        options = &defaults;
-    coord_error e = check(lock, argv, options);
+    coord_error e = check(lock, argv);
+    if (e == COORD_OK)
+        e = options_take(&o, options, "coord_command_options");
     if (e != COORD_OK)
         return e;
     struct coord_command *m = check_calloc(1, sizeof *m);
     atomic_init(&m->references, 1);
     m->session = session_ref(lock->node->session);
     m->handle = lock->handle;
-    e = start(m, lock, argv, options);
+    e = start(m, lock, argv, &o);
     if (e == COORD_OK)
         *ret_command = m;
     else
@@ -224,8 +222,8 @@ void coord_command_close(coord_command *m)
     if (session_is_usable(m->session)) {
         kill_now(m);
         pthread_join(m->thread, NULL);
+        guard_release(&m->guard);
     }
-    guard_release(&m->guard);
     command_unref(m);
 }
 

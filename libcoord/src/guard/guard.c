@@ -19,6 +19,7 @@
 #include "libcoord/src/guard/group.h"
 #include "libcoord/src/guard/nested.h"
 #include "libcoord/src/guard/process.h"
+#include "libcoord/src/io/descriptor.h"
 
 enum {
     NUMBER_BYTES = 24,
@@ -115,9 +116,9 @@ static int spawn_with(struct guard *g, int orders, int report, char *const *argv
 
 void guard_release(struct guard *guard)
 {
-    close(guard->orders[0]);
-    close(guard->orders[1]);
-    close(guard->report);
+    descriptor_close(guard->orders[0]);
+    descriptor_close(guard->orders[1]);
+    descriptor_close(guard->report);
 }
 
 int guard_start(struct guard *ret, char *const *argv, const coord_command_options *options,
@@ -125,13 +126,12 @@ int guard_start(struct guard *ret, char *const *argv, const coord_command_option
 {
     int orders[2], report[2];
     /* If the guardian dies, a subreaper inherits its children, whose pids then stay reserved. */
-    if ((options->reaps && prctl(PR_SET_CHILD_SUBREAPER, 1) != 0) ||
-        pipe2(orders, O_CLOEXEC | O_NONBLOCK) != 0)
+    if ((options->reaps && prctl(PR_SET_CHILD_SUBREAPER, 1) != 0) || descriptor_pipe(orders) != 0)
         return errno;
-    if (pipe2(report, O_CLOEXEC | O_NONBLOCK) != 0) {
+    if (descriptor_pipe(report) != 0) {
         int error = errno;
-        close(orders[0]);
-        close(orders[1]);
+        descriptor_close(orders[0]);
+        descriptor_close(orders[1]);
         return error;
     }
     *ret = (struct guard){.orders = {orders[0], orders[1]},
@@ -140,7 +140,7 @@ int guard_start(struct guard *ret, char *const *argv, const coord_command_option
                           .has_terminal = options->foreground && owns_terminal()};
     guard_order(ret, first);
     int error = spawn_with(ret, orders[0], report[1], argv, sequencer, path);
-    close(report[1]);
+    descriptor_close(report[1]);
     if (error != 0)
         guard_release(ret);
     return error;

@@ -50,7 +50,7 @@ static void begin_open(void)
     lock();
 }
 
-static int end_open(int fd)
+static int record(int fd)
 {
     int error = errno;
     if (fd >= 0 && fd <= STDERR_FILENO) {
@@ -65,9 +65,29 @@ static int end_open(int fd)
         is_ours.data[fd] = 1;
         open_count++;
     }
-    unlock();
     errno = error;
     return fd;
+}
+
+static int end_open(int fd)
+{
+    fd = record(fd);
+    unlock();
+    return fd;
+}
+
+int descriptor_pipe(int ends[2])
+{
+    begin_open();
+    if (pipe2(ends, O_NONBLOCK | O_CLOEXEC) != 0)
+        return end_open(-1);
+    ends[0] = record(ends[0]);
+    ends[1] = end_open(ends[1]);
+    if (ends[0] >= 0 && ends[1] >= 0)
+        return 0;
+    descriptor_close(ends[0]);
+    descriptor_close(ends[1]);
+    return -1;
 }
 
 int descriptor_socket(int family)

@@ -12,6 +12,7 @@ int descriptor_socket(int family);
 int descriptor_epoll(void);
 int descriptor_timer(void); /* on CLOCK_BOOTTIME */
 int descriptor_event(void);
+int descriptor_pipe(int ends[2]);
 /* Accepts -1. */
 void descriptor_close(int fd);
 

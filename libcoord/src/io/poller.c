@@ -11,11 +11,21 @@
 
 static _Thread_local struct poller *current;
 
+static void run_signalled(struct poller *p)
+{
+    for (struct list *at = atomic_exchange(&p->signalled, NULL); at != NULL;) {
+        struct task *task = container_of(at, struct task, link);
+        at = at->next;
+        task->run(task);
+    }
+}
+
 static void on_wake(struct source *source, uint32_t events)
 {
     eventfd_t count;
     (void)events;
     (void)eventfd_read(source->fd, &count);
+    run_signalled(container_of(source, struct poller, wake));
 }
 
 /* Timers fire after the sockets of the same poll were read: an answer that arrived while the
@@ -50,6 +60,7 @@ int poller_init(struct poller *p)
 
 void poller_release(struct poller *p)
 {
+    run_signalled(p);
     descriptor_close(p->clock.fd);
     descriptor_close(p->wake.fd);
     descriptor_close(p->fd);
@@ -112,6 +123,15 @@ void poller_post(struct poller *p, struct task *task)
     pthread_mutex_unlock(&p->mutex);
     if (wakes)
         poller_wake(p);
+}
+
+void poller_post_from_signal(struct poller *p, struct task *task)
+{
+    struct list *top = atomic_load(&p->signalled);
+    do
+        task->link.next = top;
+    while (!atomic_compare_exchange_weak(&p->signalled, &top, &task->link));
+    poller_wake(p);
 }
 
 void poller_defer(struct poller *p, struct task *task)

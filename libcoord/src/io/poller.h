@@ -6,6 +6,7 @@
 #ifndef LIBCOORD_POLLER_H
 #define LIBCOORD_POLLER_H
 
+#include <stdatomic.h>
 #include <sys/epoll.h>
 
 #include "libcoord/base/list.h"
@@ -31,6 +32,8 @@ struct poller {
     struct source wake, clock;
     struct timers timers;
 
+    struct list *_Atomic signalled; /* a stack of struct task, linked by `next` */
+
     pthread_mutex_t mutex;
     struct list posted; /* of struct task */
     bool resting;       /* the next post must make `fd` readable */
@@ -52,6 +55,8 @@ void poller_release(struct poller *p);
 
 /* Runs the task once. It must not be queued already. */
 void poller_post(struct poller *p, struct task *task);
+/* The same, async-signal-safe. The task runs at the latest in poller_release. */
+void poller_post_from_signal(struct poller *p, struct task *task);
 /* Ends the present or the next wait. */
 void poller_wake(struct poller *p);
 void poller_modify(struct poller *p, struct source *source, uint32_t events);

@@ -142,7 +142,7 @@ static coord_error registered(struct call *c, coord_error e)
     if (!c->is_async)
         dispatch_await(&c->client->dispatch, atomic_load(&s->last_event), c->deadline_ns);
     pthread_mutex_lock(&s->mutex);
-    e = call_requeue(c, COORD_OK);
+    e = s->closed ? call_refusal(c) : call_requeue(c, COORD_OK);
     pthread_mutex_unlock(&s->mutex);
     return e;
 }
