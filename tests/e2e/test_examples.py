@@ -8,6 +8,7 @@ import tempfile
 import unittest
 
 import cell
+import release
 from test_guardian import children
 from test_readme import build_example, read
 
@@ -26,7 +27,7 @@ class Examples(unittest.TestCase):
         return self.enterContext(cell.Running([program, *arguments], env=self.cell.environment()))
 
     def stop(self, running):
-        running.terminate()
+        running.process.terminate()
         self.assertEqual(running.wait(30), 0, running.complained())
 
     def content(self, path):
@@ -36,8 +37,8 @@ class Examples(unittest.TestCase):
         cell.until(lambda: self.content(path) == content, 30, f"{path} holds {content}")
 
     def kill_session(self, running):
-        session, = (s["session"] for s in self.cell.json("sessions")["sessions"]
-                    if s["pid"] == running.pid)
+        session, = (s["session"] for s in self.cell.json("session", "ls")["sessions"]
+                    if s["pid"] == running.process.pid)
         self.cell.ok("session", "kill", str(session))
 
     def test_cron_runs_each_slot_once_and_retries_a_failure(self):
@@ -48,13 +49,13 @@ class Examples(unittest.TestCase):
             self.assertEqual("".join(host.said() for host in hosts), "ran\n")
         host = self.start("cron", "3", "sh", "-c", "echo $$; exec sleep 600")
         command = int(host.line())
-        host.kill()
+        host.process.kill()
         cell.until(lambda: not os.path.exists(f"/proc/{command}"), 30, "the command is dead")
 
     def test_the_standby_takes_over_from_the_primary(self):
         first = self.start("primary", "a")
         self.wait_content("/demo/state", "a")
-        self.assertEqual(len(os.listdir(f"/proc/{first.pid}/task")), 1)
+        self.assertEqual(len(os.listdir(f"/proc/{first.process.pid}/task")), 1)
         second = self.start("primary", "b")
         self.cell.wait_in_line("/demo/primary")
         self.kill_session(first)
@@ -112,15 +113,26 @@ class Examples(unittest.TestCase):
             with socket.create_connection(("127.0.0.1", port), cell.deadline(30)) as peer:
                 return int(peer.recv(64))
         tickets = [ticket() for _ in range(5)]
-        workers = set(children(server.pid))
+        workers = set(children(server.process.pid))
         for worker in workers:
             os.kill(worker, signal.SIGKILL)
-        cell.until(lambda: not workers & set(children(server.pid)), 30, "the workers are reaped")
+        cell.until(lambda: not workers & set(children(server.process.pid)), 30, "the workers are reaped")
         tickets += [ticket() for _ in range(5)]
         self.assertEqual(tickets, sorted(set(tickets)))
         self.assertEqual(self.content("/demo/server"), address)
         self.stop(server)
         self.assertEqual(self.content("/demo/server"), "")
+
+    def test_a_server_of_the_first_release_lacks_only_children_with_contents(self):
+        if release.missing():
+            self.skipTest(release.missing())
+        release.build()
+        self.cell = self.enterContext(
+            cell.Cell(members=1, program=release.COORDD, options=cell.STEADY))
+        self.test_the_service_follows_its_configuration_across_sessions()
+        worker = self.start("workers")
+        self.assertEqual(worker.wait(30), 1)
+        self.assertIn("support", worker.complained())
 
 
 if __name__ == "__main__":

@@ -188,6 +188,14 @@ static void use_sessions(const struct opened *o)
     REFUSED(coord_session_kill(o->session, 1, DEADLINE_MS));
     REFUSED(coord_sessions(o->session, 0, 0, DEADLINE_MS, &sessions));
     REFUSED(coord_status_get(o->client, DEADLINE_MS, &status));
+    coord_member_list *members = NULL;
+    const coord_member_change change = {.size = sizeof change};
+    REFUSED(coord_members_get(o->client, DEADLINE_MS, &members));
+    REFUSED(coord_members_get_async(o->client, DEADLINE_MS, on_done, NULL));
+    REFUSED(coord_members_change(o->client, &change, DEADLINE_MS, &members));
+    REFUSED(coord_members_change_async(o->client, &change, DEADLINE_MS, on_done, NULL));
+    REFUSED(coord_backup(o->client, false, NULL, NULL, DEADLINE_MS));
+    REFUSED(coord_backup_async(o->client, false, NULL, NULL, DEADLINE_MS, on_done, NULL));
     REFUSED(coord_step_down(o->client, 0, DEADLINE_MS));
     DONE(coord_session_cancel(o->session));
     DONE(coord_session_interrupt(o->session));
@@ -284,8 +292,9 @@ static bool is_free_of_clients(const char *function)
         "coord_sequencer_compare",    "coord_sequencer_parse",
         "coord_session_listing_free", "coord_status_free",
         "coord_txn_result_free",      "coord_version",
-        "coord_children_free",        "coord_client_open",
-        "coord_client_open_loop",     "coord_guardian_main",
+        "coord_member_list_free",     "coord_children_free",
+        "coord_client_open",          "coord_client_open_loop",
+        "coord_guardian_main",
     };
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (strcmp(names[i], function) == 0)
