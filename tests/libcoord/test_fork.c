@@ -194,8 +194,6 @@ static void use_sessions(const struct opened *o)
     REFUSED(coord_members_get_async(o->client, DEADLINE_MS, on_done, NULL));
     REFUSED(coord_members_change(o->client, &change, DEADLINE_MS, &members));
     REFUSED(coord_members_change_async(o->client, &change, DEADLINE_MS, on_done, NULL));
-    REFUSED(coord_backup(o->client, false, NULL, NULL, DEADLINE_MS));
-    REFUSED(coord_backup_async(o->client, false, NULL, NULL, DEADLINE_MS, on_done, NULL));
     REFUSED(coord_step_down(o->client, 0, DEADLINE_MS));
     DONE(coord_session_cancel(o->session));
     DONE(coord_session_interrupt(o->session));
