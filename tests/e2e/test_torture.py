@@ -39,7 +39,7 @@ class Torture(unittest.TestCase):
     def test_a_short_run_in_namespaces_finds_nothing_wrong(self):
         facts = self.check(cell.sized("0.1", "0.4"))
         for name in ("kills of the leader", "cuts", "stops", "full disks", "expiries of sessions",
-                     "hand-offs of locks", "leader changes", "frames cut"):
+                     "hand-offs of locks", "leader changes", "frames cut", "members replaced"):
             self.assertGreater(facts.get(name, 0), 0, name)
 
     @cell.full_only

@@ -50,7 +50,7 @@ def summary(run):
         print(f"  not done here: {what}")
     needed = {name: 1 for name in ("calls", "beliefs in locks", "events of watches",
                                    "expiries of sessions", "hand-offs of locks", "leader changes",
-                                   "stops", "checks of progress")}
+                                   "stops", "checks of progress", "members replaced")}
     needed["kills of the leader"] = run.options.needed
     if run.network.can_cut:
         needed["cuts"] = run.options.needed

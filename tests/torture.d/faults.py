@@ -178,15 +178,15 @@ def ways(run, some, others):
     ))
 
 
-def numbers(members):
-    return [m.id for m in members]
+def hosts_of(members):
+    return [m.host for m in members]
 
 
 @of(CUTS, "leader from members", 3)
 def the_leader_from_the_members(run):
     """Clients still reach it."""
     leader = run.cell.leader()
-    words, cuts = ways(run, [leader.id], numbers(run.cell.others(leader)))
+    words, cuts = ways(run, [leader.host], hosts_of(run.cell.others(leader)))
     cut(run, f"leader {leader.id} from the other members, {words}", cuts,
         run.random.uniform(0.5, 3.0))
 
@@ -194,7 +194,7 @@ def the_leader_from_the_members(run):
 @of(CUTS, "leader from all", 2)
 def the_leader_from_all(run):
     leader = run.cell.leader()
-    words, cuts = ways(run, [leader.id], numbers(run.cell.others(leader)) + run.client_hosts)
+    words, cuts = ways(run, [leader.host], hosts_of(run.cell.others(leader)) + run.client_hosts)
     cut(run, f"leader {leader.id} from members and clients, {words}", cuts,
         run.random.uniform(0.5, 3.0))
 
@@ -203,7 +203,7 @@ def the_leader_from_all(run):
 def the_leader_and_another(run):
     leader = run.cell.leader()
     some = [leader, *run.some(run.cell.others(leader), 1)]
-    words, cuts = ways(run, numbers(some), numbers(run.cell.others(*some)))
+    words, cuts = ways(run, hosts_of(some), hosts_of(run.cell.others(*some)))
     cut(run, f"members {names(some)}, the leader among them, from the rest, {words}", cuts,
         run.random.uniform(0.5, 3.0))
 
@@ -211,7 +211,7 @@ def the_leader_and_another(run):
 @of(CUTS, "two followers")
 def two_followers(run):
     some = run.some(run.cell.others(run.cell.leader()), 2)
-    words, cuts = ways(run, numbers(some), numbers(run.cell.others(*some)))
+    words, cuts = ways(run, hosts_of(some), hosts_of(run.cell.others(*some)))
     cut(run, f"followers {names(some)} from the rest, {words}", cuts, run.random.uniform(0.3, 2.0))
 
 
@@ -219,14 +219,14 @@ def two_followers(run):
 def one_link_of_the_leader(run):
     leader = run.cell.leader()
     other = run.some(run.cell.others(leader), 1)[0]
-    words, cuts = ways(run, [leader.id], [other.id])
+    words, cuts = ways(run, [leader.host], [other.host])
     cut(run, f"the link from leader {leader.id} to {other.id}, {words}", cuts,
         run.random.uniform(0.5, 2.0))
 
 
 @of(CUTS, "all from all")
 def all_from_all(run):
-    everybody = numbers(run.cell.servers)
+    everybody = hosts_of(run.cell.servers)
     cut(run, "every member from every other", [[(everybody, everybody)]],
         run.random.uniform(0.5, 2.5), gets_on=False)
 
@@ -235,7 +235,7 @@ def all_from_all(run):
 def clients_from_the_leader(run):
     leader = run.cell.leader()
     hosts = run.some(run.client_hosts, run.random.choice((1, len(run.client_hosts))))
-    words, cuts = ways(run, hosts, [leader.id])
+    words, cuts = ways(run, hosts, [leader.host])
     cut(run, f"clients at {' and '.join(map(str, hosts))} from leader {leader.id}, {words}", cuts,
         run.random.uniform(1.0, 4.0))
 
@@ -244,7 +244,7 @@ def clients_from_the_leader(run):
 def clients_from_the_cell(run):
     """For longer than their lease, at times."""
     hosts = run.some(run.client_hosts, 1)
-    words, cuts = ways(run, hosts, numbers(run.cell.servers))
+    words, cuts = ways(run, hosts, hosts_of(run.cell.servers))
     cut(run, f"clients at {hosts[0]} from all members, {words}", cuts,
         run.random.uniform(1.0, 4.5))
 
@@ -252,8 +252,8 @@ def clients_from_the_cell(run):
 @of(CUTS, "flapping")
 def the_leader_flapping(run):
     leader = run.cell.leader()
-    others = numbers(run.cell.others(leader))
-    both = [([leader.id], others), (others, [leader.id])]
+    others = hosts_of(run.cell.others(leader))
+    both = [([leader.host], others), (others, [leader.host])]
     cut(run, f"leader {leader.id} from the other members, four times", [both, []] * 4,
         run.random.uniform(2.0, 4.0), gets_on=False)
 
@@ -262,9 +262,9 @@ def the_leader_flapping(run):
 def kill_the_leader_while_another_is_cut_off(run):
     leader = run.cell.leader()
     other = run.some(run.cell.others(leader), 1)[0]
-    rest = numbers(run.cell.others(other))
+    rest = hosts_of(run.cell.others(other))
     before = run.network.stats()["cut"]
-    run.network.cut_both([other.id], rest)
+    run.network.cut_both([other.host], rest)
     run.say("cut", f"follower {other.id} from the other members")
     run.hold(run.random.uniform(0.2, 0.8))
     killed = kill_leader(run)
@@ -283,7 +283,7 @@ def kill_the_leader_while_another_is_cut_off(run):
 def slow_links(run):
     if not run.network.can_cut:
         return
-    everybody = numbers(run.cell.servers)
+    everybody = hosts_of(run.cell.servers)
     delay, jitter = run.random.randrange(2, 30), run.random.randrange(0, 20)
     run.network.wire(everybody, everybody, delay=delay, jitter=jitter)
     far = run.random.randrange(20, 300)
@@ -302,7 +302,7 @@ def slow_links(run):
 def lossy_links(run):
     if not run.network.can_cut:
         return
-    everybody = numbers(run.cell.servers) + run.client_hosts
+    everybody = hosts_of(run.cell.servers) + run.client_hosts
     loss = run.random.choice((5, 20, 50))
     run.network.wire(everybody, everybody, loss=loss)
     run.count("lossy links")

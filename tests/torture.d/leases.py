@@ -7,7 +7,7 @@ tests/torture.d), so whoever believes for too long is seen to.
 
 import time
 
-from faults import CUTS, heal, numbers, of
+from faults import CUTS, heal, hosts_of, of
 
 # From the cut until the last of them has expired: a new leader, a lease, what servers add, and some.
 EXPIRED_S, LONG_EXPIRED_S = 3.3, 4.7
@@ -30,18 +30,18 @@ def an_old_leader_with_clients(run):
     asks for its lease when it has heard nothing for a while: what delays the last answers
     lets that come at some time between the end of the lease and that of the reign."""
     leader = run.cell.leader()
-    others = numbers(run.cell.others(leader))
+    others = hosts_of(run.cell.others(leader))
     near = run.some(run.client_hosts, run.random.choice((1, 2)))
     far = [host for host in run.client_hosts if host not in near]
     before = run.network.stats()["cut"]
     late = run.random.choice((0, 0, run.random.randrange(100, 250)))
     if late > 0:
-        run.network.wire(others, [leader.id], delay=late)
+        run.network.wire(others, [leader.host], delay=late)
         run.hold(1.0)
-    run.network.cut_both(far, [leader.id])
+    run.network.cut_both(far, [leader.host])
     run.hold(run.random.uniform(0.1, 0.5))
-    run.network.wire([leader.id], near, delay=run.random.randrange(45))
-    run.network.cut_both([leader.id, *near], others)
+    run.network.wire([leader.host], near, delay=run.random.randrange(45))
+    run.network.cut_both([leader.host, *near], others)
     run.say("cut", f"leader {leader.id}, with the {WORDS[len(near)]} at "
                    f"{' and '.join(map(str, near))}, from all others"
                    f"{f'; it heard the members {late} ms late' if late else ''}")
@@ -53,7 +53,7 @@ def clients_that_hear_late(run):
     """And then nothing: what they believe counts from when they asked. Those who keep a lock with
     the longer lease wait for 0.6 s for an answer before they look elsewhere; all others are
     without a link for much of the time."""
-    everybody = numbers(run.cell.servers)
+    everybody = hosts_of(run.cell.servers)
     near = run.some(run.client_hosts, run.random.choice((1, 2)))
     late = run.random.randrange(350, 580)
     before = run.network.stats()["cut"]

@@ -17,9 +17,12 @@ LEADER_S = 20
 
 
 class Member(cell.Server):
-    def __init__(self, server, network):
+    def __init__(self, server, network, host):
         super().__init__(server.id, server.port, server.directory)
         self.network = network
+        self.host = host  # a successor runs on its predecessor's, with another port
+        self.token = None  # of a member that joins
+        self.expected_exit = None
         self.small_disk = False
         self.meant_to_run = False
         self.is_paused = False
@@ -29,16 +32,17 @@ class Member(cell.Server):
         self.notices = []  # what it complained of
         self._read = 0
         if not isinstance(network, Loopback):
-            self.port = PORT
-            self.address = f"{network.address(self.id)}:{PORT}"
+            self.port = PORT + self.id
+            self.address = f"{network.address(host)}:{self.port}"
 
     def start(self, *arguments, program=cell.COORDD):
         self.meant_to_run = True
         self.is_paused = False
         self.role = "none"
+        verb = ["join", "--address", self.address, self.token] if self.token else ["serve"]
         with open(self.log, "ab") as log:
             self.process = cell.spawn(
-                self.network.inside(self.id, [program, "serve", "--dir", self.directory, *arguments]),
+                self.network.inside(self.host, [program, *verb, "--dir", self.directory, *arguments]),
                 stdin=cell.subprocess.DEVNULL, stdout=log, stderr=log)
 
     def kill(self):
@@ -54,7 +58,7 @@ class Member(cell.Server):
         self.is_paused = False
 
     def ended_by_itself(self):
-        return self.meant_to_run and not self.is_running()
+        return self.meant_to_run and self.process.poll() not in (None, self.expected_exit)
 
     # ---- what it says ----
 
@@ -124,7 +128,7 @@ class Members(cell.Cell):
         super().__init__(options=options, top=top)
         self.network = network
         self.control = getattr(network, "count", 0)
-        self.servers = [Member(s, network) for s in self.servers]
+        self.servers = [Member(s, network, s.id) for s in self.servers]
         self.endpoints = ",".join(s.address for s in self.servers)
         self.members = ",".join(f"{s.id}={s.address}" for s in self.servers)
         for server in self.servers:
@@ -134,6 +138,23 @@ class Members(cell.Cell):
     def ctl(self, *arguments, seconds=cell.CALL_S, **options):
         return cell.run(self.network.inside(self.control, [cell.COORDCTL, *arguments]), seconds,
                         env=self.environment(), **options)
+
+    def successor(self, old, token):
+        """A Member that joins with the token when it is started."""
+        number = int(token.split(".")[1])
+        new = Member(cell.Server(number, cell.free_ports(1), os.path.join(self.top, str(number))),
+                     self.network, old.host)
+        new.token = token
+        if old.small_disk:
+            new.mount_small_disk()
+        self.servers.append(new)
+        return new
+
+    def retire(self, server):
+        server.listen()
+        super().retire(server)
+        server.unmount_small_disk()
+        shutil.rmtree(server.directory, ignore_errors=True)
 
     def listen(self):
         for server in self.servers:
@@ -156,11 +177,11 @@ class Members(cell.Cell):
 
     def reigns(self):
         self.listen()
-        return set().union(*(s.reigns for s in self.servers))
+        return set().union(*(s.reigns for s in self.servers + self.retired))
 
     def expired(self):
         self.listen()
-        return set().union(*(s.expired for s in self.servers))
+        return set().union(*(s.expired for s in self.servers + self.retired))
 
     def keep_small_disks(self):
         """What is in file systems that go with this process, beside them."""

@@ -11,6 +11,7 @@ import cell
 import faults
 import histories
 import leases
+import replacements
 from clients import CLIENT, Clients
 from members import Members
 from network import Loopback, Namespaces, NotPermitted, apart_in_mounts
@@ -155,6 +156,11 @@ class Run:
         while time.monotonic() < end and not condition():
             self.hold(0.05)
 
+    def demand(self, condition, seconds, complaint):
+        self.hold_until(condition, seconds)
+        if not condition():
+            raise Failed(NO_PROGRESS, complaint)
+
     def later(self, seconds, what):
         self.tasks.append((time.monotonic() + seconds, what))
 
@@ -205,7 +211,8 @@ class Run:
 
     def torture(self):
         # Of each kind that must not be missing one at the beginning; then as it falls.
-        first = [faults.the_leader, faults.stop_the_leader, faults.full_disk]
+        first = [faults.the_leader, faults.stop_the_leader, faults.full_disk,
+                 replacements.replace_a_member]
         if self.network.can_cut:
             first += [leases.an_old_leader_with_clients, leases.clients_that_hear_late,
                       faults.the_leader_from_the_members]
