@@ -123,6 +123,7 @@ int64_t paxos_wake_at(const struct paxos *p);
 
 /* The newest member list known to be chosen. The pointer stays valid until paxos_free. */
 const struct cell_config *paxos_members(const struct paxos *p);
+bool paxos_members_stored(const struct paxos *p); /* a restart would find that list */
 /* The list in force at the applied slot. */
 const struct cell_config *paxos_members_applied(const struct paxos *p);
 

@@ -44,6 +44,11 @@ void record_tick(struct paxos *p, struct paxos_effects *out)
     }
 }
 
+bool paxos_members_stored(const struct paxos *p)
+{
+    return !p->record.busy;
+}
+
 void record_raise(struct paxos *p, uint32_t level, struct paxos_effects *out)
 {
     if (level <= p->record.level)

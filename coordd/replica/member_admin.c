@@ -250,6 +250,10 @@ void member_admin_tick(struct replica *r)
     struct member_admin *a = &r->admin;
     struct member_survey s;
 
+    /* A member may be restarted at a new address as soon as its move is answered. If nobody had
+     * stored that address, nobody could reach it. */
+    if (!paxos_members_stored(r->paxos))
+        return;
     if (a->phase == ADMIN_PROPOSED && paxos_applied(r->paxos) >= a->slot)
         list_applied(r);
     /* Without the lease, a refusal could rest on an outdated list. */

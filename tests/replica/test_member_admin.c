@@ -77,6 +77,22 @@ static void test_admin__a_lost_member_is_replaced_and_sessions_learn_the_address
     cell_free(c);
 }
 
+static void test_admin__a_change_is_answered_when_the_leader_has_stored_it(void)
+{
+    struct cell *c = led_by_the_first(LEVEL_LATEST);
+    uint64_t stream;
+
+    c->members[0].disk_stuck = true;
+    stream = admin_send(c, 0, ADD(4));
+    cell_run(c, 100);
+    CU_ASSERT_EQUAL(replica_members(c->members[0].replica)->version, 2);
+    CU_ASSERT_EQUAL(c->streams[stream].out.length, 0);
+    c->members[0].disk_stuck = false;
+    cell_run(c, 10);
+    CU_ASSERT_EQUAL(admin_answer(c, stream)->member->invited, 4);
+    cell_free(c);
+}
+
 static void test_admin__a_cell_grows_from_one_and_shrinks_to_another(void)
 {
     struct cell *c = admin_cell_new(1, LEVEL_LATEST);
@@ -124,7 +140,10 @@ static void test_admin__a_newcomer_that_dies_during_the_hand_over_gets_no_vote(v
     cell_run(c, 1000);
     admin_do(c, PROMOTE(IDS(2), .even = true));
     CU_ASSERT(c->members[0].replica->admin.phase == ADMIN_HANDING_OVER);
+    c->members[0].disk_stuck = true;
+    cell_run(c, 5); /* the fixture would deliver its last Hello after the link is down */
     cell_crash(c, 1);
+    c->members[0].disk_stuck = false;
     cell_run(c, 100);
     CU_ASSERT_EQUAL(cell_put_done(c, cell_leader(c), "/a", "second"), OK);
     cell_start(c, 1);
@@ -258,6 +277,7 @@ int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_admin__a_lost_member_is_replaced_and_sessions_learn_the_addresses),
+        TEST(test_admin__a_change_is_answered_when_the_leader_has_stored_it),
         TEST(test_admin__a_cell_grows_from_one_and_shrinks_to_another),
         TEST(test_admin__a_spare_takes_over_from_a_dead_leader),
         TEST(test_admin__a_newcomer_that_dies_during_the_hand_over_gets_no_vote),
