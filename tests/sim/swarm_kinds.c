@@ -194,8 +194,8 @@ void swarm_member_changes(struct swarm *s, struct prng *p)
     s->program_every_ms = s->old_programs == 0 ? 0 : spread(p, 300, 4000);
     s->level_hold = often(p, 10);
     s->level_after_ms = maybe(p, 70, 50, 3000);
-    s->outage_every_ms = maybe(p, 50, 2000, 10000);
-    s->lose_directory_ppm = maybe(p, 70, 200000, 900000);
+    s->outage_every_ms = maybe(p, 65, 2000, 10000);
+    s->lose_directory_ppm = maybe(p, 85, 500000, 1000000);
     s->change_blackout_ppm = maybe(p, 60, 50000, 400000);
     s->change_fault_ppm = maybe(p, 50, 5000, 100000);
 }
