@@ -12,7 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "libcoord/src/inner.h"
+#include "libcoord/src/ops/ops.h"
 #include "tests/libcoord/clients.h"
 #include "tests/support/runner.h"
 
@@ -30,26 +30,19 @@ enum {
 
 static struct cell cell;
 
-static void take_nothing(void *context, const Coord__V1__Answer *answer)
-{
-    (void)context;
-    (void)answer;
-}
-
 /* A read that only the leader answers: the others say of it what one without a state says of
  * a stale one. */
 static coord_error read_of_leader(coord_client *client)
 {
     Coord__V1__Get get = COORD__V1__GET__INIT;
     Coord__V1__Read read = COORD__V1__READ__INIT;
-    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
     char root[] = "/";
     get.path = root;
     read.op_case = COORD__V1__READ__OP_GET;
     read.get = &get;
-    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
-    request.read = &read;
-    return unary_any(client, NULL, &request, DEADLINE_MS, take_nothing, NULL);
+    struct call c = {.is_async = false};
+    CU_ASSERT_EQUAL_FATAL(call_begin_client(&c, client, DEADLINE_MS), COORD_OK);
+    return call_run(&c, op_stale(&c, &read, NULL));
 }
 
 static uint32_t member_of(const char *address)

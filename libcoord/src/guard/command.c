@@ -194,20 +194,20 @@ static coord_error check(const coord_lock *lock, char *const *argv)
 coord_error coord_command_start(const coord_lock *lock, char *const *argv,
                                 const coord_command_options *options, coord_command **ret_command)
 {
-    coord_command_options o = COORD_COMMAND_OPTIONS_INIT;
+    options = OPTIONS_OF(coord_command_options, COORD_COMMAND_OPTIONS_INIT, options);
     detail_clear();
     if (lock == NULL || ret_command == NULL)
         return fail_null(lock == NULL ? "lock" : "ret_command");
     coord_error e = check(lock, argv);
-    if (e == COORD_OK)
-        e = options_take(&o, options, "coord_command_options");
+    if (e == COORD_OK && options->size != sizeof *options)
+        e = fail(COORD_ERR_INVALID, "options: size does not match coord_command_options");
     if (e != COORD_OK)
         return e;
     struct coord_command *m = check_calloc(1, sizeof *m);
     atomic_init(&m->references, 1);
     m->session = session_ref(lock->node->session);
     m->handle = lock->handle;
-    e = start(m, lock, argv, &o);
+    e = start(m, lock, argv, options);
     if (e == COORD_OK)
         *ret_command = m;
     else
