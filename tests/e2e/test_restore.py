@@ -9,6 +9,7 @@ import pathlib
 import re
 import shutil
 import signal
+import subprocess
 import time
 import unittest
 
@@ -101,14 +102,16 @@ class Case(unittest.TestCase):
 
 
 class Restore(Case):
-    """The original cell keeps running throughout."""
+    """The original cell keeps running throughout, at the feature level of release 0.1."""
 
     @classmethod
     def setUpClass(cls):
-        cls.old = old = cls.enterClassContext(cell.Cell(3, name="prod"))
+        cls.old = old = cls.enterClassContext(cell.Cell(3, name="prod",
+                                                        options=("--level-after", "never")))
         cls.backup = os.path.join(old.top, "prod.backup")
         old.ok("put", "/kept", "before")
         cls.sequencer = cls.enterClassContext(old.begin("lock", "--ttl", "60s", "/held")).line()
+        cls.enterClassContext(old.begin("lock", "--ttl", "60s", "--delay", "60s", "/slow")).line()
         old.ok("backup", cls.backup)
         old.ok("put", "/kept", "after")
 
@@ -126,6 +129,7 @@ class Restore(Case):
         epoch = self.follow("Restore a backup", own.servers[0], "--wait", "2s")
         self.start_and_grow(own)
         own.wait_ready()
+        self.assertGreater(own.lock("/slow")["delay_left_ms"], 0)
         own.wait_agree()
         self.assertEqual(own.json("status")["epoch"], epoch)
         own.servers[0].kill()
@@ -219,11 +223,12 @@ class Restore(Case):
                              "nothing was changed")
                 self.assertTrue(files(server.directory) == before)
 
-    def crash_at_each_step(self, steps, attempt, value):
+    def crash_at_each_step(self, last, attempt, value):
         """attempt(server, step) returns the exit status of the command that was to be killed."""
-        machines = [self.machine() for _ in range(steps)]
-        with concurrent.futures.ThreadPoolExecutor(steps) as pool:  # each waits for its epoch
-            ends = list(pool.map(attempt, [m.servers[0] for m in machines], range(1, steps + 1)))
+        steps = [*range(1, last, cell.sized(3, 1)), last]
+        machines = [self.machine() for _ in steps]
+        with concurrent.futures.ThreadPoolExecutor(last) as pool:  # each waits for its epoch
+            ends = list(pool.map(attempt, [m.servers[0] for m in machines], steps))
         self.assertEqual((ends[0], ends[-1]), (-signal.SIGKILL, 0))
         for own in machines:
             own.servers[0].start("--reserve-mib", "0", "--wal-mib", "1")
@@ -323,6 +328,61 @@ class Recover(Case):
         self.began_epoch(own.servers[0], coordd(*force))
         os.unlink(os.path.join(directory, "state.db"))
         self.refused(coordd(*force), 13, "state.db is missing")
+
+
+class Asker(cell.Running):
+    """tests/e2e/asker.c"""
+
+    def __init__(self, *cells):
+        endpoints = ",".join(own.endpoints for own in cells)
+        super().__init__([os.path.join(cell.HELPERS, "asker")], stdin=subprocess.PIPE,
+                         env={**os.environ, "COORD_ENDPOINTS": endpoints})
+
+    def expect(self, command, pattern="^ok$"):
+        """Repeats the command after other errors, because its deadline is short."""
+        def answered():
+            index = len(self.lines())
+            os.write(self.process.stdin.fileno(), command.encode() + b"\n")
+            found = re.search(pattern, self.line(index))
+            assert found or self.line(index) != "ok", f"{command} succeeded"
+            return found
+        cell.until(answered, 10, f"{command} gives {pattern}")
+
+
+class Clients(Case):
+    def never_go_back(self, program):
+        old, new = self.enterContext(cell.Cell(1, program=program)), self.machine()
+        attached, reconnecting, reading = [self.enterContext(Asker(old, new)) for _ in range(3)]
+        attached.expect("stale")
+        reconnecting.expect("open")
+        reading.expect("stale")
+        old.kill_all()
+        server = new.servers[0]
+        shutil.copytree(old.servers[0].directory, server.directory)
+        epoch = self.began_epoch(server, coordd("recover", "--force", "--no-wait", "--dir",
+                                                server.directory, "--address", server.address))
+        expired = f"expired.*restored or recovered, and is in epoch {epoch}"
+        outdated = f"it is in epoch 1, but this client has seen epoch {epoch}"
+        new.start()
+        reconnecting.expect("get", expired)
+        reading.expect("stale")
+        new.kill_all()
+        old.start()
+        reconnecting.expect("open", outdated)
+        reading.expect("stale", outdated)
+        attached.expect("open")
+        new.start()
+        attached.expect("status", f"^epoch {epoch}$")
+        attached.expect("get", expired)
+        reconnecting.expect("open")
+
+    def test_a_client_never_returns_to_an_earlier_epoch(self):
+        self.never_go_back(cell.COORDD)
+
+    @unittest.skipIf(release.missing(), release.missing())
+    def test_a_client_never_returns_to_a_server_of_release_0_1(self):
+        release.build()
+        self.never_go_back(release.COORDD)
 
 
 if __name__ == "__main__":

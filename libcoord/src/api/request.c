@@ -39,6 +39,10 @@ static void explain(struct coord_session *s, struct call *c, const struct client
     bool is_local = e->answer == NULL;
     if (is_local && (e->status == ERR_TIMEOUT || e->status == ERR_MAYBE_APPLIED))
         explain_unanswered(s, c);
+    else if (e->status == ERR_EXPIRED && epoch_is_after(atomic_load(&s->client->epoch), s->id))
+        (void)snprintf(c->detail, sizeof c->detail,
+                       "%s; the cell has been restored or recovered, and is in epoch %" PRIu64,
+                       detail_of(e), atomic_load(&s->client->epoch));
     else if (is_local && e->status == ERR_QUOTA)
         (void)snprintf(c->detail, sizeof c->detail, "the limit is %d watches per session",
                        CLIENT_SESSION_WATCHES_MAX);

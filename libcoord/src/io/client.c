@@ -1,5 +1,6 @@
 /* client.c - opening and closing a client. */
 #define _GNU_SOURCE
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -44,7 +45,7 @@ void client_endpoints(struct coord_client *c, struct address_list *ret)
 
 void client_metadata_set(struct coord_client *c, const char *key, const char *value)
 {
-    struct metadata *m = c->metadata, *end = m + H2_METADATA_MAX;
+    struct metadata *m = c->metadata, *end = m + H2_METADATA_MAX - 1; /* one is for the epoch */
     pthread_mutex_lock(&c->mutex);
     while (m < end && m->key != NULL && strcmp(m->key, key) != 0)
         m++;
@@ -63,6 +64,12 @@ struct buffer client_metadata(struct coord_client *c)
         buffer_put(&all, c->metadata[i].value, strlen(c->metadata[i].value) + 1);
     }
     pthread_mutex_unlock(&c->mutex);
+    if (atomic_load(&c->epoch) != 0) {
+        char text[24];
+        (void)snprintf(text, sizeof text, "%" PRIu64, atomic_load(&c->epoch));
+        buffer_put(&all, "coord-epoch", sizeof "coord-epoch");
+        buffer_put(&all, text, strlen(text) + 1);
+    }
     return all;
 }
 

@@ -259,7 +259,12 @@ static void step(struct coord_session *s, struct client_event *event)
     if (!s->located && client_has_cell(s->client))
         locate(s);
     event->now_ns = now_ns();
+    event->epoch = atomic_load(&s->client->epoch);
     client_session_step(s->pure, event, &s->out);
+    if (s->out.epoch != 0)
+        client_learn_epoch(s->client, s->out.epoch);
+    if (s->out.outdated)
+        unreached_note_outdated(s->conn, s->why);
     publish_id(s);
     if (s->out.members != NULL)
         client_learn_list(s->client, s->out.members);

@@ -247,6 +247,9 @@ struct coord_client {
     atomic_uint round_trip_ms;   /* measured by discovery; 0 for a nearby cell */
     struct conn *named_leader;   /* unreached.c */
     int64_t named_leader_ns;
+    char epoch_refusal[DETAIL_BYTES]; /* unreached.c */
+    int64_t epoch_refusal_ns;
+    _Atomic uint64_t epoch; /* the highest seen; written under the mutex */
 
     struct engine *engine; /* joined until the client is closed */
     struct dispatch dispatch;
@@ -274,6 +277,8 @@ static inline int64_t client_patience_ms(const struct coord_client *c)
 /* learn.c: a later member list replaces the learned endpoints, never the given ones. */
 void client_learn_list(struct coord_client *c, const Coord__V1__MemberList *list);
 void client_learn_status(struct coord_client *c, const Coord__V1__MemberStatus *from);
+/* A higher epoch expires the sessions of earlier ones, and their servers are no longer used. */
+void client_learn_epoch(struct coord_client *c, uint64_t epoch);
 /* A copy; the list changes with the members of the cell. */
 void client_endpoints(struct coord_client *c, struct address_list *ret);
 /* Adds or replaces a header of all later calls. `key` is a lower-case constant, and `value` is

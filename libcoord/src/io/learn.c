@@ -1,5 +1,5 @@
 /* learn.c - keeps a client's endpoints up to date with the cell's member list. */
-#include "libcoord/src/io/io.h"
+#include "libcoord/src/inner.h"
 
 enum { LEARNED_MAX = CLIENT_SESSION_ADDRESSES_MAX - CLIENT_SESSION_ENDPOINTS_MAX };
 
@@ -15,8 +15,20 @@ static void add(struct coord_client *c, struct learned *l, uint32_t id, const ch
         l->ids[l->count++] = id;
 }
 
+void client_learn_epoch(struct coord_client *c, uint64_t epoch)
+{
+    pthread_mutex_lock(&c->mutex);
+    if (epoch > 1 && epoch > atomic_load(&c->epoch)) {
+        atomic_store(&c->epoch, epoch);
+        for (struct list *at = c->sessions.next; at != &c->sessions; at = at->next)
+            session_wake_at(container_of(at, struct coord_session, place), 0);
+    }
+    pthread_mutex_unlock(&c->mutex);
+}
+
 static void adopt(struct coord_client *c, const struct learned *l, uint64_t epoch, uint64_t version)
 {
+    client_learn_epoch(c, epoch);
     pthread_mutex_lock(&c->mutex);
     if (l->count > 0 && list_version_advance(&c->members, epoch, version)) {
         c->endpoints.count = c->given_count;

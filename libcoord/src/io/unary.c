@@ -122,6 +122,14 @@ static void judge(struct leg *l)
     if (a != NULL && a->body_case == COORD__V1__ANSWER__BODY_MEMBER && !u->search.finds_cell)
         client_learn_status(u->client, a->member);
     const char *refused = a != NULL ? u->search.refuses(a) : "the server sent an invalid answer";
+    if (a != NULL && a->epoch != 0 && !u->search.finds_cell)
+        client_learn_epoch(u->client, a->epoch);
+    char outdated[DETAIL_BYTES];
+    if (refused == NULL && a->body_case != COORD__V1__ANSWER__BODY_MEMBER &&
+        epoch_is_after(atomic_load(&u->client->epoch), a->revision)) {
+        unreached_note_outdated(l->conn, outdated);
+        refused = outdated;
+    }
     if (refused != NULL) {
         reason_add(u->found->why, l->conn->text, refused);
         coord__v1__answer__free_unpacked(a, NULL);

@@ -2,6 +2,7 @@
 #include "libcoord/src/io/unreached.h"
 
 #include <stdio.h>
+#include <string.h>
 
 /* Older information is not reported. Longer than a session waits for one silent server. */
 enum { RECENT_MS = CLIENT_SESSION_BEGIN_TIMEOUT_MAX_MS + 2000 };
@@ -20,12 +21,32 @@ void unreached_note_leader(struct coord_client *client, const char *address)
     pthread_mutex_unlock(&client->mutex);
 }
 
+/* After a restore most endpoints are dead, and their failures would hide the reason. */
+static void note_epoch_refusal(const struct conn *c, const char *why)
+{
+    struct coord_client *client = c->client;
+    bool waits =
+        is_recent(client->epoch_refusal_ns) && strstr(client->epoch_refusal, EPOCH_WAITS) != NULL;
+    if (strstr(why, EPOCH_WAITS) == NULL && (waits || strstr(why, EPOCH_OUTDATED) == NULL))
+        return;
+    (void)snprintf(client->epoch_refusal, DETAIL_BYTES, "%.80s: %.160s", c->text, why);
+    client->epoch_refusal_ns = now_ns();
+}
+
 void unreached_note_failure(struct conn *c, const char *why)
 {
     pthread_mutex_lock(&c->client->mutex);
     (void)snprintf(c->failure, sizeof c->failure, "%s", why);
     c->failure_ns = now_ns();
+    note_epoch_refusal(c, why);
     pthread_mutex_unlock(&c->client->mutex);
+}
+
+void unreached_note_outdated(struct conn *c, char ret[DETAIL_BYTES])
+{
+    (void)snprintf(ret, DETAIL_BYTES, EPOCH_OUTDATED_FORMAT, UINT64_C(1),
+                   atomic_load(&c->client->epoch));
+    unreached_note_failure(c, ret);
 }
 
 void unreached_last_failure(struct conn *c, char ret[DETAIL_BYTES])
@@ -49,8 +70,10 @@ void unreached_explain(struct coord_client *client, const char *last_failure,
     }
     pthread_mutex_lock(&client->mutex);
     const struct conn *c = client->named_leader;
-    if (c != NULL && is_recent(client->named_leader_ns) &&
-        atomic_load(&c->heard_ns) < client->named_leader_ns) {
+    if (is_recent(client->epoch_refusal_ns)) {
+        memcpy(ret, client->epoch_refusal, DETAIL_BYTES);
+    } else if (c != NULL && is_recent(client->named_leader_ns) &&
+               atomic_load(&c->heard_ns) < client->named_leader_ns) {
         if (c->member != 0)
             (void)snprintf(member, sizeof member, "member %u", c->member);
         (void)snprintf(ret, DETAIL_BYTES,

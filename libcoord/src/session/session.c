@@ -207,7 +207,11 @@ void client_session_step(struct client_session *s, const struct client_event *ev
     s->out = out;
     s->sending = 0;
     s->now_ns = ns_max(s->now_ns, event->now_ns);
+    s->epoch = event->epoch;
 
+    /* Old servers may still renew it, but its locks no longer exclude anybody. */
+    if (epoch_is_after(s->epoch, s->id) && !s->adopting && !client_over(s))
+        client_gone(s);
     if (event->kind == CLIENT_EVENT_KEEPALIVE && !client_over(s))
         client_link_keepalive(s, event);
     belief_tick(s);

@@ -42,6 +42,7 @@
 
 #include "coord/v1/coord.pb-c.h"
 #include "libcoord/base/bytes.h"
+#include "libcoord/base/epoch.h"
 #include "libcoord/base/err.h"
 
 enum {
@@ -131,6 +132,7 @@ enum client_event_kind {
 struct client_event {
     enum client_event_kind kind;
     int64_t now_ns;      /* CLOCK_BOOTTIME, after the event was taken */
+    uint64_t epoch;      /* the highest that the client has seen; 0: unknown */
     uint64_t link;       /* the number its CONNECT had; events of older links are ignored.
                             0: the latest (for a caller that filters by itself) */
     uint64_t token;      /* the caller's name for the call, never 0, unique while unanswered */
@@ -193,6 +195,8 @@ struct client_effects {
     /* After a redirect the leader's address, or "" if there is none; else NULL. Borrowed until the
      * next step. */
     const char *named_leader;
+    uint64_t epoch; /* from the answer to Attach; else 0 */
+    bool outdated;  /* the server was left because it is of an earlier epoch */
     const Coord__V1__MemberList *members; /* a later list, or NULL; borrowed likewise */
 };
 void client_effects_init(struct client_effects *e);

@@ -24,6 +24,8 @@ void client_effects_clear(struct client_effects *e)
     }
     e->count = 0;
     e->named_leader = NULL;
+    e->epoch = 0;
+    e->outdated = false;
     e->members = NULL;
     e->wake_at_ns = NEVER_NS;
 }

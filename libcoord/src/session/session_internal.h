@@ -152,6 +152,7 @@ struct client_session {
     uint64_t id; /* 0 until the answer to Open */
     uint8_t secret[CLIENT_SECRET_BYTES];
     int64_t open_sent_ns; /* the first Open; 0: none yet */
+    uint64_t epoch;       /* of the current event */
     int64_t belief_until_ns;
     int64_t jeopardy_until_ns;
 

@@ -89,9 +89,11 @@ static bool went_back(const struct client_session *s, const Coord__V1__Answer *a
 static void begun(struct client_session *s, const Coord__V1__Answer *answer)
 {
     bool opening = s->id == 0;
+    s->out->epoch = answer->epoch;
     switch (client_status_of(answer)) {
     case ERR_OK:
-        if (!opened(s, answer)) {
+        s->out->outdated = epoch_is_after(s->epoch, answer->revision); /* 0.1.0 does not refuse */
+        if (s->out->outdated || !opened(s, answer)) {
             client_link_lost(s, CLIENT_SESSION_SUSPECT_MS);
             return;
         }
