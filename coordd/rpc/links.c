@@ -17,7 +17,7 @@
  *   listens at the address, LINK_DOWN otherwise; each only when it changes.
  * - A higher id cannot dial a member that it no longer lists, or lists at an old address. So the
  *   lower id calls back when it has had no link for a while. A listed member's call is accepted
- *   only if there is no link, and it was moved or the two lists differ. Calling back is a method of
+ *   only if there is no link, and its listed address may be wrong. Calling back is a method of
  *   its own, which release 0.1 refuses without a log line, and its failures are not reported as
  *   link events.
  * - A channel lives for one attempt: core's own back-off would hide from us

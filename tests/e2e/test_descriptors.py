@@ -69,7 +69,8 @@ class Descriptors(unittest.TestCase):
         own.kill_all()
         own.program = self.few_files(own.top)
         own.start()
-        away = own.followers()[0]
+        # Higher ids close their link to a paused member, and cannot dial without descriptors.
+        away = own.followers()[-1]
         away.pause()
         own.write("/w", 300)
         others = [server for server in own.servers if server is not away]

@@ -117,6 +117,22 @@ class OneVoter(unittest.TestCase):
         self.new.join(via(self.token, self.cell.endpoints))
         cell.until(lambda: "link peer=1 state=up" in self.new.said(), 20, "the founder calls")
 
+    def test_the_token_and_the_state_of_an_earlier_epoch_are_refused(self):
+        founder = self.cell.servers[0]
+        self.join()  # makes the founder save its state
+        self.new.kill()
+        founder.kill()
+        old = files(founder.directory)
+        done = cell.run([cell.COORDD, "recover", "--force", "--no-wait", "--dir", founder.directory])
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.cell.start()
+        self.refused(25, "epoch 1", directory=self.new.directory + "-empty")
+        founder.kill()
+        for name in ("state.db", "state.db-wal"):
+            pathlib.Path(founder.directory, name).write_bytes(old[name])
+        done = cell.run([cell.COORDD, "serve", "--dir", founder.directory])
+        self.assertEqual(done.returncode, 13, done.stderr)
+
     def test_a_slow_transfer_reports_its_progress(self):
         filled = cell.run([os.path.join(cell.HELPERS, "filler"), "make", "/n", "2000", "1000"],
                           env=self.cell.environment())
