@@ -43,6 +43,7 @@ POWERCUT_APPLY = os.path.join(HELPERS, "powercut-apply")
 PORTS = range(10000, 32000)
 CELL_ID = "00112233445566778899aabbccddeeff"
 READY_S = 20
+REMOVED = 20  # exit status of a removed member
 # Where a test is not about who leads, a busy machine shall not change it.
 STEADY = ("--lease-ms", "5000")
 WRITER_S = 300  # it is ended long before
@@ -227,7 +228,7 @@ class Cell:
 
     def close(self):
         for server in self.servers:
-            if server.process is not None and server.process.poll() not in (None, 0, -9):
+            if server.process is not None and server.process.poll() not in (None, 0, -9, REMOVED):
                 with contextlib.suppress(OSError):
                     print(f"member {server.id} had ended with {server.process.returncode}: "
                           + server.said()[-1000:], file=sys.stderr)
@@ -336,9 +337,10 @@ class Cell:
         port = free_ports(1)
         return Server(0, port, os.path.join(self.top, f"port-{port}"))
 
-    def join(self, token):
+    def join(self, token, address=None):
         """Runs `coordd join` on a new machine. Returns its Server without waiting."""
         server = self.machine()
+        server.address = address or server.address
         server.join(token, *self.options, program=self.program)
         self.servers.append(server)
         self.endpoints = ",".join(s.address for s in self.servers)

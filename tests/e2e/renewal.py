@@ -3,10 +3,10 @@
 import os
 
 import cell
+from cell import REMOVED
 
 BENCH = os.path.join(cell.BIN, "coord-bench")
 PREFIX = "/renewal"
-REMOVED = 20  # exit status of coordd
 
 
 def _sessions(own, programs):

@@ -12,7 +12,7 @@ import unittest.mock
 
 import cell
 import renewal
-from renewal import REMOVED
+from cell import REMOVED
 
 
 def ids(servers):
@@ -122,6 +122,14 @@ class Planned(MemberTest):
         own.ok("--endpoints", moved.address, "put", "/needs-its-vote", "1")
         self.assertEqual(own.listed()[moved.id]["address"], moved.address)
 
+    def test_the_only_voter_moves_to_another_address(self):
+        own = self.found(1)
+        own.endpoints = own.machine().address
+        own.ok("--endpoints", own.servers[0].address, "member", "move", "1", own.endpoints)
+        own.servers[0].stop()
+        own.servers[0].start("--listen", own.endpoints)
+        own.wait_ready()
+
     def test_cancel_ends_a_pending_change_and_the_command_that_waits(self):
         own = self.found(1)
         spare = own.add()
@@ -160,6 +168,16 @@ class LostMachine(MemberTest):
         own.kill_all()
         old.start()  # without a peer to tell it
         self.assertEqual(old.wait(), REMOVED)
+
+    def test_the_successor_can_use_the_same_address(self):
+        own = self.found(3)
+        old = own.server(2)
+        self.lose(old)
+        own.join(own.invite("replace", "2"), old.address)
+        own.retire(old)
+        self.wait_voters(own.servers)
+        own.server(1).kill()
+        own.ok("put", "/needs-the-new-vote", "1")
 
     def test_a_spare_takes_over_unasked_and_keeps_the_zones_apart(self):
         own = self.found(3)

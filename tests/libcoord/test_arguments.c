@@ -258,6 +258,27 @@ static void test_arguments__of_watches_and_elections(void)
     REFUSED(coord_leader(session, "/e", DEADLINE_MS, &value, NULL, NULL), "ret_length");
 }
 
+static void test_arguments__of_changing_members(void)
+{
+    static const uint32_t ids[] = {1, 2};
+    coord_member_list *list = NULL;
+    coord_member_change change = {.size = 1};
+    REFUSED(coord_members_get(NULL, DEADLINE_MS, &list), "client");
+    REFUSED(coord_members_get(client, DEADLINE_MS, NULL), "ret_list");
+    REFUSED(coord_members_change(client, NULL, DEADLINE_MS, &list), "change");
+    REFUSED(coord_members_change(client, &change, DEADLINE_MS, &list), "change: size");
+    change.size = sizeof change;
+    REFUSED(coord_members_change(client, &change, DEADLINE_MS, &list), "change: kind");
+    change.kind = COORD_MEMBER_MOVE;
+    change.ids_count = 1;
+    REFUSED(coord_members_change(client, &change, DEADLINE_MS, &list), "change: ids");
+    change.ids = ids;
+    REFUSED(coord_members_change(client, &change, DEADLINE_MS, &list), "change: address");
+    change.ids_count = 2;
+    REFUSED(coord_members_change(client, &change, DEADLINE_MS, &list), "change: ids_count");
+    CU_ASSERT_PTR_NULL(list);
+}
+
 static void test_arguments__of_looking_around(void)
 {
     coord_status *status = NULL;
@@ -303,6 +324,7 @@ int main(int argc, char **argv)
         TEST(test_arguments__of_writing),
         TEST(test_arguments__of_handles_and_locks),
         TEST(test_arguments__of_watches_and_elections),
+        TEST(test_arguments__of_changing_members),
         TEST(test_arguments__of_looking_around),
         TEST(test_arguments__nothing_was_changed),
     };

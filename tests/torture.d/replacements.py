@@ -3,10 +3,10 @@
 import json
 
 import cell
+from cell import REMOVED
 from faults import OTHERS, heal, kill_leader, hosts_of, of
 
 REPLACE_S = 60
-REMOVED = 20  # exit status of coordd
 
 
 def listed(run):

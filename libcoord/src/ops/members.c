@@ -53,7 +53,7 @@ static coord_error check(const coord_member_change *r)
     if (r->kind < COORD_MEMBER_ADD || r->kind > COORD_LEVEL_RAISE)
         return fail(COORD_ERR_INVALID, "change: kind: is unknown");
     if (r->ids_count < ids[r->kind].min || r->ids_count > ids[r->kind].max)
-        return fail(COORD_ERR_INVALID, "change: this kind takes %s%zu member id(s), not %zu",
+        return fail(COORD_ERR_INVALID, "change: ids_count: this kind takes %s%zu, not %zu",
                     r->ids_count == 0 ? "at least " : "at most ",
                     r->ids_count == 0 ? ids[r->kind].min : ids[r->kind].max, r->ids_count);
     if (r->ids_count > 0 && r->ids == NULL)
