@@ -324,6 +324,20 @@ static struct transfer_out *out_to(struct replica *r, uint32_t peer)
     return free_one;
 }
 
+/* A finished transfer is kept only in case its last chunk was lost. It yields to a new one. */
+static struct transfer_out *end_finished(struct replica *r)
+{
+    for (uint32_t i = 0; i < CHECKPOINT_READERS_MAX; i++) {
+        struct transfer_out *t = &r->transfers.out[i];
+
+        if (t->done && r->now_ns >= t->again_ns) {
+            end(r, t);
+            return t;
+        }
+    }
+    return NULL;
+}
+
 /* The chunk has left: asked for again it leaves again, once it can have arrived. */
 static void sent(const struct replica *r, struct transfer_out *t)
 {
@@ -350,6 +364,8 @@ static void asked(struct replica *r, uint32_t from, const struct message *m)
         refuse(r, from, m);
         return;
     }
+    if (t == NULL && m->chunk == 0)
+        t = end_finished(r);
     if (t == NULL)
         return; /* it asks again, or asks another */
     if (t->peer != 0 && t->number == m->number && m->chunk + 1 == t->next_chunk && !t->reading &&

@@ -100,6 +100,8 @@ static void test_admin__a_cell_grows_from_one_and_shrinks_to_another(void)
     for (uint8_t id = 2; id <= 5; id++) {
         admin_do(c, ADD(id));
         admin_join(c, id);
+        cell_run(c, 400); /* finished transfers do not keep the next one waiting */
+        CU_ASSERT(status(c)->list[id - 1]->ready);
     }
     cell_ask_hand_over(c, 0, 1);
     CU_ASSERT(strstr(admin_answer(c, c->last_stream)->message, "not a voter") != NULL);
