@@ -54,9 +54,12 @@ void hello_repeat(struct paxos *p, struct paxos_effects *out)
     send_hello(p, differ & (p->up_mask | p->hellos.ignored_mask), 0, true, out);
 }
 
+/* Runs before up_mask changes. A guest's link is reported again when it becomes a member. Its Hello
+ * still counts then, or the positions that follow it would be dropped (H1). */
 void hello_on_link(struct paxos *p, uint32_t place, bool up, struct paxos_effects *out)
 {
-    p->hellos.peers[place] = (struct hello){0};
+    if (!up || (p->up_mask >> place & 1) == 0)
+        p->hellos.peers[place] = (struct hello){0};
     p->hellos.since_ns[place] = p->now_ns;
     p->hellos.ignored_mask &= ~(1u << place);
     if (up)

@@ -132,6 +132,7 @@ void set_link(struct paxos *p, uint32_t place, bool up, struct paxos_effects *ou
 {
     uint32_t id = p->membership.ids[place];
 
+    hello_on_link(p, place, up, out);
     if (up)
         p->up_mask |= 1u << place;
     else
@@ -141,7 +142,6 @@ void set_link(struct paxos *p, uint32_t place, bool up, struct paxos_effects *ou
     p->fetched_again_ns[place] = 0;
     if (!up && p->role == PAXOS_FOLLOWER && p->leader_id == id)
         p->election.happy_until_ns = ns_min(p->election.happy_until_ns, p->now_ns);
-    hello_on_link(p, place, up, out);
     rollback_on_link(p, place, up, out);
     leader_on_link(p, place, up, out);
 }

@@ -134,7 +134,7 @@ struct paxos_peer {
     int64_t level_since_ns; /* it has run that program at least since then */
     /* Only a leader knows the rest. */
     bool alive; /* linked, and answered within two leases */
-    bool ready; /* ... has its state, and is at most PAXOS_READY_SLOTS behind */
+    bool ready; /* ... has its state, room on disk, and is at most PAXOS_READY_SLOTS behind */
     bool low;
     int64_t silent_ns; /* in this reign */
     uint64_t behind;   /* slots */
@@ -144,6 +144,8 @@ void paxos_peer(const struct paxos *p, uint32_t id, struct paxos_peer *ret);
 bool paxos_can_change(const struct paxos *p);
 /* Every new voter of `next` is ready, and so is a majority of all its voters. */
 bool paxos_ready_for(const struct paxos *p, const struct cell_config *next);
+/* A majority of the voters of `next` holds every chosen slot durably. */
+bool paxos_caught_up(const struct paxos *p, const struct cell_config *next);
 bool paxos_level_on_hold(const struct paxos *p);
 uint32_t paxos_level_stored(const struct paxos *p);
 /* A quorum has stored a higher level than the list's. The next list will have it. */

@@ -147,7 +147,7 @@ static void describe_follower(const struct paxos *p, uint32_t place, struct paxo
     ret->low = peer->low;
     ret->behind = p->acceptor.chosen > peer->held ? p->acceptor.chosen - peer->held : 0;
     ret->ready = ret->alive && ret->has_state && peer->held >= p->leader.barrier_slot &&
-                 ret->behind <= PAXOS_READY_SLOTS;
+                 ret->behind <= PAXOS_READY_SLOTS && !(peer->low && peer->probing);
 }
 
 void paxos_peer(const struct paxos *p, uint32_t id, struct paxos_peer *ret)
@@ -187,4 +187,18 @@ bool paxos_ready_for(const struct paxos *p, const struct cell_config *next)
         ready += peer.ready;
     }
     return 2 * ready > voters;
+}
+
+bool paxos_caught_up(const struct paxos *p, const struct cell_config *next)
+{
+    uint32_t voters = cell_mask(next, MEMBER_VOTER), holders = 0;
+
+    for (uint32_t i = 0; i < p->membership.places; i++) {
+        uint64_t held =
+            i == p->membership.self ? acceptor_held_durable(&p->acceptor) : p->leader.peers[i].held;
+
+        if (held >= p->acceptor.chosen)
+            holders |= 1u << i;
+    }
+    return 2 * mask_count(holders & voters) > mask_count(voters);
 }

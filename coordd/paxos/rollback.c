@@ -140,6 +140,16 @@ static bool heard_enough(const struct paxos *p)
            (!quorum_accepted(&quorums, rest) && !quorum_prepared(&quorums, rest));
 }
 
+/* The only voter has no witness in its quorum. Its spares know its votes, and may have become
+ * voters since the copy was made. */
+static bool awaits_spares(const struct paxos *p)
+{
+    const struct membership *m = &p->membership;
+
+    return cell_mask(&m->list, MEMBER_VOTER) == 1u << m->self &&
+           (membership_others(m) & ~p->rollback.heard_mask) != 0;
+}
+
 void paxos_load_positions(struct paxos *p, struct slice bytes, bool copied)
 {
     struct rollback_table table;
@@ -149,7 +159,7 @@ void paxos_load_positions(struct paxos *p, struct slice bytes, bool copied)
         p->rollback.table = table;
         p->hellos.hold = hold;
     }
-    if (copied && rollback_may_vote(p) && !heard_enough(p))
+    if (copied && rollback_may_vote(p) && (!heard_enough(p) || awaits_spares(p)))
         p->rollback.table.verdict = ROLLBACK_UNCONFIRMED;
 }
 
@@ -229,6 +239,8 @@ static int64_t confirm_delay_ms(const struct paxos *p)
 {
     const struct rollback *r = &p->rollback;
 
+    if (awaits_spares(p))
+        return ROLLBACK_ELECTION_MS; /* a dead spare must not stop the cell for good */
     if (r->leader_heard ||
         !quorum_prepared(&p->membership.quorums, r->heard_mask & ~r->copies_mask))
         return ROLLBACK_CONFIRM_MS;

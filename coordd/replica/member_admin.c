@@ -6,8 +6,9 @@
 
 enum {
     PLAN_EVERY_MS = 20,
-    SETTLE_MS = 1000,            /* a new leader waits at most so long to hear from its peers */
-    PREFER_STEADY_MS = 1000,     /* a preferred leader must be healthy for so long */
+    CATCH_UP_LEASES = 2,     /* writes pause at most so long for a change that is then postponed */
+    SETTLE_MS = 1000,        /* a new leader waits at most so long to hear from its peers */
+    PREFER_STEADY_MS = 1000, /* a preferred leader must be healthy for so long */
     PREFER_EVERY_MS = 60 * 1000, /* between two hand-overs by priority */
 };
 
@@ -173,11 +174,21 @@ static void follow_plan(struct replica *r, const struct member_survey *s)
         reserve_slot(r, false);
     } else if (plan == PLAN_VOTERS) {
         a->phase = ADMIN_HANDING_OVER;
+        a->catch_up_until_ns = 0;
         service_begin_hand_over(&r->service, 0, 0);
     } else if (plan == PLAN_NO_SPARE && !a->warned) {
         replica_note(r, NOTE_WARNING, 0, a->edit.text);
     }
     a->warned = plan == PLAN_NO_SPARE;
+}
+
+static bool has_waited_too_long(struct replica *r)
+{
+    uint32_t lease_ms = r->config.lease_ms != 0 ? r->config.lease_ms : PAXOS_LEASE_MS_DEFAULT;
+
+    if (r->admin.catch_up_until_ns == 0)
+        r->admin.catch_up_until_ns = r->now_ns + ms_to_ns(lease_ms) * CATCH_UP_LEASES;
+    return r->now_ns >= r->admin.catch_up_until_ns;
 }
 
 bool member_admin_change_voters(struct replica *r)
@@ -189,10 +200,12 @@ bool member_admin_change_voters(struct replica *r)
         return a->phase == ADMIN_LAST_ENTRY;
     take_survey(r, &s); /* a member may have failed during the hand-over */
     if (!paxos_can_change(r->paxos) || member_plan(&s, &a->edit) != PLAN_VOTERS ||
-        !paxos_ready_for(r->paxos, &a->edit.list)) {
+        !paxos_ready_for(r->paxos, &a->edit.list) || has_waited_too_long(r)) {
         note(r, "the change of voters is postponed until the members are ready again");
         return false;
     }
+    if (!paxos_caught_up(r->paxos, &a->edit.list))
+        return true; /* a member with a full or stalled disk still answers heartbeats */
     a->phase = ADMIN_LAST_ENTRY;
     note(r, a->edit.text);
     tell_paxos(r, PAXOS_EVENT_MEMBERS);

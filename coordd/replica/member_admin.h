@@ -28,8 +28,9 @@ struct member_admin {
     bool answers; /* `edit` belongs to the service's first request */
     bool warned;  /* of PLAN_NO_SPARE */
     int64_t leading_since_ns;
-    uint32_t preferred;      /* the member that should lead instead, or 0 */
-    int64_t prefer_after_ns; /* no hand-over by priority before this */
+    int64_t catch_up_until_ns; /* for the new voters to store the HandOver entry; 0: not begun */
+    uint32_t preferred;        /* the member that should lead instead, or 0 */
+    int64_t prefer_after_ns;   /* no hand-over by priority before this */
     struct member_edit edit;
 };
 
@@ -42,7 +43,7 @@ void member_admin_begin_leading(struct replica *r);
 void member_admin_tick(struct replica *r);
 /* In ADMIN_RESERVED, before each proposal: puts the list in place of the reserved empty batch. */
 void member_admin_fill_slot(struct replica *r, struct paxos_event *proposal);
-/* The HandOver entry is applied. True if a change of voters ends this leadership. */
+/* The HandOver entry is applied. True if a change of voters is proposed, or still waits. */
 bool member_admin_change_voters(struct replica *r);
 
 #endif

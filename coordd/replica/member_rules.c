@@ -237,6 +237,12 @@ static enum err check_token(const struct member_survey *s, const Coord__V1__Memb
                                "the token was already used: member %u (%s) joined with another "
                                "data directory; if that is lost, remove or replace the member",
                                m->id, m->address);
+    /* Only a directory without a log asks to join, and a voter has had one. */
+    if (m->role == MEMBER_VOTER)
+        return member_conclude(edit, ERR_PERMISSION,
+                               "the token was already used: member %u (%s) votes, and this data "
+                               "directory lacks its log; if that is lost, replace the member",
+                               m->id, m->address);
     return ERR_OK;
 }
 
@@ -255,8 +261,8 @@ static enum err join(const struct member_survey *s, const Coord__V1__MemberJoin 
                                "level %u; upgrade it",
                                q->level, s->stored_level);
     /* A repeated join may correct the address of a learner that nobody reaches. */
-    if (m->role != MEMBER_INVITED && (m->role == MEMBER_VOTER || m->moved || is_alive(s, m->id) ||
-                                      strcmp(m->address, q->address) == 0))
+    if (m->role != MEMBER_INVITED &&
+        (m->moved || is_alive(s, m->id) || strcmp(m->address, q->address) == 0))
         return ERR_OK;
     if (set_address(edit, m, q->address) != ERR_OK)
         return ERR_INVALID;

@@ -236,6 +236,7 @@ void cluster_back_up(const struct cluster *c, int i, struct backup *ret)
     ret->promised = m->promised;
     ret->longest_lease_ms = m->longest_lease_ms;
     ret->positions = m->positions == NULL ? NULL : blob_ref(m->positions);
+    ret->record = m->record == NULL ? NULL : blob_ref(m->record);
     memcpy(ret->log, m->log, sizeof ret->log);
     for (int slot = 0; slot < CLUSTER_TAKEN_MAX && m->log[slot].value != NULL; slot++)
         blob_ref(m->log[slot].value);
@@ -251,6 +252,7 @@ void cluster_restore(struct cluster *c, int i, const struct backup *backup)
     m->promised = backup->promised;
     m->longest_lease_ms = backup->longest_lease_ms;
     m->positions = backup->positions;
+    m->record = backup->record;
     memcpy(m->log, backup->log, sizeof m->log);
 }
 

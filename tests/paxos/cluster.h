@@ -51,7 +51,7 @@ struct backup {
     uint64_t promised;
     uint32_t longest_lease_ms;
     struct log_entry log[CLUSTER_TAKEN_MAX];
-    struct blob *positions;
+    struct blob *positions, *record;
 };
 
 struct cluster {

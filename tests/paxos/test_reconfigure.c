@@ -351,6 +351,94 @@ static void test_reconfigure__newcomers_and_a_majority_must_be_ready(void)
     cluster_free(c);
 }
 
+static void test_reconfigure__a_member_with_a_full_disk_is_not_ready(void)
+{
+    struct cell_config swapped;
+
+    begin();
+    swapped = with_voters(0, 0x0b);
+    cluster_full(c, 3, true);
+    CU_ASSERT_TRUE(cluster_propose(c, 0, "x"));
+    cluster_run(c, 1200);
+    CU_ASSERT_FALSE(paxos_ready_for(core(0), &swapped));
+    cluster_full(c, 3, false);
+    cluster_run(c, 1000);
+    CU_ASSERT_TRUE(paxos_ready_for(core(0), &swapped));
+    cluster_free(c);
+}
+
+/* As in a server, a guest's link is reported again once its Hello has made it a member. */
+static bool announces_the_guest(struct cluster *cluster, struct letter *l)
+{
+    struct paxos_event e = {.kind = PAXOS_EVENT_LINK, .from = (uint32_t)l->from + 1, .up = true};
+
+    if (core(l->to) == NULL || cell_find(paxos_members(core(l->to)), e.from) != NULL)
+        return false;
+    cluster_feed(cluster, l->from, l->to, &l->message);
+    cluster_step(cluster, l->to, &e);
+    return true;
+}
+
+static void test_reconfigure__a_newcomer_exposes_an_image_from_before_it_joined(void)
+{
+    struct backup image;
+
+    c = cluster_new_at(3, LEVEL_LATEST);
+    hand_over(cluster_leader(c, 2000), 0);
+    cluster_run(c, 100);
+    cluster_back_up(c, 1, &image);
+    (void)cluster_join(c, 0);
+    change(0, 0x0b);
+    cluster_run(c, 200);
+    each(0x05, cluster_crash);
+    cluster_restore(c, 1, &image);
+    cluster_run(c, 10);
+    c->intercept = announces_the_guest;
+    cluster_start(c, 1);
+    cluster_run(c, 3000);
+    CU_ASSERT_EQUAL(c->machines[1].promised, image.promised);
+    CU_ASSERT_PTR_NOT_NULL(c->machines[1].halted);
+    cluster_free(c);
+}
+
+static void begin_with_one_voter(void)
+{
+    c = cluster_new_at(1, LEVEL_LATEST);
+    (void)cluster_join(c, cluster_leader(c, 2000));
+    (void)cluster_join(c, 0);
+}
+
+static void test_reconfigure__a_copy_of_the_only_voter_waits_for_its_spares(void)
+{
+    struct backup copy;
+
+    begin_with_one_voter();
+    cluster_back_up(c, 0, &copy);
+    change(0, 0x07);
+    cluster_run(c, 200);
+    each(0x06, cluster_crash);
+    cluster_restore(c, 0, &copy);
+    c->machines[0].copied = true;
+    cluster_start(c, 0);
+    CU_ASSERT_EQUAL(cluster_leader(c, 5000), -1);
+    each(0x06, cluster_start);
+    (void)expect_leader(0x06, 1, 3000);
+    CU_ASSERT_PTR_NOT_NULL(c->machines[0].halted);
+    cluster_free(c);
+}
+
+static void test_reconfigure__a_dead_spare_only_delays_a_copy_of_the_only_voter(void)
+{
+    begin_with_one_voter();
+    for (int dead = 0; dead < 2; dead++) {
+        each(dead ? 0x05 : 0x01, cluster_crash);
+        c->machines[0].copied = true;
+        cluster_start(c, 0);
+        (void)expect_leader(0x01, 0, dead ? 11000 : 1500);
+    }
+    cluster_free(c);
+}
+
 static const struct test_case cases[] = {
     TEST(test_reconfigure__any_voters_follow_any_without_waiting_for_a_lease),
     TEST(test_reconfigure__learners_do_not_count_or_stand),
@@ -368,6 +456,10 @@ static const struct test_case cases[] = {
     TEST(test_reconfigure__a_wiped_member_gets_no_vote_back),
     TEST(test_reconfigure__a_server_of_an_earlier_founding_removes_nobody),
     TEST(test_reconfigure__newcomers_and_a_majority_must_be_ready),
+    TEST(test_reconfigure__a_member_with_a_full_disk_is_not_ready),
+    TEST(test_reconfigure__a_newcomer_exposes_an_image_from_before_it_joined),
+    TEST(test_reconfigure__a_copy_of_the_only_voter_waits_for_its_spares),
+    TEST(test_reconfigure__a_dead_spare_only_delays_a_copy_of_the_only_voter),
 };
 
 int main(int argc, char **argv)

@@ -153,6 +153,34 @@ static void test_admin__a_newcomer_that_dies_during_the_hand_over_gets_no_vote(v
     cell_free(c);
 }
 
+static void test_admin__voters_that_cannot_write_do_not_take_over(void)
+{
+    for (uint32_t last = 1; last <= 2; last++) { /* the leader, then a follower */
+        struct cell *c = led_by_the_first(LEVEL_LATEST);
+
+        admin_do(c, REMOVE(IDS(3 - last, 3)));
+        c->members[last - 1].disk_stuck = true;
+        cell_run(c, 2000);
+        CU_ASSERT_EQUAL(cell_put_done(c, cell_leader(c), "/a", "second"), OK);
+        c->members[last - 1].disk_stuck = false;
+        CU_ASSERT(admin_voters_become(c, last == 1 ? "1" : "2"));
+        cell_free(c);
+    }
+}
+
+static void test_admin__a_voter_cannot_join_again_with_an_empty_log(void)
+{
+    struct cell *c = admin_cell_new(1, LEVEL_LATEST);
+    Coord__V1__Admin *again = JOIN(c->config.cell, 2, cell_config(c, 1).incarnation, "h2:1");
+
+    admin_do(c, ADD(2));
+    admin_join(c, 2);
+    admin_do(c, PROMOTE(IDS(2), .even = true));
+    CU_ASSERT_FATAL(admin_voters_become(c, "1,2"));
+    CU_ASSERT(strstr(admin_ask(c, again)->message, "already used") != NULL);
+    cell_free(c);
+}
+
 /* Sends a write and, behind it, a read of the same node. */
 static void write_and_read(struct cell *c, const struct cell_session *s, const char *path)
 {
@@ -283,6 +311,8 @@ int main(int argc, char **argv)
         TEST(test_admin__a_cell_grows_from_one_and_shrinks_to_another),
         TEST(test_admin__a_spare_takes_over_from_a_dead_leader),
         TEST(test_admin__a_newcomer_that_dies_during_the_hand_over_gets_no_vote),
+        TEST(test_admin__voters_that_cannot_write_do_not_take_over),
+        TEST(test_admin__a_voter_cannot_join_again_with_an_empty_log),
         TEST(test_admin__a_list_takes_its_turn_between_queued_writes),
         TEST(test_admin__waiting_requests_are_bounded_and_end_with_the_leadership),
         TEST(test_admin__leadership_follows_priority_at_most_once_a_minute),
