@@ -150,12 +150,20 @@ static void test_conn__after_calls_without_an_answer_another_is_made(void)
     coord_client_close(client);
 }
 
+static void post(void *semaphore)
+{
+    (void)sem_post(semaphore);
+}
+
 static void *ask_patiently(void *context)
 {
     struct conn *c = context;
     Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
     struct unary_reply reply = {.address = c->text};
-    unary_all(c->client, &request, &reply, 1, 2 * DEADLINE_MS);
+    sem_t over;
+    (void)sem_init(&over, 0, 0);
+    unary_release(unary_all_begin(c->client, &request, &reply, 1, 2 * DEADLINE_MS, post, &over));
+    (void)sem_wait(&over);
     CU_ASSERT(reply.answered);
     buffer_release(&reply.answer);
     return NULL;

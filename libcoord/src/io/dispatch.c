@@ -69,6 +69,8 @@ static struct dispatch_item *next_of(const struct dispatch *d)
 
 void dispatch_wake(struct dispatch *d)
 {
+    if (atomic_load(&d->due))
+        return; /* it is cleared only with an empty queue */
     pthread_mutex_lock(&d->mutex);
     bool due = !d->due && next_of(d) != NULL;
     if (due)

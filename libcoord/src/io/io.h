@@ -109,7 +109,7 @@ struct dispatch {
     pthread_cond_t told;      /* a callback is over: for whoever waits for that */
     uint32_t listeners_count; /* who wait for `told` */
     struct list queue;        /* of struct dispatch_item */
-    bool due;                 /* somebody runs it, or will */
+    atomic_bool due;          /* somebody runs it, or will */
     bool runs;                /* `thread` does */
     pthread_t thread;
     const void *running;         /* the watch whose callback runs now, if it is of one */

@@ -2,13 +2,10 @@
  *
  * The caller's thread sends the first requests; the polling thread does the rest. A struct unary
  * is referenced by its handle, by itself until `done`, and by each stream until its end. */
-#define _GNU_SOURCE
 #include "libcoord/src/io/unary.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/io/unreached.h"
@@ -398,41 +395,4 @@ struct unary *unary_pause_begin(struct coord_client *client, int64_t until_ns, u
     struct unary *u = check_calloc(1, sizeof *u);
     u->search.deadline_ns = until_ns;
     return begin(u, client, NULL, done, context);
-}
-
-/* ---- blocking ---- */
-
-static void post(void *over)
-{
-    CHECK(sem_post(over) == 0);
-}
-
-static void await(struct unary *u, sem_t *over)
-{
-    unary_release(u);
-    while (sem_wait(over) != 0)
-        CHECK(errno == EINTR);
-    CHECK(sem_destroy(over) == 0);
-}
-
-void unary_all(struct coord_client *client, const Coord__V1__ExecuteRequest *request,
-               struct unary_reply *replies, size_t count, int64_t timeout_ms)
-{
-    sem_t over;
-    CHECK(!client->loop && sem_init(&over, 0, 0) == 0);
-    await(unary_all_begin(client, request, replies, count, timeout_ms, post, &over), &over);
-}
-
-Coord__V1__Answer *unary_first(struct coord_client *client,
-                               const Coord__V1__ExecuteRequest *request,
-                               const struct unary_search *search, const char **ret_address,
-                               char why[DETAIL_BYTES])
-{
-    struct unary_found found;
-    sem_t over;
-    CHECK(!client->loop && sem_init(&over, 0, 0) == 0);
-    await(unary_first_begin(client, request, search, &found, post, &over), &over);
-    memcpy(why, found.why, DETAIL_BYTES);
-    *ret_address = found.address;
-    return found.answer;
 }

@@ -38,8 +38,6 @@ struct unary_found {
     char why[DETAIL_BYTES];    /* if there was none */
 };
 
-/* ---- without blocking ---- */
-
 /* Any thread may begin, cancel or release, also under session.mutex. The request and the search
  * are copied; `replies` and `ret` are borrowed until `done`. It is called exactly once, by the
  * polling thread with no lock held, possibly before the begin function returns in another thread.
@@ -62,14 +60,5 @@ void unary_cancel(struct unary *u);
 void unary_release(struct unary *u);
 /* The client has found its cell, or is closing. client.mutex is held. */
 void unary_wake_all(struct coord_client *client);
-
-/* ---- blocking; not for a client of the application's loop ---- */
-
-void unary_all(struct coord_client *client, const Coord__V1__ExecuteRequest *request,
-               struct unary_reply *replies, size_t count, int64_t timeout_ms);
-Coord__V1__Answer *unary_first(struct coord_client *client,
-                               const Coord__V1__ExecuteRequest *request,
-                               const struct unary_search *search, const char **ret_address,
-                               char why[DETAIL_BYTES]);
 
 #endif
