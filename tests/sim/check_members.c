@@ -3,7 +3,22 @@
 
 #include <inttypes.h>
 
+#include "coordd/paxos/ballot.h"
 #include "tests/sim/sim.h"
+
+void check_members_write(struct server *n, const struct disk_job *job)
+{
+    if (job->promise <= n->disk.durable.promised)
+        return;
+    const struct server *candidate = &n->sim->servers[ballot_member(job->promise) - 1];
+    if (candidate == n && server_is_old(n))
+        n->old_ballot = job->promise;
+    if (job->promise == candidate->old_ballot && n->disk.level >= LEVEL_MEMBERS)
+        journal_fail(&n->sim->journal, VERDICT_SAFETY,
+                     "member %" PRIu32
+                     " has stored level 2, and promises to the old program of member %" PRIu32,
+                     n->id, candidate->id);
+}
 
 /* Promotions, demotions and removals are one change, which waits for all its newcomers. */
 static bool newcomers_are_sound(const struct sim *s)

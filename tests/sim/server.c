@@ -9,6 +9,7 @@
 #include "coordd/paxos/paxos.h"
 #include "libcoord/base/check.h"
 #include "tests/sim/check_lease.h"
+#include "tests/sim/check_members.h"
 #include "tests/sim/check_reply.h"
 #include "tests/sim/check_stall.h"
 #include "tests/sim/fault_members.h"
@@ -22,6 +23,7 @@ static void on_disk_write(void *context, const struct disk *d, const struct disk
 {
     struct server *n = context;
     fault_on_write(n, job);
+    check_members_write(n, job);
     truth_writes(&n->sim->truth, n->id, d, job);
     if (job->floor > saver_slot(&n->saver) && !n->view.lost)
         journal_fail(&n->sim->journal, VERDICT_SAFETY,

@@ -47,6 +47,7 @@ struct server {
     uint32_t index, id;
     bool has_directory;                    /* false before it joins, and once that is lost */
     bool halting;                          /* the step under way ends the process: it was removed */
+    uint64_t old_ballot;                   /* the last in which it stood with the old program */
     uint32_t port;                         /* it listens at "sim:PORT" */
     uint32_t peer_ports[NET_REPLICAS_MAX]; /* where its transport dials each server; 0: unlisted */
     struct replica_config config;

@@ -159,6 +159,15 @@ static void test_truth__a_list_before_a_majority_has_the_level_is_found(void)
     end("before a majority");
 }
 
+static void test_truth__a_list_of_another_leader_than_the_barrier_is_found(void)
+{
+    begin();
+    barrier("123", OLD_BALLOT + 1);
+    list("5", OLD_BALLOT, 1, "LLLVVV");
+    list("345", OLD_BALLOT + 2, 1, "LLLVVV");
+    end("another leader");
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -172,6 +181,7 @@ int main(int argc, char **argv)
         TEST(test_truth__a_voter_dropped_before_the_barrier_is_found),
         TEST(test_truth__a_list_on_a_disk_of_level_1_is_found),
         TEST(test_truth__a_list_before_a_majority_has_the_level_is_found),
+        TEST(test_truth__a_list_of_another_leader_than_the_barrier_is_found),
     };
     return run_suite("sim_truth_members", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -72,12 +72,26 @@ static struct truth_claim *claim_of(struct truth_slot *s, uint64_t ballot, uint6
     return claim;
 }
 
+static bool was_accepted_in(const struct truth_slot *s, uint64_t ballot)
+{
+    for (uint32_t i = 0; i < s->claims_count; i++)
+        if (s->claims[i].ballot == ballot)
+            return s->claims[i].value_hash == s->value_hash;
+    return false;
+}
+
 /* T9, for the slot that has just joined the prefix. */
 static void check_barrier(struct truth *t, const struct truth_slot *s)
 {
     struct reader r = reader_of(blob_slice(s->entry.value));
     if (s->entry.kind == ENTRY_LEADER_START)
         t->barrier = reader_u64(&r);
+    /* Unlike batches, the lists of two leaders can be equal. */
+    if (s->entry.kind == ENTRY_MEMBERS && truth_is_settled(t) && !was_accepted_in(s, t->barrier))
+        journal_fail(t->journal, VERDICT_SAFETY,
+                     "slot %" PRIu64
+                     ": another leader's list is chosen after the barrier of ballot %" PRIu64,
+                     s->entry.slot, t->barrier);
     for (uint32_t i = 0; s->entry.kind == ENTRY_BATCH && i < s->claims_count; i++)
         if (s->claims[i].value_hash == s->value_hash && s->claims[i].ballot < t->barrier)
             journal_fail(t->journal, VERDICT_SAFETY,

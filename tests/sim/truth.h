@@ -16,7 +16,7 @@
  *       what it calls chosen, is on its disk and chosen, once no write is under way;
  *   T8  what a leader counts another to hold in its ballot is chosen, or was on that
  *       one's disk in that ballot;
- *   T9  no batch is chosen after the barrier of a later ballot than its own.
+ *   T9  no batch or list is chosen after the barrier of a later ballot than its own.
  *
  * A quorum is a majority of the voters of the ballot's configuration. truth_members.c derives the
  * configurations from the chosen lists, and shares only their decoding with the product:
