@@ -90,6 +90,17 @@ static bool decode(struct slice bytes, struct hello *h, bool *ret_asks, struct c
     return !r.failed;
 }
 
+/* The table of positions names only bound directories, and outlives a lost state. */
+static bool knows_a_directory(const struct paxos *p, const struct cell_config *list)
+{
+    const uint64_t *known = p->rollback.table.incarnations;
+
+    for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX; i++)
+        if (known[i] != 0 && known[i] == list->members[i].incarnation)
+            return true;
+    return false;
+}
+
 /* A server left over from an earlier cell with the same id must not remove our members. */
 static bool is_ours(const struct paxos *p, const struct cell_config *list)
 {
@@ -98,7 +109,7 @@ static bool is_ours(const struct paxos *p, const struct cell_config *list)
 
     if (self != NULL)
         return self->incarnation == p->config.incarnation;
-    return list->origin == own->origin;
+    return list->origin == own->origin || (own->origin == 0 && knows_a_directory(p, list));
 }
 
 static void take_list(struct paxos *p, uint32_t from, const struct cell_config *list,
@@ -107,8 +118,8 @@ static void take_list(struct paxos *p, uint32_t from, const struct cell_config *
     if (is_ours(p, list)) {
         reconfigure_adopt(p, list, out);
         learner_fetch_from(p, from);
-    } else if (p->hellos.foreign_id != from) {
-        p->hellos.foreign_id = from;
+    } else if (p->hellos.foreign_origin != list->origin) {
+        p->hellos.foreign_origin = list->origin;
         paxos_effects_note(out, PAXOS_NOTE_FOREIGN_LIST, from);
     }
 }

@@ -32,7 +32,7 @@ struct hellos {
     int64_t since_ns[PAXOS_MEMBERS_MAX]; /* when each link came up; for self, the start */
     uint32_t ignored_mask;               /* linked, but treated as down (H1) */
     uint32_t hold;
-    uint32_t foreign_id; /* of the last PAXOS_NOTE_FOREIGN_LIST */
+    uint64_t foreign_origin; /* of the last PAXOS_NOTE_FOREIGN_LIST */
     int64_t repeat_at_ns;
 };
 

@@ -73,12 +73,27 @@ static bool reaches_the_cell(const struct sim *s, const struct server *n)
     return false;
 }
 
+/* A founder that knows neither the founding entry nor any listed directory cannot tell its cell
+ * from another with the same id, and must not let that remove it. */
+static bool recognizes_the_cell(const struct sim *s, const struct server *n)
+{
+    for (size_t at = 0; n->positions != NULL && at < n->positions->length; at++) {
+        struct reader r = reader_of(slice_of(n->positions->data + at, n->positions->length - at));
+        uint64_t word = reader_u64(&r);
+        for (uint32_t i = 0; word != 0 && i < CELL_MEMBERS_MAX; i++)
+            if (s->truth.list.members[i].incarnation == word)
+                return true;
+    }
+    return replica_members(n->replica)->origin != 0;
+}
+
 static const char *unfinished_server(const struct sim *s, const struct server *n)
 {
     if (n->is_sick || !server_is_up(n))
         return NULL;
     if (truth_is_removed(&s->truth, n->id))
-        return reaches_the_cell(s, n) ? "is removed and still runs" : NULL;
+        return reaches_the_cell(s, n) && recognizes_the_cell(s, n) ? "is removed and still runs"
+                                                                   : NULL;
     if (n->disk.level != s->truth.list.level)
         return "has stored another level than the cell has";
     if (replica_members(n->replica)->version != s->truth.list.version)
