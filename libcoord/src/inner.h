@@ -44,9 +44,10 @@ struct coord_session {
     uint64_t cached_behind;          /* the event before the last answer that may be kept */
     struct avl watches;              /* of struct coord_watch, by id */
     uint64_t last_watch_id, last_handle;
-    struct list locks;    /* of struct coord_lock: held, or being asked for */
-    struct list commands; /* of struct coord_command: running */
-    struct list orphans;  /* of struct orphan: taken by force, and no lock of this process */
+    struct list locks;          /* of struct coord_lock: held, or being asked for */
+    struct list commands;       /* of struct coord_command: running */
+    struct list ephemeral_sets; /* of struct ephemeral: asynchronous, oldest first */
+    struct list orphans;        /* of struct orphan: taken by force, and no lock of this process */
 
     coord_session_callback *callback;
     coord_loss_callback *on_loss;

@@ -224,6 +224,7 @@ coord_error call_run(struct call *c, coord_error e)
 static void resume(struct call *c)
 {
     coord_error e = c->status;
+    c->is_resumed = true;
     e = run_steps(c, e == COORD_OK ? e : fail(e, "%s", c->detail));
     if (e == CALL_PENDING)
         return;

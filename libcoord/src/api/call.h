@@ -81,6 +81,7 @@ struct call {
     call_step *steps[CALL_STEPS_MAX];
     uint32_t steps_count;
     atomic_bool cancelled; /* by coord_cancel */
+    bool is_resumed;       /* its steps run in the callback queue */
     bool is_listed;        /* `place` is in group->chains */
     struct list place;
 
@@ -155,6 +156,9 @@ coord_error call_odd_answer(void);
 coord_error call_until(struct call *c, call_condition *condition);
 /* Succeeds if the session is SAFE when the next step begins. */
 coord_error call_until_safe(struct call *c);
+
+/* A step: a call that runs in the callback queue goes to its end, even if the group is closed. */
+call_step call_yield;
 
 /* The functions below need the group's mutex. A wait is: lock, call_wait_begin, start the work,
  * call_wait_unlock. */

@@ -92,11 +92,22 @@ coord_error call_requeue(struct call *c, coord_error e)
     return CALL_PENDING;
 }
 
+coord_error call_yield(struct call *c, coord_error e)
+{
+    if (!c->is_resumed)
+        return e;
+    pthread_mutex_t *mutex = c->group->mutex;
+    pthread_mutex_lock(mutex);
+    e = call_requeue(c, e);
+    pthread_mutex_unlock(mutex);
+    return e;
+}
+
 /* ---- conditions ---- */
 
 static coord_error evaluate(const struct call *c)
 {
-    coord_error e = atomic_load(&c->cancelled) ? COORD_ERR_CANCELLED : c->condition(c);
+    coord_error e = c->condition(c);
     if (e != CALL_PENDING)
         return e;
     if (call_is_cancelled(c) || c->group->closed)
@@ -147,6 +158,8 @@ coord_error call_until(struct call *c, call_condition *condition)
 static coord_error is_safe(const struct call *c)
 {
     const struct coord_session *s = c->session;
+    if (atomic_load(&c->cancelled))
+        return COORD_ERR_CANCELLED; /* coord_cancel also takes back a grant that has arrived */
     if (s->closed || s->state == COORD_SESSION_EXPIRED || s->state == COORD_SESSION_ENDED)
         return COORD_ERR_EXPIRED;
     return client_session_safe_ns(s->pure, now_ns()) > 0 ? COORD_OK : CALL_PENDING;

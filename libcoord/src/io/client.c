@@ -166,8 +166,9 @@ coord_error coord_client_open_loop(const char *endpoints, const coord_client_opt
 
 /* ---- closing ---- */
 
-/* Sessions that were not closed: their leases will run out. */
-static void abandon_sessions(struct coord_client *c)
+/* Sessions that were not closed: their leases will run out. The last callbacks may still use them,
+ * so the application's references move to `abandoned`. */
+static void abandon_sessions(struct coord_client *c, struct list *abandoned)
 {
     while (true) {
         pthread_mutex_lock(&c->mutex);
@@ -182,7 +183,7 @@ static void abandon_sessions(struct coord_client *c)
         pthread_mutex_unlock(&s->mutex);
         session_unref(s); /* ours */
         if (was_open)
-            session_unref(s); /* the application's */
+            list_append(abandoned, &s->place);
     }
 }
 
@@ -213,7 +214,9 @@ void client_close(struct coord_client *c)
     pthread_mutex_lock(&c->own_mutex);
     calls_close(&c->own_calls);
     pthread_mutex_unlock(&c->own_mutex);
-    abandon_sessions(c);
+    struct list abandoned;
+    list_init(&abandoned);
+    abandon_sessions(c, &abandoned);
     dispatch_stop(&c->dispatch);
     for (struct list *at = c->conns.next; at != &c->conns; at = at->next)
         conn_close(container_of(at, struct conn, link));
@@ -221,6 +224,10 @@ void client_close(struct coord_client *c)
     do
         dispatch_drain(&c->dispatch);
     while (await_calls(c)); /* that callbacks began */
+    for (struct list *at; (at = list_first(&abandoned)) != NULL;) {
+        list_remove(at);
+        session_unref(container_of(at, struct coord_session, place));
+    }
     for (struct list *at; (at = list_first(&c->conns)) != NULL;)
         conn_free(container_of(at, struct conn, link));
     engine_leave(c->engine);

@@ -240,12 +240,22 @@ static void call_back(struct dispatch_item *i)
         i->watch->callback(i->watch->context, &i->event);
 }
 
-void dispatch_run(struct dispatch *d)
+/* A callback can queue the next one without any I/O, for example with a cached read. Such a chain
+ * must not keep the application's loop from its other work, or from renewing leases. */
+static uint64_t last_of_run(struct dispatch *d)
+{
+    enum { CHAINED_MAX = 64 };
+    const struct coord_client *c = client_of(d);
+    return c->loop && !c->closing ? d->queued_number + CHAINED_MAX : UINT64_MAX;
+}
+
+bool dispatch_run(struct dispatch *d)
 {
     pthread_mutex_lock(&d->mutex);
+    uint64_t last = last_of_run(d);
     d->runs = true;
     d->thread = pthread_self();
-    for (struct dispatch_item *i; (i = next_of(d)) != NULL;) {
+    for (struct dispatch_item *i; (i = next_of(d)) != NULL && i->number <= last;) {
         bool results = !list_empty(&i->results);
         list_remove(&i->link);
         if (i->watch != NULL)
@@ -271,10 +281,12 @@ void dispatch_run(struct dispatch *d)
         pthread_mutex_lock(&d->mutex);
     }
     d->runs = false;
-    d->due = false;
+    bool finished = next_of(d) == NULL;
+    d->due = !finished;
     if (d->listeners_count > 0)
         pthread_cond_broadcast(&d->told);
     pthread_mutex_unlock(&d->mutex);
+    return finished;
 }
 
 void dispatch_init(struct dispatch *d)

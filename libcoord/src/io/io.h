@@ -130,8 +130,9 @@ void dispatch_stop(struct dispatch *d);
 /* After that: waits until they are, and drops the rest. */
 void dispatch_drain(struct dispatch *d);
 void dispatch_release(struct dispatch *d);
-/* Runs all callbacks that are to be run. */
-void dispatch_run(struct dispatch *d);
+/* Runs the queued callbacks. False, for a loop client only: some remain, so call it again before
+ * dispatch_over. */
+bool dispatch_run(struct dispatch *d);
 void dispatch_over(struct dispatch *d);
 /* After one or more of what follows, once. */
 void dispatch_wake(struct dispatch *d);

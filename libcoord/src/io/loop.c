@@ -16,11 +16,15 @@ void loop_turn(struct coord_client *c, bool wait)
     poller_poll(p, wait);
     do {
         if (atomic_exchange(&c->callbacks_due, false)) {
-            dispatch_run(&c->dispatch);
-            dispatch_over(&c->dispatch);
+            if (dispatch_run(&c->dispatch))
+                dispatch_over(&c->dispatch);
+            else
+                atomic_store(&c->callbacks_due, true);
         }
     } while (poller_step(p));
     poller_rest(p);
+    if (atomic_load(&c->callbacks_due))
+        poller_wake(p);
     (void)poller_set_current(outer);
 }
 

@@ -1,13 +1,19 @@
 /* ephemeral.c - coord_set with COORD_EPHEMERAL: a stat, then a Create or a Put of that instance.
  *
  * The owner of an instance never changes, so the one write that succeeds is atomic. Servers of
- * every version know these commands. */
+ * every version know these commands.
+ *
+ * The asynchronous sets of one path run one at a time. Otherwise one that has to start again would
+ * overwrite a later one. A blocking set does not wait for them, because they wait for callbacks. */
 #include <string.h>
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/ops/ops.h"
 
 struct ephemeral {
+    struct list place; /* in session->ephemeral_sets */
+    const char *path;  /* the call's */
+    bool is_first;     /* session.mutex: among the sets of its path */
     coord_write_options options;
     size_t length;
     char bytes[]; /* the content, then the sequencer */
@@ -50,6 +56,53 @@ static coord_error found(struct call *c, coord_error e)
     return op_put(c, slice_of(node->bytes, node->length), &o);
 }
 
+/* session.mutex is held. */
+static struct ephemeral *first_of(struct coord_session *s, const char *path)
+{
+    for (struct list *at = s->ephemeral_sets.next; at != &s->ephemeral_sets; at = at->next)
+        if (strcmp(container_of(at, struct ephemeral, place)->path, path) == 0)
+            return container_of(at, struct ephemeral, place);
+    return NULL;
+}
+
+static coord_error dequeue(struct call *c, coord_error e)
+{
+    struct ephemeral *node = c->state;
+    pthread_mutex_lock(&c->session->mutex);
+    list_remove(&node->place);
+    struct ephemeral *next = first_of(c->session, c->path);
+    if (next != NULL) {
+        next->is_first = true;
+        session_time(c->session); /* ends its wait */
+    }
+    pthread_mutex_unlock(&c->session->mutex);
+    return e;
+}
+
+static coord_error is_first(const struct call *c)
+{
+    const struct ephemeral *node = c->state;
+    return node->is_first ? COORD_OK : CALL_PENDING;
+}
+
+static coord_error start(struct call *c, coord_error e)
+{
+    return e != COORD_OK ? e : look(c);
+}
+
+static coord_error enqueue(struct call *c)
+{
+    struct ephemeral *node = c->state;
+    node->path = c->path;
+    pthread_mutex_lock(&c->session->mutex);
+    node->is_first = first_of(c->session, c->path) == NULL;
+    list_append(&c->session->ephemeral_sets, &node->place);
+    pthread_mutex_unlock(&c->session->mutex);
+    call_then(c, dequeue);
+    call_then(c, start);
+    return call_until(c, is_first);
+}
+
 coord_error op_put_ephemeral(struct call *c, struct slice content, const coord_write_options *o)
 {
     size_t sequencer_bytes = o->if_sequencer != NULL ? strlen(o->if_sequencer) + 1 : 0;
@@ -61,5 +114,5 @@ coord_error op_put_ephemeral(struct call *c, struct slice content, const coord_w
     if (o->if_sequencer != NULL)
         node->options.if_sequencer =
             memcpy(node->bytes + content.length, o->if_sequencer, sequencer_bytes);
-    return look(c);
+    return c->is_async ? enqueue(c) : look(c);
 }

@@ -67,6 +67,9 @@ coord_error lock_acquire(struct call *c, const struct lock_wish *wish);
 coord_error lock_release(struct call *c, struct coord_lock *lock, int64_t deadline_ms);
 /* No call waits for it; it is retried as long as the session lives. */
 void lock_release_in_background(const struct coord_lock *lock);
+/* Before a close: a campaign in flight may have won, and the session's end would leave its value.
+ */
+void locks_resign_undelivered(struct coord_session *s);
 
 /* Makes the one lock that a node handle can have. It has no handle number yet. */
 coord_error lock_new(struct coord_node *node, struct coord_lock **ret);

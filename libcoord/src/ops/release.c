@@ -27,7 +27,8 @@ void lock_let_go(struct coord_session *s, char *path, uint64_t handle)
     session_step(s, &event);
 }
 
-void lock_release_in_background(const struct coord_lock *lock)
+/* session.mutex is held. */
+static void submit_release(const struct coord_lock *lock)
 {
     const struct coord_node *node = lock->node;
     Coord__V1__Release m;
@@ -35,9 +36,28 @@ void lock_release_in_background(const struct coord_lock *lock)
     fill_release(node, lock->handle, lock->elects, &m, &write);
     struct client_event event = {
         .kind = CLIENT_EVENT_SUBMIT_WRITE, .write = &write, .deadline_ns = NEVER_NS};
-    pthread_mutex_lock(&node->session->mutex);
     session_step(node->session, &event);
-    pthread_mutex_unlock(&node->session->mutex);
+}
+
+void lock_release_in_background(const struct coord_lock *lock)
+{
+    struct coord_session *s = lock->node->session;
+    pthread_mutex_lock(&s->mutex);
+    submit_release(lock);
+    pthread_mutex_unlock(&s->mutex);
+}
+
+void locks_resign_undelivered(struct coord_session *s)
+{
+    pthread_mutex_lock(&s->mutex);
+    for (struct list *at = s->locks.next; at != &s->locks; at = at->next) {
+        struct coord_lock *lock = container_of(at, struct coord_lock, place);
+        if (lock->elects && !lock->handed_out) {
+            lock->doubts_count++; /* its callback may be about to run */
+            submit_release(lock);
+        }
+    }
+    pthread_mutex_unlock(&s->mutex);
 }
 
 /* From here on the lock does not count as held. Returns whether it was revoked. */

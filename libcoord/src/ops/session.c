@@ -79,6 +79,7 @@ static struct coord_session *session_new(struct coord_client *client,
     calls_init(&s->calls, client, s, &s->mutex);
     list_init(&s->locks);
     list_init(&s->commands);
+    list_init(&s->ephemeral_sets);
     list_init(&s->orphans);
     s->watches = (struct avl)AVL_INIT;
     client_effects_init(&s->out);
@@ -122,9 +123,11 @@ static coord_error discard(struct call *c, coord_error e)
 {
     struct coord_session *s = session_ref(c->session);
     pthread_mutex_lock(&s->mutex);
-    if (session_abandon(s)) { /* else coord_client_close has done it */
+    if (session_abandon(s)) {
         call_then(c, drop_callbacks);
         e = call_requeue(c, e);
+    } else { /* coord_client_close has done it */
+        call_then(c, call_yield);
     }
     pthread_mutex_unlock(&s->mutex);
     session_unref(s);
@@ -143,6 +146,7 @@ static void forget(struct coord_session *s)
 
 coord_error op_session_close(struct call *c)
 {
+    locks_resign_undelivered(c->session);
     call_then(c, discard);
     return call_close(c);
 }

@@ -3,8 +3,8 @@
  * A client can give a session up while the cell still has it, with its ephemeral nodes and locks.
  * So the successor is handed out only when the cell no longer lists the old session.
  *
- * The mutex is held during callbacks, and is recursive because they may close the keeper. */
-#define _GNU_SOURCE
+ * The application's callbacks run without the mutex. Each is a callback of the current session, so
+ * closing that session waits for it. */
 #include <stdlib.h>
 
 #include "libcoord/base/check.h"
@@ -19,8 +19,9 @@ struct coord_keeper {
     coord_session_options options; /* the application's */
     coord_start_callback *start;
     void *context;
-    coord_session *current; /* counted; the one that the application has, or NULL */
-    coord_session *next;    /* counted; open but not handed out, or NULL */
+    coord_session *current;  /* counted; the one that the application has, or NULL */
+    coord_session *next;     /* counted; open but not handed out, or NULL */
+    coord_session *previous; /* counted; replaced, but its last callbacks may be pending; or NULL */
     bool closed;
 };
 
@@ -28,6 +29,7 @@ static void keeper_unref(coord_keeper *k)
 {
     if (atomic_fetch_sub(&k->references, 1) != 1)
         return;
+    session_unref(k->previous);
     client_unref(k->client);
     pthread_mutex_destroy(&k->mutex);
     free(k);
@@ -78,8 +80,11 @@ static void retry_later(coord_keeper *k)
 static void on_loss(void *context, coord_session *session, const coord_loss *loss)
 {
     coord_keeper *k = enter(context);
-    if (!k->closed && k->options.on_loss != NULL)
+    if (!k->closed && k->options.on_loss != NULL) {
+        pthread_mutex_unlock(&k->mutex);
         k->options.on_loss(k->options.context, session, loss);
+        pthread_mutex_lock(&k->mutex);
+    }
     leave(k);
 }
 
@@ -105,10 +110,14 @@ static void proceed(coord_keeper *k)
 
 static void hand_out(coord_keeper *k)
 {
-    coord_session *previous = k->current;
-    k->current = k->next;
+    coord_session *previous = k->current, *current = k->next;
+    session_unref(k->previous);
+    k->previous = session_ref(previous);
+    k->current = current;
     k->next = NULL;
-    k->start(k->context, k->current);
+    pthread_mutex_unlock(&k->mutex);
+    k->start(k->context, current);
+    pthread_mutex_lock(&k->mutex);
     close_session(k, previous);
 }
 
@@ -143,8 +152,11 @@ static void on_done(void *context, const coord_result *result)
 static void on_state(void *context, coord_session *session, coord_session_state state)
 {
     coord_keeper *k = enter(context);
-    if (session == k->current && k->options.callback != NULL)
+    if (session == k->current && k->options.callback != NULL) {
+        pthread_mutex_unlock(&k->mutex);
         k->options.callback(k->options.context, session, state);
+        pthread_mutex_lock(&k->mutex);
+    }
     if (session == k->current && state == COORD_SESSION_EXPIRED)
         proceed(k);
     leave(k);
@@ -165,7 +177,7 @@ coord_error coord_keeper_open(coord_client *client, const coord_session_options 
         return e;
     coord_keeper *k = check_calloc(1, sizeof *k);
     atomic_init(&k->references, 1);
-    k->mutex = (pthread_mutex_t)PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP;
+    CHECK(pthread_mutex_init(&k->mutex, NULL) == 0);
     k->client = client;
     atomic_fetch_add(&client->references, 1);
     k->options = *options;
@@ -185,9 +197,12 @@ struct closing {
 static coord_error current_closed(struct call *c, coord_error e)
 {
     const struct closing *closing = c->state;
+    coord_session *previous = closing->keeper->previous;
+    if (previous != NULL && !c->is_async)
+        dispatch_settle(&c->client->dispatch, previous);
     session_unref(c->session);
     keeper_unref(closing->keeper);
-    return e;
+    return call_yield(c, e);
 }
 
 static coord_error close_keeper(struct call *c, coord_keeper *k, int64_t deadline_ms)
