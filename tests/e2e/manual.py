@@ -38,7 +38,7 @@ def steps_by_heading(page):
         elif fence is None and line.startswith("#"):
             heading = line.lstrip("# ")
         elif fence == "console" and (prompt := re.match(r"(\w*)\$ (.*)", line)):
-            steps[heading].append(Step(*prompt.groups(), []))
+            steps[heading].append(Step(prompt[1], prompt[2], []))
         elif fence == "console" and line.strip():
             steps[heading][-1].output.append(line)
     return dict(steps)

@@ -41,9 +41,9 @@ class EventLoops(unittest.TestCase):
         self.assertFalse(left & {example.process.pid for example in running})
 
     def test_clients_load_no_grpc_and_no_cpp_library(self):
-        for path, more in ((os.path.join(LIB, "libcoord.so"), set()), (cell.COORDCTL, {"cjson"})):
+        for path, more in ((os.path.join(LIB, "libcoord.so"), ""), (cell.COORDCTL, "cjson")):
             loaded = set(re.findall(r"lib(\S+)\.so\S* =>", cell.run(["ldd", path]).stdout))
-            self.assertEqual(loaded - {"c", "m", "xxhash"}, {"nghttp2", "protobuf-c"} | more)
+            self.assertEqual(loaded - {"c", "m", "xxhash"}, {"nghttp2", "protobuf-c", *more.split()})
 
 
 if __name__ == "__main__":

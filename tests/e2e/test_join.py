@@ -76,7 +76,7 @@ class OneVoter(unittest.TestCase):
         disk = os.path.join(self.cell.top, "disk")
         os.mkdir(disk)
         subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64k", "tmpfs", disk], check=True)
-        self.addCleanup(subprocess.run, ["umount", disk], check=True)
+        self.addCleanup(subprocess.check_call, ["umount", disk])
         self.refused(17, "No space", directory=disk)
         self.assertEqual(files(disk), {})
         self.join()

@@ -181,7 +181,7 @@ class LostMachine(MemberTest):
 
     def test_a_spare_takes_over_unasked_and_keeps_the_zones_apart(self):
         own = self.found(3)
-        for number, zone in ("1a", "2b", "3a"):
+        for number, zone in zip("123", "aba"):
             own.ok("member", "set", number, "--zone", zone)
         self.assertIn("2 of 3 voters are in zone a", own.ok("status"))
         own.ok("member", "set", "3", "--zone", "c")

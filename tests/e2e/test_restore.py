@@ -186,6 +186,7 @@ class Restore(Case):
         own = self.machine()
         server, cut = own.servers[0], pathlib.Path(own.top, "cut")
         cut.write_bytes(pathlib.Path(self.backup).read_bytes()[:-100])
+        more: dict
         for arguments, more, status, text in (
                 ([], {}, 2, "--first"),
                 (["--first", "--after", "1"], {}, 2, "cannot be combined"),
