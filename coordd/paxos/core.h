@@ -131,6 +131,8 @@ static inline bool hello_admits(const struct paxos *p, uint32_t place)
 {
     return p->hellos.peers[place].level >= p->record.level || p->record.level == LEVEL_FIRST;
 }
+/* Those of `mask` that may be asked to promise this ballot (H3). */
+uint32_t hello_may_ask(const struct paxos *p, uint32_t mask, uint64_t ballot);
 void hello_tell(struct paxos *p, uint32_t id, struct paxos_effects *out);
 void hello_tell_all(struct paxos *p, struct paxos_effects *out);
 void hello_repeat(struct paxos *p, struct paxos_effects *out);

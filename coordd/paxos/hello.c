@@ -143,6 +143,8 @@ void hello_on_message(struct paxos *p, const struct paxos_event *e, struct paxos
         return;
     if ((p->up_mask >> place & 1) == 0)
         set_link(p, (uint32_t)place, true, out);
+    else if (hello_may_ask(p, 1u << place, p->leader.ballot) == 0)
+        leader_on_link(p, (uint32_t)place, true, out); /* repeat what was withheld (H3) */
     p->hellos.peers[place] = h;
     hello_hold(p, h.hold, out);
     if (h.stored <= p->config.level)
@@ -162,6 +164,14 @@ void hello_ignore(struct paxos *p, uint32_t place, struct paxos_effects *out)
 }
 
 /* ---- levels ---- */
+
+uint32_t hello_may_ask(const struct paxos *p, uint32_t mask, uint64_t ballot)
+{
+    for (uint32_t i = 0; ballot_configuration(ballot) > 0 && i < p->membership.places; i++)
+        if (!hello_admits(p, i))
+            mask &= ~(1u << i);
+    return mask;
+}
 
 uint32_t hello_level(const struct paxos *p, uint32_t place)
 {

@@ -9,6 +9,8 @@
  *   H1  a member that has stored a level ignores programs below it.
  *   H2  a list of a level is proposed only after an accept quorum has stored that level, so an
  *       older program can never lead behind it.
+ *   H3  an older program gets no Prepare or Accept of a configuration above 0. It would promise
+ *       the ballot, and break M1 (reconfigure.c) after its upgrade.
  *
  * Encoded little-endian: level (4), stored level (4), hold (4), has state (1), wants an answer (1),
  * the list: length (4) and bytes. A later program may append fields. */

@@ -146,6 +146,8 @@ bool paxos_can_change(const struct paxos *p);
 bool paxos_ready_for(const struct paxos *p, const struct cell_config *next);
 /* A majority of the voters of `next` holds every chosen slot durably. */
 bool paxos_caught_up(const struct paxos *p, const struct cell_config *next);
+/* At the leader: the mask of the members that have stored the log through this slot. */
+uint32_t paxos_holders(const struct paxos *p, uint64_t slot);
 bool paxos_level_on_hold(const struct paxos *p);
 uint32_t paxos_level_stored(const struct paxos *p);
 /* A quorum has stored a higher level than the list's. The next list will have it. */

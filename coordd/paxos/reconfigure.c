@@ -189,16 +189,23 @@ bool paxos_ready_for(const struct paxos *p, const struct cell_config *next)
     return 2 * ready > voters;
 }
 
-bool paxos_caught_up(const struct paxos *p, const struct cell_config *next)
+uint32_t paxos_holders(const struct paxos *p, uint64_t slot)
 {
-    uint32_t voters = cell_mask(next, MEMBER_VOTER), holders = 0;
+    uint32_t holders = 0;
 
     for (uint32_t i = 0; i < p->membership.places; i++) {
         uint64_t held =
             i == p->membership.self ? acceptor_held_durable(&p->acceptor) : p->leader.peers[i].held;
 
-        if (held >= p->acceptor.chosen)
+        if (held >= slot)
             holders |= 1u << i;
     }
-    return 2 * mask_count(holders & voters) > mask_count(voters);
+    return holders;
+}
+
+bool paxos_caught_up(const struct paxos *p, const struct cell_config *next)
+{
+    uint32_t voters = cell_mask(next, MEMBER_VOTER);
+
+    return 2 * mask_count(paxos_holders(p, p->acceptor.chosen) & voters) > mask_count(voters);
 }

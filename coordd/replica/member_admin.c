@@ -7,10 +7,17 @@
 enum {
     PLAN_EVERY_MS = 20,
     CATCH_UP_LEASES = 2,     /* writes pause at most so long for a change that is then postponed */
+    ANSWER_LEASES = 2,       /* the shortest silence that leads to an automatic swap */
+    TRIAL_MS = 2000,         /* for the remaining voters to store an entry before a raise */
     SETTLE_MS = 1000,        /* a new leader waits at most so long to hear from its peers */
     PREFER_STEADY_MS = 1000, /* a preferred leader must be healthy for so long */
     PREFER_EVERY_MS = 60 * 1000, /* between two hand-overs by priority */
 };
+
+static uint32_t lease_ms(const struct replica *r)
+{
+    return r->config.lease_ms != 0 ? r->config.lease_ms : PAXOS_LEASE_MS_DEFAULT;
+}
 
 static void take_survey(const struct replica *r, struct member_survey *s)
 {
@@ -18,6 +25,7 @@ static void take_survey(const struct replica *r, struct member_survey *s)
                                 .cell = slice_of(r->config.cell, sizeof r->config.cell),
                                 .self = r->config.self,
                                 .wall_ms = r->wall_ms < 0 ? 0 : (uint64_t)r->wall_ms,
+                                .answer_ms = (uint64_t)lease_ms(r) * ANSWER_LEASES,
                                 .program_level = r->config.level,
                                 .stored_level = paxos_level_stored(r->paxos),
                                 .level_hold = paxos_level_on_hold(r->paxos)};
@@ -97,6 +105,36 @@ static void store_level(struct replica *r)
     tell_paxos(r, PAXOS_EVENT_RAISE);
 }
 
+/* A raise takes the votes of the excused members until they are upgraded. A member with a full or
+ * stalled disk still answers, so the others first have to store an entry. True if it is refused. */
+static bool try_raise(struct replica *r, const struct member_survey *s)
+{
+    struct member_admin *a = &r->admin;
+    uint32_t voters = cell_mask(s->list, MEMBER_VOTER), kept = member_level_voters(s), writers;
+    struct member_ids late;
+
+    if (kept != voters &&
+        (a->trial_slot == 0 || r->now_ns > a->trial_since_ns + 2 * ms_to_ns(TRIAL_MS))) {
+        a->trial_slot = service_reserve_slot(&r->service); /* also after an abandoned trial */
+        a->trial_since_ns = r->now_ns;
+    }
+    writers = paxos_holders(r->paxos, a->trial_slot) & kept;
+    if (kept == voters || member_majority(writers, voters)) {
+        store_level(r);
+        return false;
+    }
+    if (r->now_ns < a->trial_since_ns + ms_to_ns(TRIAL_MS))
+        return false;
+    a->trial_slot = 0;
+    late = member_ids(s->list, kept & ~writers);
+    member_conclude(&a->edit, ERR_UNSUPPORTED,
+                    "the feature level cannot rise: the remaining voters would have no working "
+                    "majority; behind or not writing: %s",
+                    late.text);
+    service_admin_refuse(&r->service, ERR_UNSUPPORTED, a->edit.text);
+    return true;
+}
+
 static void advance_level(struct replica *r, const struct member_survey *s)
 {
     int64_t rise_at_ns = member_level_rise_at(s, r->config.level_after_ms);
@@ -140,10 +178,8 @@ static bool serve_request(struct replica *r, const struct member_survey *s,
         service_admin_refuse(&r->service, e, edit->text);
         return true;
     }
-    if (raises && s->list->level < s->program_level) {
-        store_level(r);
-        return false;
-    }
+    if (raises && s->list->level < s->program_level)
+        return try_raise(r, s);
     if (!edit->changed)
         service_admin_done(&r->service, edit->invited);
     else if (paxos_can_change(r->paxos))
@@ -184,10 +220,8 @@ static void follow_plan(struct replica *r, const struct member_survey *s)
 
 static bool has_waited_too_long(struct replica *r)
 {
-    uint32_t lease_ms = r->config.lease_ms != 0 ? r->config.lease_ms : PAXOS_LEASE_MS_DEFAULT;
-
     if (r->admin.catch_up_until_ns == 0)
-        r->admin.catch_up_until_ns = r->now_ns + ms_to_ns(lease_ms) * CATCH_UP_LEASES;
+        r->admin.catch_up_until_ns = r->now_ns + ms_to_ns(lease_ms(r)) * CATCH_UP_LEASES;
     return r->now_ns >= r->admin.catch_up_until_ns;
 }
 
@@ -254,6 +288,7 @@ void member_admin_begin_leading(struct replica *r)
     a->phase = ADMIN_IDLE;
     a->due_ns = r->config.level >= LEVEL_MEMBERS ? 0 : NEVER_NS;
     a->leading_since_ns = r->now_ns;
+    a->trial_slot = 0;
     a->preferred = 0;
     a->warned = false;
 }

@@ -17,6 +17,11 @@ static uint32_t below(const struct member_survey *s, uint32_t level)
     return mask & cell_servers(s->list);
 }
 
+uint32_t member_level_voters(const struct member_survey *s)
+{
+    return cell_mask(s->list, MEMBER_VOTER) & ~below(s, s->program_level);
+}
+
 /* Names the members that hold the level back, and the command that helps. */
 static enum err held_back(const struct member_survey *s, const char *problem, uint32_t blocking,
                           struct member_edit *edit)

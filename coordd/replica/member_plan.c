@@ -142,7 +142,8 @@ static enum member_plan plan_swap(const struct member_survey *s, struct member_e
         int in;
 
         if (members[out].role != MEMBER_VOTER || members[out].pending != PENDING_NONE ||
-            member_in(s->alive, out) || s->silent_ms[out] < s->list->auto_after_ms)
+            member_in(s->alive, out) || s->silent_ms[out] < s->list->auto_after_ms ||
+            s->silent_ms[out] < s->answer_ms)
             continue;
         in = choose_spare(s, out, &why);
         if (in >= 0) {

@@ -34,6 +34,7 @@ struct member_survey {
     uint32_t levels[CELL_MEMBERS_MAX]; /* of their programs; 0: not connected */
     int64_t level_since_ns[CELL_MEMBERS_MAX];
     uint64_t silent_ms[CELL_MEMBERS_MAX];
+    uint64_t answer_ms; /* a healthy member may be silent for so long */
 };
 
 struct member_edit {
@@ -61,6 +62,8 @@ uint32_t member_preferred_leader(const struct member_survey *s);
 /* True if neither of the two can find work until the list changes. */
 bool member_plan_is_idle(const struct cell_config *list);
 
+/* The voters that keep their vote if the level rises now. */
+uint32_t member_level_voters(const struct member_survey *s);
 /* ERR_UNSUPPORTED unless the cell's level allows changes to the list. */
 MUST_USE enum err member_level_check(const struct member_survey *s, struct member_edit *edit);
 MUST_USE enum err member_level_check_raise(const struct member_survey *s,

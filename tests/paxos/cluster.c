@@ -177,7 +177,7 @@ void cluster_start(struct cluster *c, int i)
         config.record = blob_slice(m->record);
     CHECK(paxos_new(&config, &m->paxos, &why) == ERR_OK);
     paxos_effects_init(&out);
-    if (m->floor != 0)
+    if (m->floor != 0 && m->membership.length > 0)
         CHECK(paxos_load_checkpoint(m->paxos, m->floor, buffer_slice(&m->membership), &why) ==
               ERR_OK);
     m->applied_count = m->floor;

@@ -86,6 +86,71 @@ static void test_levels__an_old_program_has_no_vote_until_it_is_upgraded(void)
     cluster_free(c);
 }
 
+static int raise_without_the_old(void)
+{
+    int leader = begin_mixed();
+
+    order(leader, PAXOS_EVENT_RAISE);
+    cluster_run(c, 200);
+    cluster_propose_list(c, leader, paxos_members(core(leader)));
+    cluster_run(c, 10);
+    return leader;
+}
+
+/* Returns the next leader. */
+static int give_role(int leader, int i, enum member_role role)
+{
+    struct cell_config list = *paxos_members(core(leader));
+
+    if (role == MEMBER_NONE)
+        list.members[i] = (struct cell_member){0};
+    list.members[i].role = role;
+    cluster_propose_list(c, leader, &list);
+    cluster_run(c, 100);
+    leader = cluster_leader(c, 3000);
+    CU_ASSERT_TRUE_FATAL(leader >= 0);
+    return leader;
+}
+
+static bool never_asks_the_old(struct cluster *cluster, struct letter *l)
+{
+    if (l->message.kind == MESSAGE_PREPARE || l->message.kind == MESSAGE_ACCEPT)
+        CU_ASSERT_FATAL(cluster->machines[l->to].level > LEVEL_FIRST ||
+                        ballot_configuration(l->message.ballot) == 0);
+    return false;
+}
+
+/* Release 0.1 would promise it, unlike the cores that stand in for it here. */
+static void test_levels__an_old_program_is_sent_no_ballot_of_a_later_configuration(void)
+{
+    int leader = raise_without_the_old();
+
+    c->intercept = never_asks_the_old;
+    leader = give_role(leader, cluster_join(c, leader), MEMBER_VOTER);
+    restart(2, LEVEL_FIRST);
+    CU_ASSERT_TRUE(cluster_propose(c, leader, "x"));
+    cluster_run(c, 1000);
+    restart(2, LEVEL_LATEST);
+    cluster_run(c, 2000);
+    CU_ASSERT_TRUE(cluster_applied(c, 2, "x"));
+    cluster_free(c);
+}
+
+static void test_levels__a_removed_founder_without_a_state_halts(void)
+{
+    int leader = raise_without_the_old();
+
+    cluster_crash(c, 2);
+    (void)give_role(give_role(leader, 2, MEMBER_LEAVING), 2, MEMBER_NONE);
+    c->machines[2].floor = 3; /* behind the founding, and without a checkpoint */
+    for (int start = 0; start < 2; start++) {
+        restart(2, LEVEL_LATEST);
+        cluster_run(c, 1000);
+        CU_ASSERT_PTR_NOT_NULL(c->machines[2].halted);
+    }
+    cluster_free(c);
+}
+
 static void test_levels__a_hold_spreads_and_lasts_until_the_level_rises(void)
 {
     int leader = begin_mixed();
@@ -104,6 +169,8 @@ static const struct test_case cases[] = {
     TEST(test_levels__a_cell_opens_at_the_level_that_all_founders_know),
     TEST(test_levels__no_list_before_a_quorum_has_stored_the_level),
     TEST(test_levels__an_old_program_has_no_vote_until_it_is_upgraded),
+    TEST(test_levels__an_old_program_is_sent_no_ballot_of_a_later_configuration),
+    TEST(test_levels__a_removed_founder_without_a_state_halts),
     TEST(test_levels__a_hold_spreads_and_lasts_until_the_level_rises),
 };
 

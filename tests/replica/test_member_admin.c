@@ -303,6 +303,42 @@ static void test_admin__a_follower_takes_a_hold_that_lasts_until_the_raise(void)
     cell_free(c);
 }
 
+static void test_admin__a_raise_keeps_a_vote_that_the_cell_needs_to_write(void)
+{
+    struct cell *c = led_by_the_first(0);
+
+    upgrade(c, 1);
+    upgrade(c, 2);
+    cell_hand_over(c, 0, 1);
+    cell_run(c, 100);
+    c->members[2].disk_stuck = true;
+    CU_ASSERT(strstr(admin_ask(c, RAISE(NUMBERS(without, 1)))->message, "not writing: 3") != NULL);
+    CU_ASSERT_EQUAL_FATAL(status(c)->stored_level, LEVEL_FIRST);
+    CU_ASSERT_EQUAL(cell_put_done(c, cell_leader(c), "/a", "second"), OK);
+    c->members[2].disk_stuck = false;
+    CU_ASSERT_EQUAL(admin_do(c, RAISE(NUMBERS(without, 1)))->member->level, LEVEL_MEMBERS);
+    cell_free(c);
+}
+
+static void test_admin__a_voter_that_answers_a_new_leader_late_keeps_its_vote(void)
+{
+    struct cell *c = led_by_the_first(LEVEL_LATEST);
+
+    admin_do(c, ADD(4));
+    admin_join(c, 4);
+    cell_run(c, 1000);
+    admin_do(c, AUTO(1));
+    c->members[2].paused = true;
+    cell_hand_over(c, 0, 1);
+    cell_run(c, 150);
+    c->members[2].paused = false;
+    cell_run(c, 1000);
+    CU_ASSERT_EQUAL(status(c)->configuration, 0);
+    cell_crash(c, 2);
+    CU_ASSERT(admin_voters_become(c, "1,2,4"));
+    cell_free(c);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -318,6 +354,8 @@ int main(int argc, char **argv)
         TEST(test_admin__leadership_follows_priority_at_most_once_a_minute),
         TEST(test_admin__the_level_rises_some_time_after_the_last_upgrade),
         TEST(test_admin__a_follower_takes_a_hold_that_lasts_until_the_raise),
+        TEST(test_admin__a_raise_keeps_a_vote_that_the_cell_needs_to_write),
+        TEST(test_admin__a_voter_that_answers_a_new_leader_late_keeps_its_vote),
     };
 
     return run_suite("member_admin", cases, sizeof cases / sizeof cases[0], argc, argv);
