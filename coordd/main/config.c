@@ -337,8 +337,12 @@ enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why
 enum err config_check_address(const char *what, const char *text, bool may_be_wildcard, char *why)
 {
     struct address address;
-    if (strlen(text) > CELL_ADDRESS_BYTES_MAX || !address_parse(text, &address) ||
-        address_is_mistyped(&address))
+    if (strcmp(text, "HOST:PORT") == 0)
+        (void)snprintf(why, SETTINGS_WHY_BYTES,
+                       "%s: replace HOST:PORT with this machine's address, such as d.example:7400",
+                       what);
+    else if (strlen(text) > CELL_ADDRESS_BYTES_MAX || !address_parse(text, &address) ||
+             address_is_mistyped(&address))
         (void)snprintf(why, SETTINGS_WHY_BYTES, "%s: expected HOST:PORT, not '%.64s'", what, text);
     else if (!may_be_wildcard && address_is_wildcard(&address))
         (void)snprintf(why, SETTINGS_WHY_BYTES,

@@ -16,15 +16,19 @@
 #include "coordd/main/text.h"
 #include "coordd/main/verify.h"
 
-static const char usage[] =
-    "usage: coordd COMMAND [OPTION VALUE]...\n"
-    "\n"
+#define EPOCH_OPTIONS                                                                \
+    "    --cell HEX|NAME        refuse the data of another cell\n"                   \
+    "    --wait TIME, --no-wait wait for old leases before serving (default: 60s)\n" \
+    "    --trust-clock          accept a clock that is behind the time of the data\n"
+
+static const char help_init[] =
     "coordd init --dir DIR --id N --cell HEX --members 1=HOST:PORT,2=HOST:PORT,...\n"
     "    Create the data directory of member N of a new cell. Give every member the\n"
     "    same --cell, --name and --members.\n"
     "    --cell HEX             the cell id: 32 hexadecimal digits\n"
-    "    --name NAME            the cell's name in paths (default: local)\n"
-    "\n"
+    "    --name NAME            the cell's name in paths (default: local)\n";
+
+static const char help_serve[] =
     "coordd serve --dir DIR\n"
     "    Run the member until SIGTERM or Ctrl-C.\n"
     "    --config FILE          read `key = value` lines; options override the file\n"
@@ -50,43 +54,41 @@ static const char usage[] =
     "    --checkpoint-frames N  move the write-ahead log into log.db after N pages\n"
     "    --checkpoint-slots N   save the state after N log entries,\n"
     "    --checkpoint-bytes N   or after N bytes of values\n"
-    "    --log-keep-slots N     log entries kept after they are saved in the state\n"
-    "\n"
+    "    --log-keep-slots N     log entries kept after they are saved in the state\n";
+
+static const char help_join[] =
     "coordd join --dir DIR --address HOST:PORT TOKEN\n"
     "    Join a running cell with a token from `coordctl member add` or `replace`,\n"
     "    then serve. Takes all options of `serve`, and is safe to run again.\n"
-    "    --timeout TIME         give up if no leader answers (default: 1m)\n"
-    "\n"
+    "    --timeout TIME         give up if no leader answers (default: 1m)\n";
+
+static const char help_set_addresses[] =
     "coordd set-addresses --dir DIR --members 1=HOST:PORT,2=HOST:PORT,...\n"
-    "    Correct the member addresses of a stopped member. The ids cannot change.\n"
-    "\n";
-/* ISO C limits the length of one string. */
-static const char usage_rest[] =
+    "    Correct the member addresses of a stopped member. The ids cannot change.\n";
+
+static const char help_restore[] =
     "coordd restore --dir DIR --address HOST:PORT FILE\n"
     "    Create a cell of one voter from a backup, in a new epoch. Needs one of:\n"
     "    --first                the cell was not restored or recovered since the backup\n"
     "    --after EPOCH          it was, and this is its last epoch\n"
     "    --clone NAME           create a separate cell with a new id\n"
-    "\n"
+    "    Further options:\n" EPOCH_OPTIONS;
+
+static const char help_recover[] =
     "coordd recover --look|--force --dir DIR\n"
     "    After the loss of a majority: show what a stopped member has (--look), or\n"
-    "    make it the only voter in a new epoch (--force). Also takes --address.\n"
-    "    Options of both restore and recover:\n"
-    "    --cell HEX|NAME        refuse the data of another cell\n"
-    "    --wait TIME, --no-wait wait for old leases before serving (default: 60s)\n"
-    "    --trust-clock          accept a clock that is behind the time of the data\n"
-    "\n"
+    "    make it the only voter in a new epoch (--force). Also takes --address.\n" EPOCH_OPTIONS;
+
+static const char help_dev[] =
     "coordd dev --dir DIR --port PORT\n"
     "    Run a development cell on this machine until SIGTERM or Ctrl-C. Member N\n"
     "    keeps its data in DIR/N, logs to DIR/N/log and listens on PORT+N-1.\n"
-    "    --members N            number of members (default: 5)\n"
-    "\n"
-    "coordd verify FILE|DIR\n"
-    "    Check a backup, or the data directory of a stopped member, without changing\n"
-    "    it. Exits with 0 if it is intact, and with 13 if it is not.\n"
-    "\n"
-    "coordd version\n"
-    "coordd help\n";
+    "    --members N            number of members (default: 5)\n";
+
+static const char help_verify[] =
+    "coordd verify FILE|DIR...\n"
+    "    Check backups, or data directories of stopped members, without changing\n"
+    "    them. Exits with 0 if all are intact, and with 13 if one is not.\n";
 
 static int wrong_usage(const char *why)
 {
@@ -160,13 +162,76 @@ static int run_dev(int argc, char **argv, const struct store_options *storage)
     return dev_run(&config, storage);
 }
 
-static int run_verify(int argc, char **argv)
+static int run_verify(int argc, char **argv, const struct store_options *storage)
 {
+    int status = COORDD_EXIT_OK;
+    bool valid = argc > 0;
+    (void)storage;
     if (argc == 2 && strcmp(argv[0], "--dir") == 0)
-        return verify_run(argv[1]);
-    if (argc != 1 || argv[0][0] == '-')
-        return wrong_usage("verify: expected one backup file or data directory");
-    return verify_run(argv[0]);
+        return verify_run(argv[1], false);
+    for (int i = 0; i < argc; i++)
+        valid &= argv[i][0] != '-';
+    if (!valid)
+        return wrong_usage("verify: expected backup files or data directories");
+    for (int i = 0; i < argc; i++) {
+        int one = verify_run(argv[i], argc > 1);
+        if (status == COORDD_EXIT_OK || one == COORDD_EXIT_CORRUPT)
+            status = one;
+    }
+    return status;
+}
+
+static const struct subcommand {
+    const char *name, *help;
+    int (*run)(int argc, char **argv, const struct store_options *storage);
+} subcommands[] = {
+    {"init", help_init, run_init},
+    {"serve", help_serve, run_serve},
+    {"join", help_join, run_join},
+    {"set-addresses", help_set_addresses, run_set_addresses},
+    {"restore", help_restore, run_restore},
+    {"recover", help_recover, run_recover},
+    {"dev", help_dev, run_dev},
+    {"verify", help_verify, run_verify},
+    {NULL, NULL, NULL},
+};
+
+static const struct subcommand *find_subcommand(const char *name)
+{
+    for (const struct subcommand *c = subcommands; c->name != NULL; c++)
+        if (strcmp(c->name, name) == 0)
+            return c;
+    return NULL;
+}
+
+/* Of all commands if `one` is NULL. */
+static void print_help(const struct subcommand *one, FILE *out)
+{
+    if (one != NULL) {
+        (void)fprintf(out, "usage: %s", one->help);
+        return;
+    }
+    (void)fputs("usage: coordd COMMAND [OPTION VALUE]...\n\n", out);
+    for (const struct subcommand *c = subcommands; c->name != NULL; c++)
+        (void)fprintf(out, "%s\n", c->help);
+    (void)fputs("coordd version\ncoordd help [COMMAND]\n", out);
+}
+
+static bool is_help_option(const char *word)
+{
+    return strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0;
+}
+
+static int unknown_command(const char *name)
+{
+    static const char *const of_coordctl[] = {"backup", "level", "member", "status"};
+    const char *hint = "";
+    char why[SETTINGS_WHY_BYTES];
+    for (size_t i = 0; i < sizeof of_coordctl / sizeof of_coordctl[0]; i++)
+        if (strcmp(name, of_coordctl[i]) == 0)
+            hint = "; it is a command of coordctl";
+    (void)snprintf(why, sizeof why, "unknown command '%.64s'%s", name, hint);
+    return wrong_usage(why);
 }
 
 /* Else the next file or socket that is opened is where log lines go. */
@@ -186,44 +251,24 @@ int coordd_main(int argc, char **argv, const struct store_options *storage)
     (void)umask(S_IRWXG | S_IRWXO); /* SQLite creates files with mode 0644 */
     /* A client that hangs up is an error of one write, not the end of a server. */
     (void)signal(SIGPIPE, SIG_IGN);
-    const char *command = argc < 2 ? "" : argv[1];
-    bool asks = argc == 3 && (strcmp(argv[2], "--help") == 0 || strcmp(argv[2], "-h") == 0);
-    if (asks)
-        command = "help";
-    if (strcmp(command, "init") == 0)
-        return run_init(argc - 2, argv + 2, storage);
-    if (strcmp(command, "set-addresses") == 0)
-        return run_set_addresses(argc - 2, argv + 2, storage);
-    if (strcmp(command, "join") == 0)
-        return run_join(argc - 2, argv + 2, storage);
-    if (strcmp(command, "serve") == 0)
-        return run_serve(argc - 2, argv + 2, storage);
-    if (strcmp(command, "restore") == 0)
-        return run_restore(argc - 2, argv + 2, storage);
-    if (strcmp(command, "recover") == 0)
-        return run_recover(argc - 2, argv + 2, storage);
-    if (strcmp(command, "dev") == 0)
-        return run_dev(argc - 2, argv + 2, storage);
-    if (strcmp(command, "verify") == 0)
-        return run_verify(argc - 2, argv + 2);
-    if (argc > 2 && strcmp(command, "help") != 0) {
+    if (argc < 2) {
+        print_help(NULL, stderr);
+        return COORDD_EXIT_USAGE;
+    }
+    const struct subcommand *command = find_subcommand(argv[1]);
+    if (strcmp(argv[1], "help") == 0 || (argc <= 3 && is_help_option(argv[argc - 1]))) {
+        print_help(command != NULL ? command : find_subcommand(argv[argc - 1]), stdout);
+        return COORDD_EXIT_OK;
+    }
+    if (command != NULL)
+        return command->run(argc - 2, argv + 2, storage);
+    if (strcmp(argv[1], "version") != 0 && strcmp(argv[1], "--version") != 0)
+        return unknown_command(argv[1]);
+    if (argc > 2) {
         char why[SETTINGS_WHY_BYTES];
         (void)snprintf(why, sizeof why, "unexpected argument '%.64s'", argv[2]);
         return wrong_usage(why);
     }
-    if (strcmp(command, "version") == 0 || strcmp(command, "--version") == 0) {
-        (void)printf("coordd %s\n", COORD_VERSION);
-        return COORDD_EXIT_OK;
-    }
-    if (strcmp(command, "help") == 0 || strcmp(command, "--help") == 0) {
-        (void)fprintf(stdout, "%s%s", usage, usage_rest);
-        return COORDD_EXIT_OK;
-    }
-    if (command[0] != '\0') {
-        char why[SETTINGS_WHY_BYTES];
-        (void)snprintf(why, sizeof why, "unknown command '%.64s'", command);
-        return wrong_usage(why);
-    }
-    (void)fprintf(stderr, "%s%s", usage, usage_rest);
-    return COORDD_EXIT_USAGE;
+    (void)printf("coordd %s\n", COORD_VERSION);
+    return COORDD_EXIT_OK;
 }

@@ -118,7 +118,16 @@ int verify_load_backup(const char *path, const char *task, struct backup_file **
     return COORDD_EXIT_OK;
 }
 
-static int verify_backup(const char *path)
+static void begin_result(const char *path, bool with_path, const char *cell_name)
+{
+    if (with_path) {
+        text_print(stdout, path);
+        (void)fputs(": ", stdout);
+    }
+    text_print(stdout, cell_name);
+}
+
+static int verify_backup(const char *path, bool with_path)
 {
     struct backup_file *file = NULL;
     struct state *state = NULL;
@@ -132,7 +141,7 @@ static int verify_backup(const char *path)
     time_t seconds = (time_t)(info->time_ms / 1000);
     if (gmtime_r(&seconds, &utc) != NULL)
         (void)strftime(when, sizeof when, "%Y-%m-%d %H:%M", &utc);
-    text_print(stdout, info->name);
+    begin_result(path, with_path, info->name);
     (void)printf(", epoch %" PRIu64 ", revision %" PRIu64 " of %s: %" PRIu64 " records, whole\n",
                  info->epoch, info->revision, when, info->records_count);
     backup_file_close(file);
@@ -193,7 +202,7 @@ static enum store_result check_directory(struct verifier *v, const struct inspec
     return r == STORE_OK ? check_checkpoint(v, i) : conclude(v, r, store_why(i->store));
 }
 
-static int verify_directory(const char *path)
+static int verify_directory(const char *path, bool with_path)
 {
     struct verifier v = {0};
     struct inspection i;
@@ -204,7 +213,7 @@ static int verify_directory(const char *path)
         r = check_directory(&v, &i);
     progress_end(&v.progress);
     if (r == STORE_OK) {
-        text_print(stdout, store_identity(i.store)->cell_name);
+        begin_result(path, with_path, store_identity(i.store)->cell_name);
         (void)printf(", member %" PRIu32 ", checkpoint at slot %" PRIu64 ": %" PRIu64
                      " records, %" PRIu64 " log entries, whole\n",
                      store_identity(i.store)->self, checkpoint_slot(i.checkpoint), v.records_count,
@@ -215,11 +224,11 @@ static int verify_directory(const char *path)
     return r == STORE_OK ? COORDD_EXIT_OK : report(path, r, v.why);
 }
 
-int verify_run(const char *path)
+int verify_run(const char *path, bool with_path)
 {
     struct stat found;
 
     if (stat(path, &found) == 0 && S_ISDIR(found.st_mode))
-        return verify_directory(path);
-    return verify_backup(path);
+        return verify_directory(path, with_path);
+    return verify_backup(path, with_path);
 }

@@ -21,7 +21,7 @@ bool verify_hash_matches(const struct checkpoint_about *about, const uint64_t ha
 MUST_USE enum store_result verify_load_checkpoint(const struct inspection *i, struct state **ret,
                                                   char *why, size_t why_bytes);
 
-/* `coordd verify`; returns the exit status. */
-int verify_run(const char *path);
+/* `coordd verify`; returns the exit status. `with_path` puts the path before the result. */
+int verify_run(const char *path, bool with_path);
 
 #endif

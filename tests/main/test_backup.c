@@ -104,7 +104,8 @@ static void test_backup__verify_checks_the_state_behind_right_checksums(void)
         begin();
         write_backup(flaw);
         CU_ASSERT_EQUAL(try_open(), STORE_OK);
-        CU_ASSERT_EQUAL(verify_run(folder.partial), flaw == NO_FLAW ? 0 : COORDD_EXIT_CORRUPT);
+        CU_ASSERT_EQUAL(verify_run(folder.partial, false),
+                        flaw == NO_FLAW ? 0 : COORDD_EXIT_CORRUPT);
         end();
     }
 }
