@@ -18,6 +18,7 @@ static const char *printed(int columns, int64_t takes_ms, uint64_t total)
     int64_t began_ms = p.next_ms - 1000;
     for (int i = 0; i <= 4; i++)
         progress_update_at(&p, (uint64_t)i << 19, total, began_ms + takes_ms * i / 4);
+    progress_update_at(&p, p.done, total, began_ms + takes_ms); /* a repetition adds no line */
     progress_end(&p);
     (void)fclose(p.out);
     return text;

@@ -353,7 +353,7 @@ class Cell:
         self.endpoints = ",".join(s.address for s in self.servers)
 
     def _admit(self, *arguments):
-        with self.begin("member", *arguments, "-o", "raw") as command:
+        with self.begin("member", *arguments, "--wait", f"{READY_S}s", "-o", "raw") as command:
             server = self.join(command.line())
             server.wait_started()
             if command.wait(READY_S) != 0:

@@ -223,7 +223,7 @@ class Crashes(MemberTest):
         self.cell.start()
 
     def test_coordctl_dies(self):
-        with self.cell.begin("member", "replace", "1", "--force", "-o", "raw") as command:
+        with self.cell.begin("member", "replace", "1", "--force", "--wait=1m", "-o", "raw") as command:
             token = command.line()
         self.cell.join(token)
         self.finish(self.cell.server(1))

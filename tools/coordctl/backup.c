@@ -21,7 +21,7 @@ static bool take_piece(void *context, const coord_backup_piece *piece)
 {
     struct saving *s = context;
     if (piece->length == 0) {
-        s->progress.task = "snapshot";
+        s->progress.task = piece->file.member == 0 ? "waiting" : "snapshot";
         progress_update(&s->progress, piece->prepared_bytes, 0);
         return true;
     }
@@ -69,6 +69,9 @@ static int download(struct cell *cell, const struct arguments *a, struct saving 
         return EXIT_REFUSED;
     if (error != COORD_OK) {
         text_message("backup failed: %s", coord_error_detail());
+        if (error == COORD_ERR_TIMEOUT && !a->stale)
+            text_message(
+                "--stale saves the state of any member that answers; recent writes may be missing");
         return cell_exit_code(error);
     }
     print_result(a, &s->info);

@@ -255,10 +255,10 @@ const struct command commands[] = {
      member_show},
     {"member add",
      "invite a new machine as a spare",
-     "Prints the 'coordd join' command for the new machine, and waits until that has\n"
-     "caught up. With -o raw, prints only the token. Interrupting the wait does not\n"
-     "withdraw the invitation; 'member cancel' does.\n",
-     "member add --zone rack-b --no-wait",
+     "Prints the 'coordd join' command for the new machine, and returns. With --wait,\n"
+     "it waits until that machine has caught up. With -o raw, prints only the token.\n"
+     "'member cancel' withdraws the invitation.\n",
+     "member add --zone rack-b",
      {"", TAKES_ZONE | TAKES_WAIT_CHANGE, 0, 0, false},
      false,
      member_add},
@@ -266,7 +266,8 @@ const struct command commands[] = {
      "replace a member with a new machine or a spare",
      "Prints the 'coordd join' command for the new machine, and waits until that has\n"
      "caught up and votes in place of ID. ID is then removed for good. With -o raw,\n"
-     "prints only the token. The change continues if the wait is interrupted.\n",
+     "prints only the token, and waits for a new machine only with --wait. The change\n"
+     "continues if the wait is interrupted.\n",
      "member replace 3",
      {"ID", TAKES_SUCCESSOR | TAKES_ZONE | TAKES_WAIT_CHANGE, 1, 1, false},
      false,
@@ -370,7 +371,20 @@ const struct command *command_find(int argc, char **argv, int *ret_words)
 /* What it is called elsewhere. */
 static const struct {
     const char *word, *command;
-} elsewhere[] = {{"set", "put"}, {"del", "rm"}, {"delete", "rm"}, {"deleteall", "rm"}};
+} elsewhere[] = {
+    {"set", "put"},
+    {"del", "rm"},
+    {"delete", "rm"},
+    {"deleteall", "rm"},
+    {"snapshot", "backup"},
+    {"move-leader", "step-down"},
+    {"init", "coordd init"},
+    {"serve", "coordd serve"},
+    {"join", "coordd join"},
+    {"verify", "coordd verify"},
+    {"restore", "coordd restore"},
+    {"recover", "coordd recover"},
+};
 
 const char *command_nearest(const char *word)
 {

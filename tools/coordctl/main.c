@@ -66,6 +66,7 @@ static bool print_group(const char *word, FILE *out)
         if (strncmp(c->name, word, length) != 0 || c->name[length] != ' ')
             continue;
         print_usage(c, out);
+        fprintf(out, "    %s\n", c->summary);
         some = true;
     }
     return some;
@@ -82,11 +83,14 @@ static int usage(const struct command *c, const char *why)
     return EXIT_USAGE;
 }
 
-static int no_command(const char *word, bool help)
+static int no_command(const char *word, const char *next, bool help)
 {
     char why[ARGUMENTS_WHY_BYTES];
-    if (print_group(word, help ? stdout : stderr))
+    if (print_group(word, help ? stdout : stderr)) {
+        if (!help && next[0] != '\0')
+            text_message("%s: unknown subcommand '%.64s'", word, next);
         return help ? EXIT_DONE : EXIT_USAGE;
+    }
     const char *nearest = command_nearest(word);
     snprintf(why, sizeof(why), "unknown command '%.64s'%s%s%s", word,
              nearest != NULL ? ", the closest match is '" : "", nearest != NULL ? nearest : "",
@@ -166,8 +170,9 @@ int main(int argc, char **argv)
     int words;
     const struct command *c = command_find(argc - at, argv + at, &words);
     if (c == NULL) {
-        bool help = at + 1 < argc && strcmp(argv[at + 1], "--help") == 0;
-        return no_command(argv[at], a.help || help);
+        const char *next = at + 1 < argc ? argv[at + 1] : "";
+        return no_command(argv[at], next,
+                          a.help || strcmp(next, "--help") == 0 || strcmp(next, "-h") == 0);
     }
     at += words - 1; /* getopt skips the first */
     if (!arguments_parse(&a, &c->form, argc - at, argv + at, why))

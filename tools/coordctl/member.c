@@ -10,7 +10,7 @@
 #include "tools/coordctl/text.h"
 #include "tools/coordctl/units.h"
 
-enum { KIB = 1024, MIB = 1024 * KIB };
+enum { KIB = 1024, MIB = 1024 * KIB, SURVEY_MS = 500 };
 
 static void print_json(const struct change *c)
 {
@@ -137,24 +137,60 @@ static int report(const struct change *c, enum output_format format)
     return EXIT_REFUSED;
 }
 
+/* A moved leader still listens at its old address while clients, this one too, are sent to the new
+ * one. A move to an address in the list is refused or changes nothing. */
+static void hand_over_before_move(struct cell *cell, uint32_t id, const char *address)
+{
+    coord_status *status;
+    if (coord_status_get(cell->client, SURVEY_MS, &status) != COORD_OK)
+        return;
+    bool needed = status->leader == id && status->members_count > 1;
+    for (size_t i = 0; i < status->list->count; i++)
+        needed &= strcmp(status->list->members[i]->address, address) != 0;
+    if (needed && coord_step_down(cell->client, 0, cell->deadline_ms) != COORD_OK)
+        text_message("member %" PRIu32 " still leads; restart it at the new address at once", id);
+    coord_status_free(status);
+}
+
+/* The caller needs the token before the newcomer can join, so `token=$(coordctl ...)` must end. */
+static bool should_wait(const struct arguments *a, const struct change *c)
+{
+    if (c->list->token != NULL && (c->request.kind == COORD_MEMBER_ADD || a->format == OUTPUT_RAW))
+        return a->wait_ms >= 0;
+    return !a->no_wait;
+}
+
 static int submit(struct cell *cell, const struct arguments *a, struct change *c)
 {
     int code = cell_need_client(cell);
     if (code != EXIT_DONE)
         return code;
+    if (c->request.kind == COORD_MEMBER_MOVE)
+        hand_over_before_move(cell, c->request.ids[0], c->request.address);
     coord_error error = coord_members_change(cell->client, &c->request, a->deadline_ms, &c->list);
-    if (cell_exit_code(error) == EXIT_UNREACHABLE && error != COORD_ERR_UNAVAILABLE)
-        return cell_refused(cell, c->name, error);
+    bool replaces = c->request.kind == COORD_MEMBER_REPLACE;
+    if (error == COORD_ERR_INVALID && replaces && !a->force) {
+        member_wait_for_liveness(cell, c->request.ids[0]);
+        error = coord_members_change(cell->client, &c->request, a->deadline_ms, &c->list);
+    }
+    if (cell_exit_code(error) == EXIT_UNREACHABLE && error != COORD_ERR_UNAVAILABLE) {
+        code = cell_refused(cell, c->name, error);
+        if (replaces || c->request.kind == COORD_MEMBER_REMOVE)
+            text_message("this needs a majority of the voters; if that is lost for good, see "
+                         "'coordd recover --help'");
+        return code;
+    }
     if (error != COORD_OK) { /* the leader's refusal is a whole sentence */
         text_message("%s: %s", c->name, coord_error_detail());
         return EXIT_REFUSED;
     }
     c->newcomer = c->request.spare != 0 ? c->request.spare : c->list->invited;
-    if (c->list->token != NULL || a->no_wait)
+    bool waits = should_wait(a, c);
+    if (c->list->token != NULL || !waits)
         code = report(c, a->format);
-    if (code == EXIT_DONE && !a->no_wait)
+    if (code == EXIT_DONE && waits)
         code = change_wait(cell, c, a->wait_ms);
-    if (code == EXIT_DONE && !a->no_wait)
+    if (code == EXIT_DONE && waits)
         code = report(c, a->format);
     coord_member_list_free(c->list);
     return code;

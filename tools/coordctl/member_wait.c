@@ -15,8 +15,9 @@
 enum {
     POLL_MS_MIN = 10,
     POLL_MS_MAX = 320,
-    SURVEY_MS = 500, /* a lost machine delays each progress update by this */
-    QUIET_MS = 3000, /* then the members that delay the change are named */
+    SURVEY_MS = 500,    /* a lost machine delays each progress update by this */
+    QUIET_MS = 3000,    /* then the members that delay the change are named */
+    IN_FLIGHT_MS = 100, /* a lost machine's last answer may arrive this late */
     NS_PER_MS = 1000000,
 };
 
@@ -142,6 +143,23 @@ static int conclude(struct cell *cell, const struct change *c, coord_error error
                      ? "the change was cancelled or superseded, or its invitation expired"
                      : "the change is accepted but not done yet; see 'coordctl member ls'");
     return code;
+}
+
+void member_wait_for_liveness(struct cell *cell, uint32_t id)
+{
+    const int64_t start_ms = signals_now_ms();
+    for (int64_t waited_ms = 0; waited_ms < cell->deadline_ms;
+         waited_ms = signals_now_ms() - start_ms) {
+        coord_member_list *list;
+        if (coord_members_get(cell->client, cell->deadline_ms - waited_ms, &list) != COORD_OK)
+            return;
+        const coord_member_info *m = roster_find(list, id);
+        bool known = m == NULL || !m->alive || (int64_t)m->silent_ms + IN_FLIGHT_MS < waited_ms;
+        coord_member_list_free(list);
+        if (known)
+            return;
+        nanosleep(&(struct timespec){.tv_nsec = (long)POLL_MS_MIN * NS_PER_MS}, NULL);
+    }
 }
 
 int change_wait(struct cell *cell, struct change *c, int64_t wait_ms)

@@ -18,5 +18,8 @@ enum change_state change_state(const struct change *c);
 /* Updates the list until the change is done, for at most wait_ms (-1: no limit). Returns
  * EXIT_DONE, or prints the reason and returns the command's exit code. */
 int change_wait(struct cell *cell, struct change *c, int64_t wait_ms);
+/* The leader takes a machine that has just lost power for alive. Returns when the member has
+ * answered the leader again or counts as down, after an error, or at the deadline. */
+void member_wait_for_liveness(struct cell *cell, uint32_t id);
 
 #endif

@@ -124,7 +124,11 @@ void roster_level(const coord_member_list *list, char text[ROSTER_TEXT_BYTES])
     else if (offered > list->level)
         add(text, "; ", "all members support level %" PRIu32, offered);
     units_format_span(list->level_rise_ms, span);
-    if (list->level_hold)
+    if (list->level_hold && offered == list->level)
+        add(text, "; ",
+            "no member supports a higher one, and after an upgrade it stays on hold until "
+            "'coordctl level raise'");
+    else if (list->level_hold)
         add(text, "; ", "on hold until 'coordctl level raise'");
     else if (list->level_rise_ms != 0)
         add(text, "; ", "rises in %s", span);

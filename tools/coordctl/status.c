@@ -131,6 +131,19 @@ static void backup_lines(const coord_member_list *list)
     }
 }
 
+/* One line for each invitation or change of role that is not done yet. */
+static void pending_lines(const coord_status *status)
+{
+    char note[ROSTER_TEXT_BYTES];
+    for (size_t i = 0; i < status->list->count; i++) {
+        const coord_member_info *m = status->list->members[i];
+        if (m->role != COORD_ROLE_INVITED && m->replaces == 0 && m->pending == COORD_PENDING_NONE)
+            continue;
+        roster_note(status, m, note);
+        text_line("pending   member %" PRIu32 ": %s", m->id, note);
+    }
+}
+
 static void status_table(const coord_status *status)
 {
     char crowded[STANDING_BYTES], level[ROSTER_TEXT_BYTES];
@@ -143,6 +156,7 @@ static void status_table(const coord_status *status)
     printf("level     %s\n", level);
     printf("voters    %zu (configuration %" PRIu32 ")\n", status->members_count,
            status->list->configuration);
+    pending_lines(status);
     backup_lines(status->list);
     printf("revision  %" PRIu64 "\n", status->revision);
     if (status->leader != 0)

@@ -80,11 +80,12 @@ static void print_bar(const struct progress *p)
 
 void progress_update_at(struct progress *p, uint64_t done, uint64_t total, int64_t now_ms)
 {
+    p->pending |= done != p->done || total != p->total;
     p->done = done;
     p->total = total;
-    p->pending = now_ms < p->next_ms;
-    if (p->pending)
+    if (now_ms < p->next_ms)
         return;
+    p->pending = false;
     p->shown = true;
     p->next_ms = now_ms + (p->columns > 0 ? BAR_EVERY_MS : LINE_EVERY_MS);
     if (p->columns > 0)

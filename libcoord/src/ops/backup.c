@@ -32,6 +32,7 @@ struct download {
     void *context;
     int64_t wait_ms; /* for one answer */
     bool stale;
+    bool epoch_waits; /* the leader serves no client yet */
     Coord__V1__BackupRequest request;
     struct address_list addresses;
     struct backup_source sources[CLIENT_SESSION_ENDPOINTS_MAX];
@@ -131,6 +132,9 @@ static coord_error ask_leader(struct call *c)
         return retry(c, begin_survey);
     if (d->sources_count == 0)
         return fail(COORD_ERR_TIMEOUT, "no server answered");
+    if (d->current == d->sources_count && d->epoch_waits)
+        return fail(COORD_ERR_TIMEOUT, "the cell was restored or recovered, and still waits for "
+                                       "the leases of the earlier epoch");
     if (d->current == d->sources_count)
         return fail(COORD_ERR_TIMEOUT,
                     "no leader confirmed the current revision; only a stale backup is possible");
@@ -162,6 +166,7 @@ static coord_error surveyed(struct call *c, coord_error e)
             continue;
         m = a->member;
         bool leads = strcmp(m->role, "leader") == 0;
+        d->epoch_waits |= leads && m->epoch_wait_ms != 0;
         d->sources[d->sources_count++] =
             (struct backup_source){.address = d->addresses.list[i],
                                    .id = m->id,
@@ -196,6 +201,7 @@ static coord_error begin_survey(struct call *c, coord_error e)
         return e;
     client_endpoints(c->client, &d->addresses);
     d->sources_count = d->asked_count = d->rounds = d->current = 0;
+    d->epoch_waits = false;
     return survey(c);
 }
 
