@@ -142,7 +142,8 @@ typedef struct coord_client_options {
         sizeof(coord_client_options), 10000, 0 \
     }
 
-/* Connects to a cell.
+/* Connects to a cell. To return at once instead, set COORD_CLIENT_NO_WAIT in options->flags; a
+ * connect_timeout_ms of 0 only fails at once.
  * @endpoints  up to 16 of "host:port", "[address]:port" or "unix:/path", separated by commas or
  *             white space; a socket path ends only at a comma or line break. One server is
  *             enough: the library discovers the others. NULL reads the environment variable
@@ -159,9 +160,11 @@ COORD_API void coord_client_close(coord_client *client);
 /* Opens a client for the application's event loop. Arguments are as for coord_client_open, with
  * COORD_CLIENT_NO_WAIT implied. It starts no thread, except briefly to resolve a host name.
  * - Any thread may call the _async functions. Blocking calls return COORD_ERR_UNSUPPORTED.
+ *   That includes coord_unlock, coord_resign, coord_session_close and coord_keeper_close, which
+ *   then free nothing. Use their _async forms, and dispatch until the last @done has run.
  * - Callbacks run only inside coord_client_dispatch, and inside coord_client_close, which reports
  *   the calls that it ends. A callback may close the client; that takes effect when dispatch
- * returns.
+ *   returns.
  * - Leases are renewed only while the loop runs. A pause is safe: the _safe_ms functions read the
  *   clock, and the next dispatch reports JEOPARDY. */
 COORD_API COORD_MUST_USE coord_error coord_client_open_loop(const char *endpoints,
@@ -677,6 +680,7 @@ enum {
 
 /* Watches a path, which need not exist. @ret_stat (may be NULL) is the state that the events
  * start from; its size is 0 if the node is missing. Events may arrive before this call returns.
+ * @what needs at least one of COORD_WATCH_CONTENT, _LOCK and _CHILDREN.
  *
  * After a lost connection, a leader change or a backlog of 1024 events, intermediate states may
  * be skipped, but each node's latest state or a RESYNC is delivered. After a lost connection, a
@@ -1077,7 +1081,8 @@ COORD_API void coord_member_list_free(coord_member_list *list);
 
 /* Every call that waits for the cell has a form NAME_async that returns at once. It takes the
  * arguments of NAME without the `ret_` ones, then @done and @context. coord_set_async states the
- * rules for all of them. @done never runs inside the function that starts the call. */
+ * rules for all of them. @done never runs inside the function that starts the call. The forms for
+ * watches and observers have one @context for both callbacks. */
 
 /* The limit per session for asynchronous calls whose callback has not started. The limit of 1024
  * writes in flight, including blocking ones, applies as well. */
