@@ -30,6 +30,7 @@ struct coord_session {
     enum turn turn;              /* client.mutex */
     struct list in_turn;         /* client.mutex: in client->turns_waiting */
     bool link_made, link_failed; /* to be told to the pure session */
+    bool closing;                /* the application has begun to close it */
     bool closed;                 /* stepped no more */
     bool opened;
     uint64_t id;

@@ -25,7 +25,9 @@ static const char *detail_of(const struct client_effect *e)
 /* The caller stopped waiting, at its deadline or after a cancel. */
 static void explain_unanswered(struct coord_session *s, struct call *c)
 {
-    if (s->stream == NULL || s->begins)
+    if (call_is_cancelled(c))
+        (void)snprintf(c->detail, sizeof c->detail, "cancelled; the call may still be applied");
+    else if (s->stream == NULL || s->begins)
         unreached_explain(s->client, s->why, c->detail);
     else if (c->queues)
         (void)snprintf(c->detail, sizeof c->detail, "the lock was not granted before the timeout");
@@ -43,6 +45,9 @@ static void explain(struct coord_session *s, struct call *c, const struct client
         (void)snprintf(c->detail, sizeof c->detail,
                        "%s; the cell has been restored or recovered, and is in epoch %" PRIu64,
                        detail_of(e), atomic_load(&s->client->epoch));
+    else if (e->status == ERR_EXPIRED && s->closing && !c->essential)
+        (void)snprintf(c->detail, sizeof c->detail, "the session was closed; the call %s applied",
+                       e->maybe_applied ? "may have been" : "was not");
     else if (is_local && e->status == ERR_QUOTA)
         (void)snprintf(c->detail, sizeof c->detail, "the limit is %d watches per session",
                        CLIENT_SESSION_WATCHES_MAX);
@@ -120,6 +125,8 @@ static coord_error submit(struct call *c, struct client_event *event, call_take 
         pthread_mutex_unlock(&s->mutex);
         return refusal;
     }
+    if (event->kind == CLIENT_EVENT_CLOSE)
+        s->closing = true;
     c->wait = WAIT_ANSWER;
     call_wait_begin(c);
     session_step(s, event);

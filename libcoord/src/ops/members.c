@@ -231,6 +231,8 @@ static coord_error probed(struct call *c, coord_error e)
     if (e != COORD_OK)
         return give_up(c, e);
     const Coord__V1__Answer *a = call_reply(c, 0, &why);
+    if (!client_has_cell(c->client) || (a == NULL && unary_wait_ms(c->deadline_ns, 1) <= 0))
+        return try_again(c, why);                        /* nothing can be sent */
     if (q->admin.op_case != COORD__V1__ADMIN__OP_HOLD) { /* any member takes a hold */
         if (a == NULL)
             return try_again(c, why);

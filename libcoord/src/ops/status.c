@@ -248,11 +248,9 @@ static coord_error asked(struct call *c, coord_error e)
     return fail(COORD_ERR_UNAVAILABLE, "%s", why);
 }
 
-static coord_error get(struct call *c, coord_client *client, int64_t deadline_ms)
+static coord_error begin_survey(struct call *c, int64_t deadline_ms)
 {
-    coord_error e = call_begin_client(c, client, deadline_ms);
-    if (e != COORD_OK)
-        return e;
+    coord_client *client = c->client;
     struct survey *survey = call_state(c, sizeof *survey);
     survey->wait_ms = client_patience_ms(client);
     if (deadline_ms != COORD_FOREVER && deadline_ms < survey->wait_ms)
@@ -261,6 +259,37 @@ static coord_error get(struct call *c, coord_client *client, int64_t deadline_ms
     survey->status = check_calloc(1, sizeof *survey->status);
     c->result.status = survey->status;
     return ask(c);
+}
+
+static coord_error cell_awaited(struct call *c, coord_error e)
+{
+    const char *why;
+    if (e != COORD_OK)
+        return e;
+    if (call_reply(c, 0, &why) == NULL)
+        return fail(COORD_ERR_UNAVAILABLE, "%s", why);
+    return begin_survey(c, ns_max(0, unary_wait_ms(c->deadline_ns, INT64_MAX)));
+}
+
+static const char *refuses_none(const Coord__V1__Answer *answer)
+{
+    (void)answer;
+    return NULL;
+}
+
+static coord_error get(struct call *c, coord_client *client, int64_t deadline_ms)
+{
+    coord_error e = call_begin_client(c, client, deadline_ms);
+    if (e != COORD_OK)
+        return e;
+    if (client_has_cell(client))
+        return begin_survey(c, deadline_ms);
+    /* A round of the survey would give up before the deadline; a search waits for the cell. */
+    const struct unary_search search = {.deadline_ns = c->deadline_ns,
+                                        .patience_ms = client_patience_ms(client),
+                                        .refuses = refuses_none};
+    call_then(c, cell_awaited);
+    return call_ask_first(c, unary_status_request(), &search);
 }
 
 coord_error coord_status_get(coord_client *client, int64_t deadline_ms, coord_status **ret_status)

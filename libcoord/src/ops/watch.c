@@ -70,11 +70,10 @@ static coord_error check(const coord_watch_options *o)
         return fail(COORD_ERR_INVALID, "options: is NULL");
     if (o->size != sizeof *o)
         return fail(COORD_ERR_INVALID, "options: size does not match coord_watch_options");
-    if ((o->what & kinds) == 0 || (o->what & ~known) != 0)
-        return fail(
-            COORD_ERR_INVALID,
-            "what: 0x%x has unknown flags, or none of COORD_WATCH_CONTENT, _LOCK and _CHILDREN",
-            o->what);
+    if ((o->what & ~known) != 0)
+        return fail(COORD_ERR_INVALID, "what: has the unknown flags 0x%x", o->what & ~known);
+    if ((o->what & kinds) == 0)
+        return fail(COORD_ERR_INVALID, "what: needs COORD_WATCH_CONTENT, _LOCK or _CHILDREN");
     if ((o->what & COORD_WATCH_PRESENT) != 0 && o->from_revision != 0)
         return fail(COORD_ERR_INVALID,
                     "options: from_revision is not valid with COORD_WATCH_PRESENT");
