@@ -19,6 +19,7 @@ struct survey {
     uint32_t count;
     time_t oldest; /* other than the reference time */
     time_t newest; /* not later than the reference time */
+    time_t next;   /* the first after the reference time */
 };
 
 static bool failed(const char *doing, const char *path, char *why)
@@ -81,6 +82,8 @@ static bool survey(const struct backup_folder *f, time_t reference, struct surve
             s->oldest = when;
         if (when <= reference && when > s->newest)
             s->newest = when;
+        if (when > reference && (s->next == 0 || when < s->next))
+            s->next = when;
     }
     (void)closedir(listing);
     return true;
@@ -122,14 +125,22 @@ bool backup_folder_publish(const struct backup_folder *f, uint64_t time_ms,
     return rename(f->partial, path) == 0 ? sync_folder(f->dir, why) : failed("create", path, why);
 }
 
+/* A file dated in the future counts as old as it is ahead. Otherwise the files of a clock that was
+ * once wrong would stay for good, in place of newer backups. */
+static time_t first_to_delete(const struct survey *s, time_t now)
+{
+    return s->next != 0 && s->next - now > now - s->oldest ? s->next : s->oldest;
+}
+
 bool backup_folder_prune(const struct backup_folder *f, uint64_t time_ms, uint32_t keep, char *why)
 {
     char path[BACKUP_PATH_BYTES];
+    time_t now = (time_t)(time_ms / 1000);
 
-    for (struct survey s; survey(f, (time_t)(time_ms / 1000), &s);) {
+    for (struct survey s; survey(f, now, &s);) {
         if (s.count <= keep)
             return true;
-        path_of(f, s.oldest, path);
+        path_of(f, first_to_delete(&s, now), path);
         if (unlink(path) != 0)
             return failed("delete", path, why);
     }
