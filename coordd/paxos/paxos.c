@@ -133,6 +133,8 @@ void set_link(struct paxos *p, uint32_t place, bool up, struct paxos_effects *ou
     uint32_t id = p->membership.ids[place];
 
     hello_on_link(p, place, up, out);
+    if ((p->up_mask >> place & 1) != 0)
+        p->unlinked_ns[place] = p->now_ns;
     if (up)
         p->up_mask |= 1u << place;
     else

@@ -136,7 +136,7 @@ struct paxos_peer {
     bool alive; /* linked, and answered within two leases */
     bool ready; /* ... has its state, room on disk, and is at most PAXOS_READY_SLOTS behind */
     bool low;
-    int64_t silent_ns; /* in this reign */
+    int64_t silent_ns; /* in this reign, or since its link went down */
     uint64_t behind;   /* slots */
 };
 void paxos_peer(const struct paxos *p, uint32_t id, struct paxos_peer *ret);

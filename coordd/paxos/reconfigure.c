@@ -13,6 +13,7 @@
 static void clear_place(struct paxos *p, uint32_t place, struct paxos_effects *out)
 {
     p->up_mask &= ~(1u << place);
+    p->unlinked_ns[place] = p->now_ns;
     p->election.answered_mask &= ~(1u << place);
     p->membership.heard[place] = 0;
     p->states_bytes_max[place] = p->fetch_tokens[place] = p->fetched_first[place] = 0;
@@ -137,13 +138,26 @@ void reconfigure_propose(struct paxos *p, const struct cell_config *wanted,
 
 /* ---- readiness ---- */
 
+enum { RELINK_MS = 2000 }; /* after a partition, the links do not all return at once */
+
+/* The time without a link counts too, or each new leader would postpone a replacement. */
+static int64_t silent_since_ns(const struct paxos *p, uint32_t place)
+{
+    const struct leader_peer *peer = &p->leader.peers[place];
+    int64_t since_ns = ns_max(peer->answered_ns, peer->listed_ns);
+
+    if ((p->up_mask >> place & 1) != 0 || p->now_ns - since_ns < ms_to_ns(RELINK_MS))
+        return since_ns;
+    return ns_min(since_ns, p->unlinked_ns[place]);
+}
+
 static void describe_follower(const struct paxos *p, uint32_t place, struct paxos_peer *ret)
 {
     const struct leader_peer *peer = &p->leader.peers[place];
 
     ret->alive = ret->linked &&
                  p->now_ns - peer->answered_ns <= ms_to_ns(p->config.lease_ms) * LEADER_DEAF_LEASES;
-    ret->silent_ns = p->now_ns - ns_max(peer->answered_ns, peer->listed_ns);
+    ret->silent_ns = p->now_ns - silent_since_ns(p, place);
     ret->low = peer->low;
     ret->behind = p->acceptor.chosen > peer->held ? p->acceptor.chosen - peer->held : 0;
     ret->ready = ret->alive && ret->has_state && peer->held >= p->leader.barrier_slot &&

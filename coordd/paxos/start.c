@@ -191,6 +191,8 @@ void paxos_loaded(struct paxos *p, int64_t now_ns)
 {
     int64_t longest_ns = ms_to_ns(p->acceptor.longest_lease_ms);
 
+    for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX; i++)
+        p->unlinked_ns[i] = now_ns;
     p->now_ns = p->disk_ns = now_ns;
     if (longest_ns > 0)
         p->acceptor.wait_until_ns =
