@@ -1,5 +1,6 @@
 /* asker.c - one long-lived client of $COORD_ENDPOINTS. Each input line is a command (open, get,
- * stale or status), and is answered with "ok", the epoch or the error's detail. */
+ * stale, members, step-down, backup or status), and is answered with "ok", the epoch or the error's
+ * detail. */
 #include <coord/coord.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,10 +8,18 @@
 
 enum { DEADLINE_MS = 700, TTL_MS = 60000 };
 
+static bool discard(void *context, const coord_backup_piece *piece)
+{
+    (void)context;
+    (void)piece;
+    return true;
+}
+
 static void run(coord_client *client, coord_session **session, const char *line)
 {
     coord_session_options options = COORD_SESSION_OPTIONS_INIT;
     coord_status *status = NULL;
+    coord_member_list *list = NULL;
     void *content = NULL;
     size_t length;
     coord_error e;
@@ -22,6 +31,12 @@ static void run(coord_client *client, coord_session **session, const char *line)
         e = coord_get(*session, "/", DEADLINE_MS, &content, &length, NULL);
     else if (strcmp(line, "stale\n") == 0)
         e = coord_get_stale(client, "/", DEADLINE_MS, &content, &length, NULL, NULL);
+    else if (strcmp(line, "members\n") == 0)
+        e = coord_members_get(client, DEADLINE_MS, &list);
+    else if (strcmp(line, "step-down\n") == 0)
+        e = coord_step_down(client, 1, DEADLINE_MS);
+    else if (strcmp(line, "backup\n") == 0)
+        e = coord_backup(client, false, discard, NULL, DEADLINE_MS);
     else
         e = coord_status_get(client, DEADLINE_MS, &status);
     if (status != NULL)
@@ -29,6 +44,7 @@ static void run(coord_client *client, coord_session **session, const char *line)
     else
         puts(e == COORD_OK ? "ok" : coord_error_detail());
     coord_status_free(status);
+    coord_member_list_free(list);
     coord_free(content);
 }
 

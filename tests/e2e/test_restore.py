@@ -173,6 +173,20 @@ class Restore(Case):
                 return "leases of the earlier epoch" in done.stdout + done.stderr
             cell.until(says_why, 10, f"{command} explains the wait")
 
+    def test_a_backup_is_of_the_latest_epoch_that_answers(self):
+        own = self.restored("--first", "--no-wait")
+        own.start()
+        done = cell.run([cell.COORDCTL, "backup", os.path.join(own.top, "again.backup")],
+                        env={**os.environ,
+                             "COORD_ENDPOINTS": f"{self.old.endpoints},{own.endpoints}"})
+        self.assertIn(f"epoch {own.epoch},", done.stdout, done.stderr)
+
+    def test_a_backup_by_a_client_that_knows_more_addresses_than_it_was_given(self):
+        given = [f"unix:{self.old.top}/{i}" for i in range(15)] + [self.old.servers[0].address]
+        with Asker(*given) as client:
+            client.expect("members")
+            client.expect("backup")
+
     def test_a_clone_is_another_cell(self):
         own = self.machine()
         self.follow("Clone a cell", own.servers[0])
@@ -334,8 +348,8 @@ class Recover(Case):
 class Asker(cell.Running):
     """tests/e2e/asker.c"""
 
-    def __init__(self, *cells):
-        endpoints = ",".join(own.endpoints for own in cells)
+    def __init__(self, *addresses):
+        endpoints = ",".join(addresses)
         super().__init__([os.path.join(cell.HELPERS, "asker")], stdin=subprocess.PIPE,
                          env={**os.environ, "COORD_ENDPOINTS": endpoints})
 
@@ -353,7 +367,8 @@ class Asker(cell.Running):
 class Clients(Case):
     def never_go_back(self, program):
         old, new = self.enterContext(cell.Cell(1, program=program)), self.machine()
-        attached, reconnecting, reading = [self.enterContext(Asker(old, new)) for _ in range(3)]
+        attached, reconnecting, reading = [
+            self.enterContext(Asker(old.endpoints, new.endpoints)) for _ in range(3)]
         attached.expect("stale")
         reconnecting.expect("open")
         reading.expect("stale")
@@ -370,7 +385,8 @@ class Clients(Case):
         new.kill_all()
         old.start()
         reconnecting.expect("open", outdated)
-        reading.expect("stale", outdated)
+        for command in ("stale", "members", "step-down"):
+            reading.expect(command, outdated)
         attached.expect("open")
         new.start()
         attached.expect("status", f"^epoch {epoch}$")

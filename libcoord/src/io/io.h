@@ -280,6 +280,9 @@ void client_learn_list(struct coord_client *c, const Coord__V1__MemberList *list
 void client_learn_status(struct coord_client *c, const Coord__V1__MemberStatus *from);
 /* A higher epoch expires the sessions of earlier ones, and their servers are no longer used. */
 void client_learn_epoch(struct coord_client *c, uint64_t epoch);
+/* Whether an answer is from an earlier epoch than the client has seen. A server of 0.1.0 does not
+ * refuse such a client. */
+bool client_is_past(struct coord_client *c, const Coord__V1__Answer *a);
 /* A copy; the list changes with the members of the cell. */
 void client_endpoints(struct coord_client *c, struct address_list *ret);
 /* Adds or replaces a header of all later calls. `key` is a lower-case constant, and `value` is

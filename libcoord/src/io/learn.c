@@ -26,6 +26,13 @@ void client_learn_epoch(struct coord_client *c, uint64_t epoch)
     pthread_mutex_unlock(&c->mutex);
 }
 
+bool client_is_past(struct coord_client *c, const Coord__V1__Answer *a)
+{
+    uint64_t seen = atomic_load(&c->epoch);
+    return a->body_case == COORD__V1__ANSWER__BODY_MEMBER ? a->member->epoch < seen
+                                                          : epoch_is_after(seen, a->revision);
+}
+
 static void adopt(struct coord_client *c, const struct learned *l, uint64_t epoch, uint64_t version)
 {
     client_learn_epoch(c, epoch);

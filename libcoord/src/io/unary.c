@@ -122,8 +122,7 @@ static void judge(struct leg *l)
     if (a != NULL && a->epoch != 0 && !u->search.finds_cell)
         client_learn_epoch(u->client, a->epoch);
     char outdated[DETAIL_BYTES];
-    if (refused == NULL && a->body_case != COORD__V1__ANSWER__BODY_MEMBER &&
-        epoch_is_after(atomic_load(&u->client->epoch), a->revision)) {
+    if (refused == NULL && client_is_past(u->client, a)) {
         unreached_note_outdated(l->conn, outdated);
         refused = outdated;
     }

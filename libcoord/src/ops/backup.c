@@ -35,8 +35,9 @@ struct download {
     bool epoch_waits; /* the leader serves no client yet */
     Coord__V1__BackupRequest request;
     struct address_list addresses;
-    struct backup_source sources[CLIENT_SESSION_ENDPOINTS_MAX];
+    struct backup_source sources[CLIENT_SESSION_ADDRESSES_MAX];
     uint32_t sources_count;
+    uint64_t epoch;               /* of the sources; 0: the first */
     uint32_t asked_count, rounds; /* of the survey */
     uint32_t current;             /* index of the source in use */
     uint32_t failed_count, old_count;
@@ -151,6 +152,18 @@ static coord_error ask_leader(struct call *c)
     return ask(c, &request, survey_wait_ms(c), leader_answered);
 }
 
+/* Servers from before a restore may still run. False if this status is from one of them. */
+static bool keep_latest_epoch(struct call *c, const Coord__V1__Answer *status)
+{
+    struct download *d = c->state;
+    client_learn_epoch(c->client, status->member->epoch);
+    uint64_t latest = atomic_load(&c->client->epoch);
+    if (latest != d->epoch)
+        d->sources_count = 0;
+    d->epoch = latest;
+    return !client_is_past(c->client, status);
+}
+
 /* The given endpoints come first: behind NAT, the members' own addresses may be unreachable. */
 static coord_error surveyed(struct call *c, coord_error e)
 {
@@ -162,7 +175,7 @@ static coord_error surveyed(struct call *c, coord_error e)
     for (uint32_t i = d->asked_count; i < d->addresses.count; i++) {
         const Coord__V1__Answer *a = call_reply(c, i - d->asked_count, &why);
         if (a == NULL || a->body_case != COORD__V1__ANSWER__BODY_MEMBER ||
-            is_source(d, a->member->id))
+            !keep_latest_epoch(c, a) || is_source(d, a->member->id))
             continue;
         m = a->member;
         bool leads = strcmp(m->role, "leader") == 0;
@@ -186,7 +199,7 @@ static coord_error surveyed(struct call *c, coord_error e)
 static coord_error survey(struct call *c)
 {
     const struct download *d = c->state;
-    const char *addresses[CLIENT_SESSION_ENDPOINTS_MAX];
+    const char *addresses[CLIENT_SESSION_ADDRESSES_MAX];
     size_t count = 0;
     for (uint32_t i = d->asked_count; i < d->addresses.count; i++)
         addresses[count++] = d->addresses.list[i];

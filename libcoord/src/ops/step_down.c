@@ -105,7 +105,9 @@ static coord_error probed(struct call *c, coord_error e)
         return give_up(c, e);
     const Coord__V1__Answer *a = reply(c);
     const char *next = "";
-    if (a != NULL && a->body_case == COORD__V1__ANSWER__BODY_MEMBER) {
+    if (a != NULL && client_is_past(c->client, a)) {
+        unreached_note_outdated(conn_get(c->client, h->address), h->why);
+    } else if (a != NULL && a->body_case == COORD__V1__ANSWER__BODY_MEMBER) {
         if (strcmp(a->member->role, "leader") == 0 && a->member->id != 0)
             return leader_found(c, a->member->id);
         next = leader_named_by(a->member);
