@@ -5,6 +5,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/api/call.h"
+#include "libcoord/src/io/uncancellable.h"
 
 void calls_init(struct call_group *g, struct coord_client *client, struct coord_session *session,
                 pthread_mutex_t *mutex)
@@ -59,6 +60,7 @@ coord_error call_wait_unlock(struct call *c)
     if (waits && is_async)
         return CALL_PENDING;
     if (waits) {
+        UNCANCELLABLE;
         while (sem_wait(&c->woken) != 0)
             CHECK(errno == EINTR);
         CHECK(sem_destroy(&c->woken) == 0);

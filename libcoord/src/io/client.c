@@ -1,5 +1,6 @@
 /* client.c - opening and closing a client. */
 #define _GNU_SOURCE
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,6 +8,9 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/api/options.h"
 #include "libcoord/src/inner.h"
+#include "libcoord/src/io/dispatch.h"
+#include "libcoord/src/io/thread.h"
+#include "libcoord/src/io/uncancellable.h"
 
 void client_call_began(struct coord_client *c)
 {
@@ -124,6 +128,7 @@ static coord_error check_options(const coord_client_options *o)
 static coord_error client_open(const char *endpoints, const coord_client_options *options,
                                bool loop, coord_client **ret_client)
 {
+    UNCANCELLABLE;
     const coord_client_options o = *client_options_or_default(options);
     struct address_list list;
     struct engine *engine = NULL;
@@ -234,13 +239,37 @@ void client_close(struct coord_client *c)
     client_unref(c);
 }
 
+static void *run_close(void *client)
+{
+    client_close(client);
+    return NULL;
+}
+
+/* Closing waits for the client's callbacks and may join their threads, so another thread does it.
+ */
+static void close_from_callback(struct coord_client *c)
+{
+    enum { RETRY_MS = 10 };
+    pthread_t thread;
+    if (c->close_wanted || c->closing)
+        return;
+    c->close_wanted = true;
+    dispatch_stop(&c->dispatch);
+    while (thread_start(&thread, run_close, c) != 0)
+        (void)poll(NULL, 0, RETRY_MS);
+    CHECK(pthread_detach(thread) == 0);
+}
+
 void coord_client_close(coord_client *c)
 {
+    UNCANCELLABLE;
     if (c == NULL || client_is_inherited(c))
         return; /* fork() has closed its descriptors, and its handles still read it */
     if (c->loop && atomic_exchange(&c->dispatching, true)) {
         c->close_wanted = true;
         dispatch_stop(&c->dispatch);
+    } else if (dispatch_is_current(&c->dispatch)) {
+        close_from_callback(c);
     } else {
         client_close(c);
     }

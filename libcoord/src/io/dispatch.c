@@ -14,6 +14,7 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/io/dispatch.h"
 #include "libcoord/src/io/thread.h"
+#include "libcoord/src/io/uncancellable.h"
 
 static void item_free(struct dispatch_item *i)
 {
@@ -123,10 +124,25 @@ void dispatch_results(struct dispatch *d, struct coord_session *s, struct list *
     pthread_mutex_unlock(&d->mutex);
 }
 
+/* d->mutex is held. */
+static bool runs_here(const struct dispatch *d)
+{
+    return d->runs && pthread_equal(pthread_self(), d->thread);
+}
+
+bool dispatch_is_current(struct dispatch *d)
+{
+    pthread_mutex_lock(&d->mutex);
+    bool here = runs_here(d);
+    pthread_mutex_unlock(&d->mutex);
+    return here;
+}
+
 /* Until a callback is over, unless we are in one. */
 static bool await_callback(struct dispatch *d)
 {
-    if (d->runs && pthread_equal(pthread_self(), d->thread))
+    UNCANCELLABLE;
+    if (runs_here(d))
         return false;
     d->listeners_count++;
     pthread_cond_wait(&d->told, &d->mutex);
@@ -158,6 +174,7 @@ static bool is_over(const struct dispatch *d, uint64_t number)
  * tried again for a while. */
 static void await(struct dispatch *d, uint64_t number, int64_t patience_ns)
 {
+    UNCANCELLABLE;
     int64_t start_ns = monotonic_ns(), until_ns = start_ns + patience_ns;
     struct timespec until = {.tv_sec = until_ns / NS_PER_S, .tv_nsec = until_ns % NS_PER_S};
     int timeout = start_ns < d->unawaited_until_ns ? ETIMEDOUT : 0;
@@ -179,7 +196,7 @@ void dispatch_await(struct dispatch *d, uint64_t number, int64_t deadline_ns)
     if (deadline_ns != NEVER_NS)
         patience_ns = ns_min(patience_ns, ns_max(deadline_ns - now_ns(), 0));
     pthread_mutex_lock(&d->mutex);
-    if (!d->runs || !pthread_equal(pthread_self(), d->thread))
+    if (!runs_here(d))
         await(d, number, patience_ns);
     pthread_mutex_unlock(&d->mutex);
 }

@@ -29,5 +29,7 @@ struct dispatch_item *dispatch_item_new(void);
 void dispatch_items_free(struct list *items);
 /* d->mutex is held. */
 void dispatch_append(struct dispatch *d, struct dispatch_item *i);
+/* Whether the calling thread is in one of its callbacks. */
+bool dispatch_is_current(struct dispatch *d);
 
 #endif

@@ -1,12 +1,21 @@
 /* loop.c - a client that the application's event loop drives. Its descriptor is the epoll set of
  * its own poller, which includes the timers, so the application needs no timeout. */
+#include <poll.h>
+
 #include "libcoord/src/io/io.h"
+#include "libcoord/src/io/uncancellable.h"
 
 void loop_tell(struct coord_client *c)
 {
     atomic_store(&c->callbacks_due, true);
     if (!poller_is_current(&c->engine->poller))
         poller_wake(&c->engine->poller);
+}
+
+/* A turn reads a bounded amount. An edge-triggered loop needs a new edge for the rest. */
+static bool is_still_readable(const struct poller *p)
+{
+    return poll(&(struct pollfd){.fd = p->fd, .events = POLLIN}, 1, 0) != 0;
 }
 
 void loop_turn(struct coord_client *c, bool wait)
@@ -23,7 +32,7 @@ void loop_turn(struct coord_client *c, bool wait)
         }
     } while (poller_step(p));
     poller_rest(p);
-    if (atomic_load(&c->callbacks_due))
+    if (atomic_load(&c->callbacks_due) || is_still_readable(p))
         poller_wake(p);
     (void)poller_set_current(outer);
 }
@@ -40,6 +49,7 @@ int coord_client_fd(const coord_client *c)
 
 void coord_client_dispatch(coord_client *c)
 {
+    UNCANCELLABLE;
     if (!is_usable(c) || atomic_exchange(&c->dispatching, true))
         return;
     loop_turn(c, false);

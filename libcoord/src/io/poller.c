@@ -8,6 +8,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/io/descriptor.h"
+#include "libcoord/src/io/uncancellable.h"
 
 static _Thread_local struct poller *current;
 
@@ -111,6 +112,7 @@ void poller_remove(struct poller *p, struct source *source)
 
 void poller_wake(struct poller *p)
 {
+    UNCANCELLABLE;
     CHECK(eventfd_write(p->wake.fd, 1) == 0);
 }
 

@@ -7,6 +7,7 @@
 
 #include "libcoord/src/io/descriptor.h"
 #include "libcoord/src/io/reason.h"
+#include "libcoord/src/io/uncancellable.h"
 
 int wire_open(struct wire *w, struct poller *poller, int fd,
               void (*ready)(struct source *source, uint32_t events))
@@ -28,6 +29,7 @@ const char *wire_read(struct wire *w, struct slice *ret)
 
 size_t wire_write(struct wire *w, struct slice bytes)
 {
+    UNCANCELLABLE;
     ssize_t sent = send(w->source.fd, bytes.data, bytes.length, MSG_NOSIGNAL);
     if (sent < 0 && errno != EAGAIN && errno != EINTR)
         (void)shutdown(w->source.fd, SHUT_RDWR);

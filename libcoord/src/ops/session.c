@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/src/io/uncancellable.h"
 #include "libcoord/src/io/unreached.h"
 #include "libcoord/src/ops/ops.h"
 
@@ -15,6 +16,7 @@ enum { TTL_MS_MIN = 2000, TTL_MS_MAX = 60000 };
 
 void random_fill(void *out, size_t length)
 {
+    UNCANCELLABLE;
     for (uint8_t *at = out; length > 0;) {
         ssize_t got = getrandom(at, length, 0);
         if (got < 0 && errno == EINTR)

@@ -1,0 +1,187 @@
+/* test_process.c - the library in processes that cancel threads, poll edge-triggered, close in
+ * callbacks or have no stdin. Each case runs in a child, where a crash or a hang fails only it. */
+#define _GNU_SOURCE
+#include <fcntl.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <sys/epoll.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "libcoord/base/check.h"
+#include "tests/libcoord/cell.h"
+#include "tests/libcoord/future.h"
+#include "tests/support/runner.h"
+
+enum { DEADLINE_MS = 20000, CHILD_SECONDS = 30, FDS_MAX = 128, CALLS = 8 };
+
+static struct cell cell;
+static coord_client *client;
+static coord_session *session;
+static atomic_int results_count;
+
+static bool succeeds(void (*run)(void))
+{
+    int status;
+    pid_t pid = fork();
+    if (pid == 0) {
+        alarm(CHILD_SECONDS);
+        run();
+        _exit(0);
+    }
+    return waitpid(pid, &status, 0) == pid && status == 0;
+}
+
+#define IN_CHILD(name)                     \
+    static void name##_child(void);        \
+    static void name(void)                 \
+    {                                      \
+        CU_ASSERT(succeeds(name##_child)); \
+    }                                      \
+    static void name##_child(void)
+
+static void open_both(void)
+{
+    CHECK(coord_client_open(cell.endpoints, NULL, &client) == COORD_OK);
+    CHECK(coord_session_open(client, NULL, &session) == COORD_OK);
+}
+
+static void read_root(void)
+{
+    coord_stat stat;
+    CHECK(coord_stat_get(session, "/", DEADLINE_MS, &stat) == COORD_OK);
+}
+
+static void close_both(void)
+{
+    CHECK(coord_session_close(session, DEADLINE_MS) == COORD_OK);
+    coord_client_close(client);
+}
+
+static int count_descriptors(void)
+{
+    int count = 0;
+    for (int fd = 0; fd < FDS_MAX; fd++)
+        count += fcntl(fd, F_GETFD) >= 0;
+    return count;
+}
+
+static bool has_descriptors(void *count)
+{
+    return count_descriptors() == *(int *)count;
+}
+
+static void close_client(void *context, const coord_result *result)
+{
+    (void)context, (void)result;
+    if (results_count++ == 0)
+        coord_client_close(client);
+}
+
+static void begin_calls(void *context, const coord_result *result)
+{
+    (void)result;
+    for (int i = 1; i < CALLS; i++)
+        CHECK(coord_get_async(session, "/", DEADLINE_MS, close_client, NULL) == COORD_OK);
+    close_client(context, NULL);
+}
+
+IN_CHILD(test_process__a_callback_closes_its_client)
+{
+    int before = count_descriptors();
+    open_both();
+    callbacks_pause(session);
+    CHECK(coord_get_async(session, "/", DEADLINE_MS, begin_calls, NULL) == COORD_OK);
+    callbacks_resume();
+    CHECK(eventually(has_descriptors, &before, DEADLINE_MS));
+    CHECK(results_count == CALLS);
+}
+
+static void *work_while_cancelled(void *finished)
+{
+    CHECK(pthread_cancel(pthread_self()) == 0);
+    open_both();
+    read_root();
+    close_both();
+    CHECK(coord_client_open_loop(cell.endpoints, NULL, &client) == COORD_OK);
+    coord_client_dispatch(client);
+    coord_client_close(client);
+    *(bool *)finished = true;
+    pthread_testcancel();
+    return NULL;
+}
+
+IN_CHILD(test_process__no_function_is_a_cancellation_point)
+{
+    pthread_t thread;
+    void *result;
+    bool finished = false;
+    CHECK(pthread_create(&thread, NULL, work_while_cancelled, &finished) == 0);
+    CHECK(pthread_join(thread, &result) == 0);
+    CHECK(finished && result == PTHREAD_CANCELED);
+}
+
+static void dispatch_edges(int set, struct future *f, coord_error started)
+{
+    CHECK(started == COORD_OK);
+    for (struct epoll_event event; !f->done; coord_client_dispatch(client))
+        CHECK(epoll_wait(set, &event, 1, DEADLINE_MS) == 1);
+    CHECK(future_wait(f, started) == COORD_OK);
+}
+
+static bool is_readable(void *set)
+{
+    struct epoll_event event;
+    return epoll_wait(*(int *)set, &event, 1, 0) == 1;
+}
+
+/* Input has piled up beyond what one dispatch reads. */
+IN_CHILD(test_process__unread_input_causes_another_edge)
+{
+    static const char content[200 * 1024];
+    static struct future f, reads[CALLS];
+    int set = epoll_create1(0);
+    CHECK(coord_client_open_loop(cell.endpoints, NULL, &client) == COORD_OK);
+    int fd = coord_client_fd(client);
+    struct epoll_event edges = {.events = EPOLLIN | EPOLLET};
+    CHECK(epoll_ctl(set, EPOLL_CTL_ADD, fd, &edges) == 0);
+    dispatch_edges(set, &f, coord_session_open_async(client, NULL, future_done, &f));
+    session = f.result.session;
+    dispatch_edges(set, &f,
+                   coord_create_async(session, "/large", content, sizeof content, NULL, DEADLINE_MS,
+                                      future_done, &f));
+    for (int i = 0; i < CALLS; i++)
+        CHECK(coord_get_async(session, "/large", DEADLINE_MS, future_done, &reads[i]) == COORD_OK);
+    while (!reads[CALLS - 1].done) {
+        sleep_ms(20); /* the application's other work */
+        (void)is_readable(&set);
+        coord_client_dispatch(client);
+        CHECK(!is_readable(&fd) || eventually(is_readable, &set, 500));
+    }
+}
+
+IN_CHILD(test_process__descriptors_avoid_the_standard_ones_and_close_on_exec)
+{
+    CHECK(close_range(0, FDS_MAX, 0) == 0);
+    open_both();
+    for (int fd = 0; fd < FDS_MAX; fd++) {
+        int flags = fcntl(fd, F_GETFD);
+        CHECK(flags < 0 || (fd > STDERR_FILENO && flags == FD_CLOEXEC));
+    }
+    close_both();
+}
+
+int main(int argc, char **argv)
+{
+    static const struct test_case cases[] = {
+        TEST(test_process__a_callback_closes_its_client),
+        TEST(test_process__no_function_is_a_cancellation_point),
+        TEST(test_process__unread_input_causes_another_edge),
+        TEST(test_process__descriptors_avoid_the_standard_ones_and_close_on_exec),
+    };
+    if (!cell_start(&cell))
+        return EXIT_FAILURE;
+    int result = run_suite("process", cases, sizeof cases / sizeof cases[0], argc, argv);
+    cell_stop(&cell);
+    return result;
+}
