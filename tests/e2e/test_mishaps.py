@@ -7,6 +7,50 @@ import unittest
 import cell
 
 
+class Status(unittest.TestCase):
+    def assert_warns(self, own, text):
+        cell.until(lambda: f"warning: {text}" in own.ctl("status").stdout, 10, text)
+
+    def cut_off(self, own):
+        """The status if it names a cut-off member. Keeps member 1 from leading."""
+        text = own.ctl("status").stdout
+        if "leader    1\n" in text:
+            own.ctl("--deadline", "2s", "step-down")
+        return "has not answered the leader" in text and text
+
+    def test_a_server_that_still_runs_after_a_restore_is_named(self):
+        with cell.Cell(1) as own:
+            old, file = own.servers[0], f"{own.top}/backup"
+            own.ok("backup", file)
+            spare, new = own.add(), own.machine()  # both get the id 2
+            own.retired.append(new)
+            done = cell.run([cell.COORDD, "restore", "--dir", new.directory, "--address",
+                             new.address, "--first", "--no-wait", file])
+            self.assertEqual(done.returncode, 0, done.stderr)
+            new.start()
+            new.wait_started()
+            for order in (new, old, spare), (spare, old, new):
+                own.endpoints = ",".join(s.address for s in order)
+                self.assert_warns(own, f"{old.address} still runs in an earlier epoch")
+                self.assertEqual([m["pid"] for m in own.json("status")["members"]], [new.pid])
+            own.kill_all()
+            self.assertEqual(own.json("status")["warnings"], [])
+
+    def test_swapped_addresses_are_named_and_a_cut_off_voter_is_not_counted(self):
+        with cell.Cell(3) as own:
+            _, second, third = own.servers
+            own.wait_agree()
+            own.kill_all()
+            second.start("--listen", third.address)
+            own.servers[0].start()
+            own.leader()
+            third.start("--listen", second.address)
+            self.assert_warns(own, f"member 3 answers at {second.address}, the address of member 2")
+            # Members 2 and 3 both reach member 1, but not each other.
+            self.assertIn("only 2 of 3 members are available",
+                          cell.until(lambda: self.cut_off(own), 20, "a voter is cut off"))
+
+
 class Spares(unittest.TestCase):
     def test_changes_of_leader_do_not_postpone_an_automatic_replacement(self):
         with cell.Cell(3) as own:

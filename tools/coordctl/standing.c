@@ -35,7 +35,7 @@ static size_t reached_count(const coord_status *status)
 
 int standing_failures_tolerated(const coord_status *status)
 {
-    int working = 0;
+    int working = -(int)status->cut_off_count;
     for (size_t i = 0; i < status->members_count; i++)
         working += is_reached(&status->members[i]) && !status->members[i].crowded;
     return working - (int)(status->members_count / 2 + 1);

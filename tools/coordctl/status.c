@@ -87,6 +87,12 @@ static void status_json(const coord_status *status)
     for (size_t i = 0; i < status->awaited_count; i++)
         cJSON_AddItemToArray(awaited, cJSON_CreateNumber(status->awaited[i]));
     cJSON_AddItemToObject(object, "awaited", awaited);
+    cJSON *warnings = cJSON_AddArrayToObject(object, "warnings");
+    for (size_t i = 0; i < status->warnings_count; i++) {
+        cJSON *warning = cJSON_CreateObject();
+        json_add_text(warning, "text", status->warnings[i]);
+        cJSON_AddItemToArray(warnings, warning);
+    }
     cJSON_AddItemToObject(object, "members", members);
     json_finish(object, false, stdout);
 }
@@ -177,6 +183,8 @@ static void status_table(const coord_status *status)
         printf(
             "\nwarning: only %zu of %zu members are available; one more failure stops the cell\n",
             status->members_count / 2 + 1, status->members_count);
+    for (size_t i = 0; i < status->warnings_count; i++)
+        text_line("warning: %s", status->warnings[i]);
     member_warn_of_zone(status->list);
 }
 

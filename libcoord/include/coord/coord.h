@@ -949,6 +949,11 @@ typedef struct coord_status {
     uint32_t unreachable_leader;
     size_t servers_count;    /* all entries of `members`, including those without a vote */
     coord_member_list *list; /* the newest that a member reported */
+    /* One sentence for each server that answers but needs an operator: it is in an earlier epoch,
+     * is at another member's address, or is cut off from the leader. */
+    char **warnings;
+    size_t warnings_count;
+    size_t cut_off_count; /* voters that answer here, are not crowded, and are cut off */
 } coord_status;
 /* Asks every member for its status; needs no session. Free the result with coord_status_free.
  * Returns COORD_ERR_UNAVAILABLE if none answers within @deadline_ms. */

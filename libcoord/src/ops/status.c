@@ -3,16 +3,23 @@
  * Every known address is asked at once; members that only an answer names are
  * asked in further rounds. Who does not answer is listed as unreachable, under
  * the address that its peers know. */
+#include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/base/epoch.h"
 #include "libcoord/src/io/reason.h"
 #include "libcoord/src/ops/member_list.h"
 #include "libcoord/src/ops/ops.h"
 
-enum { ROUNDS = 3 };
+enum {
+    ROUNDS = 3,
+    CUT_OFF_MS = 2000, /* a new leader needs a moment to hear from all members */
+    WARNING_BYTES = 1024,
+};
 
 /* Orders leaders: a deposed one may not know yet. */
 struct rank {
@@ -37,6 +44,10 @@ struct survey {
     int64_t wait_ms;                                      /* for a round */
     coord_status *status;                                 /* borrowed from the result */
     char why[CLIENT_SESSION_ADDRESSES_MAX][DETAIL_BYTES]; /* of each asked; "" if it answered */
+    struct {
+        uint32_t id;
+        uint64_t epoch;
+    } answers[CLIENT_SESSION_ADDRESSES_MAX]; /* of each asked; zero if it did not answer */
     bool awaited_by_leader;
     uint32_t named_leader; /* by the member with the highest rank */
     struct rank named_rank, leader_rank;
@@ -135,6 +146,20 @@ static void member_release(coord_member *m)
     free(m->unreached);
 }
 
+static void status_release(coord_status *s)
+{
+    for (size_t i = 0; i < s->servers_count; i++)
+        member_release(&s->members[i]);
+    for (size_t i = 0; i < s->warnings_count; i++)
+        free(s->warnings[i]);
+    coord_member_list_free(s->list);
+    free(s->members);
+    free(s->warnings);
+    free(s->awaited);
+    free(s->cell_name);
+    *s = (coord_status){0};
+}
+
 /* Servers that lag behind may name members that have left. */
 static void drop_removed(coord_status *s)
 {
@@ -164,6 +189,53 @@ static void sort_voters_first(coord_status *s)
     qsort(s->members, s->members_count, sizeof *s->members, by_id);
     qsort(s->members + s->members_count, s->servers_count - s->members_count, sizeof *s->members,
           by_id);
+}
+
+__attribute__((format(printf, 2, 3))) static void warn(coord_status *s, const char *format, ...)
+{
+    char text[WARNING_BYTES];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    s->warnings = check_realloc(s->warnings, (s->warnings_count + 1) * sizeof *s->warnings);
+    s->warnings[s->warnings_count++] = check_strdup(text);
+}
+
+static void warn_if_misplaced(coord_status *s, uint32_t id, const char *address)
+{
+    const coord_member_info *own = member_list_find(s->list, id);
+    if (own == NULL || strcmp(own->address, address) == 0)
+        return;
+    for (size_t i = 0; i < s->list->count; i++)
+        if (strcmp(s->list->members[i]->address, address) == 0)
+            warn(s, "member %u answers at %s, the address of member %u; start it at %s", id,
+                 address, s->list->members[i]->id, own->address);
+}
+
+static void warn_of_addresses(const struct survey *survey)
+{
+    coord_status *s = survey->status;
+    for (uint32_t i = 0; i < survey->asked.count; i++) {
+        if (survey->answers[i].epoch == s->list->epoch)
+            warn_if_misplaced(s, survey->answers[i].id, survey->asked.list[i]);
+        else if (survey->answers[i].id != 0 || strstr(survey->why[i], EPOCH_OUTDATED) != NULL)
+            warn(s, "%s still runs in an earlier epoch and may serve other clients; stop it",
+                 survey->asked.list[i]);
+    }
+}
+
+static void warn_of_cut_off_members(coord_status *s)
+{
+    for (size_t i = 0; i < s->servers_count; i++) {
+        const coord_member *m = &s->members[i];
+        const coord_member_info *listed = member_list_find(s->list, m->id);
+        if (m->pid == 0 || listed == NULL || listed->alive || listed->silent_ms < CUT_OFF_MS)
+            continue;
+        warn(s, "member %u runs, but has not answered the leader for %" PRIu64 " s", m->id,
+             listed->silent_ms / 1000);
+        s->cut_off_count += i < s->members_count && !m->crowded;
+    }
 }
 
 static void conclude(struct survey *survey)
@@ -196,6 +268,8 @@ static void conclude(struct survey *survey)
         }
     }
     sort_voters_first(s);
+    warn_of_addresses(survey);
+    warn_of_cut_off_members(s);
 }
 
 static call_step asked;
@@ -211,6 +285,23 @@ static coord_error ask(struct call *c)
     return call_ask_all(c, unary_status_request(), addresses, count, survey->wait_ms);
 }
 
+/* Only the highest epoch counts: the same id can mean different servers in two epochs. */
+static void note_answer(struct survey *survey, uint32_t index, const Coord__V1__MemberStatus *from)
+{
+    coord_status *s = survey->status;
+    uint64_t epoch = member_epoch(from);
+    survey->answers[index].id = from->id;
+    survey->answers[index].epoch = epoch;
+    if (s->list != NULL && epoch < s->list->epoch)
+        return;
+    if (s->list != NULL && epoch > s->list->epoch) {
+        status_release(s);
+        survey->awaited_by_leader = false;
+        survey->named_leader = 0;
+    }
+    note_member(survey, from);
+}
+
 static void note_replies(const struct call *c, struct survey *survey)
 {
     for (uint32_t i = survey->first; i < survey->asked.count; i++) {
@@ -218,7 +309,7 @@ static void note_replies(const struct call *c, struct survey *survey)
         const Coord__V1__Answer *a = call_reply(c, i - survey->first, &why);
         if (a != NULL && a->body_case == COORD__V1__ANSWER__BODY_MEMBER) {
             client_learn_status(c->client, a->member);
-            note_member(survey, a->member);
+            note_answer(survey, i, a->member);
         } else {
             (void)snprintf(survey->why[i], sizeof survey->why[i], "%s", why);
         }
@@ -311,11 +402,6 @@ void coord_status_free(coord_status *status)
 {
     if (status == NULL)
         return;
-    for (size_t i = 0; i < status->servers_count; i++)
-        member_release(&status->members[i]);
-    coord_member_list_free(status->list);
-    free(status->members);
-    free(status->awaited);
-    free(status->cell_name);
+    status_release(status);
     free(status);
 }
