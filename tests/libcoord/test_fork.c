@@ -558,6 +558,40 @@ static void test_fork__a_child_keeps_no_descriptor_of_the_library(void)
     CU_ASSERT_EQUAL(count_descriptors(), descriptors_before);
 }
 
+/* ---- the application's own fork handlers ---- */
+
+static bool handlers_open_clients;
+static int handlers_count;
+
+static void open_and_close_a_client(void)
+{
+    coord_client *client;
+    char nobody[64];
+    if (!handlers_open_clients)
+        return;
+    (void)snprintf(nobody, sizeof nobody, "unix-abstract:coord-test-nobody-%d", (int)getpid());
+    alarm(CHILD_SECONDS);
+    if (coord_client_open_loop(nobody, NULL, &client) == COORD_OK) {
+        coord_client_close(client);
+        handlers_count++;
+    }
+    alarm(0);
+}
+
+/* The same holds for a handler that waits for a thread that is inside the library. */
+static void test_fork__handlers_registered_before_the_first_client_may_use_the_library(void)
+{
+    int status = -1;
+    handlers_open_clients = true;
+    open_and_close_a_client();
+    pid_t child = fork();
+    if (child == 0)
+        _exit(handlers_count == 3 ? EXIT_SUCCESS : EXIT_FAILURE);
+    handlers_open_clients = false;
+    CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
+    CU_ASSERT_EQUAL(status, 0);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -569,9 +603,11 @@ int main(int argc, char **argv)
         TEST(test_fork__children_open_clients_beside_their_parents),
 #endif
         TEST(test_fork__a_child_keeps_no_descriptor_of_the_library),
+        TEST(test_fork__handlers_registered_before_the_first_client_may_use_the_library),
     };
     coord_guardian_main(argc, argv);
-    if (!cell_start(&cell))
+    if (pthread_atfork(open_and_close_a_client, NULL, open_and_close_a_client) != 0 ||
+        !cell_start(&cell))
         return EXIT_FAILURE;
     int result = run_suite("fork", cases, sizeof cases / sizeof cases[0], argc, argv);
     cell_stop(&cell);

@@ -13,6 +13,7 @@
 
 #include "libcoord/base/bytes.h"
 #include "libcoord/base/check.h"
+#include "libcoord/src/io/thread.h"
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* held across fork() */
 static struct buffer is_ours;                             /* a byte for each descriptor number */
@@ -38,16 +39,9 @@ static void in_child(void)
     unlock();
 }
 
-static void watch_forks(void)
+AT_LOAD static void watch_forks(void)
 {
     CHECK(pthread_atfork(lock, unlock, in_child) == 0);
-}
-
-static void begin_open(void)
-{
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    CHECK(pthread_once(&once, watch_forks) == 0);
-    lock();
 }
 
 static int record(int fd)
@@ -69,7 +63,7 @@ static int record(int fd)
     return fd;
 }
 
-static int end_open(int fd)
+static int record_and_unlock(int fd)
 {
     fd = record(fd);
     unlock();
@@ -78,11 +72,11 @@ static int end_open(int fd)
 
 int descriptor_pipe(int ends[2])
 {
-    begin_open();
+    lock();
     if (pipe2(ends, O_NONBLOCK | O_CLOEXEC) != 0)
-        return end_open(-1);
+        return record_and_unlock(-1);
     ends[0] = record(ends[0]);
-    ends[1] = end_open(ends[1]);
+    ends[1] = record_and_unlock(ends[1]);
     if (ends[0] >= 0 && ends[1] >= 0)
         return 0;
     descriptor_close(ends[0]);
@@ -92,26 +86,26 @@ int descriptor_pipe(int ends[2])
 
 int descriptor_socket(int family)
 {
-    begin_open();
-    return end_open(socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    lock();
+    return record_and_unlock(socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
 }
 
 int descriptor_epoll(void)
 {
-    begin_open();
-    return end_open(epoll_create1(EPOLL_CLOEXEC));
+    lock();
+    return record_and_unlock(epoll_create1(EPOLL_CLOEXEC));
 }
 
 int descriptor_timer(void)
 {
-    begin_open();
-    return end_open(timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC));
+    lock();
+    return record_and_unlock(timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC));
 }
 
 int descriptor_event(void)
 {
-    begin_open();
-    return end_open(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
+    lock();
+    return record_and_unlock(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
 }
 
 void descriptor_close(int fd)

@@ -10,6 +10,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/io/io.h"
+#include "libcoord/src/io/thread.h"
 
 static struct {
     pthread_mutex_t mutex;
@@ -26,7 +27,7 @@ static void in_child(void)
     atomic_fetch_add(&engine_forks_count, 1);
 }
 
-static void watch_forks(void)
+AT_LOAD static void watch_forks(void)
 {
     CHECK(pthread_atfork(NULL, NULL, in_child) == 0);
 }
@@ -55,8 +56,6 @@ static int engine_new(bool threads, struct engine **ret)
 
 int engine_join(bool loop, struct engine **ret)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    CHECK(pthread_once(&once, watch_forks) == 0);
     struct engine *own = NULL, **e = loop ? &own : &shared.engine;
     pthread_mutex_lock(&shared.mutex);
     int error = *e == NULL ? engine_new(!loop, e) : 0;

@@ -56,7 +56,7 @@ static void in_child(void)
     pthread_mutex_unlock(&resolver.mutex);
 }
 
-static void watch_forks(void)
+AT_LOAD static void watch_forks(void)
 {
     cond_init(&resolver.left);
     CHECK(pthread_atfork(before_fork, in_parent, in_child) == 0);
@@ -119,8 +119,6 @@ static void *resolve(void *context)
 
 struct lookup *lookup_new(const char *endpoint)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    CHECK(pthread_once(&once, watch_forks) == 0);
     struct lookup *l = check_calloc(1, sizeof *l);
     l->host = check_strdup(endpoint);
     char *colon = strrchr(l->host, ':');

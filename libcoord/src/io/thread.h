@@ -6,6 +6,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* For registering fork handlers ahead of the application's. The library then takes its mutexes
+ * last and releases them first, so other handlers may call it, or wait for a thread that does. */
+#define AT_LOAD __attribute__((constructor(101)))
+
 /* Returns 0 or an errno value. The thread leaves signals to the application's threads. */
 int thread_start(pthread_t *ret, void *(*run)(void *), void *argument);
 /* For cond_wait_until. */
