@@ -6,6 +6,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "libcoord/base/check.h"
 
@@ -20,7 +21,11 @@ int64_t deadline_of(int64_t timeout_ms)
 struct call *call_new(coord_done_callback *done, void *context)
 {
     struct call *c = check_malloc(sizeof *c);
-    *c = (struct call){.is_async = true, .done = done, .context = context};
+    memset(c, 0, offsetof(struct call, detail));
+    c->detail[0] = '\0';
+    c->is_async = true;
+    c->done = done;
+    c->context = context;
     return c;
 }
 

@@ -52,7 +52,6 @@ struct call_returns {
 
 /* A blocking call is on the caller's stack, and zero except for `ret`. */
 struct call {
-    struct call_returns ret;
     bool is_async;
     coord_done_callback *done;
     void *context;
@@ -94,9 +93,12 @@ struct call {
     bool cached;               /* the answer may be cached */
     bool queues;               /* for a lock */
     uint64_t behind;           /* the last event before the answer, which is delivered first */
-    sem_t woken;
     coord_error status;
+
+    /* call_new does not clear the fields from here on: they are almost half of the struct. */
     char detail[DETAIL_BYTES];
+    sem_t woken;
+    struct call_returns ret;
 };
 
 /* ---- running a call (call.c) ---- */

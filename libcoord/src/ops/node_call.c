@@ -162,6 +162,12 @@ static Coord__V1__Condition condition_of(const coord_write_options *o)
     return c;
 }
 
+/* An empty condition would be packed here, and logged and unpacked by every server. */
+static Coord__V1__Condition *unless_empty(Coord__V1__Condition *c)
+{
+    return c->content_generation != 0 || c->instance != 0 || c->sequencer[0] != '\0' ? c : NULL;
+}
+
 ProtobufCBinaryData message_data(struct slice content)
 {
     static uint8_t nothing[1];
@@ -178,7 +184,7 @@ coord_error op_put(struct call *c, struct slice content, const coord_write_optio
     m.content = message_data(content);
     m.create = (o->flags & COORD_CREATE) != 0;
     m.parents = (o->flags & COORD_PARENTS) != 0;
-    m.condition = &condition;
+    m.condition = unless_empty(&condition);
     write.op_case = COORD__V1__WRITE__OP_PUT;
     write.put = &m;
     return call_write(c, &write, take_any_stat);
@@ -213,7 +219,7 @@ coord_error op_delete(struct call *c, const coord_write_options *o, uint64_t han
     Coord__V1__Delete m = COORD__V1__DELETE__INIT;
     Coord__V1__Write write = COORD__V1__WRITE__INIT;
     m.path = op_path(c);
-    m.condition = &condition;
+    m.condition = unless_empty(&condition);
     m.handle = handle;
     write.op_case = COORD__V1__WRITE__OP_DELETE;
     write.delete_ = &m;
