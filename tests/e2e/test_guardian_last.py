@@ -128,6 +128,29 @@ class Last(WithCell):
 
 
 class GuardianAlone(unittest.TestCase):
+    def expect_refusal(self, orders, **how):
+        done = subprocess.run([cell.COORDCTL, "--guard", str(orders), "1", "", "echo", "ran"],
+                              check=False, capture_output=True, timeout=cell.deadline(30), **how)
+        self.assertEqual((done.returncode, done.stdout), (126, b""))
+        self.assertIn(b"--guard is for internal use", done.stderr)
+
+    def test_orders_that_a_caller_of_sudo_could_supply_are_refused(self):
+        orders, pipe = os.pipe()
+        file = os.memfd_create("orders")
+        for fd in (orders, pipe, file):
+            self.addCleanup(os.close, fd)
+        order = struct.pack("<4q", *3 * [2**62], 0)
+        os.write(pipe, order)
+        os.pwrite(file, order, 0)
+        self.expect_refusal(0, stdin=orders)
+        self.expect_refusal(file, pass_fds=(file,))
+        self.expect_refusal(99)
+        try:
+            os.fchown(orders, os.geteuid() + 1, -1)
+        except OSError:
+            return  # only root can make another user's pipe
+        self.expect_refusal(orders, pass_fds=(orders,))
+
     def test_nothing_runs_before_coordctl_can_know_of_it(self):
         """Else, if the guardian died then, nobody would end the rest of the command's group."""
         orders, pipe = os.pipe2(os.O_CLOEXEC)

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "tests/libcoord/clients.h"
 #include "tests/libcoord/future.h"
@@ -109,6 +110,30 @@ static void test_command__a_session_that_releases_revoked_locks_at_once_is_refus
     release();
 }
 
+static void test_command__it_starts_after_clearenv(void)
+{
+    char **before = environ;
+    acquire(true);
+    environ = NULL;
+    coord_command *command = start("test $COORD_LOCK_PATH = /job");
+    environ = before;
+    expect_end(command, COORD_COMMAND_EXITED, 0);
+    release();
+}
+
+/* The kernel would start its guardian like a set-user-ID program. */
+static void test_command__a_process_with_another_effective_id_is_refused(void)
+{
+    coord_command *none = NULL;
+    acquire(true);
+    if (geteuid() == 0 && setegid(getgid() + 1) == 0) {
+        CU_ASSERT_EQUAL(coord_command_start(lock, (char *[]){(char[]){"true"}, NULL}, NULL, &none),
+                        COORD_ERR_UNSUPPORTED);
+        CU_ASSERT_EQUAL(setegid(getgid()), 0);
+    }
+    release();
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -116,6 +141,8 @@ int main(int argc, char **argv)
         TEST(test_command__the_exit_code_survives_an_ignored_sigchld),
         TEST(test_command__a_revocation_a_release_or_a_close_ends_it),
         TEST(test_command__a_session_that_releases_revoked_locks_at_once_is_refused),
+        TEST(test_command__it_starts_after_clearenv),
+        TEST(test_command__a_process_with_another_effective_id_is_refused),
     };
     coord_guardian_main(argc, argv);
     if (!cell_start(&cell))

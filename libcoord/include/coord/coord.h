@@ -809,8 +809,8 @@ COORD_API COORD_MUST_USE coord_error coord_backup(coord_client *client, bool sta
 
 /* A program that starts commands calls this first in main. Each command gets a guardian process,
  * which is the same program with the first argument "--guard"; there this function does not
- * return. Anyone who chooses the program's arguments can thus run any command as its user. In a
- * set-user-ID program it does nothing. */
+ * return. It exits with 126 and runs nothing if the program is set-user-ID, or has not inherited a
+ * pipe of its own user above descriptor 2. */
 COORD_API void coord_guardian_main(int argc, char **argv);
 
 typedef struct coord_command coord_command;

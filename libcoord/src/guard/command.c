@@ -13,6 +13,7 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/api/options.h"
 #include "libcoord/src/guard/guard.h"
+#include "libcoord/src/io/thread.h"
 #include "libcoord/src/ops/ops.h"
 
 /* Fractions of the lease. With a sixth left the command gets TERM, with a twentieth KILL, and with
@@ -140,14 +141,10 @@ static void kill_now(struct coord_command *m)
 /* Returns 0 or an errno; the command is dead then. */
 static int start_thread(struct coord_command *m)
 {
-    sigset_t all, before;
     pthread_mutex_lock(&m->session->mutex);
     list_append(&m->session->commands, &m->place);
     pthread_mutex_unlock(&m->session->mutex);
-    sigfillset(&all);
-    pthread_sigmask(SIG_BLOCK, &all, &before);
-    int error = pthread_create(&m->thread, NULL, supervise, m);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    int error = thread_start(&m->thread, supervise, m);
     if (error != 0) {
         kill_now(m);
         (void)supervise(m);
@@ -187,7 +184,8 @@ static coord_error check(const coord_lock *lock, char *const *argv)
         return fail(COORD_ERR_INVALID, "lock: its session must be opened with lets_go_late");
     if (!guardian_is_available())
         return fail(COORD_ERR_UNSUPPORTED,
-                    "main must call coord_guardian_main, and the program must not be set-user-ID");
+                    "main must call coord_guardian_main, and the program must not be set-user-ID "
+                    "or have changed only its effective IDs");
     return COORD_OK;
 }
 

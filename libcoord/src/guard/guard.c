@@ -32,7 +32,7 @@ enum {
 static char **environment_with(char *sequencer, char *path)
 {
     size_t count = 0, kept = 0;
-    while (environ[count] != NULL)
+    while (environ != NULL && environ[count] != NULL) /* NULL after clearenv() */
         count++;
     char **list = check_calloc(count + 3, sizeof(*list));
     for (size_t i = 0; i < count; i++) {

@@ -8,11 +8,13 @@
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/auxv.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
+#include <sys/stat.h>
 #include <sys/timerfd.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -21,10 +23,9 @@
 #include "libcoord/src/guard/child.h"
 #include "libcoord/src/guard/group.h"
 #include "libcoord/src/guard/nested.h"
+#include "libcoord/src/io/timer.h"
 
 enum {
-    NS_PER_MS = 1000000,
-    NS_PER_S = 1000000000,
     REST_POLL_MS = 10,
     REST_POLL_MS_MAX = 320, /* for what does not die of SIGKILL */
 };
@@ -46,13 +47,6 @@ struct guardian {
 
 static bool is_available;
 static int report_fd = -1; /* in the guardian and its child */
-
-static int64_t now_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_BOOTTIME, &now);
-    return (int64_t)now.tv_sec * NS_PER_S + now.tv_nsec;
-}
 
 /* 0 would disarm. */
 static struct itimerspec at(int64_t when_ns)
@@ -217,9 +211,7 @@ static int descriptor_of(const char *text)
 {
     char *end;
     long fd = strtol(text, &end, 10);
-    if (end == text || *end != '\0' || fd < 0 || fd > INT_MAX)
-        _exit(CODE_NOT_EXECUTABLE);
-    return (int)fd;
+    return end == text || *end != '\0' || fd < 0 || fd > INT_MAX ? -1 : (int)fd;
 }
 
 /* The holder may have died or lost the lock since it wrote the first order. */
@@ -264,16 +256,32 @@ _Noreturn static void run(char **argv)
     _exit(g.code);
 }
 
+/* Also true after seteuid(): the guardian would then start with AT_SECURE. */
+static bool is_set_id(void)
+{
+    return getauxval(AT_SECURE) != 0 || getuid() != geteuid() || getgid() != getegid();
+}
+
+/* A guardian runs any command. A caller of sudo or of a forced SSH command chooses the arguments
+ * and the standard descriptors, but cannot pass a further pipe that this user has created. */
+static bool is_own_pipe(int fd)
+{
+    struct stat s;
+    return fd > STDERR_FILENO && fstat(fd, &s) == 0 && S_ISFIFO(s.st_mode) && s.st_uid == geteuid();
+}
+
 bool guardian_is_available(void)
 {
-    return is_available;
+    return is_available && !is_set_id();
 }
 
 void coord_guardian_main(int argc, char **argv)
 {
-    if (getauxval(AT_SECURE) != 0) /* it would run any command with the program's privileges */
-        return;
-    if (argc > GUARDIAN_ARGUMENTS && strcmp(argv[1], GUARDIAN_ARGUMENT) == 0)
-        run(argv);
     is_available = true;
+    if (argc <= GUARDIAN_ARGUMENTS || strcmp(argv[1], GUARDIAN_ARGUMENT) != 0)
+        return;
+    if (!is_set_id() && is_own_pipe(descriptor_of(argv[2])))
+        run(argv);
+    (void)fputs(GUARDIAN_ARGUMENT " is for internal use by libcoord\n", stderr);
+    _exit(CODE_NOT_EXECUTABLE);
 }
