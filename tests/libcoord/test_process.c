@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/src/io/io.h"
 #include "tests/libcoord/cell.h"
 #include "tests/libcoord/future.h"
 #include "tests/support/runner.h"
@@ -42,8 +43,10 @@ static bool succeeds(void (*run)(void))
 
 static void open_both(void)
 {
+    coord_session_options options = COORD_SESSION_OPTIONS_INIT;
+    options.lets_go_late = true;
     CHECK(coord_client_open(cell.endpoints, NULL, &client) == COORD_OK);
-    CHECK(coord_session_open(client, NULL, &session) == COORD_OK);
+    CHECK(coord_session_open(client, &options, &session) == COORD_OK);
 }
 
 static void read_root(void)
@@ -97,11 +100,25 @@ IN_CHILD(test_process__a_callback_closes_its_client)
     CHECK(results_count == CALLS);
 }
 
+static void run_command(void)
+{
+    coord_node *node;
+    coord_lock *lock;
+    coord_command *command;
+    CHECK(coord_open(session, "/job", COORD_CREATE, DEADLINE_MS, &node) == COORD_OK);
+    CHECK(coord_lock_acquire(node, DEADLINE_MS, &lock) == COORD_OK);
+    CHECK(coord_command_start(lock, (char *[]){(char[]){"true"}, NULL}, NULL, &command) ==
+          COORD_OK);
+    coord_command_signal(command, 0);
+    coord_command_close(command);
+}
+
 static void *work_while_cancelled(void *finished)
 {
     CHECK(pthread_cancel(pthread_self()) == 0);
     open_both();
     read_root();
+    run_command();
     close_both();
     CHECK(coord_client_open_loop(cell.endpoints, NULL, &client) == COORD_OK);
     coord_client_dispatch(client);
@@ -121,43 +138,28 @@ IN_CHILD(test_process__no_function_is_a_cancellation_point)
     CHECK(finished && result == PTHREAD_CANCELED);
 }
 
-static void dispatch_edges(int set, struct future *f, coord_error started)
+static void read_one_byte(struct source *source, uint32_t events)
 {
-    CHECK(started == COORD_OK);
-    for (struct epoll_event event; !f->done; coord_client_dispatch(client))
-        CHECK(epoll_wait(set, &event, 1, DEADLINE_MS) == 1);
-    CHECK(future_wait(f, started) == COORD_OK);
+    char byte;
+    (void)events;
+    CHECK(read(source->fd, &byte, 1) == 1);
+    results_count++;
 }
 
-static bool is_readable(void *set)
-{
-    struct epoll_event event;
-    return epoll_wait(*(int *)set, &event, 1, 0) == 1;
-}
-
-/* Input has piled up beyond what one dispatch reads. */
+/* The pipe stands for a socket that holds more than one dispatch reads. */
 IN_CHILD(test_process__unread_input_causes_another_edge)
 {
-    static const char content[200 * 1024];
-    static struct future f, reads[CALLS];
-    int set = epoll_create1(0);
+    static const char input[1000];
+    struct epoll_event event = {.events = EPOLLIN | EPOLLET};
+    int set = epoll_create1(0), ends[2];
+    CHECK(pipe(ends) == 0 && write(ends[1], input, sizeof input) == sizeof input);
+    struct source source = {ends[0], read_one_byte};
     CHECK(coord_client_open_loop(cell.endpoints, NULL, &client) == COORD_OK);
-    int fd = coord_client_fd(client);
-    struct epoll_event edges = {.events = EPOLLIN | EPOLLET};
-    CHECK(epoll_ctl(set, EPOLL_CTL_ADD, fd, &edges) == 0);
-    dispatch_edges(set, &f, coord_session_open_async(client, NULL, future_done, &f));
-    session = f.result.session;
-    dispatch_edges(set, &f,
-                   coord_create_async(session, "/large", content, sizeof content, NULL, DEADLINE_MS,
-                                      future_done, &f));
-    for (int i = 0; i < CALLS; i++)
-        CHECK(coord_get_async(session, "/large", DEADLINE_MS, future_done, &reads[i]) == COORD_OK);
-    while (!reads[CALLS - 1].done) {
-        sleep_ms(20); /* the application's other work */
-        (void)is_readable(&set);
+    CHECK(poller_add(&client->engine->poller, &source, EPOLLIN) == 0);
+    CHECK(epoll_ctl(set, EPOLL_CTL_ADD, coord_client_fd(client), &event) == 0);
+    while (epoll_wait(set, &event, 1, 0) == 1)
         coord_client_dispatch(client);
-        CHECK(!is_readable(&fd) || eventually(is_readable, &set, 500));
-    }
+    CHECK(results_count == sizeof input);
 }
 
 IN_CHILD(test_process__descriptors_avoid_the_standard_ones_and_close_on_exec)
@@ -179,6 +181,7 @@ int main(int argc, char **argv)
         TEST(test_process__unread_input_causes_another_edge),
         TEST(test_process__descriptors_avoid_the_standard_ones_and_close_on_exec),
     };
+    coord_guardian_main(argc, argv);
     if (!cell_start(&cell))
         return EXIT_FAILURE;
     int result = run_suite("process", cases, sizeof cases / sizeof cases[0], argc, argv);

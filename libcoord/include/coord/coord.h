@@ -16,6 +16,7 @@
  * Callbacks run on library threads, not always the same one. The callbacks of one client run one
  * at a time, in order. A slow callback delays the other callbacks of its client, and delays
  * other clients by a few milliseconds. For a client without threads, see coord_client_open_loop.
+ * No function is a cancellation point for pthread_cancel().
  *
  * Fork. Objects belong to the process that opened them, which may fork at any time. In the
  * child, every call on an inherited object returns COORD_ERR_INVALID, and coord_error_detail()
@@ -154,7 +155,8 @@ COORD_API COORD_MUST_USE coord_error coord_client_open(const char *endpoints,
                                                        const coord_client_options *options,
                                                        coord_client **ret_client);
 /* Abandons the client's open sessions without notifying the servers, and waits for its threads.
- * Afterwards its handles may only be closed, and its sessions must not be used at all. */
+ * Afterwards its handles may only be closed, and its sessions must not be used at all.
+ * In one of the client's callbacks it returns at once, and calls in flight are reported later. */
 COORD_API void coord_client_close(coord_client *client);
 
 /* Opens a client for the application's event loop. Arguments are as for coord_client_open, with
@@ -170,9 +172,9 @@ COORD_API void coord_client_close(coord_client *client);
 COORD_API COORD_MUST_USE coord_error coord_client_open_loop(const char *endpoints,
                                                             const coord_client_options *options,
                                                             coord_client **ret_client);
-/* The descriptor to poll for reading, level-triggered; no timeout is needed. It is constant until
- * coord_client_close. Do not read or close it. Returns -1 unless this process opened the client
- * with coord_client_open_loop. */
+/* The descriptor to poll for reading, level- or edge-triggered; no timeout is needed. It is
+ * constant until coord_client_close. Do not read or close it. Returns -1 unless this process opened
+ * the client with coord_client_open_loop. */
 COORD_API int coord_client_fd(const coord_client *client);
 /* Does the pending I/O and runs the callbacks that are due. Never blocks; the descriptor stays
  * readable if work remains. Does nothing if the client has no descriptor or is being dispatched. */

@@ -14,6 +14,7 @@
 #include "libcoord/src/api/options.h"
 #include "libcoord/src/guard/guard.h"
 #include "libcoord/src/io/thread.h"
+#include "libcoord/src/io/uncancellable.h"
 #include "libcoord/src/ops/ops.h"
 
 /* Fractions of the lease. With a sixth left the command gets TERM, with a twentieth KILL, and with
@@ -80,6 +81,7 @@ static struct guard_order order_of(struct coord_command *m)
 
 static void send_order(struct coord_command *m, int signal_number)
 {
+    UNCANCELLABLE;
     struct guard_order order = order_of(m);
     order.signal_number = signal_number;
     guard_order(&m->guard, &order);
@@ -192,6 +194,7 @@ static coord_error check(const coord_lock *lock, char *const *argv)
 coord_error coord_command_start(const coord_lock *lock, char *const *argv,
                                 const coord_command_options *options, coord_command **ret_command)
 {
+    UNCANCELLABLE;
     options = OPTIONS_OF(coord_command_options, COORD_COMMAND_OPTIONS_INIT, options);
     detail_clear();
     if (lock == NULL || ret_command == NULL)
@@ -215,6 +218,7 @@ coord_error coord_command_start(const coord_lock *lock, char *const *argv,
 
 void coord_command_close(coord_command *m)
 {
+    UNCANCELLABLE;
     if (m == NULL)
         return;
     if (session_is_usable(m->session)) {

@@ -14,6 +14,7 @@
 #include "libcoord/base/bytes.h"
 #include "libcoord/base/check.h"
 #include "libcoord/src/io/thread.h"
+#include "libcoord/src/io/uncancellable.h"
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* held across fork() */
 static struct buffer is_ours;                             /* a byte for each descriptor number */
@@ -31,6 +32,7 @@ static void unlock(void)
 
 static void in_child(void)
 {
+    UNCANCELLABLE;
     for (size_t fd = 0; fd < is_ours.length; fd++)
         if (is_ours.data[fd] != 0)
             (void)close((int)fd);
@@ -110,6 +112,7 @@ int descriptor_event(void)
 
 void descriptor_close(int fd)
 {
+    UNCANCELLABLE;
     if (fd < 0)
         return;
     lock();

@@ -8,6 +8,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/io/thread.h"
+#include "libcoord/src/io/uncancellable.h"
 
 enum {
     REFRESH_MS = 1000,  /* between two lookups of a name, at least */
@@ -38,6 +39,7 @@ static struct {
 
 static void before_fork(void)
 {
+    UNCANCELLABLE;
     pthread_mutex_lock(&resolver.mutex);
     int64_t until_ns = resolver.entered_ns + ms_to_ns(FORK_WAIT_MS);
     while (resolver.inside_count > 0 && cond_wait_until(&resolver.left, &resolver.mutex, until_ns))
