@@ -226,10 +226,11 @@ static void on_alarm(int number)
 static void test_forms__a_signal_handler_interrupts_a_campaign_at_any_moment(void)
 {
     coord_client *client = open_client(&cell);
-    coord_session *s = signalled = open_session(client);
+    coord_session *s = open_session(client);
     coord_election *first = NULL, *none = NULL;
     OK(coord_campaign(s, "/alarm", "", 0, MS, &first));
-    signal(SIGALRM, on_alarm);
+    signalled = s;
+    CU_ASSERT_EQUAL(sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_alarm}, NULL), 0);
     for (int i = 1; i <= 100; i++) {
         setitimer(ITIMER_REAL, &(struct itimerval){.it_value.tv_usec = i * i / 4 + 1}, NULL);
         CU_ASSERT_EQUAL_FATAL(coord_campaign(s, "/alarm", "", 0, MS, &none), COORD_ERR_CANCELLED);
