@@ -210,7 +210,9 @@ static coord_error report_later(struct call *c, coord_error e)
 coord_error call_run(struct call *c, coord_error e)
 {
     e = run_steps(c, e);
-    if (e != CALL_PENDING && c->is_async && (e == COORD_OK || c->reports_later))
+    /* Another thread's cancel is no refusal: the library's own calls ask again from `done`. */
+    bool overtaken = e == COORD_ERR_CANCELLED && c->essential;
+    if (e != CALL_PENDING && c->is_async && (e == COORD_OK || overtaken || c->reports_later))
         e = report_later(c, e);
     if (e == CALL_PENDING) {
         detail_clear();
