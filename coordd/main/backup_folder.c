@@ -12,6 +12,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "coordd/paxos/cell_config.h"
+
 #define SUFFIX_FORMAT "%Y%m%dT%H%M%SZ.backup"
 
 /* Times are Unix seconds; 0: none. */
@@ -28,16 +30,19 @@ static bool failed(const char *doing, const char *path, char *why)
     return false;
 }
 
-void backup_folder_init(struct backup_folder *f, const char *dir, const struct store_identity *own)
+void backup_folder_init(struct backup_folder *f, const char *dir, const struct store_identity *own,
+                        uint64_t epoch)
 {
-    char cell[2 * sizeof own->cell + 1];
+    char cell[2 * sizeof own->cell + 1], later[24] = "";
 
+    if (epoch > CELL_EPOCH_FIRST)
+        (void)snprintf(later, sizeof later, "-e%" PRIu64, epoch);
     hex_encode(own->cell, sizeof own->cell, cell);
     f->dir = dir;
-    (void)snprintf(f->prefix, sizeof f->prefix, "%s-%s-m%" PRIu32 "-", own->cell_name, cell,
-                   own->self);
-    (void)snprintf(f->partial, sizeof f->partial, "%s/.%s-m%" PRIu32 ".partial", dir, cell,
-                   own->self);
+    (void)snprintf(f->prefix, sizeof f->prefix, "%s-%s-m%" PRIu32 "%s-", own->cell_name, cell,
+                   own->self, later);
+    (void)snprintf(f->partial, sizeof f->partial, "%s/.%s-m%" PRIu32 "%s.partial", dir, cell,
+                   own->self, later);
 }
 
 static void path_of(const struct backup_folder *f, time_t when, char path[BACKUP_PATH_BYTES])

@@ -100,7 +100,8 @@ struct backup_schedule *backup_schedule_new(struct backup_host *host,
     s->feed.host = host;
     s->config = config;
     s->status.every_ms = config->every_ms;
-    backup_folder_init(&s->folder, config->dir, host->identity);
+    backup_folder_init(&s->folder, config->dir, host->identity,
+                       replica_members(host->driver->replica)->epoch);
     if (worker_start(&s->feed.worker, "coordd-backup", run, s))
         return s;
     free(s);

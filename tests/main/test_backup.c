@@ -23,7 +23,7 @@ static void begin(void)
 {
     (void)snprintf(top, sizeof top, "/tmp/coord-backup-XXXXXX");
     CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(top));
-    backup_folder_init(&folder, top, &OWN);
+    backup_folder_init(&folder, top, &OWN, 1);
 }
 
 static void end(void)
@@ -118,23 +118,23 @@ static void publish(const struct backup_folder *f, uint64_t time_ms, char path[B
 
 static void test_backup__pruning_spares_other_members_cells_and_names(void)
 {
-    struct store_identity others[] = {OWN, OWN};
-    char kept[4][BACKUP_PATH_BYTES + 8], path[BACKUP_PATH_BYTES];
+    struct store_identity others[] = {OWN, OWN, OWN};
+    char kept[5][BACKUP_PATH_BYTES + 8], path[BACKUP_PATH_BYTES];
     struct backup_folder other;
     begin();
     others[0].self = 11;
     others[1].cell[15] = 1;
-    for (int i = 0; i < 2; i++) {
-        backup_folder_init(&other, top, &others[i]);
+    for (int i = 0; i < 3; i++) {
+        backup_folder_init(&other, top, &others[i], i == 2 ? 2 : 1);
         publish(&other, 1000, kept[i]);
     }
     publish(&folder, 2000, path);
-    (void)snprintf(kept[2], sizeof kept[2], "%s.gz", path);
-    CU_ASSERT_EQUAL(link(path, kept[2]), 0);
+    (void)snprintf(kept[3], sizeof kept[3], "%s.gz", path);
+    CU_ASSERT_EQUAL(link(path, kept[3]), 0);
     publish(&folder, 3000, path);
-    publish(&folder, 4000, kept[3]);
+    publish(&folder, 4000, kept[4]);
     CU_ASSERT(backup_folder_prune(&folder, 4000, 1, why));
-    for (int i = 0; i < 4; i++)
+    for (int i = 0; i < 5; i++)
         CU_ASSERT_EQUAL(unlink(kept[i]), 0);
     end();
 }
