@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "coordd/main/exit_codes.h"
+#include "coordd/main/say.h"
 #include "coordd/main/serve.h"
 #include "coordd/main/text.h"
 #include "coordd/paxos/cell_config.h"
@@ -69,13 +70,8 @@ static enum store_result check_state(struct verifier *v, uint64_t slot, struct s
 /* Returns the exit status. It is not 13 if the failure says nothing about the data. */
 static int report(const char *path, enum store_result r, const char *why)
 {
-    (void)fputs("coordd: ", stderr);
-    text_print(stderr, path);
-    (void)fputs(": ", stderr);
-    text_print(stderr, why);
-    (void)fputc('\n', stderr);
     bool unchecked = r == STORE_LOCKED || r == STORE_DENIED || r == STORE_FULL;
-    return unchecked ? exit_for_store(r) : COORDD_EXIT_CORRUPT;
+    return say_error(unchecked ? exit_for_store(r) : COORDD_EXIT_CORRUPT, "%s: %s", path, why);
 }
 
 /* ---- a backup ---- */

@@ -114,6 +114,8 @@ enum store_result inspection_open(const char *directory, bool locked, struct ins
     (void)pthread_sigmask(SIG_BLOCK, &all, &before);
     if (mkdtemp(scratch) == NULL) {
         r = store_say_errno(why, why_bytes, "create a temporary directory in", parent);
+        if (r != STORE_FULL)
+            r = STORE_DENIED; /* the failure says nothing about the data */
     } else {
         r = copy_files(directory, locked, scratch, why, why_bytes);
         if (r == STORE_OK)

@@ -264,6 +264,8 @@ class Verify(Case):
         self.server.kill()
         before = contents(directory)
         self.verify(directory)
+        done = cell.run(["env", f"TMPDIR={self.folder}/missing", cell.COORDD, "verify", directory])
+        self.assertEqual(done.returncode, 23, done.stderr)
         self.assertTrue(contents(directory) == before)
         for name, damage, text in (
                 ("state.db", "UPDATE record SET checksum = 1", "checksum"),
