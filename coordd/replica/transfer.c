@@ -253,6 +253,7 @@ static void install(struct replica *r)
     struct transfer_in *in = &r->transfers.in;
     struct paxos_event e = {.kind = PAXOS_EVENT_INSTALL, .now_ns = r->now_ns, .slot = in->slot};
     struct checkpoint_about about;
+    bool first = transfer_is_first(r);
 
     CHECK(checkpoint_read_about(buffer_slice(&in->about), &about)); /* is_whole() said so */
     e.bytes = about.membership;
@@ -262,8 +263,11 @@ static void install(struct replica *r)
     in->state = NULL;
     checkpoint_loaded(r, &about);
     paxos_step(r->paxos, &e, &r->owed);
-    replica_note(r, NOTE_WARNING, in->slot,
-                 "took the state of another member: installed its snapshot of this slot");
+    if (first)
+        replica_note(r, NOTE_ADMIN, 0, "took the state of another member to join the cell");
+    else
+        replica_note(r, NOTE_WARNING, in->slot,
+                     "took the state of another member: installed its snapshot of this slot");
     divergence_installed(r, in->slot);
     forget(in);
     in->source = 0;
@@ -512,4 +516,12 @@ void transfer_release(struct replica *r)
     forget(&r->transfers.in);
     for (uint32_t i = 0; i < CHECKPOINT_READERS_MAX; i++)
         blob_unref(r->transfers.out[i].last);
+}
+
+bool transfer_is_first(const struct replica *r)
+{
+    const struct cell_member *self = cell_find(replica_members(r), r->config.self);
+
+    return self != NULL && self->joined_slot != 0 && self->role == MEMBER_LEARNER &&
+           paxos_applied(r->paxos) == 0;
 }

@@ -77,4 +77,8 @@ void transfer_withdraw(struct replica *r);
 /* The log must not be cut above this slot. */
 uint64_t transfer_holds(const struct replica *r);
 
+/* True for a member that has joined and has no state yet. Its snapshot is no cause for a warning.
+ */
+bool transfer_is_first(const struct replica *r);
+
 #endif
