@@ -14,7 +14,7 @@
 enum { PAUSE_MS = 50, IDS_MAX = 16, TEXT_BYTES = 256 };
 
 struct inquiry {
-    bool changes, sent;
+    bool changes, sent, retried;
     char why[DETAIL_BYTES];
     /* The request, and everything that it points to. */
     Coord__V1__Admin admin;
@@ -202,7 +202,10 @@ static call_step probe;
 static coord_error try_again(struct call *c, const char *why)
 {
     struct inquiry *q = c->state;
-    (void)snprintf(q->why, sizeof q->why, "%s", why);
+    /* An attempt that the deadline cut short knows less than the one before it. */
+    if (!q->retried || q->sent || unary_wait_ms(c->deadline_ns, 1) > 0)
+        (void)snprintf(q->why, sizeof q->why, "%s", why);
+    q->retried = true;
     call_then(c, probe);
     return call_pause(c, PAUSE_MS);
 }
