@@ -149,7 +149,7 @@ static void test_arguments__of_writing(void)
     o.size = 0;
     REFUSED(coord_set(session, "/a", "", 0, &o, DEADLINE_MS, NULL), "size");
     o = (coord_write_options)COORD_WRITE_OPTIONS_INIT;
-    o.flags = COORD_EPHEMERAL;
+    o.flags = COORD_EXCLUSIVE;
     REFUSED(coord_set(session, "/a", "", 0, &o, DEADLINE_MS, NULL), "flags");
     o.flags = 0;
     o.if_sequencer = "nonsense";

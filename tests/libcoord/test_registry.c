@@ -14,8 +14,8 @@ enum { MS = 30000 };
 
 static struct cell cell;
 static struct future f;
-static const coord_write_options ephemeral = {
-    .size = sizeof ephemeral, .flags = COORD_CREATE | COORD_EPHEMERAL | COORD_PARENTS};
+static const coord_write_options ephemeral = {.size = sizeof ephemeral,
+                                              .flags = COORD_EPHEMERAL | COORD_PARENTS};
 static const coord_write_options create = {.size = sizeof create,
                                            .flags = COORD_CREATE | COORD_PARENTS};
 

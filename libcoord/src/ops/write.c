@@ -25,8 +25,6 @@ static coord_error set(struct call *c, coord_session *session, const char *path,
     const coord_write_options *o = write_options_or_default(options);
     if ((o->flags & COORD_EPHEMERAL) == 0)
         return op_put(c, slice_of(content, length), o);
-    if ((o->flags & COORD_CREATE) == 0)
-        return fail(COORD_ERR_INVALID, "options: flags: COORD_EPHEMERAL requires COORD_CREATE");
     return op_put_ephemeral(c, slice_of(content, length), o);
 }
 
