@@ -24,6 +24,7 @@
 #include "coordd/main/log.h"
 #include "coordd/main/relay.h"
 #include "coordd/main/watchdog.h"
+#include "coordd/replica/member_admin.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 #include "tools/progress/progress.h"
@@ -44,6 +45,7 @@ struct serve {
     struct watchdog *watchdog;
     struct driver driver;
     struct progress transfer;
+    char listed_at_start[CELL_ADDRESS_BYTES_MAX + 1];
     char listed[CELL_ADDRESS_BYTES_MAX + 1]; /* this member's address when it was last looked at */
 };
 
@@ -245,23 +247,28 @@ static void show_transfer(struct serve *s, int64_t now_ns)
 }
 
 /* The listening sockets do not follow `coordctl member move`. */
-static void warn_if_moved(struct serve *s)
+static void notice_move(struct serve *s)
 {
     const struct cell_member *self = cell_find(replica_members(s->loaded.replica), s->driver.self);
     if (self == NULL || strcmp(self->address, s->listed) == 0)
         return;
-    if (s->listed[0] != '\0' && strcmp(self->address, s->config->listen) != 0)
+    if (s->listed[0] == '\0')
+        (void)snprintf(s->listed_at_start, sizeof s->listed_at_start, "%s", self->address);
+    bool displaced = strcmp(self->address, s->listed_at_start) != 0 &&
+                     strcmp(self->address, s->config->listen) != 0;
+    member_admin_set_displaced(s->loaded.replica, displaced);
+    if (displaced)
         LOG_WARNING("listen", log_text("listed", self->address),
                     log_text("bound", rpc_addresses(s->rpc)->bound),
-                    log_text("text", "this member was moved; unless the listed address reaches "
-                                     "this server, restart it there"));
+                    log_text("text", "this member was moved; it avoids leading until it is "
+                                     "restarted at the listed address"));
     (void)snprintf(s->listed, sizeof s->listed, "%s", self->address);
 }
 
 static void run(struct serve *s)
 {
     int64_t look_at_ns = 0;
-    warn_if_moved(s);
+    notice_move(s);
     driver_begin(&s->driver);
     for (;;) {
         int64_t now_ns = clock_now_ns();
@@ -270,7 +277,7 @@ static void run(struct serve *s)
                 break;
             if (s->config->join_address != NULL)
                 show_transfer(s, now_ns);
-            warn_if_moved(s);
+            notice_move(s);
             look_at_ns = now_ns + ms_to_ns(STOP_LOOK_MS);
         }
         driver_round(&s->driver, look_at_ns);

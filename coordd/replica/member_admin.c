@@ -279,6 +279,30 @@ static void prefer_leader(struct replica *r, const struct member_survey *s)
     service_begin_hand_over(&r->service, preferred, 0);
 }
 
+/* ---- a leader that was moved but not restarted ---- */
+
+void member_admin_set_displaced(struct replica *r, bool displaced)
+{
+    r->admin.displaced = displaced;
+    r->admin.due_ns = 0;
+}
+
+/* Another moved member may be displaced too and hand back, so it is tried last, and rarely. */
+static void yield_to_reachable(struct replica *r, const struct member_survey *s)
+{
+    uint32_t fit = cell_mask(s->list, MEMBER_VOTER) & s->ready & ~s->disk_low;
+    const struct cell_member *heir = NULL;
+
+    for (int i = 0; i < CELL_MEMBERS_MAX; i++)
+        if (member_in(fit, i) && s->list->members[i].id != s->self && (heir == NULL || heir->moved))
+            heir = &s->list->members[i];
+    if (heir == NULL || (heir->moved && r->now_ns < r->admin.yield_after_ns))
+        return;
+    r->admin.yield_after_ns = r->now_ns + ms_to_ns(PREFER_EVERY_MS);
+    note(r, "this member has not been restarted at its new address and hands leadership over");
+    service_begin_hand_over(&r->service, heir->id, 0);
+}
+
 /* ---- the tick ---- */
 
 void member_admin_begin_leading(struct replica *r)
@@ -315,8 +339,11 @@ void member_admin_tick(struct replica *r)
         serve_requests(r, &s);
     if (a->phase != ADMIN_IDLE || r->service.admin.count != 0)
         return; /* still due in the next step */
-    prefer_leader(r, &s);
-    a->due_ns = s.list->level >= s.program_level && member_plan_is_idle(s.list)
+    if (a->displaced)
+        yield_to_reachable(r, &s);
+    else
+        prefer_leader(r, &s);
+    a->due_ns = s.list->level >= s.program_level && member_plan_is_idle(s.list) && !a->displaced
                     ? NEVER_NS
                     : r->now_ns + ms_to_ns(PLAN_EVERY_MS);
 }

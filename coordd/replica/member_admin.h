@@ -33,6 +33,8 @@ struct member_admin {
     int64_t prefer_after_ns;   /* no hand-over by priority before this */
     uint64_t trial_slot;       /* the empty batch that tests the disks before a raise, or 0 */
     int64_t trial_since_ns;
+    bool displaced;         /* the listed address may not reach this process */
+    int64_t yield_after_ns; /* no hand-over to another moved member before this */
     struct member_edit edit;
 };
 
@@ -40,6 +42,8 @@ struct member_admin {
 void member_admin_asked(struct replica *r);
 /* At any member; either id may be 0. */
 void member_admin_leader_changed(struct replica *r, uint32_t before, uint32_t now);
+/* From the host, which knows where it listens. A displaced leader hands over. */
+void member_admin_set_displaced(struct replica *r, bool displaced);
 
 void member_admin_begin_leading(struct replica *r);
 void member_admin_tick(struct replica *r);

@@ -37,6 +37,21 @@ class AdminUsage(unittest.TestCase):
         own.ok(*through, "put", "/a", "1")
         cell.until(lambda: "this member was moved" in moved.said(), 10, "it warns")
 
+    def test_a_moved_member_that_is_elected_before_its_restart_hands_over(self):
+        own = self.enterContext(cell.Cell(3))
+        moved, through = own.followers()[0], ("--endpoints", own.leader().address)
+        own.ok(*through, "member", "move", str(moved.id), own.machine().address)
+        cell.until(lambda: "this member was moved" in moved.said(), 10, "it warns")
+        own.ok(*through, "member", "set", str(moved.id), "--priority", "2")
+        cell.until(lambda: "hands leadership over" in moved.said(), 20, "it leads and hands over")
+        own.ok(*through, "put", "/a", "1")
+
+    def test_a_member_command_that_times_out_names_refused_connections(self):
+        own = self.enterContext(cell.Cell(3))
+        for server in (own.leader(), own.followers()[0]):
+            server.kill()
+        self.assert_fails(own.ctl("--deadline", "1s", "member", "add"), 69, "connection refused")
+
     def test_add_returns_without_waiting_for_the_new_machine(self):
         own = self.enterContext(cell.Cell(1))
         token = own.ok("member", "add").split()[-1]
@@ -45,6 +60,7 @@ class AdminUsage(unittest.TestCase):
         own.join(token)
         own.ok("member", "promote", "2", "--even")
         self.assertEqual(own.voters(), [1, 2])
+        self.assertNotRegex(own.server(2).said(), "(?i)warn.*snapshot")
 
     def test_a_hold_at_the_highest_level_is_explained(self):
         own = self.enterContext(cell.Cell(1))
