@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "tests/libcoord/clients.h"
 #include "tests/libcoord/future.h"
@@ -188,6 +189,34 @@ static void test_registry__the_present_follows_a_resync(void)
     close_all(client, s);
 }
 
+static void signal_members(int signal)
+{
+    for (uint32_t member = 1; member <= CELL_MEMBERS; member++)
+        cell_signal(&cell, member, signal);
+}
+
+static void test_registry__a_watch_stops_reading_while_its_session_closes(void)
+{
+    enum { CLOSE_MS = 500 };
+    coord_client *client = open_client(&cell);
+    coord_session *s = open_session(client);
+    static struct view v;
+    OK(AWAIT(&v.opened, coord_watch_open_async, s, "/closing",
+             COORD_WATCH_CHILDREN | COORD_WATCH_PRESENT, on_event, MS));
+    callbacks_pause(s);
+    add_children(s, "/closing", 12); /* queues a RESYNC */
+    signal_members(SIGSTOP);
+    coord_error started = coord_session_close_async(s, CLOSE_MS, future_done, &f);
+    clock_t before = clock();
+    callbacks_resume();
+    CU_ASSERT_EQUAL(future_wait(&f, started), COORD_ERR_MAYBE_APPLIED);
+    clock_t processor_ms = (clock() - before) * 1000 / CLOCKS_PER_SEC;
+    signal_members(SIGCONT);
+    CU_ASSERT(processor_ms < CLOSE_MS / 5);
+    coord_watch_close(v.opened.result.watch);
+    coord_client_close(client);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -196,6 +225,7 @@ int main(int argc, char **argv)
         TEST(test_registry__children_come_in_one_answer_up_to_the_limits),
         TEST(test_registry__a_watch_reports_the_present_and_then_each_change),
         TEST(test_registry__the_present_follows_a_resync),
+        TEST(test_registry__a_watch_stops_reading_while_its_session_closes),
     };
     if (!cell_start(&cell))
         return EXIT_FAILURE;

@@ -210,8 +210,9 @@ static coord_error report_later(struct call *c, coord_error e)
 coord_error call_run(struct call *c, coord_error e)
 {
     e = run_steps(c, e);
-    /* Another thread's cancel is no refusal: the library's own calls ask again from `done`. */
-    bool overtaken = e == COORD_ERR_CANCELLED && c->essential;
+    /* Another thread's cancel is no refusal: the library's own calls ask again from `done`.
+     * A closing session returns the same error, and would return it for every new attempt. */
+    bool overtaken = e == COORD_ERR_CANCELLED && c->essential && call_is_cancelled(c);
     if (e != CALL_PENDING && c->is_async && (e == COORD_OK || overtaken || c->reports_later))
         e = report_later(c, e);
     if (e == CALL_PENDING) {
