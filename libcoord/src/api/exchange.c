@@ -46,8 +46,9 @@ static void on_done(void *context)
         x->answers[i] = unary_answer(&x->replies[i]);
     pthread_mutex_lock(x->group->mutex);
     unary_release(x->unary);
+    /* Closing the client ends the requests, perhaps before it has cancelled their calls. */
     if (x->call != NULL)
-        call_wait_end(x->call, COORD_OK);
+        call_wait_end(x->call, x->group->client->closing ? COORD_ERR_CANCELLED : COORD_OK);
     calls_flush(x->group);
     pthread_mutex_unlock(x->group->mutex);
     exchange_unref(x);
