@@ -26,10 +26,11 @@ static void demand_same(const struct message *a, const struct message *b)
     struct message x = *a, y = *b;
 
     x.entries = y.entries = NULL;
-    x.records = y.records = x.about = y.about = x.positions = y.positions = NULL;
+    x.records = y.records = x.about = y.about = x.positions = y.positions = x.hello = y.hello =
+        NULL;
     DEMAND(memcmp(&x, &y, sizeof x) == 0);
     DEMAND(same_blob(a->records, b->records) && same_blob(a->about, b->about));
-    DEMAND(same_blob(a->positions, b->positions));
+    DEMAND(same_blob(a->positions, b->positions) && same_blob(a->hello, b->hello));
     DEMAND(a->entries_count <= MESSAGE_ENTRIES_MAX);
     for (uint32_t i = 0; i < a->entries_count; i++) {
         const struct log_entry *e = &a->entries[i], *f = &b->entries[i];
