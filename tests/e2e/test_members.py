@@ -219,6 +219,8 @@ class Crashes(MemberTest):
     def finish(self, old):
         self.cell.retire(old)
         self.wait_voters(self.cell.servers)
+        if old.wait() == -signal.SIGKILL:  # it reached the crash point first
+            old.start()
         self.assertEqual(old.wait(), REMOVED)
         self.cell.start()
 

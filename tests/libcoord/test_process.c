@@ -113,9 +113,9 @@ static void run_command(void)
     coord_command_close(command);
 }
 
-static void *work_while_cancelled(void *finished)
+/* Not inlined: the address sanitizer does not clean up a frame that a cancellation unwinds. */
+__attribute__((noinline)) static void work(void)
 {
-    CHECK(pthread_cancel(pthread_self()) == 0);
     open_both();
     read_root();
     run_command();
@@ -123,6 +123,12 @@ static void *work_while_cancelled(void *finished)
     CHECK(coord_client_open_loop(cell.endpoints, NULL, &client) == COORD_OK);
     coord_client_dispatch(client);
     coord_client_close(client);
+}
+
+static void *work_while_cancelled(void *finished)
+{
+    CHECK(pthread_cancel(pthread_self()) == 0);
+    work();
     *(bool *)finished = true;
     pthread_testcancel();
     return NULL;
