@@ -22,6 +22,7 @@ enum {
     PING_TIMEOUT_MS = 2000,
     WRITE_BYTES = 112 * 1024, /* of one write, give or take a frame */
     BURST_NS = 20000,         /* messages that follow each other so closely are sent together */
+    BURST_MESSAGES_MAX = 128, /* then they leave, so that the server works while more are made */
 };
 
 struct channel {
@@ -37,10 +38,11 @@ struct channel {
     struct dial *dial;  /* owned, while it connects */
     struct wire wire;
     struct h2 h2;
-    struct buffer out; /* frames that the socket has not taken */
-    int64_t heard_ns;  /* of the last read, or of the connect */
-    int64_t pinged_ns; /* 0: no PING since then */
-    int64_t sent_ns;   /* of an application thread's last write; 0: none since then */
+    struct buffer out;     /* frames that the socket has not taken */
+    int64_t heard_ns;      /* of the last read, or of the connect */
+    int64_t pinged_ns;     /* 0: no PING since then */
+    uint32_t unsent_count; /* messages since the last flush */
+    int64_t sent_ns;       /* of an application thread's last write; 0: none since then */
 };
 
 struct stream {
@@ -123,6 +125,7 @@ static bool is_connected(const struct channel *c)
 
 static void flush(struct channel *c)
 {
+    c->unsent_count = 0;
     for (bool more = is_connected(c); more;) {
         h2_output(&c->h2, &c->out, WRITE_BYTES);
         if (c->out.length == 0)
@@ -147,8 +150,13 @@ static void queue_task(struct channel *c)
 /* The answers of one read often cause as many new calls, and they leave together. */
 static void flush_now_or_soon(struct channel *c)
 {
-    if (c->task_queued || c->wire.full || !c->h2.ready)
+    if (c->wire.full || !c->h2.ready)
         return;
+    if (c->task_queued) {
+        if (++c->unsent_count >= BURST_MESSAGES_MAX)
+            flush(c);
+        return;
+    }
     if (poller_is_current(c->poller) || (c->sent_ns != 0 && now_ns() - c->sent_ns < BURST_NS)) {
         queue_task(c);
         return;
