@@ -18,6 +18,7 @@ struct call_group {
     struct list conditions;        /* calls that wait for a state of the session */
     struct list chains;            /* asynchronous calls with several steps */
     struct list results;           /* asynchronous calls on their way to the callback queue */
+    struct list *to_wake;          /* if set, collects blocking calls for calls_wake */
     struct call *starting;         /* its wait is being started, and may end at once */
     atomic_uint asyncs_count;      /* whose callback has not begun */
     atomic_uint_fast64_t cancels_count, interrupts_count;
@@ -26,6 +27,8 @@ struct call_group {
 };
 void calls_init(struct call_group *g, struct coord_client *client, struct coord_session *session,
                 pthread_mutex_t *mutex);
+/* Wakes the threads of these calls. No lock is held, because their next call will want it. */
+void calls_wake(struct list *calls);
 /* Runs the next steps and the callbacks of a list of results, and empties it. No lock is held. */
 void calls_resume(struct list *results);
 

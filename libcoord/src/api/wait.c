@@ -78,8 +78,18 @@ void call_wait_end(struct call *c, coord_error e)
         return;
     if (c->is_async)
         list_append(&c->group->results, &c->link);
+    else if (c->group->to_wake != NULL)
+        list_append(c->group->to_wake, &c->link);
     else
         CHECK(sem_post(&c->woken) == 0);
+}
+
+void calls_wake(struct list *calls)
+{
+    for (struct list *at; (at = list_first(calls)) != NULL;) {
+        list_remove(at);
+        CHECK(sem_post(&container_of(at, struct call, link)->woken) == 0);
+    }
 }
 
 coord_error call_requeue(struct call *c, coord_error e)

@@ -345,7 +345,10 @@ static void drop_obsolete_timer(struct coord_session *s)
 static void stream_message(void *owner, struct stream *stream, struct slice bytes)
 {
     struct coord_session *s = owner;
+    struct list answered;
+    list_init(&answered);
     pthread_mutex_lock(&s->mutex);
+    s->calls.to_wake = &answered;
     if (s->stream == stream) {
         conn_heard(s->conn, s->channel);
         struct client_event event = {.kind = CLIENT_EVENT_MESSAGE, .link = s->link, .bytes = bytes};
@@ -357,8 +360,10 @@ static void stream_message(void *owner, struct stream *stream, struct slice byte
             conn_leads(s->conn);
         }
     }
+    s->calls.to_wake = NULL;
     pthread_mutex_unlock(&s->mutex);
     dispatch_wake(&s->client->dispatch); /* callbacks often want the mutex */
+    calls_wake(&answered);
 }
 
 static void stream_end(void *owner, struct stream *stream, enum h2_outcome outcome, const char *why)
