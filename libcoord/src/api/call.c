@@ -29,6 +29,14 @@ struct call *call_new(coord_done_callback *done, void *context)
     return c;
 }
 
+void call_prefetch(const struct call *c)
+{
+    enum { CACHE_LINE_BYTES = 64 };
+    for (size_t at = 0; at <= offsetof(struct call, detail); at += CACHE_LINE_BYTES)
+        __builtin_prefetch((const char *)c + at, 1);
+    atomic_signal_fence(memory_order_seq_cst); /* else gcc drops the call as without effect */
+}
+
 /* ---- beginning ---- */
 
 /* Returns the number of other asynchronous calls in the group. */
@@ -249,6 +257,8 @@ void calls_resume(struct list *results)
 {
     for (struct list *at; (at = list_first(results)) != NULL;) {
         list_remove(at);
+        if (!list_empty(results))
+            call_prefetch(container_of(results->next, struct call, link));
         resume(container_of(at, struct call, link));
     }
 }

@@ -27,6 +27,8 @@ struct call_group {
 };
 void calls_init(struct call_group *g, struct coord_client *client, struct coord_session *session,
                 pthread_mutex_t *mutex);
+/* With a thousand calls in flight, each has left the processor's cache when its answer comes. */
+void call_prefetch(const struct call *c);
 /* Wakes the threads of these calls. No lock is held, because their next call will want it. */
 void calls_wake(struct list *calls);
 /* Runs the next steps and the callbacks of a list of results, and empties it. No lock is held. */

@@ -270,8 +270,11 @@ static void step(struct coord_session *s, struct client_event *event)
         client_learn_list(s->client, s->out.members);
     if (s->out.named_leader != NULL)
         unreached_note_leader(s->client, s->out.named_leader);
-    for (uint32_t i = 0; i < s->out.count; i++)
+    for (uint32_t i = 0; i < s->out.count; i++) {
+        if (i + 1 < s->out.count && s->out.list[i + 1].kind == CLIENT_EFFECT_ANSWER)
+            call_prefetch((struct call *)(uintptr_t)s->out.list[i + 1].token);
         carry_out(s, &s->out.list[i]);
+    }
 }
 
 /* Whoever calls it sees to it that callbacks run. */

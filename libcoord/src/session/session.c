@@ -199,11 +199,22 @@ static bool of_an_old_link(const struct client_session *s, const struct client_e
     return linked && event->link != 0 && event->link != s->link_number;
 }
 
+/* A busy session keeps the memory of large replies: each would take page faults otherwise. */
+static void reset_arena(struct client_session *s, int64_t now_ns)
+{
+    enum { BUSY_MS = 100 };
+    bool busy = now_ns < s->arena_busy_until_ns;
+    if (s->arena.taken_bytes > CLIENT_ARENA_KEPT_BYTES / 2)
+        s->arena_busy_until_ns = now_ns + ms_to_ns(BUSY_MS);
+    s->arena.kept_bytes_max = busy ? ARENA_KEPT_BYTES_MAX : CLIENT_ARENA_KEPT_BYTES;
+    arena_reset(&s->arena);
+}
+
 void client_session_step(struct client_session *s, const struct client_event *event,
                          struct client_effects *out)
 {
     client_effects_clear(out);
-    arena_reset(&s->arena);
+    reset_arena(s, event->now_ns);
     s->out = out;
     s->sending = 0;
     s->now_ns = ns_max(s->now_ns, event->now_ns);

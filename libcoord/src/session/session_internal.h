@@ -204,6 +204,7 @@ struct client_session {
     struct list watch_queue, watch_asked;
     uint32_t lapsed_count; /* watches that are `started` and `throttled`: their events are late */
 
+    int64_t arena_busy_until_ns;
     struct arena arena;         /* what the last step's effects point into */
     struct client_effects *out; /* of the step under way */
     uint32_t sending;           /* index + 1 in `out` of the SEND that is being filled; 0: none */
