@@ -70,7 +70,9 @@ class Quickstart(unittest.TestCase):
         for text, number in (("kill -9 app", signal.SIGINT), ("append to a file", signal.SIGTERM)):
             running = self.begin()
             self.reaches(running, text)
-            running.signal(number)
+            # Bash can drop a SIGINT that arrives while a child of its ends normally.
+            cell.until(lambda: running.process.send_signal(number) or
+                       running.process.poll() is not None, 30, "it ends")
             self.assertNotEqual(running.wait(30), 0)
             cell.until(lambda: not self.left(), 5, f"nothing is left of {text}")
             self.assertEqual(os.listdir(self.environment["TMPDIR"]), [])
