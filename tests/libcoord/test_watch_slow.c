@@ -315,8 +315,12 @@ coord_error __wrap_call_watch(struct call *c, const Coord__V1__Watch *watch, cal
     return e;
 }
 
+static atomic_bool leader_told;
+
 static void note_missed(void *missed, const coord_leadership *leadership)
 {
+    if (leadership->sequencer != NULL)
+        atomic_store(&leader_told, true);
     if (leadership->missed)
         atomic_store((atomic_bool *)missed, true);
 }
@@ -345,7 +349,11 @@ static void test_watch_slow__the_start_of_an_observer_drops_no_queued_event(void
         CU_ASSERT_EQUAL(coord_get_async(s, "/slow", DEADLINE_MS, note_order, &rounds[i]), COORD_OK);
         CU_ASSERT(eventually(is_set, &rounds[i].done, DEADLINE_MS));
     }
+    coord_election *election = NULL;
+    CU_ASSERT_EQUAL(coord_campaign(s, "/slow", "x", 1, DEADLINE_MS, &election), COORD_OK);
+    CU_ASSERT(eventually(is_set, &leader_told, DEADLINE_MS));
     CU_ASSERT(!is_set(&missed));
+    CU_ASSERT_EQUAL(coord_resign(election, DEADLINE_MS), COORD_OK);
     coord_observe_close(observer);
     coord_node_close(node);
     close_all(client, s);
