@@ -1,5 +1,6 @@
 /* coord/coord.h - the public interface of libcoord, the client library of Coord: locks, leader
- * election, small files and watches, stored by a cell of servers.
+ * election, small files and watches, stored by a cell of servers. The calls for operators are in
+ * the headers that this one includes at its end.
  *
  * A coord_client is a connection pool to one cell. A process may have many; they share their
  * threads. A coord_session is a lease: its locks and ephemeral nodes last as long as it does. A
@@ -778,35 +779,6 @@ COORD_API COORD_MUST_USE coord_error coord_observe(coord_session *session, const
 /* After it returns the callback does not run any more. */
 COORD_API void coord_observe_close(coord_observer *observer);
 
-/* ---- backup ---- */
-
-typedef struct coord_backup_info {
-    char cell[33], cell_name[256];
-    uint32_t member; /* that made it */
-    uint64_t epoch, revision, records_count, bytes;
-    uint64_t time_ms; /* Unix time of the snapshot */
-} coord_backup_info;
-typedef struct coord_backup_piece {
-    const void *data; /* valid during the callback */
-    size_t length;    /* 0: the file is not ready yet */
-    uint64_t offset;
-    uint64_t prepared_bytes; /* the server's progress until the file is ready */
-    coord_backup_info file;  /* set if `length` is not 0 */
-} coord_backup_piece;
-/* coord_backup runs it in the calling thread, coord_backup_async like other callbacks.
- * Pieces come in order. If a server fails, the download starts again
- * at offset 0 with another file: discard the earlier pieces then. Return false to cancel. */
-typedef bool coord_backup_callback(void *context, const coord_backup_piece *piece);
-/* Downloads a backup file, from a follower if possible, and checks its checksum. It contains every
- * write that was acknowledged before the call. With @stale it needs no leader, and contains what
- * the most advanced reachable member has. @deadline_ms limits the wait for a leader and for each
- * answer, not the whole download.
- * Returns COORD_ERR_TIMEOUT without a leader, COORD_ERR_UNAVAILABLE if every member has failed,
- * COORD_ERR_UNSUPPORTED if all are too old, or COORD_ERR_CANCELLED. */
-COORD_API COORD_MUST_USE coord_error coord_backup(coord_client *client, bool stale,
-                                                  coord_backup_callback *callback, void *context,
-                                                  int64_t deadline_ms);
-
 /* ---- commands under a lock ---- */
 
 /* A program that starts commands calls this first in main. Each command gets a guardian process,
@@ -867,223 +839,6 @@ COORD_API void coord_command_signal(coord_command *command, int signal_number);
 /* Frees the command. If it still runs, kills it and blocks until it is dead. */
 COORD_API void coord_command_close(coord_command *command);
 
-/* ---- inspection ---- */
-
-typedef enum coord_member_role {
-    COORD_ROLE_INVITED = 1, /* has a token, but has not joined */
-    COORD_ROLE_LEARNER = 2, /* receives the log without a vote */
-    COORD_ROLE_VOTER = 3,
-    COORD_ROLE_LEAVING = 4 /* voted out, and about to be dropped from the list */
-} coord_member_role;
-/* A requested change that waits for members to be ready. */
-typedef enum coord_member_pending {
-    COORD_PENDING_NONE = 0,
-    COORD_PENDING_PROMOTE = 1,
-    COORD_PENDING_REMOVE = 2,
-    COORD_PENDING_DEMOTE = 3
-} coord_member_pending;
-/* An entry of the cell's member list. */
-typedef struct coord_member_info {
-    uint32_t id;
-    coord_member_role role;
-    coord_member_pending pending;
-    uint32_t replaces;    /* the member whose vote it takes when it is ready, or 0 */
-    char *address, *zone; /* "" if it has none */
-    uint32_t priority;
-    uint32_t program_level;    /* the highest feature level that it supports; 0: unknown */
-    uint64_t invited_until_ms; /* Unix time */
-    /* As the leader sees it; zero unless the list is `from_leader`. */
-    uint64_t behind, silent_ms; /* log slots; time since its last answer */
-    bool alive, ready;          /* it answers; it has also caught up */
-    /* As the member reports it; zero unless it answered the call. */
-    uint32_t stored_level;    /* the lowest level of a program that can open its data */
-    uint32_t configuration;   /* in which its ballot counts */
-    uint64_t transfer_bytes;  /* of the snapshot that it is receiving */
-    uint64_t backup_every_ms; /* 0: it makes no scheduled backups */
-    uint64_t backup_time_ms;  /* Unix time of the newest one */
-    char *backup_error;       /* why the last attempt failed, or "" */
-} coord_member_info;
-typedef struct coord_member_list {
-    coord_member_info **members; /* by id */
-    size_t count;
-    uint64_t epoch;         /* rises with a restore or a forced recovery */
-    uint64_t version;       /* rises with each change of the list */
-    uint32_t configuration; /* rises with each change of voters */
-    uint32_t level;         /* the cell's feature level */
-    bool level_hold;
-    bool from_leader;       /* never with a leader of 0.1.0 */
-    uint64_t level_rise_ms; /* time until the level rises by itself; 0: no rise is due */
-    uint64_t auto_after_ms; /* see COORD_MEMBER_AUTO */
-    uint64_t state_bytes;   /* the size of the state, which a new member must fetch */
-    uint32_t invited;       /* after an invitation: the new member's id; else 0 */
-    char *token;            /* after an invitation: the argument of `coordd join`; else NULL */
-    uint64_t epoch_wait_ms; /* after a restore or recovery: time until clients are served */
-} coord_member_list;
-
-typedef struct coord_member {
-    uint32_t id;
-    /* role: leader, follower, candidate, learner, waiting, unreachable or quarantined. A
-     * quarantined member's state differs from the majority's and is unused until a snapshot
-     * replaces it. */
-    char *address, *role;
-    uint64_t pid, ballot, applied, chosen, revision;
-    uint64_t sessions_count, nodes_count;
-    char state_hash[33];
-    char *version;
-    uint64_t compared; /* the last slot at which its state hash matched the majority's, or 0 */
-    char *unreached;   /* why it did not answer; "" if it did, or was not asked */
-    bool crowded;      /* unapplied-log limit reached: accepts no entries until a snapshot */
-} coord_member;
-typedef struct coord_status {
-    char cell[33];
-    char *cell_name;
-    uint64_t revision; /* of the leader, or the highest seen */
-    uint32_t leader;   /* member id; 0 if no leader answered */
-    coord_member *members;
-    size_t members_count; /* of the voters, which come first */
-    uint32_t *awaited;    /* ids of members that must start before the cell is founded */
-    size_t awaited_count;
-    /* The size of the state in the leader's memory, and its limit (0: none). At the limit, only
-     * writes that shrink the state succeed; others return COORD_ERR_NO_SPACE. */
-    uint64_t state_bytes, state_bytes_max;
-    /* If `leader` is 0: the id of a member that the others name as their leader, but that cannot
-     * be reached from here. Otherwise 0. */
-    uint32_t unreachable_leader;
-    size_t servers_count;    /* all entries of `members`, including those without a vote */
-    coord_member_list *list; /* the newest that a member reported */
-    /* One sentence for each server that answers but needs an operator: it is in an earlier epoch,
-     * is at another member's address, or is cut off from the leader. */
-    char **warnings;
-    size_t warnings_count;
-    size_t cut_off_count; /* voters that answer here, are not crowded, and are cut off */
-} coord_status;
-/* Asks every member for its status; needs no session. Free the result with coord_status_free.
- * Returns COORD_ERR_UNAVAILABLE if none answers within @deadline_ms. */
-COORD_API COORD_MUST_USE coord_error coord_status_get(coord_client *client, int64_t deadline_ms,
-                                                      coord_status **ret_status);
-COORD_API void coord_status_free(coord_status *status);
-
-/* A holder or waiter of a lock. */
-typedef struct coord_claim {
-    uint64_t session, handle;
-    uint64_t since_ms;      /* Unix time when it began to hold or wait */
-    uint64_t generation;    /* of a holder, as in its sequencer */
-    uint64_t lease_left_ms; /* of the session, as the leader sees it */
-    uint32_t pid;
-    char *host; /* with `pid`: the process that opened the session */
-    bool exclusive;
-    bool revoking; /* revoked, but not released yet */
-} coord_claim;
-typedef struct coord_lock_info {
-    char *path, *sequencer; /* sequencer: "" when free */
-    coord_claim *holders;
-    size_t holders_count;
-    coord_claim *waiters; /* in queue order */
-    size_t waiters_count;
-    uint64_t delay_left_ms; /* the remaining lock delay of an expired session */
-} coord_lock_info;
-typedef struct coord_lock_listing {
-    coord_lock_info *locks;
-    size_t count;
-    bool more;
-    uint64_t revision;       /* of the page */
-    uint64_t claims_omitted; /* holders and waiters not shown; always 0 with a 0.1.0 leader */
-} coord_lock_listing;
-/* Lists locks with holders or waiters at @path and below, starting after the path @after (NULL:
- * from the start). @limit 0 uses the server's page size. A missing node is not an error. Free
- * the result with coord_lock_listing_free. A lock shows its first 4,096 holders and 4,096 waiters
- * (256 with a 0.1.0 leader); its coord_stat has the totals. */
-COORD_API COORD_MUST_USE coord_error coord_locks(coord_session *session, const char *path,
-                                                 const char *after, uint32_t limit,
-                                                 int64_t deadline_ms,
-                                                 coord_lock_listing **ret_listing);
-COORD_API void coord_lock_listing_free(coord_lock_listing *listing);
-
-typedef struct coord_session_info {
-    uint64_t session;
-    uint64_t opened_ms;     /* Unix time */
-    uint64_t lease_left_ms; /* as the leader sees it */
-    uint32_t ttl_ms, pid, ephemerals_count, locks_count, waits_count;
-    char *host, *principal;
-    bool killed; /* killed: ends when its client confirms or its lease expires */
-} coord_session_info;
-typedef struct coord_session_listing {
-    coord_session_info *sessions;
-    size_t count;
-    bool more;
-    uint64_t revision; /* of the page */
-} coord_session_listing;
-/* Lists sessions with an id above @after, sorted by id. @limit is as for coord_locks. Free the
- * result with coord_session_listing_free. */
-COORD_API COORD_MUST_USE coord_error coord_sessions(coord_session *session, uint64_t after,
-                                                    uint32_t limit, int64_t deadline_ms,
-                                                    coord_session_listing **ret_listing);
-COORD_API void coord_session_listing_free(coord_session_listing *listing);
-
-/* ---- administration ---- */
-
-/* Revokes a node's lock from all holders. The next waiter gets it when each holder has released
- * it, which the library does at once by default, or has lost its session. Returns
- * COORD_ERR_NOT_HELD if the lock is not held. */
-COORD_API COORD_MUST_USE coord_error coord_unlock_force(coord_session *session, const char *path,
-                                                        int64_t deadline_ms);
-/* Revokes only the exclusive grant that @sequencer names; a later holder keeps the lock. Returns
- * COORD_ERR_STALE_SEQUENCER if that grant has ended, and COORD_ERR_UNSUPPORTED if the cell's
- * leader runs a version without this call. */
-COORD_API COORD_MUST_USE coord_error coord_unlock_force_only(coord_session *session,
-                                                             const char *sequencer,
-                                                             int64_t deadline_ms);
-/* Kills session @id. It ends when its client confirms, at the next KeepAlive, or when its lease
- * expires. Returns COORD_ERR_NO_NODE if the session does not exist. */
-COORD_API COORD_MUST_USE coord_error coord_session_kill(coord_session *session, uint64_t id,
-                                                        int64_t deadline_ms);
-/* Transfers the cell's leadership to member @to (0: the leader chooses). No data or session is
- * lost; calls may be delayed briefly. A lost answer does not depose the successor. Returns
- * COORD_ERR_MAYBE_APPLIED if the leader was asked and the outcome is unknown. */
-COORD_API COORD_MUST_USE coord_error coord_step_down(coord_client *client, uint32_t to,
-                                                     int64_t deadline_ms);
-
-/* The changes of `coordctl member` and `coordctl level`, with the fields that each one reads. */
-typedef enum coord_member_change_kind {
-    COORD_MEMBER_ADD = 1, /* zone */
-    COORD_MEMBER_REPLACE, /* one id; spare or zone; force */
-    COORD_MEMBER_PROMOTE, /* ids, even */
-    COORD_MEMBER_DEMOTE,  /* ids, even */
-    COORD_MEMBER_REMOVE,  /* ids, even */
-    COORD_MEMBER_MOVE,    /* one id, address */
-    COORD_MEMBER_CANCEL,  /* one id */
-    COORD_MEMBER_SET,     /* one id, zone, priority */
-    COORD_MEMBER_AUTO,    /* after_ms */
-    COORD_LEVEL_HOLD,
-    COORD_LEVEL_RAISE /* ids: lost members that need not support the level */
-} coord_member_change_kind;
-typedef struct coord_member_change {
-    size_t size; /* sizeof(coord_member_change); unused fields are zero */
-    coord_member_change_kind kind;
-    const uint32_t *ids;
-    size_t ids_count;
-    const char *address;
-    const char *zone;  /* NULL: unchanged, or that of the replaced member */
-    uint32_t spare;    /* the successor; 0: invite a new machine */
-    uint32_t priority; /* read if has_priority is set */
-    bool has_priority;
-    bool even;         /* allow an even number of voters */
-    bool force;        /* replace a member that still answers */
-    uint64_t after_ms; /* a spare replaces a voter that is silent for this long; 0: never */
-} coord_member_change;
-/* Returns the leader's list as soon as the cell has stored the request. Votes change later, when
- * the members are ready: poll coord_members_get. A refusal changes nothing: COORD_ERR_INVALID,
- * NO_NODE (unknown id), QUOTA, UNAVAILABLE (too few members are ready) or UNSUPPORTED (the feature
- * level is too low). After COORD_ERR_MAYBE_APPLIED, read the list. */
-COORD_API COORD_MUST_USE coord_error coord_members_change(coord_client *client,
-                                                          const coord_member_change *change,
-                                                          int64_t deadline_ms,
-                                                          coord_member_list **ret_list);
-/* Asks the leader for the member list. Without a leader, use coord_status_get. */
-COORD_API COORD_MUST_USE coord_error coord_members_get(coord_client *client, int64_t deadline_ms,
-                                                       coord_member_list **ret_list);
-COORD_API void coord_member_list_free(coord_member_list *list);
-
 /* ---- asynchronous calls ---- */
 
 /* Every call that waits for the cell has a form NAME_async that returns at once. It takes the
@@ -1109,10 +864,10 @@ typedef struct coord_result {
     const char *sequencer; /* of coord_leader_async, whose value is `content` */
     const coord_listing *listing;
     const coord_children *children;
-    const coord_lock_listing *locks;
-    const coord_session_listing *sessions;
-    const coord_status *status;
-    const coord_member_list *members;
+    const struct coord_lock_listing *locks;
+    const struct coord_session_listing *sessions;
+    const struct coord_status *status;
+    const struct coord_member_list *members;
     const coord_txn_result *txn; /* also after a failure, if the cell named the part */
     coord_command_end end;
     /* The application owns these handles, and frees them as after the blocking call. */
@@ -1297,49 +1052,6 @@ COORD_API COORD_MUST_USE coord_error coord_observe_async(coord_session *session,
                                                          int64_t deadline_ms,
                                                          coord_done_callback *done, void *context);
 
-/* Inspection and administration. */
-COORD_API COORD_MUST_USE coord_error coord_status_get_async(coord_client *client,
-                                                            int64_t deadline_ms,
-                                                            coord_done_callback *done,
-                                                            void *context);
-COORD_API COORD_MUST_USE coord_error coord_locks_async(coord_session *session, const char *path,
-                                                       const char *after, uint32_t limit,
-                                                       int64_t deadline_ms,
-                                                       coord_done_callback *done, void *context);
-COORD_API COORD_MUST_USE coord_error coord_sessions_async(coord_session *session, uint64_t after,
-                                                          uint32_t limit, int64_t deadline_ms,
-                                                          coord_done_callback *done, void *context);
-COORD_API COORD_MUST_USE coord_error coord_unlock_force_async(coord_session *session,
-                                                              const char *path, int64_t deadline_ms,
-                                                              coord_done_callback *done,
-                                                              void *context);
-COORD_API COORD_MUST_USE coord_error coord_unlock_force_only_async(coord_session *session,
-                                                                   const char *sequencer,
-                                                                   int64_t deadline_ms,
-                                                                   coord_done_callback *done,
-                                                                   void *context);
-COORD_API COORD_MUST_USE coord_error coord_session_kill_async(coord_session *session, uint64_t id,
-                                                              int64_t deadline_ms,
-                                                              coord_done_callback *done,
-                                                              void *context);
-COORD_API COORD_MUST_USE coord_error coord_members_get_async(coord_client *client,
-                                                             int64_t deadline_ms,
-                                                             coord_done_callback *done,
-                                                             void *context);
-COORD_API COORD_MUST_USE coord_error coord_members_change_async(coord_client *client,
-                                                                const coord_member_change *change,
-                                                                int64_t deadline_ms,
-                                                                coord_done_callback *done,
-                                                                void *context);
-COORD_API COORD_MUST_USE coord_error coord_backup_async(coord_client *client, bool stale,
-                                                        coord_backup_callback *callback,
-                                                        void *callback_context, int64_t deadline_ms,
-                                                        coord_done_callback *done, void *context);
-COORD_API COORD_MUST_USE coord_error coord_step_down_async(coord_client *client, uint32_t to,
-                                                           int64_t deadline_ms,
-                                                           coord_done_callback *done,
-                                                           void *context);
-
 /* These free their object like the blocking forms; do not use it afterwards. They are never
  * throttled, and @done may be NULL. They return an error only for a NULL object, after a fork, or
  * if the session or client is already closed. The @done of a close is the last callback of the
@@ -1361,4 +1073,7 @@ COORD_API const char *coord_version(void);
 #ifdef __cplusplus
 }
 #endif
+
+#include <coord/admin.h>
+
 #endif
