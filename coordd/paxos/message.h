@@ -52,7 +52,7 @@ struct message {
     uint64_t state_bytes_max;
     uint32_t chunk;
     uint32_t lease_ms;
-    bool done, healthy, granted, gap, low, lease, stranger, happy, copied, unlogged;
+    bool done, healthy, granted, gap, low, lease, stranger, happy, copied, unlogged, no_majority;
     struct log_entry *entries; /* each with a reference; who holds the struct owns them */
     uint32_t entries_count;
     struct blob *records, *about; /* of TRANSFERRED: references, or NULL */
