@@ -138,11 +138,41 @@ static void test_slow_links_do_not_make_candidates_collide_for_ever(void)
     CU_ASSERT_TRUE(sum <= ELECTIONS * EACH_MAX);
 }
 
+static bool delay_promises(struct cluster *c, struct letter *l)
+{
+    enum { PROMISE_TRAVEL_MS = 350 }; /* longer than a promiser waits at first */
+    static uint64_t ballot;
+    static int64_t arrival_ns;
+
+    if (l->message.kind != MESSAGE_PROMISE)
+        return false;
+    if (l->message.ballot > ballot) {
+        ballot = l->message.ballot;
+        arrival_ns = c->now_ns + ms_to_ns(PROMISE_TRAVEL_MS);
+    }
+    return l->message.ballot < ballot || c->now_ns < arrival_ns;
+}
+
+/* On a narrow link a Promise with values takes far longer than a Probe or a Prepare. */
+static void test_promisers_learn_to_wait_for_slow_promises(void)
+{
+    struct cluster *c = cluster_new(5);
+    int old = cluster_leader(c, PATIENCE_MS);
+
+    CU_ASSERT_TRUE_FATAL(old >= 0);
+    cluster_run(c, SETTLE_MS);
+    c->intercept = delay_promises;
+    cluster_crash(c, old);
+    CU_ASSERT_TRUE(cluster_leader(c, PATIENCE_MS) >= 0);
+    cluster_free(c);
+}
+
 static const struct test_case cases[] = {
     TEST(test_who_cannot_write_its_ballot_stands_but_once),
     TEST(test_who_cannot_write_its_ballot_is_named_in_vain),
     TEST(test_a_ballot_that_nobody_heard_of_refuses_nobody),
     TEST(test_slow_links_do_not_make_candidates_collide_for_ever),
+    TEST(test_promisers_learn_to_wait_for_slow_promises),
 };
 
 int main(int argc, char **argv)
