@@ -14,6 +14,9 @@ enum {
     LINGER_MS = 3000,          /* before it stops, so that the others hear why */
 };
 
+static const char no_majority[] = "the members' states differ, and no majority of them agrees: all "
+                                  "members stop; keep all data directories";
+
 void divergence_init(struct replica_config *config)
 {
     if (config->compare_ms == 0)
@@ -188,8 +191,7 @@ static void compare(struct replica *r, const struct state_comparison *c)
     d->undecided = v.differ && !v.majority;
     d->others_mask = v.majority ? v.said_mask & ~v.agree_mask : 0;
     if (v.hopeless)
-        stop(r, "the members' states differ, and no majority of them agrees: all members stop; "
-                "keep all data directories");
+        stop(r, no_majority);
     if (!v.majority || own == NULL)
         return;
     if (same(own, v.hash))
@@ -241,6 +243,8 @@ void divergence_applied(struct replica *r, const struct log_entry *entry)
     d->proposed_ballot = 0;
     follow_list(r);
     compare(r, c);
+    if (d->halt == no_majority)
+        d->verdict_slot = entry->slot;
     if (!divergence_found(r))
         add_point(r, entry->slot, d->changed || !c->alone);
 }
@@ -337,12 +341,26 @@ static uint32_t listed_mask(const struct replica *r)
     return (originals & ~agreeing) == 0 ? listed | agreeing : listed;
 }
 
+/* A member that has applied the entry has its own verdict. */
+static void hear_verdict(struct replica *r, const struct message *m)
+{
+    if (r->divergence.halt != NULL || m->number != r->config.state_encoding ||
+        m->first_slot <= paxos_applied(r->paxos))
+        return;
+    r->divergence.shown_at = m->first_slot;
+    stop(r, no_majority);
+}
+
 /* If states differ it is worth waiting for all. */
 void divergence_message(struct replica *r, uint32_t from, const struct message *m)
 {
     struct divergence *d = &r->divergence;
     int place = place_of(r, from);
 
+    if (m->no_majority) {
+        hear_verdict(r, m);
+        return;
+    }
     if (place < 0 || m->number != r->config.state_encoding || m->first_slot != d->points[0].slot ||
         (d->told_mask >> (uint32_t)place & 1) != 0)
         return; /* of another point; who tells too early tells again */
@@ -418,6 +436,31 @@ void divergence_tick(struct replica *r)
 
 /* ---- everybody, in each step ---- */
 
+static void send_to(struct replica *r, uint32_t member, const struct message *m)
+{
+    struct effect *e = effects_add(r->out, EFFECT_SEND_PEER);
+
+    e->peer = member;
+    e->bytes = peer_encode(&r->config, m);
+}
+
+/* Nobody leads after the verdict, so a member that missed the entry would never get it. Release
+ * 0.1 ignores the message: it has no point at that slot. */
+static void tell_verdict(struct replica *r)
+{
+    struct divergence *d = &r->divergence;
+    const struct cell_config *list = list_of(r);
+    const struct message m = {.kind = MESSAGE_STATE_HASH,
+                              .first_slot = d->verdict_slot,
+                              .number = r->config.state_encoding,
+                              .no_majority = true};
+
+    d->tell_at_ns = r->now_ns + ms_to_ns(TELL_AGAIN_MS);
+    for (int i = 0; i < CELL_MEMBERS_MAX; i++)
+        if (member_in(cell_servers(list), i) && list->members[i].id != r->config.self)
+            send_to(r, list->members[i].id, &m);
+}
+
 static void tell_leader(struct replica *r)
 {
     struct divergence *d = &r->divergence;
@@ -426,16 +469,13 @@ static void tell_leader(struct replica *r)
                         .number = r->config.state_encoding,
                         .copied = d->copied};
     uint32_t leader = paxos_leader(r->paxos);
-    struct effect *e;
 
     if (d->tells_left == 0 || r->now_ns < d->tell_at_ns || leader == 0 || leader == r->config.self)
         return;
     d->tells_left--;
     d->tell_at_ns = r->now_ns + ms_to_ns(TELL_AGAIN_MS);
     memcpy(m.hash, d->points[0].hash, sizeof m.hash);
-    e = effects_add(r->out, EFFECT_SEND_PEER);
-    e->peer = leader;
-    e->bytes = peer_encode(&r->config, &m);
+    send_to(r, leader, &m);
 }
 
 static void warn(struct replica *r)
@@ -478,6 +518,18 @@ static void begin_stop(struct replica *r)
     withdraw(r);
 }
 
+static void linger(struct replica *r)
+{
+    struct divergence *d = &r->divergence;
+
+    if (d->halt_at_ns == 0)
+        begin_stop(r);
+    if (d->verdict_slot != 0 && r->now_ns >= d->tell_at_ns)
+        tell_verdict(r);
+    if (r->now_ns >= d->halt_at_ns)
+        effect_say(effects_add(r->out, EFFECT_HALT), d->halt);
+}
+
 static void begin_quarantine(struct replica *r)
 {
     struct divergence *d = &r->divergence;
@@ -495,10 +547,8 @@ void divergence_step(struct replica *r)
     struct divergence *d = &r->divergence;
 
     warn(r);
-    if (d->halt != NULL && d->halt_at_ns == 0)
-        begin_stop(r);
-    if (d->halt != NULL && r->now_ns >= d->halt_at_ns)
-        effect_say(effects_add(r->out, EFFECT_HALT), d->halt);
+    if (d->halt != NULL)
+        linger(r);
     if (d->quarantine_due)
         begin_quarantine(r);
     tell_leader(r);
@@ -511,7 +561,7 @@ int64_t divergence_wake_at(const struct replica *r)
     uint32_t leader = paxos_leader(r->paxos);
 
     if (d->halt != NULL)
-        at = ns_max(d->halt_at_ns, r->now_ns);
+        at = ns_max(ns_min(d->halt_at_ns, d->verdict_slot != 0 ? d->tell_at_ns : at), r->now_ns);
     if (d->tells_left > 0 && leader != 0 && leader != r->config.self)
         at = d->tell_at_ns;
     if (r->service.leading && is_wanted(r))

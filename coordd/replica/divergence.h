@@ -74,6 +74,7 @@ struct divergence {
     int64_t last_ns;       /* of the last quarantine; 0: none */
     const char *halt;      /* constant: why it is going to stop; NULL: it is not */
     int64_t halt_at_ns;    /* 0: not known yet */
+    uint64_t verdict_slot; /* of the applied entry that showed no majority; 0: none */
     uint32_t others_mask;  /* whom to warn of, by place in the configuration */
     bool undecided;        /* states differ, and who is right is open */
     uint64_t replayed_at;  /* the slot behind which the replay gave another state, 0: none */

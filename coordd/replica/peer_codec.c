@@ -220,6 +220,7 @@ static void put_small(struct packed *p, const struct message *m)
         p->state_hash.second = m->hash[1];
         p->state_hash.encoding = (uint32_t)m->number;
         p->state_hash.copied = m->copied;
+        p->state_hash.no_majority = m->no_majority;
         p->message.state_hash = &p->state_hash;
         p->message.body_case = COORD__V1__MESSAGE__BODY_STATE_HASH;
         break;
@@ -456,6 +457,7 @@ static bool take_message(struct message *m, const Coord__V1__Message *p)
         m->hash[1] = p->state_hash->second;
         m->number = p->state_hash->encoding;
         m->copied = p->state_hash->copied;
+        m->no_majority = p->state_hash->no_majority;
         return m->first_slot > 0;
     default:
         return false;

@@ -238,6 +238,49 @@ static void test_divergence__without_a_majority_all_stop(void)
     five_free(f);
 }
 
+static bool all_stop_soon(const struct five *f)
+{
+    for (uint32_t i = 0; i < FIVE; i++)
+        if (f->cell->members[i].replica != NULL && !five_view(f, i + 1).lost)
+            return false;
+    return true;
+}
+
+static void test_divergence__a_member_that_missed_the_verdict_stops_too(void)
+{
+    struct five *f = five_with_a_node();
+    uint32_t away = member(f, false);
+
+    five_down(f, away);
+    for (uint32_t id = 1; id <= FIVE; id++)
+        if (id != away)
+            limit_history(f->cell->members[id - 1].replica, LIMIT + id);
+    five_put(f, "two");
+    for (int ms = 0; ms < STOPPED_MS && !all_stop_soon(f); ms++)
+        five_run(f, 1);
+    f->lost = MESSAGE_FETCHED;
+    five_up(f, away);
+    five_run(f, STOPPED_MS);
+    CU_ASSERT_EQUAL(halted_count(f), FIVE);
+    CU_ASSERT_PTR_NOT_NULL(strstr(f->members[away - 1].text, "no majority of them agrees"));
+    five_free(f);
+}
+
+static void test_divergence__a_verdict_on_an_applied_slot_or_another_encoding_is_ignored(void)
+{
+    struct five *f = five_with_a_node();
+    struct message m = {
+        .kind = MESSAGE_STATE_HASH, .first_slot = 1, .number = STATE_ENCODING, .no_majority = true};
+
+    five_say(f, 1, 2, &m);
+    m.first_slot = LIMIT;
+    m.number++;
+    five_say(f, 1, 2, &m);
+    five_run(f, STOPPED_MS);
+    CU_ASSERT_EQUAL(halted_count(f), 0);
+    five_free(f);
+}
+
 static void test_divergence__silence_is_no_disagreement(void)
 {
     struct five *f = five_with_a_node();
@@ -415,6 +458,8 @@ int main(int argc, char **argv)
         TEST(test_divergence__the_quarantined_keep_a_bounded_log),
         TEST(test_divergence__a_wrong_state_that_was_saved_is_found_after_a_start),
         TEST(test_divergence__without_a_majority_all_stop),
+        TEST(test_divergence__a_member_that_missed_the_verdict_stops_too),
+        TEST(test_divergence__a_verdict_on_an_applied_slot_or_another_encoding_is_ignored),
         TEST(test_divergence__silence_is_no_disagreement),
         TEST(test_divergence__copies_of_a_state_make_no_majority),
         TEST(test_divergence__copies_are_copies_after_a_start),
