@@ -85,6 +85,15 @@ def build():
             print(COMMIT, file=file)
 
 
+def optimised_library():
+    """The folder of the library as it was shipped, for benchmarks. Call build() first."""
+    folder = os.path.join(TREE, "build/optimised")
+    with _alone():
+        _run("cmake", "--preset", "release", "-B", folder, "-DCOORD_TESTS=OFF", cwd=TREE)
+        _run("cmake", "--build", folder, "--target", "coord_shared")
+    return os.path.join(folder, "lib")
+
+
 def compile_c(source, program):
     """A C file, as a user of that release did. It takes another library if LD_LIBRARY_PATH has
     one."""
