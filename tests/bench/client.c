@@ -25,7 +25,7 @@ struct slot {
 static const char path[] = "/bench", value[100];
 static coord_client *client; /* the last one */
 static coord_session *sessions[CLIENTS_MAX];
-static double samples[SAMPLES_MAX], end_us;
+static double samples[SAMPLES_MAX], end_us, longest_us;
 static atomic_long done_count, pending_count;
 static sem_t over;
 static bool writes;
@@ -50,6 +50,8 @@ static bool record(struct slot *s)
 {
     double now = us(CLOCK_MONOTONIC);
     samples[done_count++ % SAMPLES_MAX] = now - s->began_us;
+    if (now - s->began_us > longest_us)
+        longest_us = now - s->began_us;
     s->began_us = now;
     return now < end_us;
 }
@@ -197,7 +199,7 @@ int main(int argc, char **argv)
     printf("cpu %f\n", (us(CLOCK_PROCESS_CPUTIME_ID) - cpu_us) / (double)done_count);
     size_t kept = done_count < SAMPLES_MAX ? (size_t)done_count : SAMPLES_MAX;
     qsort(samples, kept, sizeof samples[0], by_value);
-    printf("p50 %f\n", samples[kept / 2]);
+    printf("p50 %f\nmax %f\n", samples[kept / 2], longest_us);
 #ifndef WITH_LOOP
     for (long i = 0; i < clients; i++)
         must(coord_session_close(sessions[i], DEADLINE_MS));

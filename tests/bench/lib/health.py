@@ -9,6 +9,7 @@ import struct
 
 SERVING = b"\x08\x01"  # HealthCheckResponse{status: SERVING}
 ANSWER_S = 0.5
+NAME = "coord-member"  # in the certificates of all servers
 PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 DATA, HEADERS, RST_STREAM, SETTINGS, GOAWAY = 0, 1, 3, 4, 7
 END_STREAM, END_HEADERS = 1, 4
@@ -62,9 +63,10 @@ def answer(s):
             return b""
 
 
-def serves(host, port):
+def serves(host, port, context=None):
     try:
-        with socket.create_connection((host, port), ANSWER_S) as s:
+        with socket.create_connection((host, port), ANSWER_S) as plain, \
+                context.wrap_socket(plain, server_hostname=NAME) if context else plain as s:
             s.settimeout(ANSWER_S)
             s.sendall(request(f"{host}:{port}".encode()))
             return answer(s) == SERVING

@@ -9,7 +9,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.a
 RELEASE = os.path.join(ROOT, "build/release/bin")
 INSTALL_S = 900
 BUILD_S = 1800
-OURS = ("coordd", "coord-bench")
+OURS = ("coordd", "coordctl", "coord-bench")
 BUILD = os.path.join(ROOT, "tests/bench/peers/build")
 
 

@@ -8,8 +8,9 @@ import subprocess
 import time
 
 import health
+import tls
 from machine import STOP_S, end, pids_in, rss_kib, run
-from workloads import COLD_START, OURS
+from workloads import COLD_START, ETCD_TLS, OURS, OURS_TLS
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 CLUSTER = os.path.join(os.path.dirname(HERE), "peers", "cluster")
@@ -67,9 +68,11 @@ class Service:
 
 
 class Coord(Service):
-    def __init__(self, options, folder, repetition):
-        super().__init__(OURS, options, folder, repetition)
-        self.ports = range(options.port, options.port + MEMBERS)
+    def __init__(self, name, options, folder, repetition):
+        super().__init__(name, options, folder, repetition)
+        first = options.port + (MEMBERS if name == OURS_TLS else 0)
+        self.ports = range(first, first + MEMBERS)
+        self.user = ""  # the folder of the client's certificate
         self.again = os.path.join(folder, "start-member")
         self.children = []
 
@@ -77,7 +80,8 @@ class Coord(Service):
         return os.path.join(self.options.bin, name)
 
     def _serve(self, number):
-        return [self._binary("coordd"), "serve", "--dir", f"{self.folder}/{number}"]
+        return [self._binary("coordd"), "serve", "--dir", f"{self.folder}/{number}",
+                *(["--tls", "require"] if self.user else [])]
 
     def _prepare(self):
         members = ",".join(f"{i + 1}={HOST}:{port}" for i, port in enumerate(self.ports))
@@ -85,6 +89,9 @@ class Coord(Service):
         for i in range(1, MEMBERS + 1):
             run([self._binary("coordd"), "init", "--dir", f"{self.folder}/{i}", "--id", str(i),
                  "--cell", CELL, "--members", members], READY_S)
+        if self.name == OURS_TLS:
+            self.user = tls.for_coord(self._binary("coordctl"), f"{self.folder}/certs",
+                                      [f"{self.folder}/{i + 1}" for i in range(MEMBERS)])
         program, folder = shlex.quote(self._binary("coordd")), shlex.quote(self.folder)
         with open(self.again, "w", encoding="utf-8") as file:
             file.write(f"cd {folder} || exit 1\n"
@@ -101,12 +108,13 @@ class Coord(Service):
 
     def start(self):
         self._prepare()
+        context = tls.client(self.user) if self.user else None
         began = time.monotonic()
         for number in range(1, MEMBERS + 1):
             self._spawn(number)
         waiting = list(self.ports)
         while waiting:
-            waiting = [port for port in waiting if not health.serves(HOST, port)]
+            waiting = [port for port in waiting if not health.serves(HOST, port, context)]
             if waiting and time.monotonic() - began > READY_S:
                 raise RuntimeError(f"servers at {waiting} do not serve after {READY_S} s")
             if waiting:
@@ -115,7 +123,8 @@ class Coord(Service):
 
     def program(self):
         endpoints = ",".join(f"{HOST}:{port}" for port in self.ports)
-        return [self._binary("coord-bench"), "--endpoints", endpoints]
+        secure = ["env", f"COORD_TLS={self.user}"] if self.user else []
+        return [*secure, self._binary("coord-bench"), "--endpoints", endpoints]
 
     def restart(self):
         return f"sh {shlex.quote(self.again)} {{id}}"
@@ -144,7 +153,8 @@ class Peer(Service):
     def program(self):
         with open(os.path.join(self.folder, "endpoints"), encoding="ascii") as file:
             endpoints = file.read().strip()
-        return [self.loader, "--endpoints", endpoints, "--pids", self.folder]
+        secure = ["env", f"ETCD_LOAD_TLS={self.folder}/tls"] if self.name == ETCD_TLS else []
+        return [*secure, self.loader, "--endpoints", endpoints, "--pids", self.folder]
 
     def placement(self, workload):
         return ["--placement", workload.placement]
@@ -154,6 +164,6 @@ class Peer(Service):
 
 
 def service(name, options, folder, repetition):
-    if name == OURS:
-        return Coord(options, folder, repetition)
+    if name in (OURS, OURS_TLS):
+        return Coord(name, options, folder, repetition)
     return Peer(name, options, folder, repetition)

@@ -3,7 +3,7 @@
 import json
 import statistics
 
-from workloads import OURS, ROWS
+from workloads import ROWS
 
 MEMBERS = 5
 
@@ -28,7 +28,7 @@ def better(row, numbers):
 
 def ratios(results, row):
     """Ours to the better of the others, in each repetition that has both."""
-    ours = by_repetition(results, row, OURS)
+    ours = by_repetition(results, row, row.ours)
     theirs = [by_repetition(results, row, name) for name in row.against]
     each = []
     for repetition, number in sorted(ours.items()):
@@ -46,7 +46,7 @@ def compared(results, row):
         return ratio, "-"
     number = ratio
     if not row.target.ratio:
-        ours = by_repetition(results, row, OURS)
+        ours = by_repetition(results, row, row.ours)
         number = statistics.median(ours.values()) if ours else None
     if number is None:
         return ratio, "-"
@@ -109,7 +109,7 @@ def lines(results, services):
     text = ["| | " + " | ".join(services) + " | ours to the better other | target | met |",
             "|---|" + "--:|" * (len(services) + 2) + "---|"]
     text += [row_line(results, row, services) for row in ROWS
-             if any(by_repetition(results, row, name) for name in (OURS, *row.against))]
+             if any(by_repetition(results, row, name) for name in (row.ours, *row.against))]
     text += ["", *cost_lines(results, services)]
     quiet = [r["foreign_cores"] for r in results if "foreign_cores" in r]
     if quiet:

@@ -9,6 +9,9 @@ OURS = "coord"
 PEERS = ("etcd", "zookeeper")  # among which the better one is looked for
 TUNED = "etcd-tuned"           # measured only where it says so
 ALL = (OURS, *PEERS)
+OURS_TLS, ETCD_TLS = "coord-tls", "etcd-tls"  # likewise; clients and members have certificates
+WITH_TLS = (*ALL, OURS_TLS, ETCD_TLS)
+OTHERS = (*PEERS, TUNED, OURS_TLS, ETCD_TLS)
 
 P50, RATE = "p50_us", "ops_per_s"
 STILL_S = 20  # how long servers are watched that do nothing
@@ -45,10 +48,10 @@ _STILL = ("--seconds", str(STILL_S))
 WORKLOADS = {w.name: w for w in [
     Workload("read-throughput-1000", details=True),
     Workload("read-throughput-100x1", details=True),
-    Workload("write-throughput-1000", details=True),
+    Workload("write-throughput-1000", among=WITH_TLS, details=True),
     Workload("write-throughput-100x1", details=True),
-    Workload("write-latency", "leader", details=True),
-    Workload("read-latency", "leader", details=True),
+    Workload("write-latency", "leader", among=WITH_TLS, details=True),
+    Workload("read-latency", "leader", among=WITH_TLS, details=True),
     Workload("cached-read", "leader", among=(OURS,)),
     Workload("lock-cycle", "leader", details=True),
     Workload("lock-contended", details=True),
@@ -62,7 +65,7 @@ WORKLOADS = {w.name: w for w in [
     Workload(COLD_START, fresh=True),
     Workload("idle", fresh=True, arguments=_STILL),
     Workload("sessions", fresh=True, arguments=_STILL, among=(OURS, "etcd")),
-    Workload("sessions-2000conns", fresh=True, arguments=_STILL),
+    Workload("sessions-2000conns", fresh=True, among=WITH_TLS, arguments=_STILL),
     Workload("sessions-20000", fresh=True, arguments=_STILL, among=(OURS,)),
     Workload("rss-100k", fresh=True),
     Workload("rss-1m", fresh=True, among=(OURS,)),
@@ -115,6 +118,7 @@ class Row:
     unit: str                # "ms", "ns", "/s", "MiB" (of a server), "KiB", "%"
     target: Target = None    # none: told, but not judged
     against: tuple = PEERS   # the better of them
+    ours: str = OURS
 
     @property
     def more_is_better(self):
@@ -124,6 +128,7 @@ class Row:
 RSS = "server_rss_kib"
 TO_READY = Target(600000, ratio=False)  # microseconds
 KEPT = Target(200, ratio=False, unit="ns")  # of a thousand: microseconds
+_TLS = (ETCD_TLS,), OURS_TLS
 
 ROWS = [
     Row("write, 1 under way, p50", "write-latency", P50, "ms", most(0.85)),
@@ -158,4 +163,9 @@ ROWS = [
     Row("memory of a server, 100,000 nodes of 100 bytes", "rss-100k", RSS, "MiB", most(0.4)),
     Row("memory of a server, 1,000,000 nodes", "rss-1m", RSS, "MiB"),
     Row("five empty servers started until all serve", COLD_START, P50, "ms", TO_READY),
+    Row("TLS: write, 1 under way, p50", "write-latency", P50, "ms", most(0.5), *_TLS),
+    Row("TLS: read, 1 under way, p50", "read-latency", P50, "ms", None, *_TLS),
+    Row("TLS: writes, 1,000 under way", "write-throughput-1000", RATE, "/s", None, *_TLS),
+    Row("TLS: memory of all servers for an idle connection with a session", "sessions-2000conns",
+        "servers_bytes_per_session", "KiB", most(0.4), *_TLS),
 ]

@@ -2,13 +2,16 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
+	"os"
 	"strings"
 	"sync"
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
 	"go.etcd.io/etcd/clientv3/concurrency"
+	"go.etcd.io/etcd/pkg/transport"
 )
 
 const (
@@ -29,8 +32,20 @@ func key(number int) string {
 	return fmt.Sprintf("/bench/k%06d", number)
 }
 
+// secure is nil unless ETCD_LOAD_TLS names a folder of certificates.
+func secure() *tls.Config {
+	folder := os.Getenv("ETCD_LOAD_TLS")
+	if folder == "" {
+		return nil
+	}
+	config, err := transport.TLSInfo{CertFile: folder + "/cert.pem", KeyFile: folder + "/key.pem",
+		TrustedCAFile: folder + "/ca.pem"}.ClientConfig()
+	must(err, "read the certificates")
+	return config
+}
+
 func dial(endpoints ...string) *clientv3.Client {
-	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: dialPatience})
+	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: dialPatience, TLS: secure()})
 	must(err, "connect")
 	return c
 }
