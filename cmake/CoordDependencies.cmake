@@ -7,6 +7,7 @@ find_package(Threads REQUIRED)
 pkg_check_modules(PROTOBUF_C REQUIRED IMPORTED_TARGET libprotobuf-c>=1.4)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2>=1.47)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash>=0.8)
+pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET openssl>=3.0) # clients need only its headers
 if(COORD_PROGRAMS)
     pkg_check_modules(SQLITE REQUIRED IMPORTED_TARGET sqlite3>=3.40)
     pkg_check_modules(CJSON REQUIRED IMPORTED_TARGET libcjson>=1.7)

@@ -1,0 +1,157 @@
+/* file.c - see file.h. Streams of keys are unbuffered, so that stdio leaves no copy in the heap. */
+#define _GNU_SOURCE
+#include "tools/cert/file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <stdarg.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+void cert_explain(char why[CERT_WHY_BYTES], const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(why, CERT_WHY_BYTES, format, arguments);
+    va_end(arguments);
+}
+
+bool cert_path(char ret[PATH_MAX], const char *folder, const char *name, char why[CERT_WHY_BYTES])
+{
+    if (folder[0] == '\0')
+        return cert_fail(why, "the name of the folder is empty");
+    const char *slash = folder[strlen(folder) - 1] == '/' ? "" : "/";
+    return snprintf(ret, PATH_MAX, "%s%s%s", folder, slash, name) < PATH_MAX ||
+           cert_fail(why, "%.80s...: the path is too long", folder);
+}
+
+bool cert_is_absent(const char *path)
+{
+    struct stat about;
+    return lstat(path, &about) != 0 && errno == ENOENT;
+}
+
+/* Best effort: some file systems cannot sync a directory. */
+static void sync_parent(const char *path)
+{
+    char copy[PATH_MAX];
+    (void)snprintf(copy, sizeof copy, "%s", path);
+    int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd >= 0) {
+        (void)fsync(fd);
+        (void)close(fd);
+    }
+}
+
+bool cert_make_folder(const char *folder, char why[CERT_WHY_BYTES])
+{
+    char path[PATH_MAX];
+    if (!cert_path(path, folder, "", why))
+        return false;
+    for (char *slash = path; (slash = strchr(slash + 1, '/')) != NULL; *slash = '/') {
+        *slash = '\0';
+        if (mkdir(path, 0700) == 0)
+            sync_parent(path);
+        else if (errno != EEXIST)
+            return cert_fail(why, "cannot create %s: %s", path, strerror(errno));
+    }
+    return true;
+}
+
+void *pem_read(const char *path, enum pem_kind kind, char why[CERT_WHY_BYTES])
+{
+    static const char *const nouns[] = {"certificate", "unencrypted key", "revocation list"};
+    char no_password[] = "";
+    struct stat about;
+    bool special = stat(path, &about) == 0 && !S_ISREG(about.st_mode);
+    FILE *file = special ? NULL : fopen(path, "re");
+    if (file == NULL) {
+        cert_explain(why, "cannot read %s: %s", path,
+                     special ? "not a regular file" : strerror(errno));
+        return NULL;
+    }
+    void *object;
+    if (kind == PEM_KIND_KEY) {
+        (void)setvbuf(file, NULL, _IONBF, 0);
+        object = crypto.PEM_read_PrivateKey(file, NULL, NULL, no_password);
+    } else if (kind == PEM_KIND_CERT) {
+        object = crypto.PEM_read_X509(file, NULL, NULL, no_password);
+    } else {
+        object = crypto.PEM_read_X509_CRL(file, NULL, NULL, no_password);
+    }
+    (void)fclose(file);
+    crypto.ERR_clear_error();
+    if (object == NULL)
+        cert_explain(why, "%s holds no complete %s in PEM format", path, nouns[kind]);
+    return object;
+}
+
+static bool encode(FILE *file, const struct pem_file *f)
+{
+    (void)setvbuf(file, NULL, _IONBF, 0);
+    if (f->kind == PEM_KIND_KEY)
+        return crypto.PEM_write_PrivateKey(file, f->object, NULL, NULL, 0, NULL, NULL);
+    return f->kind == PEM_KIND_CERT ? crypto.PEM_write_X509(file, f->object)
+                                    : crypto.PEM_write_X509_CRL(file, f->object);
+}
+
+/* A renewal by root must leave the files readable for the service that owns them. */
+static bool keep_owner(int fd, const char *path)
+{
+    struct stat old;
+    return geteuid() != 0 || lstat(path, &old) != 0 || fchown(fd, old.st_uid, old.st_gid) == 0;
+}
+
+static bool write_temporary(struct pem_file *f, char why[CERT_WHY_BYTES])
+{
+    (void)snprintf(f->temporary, sizeof f->temporary, "%s.XXXXXX", f->path);
+    int fd = mkostemp(f->temporary, O_CLOEXEC);
+    FILE *file = fd < 0 ? NULL : fdopen(fd, "w");
+    bool ok = file != NULL && fchmod(fd, f->kind == PEM_KIND_KEY ? 0600 : 0644) == 0 &&
+              keep_owner(fd, f->path) && encode(file, f) && !ferror(file) && fsync(fd) == 0;
+    if (!ok)
+        cert_explain(why, "cannot write %s: %s", f->path, strerror(errno));
+    if (file != NULL)
+        (void)fclose(file);
+    else if (fd >= 0)
+        (void)close(fd);
+    else
+        f->temporary[0] = '\0';
+    return ok;
+}
+
+bool pem_write(struct pem_file *files, size_t count, char why[CERT_WHY_BYTES])
+{
+    bool ok = true;
+    for (size_t i = 0; ok && i < count; i++)
+        ok = write_temporary(&files[i], why);
+    for (size_t i = 0; i < count; i++) {
+        if (ok && rename(files[i].temporary, files[i].path) != 0)
+            ok = cert_fail(why, "cannot replace %s: %s", files[i].path, strerror(errno));
+        if (!ok && files[i].temporary[0] != '\0')
+            (void)unlink(files[i].temporary);
+    }
+    for (size_t i = 0; ok && i < count; i++)
+        sync_parent(files[i].path);
+    return ok;
+}
+
+bool cert_pair_read(struct cert_pair *p, const char *folder, char why[CERT_WHY_BYTES])
+{
+    char cert[PATH_MAX], key[PATH_MAX];
+    *p = (struct cert_pair){0};
+    if (!cert_path(cert, folder, "cert.pem", why) || !cert_path(key, folder, "key.pem", why))
+        return false;
+    p->cert = pem_read(cert, PEM_KIND_CERT, why);
+    p->key = p->cert == NULL ? NULL : pem_read(key, PEM_KIND_KEY, why);
+    return p->key != NULL && (crypto.X509_check_private_key(p->cert, p->key) ||
+                              cert_fail(why, "%s is not the key of %s", key, cert));
+}
+
+void cert_pair_release(struct cert_pair *p)
+{
+    crypto.X509_free(p->cert);
+    crypto.EVP_PKEY_free(p->key);
+    crypto.ERR_clear_error();
+}
