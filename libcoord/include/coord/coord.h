@@ -138,10 +138,16 @@ typedef struct coord_client_options {
     size_t size;
     int64_t connect_timeout_ms; /* for coord_client_open to find a server; default 10000 */
     uint64_t flags;             /* 0 or COORD_CLIENT_NO_WAIT */
+    /* The folder with ca.pem, cert.pem and key.pem; it is read for each connection. With it, all
+     * connections use TLS. NULL reads the environment variable COORD_TLS; "" means no TLS. */
+    const char *tls_dir;
+    /* The DNS name that the servers' certificates must have, or "host" for the host of each
+     * address. NULL reads COORD_SERVER_NAME; the default is "coord-member". */
+    const char *server_name;
 } coord_client_options;
-#define COORD_CLIENT_OPTIONS_INIT              \
-    {                                          \
-        sizeof(coord_client_options), 10000, 0 \
+#define COORD_CLIENT_OPTIONS_INIT                          \
+    {                                                      \
+        sizeof(coord_client_options), 10000, 0, NULL, NULL \
     }
 
 /* Connects to a cell. To return at once instead, set COORD_CLIENT_NO_WAIT in options->flags; a
@@ -151,7 +157,9 @@ typedef struct coord_client_options {
  *             enough: the library discovers the others. NULL reads the environment variable
  *             COORD_ENDPOINTS.
  * @options    NULL for the defaults.
- * Returns COORD_OK, COORD_ERR_UNAVAILABLE or COORD_ERR_INVALID (missing or malformed endpoints). */
+ * Returns COORD_OK, COORD_ERR_INVALID (endpoints or TLS files), COORD_ERR_UNSUPPORTED (TLS without
+ * OpenSSL installed) or COORD_ERR_UNAVAILABLE. If authentication fails with most endpoints, the
+ * latter comes at once, unless connect_timeout_ms is COORD_FOREVER. */
 COORD_API COORD_MUST_USE coord_error coord_client_open(const char *endpoints,
                                                        const coord_client_options *options,
                                                        coord_client **ret_client);

@@ -34,7 +34,7 @@ struct channel {
 
     pthread_mutex_t mutex;
     bool task_queued, released;
-    const char *closed; /* why, a constant; NULL while it is open */
+    const char *closed; /* why; NULL while it is open */
     struct dial *dial;  /* owned, while it connects */
     struct wire wire;
     struct h2 h2;
@@ -67,6 +67,7 @@ static void channel_unref(struct channel *c)
     if (atomic_fetch_sub(&c->references, 1) != 1)
         return;
     struct coord_client *client = c->server->client;
+    wire_release(&c->wire);
     pthread_mutex_destroy(&c->mutex);
     free(c);
     client_call_over(client);
@@ -110,7 +111,8 @@ static void on_message(struct h2_call *call, struct buffer bytes)
 static void on_end(struct h2_call *call, enum h2_outcome outcome, const char *why)
 {
     struct stream *s = container_of(call, struct stream, call);
-    s->outcome = outcome;
+    const struct tls *tls = s->channel->wire.tls;
+    s->outcome = tls != NULL && tls->rejected ? H2_UNAUTHENTICATED : outcome;
     s->why = check_strdup(why);
     s->ending.run = deliver_end;
     poller_post(s->channel->poller, &s->ending);
@@ -197,7 +199,7 @@ static void on_socket(struct source *source, uint32_t events)
     struct channel *c = container_of(source, struct channel, wire.source);
     struct slice bytes = slice_of(NULL, 0);
     pthread_mutex_lock(&c->mutex);
-    const char *failure = events != EPOLLOUT ? wire_read(&c->wire, &bytes) : NULL;
+    const char *failure = wire_read(&c->wire, events, &bytes);
     if (bytes.length > 0) {
         h2_input(&c->h2, bytes);
         if (c->h2.ready)
@@ -231,6 +233,15 @@ static const char *check_silence(struct channel *c)
     return NULL;
 }
 
+/* A server's abstract UNIX socket has no TLS: the kernel identifies the client. */
+static struct tls *begin_tls(const struct conn *server)
+{
+    const struct sockaddr_un *at = &server->address.literal.as.un;
+    if (server->client->tls == NULL || (at->sun_family == AF_UNIX && at->sun_path[0] == '\0'))
+        return NULL;
+    return tls_new(server->client->tls, server->text);
+}
+
 static const char *advance_connect(struct channel *c)
 {
     int fd;
@@ -242,7 +253,7 @@ static const char *advance_connect(struct channel *c)
     dial_free(c->dial);
     c->dial = NULL;
     c->heard_ns = now_ns();
-    int error = wire_open(&c->wire, c->poller, fd, on_socket);
+    int error = wire_open(&c->wire, c->poller, fd, begin_tls(c->server), on_socket);
     return error != 0 ? reason_of_errno(error) : check_silence(c);
 }
 

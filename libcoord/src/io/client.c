@@ -10,6 +10,7 @@
 #include "libcoord/src/inner.h"
 #include "libcoord/src/io/dispatch.h"
 #include "libcoord/src/io/thread.h"
+#include "libcoord/src/io/tls_folder.h"
 #include "libcoord/src/io/uncancellable.h"
 
 void client_call_began(struct coord_client *c)
@@ -132,19 +133,25 @@ static coord_error client_open(const char *endpoints, const coord_client_options
     const coord_client_options o = *client_options_or_default(options);
     struct address_list list;
     struct engine *engine = NULL;
+    struct tls_folder *tls = NULL;
     detail_clear();
     if (ret_client == NULL)
         return fail(COORD_ERR_INVALID, "ret_client: is NULL");
     coord_error e = check_options(&o);
     if (e == COORD_OK)
         e = endpoints_take(endpoints, &list);
+    if (e == COORD_OK)
+        e = tls_folder_open(&o, &tls);
     if (e != COORD_OK)
         return e;
     int error = engine_join(loop, &engine);
-    if (error != 0)
+    if (error != 0) {
+        tls_folder_free(tls);
         return fail(COORD_ERR_UNAVAILABLE, "cannot create a thread or file descriptor: %s",
                     strerror(error));
+    }
     struct coord_client *c = client_new(&list, engine);
+    c->tls = tls;
     bool waits = !loop && (o.flags & COORD_CLIENT_NO_WAIT) == 0;
     discover_begin(c, waits ? deadline_of(o.connect_timeout_ms) : NEVER_NS);
     if (waits && !discover_wait(c)) {
@@ -235,6 +242,7 @@ void client_close(struct coord_client *c)
     }
     for (struct list *at; (at = list_first(&c->conns)) != NULL;)
         conn_free(container_of(at, struct conn, link));
+    tls_folder_free(c->tls);
     engine_leave(c->engine);
     client_unref(c);
 }

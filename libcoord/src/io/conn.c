@@ -9,16 +9,21 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/inner.h"
 #include "libcoord/src/io/lookup.h"
+#include "libcoord/src/io/unreached.h"
 
 /* A server takes at most 8,192 beats in one message, and one is not shorter than 24
  * bytes: an id, a secret of 16, a stamp, and what is around them. */
 enum { BEATS_BYTES_MAX = 8192 * 24 };
+/* A refused client costs a server at most one handshake in this time. */
+enum { REFUSAL_KEPT_MS = 1000 };
 
 struct conn *conn_get(struct coord_client *client, const char *text)
 {
     struct address address;
     if (!address_parse_endpoint(text, &address))
         return NULL;
+    if (client->tls != NULL) /* anybody can bind that name while no server does */
+        address.local.length = 0;
     pthread_mutex_lock(&client->mutex);
     struct conn *c = NULL;
     for (struct list *at = client->conns.next; at != &client->conns && c == NULL; at = at->next)
@@ -143,6 +148,15 @@ void conn_heard(struct conn *c, uint32_t channel)
 {
     if (atomic_load(&c->channels_count) == channel)
         atomic_store(&c->heard_ns, now_ns());
+}
+
+void conn_refused(struct conn *c, uint32_t channel, const char *why)
+{
+    pthread_mutex_lock(&c->mutex);
+    if (c->channels_count == channel && now_ns() - c->channel_since_ns >= ms_to_ns(REFUSAL_KEPT_MS))
+        c->doubted = true;
+    pthread_mutex_unlock(&c->mutex);
+    unreached_note_refusal(c, why);
 }
 
 void conn_failed(struct conn *c)

@@ -94,10 +94,15 @@ static void retry_or_fail(struct discovery *d)
     int64_t now = now_ns(), least_ns = ms_to_ns(PAUSE_MS_MIN);
     int64_t left_ns = d->search.deadline_ns - now - least_ns; /* servers need time to answer */
     pthread_mutex_lock(&c->mutex);
-    if (d->found.why[0] != '\0')
+    if (d->found.refusals_count > 0)
+        memcpy(c->undiscovered, c->tls_refusal, DETAIL_BYTES);
+    else if (d->found.why[0] != '\0')
         memcpy(c->undiscovered, d->found.why, DETAIL_BYTES);
     pthread_mutex_unlock(&c->mutex);
-    if (left_ns < least_ns || atomic_load(&c->closing)) {
+    /* Waiting does not help against a refusal by most servers. */
+    bool refused =
+        d->search.deadline_ns != NEVER_NS && d->found.refusals_count > c->given_count / 2;
+    if (refused || left_ns < least_ns || atomic_load(&c->closing)) {
         finish(d);
         return;
     }

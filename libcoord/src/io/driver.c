@@ -378,6 +378,8 @@ static void stream_end(void *owner, struct stream *stream, enum h2_outcome outco
                        outcome != H2_OK ? why : "not the leader");
         if (outcome != H2_OK)
             unreached_note_failure(s->conn, why);
+        if (outcome == H2_UNAUTHENTICATED)
+            conn_refused(s->conn, s->channel, why);
         leave(s);
         struct client_event event = {.kind = CLIENT_EVENT_LINK_DOWN, .link = s->link};
         session_step(s, &event);

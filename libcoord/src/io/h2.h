@@ -12,7 +12,8 @@ enum { H2_METADATA_MAX = 8 }; /* entries of one call */
 enum h2_outcome {
     H2_OK,
     H2_FAILED,
-    H2_REFUSED, /* the server did nothing, as after a GOAWAY: safe to send again */
+    H2_REFUSED,         /* the server did nothing, as after a GOAWAY: safe to send again */
+    H2_UNAUTHENTICATED, /* one side does not accept the other's certificate, or its absence */
 };
 
 struct h2_call {

@@ -183,6 +183,8 @@ struct stream *conn_session_stream(struct conn *c, struct coord_session *s, bool
 struct stream *conn_call(struct conn *c, const struct stream_calls *calls, void *owner,
                          uint32_t *ret_channel);
 void conn_leave(struct conn *c);
+/* A call ended as H2_UNAUTHENTICATED. A new connection follows soon: it may have new TLS files. */
+void conn_refused(struct conn *c, uint32_t channel, const char *why);
 /* Something came over this channel of it. */
 void conn_heard(struct conn *c, uint32_t channel);
 /* Whoever says so has waited in vain on this channel of it since then. */
@@ -250,9 +252,12 @@ struct coord_client {
     int64_t named_leader_ns;
     char epoch_refusal[DETAIL_BYTES]; /* unreached.c */
     int64_t epoch_refusal_ns;
+    char tls_refusal[DETAIL_BYTES]; /* unreached.c */
+    int64_t tls_refusal_ns;
     _Atomic uint64_t epoch; /* the highest seen; written under the mutex */
 
-    struct engine *engine; /* joined until the client is closed */
+    struct tls_folder *tls; /* owned; NULL: plain connections */
+    struct engine *engine;  /* joined until the client is closed */
     struct dispatch dispatch;
     pthread_mutex_t own_mutex; /* of own_calls; ranks like a session.mutex */
     struct call_group own_calls;

@@ -166,6 +166,13 @@ static void leg_end(struct leg *l, const char *failure)
     u->next_ns = 0;
 }
 
+static void leg_refused(struct leg *l, const char *why)
+{
+    conn_refused(l->conn, l->channel, why);
+    if (l->unary->found != NULL)
+        l->unary->found->refusals_count++;
+}
+
 static void leg_begin(struct unary *u, int64_t now)
 {
     struct leg *l = &u->legs[u->begun_count++];
@@ -306,6 +313,8 @@ static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, 
     } else {
         if (outcome == H2_OK)
             why = l->has_answer ? NULL : "the server ended the call without an answer";
+        else if (outcome == H2_UNAUTHENTICATED)
+            leg_refused(l, why);
         leg_end(l, why);
         advance_or_finish(u);
     }

@@ -36,6 +36,7 @@ struct unary_found {
     Coord__V1__Answer *answer; /* to be freed; NULL if there was none */
     const char *address;       /* of the server that answered; valid until the client closes */
     char why[DETAIL_BYTES];    /* if there was none */
+    uint32_t refusals_count;   /* calls that ended as H2_UNAUTHENTICATED */
 };
 
 /* Any thread may begin, cancel or release, also under session.mutex. The request and the search

@@ -42,6 +42,14 @@ void unreached_note_failure(struct conn *c, const char *why)
     pthread_mutex_unlock(&c->client->mutex);
 }
 
+void unreached_note_refusal(struct conn *c, const char *why)
+{
+    pthread_mutex_lock(&c->client->mutex);
+    (void)snprintf(c->client->tls_refusal, DETAIL_BYTES, "%.80s: %.160s", c->text, why);
+    c->client->tls_refusal_ns = now_ns();
+    pthread_mutex_unlock(&c->client->mutex);
+}
+
 void unreached_note_outdated(struct conn *c, char ret[DETAIL_BYTES])
 {
     (void)snprintf(ret, DETAIL_BYTES, EPOCH_OUTDATED_FORMAT, UINT64_C(1),
@@ -72,6 +80,8 @@ void unreached_explain(struct coord_client *client, const char *last_failure,
     const struct conn *c = client->named_leader;
     if (is_recent(client->epoch_refusal_ns)) {
         memcpy(ret, client->epoch_refusal, DETAIL_BYTES);
+    } else if (is_recent(client->tls_refusal_ns)) {
+        memcpy(ret, client->tls_refusal, DETAIL_BYTES);
     } else if (c != NULL && is_recent(client->named_leader_ns) &&
                atomic_load(&c->heard_ns) < client->named_leader_ns) {
         if (c->member != 0)

@@ -9,6 +9,8 @@
 void unreached_note_leader(struct coord_client *client, const char *address);
 /* A call or stream to this server failed. */
 void unreached_note_failure(struct conn *c, const char *why);
+/* The same, for a certificate or its absence. This reason is reported before others. */
+void unreached_note_refusal(struct conn *c, const char *why);
 /* The server answered from an earlier epoch, as only one of 0.1.0 does. Also returns the reason. */
 void unreached_note_outdated(struct conn *c, char ret[DETAIL_BYTES]);
 /* Writes why this server failed last. Accepts NULL. */

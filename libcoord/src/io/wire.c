@@ -3,22 +3,22 @@
 #include "libcoord/src/io/wire.h"
 
 #include <errno.h>
+#include <string.h>
 #include <sys/socket.h>
 
 #include "libcoord/src/io/descriptor.h"
 #include "libcoord/src/io/reason.h"
 #include "libcoord/src/io/uncancellable.h"
 
-int wire_open(struct wire *w, struct poller *poller, int fd,
-              void (*ready)(struct source *source, uint32_t events))
+/* Makes `ready` come, and wire_read fail. */
+static void hang_up(struct wire *w)
 {
-    *w = (struct wire){.poller = poller, .source = {fd, ready}};
-    return poller_add(poller, &w->source, EPOLLIN);
+    (void)shutdown(w->source.fd, SHUT_RDWR);
 }
 
-const char *wire_read(struct wire *w, struct slice *ret)
+static const char *socket_read(struct wire *w, size_t most, struct slice *ret)
 {
-    ssize_t got = recv(w->source.fd, w->poller->scratch, POLLER_READ_BYTES, 0);
+    ssize_t got = recv(w->source.fd, w->poller->scratch, most, 0);
     if (got == 0)
         return reason_of_errno(ECONNRESET);
     if (got < 0 && errno != EAGAIN && errno != EINTR)
@@ -27,18 +27,82 @@ const char *wire_read(struct wire *w, struct slice *ret)
     return NULL;
 }
 
-size_t wire_write(struct wire *w, struct slice bytes)
+static size_t socket_write(struct wire *w, struct slice bytes)
 {
     UNCANCELLABLE;
     ssize_t sent = send(w->source.fd, bytes.data, bytes.length, MSG_NOSIGNAL);
     if (sent < 0 && errno != EAGAIN && errno != EINTR)
-        (void)shutdown(w->source.fd, SHUT_RDWR);
+        hang_up(w);
     size_t taken = sent > 0 ? (size_t)sent : 0;
     bool full = taken < bytes.length;
     if (full != w->full)
         poller_modify(w->poller, &w->source, full ? EPOLLIN | EPOLLOUT : EPOLLIN);
     w->full = full;
     return taken;
+}
+
+static void send_sealed(struct wire *w)
+{
+    struct buffer *sealed = &w->tls->sealed;
+    if (sealed->length > 0) {
+        size_t taken = socket_write(w, buffer_slice(sealed));
+        sealed->length -= taken;
+        memmove(sealed->data, sealed->data + taken, sealed->length);
+    }
+    if (w->tls->failure[0] != '\0')
+        hang_up(w);
+}
+
+static const char *read_encrypted(struct wire *w, struct slice *ret)
+{
+    struct tls *t = w->tls;
+    if (t->failure[0] != '\0')
+        return t->failure;
+    const char *failure = socket_read(w, POLLER_READ_BYTES - TLS_RECORD_BYTES_MAX, ret);
+    if (failure != NULL)
+        return t->established
+                   ? failure
+                   : "connection closed in the TLS handshake: does the server have tls = off?";
+    ret->length = tls_decrypt(t, w->poller->scratch, ret->length);
+    send_sealed(w);
+    return t->failure[0] != '\0' ? t->failure : NULL;
+}
+
+/* At most one write waits in encrypted form. */
+static size_t write_encrypted(struct wire *w, struct slice bytes)
+{
+    if (!w->tls->established || w->full)
+        return 0;
+    tls_encrypt(w->tls, bytes);
+    send_sealed(w);
+    return bytes.length;
+}
+
+int wire_open(struct wire *w, struct poller *poller, int fd, struct tls *tls,
+              void (*ready)(struct source *source, uint32_t events))
+{
+    *w = (struct wire){.poller = poller, .source = {fd, ready}, .tls = tls};
+    int error = poller_add(poller, &w->source, EPOLLIN);
+    if (error == 0 && tls != NULL)
+        send_sealed(w);
+    return error;
+}
+
+const char *wire_read(struct wire *w, uint32_t events, struct slice *ret)
+{
+    if (w->tls != NULL)
+        return read_encrypted(w, ret);
+    return events != EPOLLOUT ? socket_read(w, POLLER_READ_BYTES, ret) : NULL;
+}
+
+size_t wire_write(struct wire *w, struct slice bytes)
+{
+    return w->tls != NULL ? write_encrypted(w, bytes) : socket_write(w, bytes);
+}
+
+void wire_release(struct wire *w)
+{
+    tls_free(w->tls);
 }
 
 void wire_close(struct wire *w)

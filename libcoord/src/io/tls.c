@@ -1,0 +1,195 @@
+/* tls.c - see tls.h. */
+#define _GNU_SOURCE
+#include "libcoord/src/io/tls.h"
+
+#include <errno.h>
+
+#include "libcoord/base/check.h"
+#include "libcoord/src/io/libssl.h"
+
+#define set_failure(t, ...) ((void)snprintf((t)->failure, DETAIL_BYTES, __VA_ARGS__))
+
+static const char *certificate_fault(long error)
+{
+    switch (error) {
+    case X509_V_ERR_CERT_HAS_EXPIRED:
+        return "or its CA has expired: renew it, or check this machine's clock";
+    case X509_V_ERR_CERT_NOT_YET_VALID:
+        return "or its CA is not yet valid: check this machine's clock";
+    case X509_V_ERR_CERT_REVOKED:
+        return "is revoked";
+    case X509_V_ERR_INVALID_PURPOSE:
+        return "is not a member's: it lacks serverAuth";
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+    case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
+    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+    case X509_V_ERR_CERT_SIGNATURE_FAILURE:
+        return "is not signed by a CA in ca.pem: are these the TLS files of another cell?";
+    default:
+        return NULL;
+    }
+}
+
+static void reject_certificate(struct tls *t, long error)
+{
+    const char *fault = certificate_fault(error);
+    t->rejected = true;
+    if (error == X509_V_ERR_HOSTNAME_MISMATCH || error == X509_V_ERR_IP_ADDRESS_MISMATCH)
+        set_failure(
+            t,
+            "the server's certificate lacks the name %.70s: set server_name or COORD_SERVER_NAME",
+            t->server_name);
+    else if (fault != NULL)
+        set_failure(t, "the server's certificate %s", fault);
+    else
+        set_failure(t, "the server's certificate is invalid: %s",
+                    libssl.X509_verify_cert_error_string(error));
+}
+
+/* Of an SSL call that did not succeed. */
+static void note_result(struct tls *t, int result)
+{
+    int kind = libssl.SSL_get_error(t->ssl, result);
+    if (kind == SSL_ERROR_WANT_READ)
+        return;
+    unsigned long error = libssl.ERR_peek_error();
+    const char *text = libssl.ERR_reason_error_string(error);
+    long verified = libssl.SSL_get_verify_result(t->ssl);
+    if (kind == SSL_ERROR_ZERO_RETURN) {
+        set_failure(t, "%s", reason_of_errno(ECONNRESET));
+    } else if (verified != X509_V_OK) {
+        reject_certificate(t, verified);
+    } else if (!t->established && ERR_GET_REASON(error) == SSL_R_WRONG_VERSION_NUMBER) {
+        t->rejected = true;
+        set_failure(t, "the server does not speak TLS: give it tls = allow, or unset COORD_TLS");
+    } else {
+        set_failure(t, "TLS failed: %s", text != NULL ? text : "unknown error");
+    }
+}
+
+/* A client's crl.pem only adds refusals: it need not be recent, nor cover each CA. */
+static int on_verify(int ok, X509_STORE_CTX *context)
+{
+    int error = libssl.X509_STORE_CTX_get_error(context);
+    if (error != X509_V_ERR_UNABLE_TO_GET_CRL && error != X509_V_ERR_CRL_HAS_EXPIRED &&
+        error != X509_V_ERR_CRL_NOT_YET_VALID)
+        return ok;
+    libssl.X509_STORE_CTX_set_error(context, X509_V_OK);
+    return 1;
+}
+
+static void collect_output(struct tls *t)
+{
+    size_t length = libssl.BIO_ctrl_pending(t->out);
+    if (length > 0)
+        CHECK(libssl.BIO_read(t->out, buffer_extend(&t->sealed, length), (int)length) ==
+              (int)length);
+}
+
+static void advance_handshake(struct tls *t)
+{
+    libssl.ERR_clear_error();
+    int result = libssl.SSL_do_handshake(t->ssl);
+    t->established = result == 1;
+    if (!t->established)
+        note_result(t, result);
+    if (t->established || t->failure[0] != '\0')
+        libssl.SSL_certs_clear(t->ssl); /* erases the key */
+}
+
+static char *expected_name(const char *server_name, const char *endpoint)
+{
+    if (strcmp(server_name, "host") != 0)
+        return check_strdup(server_name);
+    bool is_v6 = endpoint[0] == '[';
+    char *host = check_strdup(endpoint + is_v6);
+    host[strcspn(host, is_v6 ? "%]" : ":")] = '\0';
+    return host;
+}
+
+/* RFC 6066, section 3: the server name extension carries no IP address. */
+static bool is_ip_address(const char *name)
+{
+    return strchr(name, ':') != NULL || name[strspn(name, "0123456789.")] == '\0';
+}
+
+static bool configure(struct tls *t)
+{
+    static const unsigned char alpn[] = {2, 'h', '2'};
+    t->in = libssl.BIO_new(libssl.BIO_s_mem());
+    t->out = libssl.BIO_new(libssl.BIO_s_mem());
+    CHECK(t->in != NULL && t->out != NULL);
+    libssl.SSL_set_bio(t->ssl, t->in, t->out);
+    libssl.SSL_set_connect_state(t->ssl);
+    libssl.SSL_set_verify(t->ssl, SSL_VERIFY_PEER, on_verify);
+    /* A user's name is a CN, and must not pass for a server's. */
+    libssl.SSL_set_hostflags(t->ssl, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
+    libssl.SSL_ctrl(t->ssl, SSL_CTRL_MODE, SSL_MODE_NO_AUTO_CHAIN, NULL);
+    if (!is_ip_address(t->server_name))
+        libssl.SSL_ctrl(t->ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name,
+                        t->server_name);
+    return libssl.SSL_ctrl(t->ssl, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_3_VERSION, NULL) &&
+           libssl.SSL_set_alpn_protos(t->ssl, alpn, sizeof alpn) == 0 &&
+           t->server_name[0] != '\0' && libssl.SSL_set1_host(t->ssl, t->server_name);
+}
+
+struct tls *tls_new(struct tls_folder *folder, const char *endpoint)
+{
+    struct tls *t = check_calloc(1, sizeof *t);
+    t->server_name = expected_name(tls_folder_server_name(folder), endpoint);
+    libssl_enter();
+    t->ssl = tls_folder_connect(folder);
+    if (t->ssl != NULL && configure(t)) {
+        advance_handshake(t);
+        collect_output(t);
+    } else {
+        set_failure(t, "OpenSSL cannot set up a TLS 1.3 connection");
+    }
+    libssl_leave();
+    return t;
+}
+
+void tls_free(struct tls *t)
+{
+    if (t == NULL)
+        return;
+    libssl_enter();
+    libssl.SSL_free(t->ssl);
+    libssl_leave();
+    buffer_release(&t->sealed);
+    free(t->server_name);
+    free(t);
+}
+
+size_t tls_decrypt(struct tls *t, uint8_t *data, size_t length)
+{
+    size_t plain = 0, room = length + TLS_RECORD_BYTES_MAX;
+    if (length == 0)
+        return 0;
+    libssl_enter();
+    CHECK(libssl.BIO_write(t->in, data, (int)length) == (int)length);
+    if (!t->established)
+        advance_handshake(t);
+    while (t->established && libssl.BIO_ctrl_pending(t->in) > 0) {
+        int result = libssl.SSL_read(t->ssl, data + plain, (int)(room - plain));
+        if (result <= 0) {
+            note_result(t, result);
+            break;
+        }
+        plain += (size_t)result;
+    }
+    collect_output(t);
+    libssl_leave();
+    return plain;
+}
+
+void tls_encrypt(struct tls *t, struct slice bytes)
+{
+    libssl_enter();
+    if (libssl.SSL_write(t->ssl, bytes.data, (int)bytes.length) <= 0)
+        set_failure(t, "TLS failed: cannot encrypt");
+    collect_output(t);
+    libssl_leave();
+}

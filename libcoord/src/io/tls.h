@@ -1,0 +1,31 @@
+/* tls.h - the client's side of one TLS 1.3 connection. Bytes in, bytes out: OpenSSL never sees the
+ * socket. The owner serializes calls. */
+#ifndef LIBCOORD_TLS_H
+#define LIBCOORD_TLS_H
+
+#include "libcoord/src/io/reason.h"
+#include "libcoord/src/io/tls_folder.h"
+
+enum { TLS_RECORD_BYTES_MAX = 17 * 1024 }; /* with its overhead */
+
+struct tls {
+    struct ssl_st *ssl;         /* owned */
+    struct bio_st *in, *out;    /* owned by `ssl` */
+    char *server_name;          /* owned */
+    struct buffer sealed;       /* for the owner to send and remove */
+    bool established;           /* the handshake is over */
+    bool rejected;              /* it failed, and another attempt would fail in the same way */
+    char failure[DETAIL_BYTES]; /* "" while it works */
+};
+
+/* Begins the handshake. `folder` is borrowed; `endpoint` is the address that was dialled. */
+struct tls *tls_new(struct tls_folder *folder, const char *endpoint);
+/* Accepts NULL. */
+void tls_free(struct tls *t);
+/* Replaces `length` received bytes by plain text, and returns its length. The input may complete an
+ * earlier record, so `data` must have room for TLS_RECORD_BYTES_MAX more. */
+size_t tls_decrypt(struct tls *t, uint8_t *data, size_t length);
+/* Takes all bytes. The connection must be established. */
+void tls_encrypt(struct tls *t, struct slice bytes);
+
+#endif

@@ -1,0 +1,25 @@
+/* tls_folder.h - a client's TLS files: ca.pem, cert.pem, key.pem and optionally crl.pem.
+ *
+ * They are read for each connection. While they are unusable, as in the middle of a renewal, the
+ * last usable set stays in force. The key is kept in pages that core files and child processes do
+ * not get; OpenSSL has it only for the signature of a handshake.
+ *
+ * Between open and free only the polling thread uses a folder. */
+#ifndef LIBCOORD_TLS_FOLDER_H
+#define LIBCOORD_TLS_FOLDER_H
+
+#include <coord/coord.h>
+
+struct tls_folder;
+
+/* Applies tls_dir, server_name and their environment variables. *ret is NULL for a client without
+ * TLS. An error has a detail. */
+coord_error tls_folder_open(const coord_client_options *options, struct tls_folder **ret);
+/* Accepts NULL. */
+void tls_folder_free(struct tls_folder *f);
+
+const char *tls_folder_server_name(const struct tls_folder *f);
+/* A new SSL with the current files, or NULL. The caller is inside libssl_enter. */
+struct ssl_st *tls_folder_connect(struct tls_folder *f);
+
+#endif
