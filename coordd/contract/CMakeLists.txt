@@ -1,3 +1,3 @@
 # The types and formats that the replica shares with rpc and storage.
-add_library(coord_contract STATIC address.c checkpoint_about.c chunk.c effects.c)
+add_library(coord_contract STATIC address.c audit_entry.c checkpoint_about.c chunk.c effects.c)
 target_link_libraries(coord_contract PUBLIC coord_cell_config coord_base PRIVATE coord_flags)

@@ -28,6 +28,7 @@ struct replica_config {
     /* Every read and KeepAlive waits for a round to a quorum that was sent after it came,
      * so that no answer rests on this clock. */
     bool distrusts_clocks;
+    bool audits_writes;        /* the audit log also gets every write */
     uint32_t log_keep_entries; /* applied entries kept in memory for those who lag; 0: default */
     /* Taken without a state to apply them to, at most; 0: default. */
     uint32_t log_unapplied_entries;

@@ -46,6 +46,7 @@ enum effect_kind {
     EFFECT_PERSIST_RECORD,  /* .bytes: replaces the member_record; .number: its level, below which
                                no program may open the directory any more */
     EFFECT_MEMBERS,         /* replica_members() has changed */
+    EFFECT_AUDIT,           /* .bytes, .number: an entry and its class (audit_entry.h) */
 };
 
 enum {

@@ -1,6 +1,7 @@
 # coordd. All but main() is an archive, so that tests can link it, and so that a
 # test program can put another VFS under SQLite.
 add_library(coord_main STATIC
+    audit.c audit_file.c audit_queue.c
     backup_download.c backup_feed.c backup_folder.c backup_make.c backup_schedule.c backups.c verify.c
     clock.c config.c coordd_main.c dev.c dev_cell.c driver.c init.c join.c journal.c load.c log.c memory.c positions.c random.c
     relay.c saver.c serve.c settings.c text.c watchdog.c worker.c

@@ -169,6 +169,15 @@ static bool is_member(const struct init_config *c, uint32_t id)
     return false;
 }
 
+static enum err take_audit(const char *text, struct serve_config *c, char *why)
+{
+    c->audits_writes = strcmp(text, "all") == 0;
+    if (c->audits_writes || strcmp(text, "admin") == 0)
+        return ERR_OK;
+    (void)snprintf(why, SETTINGS_WHY_BYTES, "audit: expected admin or all, not '%.64s'", text);
+    return ERR_INVALID;
+}
+
 enum err config_init(int argc, char **argv, struct init_config *ret, char *why)
 {
     static const struct init_config empty;
@@ -248,6 +257,7 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
     static const struct serve_config empty;
     struct serve_config c = empty;
     char cell[SETTING_TEXT_BYTES_MAX] = "", file[SETTING_TEXT_BYTES_MAX] = "";
+    char audit[SETTING_TEXT_BYTES_MAX] = "admin";
     uint64_t id = 0, lease_ms = 0, heartbeat_ms = 0, rate_ppm = 0, wal_mib = 0, frames = 0;
     uint64_t slots = 0, bytes = 0, keep = 0, trust = 1, reserve_mib = RESERVE_MIB_MAX + 1;
     uint64_t state_mib = STATE_MIB_MAX + 1, compare = 1, disk_ms = DISK_TIMEOUT_MS_DEFAULT;
@@ -267,6 +277,7 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
         {.key = "backup_dir", .kind = SETTING_TEXT, .in_file = true, .value = c.backup.dir},
         {"backup_every", SETTING_DURATION, true, &c.backup.every_ms, 1000, BACKUP_EVERY_MS_MAX},
         {"backup_keep", SETTING_NUMBER, true, &c.backup.keep, 1, BACKUP_KEEP_MAX},
+        {.key = "audit", .kind = SETTING_TEXT, .in_file = true, .value = audit},
         {"wal_mib", SETTING_NUMBER, true, &wal_mib, 1, WAL_MIB_MAX},
         {"reserve_mib", SETTING_NUMBER, true, &reserve_mib, 0, RESERVE_MIB_MAX},
         {"state_mib", SETTING_NUMBER, true, &state_mib, 0, STATE_MIB_MAX},
@@ -291,7 +302,7 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
         return ERR_INVALID;
     if (c.dir[0] == '\0')
         return missing("--dir", why);
-    if (complete_backup(&c.backup, why) != ERR_OK)
+    if (complete_backup(&c.backup, why) != ERR_OK || take_audit(audit, &c, why) != ERR_OK)
         return ERR_INVALID;
     c.has_cell = cell[0] != '\0';
     if (c.has_cell && !config_parse_cell(cell, c.cell))

@@ -29,6 +29,7 @@ struct serve_config {
     uint32_t id; /* and of this member */
     uint32_t lease_ms, heartbeat_ms, rate_ppm;
     bool distrusts_clocks;
+    bool audits_writes;
     bool compares_members;    /* until the cell is founded */
     uint32_t disk_timeout_ms; /* 0: no limit */
     struct backup_config backup;

@@ -41,6 +41,7 @@ static const char help_serve[] =
     "    --heartbeat-ms N       heartbeat interval (default: a seventh of the lease)\n"
     "    --rate-ppm N           maximum drift between two clocks (default: 5000)\n"
     "    --trust-clocks 0       confirm every read and KeepAlive with a quorum\n"
+    "    --audit admin|all      all: DIR/audit.log also gets every write\n"
     "    --disk-timeout-ms N    exit if a disk operation hangs this long; 0: never\n"
     "                           (default: 30000)\n"
     "    --backup-dir DIR       write scheduled backups there\n"

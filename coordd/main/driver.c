@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "coordd/main/audit.h"
 #include "coordd/main/clock.h"
 #include "coordd/main/exit_codes.h"
 #include "coordd/main/log.h"
@@ -44,6 +45,7 @@ static void write_note(const struct effect *e)
         break;
     case NOTE_ADMIN:
         LOG_INFO("admin", log_text("text", e->text));
+        AUDIT_ADMIN("cell", log_text("text", e->text));
         break;
     case NOTE_PEER:
         LOG_WARNING("peer", log_number("peer", e->number), log_text("text", e->text));
@@ -121,6 +123,9 @@ static void execute(struct driver *d, const struct effect *e)
         break;
     case EFFECT_NOTE:
         write_note(e);
+        break;
+    case EFFECT_AUDIT:
+        audit_write_effect(e);
         break;
     case EFFECT_HALT:
         halt(d, e);

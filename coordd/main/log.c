@@ -15,12 +15,12 @@
 /* A line under construction. Once full it takes nothing more. */
 struct line {
     char *out;
-    size_t length;
+    size_t length, length_max;
 };
 
 static void put(struct line *l, const char *text, size_t length)
 {
-    size_t room = LOG_LINE_BYTES_MAX - 2 - l->length; /* newline and NUL */
+    size_t room = l->length_max - l->length;
     if (length > room)
         length = room;
     memcpy(l->out + l->length, text, length);
@@ -32,12 +32,25 @@ static void put_string(struct line *l, const char *text)
     put(l, text, strlen(text));
 }
 
+/* The length of the control character at `text`, or 0. This includes C1, Unicode's line separators
+ * and its bidirectional overrides, which can make one line look like another. */
+static size_t control_bytes(const char *text)
+{
+    const unsigned char *c = (const unsigned char *)text;
+    if (c[0] == 0xc2 && c[1] >= 0x80 && c[1] <= 0x9f)
+        return 2;
+    if (c[0] == 0xe2 && ((c[1] == 0x80 && c[2] >= 0xa8 && c[2] <= 0xae) ||
+                         (c[1] == 0x81 && c[2] >= 0xa6 && c[2] <= 0xa9)))
+        return 3;
+    return c[0] < ' ' || c[0] == 0x7f;
+}
+
 static bool is_plain(const char *text)
 {
     if (*text == '\0')
         return false;
     for (const char *c = text; *c != '\0'; c++) {
-        if ((unsigned char)*c <= ' ' || *c == '"' || *c == '\\' || *c == '=' || *c == 0x7f)
+        if (*c == ' ' || *c == '"' || *c == '\\' || *c == '=' || control_bytes(c) > 0)
             return false;
     }
     return true;
@@ -46,12 +59,14 @@ static bool is_plain(const char *text)
 static void put_quoted(struct line *l, const char *text)
 {
     put(l, "\"", 1);
-    for (const char *c = text; *c != '\0'; c++) {
+    for (const char *c = text, *control_end = text; *c != '\0'; c++) {
         char escaped[8];
+        if (c >= control_end)
+            control_end = c + control_bytes(c);
         if (*c == '"' || *c == '\\') {
             put(l, "\\", 1);
             put(l, c, 1);
-        } else if ((unsigned char)*c < ' ' || *c == 0x7f) {
+        } else if (c < control_end) {
             (void)snprintf(escaped, sizeof escaped, "\\x%02x", (unsigned char)*c);
             put_string(l, escaped);
         } else {
@@ -61,27 +76,21 @@ static void put_quoted(struct line *l, const char *text)
     put(l, "\"", 1);
 }
 
-static void put_time(struct line *l, int64_t wall_ms)
+size_t log_format_time(char out[LOG_TIME_BYTES], int64_t wall_ms)
 {
-    char text[64];
     time_t seconds = (time_t)(wall_ms / 1000);
     struct tm utc;
     if (gmtime_r(&seconds, &utc) == NULL)
         memset(&utc, 0, sizeof utc);
-    size_t length = strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &utc);
-    put(l, text, length);
-    (void)snprintf(text, sizeof text, ".%03dZ ", (int)(wall_ms % 1000));
-    put_string(l, text);
+    size_t length = strftime(out, LOG_TIME_BYTES, "%Y-%m-%dT%H:%M:%S", &utc);
+    (void)snprintf(out + length, LOG_TIME_BYTES - length, ".%03dZ ", (int)(wall_ms % 1000));
+    return strlen(out);
 }
 
-size_t log_format(char *out, int64_t wall_ms, enum log_level level, const char *event,
-                  const struct log_field *fields, size_t count)
+size_t log_format_event(char *out, size_t out_bytes, const char *event,
+                        const struct log_field *fields, size_t count)
 {
-    static const char *const levels[] = {
-        [LOG_LEVEL_ERROR] = "error ", [LOG_LEVEL_WARNING] = "warning ", [LOG_LEVEL_INFO] = "info "};
-    struct line l = {.out = out};
-    put_time(&l, wall_ms);
-    put_string(&l, levels[level]);
+    struct line l = {.out = out, .length_max = out_bytes - 1};
     put_string(&l, event);
     for (size_t i = 0; i < count; i++) {
         char number[24];
@@ -97,6 +106,19 @@ size_t log_format(char *out, int64_t wall_ms, enum log_level level, const char *
             put_quoted(&l, fields[i].text);
         }
     }
+    out[l.length] = '\0';
+    return l.length;
+}
+
+size_t log_format(char *out, int64_t wall_ms, enum log_level level, const char *event,
+                  const struct log_field *fields, size_t count)
+{
+    static const char *const levels[] = {
+        [LOG_LEVEL_ERROR] = "error ", [LOG_LEVEL_WARNING] = "warning ", [LOG_LEVEL_INFO] = "info "};
+    struct line l = {.out = out, .length_max = LOG_LINE_BYTES_MAX - 1 /* the newline */};
+    l.length = log_format_time(out, wall_ms);
+    put_string(&l, levels[level]);
+    l.length += log_format_event(out + l.length, l.length_max - l.length, event, fields, count);
     out[l.length++] = '\n';
     out[l.length] = '\0';
     return l.length;

@@ -16,6 +16,7 @@
 
 enum {
     LOG_LINE_BYTES_MAX = 1024, /* what is longer is cut */
+    LOG_TIME_BYTES = 64,
 };
 
 enum log_level { LOG_LEVEL_ERROR, LOG_LEVEL_WARNING, LOG_LEVEL_INFO };
@@ -40,6 +41,11 @@ static inline struct log_field log_number(const char *key, uint64_t number)
  * LOG_LINE_BYTES_MAX bytes. */
 size_t log_format(char *out, int64_t wall_ms, enum log_level level, const char *event,
                   const struct log_field *fields, size_t count);
+/* Its parts: the time with a blank behind it, and the event with its fields, cut to out_bytes.
+ * Each ends with a NUL and returns its length. */
+size_t log_format_time(char out[LOG_TIME_BYTES], int64_t wall_ms);
+size_t log_format_event(char *out, size_t out_bytes, const char *event,
+                        const struct log_field *fields, size_t count);
 
 void log_write(enum log_level level, const char *event, const struct log_field *fields,
                size_t count);

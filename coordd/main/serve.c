@@ -16,6 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "coordd/main/audit.h"
 #include "coordd/main/backups.h"
 #include "coordd/main/clock.h"
 #include "coordd/main/driver.h"
@@ -300,6 +301,7 @@ static void take_apart(struct serve *s)
     saver_free(s->saver); /* it speaks to the other */
     journal_free(s->journal);
     rpc_free(s->rpc, stopping_text);
+    audit_close();
     driver_release(&s->driver);
     loaded_release(&s->loaded);
     watchdog_free(s->watchdog);
@@ -333,6 +335,8 @@ int serve_run(const struct serve_config *config, const struct store_options *sto
     s.watchdog = watchdog_new(config->dir, config->disk_timeout_ms);
     int status = s.watchdog == NULL ? fail("thread", COORDD_EXIT_OTHER, "cannot create a thread")
                                     : load_directory(config, storage, &s.loaded);
+    if (status == COORDD_EXIT_OK && !audit_open(config->dir))
+        status = fail("thread", COORDD_EXIT_OTHER, "cannot create a thread");
     if (status == COORDD_EXIT_OK)
         status = open_network(&s);
     if (status == COORDD_EXIT_OK)

@@ -63,6 +63,7 @@ enum err replica_new(const struct replica_config *config, const struct replica_d
     checkpoint_init(&r->checkpoint, &r->config);
     divergence_init(&r->config);
     state_output_init(&r->said);
+    r->said.audits_writes = config->audits_writes;
     arena_init(&r->arena, ARENA_BYTES_MAX);
     service_init(&r->service, &r->config, r->paxos, r->state);
     *ret = r;

@@ -1,5 +1,6 @@
 add_library(coord_service STATIC
     admin.c
+    audit.c
     batch.c
     blocked.c
     caches.c

@@ -1,6 +1,8 @@
 /* admin.c - queues Admin requests for the replica and sends their answers. */
+#include <stdlib.h>
 #include <string.h>
 
+#include "coordd/service/audit.h"
 #include "coordd/service/inner.h"
 #include "libcoord/base/check.h"
 
@@ -9,6 +11,7 @@ enum { ADMIN_BYTES_MAX = 4096 /* of a request; beyond it TOO_LARGE */ };
 static void drop_first(struct admin_queue *q)
 {
     coord__v1__admin__free_unpacked(q->waiting[0].request, NULL);
+    free(q->waiting[0].principal);
     q->count--;
     memmove(q->waiting, q->waiting + 1, q->count * sizeof *q->waiting);
 }
@@ -19,20 +22,25 @@ void admin_drop_all(struct service *sv)
         drop_first(&sv->admin);
 }
 
-static void enqueue(struct admin_queue *q, uint64_t stream, const Coord__V1__Admin *request)
+static void enqueue(struct admin_queue *q, const struct client_stream *s,
+                    const Coord__V1__Admin *request)
 {
     uint8_t bytes[ADMIN_BYTES_MAX];
     size_t length = coord__v1__admin__pack(request, bytes);
     Coord__V1__Admin *copy = coord__v1__admin__unpack(NULL, length, bytes);
 
     CHECK(copy != NULL);
-    q->waiting[q->count++] = (struct admin_request){.stream = stream, .request = copy};
+    q->waiting[q->count++] =
+        (struct admin_request){.stream = s->id,
+                               .request = copy,
+                               .principal = check_strndup(s->principal, strlen(s->principal))};
     q->asked = true;
 }
 
 void admin_asked(struct service *sv, struct client_stream *s, const Coord__V1__Admin *request)
 {
     if (request->op_case == COORD__V1__ADMIN__OP_HOLD) {
+        audit_admin(sv, s->principal, request, 0);
         sv->admin.hold_stream = s->id;
         sv->admin.asked = true;
     } else if (!sv->leading || sv->handing_over) {
@@ -44,7 +52,7 @@ void admin_asked(struct service *sv, struct client_stream *s, const Coord__V1__A
         streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__THROTTLED,
                               "too many member requests are waiting");
     } else {
-        enqueue(&sv->admin, s->id, request);
+        enqueue(&sv->admin, s, request);
     }
 }
 
@@ -78,6 +86,8 @@ void service_admin_ordered(struct service *sv, uint64_t slot)
 
 void service_admin_refuse(struct service *sv, enum err why, const char *text)
 {
+    if (why == ERR_PERMISSION)
+        audit_denied(sv, first_stream(sv)->principal, "join", "", "");
     streams_answer_status(sv, first_stream(sv), 0, true, (Coord__V1__Status)why, text);
     drop_first(&sv->admin);
 }
@@ -103,6 +113,7 @@ void service_admin_done(struct service *sv, uint32_t invited)
 {
     struct client_stream *s = first_stream(sv);
 
+    audit_admin(sv, sv->admin.waiting[0].principal, sv->admin.waiting[0].request, invited);
     if (s != NULL && sv->admin.waiting[0].request->op_case == COORD__V1__ADMIN__OP_JOIN)
         answer_join(sv, s);
     else if (s != NULL)

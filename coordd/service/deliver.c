@@ -1,4 +1,5 @@
 /* deliver.c - what an applied entry had to say goes to those who wait for it. */
+#include "coordd/service/audit.h"
 #include "coordd/service/inner.h"
 #include "libcoord/base/check.h"
 
@@ -117,6 +118,8 @@ void deliver_entry(struct service *sv, uint64_t slot, const struct state_output 
         session_changed(sv, &said->sessions[i], slot);
     }
     start_delays(sv, said);
+    for (uint32_t i = 0; i < said->audits_count; i++)
+        audit_applied(sv, &said->audits[i]);
     if (batch != NULL) {
         batch_queue_chosen(&sv->queue, batch, status_lease_ns(sv));
         list_remove(&batch->place);

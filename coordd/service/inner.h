@@ -4,6 +4,7 @@
  *   status.c    the read-only status of the replica: a header of its own
  *   status_answer.c  the status and the member list, as clients get them
  *   admin.c     requests about members and levels, until the replica has decided them
+ *   audit.c     entries for the audit log: a header of its own
  *   redirects.c clients that wait until a leader is known
  *   streams.c   the queue of each client's stream
  *   incoming.c  what clients send

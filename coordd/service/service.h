@@ -39,6 +39,7 @@ struct force_slot {
 struct admin_request {
     uint64_t stream;
     Coord__V1__Admin *request; /* owned */
+    char *principal;           /* owned: the stream may close before the request takes effect */
 };
 
 struct admin_queue {

@@ -2,6 +2,7 @@
  * HandOver entry from the remaining leases and delays. The replica's hand_over.c drives it. */
 #include <stdlib.h>
 
+#include "coordd/service/audit.h"
 #include "coordd/service/inner.h"
 #include "libcoord/base/check.h"
 
@@ -31,6 +32,7 @@ void step_down_asked(struct service *sv, struct client_stream *s, const Coord__V
                               "no other member can take over the leadership");
         return;
     }
+    audit_step_down(sv, s->principal, asked->to);
     service_begin_hand_over(sv, asked->to, s->id);
 }
 

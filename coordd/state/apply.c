@@ -17,6 +17,7 @@ void state_output_release(struct state_output *o)
     free(o->answer_revisions);
     free(o->events);
     free(o->sessions);
+    free(o->audits);
     state_output_init(o);
 }
 
@@ -39,7 +40,7 @@ static void fetch_ahead(const struct state *s, const Coord__V1__Batch *batch, si
 
 void state_apply(struct state *s, struct slice batch, struct state_output *out)
 {
-    out->answers_count = out->events_count = out->sessions_count = 0;
+    out->answers_count = out->events_count = out->sessions_count = out->audits_count = 0;
     out->comparison.asked = false;
     arena_reset(&s->arena);
     ProtobufCAllocator allocator = arena_allocator(&s->arena);

@@ -88,4 +88,6 @@ void command_apply(struct state *s, struct state_output *out, const Coord__V1__C
         step_session_note(&step, STATE_SESSION_RESTORED, after->id, after->ttl_ms);
     if (step.changed)
         history_add(s, out->events + events_before, out->events_count - events_before);
+    if (out->audits_writes && e == ERR_OK)
+        step_audit_write(&step);
 }

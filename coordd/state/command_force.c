@@ -26,6 +26,7 @@ enum err command_force_unlock(struct step *step, const Coord__V1__ForceUnlock *c
         lock_revoke(step->state, holder);
         step_session_note(step, STATE_SESSION_REVOKED, holder->session->id,
                           holder->session->ttl_ms);
+        step_audit_admin(step, holder->session);
     }
     return ERR_OK;
 }
@@ -41,6 +42,7 @@ enum err command_kill_session(struct step *step, const Coord__V1__KillSession *c
         return step_refuse(step, ERR_NO_NODE, "session: none of this number");
     if (session->killed)
         return ERR_OK;
+    step_audit_admin(step, session);
     session->killed = true;
     ledger_touch(&s->ledger, &session->record);
     step_session_note(step, STATE_SESSION_KILLED, session->id, session->ttl_ms);

@@ -148,6 +148,17 @@ struct state_comparison {
     } said[STATE_COMPARED_MAX];
 };
 
+/* A command for the audit log; a repetition of it is not reported. Pointers are borrowed until the
+ * next apply. */
+struct state_audit {
+    enum { STATE_AUDIT_ADMIN, STATE_AUDIT_WRITE, STATE_AUDIT_DENIED } kind;
+    const Coord__V1__Command *command;
+    uint64_t revision;       /* of WRITE */
+    uint64_t session;        /* of ADMIN: the session that it acts on, or 0, ... */
+    const char *owner;       /* ... and its principal */
+    const char *path, *list; /* of DENIED */
+};
+
 /* What one apply had to say, each list in order. All that one command changes
  * carries one revision: answer_revisions[i] is the cell's when answers[i] was
  * given, and every event up to it belongs before that answer.
@@ -164,6 +175,9 @@ struct state_output {
     struct state_session_note *sessions;
     uint32_t sessions_count, sessions_capacity;
     struct state_comparison comparison;
+    struct state_audit *audits;
+    uint32_t audits_count, audits_capacity;
+    bool audits_writes; /* set by the caller: report every write that succeeds */
 };
 void state_output_init(struct state_output *o);
 void state_output_release(struct state_output *o);

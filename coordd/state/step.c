@@ -106,6 +106,50 @@ void step_session_note(struct step *step, enum state_session_change change, uint
         (struct state_session_note){.change = change, .session = session, .ttl_ms = ttl_ms};
 }
 
+const char *step_keep_text(struct step *step, struct slice text)
+{
+    char *copy = arena_take(&step->state->arena, text.length + 1);
+    if (text.length > 0)
+        memcpy(copy, text.data, text.length);
+    copy[text.length] = '\0';
+    return copy;
+}
+
+static void add_audit(struct step *step, struct state_audit audit)
+{
+    struct state_output *out = step->out;
+    audit.command = step->command;
+    out->audits = grow(out->audits, out->audits_count, &out->audits_capacity, sizeof *out->audits);
+    out->audits[out->audits_count++] = audit;
+}
+
+void step_audit_admin(struct step *step, const struct session *target)
+{
+    struct state_audit audit = {.kind = STATE_AUDIT_ADMIN};
+    if (target != NULL) {
+        audit.session = target->id;
+        audit.owner = step_keep_text(step, slice_of_string(target->principal));
+    }
+    add_audit(step, audit);
+}
+
+void step_audit_denied(struct step *step, struct slice path, struct slice list)
+{
+    add_audit(step, (struct state_audit){.kind = STATE_AUDIT_DENIED,
+                                         .path = step_keep_text(step, path),
+                                         .list = step_keep_text(step, list)});
+}
+
+void step_audit_write(struct step *step)
+{
+    const struct state_output *out = step->out;
+    if (step->command->principal[0] == '\0' ||
+        (out->audits_count > 0 && out->audits[out->audits_count - 1].command == step->command))
+        return;
+    add_audit(step,
+              (struct state_audit){.kind = STATE_AUDIT_WRITE, .revision = step->state->revision});
+}
+
 static void put_answer(struct step *step, uint64_t session, uint64_t seq, struct slice encoded)
 {
     struct state_output *out = step->out;

@@ -38,6 +38,8 @@ void step_begin(struct step *step, struct state *s, struct state_output *out,
 /* Returns `e`, with the reason noted. The text becomes part of the state and its hash, so it must
  * never change; wording.c has what clients see. */
 enum err step_refuse(struct step *step, enum err e, const char *why);
+/* A copy with a NUL that lives as long as the output. */
+const char *step_keep_text(struct step *step, struct slice text);
 /* The node of a path; instance 0: whichever is there. */
 MUST_USE enum err step_find(struct step *step, const char *path, uint64_t instance,
                             struct node **ret);
@@ -52,6 +54,13 @@ struct slice step_event(struct step *step, enum state_event_kind kind, struct sl
                         const struct node *node);
 void step_session_note(struct step *step, enum state_session_change change, uint64_t session,
                        uint32_t ttl_ms);
+
+/* For the audit log. An administrative command has taken effect, on `target` unless it is NULL. */
+void step_audit_admin(struct step *step, const struct session *target);
+/* The command was denied at `path` by the access list of `list`. Either may be empty. */
+void step_audit_denied(struct step *step, struct slice path, struct slice list);
+/* Any command that succeeded. Leaves out the leader's own, and those that are reported already. */
+void step_audit_write(struct step *step);
 
 /* Writing packed messages by hand, for what is packed already: one varint, or one
  * field with its tag and length. Both return where it ends. */

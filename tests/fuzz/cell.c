@@ -169,6 +169,7 @@ static void carry_out(struct cell *c, const struct effects *out, struct owed *ow
                 owed->reads[owed->reads_count++] = e;
             break;
         case EFFECT_SAVE_POSITIONS:
+        case EFFECT_AUDIT:
         case EFFECT_NOTE:
             break;
         case EFFECT_HALT:

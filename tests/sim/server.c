@@ -181,6 +181,8 @@ static void execute(struct server *n, const struct effect *e)
         blob_unref(n->positions);
         n->positions = blob_ref(e->bytes);
         break;
+    case EFFECT_AUDIT:
+        break;
     case EFFECT_NOTE:
         note(n, e);
         break;

@@ -1,0 +1,24 @@
+/* audit_entry.h - one entry of the audit log, as EFFECT_AUDIT carries it.
+ *
+ * The bytes are strings with a NUL behind each: the event, then keys and values in turn. They are
+ * not escaped. Pure. */
+#ifndef COORD_CONTRACT_AUDIT_ENTRY_H
+#define COORD_CONTRACT_AUDIT_ENTRY_H
+
+#include "coordd/contract/effects.h"
+
+enum audit_class {
+    AUDIT_CLASS_ADMIN,   /* has queue space that the other classes cannot use */
+    AUDIT_CLASS_WRITE,   /* with the setting audit = all */
+    AUDIT_CLASS_REFUSAL, /* anybody can cause it, so it is coalesced and rate limited */
+};
+
+/* Underscores in the event become dashes. */
+struct buffer audit_entry_begin(const char *prefix, const char *event, const char *who);
+/* An empty value is left out. */
+void audit_entry_text(struct buffer *entry, const char *key, const char *value);
+void audit_entry_number(struct buffer *entry, const char *key, uint64_t value);
+/* Adds the effect and releases the entry. */
+void audit_entry_end(struct buffer *entry, enum audit_class class, struct effects *out);
+
+#endif

@@ -1,0 +1,146 @@
+/* audit.c - see audit.h. */
+#include "coordd/main/audit.h"
+
+#include <string.h>
+
+#include "coordd/main/audit_file.h"
+#include "coordd/main/audit_queue.h"
+#include "coordd/main/clock.h"
+#include "coordd/main/worker.h"
+#include "libcoord/base/units.h"
+
+enum {
+    SYNC_MS = 1000,             /* after a write: the replicated log shares the disk */
+    RETRY_MS = 1000,            /* after a failed write */
+    FIELDS_MAX = 32,            /* of an entry; further ones are left out */
+    LINE_BYTES_MAX = 32 * 1024, /* a longer line is cut, ... */
+    REFUSAL_BYTES_MAX = 4096,   /* ... and a refusal earlier, for it is kept for a minute */
+};
+
+static struct {
+    const char *dir; /* borrowed; NULL: closed */
+    struct worker worker;
+    struct audit_queue queue; /* guarded */
+    bool wants_lines;         /* guarded: the thread sleeps until the queue changes */
+} audit;
+
+struct writer {
+    struct buffer lines; /* taken from the queue, and not written yet */
+    int64_t sync_at_ns;
+    int error_told;
+};
+
+static struct audit_time now(void)
+{
+    return (struct audit_time){.now_ns = clock_now_ns(), .wall_ms = clock_wall_ms()};
+}
+
+static void report(struct writer *w, int error)
+{
+    if (error != 0 && error != w->error_told)
+        LOG_WARNING("audit", log_text("problem", strerror(error)),
+                    log_text("so", "entries wait in memory until audit.log can be written"));
+    w->error_told = error;
+}
+
+/* Waits for work, and takes the queue's lines. After a failed write they stay in the queue, which
+ * bounds them. False at the end. */
+static bool take(struct writer *w)
+{
+    struct buffer *queued = &audit.queue.lines;
+    bool failed = w->lines.length > 0;
+    worker_lock(&audit.worker);
+    struct audit_time time = now();
+    int64_t until_ns = failed ? time.now_ns + ms_to_ns(RETRY_MS)
+                              : ns_min(w->sync_at_ns, audit_queue_tick(&audit.queue, time));
+    audit.wants_lines = !failed;
+    if (!audit.worker.stopping && (failed || queued->length == 0)) {
+        if (until_ns == NEVER_NS)
+            worker_wait(&audit.worker);
+        else
+            (void)worker_wait_ms(&audit.worker, ns_max(until_ns - time.now_ns, 0) / NS_PER_MS + 1);
+    }
+    bool stopping = audit.worker.stopping;
+    if (stopping)
+        audit_queue_finish(&audit.queue, now());
+    if (!failed) {
+        buffer_release(&w->lines);
+        w->lines = *queued;
+        *queued = (struct buffer)BUFFER_INIT;
+    } else if (stopping) {
+        buffer_put(&w->lines, queued->data, queued->length);
+    }
+    worker_unlock(&audit.worker);
+    return !stopping;
+}
+
+static void *run(void *context)
+{
+    struct writer w = {.sync_at_ns = NEVER_NS};
+    const char *dir = context;
+    for (bool goes_on = true; goes_on;) {
+        goes_on = take(&w);
+        if (w.lines.length > 0) {
+            report(&w, audit_file_append(dir, AUDIT_FILE_BYTES_MAX, &w.lines));
+            w.sync_at_ns = ns_min(w.sync_at_ns, clock_now_ns() + ms_to_ns(SYNC_MS));
+        }
+        if (w.lines.length == 0 && w.sync_at_ns != NEVER_NS &&
+            (!goes_on || clock_now_ns() >= w.sync_at_ns)) {
+            report(&w, audit_file_sync(dir));
+            w.sync_at_ns = NEVER_NS;
+        }
+    }
+    buffer_release(&w.lines);
+    return NULL;
+}
+
+bool audit_open(const char *dir)
+{
+    memset(&audit, 0, sizeof audit);
+    audit_queue_init(&audit.queue);
+    if (worker_start(&audit.worker, "coordd-audit", run, (void *)(uintptr_t)dir))
+        audit.dir = dir;
+    return audit.dir != NULL;
+}
+
+void audit_close(void)
+{
+    if (audit.dir == NULL)
+        return;
+    worker_end(&audit.worker);
+    buffer_release(&audit.queue.lines);
+    audit.dir = NULL;
+}
+
+void audit_write(enum audit_class class, const char *event, const struct log_field *fields,
+                 size_t count)
+{
+    char text[LINE_BYTES_MAX];
+    if (audit.dir == NULL)
+        return;
+    (void)log_format_event(text, class == AUDIT_CLASS_REFUSAL ? REFUSAL_BYTES_MAX : sizeof text,
+                           event, fields, count);
+    worker_lock(&audit.worker);
+    bool dropping = audit.queue.dropped > 0;
+    audit_queue_add(&audit.queue, class, text, now());
+    if (audit.wants_lines &&
+        (audit.queue.lines.length > 0 || (!dropping && audit.queue.dropped > 0)))
+        worker_rouse(&audit.worker);
+    worker_unlock(&audit.worker);
+}
+
+static const char *next_string(const char *string)
+{
+    return string + strlen(string) + 1;
+}
+
+void audit_write_effect(const struct effect *e)
+{
+    struct log_field fields[FIELDS_MAX];
+    const char *event = (const char *)e->bytes->data, *end = event + e->bytes->length;
+    size_t count = 0;
+    for (const char *key = next_string(event); key < end && count < FIELDS_MAX;
+         key = next_string(next_string(key)))
+        fields[count++] = log_text(key, next_string(key));
+    audit_write((enum audit_class)e->number, event, fields, count);
+}

@@ -1,0 +1,142 @@
+/* audit.c - see audit.h. Operations are named as in the .proto files. */
+#include "coordd/service/audit.h"
+
+#include <string.h>
+
+#include "coordd/contract/audit_entry.h"
+
+/* The chosen member of a oneof. */
+struct operation {
+    const char *name;
+    const ProtobufCMessage *arguments;
+};
+
+static const void *member_at(const ProtobufCMessage *m, unsigned offset)
+{
+    return (const char *)m + offset;
+}
+
+static struct operation operation_of(const ProtobufCMessage *m, unsigned op_case)
+{
+    const ProtobufCFieldDescriptor *f =
+        protobuf_c_message_descriptor_get_field(m->descriptor, op_case);
+
+    return (struct operation){f->name, *(const ProtobufCMessage *const *)member_at(m, f->offset)};
+}
+
+static const char *path_of(struct operation op)
+{
+    const ProtobufCFieldDescriptor *f =
+        protobuf_c_message_descriptor_get_field_by_name(op.arguments->descriptor, "path");
+
+    return f == NULL ? "" : *(const char *const *)member_at(op.arguments, f->offset);
+}
+
+void audit_denied(struct service *sv, const char *who, const char *op, const char *path,
+                  const char *list)
+{
+    struct buffer entry = audit_entry_begin("", "denied", who);
+
+    audit_entry_text(&entry, "op", op);
+    audit_entry_text(&entry, "path", path);
+    audit_entry_text(&entry, "list", list);
+    audit_entry_end(&entry, AUDIT_CLASS_REFUSAL, sv->out);
+}
+
+/* ---- commands ---- */
+
+static void report_write(struct service *sv, const struct state_audit *applied, struct operation op)
+{
+    struct buffer entry = audit_entry_begin("", "write", applied->command->principal);
+
+    audit_entry_text(&entry, "op", op.name);
+    audit_entry_text(&entry, "path", path_of(op));
+    if (applied->command->session != 0)
+        audit_entry_number(&entry, "session", applied->command->session);
+    audit_entry_number(&entry, "revision", applied->revision);
+    audit_entry_end(&entry, AUDIT_CLASS_WRITE, sv->out);
+}
+
+static void report_action(struct service *sv, const struct state_audit *applied,
+                          struct operation op)
+{
+    const Coord__V1__Command *c = applied->command;
+    struct buffer entry = audit_entry_begin("", op.name, c->principal);
+
+    audit_entry_text(&entry, "path", path_of(op));
+    if (applied->session != 0)
+        audit_entry_number(&entry, "session", applied->session);
+    audit_entry_text(&entry, "owner", applied->owner);
+    audit_entry_end(&entry, AUDIT_CLASS_ADMIN, sv->out);
+}
+
+void audit_applied(struct service *sv, const struct state_audit *applied)
+{
+    const Coord__V1__Command *c = applied->command;
+    struct operation op = operation_of(&c->base, c->op_case);
+
+    if (applied->kind == STATE_AUDIT_DENIED) {
+        audit_denied(sv, c->principal, op.name, applied->path, applied->list);
+    } else if (applied->kind == STATE_AUDIT_ADMIN) {
+        report_action(sv, applied, op);
+    } else if (c->op_case != COORD__V1__COMMAND__OP_TRANSACTION) {
+        report_write(sv, applied, op);
+    } else {
+        for (size_t i = 0; i < c->transaction->n_changes; i++) {
+            const Coord__V1__Change *change = c->transaction->changes[i];
+
+            report_write(sv, applied, operation_of(&change->base, change->op_case));
+        }
+    }
+}
+
+/* ---- members ---- */
+
+void audit_step_down(struct service *sv, const char *who, uint32_t to)
+{
+    struct buffer entry = audit_entry_begin("", "step-down", who);
+
+    if (to != 0)
+        audit_entry_number(&entry, "to", to);
+    audit_entry_end(&entry, AUDIT_CLASS_ADMIN, sv->out);
+}
+
+/* Fields of type bytes hold the join token, and are left out. */
+static void put_argument(struct buffer *entry, const ProtobufCMessage *m,
+                         const ProtobufCFieldDescriptor *f)
+{
+    const void *value = member_at(m, f->offset), *quantifier = member_at(m, f->quantifier_offset);
+    bool optional = (f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0;
+
+    if (optional && *(const uint32_t *)quantifier != f->id)
+        return;
+    if (f->label == PROTOBUF_C_LABEL_REPEATED) {
+        for (size_t i = 0; f->type == PROTOBUF_C_TYPE_UINT32 && i < *(const size_t *)quantifier;
+             i++)
+            audit_entry_number(entry, strcmp(f->name, "ids") == 0 ? "id" : f->name,
+                               (*(const uint32_t *const *)value)[i]);
+    } else if (f->type == PROTOBUF_C_TYPE_STRING) {
+        audit_entry_text(entry, f->name, *(const char *const *)value);
+    } else if (f->type == PROTOBUF_C_TYPE_UINT64) {
+        audit_entry_number(entry, f->name, *(const uint64_t *)value);
+    } else if (f->type == PROTOBUF_C_TYPE_UINT32 || f->type == PROTOBUF_C_TYPE_BOOL) {
+        if (optional || *(const uint32_t *)value != 0)
+            audit_entry_number(entry, f->name, *(const uint32_t *)value);
+    }
+}
+
+void audit_admin(struct service *sv, const char *who, const Coord__V1__Admin *request,
+                 uint32_t invited)
+{
+    struct operation op = operation_of(&request->base, request->op_case);
+    bool raises = request->op_case == COORD__V1__ADMIN__OP_RAISE_LEVEL;
+    bool level = raises || request->op_case == COORD__V1__ADMIN__OP_HOLD;
+    struct buffer entry =
+        audit_entry_begin(level ? "level-" : "member-", raises ? "raise" : op.name, who);
+
+    if (invited != 0)
+        audit_entry_number(&entry, "invited", invited);
+    for (unsigned i = 0; i < op.arguments->descriptor->n_fields; i++)
+        put_argument(&entry, op.arguments, &op.arguments->descriptor->fields[i]);
+    audit_entry_end(&entry, AUDIT_CLASS_ADMIN, sv->out);
+}

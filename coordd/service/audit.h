@@ -1,0 +1,17 @@
+/* audit.h - describes requests for the audit log (docs/quotas.md). Contents, sequencers and
+ * secrets are never part of an entry. */
+#ifndef COORD_SERVICE_AUDIT_H
+#define COORD_SERVICE_AUDIT_H
+
+#include "coordd/service/service.h"
+
+/* A request was refused for lack of a right. `path` and `list` may be empty. */
+void audit_denied(struct service *sv, const char *who, const char *op, const char *path,
+                  const char *list);
+void audit_applied(struct service *sv, const struct state_audit *applied);
+void audit_step_down(struct service *sv, const char *who, uint32_t to);
+/* An accepted request. `invited`: the id that it created, or 0. */
+void audit_admin(struct service *sv, const char *who, const Coord__V1__Admin *request,
+                 uint32_t invited);
+
+#endif
