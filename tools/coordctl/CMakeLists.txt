@@ -4,8 +4,10 @@ add_library(coordctl_parts STATIC
     arguments.c
     backup.c
     cell.c
+    cert.c
     commands.c
     event_run.c
+    expiry.c
     force.c
     hold.c
     leader.c
@@ -31,7 +33,7 @@ add_library(coordctl_parts STATIC
     watch.c)
 target_link_libraries(coordctl_parts
     PRIVATE coord_flags
-    PUBLIC coord coord_progress PkgConfig::CJSON Threads::Threads)
+    PUBLIC coord coord_cert coord_progress PkgConfig::CJSON Threads::Threads)
 
 add_executable(coordctl main.c)
 target_link_libraries(coordctl PRIVATE coordctl_parts coord_flags)

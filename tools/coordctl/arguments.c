@@ -112,8 +112,16 @@ static const struct option_row rows[] = {
      "return as soon as the cell has accepted the change", 0, 0},
     {TAKES_WAIT_CHANGE, "wait", 0, OPTION_DURATION, FIELD(wait_ms), "DURATION",
      "maximum wait for completion (default: no limit)", 0, UNITS_DURATION_MS_MAX},
+    {TAKES_MEMBERS, "members", 0, OPTION_IDS, FIELD(members), "ID,...",
+     "the ids of the cell's members", 0, 0},
+    {TAKES_DAYS, "days", 0, OPTION_NUMBER, FIELD(days), "N",
+     "days of validity (default 400), at most the CA's", 0, 0},
     {TAKES_GLOBAL, "endpoints", 0, OPTION_TEXT, FIELD(endpoints), "HOST:PORT,...",
      "one or more servers of the cell (default $COORD_ENDPOINTS)", 0, 0},
+    {TAKES_GLOBAL, "tls-dir", 0, OPTION_TEXT, FIELD(tls_dir), "DIR",
+     "connect with TLS and these files (default $COORD_TLS)", 0, 0},
+    {TAKES_GLOBAL, "server-name", 0, OPTION_TEXT, FIELD(server_name), "NAME",
+     "in the members' certificates (default $COORD_SERVER_NAME)", 0, 0},
     {TAKES_GLOBAL, "deadline", 0, OPTION_DURATION, FIELD(deadline_ms), "DURATION",
      "timeout of each request, such as 250ms, 5s, 2m (default 10s)", 1, UNITS_DURATION_MS_MAX},
     {TAKES_GLOBAL, "output", 'o', OPTION_FORMAT, FIELD(format), "table|json|raw",
@@ -205,7 +213,17 @@ struct getopt_form {
     struct option names[ROWS_COUNT + 1];
 };
 
-static void describe(uint64_t takes, const char *prefix, struct getopt_form *ret)
+/* The TLS options need three letters, so that --t, --s and --se abbreviate a command's own. */
+static bool is_offered(const struct option_row *row, int argc, char **argv)
+{
+    bool offered = row->offset != FIELD(tls_dir) && row->offset != FIELD(server_name);
+    for (int i = 1; !offered && i < argc; i++)
+        offered = strncmp(argv[i], "--", 2) == 0 && strncmp(argv[i] + 2, row->name, 3) == 0;
+    return offered;
+}
+
+static void describe(uint64_t takes, const char *prefix, int argc, char **argv,
+                     struct getopt_form *ret)
 {
     memset(ret, 0, sizeof(*ret));
     char *letter = ret->letters;
@@ -213,7 +231,7 @@ static void describe(uint64_t takes, const char *prefix, struct getopt_form *ret
         *letter++ = *prefix;
     uint32_t count = 0;
     for (int i = 0; i < ROWS_COUNT; i++) {
-        if ((rows[i].takes & takes) == 0)
+        if ((rows[i].takes & takes) == 0 || !is_offered(&rows[i], argc, argv))
             continue;
         int has_argument = rows[i].argument == NULL ? no_argument : required_argument;
         ret->names[count++] = (struct option){rows[i].name, has_argument, NULL, ROW_BASE + i};
@@ -253,7 +271,7 @@ static bool parse_options(struct arguments *a, uint64_t takes, const char *prefi
                           char **argv, char *why)
 {
     struct getopt_form form;
-    describe(takes, prefix, &form);
+    describe(takes, prefix, argc, argv, &form);
     opterr = 0;
     optind = 0; /* a GNU extension: forget the last run altogether */
     for (;;) {

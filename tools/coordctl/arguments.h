@@ -55,9 +55,12 @@ enum output_format { OUTPUT_TABLE, OUTPUT_JSON, OUTPUT_RAW };
 #define TAKES_SUCCESSOR      (UINT64_C(1) << 31) /* --with, --force */
 #define TAKES_AFTER          (UINT64_C(1) << 32) /* --after, --off */
 #define TAKES_WITHOUT        (UINT64_C(1) << 33)
+#define TAKES_MEMBERS        (UINT64_C(1) << 40)
+#define TAKES_DAYS           (UINT64_C(1) << 41)
+#define TAKES_NO_CELL        (UINT64_C(1) << 42) /* no option: the command needs no endpoints */
 
 struct arguments {
-    const char *endpoints; /* NULL: not given */
+    const char *endpoints, *tls_dir, *server_name; /* NULL: not given */
     int64_t deadline_ms;
     enum output_format format;
     bool help;
@@ -79,7 +82,8 @@ struct arguments {
     bool no_wait, even, off;
     const char *zone, *priority, *spare; /* NULL: not given */
     int64_t after_ms;                    /* -1: not given */
-    struct member_ids without;
+    struct member_ids without, members;
+    uint64_t days; /* 0: not given */
 
     const char *operands[ARGUMENTS_OPERANDS_MAX];
     uint32_t operands_count;

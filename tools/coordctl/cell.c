@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "tools/coordctl/command.h"
+#include "tools/coordctl/expiry.h"
 #include "tools/coordctl/signals.h"
 #include "tools/coordctl/standing.h"
 #include "tools/coordctl/text.h"
@@ -158,6 +159,8 @@ int cell_need_client_within(struct cell *cell, int64_t connect_ms)
         options.connect_timeout_ms = cell->deadline_ms - connect_ms;
         error = coord_client_open(cell->endpoints, &options, &cell->client);
     }
+    if (error == COORD_OK)
+        expiry_warn_of_own();
     return error == COORD_OK ? EXIT_DONE : cell_refused(cell, "", error);
 }
 

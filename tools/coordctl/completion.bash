@@ -45,7 +45,7 @@ _coordctl() {
     elif [[ $current == -* ]]; then
         # shellcheck disable=SC2086 # a command may be two words, or none
         mapfile -t COMPREPLY < <(compgen -W "$(_coordctl_options $command $second)" -- "$current")
-    elif [[ $current == /* && $command != backup ]]; then
+    elif [[ $current == /* && $command != backup && $command != cert ]]; then
         _coordctl_paths "$current"
     else
         compopt -o filenames 2>/dev/null # readline quotes the file names

@@ -173,6 +173,7 @@ static void add_session(struct table *t, cJSON *array, const coord_session_info 
     table_add(t, "%" PRIu32, s->locks_count);
     table_add(t, "%" PRIu32, s->waits_count);
     table_add(t, "%" PRIu32, s->ephemerals_count);
+    table_add(t, "%s", s->principal);
     table_add(t, "%s", s->killed ? "killed" : own ? "this command" : "");
 
     cJSON *object = cJSON_CreateObject();
@@ -193,8 +194,9 @@ static void add_session(struct table *t, cJSON *array, const coord_session_info 
 
 int locks_sessions(struct cell *cell, const struct arguments *a)
 {
-    static const char *const titles[] = {"SESSION", "HOST",  "PID",   "OPENED",     "TTL",
-                                         "LEASE",   "LOCKS", "WAITS", "EPHEMERALS", "NOTE"};
+    static const char *const titles[] = {"SESSION",    "HOST",      "PID",   "OPENED",
+                                         "TTL",        "LEASE",     "LOCKS", "WAITS",
+                                         "EPHEMERALS", "PRINCIPAL", "NOTE"};
     int code = cell_need_session(cell);
     if (code != EXIT_DONE)
         return code;

@@ -48,7 +48,7 @@ static void print_help(const struct command *c, FILE *out)
 {
     print_usage(c, out);
     fprintf(out, "\n%c%s.\n%s", toupper(c->summary[0]), c->summary + 1, c->details);
-    if (c->form.takes != 0) {
+    if ((c->form.takes & ~TAKES_NO_CELL) != 0) {
         fputs("\nOptions:\n", out);
         arguments_print_options(out, c->form.takes);
     }
@@ -98,7 +98,7 @@ static int no_command(const char *word, const char *next, bool help)
     return usage(NULL, why);
 }
 
-static int run(const struct command *c, struct arguments *a)
+static int locate_cell(const struct command *c, struct arguments *a)
 {
     bool is_given = a->endpoints != NULL;
     if (!is_given)
@@ -114,7 +114,22 @@ static int run(const struct command *c, struct arguments *a)
                  a->endpoints, wrong);
         return usage(c, why);
     }
+    if (a->tls_dir != NULL && a->tls_dir[0] == '\0')
+        return usage(c, "--tls-dir is empty");
+    /* For the library, and for the commands that we run. */
+    if ((a->tls_dir != NULL && setenv("COORD_TLS", a->tls_dir, 1) != 0) ||
+        (a->server_name != NULL && setenv("COORD_SERVER_NAME", a->server_name, 1) != 0))
+        abort();
+    const char *folder = getenv("COORD_TLS");
+    if (a->server_name != NULL && (folder == NULL || folder[0] == '\0'))
+        return usage(c, "--server-name needs --tls-dir or COORD_TLS");
+    return EXIT_DONE;
+}
 
+static int run(const struct command *c, struct arguments *a)
+{
+    if ((c->form.takes & TAKES_NO_CELL) == 0 && locate_cell(c, a) != EXIT_DONE)
+        return EXIT_USAGE;
     if (c->holds)
         signals_hold();
     if (a->child != NULL || a->exec != NULL)

@@ -8,6 +8,7 @@
 
 #include "tools/coordctl/agreement.h"
 #include "tools/coordctl/command.h"
+#include "tools/coordctl/expiry.h"
 #include "tools/coordctl/member_show.h"
 #include "tools/coordctl/memory.h"
 #include "tools/coordctl/output.h"
@@ -57,6 +58,10 @@ static void add_listed(cJSON *member, const coord_member_info *m)
     json_add_u64(member, "backup_time_ms", m->backup_time_ms);
     json_add_u64(member, "backup_every_ms", m->backup_every_ms);
     json_add_text(member, "backup_error", m->backup_error);
+    json_add_u64(member, "plain_connections", m->plain_connections);
+    cJSON_AddItemToObject(member, "certificate_days",
+                          m->has_certificate ? cJSON_CreateNumber(m->certificate_days)
+                                             : cJSON_CreateNull());
 }
 
 static void status_json(const coord_status *status)
@@ -97,12 +102,45 @@ static void status_json(const coord_status *status)
     json_finish(object, false, stdout);
 }
 
+static bool any_certificate(const coord_member_list *list)
+{
+    for (size_t i = 0; i < list->count; i++)
+        if (list->members[i]->has_certificate)
+            return true;
+    return false;
+}
+
+static void add_tls_cells(struct table *t, const coord_member_info *m)
+{
+    bool known = m != NULL && m->has_certificate;
+    if (known && m->certificate_days < 0)
+        table_add(t, "expired");
+    else
+        table_add_number(t, known ? (uint64_t)m->certificate_days : 0, known);
+    table_add_number(t, known ? m->plain_connections : 0, known);
+}
+
+static void warn_of_certificates(const coord_member_list *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        const coord_member_info *m = list->members[i];
+        if (m->has_certificate && m->certificate_days < 0)
+            text_line("warning: the certificate of member %u has expired; renew it", m->id);
+        else if (m->has_certificate && m->certificate_days < EXPIRY_WARNING_DAYS)
+            text_line("warning: the certificate of member %u expires in %d days; renew it", m->id,
+                      m->certificate_days);
+    }
+}
+
 static void members_table(const coord_status *status)
 {
-    static const char *const titles[] = {"ID",      "ADDRESS",  "ROLE",     "PID",  "BALLOT",
-                                         "APPLIED", "REVISION", "SESSIONS", "NODES"};
+    static const char *const titles[] = {"ID",     "ADDRESS",   "ROLE",     "PID",
+                                         "BALLOT", "APPLIED",   "REVISION", "SESSIONS",
+                                         "NODES",  "CERT-DAYS", "PLAIN"};
+    const uint32_t columns = sizeof(titles) / sizeof(titles[0]);
+    bool tls = any_certificate(status->list);
     struct table t;
-    table_begin(&t, titles, sizeof(titles) / sizeof(titles[0]));
+    table_begin(&t, titles, tls ? columns : columns - 2);
     for (size_t i = 0; i < status->servers_count; i++) {
         const coord_member *m = &status->members[i];
         const uint64_t numbers[] = {
@@ -113,6 +151,8 @@ static void members_table(const coord_status *status)
         table_add(&t, "%s%s", m->role, has_hidden_role ? ",learner" : "");
         for (size_t n = 1; n < sizeof(numbers) / sizeof(numbers[0]); n++)
             table_add_number(&t, numbers[n], m->pid != 0);
+        if (tls)
+            add_tls_cells(&t, roster_find(status->list, m->id));
     }
     table_print(&t, stdout);
     table_release(&t);
@@ -185,6 +225,7 @@ static void status_table(const coord_status *status)
             status->members_count / 2 + 1, status->members_count);
     for (size_t i = 0; i < status->warnings_count; i++)
         text_line("warning: %s", status->warnings[i]);
+    warn_of_certificates(status->list);
     member_warn_of_zone(status->list);
 }
 

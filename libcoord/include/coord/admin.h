@@ -38,12 +38,15 @@ typedef struct coord_member_info {
     uint64_t behind, silent_ms; /* log slots; time since its last answer */
     bool alive, ready;          /* it answers; it has also caught up */
     /* As the member reports it; zero unless it answered the call. */
-    uint32_t stored_level;    /* the lowest level of a program that can open its data */
-    uint32_t configuration;   /* in which its ballot counts */
-    uint64_t transfer_bytes;  /* of the snapshot that it is receiving */
-    uint64_t backup_every_ms; /* 0: it makes no scheduled backups */
-    uint64_t backup_time_ms;  /* Unix time of the newest one */
-    char *backup_error;       /* why the last attempt failed, or "" */
+    uint32_t stored_level;      /* the lowest level of a program that can open its data */
+    uint32_t configuration;     /* in which its ballot counts */
+    uint64_t transfer_bytes;    /* of the snapshot that it is receiving */
+    uint64_t backup_every_ms;   /* 0: it makes no scheduled backups */
+    uint64_t backup_time_ms;    /* Unix time of the newest one */
+    char *backup_error;         /* why the last attempt failed, or "" */
+    uint32_t plain_connections; /* open TCP connections without TLS */
+    int32_t certificate_days;   /* whole days left; negative: it has expired */
+    bool has_certificate;       /* its setting `tls` is not off */
 } coord_member_info;
 typedef struct coord_member_list {
     coord_member_info **members; /* by id */

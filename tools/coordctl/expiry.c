@@ -1,0 +1,29 @@
+/* expiry.c - see expiry.h. */
+#include "tools/coordctl/expiry.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "tools/cert/cert.h"
+#include "tools/coordctl/memory.h"
+#include "tools/coordctl/text.h"
+
+int64_t expiry_days_left(int64_t not_after)
+{
+    int64_t left = not_after - time(NULL);
+    return left / CERT_DAY_SECONDS - (left < 0);
+}
+
+void expiry_warn_of_own(void)
+{
+    const char *folder = getenv("COORD_TLS");
+    if (folder == NULL || folder[0] == '\0')
+        return;
+    char *path = memory_join(folder, "/", "cert.pem"), why[CERT_WHY_BYTES];
+    struct cert_info info;
+    if (cert_read(path, NULL, &info, why) && expiry_days_left(info.not_after) < EXPIRY_WARNING_DAYS)
+        text_message("warning: the certificate %s expires in %" PRId64 " days; renew it", path,
+                     expiry_days_left(info.not_after));
+    free(path);
+}
