@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "coordd/main/audit.h"
 #include "coordd/main/backup_make.h"
 #include "coordd/main/clock.h"
 #include "coordd/main/log.h"
@@ -159,7 +160,7 @@ static void *run(void *context)
 /* ---- network thread ---- */
 
 /* The answer; NULL if the thread gives it. */
-static struct blob *admit(struct backup_download *d, uint64_t stream,
+static struct blob *admit(struct backup_download *d, uint64_t stream, const char *principal,
                           const Coord__V1__BackupRequest *q)
 {
     Coord__V1__BackupPiece piece = COORD__V1__BACKUP_PIECE__INIT;
@@ -178,8 +179,10 @@ static struct blob *admit(struct backup_download *d, uint64_t stream,
         return pack(ERR_UNAVAILABLE, "the download has expired, or the member has restarted", NULL);
     if (d->stream != 0 || (q->id != d->id && d->id != 0 && !is_silent(d, YIELD_MS)))
         return pack(ERR_THROTTLED, "another backup is being downloaded from this member", NULL);
-    if (q->id != d->id)
+    if (q->id != d->id) {
         switch_to(d, q->id, q->min_revision);
+        AUDIT_ADMIN("backup", log_text("who", principal));
+    }
     d->heard_ns = clock_now_ns();
     if (!d->prepared) {
         piece.prepared_bytes = d->feed.fed_bytes;
@@ -198,7 +201,7 @@ static void send_answer(const struct backup_download *d, uint64_t stream, struct
     blob_unref(answer);
 }
 
-void backup_download_request(struct backup_download *d, uint64_t stream,
+void backup_download_request(struct backup_download *d, uint64_t stream, const char *principal,
                              const Coord__V1__BackupRequest *request)
 {
     d->started = d->started || worker_start(&d->feed.worker, "coordd-download", run, d);
@@ -207,7 +210,7 @@ void backup_download_request(struct backup_download *d, uint64_t stream,
         return;
     }
     worker_lock(&d->feed.worker);
-    struct blob *answer = admit(d, stream, request);
+    struct blob *answer = admit(d, stream, principal, request);
     worker_unlock(&d->feed.worker);
     send_answer(d, stream, answer);
 }

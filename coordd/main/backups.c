@@ -21,7 +21,8 @@ struct backups {
 };
 
 /* Looks at the first byte, so that other requests are not decoded twice. */
-static bool take_request(struct backups *b, uint64_t stream, struct slice bytes)
+static bool take_request(struct backups *b, uint64_t stream, const char *principal,
+                         struct slice bytes)
 {
     if (bytes.length == 0 || bytes.length > REQUEST_BYTES_MAX || bytes.data[0] != REQUEST_TAG)
         return false;
@@ -29,7 +30,7 @@ static bool take_request(struct backups *b, uint64_t stream, struct slice bytes)
         coord__v1__execute_request__unpack(NULL, bytes.length, bytes.data);
     bool ours = m != NULL && m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_BACKUP;
     if (ours)
-        backup_download_request(b->download, stream, m->backup);
+        backup_download_request(b->download, stream, principal, m->backup);
     coord__v1__execute_request__free_unpacked(m, NULL);
     return ours;
 }
@@ -39,7 +40,7 @@ static bool intercept(void *context, const struct replica_event *event)
     struct backups *b = context;
 
     if (event->kind == REPLICA_EVENT_STREAM_MESSAGE && event->stream_kind == REPLICA_STREAM_EXECUTE)
-        return take_request(b, event->stream, event->bytes);
+        return take_request(b, event->stream, event->principal, event->bytes);
     if (event->kind != REPLICA_EVENT_CHECKPOINT_READ || (event->token & BACKUP_TOKEN) == 0)
         return false;
     backup_feed_take(backup_download_feed(b->download), event);

@@ -12,6 +12,8 @@ add_library(coord_service STATIC
     force.c
     incoming.c
     leases.c
+    meters.c
+    quota_answer.c
     redirects.c
     requests.c
     service.c

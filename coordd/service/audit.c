@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "coordd/contract/audit_entry.h"
+#include "coordd/state/quota.h"
 
 /* The chosen member of a oneof. */
 struct operation {
@@ -57,6 +58,19 @@ static void report_write(struct service *sv, const struct state_audit *applied, 
     audit_entry_end(&entry, AUDIT_CLASS_WRITE, sv->out);
 }
 
+static void put_quota(struct buffer *entry, const Coord__V1__Quota *quota)
+{
+    audit_entry_text(entry, "for", quota->who);
+    for (size_t i = 0; i < quota->n_limits; i++) {
+        const char *kind = quota_kind_name((enum quota_kind)quota->limits[i]->kind);
+
+        if (quota->limits[i]->limit == QUOTA_NONE)
+            audit_entry_text(entry, kind, "none");
+        else
+            audit_entry_number(entry, kind, quota->limits[i]->limit);
+    }
+}
+
 static void report_action(struct service *sv, const struct state_audit *applied,
                           struct operation op)
 {
@@ -67,6 +81,8 @@ static void report_action(struct service *sv, const struct state_audit *applied,
     if (applied->session != 0)
         audit_entry_number(&entry, "session", applied->session);
     audit_entry_text(&entry, "owner", applied->owner);
+    if (c->op_case == COORD__V1__COMMAND__OP_SET_QUOTA)
+        put_quota(&entry, c->set_quota);
     audit_entry_end(&entry, AUDIT_CLASS_ADMIN, sv->out);
 }
 

@@ -93,6 +93,14 @@ static void start_delays(struct service *sv, const struct state_output *said)
     }
 }
 
+static bool changes_meters(const struct state_audit *applied)
+{
+    const Coord__V1__Command *c = applied->command;
+
+    return applied->kind == STATE_AUDIT_ADMIN && c->op_case == COORD__V1__COMMAND__OP_SET_QUOTA &&
+           c->set_quota->who[0] != '\0';
+}
+
 /* Every event is queued before any answer of its entry: an answer never shows a
  * state whose events are still to come. */
 void deliver_entry(struct service *sv, uint64_t slot, const struct state_output *said)
@@ -118,8 +126,11 @@ void deliver_entry(struct service *sv, uint64_t slot, const struct state_output 
         session_changed(sv, &said->sessions[i], slot);
     }
     start_delays(sv, said);
-    for (uint32_t i = 0; i < said->audits_count; i++)
+    for (uint32_t i = 0; i < said->audits_count; i++) {
         audit_applied(sv, &said->audits[i]);
+        if (changes_meters(&said->audits[i]))
+            meters_begin(sv);
+    }
     if (batch != NULL) {
         batch_queue_chosen(&sv->queue, batch, status_lease_ns(sv));
         list_remove(&batch->place);

@@ -33,6 +33,7 @@ static void attach(struct service *sv, struct client_stream *s, const Coord__V1_
         answer.status = COORD__V1__STATUS__EXPIRED;
         answer.message = (char *)(uintptr_t) "attach: no such session, or wrong secret";
     } else {
+        s->resumes_until_ns = sv->now_ns + ms_to_ns(METERS_RESUME_MS);
         old = streams_find(sv, l->stream);
         l->stream = s->id;
         s->session = asked->session;

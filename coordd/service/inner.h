@@ -5,6 +5,8 @@
  *   status_answer.c  the status and the member list, as clients get them
  *   admin.c     requests about members and levels, until the replica has decided them
  *   audit.c     entries for the audit log: a header of its own
+ *   meters.c    watches and request rates of principals: a header of its own
+ *   quota_answer.c  quotas and their usage, as clients get them
  *   redirects.c clients that wait until a leader is known
  *   streams.c   the queue of each client's stream
  *   incoming.c  what clients send
@@ -75,8 +77,9 @@ struct client_stream {
     uint64_t settled_slot; /* what the session sent on another stream is not behind it */
     struct list redirects; /* in service.redirects while it waits for a leader */
     int64_t redirect_until_ns;
-    struct list waiting;  /* in service.waiting while something is deferred or due */
-    struct list deferred; /* of struct deferred, in the order in which they came */
+    int64_t resumes_until_ns; /* see METERS_RESUME_MS */
+    struct list waiting;      /* in service.waiting while something is deferred or due */
+    struct list deferred;     /* of struct deferred, in the order in which they came */
     uint32_t deferred_count;
     uint32_t watches_deferred;  /* among them: answers to writes go behind them */
     uint32_t messages_deferred; /* among them: an Attach, and what came behind it */
@@ -169,6 +172,10 @@ void admin_drop_all(struct service *sv);
 void status_answer(struct service *sv, struct client_stream *s, uint64_t seq, uint32_t invited);
 /* Sends the servers' addresses if the stream has a session and the list has ever changed. */
 void status_tell_members(struct service *sv, struct client_stream *s);
+
+/* quota_answer.c */
+void quota_answer(struct service *sv, struct client_stream *s, uint64_t seq,
+                  const Coord__V1__GetQuotas *asked);
 
 /* force.c */
 void force_queued(struct service *sv, const Coord__V1__Command *command, uint64_t slot);

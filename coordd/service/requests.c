@@ -105,12 +105,27 @@ bool requests_enter(struct service *sv, struct client_stream *s, uint64_t seq,
     return true;
 }
 
+static bool lacks_level(const struct service *sv, const Coord__V1__Command *command, char *why,
+                        size_t why_bytes)
+{
+    if (command->op_case != COORD__V1__COMMAND__OP_SET_QUOTA ||
+        status_members(sv)->level >= LEVEL_LATEST)
+        return false;
+    (void)snprintf(why, why_bytes, "quotas need feature level %d; see `coordctl level`",
+                   LEVEL_LATEST);
+    return true;
+}
+
 static void gather(struct service *sv, struct client_stream *s, uint64_t seq,
                    const Coord__V1__Command *command, uint64_t origin)
 {
     char why[WHY_BYTES_MAX] = "";
     enum err e = state_check_command(command, why, sizeof why);
 
+    if (sv->meters.active && e == ERR_OK && meters_throttle_write(sv, s, command))
+        return;
+    if (lacks_level(sv, command, why, sizeof why))
+        e = ERR_UNSUPPORTED;
     if (e == ERR_OK && command->op_case == COORD__V1__COMMAND__OP_RELEASE)
         leases_on_release(sv, s->session, command->release->handle);
     if (e != ERR_OK)
@@ -172,6 +187,8 @@ void requests_open(struct service *sv, struct client_stream *s, const Coord__V1_
     command.open_session = &asked;
     command.principal = s->principal;
     e = state_check_command(&command, why, sizeof why);
+    if (e == ERR_OK && sv->meters.active && !meters_admit(sv, s, why, sizeof why))
+        e = ERR_THROTTLED;
     if (e == ERR_OK && batch_queue_add(&sv->queue, &command, s->id, &ahead))
         return;
     answer.status = e == ERR_OK ? COORD__V1__STATUS__THROTTLED : (Coord__V1__Status)e;
@@ -213,6 +230,10 @@ static void serve(struct service *sv, struct client_stream *s, uint64_t seq,
 {
     enum err outcome;
 
+    if (read->op_case == COORD__V1__READ__OP_QUOTA) {
+        quota_answer(sv, s, seq, read->quota);
+        return;
+    }
     buffer_clear(&sv->scratch);
     outcome = state_read(sv->state, read, leases_left_ms, delays_left_ms, sv, &sv->scratch);
     streams_answer_read(sv, s, seq, may_be_kept(sv, s, read, outcome), buffer_slice(&sv->scratch));
@@ -257,6 +278,8 @@ void requests_look(struct service *sv, struct client_stream *s, const Coord__V1_
         streams_answer_status(sv, s, q->seq, true, COORD__V1__STATUS__INVALID, "read: has no kind");
         return;
     }
+    if (sv->meters.active && meters_throttle_read(sv, s, q))
+        return;
     if (freshness == COORD__V1__FRESHNESS__STALE && deferred_reader_has_room(sv, s) &&
         !status_lost(sv)) {
         serve(sv, s, q->seq, q->read);

@@ -39,6 +39,7 @@ static void drop_in_flight(struct service *sv)
 static void drop_leader_state(struct service *sv)
 {
     admin_drop_all(sv);
+    meters_end(sv);
     leases_end(sv);
     delays_end(sv);
     caches_end(sv);
@@ -135,6 +136,7 @@ void service_begin_leading(struct service *sv, uint64_t ballot)
     delays_look(sv);
     sv->progress_at_ns = sv->now_ns + ms_to_ns(PROGRESS_MS);
     effects_note(sv->out, NOTE_SERVING, ballot_plain(ballot), "");
+    meters_begin(sv);
 }
 
 void service_end_leading(struct service *sv)

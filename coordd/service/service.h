@@ -14,6 +14,7 @@
 #include "coordd/contract/view.h"
 #include "coordd/service/batch.h"
 #include "coordd/service/caches.h"
+#include "coordd/service/meters.h"
 #include "coordd/state/state.h"
 #include "libcoord/base/arena.h"
 
@@ -79,6 +80,7 @@ struct service {
     struct deferred_look looked;
     size_t deferred_bytes; /* of all that is deferred, and what it takes to keep it */
     struct caches caches;
+    struct meters meters;
     struct list blocking;    /* of struct client_stream */
     struct list blocked_own; /* of struct blocked: commands of the leader's own */
     uint32_t blocked_count;  /* of all of them */

@@ -61,6 +61,8 @@ static void drop(struct service *sv, struct client_stream *s, struct watch *watc
     avl_remove(&s->watches, &watch->by_id);
     list_remove(&watch->place);
     free(watch);
+    if (sv->meters.active)
+        meters_count_watch(sv, s, -1);
     if (list_empty(&w->watches)) {
         avl_remove(&sv->watched, &w->by_path);
         free(w);
@@ -95,6 +97,8 @@ static struct watch *add(struct service *sv, struct client_stream *s, const Coor
     w->watched = watched_of(sv, slice_of_string(asked->path));
     list_append(&w->watched->watches, &w->place);
     avl_insert(&s->watches, &w->by_id, &w->id, by_id);
+    if (sv->meters.active)
+        meters_count_watch(sv, s, 1);
     return w;
 }
 
@@ -120,6 +124,8 @@ void watches_add(struct service *sv, struct client_stream *s, uint64_t seq,
         goto out;
     }
     watches_remove(sv, s, asked->id); /* asked again: replaces */
+    if (sv->meters.active && meters_refuse_watch(sv, s, seq, asked))
+        goto out;
     if (s->watches.count >= STREAM_WATCHES_MAX) {
         _Static_assert(STREAM_WATCHES_MAX == 4096, "named in the message");
         streams_answer_status(

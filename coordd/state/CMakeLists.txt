@@ -7,6 +7,7 @@ add_library(coord_state STATIC
     command_force.c
     command_lock.c
     command_node.c
+    command_quota.c
     command_session.c
     command_table.c
     command_transaction.c
@@ -21,6 +22,8 @@ add_library(coord_state STATIC
     lock.c
     node.c
     path.c
+    quota.c
+    quota_usage.c
     read.c
     record.c
     records.c
@@ -33,6 +36,7 @@ add_library(coord_state STATIC
     step.c
     text.c
     undo.c
+    who.c
     wording.c
     write_set.c)
 target_link_libraries(coord_state PUBLIC coord_proto coord_base PRIVATE coord_flags)

@@ -44,6 +44,7 @@ enum err command_transaction(struct step *step, const Coord__V1__Transaction *t)
 enum err command_hand_over(struct step *step, const Coord__V1__HandOver *c);
 enum err command_force_unlock(struct step *step, const Coord__V1__ForceUnlock *c);
 enum err command_kill_session(struct step *step, const Coord__V1__KillSession *c);
+enum err command_set_quota(struct step *step, const Coord__V1__Quota *c);
 enum err command_end_lock_delay(struct step *step, const Coord__V1__EndLockDelay *c);
 enum err command_begin_caching(struct step *step, const Coord__V1__BeginCaching *c);
 enum err command_compare_states(struct step *step, const Coord__V1__CompareStates *c);

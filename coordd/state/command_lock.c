@@ -70,7 +70,10 @@ static enum err judge_acquire(struct step *step, const Coord__V1__Acquire *c,
         return step_refuse(step, ERR_QUOTA, "session: holds or waits for too many locks");
     if (!is_free && session->waits_count >= limits->session_waits)
         return step_refuse(step, ERR_QUOTA, "session: waits for too many locks");
-    return ERR_OK;
+    if (!has_path_quotas(step->state) || c->on_grant_case != COORD__V1__ACQUIRE__ON_GRANT_CONTENT)
+        return ERR_OK;
+    size_t replaced = is_free ? node_content(node).length : 0;
+    return quota_judge(step, c->path, 0, (int64_t)c->content.len - (int64_t)replaced);
 }
 
 enum err command_acquire(struct step *step, const Coord__V1__Acquire *c)

@@ -27,6 +27,17 @@ static enum err judge_place(struct step *step, const struct node *deepest, struc
     return ERR_OK;
 }
 
+/* Do the quotas have room for `rest` of `path`? */
+static enum err judge_room(struct step *step, const char *path, struct slice rest, size_t bytes)
+{
+    uint64_t nodes = 0;
+    if (!has_path_quotas(step->state))
+        return ERR_OK;
+    for (struct slice component; path_next(&rest, &component);)
+        nodes++;
+    return quota_judge(step, path, nodes, (int64_t)bytes);
+}
+
 /* Makes `rest` of `path` below `deepest`, and shows the last node made. */
 static void make(struct step *step, struct node *deepest, const char *path, struct slice rest,
                  struct session *owner, struct slice content)
@@ -79,6 +90,8 @@ enum err command_create(struct step *step, const Coord__V1__Create *c)
     if (rest.length == 0)
         return step_refuse(step, ERR_NODE_EXISTS, "path: exists");
     e = judge_place(step, deepest, rest, c->parents);
+    if (e == ERR_OK)
+        e = judge_room(step, path, rest, c->content.len);
     if (e != ERR_OK)
         return e;
     struct session *owner = c->ephemeral ? step->session : NULL;
@@ -107,6 +120,8 @@ static enum err put_new(struct step *step, const Coord__V1__Put *c,
     struct slice rest;
     struct node *deepest = node_deepest(step->state, slice_of_string(c->path), &rest);
     enum err e = judge_place(step, deepest, rest, c->parents);
+    if (e == ERR_OK)
+        e = judge_room(step, c->path, rest, c->content.len);
     if (e != ERR_OK)
         return e;
     make(step, deepest, c->path, rest, NULL, content_of(c->content));
@@ -125,6 +140,9 @@ enum err command_put(struct step *step, const Coord__V1__Put *c)
         return put_new(step, c, condition);
     if (e == ERR_OK)
         e = judge_generation(step, node, condition);
+    if (e == ERR_OK && has_path_quotas(step->state))
+        e = quota_judge(step, c->path, 0,
+                        (int64_t)c->content.len - (int64_t)node_content(node).length);
     if (e != ERR_OK)
         return e;
     node_set_content(step->state, node, content_of(c->content), step_revision(step));

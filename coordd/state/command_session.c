@@ -34,6 +34,8 @@ enum err command_open_session(struct step *step, const Coord__V1__OpenSession *c
     if (session == NULL) {
         if (s->sessions.count >= s->limits.sessions)
             return step_refuse(step, ERR_QUOTA, "sessions: the cell has too many");
+        if (quota_judge_session(step) != ERR_OK)
+            return ERR_QUOTA;
         session = open_new(step, c);
     }
     coord__v1__session_opened__init(&step->opened);

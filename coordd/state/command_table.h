@@ -54,6 +54,8 @@ struct command_traits {
       CLIENT, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_NOTHING) \
   ROW(KILL_SESSION, kill_session, check_kill, command_kill_session, touch_kill, \
       CLIENT, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_NOTHING) \
+  ROW(SET_QUOTA, set_quota, check_quota, command_set_quota, touch_nothing, \
+      CLIENT, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_NOTHING) \
   ROW(OPEN_SESSION, open_session, check_open, command_open_session, touch_nothing, \
       LEADER, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_NOTHING) \
   ROW(EXPIRE_SESSION, expire_session, check_expire, command_expire_session, touch_expire, \

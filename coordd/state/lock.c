@@ -194,6 +194,7 @@ struct claim *lock_join(struct state *s, struct node *node, struct session *sess
     CHECK(link_session(claim));
     claim->ticket = ++s->tickets_given;
     claim->since_ms = s->time_ms;
+    charge(s, node, QUOTA_BYTES, (int64_t)claim->content.length);
     link_lock(claim, lock_of(s, node));
     ledger_touch(&s->ledger, &claim->record);
     return claim;
@@ -219,6 +220,7 @@ void lock_grant(struct state *s, struct claim *first, uint64_t revision)
     ledger_count_out(&s->ledger, &first->record);
     if (first->sets_content) {
         node_set_content(s, lock->node, first->content, revision);
+        charge(s, lock->node, QUOTA_BYTES, -(int64_t)first->content.length);
         forget_content(first);
     }
     node_lock_changed(s, lock->node, revision);
@@ -232,6 +234,7 @@ void lock_leave(struct state *s, struct claim *claim)
     claim->lock->vacated |= held;
     claim->session->revoked_count -= claim->revoked;
     count(claim, held, -1);
+    charge(s, claim->lock->node, QUOTA_BYTES, -(int64_t)claim->content.length);
     list_remove(&claim->place);
     avl_remove(&claim->session->claims_by_seq, &claim->by_seq);
     avl_remove(&claim->session->claims_by_handle, &claim->by_handle);

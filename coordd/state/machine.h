@@ -5,6 +5,7 @@
 #include "coordd/state/history.h"
 #include "coordd/state/ledger.h"
 #include "coordd/state/limits.h"
+#include "coordd/state/quota.h"
 #include "coordd/state/record.h"
 #include "coordd/state/state.h"
 #include "coordd/state/undo.h"
@@ -49,12 +50,26 @@ struct state {
     struct avl delays; /* of struct delay, in the same order */
     struct history history;
     struct hand_over *hand_over; /* owned; NULL: none */
+    struct quotas quotas;
 
     struct undo undo;
     struct ledger ledger;
     struct arena arena;     /* the batch at hand, and what its output points to */
     struct buffer last_key; /* while loading */
 };
+
+/* A cell without quotas on paths pays only for this test. */
+static inline bool has_path_quotas(const struct state *s)
+{
+    return s->quotas.of[QUOTA_PATH].count != 0;
+}
+
+static inline void charge(struct state *s, const struct node *node, enum quota_kind kind,
+                          int64_t by)
+{
+    if (has_path_quotas(s) && by != 0)
+        quota_charge(s, node, kind, by);
+}
 
 static inline int compare_numbers(uint64_t a, uint64_t b)
 {

@@ -148,6 +148,7 @@ struct node *node_add(struct state *s, struct node *parent, struct slice name,
     CHECK(parent->ephemeral == NULL);
     struct node *node = node_attach(s, parent, name);
     CHECK(node != NULL);
+    charge(s, node, QUOTA_NODES, 1);
     node->instance = revision;
     node->content_generation = node->lock_generation = revision;
     node->acl_generation = node->children_generation = revision;
@@ -169,6 +170,7 @@ static void drop_content(struct state *s, struct node *node)
     if (node->content == NULL)
         return;
     ledger_remove(s, &node->content->record);
+    charge(s, node, QUOTA_BYTES, -(int64_t)node->content->length);
     if (!noted)
         free(node->content);
     node->content = NULL;
@@ -183,6 +185,7 @@ void node_take_out(struct state *s, struct node *node)
         avl_remove(&node->ephemeral->owner->ephemerals, &node->ephemeral->by_instance);
     avl_remove(&node->parent->children, &node->sibling);
     s->nodes_count--;
+    charge(s, node, QUOTA_NODES, -1);
 }
 
 void node_free(struct node *node)
@@ -236,6 +239,7 @@ void node_set_content(struct state *s, struct node *node, struct slice content, 
         drop_content(s, node);
         if (content.length > 0) {
             node_attach_content(node, content);
+            charge(s, node, QUOTA_BYTES, (int64_t)content.length);
             ledger_touch(&s->ledger, &node->content->record);
         }
     }
@@ -376,6 +380,7 @@ void node_put_back_content(struct state *s, struct node *node, struct content *c
 {
     drop_content(s, node);
     node->content = content;
+    charge(s, node, QUOTA_BYTES, (int64_t)node_content(node).length);
     if (content != NULL)
         ledger_touch(&s->ledger, &content->record);
 }
@@ -387,5 +392,6 @@ void node_put_back(struct state *s, struct node *node)
     if (node->ephemeral != NULL)
         CHECK(link_ephemeral(node->ephemeral));
     s->nodes_count++;
+    charge(s, node, QUOTA_NODES, 1);
     ledger_touch(&s->ledger, &node->record);
 }

@@ -14,6 +14,7 @@
  *   DELAY     path                                    of a lock whose holder died
  *   PAST      revision                                its events, and those of some after it
  *   HAND_OVER -                                       what a leader left to the next
+ *   QUOTA     path, or 0x02 and a pattern             the limits
  *
  * Numbers in keys are 64 bits big-endian, so that they sort; in values they are
  * little-endian of fixed width. Paths: see path.h. A node's content has a record
@@ -39,6 +40,7 @@ enum record_kind {
     RECORD_DELAY = 7,
     RECORD_PAST = 8,
     RECORD_HAND_OVER = 9,
+    RECORD_QUOTA = 11,
 };
 enum { RECORD_FORMAT = 1 };                      /* stands in the META record */
 enum { SESSION_KILLED = 1, SESSION_CACHES = 2 }; /* in a SESSION record */

@@ -68,6 +68,7 @@ struct session *sessions_add(struct state *s, uint64_t id, const struct session_
     list_init(&session->late);
     CHECK(avl_insert(&s->sessions, &session->by_id, &id, compare_id) == NULL);
     CHECK(avl_insert(&s->nonces, &session->by_nonce, session->nonce, compare_nonce) == NULL);
+    quota_charge_session(s, session->principal, 1);
     return session;
 }
 
@@ -192,6 +193,7 @@ void sessions_remove(struct state *s, struct session *session)
     ledger_remove(s, &session->record);
     avl_remove(&s->sessions, &session->by_id);
     avl_remove(&s->nonces, &session->by_nonce);
+    quota_charge_session(s, session->principal, -1);
     free_session(session);
 }
 

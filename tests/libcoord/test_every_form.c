@@ -97,6 +97,12 @@ static bool is_gone(const char *path)
     return RUN(&f, coord_stat_get_async, s, path, MS) == COORD_ERR_NO_NODE;
 }
 
+static bool is_full(const char *path)
+{
+    static struct future f;
+    return RUN(&f, coord_create_async, s, path, "", 0, NULL, MS) == COORD_ERR_QUOTA;
+}
+
 static bool is_revoked(const coord_lock *lock)
 {
     static struct future f;
@@ -135,6 +141,7 @@ static const coord_lock_options shared = {sizeof shared, true, 0};
 static const coord_lock_options delayed = {sizeof delayed, false, 1};
 static const coord_watch_options present = {sizeof present,
                                             COORD_WATCH_CONTENT | COORD_WATCH_PRESENT, 0};
+static const coord_quota_limit no_nodes = {.kind = COORD_QUOTA_NODES};
 static const coord_member_change hold = {.size = sizeof hold, .kind = COORD_LEVEL_HOLD};
 
 /* The name, what it needs, whether it may end as MAYBE_APPLIED, what is true after its answer, and
@@ -175,6 +182,8 @@ static const coord_member_change hold = {.size = sizeof hold, .kind = COORD_LEVE
     X(watch_open, NODE, false, comes(&t->notified), s, t->path, present.what, on_event, ms)     \
     X(watch_open_with, NODE, false, comes(&t->notified), s, t->path, &present, on_event, ms)    \
     X(locks, ELECTION, false, t->future.count == 1, s, t->path, NULL, 0, ms)                    \
+    X(quota_set, NOTHING, true, is_full(t->path), s, t->path, NULL, &no_nodes, 1, ms)           \
+    X(quotas, NOTHING, false, r->quotas != NULL, s, t->path, NULL, ms)                          \
     X(sessions, NOTHING, false, t->future.count == 1, s, 0, 1, ms)                              \
     X(unlock_force, ELECTION, true, is_revoked(t->lock), s, t->path, ms)                        \
     X(unlock_force_only, ELECTION, true, is_revoked(t->lock), s, coord_lock_sequencer(t->lock), \

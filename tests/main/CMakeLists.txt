@@ -1,5 +1,6 @@
 # What of coordd can be tested without processes; tests/e2e has the rest.
 coord_test(test_log LIBS coord_main)
+coord_test(test_audit LIBS coord_main)
 coord_test(test_backup LIBS coord_main)
 coord_test(test_relay LIBS coord_main)
 coord_test(test_memory LIBS coord_main)

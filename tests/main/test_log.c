@@ -38,6 +38,7 @@ static void test_log__values_stay_one_word(void)
     expect_value("a=b", "\"a=b\"\n");
     expect_value("say \"x\" \\ y", "\"say \\\"x\\\" \\\\ y\"\n");
     expect_value("line\nbreak\ttab\x7f", "\"line\\x0abreak\\x09tab\\x7f\"\n");
+    expect_value("\xc2\x9bx\xe2\x80\xaey", "\"\\xc2\\x9bx\\xe2\\x80\\xaey\"\n");
     expect_value("gr\xc3\xbc\xc3\x9f", "gr\xc3\xbc\xc3\x9f\n");
 }
 

@@ -23,6 +23,8 @@ static void carry_out(struct bench *b, const struct effects *out, uint64_t *dura
         } else if (e->kind == EFFECT_PERSIST_LEASE) {
             b->durable.longest_lease_ms = e->lease_ms;
             *durable = e->sequence;
+        } else if (e->kind == EFFECT_PERSIST_RECORD) {
+            *durable = e->sequence;
         } else if (e->kind == EFFECT_PERSIST_ENTRY) {
             CHECK(e->entry.slot <= BENCH_ROWS_MAX);
             blob_unref(b->rows[e->entry.slot - 1].value);
@@ -80,6 +82,7 @@ static void start(struct bench *b)
     memset(config.cell, 0xce, sizeof config.cell);
     config.members_count = b->members_count;
     config.lease_ms = b->lease_ms;
+    config.level = b->level;
     config.state_bytes_max = b->state_bytes_max;
     for (uint32_t i = 0; i < b->members_count; i++) {
         config.members[i].id = i + 1;
@@ -118,17 +121,28 @@ void bench_wake(struct bench *b)
     step(b, &e);
 }
 
-struct bench *bench_new_with(uint32_t members_count, uint32_t lease_ms)
+static struct bench *make(uint32_t members_count, uint32_t lease_ms, uint32_t level)
 {
     struct bench *b = check_calloc(1, sizeof *b);
 
     b->members_count = members_count;
     b->lease_ms = lease_ms;
+    b->level = level;
     b->now_ns = NS_PER_S;
     start(b);
     if (members_count == 1)
         bench_run_until_serving(b);
     return b;
+}
+
+struct bench *bench_new_with(uint32_t members_count, uint32_t lease_ms)
+{
+    return make(members_count, lease_ms, 0);
+}
+
+struct bench *bench_new_at(uint32_t level)
+{
+    return make(1, 0, level);
 }
 
 void bench_free(struct bench *b)

@@ -19,7 +19,7 @@ struct bench {
     struct replica *replica;
     struct replica_durable durable;
     struct log_entry rows[BENCH_ROWS_MAX];
-    uint32_t members_count, lease_ms;
+    uint32_t members_count, lease_ms, level;
     uint64_t state_bytes_max; /* from the next start on */
     int64_t now_ns, wake_at_ns;
     bool disk_stuck;
@@ -30,6 +30,8 @@ struct bench {
 
 struct bench *bench_new(uint32_t members_count);
 struct bench *bench_new_with(uint32_t members_count, uint32_t lease_ms);
+/* One member at this feature level. It cannot be restarted. */
+struct bench *bench_new_at(uint32_t level);
 /* Lets time pass until the replica wants to be woken, and wakes it. */
 void bench_wake(struct bench *b);
 void bench_free(struct bench *b);

@@ -21,6 +21,7 @@ add_library(coordctl_parts STATIC
     node_read.c
     node_tree.c
     node_write.c
+    quota.c
     output.c
     roster.c
     signals.c

@@ -97,6 +97,8 @@ static const struct option_row rows[] = {
      "use this spare instead of a new machine", 0, 0},
     {TAKES_SUCCESSOR, "force", 0, OPTION_SWITCH, FIELD(force), NULL,
      "replace the member although it still answers", 0, 0},
+    {TAKES_WHO, "who", 0, OPTION_TEXT, FIELD(who), "WHO",
+     "instead of PATH: a name, prefix*, known or anyone", 0, 0},
     {TAKES_ZONE, "zone", 0, OPTION_TEXT, FIELD(zone), "ZONE",
      "the member's failure domain, such as a rack", 0, 0},
     {TAKES_PRIORITY, "priority", 0, OPTION_TEXT, FIELD(priority), "N",

@@ -58,6 +58,7 @@ enum output_format { OUTPUT_TABLE, OUTPUT_JSON, OUTPUT_RAW };
 #define TAKES_MEMBERS        (UINT64_C(1) << 40)
 #define TAKES_DAYS           (UINT64_C(1) << 41)
 #define TAKES_NO_CELL        (UINT64_C(1) << 42) /* no option: the command needs no endpoints */
+#define TAKES_WHO            (UINT64_C(1) << 43)
 
 struct arguments {
     const char *endpoints, *tls_dir, *server_name; /* NULL: not given */
@@ -75,6 +76,7 @@ struct arguments {
     const char *value;
     const char *file;
     const char *exec;
+    const char *who;
     int64_t wait_ms; /* -1: for ever */
     int64_t delay_ms;
     int64_t ttl_ms;

@@ -885,6 +885,8 @@ typedef struct coord_result {
     coord_election *election;
     coord_watch *watch;
     coord_observer *observer;
+    /* Not a handle: valid until the callback returns. */
+    const struct coord_quota_listing *quotas;
 } coord_result;
 
 /* May start other asynchronous calls. Must not block. */
@@ -1083,5 +1085,6 @@ COORD_API const char *coord_version(void);
 #endif
 
 #include <coord/admin.h>
+#include <coord/quota.h>
 
 #endif

@@ -137,3 +137,11 @@ coord_error check_content(const char *name, const void *content, size_t length)
                     name, CONTENT_BYTES_MAX);
     return COORD_OK;
 }
+
+bool is_utf8(const char *text)
+{
+    size_t step = 1;
+    for (; *text != '\0' && step > 0; text += step)
+        step = character((const unsigned char *)text);
+    return step > 0;
+}

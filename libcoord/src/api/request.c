@@ -56,7 +56,8 @@ static void explain(struct coord_session *s, struct call *c, const struct client
                        CLIENT_SESSION_CALL_BYTES_MAX);
     else if (is_local && e->status == ERR_THROTTLED)
         (void)snprintf(c->detail, sizeof c->detail,
-                       "the cell is overloaded, or the session has reached its limit of %d writes, "
+                       "the cell is overloaded, the client is above its rate quota, or the session "
+                       "has reached its limit of %d writes, "
                        "%d reads or %d bytes in flight",
                        CLIENT_SESSION_OUTSTANDING_MAX, CLIENT_SESSION_READS_MAX,
                        CLIENT_SESSION_OUTSTANDING_BYTES_MAX);

@@ -14,6 +14,7 @@ void result_clear(coord_result *r)
     coord_session_listing_free(unconst(r->sessions));
     coord_status_free(unconst(r->status));
     coord_member_list_free(unconst(r->members));
+    coord_quota_listing_free(unconst(r->quotas));
     coord_txn_result_free(unconst(r->txn));
     *r = (coord_result){.size = sizeof *r};
 }
@@ -50,6 +51,7 @@ void result_return(coord_result *r, const struct call_returns *ret)
     MOVE(sessions);
     MOVE(status);
     MOVE(members);
+    MOVE(quotas);
     COPY(session);
     COPY(node);
     COPY(lock);

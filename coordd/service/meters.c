@@ -1,0 +1,185 @@
+/* meters.c - see meters.h. */
+#include "coordd/service/meters.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "coordd/service/inner.h"
+#include "coordd/state/quota.h"
+#include "libcoord/base/check.h"
+
+enum { SECOND_NS = 1000000000, SWEEP_COUNT_MIN = 64, WHY_BYTES = PRINCIPAL_BYTES_MAX + 128 };
+
+struct meter {
+    struct avl_node by_principal;
+    uint64_t watches, watches_max, rate_max;
+    int64_t full_at_ns; /* a token bucket that holds one second of requests is full again then */
+    int64_t second;     /* of the last admitted request */
+    uint64_t admitted, admitted_before; /* in that second, and in the one before it */
+    char principal[];
+};
+
+static int by_principal(const void *key, const struct avl_node *node)
+{
+    return strcmp(key, container_of(node, struct meter, by_principal)->principal);
+}
+
+static struct meter *find(const struct service *sv, const char *principal)
+{
+    struct avl_node *node = avl_find(&sv->meters.by_principal, principal, by_principal);
+
+    return container_of_or_null(node, struct meter, by_principal);
+}
+
+static void sweep(struct service *sv, bool all)
+{
+    struct avl *meters = &sv->meters.by_principal;
+
+    for (struct avl_node *at = avl_first(meters), *next; at != NULL; at = next) {
+        struct meter *m = container_of(at, struct meter, by_principal);
+
+        next = avl_next(at);
+        if (all || (m->watches == 0 && m->second + 1 < sv->now_ns / SECOND_NS)) {
+            avl_remove(meters, at);
+            free(m);
+        }
+    }
+    sv->meters.sweep_at_count = 2 * meters->count + SWEEP_COUNT_MIN;
+}
+
+static struct meter *meter_of(struct service *sv, const char *principal)
+{
+    struct meter *m = find(sv, principal);
+    const struct quota *q;
+
+    if (m != NULL)
+        return m;
+    if (sv->meters.by_principal.count >= sv->meters.sweep_at_count)
+        sweep(sv, false);
+    q = quota_of_principal(sv->state, slice_of_string(principal));
+    m = check_calloc(1, sizeof *m + strlen(principal) + 1);
+    memcpy(m->principal, principal, strlen(principal) + 1);
+    m->watches_max = q == NULL ? QUOTA_NONE : q->limits[QUOTA_WATCHES];
+    m->rate_max = q == NULL ? QUOTA_NONE : q->limits[QUOTA_RATE];
+    avl_insert(&sv->meters.by_principal, &m->by_principal, principal, by_principal);
+    return m;
+}
+
+void meters_end(struct service *sv)
+{
+    sweep(sv, true);
+    sv->meters.active = false;
+}
+
+void meters_begin(struct service *sv)
+{
+    meters_end(sv);
+    if (quota_first(sv->state, QUOTA_WHO) == NULL)
+        return;
+    sv->meters.active = true;
+    for (struct avl_node *at = avl_first(&sv->streams); at != NULL; at = avl_next(at)) {
+        const struct client_stream *s = container_of(at, struct client_stream, by_id);
+
+        if (s->watches.count > 0)
+            meters_count_watch(sv, s, (int)s->watches.count);
+    }
+}
+
+static uint64_t admitted_before(const struct meter *m, int64_t second)
+{
+    if (second == m->second)
+        return m->admitted_before;
+    return second == m->second + 1 ? m->admitted : 0;
+}
+
+void meters_read(const struct service *sv, const char *principal, uint64_t *ret_watches,
+                 uint64_t *ret_rate)
+{
+    const struct meter *m = find(sv, principal);
+
+    *ret_watches = m == NULL ? 0 : m->watches;
+    *ret_rate = m == NULL ? 0 : admitted_before(m, sv->now_ns / SECOND_NS);
+}
+
+/* ---- rate ---- */
+
+bool meters_admit(struct service *sv, const struct client_stream *s, char *why, size_t why_bytes)
+{
+    struct meter *m = meter_of(sv, s->principal);
+    int64_t full_at_ns = ns_max(m->full_at_ns, sv->now_ns) + (int64_t)(SECOND_NS / m->rate_max);
+    int64_t second = sv->now_ns / SECOND_NS;
+
+    if (full_at_ns > sv->now_ns + SECOND_NS) {
+        (void)snprintf(why, why_bytes, "the quota is rate=%" PRIu64 " requests per second",
+                       m->rate_max);
+        return false;
+    }
+    m->full_at_ns = full_at_ns;
+    m->admitted_before = admitted_before(m, second);
+    m->admitted = second == m->second ? m->admitted + 1 : 1;
+    m->second = second;
+    return true;
+}
+
+static bool throttle(struct service *sv, struct client_stream *s, uint64_t seq, bool read)
+{
+    char why[WHY_BYTES];
+
+    if (meters_admit(sv, s, why, sizeof why))
+        return false;
+    streams_answer_status(sv, s, seq, read, COORD__V1__STATUS__THROTTLED, why);
+    return true;
+}
+
+/* THROTTLED promises that nothing changes, but an earlier stream may have brought this write. */
+static bool may_be_ordered(const struct service *sv, const struct client_stream *s, uint64_t seq)
+{
+    const struct lease *l = leases_find(sv, s->session);
+
+    return l != NULL && status_applied(sv) < s->settled_slot && seq <= leases_last_seq(sv, l);
+}
+
+bool meters_throttle_write(struct service *sv, struct client_stream *s,
+                           const Coord__V1__Command *command)
+{
+    bool lets_go = command_traits(command)->when_killed == KILLED_ALLOWED;
+
+    return !lets_go && !may_be_ordered(sv, s, command->seq) && throttle(sv, s, command->seq, false);
+}
+
+static bool resumes(const struct service *sv, const struct client_stream *s,
+                    const Coord__V1__Watch *watch)
+{
+    return watch->known_revision != 0 && sv->now_ns < s->resumes_until_ns;
+}
+
+bool meters_throttle_read(struct service *sv, struct client_stream *s, const Coord__V1__Request *q)
+{
+    if (q->kind_case == COORD__V1__REQUEST__KIND_UNWATCH ||
+        (q->kind_case == COORD__V1__REQUEST__KIND_WATCH && resumes(sv, s, q->watch)))
+        return false;
+    return throttle(sv, s, q->seq, true);
+}
+
+/* ---- watches ---- */
+
+bool meters_refuse_watch(struct service *sv, struct client_stream *s, uint64_t seq,
+                         const Coord__V1__Watch *watch)
+{
+    const struct meter *m = meter_of(sv, s->principal);
+    char why[WHY_BYTES];
+
+    if (m->watches < m->watches_max || resumes(sv, s, watch))
+        return false;
+    (void)snprintf(why, sizeof why, "the quota of %s is watches=%" PRIu64 " (%" PRIu64 " used)",
+                   s->principal, m->watches_max, m->watches);
+    streams_answer_status(sv, s, seq, true, COORD__V1__STATUS__QUOTA, why);
+    return true;
+}
+
+void meters_count_watch(struct service *sv, const struct client_stream *s, int by)
+{
+    meter_of(sv, s->principal)->watches += (uint64_t)by;
+}

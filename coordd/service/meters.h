@@ -1,0 +1,41 @@
+/* meters.h - the leader's count of each principal's watches and requests, for their quotas.
+ *
+ * Meters exist only while this member leads and a principal has a quota. A new leader starts
+ * with full buckets. */
+#ifndef COORD_SERVICE_METERS_H
+#define COORD_SERVICE_METERS_H
+
+#include "coord/v1/coord.pb-c.h"
+#include "libcoord/base/avl.h"
+
+struct client_stream;
+struct service;
+
+/* Watches survive a change of leader, even above a quota that was lowered: for so long after an
+ * Attach, a watch that continues from a revision is not refused. */
+enum { METERS_RESUME_MS = 10000 };
+
+struct meters {
+    bool active; /* the callers of all but the next three functions check it */
+    struct avl by_principal;
+    size_t sweep_at_count; /* idle meters are freed when there are so many */
+};
+
+/* When leadership begins, and when a quota on principals has changed. */
+void meters_begin(struct service *sv);
+void meters_end(struct service *sv);
+/* The principal's watches, and its requests that were admitted in the last full second. */
+void meters_read(const struct service *sv, const char *principal, uint64_t *ret_watches,
+                 uint64_t *ret_rate);
+
+/* Counts one request. False: it is above the rate, and `why` says so. */
+bool meters_admit(struct service *sv, const struct client_stream *s, char *why, size_t why_bytes);
+/* These return true if they have answered the request with THROTTLED, or the last with QUOTA. */
+bool meters_throttle_write(struct service *sv, struct client_stream *s,
+                           const Coord__V1__Command *command);
+bool meters_throttle_read(struct service *sv, struct client_stream *s, const Coord__V1__Request *q);
+bool meters_refuse_watch(struct service *sv, struct client_stream *s, uint64_t seq,
+                         const Coord__V1__Watch *watch);
+void meters_count_watch(struct service *sv, const struct client_stream *s, int by);
+
+#endif

@@ -1,0 +1,182 @@
+/* quota.c - the quotas and their records. See quota.h. */
+#include "coordd/state/quota.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "coordd/state/machine.h"
+#include "coordd/state/path.h"
+#include "coordd/state/who.h"
+#include "libcoord/base/check.h"
+
+enum { KEY_WHO = 2 }; /* the key of a path is empty or starts with 1 */
+
+const char *quota_kind_name(enum quota_kind kind)
+{
+    static const char *const names[] = {"nodes", "bytes", "sessions", "watches", "rate"};
+    return names[kind];
+}
+
+enum quota_scope quota_scope_of(enum quota_kind kind)
+{
+    return kind <= QUOTA_BYTES ? QUOTA_PATH : QUOTA_WHO;
+}
+
+static struct quota *of_name(const struct avl_node *a)
+{
+    return container_of_or_null(a, struct quota, by_name);
+}
+
+static int compare_name(const void *key, const struct avl_node *a)
+{
+    const struct quota *q = container_of(a, struct quota, by_name);
+    const struct slice *name = key;
+    return q->scope == QUOTA_PATH ? path_compare(*name, q->name) : slice_compare(*name, q->name);
+}
+
+struct quota *quota_find(const struct state *s, enum quota_scope scope, struct slice name)
+{
+    return of_name(avl_find(&s->quotas.of[scope], &name, compare_name));
+}
+
+struct quota *quota_first(const struct state *s, enum quota_scope scope)
+{
+    return of_name(avl_first(&s->quotas.of[scope]));
+}
+
+struct quota *quota_next(const struct quota *q)
+{
+    return of_name(avl_next(&q->by_name));
+}
+
+struct quota *quota_along(const struct state *s, struct slice path, const struct quota *previous)
+{
+    struct quota *q = NULL;
+    for (size_t n = previous == NULL ? 1 : previous->name.length + 1; q == NULL && n <= path.length;
+         n++) {
+        if (n == 1 || n == path.length || path.data[n] == '/')
+            q = quota_find(s, QUOTA_PATH, slice_of(path.data, n));
+    }
+    return q;
+}
+
+const struct quota *quota_of_principal(const struct state *s, struct slice principal)
+{
+    const struct quota *best = NULL;
+    uint32_t best_rank = 0;
+    if (who_is_operator(principal))
+        return NULL;
+    for (const struct quota *q = quota_first(s, QUOTA_WHO); q != NULL; q = quota_next(q)) {
+        uint32_t rank = who_rank(q->name, principal);
+        if (rank > best_rank) {
+            best = q;
+            best_rank = rank;
+        }
+    }
+    return best;
+}
+
+const char *quota_check_name(enum quota_scope scope, struct slice name)
+{
+    const char *why = NULL;
+    if (scope == QUOTA_WHO)
+        return who_check(name);
+    return path_check(name, &limits_hard, &why) == ERR_OK ? NULL : why;
+}
+
+const char *quota_check_limit(enum quota_scope scope, uint32_t kind, uint64_t limit)
+{
+    if (kind >= QUOTA_KINDS)
+        return "limits: unknown kind";
+    if (limit != QUOTA_NONE && quota_scope_of(kind) != scope)
+        return scope == QUOTA_PATH ? "limits: a path takes only nodes and bytes"
+                                   : "limits: a principal takes only sessions, watches and rate";
+    return kind == QUOTA_RATE && limit == 0 ? "rate: must be at least 1" : NULL;
+}
+
+bool quota_has_limit(const uint64_t limits[QUOTA_KINDS])
+{
+    for (int kind = 0; kind < QUOTA_KINDS; kind++) {
+        if (limits[kind] != QUOTA_NONE)
+            return true;
+    }
+    return false;
+}
+
+/* ---- records ---- */
+
+struct quota *quota_add(struct state *s, enum quota_scope scope, struct slice name)
+{
+    struct quota *q = check_calloc(1, sizeof *q + name.length + 1);
+    record_init(&q->record, RECORD_QUOTA);
+    memcpy(q->text, name.data, name.length);
+    q->name = slice_of(q->text, name.length);
+    q->scope = scope;
+    CHECK(avl_insert(&s->quotas.of[scope], &q->by_name, &name, compare_name) == NULL);
+    if (scope == QUOTA_PATH)
+        quota_count(s, name, q->used);
+    else if (s->quotas.of[scope].count == 1)
+        quota_count_sessions(s);
+    return q;
+}
+
+void quota_free(struct state *s, struct quota *q)
+{
+    avl_remove(&s->quotas.of[q->scope], &q->by_name);
+    free(q);
+    if (s->quotas.of[QUOTA_WHO].count == 0)
+        quota_count_sessions(s);
+}
+
+void quota_free_all(struct state *s)
+{
+    for (uint32_t scope = 0; scope < QUOTA_SCOPES; scope++) {
+        for (struct quota *q; (q = quota_first(s, scope)) != NULL;)
+            quota_free(s, q);
+    }
+}
+
+void quota_put_key(const struct quota *q, struct buffer *key)
+{
+    if (q->scope == QUOTA_PATH) {
+        path_put_key(key, q->name);
+        return;
+    }
+    buffer_put_u8(key, KEY_WHO);
+    buffer_put(key, q->name.data, q->name.length);
+}
+
+void quota_put_value(const struct quota *q, struct buffer *value)
+{
+    for (int kind = 0; kind < QUOTA_KINDS; kind++)
+        buffer_put_u64(value, q->limits[kind]);
+}
+
+static struct record *load_named(struct state *s, enum quota_scope scope, struct slice name,
+                                 struct slice value)
+{
+    struct reader r = reader_of(value);
+    uint64_t limits[QUOTA_KINDS];
+    for (uint32_t kind = 0; kind < QUOTA_KINDS; kind++) {
+        limits[kind] = reader_u64(&r);
+        if (quota_check_limit(scope, kind, limits[kind]) != NULL)
+            return NULL;
+    }
+    if (!reader_done(&r) || quota_check_name(scope, name) != NULL ||
+        s->quotas.of[scope].count == QUOTAS_MAX || quota_find(s, scope, name) != NULL)
+        return NULL;
+    struct quota *q = quota_add(s, scope, name);
+    memcpy(q->limits, limits, sizeof limits);
+    return &q->record;
+}
+
+struct record *quota_load(struct state *s, struct slice key, struct slice value)
+{
+    if (key.length > 0 && key.data[0] == KEY_WHO)
+        return load_named(s, QUOTA_WHO, slice_of(key.data + 1, key.length - 1), value);
+    struct buffer path = BUFFER_INIT;
+    path_from_key(&path, key);
+    struct record *r = load_named(s, QUOTA_PATH, buffer_slice(&path), value);
+    buffer_release(&path);
+    return r;
+}

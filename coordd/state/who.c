@@ -1,0 +1,57 @@
+/* who.c - see who.h. */
+#include "coordd/state/who.h"
+
+#include <string.h>
+
+#include "coordd/state/text.h"
+
+enum { RANK_ANYONE = 1, RANK_KNOWN = 2, RANK_PREFIX = 3 /* plus its length */ };
+
+static bool is_word(struct slice text, const char *word)
+{
+    return slice_equal(text, slice_of_string(word));
+}
+
+static bool starts_with(struct slice text, struct slice prefix)
+{
+    return text.length >= prefix.length && slice_equal(slice_of(text.data, prefix.length), prefix);
+}
+
+const char *who_check(struct slice pattern)
+{
+    if (pattern.length == 0 || pattern.length > WHO_BYTES_MAX)
+        return "who: must have 1 to 255 bytes";
+    if (text_flaw(pattern) != TEXT_GOOD)
+        return "who: must be UTF-8 without control characters";
+    if (memchr(pattern.data, '*', pattern.length - 1) != NULL)
+        return "who: * is allowed only at the end";
+    return NULL;
+}
+
+uint32_t who_rank(struct slice pattern, struct slice principal)
+{
+    if (slice_equal(pattern, principal))
+        return UINT32_MAX;
+    if (is_word(pattern, "anyone"))
+        return RANK_ANYONE;
+    /* A prefix such as a* must not match a client that has no name. */
+    if (principal.length == 0 || is_word(principal, "anonymous") || is_word(principal, "anyone"))
+        return 0;
+    if (is_word(pattern, "known"))
+        return RANK_KNOWN;
+    struct slice prefix = slice_of(pattern.data, pattern.length - 1);
+    bool matches = pattern.data[prefix.length] == '*' && starts_with(principal, prefix);
+    return matches ? RANK_PREFIX + (uint32_t)prefix.length : 0;
+}
+
+/* The digits matter: member://x is a URI that a user's certificate may have. */
+bool who_is_operator(struct slice principal)
+{
+    struct slice prefix = slice_of_string("member:");
+    size_t at = prefix.length;
+    if (!starts_with(principal, prefix))
+        return false;
+    while (at < principal.length && principal.data[at] >= '0' && principal.data[at] <= '9')
+        at++;
+    return at > prefix.length && at == principal.length;
+}

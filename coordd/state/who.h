@@ -1,0 +1,17 @@
+/* who.h - patterns that name principals: a name, `prefix*`, `known` or `anyone`. Pure. */
+#ifndef COORD_STATE_WHO_H
+#define COORD_STATE_WHO_H
+
+#include "libcoord/base/bytes.h"
+
+enum { WHO_BYTES_MAX = 255 };
+
+/* NULL, or a constant that says what is wrong with the pattern. */
+const char *who_check(struct slice pattern);
+/* 0: no match. Of several matches the highest decides: the name, the longest prefix, `known`,
+ * `anyone`. */
+uint32_t who_rank(struct slice pattern, struct slice principal);
+/* member:N, which no list or quota restricts. */
+bool who_is_operator(struct slice principal);
+
+#endif

@@ -1,0 +1,141 @@
+/* test_meters.c - the leader's limits on a principal's request rate and watches. */
+#include "coordd/service/meters.h"
+#include "coordd/state/quota.h"
+#include "tests/replica/bench.h"
+#include "tests/support/runner.h"
+
+static struct bench *b;
+static struct bench_session s;
+
+static int status_of(const struct bench_session *of, uint64_t seq, bool read)
+{
+    Coord__V1__SessionReply *reply = bench_replies(b, of->stream);
+    const Coord__V1__Answer *answer = bench_answered(reply, seq, read);
+    int status = answer == NULL ? -1 : (int)answer->status;
+
+    coord__v1__session_reply__free_unpacked(reply, NULL);
+    return status;
+}
+
+static int limit(uint64_t seq, uint32_t kind, uint64_t value)
+{
+    Coord__V1__QuotaLimit one = {PROTOBUF_C_MESSAGE_INIT(&coord__v1__quota_limit__descriptor), kind,
+                                 value, 0},
+                          *list = &one;
+    Coord__V1__Quota quota = COORD__V1__QUOTA__INIT;
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+
+    quota.who = (char[]){"test*"};
+    quota.limits = &list;
+    quota.n_limits = 1;
+    write.op_case = COORD__V1__WRITE__OP_SET_QUOTA;
+    write.set_quota = &quota;
+    bench_write(b, s.stream, seq, &write);
+    return status_of(&s, seq, false);
+}
+
+static int watch(const struct bench_session *of, uint64_t id, uint64_t known_revision)
+{
+    Coord__V1__SessionRequest m = COORD__V1__SESSION_REQUEST__INIT;
+    Coord__V1__Request q = COORD__V1__REQUEST__INIT, *list = &q;
+    Coord__V1__Watch w = COORD__V1__WATCH__INIT;
+
+    w.id = q.seq = id;
+    w.path = (char[]){"/"};
+    w.content = true;
+    w.known_revision = known_revision;
+    q.kind_case = COORD__V1__REQUEST__KIND_WATCH;
+    q.watch = &w;
+    m.requests = &list;
+    m.n_requests = 1;
+    bench_send(b, of->stream, &m.base);
+    return status_of(of, id, true);
+}
+
+static void begin(uint32_t kind, uint64_t value)
+{
+    b = bench_new_at(LEVEL_LATEST);
+    s = bench_session(b, 1);
+    CU_ASSERT_EQUAL_FATAL(limit(1, kind, value), ERR_OK);
+}
+
+static void test_meters__above_the_rate_only_keepalives_repeats_and_releases_pass(void)
+{
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    Coord__V1__Cancel cancel = COORD__V1__CANCEL__INIT;
+
+    begin(QUOTA_RATE, 2);
+    bench_run(b, 1000); /* an idle client saves up no more than a second */
+    CU_ASSERT_EQUAL(bench_put(b, &s, 2, "/a", "x"), ERR_OK);
+    bench_acquire(b, &s, 3, "/a", false);
+    CU_ASSERT_EQUAL(status_of(&s, 3, false), ERR_OK);
+    CU_ASSERT_EQUAL(bench_put(b, &s, 4, "/a", "y"), ERR_THROTTLED);
+    CU_ASSERT_EQUAL(watch(&s, 1, 0), ERR_THROTTLED);
+    CU_ASSERT_EQUAL(bench_beat(b, &s), ERR_OK);
+    bench_acquire(b, &s, 3, "/a", false);
+    CU_ASSERT_EQUAL(status_of(&s, 3, false), ERR_OK);
+    cancel.acquire_seq = 3;
+    write.op_case = COORD__V1__WRITE__OP_CANCEL;
+    write.cancel = &cancel;
+    bench_write(b, s.stream, 5, &write);
+    CU_ASSERT_EQUAL(status_of(&s, 5, false), ERR_OK);
+    bench_run(b, 500);
+    CU_ASSERT_EQUAL(bench_put(b, &s, 4, "/a", "y"), ERR_MAYBE_APPLIED); /* not out of order */
+    CU_ASSERT_EQUAL(bench_put(b, &s, 6, "/a", "z"), ERR_THROTTLED);
+    bench_free(b);
+}
+
+static void test_meters__a_write_that_is_in_the_log_is_not_throttled_when_resent(void)
+{
+    begin(QUOTA_RATE, 1);
+    b->disk_stuck = true;
+    CU_ASSERT_EQUAL(bench_put(b, &s, 2, "/a", "x"), -1);
+    (void)bench_attach(b, &s);
+    CU_ASSERT_EQUAL(bench_put(b, &s, 2, "/a", "x"), -1);
+    CU_ASSERT_EQUAL(bench_put(b, &s, 3, "/a", "y"), ERR_THROTTLED);
+    bench_unstick(b);
+    CU_ASSERT_EQUAL(status_of(&s, 2, false), ERR_OK);
+    bench_free(b);
+}
+
+static void test_meters__sessions_share_the_watches_and_resume_them_above_the_limit(void)
+{
+    begin(QUOTA_WATCHES, 1);
+    struct bench_session other = bench_session(b, 2);
+
+    CU_ASSERT_EQUAL(watch(&other, 1, 0), ERR_OK);
+    CU_ASSERT_EQUAL(limit(2, QUOTA_WATCHES, 2), ERR_OK);
+    CU_ASSERT_EQUAL(watch(&s, 1, 0), ERR_OK);
+    CU_ASSERT_EQUAL(watch(&s, 2, 1), ERR_QUOTA);
+    bench_close(b, other.stream);
+    CU_ASSERT_EQUAL(watch(&s, 2, 0), ERR_OK);
+    CU_ASSERT_EQUAL(limit(3, QUOTA_WATCHES, 0), ERR_OK);
+    (void)bench_attach(b, &s);
+    CU_ASSERT_EQUAL(watch(&s, 1, 1), ERR_OK);
+    CU_ASSERT_EQUAL(watch(&s, 3, 0), ERR_QUOTA);
+    for (int ms = 0; ms < METERS_RESUME_MS; ms += 500) {
+        bench_run(b, 500);
+        CU_ASSERT_EQUAL(bench_beat(b, &s), ERR_OK);
+    }
+    CU_ASSERT_EQUAL(watch(&s, 3, 1), ERR_QUOTA);
+    bench_free(b);
+}
+
+static void test_meters__a_cell_of_an_earlier_level_takes_no_quota(void)
+{
+    b = bench_new(1);
+    s = bench_session(b, 1);
+    CU_ASSERT_EQUAL(limit(1, QUOTA_RATE, 1), ERR_UNSUPPORTED);
+    bench_free(b);
+}
+
+int main(int argc, char **argv)
+{
+    static const struct test_case cases[] = {
+        TEST(test_meters__above_the_rate_only_keepalives_repeats_and_releases_pass),
+        TEST(test_meters__a_write_that_is_in_the_log_is_not_throttled_when_resent),
+        TEST(test_meters__sessions_share_the_watches_and_resume_them_above_the_limit),
+        TEST(test_meters__a_cell_of_an_earlier_level_takes_no_quota),
+    };
+    return run_suite("meters", cases, sizeof cases / sizeof cases[0], argc, argv);
+}

@@ -1,0 +1,226 @@
+/* quota.c - quota set, get, ls and rm. */
+#include <inttypes.h>
+#include <string.h>
+#include <strings.h>
+
+#include "tools/coordctl/command.h"
+#include "tools/coordctl/output.h"
+#include "tools/coordctl/text.h"
+
+enum { KINDS = COORD_QUOTA_RATE + 1 };
+static const char *const kind_names[KINDS] = {"nodes", "bytes", "sessions", "watches", "rate"};
+
+static const struct unit {
+    const char *name;
+    uint64_t bytes;
+} units[] = {{"TiB", UINT64_C(1) << 40},
+             {"GiB", 1 << 30},
+             {"MiB", 1 << 20},
+             {"KiB", 1 << 10},
+             {"", 1},
+             {"B", 1},
+             {"kB", 1000},
+             {"MB", 1000000},
+             {"GB", 1000000000},
+             {"K", 1 << 10},
+             {"M", 1 << 20},
+             {"G", 1 << 30}};
+
+static const char *path_of(const struct arguments *a)
+{
+    return a->who == NULL && a->operands_count > 0 ? a->operands[0] : NULL;
+}
+
+static const char *subject_of(const struct arguments *a)
+{
+    if (a->who != NULL)
+        return a->who;
+    return a->operands_count > 0 ? a->operands[0] : "quota ls";
+}
+
+static bool has_one_subject(const struct arguments *a, const char *command)
+{
+    if ((a->who != NULL) != (a->operands_count > 0))
+        return true;
+    text_message("%s: give either PATH or --who", command);
+    return false;
+}
+
+static bool fits_subject(const struct arguments *a, uint32_t kind)
+{
+    return (kind <= COORD_QUOTA_BYTES) == (a->who == NULL);
+}
+
+/* ---- output ---- */
+
+/* Each principal that matches a pattern has its own usage. */
+static bool has_usage(const struct arguments *a, const coord_quota *q)
+{
+    const char *who = a->who != NULL ? a->who : q->who;
+    return who == NULL ||
+           (strchr(who, '*') == NULL && strcmp(who, "known") != 0 && strcmp(who, "anyone") != 0);
+}
+
+static void print_json(const struct arguments *a, const coord_quota_listing *listing)
+{
+    cJSON *object = cJSON_CreateObject(), *array = cJSON_AddArrayToObject(object, "quotas");
+    for (const coord_quota *q = listing->quotas; q < listing->quotas + listing->count; q++) {
+        cJSON *item = cJSON_CreateObject();
+        json_add_text(item, q->who != NULL ? "who" : "path", q->who != NULL ? q->who : q->path);
+        cJSON *limits = cJSON_AddObjectToObject(item, "limits");
+        cJSON *used = cJSON_AddObjectToObject(item, "used");
+        for (const coord_quota_limit *l = q->limits; l < q->limits + q->limits_count; l++) {
+            if (l->limit != COORD_QUOTA_NONE)
+                json_add_u64(limits, kind_names[l->kind], l->limit);
+            if (has_usage(a, q))
+                json_add_u64(used, kind_names[l->kind], l->used);
+        }
+        cJSON_AddItemToArray(array, item);
+    }
+    json_add_u64(object, "revision", listing->revision);
+    json_finish(object, false, stdout);
+}
+
+static void add_limit(struct table *t, const coord_quota_limit *l, bool with_unit)
+{
+    const struct unit *unit = units;
+    while (unit->bytes > 1 && !(with_unit && l->limit > 0 && l->limit % unit->bytes == 0))
+        unit++;
+    if (l->limit == COORD_QUOTA_NONE)
+        table_add(t, "none");
+    else
+        table_add(t, "%" PRIu64 "%s", l->limit / unit->bytes, unit->name);
+}
+
+static void print_table(const struct arguments *a, const coord_quota_listing *listing)
+{
+    static const char *const titles[] = {"QUOTA", "RESOURCE", "USED", "LIMIT"};
+    struct table t;
+    if (a->format == OUTPUT_RAW)
+        table_init(&t, sizeof titles / sizeof titles[0]);
+    else
+        table_begin(&t, titles, sizeof titles / sizeof titles[0]);
+    for (const coord_quota *q = listing->quotas; q < listing->quotas + listing->count; q++) {
+        for (const coord_quota_limit *l = q->limits; l < q->limits + q->limits_count; l++) {
+            table_add(&t, "%s", q->who != NULL ? q->who : q->path);
+            table_add(&t, "%s", kind_names[l->kind]);
+            table_add_number(&t, l->used, has_usage(a, q));
+            add_limit(&t, l, l->kind == COORD_QUOTA_BYTES && a->format != OUTPUT_RAW);
+        }
+    }
+    table_print(&t, stdout);
+    table_release(&t);
+}
+
+int quota_list(struct cell *cell, const struct arguments *a)
+{
+    coord_quota_listing *listing;
+    int code = cell_need_session(cell);
+    if (code != EXIT_DONE)
+        return code;
+    coord_error error = coord_quotas(cell->session, path_of(a), a->who, a->deadline_ms, &listing);
+    if (error != COORD_OK)
+        return cell_refused(cell, subject_of(a), error);
+    if (a->format == OUTPUT_JSON)
+        print_json(a, listing);
+    else if (listing->count > 0)
+        print_table(a, listing);
+    else if (a->format == OUTPUT_TABLE)
+        text_line("no quota");
+    coord_quota_listing_free(listing);
+    return EXIT_DONE;
+}
+
+int quota_get(struct cell *cell, const struct arguments *a)
+{
+    return has_one_subject(a, "quota get") ? quota_list(cell, a) : EXIT_USAGE;
+}
+
+/* ---- changes ---- */
+
+static bool parse_amount(const char *text, bool with_unit, uint64_t *ret)
+{
+    char digits[24] = "";
+    size_t length = strspn(text, "0123456789");
+    *ret = COORD_QUOTA_NONE;
+    if (strcmp(text, "none") == 0)
+        return true;
+    if (length >= sizeof digits || (!with_unit && text[length] != '\0'))
+        return false;
+    memcpy(digits, text, length);
+    for (const struct unit *u = units; u < units + sizeof units / sizeof units[0]; u++) {
+        if (strcasecmp(text + length, u->name) == 0 && units_parse_u64(digits, ret) &&
+            *ret < COORD_QUOTA_NONE / u->bytes) {
+            *ret *= u->bytes;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns what is wrong with NAME=VALUE, or NULL. */
+static const char *parse_limit(const struct arguments *a, const char *text, uint32_t *given,
+                               coord_quota_limit *ret)
+{
+    for (uint32_t kind = 0; kind < KINDS; kind++) {
+        size_t length = strlen(kind_names[kind]);
+        if (!fits_subject(a, kind) || strncmp(text, kind_names[kind], length) != 0 ||
+            text[length] != '=')
+            continue;
+        if ((*given >> kind & 1) != 0)
+            return "this limit is given twice";
+        *given |= 1u << kind;
+        ret->kind = kind;
+        if (!parse_amount(text + length + 1, kind == COORD_QUOTA_BYTES, &ret->limit))
+            return kind == COORD_QUOTA_BYTES ? "expected a size such as 4096 or 64MiB, or none"
+                                             : "expected a whole number, or none";
+        return kind == COORD_QUOTA_RATE && ret->limit == 0 ? "expected at least 1, or none" : NULL;
+    }
+    return a->who == NULL ? "a path takes nodes=N and bytes=SIZE; other limits need --who"
+                          : "--who takes sessions=N, watches=N and rate=N";
+}
+
+static int change(struct cell *cell, const struct arguments *a, const coord_quota_limit *limits,
+                  size_t count)
+{
+    int code = cell_need_session(cell);
+    if (code != EXIT_DONE)
+        return code;
+    coord_error error =
+        coord_quota_set(cell->session, path_of(a), a->who, limits, count, a->deadline_ms);
+    if (error == COORD_ERR_NO_NODE) {
+        text_message("%s: no such quota", subject_of(a));
+        return EXIT_REFUSED;
+    }
+    if (error != COORD_OK)
+        return cell_refused(cell, subject_of(a), error);
+    return a->format == OUTPUT_JSON ? quota_list(cell, a) : EXIT_DONE;
+}
+
+int quota_set(struct cell *cell, const struct arguments *a)
+{
+    coord_quota_limit limits[ARGUMENTS_OPERANDS_MAX] = {0};
+    uint32_t count = 0, given = 0;
+    for (uint32_t i = a->who == NULL; i < a->operands_count; i++) {
+        const char *why = parse_limit(a, a->operands[i], &given, &limits[count++]);
+        if (why != NULL) {
+            text_message("quota set: '%.64s': %s", a->operands[i], why);
+            return EXIT_USAGE;
+        }
+    }
+    if (count > 0)
+        return change(cell, a, limits, count);
+    text_message("quota set: give PATH or --who, and a limit such as nodes=10000");
+    return EXIT_USAGE;
+}
+
+int quota_remove(struct cell *cell, const struct arguments *a)
+{
+    coord_quota_limit limits[KINDS];
+    size_t count = 0;
+    for (uint32_t kind = 0; kind < KINDS; kind++) {
+        if (fits_subject(a, kind))
+            limits[count++] = (coord_quota_limit){.kind = kind, .limit = COORD_QUOTA_NONE};
+    }
+    return has_one_subject(a, "quota rm") ? change(cell, a, limits, count) : EXIT_USAGE;
+}
