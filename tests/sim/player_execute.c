@@ -12,7 +12,7 @@
 #include "tests/sim/scratch.h"
 #include "tests/sim/sim.h"
 
-enum { EXECUTE_REQUEST_BYTES_MAX = 512 };
+enum { EXECUTE_REQUEST_BYTES_MAX = 512, RATE_QUOTA_ONE_IN = 8 /* runs */ };
 
 static struct call *new_execute(struct client *c, enum op op, uint32_t path)
 {
@@ -48,6 +48,26 @@ static void send_execute(struct client *c, struct call *call, const Coord__V1__E
     channel_send_to_server(s, call->channel, slice_of(bytes, length));
 }
 
+/* All clients have one principal, so they share this rate. */
+static void limit_rate(struct client *c)
+{
+    static const uint64_t rates[] = {30, 100, 300, UINT64_MAX};
+    Coord__V1__ExecuteRequest r = COORD__V1__EXECUTE_REQUEST__INIT;
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    Coord__V1__Quota quota = COORD__V1__QUOTA__INIT;
+    Coord__V1__QuotaLimit rate = COORD__V1__QUOTA_LIMIT__INIT, *limits = &rate;
+    rate.kind = COORD__V1__QUOTA_LIMIT__KIND__RATE;
+    rate.limit = rates[prng_below(&c->sim->work_random, sizeof(rates) / sizeof(rates[0]))];
+    quota.who = (char *)"anyone";
+    quota.limits = &limits;
+    quota.n_limits = 1;
+    write.op_case = COORD__V1__WRITE__OP_SET_QUOTA;
+    write.set_quota = &quota;
+    r.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_WRITE;
+    r.write = &write;
+    send_execute(c, new_execute(c, OP_WATCH, 0), &r); /* nothing to compare */
+}
+
 void player_execute(struct client *c)
 {
     struct sim *s = c->sim;
@@ -79,6 +99,10 @@ void player_execute(struct client *c)
         r.write = &write;
         break;
     case 1:
+        if (s->seed % RATE_QUOTA_ONE_IN == 5) {
+            limit_rate(c);
+            return;
+        }
         call = new_execute(c, OP_WATCH, path); /* of itself: nothing to compare */
         read.op_case = COORD__V1__READ__OP_STATUS;
         read.status = &status;
