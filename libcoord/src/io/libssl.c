@@ -2,6 +2,8 @@
 #define _GNU_SOURCE
 #include "libcoord/src/io/libssl.h"
 
+#include <malloc.h>
+
 #include "libcoord/base/check.h"
 #include "libcoord/src/io/reason.h"
 #include "libcoord/src/io/thread.h"
@@ -32,13 +34,43 @@ AT_LOAD static void watch_forks(void)
     CHECK(pthread_atfork(before_fork, in_parent, in_child) == 0);
 }
 
-/* No cleanup at exit: the library's thread may still be running then. */
+static void erase_and_free(void *memory, const char *file, int line)
+{
+    (void)file, (void)line;
+    if (memory != NULL)
+        explicit_bzero(memory, malloc_usable_size(memory));
+    free(memory);
+}
+
+static void *erase_and_move(void *memory, size_t size, const char *file, int line)
+{
+    size_t old_size = malloc_usable_size(memory);
+    void *moved = size > 0 ? malloc(size) : NULL;
+    if (moved != NULL && memory != NULL)
+        memcpy(moved, memory, size < old_size ? size : old_size);
+    if (moved != NULL || size == 0)
+        erase_and_free(memory, file, line);
+    return moved;
+}
+
+/* OpenSSL's decoders leave copies of a key in freed memory. An application that has already used
+ * OpenSSL, or has given it an allocator, keeps its setup. */
+static bool initialize(void)
+{
+    CRYPTO_free_fn current;
+    libssl.CRYPTO_get_mem_functions(NULL, NULL, &current);
+    if (current == libssl.CRYPTO_free)
+        (void)libssl.CRYPTO_set_mem_functions(NULL, erase_and_move, erase_and_free);
+    /* The library's thread may still be running at exit. */
+    return libssl.OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL);
+}
+
 static void load(void)
 {
     if (!symbols_load("libssl.so." OPENSSL_MSTR(OPENSSL_SHLIB_VERSION),
                       LIBSSL_FUNCTIONS(SYMBOL_NAME), &libssl))
         (void)snprintf(failure, sizeof failure, "TLS needs OpenSSL: %s", dlerror());
-    else if (!libssl.OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL))
+    else if (!initialize())
         (void)snprintf(failure, sizeof failure, "OpenSSL cannot be initialized");
 }
 

@@ -10,6 +10,7 @@
 
 /* clang-format off */
 #define LIBSSL_FUNCTIONS(X) \
+    X(CRYPTO_free) X(CRYPTO_get_mem_functions) X(CRYPTO_set_mem_functions) \
     X(BIO_ctrl_pending) X(BIO_free) X(BIO_new) X(BIO_new_mem_buf) X(BIO_read) X(BIO_s_mem) \
     X(BIO_write) X(CRYPTO_secure_clear_free) X(ERR_clear_error) X(ERR_peek_error) \
     X(ERR_peek_last_error) X(ERR_reason_error_string) X(EVP_PKEY_free) X(OPENSSL_init_ssl) \

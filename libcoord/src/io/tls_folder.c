@@ -110,7 +110,19 @@ static BIO *bio_of(const struct file *file)
     return bio;
 }
 
-/* PEM_read_bio_PrivateKey would leave copies of the key in freed memory. */
+/* The decoder leaves the key in the stack below its caller, and in the vector registers that memcpy
+ * uses. Copying zeros overwrites those; the volatile pointer keeps the calls. */
+__attribute__((noinline)) static void erase_traces(void)
+{
+    char below[16 * 1024];
+    void *(*volatile copy)(void *, const void *, size_t) = memcpy;
+    explicit_bzero(below, sizeof below);
+    for (size_t length = 16; length <= sizeof below / 2; length *= 2)
+        copy(below, below + length, length);
+    explicit_bzero(below, sizeof below);
+}
+
+/* PEM_read_bio_PrivateKey would not erase the key's text. */
 static EVP_PKEY *parse_key(const struct file *file)
 {
     BIO *bio = bio_of(file);
@@ -124,6 +136,7 @@ static EVP_PKEY *parse_key(const struct file *file)
         libssl.CRYPTO_secure_clear_free(der, (size_t)length, NULL, 0);
     }
     libssl.BIO_free(bio);
+    erase_traces();
     return key;
 }
 
@@ -182,6 +195,7 @@ static bool check_key(struct tls_folder *f, const struct file_set *set)
         return refuse(f, FILE_KEY, "is incomplete, encrypted, or not a key in PEM format");
     bool fits = libssl.X509_check_private_key(libssl.SSL_CTX_get0_certificate(set->context), key);
     libssl.EVP_PKEY_free(key);
+    erase_traces();
     return fits || refuse(f, FILE_KEY, "the key does not match cert.pem");
 }
 
