@@ -122,7 +122,7 @@ static const struct option_row rows[] = {
      "one or more servers of the cell (default $COORD_ENDPOINTS)", 0, 0},
     {TAKES_GLOBAL, "tls-dir", 0, OPTION_TEXT, FIELD(tls_dir), "DIR",
      "connect with TLS and these files (default $COORD_TLS)", 0, 0},
-    {TAKES_GLOBAL, "server-name", 0, OPTION_TEXT, FIELD(server_name), "NAME",
+    {TAKES_GLOBAL, "tls-server-name", 0, OPTION_TEXT, FIELD(server_name), "NAME",
      "in the members' certificates (default $COORD_SERVER_NAME)", 0, 0},
     {TAKES_GLOBAL, "deadline", 0, OPTION_DURATION, FIELD(deadline_ms), "DURATION",
      "timeout of each request, such as 250ms, 5s, 2m (default 10s)", 1, UNITS_DURATION_MS_MAX},
@@ -215,7 +215,7 @@ struct getopt_form {
     struct option names[ROWS_COUNT + 1];
 };
 
-/* The TLS options need three letters, so that --t, --s and --se abbreviate a command's own. */
+/* The TLS options need three letters, so that --t abbreviates a command's own. */
 static bool is_offered(const struct option_row *row, int argc, char **argv)
 {
     bool offered = row->offset != FIELD(tls_dir) && row->offset != FIELD(server_name);

@@ -122,7 +122,7 @@ static int locate_cell(const struct command *c, struct arguments *a)
         abort();
     const char *folder = getenv("COORD_TLS");
     if (a->server_name != NULL && (folder == NULL || folder[0] == '\0'))
-        return usage(c, "--server-name needs --tls-dir or COORD_TLS");
+        return usage(c, "--tls-server-name needs --tls-dir or COORD_TLS");
     return EXIT_DONE;
 }
 
