@@ -6,6 +6,7 @@ add_library(coordctl_parts STATIC
     cell.c
     cert.c
     commands.c
+    complete.c
     event_run.c
     expiry.c
     force.c
@@ -23,6 +24,19 @@ add_library(coordctl_parts STATIC
     node_write.c
     quota.c
     output.c
+    render/disk.c
+    render/folder.c
+    render/mirror.c
+    render/options.c
+    render/pidfile.c
+    render/problem.c
+    render/quote.c
+    render/render.c
+    render/schedule.c
+    render/target.c
+    render/template_expand.c
+    render/template_parse.c
+    render/tree.c
     roster.c
     signals.c
     standing.c
@@ -41,3 +55,6 @@ target_link_libraries(coordctl PRIVATE coordctl_parts coord_flags)
 install(TARGETS coordctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(FILES completion.bash RENAME coordctl
     DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
+install(FILES completion.zsh RENAME _coordctl DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/site-functions)
+install(FILES completion.fish RENAME coordctl.fish
+    DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d)

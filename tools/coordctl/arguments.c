@@ -48,6 +48,24 @@ static const struct option_row rows[] = {
      0, 0},
     {TAKES_EXEC, "exec", 0, OPTION_TEXT, FIELD(exec), "CMD",
      "run CMD with sh for each event, one at a time", 0, 0},
+    {TAKES_RENDER, "render", 0, OPTION_TEXT, FIELD(render.target), "FILE",
+     "keep FILE equal to the node; with -r, a folder", 0, 0},
+    {TAKES_RENDER, "template", 0, OPTION_TEXT, FIELD(render.template_file), "FILE",
+     "render this template; PATH is not needed", 0, 0},
+    {TAKES_RENDER, "quote", 0, OPTION_TEXT, FIELD(render.quote), "none|json|shell|html",
+     "how values are quoted (default none)", 0, 0},
+    {TAKES_RENDER, "check", 0, OPTION_TEXT, FIELD(render.check), "CMD",
+     "take a version only if CMD accepts the draft in $1", 0, 0},
+    {TAKES_RENDER, "signal", 0, OPTION_TEXT, FIELD(render.signal), "SIGNAL",
+     "send SIGNAL, such as HUP, after each new version", 0, 0},
+    {TAKES_RENDER, "pidfile", 0, OPTION_TEXT, FIELD(render.pidfile), "FILE",
+     "the file with the process id for --signal", 0, 0},
+    {TAKES_RENDER, "settle", 0, OPTION_DURATION, FIELD(render.settle_ms), "DURATION",
+     "render when changes pause this long (default 200ms)", 0, UNITS_DURATION_MS_MAX},
+    {TAKES_RENDER, "timeout", 0, OPTION_DURATION, FIELD(render.timeout_ms), "DURATION",
+     "kill a check or reload after this long (default 60s)", 1, UNITS_DURATION_MS_MAX},
+    {TAKES_RENDER, "once", 0, OPTION_SWITCH, FIELD(render.once), NULL,
+     "render one version and exit", 0, 0},
     {TAKES_FRESHNESS, "stale", 0, OPTION_SWITCH, FIELD(stale), NULL,
      "read from any server; works without a leader", 0, 0},
     {TAKES_FRESHNESS, "quorum", 0, OPTION_SWITCH, FIELD(quorum), NULL,
@@ -141,6 +159,7 @@ void arguments_init(struct arguments *a)
         .ttl_ms = ARGUMENTS_TTL_MS_DEFAULT,
         .wait_ms = -1,
         .after_ms = -1,
+        .render = {.settle_ms = RENDER_SETTLE_MS_DEFAULT, .timeout_ms = RENDER_TIMEOUT_MS_DEFAULT},
     };
 }
 
@@ -171,6 +190,7 @@ static bool take_option(struct arguments *a, const struct option_row *row, const
     void *field = (char *)a + row->offset;
     uint64_t number;
     int64_t duration_ms;
+    a->render.is_used |= row->takes == TAKES_RENDER;
     switch (row->kind) {
     case OPTION_SWITCH:
         *(bool *)field = true;
@@ -215,10 +235,11 @@ struct getopt_form {
     struct option names[ROWS_COUNT + 1];
 };
 
-/* The TLS options need three letters, so that --t abbreviates a command's own. */
+/* TLS and render options need three letters, so that --t abbreviates a command's own. */
 static bool is_offered(const struct option_row *row, int argc, char **argv)
 {
-    bool offered = row->offset != FIELD(tls_dir) && row->offset != FIELD(server_name);
+    bool offered = row->offset != FIELD(tls_dir) && row->offset != FIELD(server_name) &&
+                   row->takes != TAKES_RENDER;
     for (int i = 1; !offered && i < argc; i++)
         offered = strncmp(argv[i], "--", 2) == 0 && strncmp(argv[i] + 2, row->name, 3) == 0;
     return offered;
@@ -324,6 +345,9 @@ static bool missing(const struct arguments_form *form, uint32_t count, char *why
 
 static bool check_together(const struct arguments_form *form, const struct arguments *a, char *why)
 {
+    const char *wrong = (form->takes & TAKES_RENDER) != 0 ? render_options_check(a) : NULL;
+    if (wrong != NULL)
+        return refuse(why, "%s", wrong);
     if ((form->takes & TAKES_VALUE_TEXT) != 0 && a->value == NULL)
         return refuse(why, "--value is missing");
     if ((form->takes & TAKES_FILE) != 0 && a->file == NULL)
@@ -390,6 +414,18 @@ bool arguments_parse(struct arguments *a, const struct arguments_form *form, int
                       form->operands_max < ARGUMENTS_OPERANDS_MAX ? a->operands[form->operands_max]
                                                                   : a->too_many);
     return check_together(form, a, why);
+}
+
+bool arguments_next_option(uint64_t takes, size_t *cursor, struct option_words *ret)
+{
+    while (*cursor < ROWS_COUNT) {
+        const struct option_row *row = &rows[(*cursor)++];
+        if ((row->takes & takes) != 0) {
+            *ret = (struct option_words){row->name, row->argument, row->letter};
+            return true;
+        }
+    }
+    return false;
 }
 
 void arguments_print_options(FILE *out, uint64_t takes)

@@ -9,6 +9,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "tools/coordctl/render/options.h"
 #include "tools/coordctl/units.h"
 
 enum {
@@ -59,6 +60,7 @@ enum output_format { OUTPUT_TABLE, OUTPUT_JSON, OUTPUT_RAW };
 #define TAKES_DAYS           (UINT64_C(1) << 41)
 #define TAKES_NO_CELL        (UINT64_C(1) << 42) /* no option: the command needs no endpoints */
 #define TAKES_WHO            (UINT64_C(1) << 43)
+#define TAKES_RENDER         (UINT64_C(1) << 44)
 
 struct arguments {
     const char *endpoints, *tls_dir, *server_name; /* NULL: not given */
@@ -87,6 +89,8 @@ struct arguments {
     struct member_ids without, members;
     uint64_t days; /* 0: not given */
 
+    struct render_options render;
+
     const char *operands[ARGUMENTS_OPERANDS_MAX];
     uint32_t operands_count;
     const char *too_many; /* the first for which there was no room, or NULL */
@@ -114,6 +118,13 @@ bool arguments_parse_global(struct arguments *a, int argc, char **argv, int *ret
  * With --help given nothing is demanded of the operands. */
 bool arguments_parse(struct arguments *a, const struct arguments_form *form, int argc, char **argv,
                      char why[ARGUMENTS_WHY_BYTES]);
+
+struct option_words {
+    const char *name, *argument; /* argument NULL: a switch */
+    char letter;                 /* 0: none */
+};
+/* Iterates over the options of the set. *cursor starts at 0; false at the end. */
+bool arguments_next_option(uint64_t takes, size_t *cursor, struct option_words *ret);
 
 /* One line for each option of the set. */
 void arguments_print_options(FILE *out, uint64_t takes);

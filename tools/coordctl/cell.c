@@ -37,7 +37,7 @@ void cell_init(struct cell *cell, const struct arguments *a)
     atomic_init(&cell->lock_taken, false);
 }
 
-void cell_release(struct cell *cell)
+void cell_end_session(struct cell *cell)
 {
     if (cell->session != NULL) {
         bool lost = atomic_load(&cell->session_lost);
@@ -45,6 +45,12 @@ void cell_release(struct cell *cell)
         (void)coord_session_close(cell->session, lost ? 0 : patience_ms);
     }
     cell->session = NULL;
+    atomic_store(&cell->session_lost, false);
+}
+
+void cell_release(struct cell *cell)
+{
+    cell_end_session(cell);
     coord_client_close(cell->client);
     cell->client = NULL;
 }
@@ -147,10 +153,10 @@ int cell_refused_write(const struct cell *cell, const char *subject, const char 
     return cell_refused_with(cell, subject, error, detail);
 }
 
-int cell_need_client_within(struct cell *cell, int64_t connect_ms)
+static coord_error open_client(struct cell *cell, int64_t connect_ms)
 {
     if (cell->client != NULL)
-        return EXIT_DONE;
+        return COORD_OK;
     coord_client_options options = COORD_CLIENT_OPTIONS_INIT;
     options.connect_timeout_ms = connect_ms;
     coord_error error = coord_client_open(cell->endpoints, &options, &cell->client);
@@ -161,6 +167,12 @@ int cell_need_client_within(struct cell *cell, int64_t connect_ms)
     }
     if (error == COORD_OK)
         expiry_warn_of_own();
+    return error;
+}
+
+int cell_need_client_within(struct cell *cell, int64_t connect_ms)
+{
+    coord_error error = open_client(cell, connect_ms);
     return error == COORD_OK ? EXIT_DONE : cell_refused(cell, "", error);
 }
 
@@ -198,11 +210,11 @@ static void lock_taken(void *context, coord_session *session, const coord_loss *
     signals_wake();
 }
 
-static int open_session(struct cell *cell, bool holding)
+static coord_error open_session(struct cell *cell, bool holding)
 {
-    int code = cell_need_client(cell);
-    if (code != EXIT_DONE || cell->session != NULL)
-        return code;
+    coord_error error = open_client(cell, cell->deadline_ms);
+    if (error != COORD_OK || cell->session != NULL)
+        return error;
     coord_session_options options = COORD_SESSION_OPTIONS_INIT;
     options.ttl_ms = (uint32_t)cell->ttl_ms;
     options.deadline_ms = cell->deadline_ms;
@@ -210,8 +222,12 @@ static int open_session(struct cell *cell, bool holding)
     options.context = cell;
     options.on_loss = lock_taken;
     options.lets_go_late = holding;
-    coord_error error = coord_session_open(cell->client, &options, &cell->session);
-    return error == COORD_OK ? EXIT_DONE : cell_refused(cell, "", error);
+    return coord_session_open(cell->client, &options, &cell->session);
+}
+
+coord_error cell_try_session(struct cell *cell)
+{
+    return open_session(cell, false);
 }
 
 /* An address may be wrong, or the cell about to start: we cannot know, but a person may. */
@@ -258,7 +274,8 @@ static int need_session(struct cell *cell, bool holding, int told_to_end)
     signals_end_with(told_to_end);
     struct patience patience;
     bool begun = patience_begins(&patience, cell);
-    int code = open_session(cell, holding);
+    coord_error error = open_session(cell, holding);
+    int code = error == COORD_OK ? EXIT_DONE : cell_refused(cell, "", error);
     if (begun)
         patience_ends(&patience);
     signals_end_no_more();

@@ -34,6 +34,10 @@ int cell_need_session(struct cell *cell);
 int cell_need_session_to_follow(struct cell *cell);
 /* The same; what is taken from it by force is ours to let go. */
 int cell_need_holding_session(struct cell *cell);
+/* Opens a session if there is none, and prints no error. */
+coord_error cell_try_session(struct cell *cell);
+/* Closes the session, so that a new one can be opened. */
+void cell_end_session(struct cell *cell);
 /* Of such a session that was killed: it need not live until its lease ends. */
 void cell_end_killed(struct cell *cell);
 

@@ -172,7 +172,7 @@ const struct command commands[] = {
      false,
      txn_run},
     {"watch",
-     "print the state of a node, then one line per event",
+     "print the events of a node, or keep a file equal to it",
      "Runs until INT or TERM. The node need not exist. Control characters in values\n"
      "are escaped; -o json prints one object per line with exact values. If events\n"
      "were lost, a resync event gives the revision after which the stream is complete\n"
@@ -182,11 +182,24 @@ const struct command commands[] = {
      "one at a time. Its environment has COORD_EVENT_KIND, COORD_EVENT_PATH,\n"
      "COORD_EVENT_REVISION, COORD_EVENT_EXISTS (0 or 1) and COORD_EVENT_GENERATION\n"
      "(of the content). With --value, its standard input is the content. If CMD\n"
-     "fails, the watch stops with its exit code; use 'CMD || true' to continue.\n",
+     "fails, the watch stops with its exit code; use 'CMD || true' to continue.\n"
+     "\n"
+     "With --render, keeps a file equal to the node, or with -r a folder equal to the\n"
+     "subtree. Files are replaced atomically and keep their mode and owner. After each\n"
+     "new version, --signal or --exec reloads the service. If the cell is unreachable,\n"
+     "a node is missing or --check fails, the last version stays. Failures are retried.\n"
+     "A template combines several nodes, all at one revision:\n"
+     "  listen {{/app/port}};\n"
+     "  {{#/app/servers}}server {{value}}; # {{name}}\n"
+     "  {{/}}\n"
+     "For example:\n"
+     "  coordctl watch --render /etc/nginx/nginx.conf --template nginx.tmpl \\\n"
+     "    --check 'nginx -t -c \"$1\"' --signal HUP --pidfile /run/nginx.pid\n",
      "watch -r --value /app --exec 'echo $COORD_EVENT_KIND $COORD_EVENT_PATH'",
      {"PATH",
-      TAKES_VALUE_SHOWN | TAKES_SUBTREE | TAKES_CHILDREN | TAKES_FROM | TAKES_EXEC | TAKES_TTL, 1,
-      1, false},
+      TAKES_VALUE_SHOWN | TAKES_SUBTREE | TAKES_CHILDREN | TAKES_FROM | TAKES_EXEC | TAKES_TTL |
+          TAKES_RENDER,
+      0, 1, false},
      true,
      watch_node},
     {"lock",

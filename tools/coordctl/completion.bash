@@ -2,55 +2,59 @@
 #
 #   source tools/coordctl/completion.bash
 #
-# Commands and options are what coordctl's own help says. Paths are asked of the cell, if
-# COORD_ENDPOINTS is set, for a second at most.
+# `coordctl __complete` finds the candidates. Anybody can name a node, so neither the command line
+# nor a candidate passes through eval or compgen -W.
 
-_coordctl_commands() {
-    coordctl --help 2>/dev/null | sed -n '/^Commands:/,/^$/s/^  \([a-z-]*\( [a-z]\{1,\}\)\{0,1\}\)  .*/\1/p'
-}
-
-_coordctl_options() { # of the command in $@
-    coordctl "$@" --help 2>/dev/null | grep -oE '^ +(-[a-zA-Z], )?--[a-z-]+' | grep -oE -- '--?[a-zA-Z-]+'
-}
-
-# Into COMPREPLY, as they are typed: anybody can make nodes, and what stands in their names is
-# never looked at by the shell (as compgen -W would).
-_coordctl_paths() { # that begin with $1, which is as typed
-    local typed name
-    # shellcheck disable=SC2162 # removes one level of backslashes
-    IFS= read typed <<<"$1"
-    local folder=${typed%/*}
-    [ -n "${COORD_ENDPOINTS-}" ] || return
-    while IFS= read -r name; do
-        [[ $folder/$name != "$typed"* ]] || COMPREPLY+=("$(printf %q "$folder/$name")")
-    done < <(coordctl --deadline 1s ls -o raw "${folder:-/}" 2>/dev/null)
+# Splits the line $1 into `words` without quoting; COMP_WORDS is also split at = and :. Sets
+# `quote` to the open quotation mark. Readline replaces only $2, and `kept` characters precede it.
+_coordctl_split() {
+    local i c word='' begun=''
+    for ((i = 0; i < ${#1}; i++)); do
+        c=${1:i:1}
+        if [[ $c == "$quote" ]]; then
+            quote=''
+        elif [[ $c == \\ && (-z $quote || ($quote == \" && ${1:i+1:1} == [\\\"\$\`])) ]]; then
+            word+=${1:++i:1}
+        elif [[ -z $quote && $c == [\'\"] ]]; then
+            quote=$c begun=yes
+        elif [[ -z $quote && $c == [[:space:]] ]]; then
+            [[ -z $word$begun ]] || words+=("${word/#\~\//"$HOME"/}")
+            word='' begun=''
+        else
+            word+=$c
+        fi
+        ((i >= ${#1} - ${#2})) || kept=${#word}
+    done
+    words+=("$word")
 }
 
 _coordctl() {
-    local current=${COMP_WORDS[COMP_CWORD]} command='' second='' commands word i
-    commands=$(_coordctl_commands)
-    for ((i = 1; i < COMP_CWORD; i++)); do
-        word=${COMP_WORDS[i]}
-        if [ -z "$command" ] && cut -d ' ' -f 1 <<<"$commands" | grep -qxF -- "$word"; then
-            command=$word
-        elif [ -n "$command" ] && grep -qxF "$command $word" <<<"$commands"; then
-            second=$word
-        fi
-    done
+    local IFS=' ' words=() quote='' kept=0 found word c
+    local line=${COMP_LINE-${COMP_WORDS[*]}}
+    _coordctl_split "${line:0:${COMP_POINT-${#line}}}" "${2-${COMP_WORDS[COMP_CWORD]}}"
+    mapfile -t found < <("${words[0]}" __complete "${words[@]:1}" 2>/dev/null)
     COMPREPLY=()
-    if [ -z "$command" ] && [[ $current != -* ]]; then
-        mapfile -t COMPREPLY < <(compgen -W "$(cut -d ' ' -f 1 <<<"$commands")" -- "$current" | sort -u)
-    elif [ -z "$second" ] && grep -q "^$command " <<<"$commands" && [[ $current != -* ]]; then
-        mapfile -t COMPREPLY < <(compgen -W "$(sed -n "s/^$command //p" <<<"$commands")" -- "$current")
-    elif [[ $current == -* ]]; then
-        # shellcheck disable=SC2086 # a command may be two words, or none
-        mapfile -t COMPREPLY < <(compgen -W "$(_coordctl_options $command $second)" -- "$current")
-    elif [[ $current == /* && $command != backup && $command != cert ]]; then
-        _coordctl_paths "$current"
-    else
-        compopt -o filenames 2>/dev/null # readline quotes the file names
-        mapfile -t COMPREPLY < <(compgen -f -- "$current")
-    fi
+    [[ ${found[0]-} != files ]] || compopt -o default 2>/dev/null
+    for word in "${found[@]:1}"; do
+        if [[ $word == */ ]]; then
+            compopt -o nospace 2>/dev/null
+            # The second Tab on a node with children adds the slash.
+            [[ ${#found[@]} == 3 && $word == "${words[-1]}/" ]] || continue
+            COMPREPLY=()
+        fi
+        word=${word:kept}
+        case $quote in
+        \') word=${word//\'/"'\\''"} ;;
+        \")
+            for c in \\ \" \$ \`; do word=${word//"$c"/"\\$c"}; done
+            word=${word//!/'"\!"'}
+            ;;
+        *) [[ -z $word ]] || printf -v word %q "$word" ;;
+        esac
+        # Readline closes the quotation unless the word ends with the mark.
+        [[ $word != *"$quote" ]] || word+=$quote
+        COMPREPLY+=("$word")
+    done
 }
 
 complete -F _coordctl coordctl

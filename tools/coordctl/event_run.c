@@ -19,7 +19,7 @@
 #include "tools/coordctl/signals.h"
 #include "tools/coordctl/text.h"
 
-enum { VARIABLES_COUNT = 5, NUMBER_BYTES = 24 };
+enum { VARIABLES_COUNT = 6, NUMBER_BYTES = 24 };
 static const char variables_prefix[] = "COORD_EVENT_";
 
 static char *number_variable(const char *name, uint64_t number)
@@ -42,6 +42,7 @@ static char **environment_with(const struct event_words *e)
     list[2] = number_variable("COORD_EVENT_REVISION=", e->revision);
     list[3] = number_variable("COORD_EVENT_EXISTS=", e->exists);
     list[4] = number_variable("COORD_EVENT_GENERATION=", e->generation);
+    list[5] = memory_join("COORD_EVENT_FILE=", e->file != NULL ? e->file : "", "");
     for (size_t i = 0; i < count; i++)
         if (strncmp(environ[i], variables_prefix, sizeof(variables_prefix) - 1) != 0)
             list[kept++] = environ[i];
@@ -73,11 +74,12 @@ static int input_of(const struct event_words *e)
     return fd;
 }
 
-static int spawn(pid_t *ret, const char *command, int input, char **environment)
+static int spawn(pid_t *ret, const char *command, const char *file, int input, char **environment)
 {
     char shell[] = "sh", dash_c[] = "-c";
     char *text = memory_join(command, "", "");
-    char *const argv[] = {shell, dash_c, text, NULL};
+    char *first = file != NULL ? memory_join(file, "", "") : NULL;
+    char *const argv[] = {shell, dash_c, text, shell, first, NULL};
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attributes;
     sigset_t none;
@@ -94,15 +96,23 @@ static int spawn(pid_t *ret, const char *command, int input, char **environment)
     posix_spawnattr_destroy(&attributes);
     posix_spawn_file_actions_destroy(&actions);
     free(text);
+    free(first);
     return error;
 }
 
-static int wait_for(pid_t pid, bool *told)
+static int wait_for(pid_t pid, int64_t timeout_ms, bool *told)
 {
     int status;
+    int64_t end_ms = signals_now_ms() + timeout_ms;
     while (waitpid(pid, &status, WNOHANG) == 0) {
         child_reap_others(pid);
-        int taken = signals_wait_to_forward(-1);
+        int64_t left_ms = end_ms - signals_now_ms();
+        if (timeout_ms > 0 && left_ms <= 0) {
+            text_message("CMD did not finish within %" PRId64 " ms and is killed", timeout_ms);
+            kill(-pid, SIGKILL);
+            timeout_ms = 0;
+        }
+        int taken = signals_wait_to_forward(timeout_ms > 0 ? left_ms : -1);
         *told = *told || signals_is_end(taken);
         if (taken != 0)
             kill(-pid, taken);
@@ -117,7 +127,7 @@ int event_run(const char *command, const struct event_words *event, bool *told)
     pid_t pid = 0;
     int input = input_of(event);
     char **environment = environment_with(event);
-    int error = input < 0 ? errno : spawn(&pid, command, input, environment);
+    int error = input < 0 ? errno : spawn(&pid, command, event->file, input, environment);
     for (size_t i = 0; i < VARIABLES_COUNT; i++)
         free(environment[i]);
     free(environment);
@@ -127,5 +137,5 @@ int event_run(const char *command, const struct event_words *event, bool *told)
         text_message("/bin/sh: %s", strerror(error));
         return CODE_NOT_EXECUTABLE;
     }
-    return wait_for(pid, told);
+    return wait_for(pid, event->timeout_ms, told);
 }

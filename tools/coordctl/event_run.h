@@ -12,6 +12,8 @@ struct event_words {
     bool exists;
     const void *value; /* what it finds on its standard input; NULL: nothing */
     size_t value_length;
+    const char *file;   /* its $1 and COORD_EVENT_FILE; may be NULL */
+    int64_t timeout_ms; /* then its process group is killed; 0: never */
 };
 
 /* Runs `sh -c command` to its end, in a group of its own; needs signals_hold. Signals are

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "tools/coordctl/command.h"
+#include "tools/coordctl/complete.h"
 #include "tools/coordctl/output.h"
 #include "tools/coordctl/signals.h"
 #include "tools/coordctl/text.h"
@@ -160,6 +161,8 @@ __attribute__((constructor(101))) static void open_standard_streams(void)
 int main(int argc, char **argv)
 {
     coord_guardian_main(argc, argv);
+    if (argc > 2 && strcmp(argv[1], "__complete") == 0)
+        return complete_main(argc - 2, argv + 2);
 
     struct arguments a;
     char why[ARGUMENTS_WHY_BYTES];

@@ -18,6 +18,15 @@ void *memory_resize(void *old, size_t count, size_t size_bytes)
     return p;
 }
 
+char *memory_copy(const void *data, size_t length)
+{
+    char *copy = memory_resize(NULL, length + 1, 1);
+    if (length > 0)
+        memcpy(copy, data, length);
+    copy[length] = '\0';
+    return copy;
+}
+
 char *memory_join(const char *a, const char *b, const char *c)
 {
     size_t bytes = strlen(a) + strlen(b) + strlen(c) + 1;

@@ -6,6 +6,8 @@
 #include <stddef.h>
 
 void *memory_resize(void *old, size_t count, size_t size_bytes); /* old may be NULL */
+/* The bytes and a NUL, to be freed. */
+char *memory_copy(const void *data, size_t length);
 /* The texts one behind the other, to be freed. */
 char *memory_join(const char *a, const char *b, const char *c);
 

@@ -16,6 +16,7 @@
 #include "tools/coordctl/event_run.h"
 #include "tools/coordctl/memory.h"
 #include "tools/coordctl/output.h"
+#include "tools/coordctl/render/render.h"
 #include "tools/coordctl/signals.h"
 #include "tools/coordctl/text.h"
 #include "tools/coordctl/units.h"
@@ -49,15 +50,6 @@ static void record_release(struct record *r)
     free(r->value);
 }
 
-static char *copy_bytes(const void *data, size_t length)
-{
-    char *copy = memory_resize(NULL, length + 1, 1);
-    if (length > 0)
-        memcpy(copy, data, length);
-    copy[length] = '\0';
-    return copy;
-}
-
 static struct record record_of(const coord_event *e)
 {
     struct record r = {.kind = e->kind,
@@ -66,7 +58,7 @@ static struct record record_of(const coord_event *e)
                        .stat = e->stat,
                        .path = memory_join(e->path, "", "")};
     if (e->value != NULL) {
-        r.value = copy_bytes(e->value, e->value_length);
+        r.value = memory_copy(e->value, e->value_length);
         r.value_length = e->value_length;
     }
     return r;
@@ -267,7 +259,7 @@ static int show_present(struct cell *cell, const struct arguments *a, const coor
         if (error != COORD_OK && error != COORD_ERR_NO_NODE)
             return cell_refused(cell, path, error);
         if (error == COORD_OK) {
-            r.value = copy_bytes(content, r.value_length);
+            r.value = memory_copy(content, r.value_length);
             coord_free(content);
         }
     }
@@ -314,6 +306,8 @@ static int watch(struct cell *cell, const struct arguments *a, struct queue *q)
 
 int watch_node(struct cell *cell, const struct arguments *a)
 {
+    if (a->render.target != NULL)
+        return render_run(cell, a);
     int code = cell_need_session_to_follow(cell);
     if (code != EXIT_DONE)
         return code;

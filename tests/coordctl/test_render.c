@@ -1,0 +1,172 @@
+/* test_render.c - templates, quoting, the tree and the schedule of watch --render. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tests/support/runner.h"
+#include "tools/coordctl/render/schedule.h"
+#include "tools/coordctl/render/template.h"
+
+/* After "!", `expected` is a part of the error. */
+static bool quotes(enum quote style, const char *text, const char *expected)
+{
+    static const char *const values[][2] = {
+        {"/port", "80"},           {"/s", "own"},         {"/s/b", "2"},       {"/s/a", "1"},
+        {"/s/a/w", "5"},           {"/s/a/name", "own"},  {"/off", "false\n"}, {"/empty", ""},
+        {"/odd", "'\"\\<&\n\x01"}, {"/tag", "{{/port}}"}, {"/binary", "\xff"}, {"/it", "it's"},
+    };
+    struct tree nodes = {0};
+    struct mustache t;
+    struct problem why;
+    struct quoted out = {.style = style};
+    tree_set(&nodes, "/", "", 0);
+    for (size_t i = 0; i < sizeof(values) / sizeof(values[0]); i++)
+        tree_set(&nodes, values[i][0], values[i][1], strlen(values[i][1]));
+    bool ok =
+        template_parse(&t, text, strlen(text), &why) && template_expand(&t, &nodes, &out, &why);
+    bool same = ok ? strcmp(out.text, expected) == 0
+                   : expected[0] == '!' && strstr(why.text, expected + 1) != NULL;
+    if (!same)
+        fprintf(stderr, "got: %s\n", ok ? out.text : why.text);
+    free(out.text);
+    template_release(&t);
+    tree_release(&nodes);
+    return same;
+}
+
+static bool gives(const char *text, const char *expected)
+{
+    return quotes(QUOTE_NONE, text, expected);
+}
+
+static void test_render__values_are_inserted_and_never_expanded(void)
+{
+    CU_ASSERT(gives("{{/port}} {{ /ls/local/s }} {{/tag}}{{! no }}", "80 own {{/port}}"));
+    CU_ASSERT(gives("\xef\xbb\xbf{{/empty}}", ""));
+    CU_ASSERT(gives("{{=<% %>=}}\n{{x}}<%/port%>", "{{x}}80"));
+}
+
+static void test_render__a_section_lists_children_by_name(void)
+{
+    CU_ASSERT(gives("{{#/s}}{{name}}={{value}}{{^@last}},{{/}}{{/}}", "a=1,b=2"));
+    CU_ASSERT(gives("<\r\n  {{#/s}}\r\n{{.}}\r\n  {{//s}}\r\n>", "<\r\n1\r\n2\r\n>"));
+    CU_ASSERT(gives("{{#/s}}{{#w}}{{name}} {{.}} {{./name}}{{/w}}{{^w}}-{{/}}{{/}}", "a 5 own-"));
+    CU_ASSERT(gives("{{#/s}}{{#@first}}>{{/}}{{#.}}{{name}};{{/}}{{/}}", ">name;w;b;"));
+}
+
+static void test_render__a_leaf_is_a_condition_unless_it_is_used_as_a_list(void)
+{
+    CU_ASSERT(gives("{{#/port}}p{{.}}{{/}}{{#/off}}x{{/}}{{#/empty}}y{{/}}{{^/no}}z{{/}}", "p80z"));
+    CU_ASSERT(gives("{{#/port}}{{value}}{{/}}{{^/port}}none{{/}}", "none"));
+    CU_ASSERT(gives("{{#/port}}{{#/s}}{{name}}{{/}}{{/}}", "ab"));
+}
+
+static void test_render__errors_name_the_line(void)
+{
+    CU_ASSERT(gives("\n{{/no}}", "!line 2: /no does not exist"));
+    CU_ASSERT(gives("{{#/s}}{{w}}{{/}}", "!w of b does not exist"));
+    CU_ASSERT(gives("\n\n{{#/s}}\n", "!line 3: the section /s is not closed"));
+    CU_ASSERT(gives("\n{{/port", "!line 2: }} is missing"));
+    CU_ASSERT(gives("{{/}}", "!matches no open section"));
+    CU_ASSERT(gives("{{#/s}}{{//t}}", "!matches no open section"));
+    CU_ASSERT(gives("{{port}}", "!a path starts with /"));
+    CU_ASSERT(gives("{{ }}", "!needs a name"));
+    CU_ASSERT(gives("{{>x}}", "!partials"));
+    CU_ASSERT(gives("{{=x=}}", "!delimiters"));
+    CU_ASSERT(gives("text", "!names no node"));
+}
+
+#define FOUR(text) text text text text
+
+static void test_render__nesting_and_expansion_are_bounded(void)
+{
+    CU_ASSERT(gives(FOUR(FOUR("{{#/}}")) "{{#/}}", "!more than 16 nested"));
+    CU_ASSERT(gives(FOUR(FOUR("{{#/}}")) FOUR(FOUR("{{/}}")), "!expands to more than"));
+}
+
+static void test_render__quoting_follows_the_context(void)
+{
+    CU_ASSERT(quotes(QUOTE_JSON, "{{/odd}}", "\"'\\\"\\\\<&\\n\\u0001\""));
+    CU_ASSERT(quotes(QUOTE_JSON, "{\"\\\"{{/port}}\":{{{/port}}}}", "{\"\\\"80\":80}"));
+    CU_ASSERT(quotes(QUOTE_HTML, "{{/odd}}{{& /it}}", "&#39;&quot;\\&lt;&amp;\n\x01it's"));
+    CU_ASSERT(quotes(QUOTE_SHELL, "# don't\n{{/it}} '{{/it}}'", "# don't\n'it'\\''s' 'it'\\''s'"));
+    CU_ASSERT(quotes(QUOTE_SHELL, "\"${A}{{/port}}\" {{/empty}}", "\"${A}\"'80'\"\" ''"));
+    CU_ASSERT(quotes(QUOTE_SHELL, "cat <<E\n{{/port}}", "cat <<E\n80"));
+    CU_ASSERT(quotes(QUOTE_SHELL, "a \\\n#'\n{{/port}}", "a \\\n#'\n'80'"));
+}
+
+static void test_render__a_value_that_cannot_be_quoted_is_refused(void)
+{
+    CU_ASSERT(quotes(QUOTE_JSON, "{{/binary}}", "!not UTF-8"));
+    CU_ASSERT(quotes(QUOTE_JSON, "\"\\{{/port}}\"", "!backslash"));
+    CU_ASSERT(quotes(QUOTE_SHELL, "# {{/odd}}", "!line break"));
+    CU_ASSERT(quotes(QUOTE_SHELL, "cat <<E\n{{/it}}", "!special characters"));
+    CU_ASSERT(quotes(QUOTE_SHELL, "\"$(echo {{/it}})\"", "!special characters"));
+}
+
+static void test_render__no_source_covers_another(void)
+{
+    static const char text[] = "{{/a/b}}{{/a}}{{/ab}}{{#/a}}{{/a/c}}{{/}}{{/ab}}";
+    struct mustache t;
+    struct problem why;
+    CU_ASSERT_FATAL(template_parse(&t, text, strlen(text), &why) && t.sources_count == 2);
+    CU_ASSERT(strcmp(t.sources[0].path, "/ab") == 0 && !t.sources[0].subtree);
+    CU_ASSERT(strcmp(t.sources[1].path, "/a") == 0 && t.sources[1].subtree);
+    template_release(&t);
+}
+
+static void test_render__paths_of_a_tree_are_independent(void)
+{
+    struct tree t = {0};
+    tree_set(&t, "/a/b", "1", 1);
+    tree_set(&t, "/a", NULL, 0);
+    CU_ASSERT(tree_has_unknown(&t));
+    tree_remove(&t, "/a");
+    CU_ASSERT(!tree_has_unknown(&t) && tree_find(&t, "/a") == NULL &&
+              tree_find(&t, "/a/b") != NULL);
+    tree_remove(&t, "/a/b");
+    CU_ASSERT_EQUAL(t.count, 0);
+    tree_release(&t);
+}
+
+static void test_render__a_burst_delays_by_ten_periods_at_most(void)
+{
+    struct schedule s = {0};
+    for (int64_t now = 0; now <= 1800; now += 100) {
+        schedule_changed(&s, now, 200);
+        CU_ASSERT_EQUAL(schedule_wait_ms(&s, now), 200);
+    }
+    schedule_changed(&s, 2000, 200);
+    CU_ASSERT_EQUAL(schedule_wait_ms(&s, 2000), 0);
+    schedule_attempted(&s, 2000, true);
+    CU_ASSERT_EQUAL(schedule_wait_ms(&s, 2000), -1);
+}
+
+static void test_render__retries_slow_down_but_delay_no_change(void)
+{
+    struct schedule s = {0};
+    for (int i = 0; i < 8; i++) {
+        schedule_attempted(&s, 0, false);
+        CU_ASSERT_EQUAL(schedule_wait_ms(&s, 0), i < 5 ? 1000 << i : 30000);
+    }
+    schedule_changed(&s, 0, 200);
+    CU_ASSERT_EQUAL(schedule_wait_ms(&s, 0), 200);
+}
+
+int main(int argc, char **argv)
+{
+    static const struct test_case cases[] = {
+        TEST(test_render__values_are_inserted_and_never_expanded),
+        TEST(test_render__a_section_lists_children_by_name),
+        TEST(test_render__a_leaf_is_a_condition_unless_it_is_used_as_a_list),
+        TEST(test_render__errors_name_the_line),
+        TEST(test_render__nesting_and_expansion_are_bounded),
+        TEST(test_render__quoting_follows_the_context),
+        TEST(test_render__a_value_that_cannot_be_quoted_is_refused),
+        TEST(test_render__no_source_covers_another),
+        TEST(test_render__paths_of_a_tree_are_independent),
+        TEST(test_render__a_burst_delays_by_ten_periods_at_most),
+        TEST(test_render__retries_slow_down_but_delay_no_change),
+    };
+    return run_suite("render", cases, sizeof(cases) / sizeof(cases[0]), argc, argv);
+}

@@ -1,0 +1,27 @@
+/* complete.h - completes commands, options and paths. Words and candidates are plain text: the
+ * caller removes and adds quoting. */
+#ifndef COORDCTL_COMPLETE_H
+#define COORDCTL_COMPLETE_H
+
+#include "tools/coordctl/cell.h"
+
+enum {
+    COMPLETE_COUNT_MAX = 10000, /* with more paths, none is offered */
+    COMPLETE_DEADLINE_MS = 1000,
+};
+
+struct completion {
+    bool wants_files; /* the caller completes a local file name instead */
+    char **words;     /* owned; a node with children is followed by its path with a slash */
+    size_t count;
+};
+
+/* Completes the last of the words, which may be empty; they exclude the program's name. Uses the
+ * client of `cell`, or if that is NULL connects as the words and the environment say. */
+void complete_words(const struct cell *cell, int argc, char **argv, struct completion *ret);
+void completion_release(struct completion *c);
+
+/* `coordctl __complete WORD...`: prints "files" or "words", then one candidate per line. */
+int complete_main(int argc, char **argv);
+
+#endif

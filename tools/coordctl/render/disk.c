@@ -1,0 +1,128 @@
+/* disk.c - see disk.h. */
+#define _GNU_SOURCE
+#include "tools/coordctl/render/disk.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "tools/coordctl/memory.h"
+
+unsigned disk_type(struct place at)
+{
+    struct stat s;
+    return fstatat(at.directory, at.name, &s, AT_SYMLINK_NOFOLLOW) == 0 ? s.st_mode & S_IFMT : 0;
+}
+
+int disk_enter(struct place at)
+{
+    return openat(at.directory, at.name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+}
+
+void disk_close(int fd)
+{
+    int error = errno;
+    if (fd >= 0)
+        close(fd);
+    errno = error;
+}
+
+bool disk_sync(int directory)
+{
+    return fsync(directory) == 0 || errno == EINVAL; /* some network file systems cannot */
+}
+
+char *disk_read(struct place at, size_t bytes_max, size_t *ret_length)
+{
+    enum { FIRST_BYTES = 4096 };
+    int fd = openat(at.directory, at.name, O_RDONLY | O_CLOEXEC);
+    char *data = NULL;
+    size_t length = 0, capacity = 0;
+    ssize_t got = fd;
+    while (got >= 0 && length <= bytes_max) {
+        if (length == capacity) {
+            capacity = 2 * capacity + FIRST_BYTES;
+            data = memory_resize(data, capacity, 1);
+        }
+        got = read(fd, data + length, capacity - length);
+        if (got == 0) {
+            close(fd);
+            data[length] = '\0';
+            *ret_length = length;
+            return data;
+        }
+        length += got > 0 ? (size_t)got : 0;
+    }
+    int error = got < 0 ? errno : EFBIG;
+    disk_close(fd);
+    free(data);
+    errno = error;
+    return NULL;
+}
+
+bool disk_equals(struct place at, const char *data, size_t length)
+{
+    size_t found = 0;
+    char *old = disk_type(at) == S_IFREG ? disk_read(at, length, &found) : NULL;
+    bool equal = old != NULL && found == length && memcmp(old, data, length) == 0;
+    free(old);
+    return equal;
+}
+
+static bool copy_attribute(int from, int to, const char *name)
+{
+    char *value = memory_resize(NULL, XATTR_SIZE_MAX, 1);
+    ssize_t length = fgetxattr(from, name, value, XATTR_SIZE_MAX);
+    if (length < 0)
+        (void)fremovexattr(to, name); /* the directory may have passed one on */
+    bool ok = length < 0 || fsetxattr(to, name, value, (size_t)length, 0) == 0 || errno == ENOTSUP;
+    free(value);
+    return ok;
+}
+
+static bool copy_permissions(struct place model, int to)
+{
+    struct stat s;
+    int from = openat(model.directory, model.name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    bool ok = from >= 0 && fstat(from, &s) == 0 && fchown(to, s.st_uid, s.st_gid) == 0 &&
+              copy_attribute(from, to, "system.posix_acl_access") &&
+              copy_attribute(from, to, "security.selinux") && fchmod(to, s.st_mode & ALLPERMS) == 0;
+    disk_close(from);
+    return ok;
+}
+
+bool disk_create(struct place at, struct place model, const char *data, size_t length)
+{
+    bool has_model = disk_type(model) == S_IFREG;
+    int fd = openat(at.directory, at.name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+                    has_model ? S_IRUSR | S_IWUSR : DEFFILEMODE);
+    ssize_t wrote = fd;
+    for (size_t done = 0; wrote >= 0 && done<length; done += wrote> 0 ? (size_t)wrote : 0)
+        wrote = write(fd, data + done, length - done);
+    bool ok = wrote >= 0 && (!has_model || copy_permissions(model, fd)) && fsync(fd) == 0;
+    disk_close(fd);
+    return ok;
+}
+
+void disk_remove_all(struct place at)
+{
+    if (unlinkat(at.directory, at.name, 0) == 0 || errno != EISDIR)
+        return;
+    int fd = disk_enter(at);
+    DIR *entries = fd >= 0 ? fdopendir(fd) : NULL;
+    if (entries == NULL) {
+        disk_close(fd);
+        return;
+    }
+    for (const struct dirent *e; (e = readdir(entries)) != NULL;)
+        if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0)
+            disk_remove_all((struct place){fd, e->d_name});
+    closedir(entries);
+    (void)unlinkat(at.directory, at.name, AT_REMOVEDIR);
+}

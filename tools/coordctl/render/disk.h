@@ -1,0 +1,30 @@
+/* disk.h - file operations on one name in an open directory. Except for disk_read, none follows a
+ * symbolic link. A failure sets errno. */
+#ifndef COORDCTL_RENDER_DISK_H
+#define COORDCTL_RENDER_DISK_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct place {
+    int directory; /* -1: it does not exist, so neither does the name */
+    const char *name;
+};
+
+/* The S_IFMT bits; 0 if the name is missing. */
+unsigned disk_type(struct place at);
+/* A descriptor, or -1. */
+int disk_enter(struct place at);
+/* Accepts -1, and keeps errno. */
+void disk_close(int fd);
+bool disk_sync(int directory);
+/* The content and a NUL, which the caller frees; NULL with EFBIG above bytes_max. */
+char *disk_read(struct place at, size_t bytes_max, size_t *ret_length);
+bool disk_equals(struct place at, const char *data, size_t length);
+/* Creates and syncs a new file. If `model` is a file, the new one gets its owner, mode, access
+ * control list and security label. */
+bool disk_create(struct place at, struct place model, const char *data, size_t length);
+/* Removes a file or a whole directory, as far as possible. */
+void disk_remove_all(struct place at);
+
+#endif

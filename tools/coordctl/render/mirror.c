@@ -1,0 +1,340 @@
+/* mirror.c - see mirror.h. */
+#define _GNU_SOURCE
+#include "tools/coordctl/render/mirror.h"
+
+#include <semaphore.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/coordctl/memory.h"
+#include "tools/coordctl/signals.h"
+#include "tools/coordctl/units.h"
+
+struct change {
+    struct change *next;
+    uint64_t revision;
+    bool deleted;
+    char *path, *value; /* owned; without a value, a later event follows */
+    size_t length;
+};
+
+/* One call of mirror_update. */
+struct update {
+    struct mirror *m;
+    struct problem *why;
+    struct tree fresh;
+    size_t fresh_bytes;
+    sem_t answered;
+    coord_error error;
+    uint64_t revision;
+};
+
+/* ---- events ---- */
+
+static size_t change_bytes(const struct change *c)
+{
+    return sizeof(*c) + strlen(c->path) + c->length;
+}
+
+static void on_event(void *context, const coord_event *e)
+{
+    struct mirror *m = context;
+    pthread_mutex_lock(&m->mutex);
+    m->has_gap |= e->kind == COORD_EVENT_RESYNC || m->queued_bytes > MIRROR_QUEUE_BYTES_MAX;
+    if (!m->has_gap) {
+        struct change *c = memory_resize(NULL, 1, sizeof(*c));
+        *c = (struct change){
+            .revision = e->revision,
+            .deleted = e->kind == COORD_EVENT_DELETED,
+            .path = memory_join(e->path, "", ""),
+            .value = e->value != NULL ? memory_copy(e->value, e->value_length) : NULL,
+            .length = e->value_length,
+        };
+        m->queued_bytes += change_bytes(c);
+        *m->tail = c;
+        m->tail = &c->next;
+    }
+    pthread_mutex_unlock(&m->mutex);
+    if (!atomic_exchange(&m->changed, true))
+        signals_wake();
+}
+
+/* Removes the changes up to a revision, and applies them unless `to` is NULL. The mutex is held. */
+static void take_changes(struct mirror *m, uint64_t revision, struct tree *to)
+{
+    m->tail = &m->changes;
+    for (struct change *c; (c = *m->tail) != NULL;) {
+        if (c->revision > revision) {
+            m->tail = &c->next;
+            continue;
+        }
+        if (to != NULL && c->deleted)
+            tree_remove(to, c->path);
+        else if (to != NULL)
+            tree_set(to, c->path, c->value, c->length);
+        *m->tail = c->next;
+        m->queued_bytes -= change_bytes(c);
+        free(c->path);
+        free(c->value);
+        free(c);
+    }
+}
+
+static void mark_gap(struct mirror *m)
+{
+    pthread_mutex_lock(&m->mutex);
+    m->has_gap = true;
+    pthread_mutex_unlock(&m->mutex);
+}
+
+/* ---- reading ---- */
+
+/* A missing node is no failure. */
+static coord_error explain(struct update *u, const char *path, coord_error error,
+                           const char *detail)
+{
+    if (error == COORD_OK || error == COORD_ERR_NO_NODE)
+        return COORD_OK;
+    problem_set(u->why, "%s: %s (%s)", path, coord_error_text(error), detail);
+    return error;
+}
+
+static coord_error check_size(struct update *u, size_t bytes)
+{
+    if (bytes <= MIRROR_BYTES_MAX)
+        return COORD_OK;
+    problem_set(u->why, "the nodes exceed the limit of %d bytes", MIRROR_BYTES_MAX);
+    return COORD_ERR_TOO_LARGE;
+}
+
+static coord_error read_children(struct update *u, const char *path);
+
+static coord_error keep(struct update *u, const char *path, const void *value, size_t length,
+                        bool descend)
+{
+    tree_set(&u->fresh, path, length > 0 ? value : "", length);
+    u->fresh_bytes += sizeof(struct tree) + length;
+    coord_error error = check_size(u, u->fresh_bytes);
+    return error == COORD_OK && descend ? read_children(u, path) : error;
+}
+
+static coord_error read_node(struct update *u, const char *path, bool subtree)
+{
+    void *value;
+    size_t length;
+    coord_stat stat;
+    coord_error error = coord_get(u->m->session, path, u->m->deadline_ms, &value, &length, &stat);
+    if (error != COORD_OK)
+        return explain(u, path, error, coord_error_detail());
+    error = keep(u, path, value, length, subtree && stat.children_count > 0);
+    coord_free(value);
+    return error;
+}
+
+static coord_error read_pages(struct update *u, const char *path)
+{
+    coord_listing *page = NULL;
+    coord_error error;
+    do {
+        coord_listing *next = NULL;
+        const char *after = page != NULL ? page->entries[page->count - 1].name : NULL;
+        error = coord_list(u->m->session, path, after, 0, u->m->deadline_ms, &next);
+        error = explain(u, path, error, coord_error_detail());
+        coord_listing_free(page);
+        page = next;
+        for (size_t i = 0; page != NULL && i < page->count && error == COORD_OK; i++) {
+            char *child = tree_path(path, page->entries[i].name);
+            error = read_node(u, child, true);
+            free(child);
+        }
+    } while (error == COORD_OK && page != NULL && page->more && page->count > 0);
+    coord_listing_free(page);
+    return error;
+}
+
+static coord_error read_children(struct update *u, const char *path)
+{
+    coord_children *all;
+    coord_error error = coord_children_get(u->m->session, path, u->m->deadline_ms, &all);
+    if (error == COORD_ERR_TOO_LARGE || error == COORD_ERR_UNSUPPORTED)
+        return read_pages(u, path);
+    if (error != COORD_OK)
+        return explain(u, path, error, coord_error_detail());
+    for (size_t i = 0; i < all->count && error == COORD_OK; i++) {
+        const coord_child *c = &all->entries[i];
+        char *child = tree_path(path, c->name);
+        error = keep(u, child, c->content, c->length, c->stat.children_count > 0);
+        free(child);
+    }
+    coord_children_free(all);
+    return error;
+}
+
+/* A listing omits unreadable nodes, and a restored cell lacks the newer ones. Only a real deletion
+ * changes the nearest remaining ancestor. */
+static coord_error confirm_deletion(struct update *u, const char *path)
+{
+    const struct mirror *m = u->m;
+    coord_stat stat;
+    coord_error error = coord_stat_get(m->session, path, m->deadline_ms, &stat);
+    if (error != COORD_ERR_NO_NODE)
+        return explain(u, path, error, coord_error_detail());
+    char *above = memory_join(path, "", "");
+    for (char *slash; error == COORD_ERR_NO_NODE && (slash = strrchr(above, '/')) != NULL;) {
+        *slash = '\0';
+        error = coord_stat_get(m->session, slash == above ? "/" : above, m->deadline_ms, &stat);
+    }
+    free(above);
+    if (error == COORD_OK && stat.children_generation <= m->revision &&
+        stat.instance <= m->revision) {
+        problem_set(u->why,
+                    "%s is missing but was never deleted, as after a restore; create it again, "
+                    "and then delete it if it is obsolete",
+                    path);
+        return COORD_ERR_NO_NODE;
+    }
+    return error == COORD_ERR_PERMISSION ? COORD_OK : explain(u, path, error, coord_error_detail());
+}
+
+static coord_error confirm_deletions(struct update *u, const struct tree *old, const char *path)
+{
+    if (old->exists && tree_find(&u->fresh, path) == NULL)
+        return confirm_deletion(u, path);
+    coord_error error = COORD_OK;
+    for (size_t i = 0; i < old->count && error == COORD_OK; i++) {
+        char *child = tree_path(path, old->children[i].name);
+        error = confirm_deletions(u, &old->children[i], child);
+        free(child);
+    }
+    return error;
+}
+
+static coord_error read_after_gap(struct update *u)
+{
+    struct mirror *m = u->m;
+    pthread_mutex_lock(&m->mutex);
+    bool had_gap = m->has_gap;
+    if (had_gap)
+        take_changes(m, UINT64_MAX, NULL);
+    m->has_gap = false;
+    pthread_mutex_unlock(&m->mutex);
+    if (!had_gap)
+        return COORD_OK;
+    coord_error error = COORD_OK;
+    u->fresh_bytes = 0;
+    for (size_t i = 0; i < m->sources_count && error == COORD_OK; i++)
+        error = read_node(u, units_path_inside(m->sources[i].path), m->sources[i].subtree);
+    if (error == COORD_OK)
+        error = confirm_deletions(u, &m->nodes, "/");
+    if (error == COORD_OK) {
+        tree_release(&m->nodes);
+        m->nodes = u->fresh;
+        u->fresh = (struct tree){0};
+    }
+    tree_release(&u->fresh);
+    return error;
+}
+
+/* ---- updating ---- */
+
+static coord_error open_watches(struct update *u)
+{
+    for (struct mirror *m = u->m; m->watches_count < m->sources_count; m->watches_count++) {
+        const struct source *s = &m->sources[m->watches_count];
+        coord_watch_options options = COORD_WATCH_OPTIONS_INIT;
+        options.what |= COORD_WATCH_VALUE | (s->subtree ? COORD_WATCH_SUBTREE : 0U);
+        coord_error error =
+            coord_watch_open_with(m->session, s->path, &options, on_event, m, m->deadline_ms, NULL,
+                                  &m->watches[m->watches_count]);
+        if (error != COORD_OK)
+            return explain(u, s->path, error, coord_error_detail());
+    }
+    return COORD_OK;
+}
+
+static void on_revision(void *context, const coord_result *result)
+{
+    struct update *u = context;
+    u->revision = result->revision;
+    u->error = explain(u, u->m->sources[0].path, result->error, result->detail);
+    sem_post(&u->answered);
+}
+
+/* Asynchronous, because a blocking call waits only half a second for earlier events. */
+static coord_error read_revision(struct update *u)
+{
+    const char *path = u->m->sources[0].path;
+    coord_error error =
+        coord_stat_get_async(u->m->session, path, u->m->deadline_ms, on_revision, u);
+    if (error != COORD_OK)
+        return explain(u, path, error, coord_error_detail());
+    while (sem_wait(&u->answered) != 0)
+        continue;
+    return u->error;
+}
+
+/* Returns whether the nodes are complete. */
+static bool replay(struct mirror *m, uint64_t revision)
+{
+    pthread_mutex_lock(&m->mutex);
+    bool has_gap = m->has_gap;
+    if (!has_gap) {
+        take_changes(m, revision, &m->nodes);
+        m->revision = revision;
+    }
+    pthread_mutex_unlock(&m->mutex);
+    return !has_gap && !tree_has_unknown(&m->nodes);
+}
+
+coord_error mirror_update(struct mirror *m, coord_session *session, struct problem *why)
+{
+    enum { ROUNDS_MAX = 20 };
+    struct update u = {.m = m, .why = why};
+    m->session = session;
+    sem_init(&u.answered, 0, 0);
+    coord_error error = open_watches(&u);
+    for (int round = 1; error == COORD_OK; round++) {
+        error = read_after_gap(&u);
+        if (error == COORD_OK)
+            error = read_revision(&u);
+        if (error != COORD_OK || replay(m, u.revision))
+            break;
+        if (round == ROUNDS_MAX) {
+            problem_set(why, "the nodes change faster than they can be read");
+            error = COORD_ERR_THROTTLED;
+        }
+    }
+    if (error == COORD_OK)
+        error = check_size(&u, tree_bytes(&m->nodes));
+    if (error != COORD_OK)
+        mark_gap(m);
+    sem_destroy(&u.answered);
+    return error;
+}
+
+void mirror_init(struct mirror *m, const struct source *sources, size_t count, int64_t deadline_ms)
+{
+    *m = (struct mirror){.sources = sources,
+                         .sources_count = count,
+                         .deadline_ms = deadline_ms,
+                         .watches = memory_resize(NULL, count, sizeof(coord_watch *)),
+                         .tail = &m->changes,
+                         .has_gap = true};
+    pthread_mutex_init(&m->mutex, NULL);
+}
+
+void mirror_detach(struct mirror *m)
+{
+    while (m->watches_count > 0)
+        coord_watch_close(m->watches[--m->watches_count]);
+    mark_gap(m);
+}
+
+void mirror_release(struct mirror *m)
+{
+    mirror_detach(m);
+    take_changes(m, UINT64_MAX, NULL);
+    tree_release(&m->nodes);
+    free(m->watches);
+    pthread_mutex_destroy(&m->mutex);
+}

@@ -1,0 +1,21 @@
+/* options.h - the options of watch --render, and which of them go together. */
+#ifndef COORDCTL_RENDER_OPTIONS_H
+#define COORDCTL_RENDER_OPTIONS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { RENDER_SETTLE_MS_DEFAULT = 200, RENDER_TIMEOUT_MS_DEFAULT = 60000 };
+
+struct render_options {
+    bool is_used; /* one of the others was given */
+    const char *target, *template_file, *quote, *check, *signal, *pidfile; /* NULL: not given */
+    int64_t settle_ms, timeout_ms;
+    bool once;
+};
+
+struct arguments;
+/* Checks the arguments of watch. Returns NULL, or a phrase that says what is wrong. */
+const char *render_options_check(const struct arguments *a);
+
+#endif

@@ -1,0 +1,128 @@
+/* quote.c - see quote.h. */
+#include "tools/coordctl/render/quote.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "tools/coordctl/memory.h"
+#include "tools/coordctl/units.h"
+
+#define WORD "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
+
+bool quote_parse(const char *name, enum quote *ret)
+{
+    static const char *const names[] = {"none", "json", "shell", "html"};
+    for (enum quote style = QUOTE_NONE; style <= QUOTE_HTML; style++) {
+        if (strcmp(name, names[style]) == 0) {
+            *ret = style;
+            return true;
+        }
+    }
+    return false;
+}
+
+static void add(struct quoted *q, const char *text, size_t length)
+{
+    if (q->length + length >= q->capacity) {
+        q->capacity = 2 * (q->length + length) + 1;
+        q->text = memory_resize(q->text, q->capacity, 1);
+    }
+    memcpy(q->text + q->length, text, length);
+    q->length += length;
+    q->text[q->length] = '\0';
+}
+
+static void add_text(struct quoted *q, const char *text)
+{
+    add(q, text, strlen(text));
+}
+
+static bool changes_shell_quoting(const char *at, bool in_string)
+{
+    if (at[0] == '$' && at[1] == '{')
+        return at[2 + strspn(at + 2, WORD)] != '}';
+    if (at[0] == '$')
+        return at[1] == '\0' || at[1] == '[' || at[1] == (in_string ? '(' : '\'');
+    return at[0] == '`' || (!in_string && (at[0] == '<' || at[0] == '(') && at[1] == at[0]);
+}
+
+static void follow(struct quoted *q, const char *at)
+{
+    bool shell = q->style == QUOTE_SHELL, in_word = q->in_word;
+    if (q->escaped)
+        q->in_word |= *at != '\n';
+    else if (*at != '\\')
+        q->in_word = strchr(" \t\n;&|(", *at) == NULL;
+    if (q->escaped)
+        q->escaped = false;
+    else if (q->inside != 0 && *at == (q->inside == '#' ? '\n' : q->inside))
+        q->inside = 0;
+    else if (q->inside == '#' || q->inside == '\'')
+        return;
+    else if (*at == '\\')
+        q->escaped = true;
+    else if (shell && changes_shell_quoting(at, q->inside != 0))
+        q->unsure = true;
+    else if (q->inside == 0 && (*at == '"' || (shell && (*at == '\'' || (*at == '#' && !in_word)))))
+        q->inside = *at;
+}
+
+void quoted_add_literal(struct quoted *q, const char *text, size_t length)
+{
+    add(q, text, length);
+    if (q->style == QUOTE_JSON || q->style == QUOTE_SHELL)
+        for (size_t i = q->length - length; i < q->length; i++)
+            follow(q, q->text + i);
+}
+
+static void add_escaped(struct quoted *q, char c)
+{
+    static const struct {
+        enum quote style;
+        char plain;
+        const char *escaped;
+    } rules[] = {
+        {QUOTE_JSON, '"', "\\\""},   {QUOTE_JSON, '\\', "\\\\"},  {QUOTE_JSON, '\n', "\\n"},
+        {QUOTE_JSON, '\r', "\\r"},   {QUOTE_JSON, '\t', "\\t"},   {QUOTE_SHELL, '\'', "'\\''"},
+        {QUOTE_HTML, '&', "&amp;"},  {QUOTE_HTML, '<', "&lt;"},   {QUOTE_HTML, '>', "&gt;"},
+        {QUOTE_HTML, '"', "&quot;"}, {QUOTE_HTML, '\'', "&#39;"},
+    };
+    char own[sizeof("\\u0000")] = {c};
+    const char *text = own;
+    if (q->style == QUOTE_JSON && (unsigned char)c < ' ')
+        snprintf(own, sizeof(own), "\\u%04x", (unsigned char)c);
+    for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
+        if (rules[i].style == q->style && rules[i].plain == c)
+            text = rules[i].escaped;
+    add_text(q, text);
+}
+
+const char *quoted_add_value(struct quoted *q, const char *value, size_t length)
+{
+    const char *before = "", *after = "";
+    if (q->style != QUOTE_NONE && !units_is_text(value, length))
+        return "is not UTF-8 text";
+    if (q->escaped)
+        return "follows a backslash";
+    if (q->unsure && strspn(value, WORD "+,-./:@") != length)
+        return "has special characters, which cannot be quoted after a here-document or a "
+               "substitution";
+    if (q->inside == '#' && strchr(value, '\n') != NULL)
+        return "has a line break, which would end the comment";
+    if (q->style == QUOTE_NONE || q->unsure || q->inside == '#') {
+        add(q, value, length);
+        return NULL;
+    }
+    if (q->style == QUOTE_JSON && q->inside == 0)
+        before = after = "\"";
+    if (q->style == QUOTE_SHELL && q->inside != '\'') {
+        before = q->inside == 0 ? "'" : "\"'";
+        after = q->inside == 0 ? "'" : "'\"";
+    }
+    add_text(q, before);
+    for (size_t i = 0; i < length; i++)
+        add_escaped(q, value[i]);
+    add_text(q, after);
+    q->in_word = true;
+    return NULL;
+}

@@ -1,0 +1,211 @@
+/* render.c - see render.h. After the start, a failure keeps the last version and is retried. */
+#define _GNU_SOURCE
+#include "tools/coordctl/render/render.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "tools/coordctl/output.h"
+#include "tools/coordctl/render/disk.h"
+#include "tools/coordctl/render/mirror.h"
+#include "tools/coordctl/render/pidfile.h"
+#include "tools/coordctl/render/schedule.h"
+#include "tools/coordctl/render/target.h"
+#include "tools/coordctl/render/template.h"
+#include "tools/coordctl/signals.h"
+#include "tools/coordctl/text.h"
+
+struct render {
+    struct cell *cell;
+    const struct render_options *options;
+    struct mustache template;
+    enum quote quote;
+    struct mirror mirror;
+    struct target target;
+    struct problem not_updated, not_reloaded; /* as last reported; "" after a success */
+};
+
+/* A retry that fails in the same way is not reported again. */
+static void report(const struct render *r, struct problem *last, const char *what,
+                   const struct problem *why)
+{
+    if (strcmp(last->text, why->text) != 0 && !r->target.told)
+        text_message("%s: %s: %s", r->options->target, what, why->text);
+    *last = *why;
+}
+
+static void print_result(const struct render *r, const char *event)
+{
+    if (r->target.a->format == OUTPUT_JSON) {
+        cJSON *object = cJSON_CreateObject();
+        json_add_text(object, "event", event);
+        json_add_text(object, "file", r->options->target);
+        json_add_u64(object, "revision", r->target.revision);
+        json_finish(object, true, stdout);
+    } else {
+        text_line("%-9s  %s  revision %" PRIu64, event, r->options->target, r->target.revision);
+    }
+    (void)output_flush(); /* a full log does not stop the updates */
+}
+
+static int read_nodes(struct render *r, struct problem *why)
+{
+    signals_end_with(r->options->once ? EXIT_REFUSED : EXIT_DONE);
+    if (atomic_load(&r->cell->session_lost)) {
+        mirror_detach(&r->mirror);
+        cell_end_session(r->cell);
+    }
+    coord_error error = cell_try_session(r->cell);
+    if (error == COORD_OK)
+        error = mirror_update(&r->mirror, r->cell->session, why);
+    else
+        problem_set(why, "%s (%s)", coord_error_text(error), coord_error_detail());
+    signals_end_no_more();
+    return cell_exit_code(error);
+}
+
+/* A start against an empty or wrong cell must not empty all lists of a good file. */
+static bool cell_looks_empty(const struct render *r)
+{
+    const struct tree *nodes = &r->mirror.nodes;
+    return !nodes->exists && nodes->count == 0 && r->target.revision == 0 &&
+           !r->template.has_inverted && access(r->options->target, F_OK) == 0;
+}
+
+static bool install(struct render *r, bool *changed, struct problem *why)
+{
+    const struct mirror *m = &r->mirror;
+    const struct tree *node = tree_find(&m->nodes, r->target.source);
+    if (r->options->template_file == NULL ? node == NULL : cell_looks_empty(r))
+        return problem_set(why, "%s does not exist", r->target.source);
+    if (r->options->template_file == NULL)
+        return target_install(&r->target, node, m->revision, changed, why);
+    struct quoted out = {.style = r->quote};
+    bool ok = template_expand(&r->template, &m->nodes, &out, why) &&
+              target_install(&r->target, &(struct tree){.value = out.text, .length = out.length},
+                             m->revision, changed, why);
+    free(out.text);
+    return ok;
+}
+
+static int attempt(struct render *r, bool is_first)
+{
+    struct problem why;
+    bool changed = false;
+    int code = read_nodes(r, &why);
+    if (code == EXIT_DONE && !install(r, &changed, &why))
+        code = EXIT_REFUSED;
+    if (code != EXIT_DONE) {
+        report(r, &r->not_updated, "not updated", &why);
+    } else if (changed || is_first || r->not_updated.text[0] != '\0') {
+        print_result(r, changed ? "rendered" : "unchanged");
+        r->not_updated.text[0] = '\0';
+    }
+    if (r->target.told)
+        return code;
+    if (!target_reload(&r->target, &why)) {
+        report(r, &r->not_reloaded, "not reloaded", &why);
+        return code != EXIT_DONE ? code : EXIT_REFUSED;
+    }
+    if (r->not_reloaded.text[0] != '\0' && !r->target.may_be_mixed) {
+        print_result(r, "reloaded");
+        r->not_reloaded.text[0] = '\0';
+    }
+    return code;
+}
+
+/* False if a signal ends the command first. */
+static bool wait_until_due(struct render *r, struct schedule *s)
+{
+    while (!r->target.told) {
+        if (atomic_exchange(&r->mirror.changed, false))
+            schedule_changed(s, signals_now_ms(), r->options->settle_ms);
+        int64_t wait_ms =
+            atomic_load(&r->cell->session_lost) ? 0 : schedule_wait_ms(s, signals_now_ms());
+        r->target.told = signals_is_end(signals_wait(wait_ms));
+        if (wait_ms == 0) { /* the first signal may have been a wake-up */
+            r->target.told = r->target.told || signals_is_end(signals_wait(0));
+            break;
+        }
+    }
+    return !r->target.told;
+}
+
+static int follow(struct render *r)
+{
+    struct schedule s = {0};
+    int code = attempt(r, true);
+    if (r->options->once || code == EXIT_USAGE)
+        return code;
+    for (;;) {
+        if (code == EXIT_UNREACHABLE) /* the attempt itself has waited */
+            s.retry_ms = 0;
+        schedule_attempted(&s, signals_now_ms(), code == EXIT_DONE);
+        if (!wait_until_due(r, &s))
+            return EXIT_DONE;
+        code = attempt(r, false);
+    }
+}
+
+static bool is_same_file(const char *a, const char *b)
+{
+    struct stat x, y;
+    return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+}
+
+static bool load_template(struct render *r, struct problem *why)
+{
+    const struct render_options *o = r->options;
+    size_t length;
+    if (o->quote != NULL)
+        (void)quote_parse(o->quote, &r->quote);
+    if (is_same_file(o->template_file, o->target))
+        return problem_set(why, "--render would overwrite the template");
+    char *text = disk_read((struct place){AT_FDCWD, o->template_file}, TEMPLATE_BYTES_MAX, &length);
+    if (text == NULL && errno == EFBIG)
+        return problem_set(why, "exceeds the limit of %d bytes", TEMPLATE_BYTES_MAX);
+    if (text == NULL)
+        return problem_errno(why, "read", "the template");
+    bool ok = template_parse(&r->template, text, length, why);
+    free(text);
+    return ok;
+}
+
+static int render_sources(struct render *r, const struct source *sources, size_t count)
+{
+    const struct arguments *a = r->target.a;
+    struct problem why;
+    int code = EXIT_REFUSED;
+    r->target.source = units_path_inside(a->operands_count > 0 ? a->operands[0] : sources[0].path);
+    mirror_init(&r->mirror, sources, count, a->deadline_ms);
+    if (target_prepare(&r->target, &r->mirror.nodes, &why)) {
+        r->mirror.revision = r->target.revision;
+        code = follow(r);
+    } else {
+        text_message("%s: %s", r->options->target, why.text);
+    }
+    mirror_release(&r->mirror);
+    return code;
+}
+
+int render_run(struct cell *cell, const struct arguments *a)
+{
+    struct render r = {.cell = cell, .options = &a->render, .target = {.a = a}};
+    struct problem why;
+    int code = EXIT_USAGE;
+    if (a->render.signal != NULL)
+        r.target.signal_number = pidfile_parse_signal(a->render.signal);
+    if (a->render.template_file == NULL)
+        code = render_sources(&r, &(struct source){a->operands[0], a->recursive}, 1);
+    else if (load_template(&r, &why))
+        code = render_sources(&r, r.template.sources, r.template.sources_count);
+    else
+        text_message("%s: %s", a->render.template_file, why.text);
+    template_release(&r.template);
+    return code;
+}

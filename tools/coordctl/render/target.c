@@ -1,0 +1,229 @@
+/* target.c - see target.h. */
+#define _GNU_SOURCE
+#include "tools/coordctl/render/target.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "tools/coordctl/event_run.h"
+#include "tools/coordctl/memory.h"
+#include "tools/coordctl/render/disk.h"
+#include "tools/coordctl/render/folder.h"
+#include "tools/coordctl/render/pidfile.h"
+#include "tools/coordctl/signals.h"
+#include "tools/coordctl/text.h"
+
+enum { LINKS_MAX = 40, LOCK_POLL_MS = 20, STEM_BYTES_MAX = NAME_MAX - 20 };
+
+/* Where the target is now. It is looked up each time, because links and directories get replaced.
+ */
+struct site {
+    char *directory_path, *name; /* owned; a folder has the name "" */
+    int directory;
+    char draft[NAME_MAX + 1], marker[NAME_MAX + 1];
+};
+
+/* Unlike realpath, this also follows a link whose target does not exist yet. */
+static char *follow_links(const char *given)
+{
+    char *path = memory_join(given[0] == '/' ? "" : "./", given, ""), to[PATH_MAX];
+    ssize_t length;
+    for (int i = 0; i < LINKS_MAX && (length = readlink(path, to, sizeof(to) - 1)) > 0; i++) {
+        to[length] = '\0';
+        *basename(path) = '\0';
+        char *next = memory_join(to[0] == '/' ? "" : path, to, "");
+        free(path);
+        path = next;
+    }
+    return path;
+}
+
+/* site_close follows in any case. */
+static bool site_open(struct site *s, const struct target *t, struct problem *why)
+{
+    bool is_folder = t->a->recursive;
+    char *path = follow_links(t->a->render.target);
+    *s = (struct site){.name = memory_join(is_folder ? "" : basename(path), "", ""),
+                       .directory = -1};
+    path[strlen(path) - strlen(s->name)] = '\0';
+    const char *dot = is_folder ? "" : ".";
+    snprintf(s->draft, sizeof(s->draft), "%s%.*s" FOLDER_RESERVED "-new", dot, STEM_BYTES_MAX,
+             s->name);
+    snprintf(s->marker, sizeof(s->marker), "%s%.*s" FOLDER_RESERVED "-reload", dot, STEM_BYTES_MAX,
+             s->name);
+    if (!is_folder || mkdir(path, ACCESSPERMS) == 0 || errno == EEXIST)
+        s->directory_path = realpath(path, NULL);
+    if (s->directory_path != NULL)
+        s->directory = disk_enter((struct place){AT_FDCWD, s->directory_path});
+    bool ok = s->directory >= 0 || problem_errno(why, "open", path);
+    free(path);
+    if (!ok || is_folder)
+        return ok;
+    unsigned type = disk_type((struct place){s->directory, s->name});
+    if (type == S_IFDIR || s->name[0] == '\0')
+        return problem_set(why, "it is a directory; -r renders a subtree into it");
+    return type == 0 || type == S_IFREG || problem_set(why, "it is not a regular file");
+}
+
+static void site_close(struct site *s)
+{
+    disk_close(s->directory);
+    free(s->directory_path);
+    free(s->name);
+}
+
+/* Locks until site_close, if the file system has locks, and removes a leftover draft. */
+static bool try_lock(const struct site *s)
+{
+    if (flock(s->directory, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+        return false;
+    disk_remove_all((struct place){s->directory, s->draft});
+    return true;
+}
+
+static bool lock(struct target *t, const struct site *s, struct problem *why)
+{
+    int64_t end_ms = signals_now_ms() + t->a->render.timeout_ms;
+    while (!try_lock(s)) {
+        t->told = signals_is_end(signals_wait(LOCK_POLL_MS));
+        if (t->told || signals_now_ms() > end_ms)
+            return problem_set(why, "another process has locked %s", s->directory_path);
+    }
+    return true;
+}
+
+/* Runs --check on a draft, or --exec if `draft` is NULL. */
+static bool run(struct target *t, const struct site *s, const struct tree *draft, uint64_t revision,
+                struct problem *why)
+{
+    bool checks = draft != NULL;
+    char *file = tree_path(s->directory_path, checks ? s->draft : s->name);
+    struct event_words words = {.kind = checks ? "check" : "rendered",
+                                .path = t->source,
+                                .revision = revision,
+                                .exists = true,
+                                .file = file,
+                                .timeout_ms = t->a->render.timeout_ms};
+    if (checks && !t->a->recursive) {
+        words.value = draft->value;
+        words.value_length = draft->length;
+    }
+    int code = event_run(checks ? t->a->render.check : t->a->exec, &words, &t->told);
+    free(file);
+    return (code == 0 && !t->told) ||
+           problem_set(why, "%s exited with code %d",
+                       checks ? "the new version failed the check: --check" : "--exec", code);
+}
+
+static bool reloads(const struct target *t)
+{
+    return t->a->exec != NULL || t->signal_number != 0;
+}
+
+/* The steps between writing and renaming a draft. */
+static bool approve(struct target *t, const struct site *s, const struct tree *node,
+                    uint64_t revision, struct problem *why)
+{
+    const struct place marker = {s->directory, s->marker};
+    if (t->a->render.check != NULL && !run(t, s, node, revision, why))
+        return false;
+    return !reloads(t) || disk_type(marker) != 0 ||
+           (disk_create(marker, marker, "", 0) && disk_sync(s->directory)) ||
+           problem_errno(why, "create", s->marker);
+}
+
+static bool install_file(struct target *t, const struct site *s, const struct tree *node,
+                         uint64_t revision, bool *changed, struct problem *why)
+{
+    const struct place file = {s->directory, s->name}, draft = {s->directory, s->draft};
+    *changed = !disk_equals(file, node->value, node->length);
+    if (!*changed)
+        return true;
+    if (!disk_create(draft, file, node->value, node->length))
+        return problem_errno(why, errno == EPERM ? "keep the owner and mode of" : "write", s->name);
+    if (!approve(t, s, node, revision, why))
+        return false;
+    return (renameat(s->directory, s->draft, s->directory, s->name) == 0 &&
+            disk_sync(s->directory)) ||
+           problem_errno(why, "replace", s->name);
+}
+
+static bool install_folder(struct target *t, const struct site *s, const struct tree *node,
+                           uint64_t revision, bool *changed, struct problem *why)
+{
+    struct folder f;
+    int stage = -1;
+    bool ok = folder_open(&f, s->directory, t->source, why);
+    *changed = ok && folder_plan(&f, node);
+    if (f.skipped_count > t->skipped_count)
+        text_message("%s: names that start with " FOLDER_RESERVED " are reserved; skipped %zu",
+                     t->source, f.skipped_count);
+    t->skipped_count = f.skipped_count;
+    if (*changed) {
+        if (mkdirat(s->directory, s->draft, S_IRWXU) == 0)
+            stage = disk_enter((struct place){s->directory, s->draft});
+        ok = (stage >= 0 || problem_errno(why, "create", s->draft)) &&
+             folder_stage(&f, stage, t->a->render.check != NULL, why) &&
+             approve(t, s, node, revision, why);
+    }
+    if (ok) {
+        ok = folder_commit(&f, stage, revision, why);
+        t->may_be_mixed = !ok;
+    }
+    disk_close(stage);
+    folder_release(&f);
+    return ok;
+}
+
+bool target_install(struct target *t, const struct tree *node, uint64_t revision, bool *changed,
+                    struct problem *why)
+{
+    struct site s;
+    bool ok = site_open(&s, t, why) && lock(t, &s, why);
+    if (ok) {
+        ok = (t->a->recursive ? install_folder : install_file)(t, &s, node, revision, changed, why);
+        disk_remove_all((struct place){s.directory, s.draft});
+    }
+    if (ok)
+        t->revision = revision;
+    site_close(&s);
+    return ok;
+}
+
+bool target_prepare(struct target *t, struct tree *nodes, struct problem *why)
+{
+    struct site s;
+    struct folder f = {0};
+    bool ok = site_open(&s, t, why);
+    if (ok)
+        (void)try_lock(&s);
+    ok = ok && (!t->a->recursive || folder_open(&f, s.directory, t->source, why));
+    folder_recall(&f, nodes);
+    t->revision = f.listed_revision;
+    t->may_be_mixed = t->a->recursive;
+    folder_release(&f);
+    site_close(&s);
+    return ok;
+}
+
+bool target_reload(struct target *t, struct problem *why)
+{
+    if (!reloads(t) || t->may_be_mixed)
+        return true;
+    struct site s;
+    bool ok = site_open(&s, t, why);
+    if (ok && disk_type((struct place){s.directory, s.marker}) != 0) {
+        ok = t->a->exec != NULL ? run(t, &s, NULL, t->revision, why)
+                                : pidfile_signal(t->a->render.pidfile, t->signal_number, why);
+        if (ok)
+            disk_remove_all((struct place){s.directory, s.marker});
+    }
+    site_close(&s);
+    return ok;
+}

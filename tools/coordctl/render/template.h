@@ -1,0 +1,43 @@
+/* template.h - Mustache templates whose names are paths. Pure. docs/render.md has the syntax. */
+#ifndef COORDCTL_RENDER_TEMPLATE_H
+#define COORDCTL_RENDER_TEMPLATE_H
+
+#include "tools/coordctl/render/problem.h"
+#include "tools/coordctl/render/quote.h"
+#include "tools/coordctl/render/tree.h"
+
+/* Beyond a bound, the template or the version is refused. */
+enum {
+    TEMPLATE_BYTES_MAX = 1 << 20,
+    TEMPLATE_DEPTH_MAX = 16,
+    TEMPLATE_SOURCES_MAX = 1000,
+    TEMPLATE_OUTPUT_BYTES_MAX = 64 << 20,
+    TEMPLATE_STEPS_MAX = 10000000,
+};
+
+enum tag_kind { TAG_TEXT, TAG_VALUE, TAG_RAW, TAG_SECTION, TAG_INVERTED };
+
+struct tag {
+    enum tag_kind kind;
+    char *text; /* owned: the literal text, or the name */
+    size_t line;
+    size_t end;   /* the index of the next tag after this one and its body */
+    bool is_list; /* of a section: the node's own content does not count */
+};
+
+struct mustache {
+    struct tag *tags; /* owned */
+    size_t count;
+    struct source *sources; /* owned, the paths by the tags; no source covers another */
+    size_t sources_count;
+    bool has_inverted;
+};
+
+/* `text` has a NUL after `length` bytes. template_release follows in any case. */
+bool template_parse(struct mustache *t, const char *text, size_t length, struct problem *why);
+void template_release(struct mustache *t);
+/* Appends to `out`. */
+bool template_expand(const struct mustache *t, const struct tree *nodes, struct quoted *out,
+                     struct problem *why);
+
+#endif

@@ -1,0 +1,229 @@
+/* template_parse.c - turns a template into a flat list of tags; see template.h. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/coordctl/memory.h"
+#include "tools/coordctl/render/template.h"
+#include "tools/coordctl/units.h"
+
+enum { DELIMITER_BYTES = 16, NAME_BYTES_MAX = 1024 };
+
+struct parser {
+    struct mustache *t;
+    struct problem *why;
+    const char *begin, *at;
+    size_t line, capacity;
+    size_t sections[TEMPLATE_DEPTH_MAX], depth; /* the indexes of the open sections */
+    char open[DELIMITER_BYTES], close[DELIMITER_BYTES];
+};
+
+static const char *add_tag(struct parser *p, enum tag_kind kind, const char *text, size_t length)
+{
+    struct mustache *t = p->t;
+    if (t->count == p->capacity) {
+        p->capacity = 2 * p->capacity + 1;
+        t->tags = memory_resize(t->tags, p->capacity, sizeof(*t->tags));
+    }
+    t->tags[t->count] = (struct tag){kind, memory_copy(text, length), p->line, t->count + 1, false};
+    return t->tags[t->count++].text;
+}
+
+static void advance(struct parser *p, const char *to)
+{
+    for (; p->at < to; p->at++)
+        p->line += *p->at == '\n';
+}
+
+static bool covers(struct source a, struct source b)
+{
+    const char *outer = units_path_inside(a.path), *inner = units_path_inside(b.path);
+    size_t n = strlen(outer);
+    if (strcmp(outer, inner) == 0)
+        return a.subtree || !b.subtree;
+    return a.subtree && strncmp(outer, inner, n) == 0 && (n == 1 || inner[n] == '/');
+}
+
+static bool add_source(struct parser *p, struct source source)
+{
+    struct mustache *t = p->t;
+    size_t kept = 0;
+    for (size_t i = 0; i < t->sources_count; i++)
+        if (covers(t->sources[i], source))
+            return true;
+    for (size_t i = 0; i < t->sources_count; i++)
+        if (!covers(source, t->sources[i]))
+            t->sources[kept++] = t->sources[i];
+    if (kept == TEMPLATE_SOURCES_MAX)
+        return problem_set(p->why, "line %zu: more than %d paths", p->line, TEMPLATE_SOURCES_MAX);
+    t->sources[kept] = source;
+    t->sources_count = kept + 1;
+    return true;
+}
+
+/* A relative name makes its section a list, unless it can refer to an enclosing one. */
+static bool bind_relative(struct parser *p, const char *name)
+{
+    for (size_t i = 0; i < p->depth; i++) {
+        struct tag *section = &p->t->tags[p->sections[i]];
+        if (section->kind == TAG_SECTION) {
+            section->is_list |= i + 1 == p->depth && strcmp(name, ".") != 0;
+            return true;
+        }
+    }
+    return problem_set(p->why, "line %zu: '%s' is outside a section; a path starts with /", p->line,
+                       name);
+}
+
+static bool add_named(struct parser *p, enum tag_kind kind, const char *name)
+{
+    bool opens = kind == TAG_SECTION || kind == TAG_INVERTED;
+    name += strspn(name, " \t");
+    if (name[0] == '\0' || strchr(name, '\n') != NULL)
+        return problem_set(p->why, "line %zu: a tag needs a name on one line", p->line);
+    if (strlen(name) > NAME_BYTES_MAX)
+        return problem_set(p->why, "line %zu: a name exceeds %d bytes", p->line, NAME_BYTES_MAX);
+    if (opens && p->depth == TEMPLATE_DEPTH_MAX)
+        return problem_set(p->why, "line %zu: more than %d nested sections", p->line,
+                           TEMPLATE_DEPTH_MAX);
+    name = add_tag(p, kind, name, strlen(name));
+    if (!(name[0] == '/' ? add_source(p, (struct source){name, opens}) : bind_relative(p, name)))
+        return false;
+    if (opens)
+        p->sections[p->depth++] = p->t->count - 1;
+    p->t->has_inverted |= kind == TAG_INVERTED;
+    return true;
+}
+
+static bool names_open_section(const struct parser *p, const char *name)
+{
+    return p->depth > 0 && strcmp(name, p->t->tags[p->sections[p->depth - 1]].text) == 0;
+}
+
+static bool is_closing(const struct parser *p, const char *tag)
+{
+    return tag[0] == '/' && (tag[1] == '\0' || tag[1] == '/' || names_open_section(p, tag + 1));
+}
+
+static bool close_section(struct parser *p, const char *name)
+{
+    if (p->depth == 0 || (name[0] != '\0' && !names_open_section(p, name)))
+        return problem_set(p->why, "line %zu: {{/%s}} matches no open section", p->line, name);
+    p->t->tags[p->sections[--p->depth]].end = p->t->count;
+    return true;
+}
+
+static bool set_delimiters(struct parser *p, const char *tag)
+{
+    int length = 0;
+    if (sscanf(tag, "= %15[^ =]%*[ ]%15[^ =] =%n", p->open, p->close, &length) == 2 &&
+        tag[length] == '\0')
+        return true;
+    return problem_set(p->why, "line %zu: write new delimiters like {{=<%% %%>=}}", p->line);
+}
+
+static bool take_tag(struct parser *p, const char *tag)
+{
+    switch (tag[0]) {
+    case '!':
+        return true;
+    case '=':
+        return set_delimiters(p, tag);
+    case '#':
+        return add_named(p, TAG_SECTION, tag + 1);
+    case '^':
+        return add_named(p, TAG_INVERTED, tag + 1);
+    case '&':
+    case '{':
+        return add_named(p, TAG_RAW, tag + 1);
+    case '>':
+        return problem_set(p->why, "line %zu: partials are not supported", p->line);
+    default:
+        return is_closing(p, tag) ? close_section(p, tag + 1) : add_named(p, TAG_VALUE, tag);
+    }
+}
+
+static const char *before_blanks(const char *begin, const char *end)
+{
+    while (end > begin && (end[-1] == ' ' || end[-1] == '\t'))
+        end--;
+    return end;
+}
+
+/* Extends a tag to its whole line if the line has nothing else. */
+static void take_line(const struct parser *p, const char **from, const char **to)
+{
+    const char *left = before_blanks(p->at, *from), *right = *to + strspn(*to, " \t\r");
+    if ((left == p->begin || left[-1] == '\n') && (*right == '\n' || *right == '\0')) {
+        *from = left;
+        *to = right + (*right == '\n');
+    }
+}
+
+static bool parse_tag(struct parser *p, const char *from)
+{
+    const char *inner = from + strlen(p->open), *text = p->at;
+    char close[DELIMITER_BYTES + 1];
+    snprintf(close, sizeof(close), "%s%s", *inner == '{' ? "}" : "", p->close);
+    inner += strspn(inner, " \t");
+    const char *end = strstr(inner, close);
+    if (end == NULL) {
+        advance(p, from);
+        return problem_set(p->why, "line %zu: %s is missing", p->line, close);
+    }
+    const char *to = end + strlen(close);
+    char *tag = memory_copy(inner, (size_t)(before_blanks(inner, end) - inner));
+    if (strchr("!=#^", tag[0]) != NULL || is_closing(p, tag))
+        take_line(p, &from, &to);
+    add_tag(p, TAG_TEXT, text, (size_t)(from - text));
+    advance(p, from);
+    bool ok = take_tag(p, tag);
+    advance(p, to);
+    free(tag);
+    return ok;
+}
+
+/* All sections of one path agree on whether it is a list. */
+static void share_lists(struct mustache *t)
+{
+    struct tree lists = {0};
+    for (size_t i = 0; i < t->count; i++)
+        if (t->tags[i].is_list)
+            tree_set(&lists, t->tags[i].text, "", 0);
+    for (size_t i = 0; i < t->count; i++)
+        t->tags[i].is_list =
+            t->tags[i].text[0] == '/' && tree_find(&lists, t->tags[i].text) != NULL;
+    tree_release(&lists);
+}
+
+bool template_parse(struct mustache *t, const char *text, size_t length, struct problem *why)
+{
+    static const char mark[] = "\xef\xbb\xbf";
+    *t = (struct mustache){.sources =
+                               memory_resize(NULL, TEMPLATE_SOURCES_MAX, sizeof(*t->sources))};
+    if (strlen(text) != length)
+        return problem_set(why, "contains a NUL byte; if it is UTF-16, save it as UTF-8");
+    if (strncmp(text, mark, strlen(mark)) == 0)
+        text += strlen(mark);
+    struct parser p = {t, why, text, text, .line = 1, .open = "{{", .close = "}}"};
+    for (const char *from; (from = strstr(p.at, p.open)) != NULL;)
+        if (!parse_tag(&p, from))
+            return false;
+    add_tag(&p, TAG_TEXT, p.at, strlen(p.at));
+    if (p.depth > 0) {
+        const struct tag *open = &t->tags[p.sections[p.depth - 1]];
+        return problem_set(why, "line %zu: the section %s is not closed with {{/}}", open->line,
+                           open->text);
+    }
+    share_lists(t);
+    return t->sources_count > 0 || problem_set(why, "names no node, such as {{/app/port}}");
+}
+
+void template_release(struct mustache *t)
+{
+    for (size_t i = 0; i < t->count; i++)
+        free(t->tags[i].text);
+    free(t->tags);
+    free(t->sources);
+    *t = (struct mustache){0};
+}
