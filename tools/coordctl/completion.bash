@@ -14,7 +14,8 @@ _coordctl_split() {
         if [[ $c == "$quote" ]]; then
             quote=''
         elif [[ $c == \\ && (-z $quote || ($quote == \" && ${1:i+1:1} == [\\\"\$\`])) ]]; then
-            word+=${1:++i:1}
+            i=$((i + 1))
+            word+=${1:i:1}
         elif [[ -z $quote && $c == [\'\"] ]]; then
             quote=$c begun=yes
         elif [[ -z $quote && $c == [[:space:]] ]]; then

@@ -109,6 +109,7 @@ const char *quoted_add_value(struct quoted *q, const char *value, size_t length)
                "substitution";
     if (q->inside == '#' && strchr(value, '\n') != NULL)
         return "has a line break, which would end the comment";
+    q->in_word = true;
     if (q->style == QUOTE_NONE || q->unsure || q->inside == '#') {
         add(q, value, length);
         return NULL;
@@ -123,6 +124,5 @@ const char *quoted_add_value(struct quoted *q, const char *value, size_t length)
     for (size_t i = 0; i < length; i++)
         add_escaped(q, value[i]);
     add_text(q, after);
-    q->in_word = true;
     return NULL;
 }

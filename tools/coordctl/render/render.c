@@ -164,14 +164,16 @@ static bool load_template(struct render *r, struct problem *why)
     size_t length;
     if (o->quote != NULL)
         (void)quote_parse(o->quote, &r->quote);
-    if (is_same_file(o->template_file, o->target))
-        return problem_set(why, "--render would overwrite the template");
+    if (is_same_file(o->template_file, o->target)) {
+        problem_set(why, "--render would overwrite the template");
+        return false;
+    }
     char *text = disk_read((struct place){AT_FDCWD, o->template_file}, TEMPLATE_BYTES_MAX, &length);
     if (text == NULL && errno == EFBIG)
-        return problem_set(why, "exceeds the limit of %d bytes", TEMPLATE_BYTES_MAX);
-    if (text == NULL)
-        return problem_errno(why, "read", "the template");
-    bool ok = template_parse(&r->template, text, length, why);
+        problem_set(why, "exceeds the limit of %d bytes", TEMPLATE_BYTES_MAX);
+    else if (text == NULL)
+        problem_errno(why, "read", "the template");
+    bool ok = text != NULL && template_parse(&r->template, text, length, why);
     free(text);
     return ok;
 }

@@ -46,8 +46,10 @@ static bool search(const struct tree *t, const char *name, size_t length, size_t
 void tree_set(struct tree *t, const char *path, const void *value, size_t length)
 {
     for (size_t n, at; (n = component(&path)) > 0; path += n) {
-        if (!search(t, path, n, &at)) {
-            if ((t->count & (t->count - 1)) == 0) /* the array doubles at powers of two */
+        at = 0;
+        if (t->children == NULL || !search(t, path, n, &at)) {
+            /* The array doubles at powers of two. */
+            if (t->children == NULL || (t->count & (t->count - 1)) == 0)
                 t->children = memory_resize(t->children, 2 * t->count + 1, sizeof(*t));
             memmove(t->children + at + 1, t->children + at, (t->count++ - at) * sizeof(*t));
             t->children[at] = (struct tree){.name = memory_copy(path, n)};
