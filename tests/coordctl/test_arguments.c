@@ -186,7 +186,7 @@ static void test_arguments__what_makes_no_sense_is_refused(void)
 
 static void test_arguments__help_demands_no_operands(void)
 {
-    for (const struct command *c = commands; c->name != NULL; c++) {
+    for (const struct command *c = command_next(NULL); c != NULL; c = command_next(c)) {
         struct arguments a;
         char why[ARGUMENTS_WHY_BYTES], name[LINE_BYTES_MAX], help[] = "--help";
         snprintf(name, sizeof(name), "%s", c->name);
@@ -282,7 +282,7 @@ static void test_arguments__each_command_takes_its_own(void)
 
 static void test_arguments__the_table_of_commands_is_whole(void)
 {
-    for (const struct command *c = commands; c->name != NULL; c++) {
+    for (const struct command *c = command_next(NULL); c != NULL; c = command_next(c)) {
         char name[LINE_BYTES_MAX];
         char *argv[3] = {name, NULL, NULL};
         int words;

@@ -83,7 +83,8 @@ class Completion(unittest.TestCase):
 
     def test_man_pages_have_the_whole_help(self):
         cell.run([f"{cell.ROOT}/tools/man/generate", cell.BIN, self.top], 120, check=True)
-        commands = self.cell.ok("--help").split("Commands:\n")[1].split("\n\n")[0].splitlines()
+        commands = [line for topic in self.cell.ok("--help").split(" commands:\n")[1:]
+                    for line in topic.split("\n\n")[0].splitlines()]
         self.assertEqual(len(os.listdir(self.top)), len(commands) + 2)
         for page in ("coordd", "coordctl", "coordctl-watch", "coordctl-txn", "coordctl-member-add"):
             program, *words = page.split("-")

@@ -41,6 +41,14 @@ add_library(coordctl_parts STATIC
     signals.c
     standing.c
     status.c
+    table/cell.c
+    table/certs.c
+    table/locks.c
+    table/members.c
+    table/nodes.c
+    table/options.c
+    table/quotas.c
+    table/watches.c
     text.c
     txn.c
     txn_script.c

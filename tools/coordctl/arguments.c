@@ -2,155 +2,52 @@
 #define _GNU_SOURCE
 #include "tools/coordctl/arguments.h"
 
+#include <ctype.h>
 #include <getopt.h>
 #include <stdarg.h>
 #include <string.h>
 
 #include "tools/coordctl/units.h"
 
-enum option_kind {
-    OPTION_SWITCH,   /* bool */
-    OPTION_TEXT,     /* const char * */
-    OPTION_NUMBER,   /* uint64_t, at least 1 */
-    OPTION_DURATION, /* int64_t, minimum_ms to maximum_ms */
-    OPTION_FORMAT,   /* enum output_format */
-    OPTION_JSON,     /* the same, without a value */
-    OPTION_IDS,      /* struct member_ids; may be repeated */
-};
+enum { ROWS_MAX = 2 * ARGUMENTS_OPTIONS_MAX }; /* own and global options */
 
-struct option_row {
-    uint64_t takes;
-    const char *name;
-    char letter; /* 0: none */
-    enum option_kind kind;
-    size_t offset; /* of the field in struct arguments */
-    const char *argument;
-    const char *help;
-    int64_t minimum_ms, maximum_ms;
-};
+size_t arguments_options_count(const struct arguments_form *form)
+{
+    size_t count = 0;
+    while (count < ARGUMENTS_OPTIONS_MAX && form->options[count] != NULL)
+        count++;
+    return count;
+}
 
-#define FIELD(name) offsetof(struct arguments, name)
+const struct option_row *arguments_option(const struct arguments_form *form, size_t index)
+{
+    size_t own = form != NULL ? arguments_options_count(form) : 0;
+    return index < own ? form->options[index] : arguments_global.options[index - own];
+}
 
-static const struct option_row rows[] = {
-    {TAKES_LONG, "long", 'l', OPTION_SWITCH, FIELD(details), NULL, "show details of each node", 0,
-     0},
-    {TAKES_RECURSIVE_LIST, "recursive", 'R', OPTION_SWITCH, FIELD(recursive), NULL,
-     "also list all descendants", 0, 0},
-    {TAKES_RECURSIVE, "recursive", 'r', OPTION_SWITCH, FIELD(recursive), NULL,
-     "also delete all descendants (not atomic)", 0, 0},
-    {TAKES_SUBTREE, "recursive", 'r', OPTION_SWITCH, FIELD(recursive), NULL,
-     "also report changes of all descendants", 0, 0},
-    {TAKES_CHILDREN, "children", 0, OPTION_SWITCH, FIELD(children), NULL,
-     "also report added and removed children", 0, 0},
-    {TAKES_FROM, "from", 0, OPTION_NUMBER, FIELD(from_revision), "REVISION",
-     "replay all events after REVISION; reports resync if\n"
-     "                            the cell no longer has them",
-     0, 0},
-    {TAKES_EXEC, "exec", 0, OPTION_TEXT, FIELD(exec), "CMD",
-     "run CMD with sh for each event, one at a time", 0, 0},
-    {TAKES_RENDER, "render", 0, OPTION_TEXT, FIELD(render.target), "FILE",
-     "keep FILE equal to the node; with -r, a folder", 0, 0},
-    {TAKES_RENDER, "template", 0, OPTION_TEXT, FIELD(render.template_file), "FILE",
-     "render this template; PATH is not needed", 0, 0},
-    {TAKES_RENDER, "quote", 0, OPTION_TEXT, FIELD(render.quote), "none|json|shell|html",
-     "how values are quoted (default none)", 0, 0},
-    {TAKES_RENDER, "check", 0, OPTION_TEXT, FIELD(render.check), "CMD",
-     "take a version only if CMD accepts the draft in $1", 0, 0},
-    {TAKES_RENDER, "signal", 0, OPTION_TEXT, FIELD(render.signal), "SIGNAL",
-     "send SIGNAL, such as HUP, after each new version", 0, 0},
-    {TAKES_RENDER, "pidfile", 0, OPTION_TEXT, FIELD(render.pidfile), "FILE",
-     "the file with the process id for --signal", 0, 0},
-    {TAKES_RENDER, "settle", 0, OPTION_DURATION, FIELD(render.settle_ms), "DURATION",
-     "render when changes pause this long (default 200ms)", 0, UNITS_DURATION_MS_MAX},
-    {TAKES_RENDER, "timeout", 0, OPTION_DURATION, FIELD(render.timeout_ms), "DURATION",
-     "kill a check or reload after this long (default 60s)", 1, UNITS_DURATION_MS_MAX},
-    {TAKES_RENDER, "once", 0, OPTION_SWITCH, FIELD(render.once), NULL,
-     "render one version and exit", 0, 0},
-    {TAKES_FRESHNESS, "stale", 0, OPTION_SWITCH, FIELD(stale), NULL,
-     "read from any server; works without a leader", 0, 0},
-    {TAKES_FRESHNESS, "quorum", 0, OPTION_SWITCH, FIELD(quorum), NULL,
-     "confirm the read with a majority instead of the lease", 0, 0},
-    {TAKES_FILE, "file", 'f', OPTION_TEXT, FIELD(file), "FILE",
-     "the transaction script; - is standard input", 0, 0},
-    {TAKES_PARENTS, "parents", 'p', OPTION_SWITCH, FIELD(parents), NULL, "create missing ancestors",
-     0, 0},
-    {TAKES_EPHEMERAL, "ephemeral", 'e', OPTION_SWITCH, FIELD(ephemeral), NULL,
-     "delete the node when this command exits", 0, 0},
-    {TAKES_SEQUENTIAL, "sequential", 's', OPTION_SWITCH, FIELD(sequential), NULL,
-     "append an increasing 20-digit number to the name", 0, 0},
-    {TAKES_IF_GENERATION, "if-gen", 0, OPTION_NUMBER, FIELD(if_generation), "N",
-     "only if the content generation is N", 0, 0},
-    {TAKES_IF_SEQUENCER, "if-seq", 0, OPTION_TEXT, FIELD(if_sequencer), "SEQUENCER",
-     "only if the sequencer's lock is still held", 0, 0},
-    {TAKES_SHARED, "shared", 0, OPTION_SWITCH, FIELD(shared), NULL,
-     "acquire the lock in shared mode", 0, 0},
-    {TAKES_DELAY, "delay", 0, OPTION_DURATION, FIELD(delay_ms), "DURATION",
-     "keep the lock unavailable this long if the session expires,\n"
-     "                            0s to 60s (default 0s)",
-     0, 60000},
-    {TAKES_FORCE, "force", 0, OPTION_SWITCH, FIELD(force), NULL, "revoke the lock from its holders",
-     0, 0},
-    {TAKES_FOLLOW, "follow", 0, OPTION_SWITCH, FIELD(follow), NULL,
-     "print every leader change, until INT or TERM", 0, 0},
-    {TAKES_TO, "to", 0, OPTION_NUMBER, FIELD(to), "ID", "the new leader (default: any)", 0, 0},
-    {TAKES_TRY, "try", 0, OPTION_SWITCH, FIELD(try_once), NULL, "fail at once if the lock is held",
-     0, 0},
-    {TAKES_WAIT, "wait", 0, OPTION_DURATION, FIELD(wait_ms), "DURATION",
-     "maximum wait for the lock (default: no limit)", 0, UNITS_DURATION_MS_MAX},
-    {TAKES_WAIT_FORCE, "wait", 0, OPTION_DURATION, FIELD(wait_ms), "DURATION",
-     "maximum wait for completion (default: no limit; it\n"
-     "                            takes at most one lease)",
-     0, UNITS_DURATION_MS_MAX},
-    {TAKES_TTL, "ttl", 0, OPTION_DURATION, FIELD(ttl_ms), "DURATION",
-     "lease of the session, 2s to 60s (default 12s): how long a\n"
-     "                            crash of this command goes unnoticed",
-     2000, 60000},
-    {TAKES_CONTAIN, "contain", 0, OPTION_SWITCH, FIELD(contain), NULL,
-     "run CMD in a PID namespace, if the system allows it", 0, 0},
-    {TAKES_VALUE_TEXT, "value", 0, OPTION_TEXT, FIELD(value), "VALUE",
-     "the node's content while leading, such as an address", 0, 0},
-    {TAKES_VALUE_SHOWN, "value", 0, OPTION_SWITCH, FIELD(show_value), NULL, "include the content",
-     0, 0},
-    {TAKES_SUCCESSOR, "with", 0, OPTION_TEXT, FIELD(spare), "ID",
-     "use this spare instead of a new machine", 0, 0},
-    {TAKES_SUCCESSOR, "force", 0, OPTION_SWITCH, FIELD(force), NULL,
-     "replace the member although it still answers", 0, 0},
-    {TAKES_WHO, "who", 0, OPTION_TEXT, FIELD(who), "WHO",
-     "instead of PATH: a name, prefix*, known or anyone", 0, 0},
-    {TAKES_ZONE, "zone", 0, OPTION_TEXT, FIELD(zone), "ZONE",
-     "the member's failure domain, such as a rack", 0, 0},
-    {TAKES_PRIORITY, "priority", 0, OPTION_TEXT, FIELD(priority), "N",
-     "preference for leadership (initially 0)", 0, 0},
-    {TAKES_EVEN, "even", 0, OPTION_SWITCH, FIELD(even), NULL, "allow an even number of voters", 0,
-     0},
-    {TAKES_AFTER, "after", 0, OPTION_DURATION, FIELD(after_ms), "DURATION",
-     "replace a voter that has not answered for this long", 0, UNITS_DURATION_MS_MAX},
-    {TAKES_AFTER, "off", 0, OPTION_SWITCH, FIELD(off), NULL, "stop replacing voters", 0, 0},
-    {TAKES_WITHOUT, "without", 0, OPTION_IDS, FIELD(without), "ID,...",
-     "lost members; they can return only with a new program", 0, 0},
-    {TAKES_WAIT_CHANGE, "no-wait", 0, OPTION_SWITCH, FIELD(no_wait), NULL,
-     "return as soon as the cell has accepted the change", 0, 0},
-    {TAKES_WAIT_CHANGE, "wait", 0, OPTION_DURATION, FIELD(wait_ms), "DURATION",
-     "maximum wait for completion (default: no limit)", 0, UNITS_DURATION_MS_MAX},
-    {TAKES_MEMBERS, "members", 0, OPTION_IDS, FIELD(members), "ID,...",
-     "the ids of the cell's members", 0, 0},
-    {TAKES_DAYS, "days", 0, OPTION_NUMBER, FIELD(days), "N",
-     "days of validity (default 400), at most the CA's", 0, 0},
-    {TAKES_GLOBAL, "endpoints", 0, OPTION_TEXT, FIELD(endpoints), "HOST:PORT,...",
-     "one or more servers of the cell (default $COORD_ENDPOINTS)", 0, 0},
-    {TAKES_GLOBAL, "tls-dir", 0, OPTION_TEXT, FIELD(tls_dir), "DIR",
-     "connect with TLS and these files (default $COORD_TLS)", 0, 0},
-    {TAKES_GLOBAL, "tls-server-name", 0, OPTION_TEXT, FIELD(server_name), "NAME",
-     "in the members' certificates (default $COORD_SERVER_NAME)", 0, 0},
-    {TAKES_GLOBAL, "deadline", 0, OPTION_DURATION, FIELD(deadline_ms), "DURATION",
-     "timeout of each request, such as 250ms, 5s, 2m (default 10s)", 1, UNITS_DURATION_MS_MAX},
-    {TAKES_GLOBAL, "output", 'o', OPTION_FORMAT, FIELD(format), "table|json|raw",
-     "output format (default table)", 0, 0},
-    {TAKES_GLOBAL, "json", 0, OPTION_JSON, FIELD(format), NULL, "the same as -o json", 0, 0},
-    {TAKES_GLOBAL, "help", 'h', OPTION_SWITCH, FIELD(help), NULL, "print help", 0, 0},
-    {TAKES_GLOBAL, "version", 0, OPTION_SWITCH, FIELD(version), NULL, "print the version", 0, 0},
-};
-enum { ROWS_COUNT = sizeof(rows) / sizeof(rows[0]) };
+const char *arguments_placeholder(const struct arguments_form *form, size_t index)
+{
+    const char *at = form->operands;
+    for (const char *blank; index > 0 && (blank = strchr(at, ' ')) != NULL; index--)
+        at = blank + 1;
+    return at;
+}
+
+static bool mentions(const char *placeholder, const char *word)
+{
+    return memmem(placeholder, strcspn(placeholder, " "), word, strlen(word)) != NULL;
+}
+
+enum word_kind arguments_kind(const char *placeholder)
+{
+    if (mentions(placeholder, "PATH"))
+        return WORD_PATH;
+    if (mentions(placeholder, "FILE") || mentions(placeholder, "DIR"))
+        return WORD_FILE;
+    if (mentions(placeholder, "VALUE"))
+        return WORD_VALUE;
+    return islower((unsigned char)placeholder[0]) ? WORD_CHOICE : WORD_TEXT;
+}
 
 void arguments_init(struct arguments *a)
 {
@@ -190,7 +87,7 @@ static bool take_option(struct arguments *a, const struct option_row *row, const
     void *field = (char *)a + row->offset;
     uint64_t number;
     int64_t duration_ms;
-    a->render.is_used |= row->takes == TAKES_RENDER;
+    a->path_replaced |= row->replaces_path;
     switch (row->kind) {
     case OPTION_SWITCH:
         *(bool *)field = true;
@@ -227,25 +124,24 @@ static bool take_option(struct arguments *a, const struct option_row *row, const
     return false;
 }
 
-/* getopt's two descriptions of the rows in `takes`. A long option's value is its
+/* getopt's two descriptions of the options. A long option's value is its
  * row's number above the letters. */
 enum { ROW_BASE = 256 };
 struct getopt_form {
-    char letters[2 + 2 * ROWS_COUNT + 1];
-    struct option names[ROWS_COUNT + 1];
+    char letters[2 + 2 * ROWS_MAX + 1];
+    struct option names[ROWS_MAX + 1];
 };
 
-/* TLS and render options need three letters, so that --t abbreviates a command's own. */
 static bool is_offered(const struct option_row *row, int argc, char **argv)
 {
-    bool offered = row->offset != FIELD(tls_dir) && row->offset != FIELD(server_name) &&
-                   row->takes != TAKES_RENDER;
+    bool offered = row->shortest == 0;
     for (int i = 1; !offered && i < argc; i++)
-        offered = strncmp(argv[i], "--", 2) == 0 && strncmp(argv[i] + 2, row->name, 3) == 0;
+        offered =
+            strncmp(argv[i], "--", 2) == 0 && strncmp(argv[i] + 2, row->name, row->shortest) == 0;
     return offered;
 }
 
-static void describe(uint64_t takes, const char *prefix, int argc, char **argv,
+static void describe(const struct arguments_form *form, const char *prefix, int argc, char **argv,
                      struct getopt_form *ret)
 {
     memset(ret, 0, sizeof(*ret));
@@ -253,27 +149,40 @@ static void describe(uint64_t takes, const char *prefix, int argc, char **argv,
     for (; *prefix != '\0'; prefix++)
         *letter++ = *prefix;
     uint32_t count = 0;
-    for (int i = 0; i < ROWS_COUNT; i++) {
-        if ((rows[i].takes & takes) == 0 || !is_offered(&rows[i], argc, argv))
+    const struct option_row *row;
+    for (size_t i = 0; (row = arguments_option(form, i)) != NULL; i++) {
+        if (!is_offered(row, argc, argv))
             continue;
-        int has_argument = rows[i].argument == NULL ? no_argument : required_argument;
-        ret->names[count++] = (struct option){rows[i].name, has_argument, NULL, ROW_BASE + i};
-        if (rows[i].letter != 0) {
-            *letter++ = rows[i].letter;
+        int has_argument = row->argument == NULL ? no_argument : required_argument;
+        ret->names[count++] = (struct option){row->name, has_argument, NULL, ROW_BASE + (int)i};
+        if (row->letter != 0) {
+            *letter++ = row->letter;
             if (has_argument == required_argument)
                 *letter++ = ':';
         }
     }
 }
 
-static const struct option_row *row_of(uint64_t takes, int found)
+/* The index of the option that getopt found; for none, the index after the last. */
+static size_t index_of(const struct arguments_form *form, int found)
 {
+    size_t i = 0;
     if (found >= ROW_BASE)
-        return &rows[found - ROW_BASE];
-    for (int i = 0; i < ROWS_COUNT; i++)
-        if ((rows[i].takes & takes) != 0 && rows[i].letter == found)
-            return &rows[i];
-    return NULL;
+        return (size_t)(found - ROW_BASE);
+    for (const struct option_row *row; (row = arguments_option(form, i)) != NULL; i++)
+        if (row->letter == found)
+            break;
+    return i;
+}
+
+static bool check_needs(const struct arguments_form *form, const bool given[ROWS_MAX], char *why)
+{
+    size_t count = form != NULL ? arguments_options_count(form) : 0;
+    for (size_t i = 0; i < count; i++)
+        for (size_t k = 0; given[i] && k < count; k++)
+            if (form->options[i]->needs == form->options[k] && !given[k])
+                return refuse(why, "--%s is missing", form->options[k]->name);
+    return true;
 }
 
 static void take_operand(struct arguments *a, const char *text)
@@ -290,25 +199,27 @@ static void take_operand(struct arguments *a, const char *text)
 enum { FOUND_OPERAND = 1 };
 
 /* Options up to the first operand (prefix "+:") or among operands (prefix "-:"). */
-static bool parse_options(struct arguments *a, uint64_t takes, const char *prefix, int argc,
-                          char **argv, char *why)
+static bool parse_options(struct arguments *a, const struct arguments_form *form,
+                          const char *prefix, int argc, char **argv, char *why)
 {
-    struct getopt_form form;
-    describe(takes, prefix, argc, argv, &form);
+    struct getopt_form described;
+    bool given[ROWS_MAX] = {false};
+    describe(form, prefix, argc, argv, &described);
     opterr = 0;
     optind = 0; /* a GNU extension: forget the last run altogether */
     for (;;) {
         int word = optind;
-        int found = getopt_long(argc, argv, form.letters, form.names, NULL);
+        int found = getopt_long(argc, argv, described.letters, described.names, NULL);
         if (found == -1)
-            return true;
+            return a->help || check_needs(form, given, why);
         if (found == FOUND_OPERAND) {
             take_operand(a, optarg);
             continue;
         }
         if (found == ':')
             return refuse(why, "%.64s needs a value", argv[optind - 1]);
-        const struct option_row *row = found == '?' ? NULL : row_of(takes, found);
+        size_t index = index_of(form, found);
+        const struct option_row *row = arguments_option(form, index);
         if (row == NULL) {
             if (optopt >= '0' && optopt <= '9')
                 return refuse(why, "unknown option -%c; write a negative value after --", optopt);
@@ -316,6 +227,7 @@ static bool parse_options(struct arguments *a, uint64_t takes, const char *prefi
                 return refuse(why, "unknown option -%c", optopt);
             return refuse(why, "unknown option %.64s", argv[optind - 1]);
         }
+        given[index] = true;
         if (!take_option(a, row, optarg, why))
             return false;
         if (a->operands_count == 1 && optind <= word + 1) /* two words cannot be one value */
@@ -326,7 +238,7 @@ static bool parse_options(struct arguments *a, uint64_t takes, const char *prefi
 bool arguments_parse_global(struct arguments *a, int argc, char **argv, int *ret_index,
                             char why[ARGUMENTS_WHY_BYTES])
 {
-    if (!parse_options(a, TAKES_GLOBAL, "+:", argc, argv, why))
+    if (!parse_options(a, NULL, "+:", argc, argv, why))
         return false;
     *ret_index = optind;
     return true;
@@ -335,31 +247,15 @@ bool arguments_parse_global(struct arguments *a, int argc, char **argv, int *ret
 /* Names the operand behind `count` others. */
 static bool missing(const struct arguments_form *form, uint32_t count, char *why)
 {
-    const char *at = form->operands;
-    for (uint32_t i = 0; i < count; i++) {
-        at += strcspn(at, " ");
-        at += strspn(at, " ");
-    }
+    const char *at = arguments_placeholder(form, count);
     return refuse(why, "%.*s is missing", (int)strcspn(at, " ."), at);
 }
 
 static bool check_together(const struct arguments_form *form, const struct arguments *a, char *why)
 {
-    const char *wrong = (form->takes & TAKES_RENDER) != 0 ? render_options_check(a) : NULL;
+    const char *wrong = form->check != NULL ? form->check(a) : NULL;
     if (wrong != NULL)
         return refuse(why, "%s", wrong);
-    if ((form->takes & TAKES_VALUE_TEXT) != 0 && a->value == NULL)
-        return refuse(why, "--value is missing");
-    if ((form->takes & TAKES_FILE) != 0 && a->file == NULL)
-        return refuse(why, "-f is missing");
-    if ((form->takes & TAKES_FORCE) != 0 && !a->force)
-        return refuse(why, "--force is missing: unlock revokes the lock of another session");
-    if ((form->takes & TAKES_PRIORITY) != 0 && a->priority == NULL && a->zone == NULL)
-        return refuse(why, "--zone or --priority is missing");
-    if ((form->takes & TAKES_AFTER) != 0 && a->off == (a->after_ms >= 0))
-        return refuse(why, "give either --after or --off");
-    if (a->spare != NULL && a->zone != NULL)
-        return refuse(why, "--with and --zone exclude each other: a spare keeps its zone");
     if (a->no_wait && a->wait_ms >= 0)
         return refuse(why, "--no-wait and --wait exclude each other");
     if (a->stale && a->quorum)
@@ -395,7 +291,7 @@ bool arguments_parse(struct arguments *a, const struct arguments_form *form, int
             argc = i;
         }
     }
-    if (!parse_options(a, form->takes | TAKES_GLOBAL, "-:", argc, argv, why))
+    if (!parse_options(a, form, "-:", argc, argv, why))
         return false;
     for (int i = optind; i < argc; i++)
         take_operand(a, argv[i]);
@@ -414,31 +310,4 @@ bool arguments_parse(struct arguments *a, const struct arguments_form *form, int
                       form->operands_max < ARGUMENTS_OPERANDS_MAX ? a->operands[form->operands_max]
                                                                   : a->too_many);
     return check_together(form, a, why);
-}
-
-bool arguments_next_option(uint64_t takes, size_t *cursor, struct option_words *ret)
-{
-    while (*cursor < ROWS_COUNT) {
-        const struct option_row *row = &rows[(*cursor)++];
-        if ((row->takes & takes) != 0) {
-            *ret = (struct option_words){row->name, row->argument, row->letter};
-            return true;
-        }
-    }
-    return false;
-}
-
-void arguments_print_options(FILE *out, uint64_t takes)
-{
-    for (int i = 0; i < ROWS_COUNT; i++) {
-        if ((rows[i].takes & takes) == 0)
-            continue;
-        char left[64];
-        snprintf(left, sizeof(left), "%s%s%s", rows[i].name, rows[i].argument ? " " : "",
-                 rows[i].argument ? rows[i].argument : "");
-        if (rows[i].letter != 0)
-            fprintf(out, "  -%c, --%-19s %s\n", rows[i].letter, left, rows[i].help);
-        else
-            fprintf(out, "      --%-19s %s\n", left, rows[i].help);
-    }
 }

@@ -1,5 +1,5 @@
-/* arguments.h - the options of all commands: one table says how each is
- * written, and each command says which of them it takes. Pure but for getopt's
+/* arguments.h - parses a command line by the form that the command declares in table/.
+ * Pure but for getopt's
  * own globals: not to be called from two threads. */
 #ifndef COORDCTL_ARGUMENTS_H
 #define COORDCTL_ARGUMENTS_H
@@ -14,6 +14,7 @@
 
 enum {
     ARGUMENTS_OPERANDS_MAX = UNITS_IDS_MAX,
+    ARGUMENTS_OPTIONS_MAX = 24, /* of one command; more do not compile */
     ARGUMENTS_WHY_BYTES = 256,
     ARGUMENTS_DEADLINE_MS_DEFAULT = 10000,
     ARGUMENTS_TTL_MS_DEFAULT = 12000,
@@ -21,46 +22,38 @@ enum {
 
 enum output_format { OUTPUT_TABLE, OUTPUT_JSON, OUTPUT_RAW };
 
-/* Which options a command takes besides the global ones. */
-#define TAKES_LONG           (UINT64_C(1) << 0) /* -l */
-#define TAKES_RECURSIVE_LIST (UINT64_C(1) << 1) /* -R */
-#define TAKES_RECURSIVE      (UINT64_C(1) << 2) /* -r, of rm */
-#define TAKES_PARENTS        (UINT64_C(1) << 3)
-#define TAKES_EPHEMERAL      (UINT64_C(1) << 4)
-#define TAKES_IF_GENERATION  (UINT64_C(1) << 5)
-#define TAKES_IF_SEQUENCER   (UINT64_C(1) << 6)
-#define TAKES_TRY            (UINT64_C(1) << 7)
-#define TAKES_WAIT           (UINT64_C(1) << 8)
-#define TAKES_TTL            (UINT64_C(1) << 9)
-#define TAKES_VALUE_TEXT     (UINT64_C(1) << 10) /* --value V */
-#define TAKES_VALUE_SHOWN    (UINT64_C(1) << 11) /* --value, of watch */
-#define TAKES_GLOBAL         (UINT64_C(1) << 12)
-#define TAKES_CONTAIN        (UINT64_C(1) << 13)
-#define TAKES_FRESHNESS      (UINT64_C(1) << 14) /* --stale, --quorum */
-#define TAKES_FILE           (UINT64_C(1) << 15)
-#define TAKES_FORCE          (UINT64_C(1) << 16)
-#define TAKES_SUBTREE        (UINT64_C(1) << 17) /* -r, of watch */
-#define TAKES_FROM           (UINT64_C(1) << 18)
-#define TAKES_CHILDREN       (UINT64_C(1) << 19)
-#define TAKES_EXEC           (UINT64_C(1) << 20)
-#define TAKES_TO             (UINT64_C(1) << 21)
-#define TAKES_FOLLOW         (UINT64_C(1) << 22)
-#define TAKES_SHARED         (UINT64_C(1) << 23)
-#define TAKES_DELAY          (UINT64_C(1) << 24)
-#define TAKES_SEQUENTIAL     (UINT64_C(1) << 25)
-#define TAKES_WAIT_FORCE     (UINT64_C(1) << 26) /* --wait, of what takes something away */
-#define TAKES_WAIT_CHANGE    (UINT64_C(1) << 27) /* --wait, --no-wait */
-#define TAKES_EVEN           (UINT64_C(1) << 28)
-#define TAKES_ZONE           (UINT64_C(1) << 29)
-#define TAKES_PRIORITY       (UINT64_C(1) << 30)
-#define TAKES_SUCCESSOR      (UINT64_C(1) << 31) /* --with, --force */
-#define TAKES_AFTER          (UINT64_C(1) << 32) /* --after, --off */
-#define TAKES_WITHOUT        (UINT64_C(1) << 33)
-#define TAKES_MEMBERS        (UINT64_C(1) << 40)
-#define TAKES_DAYS           (UINT64_C(1) << 41)
-#define TAKES_NO_CELL        (UINT64_C(1) << 42) /* no option: the command needs no endpoints */
-#define TAKES_WHO            (UINT64_C(1) << 43)
-#define TAKES_RENDER         (UINT64_C(1) << 44)
+enum option_kind {
+    OPTION_SWITCH,   /* bool */
+    OPTION_TEXT,     /* const char * */
+    OPTION_NUMBER,   /* uint64_t, at least 1 */
+    OPTION_DURATION, /* int64_t, minimum_ms to maximum_ms */
+    OPTION_FORMAT,   /* enum output_format */
+    OPTION_JSON,     /* the same, without a value */
+    OPTION_IDS,      /* struct member_ids; may be repeated */
+};
+
+struct option_row {
+    const char *name;
+    char letter; /* 0: none */
+    /* An abbreviation needs this many letters, so that those of older options stay unique. */
+    uint8_t shortest;
+    bool replaces_path; /* with it, the first operand is left out */
+    enum option_kind kind;
+    size_t offset;        /* of the field in struct arguments */
+    const char *argument; /* a placeholder; NULL for a switch */
+    const char *help;     /* may have several lines */
+    int64_t minimum_ms, maximum_ms;
+    const struct option_row *needs; /* must be given too; NULL: none */
+};
+
+/* The placeholder of an operand or an option's value declares its kind. */
+enum word_kind {
+    WORD_TEXT,
+    WORD_PATH,   /* contains PATH: a node; may be relative in the shell */
+    WORD_FILE,   /* contains FILE or DIR: a local file */
+    WORD_CHOICE, /* one|two|three */
+    WORD_VALUE,  /* contains VALUE: content, which the shell's history file omits */
+};
 
 struct arguments {
     const char *endpoints, *tls_dir, *server_name; /* NULL: not given */
@@ -93,6 +86,7 @@ struct arguments {
 
     const char *operands[ARGUMENTS_OPERANDS_MAX];
     uint32_t operands_count;
+    bool path_replaced;   /* by an option */
     const char *too_many; /* the first for which there was no room, or NULL */
     /* A word after PATH that may have been meant as the value, as in "put /a -p"; else NULL. */
     const char *instead;
@@ -101,11 +95,14 @@ struct arguments {
 
 /* What a command line must look like. */
 struct arguments_form {
-    const char *operands; /* for a person, one word for each */
-    uint64_t takes;       /* TAKES_* bits */
+    const char *operands; /* one placeholder for each; the last one repeats */
     uint32_t operands_min, operands_max;
     bool takes_child;
+    const struct option_row *options[ARGUMENTS_OPTIONS_MAX]; /* besides the global ones */
+    /* Optional. Returns NULL, or a phrase that says what is wrong. */
+    const char *(*check)(const struct arguments *a);
 };
+extern const struct arguments_form arguments_global;
 
 void arguments_init(struct arguments *a);
 
@@ -119,14 +116,12 @@ bool arguments_parse_global(struct arguments *a, int argc, char **argv, int *ret
 bool arguments_parse(struct arguments *a, const struct arguments_form *form, int argc, char **argv,
                      char why[ARGUMENTS_WHY_BYTES]);
 
-struct option_words {
-    const char *name, *argument; /* argument NULL: a switch */
-    char letter;                 /* 0: none */
-};
-/* Iterates over the options of the set. *cursor starts at 0; false at the end. */
-bool arguments_next_option(uint64_t takes, size_t *cursor, struct option_words *ret);
+size_t arguments_options_count(const struct arguments_form *form);
+/* The form's options and then the global ones; NULL after the last. `form` may be NULL. */
+const struct option_row *arguments_option(const struct arguments_form *form, size_t index);
 
-/* One line for each option of the set. */
-void arguments_print_options(FILE *out, uint64_t takes);
+/* The placeholder of an operand. It ends at a blank. */
+const char *arguments_placeholder(const struct arguments_form *form, size_t index);
+enum word_kind arguments_kind(const char *placeholder);
 
 #endif

@@ -25,10 +25,19 @@ struct command {
     /* It goes on until INT, TERM or HUP, which it takes from signals.h; otherwise
      * they end the program at once. */
     bool holds;
+    bool is_local; /* it needs no endpoints */
     int (*run)(struct cell *cell, const struct arguments *a);
 };
 
-extern const struct command commands[]; /* the last has no name */
+struct topic {
+    const char *title; /* the overview appends " commands:" */
+    const struct command *rows;
+    size_t count;
+};
+extern const struct topic *const topics[]; /* ends with NULL */
+
+/* Iterates over the commands of all topics, from NULL to NULL. */
+const struct command *command_next(const struct command *c);
 
 /* The command that these words begin with, or NULL; how many of them name it. */
 const struct command *command_find(int argc, char **argv, int *ret_words);

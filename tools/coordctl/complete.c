@@ -1,9 +1,7 @@
-/* complete.c - see complete.h. The placeholders in the help (PATH, FILE, a|b) say what a word is.
- */
+/* complete.c - see complete.h. */
 #define _GNU_SOURCE
 #include "tools/coordctl/complete.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -48,40 +46,42 @@ static void offer(const struct line *l, const char *head, const char *tail, size
     free(end);
 }
 
-static uint64_t own_options(const struct line *l)
+static const struct option_row *option_at(const struct line *l, size_t index)
 {
-    return l->command != NULL ? l->command->form.takes : 0;
+    return arguments_option(l->command != NULL ? &l->command->form : NULL, index);
 }
 
-static bool find_valued_option(const struct line *l, const char *word, struct option_words *o)
+static const struct option_row *find_valued_option(const struct line *l, const char *word)
 {
-    for (size_t i = 0; arguments_next_option(own_options(l) | TAKES_GLOBAL, &i, o);) {
+    const struct option_row *o;
+    for (size_t i = 0; (o = option_at(l, i)) != NULL; i++) {
         bool matches = word[1] == '-' ? strcspn(word + 2, "=") == strlen(o->name) &&
                                             starts_with(word + 2, o->name)
                                       : o->letter != 0 && word[1] == o->letter && word[2] == '\0';
         if (matches)
-            return o->argument != NULL;
+            return o->argument != NULL ? o : NULL;
     }
-    return false;
+    return NULL;
 }
 
 /* Returns the number of words taken. */
 static int read_option(struct line *l, int argc, char **argv)
 {
-    struct option_words o;
+    const struct option_row *o = find_valued_option(l, argv[0]);
     l->after_dashes = strcmp(argv[0], "--") == 0;
-    if (!find_valued_option(l, argv[0], &o))
+    if (o == NULL)
         return 1;
+    l->operands_count += o->replaces_path;
     const char *equals = strchr(argv[0], '='), *value = equals != NULL ? equals + 1 : argv[1];
     if (equals == NULL && argc == 1)
-        l->awaited = o.argument;
-    else if (strcmp(o.name, "endpoints") == 0)
+        l->awaited = o->argument;
+    else if (strcmp(o->name, "endpoints") == 0)
         l->endpoints = value;
-    else if (strcmp(o.name, "tls-dir") == 0)
+    else if (strcmp(o->name, "tls-dir") == 0)
         l->client.tls_dir = value;
-    else if (strcmp(o.name, "tls-server-name") == 0)
+    else if (strcmp(o->name, "tls-server-name") == 0)
         l->client.server_name = value;
-    else if (strcmp(o.name, "deadline") == 0)
+    else if (strcmp(o->name, "deadline") == 0)
         (void)units_parse_duration_ms(value, &l->deadline_ms);
     return equals != NULL ? 1 : 2;
 }
@@ -110,7 +110,7 @@ static int by_text(const void *a, const void *b)
 static void offer_commands(const struct line *l)
 {
     char *group = memory_join(l->group != NULL ? l->group : "", l->group != NULL ? " " : "", "");
-    for (const struct command *c = commands; c->name != NULL; c++)
+    for (const struct command *c = command_next(NULL); c != NULL; c = command_next(c))
         if (starts_with(c->name, group))
             offer(l, "", c->name + strlen(group), strcspn(c->name + strlen(group), " "));
     if (l->group == NULL)
@@ -118,13 +118,6 @@ static void offer_commands(const struct line *l)
     if (l->group == NULL && l->result->count > 0)
         qsort(l->result->words, l->result->count, sizeof(char *), by_text);
     free(group);
-}
-
-static void offer_options(const struct line *l, uint64_t takes)
-{
-    struct option_words o;
-    for (size_t i = 0; arguments_next_option(takes, &i, &o);)
-        offer(l, "--", o.name, strlen(o.name));
 }
 
 /* Returns whether later pages can have matches. */
@@ -187,11 +180,12 @@ static void offer_value(struct line *l, const struct cell *cell, const char *hea
                         const char *placeholder)
 {
     char *word = memory_copy(placeholder, strcspn(placeholder, " "));
-    if (strstr(word, "PATH") != NULL)
+    enum word_kind kind = arguments_kind(word);
+    if (kind == WORD_PATH)
         offer_paths(l, cell);
-    else if (strstr(word, "FILE") != NULL || strstr(word, "DIR") != NULL)
+    else if (kind == WORD_FILE)
         l->result->wants_files = true;
-    else if (islower((unsigned char)word[0]))
+    else if (kind == WORD_CHOICE)
         for (char *rest = word, *choice; (choice = strsep(&rest, "|")) != NULL;)
             offer(l, head, choice, strlen(choice));
     free(word);
@@ -199,27 +193,25 @@ static void offer_value(struct line *l, const struct cell *cell, const char *hea
 
 static void offer_dashed(struct line *l, const struct cell *cell)
 {
-    struct option_words o;
+    const struct option_row *o = find_valued_option(l, l->typed);
     const char *equals = strchr(l->typed, '=');
-    if (equals != NULL && find_valued_option(l, l->typed, &o)) {
+    if (equals != NULL && o != NULL) {
         char *head = memory_copy(l->typed, (size_t)(equals + 1 - l->typed));
-        offer_value(l, cell, head, o.argument);
+        offer_value(l, cell, head, o->argument);
         free(head);
         return;
     }
-    offer_options(l, own_options(l) | TAKES_GLOBAL);
+    for (size_t i = 0; (o = option_at(l, i)) != NULL; i++)
+        offer(l, "--", o->name, strlen(o->name));
 }
 
 static void offer_operand(struct line *l, const struct cell *cell)
 {
     const struct arguments_form *form = &l->command->form;
-    const char *placeholder = form->operands;
-    for (size_t i = 0; i < l->operands_count && strchr(placeholder, ' ') != NULL; i++)
-        placeholder = strchr(placeholder, ' ') + 1;
     if (l->after_dashes && form->takes_child)
         l->result->wants_files = true;
     else if (l->operands_count < form->operands_max)
-        offer_value(l, cell, "", placeholder);
+        offer_value(l, cell, "", arguments_placeholder(form, l->operands_count));
 }
 
 void complete_words(const struct cell *cell, int argc, char **argv, struct completion *ret)

@@ -18,13 +18,33 @@
 #include "tools/coordctl/text.h"
 #include "tools/coordctl/units.h"
 
+static void print_options(FILE *out, const struct arguments_form *form)
+{
+    for (size_t i = 0; i < arguments_options_count(form); i++) {
+        const struct option_row *row = form->options[i];
+        char left[64];
+        snprintf(left, sizeof(left), "%s%s%s", row->name, row->argument ? " " : "",
+                 row->argument ? row->argument : "");
+        if (row->letter != 0)
+            fprintf(out, "  -%c, --%-19s ", row->letter, left);
+        else
+            fprintf(out, "      --%-19s ", left);
+        for (const char *at = row->help; *at != '\0'; at++)
+            fprintf(out, "%c%*s", *at, *at == '\n' ? 28 : 0, "");
+        fputc('\n', out);
+    }
+}
+
 static void print_overview(FILE *out)
 {
-    fputs("Usage: coordctl [OPTION...] COMMAND [OPTION...] [OPERAND...]\n\nCommands:\n", out);
-    for (const struct command *c = commands; c->name != NULL; c++)
-        fprintf(out, "  %-14s  %s\n", c->name, c->summary);
+    fputs("Usage: coordctl [OPTION...] COMMAND [OPTION...] [OPERAND...]\n", out);
+    for (const struct topic *const *t = topics; *t != NULL; t++) {
+        fprintf(out, "\n%s commands:\n", (*t)->title);
+        for (size_t i = 0; i < (*t)->count; i++)
+            fprintf(out, "  %-14s  %s\n", (*t)->rows[i].name, (*t)->rows[i].summary);
+    }
     fputs("\nGlobal options:\n", out);
-    arguments_print_options(out, TAKES_GLOBAL);
+    print_options(out, &arguments_global);
     fputs("\nExit codes: 0 done, 1 refused, 2 usage, 69 cell not reachable, 70 no leader reachable "
           "(status),\n"
           "75 lock not acquired, 76 lock or leadership lost; otherwise the code of the command "
@@ -49,12 +69,12 @@ static void print_help(const struct command *c, FILE *out)
 {
     print_usage(c, out);
     fprintf(out, "\n%c%s.\n%s", toupper(c->summary[0]), c->summary + 1, c->details);
-    if ((c->form.takes & ~TAKES_NO_CELL) != 0) {
+    if (c->form.options[0] != NULL) {
         fputs("\nOptions:\n", out);
-        arguments_print_options(out, c->form.takes);
+        print_options(out, &c->form);
     }
     fputs("\nGlobal options:\n", out);
-    arguments_print_options(out, TAKES_GLOBAL);
+    print_options(out, &arguments_global);
     fprintf(out, "\nExample:\n  coordctl %s\n", c->example);
 }
 
@@ -63,7 +83,7 @@ static bool print_group(const char *word, FILE *out)
 {
     size_t length = strlen(word);
     bool some = false;
-    for (const struct command *c = commands; c->name != NULL; c++) {
+    for (const struct command *c = command_next(NULL); c != NULL; c = command_next(c)) {
         if (strncmp(c->name, word, length) != 0 || c->name[length] != ' ')
             continue;
         print_usage(c, out);
@@ -129,7 +149,7 @@ static int locate_cell(const struct command *c, struct arguments *a)
 
 static int run(const struct command *c, struct arguments *a)
 {
-    if ((c->form.takes & TAKES_NO_CELL) == 0 && locate_cell(c, a) != EXIT_DONE)
+    if (!c->is_local && locate_cell(c, a) != EXIT_DONE)
         return EXIT_USAGE;
     if (c->holds)
         signals_hold();

@@ -63,7 +63,7 @@ section ~ /OPTIONS|COMMANDS/ && /^ / {
         item(line, index(line, "  ") - 1)
         name = substr(line, 1, index(line, "  ") - 1)
         gsub(/ /, "-", name)
-        if (section == "COMMANDS")
+        if (section ~ /COMMANDS/)
             see = see ".BR " escape("coordctl-" name) " (1),\n"
     } else if (match(line, "^" option "(, " option ")*")) {
         item(line, index(line, "  ") ? index(line, "  ") - 1 : RLENGTH)

@@ -12,7 +12,7 @@ const char *render_options_check(const struct arguments *a)
     if (a->operands_count == 0 && o->template_file == NULL)
         return "PATH is missing";
     if (o->target == NULL)
-        return o->is_used ? "--render is missing" : NULL;
+        return NULL;
     if (o->target[0] == '\0')
         return "--render is empty";
     if (a->from_revision != 0 || a->children || a->show_value)

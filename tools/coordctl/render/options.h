@@ -8,7 +8,6 @@
 enum { RENDER_SETTLE_MS_DEFAULT = 200, RENDER_TIMEOUT_MS_DEFAULT = 60000 };
 
 struct render_options {
-    bool is_used; /* one of the others was given */
     const char *target, *template_file, *quote, *check, *signal, *pidfile; /* NULL: not given */
     int64_t settle_ms, timeout_ms;
     bool once;

@@ -1,0 +1,62 @@
+/* options.c - the global options, and those that several topics share. */
+#include "tools/coordctl/table/table.h"
+
+const struct option_row option_stale = {
+    .name = "stale", SETS_SWITCH(stale), .help = "read from any server; works without a leader"};
+const struct option_row option_quorum = {
+    .name = "quorum",
+    SETS_SWITCH(quorum),
+    .help = "confirm the read with a majority instead of the lease"};
+const struct option_row option_if_seq = {.name = "if-seq",
+                                         SETS_TEXT(if_sequencer),
+                                         .argument = "SEQUENCER",
+                                         .help = "only if the sequencer's lock is still held"};
+const struct option_row option_ttl = {
+    .name = "ttl",
+    SETS_DURATION(ttl_ms),
+    .argument = "DURATION",
+    .help = "lease of the session, 2s to 60s (default 12s): how long a\n"
+            "crash of this command goes unnoticed",
+    .minimum_ms = 2000,
+    .maximum_ms = 60000};
+
+static const struct option_row option_endpoints = {
+    .name = "endpoints",
+    SETS_TEXT(endpoints),
+    .argument = "HOST:PORT,...",
+    .help = "one or more servers of the cell (default $COORD_ENDPOINTS)"};
+static const struct option_row option_tls_dir = {
+    .name = "tls-dir",
+    SETS_TEXT(tls_dir),
+    .argument = "DIR",
+    .help = "connect with TLS and these files (default $COORD_TLS)",
+    .shortest = 3};
+static const struct option_row option_tls_server_name = {
+    .name = "tls-server-name",
+    SETS_TEXT(server_name),
+    .argument = "NAME",
+    .help = "in the members' certificates (default $COORD_SERVER_NAME)",
+    .shortest = 3};
+static const struct option_row option_deadline = {
+    .name = "deadline",
+    SETS_DURATION(deadline_ms),
+    .argument = "DURATION",
+    .help = "timeout of each request, such as 250ms, 5s, 2m (default 10s)",
+    .minimum_ms = 1,
+    .maximum_ms = UNITS_DURATION_MS_MAX};
+static const struct option_row option_output = {.name = "output",
+                                                .letter = 'o',
+                                                SETS_FORMAT(format),
+                                                .argument = "table|json|raw",
+                                                .help = "output format (default table)"};
+static const struct option_row option_json = {
+    .name = "json", SETS_JSON(format), .help = "the same as -o json"};
+static const struct option_row option_help = {
+    .name = "help", .letter = 'h', SETS_SWITCH(help), .help = "print help"};
+static const struct option_row option_version = {
+    .name = "version", SETS_SWITCH(version), .help = "print the version"};
+
+const struct arguments_form arguments_global = {
+    .operands = "",
+    .options = {&option_endpoints, &option_tls_dir, &option_tls_server_name, &option_deadline,
+                &option_output, &option_json, &option_help, &option_version}};
