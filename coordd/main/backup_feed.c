@@ -106,7 +106,6 @@ static void ask_for_checkpoint(struct backup_feed *f, uint64_t slot)
     struct driver *d = f->host->driver;
 
     f->info = (struct backup_info){.member = own->self,
-                                   .level = replica_members(d->replica)->level,
                                    .epoch = replica_members(d->replica)->epoch,
                                    .slot = slot,
                                    .time_ms = (uint64_t)clock_wall_ms()};
@@ -174,6 +173,8 @@ static const char *keep_chunk(struct backup_feed *f, const struct replica_event 
     buffer_put(&f->about, event->about.data, event->about.length);
     f->info.about = buffer_slice(&f->about);
     f->info.slot = event->slot;
+    /* The level may have risen since the checkpoint was requested. */
+    f->info.level = replica_members(f->host->driver->replica)->level;
     f->last = event->last;
     f->fed_bytes += event->bytes.length;
     f->phase = FEED_HAS_CHUNK;

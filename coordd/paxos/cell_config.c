@@ -138,6 +138,14 @@ bool cell_decode(struct slice bytes, struct cell_config *ret)
            ret->configuration <= CELL_CONFIGURATION_MAX && cell_mask(ret, MEMBER_VOTER) != 0;
 }
 
+uint32_t cell_encoded_level(struct slice bytes)
+{
+    struct reader r = reader_of(bytes);
+    uint32_t level = reader_u32(&r);
+
+    return level > LEVEL_MEMBERS ? level : LEVEL_MEMBERS;
+}
+
 enum cell_change cell_apply(struct cell_config *c, struct slice value)
 {
     struct cell_config next;

@@ -22,7 +22,8 @@ enum {
 enum {
     LEVEL_FIRST = 1,   /* release 0.1 */
     LEVEL_MEMBERS = 2, /* ENTRY_MEMBERS and epochs */
-    LEVEL_LATEST = LEVEL_MEMBERS,
+    LEVEL_ACCESS = 3,  /* access lists, quotas and kept locks */
+    LEVEL_LATEST = LEVEL_ACCESS,
 };
 
 /* The numbers of both enums are stored and sent. */
@@ -89,6 +90,8 @@ static inline uint32_t mask_count(uint32_t mask)
 void cell_encode(const struct cell_config *c, struct buffer *bytes);
 /* False unless the bytes are exactly one valid list of version 1 or later. */
 bool cell_decode(struct slice bytes, struct cell_config *ret);
+/* The level that an encoded list needs, even if this program cannot decode it. */
+uint32_t cell_encoded_level(struct slice bytes);
 
 enum cell_change { CELL_VOID, CELL_SAME_VOTERS, CELL_NEW_VOTERS };
 /* Applies the value of an ENTRY_MEMBERS to *c. It is void unless it builds on c's version. */

@@ -138,6 +138,7 @@ void hello_tell(struct paxos *p, uint32_t id, struct paxos_effects *out);
 void hello_tell_all(struct paxos *p, struct paxos_effects *out);
 void hello_repeat(struct paxos *p, struct paxos_effects *out);
 void hello_hold(struct paxos *p, uint32_t level, struct paxos_effects *out);
+void hello_release(struct paxos *p, struct paxos_effects *out);
 void hello_ignore(struct paxos *p, uint32_t place, struct paxos_effects *out);
 void hello_on_link(struct paxos *p, uint32_t place, bool up, struct paxos_effects *out);
 void hello_on_message(struct paxos *p, const struct paxos_event *e, struct paxos_effects *out);

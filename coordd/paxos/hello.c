@@ -54,25 +54,44 @@ void hello_repeat(struct paxos *p, struct paxos_effects *out)
     send_hello(p, differ & (p->up_mask | p->hellos.ignored_mask), 0, true, out);
 }
 
+static void set_peer(struct paxos *p, uint32_t place, struct hello h)
+{
+    p->hellos.peers[place] = h;
+    p->hellos.current_mask &= ~(1u << place);
+    if (h.level >= p->config.level)
+        p->hellos.current_mask |= 1u << place;
+}
+
 /* Runs before up_mask changes. A guest's link is reported again when it becomes a member. Its Hello
  * still counts then, or the positions that follow it would be dropped (H1). */
 void hello_on_link(struct paxos *p, uint32_t place, bool up, struct paxos_effects *out)
 {
     if (!up || (p->up_mask >> place & 1) == 0)
-        p->hellos.peers[place] = (struct hello){0};
+        set_peer(p, place, (struct hello){0});
     p->hellos.since_ns[place] = p->now_ns;
     p->hellos.ignored_mask &= ~(1u << place);
     if (up)
         send_hello(p, 1u << place, 0, false, out);
 }
 
-void hello_hold(struct paxos *p, uint32_t level, struct paxos_effects *out)
+static void merge_hold(struct paxos *p, uint32_t hold, struct paxos_effects *out)
 {
-    if (level <= p->hellos.hold)
+    if (hold <= p->hellos.hold)
         return;
-    p->hellos.hold = level;
+    p->hellos.hold = hold;
     out->save_positions = true;
     hello_tell_all(p, out);
+}
+
+void hello_hold(struct paxos *p, uint32_t level, struct paxos_effects *out)
+{
+    merge_hold(p, p->hellos.hold / HOLD_RELEASE * HOLD_RELEASE + level, out);
+}
+
+void hello_release(struct paxos *p, struct paxos_effects *out)
+{
+    if (paxos_level_on_hold(p) && p->record.level >= LEVEL_ACCESS)
+        merge_hold(p, (p->hellos.hold / HOLD_RELEASE + 1) * HOLD_RELEASE, out);
 }
 
 /* ---- receiving ---- */
@@ -133,7 +152,7 @@ void hello_on_message(struct paxos *p, const struct paxos_event *e, struct paxos
 
     if (p->config.level == LEVEL_FIRST || !decode(blob_slice(e->message->hello), &h, &asks, &list))
         return;
-    if (h.version > p->membership.list.version)
+    if (h.version > p->membership.list.version && list.level <= p->config.level)
         take_list(p, e->from, &list, out);
     if (asks)
         hello_tell(p, e->from, out);
@@ -145,8 +164,8 @@ void hello_on_message(struct paxos *p, const struct paxos_event *e, struct paxos
         set_link(p, (uint32_t)place, true, out);
     else if (hello_may_ask(p, 1u << place, p->leader.ballot) == 0)
         leader_on_link(p, (uint32_t)place, true, out); /* repeat what was withheld (H3) */
-    p->hellos.peers[place] = h;
-    hello_hold(p, h.hold, out);
+    set_peer(p, (uint32_t)place, h);
+    merge_hold(p, h.hold, out);
     if (h.stored <= p->config.level)
         record_raise(p, h.stored, out);
     if (p->role == PAXOS_LEADER)
@@ -167,7 +186,11 @@ void hello_ignore(struct paxos *p, uint32_t place, struct paxos_effects *out)
 
 uint32_t hello_may_ask(const struct paxos *p, uint32_t mask, uint64_t ballot)
 {
-    for (uint32_t i = 0; ballot_configuration(ballot) > 0 && i < p->membership.places; i++)
+    if ((mask & ~p->hellos.current_mask) == 0)
+        return mask;
+    if (ballot_configuration(ballot) == 0 && p->record.level < LEVEL_ACCESS)
+        return mask;
+    for (uint32_t i = 0; i < p->membership.places; i++)
         if (!hello_admits(p, i))
             mask &= ~(1u << i);
     return mask;
@@ -184,7 +207,7 @@ uint32_t hello_level(const struct paxos *p, uint32_t place)
 
 bool paxos_level_on_hold(const struct paxos *p)
 {
-    return p->hellos.hold >= p->record.level;
+    return p->hellos.hold % HOLD_RELEASE >= p->record.level;
 }
 
 uint32_t paxos_level_stored(const struct paxos *p)

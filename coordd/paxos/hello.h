@@ -11,6 +11,8 @@
  *       older program can never lead behind it.
  *   H3  an older program gets no Prepare or Accept of a configuration above 0. It would promise
  *       the ballot, and break M1 (reconfigure.c) after its upgrade.
+ *   H4  from LEVEL_ACCESS on it gets none at all. A program of level 2 would skip the list that
+ *       it cannot decode, and apply the commands behind it as unknown.
  *
  * Encoded little-endian: level (4), stored level (4), hold (4), has state (1), wants an answer (1),
  * the list: length (4) and bytes. A later program may append fields. */
@@ -21,10 +23,14 @@
 
 enum { HELLO_REPEAT_MS = 500 };
 
+/* A hold is the held level plus HOLD_RELEASE for each release so far, so it only rises too.
+ * Programs below LEVEL_ACCESS know no releases. */
+enum { HOLD_RELEASE = 256 };
+
 struct hello {
     uint32_t level;  /* of the program; 0: no Hello on this link */
     uint32_t stored; /* the level that is durable in its directory */
-    uint32_t hold;   /* the cell stays at this level until the operator raises it */
+    uint32_t hold;   /* see HOLD_RELEASE */
     bool has_state;
     uint64_t version; /* of its list */
 };
@@ -33,6 +39,7 @@ struct hellos {
     struct hello peers[PAXOS_MEMBERS_MAX];
     int64_t since_ns[PAXOS_MEMBERS_MAX]; /* when each link came up; for self, the start */
     uint32_t ignored_mask;               /* linked, but treated as down (H1) */
+    uint32_t current_mask;               /* their programs are at least as new as this one */
     uint32_t hold;
     uint64_t foreign_origin; /* of the last PAXOS_NOTE_FOREIGN_LIST */
     int64_t repeat_at_ns;

@@ -295,6 +295,7 @@ void paxos_step(struct paxos *p, const struct paxos_event *e, struct paxos_effec
         break;
     case PAXOS_EVENT_RAISE:
         record_raise(p, p->config.level, out);
+        hello_release(p, out);
         break;
     case PAXOS_EVENT_HOLD:
         hello_hold(p, p->record.level, out);

@@ -57,9 +57,10 @@ void record_raise(struct paxos *p, uint32_t level, struct paxos_effects *out)
     record_save(p, out);
 }
 
+/* The log has no gaps, and the commands of a level follow its first list. */
 void record_before_entries(struct paxos *p, const struct message *m, struct paxos_effects *out)
 {
     for (uint32_t i = 0; i < m->entries_count; i++)
         if (m->entries[i].kind == ENTRY_MEMBERS)
-            record_raise(p, LEVEL_MEMBERS, out);
+            record_raise(p, cell_encoded_level(blob_slice(m->entries[i].value)), out);
 }

@@ -180,6 +180,10 @@ static bool serve_request(struct replica *r, const struct member_survey *s,
     }
     if (raises && s->list->level < s->program_level)
         return try_raise(r, s);
+    if (raises && paxos_level_on_hold(r->paxos)) {
+        note(r, "the feature level is no longer held");
+        tell_paxos(r, PAXOS_EVENT_RAISE);
+    }
     if (!edit->changed)
         service_admin_done(&r->service, edit->invited);
     else if (paxos_can_change(r->paxos))

@@ -355,7 +355,8 @@ static bool in_range(const struct message *m, uint32_t level)
         const struct log_entry *entry = &m->entries[i];
 
         if (entry->slot > PEER_NUMBER_MAX || entry->ballot > PEER_NUMBER_MAX ||
-            (entry->kind == ENTRY_MEMBERS && level < LEVEL_MEMBERS) ||
+            (entry->kind == ENTRY_MEMBERS &&
+             level < cell_encoded_level(blob_slice(entry->value))) ||
             (entry->kind == ENTRY_LEADER_START && entry->value->length != sizeof(uint64_t)))
             return false;
     }

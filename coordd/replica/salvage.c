@@ -49,6 +49,7 @@ void salvage_release(struct salvage *s)
 void salvage_scan_record(struct salvage *s, const struct member_record *record)
 {
     s->chosen = higher(s->chosen, record->chosen);
+    s->stored_level = record->level;
     s->next_id = (uint32_t)higher(s->next_id, record->list.next_id);
 }
 
@@ -104,7 +105,7 @@ bool salvage_list(const struct salvage *s, uint64_t epoch, uint64_t incarnation,
         .voters_slot = s->slot + 1,
         .auto_after_ms = s->list.auto_after_ms,
         .configuration = (uint32_t)last + 1,
-        .level = (uint32_t)higher(s->list.level, LEVEL_MEMBERS),
+        .level = (uint32_t)higher(higher(s->list.level, s->stored_level), LEVEL_MEMBERS),
         .next_id = s->next_id + 1,
         .members = {{.id = s->next_id,
                      .role = MEMBER_VOTER,

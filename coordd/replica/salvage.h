@@ -16,7 +16,8 @@ struct salvage {
     uint64_t slot;           /* the last that was applied or discarded */
     uint64_t chosen;         /* entries up to this slot are known to be chosen */
     uint64_t barrier;
-    uint32_t next_id; /* above every member id that it has seen */
+    uint32_t next_id;      /* above every member id that it has seen */
+    uint32_t stored_level; /* of the directory; a recovery never lowers it */
     /* The highest ballot, and the last slot in it. The survivor with the highest pair has all
      * acknowledged writes that a later leader had taken over. */
     uint64_t best_ballot, best_slot;

@@ -12,6 +12,7 @@ add_library(coord_service STATIC
     force.c
     incoming.c
     leases.c
+    level.c
     meters.c
     quota_answer.c
     redirects.c

@@ -373,4 +373,10 @@ uint64_t epoch_wait_left_ms(struct service *sv);
 /* If the cell waits, ends the stream with the reason. */
 bool epoch_wait_refuses(struct service *sv, struct client_stream *s);
 
+/* ---- level.c ---- */
+
+/* ERR_UNSUPPORTED if the cell is below the level; `why` then says what holds it back. */
+MUST_USE enum err level_check(const struct service *sv, uint32_t level, char *why,
+                              size_t why_bytes);
+
 #endif

@@ -105,17 +105,6 @@ bool requests_enter(struct service *sv, struct client_stream *s, uint64_t seq,
     return true;
 }
 
-static bool lacks_level(const struct service *sv, const Coord__V1__Command *command, char *why,
-                        size_t why_bytes)
-{
-    if (command->op_case != COORD__V1__COMMAND__OP_SET_QUOTA ||
-        status_members(sv)->level >= LEVEL_LATEST)
-        return false;
-    (void)snprintf(why, why_bytes, "quotas need feature level %d; see `coordctl level`",
-                   LEVEL_LATEST);
-    return true;
-}
-
 static void gather(struct service *sv, struct client_stream *s, uint64_t seq,
                    const Coord__V1__Command *command, uint64_t origin)
 {
@@ -124,8 +113,8 @@ static void gather(struct service *sv, struct client_stream *s, uint64_t seq,
 
     if (sv->meters.active && e == ERR_OK && meters_throttle_write(sv, s, command))
         return;
-    if (lacks_level(sv, command, why, sizeof why))
-        e = ERR_UNSUPPORTED;
+    if (command_traits(command)->level > LEVEL_FIRST && e == ERR_OK)
+        e = level_check(sv, command_traits(command)->level, why, sizeof why);
     if (e == ERR_OK && command->op_case == COORD__V1__COMMAND__OP_RELEASE)
         leases_on_release(sv, s->session, command->release->handle);
     if (e != ERR_OK)

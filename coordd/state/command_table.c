@@ -2,8 +2,8 @@
 #include "coordd/state/command_table.h"
 
 const struct command_traits command_traits_by_op[] = {
-#define ROW(op, field, check, apply, write_set, sender, session, killed, full, queue, ends) \
-    [COORD__V1__COMMAND__OP_##op] = {session, killed, full, queue, ends},
+#define ROW(op, field, check, apply, write_set, sender, level, session, killed, full, queue, ends) \
+    [COORD__V1__COMMAND__OP_##op] = {level, session, killed, full, queue, ends},
     COMMAND_TABLE(ROW)
 #undef ROW
 };

@@ -62,10 +62,10 @@ class AdminUsage(unittest.TestCase):
         self.assertEqual(own.voters(), [1, 2])
         self.assertNotRegex(own.server(2).said(), "(?i)warn.*snapshot")
 
-    def test_a_hold_at_the_highest_level_is_explained(self):
+    def test_a_hold_at_the_highest_level_is_explained_and_can_be_released(self):
         own = self.enterContext(cell.Cell(1))
-        own.ok("level", "hold")
-        self.assertIn("no member supports a higher one", own.ok("level", "raise"))
+        self.assertIn("no member supports a higher one", own.ok("level", "hold"))
+        self.assertEqual(own.ok("level", "raise").strip(), "level 3")
 
     def test_verify_several_files_and_back_up_too_soon_after_a_recovery(self):
         own = self.enterContext(cell.Cell(1))

@@ -295,7 +295,8 @@ void cluster_propose_list(struct cluster *c, int leader, const struct cell_confi
 int cluster_join(struct cluster *c, int leader)
 {
     const struct machine *source = &c->machines[leader];
-    struct member_record record = {.level = LEVEL_MEMBERS, .list = *paxos_members(source->paxos)};
+    struct member_record record = {.level = paxos_members(source->paxos)->level,
+                                   .list = *paxos_members(source->paxos)};
     struct paxos_event install = {.kind = PAXOS_EVENT_INSTALL};
     int i = c->count++;
     struct machine *m = &c->machines[i];

@@ -28,11 +28,11 @@ static void order(int i, enum paxos_event_kind kind)
 }
 
 /* Old programs found the cell. Machines 0 and 1 are upgraded, and one of them leads. */
-static int begin_mixed(void)
+static int begin_mixed(uint32_t old_level)
 {
     int leader;
 
-    c = cluster_new(3);
+    c = cluster_new_at(3, old_level);
     CU_ASSERT_TRUE_FATAL(cluster_leader(c, 2000) >= 0);
     cluster_crash(c, 2);
     restart(0, LEVEL_LATEST);
@@ -59,7 +59,7 @@ static void test_levels__a_cell_opens_at_the_level_that_all_founders_know(void)
 
 static void test_levels__no_list_before_a_quorum_has_stored_the_level(void)
 {
-    int leader = begin_mixed();
+    int leader = begin_mixed(LEVEL_FIRST);
 
     CU_ASSERT_FALSE(paxos_can_change(core(leader)));
     cluster_disk(c, 1 - leader, true);
@@ -75,7 +75,7 @@ static void test_levels__no_list_before_a_quorum_has_stored_the_level(void)
 
 static void test_levels__an_old_program_has_no_vote_until_it_is_upgraded(void)
 {
-    int leader = begin_mixed();
+    int leader = begin_mixed(LEVEL_FIRST);
 
     order(leader, PAXOS_EVENT_RAISE);
     cluster_crash(c, leader);
@@ -88,7 +88,7 @@ static void test_levels__an_old_program_has_no_vote_until_it_is_upgraded(void)
 
 static int raise_without_the_old(void)
 {
-    int leader = begin_mixed();
+    int leader = begin_mixed(LEVEL_FIRST);
 
     order(leader, PAXOS_EVENT_RAISE);
     cluster_run(c, 200);
@@ -153,7 +153,7 @@ static void test_levels__a_removed_founder_without_a_state_halts(void)
 
 static void test_levels__a_hold_spreads_and_lasts_until_the_level_rises(void)
 {
-    int leader = begin_mixed();
+    int leader = begin_mixed(LEVEL_FIRST);
 
     order(1 - leader, PAXOS_EVENT_HOLD);
     cluster_crash(c, 1 - leader);
@@ -165,6 +165,43 @@ static void test_levels__a_hold_spreads_and_lasts_until_the_level_rises(void)
     cluster_free(c);
 }
 
+static void test_levels__a_program_of_level_2_gets_no_row_of_level_3(void)
+{
+    int leader = begin_mixed(LEVEL_MEMBERS);
+
+    order(leader, PAXOS_EVENT_RAISE);
+    cluster_propose_list(c, leader, paxos_members(core(leader)));
+    CU_ASSERT_TRUE(cluster_propose(c, leader, "x"));
+    cluster_run(c, 1000);
+    restart(2, LEVEL_MEMBERS);
+    cluster_run(c, 1000);
+    CU_ASSERT_EQUAL(paxos_members(core(leader))->level, LEVEL_LATEST);
+    CU_ASSERT_EQUAL(paxos_level_stored(core(2)), LEVEL_MEMBERS);
+    CU_ASSERT_FALSE(cluster_applied(c, 2, "x"));
+    restart(2, LEVEL_LATEST);
+    cluster_run(c, 2000);
+    CU_ASSERT_TRUE(cluster_applied(c, 2, "x"));
+    CU_ASSERT_EQUAL(paxos_level_stored(core(2)), LEVEL_LATEST);
+    cluster_free(c);
+}
+
+static void test_levels__a_released_hold_does_not_return_with_an_absent_member(void)
+{
+    c = cluster_new_at(3, LEVEL_LATEST);
+    CU_ASSERT_TRUE_FATAL(cluster_leader(c, 2000) >= 0);
+    for (int round = 0; round < 2; round++) {
+        order(1, PAXOS_EVENT_HOLD);
+        CU_ASSERT_TRUE(paxos_level_on_hold(core(2)));
+        cluster_crash(c, 2);
+        order(0, PAXOS_EVENT_RAISE);
+        cluster_start(c, 2);
+        cluster_run(c, 1000);
+        for (int i = 0; i < 3; i++)
+            CU_ASSERT_FALSE(paxos_level_on_hold(core(i)));
+    }
+    cluster_free(c);
+}
+
 static const struct test_case cases[] = {
     TEST(test_levels__a_cell_opens_at_the_level_that_all_founders_know),
     TEST(test_levels__no_list_before_a_quorum_has_stored_the_level),
@@ -172,6 +209,8 @@ static const struct test_case cases[] = {
     TEST(test_levels__an_old_program_is_sent_no_ballot_of_a_later_configuration),
     TEST(test_levels__a_removed_founder_without_a_state_halts),
     TEST(test_levels__a_hold_spreads_and_lasts_until_the_level_rises),
+    TEST(test_levels__a_program_of_level_2_gets_no_row_of_level_3),
+    TEST(test_levels__a_released_hold_does_not_return_with_an_absent_member),
 };
 
 int main(int argc, char **argv)

@@ -74,12 +74,13 @@ const Coord__V1__Answer *admin_do(struct cell *c, Coord__V1__Admin *request)
 void admin_join(struct cell *c, uint32_t id)
 {
     int i = (int)id - 1;
-    struct member_record record = {.level = LEVEL_MEMBERS};
+    struct member_record record = {0};
     ProtobufCBinaryData list = admin_do(c, JOIN(c->config.cell, id, cell_config(c, i).incarnation,
                                                 c->config.members[i].address))
                                    ->joined->list;
 
     CU_ASSERT_FATAL(cell_decode(slice_of(list.data, list.len), &record.list));
+    record.level = record.list.level;
     c->members[i].record = member_record_encode(&record);
     cell_run(c, 10); /* links come up only once here, so all must know the newcomer first */
     cell_start(c, i);

@@ -281,7 +281,7 @@ static void test_admin__the_level_rises_some_time_after_the_last_upgrade(void)
     upgrade(c, 0);
     CU_ASSERT(status(c)->level_rise_ms > 3900 && status(c)->level_rise_ms < 4100);
     cell_run(c, 4200);
-    CU_ASSERT_EQUAL(status(c)->level, LEVEL_MEMBERS);
+    CU_ASSERT_EQUAL(status(c)->level, LEVEL_LATEST);
     cell_free(c);
 }
 
@@ -298,7 +298,7 @@ static void test_admin__a_follower_takes_a_hold_that_lasts_until_the_raise(void)
     CU_ASSERT(status(c)->level_hold && status(c)->stored_level == LEVEL_FIRST);
     cell_crash(c, 2);
     CU_ASSERT(admin_ask(c, RAISE())->status == COORD__V1__STATUS__UNSUPPORTED);
-    CU_ASSERT_EQUAL(admin_do(c, RAISE(NUMBERS(without, 3)))->member->level, LEVEL_MEMBERS);
+    CU_ASSERT_EQUAL(admin_do(c, RAISE(NUMBERS(without, 3)))->member->level, LEVEL_LATEST);
     CU_ASSERT_FALSE(admin_do(c, RAISE())->member->level_hold);
     cell_free(c);
 }
@@ -316,7 +316,7 @@ static void test_admin__a_raise_keeps_a_vote_that_the_cell_needs_to_write(void)
     CU_ASSERT_EQUAL_FATAL(status(c)->stored_level, LEVEL_FIRST);
     CU_ASSERT_EQUAL(cell_put_done(c, cell_leader(c), "/a", "second"), OK);
     c->members[2].disk_stuck = false;
-    CU_ASSERT_EQUAL(admin_do(c, RAISE(NUMBERS(without, 1)))->member->level, LEVEL_MEMBERS);
+    CU_ASSERT_EQUAL(admin_do(c, RAISE(NUMBERS(without, 1)))->member->level, LEVEL_LATEST);
     cell_free(c);
 }
 

@@ -172,6 +172,11 @@ void truth_check_level(struct truth *t, uint32_t id, const struct disk *d,
     if (level < d->level)
         journal_fail(t->journal, VERDICT_SAFETY, "member %" PRIu32 " lowers the level of its disk",
                      id);
+    for (uint32_t i = 0; i < job->entries_count && level >= LEVEL_MEMBERS; i++)
+        if (job->entries[i].kind == ENTRY_MEMBERS &&
+            cell_encoded_level(blob_slice(job->entries[i].value)) > level)
+            journal_fail(t->journal, VERDICT_SAFETY,
+                         "member %" PRIu32 " writes a list above the level of its disk", id);
     if (level >= LEVEL_MEMBERS)
         t->raised_mask |= UINT32_C(1) << id;
     if (level >= LEVEL_MEMBERS && truth_is_quorum(t, 0, t->raised_mask))

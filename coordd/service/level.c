@@ -1,0 +1,39 @@
+/* level.c - refuses a command that needs a higher feature level than the cell has. */
+#include <stdio.h>
+
+#include "coordd/service/inner.h"
+
+/* The first server that is not known to support the level; 0: none. */
+static uint32_t first_below(const struct service *sv, uint32_t level, struct paxos_peer *peer)
+{
+    const struct cell_config *list = status_members(sv);
+    uint32_t id = 0;
+    int place;
+
+    while ((place = cell_next_by_id(list, cell_servers(list), id)) >= 0) {
+        id = list->members[place].id;
+        status_peer(sv, id, peer);
+        if (peer->level < level)
+            return id;
+    }
+    return 0;
+}
+
+enum err level_check(const struct service *sv, uint32_t level, char *why, size_t why_bytes)
+{
+    char advice[100] = "run `coordctl level raise`";
+    struct paxos_peer peer;
+    uint32_t member;
+
+    if (status_members(sv)->level >= level)
+        return ERR_OK;
+    member = first_below(sv, level, &peer);
+    if (member != 0)
+        (void)snprintf(
+            advice, sizeof advice, "member %u %s it, then run `coordctl level raise`", member,
+            peer.level == 0 ? "does not answer; start" : "runs an older program; upgrade");
+    (void)snprintf(why, why_bytes,
+                   "this request needs feature level %u, and the cell is %sat level %u: %s", level,
+                   status_level_on_hold(sv) ? "held " : "", status_members(sv)->level, advice);
+    return ERR_UNSUPPORTED;
+}
