@@ -14,6 +14,7 @@ add_library(coord_state STATIC
     epoch.c
     hand_over.c
     history.c
+    history_page.c
     invariants.c
     ledger.c
     ledger_order.c
@@ -35,6 +36,7 @@ add_library(coord_state STATIC
     state.c
     step.c
     text.c
+    timeline.c
     undo.c
     who.c
     wording.c

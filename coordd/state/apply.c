@@ -57,6 +57,7 @@ void state_apply(struct state *s, struct slice batch, struct state_output *out)
         fetch_ahead(s, decoded, i);
         command_apply(s, out, decoded->commands[i], (uint32_t)i);
     }
+    history_end_batch(s);
     out->comparison.alone = decoded->n_commands == 1;
     ledger_touch(&s->ledger, &s->record);
     ledger_settle(s);

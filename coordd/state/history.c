@@ -35,6 +35,12 @@ void history_begin_batch(struct state *s)
     s->history.batch_after = s->revision;
 }
 
+void history_end_batch(struct state *s)
+{
+    if (s->revision > s->history.batch_after)
+        timeline_add(&s->history.times, s->history.batch_after, s->time_ms);
+}
+
 /* ---- a piece ---- */
 
 static struct past *past_new(uint64_t first)
@@ -239,6 +245,7 @@ void history_free_all(struct history *h)
     for (uint32_t i = 0; i < h->pieces_count; i++)
         past_free(history_piece(h, i));
     free(h->ring);
+    timeline_release(&h->times);
     *h = (struct history){0};
 }
 

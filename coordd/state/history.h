@@ -13,6 +13,7 @@
 #define COORD_STATE_HISTORY_H
 
 #include "coordd/state/record.h"
+#include "coordd/state/timeline.h"
 
 struct state_event;
 
@@ -45,9 +46,11 @@ struct history {
     uint64_t count;       /* revisions */
     uint64_t batch_after; /* the revision before the batch that is being applied */
     uint64_t bytes;
+    struct timeline times;
 };
 
 void history_begin_batch(struct state *s);
+void history_end_batch(struct state *s);
 /* What one command brought about, in the cell's present revision. */
 void history_add(struct state *s, const struct state_event *events, uint32_t count);
 /* Drops all events: the present revision becomes the floor. */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "coord/v1/coord.pb-c.h"
+#include "coordd/state/history_page.h"
 #include "coordd/state/lock.h"
 #include "coordd/state/node.h"
 #include "coordd/state/path.h"
@@ -181,6 +182,16 @@ static enum err read_children(struct reading *r, const Coord__V1__List *list)
     return ERR_OK;
 }
 
+static enum err read_history(struct reading *r, const Coord__V1__GetHistory *asked)
+{
+    enum err e = check_path(r, asked->path);
+    if (e != ERR_OK)
+        return e;
+    r->answer.body_case = COORD__V1__ANSWER__BODY_HISTORY;
+    r->answer.history = history_page(r->state, asked, &r->arena);
+    return ERR_OK;
+}
+
 static enum err read_check(struct reading *r, const Coord__V1__CheckSequencer *check)
 {
     return sequencer_check(r->state, slice_of_string(check->sequencer), &r->why);
@@ -325,6 +336,8 @@ static enum err serve(struct reading *r, const Coord__V1__Read *read)
         return read_stat(r, read->stat);
     case COORD__V1__READ__OP_LIST:
         return read->list->contents ? read_children(r, read->list) : read_list(r, read->list);
+    case COORD__V1__READ__OP_HISTORY:
+        return read_history(r, read->history);
     case COORD__V1__READ__OP_CHECK:
         return read_check(r, read->check);
     case COORD__V1__READ__OP_LOCKS:

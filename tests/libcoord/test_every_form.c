@@ -182,6 +182,7 @@ static const coord_member_change hold = {.size = sizeof hold, .kind = COORD_LEVE
     X(watch_open, NODE, false, comes(&t->notified), s, t->path, present.what, on_event, ms)     \
     X(watch_open_with, NODE, false, comes(&t->notified), s, t->path, &present, on_event, ms)    \
     X(locks, ELECTION, false, t->future.count == 1, s, t->path, NULL, 0, ms)                    \
+    X(history, NOTHING, false, r->history != NULL, s, t->path, true, NULL, ms)                  \
     X(quota_set, NOTHING, true, is_full(t->path), s, t->path, NULL, &no_nodes, 1, ms)           \
     X(quotas, NOTHING, false, r->quotas != NULL, s, t->path, NULL, ms)                          \
     X(sessions, NOTHING, false, t->future.count == 1, s, 0, 1, ms)                              \

@@ -186,6 +186,7 @@ static void use_sessions(const struct opened *o)
     REFUSED(coord_session_open(o->client, NULL, &s));
     REFUSED(coord_session_attach(o->client, NULL, 1, secret, &s));
     REFUSED(coord_session_kill(o->session, 1, DEADLINE_MS));
+    REFUSED(coord_history(o->session, "/", true, NULL, 1, &(coord_history_page *){NULL}));
     REFUSED(coord_quota_set(o->session, "/", NULL, &(coord_quota_limit){0}, 1, DEADLINE_MS));
     REFUSED(coord_quotas(o->session, "/", NULL, DEADLINE_MS, &(coord_quota_listing *){NULL}));
     REFUSED(coord_sessions(o->session, 0, 0, DEADLINE_MS, &sessions));
@@ -227,6 +228,7 @@ static void use_async_forms(const struct opened *o)
     REFUSED(coord_list_with_async(o->session, "/fork", NULL, 0, NULL, 1, on_done, NULL));
     REFUSED(coord_list_stale_async(o->client, "/fork", NULL, 0, 1, on_done, NULL));
     REFUSED(coord_locks_async(o->session, "/fork", NULL, 0, 1, on_done, NULL));
+    REFUSED(coord_history_async(o->session, "/", true, NULL, 1, on_done, NULL));
     REFUSED(
         coord_quota_set_async(o->session, "/", NULL, &(coord_quota_limit){0}, 1, 1, on_done, NULL));
     REFUSED(coord_quotas_async(o->session, "/", NULL, 1, on_done, NULL));
@@ -289,23 +291,15 @@ static bool was_tried(const char *function)
 static bool is_free_of_clients(const char *function)
 {
     static const char *const names[] = {
-        "coord_error_detail",
-        "coord_error_name",
-        "coord_error_text",
-        "coord_free",
-        "coord_listing_free",
-        "coord_lock_listing_free",
-        "coord_sequencer_compare",
-        "coord_sequencer_parse",
-        "coord_quota_listing_free",
-        "coord_session_listing_free",
-        "coord_status_free",
-        "coord_txn_result_free",
-        "coord_version",
-        "coord_member_list_free",
-        "coord_children_free",
-        "coord_client_open",
-        "coord_client_open_loop",
+        "coord_error_detail",         "coord_error_name",
+        "coord_error_text",           "coord_free",
+        "coord_listing_free",         "coord_lock_listing_free",
+        "coord_sequencer_compare",    "coord_sequencer_parse",
+        "coord_history_page_free",    "coord_quota_listing_free",
+        "coord_session_listing_free", "coord_status_free",
+        "coord_txn_result_free",      "coord_version",
+        "coord_member_list_free",     "coord_children_free",
+        "coord_client_open",          "coord_client_open_loop",
         "coord_guardian_main",
     };
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)

@@ -887,6 +887,7 @@ typedef struct coord_result {
     coord_observer *observer;
     /* Not a handle: valid until the callback returns. */
     const struct coord_quota_listing *quotas;
+    const struct coord_history_page *history;
 } coord_result;
 
 /* May start other asynchronous calls. Must not block. */
@@ -1085,6 +1086,7 @@ COORD_API const char *coord_version(void);
 #endif
 
 #include <coord/admin.h>
+#include <coord/history.h>
 #include <coord/quota.h>
 
 #endif

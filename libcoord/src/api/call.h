@@ -37,6 +37,7 @@ struct call_returns {
     char **path, **sequencer;
     coord_listing **listing;
     coord_children **children;
+    coord_history_page **history;
     coord_lock_listing **locks;
     coord_session_listing **sessions;
     coord_status **status;

@@ -10,6 +10,7 @@ void result_clear(coord_result *r)
     free(unconst(r->sequencer));
     coord_listing_free(unconst(r->listing));
     coord_children_free(unconst(r->children));
+    coord_history_page_free(unconst(r->history));
     coord_lock_listing_free(unconst(r->locks));
     coord_session_listing_free(unconst(r->sessions));
     coord_status_free(unconst(r->status));
@@ -47,6 +48,7 @@ void result_return(coord_result *r, const struct call_returns *ret)
     MOVE(sequencer);
     MOVE(listing);
     MOVE(children);
+    MOVE(history);
     MOVE(locks);
     MOVE(sessions);
     MOVE(status);

@@ -1,0 +1,15 @@
+/* history_page.h - selects the events of a path from the history, one page at a time. */
+#ifndef COORD_STATE_HISTORY_PAGE_H
+#define COORD_STATE_HISTORY_PAGE_H
+
+#include "coord/v1/coord.pb-c.h"
+#include "coordd/state/state.h"
+#include "libcoord/base/arena.h"
+
+enum { HISTORY_PAGE_SCAN_MAX = 4096 }; /* a page ends after examining so many events */
+
+/* The path must be valid. The page borrows from the arena and the state. */
+Coord__V1__HistoryPage *history_page(const struct state *s, const Coord__V1__GetHistory *asked,
+                                     struct arena *arena);
+
+#endif

@@ -1,0 +1,27 @@
+/* timeline.h - the times of the latest revisions, one mark for each batch.
+ *
+ * In memory only: it is in no record and no hash, so no command may depend on it. A zeroed struct
+ * is empty. */
+#ifndef COORD_STATE_TIMELINE_H
+#define COORD_STATE_TIMELINE_H
+
+#include <stdint.h>
+
+enum { TIMELINE_MARKS_MAX = 1 << 16 }; /* then the oldest is overwritten */
+
+struct timeline_mark {
+    uint64_t after, time_ms;
+};
+
+struct timeline {
+    struct timeline_mark *ring; /* owned */
+    uint64_t count;             /* of all marks ever added */
+};
+
+/* The revisions above `after` have this time, up to the next mark. `after` must increase. */
+void timeline_add(struct timeline *t, uint64_t after, uint64_t time_ms);
+/* 0 if the time is unknown. */
+uint64_t timeline_find(const struct timeline *t, uint64_t revision);
+void timeline_release(struct timeline *t);
+
+#endif
