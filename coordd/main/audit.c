@@ -12,7 +12,7 @@
 enum {
     SYNC_MS = 1000,             /* after a write: the replicated log shares the disk */
     RETRY_MS = 1000,            /* after a failed write */
-    FIELDS_MAX = 32,            /* of an entry; further ones are left out */
+    FIELDS_MAX = 264,           /* of an entry; further ones are left out */
     LINE_BYTES_MAX = 32 * 1024, /* a longer line is cut, ... */
     REFUSAL_BYTES_MAX = 4096,   /* ... and a refusal earlier, for it is kept for a minute */
 };

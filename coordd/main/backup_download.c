@@ -14,6 +14,7 @@
 #include "coordd/main/backup_make.h"
 #include "coordd/main/clock.h"
 #include "coordd/main/log.h"
+#include "coordd/state/acl.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/seal.h"
 #include "libcoord/base/units.h"
@@ -201,9 +202,26 @@ static void send_answer(const struct backup_download *d, uint64_t stream, struct
     blob_unref(answer);
 }
 
+/* A backup holds every node and every session's secret. Each piece is judged. */
+static bool denies(const struct backup_download *d, uint64_t stream, const char *principal)
+{
+    const struct state *state = replica_state(d->feed.host->driver->replica);
+    struct acl_verdict v = acl_judge(state, principal, slice_of_string("/"));
+    char why[ACL_WHY_BYTES];
+
+    if (!acl_any(state) || v.right == ACL_NAMED_ADMIN)
+        return false;
+    acl_explain(v, principal, ACL_NAMED_ADMIN, why);
+    AUDIT_REFUSAL("denied", log_text("who", principal), log_text("op", "backup"));
+    send_answer(d, stream, pack(ERR_PERMISSION, why, NULL));
+    return true;
+}
+
 void backup_download_request(struct backup_download *d, uint64_t stream, const char *principal,
                              const Coord__V1__BackupRequest *request)
 {
+    if (denies(d, stream, principal))
+        return;
     d->started = d->started || worker_start(&d->feed.worker, "coordd-download", run, d);
     if (!d->started) {
         send_answer(d, stream, pack(ERR_UNAVAILABLE, "the member cannot create a thread", NULL));

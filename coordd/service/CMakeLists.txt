@@ -1,4 +1,6 @@
 add_library(coord_service STATIC
+    access.c
+    acl_answer.c
     admin.c
     audit.c
     batch.c

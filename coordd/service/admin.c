@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "coordd/service/access.h"
 #include "coordd/service/audit.h"
 #include "coordd/service/inner.h"
 #include "libcoord/base/check.h"
@@ -39,7 +40,13 @@ static void enqueue(struct admin_queue *q, const struct client_stream *s,
 
 void admin_asked(struct service *sv, struct client_stream *s, const Coord__V1__Admin *request)
 {
-    if (request->op_case == COORD__V1__ADMIN__OP_HOLD) {
+    bool holds = request->op_case == COORD__V1__ADMIN__OP_HOLD;
+
+    /* The token authorizes a join. */
+    if ((holds || sv->leading) && request->op_case != COORD__V1__ADMIN__OP_JOIN &&
+        access_denies(sv, s, 0, "admin", "/", ACL_NAMED_ADMIN))
+        return;
+    if (holds) {
         audit_admin(sv, s->principal, request, 0);
         sv->admin.hold_stream = s->id;
         sv->admin.asked = true;

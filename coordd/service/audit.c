@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "coordd/contract/audit_entry.h"
+#include "coordd/state/acl.h"
 #include "coordd/state/quota.h"
 
 /* The chosen member of a oneof. */
@@ -71,6 +72,17 @@ static void put_quota(struct buffer *entry, const Coord__V1__Quota *quota)
     }
 }
 
+static void put_acl(struct buffer *entry, const Coord__V1__Acl *list)
+{
+    if (list->n_entries == 0)
+        audit_entry_text(entry, "list", "removed");
+    else
+        audit_entry_number(entry, "entries", list->n_entries);
+    for (size_t i = 0; i < list->n_entries; i++)
+        audit_entry_text(entry, acl_right_name((enum acl_right)list->entries[i]->right),
+                         list->entries[i]->who);
+}
+
 static void report_action(struct service *sv, const struct state_audit *applied,
                           struct operation op)
 {
@@ -81,6 +93,8 @@ static void report_action(struct service *sv, const struct state_audit *applied,
     if (applied->session != 0)
         audit_entry_number(&entry, "session", applied->session);
     audit_entry_text(&entry, "owner", applied->owner);
+    if (c->op_case == COORD__V1__COMMAND__OP_SET_ACL)
+        put_acl(&entry, c->set_acl);
     if (c->op_case == COORD__V1__COMMAND__OP_SET_QUOTA)
         put_quota(&entry, c->set_quota);
     audit_entry_end(&entry, AUDIT_CLASS_ADMIN, sv->out);

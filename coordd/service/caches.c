@@ -362,6 +362,21 @@ static void let(void *context, struct slice path, bool now)
     name->doomed = true;
 }
 
+/* Names are sorted as bytes, so those that begin with `top` follow each other. */
+static void let_subtree(struct letting *l, struct slice top)
+{
+    for (struct avl_node *at = avl_at_least(&l->sv->caches.names, &top, by_path); at != NULL;
+         at = avl_next(at)) {
+        const struct cached *name = container_of(at, struct cached, by_path);
+        struct slice path = slice_of(name->path, name->length);
+
+        if (path.length < top.length || memcmp(path.data, top.data, top.length) != 0)
+            return;
+        if (path_within(path, top))
+            let(l, path, true);
+    }
+}
+
 static uint64_t ended_by(const Coord__V1__Command *command)
 {
     return command_traits(command)->ends >= ENDS_SESSION ? command_subject(command) : 0;
@@ -373,6 +388,8 @@ bool caches_let(struct service *sv, const Coord__V1__Command *command)
         return true;
     struct letting l = {sv, ended_by(command), false, true};
     (void)state_write_set(sv->state, command, let, &l);
+    if (command->op_case == COORD__V1__COMMAND__OP_SET_ACL)
+        let_subtree(&l, slice_of_string(command->set_acl->path));
     return l.clear && !(l.changes && sv->caches.unknown_count > 0);
 }
 

@@ -133,11 +133,27 @@ static void tell_those_at(struct service *sv, struct client_stream *s, struct be
     }
 }
 
+/* An access list has changed. */
+static void resync_touched(struct service *sv, struct client_stream *s,
+                           const struct state_past *past)
+{
+    for (struct avl_node *at = avl_first(&s->watches); at != NULL; at = avl_next(at)) {
+        const struct watch *w = container_of(at, struct watch, by_id);
+
+        if (w->missed && w->told < past->revision && watches_touches(w, past->path))
+            resync(sv, s, w, past->revision);
+    }
+}
+
 static void tell(struct service *sv, struct client_stream *s, struct behind *b,
                  const struct state_past *past)
 {
     struct slice name = past->path;
 
+    if (past->kind == STATE_EVENT_ACL) {
+        resync_touched(sv, s, past);
+        return;
+    }
     tell_those_at(sv, s, b, name, past);
     while (name.length > 1) {
         name = path_parent(name);
@@ -231,10 +247,10 @@ void catch_up_due(struct service *sv, struct client_stream *s)
         catch_up_stream(sv, s);
     if (s->missed_count > 0)
         return;
-    for (struct avl_node *at = avl_first(&s->watches); at != NULL && s->due_count > 0;
-         at = avl_next(at)) {
+    for (struct avl_node *at = avl_first(&s->watches); at != NULL && s->due_count > 0;) {
         struct watch *w = container_of(at, struct watch, by_id);
 
+        at = avl_next(at);
         if (w->due)
             watches_answer(sv, s, w);
     }

@@ -1,4 +1,5 @@
 /* deliver.c - what an applied entry had to say goes to those who wait for it. */
+#include "coordd/service/access.h"
 #include "coordd/service/audit.h"
 #include "coordd/service/inner.h"
 #include "libcoord/base/check.h"
@@ -18,6 +19,8 @@ static void opened(struct service *sv, struct client_stream *s, struct slice enc
             streams_redirect(sv, s); /* it comes again, with the same nonce */
             goto out;
         }
+        if (access_denies_session(sv, s, l->session)) /* a repeated nonce attaches, too */
+            goto out;
         old = streams_find(sv, l->stream);
         if (old != NULL && old != s)
             streams_end(sv, old, STREAM_STATUS_OK, "another stream took the session over");

@@ -7,6 +7,7 @@
  * from then on, for it goes on with our slots or leaves them empty. */
 #include <string.h>
 
+#include "coordd/service/access.h"
 #include "coordd/service/inner.h"
 #include "libcoord/base/check.h"
 
@@ -77,6 +78,13 @@ bool force_enter(struct service *sv, struct client_stream *s, uint64_t seq,
     struct slice path = slice_of_string(force.path);
     uint64_t holder, generation;
 
+    if (!acl_allows(sv->state, s->principal, path, ACL_ADMIN)) {
+        /* The state denies it. If the right arrives first, no node has this instance. */
+        force.instance = UINT64_MAX;
+        force.generation = 0;
+        plain.force_unlock = &force;
+        return requests_enter(sv, s, seq, &plain, origin);
+    }
     if (!state_lock_holder(sv->state, path, &holder, &generation) || generation != force.generation)
         return enter_refusal(sv, s, seq, command, origin);
     if (grant_may_end(sv, path, holder))

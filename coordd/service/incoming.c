@@ -1,6 +1,7 @@
 /* incoming.c - what comes in on clients' streams. */
 #include <stdio.h>
 
+#include "coordd/service/access.h"
 #include "coordd/service/inner.h"
 #include "coordd/state/epoch.h"
 #include "coordd/state/scan.h"
@@ -32,6 +33,8 @@ static void attach(struct service *sv, struct client_stream *s, const Coord__V1_
                !state_session_authentic(sv->state, asked->session, secret)) {
         answer.status = COORD__V1__STATUS__EXPIRED;
         answer.message = (char *)(uintptr_t) "attach: no such session, or wrong secret";
+    } else if (access_denies_session(sv, s, asked->session)) {
+        return;
     } else {
         s->resumes_until_ns = sv->now_ns + ms_to_ns(METERS_RESUME_MS);
         old = streams_find(sv, l->stream);

@@ -4,6 +4,8 @@
  *   status.c    the read-only status of the replica: a header of its own
  *   status_answer.c  the status and the member list, as clients get them
  *   admin.c     requests about members and levels, until the replica has decided them
+ *   access.c    denies reads and other requests by the access lists: a header of its own
+ *   acl_answer.c  access lists, as clients get them
  *   audit.c     entries for the audit log: a header of its own
  *   meters.c    watches and request rates of principals: a header of its own
  *   quota_answer.c  quotas and their usage, as clients get them
@@ -136,7 +138,7 @@ struct watch {
     uint64_t told; /* every event up to this revision was told, while it is behind */
     uint64_t last; /* revision of the event told last as it happened */
     uint64_t seq;  /* of its asking, while that is due */
-    bool content, lock, subtree, children, value;
+    bool content, lock, subtree, children, value, resumed;
     bool missed; /* behind: it comes back, or its stream lags */
     bool due;    /* its asking is answered once it is not behind any more */
 };
@@ -236,6 +238,9 @@ void streams_free_all(struct service *sv);
 
 /* requests.c */
 void requests_open(struct service *sv, struct client_stream *s, const Coord__V1__Open *open);
+/* Answers an Open or Attach with an error, and ends the stream. */
+void requests_refuse_session(struct service *sv, struct client_stream *s, enum err e,
+                             const char *why);
 void requests_write(struct service *sv, struct client_stream *s, uint64_t seq, uint64_t lowest,
                     const Coord__V1__Write *write);
 /* A Request that is no write: served now, or deferred. `round`: the answered one that was
@@ -331,10 +336,13 @@ bool watches_wants(const struct watch *w, enum state_event_kind kind, struct sli
 /* Whether it gets LOCK_FREE for this event: a locked node was deleted, and it gets no DELETED. */
 bool watches_wants_freed(const struct watch *w, enum state_event_kind kind, struct slice path,
                          bool was_free);
+/* Whether it covers any path at or below `top`. */
+bool watches_touches(const struct watch *w, struct slice top);
+/* Sends nothing about a path that the stream's principal may not read. */
 void watches_send(struct service *sv, struct client_stream *s, const struct watch *w, uint32_t kind,
                   const struct state_event *change);
 
-/* The answer to its asking: the present state. */
+/* The answer to its asking: the present state. A denial may free the watch. */
 void watches_answer(struct service *sv, struct client_stream *s, struct watch *w);
 
 /* catch_up.c */

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "coordd/service/access.h"
 #include "coordd/service/inner.h"
 #include "coordd/state/quota.h"
 #include "libcoord/base/check.h"
@@ -38,9 +39,16 @@ static void add(const struct service *sv, Coord__V1__QuotaListing *listing, cons
     listing->quotas[listing->n_quotas++] = m;
 }
 
+static bool is_listed_for(const struct service *sv, const char *caller, const struct quota *q)
+{
+    if (q->scope == QUOTA_PATH)
+        return acl_allows(sv->state, caller, q->name, ACL_READ);
+    return acl_allows(sv->state, caller, slice_of_string("/"), ACL_NAMED_ADMIN);
+}
+
 /* Returns what is wrong with the request, or NULL. */
-static const char *collect(const struct service *sv, const Coord__V1__GetQuotas *asked,
-                           Coord__V1__QuotaListing *listing)
+static const char *collect(const struct service *sv, const char *caller,
+                           const Coord__V1__GetQuotas *asked, Coord__V1__QuotaListing *listing)
 {
     struct slice path = slice_of_string(asked->path), who = slice_of_string(asked->who);
     const struct quota *q = NULL;
@@ -60,7 +68,8 @@ static const char *collect(const struct service *sv, const Coord__V1__GetQuotas 
     } else {
         for (uint32_t scope = 0; scope < QUOTA_SCOPES; scope++)
             for (q = quota_first(sv->state, scope); q != NULL; q = quota_next(q))
-                add(sv, listing, q, q->text);
+                if (is_listed_for(sv, caller, q))
+                    add(sv, listing, q, q->text);
     }
     return why;
 }
@@ -73,7 +82,7 @@ void quota_answer(struct service *sv, struct client_stream *s, uint64_t seq,
     const char *why;
 
     listing.quotas = check_calloc((size_t)QUOTA_SCOPES * QUOTAS_MAX, sizeof(Coord__V1__Quota *));
-    why = collect(sv, asked, &listing);
+    why = collect(sv, s->principal, asked, &listing);
     answer.revision = state_revision(sv->state);
     answer.body_case = COORD__V1__ANSWER__BODY_QUOTA;
     answer.quota = &listing;

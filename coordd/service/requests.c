@@ -2,6 +2,7 @@
  *
  * A read is served when everything that its stream wrote before it is applied
  * and the lease is valid; until then it is deferred (deferred.c). */
+#include "coordd/service/access.h"
 #include "coordd/service/inner.h"
 
 #include <inttypes.h>
@@ -154,12 +155,25 @@ void requests_write(struct service *sv, struct client_stream *s, uint64_t seq, u
     gather(sv, s, seq, &command, 0);
 }
 
+void requests_refuse_session(struct service *sv, struct client_stream *s, enum err e,
+                             const char *why)
+{
+    Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
+    struct buffer packed = BUFFER_INIT;
+
+    answer.status = (Coord__V1__Status)e;
+    answer.message = (char *)(uintptr_t)why;
+    coord__v1__answer__pack(&answer,
+                            buffer_extend(&packed, coord__v1__answer__get_packed_size(&answer)));
+    streams_begun(sv, s, buffer_slice(&packed));
+    buffer_release(&packed);
+    streams_end(sv, s, STREAM_STATUS_OK, "");
+}
+
 void requests_open(struct service *sv, struct client_stream *s, const Coord__V1__Open *open)
 {
     Coord__V1__Command command = COORD__V1__COMMAND__INIT;
     Coord__V1__OpenSession asked = COORD__V1__OPEN_SESSION__INIT;
-    Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
-    struct buffer packed = BUFFER_INIT;
     char why[WHY_BYTES_MAX] = "";
     enum err e;
     uint32_t ahead;
@@ -180,14 +194,11 @@ void requests_open(struct service *sv, struct client_stream *s, const Coord__V1_
         e = ERR_THROTTLED;
     if (e == ERR_OK && batch_queue_add(&sv->queue, &command, s->id, &ahead))
         return;
-    answer.status = e == ERR_OK ? COORD__V1__STATUS__THROTTLED : (Coord__V1__Status)e;
-    answer.message =
-        e == ERR_OK ? (char *)(uintptr_t) "too many writes are waiting in the leader's queue" : why;
-    coord__v1__answer__pack(&answer,
-                            buffer_extend(&packed, coord__v1__answer__get_packed_size(&answer)));
-    streams_begun(sv, s, buffer_slice(&packed));
-    buffer_release(&packed);
-    streams_end(sv, s, STREAM_STATUS_OK, "");
+    if (e == ERR_OK)
+        requests_refuse_session(sv, s, ERR_THROTTLED,
+                                "too many writes are waiting in the leader's queue");
+    else
+        requests_refuse_session(sv, s, e, why);
 }
 
 void requests_expire(struct service *sv, uint64_t session)
@@ -217,14 +228,22 @@ static bool may_be_kept(struct service *sv, struct client_stream *s, const Coord
 static void serve(struct service *sv, struct client_stream *s, uint64_t seq,
                   const Coord__V1__Read *read)
 {
+    const char *principal = acl_any(sv->state) ? s->principal : NULL;
     enum err outcome;
 
+    if (principal != NULL && access_denies_read(sv, s, seq, read))
+        return;
+    if (read->op_case == COORD__V1__READ__OP_ACL) {
+        acl_answer(sv, s, seq, read->acl);
+        return;
+    }
     if (read->op_case == COORD__V1__READ__OP_QUOTA) {
         quota_answer(sv, s, seq, read->quota);
         return;
     }
     buffer_clear(&sv->scratch);
-    outcome = state_read(sv->state, read, leases_left_ms, delays_left_ms, sv, &sv->scratch);
+    outcome =
+        state_read_as(sv->state, principal, read, leases_left_ms, delays_left_ms, sv, &sv->scratch);
     streams_answer_read(sv, s, seq, may_be_kept(sv, s, read, outcome), buffer_slice(&sv->scratch));
 }
 

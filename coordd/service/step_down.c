@@ -2,6 +2,7 @@
  * HandOver entry from the remaining leases and delays. The replica's hand_over.c drives it. */
 #include <stdlib.h>
 
+#include "coordd/service/access.h"
 #include "coordd/service/audit.h"
 #include "coordd/service/inner.h"
 #include "libcoord/base/check.h"
@@ -12,6 +13,8 @@ enum { DELAYS_BYTES_MAX = 1024 * 1024, DELAY_BYTES = 32 /* beside its name */ };
 
 void step_down_asked(struct service *sv, struct client_stream *s, const Coord__V1__StepDown *asked)
 {
+    if (access_denies(sv, s, 0, "step_down", "/", ACL_NAMED_ADMIN))
+        return;
     if (asked->to != 0 && status_address_of(sv, asked->to)[0] == '\0') {
         streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__INVALID,
                               "to: is not a member of the cell");

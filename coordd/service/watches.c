@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "coordd/service/access.h"
 #include "coordd/service/inner.h"
 #include "coordd/state/path.h"
 #include "libcoord/base/check.h"
@@ -94,6 +95,7 @@ static struct watch *add(struct service *sv, struct client_stream *s, const Coor
     w->subtree = asked->subtree;
     w->children = asked->children;
     w->value = asked->value;
+    w->resumed = asked->resumed;
     w->watched = watched_of(sv, slice_of_string(asked->path));
     list_append(&w->watched->watches, &w->place);
     avl_insert(&s->watches, &w->by_id, &w->id, by_id);
@@ -109,6 +111,9 @@ void watches_add(struct service *sv, struct client_stream *s, uint64_t seq,
     enum err status = present_state(sv, asked->path, &bytes);
     struct watch *w;
 
+    if (!(asked->resumed && asked->known_revision != 0) &&
+        access_denies(sv, s, seq, "watch", asked->path, ACL_READ))
+        goto out;
     if (status != ERR_OK && status != ERR_NO_NODE) {
         streams_answer(sv, s, seq, true, buffer_slice(&bytes)); /* no path at all */
         goto out;
@@ -158,6 +163,11 @@ void watches_answer(struct service *sv, struct client_stream *s, struct watch *w
 
     w->due = false;
     s->due_count--;
+    if (access_denies(sv, s, w->seq, "watch", (char *)w->watched->path, ACL_READ)) {
+        if (!w->resumed)
+            drop(sv, s, w);
+        return;
+    }
     (void)present_state(sv, (char *)w->watched->path, &bytes);
     streams_answer(sv, s, w->seq, true, buffer_slice(&bytes));
     buffer_release(&bytes);
@@ -215,6 +225,14 @@ bool watches_wants_freed(const struct watch *w, enum state_event_kind kind, stru
            watches_wants(w, STATE_EVENT_LOCK_FREE, path, &unused);
 }
 
+bool watches_touches(const struct watch *w, struct slice top)
+{
+    struct slice name = slice_of(w->watched->path, w->watched->length);
+
+    return path_within(name, top) || (w->subtree && path_within(top, name)) ||
+           (w->children && slice_equal(path_parent(top), name));
+}
+
 void watches_send(struct service *sv, struct client_stream *s, const struct watch *w, uint32_t kind,
                   const struct state_event *change)
 {
@@ -226,6 +244,9 @@ void watches_send(struct service *sv, struct client_stream *s, const struct watc
     struct slice path = change->path, content;
     uint64_t generation;
 
+    if (acl_any(sv->state) && kind != COORD__V1__EVENT__KIND__RESYNC &&
+        !acl_allows(sv->state, s->principal, path, ACL_READ))
+        return;
     if (path.length != w->watched->length)
         event.path = path;
     if (w->value &&
@@ -281,12 +302,35 @@ static void tell_those_at(struct service *sv, struct slice name, const struct st
     }
 }
 
+/* An access list has changed. The RESYNC does not name its path. */
+static void resync_touched(struct service *sv, const struct state_event *event)
+{
+    for (struct avl_node *a = avl_first(&sv->watched); a != NULL; a = avl_next(a)) {
+        struct watched *at = container_of(a, struct watched, by_path);
+        struct state_event resync = {.revision = event->revision,
+                                     .path = slice_of(at->path, at->length)};
+
+        for (struct list *i = at->watches.next; i != &at->watches; i = i->next) {
+            struct watch *w = container_of(i, struct watch, place);
+            struct client_stream *s =
+                watches_touches(w, event->path) ? streams_find(sv, w->stream) : NULL;
+
+            if (s != NULL)
+                tell(sv, s, w, COORD__V1__EVENT__KIND__RESYNC, &resync);
+        }
+    }
+}
+
 void watches_tell(struct service *sv, const struct state_event *event)
 {
     struct slice name = event->path;
 
     if (sv->watched.count == 0)
         return;
+    if (event->kind == STATE_EVENT_ACL) {
+        resync_touched(sv, event);
+        return;
+    }
     tell_those_at(sv, name, event);
     while (name.length > 1) {
         name = path_parent(name);

@@ -1,7 +1,11 @@
 # The replicated state machine. Pure.
 add_library(coord_state STATIC
+    acl.c
+    acl_right.c
     apply.c
     command.c
+    command_acl.c
+    command_authorize.c
     command_check.c
     command_compare.c
     command_force.c

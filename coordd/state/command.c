@@ -79,6 +79,8 @@ void command_apply(struct state *s, struct state_output *out, const Coord__V1__C
     uint32_t revoked_before = step.session == NULL ? 0 : step.session->revoked_count;
     if (e == ERR_OK && killed && command_traits(command)->when_killed == KILLED_REFUSED)
         e = step_refuse(&step, ERR_CANCELLED, "session: is being ended by force");
+    if (e == ERR_OK && has_acls(s))
+        e = command_authorize(&step);
     if (e == ERR_OK)
         e = dispatch(&step);
     if (!step.answered)

@@ -44,6 +44,7 @@ enum err command_transaction(struct step *step, const Coord__V1__Transaction *t)
 enum err command_hand_over(struct step *step, const Coord__V1__HandOver *c);
 enum err command_force_unlock(struct step *step, const Coord__V1__ForceUnlock *c);
 enum err command_kill_session(struct step *step, const Coord__V1__KillSession *c);
+enum err command_set_acl(struct step *step, const Coord__V1__Acl *c);
 enum err command_set_quota(struct step *step, const Coord__V1__Quota *c);
 enum err command_end_lock_delay(struct step *step, const Coord__V1__EndLockDelay *c);
 enum err command_begin_caching(struct step *step, const Coord__V1__BeginCaching *c);
@@ -57,5 +58,8 @@ void command_leave_locks(struct step *step, struct session *session, bool died);
 void command_leave_lines(struct step *step, struct session *session);
 /* The answer says which part of the transaction did not hold. */
 void command_transaction_failed(struct step *step, uint32_t part);
+
+/* ERR_PERMISSION if the access lists deny any part of the command, which passed command_check. */
+MUST_USE enum err command_authorize(struct step *step);
 
 #endif

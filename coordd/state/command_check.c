@@ -291,6 +291,11 @@ static enum err check_begin_caching(const Coord__V1__BeginCaching *c, const stru
     return check_session_id(c->session, k);
 }
 
+static enum err check_acl(const Coord__V1__Acl *c, const struct checking *k)
+{
+    return acl_check_command(c, &k->refusal->why);
+}
+
 static enum err check_quota(const Coord__V1__Quota *c, const struct checking *k)
 {
     return quota_check_command(c, &k->refusal->why);

@@ -109,18 +109,24 @@ static void give_back(struct step *step, struct claim *claim, bool clear_content
     command_settle_lock(step, lock, clear_content);
 }
 
+/* A release needs no right, so it must not reveal or write what the lists deny. */
+static bool releaser_has(const struct step *step, const char *path, enum acl_right right)
+{
+    return acl_allows(step->state, step->command->principal, slice_of_string(path), right);
+}
+
 /* Idempotent: what is not held answers NOT_HELD, whether it was released before,
  * is still in line, or its node is gone; the caller has what it wanted. */
 enum err command_release(struct step *step, const Coord__V1__Release *c)
 {
     struct node *node = NULL;
     enum err e = step_find(step, c->path, c->instance, &node);
-    if (e == ERR_INSTANCE_GONE)
+    if (e == ERR_INSTANCE_GONE && releaser_has(step, c->path, ACL_READ))
         return e;
     struct claim *claim = claim_of_handle(step->session, c->handle);
     if (e != ERR_OK || claim == NULL || claim->lock != node->lock || !claim_is_held(claim))
         return step_refuse(step, ERR_NOT_HELD, "handle: does not hold this lock");
-    give_back(step, claim, c->clear_content);
+    give_back(step, claim, c->clear_content && releaser_has(step, c->path, ACL_WRITE));
     return ERR_OK;
 }
 

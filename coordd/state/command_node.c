@@ -59,8 +59,8 @@ static void make(struct step *step, struct node *deepest, const char *path, stru
     }
 }
 
-/* The path with the next number behind it. Names that were made by hand are passed
- * over. The number is used up only if the node is made. */
+/* The path with the next number behind it. Names that were made by hand, or have an access
+ * list, are passed over. The number is used up only if the node is made. */
 static const char *sequential_path(struct step *step, const char *path, uint64_t *ret_suffix)
 {
     struct state *s = step->state;
@@ -73,7 +73,8 @@ static const char *sequential_path(struct step *step, const char *path, uint64_t
         uint64_t left = ++suffix;
         for (size_t i = COMMAND_SUFFIX_BYTES; i > 0; i--, left /= 10)
             name[length + i - 1] = (char)('0' + left % 10);
-    } while (node_find(s, slice_of_string(name)) != NULL);
+    } while (node_find(s, slice_of_string(name)) != NULL ||
+             (has_acls(s) && acl_find(s, slice_of_string(name)) != NULL));
     *ret_suffix = suffix;
     return name;
 }

@@ -2,7 +2,8 @@
 #include "coordd/state/command_table.h"
 
 const struct command_traits command_traits_by_op[] = {
-#define ROW(op, field, check, apply, write_set, sender, level, session, killed, full, queue, ends) \
+#define ROW(op, field, check, apply, write_set, authorize, sender, level, session, killed, full, \
+            queue, ends)                                                                         \
     [COORD__V1__COMMAND__OP_##op] = {level, session, killed, full, queue, ends},
     COMMAND_TABLE(ROW)
 #undef ROW
@@ -32,7 +33,7 @@ bool command_of_write(Coord__V1__Command *c, const Coord__V1__Write *w)
         c->op_case = COORD__V1__COMMAND__OP_##op; \
         c->field = w->field;                      \
         return true;
-#define ROW(op, field, check, apply, write_set, sender, ...) FROM_##sender(op, field)
+#define ROW(op, field, check, apply, write_set, authorize, sender, ...) FROM_##sender(op, field)
         COMMAND_TABLE(ROW)
 #undef ROW
     default:

@@ -7,6 +7,7 @@
  *   check       validates the arguments (command_check.c)
  *   apply       the handler (command.h)
  *   write_set   names the nodes that it may change, for client caches (write_set.c)
+ *   authorize   demands the rights that it needs (command_authorize.c)
  *   sender      CLIENT: it is also a choice of Write.op. LEADER: only a leader proposes it
  *
  * The remaining columns are the fields of struct command_traits, in order. Function columns
@@ -36,39 +37,41 @@ struct command_traits {
 
 /* clang-format off */
 #define COMMAND_TABLE(ROW) \
-  ROW(CREATE, create, check_create, command_create, touch_create, \
+  ROW(CREATE, create, check_create, command_create, touch_create, may_create, \
       CLIENT, 1, SESSION_OPTIONAL, KILLED_REFUSED, FULL_REFUSED, QUEUE_NORMAL, ENDS_NOTHING) \
-  ROW(PUT, put, check_put, command_put, touch_put, \
+  ROW(PUT, put, check_put, command_put, touch_put, may_put, \
       CLIENT, 1, SESSION_OPTIONAL, KILLED_REFUSED, FULL_REFUSED, QUEUE_NORMAL, ENDS_NOTHING) \
-  ROW(DELETE, delete_, check_delete, command_delete, touch_delete, \
+  ROW(DELETE, delete_, check_delete, command_delete, touch_delete, may_delete, \
       CLIENT, 1, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_GRANTS) \
-  ROW(TRANSACTION, transaction, check_transaction, command_transaction, touch_transaction, \
+  ROW(TRANSACTION, transaction, check_transaction, command_transaction, touch_transaction, may_transact, \
       CLIENT, 1, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ONLY_DELETES, QUEUE_NORMAL, ENDS_GRANTS) \
-  ROW(ACQUIRE, acquire, check_acquire, command_acquire, touch_acquire, \
+  ROW(ACQUIRE, acquire, check_acquire, command_acquire, touch_acquire, may_acquire, \
       CLIENT, 1, SESSION_REQUIRED, KILLED_REFUSED, FULL_REFUSED, QUEUE_NORMAL, ENDS_NOTHING) \
-  ROW(RELEASE, release, check_release, command_release, touch_release, \
+  ROW(RELEASE, release, check_release, command_release, touch_release, may_always, \
       CLIENT, 1, SESSION_REQUIRED, KILLED_ALLOWED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_GRANTS) \
-  ROW(CANCEL, cancel, check_cancel, command_cancel, touch_cancel, \
+  ROW(CANCEL, cancel, check_cancel, command_cancel, touch_cancel, may_always, \
       CLIENT, 1, SESSION_REQUIRED, KILLED_ALLOWED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_GRANTS) \
-  ROW(END_SESSION, end_session, check_nothing, command_end_session, touch_end_session, \
+  ROW(END_SESSION, end_session, check_nothing, command_end_session, touch_end_session, may_always, \
       CLIENT, 1, SESSION_REQUIRED, KILLED_ALLOWED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_SESSION) \
-  ROW(FORCE_UNLOCK, force_unlock, check_force_unlock, command_force_unlock, touch_nothing, \
+  ROW(FORCE_UNLOCK, force_unlock, check_force_unlock, command_force_unlock, touch_nothing, may_force, \
       CLIENT, 1, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_NOTHING) \
-  ROW(KILL_SESSION, kill_session, check_kill, command_kill_session, touch_kill, \
+  ROW(KILL_SESSION, kill_session, check_kill, command_kill_session, touch_kill, may_kill, \
       CLIENT, 1, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_NOTHING) \
-  ROW(SET_QUOTA, set_quota, check_quota, command_set_quota, touch_nothing, \
+  ROW(SET_ACL, set_acl, check_acl, command_set_acl, touch_acl, may_set_acl, \
       CLIENT, 3, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_NOTHING) \
-  ROW(OPEN_SESSION, open_session, check_open, command_open_session, touch_nothing, \
+  ROW(SET_QUOTA, set_quota, check_quota, command_set_quota, touch_nothing, may_set_quota, \
+      CLIENT, 3, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_NOTHING) \
+  ROW(OPEN_SESSION, open_session, check_open, command_open_session, touch_nothing, may_always, \
       LEADER, 1, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_NOTHING) \
-  ROW(EXPIRE_SESSION, expire_session, check_expire, command_expire_session, touch_expire, \
+  ROW(EXPIRE_SESSION, expire_session, check_expire, command_expire_session, touch_expire, may_always, \
       LEADER, 1, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_EXPIRED_SESSION) \
-  ROW(END_LOCK_DELAY, end_lock_delay, check_end_delay, command_end_lock_delay, touch_end_delay, \
+  ROW(END_LOCK_DELAY, end_lock_delay, check_end_delay, command_end_lock_delay, touch_end_delay, may_always, \
       LEADER, 1, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_NOTHING) \
-  ROW(HAND_OVER, hand_over, check_hand_over, command_hand_over, touch_nothing, \
+  ROW(HAND_OVER, hand_over, check_hand_over, command_hand_over, touch_nothing, may_always, \
       LEADER, 1, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_NOTHING) \
-  ROW(COMPARE_STATES, compare_states, check_compare, command_compare_states, touch_nothing, \
+  ROW(COMPARE_STATES, compare_states, check_compare, command_compare_states, touch_nothing, may_always, \
       LEADER, 1, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_NOTHING) \
-  ROW(BEGIN_CACHING, begin_caching, check_begin_caching, command_begin_caching, touch_nothing, \
+  ROW(BEGIN_CACHING, begin_caching, check_begin_caching, command_begin_caching, touch_nothing, may_always, \
       LEADER, 1, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_NOTHING)
 /* clang-format on */
 

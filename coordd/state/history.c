@@ -214,7 +214,8 @@ static bool take_event(struct reader *r, struct past *past)
     struct slice path = reader_slice(r);
     bool begins = (kind & BEGINS) != 0;
     kind &= (uint8_t)~BEGINS;
-    if (r->failed || kind < STATE_EVENT_CREATED || kind > STATE_EVENT_LOCK_FREE ||
+    if (r->failed || kind < STATE_EVENT_CREATED ||
+        (kind > STATE_EVENT_LOCK_FREE && kind != STATE_EVENT_ACL) ||
         path_check(path, &limits_hard, &why) != ERR_OK || (past->events_count == 0 && !begins))
         return false;
     put_event(past, begins ? past->revisions_count : past->revisions_count - 1, kind, path);

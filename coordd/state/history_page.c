@@ -17,8 +17,8 @@ static uint64_t time_of(const struct state *s, const struct state_past *past)
     return node_modified_revision(node) == past->revision ? node->modified_ms : 0;
 }
 
-Coord__V1__HistoryPage *history_page(const struct state *s, const Coord__V1__GetHistory *asked,
-                                     struct arena *arena)
+Coord__V1__HistoryPage *history_page(const struct state *s, const char *principal,
+                                     const Coord__V1__GetHistory *asked, struct arena *arena)
 {
     struct slice top = slice_of_string(asked->path);
     struct state_past past;
@@ -36,6 +36,9 @@ Coord__V1__HistoryPage *history_page(const struct state *s, const Coord__V1__Get
         page->last_revision = past.revision;
         page->last_index = past.index;
         if (asked->subtree ? !path_within(past.path, top) : !slice_equal(past.path, top))
+            continue;
+        if (past.kind == STATE_EVENT_ACL ||
+            (principal != NULL && !acl_allows(s, principal, past.path, ACL_READ)))
             continue;
         Coord__V1__PastEvent *event = arena_take(arena, sizeof *event);
         coord__v1__past_event__init(event);

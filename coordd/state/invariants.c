@@ -350,6 +350,8 @@ const char *state_check(const struct state *s)
     if (broken == NULL && !seen_are_there(s))
         broken = "nodes: one is remembered that is gone";
     if (broken == NULL)
+        broken = acl_check_all(s);
+    if (broken == NULL)
         broken = quota_check_usage(s);
     if (broken == NULL)
         broken = check_ledger(s);

@@ -262,6 +262,8 @@ static struct record *load(struct state *s, struct slice key, struct slice value
         return load_past(s, key, value);
     case RECORD_HAND_OVER:
         return load_hand_over(s, key, value);
+    case RECORD_ACL:
+        return acl_load(s, after_kind(key), value);
     case RECORD_QUOTA:
         return quota_load(s, after_kind(key), value);
     default:

@@ -2,6 +2,7 @@
 #ifndef COORD_STATE_MACHINE_H
 #define COORD_STATE_MACHINE_H
 
+#include "coordd/state/acl.h"
 #include "coordd/state/history.h"
 #include "coordd/state/ledger.h"
 #include "coordd/state/limits.h"
@@ -50,6 +51,7 @@ struct state {
     struct avl delays; /* of struct delay, in the same order */
     struct history history;
     struct hand_over *hand_over; /* owned; NULL: none */
+    struct acls acls;
     struct quotas quotas;
 
     struct undo undo;
@@ -57,6 +59,11 @@ struct state {
     struct arena arena;     /* the batch at hand, and what its output points to */
     struct buffer last_key; /* while loading */
 };
+
+static inline bool has_acls(const struct state *s)
+{
+    return s->acls.by_path.count != 0;
+}
 
 /* A cell without quotas on paths pays only for this test. */
 static inline bool has_path_quotas(const struct state *s)

@@ -12,11 +12,13 @@
 #include "coordd/state/path.h"
 #include "coordd/state/sequencer.h"
 #include "coordd/state/session.h"
+#include "coordd/state/who.h"
 #include "libcoord/base/arena.h"
 
 /* One read on its way. The answer borrows from arena and state until packed. */
 struct reading {
     const struct state *state;
+    const char *principal;        /* NULL: listings leave nothing out */
     state_lease_left *lease_left; /* may be NULL */
     state_delay_left *delay_left; /* may be NULL */
     void *context;
@@ -121,6 +123,21 @@ static char *child_path(struct reading *r, const char *parent, const struct node
     return path;
 }
 
+static bool is_hidden(const struct reading *r, struct slice path)
+{
+    return r->principal != NULL && !acl_allows(r->state, r->principal, path, ACL_READ);
+}
+
+/* The first readable child behind the name. */
+static struct node *next_child(const struct reading *r, const struct node *node, struct slice after)
+{
+    char path[STATE_PATH_BYTES_HARD + 1];
+    struct node *child = node_child_above(node, after);
+    while (r->principal != NULL && child != NULL && is_hidden(r, node_path(child, path)))
+        child = node_child_above(node, node_name(child));
+    return child;
+}
+
 static enum err read_list(struct reading *r, const Coord__V1__List *list)
 {
     const struct node *node;
@@ -136,13 +153,13 @@ static enum err read_list(struct reading *r, const Coord__V1__List *list)
     coord__v1__listing__init(listing);
     listing->children = take(r, limit * sizeof(Coord__V1__Stat *));
     size_t bytes = 0;
-    struct node *child = node_child_above(node, slice_of_string(list->after));
+    struct node *child = next_child(r, node, slice_of_string(list->after));
     while (child != NULL && listing->n_children < limit && bytes < READ_PAGE_BYTES_MAX) {
         Coord__V1__Stat *stat = take(r, sizeof *stat);
         node_stat(child, child_path(r, list->path, child), stat);
         listing->children[listing->n_children++] = stat;
         bytes += coord__v1__stat__get_packed_size(stat);
-        child = node_child_above(node, node_name(child));
+        child = next_child(r, node, node_name(child));
     }
     listing->more = child != NULL;
     r->answer.body_case = COORD__V1__ANSWER__BODY_LISTING;
@@ -167,8 +184,8 @@ static enum err read_children(struct reading *r, const Coord__V1__List *list)
     listing->children = take(r, node->children.count * sizeof(Coord__V1__Stat *));
     listing->contents = take(r, node->children.count * sizeof *listing->contents);
     size_t bytes = listing->node->data.len;
-    for (struct node *child = node_child_above(node, slice_of_string("")); child != NULL;
-         child = node_child_above(node, node_name(child))) {
+    for (struct node *child = next_child(r, node, slice_of_string("")); child != NULL;
+         child = next_child(r, node, node_name(child))) {
         Coord__V1__Stat *stat = take(r, sizeof *stat);
         node_stat(child, child_path(r, list->path, child), stat);
         listing->children[listing->n_children++] = stat;
@@ -188,7 +205,7 @@ static enum err read_history(struct reading *r, const Coord__V1__GetHistory *ask
     if (e != ERR_OK)
         return e;
     r->answer.body_case = COORD__V1__ANSWER__BODY_HISTORY;
-    r->answer.history = history_page(r->state, asked, &r->arena);
+    r->answer.history = history_page(r->state, r->principal, asked, &r->arena);
     return ERR_OK;
 }
 
@@ -254,6 +271,17 @@ static Coord__V1__LockState *lock_info(struct reading *r, const struct lock *loc
     return info;
 }
 
+/* The first readable lock of the subtree, from `lock` on. */
+static const struct lock *visible_lock(const struct reading *r, const struct lock *lock,
+                                       struct slice top)
+{
+    for (; lock != NULL && path_within(lock_path(lock), top); lock = lock_next_in_tree(lock)) {
+        if (!is_hidden(r, lock_path(lock)))
+            return lock;
+    }
+    return NULL;
+}
+
 static enum err read_locks(struct reading *r, const Coord__V1__ListLocks *list)
 {
     const struct state *s = r->state;
@@ -272,7 +300,7 @@ static enum err read_locks(struct reading *r, const Coord__V1__ListLocks *list)
     size_t bytes = 0;
     bool go_on = after.length > 0 && path_compare(after, top) >= 0;
     const struct lock *lock = go_on ? lock_above(s, after) : lock_at_least(s, top);
-    while (lock != NULL && path_within(lock_path(lock), top) && listing->n_locks < limit &&
+    while ((lock = visible_lock(r, lock, top)) != NULL && listing->n_locks < limit &&
            bytes < READ_PAGE_BYTES_MAX) {
         Coord__V1__LockState *info = lock_info(r, lock);
         listing->locks[listing->n_locks++] = info;
@@ -282,7 +310,7 @@ static enum err read_locks(struct reading *r, const Coord__V1__ListLocks *list)
         bytes += coord__v1__lock_state__get_packed_size(info);
         lock = lock_next_in_tree(lock);
     }
-    listing->more = lock != NULL && path_within(lock_path(lock), top);
+    listing->more = lock != NULL;
     r->answer.body_case = COORD__V1__ANSWER__BODY_LOCKS;
     r->answer.locks = listing;
     return ERR_OK;
@@ -306,6 +334,25 @@ static Coord__V1__SessionInfo *session_info(struct reading *r, const struct sess
     return info;
 }
 
+/* `owner`: only sessions of this principal count; NULL: all. */
+static const struct session *next_session(const struct state *s, const char *owner, uint64_t after)
+{
+    const struct session *session = sessions_above(s, after);
+    while (owner != NULL && session != NULL && strcmp(session->principal, owner) != 0)
+        session = sessions_above(s, session->id);
+    return session;
+}
+
+/* A keeper asks whether its previous session has ended. Without a certificate, its principal
+ * depends on the connection, so it is shown the bare id of any session that it could attach. */
+static bool shows_id_only(const struct state *s, const char *owner,
+                          const Coord__V1__ListSessions *list)
+{
+    const struct session *asked = sessions_find(s, list->after + 1);
+    return list->limit == 1 && asked != NULL && strcmp(asked->principal, owner) != 0 &&
+           !who_is_certified_user(slice_of_string(owner)) && acl_may_attach(s, owner, asked->id);
+}
+
 static enum err read_sessions(struct reading *r, const Coord__V1__ListSessions *list)
 {
     const struct state *s = r->state;
@@ -314,12 +361,21 @@ static enum err read_sessions(struct reading *r, const Coord__V1__ListSessions *
     coord__v1__session_listing__init(listing);
     listing->sessions = take(r, limit * sizeof(Coord__V1__SessionInfo *));
     size_t bytes = 0;
-    const struct session *session = sessions_above(s, list->after);
+    const char *owner = r->principal;
+    if (owner != NULL && acl_allows(s, owner, slice_of_string("/"), ACL_NAMED_ADMIN))
+        owner = NULL;
+    const struct session *session = next_session(s, owner, list->after);
+    if (owner != NULL && shows_id_only(s, owner, list)) {
+        Coord__V1__SessionInfo *info = take(r, sizeof *info);
+        coord__v1__session_info__init(info);
+        info->session = list->after + 1;
+        listing->sessions[listing->n_sessions++] = info;
+    }
     while (session != NULL && listing->n_sessions < limit && bytes < READ_PAGE_BYTES_MAX) {
         Coord__V1__SessionInfo *info = session_info(r, session);
         listing->sessions[listing->n_sessions++] = info;
         bytes += coord__v1__session_info__get_packed_size(info);
-        session = sessions_above(s, session->id);
+        session = next_session(s, owner, session->id);
     }
     listing->more = session != NULL;
     r->answer.body_case = COORD__V1__ANSWER__BODY_SESSIONS;
@@ -351,11 +407,12 @@ static enum err serve(struct reading *r, const Coord__V1__Read *read)
     }
 }
 
-enum err state_read(const struct state *s, const Coord__V1__Read *read,
-                    state_lease_left *lease_left, state_delay_left *delay_left, void *context,
-                    struct buffer *answer)
+enum err state_read_as(const struct state *s, const char *principal, const Coord__V1__Read *read,
+                       state_lease_left *lease_left, state_delay_left *delay_left, void *context,
+                       struct buffer *answer)
 {
     struct reading r = {.state = s,
+                        .principal = principal,
                         .lease_left = lease_left,
                         .delay_left = delay_left,
                         .context = context,
@@ -370,4 +427,11 @@ enum err state_read(const struct state *s, const Coord__V1__Read *read,
     coord__v1__answer__pack(&r.answer, buffer_extend(answer, size));
     arena_release(&r.arena);
     return e;
+}
+
+enum err state_read(const struct state *s, const Coord__V1__Read *read,
+                    state_lease_left *lease_left, state_delay_left *delay_left, void *context,
+                    struct buffer *answer)
+{
+    return state_read_as(s, NULL, read, lease_left, delay_left, context, answer);
 }

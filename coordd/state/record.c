@@ -63,6 +63,7 @@ uint64_t record_bytes(const struct record *r)
     case RECORD_META:
     case RECORD_DELAY: /* its lock has claims, or few are left without */
     case RECORD_PAST:  /* bounded, and small beside a limit */
+    case RECORD_ACL:   /* likewise */
     case RECORD_QUOTA: /* likewise */
     case RECORD_HAND_OVER:
         return 0;
@@ -106,6 +107,9 @@ void record_put_key(const struct state *s, const struct record *r, struct buffer
         record_put_number(key, container_of(r, struct past, record)->first);
         return;
     case RECORD_HAND_OVER:
+        return;
+    case RECORD_ACL:
+        path_put_key(key, container_of(r, struct acl, record)->path);
         return;
     case RECORD_QUOTA:
         quota_put_key(container_of(r, struct quota, record), key);
@@ -223,6 +227,9 @@ void record_put_value(const struct state *s, const struct record *r, struct buff
         return;
     case RECORD_HAND_OVER:
         hand_over_put_value(container_of(r, struct hand_over, record), value);
+        return;
+    case RECORD_ACL:
+        acl_put_value(container_of(r, struct acl, record), value);
         return;
     case RECORD_QUOTA:
         quota_put_value(container_of(r, struct quota, record), value);

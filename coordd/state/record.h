@@ -14,6 +14,7 @@
  *   DELAY     path                                    of a lock whose holder died
  *   PAST      revision                                its events, and those of some after it
  *   HAND_OVER -                                       what a leader left to the next
+ *   ACL       path                                    revision, entries
  *   QUOTA     path, or 0x02 and a pattern             the limits
  *
  * Numbers in keys are 64 bits big-endian, so that they sort; in values they are
@@ -40,6 +41,7 @@ enum record_kind {
     RECORD_DELAY = 7,
     RECORD_PAST = 8,
     RECORD_HAND_OVER = 9,
+    RECORD_ACL = 10,
     RECORD_QUOTA = 11,
 };
 enum { RECORD_FORMAT = 1 };                      /* stands in the META record */

@@ -62,6 +62,8 @@ static void walk(const struct state *s, visit *see, void *context)
         see(context, &history_piece(&s->history, i)->record);
     if (s->hand_over != NULL)
         see(context, &s->hand_over->record);
+    for (struct avl_node *a = avl_first(&s->acls.by_path); a != NULL; a = avl_next(a))
+        see(context, &container_of(a, struct acl, by_path)->record);
     for (uint32_t scope = 0; scope < QUOTA_SCOPES; scope++) {
         for (const struct quota *q = quota_first(s, scope); q != NULL; q = quota_next(q))
             see(context, &q->record);

@@ -47,6 +47,7 @@ void state_free(struct state *s)
 {
     if (s == NULL)
         return;
+    acl_free_all(s);
     quota_free_all(s);
     lock_free_all(s);
     node_free_all(s);

@@ -98,6 +98,8 @@ enum state_event_kind { /* the numbers of coord.v1.Event.Kind */
                         /* Nobody holds it; with lock_delayed in the Stat nobody gets
                            it yet, and another event tells when that is over. */
                         STATE_EVENT_LOCK_FREE = 5,
+                        /* The access list of the path changed. Watches get RESYNC. */
+                        STATE_EVENT_ACL = 9,
 };
 
 struct state_event {
@@ -221,6 +223,11 @@ typedef uint64_t state_delay_left(void *context, struct slice path);
 enum err state_read(const struct state *s, const Coord__V1__Read *read,
                     state_lease_left *lease_left, state_delay_left *delay_left, void *context,
                     struct buffer *answer);
+/* The same, but listings leave out what `principal` may not read; NULL: nothing. The caller has
+ * judged the path of the read itself. */
+enum err state_read_as(const struct state *s, const char *principal, const Coord__V1__Read *read,
+                       state_lease_left *lease_left, state_delay_left *delay_left, void *context,
+                       struct buffer *answer);
 
 /* The content of a node, borrowed until the next apply, and its generation; false
  * if there is no such node. */

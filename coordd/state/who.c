@@ -35,7 +35,7 @@ uint32_t who_rank(struct slice pattern, struct slice principal)
     if (is_word(pattern, "anyone"))
         return RANK_ANYONE;
     /* A prefix such as a* must not match a client that has no name. */
-    if (principal.length == 0 || is_word(principal, "anonymous") || is_word(principal, "anyone"))
+    if (!who_is_known(principal))
         return 0;
     if (is_word(pattern, "known"))
         return RANK_KNOWN;
@@ -45,13 +45,30 @@ uint32_t who_rank(struct slice pattern, struct slice principal)
 }
 
 /* The digits matter: member://x is a URI that a user's certificate may have. */
-bool who_is_operator(struct slice principal)
+static bool is_numbered(struct slice principal, const char *kind)
 {
-    struct slice prefix = slice_of_string("member:");
+    struct slice prefix = slice_of_string(kind);
     size_t at = prefix.length;
     if (!starts_with(principal, prefix))
         return false;
     while (at < principal.length && principal.data[at] >= '0' && principal.data[at] <= '9')
         at++;
     return at > prefix.length && at == principal.length;
+}
+
+bool who_is_operator(struct slice principal)
+{
+    return is_numbered(principal, "member:");
+}
+
+bool who_is_known(struct slice principal)
+{
+    return principal.length > 0 && !is_word(principal, "anonymous") &&
+           !is_word(principal, "anyone");
+}
+
+bool who_is_certified_user(struct slice principal)
+{
+    return who_is_known(principal) && !who_is_operator(principal) &&
+           !is_numbered(principal, "uid:");
 }

@@ -13,5 +13,9 @@ const char *who_check(struct slice pattern);
 uint32_t who_rank(struct slice pattern, struct slice principal);
 /* member:N, which no list or quota restricts. */
 bool who_is_operator(struct slice principal);
+/* A certificate or the kernel has named it. */
+bool who_is_known(struct slice principal);
+/* Known, and neither member:N nor uid:N. */
+bool who_is_certified_user(struct slice principal);
 
 #endif

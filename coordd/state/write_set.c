@@ -52,10 +52,7 @@ static void touch_made(const struct touching *t, struct slice path, bool parents
 /* Its name is not known yet; it ends in COMMAND_SUFFIX_BYTES digits. */
 static void touch_sequential(const struct touching *t, struct slice path, bool parents)
 {
-    size_t length = path.length;
-    while (length > 1 && path.data[length - 1] != '/')
-        length--;
-    touch_parents(t, slice_of(path.data, length > 1 ? length - 1 : 1), true, parents);
+    touch_parents(t, path_is_root(path) ? path : path_parent(path), true, parents);
 }
 
 static void touch_create(const struct touching *t, const Coord__V1__Create *c)
@@ -181,6 +178,13 @@ static void touch_expire(struct touching *t, const Coord__V1__ExpireSession *c)
 static void touch_kill(struct touching *t, const Coord__V1__KillSession *c)
 {
     touch_session(t, c->session, false);
+}
+
+/* It affects every name below the path too. Only the caller knows which of them are cached. */
+static void touch_acl(struct touching *t, const Coord__V1__Acl *c)
+{
+    t->complete = false;
+    touch(t, slice_of_string(c->path), true);
 }
 
 static void touch_nothing(const struct touching *t, const void *c)

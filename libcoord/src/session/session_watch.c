@@ -157,6 +157,7 @@ static void ask(struct client_session *s, struct client_watch *w)
     m.children = w->children;
     m.value = w->value;
     m.known_revision = w->seen;
+    m.resumed = w->answered;
     w->floor = w->seen;
     w->asked = true;
     w->retry_at_ns = 0;
@@ -213,6 +214,8 @@ void client_watch_answered(struct client_session *s, uint64_t request,
     list_remove(&w->link);
     if (status == ERR_NO_NODE)
         status = ERR_OK; /* a name that does not exist can be watched */
+    if (status == ERR_PERMISSION && w->answered)
+        status = ERR_OK; /* see Watch.resumed */
     set_throttled(s, w, status == ERR_THROTTLED);
     if (w->answered || w->throttled) {
         if (status != ERR_OK) {

@@ -1,0 +1,24 @@
+/* access.h - applies the access lists to requests that do not go through the log: reads, watches,
+ * and requests about the cell. They are judged when they are served, by this server's state and
+ * the principal of their stream. The state judges writes (command_authorize.c). */
+#ifndef COORD_SERVICE_ACCESS_H
+#define COORD_SERVICE_ACCESS_H
+
+#include "coordd/service/inner.h"
+#include "coordd/state/acl.h"
+
+/* True: the request was answered with PERMISSION, and reported to the audit log as `op`. An invalid
+ * path is not denied; the caller refuses it. */
+bool access_denies(struct service *sv, struct client_stream *s, uint64_t seq, const char *op,
+                   const char *path, enum acl_right needed);
+/* Likewise. A listing that passes must still leave out what the principal may not read. */
+bool access_denies_read(struct service *sv, struct client_stream *s, uint64_t seq,
+                        const Coord__V1__Read *read);
+/* True: the session belongs to another user, and the stream was ended with PERMISSION. */
+bool access_denies_session(struct service *sv, struct client_stream *s, uint64_t session);
+
+/* acl_answer.c */
+void acl_answer(struct service *sv, struct client_stream *s, uint64_t seq,
+                const Coord__V1__GetAcl *asked);
+
+#endif

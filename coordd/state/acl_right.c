@@ -1,0 +1,88 @@
+/* acl_right.c - the right of a principal at a path. See acl.h. */
+#include <stdio.h>
+#include <string.h>
+
+#include "coordd/state/machine.h"
+#include "coordd/state/path.h"
+#include "coordd/state/session.h"
+#include "coordd/state/who.h"
+
+bool acl_any(const struct state *s)
+{
+    return has_acls(s);
+}
+
+static struct acl_verdict verdict_of(const struct acl *list, struct slice principal)
+{
+    struct acl_verdict v = {.right = ACL_NONE, .list = list};
+    uint32_t best = 0;
+    for (uint32_t i = 0; i < list->entries_count; i++) {
+        uint32_t rank = who_rank(list->entries[i].who, principal);
+        if (rank > best) {
+            best = rank;
+            v.entry = &list->entries[i];
+            v.right = v.entry->right == ACL_ADMIN ? ACL_NAMED_ADMIN : v.entry->right;
+        }
+    }
+    return v;
+}
+
+static const struct acl *list_above(const struct state *s, const struct acl *list)
+{
+    return path_is_root(list->path) ? NULL : acl_nearest(s, path_parent(list->path));
+}
+
+struct acl_verdict acl_judge(const struct state *s, const char *principal, struct slice path)
+{
+    struct slice name = slice_of_string(principal);
+    if (who_is_operator(name))
+        return (struct acl_verdict){.right = ACL_NAMED_ADMIN};
+    const struct acl *list = acl_nearest(s, path);
+    if (list == NULL)
+        return (struct acl_verdict){.right = ACL_ADMIN};
+    struct acl_verdict v = verdict_of(list, name);
+    while (v.right != ACL_NAMED_ADMIN && (list = list_above(s, list)) != NULL) {
+        struct acl_verdict above = verdict_of(list, name);
+        if (above.right == ACL_NAMED_ADMIN)
+            v = above;
+    }
+    return v;
+}
+
+bool acl_allows(const struct state *s, const char *principal, struct slice path,
+                enum acl_right needed)
+{
+    return !has_acls(s) || acl_judge(s, principal, path).right >= needed;
+}
+
+bool acl_reads_within(const struct state *s, const char *principal, struct slice top)
+{
+    bool reads = acl_allows(s, principal, top, ACL_READ);
+    for (const struct acl *list = NULL; !reads && (list = acl_within(s, top, list)) != NULL;)
+        reads = verdict_of(list, slice_of_string(principal)).right >= ACL_READ;
+    return reads;
+}
+
+const char *acl_right_name(enum acl_right right)
+{
+    static const char *const names[] = {"none", "read", "lock", "write", "admin", "admin"};
+    return names[right];
+}
+
+void acl_explain(struct acl_verdict v, const char *principal, enum acl_right needed,
+                 char why[ACL_WHY_BYTES])
+{
+    if (v.list == NULL)
+        (void)snprintf(why, ACL_WHY_BYTES, "%s is not an operator, and no list gives it admin here",
+                       principal);
+    else
+        (void)snprintf(why, ACL_WHY_BYTES, "%s has %s, this needs %s (list of %s)", principal,
+                       acl_right_name(v.right), acl_right_name(needed), v.list->text);
+}
+
+bool acl_may_attach(const struct state *s, const char *principal, uint64_t session)
+{
+    const struct session *found = sessions_find(s, session);
+    const char *owner = found == NULL ? "" : found->principal;
+    return strcmp(owner, principal) == 0 || !who_is_certified_user(slice_of_string(owner));
+}
