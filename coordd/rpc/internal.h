@@ -11,6 +11,7 @@
 #include <stdatomic.h>
 
 #include "coordd/rpc/address.h"
+#include "coordd/rpc/connection.h"
 #include "coordd/rpc/resolver.h"
 #include "coordd/rpc/rpc.h"
 #include "libcoord/base/list.h"
@@ -150,7 +151,8 @@ bool rpc_greeting_allows(const struct rpc *rpc, const grpc_metadata_array *metad
                          size_t why_bytes);
 
 /* stream.c: takes the call over. */
-void rpc_stream_accept(struct rpc *rpc, grpc_call *call, enum replica_stream_kind kind);
+void rpc_stream_accept(struct rpc *rpc, grpc_call *call, enum replica_stream_kind kind,
+                       const char *principal);
 void rpc_streams_flush(struct rpc *rpc);
 void rpc_streams_receive(struct rpc *rpc);
 /* False if there was nothing to tell. */

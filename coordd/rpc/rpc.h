@@ -54,7 +54,6 @@ enum {
 
     RPC_WHY_BYTES = 256,
     RPC_ADDRESSES_BYTES = 512, /* a longer list is cut */
-    RPC_PRINCIPAL_BYTES_MAX = 64,
 };
 
 enum rpc_result {

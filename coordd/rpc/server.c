@@ -8,10 +8,12 @@
 #include <grpc/byte_buffer_reader.h>
 #include <grpc/grpc_posix.h>
 #include <grpc/grpc_security.h>
+#include <grpc/support/alloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "coordd/rpc/door.h"
 #include "coordd/rpc/internal.h"
@@ -96,18 +98,30 @@ static void accept_post(struct accept *a)
     CHECK(error == GRPC_CALL_OK);
 }
 
+/* gRPC names the peer fd:N, and keeps N open while the call exists. NULL if the call has failed. */
+static const struct connection *connection_of(grpc_call *call)
+{
+    char *peer = grpc_call_get_peer(call);
+    int fd = strncmp(peer, "fd:", 3) == 0 ? (int)strtol(peer + 3, NULL, 10) : -1;
+    gpr_free(peer);
+    return connection_find(fd);
+}
+
 static void accept_dispatch(struct accept *a)
 {
     struct rpc *rpc = a->rpc;
     char why[RPC_WHY_BYTES];
-    if (!rpc_greeting_allows(rpc, &a->metadata, why, sizeof why))
+    const struct connection *from = connection_of(a->call);
+    if (from == NULL)
+        rpc_refuse_call(rpc, a->call, GRPC_STATUS_UNAVAILABLE, "the connection has ended");
+    else if (!rpc_greeting_allows(rpc, &a->metadata, why, sizeof why))
         rpc_refuse_call(rpc, a->call, GRPC_STATUS_FAILED_PRECONDITION, why);
     else if (rpc_slice_is(a->details.method, "/coord.v1.Coord/Session"))
-        rpc_stream_accept(rpc, a->call, REPLICA_STREAM_SESSION);
+        rpc_stream_accept(rpc, a->call, REPLICA_STREAM_SESSION, from->principal);
     else if (rpc_slice_is(a->details.method, "/coord.v1.Coord/KeepAlive"))
-        rpc_stream_accept(rpc, a->call, REPLICA_STREAM_KEEPALIVE);
+        rpc_stream_accept(rpc, a->call, REPLICA_STREAM_KEEPALIVE, from->principal);
     else if (rpc_slice_is(a->details.method, "/coord.v1.Coord/Execute"))
-        rpc_stream_accept(rpc, a->call, REPLICA_STREAM_EXECUTE);
+        rpc_stream_accept(rpc, a->call, REPLICA_STREAM_EXECUTE, from->principal);
     else if (rpc_slice_is(a->details.method, LINK_METHOD))
         rpc_link_accept(rpc, a->call, &a->metadata, false);
     else if (rpc_slice_is(a->details.method, CALL_BACK_METHOD))
@@ -216,6 +230,14 @@ void rpc_wake(struct rpc *rpc)
 static void take_connection(void *context, int fd)
 {
     struct rpc *rpc = context;
+    char name[32] = "anonymous";
+    struct ucred user;
+    socklen_t length = sizeof user;
+    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &user, &length) == 0 && user.uid != (uid_t)-1) {
+        bool own = user.uid == 0 || user.uid == geteuid();
+        (void)snprintf(name, sizeof name, own ? "member:%u" : "uid:%u", own ? rpc->self : user.uid);
+    }
+    connection_add(fd, &(struct connection){.principal = name});
     grpc_server_add_channel_from_fd(rpc->server, fd, rpc->insecure);
 }
 

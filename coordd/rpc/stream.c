@@ -40,14 +40,12 @@ _Static_assert(RPC_STREAMS_MAX <= 1 << STREAM_PLACE_BITS, "a place must fit into
 _Static_assert(STREAM_LAG_BYTES <= RPC_STREAM_QUEUE_BYTES_MAX / 4,
                "who lags is told so in time to be spared");
 
-/* As long as there is no authentication. */
-static const char anonymous[] = "anonymous";
-
 struct stream {
     struct rpc *rpc; /* borrowed */
     uint64_t id;
     enum replica_stream_kind kind;
-    grpc_call *call; /* owned */
+    grpc_call *call;       /* owned */
+    const char *principal; /* borrowed from the connection, which outlives the call */
     struct rpc_tag on_message, on_written, on_end;
     uint32_t tags_out;
     grpc_byte_buffer *incoming; /* owned while no message is being received */
@@ -149,7 +147,7 @@ static void stream_emit(struct stream *s, enum replica_event_kind kind, struct s
         .kind = kind,
         .stream = s->id,
         .stream_kind = s->kind,
-        .principal = anonymous,
+        .principal = s->principal,
         .bytes = bytes,
     };
     rpc_emit(s->rpc, &event);
@@ -318,7 +316,8 @@ static void stream_on_end(struct rpc_tag *tag, bool ok)
     stream_free_if_done(s);
 }
 
-void rpc_stream_accept(struct rpc *rpc, grpc_call *call, enum replica_stream_kind kind)
+void rpc_stream_accept(struct rpc *rpc, grpc_call *call, enum replica_stream_kind kind,
+                       const char *principal)
 {
     if (rpc->streams_count >= RPC_STREAMS_MAX) {
         rpc_refuse_call(rpc, call, GRPC_STATUS_RESOURCE_EXHAUSTED, "too many streams");
@@ -328,6 +327,7 @@ void rpc_stream_accept(struct rpc *rpc, grpc_call *call, enum replica_stream_kin
     s->rpc = rpc;
     s->kind = kind;
     s->call = call;
+    s->principal = principal;
     s->on_message.done = stream_on_message;
     s->on_written.done = stream_on_written;
     s->on_end.done = stream_on_end;

@@ -1,0 +1,130 @@
+/* connection.c - see connection.h. The table is global because descriptors are. */
+#define _GNU_SOURCE
+#include "coordd/rpc/connection.h"
+
+#include <dlfcn.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "libcoord/base/check.h"
+
+static struct connection *_Atomic table[CONNECTION_DESCRIPTORS_MAX]; /* owned */
+static atomic_int table_end;
+/* Held to change an entry, and to use one whose descriptor another thread may close. */
+static pthread_mutex_t table_mutex = PTHREAD_MUTEX_INITIALIZER;
+
+static void count(const struct connection *c, int by)
+{
+    if (c->counts == NULL)
+        return;
+    atomic_fetch_add(c->reserved ? &c->counts->reserved : &c->counts->clients, (unsigned)by);
+    if (c->kind == CONNECTION_PLAIN)
+        atomic_fetch_add(&c->counts->plain, (unsigned)by);
+}
+
+void connection_add(int fd, const struct connection *c)
+{
+    size_t name_bytes = strlen(c->principal) + 1;
+    struct connection *entry = check_malloc(sizeof *entry + name_bytes);
+    *entry = *c;
+    entry->principal = memcpy(entry + 1, c->principal, name_bytes);
+    (void)pthread_mutex_lock(&table_mutex);
+    CHECK(fd >= 0 && fd < CONNECTION_DESCRIPTORS_MAX && table[fd] == NULL);
+    table[fd] = entry;
+    if (fd >= table_end)
+        table_end = fd + 1;
+    count(entry, 1);
+    (void)pthread_mutex_unlock(&table_mutex);
+}
+
+static void connection_remove(int fd)
+{
+    (void)pthread_mutex_lock(&table_mutex);
+    struct connection *entry = atomic_exchange(&table[fd], NULL);
+    count(entry, -1);
+    (void)pthread_mutex_unlock(&table_mutex);
+    tls_socket_free(entry->socket);
+    free(entry);
+}
+
+const struct connection *connection_find(int fd)
+{
+    return fd >= 0 && fd < CONNECTION_DESCRIPTORS_MAX ? table[fd] : NULL;
+}
+
+uint32_t connections_cut(void *verifier, bool (*must_end)(void *verifier, const SSL *ssl))
+{
+    uint32_t cut = 0;
+    for (int fd = 0; fd < table_end; fd++) {
+        (void)pthread_mutex_lock(&table_mutex);
+        const struct connection *c = table[fd];
+        if (c != NULL && c->socket != NULL && c->verifier == verifier &&
+            must_end(verifier, tls_socket_ssl(c->socket))) {
+            tls_socket_cut(c->socket);
+            cut++;
+        }
+        (void)pthread_mutex_unlock(&table_mutex);
+    }
+    return cut;
+}
+
+void connections_detach(const struct connection_counts *counts)
+{
+    (void)pthread_mutex_lock(&table_mutex);
+    for (int fd = 0; fd < table_end; fd++) {
+        struct connection *c = table[fd];
+        if (c != NULL && c->counts == counts)
+            c->counts = NULL;
+    }
+    (void)pthread_mutex_unlock(&table_mutex);
+}
+
+/* ---- the functions that replace libc's ---- */
+
+#define INTERPOSED __attribute__((visibility("default"), used))
+
+union function {
+    void *address;
+    ssize_t (*recvmsg)(int, struct msghdr *, int);
+    ssize_t (*sendmsg)(int, const struct msghdr *, int);
+    int (*close)(int);
+};
+
+/* Looked up on first use: a shared library's constructor may call before ours would run. */
+static union function original(void *_Atomic *cache, const char *name)
+{
+    union function f = {.address = *cache};
+    if (f.address == NULL) {
+        *cache = f.address = dlsym(RTLD_NEXT, name);
+        CHECK(f.address != NULL);
+    }
+    return f;
+}
+
+INTERPOSED ssize_t recvmsg(int fd, struct msghdr *message, int flags)
+{
+    static void *_Atomic cache;
+    const struct connection *c = connection_find(fd);
+    if (c != NULL && c->socket != NULL && (flags & MSG_ERRQUEUE) == 0)
+        return tls_socket_receive(c->socket, message);
+    return original(&cache, "recvmsg").recvmsg(fd, message, flags);
+}
+
+INTERPOSED ssize_t sendmsg(int fd, const struct msghdr *message, int flags)
+{
+    static void *_Atomic cache;
+    const struct connection *c = connection_find(fd);
+    if (c != NULL && c->socket != NULL)
+        return tls_socket_send(c->socket, message);
+    return original(&cache, "sendmsg").sendmsg(fd, message, flags);
+}
+
+INTERPOSED int close(int fd)
+{
+    static void *_Atomic cache;
+    if (connection_find(fd) != NULL)
+        connection_remove(fd);
+    return original(&cache, "close").close(fd);
+}

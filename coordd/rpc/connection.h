@@ -1,0 +1,42 @@
+/* connection.h - the sockets that were handed to gRPC: who is at the other end, and their TLS.
+ *
+ * gRPC treats every socket as plain. This module defines recvmsg, sendmsg and close for the whole
+ * program, and applies TLS to the descriptors that have it (decision 36). Any thread may call. */
+#ifndef COORD_RPC_CONNECTION_H
+#define COORD_RPC_CONNECTION_H
+
+#include <stdatomic.h>
+#include <stdint.h>
+
+#include "coordd/rpc/tls_socket.h"
+
+/* A socket with a higher number cannot be added. */
+enum { CONNECTION_DESCRIPTORS_MAX = 1 << 18 };
+
+enum connection_kind { CONNECTION_PLAIN, CONNECTION_LOCAL, CONNECTION_TLS };
+
+/* Of the open connections that one server has accepted. */
+struct connection_counts {
+    atomic_uint clients, reserved, plain;
+};
+
+struct connection {
+    enum connection_kind kind;
+    bool reserved;                    /* it has one of the places for members */
+    const char *principal;            /* copied */
+    struct tls_socket *socket;        /* owned; NULL without TLS */
+    struct connection_counts *counts; /* borrowed until connections_detach; or NULL */
+    const void *verifier;             /* only compared, by connections_cut */
+};
+
+/* The entry lives until `fd` is closed. */
+void connection_add(int fd, const struct connection *c);
+/* NULL if there is none. The caller must keep `fd` open, as a call of gRPC does. */
+const struct connection *connection_find(int fd);
+
+/* Cuts this verifier's TLS connections for which `must_end` holds, and returns their number. */
+uint32_t connections_cut(void *verifier, bool (*must_end)(void *verifier, const SSL *ssl));
+/* gRPC may close sockets after the server is freed. */
+void connections_detach(const struct connection_counts *counts);
+
+#endif
