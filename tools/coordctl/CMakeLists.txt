@@ -7,6 +7,7 @@ add_library(coordctl_parts STATIC
     cert.c
     commands.c
     complete.c
+    decode.c
     event_run.c
     expiry.c
     force.c
@@ -38,6 +39,21 @@ add_library(coordctl_parts STATIC
     render/template_parse.c
     render/tree.c
     roster.c
+    shell/builtins.c
+    shell/editor.c
+    shell/execute.c
+    shell/held.c
+    shell/history.c
+    shell/jobs.c
+    shell/link.c
+    shell/process.c
+    shell/screen.c
+    shell/script.c
+    shell/shell.c
+    shell/statement.c
+    shell/streams.c
+    shell/tab.c
+    shell/words.c
     signals.c
     standing.c
     status.c
@@ -53,10 +69,12 @@ add_library(coordctl_parts STATIC
     txn.c
     txn_script.c
     units.c
+    usage.c
     watch.c)
 target_link_libraries(coordctl_parts
     PRIVATE coord_flags
     PUBLIC coord coord_cert coord_progress PkgConfig::CJSON Threads::Threads)
+target_include_directories(coordctl_parts SYSTEM PRIVATE ${HISTEDIT_INCLUDE_DIR})
 
 add_executable(coordctl main.c)
 target_link_libraries(coordctl PRIVATE coordctl_parts coord_flags)

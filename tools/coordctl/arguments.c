@@ -44,7 +44,7 @@ enum word_kind arguments_kind(const char *placeholder)
         return WORD_PATH;
     if (mentions(placeholder, "FILE") || mentions(placeholder, "DIR"))
         return WORD_FILE;
-    if (mentions(placeholder, "VALUE"))
+    if (mentions(placeholder, "VALUE") || mentions(placeholder, "SEQUENCER"))
         return WORD_VALUE;
     return islower((unsigned char)placeholder[0]) ? WORD_CHOICE : WORD_TEXT;
 }
@@ -87,6 +87,7 @@ static bool take_option(struct arguments *a, const struct option_row *row, const
     void *field = (char *)a + row->offset;
     uint64_t number;
     int64_t duration_ms;
+    a->own_process |= row->own_process;
     a->path_replaced |= row->replaces_path;
     switch (row->kind) {
     case OPTION_SWITCH:
@@ -177,7 +178,7 @@ static size_t index_of(const struct arguments_form *form, int found)
 
 static bool check_needs(const struct arguments_form *form, const bool given[ROWS_MAX], char *why)
 {
-    size_t count = form != NULL ? arguments_options_count(form) : 0;
+    size_t count = arguments_options_count(form);
     for (size_t i = 0; i < count; i++)
         for (size_t k = 0; given[i] && k < count; k++)
             if (form->options[i]->needs == form->options[k] && !given[k])
@@ -228,6 +229,7 @@ static bool parse_options(struct arguments *a, const struct arguments_form *form
             return refuse(why, "unknown option %.64s", argv[optind - 1]);
         }
         given[index] = true;
+        a->has_own_options |= index < arguments_options_count(form);
         if (!take_option(a, row, optarg, why))
             return false;
         if (a->operands_count == 1 && optind <= word + 1) /* two words cannot be one value */
@@ -238,8 +240,10 @@ static bool parse_options(struct arguments *a, const struct arguments_form *form
 bool arguments_parse_global(struct arguments *a, int argc, char **argv, int *ret_index,
                             char why[ARGUMENTS_WHY_BYTES])
 {
-    if (!parse_options(a, NULL, "+:", argc, argv, why))
+    if (!parse_options(a, &arguments_shell, "+:", argc, argv, why))
         return false;
+    if (a->has_own_options && optind < argc)
+        return refuse(why, "%s before a command is not allowed", a->file != NULL ? "-f" : "--ttl");
     *ret_index = optind;
     return true;
 }

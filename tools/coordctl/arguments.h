@@ -38,6 +38,7 @@ struct option_row {
     /* An abbreviation needs this many letters, so that those of older options stay unique. */
     uint8_t shortest;
     bool replaces_path; /* with it, the first operand is left out */
+    bool own_process;   /* with it, the shell runs the command as a child process */
     enum option_kind kind;
     size_t offset;        /* of the field in struct arguments */
     const char *argument; /* a placeholder; NULL for a switch */
@@ -49,10 +50,10 @@ struct option_row {
 /* The placeholder of an operand or an option's value declares its kind. */
 enum word_kind {
     WORD_TEXT,
-    WORD_PATH,   /* contains PATH: a node; may be relative in the shell */
+    WORD_PATH,   /* contains PATH: a node; in the shell, an operand may be relative */
     WORD_FILE,   /* contains FILE or DIR: a local file */
     WORD_CHOICE, /* one|two|three */
-    WORD_VALUE,  /* contains VALUE: content, which the shell's history file omits */
+    WORD_VALUE,  /* contains VALUE or SEQUENCER: omitted from the history file */
 };
 
 struct arguments {
@@ -86,8 +87,9 @@ struct arguments {
 
     const char *operands[ARGUMENTS_OPERANDS_MAX];
     uint32_t operands_count;
-    bool path_replaced;   /* by an option */
-    const char *too_many; /* the first for which there was no room, or NULL */
+    bool path_replaced, own_process; /* see struct option_row */
+    bool has_own_options;            /* one was given that is not global */
+    const char *too_many;            /* the first for which there was no room, or NULL */
     /* A word after PATH that may have been meant as the value, as in "put /a -p"; else NULL. */
     const char *instead;
     char **child; /* what stands behind --, NULL-terminated; NULL if there is no -- */
@@ -102,7 +104,7 @@ struct arguments_form {
     /* Optional. Returns NULL, or a phrase that says what is wrong. */
     const char *(*check)(const struct arguments *a);
 };
-extern const struct arguments_form arguments_global;
+extern const struct arguments_form arguments_global, arguments_shell;
 
 void arguments_init(struct arguments *a);
 

@@ -271,6 +271,8 @@ static void patience_ends(struct patience *p)
  * has nothing yet; the session, if there is one, ends with its lease. */
 static int need_session(struct cell *cell, bool holding, int told_to_end)
 {
+    if (cell->in_shell)
+        return EXIT_DONE;
     signals_end_with(told_to_end);
     struct patience patience;
     bool begun = patience_begins(&patience, cell);

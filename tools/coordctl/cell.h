@@ -14,6 +14,7 @@ struct cell {
     int64_t ttl_ms;
     coord_client *client;   /* owned; NULL until needed */
     coord_session *session; /* owned; NULL until needed */
+    bool in_shell;          /* the session outlives the command */
     /* Set by the library's thread, which then wakes signals_wait. */
     atomic_bool session_lost;
     atomic_bool lock_taken; /* by force; we have one lock at most */

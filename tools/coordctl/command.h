@@ -16,6 +16,16 @@ enum exit_code {
     EXIT_LOST = 76,         /* it was lost while we ran */
 };
 
+/* How the shell treats a command. */
+enum {
+    /* It runs in the shell's process and session, so it must not exit, leak or handle signals, and
+     * may wait only in calls of that session. Other commands run as child processes. */
+    SHELL_SESSION = 1,
+    SHELL_PAGED = 2,   /* its output is collected, and paged if it is long */
+    SHELL_HERE = 4,    /* its last operand defaults to the working directory */
+    SHELL_BUILTIN = 8, /* it exists only there */
+};
+
 struct command {
     const char *name;    /* one word, or two with a space between */
     const char *summary; /* one line, for the list of commands */
@@ -25,7 +35,8 @@ struct command {
     /* It goes on until INT, TERM or HUP, which it takes from signals.h; otherwise
      * they end the program at once. */
     bool holds;
-    bool is_local; /* it needs no endpoints */
+    bool is_local;  /* it needs no endpoints */
+    unsigned shell; /* SHELL_ flags */
     int (*run)(struct cell *cell, const struct arguments *a);
 };
 
@@ -41,6 +52,10 @@ const struct command *command_next(const struct command *c);
 
 /* The command that these words begin with, or NULL; how many of them name it. */
 const struct command *command_find(int argc, char **argv, int *ret_words);
+/* Also searches `extra`, which may be NULL. A name in both means the extra one if it stands alone.
+ */
+const struct command *command_find_with(const struct topic *extra, int argc, char **argv,
+                                        int *ret_words);
 /* The name that was likely meant, or NULL. */
 const char *command_nearest(const char *word);
 

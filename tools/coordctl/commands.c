@@ -36,10 +36,24 @@ const struct command *command_find(int argc, char **argv, int *ret_words)
     return NULL;
 }
 
+const struct command *command_find_with(const struct topic *extra, int argc, char **argv,
+                                        int *ret_words)
+{
+    const struct command *c = command_find(argc, argv, ret_words);
+    for (size_t i = 0; extra != NULL && i < extra->count && (c == NULL || argc == 1); i++) {
+        if (strcmp(extra->rows[i].name, argv[0]) == 0) {
+            *ret_words = 1;
+            return &extra->rows[i];
+        }
+    }
+    return c;
+}
+
 /* What it is called elsewhere. */
 static const struct {
     const char *word, *command;
 } elsewhere[] = {
+    {"cat", "get"},
     {"set", "put"},
     {"del", "rm"},
     {"delete", "rm"},

@@ -12,6 +12,8 @@
 
 /* The meaning of the words before the cursor. */
 struct line {
+    const struct complete_scope *scope; /* or NULL */
+    const struct topic *builtins;       /* or NULL */
     const struct command *command;
     const char *group; /* the first word of an incomplete command name */
     size_t operands_count;
@@ -29,13 +31,11 @@ static bool starts_with(const char *text, const char *prefix)
     return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-/* Skips a word that does not match, or that could control the terminal. */
-static void offer(const struct line *l, const char *head, const char *tail, size_t tail_length)
+void completion_offer(struct completion *c, const char *typed, const char *head, const char *tail)
 {
-    struct completion *c = l->result;
-    char *end = memory_copy(tail, tail_length), *word = memory_join(head, end, "");
+    char *word = memory_join(head, tail, "");
     char *shown = text_escape(word, strlen(word));
-    if (starts_with(word, l->typed) && strcmp(word, shown) == 0 &&
+    if (starts_with(word, typed) && strcmp(word, shown) == 0 &&
         (c->count == 0 || strcmp(c->words[c->count - 1], word) != 0)) {
         c->words = memory_resize(c->words, c->count + 1, sizeof(*c->words));
         c->words[c->count++] = word;
@@ -43,12 +43,21 @@ static void offer(const struct line *l, const char *head, const char *tail, size
         free(word);
     }
     free(shown);
+}
+
+static void offer(const struct line *l, const char *head, const char *tail, size_t tail_length)
+{
+    char *end = memory_copy(tail, tail_length);
+    completion_offer(l->result, l->typed, head, end);
     free(end);
 }
 
 static const struct option_row *option_at(const struct line *l, size_t index)
 {
-    return arguments_option(l->command != NULL ? &l->command->form : NULL, index);
+    return arguments_option(l->command != NULL ? &l->command->form
+                            : l->scope == NULL ? &arguments_shell
+                                               : NULL,
+                            index);
 }
 
 static const struct option_row *find_valued_option(const struct line *l, const char *word)
@@ -97,6 +106,8 @@ static void read_words(struct line *l, int argc, char **argv)
             l->operands_count++;
         } else if (strcmp(argv[i], "help") != 0) {
             l->command = command_find(argc - i, argv + i, &taken);
+            if (l->command == NULL)
+                l->command = command_find_with(l->builtins, argc - i, argv + i, &taken);
             l->group = taken == 1 ? argv[i] : NULL;
         }
     }
@@ -113,6 +124,12 @@ static void offer_commands(const struct line *l)
     for (const struct command *c = command_next(NULL); c != NULL; c = command_next(c))
         if (starts_with(c->name, group))
             offer(l, "", c->name + strlen(group), strcspn(c->name + strlen(group), " "));
+    for (size_t i = 0; l->group == NULL && l->builtins != NULL && i < l->builtins->count; i++) {
+        char *name = memory_join(l->builtins->rows[i].name, "", "");
+        if (command_find(1, &name, &(int){0}) == NULL)
+            offer(l, name, "", 0);
+        free(name);
+    }
     if (l->group == NULL)
         offer(l, "help", "", 0);
     if (l->group == NULL && l->result->count > 0)
@@ -129,7 +146,8 @@ static bool offer_page(const struct line *l, const char *folder, const coord_lis
         if (strncmp(e->name, start, strlen(start)) > 0)
             return false;
         char *path = memory_join(folder, e->name, "");
-        offer(l, path, "", 0);
+        if (l->scope == NULL || e->stat.children_count == 0)
+            offer(l, path, "", 0);
         if (e->stat.children_count > 0)
             offer(l, path, "/", 1);
         free(path);
@@ -140,9 +158,10 @@ static bool offer_page(const struct line *l, const char *folder, const coord_lis
 /* Stale reads need no session, so a key press writes nothing to the cell. */
 static void offer_children(const struct line *l, coord_client *client, int64_t end_ms)
 {
-    size_t length = (size_t)(strrchr(l->typed, '/') - l->typed);
-    char *folder = memory_copy(l->typed, length + 1);
-    char *parent = memory_copy(l->typed, length > 0 ? length : 1), *after = NULL;
+    const char *slash = strrchr(l->typed, '/');
+    char *folder = memory_copy(l->typed, slash != NULL ? (size_t)(slash + 1 - l->typed) : 0);
+    char *parent = units_path_resolve(l->scope != NULL ? l->scope->directory : "/", folder);
+    char *after = NULL;
     bool more = true;
     coord_listing *page;
     for (int64_t left_ms; more && l->result->count <= COMPLETE_COUNT_MAX &&
@@ -161,28 +180,31 @@ static void offer_children(const struct line *l, coord_client *client, int64_t e
     free(folder);
 }
 
-static void offer_paths(struct line *l, const struct cell *cell)
+static void offer_paths(struct line *l)
 {
     coord_client *own = NULL;
     int64_t end_ms = signals_now_ms() + l->deadline_ms;
+    if (l->scope != NULL && l->endpoints == NULL) {
+        offer_children(l, l->scope->client, end_ms);
+        return;
+    }
     l->client.connect_timeout_ms = l->deadline_ms;
     if (l->typed[0] == '\0')
         l->typed = "/";
     if (l->typed[0] != '/')
         return;
-    if (cell != NULL || coord_client_open(l->endpoints, &l->client, &own) == COORD_OK)
-        offer_children(l, cell != NULL ? cell->client : own, end_ms);
+    if (coord_client_open(l->endpoints, &l->client, &own) == COORD_OK)
+        offer_children(l, own, end_ms);
     coord_client_close(own);
 }
 
 /* The placeholder ends at a blank. `head` is "--option=" or "". */
-static void offer_value(struct line *l, const struct cell *cell, const char *head,
-                        const char *placeholder)
+static void offer_value(struct line *l, const char *head, const char *placeholder)
 {
     char *word = memory_copy(placeholder, strcspn(placeholder, " "));
     enum word_kind kind = arguments_kind(word);
     if (kind == WORD_PATH)
-        offer_paths(l, cell);
+        offer_paths(l);
     else if (kind == WORD_FILE)
         l->result->wants_files = true;
     else if (kind == WORD_CHOICE)
@@ -191,13 +213,13 @@ static void offer_value(struct line *l, const struct cell *cell, const char *hea
     free(word);
 }
 
-static void offer_dashed(struct line *l, const struct cell *cell)
+static void offer_dashed(struct line *l)
 {
     const struct option_row *o = find_valued_option(l, l->typed);
     const char *equals = strchr(l->typed, '=');
     if (equals != NULL && o != NULL) {
         char *head = memory_copy(l->typed, (size_t)(equals + 1 - l->typed));
-        offer_value(l, cell, head, o->argument);
+        offer_value(l, head, o->argument);
         free(head);
         return;
     }
@@ -205,32 +227,35 @@ static void offer_dashed(struct line *l, const struct cell *cell)
         offer(l, "--", o->name, strlen(o->name));
 }
 
-static void offer_operand(struct line *l, const struct cell *cell)
+static void offer_operand(struct line *l)
 {
     const struct arguments_form *form = &l->command->form;
     if (l->after_dashes && form->takes_child)
         l->result->wants_files = true;
     else if (l->operands_count < form->operands_max)
-        offer_value(l, cell, "", arguments_placeholder(form, l->operands_count));
+        offer_value(l, "", arguments_placeholder(form, l->operands_count));
 }
 
-void complete_words(const struct cell *cell, int argc, char **argv, struct completion *ret)
+void complete_words(const struct complete_scope *scope, int argc, char **argv,
+                    struct completion *ret)
 {
-    struct line l = {.client = COORD_CLIENT_OPTIONS_INIT,
+    struct line l = {.scope = scope,
+                     .builtins = scope != NULL ? scope->builtins : NULL,
+                     .client = COORD_CLIENT_OPTIONS_INIT,
                      .deadline_ms = COMPLETE_DEADLINE_MS,
                      .typed = argv[argc - 1],
                      .result = ret};
     *ret = (struct completion){0};
     read_words(&l, argc - 1, argv);
     if (l.awaited != NULL) {
-        offer_value(&l, cell, "", l.awaited);
+        offer_value(&l, "", l.awaited);
     } else if (!l.after_dashes && l.typed[0] == '-') {
-        offer_dashed(&l, cell);
+        offer_dashed(&l);
     } else {
         if (l.command == NULL || l.group != NULL)
             offer_commands(&l);
         if (l.command != NULL)
-            offer_operand(&l, cell);
+            offer_operand(&l);
     }
 }
 

@@ -3,7 +3,7 @@
 #ifndef COORDCTL_COMPLETE_H
 #define COORDCTL_COMPLETE_H
 
-#include "tools/coordctl/cell.h"
+#include "tools/coordctl/command.h"
 
 enum {
     COMPLETE_COUNT_MAX = 10000, /* with more paths, none is offered */
@@ -16,9 +16,20 @@ struct completion {
     size_t count;
 };
 
-/* Completes the last of the words, which may be empty; they exclude the program's name. Uses the
- * client of `cell`, or if that is NULL connects as the words and the environment say. */
-void complete_words(const struct cell *cell, int argc, char **argv, struct completion *ret);
+/* What the interactive shell adds. There, a node with children is offered only with a slash. */
+struct complete_scope {
+    coord_client *client;
+    const char *directory; /* of relative paths */
+    const struct topic *builtins;
+};
+
+/* Completes the last of the words, which may be empty; they exclude the program's name. If
+ * `scope` is NULL, connects as the words and the environment say. */
+void complete_words(const struct complete_scope *scope, int argc, char **argv,
+                    struct completion *ret);
+/* Adds head and tail as one word, if it is new, starts with `typed` and has no control character.
+ */
+void completion_offer(struct completion *c, const char *typed, const char *head, const char *tail);
 void completion_release(struct completion *c);
 
 /* `coordctl __complete WORD...`: prints "files" or "words", then one candidate per line. */

@@ -37,7 +37,7 @@ static void *wait_in_line(void *context)
     return NULL;
 }
 
-static void say_who_holds(const struct cell *cell, const char *path)
+void hold_say_who_holds(const struct cell *cell, const char *path)
 {
     coord_lock_listing *listing;
     if (coord_locks(cell->session, path, NULL, 1, LOOK_MS_MAX, &listing) != COORD_OK)
@@ -67,7 +67,7 @@ static coord_error acquire(struct cell *cell, struct waiting *w)
         int taken = signals_wait(wait_ms);
         w->told = signals_is_end(taken) || w->told;
         if (silent && taken == 0 && !w->told && !atomic_load(&w->done))
-            say_who_holds(cell, w->holding->path);
+            hold_say_who_holds(cell, w->holding->path);
         silent = silent && taken != 0;
         if (w->told)
             coord_session_interrupt(cell->session);
@@ -79,14 +79,15 @@ static coord_error acquire(struct cell *cell, struct waiting *w)
     return COORD_ERR_CANCELLED;
 }
 
-static int not_acquired(const struct cell *cell, const char *path, const struct waiting *w)
+int hold_not_acquired(const struct cell *cell, const char *path, coord_error error,
+                      const char *detail)
 {
-    switch (w->error) {
+    switch (error) {
     case COORD_ERR_CANCELLED:
         text_message("%s: interrupted before the lock was acquired", path);
         return EXIT_NOT_ACQUIRED;
     case COORD_ERR_TIMEOUT:
-        text_message("%s: not acquired: %s", path, w->detail);
+        text_message("%s: not acquired: %s", path, detail);
         return EXIT_NOT_ACQUIRED;
     case COORD_ERR_LOCK_HELD:
         text_message("%s: not acquired, someone else holds it", path);
@@ -95,10 +96,10 @@ static int not_acquired(const struct cell *cell, const char *path, const struct 
     case COORD_ERR_INSTANCE_GONE:
     case COORD_ERR_THROTTLED:
     case COORD_ERR_NOT_HELD: /* any more: taken by force before we had it */
-        text_message("%s: not acquired: %s", path, coord_error_text(w->error));
+        text_message("%s: not acquired: %s", path, coord_error_text(error));
         return EXIT_NOT_ACQUIRED;
     default:
-        return cell_refused_with(cell, path, w->error, w->detail);
+        return cell_refused_with(cell, path, error, detail);
     }
 }
 
@@ -188,18 +189,23 @@ static int keep_with_child(const struct cell *cell, const struct holding *h,
     return end.cause == COORD_COMMAND_EXITED ? end.code : lost(b, report);
 }
 
+void hold_print(const struct arguments *a, const char *path, const coord_lock *lock)
+{
+    if (a->format == OUTPUT_JSON) {
+        cJSON *object = cJSON_CreateObject();
+        json_add_text(object, "path", path);
+        json_add_text(object, "sequencer", coord_lock_sequencer(lock));
+        json_finish(object, true, stdout);
+    } else {
+        puts(coord_lock_sequencer(lock));
+    }
+}
+
 /* False if nobody can be told of it: who waits for the sequencer would wait for ever. */
 static bool announce(const struct arguments *a, const struct holding *h)
 {
     signal(SIGPIPE, SIG_IGN); /* it would end us with the lock, which then stays for a lease */
-    if (a->format == OUTPUT_JSON) {
-        cJSON *object = cJSON_CreateObject();
-        json_add_text(object, "path", h->path);
-        json_add_text(object, "sequencer", coord_lock_sequencer(h->lock(h->self)));
-        json_finish(object, true, stdout);
-    } else {
-        puts(coord_lock_sequencer(h->lock(h->self)));
-    }
+    hold_print(a, h->path, h->lock(h->self));
     if (!output_flush())
         return false;
     if (isatty(STDERR_FILENO))
@@ -234,7 +240,7 @@ int hold_run(struct cell *cell, const struct arguments *a, const struct holding 
     atomic_init(&w.done, false);
     w.error = acquire(cell, &w);
     if (w.error != COORD_OK)
-        return not_acquired(cell, holding->path, &w);
+        return hold_not_acquired(cell, holding->path, w.error, w.detail);
 
     struct belief belief = {.until_ms = 0};
     struct report report = {.lost = NULL};

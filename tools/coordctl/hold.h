@@ -26,4 +26,10 @@ struct holding {
  * exit code. */
 int hold_run(struct cell *cell, const struct arguments *a, const struct holding *holding);
 
+/* The messages of hold_run, for the shell. hold_not_acquired returns the exit code. */
+void hold_say_who_holds(const struct cell *cell, const char *path);
+int hold_not_acquired(const struct cell *cell, const char *path, coord_error error,
+                      const char *detail);
+void hold_print(const struct arguments *a, const char *path, const coord_lock *lock);
+
 #endif

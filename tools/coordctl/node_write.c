@@ -1,4 +1,5 @@
 /* node_write.c - put, create, mkdir, rm. */
+#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -33,10 +34,11 @@ static char *read_input(size_t *ret_length)
                          CONTENT_BYTES_TAKEN);
             break;
         }
-        if (got > 0 && !feof(stdin)) /* a terminal would begin anew behind its end */
+        if (got > 0 && !feof(stdin) && !ferror(stdin)) /* a terminal can be read past its end */
             continue;
         if (ferror(stdin)) {
-            text_message("standard input: cannot be read");
+            text_message("standard input: %s",
+                         errno == EINTR ? "interrupted" : "cannot be read; give a VALUE or < FILE");
             break;
         }
         *ret_length = length;
@@ -171,7 +173,8 @@ int node_create(struct cell *cell, const struct arguments *a)
     char *content = content_of(a, "", &length);
     if (content == NULL)
         return EXIT_REFUSED;
-    if (a->ephemeral)
+    bool stays = a->ephemeral && !cell->in_shell;
+    if (stays)
         signals_hold();
     int code = cell_need_session(cell);
     if (code == EXIT_DONE) {
@@ -182,7 +185,7 @@ int node_create(struct cell *cell, const struct arguments *a)
         if (error == COORD_OK)
             report(a, path, &stat);
         code = error == COORD_OK ? EXIT_DONE : refused(cell, a, path, length, error);
-        if (error == COORD_OK && a->ephemeral)
+        if (error == COORD_OK && stays)
             code = stay(cell, path);
         coord_free(made);
     }

@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -17,6 +18,7 @@
 static pthread_t main_thread;
 static sigset_t held, ignored_at_start;
 static bool holding;
+static int wake_fd = -1;
 
 /* The thread that takes them while the main one cannot. */
 static struct {
@@ -128,9 +130,16 @@ int signals_wait(int64_t timeout_ms)
     return 0;
 }
 
+void signals_wake_through(int fd)
+{
+    wake_fd = fd;
+}
+
 void signals_wake(void)
 {
-    if (holding)
+    if (wake_fd >= 0)
+        (void)eventfd_write(wake_fd, 1);
+    else if (holding)
         pthread_kill(main_thread, SIGUSR1);
 }
 

@@ -37,6 +37,8 @@ int signals_wait_to_forward(int64_t timeout_ms);
 /* End the wait of the main thread, or its next one. From any thread; does nothing
  * unless signals_hold was called. */
 void signals_wake(void);
+/* For the shell, before there is a second thread: signals_wake writes to this eventfd instead. */
+void signals_wake_through(int fd);
 
 /* Milliseconds of CLOCK_BOOTTIME. */
 int64_t signals_now_ms(void);

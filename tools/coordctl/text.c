@@ -87,3 +87,30 @@ void text_message(const char *format, ...)
     print_line(stderr, "coordctl: ", format, list);
     va_end(list);
 }
+
+static int hex_digit(char c)
+{
+    if (c >= '0' && c <= '9')
+        return c - '0';
+    if (c >= 'a' && c <= 'f')
+        return c - 'a' + 10;
+    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
+}
+
+size_t text_unescape(const char *at, const char *end, char *ret)
+{
+    static const char from[] = "\\\"ntr", to[] = "\\\"\n\t\r";
+    if (at == end)
+        return 0;
+    const char *simple = memchr(from, *at, sizeof(from) - 1);
+    if (simple != NULL) {
+        *ret = to[simple - from];
+        return 1;
+    }
+    int high = *at == 'x' && end - at > 2 ? hex_digit(at[1]) : -1;
+    int low = high >= 0 ? hex_digit(at[2]) : -1;
+    if (low < 0)
+        return 0;
+    *ret = (char)(high << 4 | low);
+    return 3;
+}

@@ -20,4 +20,7 @@ __attribute__((format(printf, 1, 2))) void text_line(const char *format, ...);
 /* The same on standard error, after "coordctl: ". */
 __attribute__((format(printf, 1, 2))) void text_message(const char *format, ...);
 
+/* Reads what follows the backslash of \\ \" \n \t \r or \xHH. Returns its length, or 0. */
+size_t text_unescape(const char *at, const char *end, char *ret);
+
 #endif

@@ -30,7 +30,7 @@ static char *read_file(const char *name, size_t *ret_length)
         text = memory_resize(text, length + READ_BYTES, 1);
         got = fread(text + length, 1, READ_BYTES, file);
         length += got;
-    } while (got > 0 && length <= FILE_BYTES_MAX);
+    } while (!feof(file) && !ferror(file) && length <= FILE_BYTES_MAX);
     bool failed = ferror(file) != 0;
     if (!is_input)
         fclose(file);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "tools/coordctl/memory.h"
+#include "tools/coordctl/text.h"
 #include "tools/coordctl/units.h"
 
 struct word {
@@ -31,34 +32,6 @@ __attribute__((format(printf, 2, 3))) static bool refuse(char *why, const char *
 
 /* ---- words ---- */
 
-static int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
-
-/* What stands behind a backslash; how many characters it takes, or 0. */
-static size_t unescape(const char *at, const char *end, char *ret)
-{
-    static const char from[] = "\\\"ntr", to[] = "\\\"\n\t\r";
-    if (at == end)
-        return 0;
-    const char *simple = memchr(from, *at, sizeof(from) - 1);
-    if (simple != NULL) {
-        *ret = to[simple - from];
-        return 1;
-    }
-    int high = *at == 'x' && end - at > 2 ? hex_digit(at[1]) : -1;
-    int low = high >= 0 ? hex_digit(at[2]) : -1;
-    if (low < 0)
-        return 0;
-    *ret = (char)(high << 4 | low);
-    return 3;
-}
-
 static bool is_blank(char c)
 {
     return c == ' ' || c == '\t';
@@ -70,7 +43,7 @@ static const char *unquote(const char *at, const char *end, char **out, char *wh
     char quote = *at++;
     for (; at < end && *at != quote; at++) {
         if (quote == '"' && *at == '\\') {
-            size_t taken = unescape(at + 1, end, *out);
+            size_t taken = text_unescape(at + 1, end, *out);
             if (taken == 0) {
                 refuse(why, "a \\ in \"...\" is not one of \\\\ \\\" \\n \\t \\r \\xHH");
                 return NULL;

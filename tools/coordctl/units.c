@@ -239,6 +239,25 @@ size_t units_distance(const char *a, const char *b)
     return of[a_length][b_length];
 }
 
+char *units_path_resolve(const char *directory, const char *path)
+{
+    char *whole = memory_join(path[0] == '/' ? "" : directory, "/", path), *out = whole;
+    for (const char *at = whole; *at != '\0';) {
+        size_t length = strcspn(++at, "/");
+        if (length == 2 && strncmp(at, "..", 2) == 0) {
+            while (out > whole && *--out != '/')
+                continue;
+        } else if (length > 1 || (length == 1 && *at != '.')) {
+            *out++ = '/';
+            memmove(out, at, length);
+            out += length;
+        }
+        at += length;
+    }
+    out[out == whole] = '\0'; /* the root keeps its slash */
+    return whole;
+}
+
 const char *units_path_inside(const char *path)
 {
     if (strncmp(path, "/ls/", 4) != 0)

@@ -49,6 +49,9 @@ bool units_is_text(const void *data, size_t length);
 /* A path as the cell names it: without the cell's own name, "/ls/...". */
 const char *units_path_inside(const char *path);
 
+/* The absolute form of a path, without ".", ".." and empty components. The caller frees it. */
+char *units_path_resolve(const char *directory, const char *path);
+
 /* The columns that a UTF-8 text takes on a terminal, one for each code point. */
 size_t units_columns(const char *text);
 

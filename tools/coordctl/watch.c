@@ -4,8 +4,11 @@
  * The library calls back in its own thread, where nothing may block on the cell;
  * so events go through a queue to the main thread. When the queue is full the callback
  * waits: a slow reader of our output slows nobody but us, and once the library has
- * 1024 more waiting, they become one resync. */
+ * 1024 more waiting, they become one resync. In the shell the callback never waits, because it
+ * would delay the news of a lost lock: a full queue becomes one resync at once. */
 #define _GNU_SOURCE
+#include "tools/coordctl/watch.h"
+
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdlib.h>
@@ -21,7 +24,7 @@
 #include "tools/coordctl/text.h"
 #include "tools/coordctl/units.h"
 
-enum { QUEUE_COUNT_MAX = 256, MS_PER_S = 1000 };
+enum { QUEUE_COUNT_MAX = 256, SHELL_QUEUE_COUNT_MAX = 2048, MS_PER_S = 1000 };
 
 struct record {
     coord_event_kind kind; /* 0: the present state */
@@ -36,12 +39,21 @@ struct record {
 struct queue {
     pthread_mutex_t mutex;
     pthread_cond_t taken;
-    struct record records[QUEUE_COUNT_MAX]; /* a ring */
-    size_t first, count;
+    struct record *records; /* owned; a ring */
+    size_t first, count, capacity;
+    bool never_waits;
     bool closed;         /* nobody takes any more */
-    const char *opening; /* the watched path, until the watch is open */
+    const char *opening; /* the watched path, while the callback must not wait for ever */
     int64_t open_deadline_ms;
     uint64_t resynced; /* events up to this revision are covered by a resync */
+};
+
+struct watcher {
+    const struct arguments *a; /* borrowed */
+    coord_watch *watch;        /* owned */
+    struct queue queue;
+    uint64_t shown; /* the revision of the present state */
+    bool told;      /* to end, by a signal */
 };
 
 static void record_release(struct record *r)
@@ -75,9 +87,10 @@ static void wait_for_room(struct queue *q, uint64_t revision)
     struct timespec until;
     clock_gettime(CLOCK_REALTIME, &until);
     until.tv_sec += q->open_deadline_ms / MS_PER_S + 1;
-    if (pthread_cond_timedwait(&q->taken, &q->mutex, &until) == 0 || q->opening == NULL)
+    if (!q->never_waits &&
+        (pthread_cond_timedwait(&q->taken, &q->mutex, &until) == 0 || q->opening == NULL))
         return;
-    for (size_t i = 0; i < QUEUE_COUNT_MAX; i++)
+    for (size_t i = 0; i < q->capacity; i++)
         record_release(&q->records[i]);
     q->records[q->first] = record_of(
         &(coord_event){.kind = COORD_EVENT_RESYNC, .path = q->opening, .revision = revision});
@@ -89,10 +102,10 @@ static void queue_put(void *context, const coord_event *event)
 {
     struct queue *q = context;
     pthread_mutex_lock(&q->mutex);
-    while (q->count == QUEUE_COUNT_MAX && !q->closed)
+    while (q->count == q->capacity && !q->closed)
         wait_for_room(q, event->revision);
     if (!q->closed && event->revision > q->resynced) {
-        q->records[(q->first + q->count) % QUEUE_COUNT_MAX] = record_of(event);
+        q->records[(q->first + q->count) % q->capacity] = record_of(event);
         q->count++;
     }
     pthread_mutex_unlock(&q->mutex);
@@ -106,7 +119,7 @@ static bool queue_take(struct queue *q, struct record *ret)
     bool some = q->count > 0;
     if (some) {
         *ret = q->records[q->first];
-        q->first = (q->first + 1) % QUEUE_COUNT_MAX;
+        q->first = (q->first + 1) % q->capacity;
         q->count--;
         pthread_cond_signal(&q->taken);
     }
@@ -221,27 +234,41 @@ static bool is_in_there(const struct arguments *a, const struct record *r, uint6
            strcmp(r->path, units_path_inside(a->operands[0])) == 0;
 }
 
-static int follow(struct cell *cell, const struct arguments *a, struct queue *q, uint64_t shown)
+size_t watcher_pending(struct watcher *w)
 {
-    bool told = false;
+    pthread_mutex_lock(&w->queue.mutex);
+    size_t count = w->queue.count;
+    pthread_mutex_unlock(&w->queue.mutex);
+    return count;
+}
+
+int watcher_print(struct watcher *w)
+{
+    int code = EXIT_DONE;
+    struct record r;
+    for (size_t left = watcher_pending(w);
+         left > 0 && code == EXIT_DONE && !w->told && queue_take(&w->queue, &r); left--) {
+        if (is_in_there(w->a, &r, w->shown))
+            record_release(&r);
+        else
+            code = handle(w->a, &r, &w->told);
+    }
+    return code;
+}
+
+static int follow(struct cell *cell, const struct arguments *a, struct watcher *w)
+{
     for (;;) {
-        struct record r;
-        while (!told && queue_take(q, &r)) {
-            if (is_in_there(a, &r, shown)) {
-                record_release(&r);
-                continue;
-            }
-            int code = handle(a, &r, &told);
-            if (code != EXIT_DONE)
-                return code;
-        }
-        if (told)
-            return EXIT_DONE;
+        int code = watcher_print(w);
+        if (code != EXIT_DONE || w->told)
+            return code;
+        if (watcher_pending(w) > 0)
+            continue;
         if (atomic_load(&cell->session_lost)) {
             text_message("%s: the session expired; the watch has ended", a->operands[0]);
             return EXIT_LOST;
         }
-        told = signals_is_end(signals_wait(-1));
+        w->told = signals_is_end(signals_wait(-1));
     }
 }
 
@@ -278,30 +305,56 @@ static uint32_t what_of(const struct arguments *a)
     return what;
 }
 
-static int watch(struct cell *cell, const struct arguments *a, struct queue *q)
+static int watch(struct cell *cell, const struct arguments *a, struct watcher *w)
 {
+    struct queue *q = &w->queue;
     coord_watch_options options = COORD_WATCH_OPTIONS_INIT;
     options.what = what_of(a);
     options.from_revision = a->from_revision;
-    coord_watch *watch;
     coord_stat stat;
     coord_error error = coord_watch_open_with(cell->session, a->operands[0], &options, queue_put, q,
-                                              a->deadline_ms, &stat, &watch);
+                                              a->deadline_ms, &stat, &w->watch);
     if (error != COORD_OK)
         return cell_refused(cell, a->operands[0], error);
     pthread_mutex_lock(&q->mutex);
-    q->opening = NULL;
+    if (!q->never_waits)
+        q->opening = NULL;
     pthread_mutex_unlock(&q->mutex);
-    bool told = false;
-    int code = EXIT_DONE;
-    uint64_t shown = 0;
-    if (a->from_revision == 0)
-        code = show_present(cell, a, &stat, &told, &shown);
-    if (code == EXIT_DONE && !told)
-        code = follow(cell, a, q, shown);
-    queue_close(q);
-    coord_watch_close(watch);
+    return a->from_revision == 0 ? show_present(cell, a, &stat, &w->told, &w->shown) : EXIT_DONE;
+}
+
+int watcher_open(struct cell *cell, const struct arguments *a, struct watcher **ret)
+{
+    size_t capacity = cell->in_shell ? SHELL_QUEUE_COUNT_MAX : QUEUE_COUNT_MAX;
+    struct watcher *w = memory_resize(NULL, 1, sizeof(*w));
+    *w = (struct watcher){.a = a,
+                          .queue = {.records = memory_resize(NULL, capacity, sizeof(struct record)),
+                                    .capacity = capacity,
+                                    .never_waits = cell->in_shell,
+                                    .opening = units_path_inside(a->operands[0]),
+                                    .open_deadline_ms = a->deadline_ms}};
+    pthread_mutex_init(&w->queue.mutex, NULL);
+    pthread_cond_init(&w->queue.taken, NULL);
+    int code = watch(cell, a, w);
+    if (code == EXIT_DONE)
+        *ret = w;
+    else
+        watcher_close(w);
     return code;
+}
+
+void watcher_close(struct watcher *w)
+{
+    if (w == NULL)
+        return;
+    queue_close(&w->queue);
+    coord_watch_close(w->watch);
+    for (struct record r; queue_take(&w->queue, &r);)
+        record_release(&r);
+    pthread_cond_destroy(&w->queue.taken);
+    pthread_mutex_destroy(&w->queue.mutex);
+    free(w->queue.records);
+    free(w);
 }
 
 int watch_node(struct cell *cell, const struct arguments *a)
@@ -311,14 +364,10 @@ int watch_node(struct cell *cell, const struct arguments *a)
     int code = cell_need_session_to_follow(cell);
     if (code != EXIT_DONE)
         return code;
-    struct queue q = {.opening = units_path_inside(a->operands[0]),
-                      .open_deadline_ms = a->deadline_ms};
-    pthread_mutex_init(&q.mutex, NULL);
-    pthread_cond_init(&q.taken, NULL);
-    code = watch(cell, a, &q);
-    for (struct record r; queue_take(&q, &r);)
-        record_release(&r);
-    pthread_cond_destroy(&q.taken);
-    pthread_mutex_destroy(&q.mutex);
+    struct watcher *w = NULL;
+    code = watcher_open(cell, a, &w);
+    if (code == EXIT_DONE)
+        code = follow(cell, a, w);
+    watcher_close(w);
     return code;
 }

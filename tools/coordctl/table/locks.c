@@ -12,8 +12,11 @@ static const struct option_row option_delay = {
     .maximum_ms = 60000};
 static const struct option_row option_force = {
     .name = "force", SETS_SWITCH(force), .help = "revoke the lock from its holders"};
-static const struct option_row option_follow = {
-    .name = "follow", SETS_SWITCH(follow), .help = "print every leader change, until INT or TERM"};
+static const struct option_row option_follow = {.name = "follow",
+                                                .own_process = true,
+                                                SETS_SWITCH(follow),
+                                                .help =
+                                                    "print every leader change, until INT or TERM"};
 static const struct option_row option_try = {
     .name = "try", SETS_SWITCH(try_once), .help = "fail at once if the lock is held"};
 static const struct option_row option_wait = {.name = "wait",
@@ -68,7 +71,8 @@ static const struct command rows[] = {
                 "processes that left CMD's group. CMD should pass the sequencer to external\n"
                 "services as a fencing token.\n"
                 "\n"
-                "Without CMD, prints the sequencer and holds the lock until INT or TERM.\n",
+                "Without CMD, prints the sequencer and holds the lock until INT or TERM.\n"
+                "The interactive shell holds it until 'unlock PATH'.\n",
      .example = "lock --wait 30s /app/backup -- sh -c 'echo alone, by $COORD_LOCK_SEQUENCER'",
      .form = {.operands = "PATH [-- CMD ARG...]",
               .operands_min = 1,
@@ -77,6 +81,7 @@ static const struct command rows[] = {
               .options = {&option_shared, &option_delay, &option_try, &option_wait, &option_ttl,
                           &option_contain}},
      .holds = true,
+     .shell = SHELL_SESSION,
      .run = lock_hold},
     {.name = "elect",
      .summary = "campaign in an election and lead while CMD runs",
@@ -91,6 +96,7 @@ static const struct command rows[] = {
                           &option_value},
               .check = check_elect},
      .holds = true,
+     .shell = SHELL_SESSION,
      .run = lock_elect},
     {.name = "leader",
      .summary = "show the value and sequencer of an election's leader",
@@ -101,6 +107,7 @@ static const struct command rows[] = {
               .operands_min = 1,
               .operands_max = 1,
               .options = {&option_follow, &option_ttl}},
+     .shell = SHELL_SESSION,
      .run = leader_show},
     {.name = "resign",
      .summary = "force the leader of an election to resign",
@@ -112,6 +119,7 @@ static const struct command rows[] = {
      .form = {.operands = "[PATH]",
               .operands_max = 1,
               .options = {&option_if_seq, &option_wait_force}},
+     .shell = SHELL_SESSION,
      .run = force_resign},
     {.name = "locks",
      .summary = "list lock holders and waiters at PATH and below",
@@ -120,6 +128,7 @@ static const struct command rows[] = {
                 "expired session.\n",
      .example = "locks /app",
      .form = {.operands = "[PATH]", .operands_max = 1},
+     .shell = SHELL_SESSION | SHELL_PAGED | SHELL_HERE,
      .run = locks_show},
     {.name = "check",
      .summary = "check whether a sequencer's lock is still held",
@@ -127,6 +136,7 @@ static const struct command rows[] = {
                 "malformed.\n",
      .example = "check \"$COORD_LOCK_SEQUENCER\"",
      .form = {.operands = "SEQUENCER", .operands_min = 1, .operands_max = 1},
+     .shell = SHELL_SESSION,
      .run = locks_check},
     {.name = "unlock",
      .summary = "revoke a lock from its holders",
@@ -140,6 +150,7 @@ static const struct command rows[] = {
               .operands_max = 1,
               .options = {&option_force, &option_wait_force},
               .check = check_unlock},
+     .shell = SHELL_SESSION,
      .run = force_unlock},
     {.name = "session ls",
      .summary = "list the sessions of the cell",
@@ -147,6 +158,7 @@ static const struct command rows[] = {
                 "session.\n",
      .example = "session ls",
      .form = {.operands = ""},
+     .shell = SHELL_SESSION | SHELL_PAGED,
      .run = locks_sessions},
     {.name = "session kill",
      .summary = "end a session and release its locks and ephemeral nodes",
@@ -155,6 +167,7 @@ static const struct command rows[] = {
      .example = "session kill 12",
      .form =
          {.operands = "ID", .operands_min = 1, .operands_max = 1, .options = {&option_wait_force}},
+     .shell = SHELL_SESSION,
      .run = force_session_kill},
 };
 

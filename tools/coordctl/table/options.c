@@ -1,8 +1,10 @@
 /* options.c - the global options, and those that several topics share. */
 #include "tools/coordctl/table/table.h"
 
-const struct option_row option_stale = {
-    .name = "stale", SETS_SWITCH(stale), .help = "read from any server; works without a leader"};
+const struct option_row option_stale = {.name = "stale",
+                                        .own_process = true,
+                                        SETS_SWITCH(stale),
+                                        .help = "read from any server; works without a leader"};
 const struct option_row option_quorum = {
     .name = "quorum",
     SETS_SWITCH(quorum),
@@ -22,17 +24,20 @@ const struct option_row option_ttl = {
 
 static const struct option_row option_endpoints = {
     .name = "endpoints",
+    .own_process = true,
     SETS_TEXT(endpoints),
     .argument = "HOST:PORT,...",
     .help = "one or more servers of the cell (default $COORD_ENDPOINTS)"};
 static const struct option_row option_tls_dir = {
     .name = "tls-dir",
+    .own_process = true,
     SETS_TEXT(tls_dir),
     .argument = "DIR",
     .help = "connect with TLS and these files (default $COORD_TLS)",
     .shortest = 3};
 static const struct option_row option_tls_server_name = {
     .name = "tls-server-name",
+    .own_process = true,
     SETS_TEXT(server_name),
     .argument = "NAME",
     .help = "in the members' certificates (default $COORD_SERVER_NAME)",
@@ -60,3 +65,13 @@ const struct arguments_form arguments_global = {
     .operands = "",
     .options = {&option_endpoints, &option_tls_dir, &option_tls_server_name, &option_deadline,
                 &option_output, &option_json, &option_help, &option_version}};
+
+static const struct option_row option_script = {
+    .name = "file",
+    .letter = 'f',
+    SETS_TEXT(file),
+    .argument = "FILE",
+    .help = "run the commands in FILE; - is standard input"};
+
+const struct arguments_form arguments_shell = {.operands = "",
+                                               .options = {&option_script, &option_ttl}};

@@ -15,12 +15,14 @@ static const struct option_row option_from = {
     .help = "replay all events after REVISION; reports resync if\n"
             "the cell no longer has them"};
 static const struct option_row option_exec = {.name = "exec",
+                                              .own_process = true,
                                               SETS_TEXT(exec),
                                               .argument = "CMD",
                                               .help =
                                                   "run CMD with sh for each event, one at a time"};
 static const struct option_row option_render = {
     .name = "render",
+    .own_process = true,
     SETS_TEXT(render.target),
     .argument = "FILE",
     .help = "keep FILE equal to the node; with -r, a folder",
@@ -119,6 +121,7 @@ static const struct command rows[] = {
                           &option_once, &option_ttl, &option_value},
               .check = render_options_check},
      .holds = true,
+     .shell = SHELL_SESSION,
      .run = watch_node},
 };
 

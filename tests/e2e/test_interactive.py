@@ -1,0 +1,211 @@
+#!/usr/bin/env python3
+"""The interactive shell on a pseudo-terminal, and its scripts."""
+
+import os
+import pty
+import re
+import select
+import signal
+import subprocess
+import tempfile
+import termios
+import unittest
+from pathlib import Path
+
+import cell
+
+PROMPT = r"\]> "
+CTRL_C, CTRL_D, UP = "\x03", "\x04", "\x1b[A"
+PATIENT = ("--ttl", "60s", "--deadline", "60s")
+
+
+class Terminal:
+    def __init__(self, test: "Base", *arguments: str, **variables: str):
+        self.master, self.slave = pty.openpty()
+        test.addCleanup(os.close, self.master)
+        test.addCleanup(os.close, self.slave)
+        termios.tcsetwinsize(self.slave, (24, 200))
+        self.modes = termios.tcgetattr(self.slave)
+        self.unread = b""
+        self.process = cell.spawn(
+            ["setsid", "-c", cell.COORDCTL, *PATIENT, *arguments], cwd=test.top,
+            stdin=self.slave, stdout=self.slave, stderr=self.slave,
+            env={**test.own.environment(), "HOME": str(test.top), "TERM": "xterm", "NO_COLOR": "1",
+                 "LC_ALL": "C", "COORD_PAGER": "sed s/^/paged:/", **variables})
+        test.addCleanup(self.process.wait)
+        test.addCleanup(self.process.kill)
+        self.greeting = self.expect(r"test:/ \S*\[safe\]\S*> ")
+
+    def expect(self, pattern: str, keys: str = "") -> str:
+        """Types the keys, and returns the output up to the end of the pattern."""
+        def match() -> re.Match[bytes] | None:
+            while select.select([self.master], [], [], 0)[0]:
+                self.unread += os.read(self.master, 65536).replace(b"\r", b"")
+            return re.search(pattern.encode(), self.unread, re.S)
+
+        os.write(self.master, keys.encode())
+        try:
+            end = cell.until(match, 60, pattern).end()
+        except AssertionError as error:
+            raise AssertionError(f"{error}, in {self.unread!r}") from None
+        seen, self.unread = self.unread[:end], self.unread[end:]
+        return seen.decode()
+
+    def run(self, line: str) -> str:
+        """Returns the output between the line and the next prompt."""
+        self.expect("\n", line + "\r")
+        return self.expect(PROMPT).rpartition("\n")[0]
+
+    def leave(self) -> int:
+        self.expect("\n", CTRL_D)
+        return self.process.wait(60)
+
+
+class Base(unittest.TestCase):
+    own: cell.Cell
+
+    @classmethod
+    def setUpClass(cls):
+        cls.own = cls.enterClassContext(cell.Cell(members=1, options=cell.STEADY))
+
+    def setUp(self):
+        self.top = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+
+class Interactive(Base):
+    def test_tab_completes_live_names_with_any_characters(self):
+        names = ["a two words", "b$(touch ran)", "c`touch ran`", "d'q\"\\n", "e é日本 | x &"]
+        t = Terminal(self)
+        t.run("mkdir names")
+        t.run("cd --deadline 60s nam\t")
+        self.assertEqual(t.run("pw\t"), "/names")
+        for name in names:
+            self.own.ok("put", f"/names/{name}", f"of {name}")
+            for start in ("", "'/names/", '"../names/'):
+                self.assertEqual(t.run(f"get --dead\t60s {start}{name[0]}\t"), f"of {name}")
+        self.assertEqual(t.run("get --deadline 60s 'e é日\t"), f"of {names[-1]}")
+        t.expect(r"a two words +b\$.*test:/names \[safe\]> get", "get --deadline 60s \t")
+        self.assertFalse((self.top / "ran").exists())
+
+    def test_history_outlives_the_shell_without_values(self):
+        saved = self.top / ".coordctl_history"
+        saved.write_text("pwd\n" * 3000)
+        t = Terminal(self)
+        self.assertEqual(saved.read_text(), "pwd\n" * 2000)
+        saved.unlink()
+        for line in ("put /password hunter2", "ptu /password hunter2", "get /password"):
+            t.run(line)
+        self.assertEqual(t.leave(), 0)
+        self.assertEqual(saved.read_text(), "put /password \nget /password\n")
+        self.assertEqual(saved.stat().st_mode & 0o777, 0o600)
+        self.assertEqual(Terminal(self).run(UP), "hunter2")
+
+    def test_ctrl_c_cancels_the_command_and_keeps_the_locks(self):
+        other, t = Terminal(self), Terminal(self)
+        other.run("lock /busy")
+        sequencer = t.run("lock /mine")
+        for keys, sign in (("put /mine half", "half"), ("lock /busy\r", "waiting for session"),
+                           ("watch /mine\r", "present"), ("leader --follow /mine\r", "\n.+\n"),
+                           ("put /mine <<END\rhalf\r", "half\n> ")):
+            t.expect(sign, keys)
+            t.expect(r"\n[^\n]*1 lock" + PROMPT, CTRL_C)
+        self.assertEqual(t.run("get /mine"), "")
+        self.assertIn("already holds", t.run("lock mine"))
+        self.own.ok("check", sequencer)
+        self.assertIn("does not hold", t.run("unlock /busy"))
+        self.assertEqual(t.run("unlock mine"), "")
+        self.assertIsNone(self.own.lock("/mine"))
+        other.process.terminate()
+        self.assertEqual(other.process.wait(60), 128 + signal.SIGTERM)
+        self.assertEqual(termios.tcgetattr(other.slave), other.modes)
+        cell.until(lambda: self.own.lock("/busy") is None, 30, "no holder and no waiter")
+
+    def test_news_appears_above_the_line_being_typed(self):
+        t = Terminal(self)
+        t.run("lock /revoked")
+        t.run("watch --value /news &")
+        t.expect("job", "job")
+        self.own.ok("put", "/news", "red\x1b[31m")
+        t.expect(r"created +/news.*red\\x1b\[31m\n.*1 lock\]> job")
+        self.own.ok("unlock", "--force", "/revoked")
+        t.expect(r"/revoked: lock lost.*\[safe\]> job")
+        self.assertEqual(t.run("s"), "[1] watch --value /news &")
+        t.expect("\n.*is-present\n.*" + PROMPT, "watch news --exec 'echo is-$COORD_EVENT_KIND' &\r")
+        self.assertEqual([t.run(line) for line in ("kill %1", "kill 2", "jobs")], [""] * 3)
+
+    def test_an_expired_session_is_replaced(self):
+        t = Terminal(self)
+        for line in ("elect /post --value me", "create -e /alive", "watch /after &"):
+            t.run(line)
+        self.own.ok("session", "kill", str(self.own.lock("/post")["holders"][0]["session"]))
+        t.expect(r"/post: lock lost.*a new session.*absent +/after.*\[safe\]> ")
+        self.assertIn("no such node", t.run("get /alive"))
+        t.expect("created +/after", "put /after 1\r")
+
+    def test_the_prompt_shows_jeopardy_while_the_cell_is_down(self):
+        t = Terminal(self, "--ttl", "2s")
+        self.own.server(1).pause()
+        try:
+            t.expect(r"\[jeopardy\]> ")
+            t.expect("typed-on\n", "get /\ttyped-on\r")
+            t.expect(PROMPT, CTRL_C)
+            t.expect("\n/\n", "pwd\r")
+        finally:
+            self.own.server(1).resume()
+        t.expect(r"\[safe\]> ")
+        self.own.wait_ready()
+
+    def test_colours_and_the_pager(self):
+        self.assertIn("\x1b[32m[safe]", Terminal(self, NO_COLOR="").greeting)
+        self.own.ok("put", "/long", "a\x1b\n" * 30)
+        t = Terminal(self)
+        self.assertNotIn("\x1b", t.greeting)
+        self.assertEqual(t.run("get long").split(), [r"paged:a\x1b"] * 30)
+        self.assertEqual(t.run("get long | wc -l"), "30")
+        self.assertIn("paged:Shell commands:", t.run("help"))
+        self.assertIn("a\\x1b\n" * 29, Terminal(self, COORD_PAGER="./missing").run("get long"))
+
+
+class Scripts(Base):
+    def script(self, text: str) -> subprocess.CompletedProcess[str]:
+        return self.own.ctl(*PATIENT, input=text, cwd=self.top)
+
+    def test_a_script_stops_at_the_first_error(self):
+        for line, code in (("cd /missing", 1), ("get 'a", 2), ("lock /l -- sh -c 'exit 7'", 7),
+                           ("put /never", 1), ("pwd > /dev/full", 1), ("pwd\0", 2)):
+            done = self.script(f"# comment\n\npwd\n{line}\nput /never 1\n")
+            self.assertEqual((done.returncode, done.stdout), (code, "/\n"), line)
+            self.assertIn("standard input: line 4: ", done.stderr)
+        self.assertEqual(self.script("lock /l -- false &\nwait\nput /never 1").returncode, 1)
+        self.assertEqual(self.script("exit 9\nput /never 1").returncode, 9)
+        self.assertEqual(self.own.ctl("get", "/never").returncode, 1)
+
+    def test_empty_input_is_a_usage_error(self):
+        for done in (self.own.ctl(), self.script("")):
+            self.assertEqual((done.returncode, done.stderr[:6]), (2, "Usage:"))
+        self.assertEqual(self.own.ctl("-f", "/dev/null").returncode, 0)
+        self.assertEqual(self.own.ctl("-f", "/dev/null", "status").returncode, 2)
+
+    def test_files_are_read_as_editors_save_them(self):
+        for encoding in ("utf-8", "utf-16-le", "utf-16-be"):
+            for mark in ("", "\ufeff"):
+                (self.top / "s").write_bytes(f"{mark}echo é😀\r\npwd".encode(encoding))
+                self.assertEqual(self.own.ok("-f", str(self.top / "s")), "é😀\n/\n")
+
+    def test_redirections(self):
+        done = self.script("mkdir /r\ncd r\ntxn -f - <<'END' > log\nput /r/a x\nEND\nget a > f\n"
+                           "get a >> f\nput b < f >> log\nget b | tr x y\nls\ncd -\npwd\n")
+        self.assertEqual((done.stdout, done.stderr), ("y\ny\na\nb\n/\n", ""))
+
+    def test_the_loss_of_a_lock_stops_a_script(self):
+        (self.top / "s").write_text("lock /guard\nlock /inner -- sleep 600\nput /unguarded 1\n")
+        with self.own.begin(*PATIENT, "-f", str(self.top / "s")) as script:
+            cell.until(lambda: "/inner" in self.own.ok("locks"), 60, "the command runs")
+            self.own.ok("unlock", "--force", "/guard")
+            self.assertEqual(script.wait(), 76)
+            self.assertRegex(script.complained(), "(?s)/guard: lock lost.*s: line 2: ")
+        self.assertEqual(self.own.ctl("get", "/unguarded").returncode, 1)
+
+
+if __name__ == "__main__":
+    cell.main()

@@ -1,0 +1,250 @@
+/* editor.c - the prompt and line editing. libedit is loaded here, so single commands and scripts
+ * neither need it nor pay for it. It gets its keys from read_key, which also reports news. */
+#define _GNU_SOURCE
+#include <errno.h>
+#include <histedit.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include <wchar.h>
+
+#include "tools/coordctl/memory.h"
+#include "tools/coordctl/shell/history.h"
+#include "tools/coordctl/shell/inner.h"
+#include "tools/coordctl/shell/screen.h"
+#include "tools/coordctl/shell/tab.h"
+#include "tools/coordctl/text.h"
+
+#include "libcoord/src/io/symbols.h"
+
+#define FUNCTIONS(X)                                                                    \
+    X(el_init)                                                                          \
+    X(el_end)                                                                           \
+    X(el_gets)                                                                          \
+    X(el_set) X(el_wset) X(el_get) X(el_line) X(el_insertstr) X(el_resize) X(el_source) \
+        X(history_init) X(history_end) X(history)
+
+static struct {
+    FUNCTIONS(SYMBOL_POINTER)
+} libedit;
+
+/* Tells libedit that the text takes no room. */
+#define UNSEEN(text) "\1" text "\1"
+
+struct editor {
+    struct shell *shell; /* borrowed: it owns the editor */
+    EditLine *line;      /* owned */
+    History *history;    /* owned */
+    FILE *out;
+    char *prompt; /* owned */
+    size_t prompt_width;
+    bool continues; /* a here-document is being read */
+    bool is_shown;
+};
+
+static struct editor *editor_of(EditLine *line)
+{
+    void *editor = NULL;
+    libedit.el_get(line, EL_CLIENTDATA, &editor);
+    return editor;
+}
+
+static char *make_prompt(const struct editor *e, bool colours)
+{
+    struct shell *sh = e->shell;
+    if (e->continues)
+        return memory_join("> ", "", "");
+    struct link_news news = link_news(sh);
+    char *raw =
+        memory_join(news.cell_name[0] != '\0' ? news.cell_name : "coord", ":", sh->directory);
+    char *place = text_escape(raw, strlen(raw)), *prompt, locks[UNITS_TIME_BYTES] = "";
+    if (sh->held_count > 0)
+        snprintf(locks, sizeof(locks), ", %zu lock%s", sh->held_count,
+                 sh->held_count > 1 ? "s" : "");
+    const char *tint = link_is_safe(sh) ? UNSEEN(COLOUR_GREEN) : UNSEEN(COLOUR_RED);
+    if (asprintf(&prompt, "%s%s %s[%s%s]%s> ", colours ? UNSEEN(COLOUR_BLUE) : "", place,
+                 colours ? tint : "", link_state(sh), locks, colours ? UNSEEN(COLOUR_OFF) : "") < 0)
+        abort();
+    free(place);
+    free(raw);
+    return prompt;
+}
+
+static void update_prompt(struct editor *e)
+{
+    char *prompt = make_prompt(e, e->shell->colours), *plain = make_prompt(e, false);
+    if (e->prompt != NULL && strcmp(prompt, e->prompt) != 0)
+        editor_hide(e);
+    free(e->prompt);
+    e->prompt = prompt;
+    e->prompt_width = screen_width(plain, strlen(plain));
+    free(plain);
+}
+
+static char *get_prompt(EditLine *line)
+{
+    return editor_of(line)->prompt;
+}
+
+void editor_hide(struct editor *e)
+{
+    if (e == NULL || !e->is_shown)
+        return;
+    e->is_shown = false;
+    const LineInfo *typed = libedit.el_line(e->line);
+    size_t width =
+        e->prompt_width + screen_width(typed->buffer, (size_t)(typed->cursor - typed->buffer));
+    size_t rows = width / screen_size().columns;
+    if (rows > 0 && !screen_is_dumb())
+        fprintf(e->out, "\033[%zuA", rows);
+    fputs(screen_is_dumb() ? "\n" : "\r\033[J", e->out);
+    fflush(e->out);
+}
+
+static void show(struct editor *e)
+{
+    if (process_take_redraw()) { /* after Ctrl-Z, the terminal has the modes of another shell */
+        editor_hide(e);
+        libedit.el_set(e->line, EL_PREP_TERM, 0);
+        libedit.el_set(e->line, EL_PREP_TERM, 1);
+        libedit.el_resize(e->line);
+    }
+    update_prompt(e);
+    if (!e->is_shown)
+        libedit.el_set(e->line, EL_REFRESH);
+    e->is_shown = true;
+}
+
+/* Returns 1, or 0 to abandon the line. Reads single bytes: later ones belong to the command. */
+static int read_key(EditLine *line, wchar_t *ret)
+{
+    struct editor *e = editor_of(line);
+    mbstate_t state = {0};
+    for (show(e); !shell_is_cancelled(e->shell);) {
+        char byte;
+        bool readable = shell_wait(e->shell, STDIN_FILENO, -1, true);
+        show(e);
+        if (!readable || shell_is_cancelled(e->shell))
+            continue;
+        ssize_t got = read(STDIN_FILENO, &byte, 1);
+        if (got < 0 && (errno == EINTR || errno == EAGAIN))
+            continue;
+        if (got <= 0)
+            break;
+        size_t taken = mbrtowc(ret, &byte, 1, &state);
+        if (taken == (size_t)-1)
+            *ret = 0xfffd; /* the replacement character */
+        if (taken != (size_t)-2)
+            return 1;
+    }
+    *ret = 0;
+    return 0;
+}
+
+static unsigned char on_tab(EditLine *line, wint_t key)
+{
+    (void)key;
+    struct editor *e = editor_of(line);
+    if (e->continues)
+        return libedit.el_insertstr(line, "\t") == 0 ? CC_REFRESH : CC_ERROR;
+    const LineInfo *typed = libedit.el_line(line);
+    const struct complete_scope scope = {e->shell->cell.client, e->shell->directory,
+                                         &shell_builtins};
+    struct completion candidates;
+    char *before = memory_copy(typed->buffer, (size_t)(typed->cursor - typed->buffer));
+    char *text = tab_complete(&scope, before,
+                              *(typed->cursor < typed->lastchar ? typed->cursor : ""), &candidates);
+    unsigned char result = CC_REFRESH_BEEP;
+    if (text[0] != '\0' && libedit.el_insertstr(line, text) == 0) {
+        result = CC_REFRESH;
+    } else if (candidates.count > 1) {
+        editor_hide(e);
+        tab_list(&candidates, e->out);
+        result = CC_NORM;
+    }
+    completion_release(&candidates);
+    free(text);
+    free(before);
+    return result;
+}
+
+static void remember(void *context, const char *line)
+{
+    struct editor *e = context;
+    libedit.history(e->history, &(HistEvent){0}, H_ENTER, line);
+}
+
+char *editor_read(struct editor *e, bool continues)
+{
+    int count;
+    e->continues = continues;
+    update_prompt(e);
+    libedit.el_set(e->line, EL_PREP_TERM,
+                   1); /* before the prompt, or early keys are echoed twice */
+    e->is_shown = true;
+    const char *typed = libedit.el_gets(e->line, &count);
+    e->is_shown = false;
+    libedit.el_set(e->line, EL_PREP_TERM, 0);
+    if (process_interruption() != 0) {
+        fputs("^C", e->out);
+        return NULL;
+    }
+    size_t length = typed != NULL ? strlen(typed) : 0;
+    if (length == 0 || typed[length - 1] != '\n') /* half a line must not run */
+        return NULL;
+    char *line = memory_copy(typed, length - 1);
+    if (!continues && line[0] != '\0' && line[0] != ' ')
+        remember(e, line);
+    return line;
+}
+
+static void configure(struct editor *e)
+{
+    static const char *const keys[][2] = {
+        {"^I", "complete"},
+        {"^R", "em-inc-search-prev"},
+        {"^W", "ed-delete-prev-word"},
+        {"\\e[3~", "ed-delete-next-char"},
+        {"\\e[1;5C", "em-next-word"},
+        {"\\e[1;5D", "ed-prev-word"},
+    };
+    libedit.history(e->history, &(HistEvent){0}, H_SETSIZE, HISTORY_LINES_MAX);
+    libedit.history(e->history, &(HistEvent){0}, H_SETUNIQUE, 1);
+    libedit.el_set(e->line, EL_CLIENTDATA, e);
+    libedit.el_set(e->line, EL_EDITOR, "emacs");
+    libedit.el_set(e->line, EL_PROMPT_ESC, get_prompt, '\1');
+    libedit.el_set(e->line, EL_HIST, libedit.history, e->history);
+    libedit.el_set(e->line, EL_GETCFN, read_key);
+    /* The wide form borrows the names; the narrow one leaks copies of them. */
+    libedit.el_wset(e->line, EL_ADDFN, L"complete", L"Complete the word", on_tab);
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+        libedit.el_set(e->line, EL_BIND, keys[i][0], keys[i][1], NULL);
+    libedit.el_source(e->line, NULL);
+    libedit.el_set(e->line, EL_BIND, keys[0][0], keys[0][1], NULL); /* `bind -v` resets all keys */
+}
+
+int editor_open(struct shell *sh)
+{
+    /* Debian's name of the library, and that of other distributions. */
+    if (!symbols_load("libedit.so.2", FUNCTIONS(SYMBOL_NAME), &libedit) &&
+        !symbols_load("libedit.so.0", FUNCTIONS(SYMBOL_NAME), &libedit)) {
+        text_message("the interactive shell needs libedit (Debian: libedit2): %s", dlerror());
+        return EXIT_REFUSED;
+    }
+    struct editor *e = sh->editor = memory_resize(NULL, 1, sizeof(*e));
+    *e = (struct editor){.shell = sh, .out = screen_stream(), .history = libedit.history_init()};
+    e->line = libedit.el_init("coordctl", stdin, e->out, stderr);
+    if (e->line == NULL || e->history == NULL)
+        abort();
+    configure(e);
+    history_file_read(remember, e);
+    return EXIT_DONE;
+}
+
+void editor_close(struct editor *e)
+{
+    libedit.el_end(e->line);
+    libedit.history_end(e->history);
+    free(e->prompt);
+    free(e);
+}

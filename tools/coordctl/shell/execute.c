@@ -1,0 +1,137 @@
+/* execute.c - runs one line: as a built-in command, in the shell's session, or as a child process.
+ *
+ * A child is this program again. It runs the commands that supervise other processes, or whose
+ * calls coord_session_interrupt cannot cancel. */
+#define _GNU_SOURCE
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "tools/coordctl/shell/history.h"
+#include "tools/coordctl/shell/inner.h"
+#include "tools/coordctl/text.h"
+#include "tools/coordctl/usage.h"
+#include "tools/coordctl/watch.h"
+
+static bool is_named(const struct statement *s, const char *name)
+{
+    return s->command != NULL && strcmp(s->command->name, name) == 0;
+}
+
+static int run_child(struct shell *sh, struct statement **s)
+{
+    static const char *const formats[] = {"-otable", "-ojson", "-oraw"};
+    enum { DEFAULTS_COUNT = 5 };
+    char deadline[2 * UNITS_TIME_BYTES];
+    snprintf(deadline, sizeof(deadline), "--deadline=%" PRId64 "ms", sh->defaults.deadline_ms);
+    const char *argv[DEFAULTS_COUNT + WORDS_COUNT_MAX + 2] = {
+        "coordctl", "--endpoints", sh->defaults.endpoints, deadline, formats[sh->defaults.format]};
+    for (int i = 1; i < (*s)->argc; i++)
+        argv[DEFAULTS_COUNT + i - 1] = (*s)->argv[i];
+    struct launch launch = {"/proc/self/exe",
+                            argv,
+                            {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO},
+                            (*s)->words.background};
+    return launch.background ? jobs_start(sh, s, &launch)
+                             : shell_wait_for_child(sh, process_start(&launch));
+}
+
+static int follow(struct shell *sh, const struct arguments *a)
+{
+    struct watcher *w = NULL;
+    int code = watcher_open(&sh->cell, a, &w);
+    while (code == EXIT_DONE && !shell_is_cancelled(sh)) {
+        shell_wait(sh, -1, -1, false);
+        code = sh->cell.session != NULL ? watcher_print(w) : EXIT_LOST;
+    }
+    watcher_close(w);
+    return ferror(stdout) ? EXIT_DONE : code; /* streams_end judges a reader that has left */
+}
+
+static bool needs_child(const struct statement *s)
+{
+    const struct words *w = &s->words;
+    if ((s->command->shell & SHELL_SESSION) == 0 || s->arguments.own_process ||
+        s->arguments.child != NULL)
+        return true;
+    return w->background && (!is_named(s, "watch") || w->targets[ROLE_OUTPUT] != NULL ||
+                             w->targets[ROLE_APPEND] != NULL);
+}
+
+static int run_command(struct shell *sh, struct statement **statement)
+{
+    const struct statement *s = *statement;
+    const struct arguments *a = &s->arguments;
+    bool acquires = is_named(s, "lock") || is_named(s, "elect");
+    if ((s->command->shell & SHELL_BUILTIN) != 0)
+        return s->words.background || a->own_process
+                   ? usage_error(s->command,
+                                 "a shell command takes neither & nor connection options")
+                   : s->command->run(&sh->cell, a);
+    if (acquires && !s->words.background && a->endpoints == NULL && a->operands_count > 0 &&
+        held_has(sh, a->operands[0])) {
+        text_message("%s: this shell already holds the lock", a->operands[0]);
+        return EXIT_REFUSED;
+    }
+    if (needs_child(s))
+        return run_child(sh, statement);
+    if (a->ttl_ms != sh->defaults.ttl_ms)
+        text_message("warning: --ttl is ignored; 'coordctl --ttl' sets the shell's lease");
+    int code = link_need_session(sh, a->deadline_ms);
+    if (code != EXIT_DONE)
+        return code;
+    if (is_named(s, "watch"))
+        return s->words.background ? jobs_start(sh, statement, NULL) : follow(sh, a);
+    return acquires ? held_acquire(sh, a) : s->command->run(&sh->cell, a);
+}
+
+static bool releases_own_lock(struct shell *sh, const struct statement *s)
+{
+    const struct arguments *a = &s->arguments;
+    return !a->has_own_options && !a->own_process &&
+           (is_named(s, "unlock") ||
+            (is_named(s, "resign") && a->operands_count > 0 && held_has(sh, a->operands[0])));
+}
+
+static int dispatch(struct shell *sh, struct statement **statement)
+{
+    struct statement *s = *statement;
+    struct arguments *a = &s->arguments;
+    char why[ARGUMENTS_WHY_BYTES];
+    int at, code;
+    if (releases_own_lock(sh, s))
+        return held_release(sh, a->operands[0]);
+    arguments_init(a);
+    a->deadline_ms = sh->defaults.deadline_ms;
+    a->ttl_ms = sh->defaults.ttl_ms;
+    a->format = sh->defaults.format;
+    if (!arguments_parse_global(a, s->argc, s->argv, &at, why))
+        return usage_error(NULL, why);
+    s->command = usage_parse(&shell_builtins, s->argc - at, s->argv + at, a, &code);
+    if (s->command == NULL)
+        return code;
+    sh->cell.deadline_ms = a->deadline_ms;
+    code = run_command(sh, statement);
+    sh->cell.deadline_ms = sh->defaults.deadline_ms;
+    return code;
+}
+
+int execute_line(struct shell *sh, const char *line)
+{
+    struct statement *s = statement_new(line, sh->directory, &shell_builtins);
+    int code = EXIT_DONE;
+    if (sh->interactive && s->public_length > 0)
+        history_file_append(line, s->public_length);
+    if (s->wrong != NULL) {
+        text_message("%s", s->wrong);
+        code = EXIT_USAGE;
+    } else if (s->words.count > 0) {
+        struct streams streams;
+        code = streams_begin(sh, s, &streams);
+        if (code == EXIT_DONE)
+            code = dispatch(sh, &s);
+        code = streams_end(sh, &streams, code);
+    }
+    statement_free(s);
+    return code;
+}

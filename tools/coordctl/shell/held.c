@@ -1,0 +1,136 @@
+/* held.c - the locks and leaderships that the shell holds between commands. */
+#define _GNU_SOURCE
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/coordctl/hold.h"
+#include "tools/coordctl/memory.h"
+#include "tools/coordctl/shell/inner.h"
+#include "tools/coordctl/text.h"
+
+struct held {
+    struct held *next;
+    char *path; /* owned, like the handles */
+    coord_node *node;
+    coord_lock *lock;
+    coord_election *election; /* instead of the lock */
+};
+
+/* coord_lock_lost only reads the lock, but its parameter is not const. */
+static coord_lock *lock_of(const struct held *h)
+{
+    return h->lock != NULL ? h->lock : (coord_lock *)(uintptr_t)coord_election_lock(h->election);
+}
+
+static struct held **find(struct shell *sh, const char *path)
+{
+    struct held **at = &sh->held;
+    while (*at != NULL && strcmp((*at)->path, units_path_inside(path)) != 0)
+        at = &(*at)->next;
+    return at;
+}
+
+bool held_has(struct shell *sh, const char *path)
+{
+    return *find(sh, path) != NULL;
+}
+
+static coord_error acquire(struct shell *sh, const struct arguments *a, int64_t wait_ms,
+                           struct held *h)
+{
+    coord_lock_options options = COORD_LOCK_OPTIONS_INIT;
+    options.shared = a->shared;
+    options.delay_ms = (uint32_t)a->delay_ms;
+    if (a->value != NULL)
+        return coord_campaign_with(sh->cell.session, a->operands[0], a->value, strlen(a->value),
+                                   &options, wait_ms, &h->election);
+    return wait_ms == 0 ? coord_trylock_with(h->node, &options, a->deadline_ms, &h->lock)
+                        : coord_lock_acquire_with(h->node, &options, wait_ms, &h->lock);
+}
+
+int held_acquire(struct shell *sh, const struct arguments *a)
+{
+    const char *path = a->operands[0];
+    struct held h = {.next = sh->held};
+    coord_error error =
+        coord_open(sh->cell.session, path, COORD_CREATE | COORD_PARENTS, a->deadline_ms, &h.node);
+    if (error != COORD_OK)
+        return cell_refused(&sh->cell, path, error);
+    int64_t wait_ms = a->try_once ? 0 : a->wait_ms;
+    error = acquire(sh, a, sh->interactive ? 0 : wait_ms, &h);
+    if (error == COORD_ERR_LOCK_HELD && wait_ms != 0) {
+        hold_say_who_holds(&sh->cell, path);
+        error = acquire(sh, a, wait_ms, &h);
+    }
+    if (error != COORD_OK) {
+        int code = hold_not_acquired(&sh->cell, path, error, coord_error_detail());
+        coord_node_close(h.node);
+        return code;
+    }
+    h.path = memory_join(coord_node_path(h.node), "", "");
+    sh->held = memory_resize(NULL, 1, sizeof(h));
+    *sh->held = h;
+    sh->held_count++;
+    hold_print(a, path, lock_of(&h));
+    return EXIT_DONE;
+}
+
+/* After the deadline, the release continues in the background. */
+static coord_error let_go(const struct held *h, int64_t deadline_ms)
+{
+    return h->lock != NULL ? coord_unlock(h->lock, deadline_ms)
+                           : coord_resign(h->election, deadline_ms);
+}
+
+static void forget(struct shell *sh, struct held **at)
+{
+    struct held *h = *at;
+    *at = h->next;
+    sh->held_count--;
+    coord_node_close(h->node);
+    free(h->path);
+    free(h);
+}
+
+int held_release(struct shell *sh, const char *path)
+{
+    if (path == NULL && sh->held_count != 1) {
+        text_message("unlock: PATH is missing; this shell holds %zu locks", sh->held_count);
+        return EXIT_USAGE;
+    }
+    struct held **at = path != NULL ? find(sh, path) : &sh->held;
+    if (*at == NULL) {
+        text_message("%s: this shell does not hold the lock; see 'help unlock'", path);
+        return EXIT_REFUSED;
+    }
+    coord_error error = let_go(*at, sh->cell.deadline_ms);
+    int code = error == COORD_OK ? EXIT_DONE : cell_refused(&sh->cell, (*at)->path, error);
+    forget(sh, at);
+    return error == COORD_ERR_NOT_HELD ? EXIT_LOST : code;
+}
+
+void held_report_losses(struct shell *sh, bool expired)
+{
+    for (struct held **at = &sh->held, *h; (h = *at) != NULL;) {
+        if (!expired && !coord_lock_lost(lock_of(h))) {
+            at = &h->next;
+            continue;
+        }
+        shell_alarm(sh, h->path,
+                    link_is_safe(sh) ? "lock lost: it was taken by force"
+                                     : "lock lost: the session expired");
+        shell_fail(sh, EXIT_LOST);
+        (void)let_go(h, 0);
+        forget(sh, at);
+    }
+}
+
+void held_release_all(struct shell *sh)
+{
+    while (sh->held != NULL) {
+        if (sh->interactive)
+            text_message("%s: releasing the lock", sh->held->path);
+        (void)let_go(sh->held, 0);
+        forget(sh, &sh->held);
+    }
+}

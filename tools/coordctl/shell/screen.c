@@ -1,0 +1,50 @@
+/* screen.c - see screen.h. */
+#define _GNU_SOURCE
+#include "tools/coordctl/shell/screen.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+#include <wchar.h>
+
+#include "tools/coordctl/units.h"
+
+FILE *screen_stream(void)
+{
+    return isatty(STDOUT_FILENO) ? stdout : stderr;
+}
+
+struct screen screen_size(void)
+{
+    struct winsize size;
+    if (ioctl(STDIN_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_row == 0 || size.ws_col == 0)
+        return (struct screen){24, 80};
+    return (struct screen){size.ws_row, size.ws_col};
+}
+
+bool screen_is_dumb(void)
+{
+    const char *term = getenv("TERM");
+    return term == NULL || term[0] == '\0' || strcmp(term, "dumb") == 0 ||
+           !isatty(fileno(screen_stream()));
+}
+
+bool screen_has_colours(void)
+{
+    const char *off = getenv("NO_COLOR");
+    return (off == NULL || off[0] == '\0') && !screen_is_dumb();
+}
+
+size_t screen_width(const char *text, size_t length)
+{
+    size_t width = 0;
+    for (size_t i = 0; i < length;) {
+        uint32_t code;
+        size_t count = units_decode_utf8((const uint8_t *)text + i, length - i, &code);
+        int columns = count > 0 ? wcwidth((wchar_t)code) : 1;
+        width += columns >= 0 ? (size_t)columns : 1;
+        i += count > 0 ? count : 1;
+    }
+    return width;
+}

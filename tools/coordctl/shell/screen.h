@@ -1,0 +1,20 @@
+/* screen.h - the size and the abilities of the terminal. */
+#ifndef COORDCTL_SHELL_SCREEN_H
+#define COORDCTL_SHELL_SCREEN_H
+
+#include <stdbool.h>
+#include <stdio.h>
+
+struct screen {
+    size_t rows, columns;
+};
+
+/* For the prompt: standard output, or standard error if the former is no terminal. */
+FILE *screen_stream(void);
+struct screen screen_size(void);
+bool screen_is_dumb(void);
+bool screen_has_colours(void);
+/* The columns that UTF-8 text takes. */
+size_t screen_width(const char *text, size_t length);
+
+#endif

@@ -1,0 +1,121 @@
+/* statement.c - see statement.h. */
+#define _GNU_SOURCE
+#include "tools/coordctl/shell/statement.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/coordctl/memory.h"
+
+static void parse(struct statement *s, const struct topic *builtins)
+{
+    char why[ARGUMENTS_WHY_BYTES];
+    int at, taken;
+    if (!arguments_parse_global(&s->arguments, s->argc, s->argv, &at, why) || at == s->argc)
+        return;
+    s->arguments.help |= strcmp(s->argv[at], "help") == 0;
+    const struct command *c = command_find_with(builtins, s->argc - at, s->argv + at, &taken);
+    if (c == NULL)
+        return;
+    struct arguments_form form = c->form;
+    form.operands_min = 0;
+    form.check = NULL;
+    at += taken - 1;
+    if (arguments_parse(&s->arguments, &form, s->argc - at, s->argv + at, why) &&
+        !s->arguments.help && !s->arguments.version)
+        s->command = c;
+}
+
+/* The index of the word that `text` points into. */
+static int word_of(const struct words *w, const char *text)
+{
+    int i = w->count - 1;
+    while (w->list[i] > text)
+        i--;
+    return i;
+}
+
+/* An option's name stays, so that the recalled line fails instead of running without it. */
+static void hide_from(struct statement *s, const char *secret)
+{
+    int i = word_of(&s->words, secret);
+    size_t length = s->words.starts[i];
+    if (secret != s->words.list[i])
+        length += (size_t)(secret - s->words.list[i]) - (secret[-1] == '=');
+    if (length < s->public_length)
+        s->public_length = length;
+}
+
+static void hide_options(struct statement *s)
+{
+    const struct option_row *o;
+    for (size_t i = 0; (o = arguments_option(&s->command->form, i)) != NULL; i++) {
+        const char *value = NULL;
+        if (o->kind == OPTION_TEXT && arguments_kind(o->argument) == WORD_VALUE)
+            memcpy(&value, (const char *)&s->arguments + o->offset, sizeof(value));
+        if (value != NULL)
+            hide_from(s, value);
+    }
+}
+
+static void resolve(struct statement *s, uint32_t index, const char *directory)
+{
+    struct arguments *a = &s->arguments;
+    const char *typed = a->operands[index];
+    if (typed[0] == '\0') /* `rm -r ''` must not mean the working directory */
+        return;
+    if (strcmp(typed, "-") == 0 && strstr(s->command->form.operands, "PATH|-") != NULL)
+        return;
+    char *path = units_path_resolve(directory, typed);
+    bool keeps_slash = a->sequential && typed[strlen(typed) - 1] == '/' && path[1] != '\0';
+    s->paths[index] = memory_join(path, keeps_slash ? "/" : "", "");
+    a->operands[index] = s->argv[1 + word_of(&s->words, typed)] = s->paths[index];
+    free(path);
+}
+
+static void read_operands(struct statement *s, const char *directory)
+{
+    const struct arguments *a = &s->arguments;
+    const struct command *c = s->command;
+    for (uint32_t i = 0; i < a->operands_count; i++) {
+        enum word_kind kind = arguments_kind(arguments_placeholder(&c->form, i + a->path_replaced));
+        if (kind == WORD_PATH)
+            resolve(s, i, directory);
+        else if (kind == WORD_VALUE)
+            hide_from(s, a->operands[i]);
+    }
+    if ((c->shell & SHELL_HERE) != 0 &&
+        a->operands_count + a->path_replaced + 1 == c->form.operands_max)
+        s->argv[s->argc++] = s->paths[a->operands_count] = memory_join(directory, "", "");
+}
+
+struct statement *statement_new(const char *line, const char *directory,
+                                const struct topic *builtins)
+{
+    static char program[] = "coordctl";
+    struct statement *s = memory_resize(NULL, 1, sizeof(*s));
+    *s = (struct statement){.line = memory_join(line, "", ""), .argv = {program}, .argc = 1};
+    arguments_init(&s->arguments);
+    s->wrong = words_split(&s->words, line);
+    for (int i = 0; i < s->words.count; i++)
+        s->argv[s->argc++] = s->words.list[i];
+    if (s->wrong == NULL)
+        parse(s, builtins);
+    if (s->command != NULL) {
+        s->public_length = line[0] == ' ' ? 0 : strlen(line);
+        hide_options(s);
+        read_operands(s, directory);
+    }
+    return s;
+}
+
+void statement_free(struct statement *s)
+{
+    if (s == NULL)
+        return;
+    for (size_t i = 0; i < ARGUMENTS_OPERANDS_MAX; i++)
+        free(s->paths[i]);
+    words_release(&s->words);
+    free(s->line);
+    free(s);
+}

@@ -1,0 +1,25 @@
+/* statement.h - turns a line of the shell into a command line with absolute paths. Pure. */
+#ifndef COORDCTL_SHELL_STATEMENT_H
+#define COORDCTL_SHELL_STATEMENT_H
+
+#include "tools/coordctl/command.h"
+#include "tools/coordctl/shell/words.h"
+
+struct statement {
+    char *line; /* owned */
+    struct words words;
+    const char *wrong;               /* why the line could not be split, or NULL */
+    char *argv[WORDS_COUNT_MAX + 3]; /* a program name, the words, a default path, NULL */
+    int argc;
+    char *paths[ARGUMENTS_OPERANDS_MAX]; /* owned; argv points to them */
+    /* NULL if name or options are wrong. Missing operands and the form's check are not judged. */
+    const struct command *command;
+    struct arguments arguments;
+    size_t public_length; /* of the start of the line that may go into the history file */
+};
+
+struct statement *statement_new(const char *line, const char *directory,
+                                const struct topic *builtins);
+void statement_free(struct statement *s);
+
+#endif
