@@ -29,7 +29,7 @@ static void test_shell__quotes_join_words_and_nothing_is_expanded(void)
         {"'a b'\"c d\"\\ e ''", "a bc d e,,"},
         {"$(x) `y` $Z * ~", "$(x),`y`,$Z,*,~,"},
         {"\"\\n\\x41\\\"\\$\\d\" '\\n'", "\nA\"$\\d,\\n,"},
-        {"a&b a|b <b> x; '&' \\| '>'", "a&b,a|b,<b>,x;,&,|,>,"},
+        {"a&b a|b a<b> x; '&' \\| '>'", "a&b,a|b,a<b>,x;,&,|,>,"},
     };
     for (size_t i = 0; i < COUNT(cases); i++) {
         struct words w;
@@ -43,7 +43,7 @@ static void test_shell__quotes_join_words_and_nothing_is_expanded(void)
 static void test_shell__operators_are_no_arguments(void)
 {
     struct words w;
-    CU_ASSERT_PTR_NULL_FATAL(words_split(&w, "a < 'i n' b >> out& # c"));
+    CU_ASSERT_PTR_NULL_FATAL(words_split(&w, "a < 'i n' b >>out& # c"));
     assert_words(w.list, "a,b,");
     CU_ASSERT_STRING_EQUAL(w.targets[ROLE_INPUT], "i n");
     CU_ASSERT_STRING_EQUAL(w.targets[ROLE_APPEND], "out");

@@ -134,7 +134,7 @@ class Interactive(Base):
         self.assertEqual([t.run(line) for line in ("kill %1", "kill 2", "jobs")], [""] * 3)
 
     def test_an_expired_session_is_replaced(self):
-        t = Terminal(self)
+        t = Terminal(self, "--ttl", "15s")  # it learns of the kill at its next renewal
         for line in ("elect /post --value me", "create -e /alive", "watch /after &"):
             t.run(line)
         self.own.ok("session", "kill", str(self.own.lock("/post")["holders"][0]["session"]))
@@ -161,7 +161,7 @@ class Interactive(Base):
         t = Terminal(self)
         self.assertNotIn("\x1b", t.greeting)
         self.assertEqual(t.run("get long").split(), [r"paged:a\x1b"] * 30)
-        self.assertEqual(t.run("get long | wc -l"), "30")
+        self.assertEqual(t.run("get long | wc -l").strip(), "30")
         self.assertIn("paged:Shell commands:", t.run("help"))
         self.assertIn("a\\x1b\n" * 29, Terminal(self, COORD_PAGER="./missing").run("get long"))
 

@@ -106,7 +106,7 @@ int usage_error(const struct command *c, const char *why)
     return EXIT_USAGE;
 }
 
-static int no_command(const char *word, const char *next, bool help)
+static int no_command(bool in_shell, const char *word, const char *next, bool help)
 {
     char why[ARGUMENTS_WHY_BYTES];
     if (print_group(word, help ? stdout : stderr)) {
@@ -118,7 +118,10 @@ static int no_command(const char *word, const char *next, bool help)
     snprintf(why, sizeof(why), "unknown command '%.64s'%s%s%s", word,
              nearest != NULL ? ", the closest match is '" : "", nearest != NULL ? nearest : "",
              nearest != NULL ? "'" : "");
-    return usage_error(NULL, why);
+    if (!in_shell)
+        return usage_error(NULL, why);
+    text_message("%s; see 'help'", why);
+    return EXIT_USAGE;
 }
 
 static void print_shell_overview(const struct topic *builtins, FILE *out)
@@ -158,7 +161,7 @@ static int parse(const struct topic *extra, int argc, char **argv, struct argume
         c = command_find_with(extra, argc - at, argv + at, &words);
     if (c == NULL) {
         const char *next = at + 1 < argc ? argv[at + 1] : "";
-        return no_command(argv[at], next,
+        return no_command(extra != NULL, argv[at], next,
                           a->help || strcmp(next, "--help") == 0 || strcmp(next, "-h") == 0);
     }
     at += words - 1; /* getopt skips the first */

@@ -17,12 +17,14 @@
 
 #include "libcoord/src/io/symbols.h"
 
-#define FUNCTIONS(X)                                                                    \
-    X(el_init)                                                                          \
-    X(el_end)                                                                           \
-    X(el_gets)                                                                          \
-    X(el_set) X(el_wset) X(el_get) X(el_line) X(el_insertstr) X(el_resize) X(el_source) \
-        X(history_init) X(history_end) X(history)
+#define FUNCTIONS(X) \
+    X(el_init)       \
+    X(el_end)        \
+    X(el_gets)       \
+    X(el_set)        \
+    X(el_wset)       \
+    X(el_get)        \
+    X(el_line) X(el_insertstr) X(el_resize) X(el_source) X(history_init) X(history_end) X(history)
 
 static struct {
     FUNCTIONS(SYMBOL_POINTER)

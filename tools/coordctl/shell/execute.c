@@ -9,6 +9,7 @@
 
 #include "tools/coordctl/shell/history.h"
 #include "tools/coordctl/shell/inner.h"
+#include "tools/coordctl/shell/screen.h"
 #include "tools/coordctl/text.h"
 #include "tools/coordctl/usage.h"
 #include "tools/coordctl/watch.h"
@@ -131,6 +132,10 @@ int execute_line(struct shell *sh, const char *line)
         if (code == EXIT_DONE)
             code = dispatch(sh, &s);
         code = streams_end(sh, &streams, code);
+        if (sh->interactive && s != NULL &&
+            (s->arguments.format == OUTPUT_RAW || s->arguments.child != NULL ||
+             s->words.filter != NULL))
+            screen_finish_line();
     }
     statement_free(s);
     return code;

@@ -36,6 +36,13 @@ bool screen_has_colours(void)
     return (off == NULL || off[0] == '\0') && !screen_is_dumb();
 }
 
+/* A full row of blanks wraps only if it starts after the first column. */
+void screen_finish_line(void)
+{
+    if (!screen_is_dumb())
+        fprintf(screen_stream(), "%*s\r\033[K", (int)screen_size().columns, "");
+}
+
 size_t screen_width(const char *text, size_t length)
 {
     size_t width = 0;

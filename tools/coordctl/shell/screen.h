@@ -14,6 +14,8 @@ FILE *screen_stream(void);
 struct screen screen_size(void);
 bool screen_is_dumb(void);
 bool screen_has_colours(void);
+/* Starts a new line unless the cursor is at the start of one. */
+void screen_finish_line(void);
 /* The columns that UTF-8 text takes. */
 size_t screen_width(const char *text, size_t length);
 

@@ -65,10 +65,9 @@ static const char *scan_word(struct scan *s, char *quote)
 static enum word_role scan_redirection(struct scan *s)
 {
     static const char *const signs[ROLES_COUNT] = {"", "<", "<<", ">", ">>"};
-    for (enum word_role role = ROLE_INPUT; role < ROLES_COUNT; role++) {
+    for (enum word_role role = ROLE_APPEND; role != ROLE_ARGUMENT; role--) { /* >> before > */
         size_t length = strlen(signs[role]);
-        if (strncmp(s->at, signs[role], length) == 0 &&
-            (role == ROLE_HERE || ends_word(s->at[length]))) {
+        if (strncmp(s->at, signs[role], length) == 0) {
             s->at += length + strspn(s->at + length, blanks);
             return role;
         }
@@ -127,7 +126,7 @@ const char *words_split(struct words *w, const char *line)
     for (;;) {
         s.at += strspn(s.at, blanks);
         w->background = is_final_ampersand(s.at);
-        if (*s.at == '|' && ends_word(s.at[1]))
+        if (*s.at == '|' && s.at[1] != '|')
             w->filter = w->storage + (s.at + 1 - line); /* unquoted words never reach this far */
         if (s.at == s.end && w->last == NULL)
             w->last = w->storage + length;

@@ -1,7 +1,7 @@
 /* words.h - splits a line of the shell into words, and quotes text for such a line. Pure.
  *
  * Quotes and backslashes work as in sh, and "..." also has the escapes of text_unescape. Nothing is
- * expanded. An operator is an unquoted word of its own; a final & may also touch the last word. */
+ * expanded. An operator counts at the start of a word; a final & may also touch the last word. */
 #ifndef COORDCTL_SHELL_WORDS_H
 #define COORDCTL_SHELL_WORDS_H
 
