@@ -20,6 +20,7 @@ static void send_hello(struct paxos *p, uint32_t to_mask, uint32_t to_id, bool a
     buffer_put_u8(&b, !p->lost);
     buffer_put_u8(&b, ask);
     buffer_put_slice(&b, buffer_slice(&list));
+    buffer_put_u64(&b, (uint64_t)(p->hellos.own_wall_ms + p->now_ns / NS_PER_MS));
     paxos_effects_send(out, to_mask, MESSAGE_HELLO)->hello = blob_copy(buffer_slice(&b));
     out->sends[out->sends_count - 1].to_id = to_id;
     buffer_release(&list);
@@ -57,6 +58,10 @@ void hello_repeat(struct paxos *p, struct paxos_effects *out)
 static void set_peer(struct paxos *p, uint32_t place, struct hello h)
 {
     p->hellos.peers[place] = h;
+    if (h.wall_ms != 0 && h.wall_ms <= HELLO_WALL_MS_MAX) {
+        p->hellos.walls_ms[place] = (int64_t)h.wall_ms - p->now_ns / NS_PER_MS;
+        p->hellos.walls_mask |= 1u << place;
+    }
     p->hellos.current_mask &= ~(1u << place);
     if (h.level >= p->config.level)
         p->hellos.current_mask |= 1u << place;
@@ -106,6 +111,7 @@ static bool decode(struct slice bytes, struct hello *h, bool *ret_asks, struct c
     h->has_state = reader_u8(&r) != 0;
     *ret_asks = reader_u8(&r) != 0;
     h->version = cell_decode(reader_slice(&r), list) ? list->version : 0;
+    h->wall_ms = r.left == 0 ? 0 : reader_u64(&r);
     return !r.failed;
 }
 
@@ -180,6 +186,30 @@ void hello_ignore(struct paxos *p, uint32_t place, struct paxos_effects *out)
     p->hellos.ignored_mask |= 1u << place;
     paxos_effects_note(out, PAXOS_NOTE_LOW_LEVEL, p->membership.ids[place]);
     send_hello(p, 1u << place, 0, true, out);
+}
+
+/* ---- wall clocks ---- */
+
+void paxos_set_wall(struct paxos *p, int64_t now_ns, int64_t wall_ms)
+{
+    p->hellos.own_wall_ms = wall_ms - now_ns / NS_PER_MS;
+}
+
+struct wall_range paxos_walls(const struct paxos *p, int64_t now_ns, int64_t wall_ms)
+{
+    struct wall_range range = {wall_ms, wall_ms};
+
+    for (uint32_t i = 0; i < p->membership.places; i++) {
+        int64_t theirs_ms = p->hellos.walls_ms[i] + now_ns / NS_PER_MS;
+
+        if (((p->hellos.walls_mask & p->membership.servers) >> i & 1) == 0)
+            continue;
+        if (theirs_ms < range.slowest_ms)
+            range.slowest_ms = theirs_ms;
+        if (theirs_ms > range.fastest_ms)
+            range.fastest_ms = theirs_ms;
+    }
+    return range;
 }
 
 /* ---- levels ---- */

@@ -15,13 +15,15 @@
  *       it cannot decode, and apply the commands behind it as unknown.
  *
  * Encoded little-endian: level (4), stored level (4), hold (4), has state (1), wants an answer (1),
- * the list: length (4) and bytes. A later program may append fields. */
+ * the list: length (4) and bytes, and from level 3 on the Unix time in ms (8). A later program may
+ * append fields. */
 #ifndef COORD_PAXOS_HELLO_H
 #define COORD_PAXOS_HELLO_H
 
 #include "coordd/paxos/membership.h"
 
 enum { HELLO_REPEAT_MS = 500 };
+#define HELLO_WALL_MS_MAX (UINT64_C(1) << 48) /* a later time is ignored */
 
 /* A hold is the held level plus HOLD_RELEASE for each release so far, so it only rises too.
  * Programs below LEVEL_ACCESS know no releases. */
@@ -33,6 +35,7 @@ struct hello {
     uint32_t hold;   /* see HOLD_RELEASE */
     bool has_state;
     uint64_t version; /* of its list */
+    uint64_t wall_ms; /* 0: not told */
 };
 
 struct hellos {
@@ -43,6 +46,9 @@ struct hellos {
     uint32_t hold;
     uint64_t foreign_origin; /* of the last PAXOS_NOTE_FOREIGN_LIST */
     int64_t repeat_at_ns;
+    /* What the wall clocks showed at our time 0. They outlast the links. */
+    int64_t own_wall_ms, walls_ms[PAXOS_MEMBERS_MAX];
+    uint32_t walls_mask;
 };
 
 #endif

@@ -153,6 +153,14 @@ uint32_t paxos_level_stored(const struct paxos *p);
 /* A quorum has stored a higher level than the list's. The next list will have it. */
 bool paxos_level_due(const struct paxos *p);
 
+/* Hellos carry the wall clocks for kept locks. Consensus does not use them. */
+struct wall_range {
+    int64_t slowest_ms, fastest_ms;
+};
+void paxos_set_wall(struct paxos *p, int64_t now_ns, int64_t wall_ms);
+/* Of our own clock, which shows wall_ms, and those that the members last reported. */
+struct wall_range paxos_walls(const struct paxos *p, int64_t now_ns, int64_t wall_ms);
+
 enum paxos_role paxos_role(const struct paxos *p);
 uint64_t paxos_ballot(const struct paxos *p); /* of the leader followed or being; or promised */
 uint32_t paxos_leader(const struct paxos *p); /* member id, 0: unknown */

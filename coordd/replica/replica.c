@@ -65,7 +65,7 @@ enum err replica_new(const struct replica_config *config, const struct replica_d
     state_output_init(&r->said);
     r->said.audits_writes = config->audits_writes;
     arena_init(&r->arena, ARENA_BYTES_MAX);
-    service_init(&r->service, &r->config, r->paxos, r->state);
+    service_init(&r->service, &r->config, r->paxos, r->state, &r->wall_ms);
     *ret = r;
     return ERR_OK;
 }
@@ -131,6 +131,10 @@ static void apply(struct replica *r, const struct log_entry *entry)
     checkpoint_applied(r, entry);
     if (entry->kind == ENTRY_BATCH) {
         state_apply(r->state, blob_slice(entry->value), &r->said);
+        if (r->said.keep_clock_set) {
+            r->said.keep_clock_set = false;
+            keeps_clock_read(&r->service);
+        }
         divergence_applied(r, entry);
         if (leads_still(r)) /* not with a state that was just found to be wrong */
             service_applied(&r->service, entry->slot, &r->said);
@@ -259,6 +263,7 @@ static void dispatch(struct replica *r, const struct replica_event *e)
         break;
     case REPLICA_EVENT_PEER_LINK:
         transfer_link(r, e->peer);
+        paxos_set_wall(r->paxos, r->now_ns, r->wall_ms);
         pe.kind = PAXOS_EVENT_LINK;
         pe.from = e->peer;
         pe.up = e->link == REPLICA_LINK_UP;

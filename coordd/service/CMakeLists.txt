@@ -13,6 +13,7 @@ add_library(coord_service STATIC
     epoch_wait.c
     force.c
     incoming.c
+    keeps.c
     leases.c
     level.c
     meters.c

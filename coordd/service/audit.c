@@ -97,6 +97,8 @@ static void report_action(struct service *sv, const struct state_audit *applied,
         put_acl(&entry, c->set_acl);
     if (c->op_case == COORD__V1__COMMAND__OP_SET_QUOTA)
         put_quota(&entry, c->set_quota);
+    if (c->op_case == COORD__V1__COMMAND__OP_KEEP)
+        audit_entry_text(&entry, "note", c->keep->note);
     audit_entry_end(&entry, AUDIT_CLASS_ADMIN, sv->out);
 }
 

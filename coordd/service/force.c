@@ -70,6 +70,14 @@ static bool enter_refusal(struct service *sv, struct client_stream *s, uint64_t 
     return requests_enter(sv, s, seq, &refused, origin);
 }
 
+bool force_is_of_kept(const struct service *sv, const Coord__V1__ForceUnlock *force)
+{
+    uint64_t holder, generation;
+
+    return state_lock_holder(sv->state, slice_of_string(force->path), &holder, &generation) &&
+           generation == force->generation && state_keep_of(sv->state, holder) != NULL;
+}
+
 bool force_enter(struct service *sv, struct client_stream *s, uint64_t seq,
                  const Coord__V1__Command *command, uint64_t origin)
 {

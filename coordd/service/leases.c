@@ -201,7 +201,9 @@ uint64_t leases_left_ms(void *service, uint64_t session)
     const struct service *sv = service;
     const struct lease *l = leases_find(sv, session);
 
-    if (l == NULL || l->expiring || l->deadline_ns <= leases_clock_ns(sv))
+    if (l == NULL)
+        return keeps_left_ms(sv, session);
+    if (l->expiring || l->deadline_ns <= leases_clock_ns(sv))
         return 0;
     return (uint64_t)((l->deadline_ns - leases_clock_ns(sv)) / NS_PER_MS);
 }

@@ -89,14 +89,15 @@ bool requests_enter(struct service *sv, struct client_stream *s, uint64_t seq,
     uint64_t slot;
 
     if (command->op_case == COORD__V1__COMMAND__OP_FORCE_UNLOCK &&
-        command->force_unlock->generation != 0)
+        command->force_unlock->generation != 0 && !force_is_of_kept(sv, command->force_unlock))
         return force_enter(sv, s, seq, command, origin);
 
     if (lacks_space(sv, s, command, why, sizeof why)) {
         streams_answer_status(sv, s, seq, false, COORD__V1__STATUS__NO_SPACE, why);
         return true;
     }
-    slot = requests_queue(sv, command, origin);
+    slot = command->op_case == COORD__V1__COMMAND__OP_KEEP ? keeps_queue(sv, command, origin)
+                                                           : requests_queue(sv, command, origin);
     if (slot == 0)
         return false;
     if (can_wait(sv, command))

@@ -7,10 +7,11 @@
 /* ---- life ---- */
 
 void service_init(struct service *sv, const struct replica_config *config,
-                  const struct paxos *paxos, const struct state *state)
+                  const struct paxos *paxos, const struct state *state, const int64_t *wall_ms)
 {
     sv->config = config;
     sv->paxos = paxos;
+    sv->wall_ms = wall_ms;
     sv->state = state;
     arena_init(&sv->arena, ARENA_BYTES_MAX);
     list_init(&sv->dirty);
@@ -60,11 +61,13 @@ void service_release(struct service *sv)
 void service_loaded(struct service *sv, int64_t now_ns)
 {
     sv->now_ns = sv->last_step_ns = now_ns;
+    keeps_clock_read(sv);
 }
 
 void service_set_state(struct service *sv, const struct state *state)
 {
     sv->state = state;
+    keeps_clock_read(sv);
 }
 
 /* ---- every step ---- */
@@ -116,7 +119,8 @@ void service_end_step(struct service *sv)
     if (sv->leading)
         out->wake_at_ns = ns_min(out->wake_at_ns, sv->progress_at_ns);
     if (sv->leading && !sv->handing_over) /* a hand-over passes on what is overdue */
-        out->wake_at_ns = ns_min(out->wake_at_ns, ns_min(leases_wake_at(sv), delays_wake_at(sv)));
+        out->wake_at_ns = ns_min(ns_min(out->wake_at_ns, sv->keeps.due_ns),
+                                 ns_min(leases_wake_at(sv), delays_wake_at(sv)));
     out->wake_at_ns = ns_min(out->wake_at_ns, caches_wake_at(sv));
     out->wake_at_ns = ns_min(out->wake_at_ns, redirects_wake_at(sv));
     out->wake_at_ns = ns_min(out->wake_at_ns, batch_queue_patient_until_ns(&sv->queue));
@@ -137,6 +141,7 @@ void service_begin_leading(struct service *sv, uint64_t ballot)
     sv->progress_at_ns = sv->now_ns + ms_to_ns(PROGRESS_MS);
     effects_note(sv->out, NOTE_SERVING, ballot_plain(ballot), "");
     meters_begin(sv);
+    keeps_begin(sv);
 }
 
 void service_end_leading(struct service *sv)
@@ -154,6 +159,8 @@ void service_queue_due(struct service *sv, bool all_is_read)
     if (all_is_read && !sv->handing_over) {
         leases_tick(sv);
         delays_tick(sv);
+        if (sv->now_ns >= sv->keeps.due_ns)
+            keeps_tick(sv);
     }
     blocked_serve(sv);
 }

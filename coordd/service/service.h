@@ -14,6 +14,7 @@
 #include "coordd/contract/view.h"
 #include "coordd/service/batch.h"
 #include "coordd/service/caches.h"
+#include "coordd/service/keeps.h"
 #include "coordd/service/meters.h"
 #include "coordd/state/state.h"
 #include "libcoord/base/arena.h"
@@ -109,6 +110,9 @@ struct service {
     bool round_wanted;         /* and another one after it */
     bool round_answered;       /* since what is deferred was looked at */
 
+    struct keep_timer keeps;
+    const int64_t *wall_ms; /* borrowed from the replica: the Unix time of the step */
+
     struct admin_queue admin;
     int64_t level_rise_at_ns; /* these two are only for status answers */
     uint64_t transfer_bytes;
@@ -118,7 +122,7 @@ struct service {
 
 /* *sv must be zeroed. */
 void service_init(struct service *sv, const struct replica_config *config,
-                  const struct paxos *paxos, const struct state *state);
+                  const struct paxos *paxos, const struct state *state, const int64_t *wall_ms);
 void service_release(struct service *sv);
 void service_loaded(struct service *sv, int64_t now_ns);
 /* A snapshot has replaced the state. */

@@ -39,6 +39,11 @@ static inline bool status_level_on_hold(const struct service *sv)
     return paxos_level_on_hold(sv->paxos);
 }
 
+static inline struct wall_range status_walls(const struct service *sv)
+{
+    return paxos_walls(sv->paxos, sv->now_ns, *sv->wall_ms);
+}
+
 /* 0 in the first epoch, so that it is left out of messages. */
 static inline uint64_t status_later_epoch(const struct service *sv)
 {

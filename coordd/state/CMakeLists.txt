@@ -9,6 +9,7 @@ add_library(coord_state STATIC
     command_check.c
     command_compare.c
     command_force.c
+    command_keep.c
     command_lock.c
     command_node.c
     command_quota.c
@@ -20,6 +21,7 @@ add_library(coord_state STATIC
     history.c
     history_page.c
     invariants.c
+    keep.c
     ledger.c
     ledger_order.c
     limits.c

@@ -62,4 +62,15 @@ void command_transaction_failed(struct step *step, uint32_t part);
 /* ERR_PERMISSION if the access lists deny any part of the command, which passed command_check. */
 MUST_USE enum err command_authorize(struct step *step);
 
+/* Frees the session with its locks and ephemeral nodes. */
+void command_close_session(struct step *step, struct session *session,
+                           enum state_session_change how);
+
+enum err command_keep(struct step *step, const Coord__V1__Keep *c);
+enum err command_release_kept(struct step *step, const Coord__V1__ReleaseKept *c);
+enum err command_keep_clock(struct step *step, const Coord__V1__KeepClock *c);
+enum err command_expire_kept(struct step *step, const Coord__V1__ExpireKept *c);
+/* Ends a kept lock by force, at once: it has no client that could confirm. */
+void command_break_kept(struct step *step, struct session *session);
+
 #endif

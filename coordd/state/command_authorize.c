@@ -71,6 +71,17 @@ static enum err may_acquire(struct step *step, const Coord__V1__Acquire *c)
     return need(step, c->path, writes ? ACL_WRITE : ACL_LOCK);
 }
 
+static enum err may_keep(struct step *step, const Coord__V1__Keep *c)
+{
+    return need(step, c->path, ACL_LOCK);
+}
+
+/* A sequencer is no secret: readers see it, and others can guess it. */
+static enum err may_release_kept(struct step *step, const Coord__V1__ReleaseKept *c)
+{
+    return need(step, c->path, ACL_LOCK);
+}
+
 static enum err may_force(struct step *step, const Coord__V1__ForceUnlock *c)
 {
     return need(step, c->path, ACL_ADMIN);

@@ -200,6 +200,36 @@ static enum err check_transaction(const Coord__V1__Transaction *t, const struct 
     return e;
 }
 
+static enum err check_kept(const char *path, const char *sequencer, const struct checking *k)
+{
+    struct sequencer parsed;
+    if (!sequencer_parse(slice_of_string(sequencer), &parsed) ||
+        !slice_equal(parsed.path, slice_of_string(path)))
+        return no(k, ERR_INVALID, "sequencer: does not name a lock of this path");
+    return ERR_OK;
+}
+
+static enum err check_release_kept(const Coord__V1__ReleaseKept *c, const struct checking *k)
+{
+    return check_kept(c->path, c->sequencer, k);
+}
+
+static enum err check_keep(const Coord__V1__Keep *c, const struct checking *k)
+{
+    struct slice note = slice_of_string(c->note);
+    if (note.length > KEEP_NOTE_BYTES_MAX)
+        return no(k, ERR_TOO_LARGE, "note: is longer than 256 bytes");
+    if (!text_is_utf8(note))
+        return no(k, ERR_INVALID, "note: is not UTF-8");
+    if (c->keep_ms > KEEP_MS_MAX || (c->keep_ms == 0 && c->handle != 0))
+        return no(k, ERR_INVALID, "keep_ms: must be between 1 ms and 30 days");
+    if (c->handle == 0)
+        return check_kept(c->path, c->sequencer, k);
+    if (k->command->session == 0 || c->sequencer[0] != '\0')
+        return no(k, ERR_INVALID, "handle: needs a session, and excludes a sequencer");
+    return check_path(c->path, k);
+}
+
 static enum err check_end_delay(const Coord__V1__EndLockDelay *c, const struct checking *k)
 {
     if (c->instance == 0)

@@ -2,14 +2,14 @@
  *
  * By force is still not behind the holder's back: a lock passes on, and a session
  * ends, only when its library has agreed or its lease has run out. Until then it is
- * only marked, and the leader answers none of its KeepAlives. */
+ * only marked, and the leader answers none of its KeepAlives. A kept lock has no
+ * library to ask, and ends at once. */
 #include "coordd/state/command.h"
 #include "coordd/state/command_table.h"
 #include "coordd/state/lock.h"
 #include "coordd/state/node.h"
 #include "coordd/state/session.h"
 
-/* No node changes: whoever holds the lock holds it until it lets go. */
 enum err command_force_unlock(struct step *step, const Coord__V1__ForceUnlock *c)
 {
     struct node *node;
@@ -18,9 +18,17 @@ enum err command_force_unlock(struct step *step, const Coord__V1__ForceUnlock *c
         return e;
     if (node->lock == NULL || node->lock->holders_count == 0)
         return step_refuse(step, ERR_NOT_HELD, "path: nobody holds the lock");
-    const struct list *head = &node->lock->holders;
-    for (struct list *at = head->next; at != head; at = at->next) {
+    struct list *at = node->lock->holders.next;
+    if (c->generation != 0 && container_of(at, struct claim, place)->generation != c->generation)
+        return step_refuse(step, ERR_STALE_SEQUENCER, "generation: that grant has ended");
+    /* When the last holder leaves, the lock is freed or has new holders. */
+    for (uint32_t left = node->lock->holders_count; left > 0; left--) {
         struct claim *holder = container_of(at, struct claim, place);
+        at = at->next;
+        if (holder->session->keep != NULL) {
+            command_break_kept(step, holder->session);
+            continue;
+        }
         if (holder->revoked)
             continue;
         lock_revoke(step->state, holder);
@@ -40,6 +48,10 @@ enum err command_kill_session(struct step *step, const Coord__V1__KillSession *c
     /* Not EXPIRED: that would be taken for the asker's own. */
     if (session == NULL)
         return step_refuse(step, ERR_NO_NODE, "session: none of this number");
+    if (session->keep != NULL) {
+        command_break_kept(step, session);
+        return ERR_OK;
+    }
     if (session->killed)
         return ERR_OK;
     step_audit_admin(step, session);

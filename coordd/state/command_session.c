@@ -70,7 +70,8 @@ static void delete_ephemeral(struct step *step, struct node *node)
 }
 
 /* Who waited is not answered: that the session is gone says it. */
-static void end(struct step *step, struct session *session, enum state_session_change how)
+void command_close_session(struct step *step, struct session *session,
+                           enum state_session_change how)
 {
     struct avl_node *first;
     bool died = how == STATE_SESSION_EXPIRED || session->killed;
@@ -84,7 +85,7 @@ static void end(struct step *step, struct session *session, enum state_session_c
 enum err command_end_session(struct step *step, const Coord__V1__EndSession *c)
 {
     (void)c;
-    end(step, step->session, STATE_SESSION_ENDED);
+    command_close_session(step, step->session, STATE_SESSION_ENDED);
     step->session = NULL; /* and with it goes the place to keep the answer */
     return ERR_OK;
 }
@@ -96,7 +97,7 @@ enum err command_expire_session(struct step *step, const Coord__V1__ExpireSessio
     struct session *session = sessions_find(step->state, c->session);
     if (session == NULL)
         return step_refuse(step, ERR_EXPIRED, "session: ended or expired before");
-    end(step, session, STATE_SESSION_EXPIRED);
+    command_close_session(step, session, STATE_SESSION_EXPIRED);
     return ERR_OK;
 }
 

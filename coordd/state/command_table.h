@@ -53,7 +53,7 @@ struct command_traits {
       CLIENT, 1, SESSION_REQUIRED, KILLED_ALLOWED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_GRANTS) \
   ROW(END_SESSION, end_session, check_nothing, command_end_session, touch_end_session, may_always, \
       CLIENT, 1, SESSION_REQUIRED, KILLED_ALLOWED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_SESSION) \
-  ROW(FORCE_UNLOCK, force_unlock, check_force_unlock, command_force_unlock, touch_nothing, may_force, \
+  ROW(FORCE_UNLOCK, force_unlock, check_force_unlock, command_force_unlock, touch_force, may_force, \
       CLIENT, 1, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_NOTHING) \
   ROW(KILL_SESSION, kill_session, check_kill, command_kill_session, touch_kill, may_kill, \
       CLIENT, 1, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_NOTHING) \
@@ -61,6 +61,14 @@ struct command_traits {
       CLIENT, 3, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_NOTHING) \
   ROW(SET_QUOTA, set_quota, check_quota, command_set_quota, touch_nothing, may_set_quota, \
       CLIENT, 3, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_NOTHING) \
+  ROW(KEEP, keep, check_keep, command_keep, touch_keep, may_keep, \
+      CLIENT, 3, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_GRANTS) \
+  ROW(RELEASE_KEPT, release_kept, check_release_kept, command_release_kept, touch_release_kept, may_release_kept, \
+      CLIENT, 3, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_NOTHING) \
+  ROW(KEEP_CLOCK, keep_clock, check_nothing, command_keep_clock, touch_nothing, may_always, \
+      LEADER, 3, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_NOTHING) \
+  ROW(EXPIRE_KEPT, expire_kept, check_nothing, command_expire_kept, touch_expire_kept, may_always, \
+      LEADER, 3, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_NOTHING) \
   ROW(OPEN_SESSION, open_session, check_open, command_open_session, touch_nothing, may_always, \
       LEADER, 1, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_NOTHING) \
   ROW(EXPIRE_SESSION, expire_session, check_expire, command_expire_session, touch_expire, may_always, \

@@ -30,9 +30,15 @@ static void vacate(struct state *s, struct lock *lock, bool keeps_delay)
     struct list *first;
     while ((first = list_first(&lock->line)) != NULL)
         lock_leave(s, container_of(first, struct claim, place));
-    while ((first = list_first(&lock->holders)) != NULL) {
-        struct claim *holder = container_of(first, struct claim, place);
+    for (struct list *at = lock->holders.next; at != &lock->holders;) {
+        struct claim *holder = container_of(at, struct claim, place);
         uint32_t delay_ms = holder->lock_delay_ms;
+        at = at->next;
+        if (holder->session->keep != NULL) { /* it stays, with a sequencer of this epoch */
+            holder->generation = ++s->revision;
+            ledger_touch(&s->ledger, &holder->record);
+            continue;
+        }
         lock_leave(s, holder);
         if (delay_ms > 0)
             lock_begin_delay(s, lock, delay_ms, s->revision);
@@ -67,7 +73,7 @@ static void begin_wait(struct state *s, uint32_t wait_ms)
 
 struct epoch_losses state_begin_epoch(struct state *s, const struct epoch_terms *terms)
 {
-    struct epoch_losses losses = {.sessions_count = s->sessions.count - (state_epoch_wait(s) != 0)};
+    struct epoch_losses losses = {.sessions_count = s->nonces.count - (state_epoch_wait(s) != 0)};
     CHECK(terms->epoch >= state_next_epoch_min(s) && terms->epoch <= EPOCH_MAX);
     memmove(s->cell, terms->cell, sizeof s->cell);
     s->epoch = terms->epoch;
@@ -79,12 +85,13 @@ struct epoch_losses state_begin_epoch(struct state *s, const struct epoch_terms 
     /* Any lock may have been granted in the lost part of the history. */
     for (struct node *node = s->root; node != NULL; node = node_next(node)) {
         if (node->lock != NULL) {
-            losses.locks_count += node->lock->holders_count > 0;
+            losses.locks_count += node->lock->holders_count > keeps_of_lock(node->lock);
             vacate(s, node->lock, terms->wait_ms > 0 && node->ephemeral == NULL);
         }
         node_lock_changed(s, node, s->revision);
     }
-    for (struct session *session; (session = sessions_above(s, 0)) != NULL;) {
+    for (struct state_session n = {0}; state_session_next(s, n.session, &n);) {
+        struct session *session = sessions_find(s, n.session);
         losses.ephemerals_count += session->ephemerals.count;
         end_session(s, session);
     }

@@ -27,8 +27,9 @@ struct epoch_losses {
 
 /* The lowest epoch that starts above all counters of this state. */
 uint64_t state_next_epoch_min(const struct state *s);
-/* Ends all sessions, drops the event history and raises all counters and lock generations. No
- * waiter is granted its lock. Permanent nodes keep their content and content generation. */
+/* Ends all sessions except those of kept locks, drops the event history and raises all counters and
+ * lock generations. No waiter is granted its lock. Permanent nodes keep their content and content
+ * generation. */
 struct epoch_losses state_begin_epoch(struct state *s, const struct epoch_terms *terms);
 
 /* The id of the session whose expiry ends the wait; 0 if the cell does not wait. */

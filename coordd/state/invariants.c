@@ -255,7 +255,8 @@ static const char *check_late(const struct state *s, const struct session *sessi
 static const char *check_session(const struct state *s, const struct session *session)
 {
     HOLDS(session->id > 0 && session->id <= s->sessions_opened, "session: id");
-    HOLDS(sessions_find_nonce(s, session->nonce) == session, "session: nonce");
+    HOLDS(session->keep != NULL || sessions_find_nonce(s, session->nonce) == session,
+          "session: nonce");
     HOLDS(session->opened_ms <= s->time_ms, "session: opened");
     HOLDS(session->lowest <= session->highest, "session: lowest");
     HOLDS(session->kept.count <= s->limits.session_window, "session: keeps too many answers");
@@ -281,7 +282,7 @@ static const char *check_session(const struct state *s, const struct session *se
 static const char *check_sessions(const struct state *s, size_t ephemerals_of_nodes)
 {
     size_t ephemerals = 0;
-    HOLDS(s->sessions.count == s->nonces.count, "sessions: count");
+    HOLDS(s->sessions.count == s->nonces.count + state_keeps_count(s), "sessions: count");
     for (const struct session *n = sessions_above(s, 0); n != NULL; n = sessions_above(s, n->id)) {
         const char *broken = check_session(s, n);
         if (broken != NULL)
@@ -343,6 +344,8 @@ const char *state_check(const struct state *s)
         broken = check_locks(s, locks);
     if (broken == NULL)
         broken = check_delays(s);
+    if (broken == NULL)
+        broken = keep_check(s);
     if (broken == NULL)
         broken = check_history(s);
     if (broken == NULL && s->hand_over != NULL && !hand_over_is_sound(s->hand_over))

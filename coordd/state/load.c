@@ -74,12 +74,13 @@ static struct record *load_session(struct state *s, struct slice key, struct sli
     terms.host = reader_slice(&r);
     terms.principal = reader_slice(&r);
     key = after_kind(key);
-    if (!reader_done(&r) || flags > (SESSION_KILLED | SESSION_CACHES) || key.length != 8 ||
+    terms.keeps = (flags & SESSION_KEEPS) != 0;
+    if (r.failed || flags > (SESSION_KILLED | SESSION_CACHES | SESSION_KEEPS) || key.length != 8 ||
         !is_text(terms.host, STATE_HOST_BYTES_MAX) ||
         !is_text(terms.principal, STATE_PRINCIPAL_BYTES_MAX))
         return NULL;
     struct session *session = sessions_add(s, record_number(key), &terms);
-    if (session == NULL)
+    if (session == NULL || (terms.keeps && !keep_load(s, session->keep, &r)) || !reader_done(&r))
         return NULL;
     session->opened_ms = opened_ms;
     session->lowest = lowest;
@@ -266,6 +267,8 @@ static struct record *load(struct state *s, struct slice key, struct slice value
         return acl_load(s, after_kind(key), value);
     case RECORD_QUOTA:
         return quota_load(s, after_kind(key), value);
+    case RECORD_CLOCK:
+        return keep_load_clock(s, after_kind(key), value);
     default:
         return NULL;
     }

@@ -252,6 +252,17 @@ void lock_put_back(struct state *s, struct node *node, struct claim *claim)
     ledger_touch(&s->ledger, &claim->record);
 }
 
+void lock_move(struct state *s, struct claim *holder, struct session *to)
+{
+    count(holder, true, -1);
+    avl_remove(&holder->session->claims_by_seq, &holder->by_seq);
+    avl_remove(&holder->session->claims_by_handle, &holder->by_handle);
+    holder->session = to;
+    CHECK(link_session(holder));
+    count(holder, true, 1);
+    ledger_touch(&s->ledger, &holder->record);
+}
+
 void lock_attach_revoked(struct claim *holder)
 {
     CHECK(claim_is_held(holder) && !holder->revoked);

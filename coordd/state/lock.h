@@ -88,6 +88,8 @@ void lock_settled(struct state *s, struct lock *lock);
 void lock_begin_delay(struct state *s, struct lock *lock, uint32_t delay_ms, uint64_t revision);
 void lock_end_delay(struct state *s, struct lock *lock);
 void lock_revoke(struct state *s, struct claim *holder);
+/* Gives a holder that is not revoked to a session without claims. */
+void lock_move(struct state *s, struct claim *holder, struct session *to);
 bool claim_is_held(const struct claim *claim);
 
 struct claim *claim_of_seq(const struct session *session, uint64_t seq);

@@ -4,6 +4,7 @@
 
 #include "coordd/state/acl.h"
 #include "coordd/state/history.h"
+#include "coordd/state/keep.h"
 #include "coordd/state/ledger.h"
 #include "coordd/state/limits.h"
 #include "coordd/state/quota.h"
@@ -53,6 +54,7 @@ struct state {
     struct hand_over *hand_over; /* owned; NULL: none */
     struct acls acls;
     struct quotas quotas;
+    struct keeps keeps;
 
     struct undo undo;
     struct ledger ledger;

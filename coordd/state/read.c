@@ -214,6 +214,28 @@ static enum err read_check(struct reading *r, const Coord__V1__CheckSequencer *c
     return sequencer_check(r->state, slice_of_string(check->sequencer), &r->why);
 }
 
+static char *sequencer_text(struct reading *r, const struct claim *claim)
+{
+    struct buffer text = BUFFER_INIT;
+    sequencer_print(r->state, claim, &text);
+    buffer_put_u8(&text, 0);
+    char *copy = take(r, text.length);
+    memcpy(copy, text.data, text.length);
+    buffer_release(&text);
+    return copy;
+}
+
+static Coord__V1__KeptLock *kept_info(struct reading *r, const struct claim *claim)
+{
+    Coord__V1__KeptLock *info = take(r, sizeof *info);
+    coord__v1__kept_lock__init(info);
+    info->sequencer = sequencer_text(r, claim);
+    info->principal = claim->session->principal;
+    info->note = claim->session->keep->note;
+    info->until_ms = claim->session->keep->until_ms;
+    return info;
+}
+
 static Coord__V1__LockClaim *claim_info(struct reading *r, const struct claim *claim)
 {
     Coord__V1__LockClaim *info = take(r, sizeof *info);
@@ -227,6 +249,8 @@ static Coord__V1__LockClaim *claim_info(struct reading *r, const struct claim *c
     info->generation = claim->generation;
     info->lease_left_ms = lease_left_ms(r, claim->session->id);
     info->revoking = claim->revoked;
+    if (claim->session->keep != NULL)
+        info->kept = kept_info(r, claim);
     return info;
 }
 
@@ -244,17 +268,6 @@ static size_t claims_info(struct reading *r, const struct list *head, uint32_t c
             (*ret)[shown++] = claim_info(r, claim);
     }
     return shown;
-}
-
-static char *sequencer_text(struct reading *r, const struct claim *claim)
-{
-    struct buffer text = BUFFER_INIT;
-    sequencer_print(r->state, claim, &text);
-    buffer_put_u8(&text, 0);
-    char *copy = take(r, text.length);
-    memcpy(copy, text.data, text.length);
-    buffer_release(&text);
-    return copy;
 }
 
 static Coord__V1__LockState *lock_info(struct reading *r, const struct lock *lock)
@@ -331,6 +344,7 @@ static Coord__V1__SessionInfo *session_info(struct reading *r, const struct sess
     info->waits_count = session->waits_count;
     info->lease_left_ms = lease_left_ms(r, session->id);
     info->killed = session->killed;
+    info->kept = session->keep != NULL;
     return info;
 }
 

@@ -47,7 +47,8 @@ uint64_t record_bytes(const struct record *r)
 {
     switch ((enum record_kind)r->kind) {
     case RECORD_SESSION:
-        return allocated(sizeof(struct session));
+        return allocated(sizeof(struct session)) +
+               (container_of(r, struct session, record)->keep != NULL ? sizeof(struct keep) : 0);
     case RECORD_NODE:
         return allocated(sizeof(struct node) + container_of(r, struct node, record)->name_length);
     case RECORD_CONTENT:
@@ -66,6 +67,7 @@ uint64_t record_bytes(const struct record *r)
     case RECORD_ACL:   /* likewise */
     case RECORD_QUOTA: /* likewise */
     case RECORD_HAND_OVER:
+    case RECORD_CLOCK:
         return 0;
     }
     CHECK(false);
@@ -107,6 +109,7 @@ void record_put_key(const struct state *s, const struct record *r, struct buffer
         record_put_number(key, container_of(r, struct past, record)->first);
         return;
     case RECORD_HAND_OVER:
+    case RECORD_CLOCK:
         return;
     case RECORD_ACL:
         path_put_key(key, container_of(r, struct acl, record)->path);
@@ -159,9 +162,12 @@ static void put_session(const struct session *session, struct buffer *value)
     buffer_put_u64(value, session->highest);
     buffer_put_u64(value, session->kept_order);
     buffer_put_u8(value, (uint8_t)((session->killed ? SESSION_KILLED : 0) |
-                                   (session->caches ? SESSION_CACHES : 0)));
+                                   (session->caches ? SESSION_CACHES : 0) |
+                                   (session->keep != NULL ? SESSION_KEEPS : 0)));
     buffer_put_slice(value, slice_of_string(session->host));
     buffer_put_slice(value, slice_of_string(session->principal));
+    if (session->keep != NULL)
+        keep_put_value(session->keep, value);
 }
 
 static void put_node(const struct node *node, struct buffer *value)
@@ -233,6 +239,10 @@ void record_put_value(const struct state *s, const struct record *r, struct buff
         return;
     case RECORD_QUOTA:
         quota_put_value(container_of(r, struct quota, record), value);
+        return;
+    case RECORD_CLOCK:
+        buffer_put_u64(value, s->keeps.clock.clock_ms);
+        buffer_put_u64(value, s->keeps.clock.wall_ms);
         return;
     }
     CHECK(false);

@@ -16,6 +16,7 @@
  *   HAND_OVER -                                       what a leader left to the next
  *   ACL       path                                    revision, entries
  *   QUOTA     path, or 0x02 and a pattern             the limits
+ *   CLOCK     -                                       the clock of kept locks
  *
  * Numbers in keys are 64 bits big-endian, so that they sort; in values they are
  * little-endian of fixed width. Paths: see path.h. A node's content has a record
@@ -43,9 +44,10 @@ enum record_kind {
     RECORD_HAND_OVER = 9,
     RECORD_ACL = 10,
     RECORD_QUOTA = 11,
+    RECORD_CLOCK = 12,
 };
-enum { RECORD_FORMAT = 1 };                      /* stands in the META record */
-enum { SESSION_KILLED = 1, SESSION_CACHES = 2 }; /* in a SESSION record */
+enum { RECORD_FORMAT = 1 };                                         /* stands in the META record */
+enum { SESSION_KILLED = 1, SESSION_CACHES = 2, SESSION_KEEPS = 4 }; /* in a SESSION record */
 
 /* Part of the object that the record is of; ledger.h writes all but `kind`. */
 struct record {

@@ -68,6 +68,8 @@ static void walk(const struct state *s, visit *see, void *context)
         for (const struct quota *q = quota_first(s, scope); q != NULL; q = quota_next(q))
             see(context, &q->record);
     }
+    if (s->keeps.has_clock)
+        see(context, &s->keeps.record);
 }
 
 void state_records(const struct state *s, state_record *take, void *context)

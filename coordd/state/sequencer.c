@@ -96,17 +96,18 @@ void sequencer_print(const struct state *s, const struct claim *claim, struct bu
 }
 
 /* Of the holders there are many only if they share; each has its own generation. */
-static bool is_held(const struct lock *lock, const struct sequencer *wanted)
+static struct claim *holder_of(const struct lock *lock, const struct sequencer *wanted)
 {
     for (struct list *at = lock->holders.next; at != &lock->holders; at = at->next) {
-        const struct claim *claim = container_of(at, struct claim, place);
+        struct claim *claim = container_of(at, struct claim, place);
         if (claim->generation == wanted->generation && claim->mode == wanted->mode)
-            return true;
+            return claim;
     }
-    return false;
+    return NULL;
 }
 
-enum err sequencer_check(const struct state *s, struct slice text, const char **ret_why)
+enum err sequencer_find(const struct state *s, struct slice text, struct claim **holder,
+                        const char **ret_why)
 {
     struct sequencer wanted;
     if (!sequencer_parse(text, &wanted)) {
@@ -125,5 +126,12 @@ enum err sequencer_check(const struct state *s, struct slice text, const char **
     const struct node *node = node_find(s, wanted.path);
     if (node == NULL || node->instance != wanted.instance || node->lock == NULL)
         return ERR_STALE_SEQUENCER;
-    return is_held(node->lock, &wanted) ? ERR_OK : ERR_STALE_SEQUENCER;
+    *holder = holder_of(node->lock, &wanted);
+    return *holder != NULL ? ERR_OK : ERR_STALE_SEQUENCER;
+}
+
+enum err sequencer_check(const struct state *s, struct slice text, const char **ret_why)
+{
+    struct claim *holder;
+    return sequencer_find(s, text, &holder, ret_why);
 }

@@ -31,5 +31,8 @@ void sequencer_print(const struct state *s, const struct claim *claim, struct bu
 /* ERR_OK if the grant that it names is held now, else ERR_STALE_SEQUENCER or
  * ERR_INVALID; *ret_why is then a constant that says why. */
 MUST_USE enum err sequencer_check(const struct state *s, struct slice text, const char **ret_why);
+/* The same, and on success sets *holder to the first holder that it names. */
+MUST_USE enum err sequencer_find(const struct state *s, struct slice text, struct claim **holder,
+                                 const char **ret_why);
 
 #endif

@@ -48,12 +48,14 @@ static void free_session(struct session *session)
 {
     free(session->host);
     free(session->principal);
+    free(session->keep);
     free(session);
 }
 
 struct session *sessions_add(struct state *s, uint64_t id, const struct session_terms *terms)
 {
-    if (sessions_find(s, id) != NULL || sessions_find_nonce(s, terms->nonce) != NULL)
+    if (sessions_find(s, id) != NULL ||
+        (!terms->keeps && sessions_find_nonce(s, terms->nonce) != NULL))
         return NULL;
     struct session *session = check_calloc(1, sizeof *session);
     record_init(&session->record, RECORD_SESSION);
@@ -67,7 +69,10 @@ struct session *sessions_add(struct state *s, uint64_t id, const struct session_
     list_init(&session->kept_in_order);
     list_init(&session->late);
     CHECK(avl_insert(&s->sessions, &session->by_id, &id, compare_id) == NULL);
-    CHECK(avl_insert(&s->nonces, &session->by_nonce, session->nonce, compare_nonce) == NULL);
+    if (terms->keeps)
+        keep_attach(s, session);
+    else
+        CHECK(avl_insert(&s->nonces, &session->by_nonce, session->nonce, compare_nonce) == NULL);
     quota_charge_session(s, session->principal, 1);
     return session;
 }
@@ -192,7 +197,10 @@ void sessions_remove(struct state *s, struct session *session)
     late_trim(s, session, UINT64_MAX);
     ledger_remove(s, &session->record);
     avl_remove(&s->sessions, &session->by_id);
-    avl_remove(&s->nonces, &session->by_nonce);
+    if (session->keep != NULL)
+        avl_remove(&s->keeps.by_end, &session->keep->by_end);
+    else
+        avl_remove(&s->nonces, &session->by_nonce);
     quota_charge_session(s, session->principal, -1);
     free_session(session);
 }
@@ -209,7 +217,7 @@ void sessions_free_all(struct state *s)
         avl_remove(&s->sessions, first);
         free_session(session);
     }
-    s->nonces = (struct avl)AVL_INIT;
+    s->nonces = s->keeps.by_end = (struct avl)AVL_INIT;
     while (s->kept_spares.count > 0)
         free(s->kept_spares.spares[--s->kept_spares.count]);
 }
@@ -284,6 +292,8 @@ void kept_trim(struct state *s, struct session *session, uint64_t lowest)
 bool state_session_next(const struct state *s, uint64_t after, struct state_session *ret)
 {
     const struct session *session = sessions_above(s, after);
+    while (session != NULL && session->keep != NULL)
+        session = sessions_above(s, session->id);
     if (session == NULL)
         return false;
     *ret = (struct state_session){
@@ -305,7 +315,7 @@ bool state_session_caches(const struct state *s, uint64_t session)
 bool state_session_authentic(const struct state *s, uint64_t session, struct slice secret)
 {
     const struct session *found = sessions_find(s, session);
-    if (found == NULL || secret.length != sizeof found->secret)
+    if (found == NULL || found->keep != NULL || secret.length != sizeof found->secret)
         return false;
     /* Every byte is looked at: time must not tell how many were right. */
     uint8_t differences = 0;

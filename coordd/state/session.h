@@ -48,6 +48,7 @@ struct session {
     bool caches;            /* it may keep answers to its reads: a new leader reckons with that */
     struct avl ephemerals;  /* of struct ephemeral, by instance, then by path */
     char *host, *principal; /* owned, with a NUL */
+    struct keep *keep;      /* owned; not NULL: it has no client, and is not linked by nonce */
 };
 
 /* One kept answer. */
@@ -66,6 +67,7 @@ struct session_terms {
     const uint8_t *nonce, *secret;
     uint32_t ttl_ms, pid;
     struct slice host, principal;
+    bool keeps; /* keep.h */
 };
 
 struct session *sessions_find(const struct state *s, uint64_t id);

@@ -24,6 +24,7 @@ struct state *state_new(const uint8_t cell[STATE_CELL_ID_BYTES])
 {
     struct state *s = check_calloc(1, sizeof *s);
     record_init(&s->record, RECORD_META);
+    record_init(&s->keeps.record, RECORD_CLOCK);
     memcpy(s->cell, cell, sizeof s->cell);
     s->feature_level = STATE_FEATURE_LEVEL;
     s->revision = FIRST_REVISION;

@@ -179,7 +179,8 @@ struct state_output {
     struct state_comparison comparison;
     struct state_audit *audits;
     uint32_t audits_count, audits_capacity;
-    bool audits_writes; /* set by the caller: report every write that succeeds */
+    bool keep_clock_set; /* keep.h; the caller clears it */
+    bool audits_writes;  /* set by the caller: report every write that succeeds */
 };
 void state_output_init(struct state_output *o);
 void state_output_release(struct state_output *o);
@@ -261,7 +262,7 @@ struct state_session {
     uint32_t ttl_ms;
     bool caches; /* proto BeginCaching */
 };
-/* Sessions in the order of their ids; false when there is none above `after`. */
+/* Sessions with a lease, in the order of their ids; false when there is none above `after`. */
 bool state_session_next(const struct state *s, uint64_t after, struct state_session *ret);
 /* True if it exists and the secret is its own (compared in constant time). */
 bool state_session_authentic(const struct state *s, uint64_t session, struct slice secret);

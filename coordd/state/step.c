@@ -201,6 +201,27 @@ void step_answer(struct step *step, enum err status)
         kept_add(step->state, step->session, c->seq, encoded);
 }
 
+static inline void set_granted(struct step *step, const struct claim *claim,
+                               Coord__V1__Sequencer *granted, Coord__V1__Answer *answer)
+{
+    granted->cell.data = step->state->cell;
+    granted->cell.len = sizeof step->state->cell;
+    granted->path = claim->lock->path;
+    granted->instance = claim->lock->node->instance;
+    granted->mode = claim->mode;
+    granted->generation = claim->generation;
+    answer->body_case = COORD__V1__ANSWER__BODY_GRANTED;
+    answer->granted = granted;
+}
+
+void step_answer_grant(struct step *step, const struct claim *claim)
+{
+    Coord__V1__Sequencer *granted = arena_take(&step->state->arena, sizeof *granted);
+    CHECK(granted != NULL);
+    coord__v1__sequencer__init(granted);
+    set_granted(step, claim, granted, &step->answer);
+}
+
 void step_answer_claim(struct step *step, const struct claim *claim, enum err status)
 {
     Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
@@ -208,14 +229,7 @@ void step_answer_claim(struct step *step, const struct claim *claim, enum err st
     const char *why = "acquire: cancelled";
     if (status == ERR_OK) {
         why = "";
-        granted.cell.data = step->state->cell;
-        granted.cell.len = sizeof step->state->cell;
-        granted.path = claim->lock->path;
-        granted.instance = claim->lock->node->instance;
-        granted.mode = claim->mode;
-        granted.generation = claim->generation;
-        answer.body_case = COORD__V1__ANSWER__BODY_GRANTED;
-        answer.granted = &granted;
+        set_granted(step, claim, &granted, &answer);
     }
     struct slice encoded = pack_answer(step, &answer, status, why, 0, slice_of(NULL, 0));
     put_answer(step, claim->session->id, claim->seq, encoded);

@@ -70,6 +70,8 @@ uint8_t *step_put_field(uint8_t *out, uint32_t field, struct slice bytes);
 
 /* Answers the command itself, and keeps the answer if it is a session's. */
 void step_answer(struct step *step, enum err status);
+/* Makes the sequencer of a holder the body of the command's answer. */
+void step_answer_grant(struct step *step, const struct claim *claim);
 /* Answers the Acquire that a claim comes from. */
 void step_answer_claim(struct step *step, const struct claim *claim, enum err status);
 /* Answers, again, what was kept. */

@@ -187,6 +187,30 @@ static void touch_acl(struct touching *t, const Coord__V1__Acl *c)
     touch(t, slice_of_string(c->path), true);
 }
 
+/* It changes no content, but a ForceUnlock behind it may then pass the lock on. */
+static void touch_keep(const struct touching *t, const Coord__V1__Keep *c)
+{
+    if (c->handle != 0)
+        touch_lock(t, slice_of_string(c->path), false);
+}
+
+static void touch_force(const struct touching *t, const Coord__V1__ForceUnlock *c)
+{
+    struct slice path = slice_of_string(c->path);
+    const struct node *node = node_find(t->state, path);
+    touch(t, path, node != NULL && keeps_of_lock(node->lock) > 0 && line_sets_content(node->lock));
+}
+
+static void touch_release_kept(const struct touching *t, const Coord__V1__ReleaseKept *c)
+{
+    touch_lock(t, slice_of_string(c->path), false);
+}
+
+static void touch_expire_kept(struct touching *t, const Coord__V1__ExpireKept *c)
+{
+    touch_session(t, c->session, false);
+}
+
 static void touch_nothing(const struct touching *t, const void *c)
 {
     (void)t;

@@ -15,7 +15,7 @@
 enum { MS = 30000, SHORT_MS = 50, PATH_BYTES = 32 };
 
 /* What must exist before a call. */
-enum needs { CLIENT, NOTHING, NODE, ELECTION, SESSION };
+enum needs { CLIENT, NOTHING, NODE, ELECTION, SESSION, LOCK, KEPT };
 
 /* One call, with its own path. It is the context of all its callbacks. */
 struct trial {
@@ -26,6 +26,8 @@ struct trial {
     coord_election *election;
     coord_session *other;
     coord_txn *txn;
+    coord_lock *own; /* until a call takes it */
+    char kept[128];  /* a sequencer */
     atomic_bool notified;
     char detail[256];
 };
@@ -110,6 +112,19 @@ static bool is_revoked(const coord_lock *lock)
            COORD_ERR_STALE_SEQUENCER;
 }
 
+static coord_lock *take_own(struct trial *t)
+{
+    coord_lock *lock = t->own;
+    t->own = NULL;
+    return lock;
+}
+
+static bool is_kept(const struct trial *t)
+{
+    static struct future f;
+    return RUN(&f, coord_kept_release_async, s, t->kept, MS) == COORD_OK;
+}
+
 static void on_sessions(void *context, const coord_result *result)
 {
     struct trial *t = context;
@@ -174,6 +189,9 @@ static const coord_member_change hold = {.size = sizeof hold, .kind = COORD_LEVE
     X(lock_acquire_with, NODE, false, is_shared(r->lock), t->node, &shared, ms)                 \
     X(trylock, NODE, false, !is_revoked(r->lock), t->node, ms)                                  \
     X(trylock_with, NODE, false, is_shared(r->lock), t->node, &shared, ms)                      \
+    X(lock_keep, LOCK, true, is_kept(t), take_own(t), COORD_KEEP_MS_MAX, "why", ms)             \
+    X(kept_renew, KEPT, true, is_kept(t), s, t->kept, 0, NULL, ms)                              \
+    X(kept_release, KEPT, true, !is_kept(t), s, t->kept, ms)                                    \
     X(check_sequencer, ELECTION, false, r->revision > 0, s, coord_lock_sequencer(t->lock), ms)  \
     X(campaign, NOTHING, false, r->election != NULL, s, t->path, "v", 1, ms)                    \
     X(campaign_with, NODE, false, r->election != NULL, s, t->path, "v", 1, &delayed, ms)        \
@@ -222,7 +240,8 @@ static void start_preparing(struct trial *t, enum needs needs)
     static int count;
     (void)snprintf(t->path, sizeof t->path, "/%d-", ++count);
     if (needs >= NODE)
-        OK(needs == NODE       ? coord_open_async(s, t->path, COORD_CREATE, MS, future_done, t)
+        OK(needs == NODE || needs >= LOCK
+               ? coord_open_async(s, t->path, COORD_CREATE, MS, future_done, t)
            : needs == ELECTION ? coord_campaign_async(s, t->path, "v", 1, MS, future_done, t)
                                : coord_session_open_async(client, within(MS), future_done, t));
 }
@@ -238,6 +257,16 @@ static void finish_preparing(struct trial *t)
     OK(coord_txn_delete(t->txn, t->path, NULL));
 }
 
+static void prepare_lock(struct trial *t, enum needs needs)
+{
+    static struct future f;
+    OK(RUN(&f, coord_trylock_async, t->node, MS));
+    t->own = f.result.lock;
+    (void)snprintf(t->kept, sizeof t->kept, "%s", coord_lock_sequencer(t->own));
+    if (needs == KEPT)
+        OK(RUN(&f, coord_lock_keep_async, take_own(t), COORD_KEEP_MS_MAX, NULL, MS));
+}
+
 static void set_up(bool loop)
 {
     static struct future f;
@@ -249,6 +278,9 @@ static void set_up(bool loop)
     for (int i = 0; i < FORMS_COUNT; i++)
         if (forms[i].needs >= NODE)
             finish_preparing(&trials[i]);
+    for (int i = 0; i < FORMS_COUNT; i++)
+        if (forms[i].needs >= LOCK)
+            prepare_lock(&trials[i], forms[i].needs);
 }
 
 static void tear_down(void)
@@ -260,6 +292,7 @@ static void tear_down(void)
         coord_watch_close(r->watch);
         coord_observe_close(r->observer);
         (void)coord_unlock(r->lock, 0);
+        (void)coord_unlock(t->own, 0);
         (void)coord_resign(t->election != NULL ? t->election : r->election, 0);
         coord_node_close(t->node);
         coord_node_close(r->node);

@@ -25,7 +25,7 @@ struct opened {
     coord_client *client, *loop;
     coord_session *session, *other_session;
     coord_node *node, *free_node;
-    coord_lock *lock, *other_lock;
+    coord_lock *lock, *other_lock, *shares[2];
     coord_watch *watch;
     coord_election *election, *other_election;
     coord_observer *observer;
@@ -141,6 +141,8 @@ static void use_locks(const struct opened *o)
     REFUSED(coord_lock_adopt(o->free_node, 0, DEADLINE_MS, &lock));
     REFUSED(coord_check_sequencer(o->session, sequencer, DEADLINE_MS));
     REFUSED(coord_locks(o->session, "/", NULL, 0, DEADLINE_MS, &locks));
+    REFUSED(coord_kept_renew(o->session, sequencer, 1, NULL, DEADLINE_MS));
+    REFUSED(coord_kept_release(o->session, sequencer, DEADLINE_MS));
     REFUSED(coord_unlock_force(o->session, "/fork", DEADLINE_MS));
     REFUSED(coord_unlock_force_only(o->session, sequencer, DEADLINE_MS));
     NOTHING(coord_lock_sequencer(o->lock)[0] == '\0');
@@ -235,6 +237,8 @@ static void use_async_forms(const struct opened *o)
     REFUSED(coord_sessions_async(o->session, 0, 0, 1, on_done, NULL));
     REFUSED(coord_children_get_async(o->session, "/fork", 1, on_done, NULL));
     REFUSED(coord_txn_commit_async(o->txn, 1, on_done, NULL));
+    REFUSED(coord_kept_renew_async(o->session, "", 1, NULL, 1, on_done, NULL));
+    REFUSED(coord_kept_release_async(o->session, "", 1, on_done, NULL));
     REFUSED(coord_unlock_force_async(o->session, "/fork", 1, on_done, NULL));
     REFUSED(coord_unlock_force_only_async(o->session, "", 1, on_done, NULL));
     REFUSED(coord_session_kill_async(o->session, 1, 1, on_done, NULL));
@@ -268,6 +272,8 @@ static void close_everything(const struct opened *o)
     DONE(coord_txn_free(o->txn));
     REFUSED(coord_resign(o->election, DEADLINE_MS));
     REFUSED(coord_unlock(o->lock, DEADLINE_MS));
+    REFUSED(coord_lock_keep(o->shares[0], 1, NULL, DEADLINE_MS, NULL));
+    REFUSED(coord_lock_keep_async(o->shares[1], 1, NULL, DEADLINE_MS, on_done, NULL));
     REFUSED(coord_resign_async(o->other_election, DEADLINE_MS, on_done, NULL));
     REFUSED(coord_unlock_async(o->other_lock, DEADLINE_MS, on_done, NULL));
     REFUSED(coord_session_close_async(o->other_session, DEADLINE_MS, on_done, NULL));
@@ -300,7 +306,7 @@ static bool is_free_of_clients(const char *function)
         "coord_txn_result_free",      "coord_version",
         "coord_member_list_free",     "coord_children_free",
         "coord_client_open",          "coord_client_open_loop",
-        "coord_guardian_main",
+        "coord_guardian_main",        "coord_lock_info_kept",
     };
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (strcmp(names[i], function) == 0)
@@ -387,6 +393,14 @@ static struct opened open_everything(atomic_int *events)
     CU_ASSERT_EQUAL_FATAL(coord_session_open(o.client, &late, &o.other_session), COORD_OK);
     coord_node *other = open_node(o.other_session, "/fork/other");
     CU_ASSERT_EQUAL(coord_lock_acquire(other, DEADLINE_MS, &o.other_lock), COORD_OK);
+    for (int i = 0; i < 2; i++) {
+        const coord_lock_options shared = {sizeof shared, true, 0};
+        coord_node *node;
+        CU_ASSERT_FATAL(coord_open(o.session, "/shared", COORD_CREATE, DEADLINE_MS, &node) ==
+                        COORD_OK);
+        CU_ASSERT_FATAL(coord_trylock_with(node, &shared, DEADLINE_MS, &o.shares[i]) == COORD_OK);
+        coord_node_close(node);
+    }
     coord_node_close(other);
     char *argv[] = {(char[]){"sleep"}, (char[]){"600"}, NULL};
     CU_ASSERT_EQUAL(coord_command_start(o.other_lock, argv, NULL, &o.command), COORD_OK);
@@ -422,6 +436,8 @@ static void expect_untouched(struct opened *o, atomic_int *events)
     coord_command_close(o->command);
     CU_ASSERT_EQUAL(coord_keeper_close(o->keeper, DEADLINE_MS), COORD_OK);
     CU_ASSERT_EQUAL(coord_resign(o->other_election, DEADLINE_MS), COORD_OK);
+    for (int i = 0; i < 2; i++)
+        CU_ASSERT_EQUAL(coord_unlock(o->shares[i], DEADLINE_MS), COORD_OK);
     CU_ASSERT_EQUAL(coord_unlock(o->other_lock, DEADLINE_MS), COORD_OK);
     CU_ASSERT_EQUAL(coord_session_close(o->other_session, DEADLINE_MS), COORD_OK);
     CU_ASSERT_EQUAL(coord_resign(o->election, DEADLINE_MS), COORD_OK);

@@ -150,7 +150,7 @@ void cell_step(struct cell *c, int i, struct replica_event *e)
         return;
     effects_init(&out);
     e->now_ns = c->now_ns;
-    e->wall_ms = c->now_ns / NS_PER_MS + c->wall_offset_ms;
+    e->wall_ms = c->now_ns / NS_PER_MS + c->wall_offset_ms + c->members[i].wall_offset_ms;
     replica_step(c->members[i].replica, e, &out);
     c->members[i].wake_at_ns = out.wake_at_ns;
     look_at(c, i);

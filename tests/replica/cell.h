@@ -39,7 +39,8 @@ struct cell_server {
     bool cut;        /* neither hears nor reaches the others */
     bool paused;     /* does nothing; what is sent to it waits */
     int64_t wake_at_ns;
-    uint64_t applied; /* the highest it ever had, since it started */
+    int64_t wall_offset_ms; /* on top of the cell's */
+    uint64_t applied;       /* the highest it ever had, since it started */
     bool halted;
 };
 
@@ -107,6 +108,8 @@ const char *cell_get(struct cell *c, int i, const char *path, int ms);
  * no answer. */
 void cell_acquire(struct cell *c, const struct cell_session *s, uint64_t seq, const char *path);
 void cell_release(struct cell *c, const struct cell_session *s, uint64_t seq, const char *path);
+void cell_keep(struct cell *c, const struct cell_session *s, uint64_t seq, const char *path,
+               uint64_t keep_ms);
 /* So many changes by one session, one after the other; *seq counts on. */
 void cell_change(struct cell *c, const struct cell_session *s, uint64_t *seq, int count);
 /* Asks who leads to hand over to this one; and the same, until it serves. */

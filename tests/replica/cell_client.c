@@ -203,6 +203,20 @@ void cell_acquire(struct cell *c, const struct cell_session *s, uint64_t seq, co
     send_write(c, s, seq, &write);
 }
 
+void cell_keep(struct cell *c, const struct cell_session *s, uint64_t seq, const char *path,
+               uint64_t keep_ms)
+{
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    Coord__V1__Keep keep = COORD__V1__KEEP__INIT;
+
+    keep.path = (char *)(uintptr_t)path;
+    keep.handle = 1;
+    keep.keep_ms = keep_ms;
+    write.op_case = COORD__V1__WRITE__OP_KEEP;
+    write.keep = &keep;
+    send_write(c, s, seq, &write);
+}
+
 void cell_release(struct cell *c, const struct cell_session *s, uint64_t seq, const char *path)
 {
     Coord__V1__Write write = COORD__V1__WRITE__INIT;

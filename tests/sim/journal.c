@@ -77,6 +77,7 @@ static const char *const count_names[COUNT_KINDS] = {
     [COUNT_GRANTS] = "grants",
     [COUNT_HAND_OFFS] = "hand-offs",
     [COUNT_LOCK_DELAYS] = "lock delays",
+    [COUNT_LOCKS_KEPT] = "locks kept or renewed",
     [COUNT_LOCKS_FORCED] = "locks taken by force",
     [COUNT_LOCKED_NODES_DELETED] = "locked nodes deleted",
     [COUNT_SESSIONS_KILLED] = "sessions killed",

@@ -93,19 +93,24 @@ void model_tell(struct model *m, uint64_t session, uint64_t seq, enum err status
     a->generation = generation;
 }
 
+struct model_session *model_add_session(struct model *m)
+{
+    if (m->sessions_count == m->sessions_capacity) {
+        m->sessions_capacity = m->sessions_capacity == 0 ? 32 : 2 * m->sessions_capacity;
+        m->sessions = check_realloc(m->sessions, m->sessions_capacity * sizeof(m->sessions[0]));
+    }
+    m->sessions[m->sessions_count] =
+        (struct model_session){.id = m->sessions_count + 1, .alive = true};
+    return &m->sessions[m->sessions_count++];
+}
+
 static void open_session(struct model *m, const Coord__V1__OpenSession *c)
 {
     uint64_t nonce_hash = hash_bytes(0, slice_of(c->nonce.data, c->nonce.len));
     for (uint32_t i = 0; i < m->sessions_count; i++)
         if (m->sessions[i].alive && m->sessions[i].nonce_hash == nonce_hash)
             return; /* asked twice */
-    if (m->sessions_count == m->sessions_capacity) {
-        m->sessions_capacity = m->sessions_capacity == 0 ? 32 : 2 * m->sessions_capacity;
-        m->sessions = check_realloc(m->sessions, m->sessions_capacity * sizeof(m->sessions[0]));
-    }
-    m->sessions[m->sessions_count] = (struct model_session){
-        .id = m->sessions_count + 1, .nonce_hash = nonce_hash, .alive = true};
-    m->sessions_count++;
+    model_add_session(m)->nonce_hash = nonce_hash;
     m->journal->counts[COUNT_SESSIONS_OPENED]++;
 }
 
@@ -154,6 +159,8 @@ static enum err kill_session(struct model *m, const Coord__V1__KillSession *c)
         return ERR_OK;
     s->killed = true;
     m->journal->counts[COUNT_SESSIONS_KILLED]++;
+    if (s->keep_ms != 0)
+        model_end_kept(m, s->id, true);
     model_leave_lines(m, s->id);
     return ERR_OK;
 }
@@ -199,6 +206,14 @@ static enum err apply_one(struct model *m, struct model_session *s, const Coord_
     case COORD__V1__COMMAND__OP_END_LOCK_DELAY:
         model_end_delay(m, c->end_lock_delay);
         return ERR_OK;
+    case COORD__V1__COMMAND__OP_KEEP:
+        return model_keep(m, session, c->seq, c->keep);
+    case COORD__V1__COMMAND__OP_RELEASE_KEPT:
+        return model_release_kept(m, c->release_kept);
+    case COORD__V1__COMMAND__OP_EXPIRE_KEPT:
+        model_expire_kept(m, c->expire_kept);
+        return ERR_OK;
+    case COORD__V1__COMMAND__OP_KEEP_CLOCK:
     case COORD__V1__COMMAND__OP_HAND_OVER:
     case COORD__V1__COMMAND__OP_COMPARE_STATES:
     case COORD__V1__COMMAND__OP_SET_QUOTA:

@@ -78,7 +78,9 @@ struct model_answer {
 struct model_session {
     uint64_t id, nonce_hash, lowest, highest;
     bool alive, expired, killed;
-    struct model_answer *answers; /* owned; by seq, rising */
+    uint64_t keep_ms, ends_ms, generation; /* of a kept lock; else 0 */
+    int64_t asked_ns;                      /* players send it as the note */
+    struct model_answer *answers;          /* owned; by seq, rising */
     uint32_t answers_count, answers_capacity;
 };
 
@@ -88,6 +90,7 @@ struct model_listener {
     void (*expired)(void *context, uint64_t session);
     void (*delayed)(void *context, uint32_t path, uint32_t delay_ms);
     void (*delay_over)(void *context, uint32_t path);
+    void (*keep_over)(void *context, int64_t asked_ns, uint64_t keep_ms);
     void *context;
 };
 

@@ -56,5 +56,16 @@ void model_forget_claims(struct model *m, uint32_t path);
 /* The answer to an earlier Acquire. */
 void model_tell(struct model *m, uint64_t session, uint64_t seq, enum err status,
                 uint64_t generation);
+void model_show_lock(struct model *m, uint32_t path);
+enum err model_holder(const struct model *m, const char *sequencer, const struct model_claim **ret);
+
+/* model.c. It moves the other sessions. */
+struct model_session *model_add_session(struct model *m);
+
+/* model_keep.c */
+enum err model_keep(struct model *m, uint64_t session, uint64_t seq, const Coord__V1__Keep *c);
+enum err model_release_kept(struct model *m, const Coord__V1__ReleaseKept *c);
+void model_expire_kept(struct model *m, const Coord__V1__ExpireKept *c);
+void model_end_kept(struct model *m, uint64_t session, bool died);
 
 #endif

@@ -39,7 +39,7 @@ void model_forget_claims(struct model *m, uint32_t path)
 }
 
 /* The version shows who holds it now. */
-static void show(struct model *m, uint32_t path)
+void model_show_lock(struct model *m, uint32_t path)
 {
     struct model_version *v = model_change(m, path);
     const struct model_path *p = &m->paths[path];
@@ -105,14 +105,14 @@ static void give_back(struct model *m, uint32_t path, uint32_t at, bool clear_co
     drop_claim(&m->paths[path], at);
     if (let_in(m, path) > 0)
         m->journal->counts[COUNT_HAND_OFFS]++;
-    show(m, path);
+    model_show_lock(m, path);
 }
 
 /* Who left the line may have stood before some who can be let in. */
 static void left_line(struct model *m, uint32_t path)
 {
     if (let_in(m, path) > 0)
-        show(m, path);
+        model_show_lock(m, path);
 }
 
 static bool has_handle(const struct model *m, uint64_t session, uint64_t handle)
@@ -164,7 +164,7 @@ enum err model_acquire(struct model *m, uint64_t session, uint64_t seq, const Co
     };
     *ret_waits = let_in(m, path) == 0;
     if (!*ret_waits)
-        show(m, path);
+        model_show_lock(m, path);
     return ERR_OK;
 }
 
@@ -237,7 +237,7 @@ static void leave(struct model *m, uint32_t path, uint64_t session, bool lines_o
     }
     if (let_in(m, path) > 0)
         m->journal->counts[COUNT_HAND_OFFS]++;
-    show(m, path);
+    model_show_lock(m, path);
 }
 
 void model_leave_lines(struct model *m, uint64_t session)
@@ -265,8 +265,12 @@ enum err model_force_unlock(struct model *m, const Coord__V1__ForceUnlock *c)
     uint32_t holders = holders_count(p);
     if (holders == 0)
         return ERR_NOT_HELD;
-    for (uint32_t i = 0; i < holders; i++)
-        p->claims[i].revoked = true;
+    for (uint32_t i = 0; holders > 0; holders--) {
+        if (model_session(m, p->claims[i].session)->keep_ms != 0)
+            model_end_kept(m, p->claims[i].session, true);
+        else
+            p->claims[i++].revoked = true;
+    }
     m->journal->counts[COUNT_LOCKS_FORCED]++;
     return ERR_OK;
 }
@@ -284,16 +288,14 @@ void model_end_delay(struct model *m, const Coord__V1__EndLockDelay *c)
     m->listener.delay_over(m->listener.context, path_index(p->text));
     if (let_in(m, path) > 0)
         m->journal->counts[COUNT_HAND_OFFS]++;
-    show(m, path);
+    model_show_lock(m, path);
 }
 
 /* <cell>:<instance>:<x or s>:<generation>:<path> */
-enum err model_guard(const struct model *m, const char *sequencer)
+enum err model_holder(const struct model *m, const char *sequencer, const struct model_claim **ret)
 {
     uint64_t instance, generation;
     char mode, path[MODEL_PATH_BYTES];
-    if (sequencer[0] == '\0')
-        return ERR_OK;
     if (sscanf(sequencer, "%*32[0-9a-f]:%" SCNu64 ":%c:%" SCNu64 ":%31s", &instance, &mode,
                &generation, path) != 4)
         return ERR_INVALID;
@@ -302,9 +304,17 @@ enum err model_guard(const struct model *m, const char *sequencer)
         return ERR_STALE_SEQUENCER;
     const struct model_path *p = &m->paths[node];
     for (uint32_t i = 0; i < holders_count(p); i++)
-        if (p->claims[i].generation == generation && p->claims[i].exclusive == (mode == 'x'))
+        if (p->claims[i].generation == generation && p->claims[i].exclusive == (mode == 'x')) {
+            *ret = &p->claims[i];
             return ERR_OK;
+        }
     return ERR_STALE_SEQUENCER;
+}
+
+enum err model_guard(const struct model *m, const char *sequencer)
+{
+    const struct model_claim *claim;
+    return sequencer[0] == '\0' ? ERR_OK : model_holder(m, sequencer, &claim);
 }
 
 bool model_locked_by_others(const struct model *m, uint32_t path, uint64_t session, uint64_t handle)

@@ -33,6 +33,7 @@ enum op {
     OP_TRY,
     OP_ELECT,
     OP_RELEASE,
+    OP_KEEP, /* also renews or releases a kept lock */
     OP_TRANSACTION,
     OP_SEQUENTIAL,
     OP_FORCE,
@@ -94,7 +95,7 @@ struct player {
         uint32_t path;
         uint64_t generation;
         bool exclusive;
-    } sequencer;
+    } sequencer, kept;
     uint32_t guess_leader; /* for calls without a session */
     bool closing;          /* this session is being ended */
     bool mute;             /* until the session's lease is over: nothing is called */

@@ -1,9 +1,11 @@
 /* player_call.c - one call of each kind, as an application makes it through its
  * session. */
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "libcoord/base/check.h"
+#include "tests/sim/check_keep.h"
 #include "tests/sim/paths.h"
 #include "tests/sim/player_internal.h"
 #include "tests/sim/recorder.h"
@@ -196,11 +198,43 @@ bool player_give_lock(struct client *c, struct call *call)
     return true;
 }
 
+/* Keeps the hold, or renews or releases what this client kept last. */
+static void keep(struct client *c, const struct hold *hold)
+{
+    enum { LONGEST_MS = 1500 };
+    struct sim *s = c->sim;
+    struct player *p = &c->player;
+    uint64_t choice = p->kept.text[0] == '\0' ? 2 : prng_below(&s->work_random, 4);
+    struct call call = *new_call(c, OP_KEEP, choice < 2 ? p->kept.path : hold->path);
+    Coord__V1__Write w = COORD__V1__WRITE__INIT;
+    Coord__V1__Keep m = COORD__V1__KEEP__INIT;
+    Coord__V1__ReleaseKept release = COORD__V1__RELEASE_KEPT__INIT;
+    char note[24];
+    snprintf(note, sizeof(note), "%" PRId64, s->now_ns);
+    m.note = note;
+    m.keep_ms = 1 + prng_below(&s->work_random, LONGEST_MS);
+    m.path = release.path = (char *)path_text(call.path);
+    if (choice < 2)
+        m.sequencer = release.sequencer = p->kept.text;
+    else
+        m.handle = hold->handle;
+    w.op_case = choice == 0 ? COORD__V1__WRITE__OP_RELEASE_KEPT : COORD__V1__WRITE__OP_KEEP;
+    if (choice == 0)
+        w.release_kept = &release;
+    else
+        w.keep = &m;
+    if (choice >= 2)
+        p->kept = p->sequencer;
+    submit(c, &call, &w);
+}
+
 /* From the moment of asking it is no longer believed in. */
 void player_release_hold(struct client *c, uint32_t at)
 {
     struct hold hold = c->player.holds[at];
     player_drop_hold(&c->player, at);
+    if (keeps_are_drawn(c->sim) && !c->sim->net.calm && prng_chance(&c->sim->work_random, 1, 2))
+        keep(c, &hold); /* if that succeeds, the release finds nothing */
     struct call *call = new_call(c, OP_RELEASE, hold.path);
     Coord__V1__Write w = COORD__V1__WRITE__INIT;
     Coord__V1__Release m = COORD__V1__RELEASE__INIT;

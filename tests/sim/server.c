@@ -8,6 +8,7 @@
 
 #include "coordd/paxos/paxos.h"
 #include "libcoord/base/check.h"
+#include "tests/sim/check_keep.h"
 #include "tests/sim/check_lease.h"
 #include "tests/sim/check_members.h"
 #include "tests/sim/check_reply.h"
@@ -273,7 +274,7 @@ void server_step(struct server *n, const struct server_input *input)
     struct replica_event event = {
         .kind = input->kind,
         .now_ns = clock_local(&n->clock, s->now_ns),
-        .wall_ms = clock_wall_ms(&n->clock, s->now_ns),
+        .wall_ms = keeps_wall_ms(s, n),
         .peer = input->peer,
         .link = input->link,
         .sequence = input->sequence,

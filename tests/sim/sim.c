@@ -9,6 +9,7 @@
 #include "libcoord/base/hash.h"
 #include "tests/sim/check_belief.h"
 #include "tests/sim/check_end.h"
+#include "tests/sim/check_keep.h"
 #include "tests/sim/check_stall.h"
 #include "tests/sim/fault.h"
 #include "tests/sim/recorder.h"
@@ -91,7 +92,8 @@ static void on_tick(void *object, const struct queue_item *item);
 static void set_up(struct sim *s)
 {
     const struct model_listener listener = {check_belief_on_grant, check_belief_on_expiry,
-                                            check_delay_began, check_delay_over, s};
+                                            check_delay_began,     check_delay_over,
+                                            check_keep_over,       s};
     queue_init(&s->queue);
     channels_init(&s->channels);
     net_init(&s->net, &s->swarm, &s->journal, stream_seed(s->seed, "net"));
@@ -103,7 +105,8 @@ static void set_up(struct sim *s)
     prng_init(&s->member_random, stream_seed(s->seed, "member"));
     truth_init(&s->truth, &s->journal, s->swarm.members);
     model_init(&s->model, &s->journal, &listener, s->swarm.history_bytes);
-    recorder_begin(s);
+    if (!keeps_are_drawn(s)) /* the history checker ends every lock with its session */
+        recorder_begin(s);
     s->next_content = 1;
     for (uint32_t i = 0; i < s->swarm.members; i++) {
         sim_add_server(s);

@@ -151,6 +151,7 @@ typedef struct coord_session_info {
     uint32_t ttl_ms, pid, ephemerals_count, locks_count, waits_count;
     char *host, *principal;
     bool killed; /* killed: ends when its client confirms or its lease expires */
+    bool kept;   /* it has no client, and holds one kept lock (coord/keep.h) */
 } coord_session_info;
 typedef struct coord_session_listing {
     coord_session_info *sessions;

@@ -1087,6 +1087,7 @@ COORD_API const char *coord_version(void);
 
 #include <coord/admin.h>
 #include <coord/history.h>
+#include <coord/keep.h>
 #include <coord/quota.h>
 
 #endif

@@ -10,15 +10,9 @@ enum { DELAY_MS_MAX = 60000 };
 
 static bool take_grant(struct call *c, const Coord__V1__Answer *answer)
 {
-    if (answer->body_case != COORD__V1__ANSWER__BODY_GRANTED ||
-        answer->granted->cell.len != CELL_ID_BYTES)
-        return true; /* `granted` releases it */
-    const Coord__V1__Sequencer *s = answer->granted;
-    char cell[2 * CELL_ID_BYTES + 1];
-    hex_encode(s->cell.data, CELL_ID_BYTES, cell);
-    c->lock->sequencer = sequencer_text(
-        cell, s->instance, s->mode == COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE, s->generation, s->path);
-    c->lock->generation = s->generation;
+    c->lock->sequencer = sequencer_granted(answer);
+    if (c->lock->sequencer != NULL) /* else `granted` releases it */
+        c->lock->generation = answer->granted->generation;
     return true;
 }
 

@@ -137,10 +137,28 @@ void coord_listing_free(coord_listing *listing)
 
 /* ---- locks ---- */
 
+/* Callers index coord_claim, so it cannot grow. A parallel array follows the claims instead. */
+static coord_kept *kept_of(coord_claim *claims, size_t count)
+{
+    return (coord_kept *)(void *)(claims + count);
+}
+
+const coord_kept *coord_lock_info_kept(const coord_lock_info *lock, size_t index)
+{
+    if (lock == NULL || index >= lock->holders_count)
+        return NULL;
+    const coord_kept *kept = &kept_of(lock->holders, lock->holders_count)[index];
+    return kept->sequencer != NULL ? kept : NULL;
+}
+
 static coord_claim *take_claims(Coord__V1__LockClaim **from, size_t count)
 {
-    coord_claim *claims = check_calloc(count, sizeof *claims);
-    for (size_t i = 0; i < count; i++)
+    coord_claim *claims = check_calloc(count, sizeof *claims + sizeof(coord_kept));
+    for (size_t i = 0; i < count; i++) {
+        const Coord__V1__KeptLock *kept = from[i]->kept;
+        if (kept != NULL)
+            kept_of(claims, count)[i] = (coord_kept){copy(kept->sequencer), copy(kept->principal),
+                                                     copy(kept->note), kept->until_ms};
         claims[i] = (coord_claim){
             .session = from[i]->session,
             .handle = from[i]->handle,
@@ -152,6 +170,7 @@ static coord_claim *take_claims(Coord__V1__LockClaim **from, size_t count)
             .exclusive = from[i]->mode == COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE,
             .revoking = from[i]->revoking,
         };
+    }
     return claims;
 }
 
@@ -222,8 +241,13 @@ coord_error coord_locks_async(coord_session *session, const char *path, const ch
 
 static void claims_free(coord_claim *claims, size_t count)
 {
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
+        coord_kept *kept = &kept_of(claims, count)[i];
+        free(kept->sequencer);
+        free(kept->principal);
+        free(kept->note);
         free(claims[i].host);
+    }
     free(claims);
 }
 
@@ -268,6 +292,7 @@ static bool take_sessions(struct call *c, const Coord__V1__Answer *answer)
             .host = copy(s->host),
             .principal = copy(s->principal),
             .killed = s->killed,
+            .kept = s->kept,
         };
     }
     c->result.sessions = l;

@@ -21,6 +21,18 @@ char *sequencer_text(const char *cell, uint64_t instance, bool exclusive, uint64
     return text;
 }
 
+char *sequencer_granted(const Coord__V1__Answer *answer)
+{
+    if (answer->body_case != COORD__V1__ANSWER__BODY_GRANTED ||
+        answer->granted->cell.len != CELL_ID_BYTES)
+        return NULL;
+    const Coord__V1__Sequencer *s = answer->granted;
+    char cell[2 * CELL_ID_BYTES + 1];
+    hex_encode(s->cell.data, CELL_ID_BYTES, cell);
+    return sequencer_text(cell, s->instance, s->mode == COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE,
+                          s->generation, s->path);
+}
+
 struct coord_lock *lock_of(struct coord_session *s, uint64_t handle)
 {
     for (struct list *at = s->locks.next; at != &s->locks; at = at->next)

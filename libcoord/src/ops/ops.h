@@ -65,6 +65,8 @@ coord_error lock_options_check(const coord_lock_options *options);
 coord_error lock_acquire(struct call *c, const struct lock_wish *wish);
 /* A first step. Sets c->lock and frees it in the end, unless the call is not allowed to block. */
 coord_error lock_release(struct call *c, struct coord_lock *lock, int64_t deadline_ms);
+/* The sequencer in an answer, to be freed; NULL if it has none. */
+char *sequencer_granted(const Coord__V1__Answer *answer);
 /* No call waits for it; it is retried as long as the session lives. */
 void lock_release_in_background(const struct coord_lock *lock);
 /* Before a close: a campaign in flight may have won, and the session's end would leave its value.

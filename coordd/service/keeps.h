@@ -1,0 +1,40 @@
+/* keeps.h - runs the clock of kept locks, and ends them (docs/protocol.md, "Kept locks").
+ *
+ * A leader advances the clock by its monotonic time alone, and writes readings to the log. The
+ * next leader continues from the last reading. Wall clocks measure only how old that reading was
+ * when this member applied it: milliseconds, unless the member was down or cut off.
+ *
+ * Invariant: the clock advances no faster than time, unless the slowest wall clock that a new
+ * leader knows is ahead of the fastest that its predecessor knew. */
+#ifndef COORD_SERVICE_KEEPS_H
+#define COORD_SERVICE_KEEPS_H
+
+#include "coord/v1/command.pb-c.h"
+#include "coordd/state/keep.h"
+
+struct service;
+
+enum { KEEP_READING_EVERY_MS = 10000 }; /* while a lock is kept */
+
+struct keep_timer {
+    /* When this member applied or loaded the last reading. The wall time is 0 during the start. */
+    int64_t read_ns, read_wall_ms;
+    uint64_t read_clock_ms;
+
+    /* At the leader. */
+    int64_t base_ns;
+    uint64_t base_ms; /* the clock at base_ns */
+    int64_t due_ns, reading_due_ns;
+    struct keep_end expired; /* the ends up to this one have been proposed */
+};
+
+/* On every member: the state has a new reading, or was replaced. */
+void keeps_clock_read(struct service *sv);
+
+void keeps_begin(struct service *sv);
+void keeps_tick(struct service *sv); /* at due_ns */
+/* As requests_queue, for a Keep: adds the reading that its time counts from. */
+uint64_t keeps_queue(struct service *sv, const Coord__V1__Command *command, uint64_t origin);
+uint64_t keeps_left_ms(const struct service *sv, uint64_t session); /* 0 if it keeps no lock */
+
+#endif

@@ -1,0 +1,124 @@
+/* test_keeps.c - when a kept lock ends, whatever leaders and wall clocks do. */
+#include "coordd/state/keep.h"
+#include "libcoord/base/units.h"
+#include "tests/replica/admin_cell.h"
+#include "tests/support/runner.h"
+
+enum { MEMBERS = 3, KEEP_MS = 25000, LATE_MS = 30, HOUR_MS = 3600 * 1000 };
+
+static struct cell *c;
+static int64_t asked_ns;
+
+static void restart_all(int down_ms)
+{
+    for (int i = 0; i < MEMBERS; i++)
+        cell_crash(c, i);
+    cell_run(c, down_ms);
+    for (int i = 0; i < MEMBERS; i++)
+        cell_start(c, i);
+}
+
+/* Member 0 leads, with a wall clock that is off by so much. */
+static void begin(int64_t offset_ms)
+{
+    c = admin_cell_new(MEMBERS, LEVEL_LATEST);
+    c->wall_offset_ms = INT64_C(1700000000000);
+    c->members[0].wall_offset_ms = offset_ms;
+    restart_all(0);
+    if (cell_leader(c) != 0)
+        cell_hand_over(c, cell_leader(c), 0);
+    struct cell_session s = cell_session(c, 0, 1);
+    asked_ns = c->now_ns;
+    cell_acquire(c, &s, 1, "/a");
+    cell_keep(c, &s, 2, "/a", KEEP_MS);
+    cell_run(c, 1000);
+}
+
+static size_t kept(void)
+{
+    return state_keeps_count(replica_state(c->members[cell_leader(c)].replica));
+}
+
+static void ends_within(int late_ms)
+{
+    cell_run(c, KEEP_MS - (int)((c->now_ns - asked_ns) / NS_PER_MS));
+    CU_ASSERT_EQUAL(kept(), 1);
+    cell_run(c, late_ms);
+    CU_ASSERT_EQUAL(kept(), 0);
+    cell_free(c);
+}
+
+static void test_keeps__changes_of_leader_do_not_move_the_end(void)
+{
+    begin(0);
+    cell_hand_over(c, 0, 1);
+    for (int round = 0; round < 3; round++) {
+        int leader = cell_leader(c);
+
+        cell_crash(c, leader);
+        cell_run(c, 4000);
+        cell_start(c, leader);
+        cell_run(c, 1000);
+    }
+    ends_within(LATE_MS);
+}
+
+static void test_keeps__the_time_in_which_all_members_are_down_counts(void)
+{
+    begin(0);
+    restart_all(15000);
+    ends_within(LATE_MS);
+}
+
+static void test_keeps__steps_of_all_wall_clocks_in_a_running_cell_do_not_move_the_end(void)
+{
+    for (int sign = -1; sign <= 1; sign += 2) {
+        begin(0);
+        c->wall_offset_ms += sign * HOUR_MS;
+        cell_run(c, 1000);
+        cell_hand_over(c, 0, 1);
+        ends_within(1000);
+    }
+}
+
+static void test_keeps__a_slow_clock_of_the_old_leader_does_not_end_it_early(void)
+{
+    begin(-HOUR_MS);
+    restart_all(2000);
+    for (int i = MEMBERS - 1; i >= 0; i--)
+        cell_crash(c, i);
+    cell_start(c, 1);
+    cell_start(c, 2);
+    ends_within(LATE_MS);
+}
+
+static void test_keeps__a_member_that_boots_with_a_fast_clock_does_not_end_it_early(void)
+{
+    for (int i = 0; i < MEMBERS; i++) { /* one of them becomes the leader */
+        begin(0);
+        c->members[i].wall_offset_ms = HOUR_MS;
+        restart_all(2000);
+        ends_within(LATE_MS);
+    }
+}
+
+static void test_keeps__a_slow_clock_prolongs_it_only_by_the_time_since_the_last_reading(void)
+{
+    begin(-HOUR_MS);
+    cell_run(c, 19500);
+    restart_all(500);
+    ends_within(4000);
+}
+
+int main(int argc, char **argv)
+{
+    static const struct test_case cases[] = {
+        TEST(test_keeps__changes_of_leader_do_not_move_the_end),
+        TEST(test_keeps__the_time_in_which_all_members_are_down_counts),
+        TEST(test_keeps__steps_of_all_wall_clocks_in_a_running_cell_do_not_move_the_end),
+        TEST(test_keeps__a_slow_clock_of_the_old_leader_does_not_end_it_early),
+        TEST(test_keeps__a_member_that_boots_with_a_fast_clock_does_not_end_it_early),
+        TEST(test_keeps__a_slow_clock_prolongs_it_only_by_the_time_since_the_last_reading),
+    };
+    return run_suite("keeps", cases, sizeof cases / sizeof cases[0], argc, argv);
+}
