@@ -91,6 +91,9 @@ int new_epoch_announce(const struct new_epoch *n, const char *lost_writes)
     say("  - all sessions (%" PRIu64 "), held locks (%" PRIu64 ") and ephemeral nodes (%" PRIu64
         ")",
         n->losses.sessions_count, n->losses.locks_count, n->losses.ephemerals_count);
+    if (n->losses.kept_count > 0)
+        say("  - the sequencers of kept locks (%" PRIu64 "); these locks stay, and get new ones",
+            n->losses.kept_count);
     say("  - the event history: resumed watches get RESYNC");
     say("  - redundancy, until other members have joined with empty directories");
     if (!clone) {

@@ -74,6 +74,7 @@ static void begin_wait(struct state *s, uint32_t wait_ms)
 struct epoch_losses state_begin_epoch(struct state *s, const struct epoch_terms *terms)
 {
     struct epoch_losses losses = {.sessions_count = s->nonces.count - (state_epoch_wait(s) != 0)};
+    losses.kept_count = state_keeps_count(s);
     CHECK(terms->epoch >= state_next_epoch_min(s) && terms->epoch <= EPOCH_MAX);
     memmove(s->cell, terms->cell, sizeof s->cell);
     s->epoch = terms->epoch;

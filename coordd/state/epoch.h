@@ -23,6 +23,7 @@ struct epoch_terms {
 
 struct epoch_losses {
     uint64_t sessions_count, ephemerals_count, locks_count;
+    uint64_t kept_count; /* kept locks lose only their sequencers */
 };
 
 /* The lowest epoch that starts above all counters of this state. */

@@ -12,6 +12,7 @@ add_library(coordctl_parts STATIC
     expiry.c
     force.c
     hold.c
+    keep.c
     leader.c
     lock.c
     locks.c

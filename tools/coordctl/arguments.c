@@ -102,7 +102,7 @@ static bool take_option(struct arguments *a, const struct option_row *row, const
         *(uint64_t *)field = number;
         return true;
     case OPTION_DURATION:
-        if (!units_parse_duration_ms(text, &duration_ms))
+        if (!units_parse_duration_up_to(text, INT64_MAX, &duration_ms))
             return refuse(why, "--%s: '%.64s' is not a duration such as 250ms, 5s or 2m", row->name,
                           text);
         if (duration_ms < row->minimum_ms || duration_ms > row->maximum_ms)

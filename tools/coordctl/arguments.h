@@ -76,6 +76,9 @@ struct arguments {
     int64_t wait_ms; /* -1: for ever */
     int64_t delay_ms;
     int64_t ttl_ms;
+    int64_t keep_ms; /* 0: not given */
+    const char *note;
+    bool renew;
 
     bool no_wait, even, off;
     const char *zone, *priority, *spare; /* NULL: not given */

@@ -10,6 +10,7 @@
 #include <time.h>
 
 #include "tools/coordctl/command.h"
+#include "tools/coordctl/keep.h"
 #include "tools/coordctl/locks.h"
 #include "tools/coordctl/memory.h"
 #include "tools/coordctl/output.h"
@@ -184,6 +185,8 @@ static int take(struct cell *cell, const struct arguments *a, const char *path,
 
 int force_unlock(struct cell *cell, const struct arguments *a)
 {
+    if (!a->force)
+        return keep_release(cell, a);
     int code = cell_need_session(cell);
     return code == EXIT_DONE ? take(cell, a, a->operands[0], NULL) : code;
 }

@@ -43,7 +43,13 @@ void hold_say_who_holds(const struct cell *cell, const char *path)
     if (coord_locks(cell->session, path, NULL, 1, LOOK_MS_MAX, &listing) != COORD_OK)
         return;
     const coord_lock_info *lock = listing->count > 0 ? &listing->locks[0] : NULL;
-    if (lock != NULL && lock->holders_count > 0)
+    const coord_kept *kept = coord_lock_info_kept(lock, 0);
+    char left[UNITS_TIME_BYTES];
+    if (lock != NULL && kept != NULL) {
+        units_format_span(lock->holders[0].lease_left_ms, left);
+        text_message("waiting for a lock that %s keeps for another %s%s%s", kept->principal, left,
+                     kept->note[0] != '\0' ? ": " : "", kept->note);
+    } else if (lock != NULL && lock->holders_count > 0)
         text_message("waiting for session %" PRIu64 " (%s, pid %" PRIu32
                      ") to release the lock; %zu in the queue",
                      lock->holders[0].session, lock->holders[0].host, lock->holders[0].pid,
@@ -234,17 +240,24 @@ static void let_go(struct cell *cell, const struct holding *h, const struct beli
         cell_end_killed(cell);
 }
 
-int hold_run(struct cell *cell, const struct arguments *a, const struct holding *holding)
+int hold_acquire(struct cell *cell, const struct arguments *a, const struct holding *holding)
 {
     struct waiting w = {.holding = holding, .timeout_ms = a->try_once ? 0 : a->wait_ms};
     atomic_init(&w.done, false);
     w.error = acquire(cell, &w);
     if (w.error != COORD_OK)
         return hold_not_acquired(cell, holding->path, w.error, w.detail);
+    return EXIT_DONE;
+}
+
+int hold_run(struct cell *cell, const struct arguments *a, const struct holding *holding)
+{
+    int code = hold_acquire(cell, a, holding);
+    if (code != EXIT_DONE)
+        return code;
 
     struct belief belief = {.until_ms = 0};
     struct report report = {.lost = NULL};
-    int code;
     look(cell, &belief);
     if (a->child != NULL) {
         code = keep_with_child(cell, holding, a, &belief, &report);

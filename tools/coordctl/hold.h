@@ -25,6 +25,8 @@ struct holding {
 /* The whole life of it; the session is open, by cell_need_holding_session. Returns the
  * exit code. */
 int hold_run(struct cell *cell, const struct arguments *a, const struct holding *holding);
+/* Only the first part of hold_run. EXIT_DONE: it is held. */
+int hold_acquire(struct cell *cell, const struct arguments *a, const struct holding *holding);
 
 /* The messages of hold_run, for the shell. hold_not_acquired returns the exit code. */
 void hold_say_who_holds(const struct cell *cell, const char *path);

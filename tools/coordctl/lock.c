@@ -4,6 +4,7 @@
 
 #include "tools/coordctl/command.h"
 #include "tools/coordctl/hold.h"
+#include "tools/coordctl/keep.h"
 
 struct lock_self {
     coord_node *node;
@@ -41,6 +42,8 @@ static coord_error lock_release(void *self, int64_t deadline_ms)
 int lock_hold(struct cell *cell, const struct arguments *a)
 {
     const char *path = a->operands[0];
+    if (a->renew)
+        return keep_renew(cell, a);
     int code = cell_need_holding_session(cell);
     if (code != EXIT_DONE)
         return code;
@@ -50,7 +53,9 @@ int lock_hold(struct cell *cell, const struct arguments *a)
     if (error != COORD_OK)
         return cell_refused(cell, path, error);
     const struct holding holding = {&self, path, lock_acquire, lock_held, lock_release};
-    code = hold_run(cell, a, &holding);
+    code = a->keep_ms == 0 ? hold_run(cell, a, &holding) : hold_acquire(cell, a, &holding);
+    if (a->keep_ms != 0 && code == EXIT_DONE)
+        code = keep_lock(cell, a, self.lock);
     coord_node_close(self.node);
     return code;
 }

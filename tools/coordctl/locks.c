@@ -43,6 +43,29 @@ void locks_print_holder(const char *path, const char *how, const coord_claim *c)
               how, c->session, c->host, c->pid, mode_word(c), c->generation);
 }
 
+static void kept_note(struct table *t, const coord_kept *kept)
+{
+    char until[UNITS_TIME_BYTES];
+    units_format_time(kept->until_ms, until);
+    table_add(t, "kept by %s until %s%s%s", kept->principal, until,
+              kept->note[0] != '\0' ? ": " : "", kept->note);
+}
+
+static void kept_json(cJSON *holders, const coord_lock_info *lock)
+{
+    size_t index = 0;
+    for (cJSON *holder = holders->child; holder != NULL; holder = holder->next) {
+        const coord_kept *kept = coord_lock_info_kept(lock, index++);
+        json_add_bool(holder, "kept", kept != NULL);
+        if (kept == NULL)
+            continue;
+        json_add_text(holder, "principal", kept->principal);
+        json_add_text(holder, "note", kept->note);
+        json_add_u64(holder, "until_ms", kept->until_ms);
+        json_add_text(holder, "sequencer", kept->sequencer);
+    }
+}
+
 static void claims_table(struct table *t, const coord_lock_info *lock, bool holding)
 {
     const coord_claim *claims = holding ? lock->holders : lock->waiters;
@@ -60,7 +83,11 @@ static void claims_table(struct table *t, const coord_lock_info *lock, bool hold
         table_add(t, "%" PRIu64 "ms", c->lease_left_ms);
         table_add(t, "%" PRIu64, c->session);
         table_add_number(t, c->generation, holding);
-        table_add(t, "%s", c->revoking ? "revoking" : "");
+        const coord_kept *kept = holding ? coord_lock_info_kept(lock, i) : NULL;
+        if (kept != NULL)
+            kept_note(t, kept);
+        else
+            table_add(t, "%s", c->revoking ? "revoking" : "");
     }
 }
 
@@ -87,6 +114,7 @@ static void add_lock(struct table *t, cJSON *array, const coord_lock_info *lock)
     json_add_text(object, "sequencer", lock->sequencer);
     json_add_u64(object, "delay_left_ms", lock->delay_left_ms);
     locks_claims_json(object, "holders", lock->holders, lock->holders_count);
+    kept_json(cJSON_GetObjectItem(object, "holders"), lock);
     locks_claims_json(object, "waiters", lock->waiters, lock->waiters_count);
     cJSON_AddItemToArray(array, object);
 }
@@ -174,7 +202,7 @@ static void add_session(struct table *t, cJSON *array, const coord_session_info 
     table_add(t, "%" PRIu32, s->waits_count);
     table_add(t, "%" PRIu32, s->ephemerals_count);
     table_add(t, "%s", s->principal);
-    table_add(t, "%s", s->killed ? "killed" : own ? "this command" : "");
+    table_add(t, "%s", s->killed ? "killed" : s->kept ? "kept lock" : own ? "this command" : "");
 
     cJSON *object = cJSON_CreateObject();
     json_add_u64(object, "session", s->session);
@@ -188,6 +216,7 @@ static void add_session(struct table *t, cJSON *array, const coord_session_info 
     json_add_u64(object, "waits_count", s->waits_count);
     json_add_u64(object, "ephemerals_count", s->ephemerals_count);
     json_add_bool(object, "killed", s->killed);
+    json_add_bool(object, "kept", s->kept);
     json_add_bool(object, "own", own);
     cJSON_AddItemToArray(array, object);
 }

@@ -67,14 +67,23 @@ void units_format_span(uint64_t ms, char text[UNITS_TIME_BYTES])
 
 bool units_parse_duration_ms(const char *text, int64_t *ret_ms)
 {
+    return units_parse_duration_up_to(text, UNITS_DURATION_MS_MAX, ret_ms);
+}
+
+bool units_parse_duration_up_to(const char *text, uint64_t max_ms, int64_t *ret_ms)
+{
     static const struct {
         const char *name;
         uint64_t ms;
-    } units[] = {{"ms", 1}, {"s", 1000}, {"m", 60 * 1000}, {"h", 60 * 60 * 1000}};
+    } units[] = {{"ms", 1},
+                 {"s", 1000},
+                 {"m", 60 * 1000},
+                 {"h", 60 * 60 * 1000},
+                 {"d", 24 * 60 * 60 * 1000}};
 
     uint64_t value;
     const char *unit = parse_digits(text, &value);
-    if (unit == NULL || value > UNITS_DURATION_MS_MAX)
+    if (unit == NULL)
         return false;
     if (*unit == '\0' && value == 0) {
         *ret_ms = 0;
@@ -83,7 +92,7 @@ bool units_parse_duration_ms(const char *text, int64_t *ret_ms)
     for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
         if (strcmp(unit, units[i].name) != 0)
             continue;
-        if (value * units[i].ms > UNITS_DURATION_MS_MAX)
+        if (value > max_ms / units[i].ms)
             return false;
         *ret_ms = (int64_t)(value * units[i].ms);
         return true;

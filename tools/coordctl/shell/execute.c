@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "tools/coordctl/keep.h"
 #include "tools/coordctl/shell/history.h"
 #include "tools/coordctl/shell/inner.h"
 #include "tools/coordctl/shell/screen.h"
@@ -90,7 +91,8 @@ static bool releases_own_lock(struct shell *sh, const struct statement *s)
 {
     const struct arguments *a = &s->arguments;
     return !a->has_own_options && !a->own_process &&
-           (is_named(s, "unlock") ||
+           ((is_named(s, "unlock") &&
+             (a->operands_count == 0 || !keep_is_sequencer(a->operands[0]))) ||
             (is_named(s, "resign") && a->operands_count > 0 && held_has(sh, a->operands[0])));
 }
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tools/coordctl/keep.h"
 #include "tools/coordctl/memory.h"
 
 static void parse(struct statement *s, const struct topic *builtins)
@@ -79,6 +80,8 @@ static void read_operands(struct statement *s, const char *directory)
     const struct command *c = s->command;
     for (uint32_t i = 0; i < a->operands_count; i++) {
         enum word_kind kind = arguments_kind(arguments_placeholder(&c->form, i + a->path_replaced));
+        if (kind == WORD_PATH && keep_is_sequencer(a->operands[i]))
+            kind = WORD_VALUE; /* of a kept lock */
         if (kind == WORD_PATH)
             resolve(s, i, directory);
         else if (kind == WORD_VALUE)

@@ -1,4 +1,7 @@
 /* locks.c - the lock and session commands and their options. */
+#include <string.h>
+
+#include "tools/coordctl/keep.h"
 #include "tools/coordctl/table/table.h"
 
 static const struct option_row option_shared = {
@@ -41,6 +44,40 @@ static const struct option_row option_value = {
     SETS_TEXT(value),
     .argument = "VALUE",
     .help = "the node's content while leading, such as an address"};
+static const struct option_row option_keep = {
+    .name = "keep",
+    .own_process = true,
+    SETS_DURATION(keep_ms),
+    .argument = "DURATION",
+    .help = "exit, and let the cell hold the lock this long (up to 30d)",
+    .minimum_ms = 1,
+    .maximum_ms = COORD_KEEP_MS_MAX};
+static const struct option_row option_note = {.name = "note",
+                                              SETS_TEXT(note),
+                                              .argument = "TEXT",
+                                              .help = "why the lock is kept; 'locks' shows it"};
+static const struct option_row option_renew = {
+    .name = "renew",
+    .own_process = true,
+    SETS_SWITCH(renew),
+    .help = "restart the time of a kept lock; give its sequencer\n"
+            "in place of PATH"};
+
+static const char *check_lock(const struct arguments *a)
+{
+    if (a->keep_ms == 0 && !a->renew)
+        return a->note != NULL ? "--note needs --keep or --renew" : NULL;
+    if (a->child != NULL || a->contain)
+        return "--keep and --renew run no command";
+    if (a->note != NULL &&
+        (strlen(a->note) > COORD_NOTE_BYTES_MAX || !units_is_text(a->note, strlen(a->note))))
+        return "--note must be UTF-8 of at most 256 bytes";
+    if (a->renew && !keep_is_sequencer(a->operands[0]))
+        return "--renew needs the sequencer that 'lock --keep' printed in place of PATH";
+    if (a->renew && (a->shared || a->try_once || a->wait_ms >= 0 || a->delay_ms != 0))
+        return "--renew excludes --shared, --try, --wait and --delay";
+    return NULL;
+}
 
 static const char *check_elect(const struct arguments *a)
 {
@@ -51,14 +88,16 @@ static const char *check_elect(const struct arguments *a)
 
 static const char *check_unlock(const struct arguments *a)
 {
+    if (keep_is_sequencer(a->operands[0]))
+        return a->force ? "--force takes a path; a sequencer needs no --force" : NULL;
     if (!a->force)
-        return "--force is missing: unlock revokes the lock of another session";
+        return "--force is missing: without it, unlock takes the sequencer of a kept lock";
     return NULL;
 }
 
 static const struct command rows[] = {
     {.name = "lock",
-     .summary = "hold the lock of a node while CMD runs",
+     .summary = "hold the lock of a node while CMD runs, or for a set time",
      .details = "Creates the node and its ancestors if they are missing. CMD gets\n"
                 "COORD_LOCK_SEQUENCER and COORD_LOCK_PATH in its environment, and signals are\n"
                 "forwarded to it. When CMD exits, coordctl terminates the rest of its process\n"
@@ -72,14 +111,18 @@ static const struct command rows[] = {
                 "services as a fencing token.\n"
                 "\n"
                 "Without CMD, prints the sequencer and holds the lock until INT or TERM.\n"
-                "The interactive shell holds it until 'unlock PATH'.\n",
+                "The interactive shell holds it until 'unlock PATH'.\n"
+                "\n"
+                "With --keep, prints the sequencer and exits. The lock stays until its time is\n"
+                "over, or until 'unlock SEQUENCER'. 'lock --renew SEQUENCER' restarts the time.\n",
      .example = "lock --wait 30s /app/backup -- sh -c 'echo alone, by $COORD_LOCK_SEQUENCER'",
      .form = {.operands = "PATH [-- CMD ARG...]",
               .operands_min = 1,
               .operands_max = 1,
               .takes_child = true,
               .options = {&option_shared, &option_delay, &option_try, &option_wait, &option_ttl,
-                          &option_contain}},
+                          &option_contain, &option_keep, &option_note, &option_renew},
+              .check = check_lock},
      .holds = true,
      .shell = SHELL_SESSION,
      .run = lock_hold},
@@ -125,7 +168,8 @@ static const struct command rows[] = {
      .summary = "list lock holders and waiters at PATH and below",
      .details = "'revoking' marks a holder that was forced to release the lock and has not done\n"
                 "so yet. 'delayed' marks a lock that is unavailable for the lock delay of an\n"
-                "expired session.\n",
+                "expired session. For a kept lock, NOTE says who keeps it, until when and why,\n"
+                "and --json adds its sequencer.\n",
      .example = "locks /app",
      .form = {.operands = "[PATH]", .operands_max = 1},
      .shell = SHELL_SESSION | SHELL_PAGED | SHELL_HERE,
@@ -139,13 +183,16 @@ static const struct command rows[] = {
      .shell = SHELL_SESSION,
      .run = locks_check},
     {.name = "unlock",
-     .summary = "revoke a lock from its holders",
-     .details = "Prints the holders and waits until they have released the lock. An unresponsive\n"
-                "holder loses it when its lease expires; its lock delay then applies. Exits with\n"
-                "1 if the lock is not held, or if --wait expires first; the revocation still\n"
-                "completes.\n",
+     .summary = "release a kept lock, or revoke a lock from its holders",
+     .details = "With the SEQUENCER that 'lock --keep' printed, releases that lock. Exits with 1\n"
+                "if it has ended already.\n"
+                "\n"
+                "With --force and PATH, prints the holders and waits until they have released\n"
+                "the lock. A kept lock ends at once. An unresponsive holder loses the lock when\n"
+                "its lease expires; its lock delay then applies. Exits with 1 if the lock is not\n"
+                "held, or if --wait expires first; the revocation still completes.\n",
      .example = "unlock --force /app/backup",
-     .form = {.operands = "PATH",
+     .form = {.operands = "PATH|SEQUENCER",
               .operands_min = 1,
               .operands_max = 1,
               .options = {&option_force, &option_wait_force},
