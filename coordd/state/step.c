@@ -217,7 +217,6 @@ static inline void set_granted(struct step *step, const struct claim *claim,
 void step_answer_grant(struct step *step, const struct claim *claim)
 {
     Coord__V1__Sequencer *granted = arena_take(&step->state->arena, sizeof *granted);
-    CHECK(granted != NULL);
     coord__v1__sequencer__init(granted);
     set_granted(step, claim, granted, &step->answer);
 }

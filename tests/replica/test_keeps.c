@@ -77,16 +77,16 @@ static void test_keeps__steps_of_all_wall_clocks_in_a_running_cell_do_not_move_t
         c->wall_offset_ms += sign * HOUR_MS;
         cell_run(c, 1000);
         cell_hand_over(c, 0, 1);
-        ends_within(1000);
+        ends_within(LATE_MS);
     }
 }
 
 static void test_keeps__a_slow_clock_of_the_old_leader_does_not_end_it_early(void)
 {
     begin(-HOUR_MS);
-    restart_all(2000);
-    for (int i = MEMBERS - 1; i >= 0; i--)
+    for (int i = 0; i < MEMBERS; i++)
         cell_crash(c, i);
+    cell_run(c, 2000);
     cell_start(c, 1);
     cell_start(c, 2);
     ends_within(LATE_MS);

@@ -161,6 +161,30 @@ static void test_keep__force_and_kill_end_it_at_once_and_spare_the_next_holder(v
     lab_release(l);
 }
 
+static void note_change(void *changes, struct slice path, bool now)
+{
+    *(bool *)changes |= now && slice_equal(path, slice_of_string("/l"));
+}
+
+static void test_keep__forcing_one_grant_invalidates_caches_and_spares_later_grants(void)
+{
+    Coord__V1__Command c = COORD__V1__COMMAND__INIT;
+    Coord__V1__ForceUnlock m = COORD__V1__FORCE_UNLOCK__INIT;
+    bool changes = false;
+    begin();
+    OK(lab_acquire(l, A, 1, "/l"));
+    OK(keep(A, 5, ""));
+    m.path = (char *)"/l";
+    m.generation = l->answer->granted->generation;
+    c.op_case = COORD__V1__COMMAND__OP_FORCE_UNLOCK;
+    c.force_unlock = &m;
+    CU_ASSERT_EQUAL(lab_campaign(l, B, 1, "/l", "next"), LAB_WAITS);
+    CU_ASSERT(state_write_set(l->state, &c, note_change, &changes) && changes);
+    OK(lab_run(l, &c));
+    CU_ASSERT_EQUAL(lab_run(l, &c), ERR_STALE_SEQUENCER);
+    lab_release(l);
+}
+
 static void test_keep__a_new_epoch_keeps_it_under_a_new_sequencer(void)
 {
     char first[TEXT_BYTES];
@@ -206,6 +230,7 @@ int main(int argc, char **argv)
         TEST(test_keep__shares_granted_together_are_released_apart),
         TEST(test_keep__force_and_kill_end_it_at_once_and_spare_the_next_holder),
         TEST(test_keep__a_new_epoch_keeps_it_under_a_new_sequencer),
+        TEST(test_keep__forcing_one_grant_invalidates_caches_and_spares_later_grants),
         TEST(test_keep__is_bounded),
     };
     return run_suite("state keep", cases, sizeof cases / sizeof cases[0], argc, argv);
