@@ -1,4 +1,5 @@
 /* test_keeps.c - when a kept lock ends, whatever leaders and wall clocks do. */
+#include "coordd/paxos/paxos.h"
 #include "coordd/state/keep.h"
 #include "libcoord/base/units.h"
 #include "tests/replica/admin_cell.h"
@@ -77,7 +78,7 @@ static void test_keeps__steps_of_all_wall_clocks_in_a_running_cell_do_not_move_t
         c->wall_offset_ms += sign * HOUR_MS;
         cell_run(c, 1000);
         cell_hand_over(c, 0, 1);
-        ends_within(LATE_MS);
+        ends_within(PAXOS_LEASE_MS_DEFAULT); /* member 1 learned of the keep with a heartbeat */
     }
 }
 
