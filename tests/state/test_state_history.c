@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "coordd/state/history_page.h"
 #include "coordd/state/machine.h"
 #include "tests/state/lab.h"
 #include "tests/state/script.h"
@@ -171,9 +172,53 @@ static void test_history__has_what_was_told(void)
     state_free(s);
 }
 
+static void test_history__has_the_times_of_the_nodes_after_a_reload(void)
+{
+    struct lab l;
+    struct arena arena;
+    char path[] = "/n";
+    const Coord__V1__GetHistory asked = {.path = path};
+    uint64_t times[3];
+    lab_init(&l);
+    arena_init(&arena, SIZE_MAX);
+    for (size_t i = 0; i < 3; i++) {
+        CU_ASSERT_EQUAL(lab_put(&l, 0, "/none", "x"), ERR_NO_NODE);
+        CU_ASSERT_EQUAL((i == 0 ? lab_create : lab_put)(&l, 0, path, "x"), ERR_OK);
+        times[i] = l.state->time_ms;
+    }
+    CU_ASSERT_EQUAL(lab_create(&l, 0, "/n2", ""), ERR_OK);
+    struct state *loaded = lab_reload(l.state);
+    CU_ASSERT_TRUE(lab_same_hash(l.state, loaded));
+    const Coord__V1__HistoryPage *before = history_page(l.state, NULL, &asked, &arena);
+    const Coord__V1__HistoryPage *after = history_page(loaded, NULL, &asked, &arena);
+    CU_ASSERT_FATAL(before->n_events == 3 && after->n_events == 3);
+    for (size_t i = 0; i < 3; i++) {
+        CU_ASSERT_EQUAL(before->events[i]->time_ms, times[i]);
+        CU_ASSERT_EQUAL(after->events[i]->time_ms, i == 1 ? 0 : times[i]);
+    }
+    arena_release(&arena);
+    state_free(loaded);
+    lab_release(&l);
+}
+
+static void test_history__forgets_the_oldest_times(void)
+{
+    const uint64_t last = TIMELINE_MARKS_MAX + 5;
+    struct timeline t = {0};
+    for (uint64_t i = 1; i <= last; i++)
+        timeline_add(&t, 10 * i, i);
+    CU_ASSERT_EQUAL(timeline_find(&t, 60), 0);
+    CU_ASSERT_EQUAL(timeline_find(&t, 61), 6);
+    CU_ASSERT_EQUAL(timeline_find(&t, 10 * last), last - 1);
+    CU_ASSERT_EQUAL(timeline_find(&t, 10 * last + 1), last);
+    timeline_release(&t);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
+        TEST(test_history__has_the_times_of_the_nodes_after_a_reload),
+        TEST(test_history__forgets_the_oldest_times),
         TEST(test_history__tells_each_event_once_and_in_order),
         TEST(test_history__is_bounded_in_bytes_and_forgets_the_oldest),
         TEST(test_history__what_alone_is_beyond_the_bound_is_not_kept),

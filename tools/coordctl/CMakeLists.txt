@@ -7,15 +7,30 @@ add_library(coordctl_parts STATIC
     cert.c
     commands.c
     complete.c
+    data/copy.c
+    data/diff.c
+    data/draft.c
+    data/edit.c
+    data/export.c
+    data/fetch.c
+    data/history.c
+    data/hunks.c
+    data/import.c
+    data/jsonl.c
+    data/nodes.c
+    data/search.c
     decode.c
     event_run.c
     expiry.c
     force.c
+    graph.c
     hold.c
+    input.c
     keep.c
     leader.c
     lock.c
     locks.c
+    locks_tree.c
     member.c
     member_show.c
     member_wait.c
@@ -60,6 +75,7 @@ add_library(coordctl_parts STATIC
     status.c
     table/cell.c
     table/certs.c
+    table/data.c
     table/locks.c
     table/members.c
     table/nodes.c
@@ -71,6 +87,8 @@ add_library(coordctl_parts STATIC
     txn_script.c
     units.c
     usage.c
+    waits.c
+    walk.c
     watch.c)
 target_link_libraries(coordctl_parts
     PRIVATE coord_flags

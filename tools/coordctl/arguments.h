@@ -9,6 +9,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "tools/coordctl/data/options.h"
 #include "tools/coordctl/render/options.h"
 #include "tools/coordctl/units.h"
 
@@ -87,6 +88,7 @@ struct arguments {
     uint64_t days; /* 0: not given */
 
     struct render_options render;
+    struct data_options data;
 
     const char *operands[ARGUMENTS_OPERANDS_MAX];
     uint32_t operands_count;

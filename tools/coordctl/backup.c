@@ -2,7 +2,6 @@
 #define _GNU_SOURCE
 #include <inttypes.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "tools/coordctl/command.h"
 #include "tools/coordctl/new_file.h"
@@ -78,23 +77,12 @@ static int download(struct cell *cell, const struct arguments *a, struct saving 
     return EXIT_DONE;
 }
 
-/* The rename would replace a device or a pipe, not write to it. */
-static bool names_regular_file(const char *path)
-{
-    struct stat found;
-    if (path[0] == '\0' || strcmp(path, "-") == 0 || path[strlen(path) - 1] == '/')
-        return false;
-    return stat(path, &found) != 0 || S_ISREG(found.st_mode);
-}
-
 int backup_save(struct cell *cell, const struct arguments *a)
 {
     const char *path = a->operands[0];
     struct saving s;
-    if (!names_regular_file(path)) {
-        text_message("'%s': FILE must be a regular file, not a directory, device or pipe", path);
+    if (!new_file_check_name(path))
         return EXIT_USAGE;
-    }
     s.error = new_file_begin(&s.file, path);
     int code = s.error == 0 ? download(cell, a, &s) : EXIT_REFUSED;
     new_file_release(&s.file);

@@ -101,6 +101,7 @@ int level_raise(struct cell *cell, const struct arguments *a);
 int level_show(struct cell *cell, const struct arguments *a);
 int leader_show(struct cell *cell, const struct arguments *a);
 int locks_show(struct cell *cell, const struct arguments *a);
+int locks_tree(struct cell *cell, const struct arguments *a);
 int locks_check(struct cell *cell, const struct arguments *a);
 int locks_sessions(struct cell *cell, const struct arguments *a);
 int status_show(struct cell *cell, const struct arguments *a);

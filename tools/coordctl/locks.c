@@ -104,11 +104,8 @@ static void delay_table(struct table *t, const coord_lock_info *lock)
     table_add(t, "for %" PRIu64 "ms", lock->delay_left_ms);
 }
 
-static void add_lock(struct table *t, cJSON *array, const coord_lock_info *lock)
+void locks_add_json(cJSON *array, const coord_lock_info *lock)
 {
-    claims_table(t, lock, true);
-    delay_table(t, lock);
-    claims_table(t, lock, false);
     cJSON *object = cJSON_CreateObject();
     json_add_text(object, "path", lock->path);
     json_add_text(object, "sequencer", lock->sequencer);
@@ -119,8 +116,18 @@ static void add_lock(struct table *t, cJSON *array, const coord_lock_info *lock)
     cJSON_AddItemToArray(array, object);
 }
 
+static void add_lock(struct table *t, cJSON *array, const coord_lock_info *lock)
+{
+    claims_table(t, lock, true);
+    delay_table(t, lock);
+    claims_table(t, lock, false);
+    locks_add_json(array, lock);
+}
+
 int locks_show(struct cell *cell, const struct arguments *a)
 {
+    if (a->data.tree)
+        return locks_tree(cell, a);
     static const char *const titles[] = {"PATH", "CLAIM", "MODE",    "SINCE",      "HOST",
                                          "PID",  "LEASE", "SESSION", "GENERATION", "NOTE"};
     const char *path = a->operands_count > 0 ? a->operands[0] : "/";

@@ -4,6 +4,7 @@
 
 #include "tools/coordctl/output.h"
 
+void locks_add_json(cJSON *array, const coord_lock_info *lock);
 /* An array of that name, of holders or waiters. */
 void locks_claims_json(cJSON *object, const char *name, const coord_claim *claims, size_t count);
 

@@ -18,6 +18,12 @@ void *memory_resize(void *old, size_t count, size_t size_bytes)
     return p;
 }
 
+void *memory_grow(void *old, size_t count, size_t size_bytes)
+{
+    /* The array doubles at powers of two. */
+    return (count & (count - 1)) == 0 ? memory_resize(old, 2 * count + 1, size_bytes) : old;
+}
+
 char *memory_copy(const void *data, size_t length)
 {
     char *copy = memory_resize(NULL, length + 1, 1);

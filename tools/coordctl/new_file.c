@@ -9,9 +9,12 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "tools/coordctl/memory.h"
+#include "tools/coordctl/text.h"
 
 static char temporary[PATH_MAX + 32]; /* for the signal handler */
 
@@ -30,6 +33,23 @@ static void handle_signals(void)
         if (sigaction(ending[i], NULL, &now) == 0 && now.sa_handler != SIG_IGN)
             (void)signal(ending[i], delete_and_end);
     (void)signal(SIGXFSZ, SIG_IGN); /* a file size limit makes the write fail instead */
+}
+
+/* The rename would replace a device or a pipe, not write to it. */
+static bool names_regular_file(const char *path)
+{
+    struct stat found;
+    if (path[0] == '\0' || strcmp(path, "-") == 0 || path[strlen(path) - 1] == '/')
+        return false;
+    return stat(path, &found) != 0 || S_ISREG(found.st_mode);
+}
+
+bool new_file_check_name(const char *path)
+{
+    if (names_regular_file(path))
+        return true;
+    text_message("'%s': FILE must be a regular file, not a directory, device or pipe", path);
+    return false;
 }
 
 int new_file_begin(struct new_file *f, const char *path)

@@ -5,6 +5,7 @@
 #ifndef COORDCTL_NEW_FILE_H
 #define COORDCTL_NEW_FILE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -13,6 +14,8 @@ struct new_file {
     int fd, directory_fd;
 };
 
+/* False, after a message, unless the path names a regular file or a new one. */
+bool new_file_check_name(const char *path);
 /* new_file_release follows in any case. */
 int new_file_begin(struct new_file *f, const char *path);
 /* Offset 0 discards all earlier writes. */

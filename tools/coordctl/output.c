@@ -76,6 +76,13 @@ void table_print(const struct table *t, FILE *out)
     }
 }
 
+cJSON *json_append_object(cJSON *array)
+{
+    cJSON *object = cJSON_CreateObject();
+    cJSON_AddItemToArray(array, object);
+    return object;
+}
+
 void json_add_u64(cJSON *object, const char *name, uint64_t value)
 {
     char text[U64_TEXT_BYTES];
@@ -113,6 +120,30 @@ void json_add_content(cJSON *object, const char *name, const void *data, size_t 
     cJSON_AddStringToObject(object, key, text);
     free(text);
     free(key);
+}
+
+const char *event_word(coord_event_kind kind)
+{
+    switch (kind) {
+    case COORD_EVENT_CREATED:
+        return "created";
+    case COORD_EVENT_CONTENT:
+        return "content";
+    case COORD_EVENT_DELETED:
+        return "deleted";
+    case COORD_EVENT_LOCK_HELD:
+        return "lock-held";
+    case COORD_EVENT_LOCK_FREE:
+        return "lock-free";
+    case COORD_EVENT_CHILD_ADDED:
+        return "child-added";
+    case COORD_EVENT_CHILD_REMOVED:
+        return "child-removed";
+    case COORD_EVENT_RESYNC:
+        return "resync";
+    default:
+        return NULL;
+    }
 }
 
 const char *lock_word(const coord_stat *stat)

@@ -29,6 +29,8 @@ __attribute__((format(printf, 2, 3))) void table_add(struct table *t, const char
 void table_add_number(struct table *t, uint64_t number, bool known);
 void table_print(const struct table *t, FILE *out);
 
+/* Returns the new, empty object. */
+cJSON *json_append_object(cJSON *array);
 void json_add_u64(cJSON *object, const char *name, uint64_t value);
 void json_add_text(cJSON *object, const char *name, const char *value);
 void json_add_bool(cJSON *object, const char *name, bool value);
@@ -38,6 +40,8 @@ void json_add_stat(cJSON *object, const coord_stat *stat);
 /* Print it and delete it. One line if `line`, for streams of objects. */
 void json_finish(cJSON *object, bool line, FILE *out);
 
+/* NULL if the kind is no change. */
+const char *event_word(coord_event_kind kind);
 /* "exclusive", "shared" or "free". */
 const char *lock_word(const coord_stat *stat);
 

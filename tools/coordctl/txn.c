@@ -1,10 +1,10 @@
 /* txn.c - txn: checks and changes from a file, all or none. */
-#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "tools/coordctl/command.h"
+#include "tools/coordctl/input.h"
 #include "tools/coordctl/memory.h"
 #include "tools/coordctl/output.h"
 #include "tools/coordctl/text.h"
@@ -13,38 +13,7 @@
 _Static_assert((int)TXN_PARTS_MAX == (int)COORD_TXN_PARTS_MAX, "as many as the library takes");
 
 /* Four times what a transaction can hold: each byte may be written as \xHH. */
-enum { FILE_BYTES_MAX = 20 * 1024 * 1024, READ_BYTES = 64 * 1024 };
-
-/* All of the file, to be freed; NULL after a message. */
-static char *read_file(const char *name, size_t *ret_length)
-{
-    bool is_input = strcmp(name, "-") == 0;
-    FILE *file = is_input ? stdin : fopen(name, "rb");
-    if (file == NULL) {
-        text_message("%s: %s", name, strerror(errno));
-        return NULL;
-    }
-    char *text = NULL;
-    size_t length = 0, got;
-    do {
-        text = memory_resize(text, length + READ_BYTES, 1);
-        got = fread(text + length, 1, READ_BYTES, file);
-        length += got;
-    } while (!feof(file) && !ferror(file) && length <= FILE_BYTES_MAX);
-    bool failed = ferror(file) != 0;
-    if (!is_input)
-        fclose(file);
-    if (!failed && length <= FILE_BYTES_MAX) {
-        *ret_length = length;
-        return text;
-    }
-    if (failed)
-        text_message("%s: cannot be read", name);
-    else
-        text_message("%s: is too large; the limit is %d bytes", name, FILE_BYTES_MAX);
-    free(text);
-    return NULL;
-}
+enum { FILE_BYTES_MAX = 20 * 1024 * 1024 };
 
 static coord_error add_change(coord_txn *txn, const struct txn_part *p)
 {
@@ -190,7 +159,7 @@ int txn_run(struct cell *cell, const struct arguments *a)
     char why[TXN_WHY_BYTES];
     uint32_t line;
     size_t length;
-    char *text = read_file(a->file, &length);
+    char *text = input_read(a->file, FILE_BYTES_MAX, &length);
     if (text == NULL)
         return EXIT_REFUSED;
     int code = EXIT_USAGE;

@@ -200,10 +200,25 @@ size_t units_columns(const char *text)
     return columns;
 }
 
+static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+
+bool units_parse_base64(char *text, size_t *ret_length)
+{
+    size_t digits = strspn(text, alphabet), padding = strspn(text + digits, "="), length = 0;
+    if (text[digits + padding] != '\0' || padding > 2 || (digits + padding) % 4 != 0)
+        return false;
+    uint32_t bits = 0;
+    for (size_t i = 0; i < digits; i++) {
+        bits = (bits & 0xff) << 6 | (uint32_t)(strchr(alphabet, text[i]) - alphabet);
+        if (i % 4 != 0)
+            text[length++] = (char)(bits >> (6 - 2 * (i % 4)) & 0xff);
+    }
+    *ret_length = length;
+    return true;
+}
+
 char *units_base64(const void *data, size_t length)
 {
-    static const char alphabet[] =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     const uint8_t *in = data;
     char *text = memory_resize(NULL, (length + 2) / 3 * 4 + 1, 1);
     char *out = text;

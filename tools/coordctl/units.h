@@ -61,6 +61,8 @@ size_t units_columns(const char *text);
  * word of the other; much, if one is longer than any command. */
 size_t units_distance(const char *a, const char *b);
 
+/* Decodes padded base64 in place. False if the text is none. */
+bool units_parse_base64(char *text, size_t *ret_length);
 /* Base64 with padding, NUL-terminated, to be freed. */
 char *units_base64(const void *data, size_t length);
 

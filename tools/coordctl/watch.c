@@ -137,26 +137,8 @@ static void queue_close(struct queue *q)
 
 static const char *kind_word(const struct record *r)
 {
-    switch (r->kind) {
-    case COORD_EVENT_CREATED:
-        return "created";
-    case COORD_EVENT_CONTENT:
-        return "content";
-    case COORD_EVENT_DELETED:
-        return "deleted";
-    case COORD_EVENT_LOCK_HELD:
-        return "lock-held";
-    case COORD_EVENT_LOCK_FREE:
-        return "lock-free";
-    case COORD_EVENT_CHILD_ADDED:
-        return "child-added";
-    case COORD_EVENT_CHILD_REMOVED:
-        return "child-removed";
-    case COORD_EVENT_RESYNC:
-        return "resync";
-    default: /* the state at the start */
-        break;
-    }
+    if (event_word(r->kind) != NULL)
+        return event_word(r->kind);
     return r->exists ? "present" : "absent";
 }
 

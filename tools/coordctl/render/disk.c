@@ -40,8 +40,12 @@ bool disk_sync(int directory)
 
 char *disk_read(struct place at, size_t bytes_max, size_t *ret_length)
 {
+    return disk_drain(openat(at.directory, at.name, O_RDONLY | O_CLOEXEC), bytes_max, ret_length);
+}
+
+char *disk_drain(int fd, size_t bytes_max, size_t *ret_length)
+{
     enum { FIRST_BYTES = 4096 };
-    int fd = openat(at.directory, at.name, O_RDONLY | O_CLOEXEC);
     char *data = NULL;
     size_t length = 0, capacity = 0;
     ssize_t got = fd;

@@ -20,6 +20,8 @@ void disk_close(int fd);
 bool disk_sync(int directory);
 /* The content and a NUL, which the caller frees; NULL with EFBIG above bytes_max. */
 char *disk_read(struct place at, size_t bytes_max, size_t *ret_length);
+/* The same from a descriptor, which it closes. Accepts -1. */
+char *disk_drain(int fd, size_t bytes_max, size_t *ret_length);
 bool disk_equals(struct place at, const char *data, size_t length);
 /* Creates and syncs a new file. If `model` is a file, the new one gets its owner, mode, access
  * control list and security label. */

@@ -8,12 +8,12 @@
 
 #include "tools/coordctl/memory.h"
 #include "tools/coordctl/signals.h"
-#include "tools/coordctl/units.h"
+#include "tools/coordctl/walk.h"
 
 struct change {
     struct change *next;
     uint64_t revision;
-    bool deleted;
+    bool deleted, ephemeral;
     char *path, *value; /* owned; without a value, a later event follows */
     size_t length;
 };
@@ -23,7 +23,6 @@ struct update {
     struct mirror *m;
     struct problem *why;
     struct tree fresh;
-    size_t fresh_bytes;
     sem_t answered;
     coord_error error;
     uint64_t revision;
@@ -46,6 +45,7 @@ static void on_event(void *context, const coord_event *e)
         *c = (struct change){
             .revision = e->revision,
             .deleted = e->kind == COORD_EVENT_DELETED,
+            .ephemeral = e->exists && e->stat.owner_session != 0,
             .path = memory_join(e->path, "", ""),
             .value = e->value != NULL ? memory_copy(e->value, e->value_length) : NULL,
             .length = e->value_length,
@@ -71,7 +71,7 @@ static void take_changes(struct mirror *m, uint64_t revision, struct tree *to)
         if (to != NULL && c->deleted)
             tree_remove(to, c->path);
         else if (to != NULL)
-            tree_set(to, c->path, c->value, c->length);
+            tree_set(to, c->path, c->value, c->length)->ephemeral = c->ephemeral;
         *m->tail = c->next;
         m->queued_bytes -= change_bytes(c);
         free(c->path);
@@ -107,67 +107,10 @@ static coord_error check_size(struct update *u, size_t bytes)
     return COORD_ERR_TOO_LARGE;
 }
 
-static coord_error read_children(struct update *u, const char *path);
-
-static coord_error keep(struct update *u, const char *path, const void *value, size_t length,
-                        bool descend)
+static void keep(void *context, const struct walk_node *node)
 {
-    tree_set(&u->fresh, path, length > 0 ? value : "", length);
-    u->fresh_bytes += sizeof(struct tree) + length;
-    coord_error error = check_size(u, u->fresh_bytes);
-    return error == COORD_OK && descend ? read_children(u, path) : error;
-}
-
-static coord_error read_node(struct update *u, const char *path, bool subtree)
-{
-    void *value;
-    size_t length;
-    coord_stat stat;
-    coord_error error = coord_get(u->m->session, path, u->m->deadline_ms, &value, &length, &stat);
-    if (error != COORD_OK)
-        return explain(u, path, error, coord_error_detail());
-    error = keep(u, path, value, length, subtree && stat.children_count > 0);
-    coord_free(value);
-    return error;
-}
-
-static coord_error read_pages(struct update *u, const char *path)
-{
-    coord_listing *page = NULL;
-    coord_error error;
-    do {
-        coord_listing *next = NULL;
-        const char *after = page != NULL ? page->entries[page->count - 1].name : NULL;
-        error = coord_list(u->m->session, path, after, 0, u->m->deadline_ms, &next);
-        error = explain(u, path, error, coord_error_detail());
-        coord_listing_free(page);
-        page = next;
-        for (size_t i = 0; page != NULL && i < page->count && error == COORD_OK; i++) {
-            char *child = tree_path(path, page->entries[i].name);
-            error = read_node(u, child, true);
-            free(child);
-        }
-    } while (error == COORD_OK && page != NULL && page->more && page->count > 0);
-    coord_listing_free(page);
-    return error;
-}
-
-static coord_error read_children(struct update *u, const char *path)
-{
-    coord_children *all;
-    coord_error error = coord_children_get(u->m->session, path, u->m->deadline_ms, &all);
-    if (error == COORD_ERR_TOO_LARGE || error == COORD_ERR_UNSUPPORTED)
-        return read_pages(u, path);
-    if (error != COORD_OK)
-        return explain(u, path, error, coord_error_detail());
-    for (size_t i = 0; i < all->count && error == COORD_OK; i++) {
-        const coord_child *c = &all->entries[i];
-        char *child = tree_path(path, c->name);
-        error = keep(u, child, c->content, c->length, c->stat.children_count > 0);
-        free(child);
-    }
-    coord_children_free(all);
-    return error;
+    tree_set(context, node->path, node->value, node->length)->ephemeral =
+        node->stat->owner_session != 0;
 }
 
 /* A listing omits unreadable nodes, and a restored cell lacks the newer ones. Only a real deletion
@@ -220,10 +163,14 @@ static coord_error read_after_gap(struct update *u)
     pthread_mutex_unlock(&m->mutex);
     if (!had_gap)
         return COORD_OK;
-    coord_error error = COORD_OK;
-    u->fresh_bytes = 0;
-    for (size_t i = 0; i < m->sources_count && error == COORD_OK; i++)
-        error = read_node(u, units_path_inside(m->sources[i].path), m->sources[i].subtree);
+    struct walk w = {.session = m->session,
+                     .deadline_ms = m->deadline_ms,
+                     .bytes_max = MIRROR_BYTES_MAX,
+                     .visit = keep,
+                     .context = &u->fresh,
+                     .progress = m->progress};
+    coord_error error = walk_run(&w, m->sources, m->sources_count, u->why);
+    m->unreadable = w.unreadable;
     if (error == COORD_OK)
         error = confirm_deletions(u, &m->nodes, "/");
     if (error == COORD_OK) {

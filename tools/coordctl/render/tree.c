@@ -43,7 +43,7 @@ static bool search(const struct tree *t, const char *name, size_t length, size_t
     return false;
 }
 
-void tree_set(struct tree *t, const char *path, const void *value, size_t length)
+struct tree *tree_set(struct tree *t, const char *path, const void *value, size_t length)
 {
     for (size_t n, at; (n = component(&path)) > 0; path += n) {
         at = 0;
@@ -60,6 +60,7 @@ void tree_set(struct tree *t, const char *path, const void *value, size_t length
     t->exists = true;
     t->value = value != NULL ? memory_copy(value, length) : NULL;
     t->length = length;
+    return t;
 }
 
 void tree_remove(struct tree *t, const char *path)

@@ -11,6 +11,7 @@
 struct tree {
     char *name;  /* owned; NULL at the root */
     bool exists; /* false: a placeholder */
+    bool ephemeral;
     char *value; /* owned, with a NUL after it; NULL if it is unknown */
     size_t length;
     struct tree *children; /* owned; sorted bytewise by name */
@@ -25,7 +26,7 @@ struct source {
 
 void tree_release(struct tree *t);
 /* Paths are relative to `t`; a leading slash is ignored. `value` is NULL if it is unknown. */
-void tree_set(struct tree *t, const char *path, const void *value, size_t length);
+struct tree *tree_set(struct tree *t, const char *path, const void *value, size_t length);
 void tree_remove(struct tree *t, const char *path);
 /* NULL if the node does not exist. Valid until the next change. */
 const struct tree *tree_find(const struct tree *t, const char *path);

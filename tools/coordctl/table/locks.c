@@ -4,6 +4,8 @@
 #include "tools/coordctl/keep.h"
 #include "tools/coordctl/table/table.h"
 
+static const struct option_row option_tree = {
+    .name = "tree", SETS_SWITCH(data.tree), .help = "show who waits for whom, and deadlocks"};
 static const struct option_row option_shared = {
     .name = "shared", SETS_SWITCH(shared), .help = "acquire the lock in shared mode"};
 static const struct option_row option_delay = {
@@ -171,7 +173,7 @@ static const struct command rows[] = {
                 "expired session. For a kept lock, NOTE says who keeps it, until when and why,\n"
                 "and --json adds its sequencer.\n",
      .example = "locks /app",
-     .form = {.operands = "[PATH]", .operands_max = 1},
+     .form = {.operands = "[PATH]", .operands_max = 1, .options = {&option_tree}},
      .shell = SHELL_SESSION | SHELL_PAGED | SHELL_HERE,
      .run = locks_show},
     {.name = "check",

@@ -22,8 +22,6 @@ static const struct option_row option_file = {.name = "file",
                                               .argument = "FILE",
                                               .help =
                                                   "the transaction script; - is standard input"};
-static const struct option_row option_parents = {
-    .name = "parents", .letter = 'p', SETS_SWITCH(parents), .help = "create missing ancestors"};
 static const struct option_row option_ephemeral = {.name = "ephemeral",
                                                    .letter = 'e',
                                                    SETS_SWITCH(ephemeral),

@@ -9,6 +9,8 @@ const struct option_row option_quorum = {
     .name = "quorum",
     SETS_SWITCH(quorum),
     .help = "confirm the read with a majority instead of the lease"};
+const struct option_row option_parents = {
+    .name = "parents", .letter = 'p', SETS_SWITCH(parents), .help = "create missing ancestors"};
 const struct option_row option_if_seq = {.name = "if-seq",
                                          SETS_TEXT(if_sequencer),
                                          .argument = "SEQUENCER",

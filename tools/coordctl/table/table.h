@@ -20,9 +20,11 @@
 #define SETS_JSON(field)     .kind = OPTION_JSON, .offset = offsetof(struct arguments, field)
 #define SETS_IDS(field)      .kind = OPTION_IDS, .offset = offsetof(struct arguments, field)
 
-extern const struct option_row option_stale, option_quorum, option_if_seq, option_ttl;
+extern const struct option_row option_stale, option_quorum, option_if_seq, option_ttl,
+    option_parents;
 
 extern const struct topic topic_nodes;
+extern const struct topic topic_data;
 extern const struct topic topic_watches;
 extern const struct topic topic_locks;
 extern const struct topic topic_cell;
