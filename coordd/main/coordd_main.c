@@ -84,7 +84,8 @@ static const char help_dev[] =
     "coordd dev --dir DIR --port PORT\n"
     "    Run a development cell on this machine until SIGTERM or Ctrl-C. Member N\n"
     "    keeps its data in DIR/N, logs to DIR/N/log and listens on PORT+N-1.\n"
-    "    --members N            number of members (default: 5)\n";
+    "    --members N            number of members (default: 5)\n"
+    "    --tls                  require TLS; makes DIR/certs and prints a COORD_TLS\n";
 
 static const char help_verify[] =
     "coordd verify FILE|DIR...\n"

@@ -31,8 +31,10 @@ enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why)
 {
     char dir[SETTING_TEXT_BYTES_MAX] = "";
     uint64_t port = 0, members = DEV_MEMBERS_DEFAULT;
+    bool tls = false;
     const struct setting settings[] = {
         {.key = "dir", .kind = SETTING_TEXT, .value = dir},
+        {.key = "tls", .kind = SETTING_FLAG, .value = &tls},
         {"port", SETTING_NUMBER, false, &port, 1, UINT16_MAX - REPLICA_MEMBERS_MAX},
         {"members", SETTING_NUMBER, false, &members, 1, REPLICA_MEMBERS_MAX},
     };
@@ -50,6 +52,7 @@ enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why)
         return ERR_INVALID;
     }
     memcpy(ret->dir, dir, strlen(dir) + 1);
+    ret->tls = tls;
     ret->port = (uint16_t)port;
     ret->members_count = (uint32_t)members;
     return ERR_OK;
@@ -226,7 +229,7 @@ static bool majority_may_run(const struct dev_cell *c)
 static bool anybody_serves(const struct dev_cell *c)
 {
     for (uint32_t i = 0; i < c->members_count; i++) {
-        if (may_run(&c->members[i]) && probe_serves(c->members[i].address, PROBE_MS))
+        if (may_run(&c->members[i]) && probe_serves(c->members[i].address, c->tls, PROBE_MS))
             return true;
     }
     return false;
@@ -281,6 +284,8 @@ int dev_run(const struct dev_config *config, const struct store_options *storage
     int status = dev_cell_plan(&c, config);
     if (status == COORDD_EXIT_OK && !c.founded)
         status = dev_cell_initialise(&c, storage);
+    if (status == COORDD_EXIT_OK && c.tls)
+        status = dev_cell_secure(&c);
     /* All processes are started before gRPC is touched here: it must not be forked. */
     for (uint32_t i = 0; status == COORDD_EXIT_OK && i < c.members_count; i++)
         if (!c.members[i].external)

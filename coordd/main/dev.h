@@ -27,6 +27,7 @@ struct dev_config {
     char dir[DEV_PATH_BYTES_MAX];
     uint16_t port;
     uint32_t members_count;
+    bool tls;
 };
 
 MUST_USE enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why);

@@ -138,8 +138,9 @@ static int name_member(const struct dev_cell *c, struct dev_member *m, uint32_t 
     if (!dev_quote(c->executable, executable, sizeof executable) ||
         !dev_quote(m->dir, dir, sizeof dir))
         return complain(c->dir, "the name is too long");
-    (void)snprintf(m->command, sizeof m->command, "%s serve --dir %s %s %s %s %s", executable, dir,
-                   reserve_option, reserve_mib, state_option, c->state_mib);
+    (void)snprintf(m->command, sizeof m->command, "%s serve --dir %s %s %s %s %s%s", executable,
+                   dir, reserve_option, reserve_mib, state_option, c->state_mib,
+                   c->tls ? " --tls require" : "");
     return COORDD_EXIT_OK;
 }
 
@@ -230,6 +231,8 @@ static int plan(struct dev_cell *c, const char *dir)
     bool found = false;
     if (realpath(dir, c->dir) == NULL)
         return complain_errno(dir);
+    (void)snprintf(path, sizeof path, "%s/certs/dev", c->dir);
+    c->tls |= access(path, F_OK) == 0; /* a closed cell stays closed */
     (void)snprintf(path, sizeof path, "%s/cell", c->dir);
     if (access(path, R_OK) != 0 && errno == EACCES)
         return complain_errno(path);
@@ -250,6 +253,7 @@ int dev_cell_plan(struct dev_cell *c, const struct dev_config *config)
 {
     bool made[DEV_PATH_BYTES_MAX] = {false};
     memset(c, 0, sizeof *c);
+    c->tls = config->tls;
     c->port = config->port;
     c->members_count = config->members_count;
     (void)snprintf(c->state_mib, sizeof c->state_mib, "%" PRIu64,
@@ -334,7 +338,7 @@ _Noreturn static void become_member(const struct dev_cell *c, const struct dev_m
     (void)dup2(log, STDOUT_FILENO);
     (void)dup2(log, STDERR_FILENO);
     (void)execl(c->executable, c->executable, "serve", "--dir", m->dir, reserve_option, reserve_mib,
-                state_option, c->state_mib, (char *)NULL);
+                state_option, c->state_mib, c->tls ? "--tls" : NULL, "require", (char *)NULL);
     _exit(EXEC_FAILED);
 }
 

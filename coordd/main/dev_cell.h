@@ -27,6 +27,7 @@ struct dev_cell {
     uint16_t port;
     uint8_t id[REPLICA_CELL_ID_BYTES];
     uint32_t members_count;
+    bool tls;
     bool founded;       /* `members` is the stored member list, and nothing is initialised */
     char state_mib[24]; /* of the memory, a part for each member */
     struct dev_member members[REPLICA_MEMBERS_MAX];
@@ -38,6 +39,8 @@ struct dev_cell {
 int dev_cell_plan(struct dev_cell *c, const struct dev_config *config);
 int dev_cell_check_ports(const struct dev_cell *c);
 int dev_cell_initialise(const struct dev_cell *c, const struct store_options *storage);
+/* Makes the certificates that are missing or expired, and prints the first user's COORD_TLS. */
+int dev_cell_secure(const struct dev_cell *c);
 int dev_cell_start(struct dev_cell *c, struct dev_member *m);
 
 #endif

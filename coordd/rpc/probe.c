@@ -17,6 +17,7 @@
 struct exchange {
     Coord__V1__ExecuteRequest request;
     uint32_t timeout_ms;
+    bool local;
     Coord__V1__Answer *answer; /* owned; NULL: see `error` */
     bool connected;
     char error[PROBE_TEXT_BYTES];
@@ -84,6 +85,9 @@ static void exchange_at(const struct address *address, struct exchange *x)
     char target[ADDRESS_TARGET_BYTES_MAX];
     sigset_t all, before;
     address_target(address, target, sizeof target);
+    if (x->local)
+        (void)snprintf(target, sizeof target, "unix-abstract:coord-%.45s-%u", address->host,
+                       address->port);
 
     /* gRPC's threads may outlive the call, and must not take the server's signals later. */
     (void)sigfillset(&all);
@@ -131,12 +135,13 @@ static void exchange(const char *text, struct exchange *x)
     freeaddrinfo(all);
 }
 
-bool probe_serves(const char *address, uint32_t timeout_ms)
+bool probe_serves(const char *address, bool local, uint32_t timeout_ms)
 {
     static char root[] = "/";
     Coord__V1__GetStat stat = COORD__V1__GET_STAT__INIT;
     Coord__V1__Read read = COORD__V1__READ__INIT;
     struct exchange x = {.request = COORD__V1__EXECUTE_REQUEST__INIT, .timeout_ms = timeout_ms};
+    x.local = local;
     stat.path = root;
     read.op_case = COORD__V1__READ__OP_STAT;
     read.stat = &stat;

@@ -1,0 +1,153 @@
+#!/usr/bin/env python3
+"""Cells with TLS: refusals, renewal, revocation, the way from open to closed, docs/security.md."""
+
+import contextlib
+import os
+import shutil
+import unittest
+
+import cell
+import manual
+import release
+from secure import Certs
+
+REQUIRE = ("--tls", "require")
+
+
+class Secured(cell.Cell):
+    """Its commands run as an operator."""
+
+    def __init__(self, members: int = 1) -> None:
+        super().__init__(members, options=REQUIRE)
+        self.certs = Certs(self.top, ",".join(str(s.id) for s in self.servers))
+        self.tls = str(self.certs.dir / "member-1")
+
+    def init(self) -> None:
+        super().init()
+        for server in self.servers:
+            self.certs.install(server.id, server.directory)
+
+    def environment(self) -> dict[str, str]:
+        return {**super().environment(), "COORD_TLS": self.tls}
+
+
+def answer_to_plain(port: int, program: str = cell.COORDCTL) -> str:
+    """A mapped address avoids the UNIX socket, where this user is an operator."""
+    return str(cell.run([program, "--endpoints", f"[::ffff:127.0.0.1]:{port}", "--deadline", "1s",
+                         "stat", "/"]).stderr)
+
+
+class Closed(unittest.TestCase):
+    def setUp(self) -> None:
+        self.own = self.enterContext(Secured())
+        self.certs, self.server = self.own.certs, self.own.servers[0]
+
+    def test_each_refusal_names_its_cause_without_waiting_for_the_deadline(self) -> None:
+        foreign, none = Certs(self.own.top).user("eve"), self.certs.user("none")
+        shutil.copy(none / "ca.pem", foreign)
+        for name in "cert.pem", "key.pem":
+            (none / name).unlink()
+        for folder, why in ((foreign, "CA"), (none, "certificate"),
+                            (self.certs.custom("a", "DNS:a", (-9, -1)), "expired"),
+                            (self.certs.custom("a", "DNS:a", (1, 9)), "not .*valid"),
+                            (self.certs.custom("a", "URI:a://b,URI:a://c"), "URI"),
+                            (self.certs.custom("anyone", "DNS:a"), "reserved")):
+            done = self.own.ctl(f"--tls-dir={folder}", "--deadline=60m", "stat", "/")
+            self.assertEqual(done.returncode, 69)
+            self.assertRegex(done.stderr, why)
+
+    def test_renewal_keeps_a_lock_and_revocation_ends_it(self) -> None:
+        alice = f"--tls-dir={self.certs.user('alice')}"
+        with self.own.begin(alice, "lock", "/a", "-o", "raw") as holder:
+            sequencer = holder.line()
+            self.certs.ok("renew", "member-1", "--days", "9")
+            self.certs.install(1, self.server.directory)
+            cell.until(lambda: "member 1 expires in" in self.own.ctl("status").stdout, 10, "renewed")
+            self.own.ok("check", sequencer)
+            self.certs.ok("revoke", "alice")
+            shutil.copy(self.certs.dir / "crl.pem", self.server.directory + "/tls")
+            cell.until(lambda: "revoked" in self.own.ctl(alice, "stat", "/").stderr, 10, "revoked")
+            if cell.FULL:  # it takes a whole lease
+                self.assertEqual(holder.wait(60), 76)
+
+    def test_own_names_and_spiffe_ids(self) -> None:
+        self.server.stop()
+        self.server.start(*REQUIRE, "--tls-members", "1=a.example",
+                          "--tls-dir", str(self.certs.custom("a", "DNS:a.example")))
+        self.server.wait_started()
+        self.own.tls = str(self.certs.custom("other", "URI:spiffe://a.example/web"))
+        self.assertIn("spiffe://a.example/web", self.own.ok("--tls-server-name=a.example", "session", "ls"))
+
+    def test_a_member_is_replaced_and_makes_a_backup(self) -> None:
+        self.certs.ok("member", "2")
+        self.own.tls = str(self.certs.dir / "member-2")
+        self.own.options = (*REQUIRE, "--tls-dir", self.own.tls)
+        self.own.replace(self.server)
+        self.own.ok("backup", self.own.top + "/backup")
+        self.assertEqual(cell.run([cell.COORDD, "verify", self.own.top + "/backup"]).returncode, 0)
+
+
+class Migration(unittest.TestCase):
+    def roll(self, own: Secured, mode: str, writer: cell.Writer) -> None:
+        for server in own.servers:
+            server.stop()
+            server.start("--tls", mode)
+            server.wait_started()
+            writer.line(len(writer.lines()) + 20)
+
+    def finish(self, own: Secured, writer: cell.Writer, prefix: str) -> None:
+        writer.line(len(writer.lines()) + 20)  # it exits if its session is lost
+        writer.end()
+        self.assertEqual(own.missing(prefix, writer.acknowledged()), set())
+
+    @unittest.skipIf(release.missing(), release.missing())
+    def test_a_cell_of_the_first_release_is_closed_under_load(self) -> None:
+        release.build()
+        own = self.enterContext(contextlib.closing(Secured(3)))
+        operator, own.tls, own.program, own.options = own.tls, "", release.COORDD, ()
+        for server in own.servers:
+            cell.run([release.COORDD, "init", "--dir", server.directory, "--id", str(server.id),
+                      "--cell", own.cell_id, "--name", own.name, "--members", own.members], check=True)
+            own.certs.install(server.id, server.directory)
+        own.start()
+        with cell.Writer(own, "/open") as writer, cell.Running(
+                [release.COORDCTL, "lock", "/old", "--ttl=60s", "-o", "raw"], env=own.environment()) as old:
+            sequencer = old.line()
+            self.roll(own, "allow", writer)
+            self.finish(own, writer, "/open")
+            own.ok("check", sequencer)
+        own.tls = str(own.certs.user("app"))
+        with cell.Writer(own, "/closed") as writer:
+            writer.line()
+            self.roll(own, "require", writer)
+            cell.until(lambda: own.ctl("--tls-dir", operator, "level", "raise").returncode == 0,
+                       20, "the level rises")
+            own.ok("--tls-dir", operator, "acl", "set", "/", "known=write")
+            self.finish(own, writer, "/closed")
+        cell.until(lambda: "this cell wants TLS: set COORD_TLS" in answer_to_plain(
+            own.servers[0].port, release.COORDCTL), 10, "an old client is told what to do")
+
+
+class Manual(manual.Page):
+    PAGE = "security.md"
+
+    def test_a_new_cell(self) -> None:
+        own = self.cell = self.enterContext(contextlib.closing(cell.Cell(1)))
+        own.init()
+        self.names = {"./certs": own.top + "/certs", "a /var/lib/coord": own.servers[0].directory}
+        self.follow("Securing a cell")
+        self.follow("Renewing and revoking")
+
+    def test_a_development_cell(self) -> None:
+        own = self.enterContext(contextlib.closing(cell.Cell(1)))
+        port, user = own.servers[0].port, os.path.realpath(own.top) + "/certs/dev"
+        with cell.Running([cell.COORDD, "dev", "--dir", own.top, "--port", str(port),
+                           "--members", "1", "--tls"]) as dev:
+            self.assertEqual(dev.line(), f"export COORD_TLS={user}")
+            cell.until(lambda: "ready" in dev.lines(), cell.READY_S, "the cell is ready")
+            self.assertIn("CERT-DAYS", own.ctl("--tls-dir", user, "status").stdout)
+            cell.until(lambda: "set COORD_TLS" in answer_to_plain(port), 10, "plain is refused")
+
+
+if __name__ == "__main__":
+    cell.main()
