@@ -13,6 +13,13 @@ struct backup_status {
     char error[512];   /* of the last attempt; "" if it succeeded */
 };
 
+/* What the network layer adds to status answers. */
+struct transport_status {
+    uint32_t plain_connections;
+    bool has_certificate;
+    int32_t certificate_days;
+};
+
 struct replica_config {
     uint8_t cell[REPLICA_CELL_ID_BYTES];
     char cell_name[REPLICA_CELL_NAME_BYTES_MAX + 1];
@@ -50,7 +57,8 @@ struct replica_config {
     uint64_t pid;            /* for status answers */
     const char *version;     /* constant */
     uint64_t seed;           /* of back-off, session secrets and session ids; from the OS */
-    const struct backup_status *backups; /* borrowed; may be NULL */
+    const struct backup_status *backups;      /* borrowed; may be NULL */
+    const struct transport_status *transport; /* likewise */
 };
 
 #endif

@@ -25,6 +25,8 @@ enum {
     BACKUP_KEEP_MAX = 10000,
     JOIN_TIMEOUT_MS_DEFAULT = 60 * 1000,
     DAY_MS = 24 * 3600 * 1000,
+    CONNECTIONS_DEFAULT = 20000,
+    CONNECTIONS_MAX = 250000,
     WAL_MIB_MAX = 1024,
     RESERVE_MIB_MAX = 4096,
     STATE_MIB_MAX = 64 * 1024 * 1024,
@@ -250,12 +252,28 @@ static enum err complete_backup(struct backup_config *c, char *why)
     return ERR_OK;
 }
 
+static enum err take_tls(const char *mode, const char *members, struct tls_config *c, char *why)
+{
+    static const char *const modes[] = {
+        [TLS_OFF] = "off", [TLS_ALLOW] = "allow", [TLS_REQUIRE] = "require"};
+    _Static_assert((int)TLS_WHY_BYTES <= (int)SETTINGS_WHY_BYTES, "`why` is passed on");
+    for (enum tls_mode m = TLS_OFF; m <= TLS_REQUIRE; m++) {
+        if (strcmp(mode, modes[m]) == 0) {
+            c->mode = m;
+            return tls_members_parse(members, &c->members, why) ? ERR_OK : ERR_INVALID;
+        }
+    }
+    (void)snprintf(why, SETTINGS_WHY_BYTES, "tls: expected off, allow or require, not '%.64s'",
+                   mode);
+    return ERR_INVALID;
+}
+
 /* Reads the settings of `coordd serve`, and `more` besides. */
 static enum err parse_serve(int argc, char **argv, const struct setting *more, size_t more_count,
                             struct serve_config *ret, char *why)
 {
-    static const struct serve_config empty;
-    struct serve_config c = empty;
+    struct serve_config c = {.connections = CONNECTIONS_DEFAULT};
+    char tls[SETTING_TEXT_BYTES_MAX] = "off", tls_members[SETTING_TEXT_BYTES_MAX] = "";
     char cell[SETTING_TEXT_BYTES_MAX] = "", file[SETTING_TEXT_BYTES_MAX] = "";
     char audit[SETTING_TEXT_BYTES_MAX] = "admin";
     uint64_t id = 0, lease_ms = 0, heartbeat_ms = 0, rate_ppm = 0, wal_mib = 0, frames = 0;
@@ -278,6 +296,11 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
         {"backup_every", SETTING_DURATION, true, &c.backup.every_ms, 1000, BACKUP_EVERY_MS_MAX},
         {"backup_keep", SETTING_NUMBER, true, &c.backup.keep, 1, BACKUP_KEEP_MAX},
         {.key = "audit", .kind = SETTING_TEXT, .in_file = true, .value = audit},
+        {.key = "tls", .kind = SETTING_TEXT, .in_file = true, .value = tls},
+        {.key = "tls_dir", .kind = SETTING_TEXT, .in_file = true, .value = c.tls.dir},
+        {.key = "tls_members", .kind = SETTING_TEXT, .in_file = true, .value = tls_members},
+        {"local_users", SETTING_NUMBER, true, &c.tls.local_users, 0, 1},
+        {"connections", SETTING_NUMBER, true, &c.connections, 1, CONNECTIONS_MAX},
         {"wal_mib", SETTING_NUMBER, true, &wal_mib, 1, WAL_MIB_MAX},
         {"reserve_mib", SETTING_NUMBER, true, &reserve_mib, 0, RESERVE_MIB_MAX},
         {"state_mib", SETTING_NUMBER, true, &state_mib, 0, STATE_MIB_MAX},
@@ -302,7 +325,8 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
         return ERR_INVALID;
     if (c.dir[0] == '\0')
         return missing("--dir", why);
-    if (complete_backup(&c.backup, why) != ERR_OK || take_audit(audit, &c, why) != ERR_OK)
+    if (complete_backup(&c.backup, why) != ERR_OK || take_audit(audit, &c, why) != ERR_OK ||
+        take_tls(tls, tls_members, &c.tls, why) != ERR_OK)
         return ERR_INVALID;
     c.has_cell = cell[0] != '\0';
     if (c.has_cell && !config_parse_cell(cell, c.cell))

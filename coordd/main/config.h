@@ -4,6 +4,7 @@
 
 #include "coordd/main/settings.h"
 #include "coordd/replica/replica.h"
+#include "coordd/rpc/tls.h"
 #include "libcoord/base/join_token.h"
 
 struct init_config {
@@ -20,6 +21,13 @@ struct backup_config {
     uint64_t every_ms, keep;
 };
 
+struct tls_config {
+    enum tls_mode mode;
+    char dir[SETTING_TEXT_BYTES_MAX]; /* empty: DIR/tls */
+    struct tls_members members;
+    uint64_t local_users;
+};
+
 /* 0 in a number means: the default. */
 struct serve_config {
     char dir[SETTING_TEXT_BYTES_MAX];
@@ -33,6 +41,8 @@ struct serve_config {
     bool compares_members;    /* until the cell is founded */
     uint32_t disk_timeout_ms; /* 0: no limit */
     struct backup_config backup;
+    struct tls_config tls;
+    uint64_t connections;
     uint64_t wal_bytes;
     uint64_t reserve_bytes; /* 0: none; RESERVE_BYTES_AUTO */
     uint32_t checkpoint_frames;

@@ -12,6 +12,7 @@
 #include "coordd/main/dev.h"
 #include "coordd/main/exit_codes.h"
 #include "coordd/main/new_epoch.h"
+#include "coordd/main/security.h"
 #include "coordd/main/serve.h"
 #include "coordd/main/text.h"
 #include "coordd/main/verify.h"
@@ -41,6 +42,11 @@ static const char help_serve[] =
     "    --heartbeat-ms N       heartbeat interval (default: a seventh of the lease)\n"
     "    --rate-ppm N           maximum drift between two clocks (default: 5000)\n"
     "    --trust-clocks 0       confirm every read and KeepAlive with a quorum\n"
+    "    --tls MODE             off (default), allow (TLS and plain) or require\n"
+    "    --tls-dir DIR          ca.pem, cert.pem, key.pem, crl.pem (default: DIR/tls)\n"
+    "    --tls-members LIST     with your own CA: 1=DNS-NAME,2=DNS-NAME,...\n"
+    "    --local-users 1        under `require`, admit local users as uid:N\n"
+    "    --connections N        limit on client connections (default: 20000)\n"
     "    --audit admin|all      all: DIR/audit.log also gets every write\n"
     "    --disk-timeout-ms N    exit if a disk operation hangs this long; 0: never\n"
     "                           (default: 30000)\n"
@@ -250,6 +256,7 @@ static void open_standard_descriptors(void)
 int coordd_main(int argc, char **argv, const struct store_options *storage)
 {
     open_standard_descriptors();
+    security_forbid_core_files();
     (void)umask(S_IRWXG | S_IRWXO); /* SQLite creates files with mode 0644 */
     /* A client that hangs up is an error of one write, not the end of a server. */
     (void)signal(SIGPIPE, SIG_IGN);

@@ -10,14 +10,14 @@ enum coordd_exit {
     COORDD_EXIT_NOT_INITIALISED = 11,
     COORDD_EXIT_FOREIGN = 12, /* the directory holds a database that is not ours */
     COORDD_EXIT_CORRUPT = 13,
-    COORDD_EXIT_LOCKED = 14,   /* another process has the directory */
-    COORDD_EXIT_MISMATCH = 15, /* another cell's or member's directory */
-    COORDD_EXIT_DISK = 16,     /* an error of the disk: what is durable is not known */
-    COORDD_EXIT_FULL = 17,     /* no space to begin with */
-    COORDD_EXIT_EXISTS = 18,   /* init, join: initialised already */
-    COORDD_EXIT_HALTED = 19,   /* going on would have been unsafe */
-    COORDD_EXIT_REMOVED = 20,  /* this member was removed from the cell */
-    /* 21 is reserved. */
+    COORDD_EXIT_LOCKED = 14,     /* another process has the directory */
+    COORDD_EXIT_MISMATCH = 15,   /* another cell's or member's directory */
+    COORDD_EXIT_DISK = 16,       /* an error of the disk: what is durable is not known */
+    COORDD_EXIT_FULL = 17,       /* no space to begin with */
+    COORDD_EXIT_EXISTS = 18,     /* init, join: initialised already */
+    COORDD_EXIT_HALTED = 19,     /* going on would have been unsafe */
+    COORDD_EXIT_REMOVED = 20,    /* this member was removed from the cell */
+    COORDD_EXIT_TLS = 21,        /* the files in tls_dir are unusable */
     COORDD_EXIT_NO_ADDRESS = 22, /* the machine does not have the listen address (yet) */
     COORDD_EXIT_DENIED = 23,     /* the directory or a file has the wrong owner or mode */
     COORDD_EXIT_DISK_HUNG = 24,  /* a disk operation did not return */

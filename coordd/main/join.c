@@ -16,6 +16,7 @@
 #include "coordd/main/exit_codes.h"
 #include "coordd/main/log.h"
 #include "coordd/main/random.h"
+#include "coordd/main/security.h"
 #include "coordd/main/serve.h"
 #include "coordd/rpc/probe.h"
 #include "coordd/storage/joining.h"
@@ -30,6 +31,7 @@ enum {
 
 struct join {
     const struct join_config *config; /* borrowed */
+    struct tls *tls;                  /* owned; NULL: off */
     struct joining directory;
     struct join_answer answer;
     int64_t deadline_ns;
@@ -46,7 +48,7 @@ static int fail(int status, const char *text, const char *so)
 static enum join_outcome ask_server(struct join *j, const char *first)
 {
     const struct join_request request = {&j->config->token, j->config->address,
-                                         j->directory.incarnation};
+                                         j->directory.incarnation, j->tls};
     char address[PROBE_TEXT_BYTES];
     enum join_outcome outcome = JOIN_REDIRECTED;
     for (int i = 0; outcome == JOIN_REDIRECTED && i <= REDIRECTS_MAX; i++) {
@@ -162,7 +164,10 @@ int join_run(const struct join_config *config, const struct store_options *stora
     struct join j = {.config = config};
     struct serve_config serve = config->serve;
     (void)setenv("GRPC_VERBOSITY", "NONE", 0);
-    int status = prepare_directory(&j, storage);
+    int status = security_load(&serve, config->token.id, &j.tls);
+    if (status == COORDD_EXIT_OK)
+        status = prepare_directory(&j, storage);
+    tls_free(j.tls);
     serve.join_address = config->address;
     serve.join_state_bytes = j.answer.state_bytes;
     return status == COORDD_EXIT_OK ? serve_run(&serve, storage) : status;

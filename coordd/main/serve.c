@@ -24,6 +24,7 @@
 #include "coordd/main/load.h"
 #include "coordd/main/log.h"
 #include "coordd/main/relay.h"
+#include "coordd/main/security.h"
 #include "coordd/main/watchdog.h"
 #include "coordd/replica/member_admin.h"
 #include "libcoord/base/check.h"
@@ -39,6 +40,9 @@ static const char stopping_text[] = "the server is stopping";
 struct serve {
     const struct serve_config *config; /* borrowed */
     struct loaded loaded;
+    struct tls *tls;
+    struct reloader *reloader;
+    struct transport_status transport;
     struct rpc *rpc;
     struct journal *journal;
     struct saver *saver;
@@ -180,6 +184,10 @@ static int open_network(struct serve *s)
         .founding = s->config->compares_members && !s->loaded.founded,
         .cell_name = own->cell_name,
         .listen = listen,
+        .tls = s->tls,
+        .local_users = s->config->tls.local_users != 0,
+        .connections_max = (uint32_t)s->config->connections,
+        .take_refusal = security_log_refusal,
         .take_event = driver_take_event,
         .take_note = driver_take_note,
         .context = &s->driver,
@@ -225,7 +233,8 @@ static int start_threads(struct serve *s)
     s->driver.saver = s->saver;
     s->driver.positions = s->loaded.positions;
     s->backups = backups_new(&s->driver, s->loaded.store, s->config);
-    if (s->backups == NULL)
+    s->reloader = s->tls == NULL ? NULL : reloader_new(s->tls);
+    if (s->backups == NULL || (s->tls != NULL && s->reloader == NULL))
         return fail("thread", COORDD_EXIT_OTHER, "cannot create a thread");
     return COORDD_EXIT_OK;
 }
@@ -266,6 +275,14 @@ static void notice_move(struct serve *s)
     (void)snprintf(s->listed, sizeof s->listed, "%s", self->address);
 }
 
+static void report_transport(struct serve *s)
+{
+    s->transport.plain_connections = rpc_plain_connections(s->rpc);
+    s->transport.has_certificate = s->tls != NULL;
+    s->transport.certificate_days = s->tls == NULL ? 0 : tls_days_left(s->tls);
+    replica_report_transport(s->loaded.replica, &s->transport);
+}
+
 static void run(struct serve *s)
 {
     int64_t look_at_ns = 0;
@@ -279,6 +296,7 @@ static void run(struct serve *s)
             if (s->config->join_address != NULL)
                 show_transfer(s, now_ns);
             notice_move(s);
+            report_transport(s);
             look_at_ns = now_ns + ms_to_ns(STOP_LOOK_MS);
         }
         driver_round(&s->driver, look_at_ns);
@@ -301,6 +319,8 @@ static void take_apart(struct serve *s)
     saver_free(s->saver); /* it speaks to the other */
     journal_free(s->journal);
     rpc_free(s->rpc, stopping_text);
+    reloader_free(s->reloader);
+    tls_free(s->tls);
     audit_close();
     driver_release(&s->driver);
     loaded_release(&s->loaded);
@@ -335,6 +355,8 @@ int serve_run(const struct serve_config *config, const struct store_options *sto
     s.watchdog = watchdog_new(config->dir, config->disk_timeout_ms);
     int status = s.watchdog == NULL ? fail("thread", COORDD_EXIT_OTHER, "cannot create a thread")
                                     : load_directory(config, storage, &s.loaded);
+    if (status == COORDD_EXIT_OK)
+        status = security_load(config, store_identity(s.loaded.store)->self, &s.tls);
     if (status == COORDD_EXIT_OK && !audit_open(config->dir))
         status = fail("thread", COORDD_EXIT_OTHER, "cannot create a thread");
     if (status == COORDD_EXIT_OK)

@@ -86,6 +86,11 @@ void replica_free(struct replica *r)
 
 /* ---- what others ask ---- */
 
+void replica_report_transport(struct replica *r, const struct transport_status *status)
+{
+    r->config.transport = status;
+}
+
 const struct state *replica_state(const struct replica *r)
 {
     return r->state;

@@ -58,6 +58,7 @@ void replica_view(const struct replica *r, int64_t now_ns, struct replica_view *
 void replica_want_checkpoint(struct replica *r);
 /* Borrowed; it may change between steps. */
 void replica_report_backups(struct replica *r, const struct backup_status *status);
+void replica_report_transport(struct replica *r, const struct transport_status *status);
 
 struct state;
 struct paxos;

@@ -2,7 +2,8 @@
 add_library(coord_rpc STATIC
     address.c args.c door.c greeting.c health.c link.c links.c listen.c
     peers.c probe.c refuse.c resolver.c server.c stream.c thread.c
-    connection.c tls_socket.c)
+    admission.c callers.c connection.c dialling.c handshakes.c rejection.c
+    tls.c tls_dial.c tls_files.c tls_names.c tls_socket.c)
 target_link_libraries(coord_rpc
     PUBLIC coord_base coord_contract coord_grpc PkgConfig::OPENSSL
     PRIVATE coord_proto coord_flags Threads::Threads ${CMAKE_DL_LIBS})

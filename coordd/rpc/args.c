@@ -1,5 +1,6 @@
 /* args.c - the settings of gRPC's core that differ from its defaults, and why. */
 #include <grpc/grpc.h>
+#include <grpc/grpc_security.h>
 
 #include "coordd/rpc/internal.h"
 #include "libcoord/base/check.h"
@@ -7,7 +8,7 @@
 enum {
     /* A peer that is stopped or cut off is noticed after at most the sum. */
     PEER_KEEPALIVE_MS = 500,
-    PEER_KEEPALIVE_TIMEOUT_MS = 1000,
+    PEER_KEEPALIVE_TIMEOUT_MS = RPC_PEER_TIMEOUT_MS,
     /* Clients notice a dead server themselves; this only frees what a client
      * that vanished has left here. */
     CLIENT_KEEPALIVE_MS = 10000,
@@ -96,4 +97,14 @@ void rpc_args_server(struct args *ret)
 void rpc_args_peer(struct args *ret)
 {
     fill(peer_settings, sizeof peer_settings / sizeof peer_settings[0], ret);
+}
+
+grpc_channel *rpc_plain_channel(const char *target)
+{
+    struct args args;
+    rpc_args_peer(&args);
+    grpc_channel_credentials *insecure = grpc_insecure_credentials_create();
+    grpc_channel *channel = grpc_channel_create(target, insecure, &args.args);
+    grpc_channel_credentials_release(insecure);
+    return channel;
 }

@@ -144,6 +144,11 @@ static uint64_t member_epoch(const grpc_metadata_array *metadata)
     return metadata_number(metadata, "coord-epoch", CELL_EPOCH_FIRST);
 }
 
+uint32_t greeting_member(const grpc_metadata_array *metadata)
+{
+    return metadata_member(metadata, "coord-member");
+}
+
 uint32_t greeting_target(const grpc_metadata_array *metadata)
 {
     return metadata_member(metadata, "coord-target");

@@ -11,7 +11,7 @@
 #include <stdatomic.h>
 
 #include "coordd/rpc/address.h"
-#include "coordd/rpc/connection.h"
+#include "coordd/rpc/admission.h"
 #include "coordd/rpc/resolver.h"
 #include "coordd/rpc/rpc.h"
 #include "libcoord/base/list.h"
@@ -19,8 +19,9 @@
 enum {
     /* Calls that may arrive in one instant without waiting for our next round. */
     RPC_ACCEPTS_POSTED = 8,
-    /* An unusual number on purpose: door.c recognises members by it. */
+    /* An unusual number on purpose: admission.c recognises members by it. */
     RPC_METADATA_BYTES_MAX = 16 * 1024 + 67,
+    RPC_PEER_TIMEOUT_MS = 1000, /* for the answer to a ping */
     RPC_LINK_NOTE_BYTES = 768,
     RPC_PEERS_MAX = CELL_MEMBERS_MAX + RPC_GUESTS_MAX,
 };
@@ -34,6 +35,7 @@ struct rpc_tag {
 
 struct link;
 struct door;
+struct tls_dial;
 
 /* Another member, as this one reaches it. */
 struct peer {
@@ -48,6 +50,8 @@ struct peer {
     enum replica_link told;    /* what the replica believes */
     int64_t due_ns;            /* when to dial, or to close a guest's link; or NEVER_NS */
     uint32_t backoff_ms;
+    struct tls_dial *dial;           /* owned; only while there is no link */
+    struct address dialled;          /* by the last attempt */
     char noted[RPC_LINK_NOTE_BYTES]; /* last trouble told, so that it is told once */
 };
 
@@ -73,6 +77,8 @@ struct rpc {
     grpc_server_credentials *insecure; /* owned */
     struct door *door;                 /* owned: connections come from there */
     atomic_bool files_short;           /* as it says, and nobody was told yet */
+    struct admission admission;
+    struct connection_counts counts;
     uint16_t port;
     struct rpc_addresses addresses;
 
@@ -84,6 +90,7 @@ struct rpc {
     const char *cell_name; /* borrowed until rpc_free */
     rpc_take_event *take_event;
     rpc_take_note *take_note;
+    rpc_take_refusal *take_refusal;
     void *context;
 
     grpc_channel *lame; /* owned; never connects, but lends its calls a place in the queue */
@@ -126,6 +133,7 @@ struct rpc {
 int64_t rpc_now_ns(void); /* CLOCK_BOOTTIME */
 void rpc_emit(struct rpc *rpc, struct replica_event *event);
 void rpc_tell(struct rpc *rpc, enum rpc_note note, uint32_t peer, const char *text);
+void rpc_tell_refusal(void *rpc, const char *from, const char *who, const char *reason);
 
 /* The bytes of a message, borrowed until the next call or the buffer's end.
  * False if it is compressed, which we never asked for. */
@@ -142,6 +150,8 @@ struct args {
 };
 void rpc_args_server(struct args *ret);
 void rpc_args_peer(struct args *ret);
+/* A channel without TLS, with the settings for peers. */
+grpc_channel *rpc_plain_channel(const char *target);
 
 /* refuse.c: takes the call over, answers it with a status and nothing else. */
 void rpc_refuse_call(struct rpc *rpc, grpc_call *call, grpc_status_code status, const char *text);
@@ -167,7 +177,7 @@ void rpc_health_stop(struct rpc *rpc, const char *text);
 
 /* links.c */
 void rpc_link_accept(struct rpc *rpc, grpc_call *call, const grpc_metadata_array *metadata,
-                     bool call_back);
+                     const struct connection *from, bool call_back);
 /* True if an event was emitted. */
 bool rpc_links_serve_due(struct rpc *rpc, int64_t now_ns);
 int64_t rpc_links_wake_at_ns(const struct rpc *rpc);

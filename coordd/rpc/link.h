@@ -17,6 +17,7 @@ struct link {
     bool writing; /* at most one write at a time */
     bool broken;  /* cancelled by us; its end comes as a completion */
     bool ended;
+    bool secure; /* dialled with TLS */
     int cancelled;
     grpc_byte_buffer *incoming;
     grpc_metadata_array metadata, trailing;
@@ -61,6 +62,16 @@ bool peer_is_displaced(const struct rpc *rpc, uint32_t id);
 /* Sets the time of the first attempt to dial. */
 void peer_schedule(struct peer *p);
 
+/* links.c: tell the replica. */
+void peer_tell(struct peer *p, enum replica_link now);
+void peer_up(struct link *l);
+
+/* dialling.c */
+void peer_dial(struct peer *p, int64_t now_ns);
+/* Goes on if the TLS handshake in p->dial is done, and returns whether it was. */
+bool peer_continue_dial(struct peer *p);
+void peer_cancel_dial(struct peer *p);
+
 static inline bool peer_is_higher(const struct peer *p)
 {
     return p->id > p->rpc->self;
@@ -80,6 +91,7 @@ uint32_t greeting_judge_caller(const struct rpc *rpc, const grpc_metadata_array 
 /* False, with `why`, if neither side has founded the cell and they were initialised differently. */
 bool greeting_agrees(const struct rpc *rpc, const grpc_metadata_array *metadata, uint32_t caller,
                      char *why, size_t why_bytes);
+uint32_t greeting_member(const grpc_metadata_array *metadata);
 uint32_t greeting_target(const grpc_metadata_array *metadata);
 uint64_t greeting_list_version(const grpc_metadata_array *metadata);
 /* Is it the answer of member `id` of our cell and epoch? */

@@ -22,8 +22,6 @@
  *   link events.
  * - A channel lives for one attempt: core's own back-off would hide from us
  *   when and why an attempt failed. */
-#include <grpc/grpc_security.h>
-#include <grpc/support/alloc.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -35,14 +33,10 @@
 #include "libcoord/base/units.h"
 
 enum {
-    REDIAL_MS_MIN = 50,
-    REDIAL_MS_MAX = 200,
-    STABLE_MS = 1000,          /* a link that stood this long was a good one */
-    REDIAL_REJECTED_MS = 2000, /* a wrong cell does not mend itself quickly */
-    REFUSAL_QUIET_MS = 60000,  /* an equal refusal is told once in this time */
+    REFUSAL_QUIET_MS = 60000, /* an equal refusal is told once in this time */
 };
 
-static void peer_tell(struct peer *p, enum replica_link now)
+void peer_tell(struct peer *p, enum replica_link now)
 {
     if (p->told == now)
         return;
@@ -55,18 +49,7 @@ static void peer_tell(struct peer *p, enum replica_link now)
     rpc_emit(p->rpc, &event);
 }
 
-/* Once for each new reason. */
-static void peer_note(struct peer *p, enum rpc_note note, const char *text)
-{
-    char line[RPC_LINK_NOTE_BYTES];
-    (void)snprintf(line, sizeof line, "%s", text);
-    if (strcmp(line, p->noted) == 0)
-        return;
-    (void)snprintf(p->noted, sizeof p->noted, "%s", line);
-    rpc_tell(p->rpc, note, p->id, line);
-}
-
-static void peer_up(struct link *l)
+void peer_up(struct link *l)
 {
     l->up_since_ns = rpc_now_ns();
     link_stands(l);
@@ -160,12 +143,29 @@ static struct peer *admit_call(struct rpc *rpc, grpc_call *call,
     return NULL;
 }
 
-void rpc_link_accept(struct rpc *rpc, grpc_call *call, const grpc_metadata_array *metadata,
-                     bool call_back)
+/* Refuses the call unless the certificate is that of the member in the greeting. */
+static bool authenticate_call(struct rpc *rpc, grpc_call *call, const grpc_metadata_array *metadata,
+                              const struct connection *from)
 {
+    char why[RPC_LINK_NOTE_BYTES];
+    if (admission_allows_link(&rpc->admission, from, greeting_member(metadata), why, sizeof why))
+        return true;
+    if (is_new_refusal(rpc, why))
+        rpc_tell(rpc, RPC_NOTE_LINK_REFUSED, 0, why);
+    rpc_tell_refusal(rpc, "link", from->principal, why);
+    rpc_refuse_call(rpc, call, GRPC_STATUS_UNAUTHENTICATED, why);
+    return false;
+}
+
+void rpc_link_accept(struct rpc *rpc, grpc_call *call, const grpc_metadata_array *metadata,
+                     const struct connection *from, bool call_back)
+{
+    if (!authenticate_call(rpc, call, metadata, from))
+        return;
     struct peer *p = admit_call(rpc, call, metadata, call_back);
     if (p == NULL)
         return;
+    peer_cancel_dial(p);
     struct link *old = p->link;
     if (old != NULL) {
         link_break(old);
@@ -192,151 +192,7 @@ void rpc_link_accept(struct rpc *rpc, grpc_call *call, const grpc_metadata_array
     peer_up(l);
 }
 
-/* ---- dialling ---- */
-
-static void link_on_greeted(struct rpc_tag *tag, bool ok)
-{
-    struct link *l = container_of(tag, struct link, on_start);
-    struct peer *p = l->peer;
-    l->tags_out--;
-    if (ok && !l->ended && !l->broken && p->link == l) {
-        /* A refusal has no metadata, and its status comes right behind. */
-        if (greeting_is_from(l->rpc, &l->metadata, p->id)) {
-            resolver_confirm(p->resolver);
-            p->unresolved = false;
-            peer_up(l);
-        } else if (l->metadata.count > 0) {
-            link_break(l);
-        }
-    }
-    link_free_if_done(l);
-}
-
-static bool is_refused(const char *details)
-{
-    /* There is no code for it; tests/rpc pins the words. */
-    return strstr(details, "Connection refused") != NULL;
-}
-
-/* Then a rejected call back is the other side of a mismatch that is logged already. */
-static bool has_refused_lately(const struct rpc *rpc, int64_t now_ns)
-{
-    for (uint32_t i = 0; i < REPLICA_MEMBERS_MAX; i++) {
-        if (now_ns < rpc->refusals[i].until_ns)
-            return true;
-    }
-    return false;
-}
-
-/* A dialled link that counted has ended: when is the next attempt, and what is
- * told? After a link that held the next one is made at once, for whether anybody
- * listens is worth knowing; one that breaks as soon as it stands waits longer
- * each time. */
-static void peer_lost(struct peer *p, const struct link *l, const char *details)
-{
-    int64_t now_ns = rpc_now_ns();
-    if (l->up && now_ns - l->up_since_ns >= ms_to_ns(STABLE_MS)) {
-        p->backoff_ms = 0;
-        p->noted[0] = '\0';
-    }
-    p->due_ns = now_ns + ms_to_ns(p->backoff_ms);
-    p->backoff_ms = p->backoff_ms == 0 ? REDIAL_MS_MIN : p->backoff_ms * 2;
-    if (p->backoff_ms > REDIAL_MS_MAX)
-        p->backoff_ms = REDIAL_MS_MAX;
-
-    bool regular = p->resolver != NULL && !peer_is_higher(p);
-    if (!regular)
-        peer_schedule(p);
-    if (l->status == GRPC_STATUS_FAILED_PRECONDITION && p->resolver != NULL) {
-        if (regular || !has_refused_lately(p->rpc, now_ns))
-            peer_note(p, RPC_NOTE_LINK_REJECTED, details);
-        p->due_ns = now_ns + ms_to_ns(REDIAL_REJECTED_MS);
-    } else if (l->up) {
-        peer_note(p, RPC_NOTE_LINK_BROKEN, details);
-    }
-    bool refused = !l->up && l->status == GRPC_STATUS_UNAVAILABLE && is_refused(details);
-    /* A failure at another address of the name says nothing about the member. */
-    if (l->up || (regular && resolver_is_preferred(p->resolver)))
-        peer_tell(p, refused ? REPLICA_LINK_REFUSED : REPLICA_LINK_DOWN);
-}
-
-static void link_on_dialled_end(struct rpc_tag *tag, bool ok)
-{
-    (void)ok; /* a status always "succeeds" */
-    struct link *l = container_of(tag, struct link, on_end);
-    struct peer *p = l->peer;
-    l->tags_out--;
-    l->ended = true;
-    if (p->link == l) {
-        char *details = grpc_slice_to_c_string(l->details);
-        p->link = NULL;
-        peer_lost(p, l, details);
-        gpr_free(details);
-    }
-    link_free_if_done(l);
-}
-
-/* NULL if no address of the member is known yet. */
-static const struct address *peer_resolve(struct peer *p, int64_t now_ns)
-{
-    const char *error = resolver_refresh(p->resolver, now_ns);
-    const struct address *address = resolver_next(p->resolver);
-    if (error != NULL && !p->unresolved && !peer_is_higher(p)) {
-        char text[RPC_LINK_NOTE_BYTES];
-        (void)snprintf(text, sizeof text, "cannot resolve %s: %s; %s", p->address, error,
-                       address == NULL ? "retrying" : "using the last known address");
-        rpc_tell(p->rpc, RPC_NOTE_UNRESOLVED, p->id, text);
-        p->unresolved = true;
-    }
-    return address;
-}
-
-static void peer_dial(struct peer *p, int64_t now_ns)
-{
-    struct rpc *rpc = p->rpc;
-    char target[ADDRESS_TARGET_BYTES_MAX];
-    const struct address *address = peer_resolve(p, now_ns);
-    if (address == NULL) {
-        p->due_ns = now_ns + ms_to_ns(REDIAL_MS_MIN);
-        return;
-    }
-    address_target(address, target, sizeof target);
-    p->due_ns = NEVER_NS;
-    struct link *l = link_new(p);
-    l->on_start.done = link_on_greeted;
-    l->on_end.done = link_on_dialled_end;
-    p->link = l;
-
-    struct args args;
-    rpc_args_peer(&args);
-    grpc_channel_credentials *insecure = grpc_insecure_credentials_create();
-    l->channel = grpc_channel_create(target, insecure, &args.args);
-    grpc_channel_credentials_release(insecure);
-    const char *method = peer_is_higher(p) ? CALL_BACK_METHOD : LINK_METHOD;
-    l->call = grpc_channel_create_call(l->channel, NULL, GRPC_PROPAGATE_DEFAULTS, rpc->queue,
-                                       grpc_slice_from_static_string(method), NULL,
-                                       gpr_inf_future(GPR_CLOCK_REALTIME), NULL);
-
-    struct greeting g;
-    greeting_init(&g, rpc, p->id);
-    grpc_op ops[2] = {
-        {.op = GRPC_OP_SEND_INITIAL_METADATA},
-        {.op = GRPC_OP_RECV_INITIAL_METADATA},
-    };
-    ops[0].data.send_initial_metadata.count = g.count;
-    ops[0].data.send_initial_metadata.metadata = g.list;
-    ops[1].data.recv_initial_metadata.recv_initial_metadata = &l->metadata;
-    link_start(l, ops, 2, &l->on_start);
-    greeting_release(&g);
-
-    grpc_op end = {.op = GRPC_OP_RECV_STATUS_ON_CLIENT};
-    end.data.recv_status_on_client.trailing_metadata = &l->trailing;
-    end.data.recv_status_on_client.status = &l->status;
-    end.data.recv_status_on_client.status_details = &l->details;
-    link_start(l, &end, 1, &l->on_end);
-}
-
-/* ---- the door ---- */
+/* ---- the interface ---- */
 
 static bool peer_announce(struct peer *p)
 {
@@ -355,6 +211,8 @@ bool rpc_links_serve_due(struct rpc *rpc, int64_t now_ns)
         struct peer *p = &rpc->peers[i];
         if (p->announce)
             told |= peer_announce(p);
+        if (p->dial != NULL)
+            told |= peer_continue_dial(p);
         if (p->due_ns > now_ns)
             continue;
         p->due_ns = NEVER_NS;
@@ -396,6 +254,7 @@ void rpc_links_stop(struct rpc *rpc)
     for (uint32_t i = 0; i < rpc->peers_count; i++) {
         struct peer *p = &rpc->peers[i];
         p->due_ns = NEVER_NS;
+        peer_cancel_dial(p);
         if (p->link != NULL)
             link_break(p->link);
     }

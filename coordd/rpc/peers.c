@@ -82,6 +82,7 @@ static void peer_abandon_link(struct peer *p)
 static void peer_set_address(struct peer *p, const char *text)
 {
     struct address address;
+    peer_cancel_dial(p);
     if (p->link != NULL && !p->link->up)
         peer_abandon_link(p);
     resolver_free(p->resolver);

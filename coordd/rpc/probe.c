@@ -4,7 +4,6 @@
 
 #include <grpc/byte_buffer_reader.h>
 #include <grpc/grpc.h>
-#include <grpc/grpc_security.h>
 #include <netdb.h>
 #include <signal.h>
 #include <stdio.h>
@@ -12,14 +11,16 @@
 
 #include "coord/v1/coord.pb-c.h"
 #include "coordd/rpc/internal.h"
+#include "coordd/rpc/tls_dial.h"
 #include "libcoord/base/check.h"
 
 struct exchange {
     Coord__V1__ExecuteRequest request;
     uint32_t timeout_ms;
     bool local;
+    struct tls *tls;           /* borrowed; may be NULL */
     Coord__V1__Answer *answer; /* owned; NULL: see `error` */
-    bool connected;
+    bool connected, unauthenticated;
     char error[PROBE_TEXT_BYTES];
 };
 
@@ -73,6 +74,7 @@ static void ask(grpc_call *call, grpc_completion_queue *queue, struct exchange *
                    (const char *)GRPC_SLICE_START_PTR(details));
     /* gRPC has no status code for it; tests/e2e/test_join.py pins the words. */
     x->connected = strstr(x->error, "failed to connect") == NULL;
+    x->unauthenticated = status == GRPC_STATUS_UNAUTHENTICATED;
     grpc_byte_buffer_destroy(request);
     grpc_byte_buffer_destroy(answer);
     grpc_slice_unref(details);
@@ -80,24 +82,27 @@ static void ask(grpc_call *call, grpc_completion_queue *queue, struct exchange *
     grpc_metadata_array_destroy(&trailing);
 }
 
-static void exchange_at(const struct address *address, struct exchange *x)
+/* NULL: see x->error. */
+static grpc_channel *open_channel(const struct address *address, struct exchange *x)
 {
     char target[ADDRESS_TARGET_BYTES_MAX];
-    sigset_t all, before;
+    if (x->tls != NULL) {
+        struct tls_dial_result r = tls_dial_end(tls_dial_begin(x->tls, address, 0, NULL, NULL));
+        (void)snprintf(x->error, sizeof x->error, "%s", r.why);
+        x->unauthenticated = r.outcome == TLS_DIAL_UNTRUSTED;
+        if (r.outcome != TLS_DIAL_NO_TLS || tls_mode(x->tls) == TLS_REQUIRE)
+            return r.channel;
+    }
     address_target(address, target, sizeof target);
     if (x->local)
         (void)snprintf(target, sizeof target, "unix-abstract:coord-%.45s-%u", address->host,
                        address->port);
+    return rpc_plain_channel(target);
+}
 
-    /* gRPC's threads may outlive the call, and must not take the server's signals later. */
-    (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_BLOCK, &all, &before);
-    grpc_init();
-    struct args args;
-    rpc_args_peer(&args);
-    grpc_channel_credentials *insecure = grpc_insecure_credentials_create();
-    grpc_channel *channel = grpc_channel_create(target, insecure, &args.args);
-    grpc_channel_credentials_release(insecure);
+/* Takes the channel over. */
+static void exchange_on(grpc_channel *channel, struct exchange *x)
+{
     grpc_completion_queue *queue = grpc_completion_queue_create_for_next(NULL);
     gpr_timespec deadline = gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
                                          gpr_time_from_millis(x->timeout_ms, GPR_TIMESPAN));
@@ -114,6 +119,18 @@ static void exchange_at(const struct address *address, struct exchange *x)
            GRPC_QUEUE_SHUTDOWN)
         continue;
     grpc_completion_queue_destroy(queue);
+}
+
+static void exchange_at(const struct address *address, struct exchange *x)
+{
+    sigset_t all, before;
+    /* gRPC's threads may outlive the call, and must not take the server's signals later. */
+    (void)sigfillset(&all);
+    (void)pthread_sigmask(SIG_BLOCK, &all, &before);
+    grpc_init();
+    grpc_channel *channel = open_channel(address, x);
+    if (channel != NULL)
+        exchange_on(channel, x);
     grpc_shutdown();
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
@@ -172,6 +189,10 @@ static enum join_outcome read_joined(const Coord__V1__Answer *a, struct join_ans
 
 static enum join_outcome judge_join(const struct exchange *x, struct join_answer *to)
 {
+    if (x->unauthenticated)
+        return because(
+            JOIN_REFUSED,
+            x->tls != NULL ? x->error : "this cell wants TLS: add --tls require and --tls-dir", to);
     if (x->answer == NULL)
         return because(x->connected ? JOIN_UNKNOWN : JOIN_UNAVAILABLE, x->error, to);
     const char *message = x->answer->message;
@@ -199,6 +220,7 @@ enum join_outcome probe_join(const char *address, const struct join_request *req
     Coord__V1__MemberJoin join = COORD__V1__MEMBER_JOIN__INIT;
     Coord__V1__Admin admin = COORD__V1__ADMIN__INIT;
     struct exchange x = {.request = COORD__V1__EXECUTE_REQUEST__INIT, .timeout_ms = timeout_ms};
+    x.tls = request->tls;
     join.cell = (ProtobufCBinaryData){sizeof token.cell, token.cell};
     join.epoch = token.epoch;
     join.id = token.id;

@@ -4,6 +4,7 @@
 #define COORD_RPC_PROBE_H
 
 #include "coordd/contract/member.h"
+#include "coordd/rpc/tls.h"
 #include "libcoord/base/join_token.h"
 
 enum { PROBE_TEXT_BYTES = 512 };
@@ -24,6 +25,7 @@ struct join_request {
     const struct join_token *token; /* borrowed */
     const char *address;            /* borrowed; of the new member */
     uint64_t incarnation;
+    struct tls *tls; /* borrowed; NULL: off */
 };
 
 struct join_answer {

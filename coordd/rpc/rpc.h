@@ -22,6 +22,7 @@
 
 #include "coordd/contract/effects.h"
 #include "coordd/contract/member.h"
+#include "coordd/rpc/tls.h"
 #include "libcoord/base/err.h"
 
 enum {
@@ -76,6 +77,8 @@ enum rpc_note {
 typedef void rpc_take_event(void *context, struct replica_event *event);
 /* For the log file. `peer` is a member id or 0. */
 typedef void rpc_take_note(void *context, enum rpc_note note, uint32_t peer, const char *text);
+/* For the audit log; called from any thread. `who` may be empty, or only claimed. */
+typedef void rpc_take_refusal(void *context, const char *from, const char *who, const char *reason);
 
 struct rpc_options {
     uint8_t cell[REPLICA_CELL_ID_BYTES];
@@ -84,8 +87,12 @@ struct rpc_options {
     const struct cell_config *members; /* copied */
     /* Until rpc_set_founded, refuse links with members that were initialised differently. */
     bool founding;
-    const char *cell_name; /* borrowed until rpc_free; needed only if `founding` */
-    const char *listen;    /* host:port */
+    const char *cell_name;    /* borrowed until rpc_free; needed only if `founding` */
+    const char *listen;       /* host:port */
+    struct tls *tls;          /* borrowed until rpc_free; NULL: off */
+    bool local_users;         /* every user of the UNIX socket gets in although TLS is required */
+    uint32_t connections_max; /* of clients; 0: no limit */
+    rpc_take_refusal *take_refusal; /* may be NULL */
     rpc_take_event *take_event;
     rpc_take_note *take_note; /* may be NULL */
     void *context;
@@ -149,6 +156,9 @@ void rpc_set_founded(struct rpc *rpc);
  * from within a callback. */
 void rpc_flush(struct rpc *rpc);
 void rpc_flush_peers(struct rpc *rpc);
+
+/* Accepted TCP connections without TLS, those of members included. */
+uint32_t rpc_plain_connections(const struct rpc *rpc);
 
 /* For tests and the log file. */
 uint32_t rpc_streams_count(const struct rpc *rpc);

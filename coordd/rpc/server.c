@@ -13,7 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "coordd/rpc/door.h"
 #include "coordd/rpc/internal.h"
@@ -46,6 +45,13 @@ void rpc_tell(struct rpc *rpc, enum rpc_note note, uint32_t peer, const char *te
 {
     if (!rpc->stopping && rpc->take_note != NULL)
         rpc->take_note(rpc->context, note, peer, text);
+}
+
+void rpc_tell_refusal(void *rpc, const char *from, const char *who, const char *reason)
+{
+    const struct rpc *r = rpc;
+    if (r->take_refusal != NULL)
+        r->take_refusal(r->context, from, who, reason);
 }
 
 bool rpc_message_bytes(struct rpc *rpc, grpc_byte_buffer *message, struct slice *ret)
@@ -112,8 +118,12 @@ static void accept_dispatch(struct accept *a)
     struct rpc *rpc = a->rpc;
     char why[RPC_WHY_BYTES];
     const struct connection *from = connection_of(a->call);
+    struct slice authority =
+        slice_of(GRPC_SLICE_START_PTR(a->details.host), GRPC_SLICE_LENGTH(a->details.host));
     if (from == NULL)
         rpc_refuse_call(rpc, a->call, GRPC_STATUS_UNAVAILABLE, "the connection has ended");
+    else if (!admission_allows_call(&rpc->admission, from, authority))
+        rpc_refuse_call(rpc, a->call, GRPC_STATUS_UNAUTHENTICATED, ADMISSION_WANTS_TLS);
     else if (!rpc_greeting_allows(rpc, &a->metadata, why, sizeof why))
         rpc_refuse_call(rpc, a->call, GRPC_STATUS_FAILED_PRECONDITION, why);
     else if (rpc_slice_is(a->details.method, "/coord.v1.Coord/Session"))
@@ -123,9 +133,9 @@ static void accept_dispatch(struct accept *a)
     else if (rpc_slice_is(a->details.method, "/coord.v1.Coord/Execute"))
         rpc_stream_accept(rpc, a->call, REPLICA_STREAM_EXECUTE, from->principal);
     else if (rpc_slice_is(a->details.method, LINK_METHOD))
-        rpc_link_accept(rpc, a->call, &a->metadata, false);
+        rpc_link_accept(rpc, a->call, &a->metadata, from, false);
     else if (rpc_slice_is(a->details.method, CALL_BACK_METHOD))
-        rpc_link_accept(rpc, a->call, &a->metadata, true);
+        rpc_link_accept(rpc, a->call, &a->metadata, from, true);
     else if (rpc_slice_is(a->details.method, "/grpc.health.v1.Health/Check"))
         rpc_health_accept(rpc, a->call, false);
     else if (rpc_slice_is(a->details.method, "/grpc.health.v1.Health/Watch"))
@@ -230,14 +240,6 @@ void rpc_wake(struct rpc *rpc)
 static void take_connection(void *context, int fd)
 {
     struct rpc *rpc = context;
-    char name[32] = "anonymous";
-    struct ucred user;
-    socklen_t length = sizeof user;
-    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &user, &length) == 0 && user.uid != (uid_t)-1) {
-        bool own = user.uid == 0 || user.uid == geteuid();
-        (void)snprintf(name, sizeof name, own ? "member:%u" : "uid:%u", own ? rpc->self : user.uid);
-    }
-    connection_add(fd, &(struct connection){.principal = name});
     grpc_server_add_channel_from_fd(rpc->server, fd, rpc->insecure);
 }
 
@@ -250,7 +252,10 @@ static void note_shortage(void *context)
 
 static enum rpc_result begin(struct rpc *rpc, struct listeners *listeners, char *why)
 {
-    const struct door_calls calls = {.pass = take_connection, .is_short = note_shortage};
+    const struct door_calls calls = {.pass = take_connection,
+                                     .is_short = note_shortage,
+                                     .refused = rpc_tell_refusal,
+                                     .admission = rpc->admission};
     grpc_server_start(rpc->server);
     for (int i = 0; i < RPC_ACCEPTS_POSTED; i++) {
         rpc->accepts[i].tag.done = accept_done;
@@ -287,6 +292,12 @@ enum rpc_result rpc_new(const struct rpc_options *options, struct rpc **ret, cha
     rpc->cell_name = options->cell_name;
     rpc->take_event = options->take_event;
     rpc->take_note = options->take_note;
+    rpc->take_refusal = options->take_refusal;
+    rpc->admission = (struct admission){.tls = options->tls,
+                                        .self = options->self,
+                                        .local_users = options->local_users,
+                                        .connections_max = options->connections_max,
+                                        .counts = &rpc->counts};
     rpc->context = options->context;
     rpc->shared_slice = grpc_empty_slice();
     list_init(&rpc->streams_dirty);
@@ -374,6 +385,7 @@ void rpc_free(struct rpc *rpc, const char *text)
     buffer_release(&rpc->joined);
     for (uint32_t i = 0; i < rpc->peers_count; i++)
         resolver_free(rpc->peers[i].resolver);
+    connections_detach(&rpc->counts);
     free(rpc->streams);
     free(rpc);
     grpc_shutdown();
@@ -382,6 +394,11 @@ void rpc_free(struct rpc *rpc, const char *text)
 const struct rpc_addresses *rpc_addresses(const struct rpc *rpc)
 {
     return &rpc->addresses;
+}
+
+uint32_t rpc_plain_connections(const struct rpc *rpc)
+{
+    return rpc->counts.plain;
 }
 
 uint16_t rpc_port(const struct rpc *rpc)

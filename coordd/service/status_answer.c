@@ -164,6 +164,11 @@ void status_answer(struct service *sv, struct client_stream *s, uint64_t seq, ui
         describe_cell(sv, &member, &infos);
     if (sv->config->backups != NULL)
         describe_backups(sv->config->backups, &member);
+    if (sv->config->transport != NULL) {
+        member.plain_connections = sv->config->transport->plain_connections;
+        member.has_certificate = sv->config->transport->has_certificate;
+        member.certificate_days = sv->config->transport->certificate_days;
+    }
     member.awaited = view.awaited;
     member.n_awaited = view.awaited_count;
     answer.revision = view.revision;

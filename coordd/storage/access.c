@@ -75,7 +75,7 @@ bool access_restrict(const char *directory, char *why, size_t why_bytes)
 {
     static const char *const own[] = {"log.db*",    "state.db*",    "lock",
                                       RESERVE_FILE, POSITIONS_FILE, NULL};
-    static const char *const expected[] = {".", "..", "lost+found", "log", NULL};
+    static const char *const expected[] = {".", "..", "lost+found", "log", "tls", NULL};
     DIR *listing = opendir(directory);
     bool done = true, shared = false;
 

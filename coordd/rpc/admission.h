@@ -1,0 +1,49 @@
+/* admission.h - decides who is at the other end of a connection, and whether it is served. */
+#ifndef COORD_RPC_ADMISSION_H
+#define COORD_RPC_ADMISSION_H
+
+#include "coordd/rpc/connection.h"
+#include "coordd/rpc/rejection.h"
+#include "coordd/rpc/tls.h"
+
+#define ADMISSION_WANTS_TLS "this cell wants TLS: set COORD_TLS"
+
+enum {
+    /* File descriptors that clients do not get: members, files and tools need some. With a
+     * low limit it is a quarter of that. */
+    ADMISSION_KEPT_FILES = 256,
+    /* Connections of members beyond `connections_max`; further ones count as clients. */
+    ADMISSION_RESERVED_MAX = 64,
+};
+
+struct admission {
+    struct tls *tls; /* borrowed; NULL: off */
+    uint32_t self;
+    bool local_users;
+    uint32_t connections_max;         /* 0: no limit */
+    struct connection_counts *counts; /* borrowed; NULL: nothing is counted or limited */
+};
+
+/* Which connections may use a descriptor. */
+enum zone { ZONE_ALL, ZONE_MEMBERS, ZONE_NONE };
+enum zone admission_zone(int fd);
+
+struct verdict {
+    enum { VERDICT_ADMITTED, VERDICT_UNAUTHENTICATED, VERDICT_FULL, VERDICT_NO_FILES } kind;
+    char who[TLS_NAME_BYTES];
+    char text[REJECTION_TEXT_BYTES_MAX + 1]; /* if unauthenticated or full */
+};
+
+/* For a connection that has sent the preface, or finished its handshake on `socket`. If admitted,
+ * it is added to connection.h, which takes `socket` over. */
+struct verdict admission_decide(const struct admission *a, int fd, bool local,
+                                struct tls_socket *socket);
+
+/* May this connection carry the link of member `id`? */
+bool admission_allows_link(const struct admission *a, const struct connection *c, uint32_t id,
+                           char *why, size_t why_bytes);
+/* May it carry a call with this :authority? */
+bool admission_allows_call(const struct admission *a, const struct connection *c,
+                           struct slice authority);
+
+#endif

@@ -1,0 +1,38 @@
+/* tls_dial.h - one attempt to connect to a member with TLS, in a thread of its own. gRPC's client
+ * TLS would shake hands on the network thread, and knows no revocation list. */
+#ifndef COORD_RPC_TLS_DIAL_H
+#define COORD_RPC_TLS_DIAL_H
+
+#include <grpc/grpc.h>
+
+#include "coordd/rpc/address.h"
+#include "coordd/rpc/tls.h"
+
+enum { TLS_DIAL_CONNECT_MS = 1500, TLS_DIAL_HANDSHAKE_MS = 3000 };
+
+enum tls_dial_outcome {
+    TLS_DIAL_CONNECTED,
+    TLS_DIAL_UNREACHABLE,
+    TLS_DIAL_NO_TLS,    /* it accepted the connection, but the handshake failed */
+    TLS_DIAL_UNTRUSTED, /* its certificate has a flaw, or is not that member's */
+};
+
+struct tls_dial_result {
+    enum tls_dial_outcome outcome;
+    grpc_channel *channel; /* owned; NULL unless connected */
+    char why[TLS_WHY_BYTES];
+};
+
+struct tls_dial;
+
+/* `to` is an IP address. `member` 0: any. `wake` may be NULL; it is called from any thread when
+ * the attempt is done. */
+struct tls_dial *tls_dial_begin(struct tls *tls, const struct address *to, uint32_t member,
+                                void (*wake)(void *context), void *context);
+bool tls_dial_is_done(const struct tls_dial *d);
+/* Waits for the attempt, and frees it. */
+struct tls_dial_result tls_dial_end(struct tls_dial *d);
+/* Interrupts the attempt, and frees it. Accepts NULL. */
+void tls_dial_cancel(struct tls_dial *d);
+
+#endif
