@@ -8,6 +8,7 @@
 #include "coordd/state/command_table.h"
 #include "libcoord/base/avl.h"
 #include "libcoord/base/check.h"
+#include "libcoord/base/narrow.h"
 #include "libcoord/base/units.h"
 
 /* Field numbers of coord.v1.Batch. */
@@ -63,7 +64,10 @@ void batch_queue_reserve(struct batch_queue *q)
 bool batch_queue_add(struct batch_queue *q, const Coord__V1__Command *command, uint64_t origin,
                      uint32_t *ret_index)
 {
-    size_t length = coord__v1__command__get_packed_size(command);
+    Coord__V1__Command copy = *command;
+    struct narrow narrow;
+    narrow_message(&narrow, &copy.base, copy.op_case);
+    size_t length = protobuf_c_message_get_packed_size(&copy.base);
     struct batch *b = q->count == 0 ? NULL : of(q->batches.previous);
     bool spared = command_traits(command)->queue == QUEUE_RESERVE;
     uint32_t count_max = spared ? BATCH_QUEUE_MAX + BATCH_QUEUE_SPARED : BATCH_QUEUE_MAX;
@@ -90,7 +94,7 @@ bool batch_queue_add(struct batch_queue *q, const Coord__V1__Command *command, u
     }
     b->origins[b->commands_count++] = origin;
     wire_put_header(&b->bytes, BATCH_COMMANDS, length);
-    coord__v1__command__pack(command, buffer_extend(&b->bytes, length));
+    protobuf_c_message_pack(&copy.base, buffer_extend(&b->bytes, length));
     *ret_index = q->count - 1;
     return true;
 }

@@ -14,6 +14,7 @@
 #include "coordd/state/session.h"
 #include "coordd/state/who.h"
 #include "libcoord/base/arena.h"
+#include "libcoord/base/narrow.h"
 
 /* One read on its way. The answer borrows from arena and state until packed. */
 struct reading {
@@ -437,8 +438,10 @@ enum err state_read_as(const struct state *s, const char *principal, const Coord
     r.answer.status = (Coord__V1__Status)e;
     r.answer.message = (char *)(e == ERR_OK ? "" : r.why);
     r.answer.revision = s->revision;
-    size_t size = coord__v1__answer__get_packed_size(&r.answer);
-    coord__v1__answer__pack(&r.answer, buffer_extend(answer, size));
+    struct narrow narrow;
+    narrow_message(&narrow, &r.answer.base, r.answer.body_case);
+    size_t size = protobuf_c_message_get_packed_size(&r.answer.base);
+    protobuf_c_message_pack(&r.answer.base, buffer_extend(answer, size));
     arena_release(&r.arena);
     return e;
 }

@@ -9,6 +9,7 @@
 #include "coordd/state/session.h"
 #include "coordd/state/stat.h"
 #include "libcoord/base/check.h"
+#include "libcoord/base/narrow.h"
 
 void step_begin(struct step *step, struct state *s, struct state_output *out,
                 const Coord__V1__Command *command, uint32_t index)
@@ -180,9 +181,12 @@ static struct slice pack_answer(struct step *step, Coord__V1__Answer *answer, en
     answer->status = (Coord__V1__Status)status;
     answer->message = (char *)why;
     answer->revision = step->state->revision;
-    size_t size = coord__v1__answer__get_packed_size(answer);
+    Coord__V1__Answer copy = *answer;
+    struct narrow narrow;
+    narrow_message(&narrow, &copy.base, copy.body_case);
+    size_t size = protobuf_c_message_get_packed_size(&copy.base);
     uint8_t *bytes = arena_take(&step->state->arena, size + STEP_FIELD_BYTES_MAX + body.length);
-    uint8_t *end = bytes + coord__v1__answer__pack(answer, bytes);
+    uint8_t *end = bytes + protobuf_c_message_pack(&copy.base, bytes);
     if (body.data != NULL)
         end = step_put_field(end, field, body);
     return slice_of(bytes, (size_t)(end - bytes));
