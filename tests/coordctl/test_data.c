@@ -43,6 +43,10 @@ static void test_jsonl__a_bad_file_is_refused_with_the_cause(void)
 {
     static const char *const rows[][2] = {
         {"\n", "no nodes"},
+        {"{}\r{}", "not CR"},
+        {" # note", "comments"},
+        {"{},", "comma"},
+        {"{\n}", "cut off"},
         {"\n[]", "line 2: expected one complete"},
         {"{'path':'/a','content':''}{}", "one complete"},
         {"{'content':''}", "missing"},

@@ -12,13 +12,12 @@ import unittest
 
 import cell
 
-own: cell.Cell
+own = cell.Cell(1)
 CTL = shlex.quote(cell.COORDCTL)
 
 
 def setUpModule() -> None:
-    global own
-    own = unittest.enterModuleContext(cell.Cell(1))
+    unittest.enterModuleContext(own)
 
 
 def lines(nodes: dict[str, bytes]) -> str:

@@ -116,16 +116,33 @@ static bool take_object(const cJSON *object, size_t number, struct nodes *n, str
     return true;
 }
 
+static const char *likely_cause(const char *line)
+{
+    size_t length = strlen(line);
+    if (strchr(line, '\r') != NULL)
+        return "lines must end with LF or CRLF, not CR";
+    if (line[0] == '[')
+        return "convert an array with: jq -c '.[]'";
+    if (line[0] != '{')
+        return "comments and other text are not allowed";
+    if (line[length - 1] == ',' || strstr(line, ",}") != NULL)
+        return "look for a trailing comma";
+    return line[length - 1] == '}' ? "the syntax is invalid"
+                                   : "this one is cut off, or continues on the next line";
+}
+
 static bool take_line(char *line, size_t number, struct nodes *n, struct problem *why)
 {
-    if (line[strspn(line, " \t")] == '\0')
+    line += strspn(line, " \t");
+    if (line[0] == '\0')
         return true;
     if (!mark_nuls(line))
         return problem_set(why, "\\u needs four hexadecimal digits");
     cJSON *object = cJSON_ParseWithOpts(line, NULL, true);
     bool ok = cJSON_IsObject(object)
                   ? take_object(object, number, n, why)
-                  : problem_set(why, "expected one complete JSON object on each line");
+                  : problem_set(why, "expected one complete JSON object on each line; %s",
+                                likely_cause(line));
     cJSON_Delete(object);
     return ok;
 }
