@@ -10,9 +10,17 @@ static void test_units__durations_have_a_unit(void)
     static const struct {
         const char *text;
         int64_t ms;
-    } good[] = {
-        {"0", 0},       {"0s", 0},           {"1ms", 1},     {"250ms", 250},      {"5s", 5000},
-        {"2m", 120000}, {"1440m", 86400000}, {"007s", 7000}, {"86400s", 86400000}};
+    } good[] = {{"0", 0},
+                {"0s", 0},
+                {"1ms", 1},
+                {"250ms", 250},
+                {"5s", 5000},
+                {"2m", 120000},
+                {"1440m", 86400000},
+                {"007s", 7000},
+                {"86400s", 86400000},
+                {"1h30m", 5400000},
+                {"1m1s1ms", 61001}};
     for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
         int64_t ms = -1;
         CU_ASSERT_TRUE(units_parse_duration_ms(good[i].text, &ms));
@@ -34,6 +42,10 @@ static void test_units__what_is_no_duration_leaves_the_result_alone(void)
                                       "1S",
                                       "0x1s",
                                       "1ss",
+                                      "1h30",
+                                      "1s1m",
+                                      "1m1m",
+                                      "24h1ms",
                                       "1 s",
                                       "ms",
                                       "1441m",

@@ -81,6 +81,15 @@ static bool parse_format(const char *text, enum output_format *ret)
     return false;
 }
 
+static bool out_of_range(const struct option_row *row, const char *text, char *why)
+{
+    enum { DAY_MS = 24 * 60 * 60 * 1000 };
+    bool in_days = row->maximum_ms % DAY_MS == 0;
+    return refuse(why, "--%s: '%.64s' is not between %lldms and %lld%s", row->name, text,
+                  (long long)row->minimum_ms,
+                  (long long)row->maximum_ms / (in_days ? DAY_MS : 1000), in_days ? "d" : "s");
+}
+
 static bool take_option(struct arguments *a, const struct option_row *row, const char *text,
                         char *why)
 {
@@ -106,8 +115,7 @@ static bool take_option(struct arguments *a, const struct option_row *row, const
             return refuse(why, "--%s: '%.64s' is not a duration such as 250ms, 5s or 2m", row->name,
                           text);
         if (duration_ms < row->minimum_ms || duration_ms > row->maximum_ms)
-            return refuse(why, "--%s: '%.64s' is not between %lldms and %llds", row->name, text,
-                          (long long)row->minimum_ms, (long long)row->maximum_ms / 1000);
+            return out_of_range(row, text, why);
         *(int64_t *)field = duration_ms;
         return true;
     case OPTION_IDS:
@@ -196,6 +204,16 @@ static void take_operand(struct arguments *a, const char *text)
     a->instead = NULL;
 }
 
+/* Whether `word` is a long option with one dash, as in find's -name. */
+static bool lacks_a_dash(const struct arguments_form *form, const char *word)
+{
+    const struct option_row *row;
+    for (size_t i = 0; (row = arguments_option(form, i)) != NULL; i++)
+        if (word[0] == '-' && strcmp(word + 1, row->name) == 0)
+            return true;
+    return false;
+}
+
 /* What getopt gives for an operand, with the prefix "-:". */
 enum { FOUND_OPERAND = 1 };
 
@@ -222,6 +240,9 @@ static bool parse_options(struct arguments *a, const struct arguments_form *form
         size_t index = index_of(form, found);
         const struct option_row *row = arguments_option(form, index);
         if (row == NULL) {
+            const char *typed = argv[word > 0 ? word : 1];
+            if (lacks_a_dash(form, typed))
+                return refuse(why, "unknown option %s; write -%s", typed, typed);
             if (optopt >= '0' && optopt <= '9')
                 return refuse(why, "unknown option -%c; write a negative value after --", optopt);
             if (optopt > 0 && optopt < ROW_BASE)

@@ -89,13 +89,19 @@ bool units_parse_duration_up_to(const char *text, uint64_t max_ms, int64_t *ret_
         *ret_ms = 0;
         return true;
     }
-    for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
-        if (strcmp(unit, units[i].name) != 0)
+    uint64_t total_ms = 0;
+    for (size_t i = sizeof(units) / sizeof(units[0]); unit != NULL && i-- > 0;) {
+        size_t length = strlen(units[i].name);
+        if (strcspn(unit, "0123456789") != length || strncmp(unit, units[i].name, length) != 0)
             continue;
-        if (value > max_ms / units[i].ms)
+        if (value > (max_ms - total_ms) / units[i].ms)
             return false;
-        *ret_ms = (int64_t)(value * units[i].ms);
-        return true;
+        total_ms += value * units[i].ms;
+        if (unit[length] == '\0') {
+            *ret_ms = (int64_t)total_ms;
+            return true;
+        }
+        unit = parse_digits(unit + length, &value);
     }
     return false;
 }

@@ -16,7 +16,7 @@ enum {
 bool units_parse_u64(const char *text, uint64_t *ret);
 
 /* A whole number with its unit, "250ms", "5s", "2m" or "1h", at most a day; a bare 0
- * needs none. */
+ * needs none. Parts add up, from the largest unit to the smallest: "1h30m". */
 bool units_parse_duration_ms(const char *text, int64_t *ret_ms);
 /* The same with another limit. "7d" is seven days. */
 bool units_parse_duration_up_to(const char *text, uint64_t max_ms, int64_t *ret_ms);
