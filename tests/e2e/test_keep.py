@@ -52,6 +52,22 @@ class Commands(WithCell):
             self.refused(1, "no longer held", "lock", "--renew", sequencer)
             self.cell.ok("check", waiter.line())
 
+    def test_a_refusal_names_the_holder(self) -> None:
+        def says(text: str, *words: str) -> None:
+            cell.until(lambda: text in self.cell.ctl("lock", *words).stderr, 60, text)
+
+        self.keep("--note", "disk swap", "/frozen", duration="1h30m")
+        says("Z: disk swap", "--try", "/frozen")
+        says("Z: disk swap", "--wait", "100ms", "/frozen")
+        with self.cell.begin("lock", "/busy") as holder:
+            holder.line()
+            says(f"pid {self.holder('/busy')['pid']}) since ", "--try", "/busy")
+
+    def test_a_path_in_place_of_the_sequencer_tells_where_to_find_it(self) -> None:
+        self.refused(2, "'locks --json'", "unlock", "/x")
+        self.refused(2, "'locks --json'", "lock", "--renew", "/x")
+        self.assertIn("'locks --json'", self.cell.ctl(input="unlock /x\n").stderr)
+
     def test_an_operator_ends_it(self) -> None:
         first, second = self.keep("--shared", "/force"), self.keep("--shared", "/force")
         self.cell.ok("session", "kill", str(self.holder("/force")["session"]))
@@ -60,7 +76,7 @@ class Commands(WithCell):
         self.assertIn("now free", self.cell.ok("unlock", "--force", "/force"))
 
     def test_bad_input_and_a_lost_sequencer_leave_no_lock(self) -> None:
-        for text, *words in (("--keep", "--keep", "0"), ("--keep", "--keep", "31d"),
+        for text, *words in (("--keep", "--keep", "0"), ("1ms and 30d", "--keep", "31d"),
                              ("--note", "--note", "x"), ("sequencer", "--renew"),
                              ("256", "--keep", "1h", "--note", "x" * 257),
                              ("no command", "--keep", "1h", "--", "true")):

@@ -5,10 +5,12 @@
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "tools/coordctl/command.h"
+#include "tools/coordctl/memory.h"
 #include "tools/coordctl/output.h"
 #include "tools/coordctl/signals.h"
 #include "tools/coordctl/text.h"
@@ -16,6 +18,7 @@
 enum {
     SILENT_MS = 1000, /* of waiting in line; then a person is told for whom */
     LOOK_MS_MAX = 2000,
+    REFUSAL_LOOK_MS_MAX = 500, /* then a refusal does not name the holder */
 };
 
 struct waiting {
@@ -37,12 +40,19 @@ static void *wait_in_line(void *context)
     return NULL;
 }
 
+/* A listing also has the locks of descendants. */
+static const coord_lock_info *lock_at(const coord_lock_listing *listing, const char *path)
+{
+    bool found = listing->count > 0 && strcmp(listing->locks[0].path, units_path_inside(path)) == 0;
+    return found ? &listing->locks[0] : NULL;
+}
+
 void hold_say_who_holds(const struct cell *cell, const char *path)
 {
     coord_lock_listing *listing;
     if (coord_locks(cell->session, path, NULL, 1, LOOK_MS_MAX, &listing) != COORD_OK)
         return;
-    const coord_lock_info *lock = listing->count > 0 ? &listing->locks[0] : NULL;
+    const coord_lock_info *lock = lock_at(listing, path);
     const coord_kept *kept = coord_lock_info_kept(lock, 0);
     char left[UNITS_TIME_BYTES];
     if (lock != NULL && kept != NULL) {
@@ -85,6 +95,33 @@ static coord_error acquire(struct cell *cell, struct waiting *w)
     return COORD_ERR_CANCELLED;
 }
 
+/* The log of a cron or CI job is read when 'locks' no longer shows the holder. */
+static int refuse_naming_holder(const struct cell *cell, const char *path, const char *how,
+                                const char *detail)
+{
+    char *why = memory_join(how, detail, ""); /* the next call overwrites the library's detail */
+    char when[UNITS_TIME_BYTES];
+    coord_lock_listing *listing = NULL;
+    coord_error error = coord_locks(cell->session, path, NULL, 1, REFUSAL_LOOK_MS_MAX, &listing);
+    const coord_lock_info *lock = error == COORD_OK ? lock_at(listing, path) : NULL;
+    const coord_kept *kept = coord_lock_info_kept(lock, 0);
+    if (kept != NULL) {
+        units_format_time(kept->until_ms, when);
+        text_message("%s: %s; kept by %s until %s%s%s", path, why, kept->principal, when,
+                     kept->note[0] != '\0' ? ": " : "", kept->note);
+    } else if (lock != NULL && lock->holders_count > 0) {
+        const coord_claim *c = &lock->holders[0];
+        units_format_time(c->since_ms, when);
+        text_message("%s: %s; held by session %" PRIu64 " (%s, pid %" PRIu32 ") since %s", path,
+                     why, c->session, c->host, c->pid, when);
+    } else {
+        text_message("%s: %s", path, why);
+    }
+    coord_lock_listing_free(listing);
+    free(why);
+    return EXIT_NOT_ACQUIRED;
+}
+
 int hold_not_acquired(const struct cell *cell, const char *path, coord_error error,
                       const char *detail)
 {
@@ -93,11 +130,9 @@ int hold_not_acquired(const struct cell *cell, const char *path, coord_error err
         text_message("%s: interrupted before the lock was acquired", path);
         return EXIT_NOT_ACQUIRED;
     case COORD_ERR_TIMEOUT:
-        text_message("%s: not acquired: %s", path, detail);
-        return EXIT_NOT_ACQUIRED;
+        return refuse_naming_holder(cell, path, "not acquired: ", detail);
     case COORD_ERR_LOCK_HELD:
-        text_message("%s: not acquired, someone else holds it", path);
-        return EXIT_NOT_ACQUIRED;
+        return refuse_naming_holder(cell, path, "not acquired, someone else holds it", "");
     case COORD_ERR_EXPIRED:
     case COORD_ERR_INSTANCE_GONE:
     case COORD_ERR_THROTTLED:

@@ -100,7 +100,9 @@ int held_release(struct shell *sh, const char *path)
     }
     struct held **at = path != NULL ? find(sh, path) : &sh->held;
     if (*at == NULL) {
-        text_message("%s: this shell does not hold the lock; see 'help unlock'", path);
+        text_message("%s: this shell does not hold the lock; give the sequencer of a kept "
+                     "lock ('locks --json' shows it), or use --force",
+                     path);
         return EXIT_REFUSED;
     }
     coord_error error = let_go(*at, sh->cell.deadline_ms);

@@ -75,7 +75,8 @@ static const char *check_lock(const struct arguments *a)
         (strlen(a->note) > COORD_NOTE_BYTES_MAX || !units_is_text(a->note, strlen(a->note))))
         return "--note must be UTF-8 of at most 256 bytes";
     if (a->renew && !keep_is_sequencer(a->operands[0]))
-        return "--renew needs the sequencer that 'lock --keep' printed in place of PATH";
+        return "--renew needs the sequencer that 'lock --keep' printed in place of PATH "
+               "('locks --json' shows it)";
     if (a->renew && (a->shared || a->try_once || a->wait_ms >= 0 || a->delay_ms != 0))
         return "--renew excludes --shared, --try, --wait and --delay";
     return NULL;
@@ -93,30 +94,33 @@ static const char *check_unlock(const struct arguments *a)
     if (keep_is_sequencer(a->operands[0]))
         return a->force ? "--force takes a path; a sequencer needs no --force" : NULL;
     if (!a->force)
-        return "--force is missing: without it, unlock takes the sequencer of a kept lock";
+        return "--force is missing: without it, unlock takes the sequencer of a kept lock "
+               "('locks --json' shows it)";
     return NULL;
 }
 
 static const struct command rows[] = {
     {.name = "lock",
      .summary = "hold the lock of a node while CMD runs, or for a set time",
-     .details = "Creates the node and its ancestors if they are missing. CMD gets\n"
-                "COORD_LOCK_SEQUENCER and COORD_LOCK_PATH in its environment, and signals are\n"
-                "forwarded to it. When CMD exits, coordctl terminates the rest of its process\n"
-                "group, releases the lock and exits with CMD's code. Exits with 75 if the lock\n"
-                "was not acquired.\n"
-                "\n"
-                "If the lease is about to expire, CMD gets TERM and then KILL before another\n"
-                "client can acquire the lock, and the exit code is 76. A guardian process does\n"
-                "this even if coordctl is killed or stopped. The option --contain extends it to\n"
-                "processes that left CMD's group. CMD should pass the sequencer to external\n"
-                "services as a fencing token.\n"
-                "\n"
-                "Without CMD, prints the sequencer and holds the lock until INT or TERM.\n"
-                "The interactive shell holds it until 'unlock PATH'.\n"
-                "\n"
-                "With --keep, prints the sequencer and exits. The lock stays until its time is\n"
-                "over, or until 'unlock SEQUENCER'. 'lock --renew SEQUENCER' restarts the time.\n",
+     .details =
+         "Creates the node and its ancestors if they are missing. CMD gets\n"
+         "COORD_LOCK_SEQUENCER and COORD_LOCK_PATH in its environment, and signals are\n"
+         "forwarded to it. When CMD exits, coordctl terminates the rest of its process\n"
+         "group, releases the lock and exits with CMD's code. Exits with 75 if the lock\n"
+         "was not acquired. In a cron job, use --try to skip a run while another is active,\n"
+         "and --endpoints, because cron does not pass on your environment.\n"
+         "\n"
+         "If the lease is about to expire, CMD gets TERM and then KILL before another\n"
+         "client can acquire the lock, and the exit code is 76. A guardian process does\n"
+         "this even if coordctl is killed or stopped. The option --contain extends it to\n"
+         "processes that left CMD's group. CMD should pass the sequencer to external\n"
+         "services as a fencing token.\n"
+         "\n"
+         "Without CMD, prints the sequencer and holds the lock until INT or TERM.\n"
+         "The interactive shell holds it until 'unlock PATH'.\n"
+         "\n"
+         "With --keep, prints the sequencer and exits. The lock stays until its time is\n"
+         "over, or until 'unlock SEQUENCER'. 'lock --renew SEQUENCER' restarts the time.\n",
      .example = "lock --wait 30s /app/backup -- sh -c 'echo alone, by $COORD_LOCK_SEQUENCER'",
      .form = {.operands = "PATH [-- CMD ARG...]",
               .operands_min = 1,
