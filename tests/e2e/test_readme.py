@@ -151,8 +151,13 @@ class Readme(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         return done.stdout
 
-    def test_there_are_two_runs_of_the_shell(self):
-        self.assertEqual(len(blocks("sh")), 2)
+    def test_there_are_three_runs_of_the_shell(self):
+        self.assertEqual(len(blocks("sh")), 3)
+
+    def test_a_freeze_a_rendered_file_and_an_export(self) -> None:
+        stdout = self.run_shell(2)
+        for said in (": disk swap\n", "not now\n", "listen 8080;\n", "\n+80\n", "3 created"):
+            self.assertIn(said, stdout)
 
     def test_the_shell_in_twenty_lines(self):
         stdout = self.run_shell(0)
