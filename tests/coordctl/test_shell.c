@@ -156,6 +156,22 @@ static void test_shell__broken_utf16_is_refused_with_the_cause(void)
     CU_ASSERT(decode_text("\xff\xfe\0\0", 4, &length, &why) == NULL && strstr(why, "UTF-32"));
 }
 
+static void test_shell__only_local_files_start_at_home(void)
+{
+    static const char *const cases[][2] = {
+        {"export ~/a ~/b > ~/out", "export,/~/a,/h/b,"},
+        {"put a ~/b > ~/out", "put,/a,~/b,"},
+        {"watch --render=~/a --template ~/b >~/out", "watch,--render=/h/a,--template,/h/b,"},
+    };
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        struct statement *s = statement_new(cases[i][0], "/", &shell_builtins);
+        statement_expand_home(s, "/h");
+        assert_words(s->argv + 1, cases[i][1]);
+        CU_ASSERT_STRING_EQUAL(s->words.targets[ROLE_OUTPUT], "/h/out");
+        statement_free(s);
+    }
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -164,6 +180,7 @@ int main(int argc, char **argv)
         TEST(test_shell__a_malformed_line_is_refused),
         TEST(test_shell__quoted_text_is_read_back_unchanged),
         TEST(test_shell__only_node_paths_are_resolved),
+        TEST(test_shell__only_local_files_start_at_home),
         TEST(test_shell__the_saved_line_ends_before_a_value),
         TEST(test_shell__tab_inserts_the_common_part),
         TEST(test_shell__broken_utf16_is_refused_with_the_cause),

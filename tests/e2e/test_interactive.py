@@ -180,6 +180,14 @@ class Scripts(Base):
         self.assertEqual(self.script("exit 9\nput /never 1").returncode, 9)
         self.assertEqual(self.own.ctl("get", "/never").returncode, 1)
 
+    def test_habits_from_other_tools_get_advice(self) -> None:
+        for line, advice in (("coordctl ls", "the word after it"), ("\\q", "'exit'"),
+                             ("clear", "Ctrl-L"), ("ls; pwd", "one command"), ("ls|wc", "a blank"),
+                             ("find / -name x", "write --name")):
+            done = self.script(line)
+            self.assertEqual(done.returncode, 2, line)
+            self.assertIn(advice, done.stderr)
+
     def test_empty_input_is_a_usage_error(self):
         for done in (self.own.ctl(), self.script("")):
             self.assertEqual((done.returncode, done.stderr[:6]), (2, "Usage:"))

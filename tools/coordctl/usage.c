@@ -106,6 +106,20 @@ int usage_error(const struct command *c, const char *why)
     return EXIT_USAGE;
 }
 
+/* For the habits of sh and psql. NULL if there is no advice. */
+static const char *shell_advice(const char *word)
+{
+    if (strcmp(word, "coordctl") == 0)
+        return "in the shell and its scripts, start with the word after it";
+    if (strcmp(word, "q") == 0)
+        return "'exit' or Ctrl-D ends the shell";
+    if (strcmp(word, "clear") == 0)
+        return "Ctrl-L clears the screen";
+    if (strchr(word, ';') != NULL)
+        return "a line has one command and no ;";
+    return strpbrk(word, "|<>") != NULL ? "write a blank before |, < and >" : NULL;
+}
+
 static int no_command(bool in_shell, const char *word, const char *next, bool help)
 {
     char why[ARGUMENTS_WHY_BYTES];
@@ -120,7 +134,8 @@ static int no_command(bool in_shell, const char *word, const char *next, bool he
              nearest != NULL ? "'" : "");
     if (!in_shell)
         return usage_error(NULL, why);
-    text_message("%s; see 'help'", why);
+    const char *advice = shell_advice(word);
+    text_message("%s; %s", why, advice != NULL ? advice : "see 'help'");
     return EXIT_USAGE;
 }
 

@@ -4,6 +4,7 @@
  * calls coord_session_interrupt cannot cancel. */
 #define _GNU_SOURCE
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -130,6 +131,7 @@ int execute_line(struct shell *sh, const char *line)
         code = EXIT_USAGE;
     } else if (s->words.count > 0) {
         struct streams streams;
+        statement_expand_home(s, getenv("HOME"));
         code = streams_begin(sh, s, &streams);
         if (code == EXIT_DONE)
             code = dispatch(sh, &s);

@@ -47,13 +47,21 @@ static void hide_from(struct statement *s, const char *secret)
         s->public_length = length;
 }
 
+/* NULL if the option was not given or takes another kind of word. */
+static const char *option_text(const struct statement *s, const struct option_row *o,
+                               enum word_kind kind)
+{
+    const char *text = NULL;
+    if (o->kind == OPTION_TEXT && arguments_kind(o->argument) == kind)
+        memcpy(&text, (const char *)&s->arguments + o->offset, sizeof(text));
+    return text;
+}
+
 static void hide_options(struct statement *s)
 {
     const struct option_row *o;
     for (size_t i = 0; (o = arguments_option(&s->command->form, i)) != NULL; i++) {
-        const char *value = NULL;
-        if (o->kind == OPTION_TEXT && arguments_kind(o->argument) == WORD_VALUE)
-            memcpy(&value, (const char *)&s->arguments + o->offset, sizeof(value));
+        const char *value = option_text(s, o, WORD_VALUE);
         if (value != NULL)
             hide_from(s, value);
     }
@@ -112,12 +120,49 @@ struct statement *statement_new(const char *line, const char *directory,
     return s;
 }
 
+static bool is_in_home(const char *file)
+{
+    return file != NULL && strncmp(file, "~/", 2) == 0;
+}
+
+static void expand_argument(struct statement *s, const char *file, const char *home)
+{
+    if (!is_in_home(file))
+        return;
+    int i = word_of(&s->words, file);
+    char *option = memory_copy(s->words.list[i], (size_t)(file - s->words.list[i]));
+    s->argv[1 + i] = s->files[s->files_count++] = memory_join(option, home, file + 1);
+    free(option);
+}
+
+void statement_expand_home(struct statement *s, const char *home)
+{
+    if (home == NULL || home[0] != '/')
+        return;
+    const char **targets = s->words.targets;
+    for (int role = 0; role < ROLES_COUNT; role++)
+        if (role != ROLE_HERE && is_in_home(targets[role]))
+            targets[role] = s->files[s->files_count++] = memory_join(home, targets[role] + 1, "");
+    if (s->command == NULL)
+        return;
+    const struct arguments *a = &s->arguments;
+    const struct arguments_form *form = &s->command->form;
+    const struct option_row *o;
+    for (size_t i = 0; (o = arguments_option(form, i)) != NULL; i++)
+        expand_argument(s, option_text(s, o, WORD_FILE), home);
+    for (uint32_t i = 0; i < a->operands_count; i++)
+        if (arguments_kind(arguments_placeholder(form, i + a->path_replaced)) == WORD_FILE)
+            expand_argument(s, a->operands[i], home);
+}
+
 void statement_free(struct statement *s)
 {
     if (s == NULL)
         return;
     for (size_t i = 0; i < ARGUMENTS_OPERANDS_MAX; i++)
         free(s->paths[i]);
+    for (size_t i = 0; i < s->files_count; i++)
+        free(s->files[i]);
     words_release(&s->words);
     free(s->line);
     free(s);

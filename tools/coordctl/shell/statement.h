@@ -11,7 +11,9 @@ struct statement {
     const char *wrong;               /* why the line could not be split, or NULL */
     char *argv[WORDS_COUNT_MAX + 3]; /* a program name, the words, a default path, NULL */
     int argc;
-    char *paths[ARGUMENTS_OPERANDS_MAX]; /* owned; argv points to them */
+    char *paths[ARGUMENTS_OPERANDS_MAX];        /* owned; argv points to them */
+    char *files[WORDS_COUNT_MAX + ROLES_COUNT]; /* owned; the words in which ~/ was expanded */
+    size_t files_count;
     /* NULL if name or options are wrong. Missing operands and the form's check are not judged. */
     const struct command *command;
     struct arguments arguments;
@@ -20,6 +22,9 @@ struct statement {
 
 struct statement *statement_new(const char *line, const char *directory,
                                 const struct topic *builtins);
+/* Expands a leading ~/ in the names of local files, in argv and in the redirections. Call it once.
+ */
+void statement_expand_home(struct statement *s, const char *home);
 void statement_free(struct statement *s);
 
 #endif

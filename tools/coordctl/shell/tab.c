@@ -13,15 +13,22 @@
 static void offer_files(const char *typed, struct completion *c)
 {
     const char *equals = typed[0] == '-' ? strchr(typed, '=') : NULL;
-    char *head = memory_copy(typed, equals != NULL ? (size_t)(equals + 1 - typed) : 0);
-    char *literal = words_quote(typed + strlen(head), 0), *pattern = memory_join(literal, "*", "");
+    const char *name = equals != NULL ? equals + 1 : typed, *home = getenv("HOME");
+    if (home != NULL && home[0] == '/' && strncmp(name, "~/", 2) == 0)
+        name++;
+    else
+        home = "";
+    char *head = memory_copy(typed, (size_t)(name - typed)), *file = memory_join(home, name, "");
+    char *literal = words_quote(file, 0), *pattern = memory_join(literal, "*", "");
     glob_t found = {0};
     if (glob(pattern, GLOB_MARK, NULL, &found) == 0 && found.gl_pathc <= COMPLETE_COUNT_MAX)
         for (size_t i = 0; i < found.gl_pathc; i++)
-            completion_offer(c, typed, head, found.gl_pathv[i]);
+            completion_offer(c, typed, head,
+                             found.gl_pathv[i] + strnlen(found.gl_pathv[i], strlen(home)));
     globfree(&found);
     free(pattern);
     free(literal);
+    free(file);
     free(head);
 }
 

@@ -107,7 +107,8 @@ static const struct command rows[] = {
      .summary = "compare a node with a file, or a subtree with an export",
      .details = "Prints a unified diff, and exits with 1 if they differ. FILE is read as an\n"
                 "export if it starts like one, or with -r. The encoding and line endings of\n"
-                "another text file count only with --bytes. FILE may be - for standard input.\n",
+                "another text file count only with --bytes. FILE may be - for standard input.\n"
+                "To compare two subtrees: coordctl export /b | coordctl diff /a -\n",
      .example = "diff /app app.jsonl",
      .form = {.operands = "PATH FILE",
               .operands_min = 2,
