@@ -36,6 +36,8 @@ static void on_event(void *context, struct replica_event *event)
         .length = event->bytes.length,
         .first = event->bytes.length > 0 ? event->bytes.data[0] : 0,
     };
+    if (event->principal != NULL)
+        (void)snprintf(s->principal, sizeof s->principal, "%s", event->principal);
     if (event->kind == REPLICA_EVENT_PEER_MESSAGE && s->answers) {
         struct blob *answer = blob_copy(slice_of_string("answer"));
         rpc_send_peer(s->rpc, event->peer, answer);
@@ -111,16 +113,18 @@ void server_open(struct server *s, uint32_t self, uint8_t cell)
 void server_open_with(struct server *s, uint32_t self, uint8_t cell,
                       const struct cell_config *members)
 {
-    struct rpc_options options = {
-        .self = self,
-        .incarnation = 1000 + self,
-        .members = members,
-        .listen = cell_find(members, self)->address,
-        .take_event = on_event,
-        .take_note = on_note,
-        .context = s,
-    };
+    struct rpc_options options = {.self = self, .members = members};
     memset(options.cell, cell, sizeof options.cell);
+    server_open_as(s, options);
+}
+
+void server_open_as(struct server *s, struct rpc_options options)
+{
+    options.incarnation = 1000 + options.self;
+    options.listen = cell_find(options.members, options.self)->address;
+    options.take_event = on_event;
+    options.take_note = on_note;
+    options.context = s;
     memset(s, 0, sizeof *s);
     char why[RPC_WHY_BYTES] = "";
     enum rpc_result result = rpc_new(&options, &s->rpc, why);

@@ -33,6 +33,7 @@ struct server {
     unsigned seen_count;
     uint64_t stream; /* the last one opened */
     unsigned opened, messages, closed, lagged, drained;
+    char principal[TLS_NAME_BYTES]; /* of the last event of a stream */
     enum rpc_note note;
     char noted[BENCH_TEXT_BYTES];
     unsigned notes;
@@ -55,6 +56,8 @@ void server_open(struct server *s, uint32_t self, uint8_t cell);
 struct cell_config bench_members(void);
 void server_open_with(struct server *s, uint32_t self, uint8_t cell,
                       const struct cell_config *members);
+/* Fills in the address, the incarnation and the callbacks. */
+void server_open_as(struct server *s, struct rpc_options options);
 void server_close(struct server *s);
 enum replica_link server_link(const struct server *s, uint32_t peer); /* as told last */
 

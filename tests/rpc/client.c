@@ -26,18 +26,26 @@ static void start(struct client *c, const grpc_op *op, enum client_tag tag)
 
 void client_open(struct client *c, const char *target)
 {
+    client_open_with(c, target, NULL);
+}
+
+void client_open_with(struct client *c, const char *target, grpc_channel_credentials *credentials)
+{
     memset(c, 0, sizeof *c);
     grpc_init();
     grpc_arg list[] = {
         {.type = GRPC_ARG_INTEGER, .key = (char *)(uintptr_t) "grpc.use_local_subchannel_pool"},
         {.type = GRPC_ARG_INTEGER, .key = (char *)(uintptr_t) "grpc.max_receive_message_length"},
+        {.type = GRPC_ARG_STRING, .key = (char *)(uintptr_t)GRPC_SSL_TARGET_NAME_OVERRIDE_ARG},
     };
     list[0].value.integer = 1;
     list[1].value.integer = -1;
-    grpc_channel_args args = {.num_args = 2, .args = list};
-    grpc_channel_credentials *insecure = grpc_insecure_credentials_create();
-    c->channel = grpc_channel_create(target, insecure, &args);
-    grpc_channel_credentials_release(insecure);
+    list[2].value.string = (char *)(uintptr_t) "coord-member";
+    grpc_channel_args args = {.num_args = credentials == NULL ? 2 : 3, .args = list};
+    if (credentials == NULL)
+        credentials = grpc_insecure_credentials_create();
+    c->channel = grpc_channel_create(target, credentials, &args);
+    grpc_channel_credentials_release(credentials);
     c->queue = grpc_completion_queue_create_for_next(NULL);
     c->status_details = grpc_empty_slice();
     grpc_metadata_array_init(&c->initial);

@@ -41,6 +41,8 @@ struct client {
 
 /* `target` as gRPC writes it. */
 void client_open(struct client *c, const char *target);
+/* Takes the credentials over. With TLS it expects the name coord-member. */
+void client_open_with(struct client *c, const char *target, grpc_channel_credentials *credentials);
 void client_header(struct client *c, const char *key, const char *value);
 /* `reads`: take messages as they come; otherwise none is ever read. */
 void client_start(struct client *c, const char *method, bool reads);

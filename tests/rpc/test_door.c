@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -13,6 +14,7 @@
 
 #include "coordd/rpc/door.h"
 #include "libcoord/base/check.h"
+#include "tests/rpc/secure.h"
 #include "tests/support/ports.h"
 #include "tests/support/runner.h"
 
@@ -21,7 +23,7 @@ enum {
     LOOPBACK = 0x7f000001,
     NEIGHBOUR = 0x7f000002, /* another client */
 };
-static const char preface[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+static const char preface[] = HTTP2_PREFACE;
 
 struct fixture {
     struct door *door;
@@ -202,6 +204,162 @@ static void test_door__the_last_descriptors_are_not_for_clients(void)
     door_close(f.door);
 }
 
+static void test_door__a_certificate_gives_a_name_or_a_reason(void)
+{
+    char longest[TLS_NAME_BYTES], too_long[TLS_NAME_BYTES + 1];
+    (void)snprintf(longest, sizeof longest, "a://%0251d", 0);
+    (void)snprintf(too_long, sizeof too_long, "%s0", longest);
+    const struct {
+        struct cert_spec spec;
+        const char *expected;
+    } cases[] = {
+        {{.common_name = "shop/b\xc3\xb6"}, "shop/b\xc3\xb6"},
+        {{.common_name = "a", .uris = {"spiffe://a/b"}}, "spiffe://a/b"},
+        {{.common_name = "a", .uris = {longest}}, longest},
+        {{.member = 7}, "member:7"},
+        {{.common_name = "coord-member-2", .dns = {"coord-member-2.a"}}, "coord-member-2"},
+        {{.common_name = "a", .not_after = time(NULL) - 60}, "16: your certificate has expired"},
+        {{.common_name = "a", .not_before = time(NULL) + 3600}, "is not yet valid"},
+        {{.common_name = "a", .uris = {"a://b", "a://c"}}, "several URIs"},
+        {{.common_name = "a", .uris = {too_long}}, "too long"},
+        {{.common_name = "a\nb"}, "control characters"},
+        {{.common_name = "a:b"}, "without '//'"},
+        {{.common_name = "member:1"}, "reserved name"},
+        {{.common_name = "a", .uris = {"uid:0"}}, "reserved name"},
+        {{.common_name = "known"}, "reserved name"},
+        {{.dns = {"a.example"}}, "has no name"},
+    };
+    struct secure *s = secure_new();
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        secure_issue("ca", "user", cases[i].spec);
+        CU_ASSERT(strstr(secure_visit(s, "user"), cases[i].expected) != NULL);
+    }
+    secure_issue("other-ca", "user", (struct cert_spec){.member = 2});
+    CU_ASSERT(strstr(secure_visit(s, "user"), "unknown CA") != NULL);
+    CU_ASSERT(strstr(secure_visit(s, "nobody"), "no certificate") != NULL);
+    secure_revoke("alice/cert.pem", "member-1/crl.pem");
+    CU_ASSERT_TRUE(tls_reload(s->tls[0]).loaded);
+    CU_ASSERT_STRING_EQUAL(secure_visit(s, "alice"), "status 16: your certificate is revoked");
+    CU_ASSERT_STRING_EQUAL(secure_visit(s, NULL), "status 16: this cell wants TLS: set COORD_TLS");
+    CU_ASSERT_EQUAL(s->server.opened, 5);
+    secure_free(s);
+}
+
+static void test_door__a_link_needs_the_certificate_of_its_member(void)
+{
+    static const char *const methods[] = {"/coord.v1.Replica/Link", "/coord.v1.Replica/CallBack"};
+    static const char *const found[] = {"has that of alice", "has that of member:2", "has none"};
+    struct secure *s = secure_new();
+    char local[64];
+    (void)snprintf(local, sizeof local, "unix-abstract:coord-127.0.0.1-%u", bench_port(1));
+    for (int i = 0; i < 6; i++) {
+        struct client c;
+        if (i / 2 == 2)
+            client_open(&c, local);
+        else
+            secure_client(&c, i / 2 == 0 ? "alice" : "member-2");
+        client_header(&c, "coord-member", "3");
+        client_start(&c, methods[i % 2], true);
+        CU_ASSERT_FALSE(secure_echoes(s, &c));
+        CU_ASSERT(strstr(c.details, "certificate of member 3") && strstr(c.details, found[i / 2]));
+        client_close(&c);
+    }
+    secure_free(s);
+}
+
+static void test_door__a_renewal_counts_only_when_it_is_complete(void)
+{
+    struct secure *s = secure_new();
+    struct client standing;
+    secure_client(&standing, "alice");
+    CU_ASSERT_TRUE(secure_echoes(s, &standing));
+    secure_issue("ca", "new", (struct cert_spec){.member = 1, .not_after = time(NULL) + 3600});
+    CHECK(truncate("member-1/cert.pem", 200) == 0);
+    struct tls_reload r = tls_reload(s->tls[0]);
+    CU_ASSERT(strstr(r.why, "cert.pem: incomplete") != NULL);
+    CHECK(rename("new/cert.pem", "member-1/cert.pem") == 0);
+    r = tls_reload(s->tls[0]);
+    CU_ASSERT(strstr(r.why, "key.pem: the key does not match") && tls_days_left(s->tls[0]) > 300);
+    CU_ASSERT_STRING_EQUAL(secure_visit(s, "alice"), "alice");
+    CHECK(rename("new/key.pem", "member-1/key.pem") == 0);
+    CU_ASSERT(tls_reload(s->tls[0]).loaded && tls_days_left(s->tls[0]) == 0);
+    CU_ASSERT_STRING_EQUAL(secure_visit(s, "alice"), "alice");
+    CU_ASSERT_TRUE(secure_echoes(s, &standing));
+    client_close(&standing);
+    secure_free(s);
+}
+
+static bool admits_alice(void *secure)
+{
+    return strcmp(secure_visit(secure, "alice"), "alice") == 0;
+}
+
+static void test_door__the_connection_limit_spares_members(void)
+{
+    struct secure *s = secure_new();
+    struct client plain;
+    secure_start(s, 1, TLS_ALLOW, (struct rpc_options){.connections_max = 1});
+    secure_client(&plain, NULL);
+    CU_ASSERT_TRUE(secure_echoes(s, &plain));
+    CU_ASSERT_STRING_EQUAL(s->server.principal, "anonymous");
+    CU_ASSERT_EQUAL(rpc_plain_connections(s->server.rpc), 1);
+    CU_ASSERT(strstr(secure_visit(s, "alice"), "status 8: too many connections") != NULL);
+    CU_ASSERT_STRING_EQUAL(secure_visit(s, "member-2"), "member:2");
+    client_close(&plain);
+    CU_ASSERT_TRUE(bench_until(&s->bench, admits_alice, s));
+    CU_ASSERT_EQUAL(rpc_plain_connections(s->server.rpc), 0);
+    secure_free(s);
+}
+
+/* The client's polling also reads the server's sockets, so gRPC sees the end before the server. */
+static void test_door__a_held_call_keeps_its_descriptor_and_principal(void)
+{
+    struct secure *s = secure_new();
+    struct client c;
+    secure_client(&c, "alice");
+    CU_ASSERT_TRUE(secure_echoes(s, &c));
+    secure_revoke("alice/cert.pem", "member-1/crl.pem");
+    CU_ASSERT_EQUAL(tls_reload(s->tls[0]).cut, 1);
+    while (!c.ended)
+        client_pump(&c);
+    client_close(&c);
+    secure_revoke("member-2/cert.pem", "member-1/crl.pem");
+    CU_ASSERT_EQUAL(tls_reload(s->tls[0]).cut, 1); /* the entry is still there */
+    while (s->server.closed == 0)
+        bench_for_ms(&s->bench, 1);
+    CU_ASSERT_STRING_EQUAL(s->server.principal, "alice");
+    secure_free(s);
+}
+
+/* No lease can end for handshakes that the network thread takes no part in: it stands still here.
+ * test_tls_server.py shows it for a real leader. */
+static void test_door__300_handshakes_need_nothing_of_the_network_thread(void)
+{
+    enum { COUNT = 300 };
+    struct secure *s = secure_new();
+    const struct fixture f = {.port = bench_port(1)};
+    struct tls_socket *sockets[COUNT];
+    struct pollfd fds[COUNT];
+    for (int i = 0; i < COUNT; i++) {
+        fds[i] = (struct pollfd){.fd = caller(&f, LOOPBACK), .events = POLLIN};
+        CHECK(fcntl(fds[i].fd, F_SETFL, O_NONBLOCK) == 0);
+        sockets[i] = tls_begin(s->tls[0], fds[i].fd, false);
+        (void)tls_socket_handshake(sockets[i]);
+    }
+    for (int i = 0; i < COUNT; i++) {
+        while (tls_socket_handshake(sockets[i]) == TLS_STEP_READ)
+            CHECK(poll(&fds[i], 1, WAIT_MS_MAX) == 1);
+    }
+    for (int i = 0; i < COUNT; i++) {
+        CU_ASSERT_FALSE(is_hung_up_on(fds[i].fd, WAIT_MS_MAX)); /* gRPC's SETTINGS arrive */
+        CU_ASSERT_EQUAL(poll(&fds[i], 1, 0), 1);
+        tls_socket_free(sockets[i]);
+        (void)close(fds[i].fd);
+    }
+    CU_ASSERT_TRUE(admits_alice(s));
+    secure_free(s);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -211,6 +369,12 @@ int main(int argc, char **argv)
         TEST(test_door__a_preface_sent_during_a_stall_is_accepted),
         TEST(test_door__a_crowd_of_silent_ones_keeps_nobody_out),
         TEST(test_door__the_last_descriptors_are_not_for_clients),
+        TEST(test_door__a_certificate_gives_a_name_or_a_reason),
+        TEST(test_door__a_link_needs_the_certificate_of_its_member),
+        TEST(test_door__a_renewal_counts_only_when_it_is_complete),
+        TEST(test_door__the_connection_limit_spares_members),
+        TEST(test_door__a_held_call_keeps_its_descriptor_and_principal),
+        TEST(test_door__300_handshakes_need_nothing_of_the_network_thread),
     };
     return run_suite("door", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

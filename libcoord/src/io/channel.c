@@ -282,7 +282,9 @@ struct channel *channel_new(struct conn *server)
 {
     static const struct h2_events events = {.message = on_message, .end = on_end};
     struct channel *c = check_calloc(1, sizeof *c);
-    bool is_unix = server->address.literal.as.any.sa_family == AF_UNIX;
+    /* A closed cell tells by the authority whether the application asked for the UNIX socket. */
+    bool is_unix = server->address.literal.as.any.sa_family == AF_UNIX ||
+                   (server->client->chose_socket && server->address.local.length > 0);
     c->server = server;
     c->poller = &server->client->engine->poller;
     c->task.run = on_task;

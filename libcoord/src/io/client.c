@@ -94,6 +94,8 @@ static struct coord_client *client_new(const struct address_list *endpoints, str
     c->by_id = (struct avl)AVL_INIT;
     c->endpoints = *endpoints;
     c->given_count = endpoints->count;
+    for (uint32_t i = 0; i < endpoints->count; i++)
+        c->chose_socket |= strstr(endpoints->list[i], "unix-abstract:") != NULL;
     CHECK(pthread_mutex_init(&c->own_mutex, NULL) == 0);
     calls_init(&c->own_calls, c, NULL, &c->own_mutex);
     dispatch_init(&c->dispatch);
