@@ -258,6 +258,14 @@ static void peer_message(struct replica *r, const struct replica_event *e)
     message_release(&message);
 }
 
+static void set_wall(struct replica *r)
+{
+    enum { EVERY_MS = 250 };
+
+    paxos_set_wall(r->paxos, r->now_ns, r->wall_ms);
+    r->wall_due_ns = r->now_ns + ms_to_ns(EVERY_MS);
+}
+
 static void dispatch(struct replica *r, const struct replica_event *e)
 {
     struct paxos_event pe = {0};
@@ -268,12 +276,14 @@ static void dispatch(struct replica *r, const struct replica_event *e)
         break;
     case REPLICA_EVENT_PEER_LINK:
         transfer_link(r, e->peer);
-        paxos_set_wall(r->paxos, r->now_ns, r->wall_ms);
+        set_wall(r);
         pe.kind = PAXOS_EVENT_LINK;
         pe.from = e->peer;
         pe.up = e->link == REPLICA_LINK_UP;
         break;
     case REPLICA_EVENT_PEER_MESSAGE:
+        if (r->now_ns >= r->wall_due_ns)
+            set_wall(r);
         peer_message(r, e);
         return;
     case REPLICA_EVENT_PERSISTED:

@@ -19,20 +19,29 @@ static void restart_all(int down_ms)
         cell_start(c, i);
 }
 
-/* Member 0 leads, with a wall clock that is off by so much. */
-static void begin(int64_t offset_ms)
+/* Member 0 leads, with a wall clock that is off by offset_ms. The others connect with clocks that
+ * are off by boot_ms, and are corrected before the lock is acquired. */
+static void begin_after_correction(int64_t offset_ms, int64_t boot_ms)
 {
     c = admin_cell_new(MEMBERS, LEVEL_LATEST);
     c->wall_offset_ms = INT64_C(1700000000000);
     c->members[0].wall_offset_ms = offset_ms;
+    c->members[1].wall_offset_ms = c->members[2].wall_offset_ms = boot_ms;
     restart_all(0);
     if (cell_leader(c) != 0)
         cell_hand_over(c, cell_leader(c), 0);
+    c->members[1].wall_offset_ms = c->members[2].wall_offset_ms = 0;
+    cell_run(c, 2000);
     struct cell_session s = cell_session(c, 0, 1);
     asked_ns = c->now_ns;
     cell_acquire(c, &s, 1, "/a");
     cell_keep(c, &s, 2, "/a", KEEP_MS);
     cell_run(c, 1000);
+}
+
+static void begin(int64_t offset_ms)
+{
+    begin_after_correction(offset_ms, 0);
 }
 
 static size_t kept(void)
@@ -111,6 +120,21 @@ static void test_keeps__a_slow_clock_prolongs_it_only_by_the_time_since_the_last
     ends_within(4000);
 }
 
+static void test_keeps__slow_clocks_that_were_corrected_do_not_end_it_early(void)
+{
+    begin_after_correction(-HOUR_MS, -HOUR_MS);
+    c->members[0].wall_offset_ms = 0;
+    restart_all(2000);
+    ends_within(LATE_MS);
+}
+
+static void test_keeps__fast_clocks_that_were_corrected_do_not_prolong_it(void)
+{
+    begin_after_correction(0, HOUR_MS);
+    restart_all(15000);
+    ends_within(LATE_MS);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -120,6 +144,8 @@ int main(int argc, char **argv)
         TEST(test_keeps__a_slow_clock_of_the_old_leader_does_not_end_it_early),
         TEST(test_keeps__a_member_that_boots_with_a_fast_clock_does_not_end_it_early),
         TEST(test_keeps__a_slow_clock_prolongs_it_only_by_the_time_since_the_last_reading),
+        TEST(test_keeps__slow_clocks_that_were_corrected_do_not_end_it_early),
+        TEST(test_keeps__fast_clocks_that_were_corrected_do_not_prolong_it),
     };
     return run_suite("keeps", cases, sizeof cases / sizeof cases[0], argc, argv);
 }
