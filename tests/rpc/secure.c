@@ -110,6 +110,11 @@ void secure_client(struct client *c, const char *folder)
                      grpc_ssl_credentials_create_ex(ca, has_pair ? &pair : NULL, NULL, NULL));
 }
 
+static bool can_send(void *client)
+{
+    return !((struct client *)client)->sending;
+}
+
 static bool is_answered(void *client)
 {
     const struct client *c = client;
@@ -122,6 +127,7 @@ bool secure_echoes(struct secure *s, struct client *c)
     b.clients[b.clients_count++] = c;
     if (c->call == NULL)
         client_start(c, SESSION_METHOD, true);
+    CHECK(bench_until(&b, can_send, c));
     c->messages = 0;
     CHECK(client_send(c, "x", 1) && bench_until(&b, is_answered, c));
     return c->messages > 0;

@@ -208,7 +208,9 @@ static void test_tls__the_largest_message_is_echoed(void)
     for (size_t i = 0; i < sizeof bytes; i++)
         bytes[i] = (uint8_t)(i % 241);
     secure_client(&c, "alice");
-    client_start(&c, SESSION_METHOD, true);
+    CU_ASSERT_TRUE(secure_echoes(s, &c));
+    c.messages = 0;
+    buffer_clear(&c.received);
     s->bench.clients[s->bench.clients_count++] = &c;
     CU_ASSERT_TRUE(client_send(&c, bytes, sizeof bytes) && bench_until(&s->bench, has_message, &c));
     CU_ASSERT_TRUE(slice_equal(buffer_slice(&c.received), slice_of(bytes, sizeof bytes)));
