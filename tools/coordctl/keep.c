@@ -57,6 +57,7 @@ int keep_lock(struct cell *cell, const struct arguments *a, coord_lock *lock)
 static int change(struct cell *cell, const struct arguments *a, bool renews)
 {
     const char *sequencer = a->operands[0];
+    const char *path = path_of(sequencer); /* later it would clear the error detail */
     int code = cell_need_session(cell);
     if (code != EXIT_DONE)
         return code;
@@ -64,7 +65,7 @@ static int change(struct cell *cell, const struct arguments *a, bool renews)
         renews ? coord_kept_renew(cell->session, sequencer, a->keep_ms, a->note, a->deadline_ms)
                : coord_kept_release(cell->session, sequencer, a->deadline_ms);
     if (error != COORD_OK)
-        return cell_refused(cell, path_of(sequencer), error);
+        return cell_refused(cell, path, error);
     print(a, sequencer, renews);
     return EXIT_DONE;
 }
