@@ -3,20 +3,23 @@
 
 #include "libcoord/src/api/call.h"
 
+/* A call yields few of the fields, and a test is cheaper than a call into libc. */
+#define FREE(function, field) (r->field != NULL ? function(unconst(r->field)) : (void)0)
+
 void result_clear(coord_result *r)
 {
-    free(unconst(r->content));
-    free(unconst(r->path));
-    free(unconst(r->sequencer));
-    coord_listing_free(unconst(r->listing));
-    coord_children_free(unconst(r->children));
-    coord_history_page_free(unconst(r->history));
-    coord_lock_listing_free(unconst(r->locks));
-    coord_session_listing_free(unconst(r->sessions));
-    coord_status_free(unconst(r->status));
-    coord_member_list_free(unconst(r->members));
-    coord_quota_listing_free(unconst(r->quotas));
-    coord_txn_result_free(unconst(r->txn));
+    FREE(free, content);
+    FREE(free, path);
+    FREE(free, sequencer);
+    FREE(coord_listing_free, listing);
+    FREE(coord_children_free, children);
+    FREE(coord_history_page_free, history);
+    FREE(coord_lock_listing_free, locks);
+    FREE(coord_session_listing_free, sessions);
+    FREE(coord_status_free, status);
+    FREE(coord_member_list_free, members);
+    FREE(coord_quota_listing_free, quotas);
+    FREE(coord_txn_result_free, txn);
     *r = (coord_result){.size = sizeof *r};
 }
 
