@@ -173,9 +173,9 @@ struct report {
 
 static void print_report(const struct report *r, const struct arguments *a, const char *path)
 {
-    if (r->start_error != 0)
+    if (a->child != NULL && r->start_error != 0)
         text_message("%s: %s", a->child[0], strerror(r->start_error));
-    if (r->failure[0] != '\0')
+    if (a->child != NULL && r->failure[0] != '\0')
         text_message("%s: %s", a->child[0], r->failure);
     if (r->uncontained)
         text_message("no PID namespace was available; the command ran without one");

@@ -84,7 +84,7 @@ static const struct command rows[] = {
      .details =
          "Each line has a node's \"path\" and its \"content\", or \"content_base64\" if that is\n"
          "not text. All nodes are from one revision. Locks, access lists and quotas are\n"
-         "not exported. Without FILE, writes to standard output.\n",
+         "not exported. Replaces FILE; without it, writes to standard output.\n",
      .example = "export /app app.jsonl",
      .form = {.operands = "PATH [FILE]",
               .operands_min = 1,
@@ -128,7 +128,8 @@ static const struct command rows[] = {
      .run = data_edit},
     {.name = "cp",
      .summary = "copy a node or a subtree atomically",
-     .details = COPY_HELP "Ephemeral descendants are skipped.\n",
+     .details = COPY_HELP "Ephemeral descendants are skipped.\n"
+                          "For a local file, use 'put PATH < FILE' or 'get -o raw PATH > FILE'.\n",
      .example = "cp -r /app /app-old",
      .form = {.operands = "PATH NEW_PATH",
               .operands_min = 2,
