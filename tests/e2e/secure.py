@@ -8,6 +8,8 @@ import time
 
 import cell
 
+REQUIRE = ("--tls", "require")
+
 
 def openssl(*arguments: object) -> str:
     done = cell.run(["openssl", *map(str, arguments)])
@@ -58,3 +60,20 @@ class Certs:
                 "-startdate", start, "-enddate", end, "-outdir", folder,
                 "-in", folder / "request", "-out", folder / "cert.pem")
         return folder
+
+
+class Secured(cell.Cell):
+    """Its commands run as an operator."""
+
+    def __init__(self, members: int = 1) -> None:
+        super().__init__(members, options=REQUIRE)
+        self.certs = Certs(self.top, ",".join(str(s.id) for s in self.servers))
+        self.tls = str(self.certs.dir / "member-1")
+
+    def init(self) -> None:
+        super().init()
+        for server in self.servers:
+            self.certs.install(server.id, server.directory)
+
+    def environment(self) -> dict[str, str]:
+        return {**super().environment(), "COORD_TLS": self.tls}

@@ -9,26 +9,7 @@ import unittest
 import cell
 import manual
 import release
-from secure import Certs
-
-REQUIRE = ("--tls", "require")
-
-
-class Secured(cell.Cell):
-    """Its commands run as an operator."""
-
-    def __init__(self, members: int = 1) -> None:
-        super().__init__(members, options=REQUIRE)
-        self.certs = Certs(self.top, ",".join(str(s.id) for s in self.servers))
-        self.tls = str(self.certs.dir / "member-1")
-
-    def init(self) -> None:
-        super().init()
-        for server in self.servers:
-            self.certs.install(server.id, server.directory)
-
-    def environment(self) -> dict[str, str]:
-        return {**super().environment(), "COORD_TLS": self.tls}
+from secure import REQUIRE, Certs, Secured
 
 
 def answer_to_plain(port: int, program: str = cell.COORDCTL) -> str:

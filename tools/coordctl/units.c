@@ -109,6 +109,9 @@ bool units_parse_duration_up_to(const char *text, uint64_t max_ms, int64_t *ret_
 /* One endpoint of the list. */
 static const char *check_endpoint(const char *text, size_t length)
 {
+    static const char abstract[] = "unix-abstract:";
+    if (length > strlen(abstract) && memcmp(text, abstract, strlen(abstract)) == 0)
+        return NULL;
     if (length > 5 && memcmp(text, "unix:", 5) == 0)
         return text[5] == '/' ? NULL : "the path of a unix: endpoint is not absolute";
     if (memmem(text, length, "://", 3) != NULL)
