@@ -99,6 +99,12 @@ static bool is_gone(const char *path)
     return RUN(&f, coord_stat_get_async, s, path, MS) == COORD_ERR_NO_NODE;
 }
 
+static bool removes_list(const char *path)
+{
+    static struct future f;
+    return RUN(&f, coord_acl_set_async, s, path, NULL, 0, 0, MS) == COORD_OK;
+}
+
 static bool is_full(const char *path)
 {
     static struct future f;
@@ -156,6 +162,7 @@ static const coord_lock_options shared = {sizeof shared, true, 0};
 static const coord_lock_options delayed = {sizeof delayed, false, 1};
 static const coord_watch_options present = {sizeof present,
                                             COORD_WATCH_CONTENT | COORD_WATCH_PRESENT, 0};
+static const coord_acl_entry all = {"anyone", COORD_RIGHT_ADMIN};
 static const coord_quota_limit no_nodes = {.kind = COORD_QUOTA_NODES};
 static const coord_member_change hold = {.size = sizeof hold, .kind = COORD_LEVEL_HOLD};
 
@@ -201,6 +208,9 @@ static const coord_member_change hold = {.size = sizeof hold, .kind = COORD_LEVE
     X(watch_open_with, NODE, false, comes(&t->notified), s, t->path, &present, on_event, ms)    \
     X(locks, ELECTION, false, t->future.count == 1, s, t->path, NULL, 0, ms)                    \
     X(history, NOTHING, false, r->history != NULL, s, t->path, true, NULL, ms)                  \
+    X(acl_set, NOTHING, true, removes_list(t->path), s, t->path, &all, 1, 0, ms)                \
+    X(acl_get, NOTHING, false, r->acls != NULL, s, t->path, NULL, ms)                           \
+    X(acls, NOTHING, false, r->acls != NULL, s, t->path, ms)                                    \
     X(quota_set, NOTHING, true, is_full(t->path), s, t->path, NULL, &no_nodes, 1, ms)           \
     X(quotas, NOTHING, false, r->quotas != NULL, s, t->path, NULL, ms)                          \
     X(sessions, NOTHING, false, t->future.count == 1, s, 0, 1, ms)                              \

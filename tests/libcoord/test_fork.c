@@ -189,6 +189,9 @@ static void use_sessions(const struct opened *o)
     REFUSED(coord_session_attach(o->client, NULL, 1, secret, &s));
     REFUSED(coord_session_kill(o->session, 1, DEADLINE_MS));
     REFUSED(coord_history(o->session, "/", true, NULL, 1, &(coord_history_page *){NULL}));
+    REFUSED(coord_acl_set(o->session, "/", NULL, 0, 0, DEADLINE_MS));
+    REFUSED(coord_acl_get(o->session, "/", NULL, DEADLINE_MS, &(coord_acl_listing *){NULL}));
+    REFUSED(coord_acls(o->session, "/", DEADLINE_MS, &(coord_acl_listing *){NULL}));
     REFUSED(coord_quota_set(o->session, "/", NULL, &(coord_quota_limit){0}, 1, DEADLINE_MS));
     REFUSED(coord_quotas(o->session, "/", NULL, DEADLINE_MS, &(coord_quota_listing *){NULL}));
     REFUSED(coord_sessions(o->session, 0, 0, DEADLINE_MS, &sessions));
@@ -233,6 +236,9 @@ static void use_async_forms(const struct opened *o)
     REFUSED(coord_history_async(o->session, "/", true, NULL, 1, on_done, NULL));
     REFUSED(
         coord_quota_set_async(o->session, "/", NULL, &(coord_quota_limit){0}, 1, 1, on_done, NULL));
+    REFUSED(coord_acl_set_async(o->session, "/", NULL, 0, 0, 1, on_done, NULL));
+    REFUSED(coord_acl_get_async(o->session, "/", NULL, 1, on_done, NULL));
+    REFUSED(coord_acls_async(o->session, "/", 1, on_done, NULL));
     REFUSED(coord_quotas_async(o->session, "/", NULL, 1, on_done, NULL));
     REFUSED(coord_sessions_async(o->session, 0, 0, 1, on_done, NULL));
     REFUSED(coord_children_get_async(o->session, "/fork", 1, on_done, NULL));
@@ -307,6 +313,7 @@ static bool is_free_of_clients(const char *function)
         "coord_member_list_free",     "coord_children_free",
         "coord_client_open",          "coord_client_open_loop",
         "coord_guardian_main",        "coord_lock_info_kept",
+        "coord_acl_listing_free",
     };
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (strcmp(names[i], function) == 0)

@@ -39,6 +39,7 @@ add_library(coordctl_parts STATIC
     node_read.c
     node_tree.c
     node_write.c
+    acl.c
     quota.c
     output.c
     render/disk.c
@@ -73,6 +74,7 @@ add_library(coordctl_parts STATIC
     signals.c
     standing.c
     status.c
+    table/acls.c
     table/cell.c
     table/certs.c
     table/data.c

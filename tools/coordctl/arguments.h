@@ -14,8 +14,8 @@
 #include "tools/coordctl/units.h"
 
 enum {
-    ARGUMENTS_OPERANDS_MAX = UNITS_IDS_MAX,
-    ARGUMENTS_OPTIONS_MAX = 24, /* of one command; more do not compile */
+    ARGUMENTS_OPERANDS_MAX = 257, /* a path and the longest access list */
+    ARGUMENTS_OPTIONS_MAX = 24,   /* of one command; more do not compile */
     ARGUMENTS_WHY_BYTES = 256,
     ARGUMENTS_DEADLINE_MS_DEFAULT = 10000,
     ARGUMENTS_TTL_MS_DEFAULT = 12000,

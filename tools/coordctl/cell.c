@@ -130,7 +130,11 @@ int cell_refused_with(const struct cell *cell, const char *subject, coord_error 
                       const char *detail)
 {
     int code = cell_exit_code(error);
-    print_reason(subject, coord_error_text(error), detail);
+    if (error == COORD_ERR_PERMISSION && strstr(detail, coord_error_text(error)) == NULL)
+        text_message("%s%s%s: %s", subject, subject[0] != '\0' ? ": " : "", coord_error_text(error),
+                     detail);
+    else
+        print_reason(subject, coord_error_text(error), detail);
     if (code == EXIT_UNREACHABLE)
         print_standing(cell);
     return code;

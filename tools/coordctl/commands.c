@@ -6,8 +6,8 @@
 #include "tools/coordctl/units.h"
 
 const struct topic *const topics[] = {
-    &topic_nodes,   &topic_data,  &topic_watches, &topic_locks, &topic_cell,
-    &topic_members, &topic_certs, &topic_quotas,  NULL,
+    &topic_nodes,   &topic_data,  &topic_watches, &topic_locks,  &topic_cell,
+    &topic_members, &topic_certs, &topic_acls,    &topic_quotas, NULL,
 };
 
 const struct command *command_next(const struct command *c)

@@ -88,8 +88,13 @@ static void on_leader(void *context, const coord_leadership *l)
 {
     struct follower *f = context;
     pthread_mutex_lock(&f->mutex);
-    print_leader(f->a, l);
-    f->broken = !output_flush();
+    if (l->denied)
+        text_message(
+            "%s: permission denied: an access list has changed; stopped following the election",
+            f->a->operands[0]);
+    else
+        print_leader(f->a, l);
+    f->broken |= !output_flush() || l->denied;
     bool broken = f->broken;
     pthread_mutex_unlock(&f->mutex);
     if (broken)

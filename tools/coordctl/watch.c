@@ -49,6 +49,7 @@ struct queue {
 };
 
 struct watcher {
+    bool resynced;             /* an access list may have changed since the last check */
     const struct arguments *a; /* borrowed */
     coord_watch *watch;        /* owned */
     struct queue queue;
@@ -230,12 +231,23 @@ int watcher_print(struct watcher *w)
     struct record r;
     for (size_t left = watcher_pending(w);
          left > 0 && code == EXIT_DONE && !w->told && queue_take(&w->queue, &r); left--) {
+        w->resynced |= r.kind == COORD_EVENT_RESYNC;
         if (is_in_there(w->a, &r, w->shown))
             record_release(&r);
         else
             code = handle(w->a, &r, &w->told);
     }
     return code;
+}
+
+/* A watch of a path that has become unreadable would stay silent. */
+static bool has_lost_right(struct cell *cell, struct watcher *w)
+{
+    enum { PROBE_MS = 1000 }; /* short, because events and signals wait meanwhile */
+    coord_stat stat;
+    coord_error error = coord_stat_get(cell->session, w->a->operands[0], PROBE_MS, &stat);
+    w->resynced = error == COORD_ERR_TIMEOUT;
+    return error == COORD_ERR_PERMISSION;
 }
 
 static int follow(struct cell *cell, const struct arguments *a, struct watcher *w)
@@ -250,7 +262,9 @@ static int follow(struct cell *cell, const struct arguments *a, struct watcher *
             text_message("%s: the session expired; the watch has ended", a->operands[0]);
             return EXIT_LOST;
         }
-        w->told = signals_is_end(signals_wait(-1));
+        if (w->resynced && has_lost_right(cell, w))
+            return cell_refused(cell, a->operands[0], COORD_ERR_PERMISSION);
+        w->told = signals_is_end(signals_wait(w->resynced ? 0 : -1));
     }
 }
 

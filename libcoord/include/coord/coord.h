@@ -655,8 +655,9 @@ typedef enum coord_event_kind {
     COORD_EVENT_LOCK_FREE = 5,
     COORD_EVENT_CHILD_ADDED = 6, /* `path` is the child's */
     COORD_EVENT_CHILD_REMOVED = 7,
-    /* Events may have been lost, because there were too many or they are too old. All events
-     * after `revision` follow. Read the current state and continue from it. */
+    /* Events may have been lost, because there were too many, they are too old, or an access list
+       has changed. All events after `revision` follow. Read the current state and continue from it.
+     */
     COORD_EVENT_RESYNC = 9,
     COORD_EVENT_PRESENT = 11, /* the state at `revision`; only with COORD_WATCH_PRESENT */
 } coord_event_kind;
@@ -770,6 +771,9 @@ typedef struct coord_leadership {
     size_t length;
     bool superseded; /* already replaced: `value` is "", and the successor follows */
     bool missed;     /* earlier leaders may be missing: short history or slow callback */
+    /* An access list now hides the election, and `sequencer` is NULL. When the right returns, the
+     * current leader is reported again. */
+    bool denied;
 } coord_leadership;
 /* Must not block. */
 typedef void coord_leader_callback(void *context, const coord_leadership *leadership);
@@ -888,6 +892,7 @@ typedef struct coord_result {
     /* Not a handle: valid until the callback returns. */
     const struct coord_quota_listing *quotas;
     const struct coord_history_page *history;
+    const struct coord_acl_listing *acls;
 } coord_result;
 
 /* May start other asynchronous calls. Must not block. */
@@ -1085,6 +1090,7 @@ COORD_API const char *coord_version(void);
 }
 #endif
 
+#include <coord/acl.h>
 #include <coord/admin.h>
 #include <coord/history.h>
 #include <coord/keep.h>

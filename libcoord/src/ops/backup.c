@@ -116,7 +116,8 @@ static coord_error leader_answered(struct call *c, coord_error e)
     if (e != COORD_OK)
         return e;
     const Coord__V1__Answer *a = call_reply(c, 0, &why);
-    if (a == NULL || client_status_of(a) != ERR_OK) {
+    /* A denial has the revision too. The download then reports the right that is missing. */
+    if (a == NULL || (client_status_of(a) != ERR_OK && client_status_of(a) != ERR_PERMISSION)) {
         d->current++; /* a deposed leader may not know yet */
         return ask_leader(c);
     }
@@ -292,6 +293,10 @@ static coord_error take_piece(struct call *c, coord_error e)
     if (a == NULL)
         return end_source(c, ERR_UNAVAILABLE, why);
     enum err status = client_status_of(a);
+    /* A follower may not have applied the caller's right yet, so the others are asked too. */
+    if (status == ERR_PERMISSION &&
+        (d->sources[d->current].leads || d->failed_count + 1 == d->sources_count))
+        return fail(COORD_ERR_PERMISSION, "permission denied: %s", a->message);
     if (status == ERR_THROTTLED)
         return end_source(c, ERR_THROTTLED, NULL);
     if (status == ERR_INVALID || status == ERR_UNSUPPORTED)

@@ -16,6 +16,7 @@ struct present {
     coord_result state; /* owned; revision 0: there is none to deliver */
     uint64_t shown;     /* the revision of the last state delivered */
     uint64_t seen;      /* the highest revision of an event */
+    uint64_t read_from; /* `seen` when the last read began */
     bool reading;
 };
 
@@ -65,7 +66,9 @@ static void on_read(void *context, const coord_result *result)
 {
     struct coord_watch *w = context;
     w->present->reading = false;
-    if (result->error == COORD_ERR_CANCELLED)
+    /* A RESYNC that arrived during a denied read may have brought the right back. */
+    if (result->error == COORD_ERR_CANCELLED ||
+        (result->error == COORD_ERR_PERMISSION && w->present->seen > w->present->read_from))
         read_again(w);
     watch_unref(w);
 }
@@ -74,6 +77,7 @@ static void read_again(struct coord_watch *w)
 {
     if (w->present->reading)
         return;
+    w->present->read_from = w->present->seen;
     struct call *c = call_new(on_read, w);
     c->result.watch = w;
     coord_error e = call_begin_own(c, w->session, w->path);

@@ -46,6 +46,7 @@ struct coord_observer {
     uint64_t content_at; /* revision of the last change of content */
     uint64_t told;       /* generation of the last grant told */
     uint64_t untold;     /* ... of one that was elected, and whose value did not come; or 0 */
+    uint64_t read_from;  /* `seen` when the last read began */
     bool led;            /* told that somebody leads */
     bool missed;         /* since then leaders may have come and gone */
     bool reading;        /* the present */
@@ -106,6 +107,14 @@ static void tell_nobody(struct coord_observer *o)
         tell(o, &(coord_leadership){.sequencer = NULL});
 }
 
+/* Nothing is read again before the next RESYNC, which follows any change of the right. */
+static void tell_denied(struct coord_observer *o)
+{
+    tell_superseded(o);
+    o->told = 0;
+    tell(o, &(coord_leadership){.denied = true});
+}
+
 /* What was read is as late as all that was told. */
 static void tell_present(struct coord_observer *o)
 {
@@ -151,6 +160,7 @@ static void read_present(struct coord_observer *o)
     if (o->reading || o->closed || (!o->missed && o->untold == 0))
         return;
     atomic_fetch_add(&o->references, 1);
+    o->read_from = o->seen;
     struct call *c = call_new(on_read, o);
     coord_error e = call_begin_own(c, o->session, o->path);
     o->reading = call_run(c, e != COORD_OK ? e : op_get(c, COORD_LEASE)) == COORD_OK;
@@ -206,6 +216,8 @@ static void on_read(void *context, const coord_result *result)
     o->reading = false;
     if (shown && result->revision >= o->seen)
         take_present(o, result);
+    else if (result->error == COORD_ERR_PERMISSION && o->seen == o->read_from)
+        tell_denied(o);
     else if (!is_over(result))
         read_present(o);
     pthread_mutex_unlock(&o->mutex);

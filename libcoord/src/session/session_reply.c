@@ -118,7 +118,8 @@ static void begun(struct client_session *s, const Coord__V1__Answer *answer)
         client_link_lost(s, CLIENT_SESSION_REFUSED_MS);
         return;
     default:
-        if (opening)
+        if (opening ||
+            (s->state == CLIENT_SESSION_OPENING && client_status_of(answer) == ERR_PERMISSION))
             client_finish(s, CLIENT_SESSION_FAILED, client_status_of(answer), answer);
         else
             client_gone(s);

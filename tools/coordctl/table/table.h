@@ -30,6 +30,7 @@ extern const struct topic topic_locks;
 extern const struct topic topic_cell;
 extern const struct topic topic_members;
 extern const struct topic topic_certs;
+extern const struct topic topic_acls;
 extern const struct topic topic_quotas;
 
 #endif

@@ -1,0 +1,179 @@
+/* acl.c - acl set, get, ls and rm. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/coordctl/command.h"
+#include "tools/coordctl/memory.h"
+#include "tools/coordctl/output.h"
+#include "tools/coordctl/text.h"
+
+_Static_assert(ARGUMENTS_OPERANDS_MAX > COORD_ACL_ENTRIES_MAX, "a path and a whole list fit");
+
+static const char *right_name(uint32_t right)
+{
+    static const char *const names[] = {"none", "read", "lock", "write", "admin"};
+    return right <= COORD_RIGHT_ADMIN ? names[right] : "unknown";
+}
+
+/* ---- output ---- */
+
+static cJSON *json_of_list(const char *path, const coord_acl_entry *entries, size_t count)
+{
+    cJSON *object = cJSON_CreateObject();
+    json_add_text(object, "path", path);
+    cJSON *array = cJSON_AddArrayToObject(object, "entries");
+    for (size_t i = 0; i < count; i++) {
+        cJSON *item = cJSON_CreateObject();
+        json_add_text(item, "who", entries[i].who);
+        json_add_text(item, "right", right_name(entries[i].right));
+        cJSON_AddItemToArray(array, item);
+    }
+    return object;
+}
+
+static void print_json(const char *path, const coord_acl_listing *l)
+{
+    cJSON *object = cJSON_CreateObject();
+    json_add_text(object, "path", path);
+    json_add_text(object, "who", l->who);
+    json_add_text(object, "right", right_name(l->right));
+    json_add_bool(object, "operator", l->is_operator);
+    if (l->by_list != NULL)
+        json_add_text(object, "by_list", l->by_list);
+    if (l->by_entry != NULL)
+        json_add_text(object, "by_entry", l->by_entry);
+    cJSON *array = cJSON_AddArrayToObject(object, "lists");
+    for (const coord_acl *list = l->lists; list < l->lists + l->count; list++) {
+        cJSON *item = json_of_list(list->path, list->entries, list->entries_count);
+        json_add_u64(item, "revision", list->revision);
+        cJSON_AddItemToArray(array, item);
+    }
+    json_add_u64(object, "revision", l->revision);
+    json_finish(object, false, stdout);
+}
+
+static void print_lists(const coord_acl_listing *l, bool with_titles)
+{
+    static const char *const titles[] = {"LIST", "ENTRY"};
+    struct table t;
+    if (with_titles && l->count > 0)
+        table_begin(&t, titles, 2);
+    else
+        table_init(&t, 2);
+    for (const coord_acl *list = l->lists; list < l->lists + l->count; list++) {
+        for (size_t i = 0; i < list->entries_count; i++) {
+            table_add(&t, "%s", list->path);
+            table_add(&t, "%s=%s", list->entries[i].who, right_name(list->entries[i].right));
+        }
+    }
+    table_print(&t, stdout);
+    table_release(&t);
+}
+
+static void print_right(const coord_acl_listing *l)
+{
+    const char *right = right_name(l->right);
+    if (l->is_operator)
+        text_line("%s: %s, as an operator", l->who, right);
+    else if (l->by_list == NULL)
+        text_line("%s: %s, because no list covers this path", l->who, right);
+    else if (l->by_entry == NULL)
+        text_line("%s: %s, not in the list of %s", l->who, right, l->by_list);
+    else
+        text_line("%s: %s, by %s=%s in the list of %s", l->who, right, l->by_entry, right,
+                  l->by_list);
+}
+
+static void print_text(const struct arguments *a, const coord_acl_listing *l, bool subtree)
+{
+    bool for_person = a->format != OUTPUT_RAW;
+    if (a->operands_count < 2)
+        print_lists(l, for_person);
+    else if (!for_person)
+        text_line("%s", right_name(l->right));
+    if (for_person && !subtree)
+        print_right(l);
+    else if (for_person && l->count == 0)
+        text_line("no access list");
+}
+
+static int show(struct cell *cell, const struct arguments *a, bool subtree)
+{
+    const char *path = a->operands_count > 0 ? a->operands[0] : "/";
+    const char *who = a->operands_count > 1 ? a->operands[1] : NULL;
+    coord_acl_listing *l;
+    int code = cell_need_session(cell);
+    if (code != EXIT_DONE)
+        return code;
+    coord_error error = subtree ? coord_acls(cell->session, path, a->deadline_ms, &l)
+                                : coord_acl_get(cell->session, path, who, a->deadline_ms, &l);
+    if (error != COORD_OK)
+        return cell_refused(cell, path, error);
+    if (a->format == OUTPUT_JSON)
+        print_json(path, l);
+    else
+        print_text(a, l, subtree);
+    coord_acl_listing_free(l);
+    return EXIT_DONE;
+}
+
+int acl_get(struct cell *cell, const struct arguments *a)
+{
+    return show(cell, a, false);
+}
+
+int acl_list(struct cell *cell, const struct arguments *a)
+{
+    return show(cell, a, true);
+}
+
+/* ---- changes ---- */
+
+/* A name may contain '='. The caller frees ret->who. */
+static bool parse_entry(const char *text, coord_acl_entry *ret)
+{
+    const char *sign = strrchr(text, '=');
+    for (uint32_t right = 0; sign != NULL && sign != text && right <= COORD_RIGHT_ADMIN; right++) {
+        if (strcmp(sign + 1, right_name(right)) == 0) {
+            *ret = (coord_acl_entry){memory_copy(text, (size_t)(sign - text)), right};
+            return true;
+        }
+    }
+    text_message(
+        "acl set: '%.300s': expected WHO=RIGHT, where RIGHT is none, read, lock, write or admin",
+        text);
+    return false;
+}
+
+static int replace(struct cell *cell, const struct arguments *a, const coord_acl_entry *entries,
+                   size_t count)
+{
+    const char *path = a->operands[0];
+    int code = cell_need_session(cell);
+    if (code != EXIT_DONE)
+        return code;
+    coord_error error =
+        coord_acl_set(cell->session, path, entries, count, a->if_generation, a->deadline_ms);
+    if (error == COORD_ERR_NO_NODE) {
+        text_message("%s: has no access list of its own", path);
+        return EXIT_REFUSED;
+    }
+    if (error != COORD_OK)
+        return cell_refused(cell, path, error);
+    if (a->format == OUTPUT_JSON)
+        json_finish(json_of_list(path, entries, count), false, stdout);
+    return EXIT_DONE;
+}
+
+/* Without entries this is acl rm. */
+int acl_set(struct cell *cell, const struct arguments *a)
+{
+    coord_acl_entry entries[COORD_ACL_ENTRIES_MAX] = {0};
+    size_t count = 0;
+    while (count + 1 < a->operands_count && parse_entry(a->operands[count + 1], &entries[count]))
+        count++;
+    int code = count + 1 < a->operands_count ? EXIT_USAGE : replace(cell, a, entries, count);
+    while (count > 0)
+        free((void *)(uintptr_t)entries[--count].who);
+    return code;
+}
