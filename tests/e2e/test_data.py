@@ -72,6 +72,19 @@ class Transfer(Case):
             self.assertEqual(list(exported(f"/new/{encoding}").items()),
                              [(f"/new/{encoding}{p}", v) for p, v in nodes.items()])
 
+    def test_json_has_no_raw_control_characters(self) -> None:
+        nodes = {"/controls": "é\x7f\x9b2J\u2028\u202e".encode()}
+        put(nodes)
+        for command in ("export", "get"):
+            self.assertIn(r"é\u007f\u009b2J\u2028\u202e", own.ok(command, "--json", "/controls"))
+        self.assertEqual(exported("/controls"), nodes)
+
+    def test_a_transaction_is_read_as_editors_save_it(self) -> None:
+        for encoding in ("utf-8-sig", "utf-16"):
+            self.file.write_text(f"put /saved é{encoding}\r\n", encoding)
+            own.ok("txn", "-f", str(self.file))
+            self.assertEqual(exported("/saved"), {"/saved": f"é{encoding}".encode()})
+
     def test_a_folder_may_exceed_one_answer_and_one_transaction(self) -> None:
         nodes = {f"/wide/{i}": b"%d" % i for i in range(cell.sized(10001, 100000))}
         nodes |= {f"/wide/7/{i}": b"x" * 262144 for i in range(9)} | {"/wide": b""}
@@ -201,6 +214,14 @@ class Copy(Case):
         self.refused(1, "/held/a", "mv", "/held", "/held2")
         self.assertEqual(len(exported("/held")), 3)
         self.assertEqual(own.ok("find", "/held", "--locked"), "/held/a\n")
+
+    def test_a_move_does_not_leave_an_access_list_behind(self) -> None:
+        put({"/guarded/key": b"secret"})
+        own.ok("acl", "set", "/guarded/key", "alice=admin")
+        self.refused(1, "set one for /moved/key", "mv", "/guarded", "/moved")
+        self.refused(0, "set one for /copied/key", "cp", "-r", "/guarded", "/copied")
+        own.ok("acl", "set", "/moved/key", "alice=admin")
+        own.ok("mv", "/guarded", "/moved")
 
     def test_a_move_loses_no_concurrent_write(self) -> None:
         put({"/race/x": b"0", "/race" + "/b" * 30: b""})

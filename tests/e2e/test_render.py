@@ -193,6 +193,20 @@ class Render(unittest.TestCase):
         self.assertIn("damaged", self.once("-r", "/inside", code=1))
         self.assertEqual((self.top / "x").read_text(), "outside")
 
+    def test_an_unreadable_child_keeps_its_file(self):
+        self.put("/closing/a", "1")
+        self.put("/closing/b", "2")
+        anonymous = (f"--endpoints=[::ffff:127.0.0.1]:{self.cell.servers[0].port}", "-r", "/closing")
+        running = self.begin(*anonymous)
+        running.line(0, WAIT_S)
+        self.cell.ok("acl", "set", "/closing/b", "alice=admin")
+        self.put("/closing/b", "3")
+        self.says(running, "/closing/b: permission denied")
+        self.assertIn("permission denied", self.once(*anonymous, code=1))
+        self.assertEqual(self.files(), {"a": "1", "b": "2"})
+        self.cell.ok("acl", "set", "/closing/b", "alice=admin", "anyone=read")
+        self.becomes("3", "out/b")
+
     def test_a_folder_can_exceed_one_answer(self):
         for name in "abcdefghij":
             self.cell.ok("put", "-p", f"/large/{name}", "-", input=name * 250000)

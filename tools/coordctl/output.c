@@ -174,15 +174,22 @@ void json_add_stat(cJSON *object, const coord_stat *stat)
     json_add_bool(object, "lock_delayed", stat->lock_delayed);
 }
 
+char *json_format(cJSON *object, bool line)
+{
+    char *raw = line ? cJSON_PrintUnformatted(object) : cJSON_Print(object);
+    if (raw == NULL)
+        abort();
+    char *text = text_escape_json(raw);
+    cJSON_free(raw);
+    cJSON_Delete(object);
+    return text;
+}
+
 void json_finish(cJSON *object, bool line, FILE *out)
 {
-    char *text = line ? cJSON_PrintUnformatted(object) : cJSON_Print(object);
-    if (text != NULL) {
-        fputs(text, out);
-        fputc('\n', out);
-    }
-    cJSON_free(text);
-    cJSON_Delete(object);
+    char *text = json_format(object, line);
+    fprintf(out, "%s\n", text);
+    free(text);
 }
 
 bool output_flush(void)

@@ -39,6 +39,8 @@ void json_add_content(cJSON *object, const char *name, const void *data, size_t 
 void json_add_stat(cJSON *object, const coord_stat *stat);
 /* Print it and delete it. One line if `line`, for streams of objects. */
 void json_finish(cJSON *object, bool line, FILE *out);
+/* The same, but returns the text without a final line feed. The caller frees it. */
+char *json_format(cJSON *object, bool line);
 
 /* NULL if the kind is no change. */
 const char *event_word(coord_event_kind kind);

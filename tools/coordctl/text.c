@@ -38,6 +38,24 @@ char *text_escape(const void *data, size_t length)
     return text;
 }
 
+char *text_escape_json(const char *json)
+{
+    size_t length = strlen(json);
+    char *text = memory_resize(NULL, length + 1, strlen("\\u0000")), *out = text;
+    for (size_t i = 0; i < length;) {
+        uint32_t code;
+        size_t count = units_decode_utf8((const uint8_t *)json + i, length - i, &code);
+        if (count > 0 && code != '\n' && is_control(code)) {
+            out += snprintf(out, sizeof("\\u0000"), "\\u%04x", (unsigned)(uint16_t)code);
+            i += count;
+        } else {
+            *out++ = json[i++];
+        }
+    }
+    *out = '\0';
+    return text;
+}
+
 void text_write(FILE *out, const void *data, size_t length)
 {
     char *text = text_escape(data, length);

@@ -12,6 +12,8 @@
 
 /* The escaped text; the caller frees it. */
 char *text_escape(const void *data, size_t length);
+/* Equivalent JSON with these characters as \uXXXX; the caller frees it. */
+char *text_escape_json(const char *json);
 void text_write(FILE *out, const void *data, size_t length);
 /* Like text_write, but keeps line feeds. */
 void text_write_lines(FILE *out, const void *data, size_t length);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "tools/coordctl/command.h"
+#include "tools/coordctl/decode.h"
 #include "tools/coordctl/input.h"
 #include "tools/coordctl/memory.h"
 #include "tools/coordctl/output.h"
@@ -159,9 +160,16 @@ int txn_run(struct cell *cell, const struct arguments *a)
     char why[TXN_WHY_BYTES];
     uint32_t line;
     size_t length;
-    char *text = input_read(a->file, FILE_BYTES_MAX, &length);
-    if (text == NULL)
+    const char *cause;
+    char *saved = input_read(a->file, FILE_BYTES_MAX, &length);
+    if (saved == NULL)
         return EXIT_REFUSED;
+    char *text = decode_text(saved, length, &length, &cause);
+    free(saved);
+    if (text == NULL) {
+        text_message("%s: %s", input_name(a->file), cause);
+        return EXIT_USAGE;
+    }
     int code = EXIT_USAGE;
     if (txn_script_parse(&script, text, length, &line, why))
         code = run(cell, a, &script);

@@ -21,11 +21,7 @@ char *jsonl_format(const struct item *item)
     json_add_content(object, "content", item->value, item->length);
     if (item->ephemeral)
         json_add_bool(object, "ephemeral", true);
-    char *line = cJSON_PrintUnformatted(object);
-    if (line == NULL)
-        abort();
-    cJSON_Delete(object);
-    return line;
+    return json_format(object, true);
 }
 
 /* False at a malformed \u escape, which cJSON would also read as NUL. */
