@@ -42,6 +42,7 @@ add_library(coordctl_parts STATIC
     acl.c
     quota.c
     output.c
+    proc.c
     render/disk.c
     render/folder.c
     render/mirror.c

@@ -10,6 +10,7 @@
 #include "tools/coordctl/data/fetch.h"
 #include "tools/coordctl/locks.h"
 #include "tools/coordctl/memory.h"
+#include "tools/coordctl/proc.h"
 #include "tools/coordctl/render/disk.h"
 #include "tools/coordctl/text.h"
 #include "tools/coordctl/waits.h"
@@ -52,19 +53,6 @@ static coord_error read_locks(struct cell *cell, const char *path, struct listin
 
 /* ---- nested commands ---- */
 
-/* 0 if it is unknown. */
-static uint32_t parent_of(uint32_t pid)
-{
-    char name[sizeof("/proc/4294967295/stat")];
-    size_t length;
-    snprintf(name, sizeof(name), "/proc/%" PRIu32 "/stat", pid);
-    char *stat = disk_read((struct place){AT_FDCWD, name}, PROC_BYTES_MAX, &length);
-    const char *end = stat != NULL ? strrchr(stat, ')') : NULL; /* PID (NAME) STATE PARENT */
-    unsigned long parent = end != NULL && strlen(end) > 3 ? strtoul(end + 3, NULL, 10) : 0;
-    free(stat);
-    return (uint32_t)parent;
-}
-
 /* Whether the process is the guardian of a command under a lock (coord_guardian_main). */
 static bool is_guardian(uint32_t pid)
 {
@@ -84,7 +72,7 @@ static void link_to_outer(struct waits *w, size_t inner)
     uint32_t pid = s[inner].pid;
     for (int level = 0; pid > 1 && level < ANCESTORS_MAX; level++) {
         bool guards = is_guardian(pid);
-        pid = parent_of(pid);
+        pid = (uint32_t)proc_stat_field(pid, PROC_PARENT);
         for (size_t i = 0; guards && i < w->sessions_count; i++)
             if (s[i].pid == pid && strcmp(s[i].host, s[inner].host) == 0)
                 graph_link(&w->graph, w->locks_count + i, w->locks_count + inner);

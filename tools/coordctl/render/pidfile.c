@@ -12,13 +12,13 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "tools/coordctl/proc.h"
 #include "tools/coordctl/render/disk.h"
 #include "tools/coordctl/signals.h"
 #include "tools/coordctl/units.h"
 
 enum {
     FILE_BYTES_MAX = 4096,
-    START_FIELD = 22, /* of /proc/PID/stat */
     ROUNDING_S = 3,
     MS_PER_S = 1000,
 };
@@ -39,18 +39,9 @@ int pidfile_parse_signal(const char *name)
 /* False if /proc does not tell. */
 static bool started_after(pid_t pid, time_t moment)
 {
-    char path[sizeof("/proc/-2147483648/stat")];
-    size_t length;
-    snprintf(path, sizeof(path), "/proc/%d/stat", pid);
-    char *text = disk_read((struct place){AT_FDCWD, path}, FILE_BYTES_MAX, &length);
-    const char *at = text != NULL ? strrchr(text, ')') : NULL;
-    for (int field = 2; at != NULL && field < START_FIELD; field++)
-        at = strchr(at + 1, ' ');
+    int64_t ticks = proc_stat_field((uint32_t)pid, PROC_START_TICKS);
     time_t boot = time(NULL) - signals_now_ms() / MS_PER_S;
-    bool after =
-        at != NULL && boot + strtoll(at, NULL, 0) / sysconf(_SC_CLK_TCK) > moment + ROUNDING_S;
-    free(text);
-    return after;
+    return ticks > 0 && boot + ticks / sysconf(_SC_CLK_TCK) > moment + ROUNDING_S;
 }
 
 bool pidfile_signal(const char *path, int number, struct problem *why)
