@@ -64,6 +64,40 @@ static int check_nodes(struct copy *c)
     return EXIT_REFUSED;
 }
 
+static int check_list(const struct copy *c, const char *path)
+{
+    char *moved = nodes_moved_path(path, c->from, c->to), *address = walk_address(moved);
+    coord_acl_listing *target = NULL;
+    coord_error error = coord_acl_get(c->cell->session, address, NULL, c->a->deadline_ms, &target);
+    int code = error == COORD_OK ? EXIT_DONE : cell_refused(c->cell, moved, error);
+    if (error == COORD_OK && (target->count == 0 || strcmp(target->lists[0].path, moved) != 0)) {
+        text_message("%s%s: its access list stays at this path; set one for %s%s",
+                     c->moves ? "" : "warning: ", path, moved,
+                     c->moves ? " first, or use cp and rm" : "");
+        code = c->moves ? EXIT_REFUSED : EXIT_DONE;
+    }
+    coord_acl_listing_free(target);
+    free(address);
+    free(moved);
+    return code;
+}
+
+/* Lists belong to paths, so a rename could make protected nodes readable to everybody. */
+static int check_lists(const struct copy *c)
+{
+    coord_acl_listing *source;
+    coord_error error = coord_acls(c->cell->session, c->a->operands[0], c->a->deadline_ms, &source);
+    if (error == COORD_ERR_INVALID || error == COORD_ERR_UNSUPPORTED) /* too old to have lists */
+        return EXIT_DONE;
+    if (error != COORD_OK)
+        return cell_refused(c->cell, c->from, error);
+    int code = EXIT_DONE;
+    for (size_t i = 0; i < source->count && code == EXIT_DONE; i++)
+        code = check_list(c, source->lists[i].path);
+    coord_acl_listing_free(source);
+    return code;
+}
+
 /* The guards come first, children before parents. The writes follow in the opposite order. */
 static const struct item *item_of(const struct copy *c, size_t part)
 {
@@ -171,6 +205,8 @@ static int run(struct cell *cell, const struct arguments *a, bool moves)
                      .from = units_path_inside(a->operands[0]),
                      .to = units_path_inside(a->operands[1])};
     int code = check_operands(&c);
+    if (code == EXIT_DONE)
+        code = check_lists(&c);
     if (code == EXIT_DONE)
         code = fetch_nodes(cell, (struct source){a->operands[0], moves || a->recursive}, &c.nodes);
     if (code == EXIT_DONE)
