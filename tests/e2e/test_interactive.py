@@ -120,6 +120,12 @@ class Interactive(Base):
         self.assertEqual(termios.tcgetattr(other.slave), other.modes)
         cell.until(lambda: self.own.lock("/busy") is None, 30, "no holder and no waiter")
 
+    def test_ctrl_c_cancels_the_whole_line_of_a_filter(self):
+        t = Terminal(self)
+        t.expect("\nruns\n", "pwd | (echo runs; exec sleep 600); touch went-on\r")
+        t.expect(PROMPT, CTRL_C)
+        self.assertFalse((self.top / "went-on").exists())
+
     def test_news_appears_above_the_line_being_typed(self):
         t = Terminal(self)
         t.run("lock /revoked")
@@ -204,6 +210,59 @@ class Scripts(Base):
         done = self.script("mkdir /r\ncd r\ntxn -f - <<'END' > log\nput /r/a x\nEND\nget a > f\n"
                            "get a >> f\nput b < f >> log\nget b | tr x y\nls\ncd -\npwd\n")
         self.assertEqual((done.stdout, done.stderr), ("y\ny\na\nb\n/\n", ""))
+
+    def start_filter(self, lock: str, *options: str) -> tuple[subprocess.Popen[bytes], int]:
+        """Returns a script that holds the lock, and the pid of a grandchild of its filter."""
+        pid = self.top / lock
+        (self.top / "work").write_text(f"sleep 600 & echo $! > new; mv new {lock}; wait\n")
+        (self.top / "s").write_text(f"lock {lock}\npwd | sh work; touch went-on\n")
+        while not pid.exists():  # a short lease may lapse first
+            script = cell.spawn([cell.COORDCTL, *PATIENT, *options, "-f", "s"], cwd=self.top,
+                                env=self.own.environment(), stdout=subprocess.DEVNULL,
+                                stderr=subprocess.DEVNULL)
+            self.addCleanup(script.wait)
+            self.addCleanup(script.kill)
+            cell.until(lambda: pid.exists() or script.poll(), 60, "the filter runs")
+            self.assertIn(script.poll(), (None, 75, 76))
+        return script, int(pid.read_text())
+
+    def check_stopped(self, script: subprocess.Popen[bytes], pid: int, code: int) -> None:
+        def has_ended() -> bool:
+            try:
+                return Path(f"/proc/{pid}/cmdline").read_bytes() == b""
+            except OSError:
+                return True
+
+        self.addCleanup(lambda: has_ended() or os.kill(pid, signal.SIGKILL))
+        self.assertEqual(script.wait(30), code)  # less than the grace period
+        cell.until(has_ended, 30, "the filter's processes have ended")
+        self.assertFalse((self.top / "went-on").exists())
+
+    def test_a_filter_ends_with_its_script(self):
+        script, pid = self.start_filter("forced")
+        self.own.ok("unlock", "--force", "/forced")
+        self.check_stopped(script, pid, 76)
+        script, pid = self.start_filter("terminated")
+        script.terminate()
+        self.check_stopped(script, pid, 128 + signal.SIGTERM)
+
+    def test_jeopardy_stops_a_process_under_a_lock(self):
+        script, pid = self.start_filter("doubtful", "--ttl", "2s")
+        self.addCleanup(self.own.wait_ready)
+        self.addCleanup(self.own.server(1).resume)
+        self.own.server(1).pause()
+        self.check_stopped(script, pid, 76)
+
+    def test_no_command_starts_if_the_lock_is_lost_while_its_input_arrives(self):
+        fifo, log = self.top / "fifo", self.top / "log"
+        os.mkfifo(fifo)
+        (self.top / "s").write_text(f"lock /slow\necho started < {fifo} > {log}\n")
+        with self.own.begin(*PATIENT, "-f", str(self.top / "s")) as script:
+            cell.until(lambda: "/slow" in self.own.ok("locks"), 60, "the lock is held")
+            self.own.ok("unlock", "--force", "/slow")
+            self.addCleanup(os.close, os.open(fifo, os.O_RDWR))
+            self.assertIn(script.wait(), (75, 76))
+        self.assertFalse(log.exists())
 
     def test_the_loss_of_a_lock_stops_a_script(self):
         (self.top / "s").write_text("lock /guard\nlock /inner -- sleep 600\nput /unguarded 1\n")

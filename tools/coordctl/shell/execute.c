@@ -36,7 +36,7 @@ static int run_child(struct shell *sh, struct statement **s)
                             {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO},
                             (*s)->words.background};
     return launch.background ? jobs_start(sh, s, &launch)
-                             : shell_wait_for_child(sh, process_start(&launch));
+                             : shell_wait_for_child(sh, process_start(&launch), false);
 }
 
 static int follow(struct shell *sh, const struct arguments *a)

@@ -64,7 +64,11 @@ void shell_alarm(struct shell *sh, const char *subject, const char *text);
 /* Waits for news, at most timeout_ms (-1: no limit), and reports it; `with_jobs` includes the
  * output of jobs. Returns whether `fd` (-1: none) is readable. */
 bool shell_wait(struct shell *sh, int fd, int64_t timeout_ms, bool with_jobs);
-int shell_wait_for_child(struct shell *sh, pid_t pid);
+/* Forwards signals, and terminates the child if the script fails. coordctl stops its own programs;
+ * sh does not, so with `is_sh` its descendants get the signals too. */
+int shell_wait_for_child(struct shell *sh, pid_t pid, bool is_sh);
+/* Waits until a script certainly holds its locks. False if it must stop. */
+bool shell_may_continue(struct shell *sh);
 /* The next line, which the caller frees; NULL at the end or if cancelled. */
 char *shell_read(struct shell *sh, bool continues);
 

@@ -15,7 +15,6 @@
 
 enum {
     LINE_BYTES_MAX = 64 * 1024, /* a longer line of a job is broken */
-    STOP_MS = 10000,            /* between TERM and KILL */
 };
 
 struct job {
@@ -179,7 +178,7 @@ void jobs_stop(struct shell *sh, size_t index)
     if (j->pid > 0) {
         kill(j->pid, SIGTERM);
         kill(j->pid, SIGCONT);
-        for (int64_t end_ms = signals_now_ms() + STOP_MS; !report_process(sh, j, &code);) {
+        for (int64_t end_ms = signals_now_ms() + PROCESS_STOP_MS; !report_process(sh, j, &code);) {
             if (signals_now_ms() >= end_ms)
                 kill(j->pid, SIGKILL);
             shell_wait(sh, j->output, -1, false);

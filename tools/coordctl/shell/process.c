@@ -3,13 +3,16 @@
 #include "tools/coordctl/shell/process.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdatomic.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "tools/coordctl/render/disk.h"
 #include "tools/coordctl/signals.h"
 #include "tools/coordctl/text.h"
 
@@ -131,10 +134,26 @@ pid_t process_start(const struct launch *launch)
 
 pid_t process_start_sh(const char *command, int input)
 {
-    /* With the trap, sh waits for a pager that handles Ctrl-C itself. */
-    const char *argv[] = {"sh", "-c", "trap : INT QUIT; eval \"$1\"", "sh", command, NULL};
+    /* With the traps, sh waits for the running program, such as a pager that handles Ctrl-C
+     * itself, and then skips the rest of the line. */
+    static const char script[] = "trap 'exit 129' HUP; trap 'exit 130' INT; trap 'exit 131' QUIT; "
+                                 "trap 'exit 143' TERM; eval \"$1\"";
+    const char *argv[] = {"sh", "-c", script, "sh", command, NULL};
     return process_start(
         &(struct launch){"/bin/sh", argv, {input, STDOUT_FILENO, STDERR_FILENO}, false});
+}
+
+void process_signal_tree(pid_t pid, int number)
+{
+    enum { NAME_BYTES = 64, LIST_BYTES_MAX = 1 << 20 }; /* a longer list is skipped */
+    char name[NAME_BYTES];
+    size_t length;
+    snprintf(name, sizeof(name), "/proc/%d/task/%d/children", pid, pid);
+    char *list = disk_read((struct place){AT_FDCWD, name}, LIST_BYTES_MAX, &length), *at = list;
+    kill(pid, number); /* first, or it would start its next program */
+    for (pid_t child; at != NULL && (child = (pid_t)strtol(at, &at, 0)) > 0;)
+        process_signal_tree(child, number);
+    free(list);
 }
 
 bool process_has_ended(pid_t pid, int *ret_code)

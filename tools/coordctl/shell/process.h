@@ -7,7 +7,10 @@
 #include <coord/coord.h>
 #include <sys/types.h>
 
-enum { EXIT_SIGNAL_BASE = 128 };
+enum {
+    EXIT_SIGNAL_BASE = 128,
+    PROCESS_STOP_MS = 10000, /* between TERM and KILL */
+};
 
 /* Installs the handlers. Returns that descriptor, an eventfd, or -1. */
 int process_catch_signals(bool interactive);
@@ -31,6 +34,9 @@ struct launch {
 /* The child gets TERM if the shell dies. Both return -1 after a message. */
 pid_t process_start(const struct launch *launch);
 pid_t process_start_sh(const char *command, int input);
+/* Signals a process and its descendants. A filter has no process group of its own, because it
+ * shares the terminal with the command. */
+void process_signal_tree(pid_t pid, int number);
 /* Reaps the child if it has ended. */
 bool process_has_ended(pid_t pid, int *ret_code);
 

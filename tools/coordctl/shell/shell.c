@@ -56,19 +56,33 @@ bool shell_wait(struct shell *sh, int fd, int64_t timeout_ms, bool with_jobs)
     return fds[0].revents != 0;
 }
 
-int shell_wait_for_child(struct shell *sh, pid_t pid)
+/* Calls in the shell's session wait in jeopardy, but another process would go on working. */
+static void fail_in_jeopardy(struct shell *sh)
+{
+    if (sh->interactive || sh->failure != EXIT_DONE || sh->held == NULL || link_is_safe(sh))
+        return;
+    shell_alarm(sh, "stopping the command", "the script may have lost its locks");
+    shell_fail(sh, EXIT_LOST);
+}
+
+int shell_wait_for_child(struct shell *sh, pid_t pid, bool is_sh)
 {
     int code = EXIT_REFUSED;
-    bool stopped = false;
+    int64_t kill_ms = INT64_MAX;
     while (pid > 0 && !process_has_ended(pid, &code)) {
         int number = process_take_forward();
-        if (sh->failure != EXIT_DONE && !stopped) {
+        if (sh->failure != EXIT_DONE && kill_ms == INT64_MAX) {
             number = SIGTERM;
-            stopped = true;
+            kill_ms = signals_now_ms() + PROCESS_STOP_MS;
+        } else if (signals_now_ms() >= kill_ms) {
+            number = SIGKILL;
         }
-        if (number != 0)
+        if (number != 0 && is_sh)
+            process_signal_tree(pid, number);
+        else if (number != 0)
             kill(pid, number);
         shell_wait(sh, -1, -1, false);
+        fail_in_jeopardy(sh);
     }
     return code;
 }
@@ -107,8 +121,7 @@ static int converse(struct shell *sh)
     return sh->exits ? code : EXIT_DONE;
 }
 
-/* A script goes on only while its locks are certainly held. */
-static bool may_continue(struct shell *sh)
+bool shell_may_continue(struct shell *sh)
 {
     shell_wait(sh, -1, 0, true);
     while (sh->held != NULL && !link_is_safe(sh) && !shell_is_cancelled(sh))
@@ -123,7 +136,7 @@ static int run_script(struct shell *sh)
         return code;
     for (char *line; code == EXIT_DONE && !sh->exits && (line = shell_read(sh, false)) != NULL;
          free(line))
-        if (may_continue(sh))
+        if (shell_may_continue(sh))
             code = execute_line(sh, line);
     shell_wait(sh, -1, 0, true);
     if (process_interruption() != 0)

@@ -98,6 +98,9 @@ int streams_begin(struct shell *sh, const struct statement *s, struct streams *r
     bool appends = s->words.targets[ROLE_APPEND] != NULL;
     const char *file = s->words.targets[appends ? ROLE_APPEND : ROLE_OUTPUT];
     int code = begin_input(sh, s, ret);
+    /* A here-document or a named pipe may have taken any time. */
+    if (code == EXIT_DONE && !sh->interactive && !shell_may_continue(sh))
+        code = EXIT_LOST;
     fflush(stdout);
     clearerr(stdout);
     /* A mistyped command does not empty its output file. */
@@ -139,7 +142,7 @@ static bool run_pager(struct shell *sh, const char *text, size_t length)
     pid_t pid = fflush(escaped) == 0 && lseek(fileno(escaped), 0, SEEK_SET) == 0
                     ? process_start_sh(pager_command(), fileno(escaped))
                     : -1;
-    int code = shell_wait_for_child(sh, pid);
+    int code = shell_wait_for_child(sh, pid, true);
     fclose(escaped);
     return pid > 0 && code != EXIT_NOT_EXECUTABLE && code != EXIT_NOT_FOUND;
 }
@@ -177,7 +180,7 @@ int streams_end(struct shell *sh, struct streams *streams, int code)
         }
     }
     if (streams->filter > 0) {
-        int filtered = shell_wait_for_child(sh, streams->filter);
+        int filtered = shell_wait_for_child(sh, streams->filter, true);
         if (code == EXIT_DONE || code == EXIT_SIGNAL_BASE + SIGPIPE)
             code = filtered;
     }
