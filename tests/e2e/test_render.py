@@ -256,6 +256,39 @@ class Render(unittest.TestCase):
         folder.line(0, WAIT_S)
         self.assertEqual(self.files(), {"old": "1"})
 
+    def test_a_closed_log_does_not_stop_the_updates(self):
+        reader, writer = os.pipe()
+        os.close(reader)
+        self.addCleanup(os.close, writer)
+        process = cell.spawn([cell.COORDCTL, "watch", "--render", "out", "/unlogged"], cwd=self.top,
+                             env=self.cell.environment(), stdout=writer, stderr=writer)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        for value in "12":
+            self.put("/unlogged", value)
+            self.becomes(value)
+
+    def test_a_failed_rename_neither_causes_nor_cancels_a_reload(self):
+        self.put("/stuck", "1")
+        failing = ("/stuck", "--check", 'rm "$1"', "--exec", "touch reloaded")
+        self.assertIn("cannot replace", self.once(*failing, code=1))
+        self.assertEqual(os.listdir(self.top), [])
+        self.once("/stuck", "--exec", "false", code=1)
+        self.put("/stuck", "2")
+        self.once(*failing, code=1)
+        self.assertEqual(sorted(os.listdir(self.top)), ["out", "reloaded"])
+
+    def test_common_mistakes_are_explained(self):
+        self.put("/mistake", "1")
+        self.assertIn('is in "$1"', self.once("/mistake", "--check", "test -s out", code=1))
+        if reason := small_disk.be_apart():
+            self.skipTest(reason)
+        self.out.touch()
+        for place, text in ((self.out, "mount its directory"), (self.top, "in the directory")):
+            cell.run(["mount", "-o", "bind,ro", place, place], check=True)
+            self.addCleanup(cell.run, ["umount", "-l", place])
+            self.assertIn(text, self.once("/mistake", code=1))
+
     def test_a_full_disk_keeps_the_file(self):
         if reason := small_disk.be_apart():
             self.skipTest(reason)

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -200,6 +201,7 @@ int render_run(struct cell *cell, const struct arguments *a)
     struct render r = {.cell = cell, .options = &a->render, .target = {.a = a}};
     struct problem why;
     int code = EXIT_USAGE;
+    signal(SIGPIPE, SIG_IGN); /* a closed log does not stop the updates */
     if (a->render.signal != NULL)
         r.target.signal_number = pidfile_parse_signal(a->render.signal);
     if (a->render.template_file == NULL)

@@ -116,9 +116,14 @@ static bool run(struct target *t, const struct site *s, const struct tree *draft
     }
     int code = event_run(checks ? t->a->render.check : t->a->exec, &words, &t->told);
     free(file);
-    return (code == 0 && !t->told) ||
-           problem_set(why, "%s exited with code %d",
-                       checks ? "the new version failed the check: --check" : "--exec", code);
+    if (code == 0 && !t->told)
+        return true;
+    if (!checks)
+        return problem_set(why, "--exec exited with code %d", code);
+    bool may_check_old_file = strchr(t->a->render.check, '$') == NULL;
+    return problem_set(why, "the new version failed the check: --check exited with code %d%s", code,
+                       may_check_old_file ? " (the new version is in \"$1\", not yet in place)"
+                                          : "");
 }
 
 static bool reloads(const struct target *t)
@@ -138,6 +143,17 @@ static bool approve(struct target *t, const struct site *s, const struct tree *n
            problem_errno(why, "create", s->marker);
 }
 
+static bool explain_draft_failure(const struct site *s, struct problem *why)
+{
+    int error = errno;
+    bool created = disk_type((struct place){s->directory, s->draft}) != 0;
+    errno = error;
+    if (!created)
+        return problem_errno(why, "create a draft in the directory", s->directory_path);
+    return problem_errno(
+        why, error == EPERM || error == EACCES ? "keep the owner and mode of" : "write", s->name);
+}
+
 static bool install_file(struct target *t, const struct site *s, const struct tree *node,
                          uint64_t revision, bool *changed, struct problem *why)
 {
@@ -146,12 +162,21 @@ static bool install_file(struct target *t, const struct site *s, const struct tr
     if (!*changed)
         return true;
     if (!disk_create(draft, file, node->value, node->length))
-        return problem_errno(why, errno == EPERM ? "keep the owner and mode of" : "write", s->name);
+        return explain_draft_failure(s, why);
+    const struct place marker = {s->directory, s->marker};
+    bool owed_reload = disk_type(marker) != 0;
     if (!approve(t, s, node, revision, why))
         return false;
-    return (renameat(s->directory, s->draft, s->directory, s->name) == 0 &&
-            disk_sync(s->directory)) ||
-           problem_errno(why, "replace", s->name);
+    if (renameat(s->directory, s->draft, s->directory, s->name) == 0)
+        return disk_sync(s->directory) || problem_errno(why, "sync", s->directory_path);
+    if (errno == EBUSY)
+        problem_set(why, "cannot replace %s: it is a mount point; mount its directory instead",
+                    s->name);
+    else
+        problem_errno(why, "replace", s->name);
+    if (!owed_reload) /* otherwise every retry would reload the old version */
+        disk_remove_all(marker);
+    return false;
 }
 
 static bool install_folder(struct target *t, const struct site *s, const struct tree *node,
