@@ -87,6 +87,18 @@ class Interactive(Base):
         t.expect(r"a two words +b\$.*test:/names \[safe\]> get", "get --deadline 60s \t")
         self.assertFalse((self.top / "ran").exists())
 
+    def test_a_pasted_tab_stays_in_a_quoted_value(self):
+        t = Terminal(self)
+        t.run("put /pasted 'a\tb'")
+        self.assertIn("a\tb", self.own.ok("get", "/pasted"))
+
+    def test_a_line_that_is_not_utf8_must_be_corrected(self):
+        t = Terminal(self)
+        os.write(t.master, b"put /latin 20\xb0")
+        self.assertIn("not UTF-8", t.expect("not UTF-8|generation", "\r"))
+        t.expect("generation", "\x7f°\r")
+        self.assertIn("20°", self.own.ok("get", "/latin"))
+
     def test_history_outlives_the_shell_without_values(self):
         saved = self.top / ".coordctl_history"
         saved.write_text("pwd\n" * 3000)

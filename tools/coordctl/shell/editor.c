@@ -5,6 +5,7 @@
 #include <histedit.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 #include <wchar.h>
 
@@ -13,6 +14,7 @@
 #include "tools/coordctl/shell/inner.h"
 #include "tools/coordctl/shell/screen.h"
 #include "tools/coordctl/shell/tab.h"
+#include "tools/coordctl/shell/words.h"
 #include "tools/coordctl/text.h"
 
 #include "libcoord/src/io/symbols.h"
@@ -42,6 +44,7 @@ struct editor {
     size_t prompt_width;
     bool continues; /* a here-document is being read */
     bool is_shown;
+    bool got_invalid_key; /* it is shown as the replacement character */
 };
 
 static struct editor *editor_of(EditLine *line)
@@ -117,6 +120,23 @@ static void show(struct editor *e)
     e->is_shown = true;
 }
 
+/* Refuses Enter, which would store the replacement character instead of what was typed. */
+static bool refuse_invalid_line(struct editor *e)
+{
+    static const char replacement[] = "\xef\xbf\xbd";
+    const LineInfo *typed = libedit.el_line(e->line);
+    e->got_invalid_key =
+        e->got_invalid_key && memmem(typed->buffer, (size_t)(typed->lastchar - typed->buffer),
+                                     replacement, strlen(replacement)) != NULL;
+    if (e->got_invalid_key) {
+        editor_hide(e);
+        text_message(
+            "the line is not UTF-8; correct it, or write bytes as hex escapes in double quotes");
+        show(e);
+    }
+    return e->got_invalid_key;
+}
+
 /* Returns 1, or 0 to abandon the line. Reads single bytes: later ones belong to the command. */
 static int read_key(EditLine *line, wchar_t *ret)
 {
@@ -134,13 +154,28 @@ static int read_key(EditLine *line, wchar_t *ret)
         if (got <= 0)
             break;
         size_t taken = mbrtowc(ret, &byte, 1, &state);
-        if (taken == (size_t)-1)
+        if (taken == (size_t)-1) {
             *ret = 0xfffd; /* the replacement character */
+            e->got_invalid_key = true;
+        } else if ((byte == '\r' || byte == '\n') && refuse_invalid_line(e)) {
+            continue;
+        }
         if (taken != (size_t)-2)
             return 1;
     }
     *ret = 0;
     return 0;
+}
+
+/* Pasted text arrives at once, so more keys are already waiting. */
+static bool is_pasting_quoted_text(const char *before)
+{
+    struct words w;
+    int waiting = 0;
+    (void)words_split(&w, before); /* the line is unfinished */
+    bool quoted = w.open_quote != 0;
+    words_release(&w);
+    return quoted && ioctl(STDIN_FILENO, FIONREAD, &waiting) == 0 && waiting > 0;
 }
 
 static unsigned char on_tab(EditLine *line, wint_t key)
@@ -154,10 +189,12 @@ static unsigned char on_tab(EditLine *line, wint_t key)
                                          &shell_builtins};
     struct completion candidates;
     char *before = memory_copy(typed->buffer, (size_t)(typed->cursor - typed->buffer));
+    bool pasted = is_pasting_quoted_text(before);
     char *text = tab_complete(&scope, before,
                               *(typed->cursor < typed->lastchar ? typed->cursor : ""), &candidates);
     unsigned char result = CC_REFRESH_BEEP;
-    if (text[0] != '\0' && libedit.el_insertstr(line, text) == 0) {
+    const char *inserted = pasted && candidates.count == 0 ? "\t" : text;
+    if (inserted[0] != '\0' && libedit.el_insertstr(line, inserted) == 0) {
         result = CC_REFRESH;
     } else if (candidates.count > 1) {
         editor_hide(e);
