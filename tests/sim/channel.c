@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
+#include "tests/sim/check_access.h"
 #include "tests/sim/sim.h"
 
 enum { RETRY_MS = 20, MERGE_BYTES_MAX = 64 * 1024 };
@@ -77,9 +78,11 @@ static void tell_server(struct sim *s, struct channel *c, enum replica_event_kin
         return;
     if (kind == REPLICA_EVENT_STREAM_CLOSED)
         c->server_has = false;
-    server_take(&s->servers[c->server],
-                &(struct server_input){
-                    .kind = kind, .stream = c->id, .stream_kind = c->kind, .bytes = bytes});
+    server_take(&s->servers[c->server], &(struct server_input){.kind = kind,
+                                                               .stream = c->id,
+                                                               .stream_kind = c->kind,
+                                                               .principal = c->principal,
+                                                               .bytes = bytes});
 }
 
 static void on_pump(void *object, const struct queue_item *item);
@@ -254,6 +257,7 @@ uint64_t channel_open(struct sim *s, uint32_t host, uint32_t server, enum replic
     c->host = host;
     c->server = server;
     c->owner = owner;
+    c->principal = access_principal(s, owner);
     c->host_has = true;
     post(s, c, &c->up, PARCEL_OPEN, NULL);
     sim_after(s, sim_around_ms(&s->channel_random, s->swarm.client_silence_ms), on_connect_timeout,

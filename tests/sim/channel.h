@@ -18,6 +18,7 @@ struct sim;
 struct channel {
     uint64_t id;
     enum replica_stream_kind kind;
+    const char *principal;       /* constant */
     uint32_t host, server, life; /* of the server that took it */
     uint64_t owner;              /* the host's: whose it is there */
     uint64_t session;            /* that the server was heard to speak of on it */

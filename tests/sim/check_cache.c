@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "libcoord/base/hash.h"
+#include "tests/sim/check_access.h"
 #include "tests/sim/client.h"
 #include "tests/sim/paths.h"
 #include "tests/sim/sim.h"
@@ -46,6 +47,7 @@ void check_cache(struct client *c)
         if (a == NULL)
             continue;
         s->journal.counts[COUNT_CACHED_READS]++;
+        check_access_shown(s, c->index, "a cached read", path_text(path), s->acknowledged_revision);
         if (is_good(s, path, a))
             continue;
         journal_fail(&s->journal, VERDICT_SAFETY,

@@ -6,6 +6,7 @@
 
 #include "coordd/state/state.h"
 #include "libcoord/base/hash.h"
+#include "tests/sim/check_access.h"
 #include "tests/sim/paths.h"
 #include "tests/sim/sim.h"
 
@@ -88,7 +89,8 @@ static void check_list(const struct judged *j, const Coord__V1__Listing *listing
         const struct model_version *v = model_at(m, i, j->a->revision);
         if (strncmp(text, "/dir/", 5) != 0 || strchr(text + 5, '/') != NULL)
             continue;
-        if (v == NULL || !v->alive)
+        if (v == NULL || !v->alive ||
+            model_right(m, access_principal(j->s, j->client), text, j->a->revision) < RIGHT_READ)
             continue;
         wanted++;
         for (at = 0; at < listing->n_children; at++)
@@ -250,6 +252,7 @@ void check_answer(struct sim *s, uint32_t client, const struct call *call, enum 
     }
     if (a->revision > s->acknowledged_revision)
         s->acknowledged_revision = a->revision;
+    check_access_answer(s, client, call, a);
     uint32_t path = model_find(&s->model, path_text(call->path));
     if (path != UINT32_MAX)
         j.v = model_at(&s->model, path, a->revision);

@@ -15,7 +15,6 @@ static bool is_refusal(enum err status)
     case ERR_TOO_LARGE:
     case ERR_THROTTLED:
     case ERR_EXPIRED:
-    case ERR_PERMISSION:
     case ERR_MAYBE_APPLIED:
     case ERR_UNAVAILABLE:
     case ERR_UNSUPPORTED:

@@ -3,11 +3,13 @@
 #include "tests/sim/model.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
+#include "tests/sim/model_access.h"
 #include "tests/sim/model_internal.h"
 
 /* ---- life ---- */
@@ -38,6 +40,7 @@ void model_release(struct model *m)
         free(m->sessions[i].answers);
     free(m->paths);
     free(m->sessions);
+    free(m->lists);
     free(m->events);
     free(m->revision_after);
     free(m->written);
@@ -104,13 +107,15 @@ struct model_session *model_add_session(struct model *m)
     return &m->sessions[m->sessions_count++];
 }
 
-static void open_session(struct model *m, const Coord__V1__OpenSession *c)
+static void open_session(struct model *m, const Coord__V1__OpenSession *c, const char *who)
 {
     uint64_t nonce_hash = hash_bytes(0, slice_of(c->nonce.data, c->nonce.len));
     for (uint32_t i = 0; i < m->sessions_count; i++)
         if (m->sessions[i].alive && m->sessions[i].nonce_hash == nonce_hash)
             return; /* asked twice */
-    model_add_session(m)->nonce_hash = nonce_hash;
+    struct model_session *s = model_add_session(m);
+    s->nonce_hash = nonce_hash;
+    snprintf(s->owner, sizeof s->owner, "%s", who);
     m->journal->counts[COUNT_SESSIONS_OPENED]++;
 }
 
@@ -180,6 +185,8 @@ static enum err apply_one(struct model *m, struct model_session *s, const Coord_
     uint64_t session = s == NULL ? 0 : s->id;
     if (s != NULL && s->killed && !killed_may(c))
         return ERR_CANCELLED;
+    if (!model_permits(m, c))
+        return ERR_PERMISSION;
     switch (c->op_case) {
     case COORD__V1__COMMAND__OP_CREATE:
         return model_create(m, s, c->create);
@@ -190,7 +197,9 @@ static enum err apply_one(struct model *m, struct model_session *s, const Coord_
     case COORD__V1__COMMAND__OP_ACQUIRE:
         return model_acquire(m, session, c->seq, c->acquire, ret_waits);
     case COORD__V1__COMMAND__OP_RELEASE:
-        return model_release_lock(m, session, c->release);
+        return model_release_as(m, c);
+    case COORD__V1__COMMAND__OP_SET_ACL:
+        return model_set_list(m, c->set_acl);
     case COORD__V1__COMMAND__OP_CANCEL:
         return model_cancel(m, session, c->cancel->acquire_seq);
     case COORD__V1__COMMAND__OP_END_SESSION:
@@ -258,7 +267,7 @@ static void apply_command(struct model *m, const Coord__V1__Command *c)
     if (c->session != 0)
         apply_in_session(m, c);
     else if (c->op_case == COORD__V1__COMMAND__OP_OPEN_SESSION)
-        open_session(m, c->open_session);
+        open_session(m, c->open_session, c->principal);
     else if (c->op_case == COORD__V1__COMMAND__OP_EXPIRE_SESSION)
         expire_session(m, c->expire_session);
     else

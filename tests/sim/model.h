@@ -7,7 +7,7 @@
  * every version that each path ever had. Small and slow on purpose.
  *
  * Left out because nothing here asks for it: content itself (its hash is kept),
- * ACLs, limits on counts. */
+ * and limits on counts. */
 #ifndef TESTS_SIM_MODEL_H
 #define TESTS_SIM_MODEL_H
 
@@ -78,6 +78,7 @@ struct model_answer {
 struct model_session {
     uint64_t id, nonce_hash, lowest, highest;
     bool alive, expired, killed;
+    char owner[16];
     uint64_t keep_ms, ends_ms, generation; /* of a kept lock; else 0 */
     int64_t asked_ns;                      /* players send it as the note */
     struct model_answer *answers;          /* owned; by seq, rising */
@@ -102,6 +103,8 @@ struct model {
     uint32_t paths_count, paths_capacity;
     struct model_session *sessions; /* owned; id - 1 */
     uint32_t sessions_count, sessions_capacity;
+    struct model_list *lists; /* owned; all that were ever in force (model_access.h) */
+    uint32_t lists_count;
     struct model_event *events; /* owned; revisions rise */
     uint32_t events_count, events_capacity;
     /* What watches that come back can be told of: everything later than the floor. */

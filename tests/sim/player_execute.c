@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
+#include "tests/sim/check_access.h"
 #include "tests/sim/check_read.h"
 #include "tests/sim/paths.h"
 #include "tests/sim/player.h"
@@ -48,7 +49,7 @@ static void send_execute(struct client *c, struct call *call, const Coord__V1__E
     channel_send_to_server(s, call->channel, slice_of(bytes, length));
 }
 
-/* All clients have one principal, so they share this rate. */
+/* Clients of one principal share this rate. */
 static void limit_rate(struct client *c)
 {
     static const uint64_t rates[] = {30, 100, 300, UINT64_MAX};
@@ -68,6 +69,39 @@ static void limit_rate(struct client *c)
     send_execute(c, new_execute(c, OP_WATCH, 0), &r); /* nothing to compare */
 }
 
+/* Sets or removes an access list. The list of /final comes before that of the root, and lets every
+ * client make its last write. */
+static void set_list(struct client *c)
+{
+    static const char *const paths[] = {"/",      "/",   "/dir", "/dir/sub", "/dir/d3",
+                                        "/dir/s", "/d0", "/l0",  "/locks"};
+    struct prng *random = &c->sim->work_random;
+    Coord__V1__ExecuteRequest r = COORD__V1__EXECUTE_REQUEST__INIT;
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    Coord__V1__Acl list = COORD__V1__ACL__INIT;
+    Coord__V1__AclEntry entries[MODEL_PATTERNS], *pointers[MODEL_PATTERNS];
+    const char *path = paths[prng_below(random, sizeof(paths) / sizeof(paths[0]))];
+    bool final = path[1] == '\0' && !model_has_list(&c->sim->model, "/final");
+    bool removes = prng_chance(random, 1, 4);
+    for (uint32_t i = 0; i < MODEL_PATTERNS; i++) {
+        coord__v1__acl_entry__init(&entries[i]);
+        entries[i].who = (char *)model_patterns[i];
+        entries[i].right = final ? RIGHT_WRITE : (uint32_t)prng_below(random, RIGHT_ADMIN + 1);
+        if (final || (!removes && prng_chance(random, 1, 2)))
+            pointers[list.n_entries++] = &entries[i];
+    }
+    list.path = (char *)(final ? "/final" : path);
+    list.entries = pointers;
+    write.op_case = COORD__V1__WRITE__OP_SET_ACL;
+    write.set_acl = &list;
+    r.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_WRITE;
+    r.write = &write;
+    struct call *call = new_execute(c, OP_WATCH, 0); /* later revisions show what it did */
+    send_execute(c, call, &r);
+    if (prng_chance(random, 2, 3))
+        channel_find(c->sim, call->channel)->principal = MODEL_OPERATOR;
+}
+
 void player_execute(struct client *c)
 {
     struct sim *s = c->sim;
@@ -83,6 +117,11 @@ void player_execute(struct client *c)
     Coord__V1__ForceUnlock force = COORD__V1__FORCE_UNLOCK__INIT;
     Coord__V1__KillSession kill = COORD__V1__KILL_SESSION__INIT;
     struct transaction_parts parts;
+    if (s->swarm.set_list_ppm != 0 &&
+        prng_chance(&s->work_random, s->swarm.set_list_ppm, 1000000)) {
+        set_list(c);
+        return;
+    }
     switch (prng_below(&s->work_random, 9)) {
     case 0:
     case 2:

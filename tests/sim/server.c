@@ -287,7 +287,7 @@ void server_step(struct server *n, const struct server_input *input)
         .entries_count = input->entries_count,
         .stream = input->stream,
         .stream_kind = input->stream_kind,
-        .principal = "sim",
+        .principal = input->principal,
     };
     if (input->bytes != NULL)
         event.bytes = blob_slice(input->bytes);

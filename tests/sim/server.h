@@ -26,6 +26,7 @@ struct server_input {
     bool last, low;
     uint64_t room;
     enum replica_stream_kind stream_kind;
+    const char *principal;     /* constant */
     struct log_entry *entries; /* with references */
     uint32_t entries_count;
     struct blob *bytes, *about;

@@ -32,6 +32,7 @@ struct swarm {
     uint32_t quorum_ppm, stale_ppm; /* of reads */
     uint32_t cached_ppm;            /* how much clients care for what they keep */
     uint32_t alone_ppm;             /* of links: KeepAlives go on the session's stream */
+    uint32_t set_list_ppm; /* of calls without a session; 0: one principal and no access lists */
     /* network */
     uint32_t width_bytes_ms;        /* of links between replicas; 0: all goes at once */
     uint32_t client_width_bytes_ms; /* of clients' streams; likewise */

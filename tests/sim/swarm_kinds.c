@@ -174,6 +174,15 @@ void swarm_full_windows(struct swarm *s, struct prng *p)
     s->cut_ms = spread(p, 100, 1000);
 }
 
+/* Clients have different principals, and their rights change while they watch and cache. */
+void swarm_access_lists(struct swarm *s, struct prng *p)
+{
+    s->set_list_ppm = between(p, 200000, 700000);
+    s->weight_execute += 15;
+    s->weight_watch += 5;
+    s->weight_get += 10;
+}
+
 /* An operator changes members and programs. This combines with every other kind of run. */
 void swarm_member_changes(struct swarm *s, struct prng *p)
 {

@@ -7,6 +7,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
+#include "tests/sim/check_access.h"
 #include "tests/sim/paths.h"
 #include "tests/sim/recorder.h"
 #include "tests/sim/sim.h"
@@ -74,6 +75,11 @@ static int kind_for(const struct model *m, const struct watch *w, const struct m
 {
     const char *path = m->paths[e->path].text, *top = path_text(w->path);
     bool below = is_below(path, top);
+    if (e->kind == COORD__V1__EVENT__KIND__RESYNC) { /* an access list has changed */
+        bool child = below && strchr(path + strlen(top) + 1, '/') == NULL;
+        return model_within(top, path) || (below && w->subtree) || (child && w->children) ? e->kind
+                                                                                          : 0;
+    }
     bool lock = e->kind == COORD__V1__EVENT__KIND__LOCK_HELD ||
                 e->kind == COORD__V1__EVENT__KIND__LOCK_FREE;
     if ((strcmp(path, top) == 0 || (below && w->subtree)) && (lock ? w->lock : w->content))
@@ -92,19 +98,30 @@ static bool frees(const struct model *m, const struct watch *w, const struct mod
     return e->kind == COORD__V1__EVENT__KIND__DELETED && !w->content && kind_for(m, w, &freed) != 0;
 }
 
+/* The server judges an event when it sends it, which may be at any later revision. */
+static bool may_be_hidden(const struct client *c, const struct model_event *e)
+{
+    const struct model *m = &c->sim->model;
+    return e->kind != COORD__V1__EVENT__KIND__RESYNC &&
+           model_ever_reads(m, access_principal(c->sim, c->index), m->paths[e->path].text,
+                            e->revision, false);
+}
+
 /* The first event up to `revision` that it was not told; NULL: none. */
-static const struct model_event *untold(const struct model *m, const struct watch *w,
+static const struct model_event *untold(const struct client *c, const struct watch *w,
                                         uint64_t revision)
 {
+    const struct model *m = &c->sim->model;
     uint32_t first = model_events_after(m, w->revision == 0 ? 0 : w->revision - 1);
     for (uint32_t i = first; i < m->events_count && m->events[i].revision <= revision; i++) {
         bool told = m->events[i].revision == w->revision &&
                     (i - first >= 64 || (w->told >> (i - first) & 1) != 0);
-        if (!told && kind_for(m, w, &m->events[i]) != 0)
+        if (!told && kind_for(m, w, &m->events[i]) != 0 && !may_be_hidden(c, &m->events[i]))
             return &m->events[i];
         bool freed = m->events[i].revision == w->revision &&
                      (i - first >= 64 || (w->freed >> (i - first) & 1) != 0);
-        if (!freed && m->events[i].was_held && frees(m, w, &m->events[i]))
+        if (!freed && m->events[i].was_held && frees(m, w, &m->events[i]) &&
+            !may_be_hidden(c, &m->events[i]))
             return &m->events[i];
     }
     return NULL;
@@ -178,6 +195,7 @@ static void match(struct client *c, struct watch *w, const Coord__V1__Event *eve
     const struct model *m = &c->sim->model;
     const char *path = event->path[0] == '\0' ? path_text(w->path) : event->path;
     uint32_t first = model_events_after(m, event->revision - 1), found = UINT32_MAX, of_path = 0;
+    check_access_shown(c->sim, c->index, "an event", path, event->revision);
     for (uint32_t i = first; i < m->events_count && m->events[i].revision == event->revision; i++) {
         const struct model_event *e = &m->events[i];
         if (strcmp(m->paths[e->path].text, path) != 0)
@@ -204,14 +222,17 @@ static void match(struct client *c, struct watch *w, const Coord__V1__Event *eve
     check_content(c, w, event, m->events[found].path, of_path == 1);
 }
 
-/* Only to who reads slowly, or knows less than the history reaches back. */
+/* Only for a slow reader, a history that is too short, or a changed access list. */
 static void resynced(struct client *c, struct watch *w, const Coord__V1__Event *event)
 {
     struct sim *s = c->sim;
     bool slow = event->revision <= c->resync;
     bool gone = w->revision < s->model.history_floor;
-    s->journal.counts[gone ? COUNT_WATCH_RESYNCS_OF_LOST_HISTORY : COUNT_WATCH_RESYNCS]++;
-    if (!slow && !gone)
+    const struct model_event *next = untold(c, w, event->revision);
+    bool of_list =
+        next != NULL && next->revision == event->revision && next->kind == (int)event->kind;
+    s->journal.counts[gone ? COUNT_WATCH_RESYNCS_OF_LOST_HISTORY : COUNT_WATCH_RESYNCS] += !of_list;
+    if (!slow && !gone && !of_list)
         wrong(c, w, event, "makes it read anew, but it was not slow, and the history is there");
     w->revision = event->revision;
     w->told = w->freed = UINT64_MAX;
@@ -249,7 +270,7 @@ void watcher_event(struct client *c, const Coord__V1__Event *event)
         return;
     }
     if (event->revision > w->revision) {
-        const struct model_event *missed = untold(&s->model, w, event->revision - 1);
+        const struct model_event *missed = untold(c, w, event->revision - 1);
         if (missed != NULL) {
             journal_trace(&s->journal, "missed: event %d of revision %" PRIu64 " on %s",
                           missed->kind, missed->revision, s->model.paths[missed->path].text);
@@ -266,7 +287,7 @@ void watcher_shown(struct client *c, uint64_t revision)
     struct sim *s = c->sim;
     for (uint32_t i = 0; i < c->watcher.count; i++) {
         const struct watch *w = &c->watcher.list[i];
-        const struct model_event *missed = w->answered ? untold(&s->model, w, revision) : NULL;
+        const struct model_event *missed = w->answered ? untold(c, w, revision) : NULL;
         if (missed != NULL)
             journal_fail(&s->journal, VERDICT_SAFETY,
                          "client %" PRIu32 " is shown revision %" PRIu64
@@ -279,7 +300,7 @@ bool watcher_is_told(const struct client *c)
 {
     for (uint32_t i = 0; i < c->watcher.count; i++) {
         const struct watch *w = &c->watcher.list[i];
-        if (w->answered && untold(&c->sim->model, w, UINT64_MAX) != NULL)
+        if (w->answered && untold(c, w, UINT64_MAX) != NULL)
             return false;
     }
     return true;
@@ -290,7 +311,7 @@ void watcher_settled(struct client *c)
     struct sim *s = c->sim;
     for (uint32_t i = 0; i < c->watcher.count; i++) {
         const struct watch *w = &c->watcher.list[i];
-        const struct model_event *missed = w->answered ? untold(&s->model, w, UINT64_MAX) : NULL;
+        const struct model_event *missed = w->answered ? untold(c, w, UINT64_MAX) : NULL;
         if (missed != NULL)
             journal_fail(&s->journal, VERDICT_SAFETY,
                          "client %" PRIu32 ", watch %" PRIu64 " of %s missed revision %" PRIu64
