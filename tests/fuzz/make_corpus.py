@@ -108,6 +108,9 @@ def client_stream():
     seed("open_write", (SESSION, 0, opened(1, 1, *PUTS)), (SESSION, 0, session(9, *READS)))
     seed("read", *[(SESSION, 0, opened(1, 1, PUTS[0]))],
          *[(SESSION, 0, session(20 + i, read)) for i, read in enumerate(READS)])
+    seed("acl", (SESSION, 0, opened(1)), (SESSION, 0, session(
+        1, write(set_acl=set_acl("/a", known="READ").set_acl),
+        m.Read(acl=m.GetAcl(path="/a", who="b")), m.Read(acl=m.GetAcl(path="/", subtree=True)))))
     seed("lock_two", (SESSION, 0, opened(1, 1, PUTS[0], write(acquire=acquire("/a")))),
          (SESSION, 1, opened(2, 1, write(acquire=acquire("/a")))),
          (SESSION, 1, session(2, write(cancel=c.Cancel(acquire_seq=1)))),
@@ -287,6 +290,11 @@ def compare(slot, *said):
 CHECKED, UNCHECKED, READ, CUT, BARRIER = range(5)
 
 
+def set_acl(path, **rights):
+    entries = [c.AclEntry(who=who, right=right) for who, right in rights.items()]
+    return c.Command(principal="member:1", set_acl=c.Acl(path=path, entries=entries))
+
+
 def stories():
     one, two = open_command(1), open_command(2)
     nodes = [command(1, 1, create=c.Create(path="/a/b", parents=True, content=b"text")),
@@ -323,6 +331,9 @@ def stories():
                    c.Command(session=1, seq=2, lowest=2, put=c.Put(path="/a")),
                    c.Command(session=1, seq=9, lowest=3, put=c.Put(path="/a")), nodes[0]],
         "compare": [one, compare(0), *nodes, compare(2, 1, 1, 1, 2)],
+        "acl": [one, two, set_acl("/", known="WRITE"), *nodes, set_acl("/a", fuzz="LOCK"), *locks,
+                set_acl("/a/b", anyone="READ", fuzz="NONE"), command(transaction=transaction()),
+                command(kill_session=c.KillSession(session=2)), set_acl("/")],
         "one": [one],
     }
 

@@ -97,7 +97,7 @@ static void look(struct lab *l, struct slice bytes)
         return;
     if (scan_strings(&coord__v1__read__descriptor, bytes, &field) == ERR_OK &&
         read->op_case != COORD__V1__READ__OP_STATUS) { /* the replica's own */
-        state_read(l->state, read, NULL, NULL, NULL, &answer);
+        state_read_as(l->state, "fuzz", read, NULL, NULL, NULL, &answer);
         DEMAND(fuzz_is_message(&coord__v1__answer__descriptor, buffer_slice(&answer)));
     }
     buffer_release(&answer);

@@ -181,7 +181,7 @@ uint64_t bench_open(struct bench *b, enum replica_stream_kind kind)
 
     e.stream = ++b->last_stream;
     CHECK(e.stream < BENCH_STREAMS_MAX);
-    e.principal = "tester";
+    e.principal = b->principal == NULL ? "tester" : b->principal;
     memset(e.random, (int)e.stream, sizeof e.random);
     step(b, &e);
     return e.stream;

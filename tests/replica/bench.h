@@ -25,6 +25,7 @@ struct bench {
     bool disk_stuck;
     uint64_t stuck_sequence;
     struct bench_stream streams[BENCH_STREAMS_MAX]; /* by id */
+    const char *principal;                          /* of new streams; NULL: "tester" */
     uint64_t last_stream;
 };
 

@@ -70,6 +70,8 @@ static Coord__V1__Answer *decode(struct slice encoded)
 
 int lab_run(struct lab *l, Coord__V1__Command *c)
 {
+    if (l->principal != NULL)
+        c->principal = (char *)l->principal;
     struct buffer packed = lab_batch(++l->time_ms, &c, 1);
     state_apply(l->state, buffer_slice(&packed), &l->out);
     buffer_release(&packed);

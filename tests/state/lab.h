@@ -17,6 +17,7 @@ struct lab {
     struct state_output out;
     Coord__V1__Answer *answer; /* NULL: it waits */
     uint64_t time_ms;
+    const char *principal;             /* of all commands, unless NULL */
     uint64_t seq[LAB_SESSIONS_MAX];    /* last used, by session id */
     uint64_t lowest[LAB_SESSIONS_MAX]; /* as the next command will say */
 };

@@ -180,6 +180,8 @@ static int submit(struct cell *cell, const struct arguments *a, struct change *c
                          "'coordd recover --help'");
         return code;
     }
+    if (error == COORD_ERR_PERMISSION)
+        return cell_refused(cell, c->name, error);
     if (error != COORD_OK) { /* the leader's refusal is a whole sentence */
         text_message("%s: %s", c->name, coord_error_detail());
         return EXIT_REFUSED;

@@ -1,0 +1,98 @@
+#!/usr/bin/python3
+"""Access lists with a real server. The test is an operator on the UNIX socket; alice uses TLS."""
+
+import pathlib
+import tempfile
+import unittest
+
+import cell
+import secure
+
+WAIT_S = 30
+
+
+class Access(unittest.TestCase):
+    def setUp(self) -> None:
+        self.top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        certs = secure.Certs(str(self.top))
+        self.alice = ("--tls-dir", str(certs.user("alice")))
+        options = (*cell.STEADY, "--tls", "allow", "--tls-dir", str(certs.dir / "member-1"))
+        self.cell = self.enterContext(cell.Cell(1, options=options))
+        self.server = self.cell.servers[0]
+        self.cell.ok("put", "-p", "/shop/stock", "1")
+
+    def give(self, path: str, right: str) -> None:
+        self.cell.ok("acl", "set", path, f"anyone={right}")
+
+    def denied(self, command: str) -> str:
+        done = self.cell.ctl(*self.alice, *command.split(), cwd=self.top)
+        self.assertEqual(done.returncode, 1, f"{command}: {done.stderr}")
+        self.assertIn("permission denied: alice ", done.stderr)
+        return str(done.stderr)
+
+    def test_lists_are_set_explained_and_removed(self) -> None:
+        self.assertIn("not an operator", self.denied("acl set / anyone=admin"))
+        self.cell.ok("acl", "set", "/shop", "shop/*=write", "known=read", "a=b=lock")
+        for entry in ("alice", "alice=own", "=read", "a*b=read", "a\nb=read", "known=none"):
+            self.assertEqual(self.cell.ctl("acl", "set", "/shop", "known=lock", entry).returncode, 2)
+        self.assertEqual(self.cell.ok("acl", "get", "/shop/stock", "alice").strip(),
+                         "alice: read, by known=read in the list of /shop")
+        self.assertRegex(self.cell.ok("acl", "get", "/shop"),
+                         r"(?s)shop/\*=write.*member:1: admin, as an operator")
+        [shop] = self.cell.json("acl", "ls")["lists"]
+        self.assertEqual(shop["entries"][2], {"who": "a=b", "right": "lock"})
+        self.assertEqual(self.cell.ctl("acl", "rm", "/shop", "--if-rev", "1").returncode, 1)
+        self.cell.ok("acl", "rm", "/shop", "--if-rev", str(shop["revision"]))
+        self.assertEqual(self.cell.ctl("acl", "rm", "/shop").returncode, 1)
+        self.assertIn("no access list", self.cell.ok("acl", "ls"))
+        self.cell.ok("acl", "set", "/long", *(f"u{i}=read" for i in range(256)))
+        log = pathlib.Path(self.server.directory, "audit.log")
+        cell.until(lambda: log.is_file() and "read=u255\n" in log.read_text(), WAIT_S, "the audit")
+        self.assertIn("denied who=alice op=set_acl path=/", log.read_text())
+
+    def test_each_right_opens_its_commands(self) -> None:
+        self.give("/shop", "none")
+        for command in ("get", "get --stale", "stat", "ls", "watch", "locks", "leader", "acl get",
+                        "quota get"):
+            self.assertEqual(self.denied(f"{command} /shop/stock"),
+                             self.denied(f"{command} /shop/gone").replace("gone", "stock"))
+        self.give("/shop", "read")
+        self.assertEqual(self.denied("put /shop/stock 9"),
+                         "coordctl: /shop/stock: permission denied: alice has read, "
+                         "this needs write (list of /shop)\n")
+        self.denied("lock /shop/stock -- true")
+        self.give("/shop", "lock")
+        self.cell.ok(*self.alice, "lock", "/shop/new/job", "--", "true")
+        self.denied("elect /shop/stock --value me -- true")
+        self.give("/shop", "write")
+        self.cell.ok(*self.alice, "elect", "/shop/stock", "--value", "me", "--", "true")
+        self.enterContext(self.cell.begin("lock", "/shop/stock")).line(seconds=WAIT_S)
+        self.denied("unlock --force /shop/stock")
+        self.give("/shop", "admin")
+        self.cell.ok(*self.alice, "unlock", "--force", "/shop/stock")
+
+    def test_the_cell_is_run_by_admins_of_the_root(self) -> None:
+        self.give("/shop", "admin")
+        for command in ("backup file", "step-down", "member add", "level hold", "session kill 1",
+                        "quota get --who bob"):
+            self.denied(command)
+        self.assertEqual(list(self.top.glob("*file*")), [])
+        self.cell.ok(*self.alice, "status")
+        self.give("/", "none")
+        self.assertIn("this needs admin", self.denied("backup file"))
+        self.give("/", "admin")
+        self.cell.ok(*self.alice, "backup", "file", cwd=self.top)
+
+    def test_followers_end_when_they_lose_their_right(self) -> None:
+        followers = [self.enterContext(self.cell.begin(*self.alice, *command, "/shop/stock"))
+                     for command in (["watch"], ["leader", "--follow"])]
+        for follower in followers:
+            follower.line(seconds=WAIT_S)
+        self.give("/shop", "none")
+        for follower in followers:
+            self.assertEqual(follower.wait(WAIT_S), 1)
+            self.assertIn("permission denied", follower.complained())
+
+
+if __name__ == "__main__":
+    cell.main()
