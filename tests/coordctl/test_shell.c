@@ -116,6 +116,8 @@ static void test_shell__the_saved_line_ends_before_a_value(void)
         {"elect /a --val=secret", "elect /a --val"},
         {"resign /a --if-seq secret", "resign /a --if-seq "},
         {"check secret", "check "},
+        {"put /a #secret", "put /a "},
+        {"get /a # why", "get /a # why"},
         {"ptu /a secret", ""},
         {"put /a -secret", ""},
         {"put /a 'secret", ""},

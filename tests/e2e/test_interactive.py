@@ -206,6 +206,14 @@ class Scripts(Base):
             self.assertEqual(done.returncode, 2, line)
             self.assertIn(advice, done.stderr)
 
+    def test_a_missing_name_or_value_changes_nothing(self):
+        self.own.ok("put", "-p", "/app/colour", "red")
+        for line, text in (("put /app/colour #fff", "give a VALUE"), ("rm -r /app/", "empty"),
+                           ("put app//colour x", "empty"), ("mv app/ gone", "empty")):
+            (self.top / "s").write_text(line)
+            self.assertIn(text, self.own.ctl("-f", str(self.top / "s"), input="").stderr)
+        self.assertEqual(self.script("ls /app/\nget /app/colour").stdout, "colour\nred\n")
+
     def test_empty_input_is_a_usage_error(self):
         for done in (self.own.ctl(), self.script("")):
             self.assertEqual((done.returncode, done.stderr[:6]), (2, "Usage:"))

@@ -76,6 +76,12 @@ static int run_command(struct shell *sh, struct statement **statement)
         text_message("%s: this shell already holds the lock", a->operands[0]);
         return EXIT_REFUSED;
     }
+    /* As on the command line, `rm -r /app/$UNSET` must not delete /app. */
+    if (!sh->interactive && s->incomplete_path != NULL &&
+        (is_named(s, "rm") || is_named(s, "mv") || is_named(s, "put"))) {
+        text_message("%s: the path has an empty component", s->incomplete_path);
+        return EXIT_USAGE;
+    }
     if (needs_child(s))
         return run_child(sh, statement);
     if (a->ttl_ms != sh->defaults.ttl_ms)

@@ -76,7 +76,10 @@ static void resolve(struct statement *s, uint32_t index, const char *directory)
     if (strcmp(typed, "-") == 0 && strstr(s->command->form.operands, "PATH|-") != NULL)
         return;
     char *path = units_path_resolve(directory, typed);
-    bool keeps_slash = a->sequential && typed[strlen(typed) - 1] == '/' && path[1] != '\0';
+    bool ends_with_slash = typed[strlen(typed) - 1] == '/' && path[1] != '\0';
+    bool keeps_slash = a->sequential && ends_with_slash;
+    if (ends_with_slash || strstr(typed, "//") != NULL)
+        s->incomplete_path = typed;
     s->paths[index] = memory_join(path, keeps_slash ? "/" : "", "");
     a->operands[index] = s->argv[1 + word_of(&s->words, typed)] = s->paths[index];
     free(path);
@@ -114,6 +117,8 @@ struct statement *statement_new(const char *line, const char *directory,
         parse(s, builtins);
     if (s->command != NULL) {
         s->public_length = line[0] == ' ' ? 0 : strlen(line);
+        if (s->public_length > 0 && strstr(s->command->form.operands, "VALUE") != NULL)
+            s->public_length -= s->words.comment_length; /* it may be an unquoted value */
         hide_options(s);
         read_operands(s, directory);
     }

@@ -56,7 +56,9 @@ static int begin_input(struct shell *sh, const struct statement *s, struct strea
         return read_here_document(sh, s->words.targets[ROLE_HERE], streams);
     if (file != NULL)
         return redirect(streams, STDIN_FILENO, open(file, O_RDONLY | O_CLOEXEC), file);
-    if (!s->words.background && !script_uses_stdin(sh))
+    bool lacks_value = s->command != NULL && s->command->run == node_put &&
+                       s->arguments.operands_count < 2 && !isatty(STDIN_FILENO);
+    if (!s->words.background && !script_uses_stdin(sh) && !lacks_value)
         return EXIT_DONE;
     /* Reading must fail: with empty input, `put PATH` would erase the node. */
     int mode = s->arguments.child != NULL ? O_RDONLY : O_WRONLY;

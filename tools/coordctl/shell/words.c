@@ -128,6 +128,8 @@ const char *words_split(struct words *w, const char *line)
         w->background = is_final_ampersand(s.at);
         if (*s.at == '|' && s.at[1] != '|')
             w->filter = w->storage + (s.at + 1 - line); /* unquoted words never reach this far */
+        if (*s.at == '#')
+            w->comment_length = (size_t)(s.end - s.at);
         if (s.at == s.end && w->last == NULL)
             w->last = w->storage + length;
         if (s.at == s.end || *s.at == '#' || w->background || w->filter != NULL)

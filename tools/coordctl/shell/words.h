@@ -20,6 +20,7 @@ struct words {
     const char *targets[ROLES_COUNT]; /* the words after <, <<, > and >>, or NULL */
     const char *filter;               /* the rest of the line after |, or NULL */
     bool background;
+    size_t comment_length; /* from # to the end of the line */
 
     /* The end of the line, for completion. */
     char *last; /* the unfinished word, "" after a blank; NULL if no word can follow */
