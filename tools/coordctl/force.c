@@ -256,6 +256,9 @@ static int kill_session(struct cell *cell, const struct arguments *a, uint64_t i
     coord_session_listing *was, *is = NULL;
     coord_error error = look_at_session(cell, id, &was);
     if (error == COORD_OK && was == NULL) {
+        /* The listing hides the sessions of others. An id that no session has tests the right. */
+        if (coord_session_kill(cell->session, UINT64_MAX, a->deadline_ms) == COORD_ERR_PERMISSION)
+            return cell_refused(cell, subject, COORD_ERR_PERMISSION);
         text_message("%s: no such session", subject);
         return EXIT_REFUSED;
     }
