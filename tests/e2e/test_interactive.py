@@ -253,7 +253,7 @@ class Scripts(Base):
             except OSError:
                 return True
 
-        self.addCleanup(lambda: has_ended() or os.kill(pid, signal.SIGKILL))
+        self.addCleanup(lambda: None if has_ended() else os.kill(pid, signal.SIGKILL))
         self.assertEqual(script.wait(30), code)  # less than the grace period
         cell.until(has_ended, 30, "the filter's processes have ended")
         self.assertFalse((self.top / "went-on").exists())
