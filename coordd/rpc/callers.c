@@ -150,6 +150,8 @@ static void settle(struct callers *all, struct caller *c)
         hang_up(all, c);
     } else {
         report(all, c, v.who, v.text);
+        if (c->handshake.socket != NULL)
+            tls_socket_distrust(c->handshake.socket);
         c->state = CALLER_REJECTED;
         c->rejection = rejection_new(v.kind == VERDICT_FULL ? GRPC_STATUS_RESOURCE_EXHAUSTED
                                                             : GRPC_STATUS_UNAUTHENTICATED,

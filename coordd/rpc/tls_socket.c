@@ -9,6 +9,7 @@
 #include <pthread.h>
 #include <string.h>
 #include <sys/syscall.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "libcoord/base/check.h"
@@ -19,6 +20,9 @@ struct tls_socket {
     int fd;       /* borrowed */
     int error;    /* not 0: the connection has failed with this errno */
     bool drained; /* the kernel had nothing more at the last read */
+    bool distrusted;
+    uint32_t key_updates; /* in the second `key_updates_at` */
+    time_t key_updates_at;
     size_t overhead_bytes;
     const char *failure; /* static */
 };
@@ -37,7 +41,7 @@ static int bio_read(BIO *bio, char *to, int length)
     int queued = 1;
     piece.iov_base = to;
     BIO_clear_retry_flags(bio);
-    if (s->overhead_bytes > TLS_OVERHEAD_BYTES_MAX)
+    if (s->error != 0 || s->overhead_bytes > TLS_OVERHEAD_BYTES_MAX)
         return -1;
     long count = syscall(SYS_recvmsg, s->fd, &message, 0); /* recvmsg() would lead back here */
     if (count < 0 && errno == EAGAIN)
@@ -122,6 +126,21 @@ static enum tls_step step_after(struct tls_socket *s, int result)
     return TLS_STEP_FAILED;
 }
 
+/* OpenSSL calls it when its handshake state changes, so not for application data. */
+static void limit_key_updates(const SSL *ssl, int where, int result)
+{
+    struct tls_socket *s = BIO_get_data(SSL_get_rbio(ssl));
+    (void)result;
+    if ((where & SSL_CB_LOOP) == 0 || SSL_get_state(ssl) != TLS_ST_SR_KEY_UPDATE)
+        return;
+    time_t now = time(NULL);
+    if (now != s->key_updates_at)
+        s->key_updates = 0;
+    s->key_updates_at = now;
+    if (++s->key_updates > TLS_KEY_UPDATES_PER_SECOND)
+        s->error = EPROTO;
+}
+
 enum tls_step tls_socket_handshake(struct tls_socket *s)
 {
     ERR_clear_error();
@@ -130,6 +149,7 @@ enum tls_step tls_socket_handshake(struct tls_socket *s)
         return step_after(s, result);
     (void)SSL_free_buffers(s->ssl);
     SSL_set_read_ahead(s->ssl, 1);
+    SSL_set_info_callback(s->ssl, limit_key_updates);
     return TLS_STEP_DONE;
 }
 
@@ -141,6 +161,11 @@ const char *tls_socket_failure(const struct tls_socket *s)
 const SSL *tls_socket_ssl(const struct tls_socket *s)
 {
     return s->ssl;
+}
+
+void tls_socket_distrust(struct tls_socket *s)
+{
+    s->distrusted = true;
 }
 
 void tls_socket_cut(struct tls_socket *s)
@@ -167,7 +192,8 @@ static ssize_t unlock_with(struct tls_socket *s, size_t count)
 static bool fill(struct tls_socket *s, const struct iovec *piece, size_t *total)
 {
     for (size_t at = 0, count = 0; at < piece->iov_len; at += count) {
-        s->overhead_bytes = 0;
+        if (!s->distrusted)
+            s->overhead_bytes = 0;
         if (!SSL_read_ex(s->ssl, (char *)piece->iov_base + at, piece->iov_len - at, &count)) {
             (void)step_after(s, 0);
             return false;

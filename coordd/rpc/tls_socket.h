@@ -11,6 +11,8 @@ enum {
     TLS_RECORD_BYTES_MAX = 16384,
     /* A peer that sends this much in a row without application data is disconnected. */
     TLS_OVERHEAD_BYTES_MAX = 256 * 1024,
+    /* So is one that changes its key more often: each change costs the reading thread time. */
+    TLS_KEY_UPDATES_PER_SECOND = 32,
 };
 
 enum tls_step { TLS_STEP_DONE, TLS_STEP_READ, TLS_STEP_WRITE, TLS_STEP_FAILED };
@@ -32,6 +34,8 @@ const SSL *tls_socket_ssl(const struct tls_socket *s);
 ssize_t tls_socket_receive(struct tls_socket *s, struct msghdr *message);
 /* The next call must begin with the bytes that were not taken. */
 ssize_t tls_socket_send(struct tls_socket *s, const struct msghdr *message);
+/* For a rejected peer: from now on all that it sends counts towards TLS_OVERHEAD_BYTES_MAX. */
+void tls_socket_distrust(struct tls_socket *s);
 /* Ends the connection. Data that has arrived is not delivered. */
 void tls_socket_cut(struct tls_socket *s);
 

@@ -1,5 +1,7 @@
 /* The TLS files of a member, its links, and the record layer under gRPC. */
 #define _GNU_SOURCE
+#include <errno.h>
+#include <openssl/ssl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -162,19 +164,71 @@ static void test_tls__allow_keeps_the_link_of_a_refused_certificate(void)
     secure_free(s);
 }
 
+struct pair {
+    int fds[2];
+    struct tls_socket *client, *server;
+};
+
+static struct pair pair_open(struct secure *s)
+{
+    struct pair p;
+    CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, p.fds) == 0);
+    p.client = tls_begin(s->tls[0], p.fds[0], false);
+    p.server = tls_begin(s->tls[0], p.fds[1], true);
+    do
+        CHECK(tls_socket_handshake(p.client) != TLS_STEP_FAILED);
+    while (tls_socket_handshake(p.server) != TLS_STEP_DONE);
+    return p;
+}
+
+static void pair_close(struct pair *p)
+{
+    tls_socket_free(p->client);
+    tls_socket_free(p->server);
+    CHECK(close(p->fds[0]) == 0 && close(p->fds[1]) == 0);
+}
+
+/* Sends single bytes, each with a new key or else in a padded record. Returns how many arrive. */
+static int pair_send_costly(struct pair *p, int count, bool new_keys)
+{
+    SSL *ssl = (SSL *)(uintptr_t)tls_socket_ssl(p->client);
+    char byte = 'x';
+    struct msghdr message = {.msg_iov = &(struct iovec){&byte, 1}, .msg_iovlen = 1};
+    for (int i = 0; i < count; i++) {
+        CHECK(new_keys ? SSL_key_update(ssl, SSL_KEY_UPDATE_NOT_REQUESTED)
+                       : SSL_set_block_padding(ssl, TLS_RECORD_BYTES_MAX));
+        CHECK(tls_socket_send(p->client, &message) == 1);
+        if (tls_socket_receive(p->server, &message) != 1) {
+            CU_ASSERT(errno != EAGAIN);
+            return i;
+        }
+    }
+    return count;
+}
+
+static void test_tls__key_updates_and_a_rejected_peers_padding_are_bounded(void)
+{
+    enum { KEYS = 10000, RECORDS = 2 * TLS_OVERHEAD_BYTES_MAX / TLS_RECORD_BYTES_MAX };
+    struct secure *s = secure_new();
+    struct pair keys = pair_open(s), padding = pair_open(s);
+    int arrived = pair_send_costly(&keys, KEYS, true);
+    CU_ASSERT(arrived >= TLS_KEY_UPDATES_PER_SECOND && arrived < KEYS);
+    CU_ASSERT_EQUAL(pair_send_costly(&padding, RECORDS, false), RECORDS);
+    tls_socket_distrust(padding.server);
+    CU_ASSERT(pair_send_costly(&padding, RECORDS, false) < RECORDS);
+    pair_close(&keys);
+    pair_close(&padding);
+    secure_free(s);
+}
+
 static void test_tls__bytes_survive_full_buffers_and_small_reads(void)
 {
     enum { BYTES = 1 << 20, PIECE_BYTES = 7001 };
     static uint8_t sent[BYTES], received[BYTES + PIECE_BYTES];
     struct secure *s = secure_new();
-    int fds[2], small = 3000, blocked = 0;
-    CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds) == 0);
-    CHECK(setsockopt(fds[0], SOL_SOCKET, SO_SNDBUF, &small, sizeof small) == 0);
-    struct tls_socket *a = tls_begin(s->tls[0], fds[0], false),
-                      *b = tls_begin(s->tls[0], fds[1], true);
-    do
-        CHECK(tls_socket_handshake(a) != TLS_STEP_FAILED);
-    while (tls_socket_handshake(b) != TLS_STEP_DONE);
+    struct pair p = pair_open(s);
+    int small = 3000, blocked = 0;
+    CHECK(setsockopt(p.fds[0], SOL_SOCKET, SO_SNDBUF, &small, sizeof small) == 0);
     for (size_t i = 0; i < BYTES; i++)
         sent[i] = (uint8_t)(i % 251);
     for (size_t out = 0, in = 0, round = 0; in < BYTES && round < BYTES; round++) {
@@ -182,16 +236,15 @@ static void test_tls__bytes_survive_full_buffers_and_small_reads(void)
         struct iovec from[] = {
             {sent + out, half}, {NULL, 0}, {sent + out + half, BYTES - out - half}};
         struct iovec to[] = {{received + in, 1}, {received + in + 1, PIECE_BYTES}};
-        ssize_t count = tls_socket_send(a, &(struct msghdr){.msg_iov = from, .msg_iovlen = 3});
+        ssize_t count =
+            tls_socket_send(p.client, &(struct msghdr){.msg_iov = from, .msg_iovlen = 3});
         blocked += count < 0;
         out += count > 0 ? (size_t)count : 0;
-        count = tls_socket_receive(b, &(struct msghdr){.msg_iov = to, .msg_iovlen = 2});
+        count = tls_socket_receive(p.server, &(struct msghdr){.msg_iov = to, .msg_iovlen = 2});
         in += count > 0 ? (size_t)count : 0;
     }
     CU_ASSERT(blocked > 0 && memcmp(sent, received, BYTES) == 0);
-    tls_socket_free(a);
-    tls_socket_free(b);
-    CHECK(close(fds[0]) == 0 && close(fds[1]) == 0);
+    pair_close(&p);
     secure_free(s);
 }
 
@@ -227,6 +280,7 @@ int main(int argc, char **argv)
         TEST(test_tls__neighbouring_modes_link_and_prefer_tls),
         TEST(test_tls__the_dialler_checks_the_member_and_its_revocation),
         TEST(test_tls__allow_keeps_the_link_of_a_refused_certificate),
+        TEST(test_tls__key_updates_and_a_rejected_peers_padding_are_bounded),
         TEST(test_tls__bytes_survive_full_buffers_and_small_reads),
         TEST(test_tls__the_largest_message_is_echoed),
     };
