@@ -58,8 +58,7 @@ static bool name_local_user(const struct admission *a, int fd, char who[TLS_NAME
     return a->local_users;
 }
 
-static bool authenticate(const struct admission *a, int fd, const struct connection *c,
-                         struct verdict *v)
+static bool authenticate(const struct admission *a, int fd, struct connection *c, struct verdict *v)
 {
     if (c->kind == CONNECTION_TLS) {
         const char *flaw = tls_check_peer(a->tls, c->socket, v->who);
@@ -68,7 +67,10 @@ static bool authenticate(const struct admission *a, int fd, const struct connect
         return flaw == NULL;
     }
     bool local = c->kind == CONNECTION_LOCAL;
-    if ((local && name_local_user(a, fd, v->who)) || tls_mode(a->tls) != TLS_REQUIRE)
+    if (local && name_local_user(a, fd, v->who))
+        return true;
+    c->lacks_tls = !local || a->tls != NULL;
+    if (tls_mode(a->tls) != TLS_REQUIRE)
         return true;
     (void)snprintf(v->text, sizeof v->text, ADMISSION_WANTS_TLS "%s",
                    local ? ", or let local users in with local_users = 1" : "");
@@ -127,10 +129,15 @@ bool admission_allows_link(const struct admission *a, const struct connection *c
 bool admission_allows_call(const struct admission *a, const struct connection *c,
                            struct slice authority)
 {
-    if (tls_mode(a->tls) != TLS_REQUIRE || c->kind != CONNECTION_LOCAL || a->local_users)
+    if (a->tls == NULL || c->kind != CONNECTION_LOCAL || a->local_users)
         return true;
     char text[ADDRESS_TARGET_BYTES_MAX];
     struct address address;
     (void)snprintf(text, sizeof text, "%.*s", (int)authority.length, (const char *)authority.data);
-    return !address_parse(text, &address);
+    if (!address_parse(text, &address))
+        return true;
+    if (tls_mode(a->tls) == TLS_REQUIRE)
+        return false;
+    connection_mark_plain(c->fd);
+    return true;
 }

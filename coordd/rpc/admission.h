@@ -42,7 +42,8 @@ struct verdict admission_decide(const struct admission *a, int fd, bool local,
 /* May this connection carry the link of member `id`? */
 bool admission_allows_link(const struct admission *a, const struct connection *c, uint32_t id,
                            char *why, size_t why_bytes);
-/* May it carry a call with this :authority? */
+/* May it carry a call with this :authority? If only `tls = allow` permits that, the connection
+ * counts as plain from now on. */
 bool admission_allows_call(const struct admission *a, const struct connection *c,
                            struct slice authority);
 

@@ -20,7 +20,7 @@ static void count(const struct connection *c, int by)
     if (c->counts == NULL)
         return;
     atomic_fetch_add(c->reserved ? &c->counts->reserved : &c->counts->clients, (unsigned)by);
-    if (c->kind == CONNECTION_PLAIN)
+    if (c->lacks_tls)
         atomic_fetch_add(&c->counts->plain, (unsigned)by);
 }
 
@@ -29,6 +29,7 @@ void connection_add(int fd, const struct connection *c)
     size_t name_bytes = strlen(c->principal) + 1;
     struct connection *entry = check_malloc(sizeof *entry + name_bytes);
     *entry = *c;
+    entry->fd = fd;
     entry->principal = memcpy(entry + 1, c->principal, name_bytes);
     (void)pthread_mutex_lock(&table_mutex);
     CHECK(fd >= 0 && fd < CONNECTION_DESCRIPTORS_MAX && table[fd] == NULL);
@@ -52,6 +53,16 @@ static void connection_remove(int fd)
 const struct connection *connection_find(int fd)
 {
     return fd >= 0 && fd < CONNECTION_DESCRIPTORS_MAX ? table[fd] : NULL;
+}
+
+void connection_mark_plain(int fd)
+{
+    (void)pthread_mutex_lock(&table_mutex);
+    struct connection *c = table[fd];
+    if (!c->lacks_tls && c->counts != NULL)
+        atomic_fetch_add(&c->counts->plain, 1);
+    c->lacks_tls = true;
+    (void)pthread_mutex_unlock(&table_mutex);
 }
 
 uint32_t connections_cut(void *verifier, bool (*must_end)(void *verifier, const SSL *ssl))

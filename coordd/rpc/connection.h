@@ -22,6 +22,8 @@ struct connection_counts {
 
 struct connection {
     enum connection_kind kind;
+    int fd;                           /* set by connection_add */
+    bool lacks_tls;                   /* `tls = require` would refuse it; counted as plain */
     bool reserved;                    /* it has one of the places for members */
     const char *principal;            /* copied */
     struct tls_socket *socket;        /* owned; NULL without TLS */
@@ -33,6 +35,8 @@ struct connection {
 void connection_add(int fd, const struct connection *c);
 /* NULL if there is none. The caller must keep `fd` open, as a call of gRPC does. */
 const struct connection *connection_find(int fd);
+/* Sets `lacks_tls` of an open connection. */
+void connection_mark_plain(int fd);
 
 /* Cuts this verifier's TLS connections for which `must_end` holds, and returns their number. */
 uint32_t connections_cut(void *verifier, bool (*must_end)(void *verifier, const SSL *ssl));

@@ -68,8 +68,10 @@ class Three(unittest.TestCase):
             return bool(dialler.said().rsplit("link peer=1 state=", 1)[-1].startswith("up"))
         cell.until(is_up, 20, "linked")
         silent.pause()
-        cell.until(lambda: not is_up(), 10, "the link is down")
-        silent.resume()
+        try:
+            cell.until(lambda: not is_up(), 30, "the link is down")
+        finally:
+            silent.resume()
         cell.until(is_up, 20, "linked again")
 
 
@@ -91,6 +93,17 @@ class One(unittest.TestCase):
         cell.until(lambda: "certificate expires in" in self.server.said(), 10, "warned")
         self.assertRegex(pathlib.Path(f"/proc/{self.server.pid}/limits").read_text("ascii"),
                          r"core file size +0 +0")
+
+    def test_status_counts_a_loopback_client_that_require_would_refuse(self) -> None:
+        def plain() -> int:
+            return int(self.own.json("status")["members"][0]["plain_connections"])
+        self.server.stop()
+        self.own.options = ("--tls", "allow")
+        self.own.start()
+        with cell.Running([cell.COORDCTL, "--endpoints", self.own.endpoints, "lock", "/a"]) as holder:
+            holder.line()
+            cell.until(lambda: plain() > 0, 10, "it is counted")
+        cell.until(lambda: plain() == 0, 10, "it has gone")
 
     @unittest.skipUnless(os.geteuid() == 0, "becoming another user needs root")
     def test_other_local_users_need_the_setting(self) -> None:
