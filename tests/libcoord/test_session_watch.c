@@ -423,6 +423,22 @@ static void test_session_watch__its_timeout_releases_the_answers_behind_it(void)
     bench_release(b);
 }
 
+static void test_session_watch__a_connection_with_another_right_brings_a_resync(void)
+{
+    static const enum err answers[] = {ERR_PERMISSION, ERR_PERMISSION, ERR_OK, ERR_NO_NODE};
+    watching();
+    for (uint32_t i = 0; i < 4; i++) {
+        bench_down(b);
+        bench_clear(b);
+        bench_wait_ms(b, 100); /* the pause before it connects again */
+        reattach();
+        CU_ASSERT_EQUAL_FATAL(b->requests_count, 1);
+        bench_answer(b, b->requests[0].seq, answers[i]);
+        CU_ASSERT_EQUAL(b->watched_count, i % 2 == 0 ? 1 : 0);
+    }
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -451,6 +467,7 @@ int main(int argc, char **argv)
         TEST(test_session_watch__a_throttled_open_is_retried_until_its_deadline),
         TEST(test_session_watch__an_interrupted_replay_precedes_answers),
         TEST(test_session_watch__its_timeout_releases_the_answers_behind_it),
+        TEST(test_session_watch__a_connection_with_another_right_brings_a_resync),
     };
     return run_suite("session_watch", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -113,6 +113,8 @@ struct client_watch {
     bool started;        /* an event or the answer came: later answers wait for its events */
     bool throttled;      /* its last registration was */
     bool asked;          /* on this link */
+    bool denied;         /* its last registration was */
+    bool resynced;       /* since that answer, so `denied` may be out of date */
     uint64_t token;      /* 0 once told */
     int64_t deadline_ns; /* of the token */
     uint64_t request;    /* number of the registration on this link */

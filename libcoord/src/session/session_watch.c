@@ -194,6 +194,25 @@ int64_t client_watches_wake(const struct client_session *s)
     return first_ns;
 }
 
+/* Without a certificate, the UNIX socket and TCP give different principals. So a new connection
+ * can change the right although no list has changed, and the server sends no RESYNC for that. */
+static void note_right(struct client_session *s, struct client_watch *w, bool denied,
+                       uint64_t revision)
+{
+    if (w->answered && !w->resynced && denied != w->denied) {
+        Coord__V1__Event *event = arena_try(&s->arena, sizeof *event);
+        if (event == NULL)
+            return; /* the next registration tries again */
+        coord__v1__event__init(event);
+        event->watch = w->id;
+        event->kind = COORD__V1__EVENT__KIND__RESYNC;
+        event->revision = w->seen = revision > w->seen ? revision : w->seen;
+        client_effect_add(s, CLIENT_EFFECT_WATCHED)->event = event;
+    }
+    w->denied = denied;
+    w->resynced = false;
+}
+
 void client_watch_answered(struct client_session *s, uint64_t request,
                            const Coord__V1__Answer *answer)
 {
@@ -211,6 +230,8 @@ void client_watch_answered(struct client_session *s, uint64_t request,
         client_link_redirect(s, answer->message);
         return;
     }
+    if (status == ERR_OK || status == ERR_NO_NODE || status == ERR_PERMISSION)
+        note_right(s, w, status == ERR_PERMISSION, answer->revision);
     list_remove(&w->link);
     if (status == ERR_NO_NODE)
         status = ERR_OK; /* a name that does not exist can be watched */
@@ -279,6 +300,7 @@ void client_watch_event(struct client_session *s, const Coord__V1__Event *event)
         w->seen = event->revision;
     start(w);
     client_effect_add(s, CLIENT_EFFECT_WATCHED)->event = event;
+    w->resynced |= event->kind == COORD__V1__EVENT__KIND__RESYNC;
 }
 
 void client_watches_unlinked(struct client_session *s)
