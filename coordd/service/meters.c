@@ -7,7 +7,9 @@
 #include <string.h>
 
 #include "coordd/service/inner.h"
+#include "coordd/state/acl.h"
 #include "coordd/state/quota.h"
+#include "coordd/state/who.h"
 #include "libcoord/base/check.h"
 
 enum { SECOND_NS = 1000000000, SWEEP_COUNT_MIN = 64, WHY_BYTES = PRINCIPAL_BYTES_MAX + 128 };
@@ -141,18 +143,35 @@ static bool may_be_ordered(const struct service *sv, const struct client_stream 
     return l != NULL && status_applied(sv) < s->settled_slot && seq <= leases_last_seq(sv, l);
 }
 
+/* A candidate that gives up clears its value this way, and may end its session right behind. */
+static bool retracts(const struct service *sv, const char *principal, const Coord__V1__Put *put)
+{
+    struct slice content;
+    uint64_t generation;
+
+    return put->content.len == 0 && put->condition != NULL &&
+           acl_allows(sv->state, principal, slice_of_string(put->path), ACL_WRITE) &&
+           state_content(sv->state, slice_of_string(put->path), &content, &generation) &&
+           content.length > 0 && generation == put->condition->content_generation;
+}
+
 bool meters_throttle_write(struct service *sv, struct client_stream *s,
                            const Coord__V1__Command *command)
 {
-    bool lets_go = command_traits(command)->when_killed == KILLED_ALLOWED;
+    bool lets_go = command_traits(command)->when_killed == KILLED_ALLOWED ||
+                   command->op_case == COORD__V1__COMMAND__OP_RELEASE_KEPT ||
+                   (command->op_case == COORD__V1__COMMAND__OP_PUT &&
+                    retracts(sv, s->principal, command->put));
 
     return !lets_go && !may_be_ordered(sv, s, command->seq) && throttle(sv, s, command->seq, false);
 }
 
+/* Clients of 0.1.0 do not set `resumed`. They have no certificates. */
 static bool resumes(const struct service *sv, const struct client_stream *s,
                     const Coord__V1__Watch *watch)
 {
-    return watch->known_revision != 0 && sv->now_ns < s->resumes_until_ns;
+    return watch->known_revision != 0 && sv->now_ns < s->resumes_until_ns &&
+           (watch->resumed || !who_is_certified_user(slice_of_string(s->principal)));
 }
 
 bool meters_throttle_read(struct service *sv, struct client_stream *s, const Coord__V1__Request *q)
@@ -169,9 +188,10 @@ bool meters_refuse_watch(struct service *sv, struct client_stream *s, uint64_t s
                          const Coord__V1__Watch *watch)
 {
     const struct meter *m = meter_of(sv, s->principal);
+    bool established = watch->resumed && s->resumes_until_ns != 0; /* however late it comes */
     char why[WHY_BYTES];
 
-    if (m->watches < m->watches_max || resumes(sv, s, watch))
+    if (m->watches < m->watches_max || established || resumes(sv, s, watch))
         return false;
     (void)snprintf(why, sizeof why, "the quota of %s is watches=%" PRIu64 " (%" PRIu64 " used)",
                    s->principal, m->watches_max, m->watches);

@@ -12,7 +12,7 @@ struct client_stream;
 struct service;
 
 /* Watches survive a change of leader, even above a quota that was lowered: for so long after an
- * Attach, a watch that continues from a revision is not refused. */
+ * Attach, a watch that may be resuming is neither throttled nor refused. */
 enum { METERS_RESUME_MS = 10000 };
 
 struct meters {

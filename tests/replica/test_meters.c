@@ -1,6 +1,7 @@
 /* test_meters.c - the leader's limits on a principal's request rate and watches. */
 #include "coordd/service/meters.h"
 #include "coordd/state/quota.h"
+#include "coordd/state/state.h"
 #include "tests/replica/bench.h"
 #include "tests/support/runner.h"
 
@@ -25,7 +26,7 @@ static int limit(uint64_t seq, uint32_t kind, uint64_t value)
     Coord__V1__Quota quota = COORD__V1__QUOTA__INIT;
     Coord__V1__Write write = COORD__V1__WRITE__INIT;
 
-    quota.who = (char[]){"test*"};
+    quota.who = (char[]){"anyone"};
     quota.limits = &list;
     quota.n_limits = 1;
     write.op_case = COORD__V1__WRITE__OP_SET_QUOTA;
@@ -34,7 +35,8 @@ static int limit(uint64_t seq, uint32_t kind, uint64_t value)
     return status_of(&s, seq, false);
 }
 
-static int watch(const struct bench_session *of, uint64_t id, uint64_t known_revision)
+static int ask_watch(const struct bench_session *of, uint64_t id, uint64_t known_revision,
+                     bool resumed)
 {
     Coord__V1__SessionRequest m = COORD__V1__SESSION_REQUEST__INIT;
     Coord__V1__Request q = COORD__V1__REQUEST__INIT, *list = &q;
@@ -43,6 +45,7 @@ static int watch(const struct bench_session *of, uint64_t id, uint64_t known_rev
     w.id = q.seq = id;
     w.path = (char[]){"/"};
     w.content = true;
+    w.resumed = resumed;
     w.known_revision = known_revision;
     q.kind_case = COORD__V1__REQUEST__KIND_WATCH;
     q.watch = &w;
@@ -50,6 +53,11 @@ static int watch(const struct bench_session *of, uint64_t id, uint64_t known_rev
     m.n_requests = 1;
     bench_send(b, of->stream, &m.base);
     return status_of(of, id, true);
+}
+
+static int watch(const struct bench_session *of, uint64_t id, uint64_t known_revision)
+{
+    return ask_watch(of, id, known_revision, false);
 }
 
 static void begin(uint32_t kind, uint64_t value)
@@ -111,13 +119,15 @@ static void test_meters__sessions_share_the_watches_and_resume_them_above_the_li
     CU_ASSERT_EQUAL(watch(&s, 2, 0), ERR_OK);
     CU_ASSERT_EQUAL(limit(3, QUOTA_WATCHES, 0), ERR_OK);
     (void)bench_attach(b, &s);
-    CU_ASSERT_EQUAL(watch(&s, 1, 1), ERR_OK);
+    CU_ASSERT_EQUAL(ask_watch(&s, 1, 1, true), ERR_OK);
+    CU_ASSERT_EQUAL(watch(&s, 3, 1), ERR_QUOTA); /* a new watch of the past */
     CU_ASSERT_EQUAL(watch(&s, 3, 0), ERR_QUOTA);
     for (int ms = 0; ms < METERS_RESUME_MS; ms += 500) {
         bench_run(b, 500);
         CU_ASSERT_EQUAL(bench_beat(b, &s), ERR_OK);
     }
     CU_ASSERT_EQUAL(watch(&s, 3, 1), ERR_QUOTA);
+    CU_ASSERT_EQUAL(ask_watch(&s, 2, 1, true), ERR_OK); /* overload has delayed it */
     bench_free(b);
 }
 
@@ -129,6 +139,32 @@ static void test_meters__a_cell_of_an_earlier_level_takes_no_quota(void)
     bench_free(b);
 }
 
+static void test_meters__a_retraction_and_the_unlock_of_a_kept_lock_pass_above_the_rate(void)
+{
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    Coord__V1__Put put = COORD__V1__PUT__INIT;
+    Coord__V1__Condition condition = COORD__V1__CONDITION__INIT;
+    Coord__V1__ReleaseKept release = COORD__V1__RELEASE_KEPT__INIT;
+
+    begin(QUOTA_RATE, 1);
+    CU_ASSERT_EQUAL(bench_put(b, &s, 2, "/a", "candidate"), ERR_OK);
+    put.path = release.path = (char[]){"/a"};
+    put.condition = &condition;
+    write.op_case = COORD__V1__WRITE__OP_PUT;
+    write.put = &put;
+    for (uint64_t seq = 3; seq <= 4; seq++) { /* the second has nothing to clear */
+        condition.content_generation = state_revision(replica_state(b->replica));
+        bench_write(b, s.stream, seq, &write);
+        CU_ASSERT_EQUAL(status_of(&s, seq, false), seq == 3 ? ERR_OK : ERR_THROTTLED);
+    }
+    release.sequencer = (char[]){"00000000000000000000000000000000:2:x:2:/a"};
+    write.op_case = COORD__V1__WRITE__OP_RELEASE_KEPT;
+    write.release_kept = &release;
+    bench_write(b, s.stream, 5, &write);
+    CU_ASSERT_EQUAL(status_of(&s, 5, false), ERR_STALE_SEQUENCER);
+    bench_free(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -136,6 +172,7 @@ int main(int argc, char **argv)
         TEST(test_meters__a_write_that_is_in_the_log_is_not_throttled_when_resent),
         TEST(test_meters__sessions_share_the_watches_and_resume_them_above_the_limit),
         TEST(test_meters__a_cell_of_an_earlier_level_takes_no_quota),
+        TEST(test_meters__a_retraction_and_the_unlock_of_a_kept_lock_pass_above_the_rate),
     };
     return run_suite("meters", cases, sizeof cases / sizeof cases[0], argc, argv);
 }
