@@ -165,6 +165,22 @@ static void test_meters__a_retraction_and_the_unlock_of_a_kept_lock_pass_above_t
     bench_free(b);
 }
 
+static void test_meters__a_client_of_the_first_release_resumes_its_watches_unmarked(void)
+{
+    begin(QUOTA_WATCHES, 0);
+    b->principal = "anonymous";
+    s = bench_session(b, 2);
+    CU_ASSERT_EQUAL(ask_watch(&s, 1, 1, true), ERR_QUOTA); /* a new session resumes nothing */
+    (void)bench_attach(b, &s);
+    CU_ASSERT_EQUAL(watch(&s, 1, 1), ERR_OK);
+    for (int ms = 0; ms < METERS_RESUME_MS; ms += 500) {
+        bench_run(b, 500);
+        CU_ASSERT_EQUAL(bench_beat(b, &s), ERR_OK);
+    }
+    CU_ASSERT_EQUAL(watch(&s, 2, 1), ERR_QUOTA);
+    bench_free(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -173,6 +189,7 @@ int main(int argc, char **argv)
         TEST(test_meters__sessions_share_the_watches_and_resume_them_above_the_limit),
         TEST(test_meters__a_cell_of_an_earlier_level_takes_no_quota),
         TEST(test_meters__a_retraction_and_the_unlock_of_a_kept_lock_pass_above_the_rate),
+        TEST(test_meters__a_client_of_the_first_release_resumes_its_watches_unmarked),
     };
     return run_suite("meters", cases, sizeof cases / sizeof cases[0], argc, argv);
 }
