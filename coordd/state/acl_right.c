@@ -73,7 +73,9 @@ void acl_explain(struct acl_verdict v, const char *principal, enum acl_right nee
                  char why[ACL_WHY_BYTES])
 {
     if (v.list == NULL)
-        (void)snprintf(why, ACL_WHY_BYTES, "%s is not an operator, and no list gives it admin here",
+        (void)snprintf(why, ACL_WHY_BYTES,
+                       "%s is not an operator, and no list gives it admin here: "
+                       "set COORD_TLS to a member's folder",
                        principal);
     else
         (void)snprintf(why, ACL_WHY_BYTES, "%s has %s, this needs %s (list of %s)", principal,

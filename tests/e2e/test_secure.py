@@ -51,6 +51,20 @@ class Closed(unittest.TestCase):
             if cell.FULL:  # it takes a whole lease
                 self.assertEqual(holder.wait(60), 76)
 
+    def test_first_mistakes_are_answered_with_the_remedy(self) -> None:
+        alice = self.certs.user("alice")
+        self.assertIn("set COORD_TLS to a member's folder",
+                      self.own.ctl(f"--tls-dir={alice}", "acl", "set", "/", "alice=admin").stderr)
+        for joined in "a=read,b=write", "a=admin b=none":
+            done = self.own.ctl("acl", "set", "/", joined)
+            self.assertEqual(done.returncode, 2)
+            self.assertIn("separate argument", done.stderr)
+        self.assertIn("not a folder", self.certs.run("renew", str(alice))[1])
+        self.assertIn("cert user", self.own.ctl("user", "add", "bob").stderr)
+        with self.own.begin("member", "add") as add:
+            self.assertIn("--tls require --tls-dir FOLDER coord1.", add.line(1))
+            self.assertIn("cert member DIR 2", add.line(2))
+
     def test_own_names_and_spiffe_ids(self) -> None:
         self.server.stop()
         self.server.start(*REQUIRE, "--tls-members", "1=a.example",

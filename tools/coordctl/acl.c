@@ -129,9 +129,26 @@ int acl_list(struct cell *cell, const struct arguments *a)
 
 /* ---- changes ---- */
 
+/* "a=read,b=write" would otherwise replace the list by one entry for the name "a=read,b". */
+static bool has_several_entries(const char *text)
+{
+    for (const char *sign = strchr(text, '='); sign != NULL; sign = strchr(sign + 1, '=')) {
+        size_t length = strcspn(sign + 1, ",; \t\n");
+        for (uint32_t right = 0; sign[1 + length] != '\0' && right <= COORD_RIGHT_ADMIN; right++)
+            if (length == strlen(right_name(right)) &&
+                memcmp(sign + 1, right_name(right), length) == 0)
+                return true;
+    }
+    return false;
+}
+
 /* A name may contain '='. The caller frees ret->who. */
 static bool parse_entry(const char *text, coord_acl_entry *ret)
 {
+    if (has_several_entries(text)) {
+        text_message("acl set: '%.300s': give each WHO=RIGHT as a separate argument", text);
+        return false;
+    }
     const char *sign = strrchr(text, '=');
     for (uint32_t right = 0; sign != NULL && sign != text && right <= COORD_RIGHT_ADMIN; right++) {
         if (strcmp(sign + 1, right_name(right)) == 0) {

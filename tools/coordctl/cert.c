@@ -85,8 +85,9 @@ static int issue_members(struct job *j, const struct member_ids *members)
 static int make_all(struct job *j)
 {
     if (j->store.count > 0)
-        return complain(EXIT_REFUSED, "%s already exists; 'coordctl cert member' adds a member",
-                        j->store.entries[0].folder);
+        return complain(EXIT_REFUSED,
+                        "%s already holds certificates; 'coordctl cert member' adds a member",
+                        j->store.dir);
     int code = issue(j, "ca", 0);
     return code == EXIT_DONE ? issue_members(j, &j->a->members) : code;
 }
@@ -115,10 +116,12 @@ static int visit_issued(struct job *j, bool revoke, uint32_t *ret_count)
 {
     if (!cert_store_issued(&j->store, j->name, revoke, ret_count))
         return complain(EXIT_REFUSED, "%s", j->store.why);
-    if (*ret_count == 0)
-        return complain(EXIT_REFUSED, "%s has issued no certificate for '%.255s'", j->store.ca,
-                        j->name);
-    return EXIT_DONE;
+    if (*ret_count > 0)
+        return EXIT_DONE;
+    return complain(EXIT_REFUSED,
+                    "%s has issued no certificate for '%.255s'; NAME is a user's name "
+                    "or member-N, not a folder",
+                    j->store.ca, j->name);
 }
 
 static int renew(struct job *j)

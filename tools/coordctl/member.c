@@ -41,8 +41,12 @@ static void print_invitation(const struct change *c)
         text_line("%" PRIu32 " (%s) has not answered for %s. %s", old->id, old->address, span,
                   next);
     }
-    text_line("  coordd join --dir /var/lib/coord --address HOST:PORT %s%s%s", quote,
-              c->list->token, quote);
+    const char *tls = getenv("COORD_TLS");
+    bool has_tls = tls != NULL && tls[0] != '\0';
+    text_line("  coordd join --dir /var/lib/coord --address HOST:PORT %s%s%s%s",
+              has_tls ? "--tls require --tls-dir FOLDER " : "", quote, c->list->token, quote);
+    if (has_tls)
+        text_line("'coordctl cert member DIR %" PRIu32 "' makes FOLDER.", c->newcomer);
 }
 
 static void print_newcomer(const struct change *c)
