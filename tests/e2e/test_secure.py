@@ -35,7 +35,7 @@ class Closed(unittest.TestCase):
                             (self.certs.custom("anyone", "DNS:a"), "reserved")):
             done = self.own.ctl(f"--tls-dir={folder}", "--deadline=60m", "stat", "/")
             self.assertEqual(done.returncode, 69)
-            self.assertRegex(done.stderr, why)
+            self.assertRegex(done.stderr, f"cannot connect .*{why}")
 
     def test_renewal_keeps_a_lock_and_revocation_ends_it(self) -> None:
         alice = f"--tls-dir={self.certs.user('alice')}"

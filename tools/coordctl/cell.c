@@ -126,6 +126,12 @@ static void print_standing(const struct cell *cell)
     coord_status_free(status);
 }
 
+/* The library reports a refused certificate with the same code as a timeout. */
+static bool is_about_tls(const char *detail)
+{
+    return strstr(detail, " certificate") != NULL || strstr(detail, " TLS") != NULL;
+}
+
 int cell_refused_with(const struct cell *cell, const char *subject, coord_error error,
                       const char *detail)
 {
@@ -133,6 +139,8 @@ int cell_refused_with(const struct cell *cell, const char *subject, coord_error 
     if (error == COORD_ERR_PERMISSION && strstr(detail, coord_error_text(error)) == NULL)
         text_message("%s%s%s: %s", subject, subject[0] != '\0' ? ": " : "", coord_error_text(error),
                      detail);
+    else if (error == COORD_ERR_UNAVAILABLE && cell->client == NULL && is_about_tls(detail))
+        print_reason(subject, "cannot connect to the cell", detail);
     else
         print_reason(subject, coord_error_text(error), detail);
     if (code == EXIT_UNREACHABLE)
