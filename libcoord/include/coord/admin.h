@@ -44,7 +44,7 @@ typedef struct coord_member_info {
     uint64_t backup_every_ms;   /* 0: it makes no scheduled backups */
     uint64_t backup_time_ms;    /* Unix time of the newest one */
     char *backup_error;         /* why the last attempt failed, or "" */
-    uint32_t plain_connections; /* open TCP connections without TLS */
+    uint32_t plain_connections; /* open connections that tls = require would refuse */
     int32_t certificate_days;   /* whole days left; negative: it has expired */
     bool has_certificate;       /* its setting `tls` is not off */
 } coord_member_info;
