@@ -178,10 +178,14 @@ class Readme(unittest.TestCase):
         self.assertEqual(self.cell.ctl("stat", "/shop").returncode, 1)
 
     def test_the_recipe_of_the_children(self):
-        self.assertEqual(len(blocks("sh", "docs/recipes.md")), 1)
+        self.assertEqual(len(blocks("sh", "docs/recipes.md")), 2)
         self.assertRegex(self.run_shell(0, "docs/recipes.md"),
                          r"(?m)^child-added +/jobs/two  revision \d+ ")
         self.assertEqual(self.cell.ctl("stat", "/jobs").returncode, 1)
+
+    def test_the_recipe_of_a_job_in_steps(self):
+        self.assertIn("migrating\n", self.run_shell(1, "docs/recipes.md"))
+        self.cell.ok("rm", "/release")
 
 
 class Links(unittest.TestCase):

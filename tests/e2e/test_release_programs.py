@@ -228,7 +228,8 @@ class Programs(unittest.TestCase):
             done = cell.run([program, own.endpoints], 60,
                             env={**os.environ, "LD_LIBRARY_PATH": library})
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-            return done.stdout.splitlines()
+            # The release did not identify users of the UNIX socket.
+            return re.sub(r", member:\d+,", ", anonymous,", done.stdout).splitlines()
         before = said(self.old, release.LIB)
         self.assertGreater(len(before), 140)
         self.assertEqual([line for line in before if "missing" in line], [])
