@@ -66,24 +66,59 @@ static bool replace_context(struct tls *t, SSL_CTX *context, char *why)
     return true;
 }
 
+static bool is_older(const X509_CRL *a, const X509_CRL *b)
+{
+    ASN1_INTEGER *of_a = X509_CRL_get_ext_d2i(a, NID_crl_number, NULL, NULL);
+    ASN1_INTEGER *of_b = X509_CRL_get_ext_d2i(b, NID_crl_number, NULL, NULL);
+    int order = of_a != NULL && of_b != NULL
+                    ? ASN1_INTEGER_cmp(of_a, of_b)
+                    : ASN1_TIME_compare(X509_CRL_get0_lastUpdate(a), X509_CRL_get0_lastUpdate(b));
+    ASN1_INTEGER_free(of_a);
+    ASN1_INTEGER_free(of_b);
+    return order < 0;
+}
+
+/* Adds the old lists that have no successor from their CA: a folder that is replaced, rolled back
+ * or unmounted must not readmit anybody. Returns false if a list was rolled back. */
+static bool keep_unreplaced(STACK_OF(X509_CRL) * lists, const STACK_OF(X509_CRL) * old)
+{
+    bool current = true;
+    int count = sk_X509_CRL_num(lists);
+    for (int i = 0; i < sk_X509_CRL_num(old); i++) {
+        X509_CRL *previous = sk_X509_CRL_value(old, i);
+        bool found = false, replaced = false;
+        for (int j = 0; j < count && !replaced; j++) {
+            const X509_CRL *list = sk_X509_CRL_value(lists, j);
+            if (X509_CRL_cmp(list, previous) == 0) { /* the same issuer */
+                found = true;
+                replaced = !is_older(list, previous);
+            }
+        }
+        if (!replaced)
+            CHECK(X509_CRL_up_ref(previous) && sk_X509_CRL_push(lists, previous) > 0);
+        current = current && (replaced || !found);
+    }
+    return current;
+}
+
 static bool reload_lists(struct tls *t, SSL_CTX *context, struct tls_reload *r)
 {
     STACK_OF(X509_CRL) *old = t->lists;
     STACK_OF(X509_CRL) *lists = tls_files_revocations(t->dir, context, r->why);
     if (lists == NULL)
         return false;
-    /* Without crl.pem the old lists stay until a restart: a folder that is replaced or
-     * unmounted must not readmit anybody. */
-    if (sk_X509_CRL_num(lists) == 0) {
-        sk_X509_CRL_free(lists);
-        return true;
-    }
+    bool current = keep_unreplaced(lists, old);
+    if (!current)
+        (void)snprintf(
+            r->why, TLS_WHY_BYTES,
+            "%.240s/crl.pem: older than the list in force; restore the newer one before a restart",
+            t->dir);
     (void)pthread_mutex_lock(&t->mutex);
     t->lists = lists;
     (void)pthread_mutex_unlock(&t->mutex);
     sk_X509_CRL_pop_free(old, X509_CRL_free);
     r->cut = connections_cut(t, is_peer_revoked);
-    return true;
+    return current;
 }
 
 struct tls_reload tls_reload(struct tls *t)

@@ -12,6 +12,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
+#include "libcoord/base/tls_key.h"
 
 struct file {
     char path[PATH_MAX + sizeof "/cert.pem"];
@@ -143,9 +144,14 @@ static bool read_key(const struct file *f, SSL_CTX *context)
     BIO_free(bio);
     if (key == NULL)
         return fail(f, "incomplete, encrypted, or not a PEM private key", "");
+    char group[TLS_KEY_GROUP_BYTES] = "";
+    (void)EVP_PKEY_get_group_name(key, group, sizeof group, NULL);
+    bool supported = tls_key_is_supported(EVP_PKEY_get0_type_name(key), group);
     bool fits =
         SSL_CTX_use_PrivateKey(context, key) == 1 && SSL_CTX_check_private_key(context) == 1;
     EVP_PKEY_free(key);
+    if (!supported)
+        return fail(f, TLS_KEY_UNSUPPORTED, "");
     return fits || fail(f, "the key does not match the certificate in cert.pem", "");
 }
 

@@ -3,13 +3,14 @@
 
 import contextlib
 import os
+import pathlib
 import shutil
 import unittest
 
 import cell
 import manual
 import release
-from secure import REQUIRE, Certs, Secured
+from secure import REQUIRE, Certs, Secured, openssl
 
 
 def answer_to_plain(port: int, program: str = cell.COORDCTL) -> str:
@@ -64,6 +65,63 @@ class Closed(unittest.TestCase):
         with self.own.begin("member", "add") as add:
             self.assertIn("--tls require --tls-dir FOLDER coord1.", add.line(1))
             self.assertIn("cert member DIR 2", add.line(2))
+
+    def test_an_older_list_or_that_of_another_ca_readmits_nobody(self) -> None:
+        other, files = Certs(self.own.top), pathlib.Path(self.server.directory, "tls")
+        users, lists = [], []
+        for certs, name in (self.certs, "a"), (self.certs, "b"), (other, "c"):
+            users.append(certs.user(name))
+            shutil.copy(files / "ca.pem", users[-1])
+            certs.ok("revoke", name)
+            lists.append((certs.dir / "crl.pem").read_bytes())
+
+        def is_revoked(user: int) -> bool:
+            return "revoked" in self.own.ctl(f"--tls-dir={users[user]}", "stat", "/").stderr
+        (files / "ca.pem").write_bytes(b"".join((c.dir / "ca/ca.pem").read_bytes() for c in (self.certs, other)))
+        (files / "crl.pem").write_bytes(lists[1])
+        cell.until(lambda: is_revoked(1), 20, "revoked")
+        (files / "crl.pem").write_bytes(lists[0])
+        cell.until(lambda: "older than the list in force" in self.server.said(), 20, "logged")
+        (files / "crl.pem").write_bytes(lists[2])
+        cell.until(lambda: is_revoked(2), 20, "revoked by the other CA")
+        self.assertTrue(is_revoked(1))
+
+    def issue(self, name: str, issuer: pathlib.Path | None, curve: str = "P-256") -> pathlib.Path:
+        """A certificate of member 1 that is also a CA, followed by its chain."""
+        folder = pathlib.Path(self.own.top, name)
+        folder.mkdir()
+        signer = ("-CA", issuer / "cert.pem", "-CAkey", issuer / "key.pem") if issuer else ()
+        cert = openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", f"ec_paramgen_curve:{curve}", "-nodes",
+                       "-subj", f"/CN={name}", "-keyout", folder / "key.pem", *signer,
+                       "-addext", "subjectAltName=DNS:coord-member,DNS:coord-member-1")
+        (folder / "cert.pem").write_text(cert + ((issuer / "cert.pem").read_text() if issuer else ""))
+        openssl("x509", "-in", issuer / "ca.pem" if issuer else folder / "cert.pem",
+                "-trustout", "-out", folder / "ca.pem")
+        return folder
+
+    def test_a_key_that_tls_1_3_cannot_use_is_not_loaded(self) -> None:
+        folder = self.issue("odd", self.certs.dir / "ca", "secp256k1")
+        self.assertIn("unsupported key type", self.own.ctl(f"--tls-dir={folder}", "stat", "/").stderr)
+        shutil.copytree(folder, self.server.directory + "/tls", dirs_exist_ok=True)
+        cell.until(lambda: "unsupported key type" in self.server.said(), 20, "logged")
+        self.own.ok("stat", "/")
+
+    def test_a_client_refuses_a_member_of_a_revoked_intermediate_ca(self) -> None:
+        root = self.issue("root", None)
+        middle = self.issue("middle", root)
+        self.server.stop()
+        self.server.start(*REQUIRE, "--tls-dir", str(self.issue("member", middle)))
+        self.server.wait_started()
+        self.own.tls = str(self.issue("client", middle))
+        (root / "index").touch()
+        (root / "conf").write_text(f"[own]\ndatabase={root}/index\n")
+        ca = ("ca", "-config", root / "conf", "-name", "own", "-md", "sha256", "-crldays", "9",
+              "-cert", root / "cert.pem", "-keyfile", root / "key.pem")
+        openssl(*ca, "-gencrl", "-out", self.own.tls + "/crl.pem")
+        self.own.ok("stat", "/")
+        openssl(*ca, "-revoke", middle / "cert.pem")
+        openssl(*ca, "-gencrl", "-out", self.own.tls + "/crl.pem")
+        self.assertIn("the server's certificate is revoked", self.own.ctl("stat", "/").stderr)
 
     def test_own_names_and_spiffe_ids(self) -> None:
         self.server.stop()

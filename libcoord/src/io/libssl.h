@@ -14,7 +14,7 @@
     X(BIO_ctrl_pending) X(BIO_free) X(BIO_new) X(BIO_new_mem_buf) X(BIO_read) X(BIO_s_mem) \
     X(BIO_write) X(CRYPTO_secure_clear_free) X(ERR_clear_error) X(ERR_peek_error) \
     X(ERR_peek_last_error) X(ERR_reason_error_string) X(EVP_PKEY_free) X(OPENSSL_init_ssl) \
-    X(PEM_bytes_read_bio_secmem) X(PEM_read_bio_X509) X(PEM_read_bio_X509_CRL) X(SSL_CTX_ctrl) \
+    X(PEM_bytes_read_bio_secmem) X(PEM_read_bio_X509_AUX) X(PEM_read_bio_X509_CRL) X(SSL_CTX_ctrl) \
     X(SSL_CTX_free) X(SSL_CTX_get0_certificate) X(SSL_CTX_get_cert_store) X(SSL_CTX_new) \
     X(SSL_CTX_use_certificate) X(SSL_certs_clear) X(SSL_ctrl) X(SSL_do_handshake) X(SSL_free) \
     X(SSL_get_error) X(SSL_get_verify_result) X(SSL_new) X(SSL_read) X(SSL_set1_host) \
@@ -23,6 +23,7 @@
     X(TLS_client_method) X(X509_CRL_free) X(X509_STORE_CTX_get_error) \
     X(X509_STORE_CTX_set_error) X(X509_STORE_add_cert) X(X509_STORE_add_crl) \
     X(X509_STORE_set_flags) X(X509_check_private_key) X(X509_free) \
+    X(EVP_PKEY_get0_type_name) X(EVP_PKEY_get_group_name) \
     X(X509_verify_cert_error_string) X(d2i_AutoPrivateKey)
 /* clang-format on */
 

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/base/tls_key.h"
 #include "libcoord/src/inner.h"
 #include "libcoord/src/io/libssl.h"
 
@@ -145,12 +146,13 @@ static bool add_next(SSL_CTX *context, enum file_kind kind, BIO *bio)
     X509_STORE *store = libssl.SSL_CTX_get_cert_store(context);
     if (kind == FILE_CRL) {
         X509_CRL *crl = libssl.PEM_read_bio_X509_CRL(bio, NULL, NULL, no_password);
-        bool added = crl != NULL && libssl.X509_STORE_add_crl(store, crl) &&
-                     libssl.X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
+        bool added =
+            crl != NULL && libssl.X509_STORE_add_crl(store, crl) &&
+            libssl.X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
         libssl.X509_CRL_free(crl);
         return added;
     }
-    X509 *cert = libssl.PEM_read_bio_X509(bio, NULL, NULL, no_password);
+    X509 *cert = libssl.PEM_read_bio_X509_AUX(bio, NULL, NULL, no_password);
     if (cert == NULL)
         return false;
     bool added;
@@ -193,9 +195,14 @@ static bool check_key(struct tls_folder *f, const struct file_set *set)
     EVP_PKEY *key = parse_key(&set->files[FILE_KEY]);
     if (key == NULL)
         return refuse(f, FILE_KEY, "is incomplete, encrypted, or not a key in PEM format");
+    char group[TLS_KEY_GROUP_BYTES] = "";
+    (void)libssl.EVP_PKEY_get_group_name(key, group, sizeof group, NULL);
+    bool supported = tls_key_is_supported(libssl.EVP_PKEY_get0_type_name(key), group);
     bool fits = libssl.X509_check_private_key(libssl.SSL_CTX_get0_certificate(set->context), key);
     libssl.EVP_PKEY_free(key);
     erase_traces();
+    if (!supported)
+        return refuse(f, FILE_KEY, TLS_KEY_UNSUPPORTED);
     return fits || refuse(f, FILE_KEY, "the key does not match cert.pem");
 }
 
