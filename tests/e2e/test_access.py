@@ -83,6 +83,12 @@ class Access(unittest.TestCase):
         self.give("/", "admin")
         self.cell.ok(*self.alice, "backup", "file", cwd=self.top)
 
+    def test_rm_ends_at_an_unreadable_child(self) -> None:
+        self.give("/shop/stock", "none")
+        done = self.cell.ctl(*self.alice, "rm", "-r", "/shop")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("/shop: the node has children that you may not read", done.stderr)
+
     def test_followers_end_when_they_lose_their_right(self) -> None:
         followers = [self.enterContext(self.cell.begin(*self.alice, *command, "/shop/stock"))
                      for command in (["watch"], ["leader", "--follow"])]

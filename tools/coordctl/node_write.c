@@ -213,6 +213,10 @@ int node_make_directory(struct cell *cell, const struct arguments *a)
 
 /* ---- rm ---- */
 
+/* Listings omit unreadable children. One empty listing of a node that had children may be a race;
+ * after this many in a row, rm gives up. */
+enum { EMPTY_LISTINGS_MAX = 16 };
+
 /* Paths still to be deleted. A node whose children have been pushed is met again
  * after them. */
 struct removal {
@@ -246,6 +250,7 @@ static coord_error push_children(struct removal *r, const char *path)
 
 static int remove_all(struct removal *r)
 {
+    int empty_listings = 0;
     while (r->count > 0) {
         size_t top = r->count - 1;
         bool is_first = top == 0;
@@ -260,6 +265,10 @@ static int remove_all(struct removal *r)
             r->count--;
             free(path);
         }
+        empty_listings = error == COORD_OK && r->count == top + 1 ? empty_listings + 1 : 0;
+        if (empty_listings == EMPTY_LISTINGS_MAX)
+            return cell_refused_with(r->cell, r->paths[top], COORD_ERR_NOT_EMPTY,
+                                     "the node has children that you may not read");
         if (error == COORD_ERR_NOT_EMPTY)
             return cell_refused_with(r->cell, path, error,
                                      "the node has children; -r deletes them too");
