@@ -21,6 +21,7 @@ static void opened(struct service *sv, struct client_stream *s, struct slice enc
         }
         if (access_denies_session(sv, s, l->session)) /* a repeated nonce attaches, too */
             goto out;
+        answer->opened->view = acl_view(sv->state, s->principal, l->session);
         old = streams_find(sv, l->stream);
         if (old != NULL && old != s)
             streams_end(sv, old, STREAM_STATUS_OK, "another stream took the session over");
@@ -29,7 +30,7 @@ static void opened(struct service *sv, struct client_stream *s, struct slice enc
         if (!answer->opened->held)
             leases_renew(sv, l);
     }
-    streams_begun(sv, s, encoded);
+    streams_begun(sv, s, answer);
     if (answer->status != COORD__V1__STATUS__OK)
         streams_end(sv, s, STREAM_STATUS_OK, "");
 out:

@@ -16,7 +16,6 @@ static void attach(struct service *sv, struct client_stream *s, const Coord__V1_
     struct lease *l = leases_find(sv, asked->session);
     Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
     Coord__V1__SessionOpened opened = COORD__V1__SESSION_OPENED__INIT;
-    struct buffer packed = BUFFER_INIT;
     struct client_stream *old;
 
     if ((!confirmed && !status_lease_valid(sv)) || (l != NULL && l->expiring)) {
@@ -47,6 +46,8 @@ static void attach(struct service *sv, struct client_stream *s, const Coord__V1_
         opened.held = state_session_hold(sv->state, asked->session) != STATE_HOLD_NONE;
         if (!opened.held)
             leases_renew(sv, l);
+        opened.view = acl_view(sv->state, s->principal, asked->session);
+        opened.has_lists = acl_any(sv->state);
         opened.session = asked->session;
         opened.secret = asked->secret;
         opened.ttl_ms = l->ttl_ms;
@@ -54,10 +55,7 @@ static void attach(struct service *sv, struct client_stream *s, const Coord__V1_
         answer.body_case = COORD__V1__ANSWER__BODY_OPENED;
         answer.opened = &opened;
     }
-    coord__v1__answer__pack(&answer,
-                            buffer_extend(&packed, coord__v1__answer__get_packed_size(&answer)));
-    streams_begun(sv, s, buffer_slice(&packed));
-    buffer_release(&packed);
+    streams_begun(sv, s, &answer);
     if (answer.status != COORD__V1__STATUS__OK)
         streams_end(sv, s, STREAM_STATUS_OK, "");
     else

@@ -211,7 +211,7 @@ void streams_answer_status(struct service *sv, struct client_stream *s, uint64_t
 /* To a read; `cached`: it may be kept. */
 void streams_answer_read(struct service *sv, struct client_stream *s, uint64_t seq, bool cached,
                          struct slice answer);
-void streams_begun(struct service *sv, struct client_stream *s, struct slice answer);
+void streams_begun(struct service *sv, struct client_stream *s, const Coord__V1__Answer *begun);
 void streams_invalidate(struct service *sv, struct client_stream *s, uint64_t number,
                         struct slice path);
 void streams_cache_lease(struct service *sv, struct client_stream *s, uint64_t stamp,

@@ -160,14 +160,10 @@ void requests_refuse_session(struct service *sv, struct client_stream *s, enum e
                              const char *why)
 {
     Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
-    struct buffer packed = BUFFER_INIT;
 
     answer.status = (Coord__V1__Status)e;
     answer.message = (char *)(uintptr_t)why;
-    coord__v1__answer__pack(&answer,
-                            buffer_extend(&packed, coord__v1__answer__get_packed_size(&answer)));
-    streams_begun(sv, s, buffer_slice(&packed));
-    buffer_release(&packed);
+    streams_begun(sv, s, &answer);
     streams_end(sv, s, STREAM_STATUS_OK, "");
 }
 

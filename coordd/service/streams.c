@@ -228,13 +228,19 @@ void streams_answer_status(struct service *sv, struct client_stream *s, uint64_t
     streams_answer_message(sv, s, seq, read, &answer);
 }
 
-void streams_begun(struct service *sv, struct client_stream *s, struct slice answer)
+void streams_begun(struct service *sv, struct client_stream *s, const Coord__V1__Answer *begun)
 {
+    struct buffer packed = BUFFER_INIT;
+    struct slice answer;
+
     if (s->closing || s->overflown)
         return;
-    answer = for_client(sv, answer);
+    coord__v1__answer__pack(begun,
+                            buffer_extend(&packed, coord__v1__answer__get_packed_size(begun)));
+    answer = for_client(sv, buffer_slice(&packed));
     item_header(s, ITEM_BEGUN, answer.length);
     buffer_put(&s->out, answer.data, answer.length);
+    buffer_release(&packed);
     touched(sv, s);
     status_tell_members(sv, s);
 }

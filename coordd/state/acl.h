@@ -72,6 +72,8 @@ void acl_explain(struct acl_verdict v, const char *principal, enum acl_right nee
 const char *acl_right_name(enum acl_right right);
 /* A session that a user's certificate opened is attached only by that name. */
 bool acl_may_attach(const struct state *s, const char *principal, uint64_t session);
+/* SessionOpened.view of a connection that has attached the session. */
+uint64_t acl_view(const struct state *s, const char *principal, uint64_t session);
 
 /* ---- lists and their records (acl.c) ---- */
 

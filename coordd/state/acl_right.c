@@ -6,6 +6,7 @@
 #include "coordd/state/path.h"
 #include "coordd/state/session.h"
 #include "coordd/state/who.h"
+#include "libcoord/base/hash.h"
 
 bool acl_any(const struct state *s)
 {
@@ -87,4 +88,14 @@ bool acl_may_attach(const struct state *s, const char *principal, uint64_t sessi
     const struct session *found = sessions_find(s, session);
     const char *owner = found == NULL ? "" : found->principal;
     return strcmp(owner, principal) == 0 || !who_is_certified_user(slice_of_string(owner));
+}
+
+uint64_t acl_view(const struct state *s, const char *principal, uint64_t session)
+{
+    struct slice name = slice_of_string(principal);
+    const struct session *found = sessions_find(s, session);
+    struct slice opener = found == NULL ? name : slice_of_string(found->principal);
+    if (slice_equal(name, opener) || (who_is_operator(name) && who_is_operator(opener)))
+        return 0;
+    return who_is_operator(name) ? 1 : hash_bytes(0, name) | 2;
 }

@@ -254,6 +254,8 @@ void bench_begun(struct bench *b, enum err status)
     opened.secret = (ProtobufCBinaryData){sizeof secret, secret};
     opened.ttl_ms = b->ttl_ms;
     opened.last_seq = b->last_seq;
+    opened.view = b->view;
+    opened.has_lists = b->has_lists;
     Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
     answer.status = (Coord__V1__Status)status;
     if (status == ERR_OK) {

@@ -63,7 +63,9 @@ struct bench {
     bool in_order;     /* of the writes that are submitted */
     bool always;       /* of the reads */
     uint64_t last_seq; /* that the server tells to an Attach */
-    uint32_t ttl_ms;   /* that it grants */
+    uint64_t view;
+    bool has_lists;
+    uint32_t ttl_ms; /* that it grants */
 };
 
 /* Three endpoints a:1, b:1, c:1. */

@@ -425,9 +425,13 @@ static void test_session_watch__its_timeout_releases_the_answers_behind_it(void)
 
 static void test_session_watch__a_connection_with_another_right_brings_a_resync(void)
 {
-    static const enum err answers[] = {ERR_PERMISSION, ERR_PERMISSION, ERR_OK, ERR_NO_NODE};
+    static const enum err answers[] = {ERR_PERMISSION, ERR_PERMISSION, ERR_OK,
+                                       ERR_NO_NODE,    ERR_OK,         ERR_OK};
+    static const uint64_t views[] = {2, 2, 0, 0, 3, 4};
     watching();
-    for (uint32_t i = 0; i < 4; i++) {
+    for (uint32_t i = 0; i < sizeof views / sizeof views[0]; i++) {
+        b->view = views[i];
+        b->has_lists = views[i] != 4;
         bench_down(b);
         bench_clear(b);
         bench_wait_ms(b, 100); /* the pause before it connects again */

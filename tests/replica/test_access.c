@@ -305,6 +305,33 @@ static void test_access__only_admins_of_the_root_see_the_sessions_of_others(void
     bench_free(b);
 }
 
+static uint64_t view_as(const char *principal, struct bench_session *session)
+{
+    Coord__V1__SessionRequest m = COORD__V1__SESSION_REQUEST__INIT;
+    Coord__V1__Attach attach = COORD__V1__ATTACH__INIT;
+
+    attach.session = session->session;
+    attach.secret = (ProtobufCBinaryData){sizeof session->secret, session->secret};
+    m.begin_case = COORD__V1__SESSION_REQUEST__BEGIN_ATTACH;
+    m.attach = &attach;
+    b->principal = principal;
+    session->stream = bench_open(b, REPLICA_STREAM_SESSION);
+    bench_send(b, session->stream, &m.base);
+    take(session, true);
+    return reply->items[0]->begun->opened->view;
+}
+
+static void test_access__the_view_changes_with_the_rights_of_the_connection(void)
+{
+    begin();
+    CU_ASSERT_EQUAL(view_as("alice", &alice), 0);
+    CU_ASSERT_EQUAL(view_as("member:1", &root), view_as("member:2", &root));
+    CU_ASSERT_NOT_EQUAL(view_as("uid:7", &root), 0);
+    CU_ASSERT(reply->items[0]->begun->opened->has_lists);
+    CU_ASSERT_NOT_EQUAL(view_as("uid:7", &root), view_as("anonymous", &root));
+    bench_free(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -314,6 +341,7 @@ int main(int argc, char **argv)
         TEST(test_access__only_a_resumed_watch_outlasts_a_denial),
         TEST(test_access__a_list_changes_only_after_its_subtree_has_left_all_caches),
         TEST(test_access__a_users_session_is_attached_only_by_that_user),
+        TEST(test_access__the_view_changes_with_the_rights_of_the_connection),
         TEST(test_access__only_admins_of_the_root_see_the_sessions_of_others),
     };
     return run_suite("access", cases, sizeof cases / sizeof cases[0], argc, argv);

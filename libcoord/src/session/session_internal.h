@@ -113,8 +113,7 @@ struct client_watch {
     bool started;        /* an event or the answer came: later answers wait for its events */
     bool throttled;      /* its last registration was */
     bool asked;          /* on this link */
-    bool denied;         /* its last registration was */
-    bool resynced;       /* since that answer, so `denied` may be out of date */
+    bool owes_resync;    /* the rights may have changed with the connection */
     uint64_t token;      /* 0 once told */
     int64_t deadline_ns; /* of the token */
     uint64_t request;    /* number of the registration on this link */
@@ -203,6 +202,7 @@ struct client_session {
     struct client_caching caching;
 
     struct avl watches;
+    uint64_t view; /* the last SessionOpened.view */
     struct list watch_queue, watch_asked;
     uint32_t lapsed_count; /* watches that are `started` and `throttled`: their events are late */
 
@@ -314,6 +314,7 @@ void client_watch_event(struct client_session *s, const Coord__V1__Event *event)
 void client_watches_tick(struct client_session *s); /* deadlines */
 void client_watches_send(struct client_session *s);
 int64_t client_watches_wake(const struct client_session *s); /* the next retry */
+void client_watches_set_view(struct client_session *s, uint64_t view, bool has_lists);
 void client_watches_unlinked(struct client_session *s);
 void client_watches_safe(struct client_session *s);
 void client_watches_finish(struct client_session *s, bool tell);

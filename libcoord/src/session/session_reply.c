@@ -64,6 +64,8 @@ static bool opened(struct client_session *s, const Coord__V1__Answer *answer)
     s->adopting = false;
     if (o != NULL && o->ttl_ms != 0)
         s->ttl_ms = o->ttl_ms;
+    if (o != NULL)
+        client_watches_set_view(s, o->view, o->has_lists);
     return true;
 }
 

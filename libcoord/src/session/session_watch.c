@@ -196,21 +196,27 @@ int64_t client_watches_wake(const struct client_session *s)
 
 /* Without a certificate, the UNIX socket and TCP give different principals. So a new connection
  * can change the right although no list has changed, and the server sends no RESYNC for that. */
-static void note_right(struct client_session *s, struct client_watch *w, bool denied,
-                       uint64_t revision)
+void client_watches_set_view(struct client_session *s, uint64_t view, bool has_lists)
 {
-    if (w->answered && !w->resynced && denied != w->denied) {
-        Coord__V1__Event *event = arena_try(&s->arena, sizeof *event);
-        if (event == NULL)
-            return; /* the next registration tries again */
-        coord__v1__event__init(event);
-        event->watch = w->id;
-        event->kind = COORD__V1__EVENT__KIND__RESYNC;
-        event->revision = w->seen = revision > w->seen ? revision : w->seen;
-        client_effect_add(s, CLIENT_EFFECT_WATCHED)->event = event;
+    bool changed = has_lists && view != s->view;
+    s->view = view;
+    for (struct avl_node *at = avl_first(&s->watches); changed && at != NULL; at = avl_next(at)) {
+        struct client_watch *w = container_of(at, struct client_watch, node);
+        w->owes_resync |= w->started;
     }
-    w->denied = denied;
-    w->resynced = false;
+}
+
+static void resync(struct client_session *s, struct client_watch *w, uint64_t revision)
+{
+    Coord__V1__Event *event = arena_try(&s->arena, sizeof *event);
+    if (event == NULL)
+        return; /* the next registration tries again */
+    coord__v1__event__init(event);
+    event->watch = w->id;
+    event->kind = COORD__V1__EVENT__KIND__RESYNC;
+    event->revision = w->seen = revision > w->seen ? revision : w->seen;
+    client_effect_add(s, CLIENT_EFFECT_WATCHED)->event = event;
+    w->owes_resync = false;
 }
 
 void client_watch_answered(struct client_session *s, uint64_t request,
@@ -230,8 +236,8 @@ void client_watch_answered(struct client_session *s, uint64_t request,
         client_link_redirect(s, answer->message);
         return;
     }
-    if (status == ERR_OK || status == ERR_NO_NODE || status == ERR_PERMISSION)
-        note_right(s, w, status == ERR_PERMISSION, answer->revision);
+    if (w->owes_resync && (status == ERR_OK || status == ERR_NO_NODE || status == ERR_PERMISSION))
+        resync(s, w, answer->revision);
     list_remove(&w->link);
     if (status == ERR_NO_NODE)
         status = ERR_OK; /* a name that does not exist can be watched */
@@ -300,7 +306,7 @@ void client_watch_event(struct client_session *s, const Coord__V1__Event *event)
         w->seen = event->revision;
     start(w);
     client_effect_add(s, CLIENT_EFFECT_WATCHED)->event = event;
-    w->resynced |= event->kind == COORD__V1__EVENT__KIND__RESYNC;
+    w->owes_resync &= event->kind != COORD__V1__EVENT__KIND__RESYNC;
 }
 
 void client_watches_unlinked(struct client_session *s)
