@@ -5,6 +5,11 @@
 
 /* ---- sending ---- */
 
+static void repeat_later(struct paxos *p)
+{
+    p->hellos.repeat_at_ns = ns_min(p->hellos.repeat_at_ns, p->now_ns + ms_to_ns(HELLO_REPEAT_MS));
+}
+
 static void send_hello(struct paxos *p, uint32_t to_mask, uint32_t to_id, bool ask,
                        struct paxos_effects *out)
 {
@@ -25,7 +30,7 @@ static void send_hello(struct paxos *p, uint32_t to_mask, uint32_t to_id, bool a
     out->sends[out->sends_count - 1].to_id = to_id;
     buffer_release(&list);
     buffer_release(&b);
-    p->hellos.repeat_at_ns = ns_min(p->hellos.repeat_at_ns, p->now_ns + ms_to_ns(HELLO_REPEAT_MS));
+    repeat_later(p);
 }
 
 void hello_tell(struct paxos *p, uint32_t id, struct paxos_effects *out)
@@ -176,6 +181,7 @@ void hello_on_message(struct paxos *p, const struct paxos_event *e, struct paxos
     else if (hello_may_ask(p, 1u << place, p->leader.ballot) == 0)
         leader_on_link(p, (uint32_t)place, true, out); /* repeat what was withheld (H3) */
     set_peer(p, (uint32_t)place, h);
+    repeat_later(p); /* this Hello may be outdated, or the next one may get lost */
     merge_hold(p, h.hold, out);
     if (h.stored <= p->config.level)
         record_raise(p, h.stored, out);
