@@ -306,6 +306,8 @@ int force_session_kill(struct cell *cell, const struct arguments *a)
 
 /* ---- step-down ---- */
 
+enum { STEP_DOWN_TRIES_MAX = 3, STEP_DOWN_AGAIN_MS = 1000 };
+
 /* 0: nobody leads. */
 static coord_error leader_now(struct cell *cell, uint32_t *ret)
 {
@@ -316,6 +318,21 @@ static coord_error leader_now(struct cell *cell, uint32_t *ret)
     *ret = status->leader;
     coord_status_free(status);
     return COORD_OK;
+}
+
+/* Waits until `before` no longer leads, or until it has led again for STEP_DOWN_AGAIN_MS. */
+static coord_error await_successor(struct cell *cell, uint32_t before, int64_t end_ms,
+                                   uint32_t *ret_now)
+{
+    for (int64_t since_ms = signals_now_ms();; pause_a_moment()) {
+        coord_error error = leader_now(cell, ret_now);
+        int64_t now_ms = signals_now_ms();
+        if (*ret_now == 0)
+            since_ms = now_ms;
+        if (error != COORD_OK || (*ret_now != 0 && *ret_now != before) || now_ms >= end_ms ||
+            now_ms - since_ms >= STEP_DOWN_AGAIN_MS)
+            return error;
+    }
 }
 
 static coord_error hand_over(struct cell *cell, const struct arguments *a, uint32_t *ret_before,
@@ -330,13 +347,14 @@ static coord_error hand_over(struct cell *cell, const struct arguments *a, uint3
     *ret_now = *ret_before;
     if (error != COORD_OK || (a->to != 0 && a->to == *ret_before))
         return error;
-    error = coord_step_down(cell->client, (uint32_t)a->to, a->deadline_ms);
-    while (error == COORD_OK && signals_now_ms() < end_ms) {
-        error = leader_now(cell, ret_now);
-        if (*ret_now != 0 && *ret_now != *ret_before)
-            break;
-        pause_a_moment();
-    }
+    /* If the successor is slow to stand, the old leader can be elected again. */
+    int tries = a->to == 0 ? STEP_DOWN_TRIES_MAX : 1;
+    do {
+        if (tries-- > 0)
+            error = coord_step_down(cell->client, (uint32_t)a->to, a->deadline_ms);
+        if (error == COORD_OK)
+            error = await_successor(cell, *ret_before, end_ms, ret_now);
+    } while (error == COORD_OK && *ret_now == *ret_before && signals_now_ms() < end_ms);
     return error;
 }
 
