@@ -152,6 +152,12 @@ static void propose_found(struct paxos *p, struct cell_config *list, struct paxo
     }
 }
 
+static void reset_window(struct leader_peer *peer)
+{
+    peer->backlog_window = LEADER_BACKLOG_BYTES_MIN;
+    peer->fastest_ns = NEVER_NS;
+}
+
 void leader_clear_place(struct paxos *p, uint32_t place, uint64_t held)
 {
     struct leader_peer *peer = &p->leader.peers[place];
@@ -159,6 +165,7 @@ void leader_clear_place(struct paxos *p, uint32_t place, uint64_t held)
     *peer = (struct leader_peer){.next = held + 1, .anchor = held};
     peer->answered_ns = peer->granted_ns = peer->cut_told_ns = LEADER_LONG_AGO_NS;
     peer->progress_ns = peer->listed_ns = p->now_ns;
+    reset_window(peer);
 }
 
 void leader_begin(struct paxos *p, struct paxos_effects *out)
@@ -299,19 +306,31 @@ static uint32_t peers_at(const struct paxos *p, uint64_t next)
     return mask;
 }
 
-static bool has_room_in_flight(const struct leader_peer *peer)
+/* Clients and the batch size pace new entries. Nothing paces a backlog: sent at once, it would
+ * delay the heartbeats of a narrow link for longer than the lease. */
+static uint64_t window_bytes(const struct paxos *p, const struct leader_peer *peer)
+{
+    bool backlog = peer->next <= p->acceptor.chosen || peer->next < p->leader.barrier_slot;
+
+    return backlog ? peer->backlog_window : LEADER_PEER_BYTES;
+}
+
+static bool has_room_in_flight(const struct paxos *p, const struct leader_peer *peer)
 {
     return peer->next - 1 - peer->anchor < (peer->probing ? 1 : LEADER_PEER_WINDOW) &&
-           peer->flight_bytes < LEADER_PEER_BYTES;
+           peer->flight_bytes < window_bytes(p, peer);
 }
 
 /* Those of them that get what the others get: of the rest each is sent one entry, and
  * waited for, or has enough to do. */
-static uint32_t together(const struct paxos *p, uint32_t mask)
+static uint32_t together(const struct paxos *p, uint32_t mask, uint64_t window)
 {
-    for (uint32_t i = 0; i < p->membership.places; i++)
-        if (p->leader.peers[i].probing || !has_room_in_flight(&p->leader.peers[i]))
+    for (uint32_t i = 0; i < p->membership.places; i++) {
+        const struct leader_peer *peer = &p->leader.peers[i];
+
+        if (peer->probing || !has_room_in_flight(p, peer) || window_bytes(p, peer) < window)
             mask &= ~(1u << i);
+    }
     return mask;
 }
 
@@ -362,7 +381,7 @@ static void advance_peers(struct paxos *p, uint32_t mask, const struct message *
 }
 
 /* What is no longer in memory is read for one member at a time. */
-static void read_for(struct paxos *p, uint32_t index, struct paxos_effects *out)
+static void read_for(struct paxos *p, uint32_t index, uint64_t room, struct paxos_effects *out)
 {
     struct leader_peer *peer = &p->leader.peers[index];
     struct paxos_read *read = paxos_effects_read(out);
@@ -371,7 +390,7 @@ static void read_for(struct paxos *p, uint32_t index, struct paxos_effects *out)
     read->token = peer->read_token;
     read->first_slot = peer->next;
     read->last_slot = peer->probing ? peer->next : p->acceptor.log.first - 1;
-    read->bytes_max = READ_BYTES_MAX;
+    read->bytes_max = room < READ_BYTES_MAX ? room : READ_BYTES_MAX;
 }
 
 /* Send entries to `index` and to all that stand where it stands. Returns the
@@ -382,12 +401,13 @@ static uint32_t send_entries(struct paxos *p, uint32_t index, struct paxos_effec
     struct leader_peer *peer = &l->peers[index];
     uint64_t slot = peer->next;
     uint32_t mask = peers_at(p, peer->next);
-    uint64_t window = peer->probing ? 1 : LEADER_PEER_WINDOW;
+    uint64_t window = peer->probing ? 1 : LEADER_PEER_WINDOW, room, bytes = 0;
     struct message *m;
 
-    if ((mask >> index & 1) == 0 || slot >= l->next_slot || !has_room_in_flight(peer))
+    if ((mask >> index & 1) == 0 || slot >= l->next_slot || !has_room_in_flight(p, peer))
         return 0;
-    mask = peer->probing ? 1u << index : together(p, mask);
+    room = window_bytes(p, peer) - peer->flight_bytes;
+    mask = peer->probing ? 1u << index : together(p, mask, window_bytes(p, peer));
     if (slot <= p->acceptor.floor) {
         if (p->now_ns - peer->cut_told_ns >= ms_to_ns(LEADER_RESEND_MS)) {
             peer->cut_told_ns = p->now_ns;
@@ -396,13 +416,15 @@ static uint32_t send_entries(struct paxos *p, uint32_t index, struct paxos_effec
         return 0;
     }
     if (slot < p->acceptor.log.first) {
-        read_for(p, index, out);
+        read_for(p, index, room, out);
         return 0;
     }
     m = start_accept(p, mask, slot - 1, out);
-    while (slot < l->next_slot && slot - peer->next < window &&
-           message_add(m, log_get(&p->acceptor.log, slot)))
+    while (slot < l->next_slot && slot - peer->next < window && bytes < room &&
+           message_add(m, log_get(&p->acceptor.log, slot))) {
+        bytes += m->entries[m->entries_count - 1].value->length;
         slot++;
+    }
     advance_peers(p, mask, m);
     return mask;
 }
@@ -509,11 +531,26 @@ static void on_gap(struct paxos *p, struct leader_peer *peer, uint64_t held, uin
     p->leader.dirty = true;
 }
 
+/* `landed` bytes have left a full window. In each round trip it doubles while messages queue for
+ * less than an eighth of the lease, and halves if they queue for more than a third. */
+static void adapt_window(const struct paxos *p, struct leader_peer *peer, uint64_t landed)
+{
+    int64_t queued_ns = peer->stalest_ns - peer->fastest_ns - ms_to_ns(p->config.heartbeat_ms);
+    uint64_t window = peer->backlog_window, step = landed < window ? landed : window;
+
+    if (queued_ns < lease_ns(p) / 8)
+        window = window + step < LEADER_PEER_BYTES ? window + step : LEADER_PEER_BYTES;
+    else if (queued_ns > lease_ns(p) / 3)
+        window = higher(window - step / 2, LEADER_BACKLOG_BYTES_MIN);
+    peer->backlog_window = window;
+}
+
 void leader_on_accepted(struct paxos *p, uint32_t from, const struct message *m,
                         struct paxos_effects *out)
 {
     struct leader *l = &p->leader;
     struct leader_peer *peer = &l->peers[from];
+    uint64_t flight_bytes = peer->flight_bytes;
 
     if (p->role != PAXOS_LEADER || m->ballot != l->ballot)
         return;
@@ -523,8 +560,11 @@ void leader_on_accepted(struct paxos *p, uint32_t from, const struct message *m,
 
         if (sent_ns > peer->progress_ns && peer->arrived_ns <= peer->progress_ns)
             peer->arrived_ns = p->now_ns;
+        peer->stalest_ns = ns_max(peer->stalest_ns, p->now_ns - peer->answered_ns);
         peer->answered_ns = ns_max(peer->answered_ns, sent_ns);
         peer->low = m->low;
+        peer->granting = m->granted;
+        peer->fastest_ns = ns_min(peer->fastest_ns, p->now_ns - sent_ns);
         peer->answered_round = m->round > peer->answered_round ? m->round : peer->answered_round;
         if (m->granted)
             peer->granted_ns = ns_max(peer->granted_ns, sent_ns);
@@ -536,6 +576,9 @@ void leader_on_accepted(struct paxos *p, uint32_t from, const struct message *m,
         peer->progress_ns = p->now_ns;
         peer->probing = false;
         land(peer, m->held);
+        if (flight_bytes >= peer->backlog_window && peer->fastest_ns != NEVER_NS)
+            adapt_window(p, peer, flight_bytes - peer->flight_bytes);
+        peer->stalest_ns = 0;
         l->dirty = true;
     }
     if (peer->granted_ns > l->granted_ns)
@@ -588,6 +631,8 @@ void leader_on_link(struct paxos *p, uint32_t from, bool up, struct paxos_effect
     if (up)
         p->leader.heartbeat_at_ns = p->now_ns;
     p->leader.peers[from].probing = false;
+    p->leader.peers[from].granting = false;
+    reset_window(&p->leader.peers[from]);
     rewind_peer(p, &p->leader.peers[from]);
 }
 

@@ -19,9 +19,10 @@ enum {
     /* ... and bytes of them, but for the last one. So much waits on a narrow link before what is
      * sent next, and more than PAXOS_WINDOW slots never need. */
     LEADER_PEER_BYTES = 4 * 1024 * 1024,
-    LEADER_STALL_LEASES = 4, /* without getting on: step down */
-    LEADER_DEAF_LEASES = 2,  /* without a quorum's answers: step down */
-    LEADER_RESEND_MS = 150,  /* without progress at a peer that has got it all: send again */
+    LEADER_BACKLOG_BYTES_MIN = 32 * 1024, /* the window for a backlog starts here */
+    LEADER_STALL_LEASES = 4,              /* without getting on: step down */
+    LEADER_DEAF_LEASES = 2,               /* without a quorum's answers: step down */
+    LEADER_RESEND_MS = 150, /* without progress at a peer that has got it all: send again */
 };
 
 /* Of a time: never in this reign. */
@@ -36,6 +37,10 @@ struct leader_peer {
     uint64_t anchor;       /* what was sent behind this is in flight */
     uint64_t flight_bytes; /* so much of it */
     uint32_t lengths[LEADER_FLIGHT_MAX]; /* of each slot in flight, by slot modulo that */
+    uint64_t backlog_window;             /* bytes in flight at which no more backlog is sent */
+    int64_t fastest_ns;                  /* the shortest round trip on this link */
+    int64_t stalest_ns;                  /* the highest age of answered_ns since held last rose */
+    bool granting;                       /* its last answer granted the lease */
     uint64_t answered_round;
     int64_t listed_ns;   /* since when this leader has had it as a peer */
     int64_t answered_ns; /* sending time of the latest round it answered */

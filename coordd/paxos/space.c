@@ -71,22 +71,25 @@ static bool told_of_space(const struct paxos *p, uint32_t index)
            p->leader.peers[index].answered_ns != LEADER_LONG_AGO_NS;
 }
 
-/* The one that should follow: its link stands, and it holds most; with a disk that is
- * not full, if there is one. Its index, or the number of members: none. */
+/* The best linked successor: its index, or the number of members if there is none. Disk space
+ * counts first, then a granted lease (a member that just started can neither grant nor stand),
+ * then the longest log. */
 static uint32_t heir(const struct paxos *p, uint32_t among, bool *ret_space)
 {
-    uint32_t count = p->membership.places, best = count;
+    uint32_t count = p->membership.places, best = count, best_rank = 0;
     uint64_t held = 0;
 
     *ret_space = false;
     for (uint32_t i = 0; i < count; i++) {
         const struct leader_peer *peer = &p->leader.peers[i];
         bool space = told_of_space(p, i);
+        uint32_t rank = 2u * space + peer->granting;
 
-        if (i == p->membership.self || ((p->up_mask & among) >> i & 1) == 0 || space < *ret_space ||
-            (space == *ret_space && peer->held < held))
+        if (i == p->membership.self || ((p->up_mask & among) >> i & 1) == 0 || rank < best_rank ||
+            (rank == best_rank && peer->held < held))
             continue;
         best = i;
+        best_rank = rank;
         held = peer->held;
         *ret_space = space;
     }

@@ -4,6 +4,7 @@
 #include "tests/support/runner.h"
 
 #include <CUnit/CUnit.h>
+#include <string.h>
 
 #include "libcoord/base/units.h"
 
@@ -66,6 +67,46 @@ static void test_case_05__who_hands_over_keeps_no_lease(void)
 
     run_under_one_lease(c, PAXOS_LEASE_MS_DEFAULT);
     CU_ASSERT_EQUAL(leader_of(c), next);
+    cluster_free(c);
+}
+
+/* After a start, a member cannot stand until its earlier grants have run out. */
+static void test_case_05__a_member_that_just_started_is_not_the_heir(void)
+{
+    for (int i = 1; i < 3; i++) {
+        struct cluster *c = cluster_new(3);
+        int old = leader_of(c), started = (old + i) % 3;
+        struct paxos_event e = {.kind = PAXOS_EVENT_HAND_OVER};
+
+        cluster_run(c, 500);
+        cluster_crash(c, started);
+        cluster_start(c, started);
+        cluster_run(c, 150);
+        cluster_step(c, old, &e);
+        CU_ASSERT_EQUAL(cluster_leader(c, 50), 3 - old - started);
+        cluster_free(c);
+    }
+}
+
+/* The window for a backlog opens although a round trip takes more than half a lease. */
+static void test_backlog__a_distant_member_catches_up_in_few_round_trips(void)
+{
+    enum { SLOTS = 100, DELAY_MS = 90, ROUND_TRIPS = 14 };
+    static char value[40 * 1000];
+    struct cluster *c = cluster_new(3);
+    int leader = leader_of(c), away = (leader + 1) % 3;
+
+    memset(value, 'x', sizeof value - 1);
+    cluster_run(c, 100);
+    cluster_crash(c, away);
+    for (int i = 1; i <= SLOTS; i++) {
+        CU_ASSERT_TRUE(cluster_propose(c, leader, i < SLOTS ? value : "last"));
+        cluster_run(c, 5);
+    }
+    c->delay_ms = DELAY_MS;
+    cluster_start(c, away);
+    cluster_run(c, ROUND_TRIPS * 2 * DELAY_MS);
+    CU_ASSERT_TRUE(cluster_applied(c, away, "last"));
     cluster_free(c);
 }
 
@@ -257,6 +298,8 @@ static void test_case_21__a_candidate_may_sleep_at_any_point_of_an_election(void
 static const struct test_case cases[] = {
     TEST(test_case_05__who_hands_over_keeps_no_lease),
     TEST(test_case_05__also_if_only_some_hear_of_it),
+    TEST(test_case_05__a_member_that_just_started_is_not_the_heir),
+    TEST(test_backlog__a_distant_member_catches_up_in_few_round_trips),
     TEST(test_case_13__nobody_leads_before_an_entry_of_its_own_ballot),
     TEST(test_case_17__a_leader_that_hears_all_and_reaches_none_is_replaced),
     TEST(test_case_17__a_leader_that_reaches_all_and_hears_none_is_replaced),

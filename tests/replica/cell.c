@@ -61,11 +61,12 @@ static void post(struct cell *c, int from, const struct effect *e)
 static void read_log(struct cell *c, int i, const struct effect *e)
 {
     struct replica_event read = {.kind = REPLICA_EVENT_LOG_READ, .token = e->token};
+    uint64_t bytes = 0;
 
     read.entries = &c->members[i].rows[e->first_slot - 1];
     while (read.entries_count < e->last_slot - e->first_slot + 1 &&
-           read.entries[read.entries_count].value != NULL)
-        read.entries_count++;
+           read.entries[read.entries_count].value != NULL && bytes < e->bytes_max)
+        bytes += read.entries[read.entries_count++].value->length;
     cell_step(c, i, &read);
 }
 
