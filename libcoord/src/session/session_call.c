@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/base/narrow.h"
 #include "libcoord/src/session/session_internal.h"
 
 void client_calls_init(struct client_session *s)
@@ -164,7 +165,10 @@ void client_call_write(struct client_session *s, const struct client_event *even
         client_tell(s, event->token, refused, NULL, false);
         return;
     }
-    struct client_call *c = client_call_new(CLIENT_FIELD_WRITE, &event->write->base);
+    struct narrow narrow;
+    Coord__V1__Write write = *event->write;
+    narrow_message(&narrow, &write.base, write.op_case);
+    struct client_call *c = client_call_new(CLIENT_FIELD_WRITE, &write.base);
     if (refuse_oversized(s, c, event->token))
         return;
     c->kind = kind;
@@ -195,7 +199,10 @@ void client_call_read(struct client_session *s, const struct client_event *event
         client_tell(s, event->token, refused, NULL, false);
         return;
     }
-    struct client_call *c = client_call_new(CLIENT_FIELD_READ, &event->read->base);
+    struct narrow narrow;
+    Coord__V1__Read read = *event->read;
+    narrow_message(&narrow, &read.base, read.op_case);
+    struct client_call *c = client_call_new(CLIENT_FIELD_READ, &read.base);
     if (refuse_oversized(s, c, event->token))
         return;
     c->kind = CLIENT_CALL_READ;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/base/unpack.h"
 #include "libcoord/src/session/session_internal.h"
 
 _Static_assert((int)ERR_NO_SPACE == (int)COORD__V1__STATUS__NO_SPACE, "one table of outcomes");
@@ -191,9 +192,8 @@ void client_reply(struct client_session *s, struct slice bytes)
 {
     if (s->link != CLIENT_LINK_BEGINNING && s->link != CLIENT_LINK_ATTACHED)
         return;
-    ProtobufCAllocator allocator = arena_allocator(&s->arena);
-    Coord__V1__SessionReply *m =
-        coord__v1__session_reply__unpack(&allocator, bytes.length, bytes.data);
+    const Coord__V1__SessionReply *m =
+        unpack_message(&s->arena, &coord__v1__session_reply__descriptor, bytes);
     if (m == NULL) {
         client_link_lost(s, CLIENT_SESSION_SUSPECT_MS);
         return;
