@@ -101,6 +101,7 @@ struct call {
     /* call_new does not clear the fields from here on: they are almost half of the struct. */
     char detail[DETAIL_BYTES];
     sem_t woken;
+    struct channel *borrowed; /* for the current wait of a blocking call, or NULL */
     struct call_returns ret;
 };
 

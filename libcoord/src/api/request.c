@@ -109,6 +109,14 @@ static bool is_release(const struct client_event *event)
             event->write->op_case == COORD__V1__WRITE__OP_RELEASE);
 }
 
+/* Only a read is answered so quickly that a wake-up matters. */
+static bool reads_own_answer(const struct call *c, const struct client_event *event)
+{
+    const struct coord_session *s = c->session;
+    return !c->is_async && event->kind == CLIENT_EVENT_SUBMIT_READ && s->stream != NULL &&
+           !s->begins && list_empty(&s->calls.waiters);
+}
+
 /* A cancelled call sends nothing more, except a release, which the application cannot repeat. */
 static coord_error submit(struct call *c, struct client_event *event, call_take *take)
 {
@@ -128,6 +136,8 @@ static coord_error submit(struct call *c, struct client_event *event, call_take 
     }
     if (event->kind == CLIENT_EVENT_CLOSE)
         s->closing = true;
+    if (reads_own_answer(c, event))
+        c->borrowed = stream_borrow(s->stream);
     c->wait = WAIT_ANSWER;
     call_wait_begin(c);
     session_step(s, event);

@@ -59,6 +59,10 @@ coord_error call_wait_unlock(struct call *c)
     pthread_mutex_unlock(g->mutex);
     if (waits && is_async)
         return CALL_PENDING;
+    if (!is_async && c->borrowed != NULL) {
+        channel_await(c->borrowed, waits ? &c->woken : NULL);
+        c->borrowed = NULL;
+    }
     if (waits) {
         UNCANCELLABLE;
         while (sem_wait(&c->woken) != 0)

@@ -1,19 +1,22 @@
 /* channel.c - see channel.h.
  *
  * One mutex guards a channel and its streams. An application thread writes to the socket itself,
- * which saves a wake-up. Only the polling thread connects, reads and closes. nghttp2's callbacks
- * only queue tasks, so nothing is flushed or freed inside them.
+ * which saves a wake-up. It may also borrow the socket to read an answer. Only the polling thread
+ * connects and closes. nghttp2's callbacks only queue tasks, so nothing is flushed or freed inside
+ * them.
  *
  * A channel is referenced by its owner, by itself until it is closed, by each stream, and by its
  * queued task. A stream is referenced by its owner, and by itself until `end` has been called. */
 #include "libcoord/src/io/channel.h"
 
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/io/dial.h"
 #include "libcoord/src/io/io.h"
+#include "libcoord/src/io/uncancellable.h"
 #include "libcoord/src/io/wire.h"
 
 enum {
@@ -23,6 +26,10 @@ enum {
     WRITE_BYTES = 112 * 1024, /* of one write, give or take a frame */
     BURST_NS = 20000,         /* messages that follow each other so closely are sent together */
     BURST_MESSAGES_MAX = 128, /* then they leave, so that the server works while more are made */
+    LOAN_WAIT_MS = 2, /* a borrower waits so long for input, and notices no cancel meanwhile */
+    LOAN_READS_MAX = 2,
+    LOAN_MS_MAX =
+        20, /* then the polling thread reads again: a signal handler may hold the borrower */
 };
 
 struct channel {
@@ -43,6 +50,8 @@ struct channel {
     int64_t pinged_ns;     /* 0: no PING since then */
     uint32_t unsent_count; /* messages since the last flush */
     int64_t sent_ns;       /* of an application thread's last write; 0: none since then */
+    bool has_borrower;     /* also after its loan has run out */
+    int64_t loan_end_ns;
 };
 
 struct stream {
@@ -194,11 +203,9 @@ static void settle(struct channel *c, const char *failure)
         channel_unref(c);
 }
 
-static void on_socket(struct source *source, uint32_t events)
+static const char *take_input(struct channel *c, uint32_t events)
 {
-    struct channel *c = container_of(source, struct channel, wire.source);
     struct slice bytes = slice_of(NULL, 0);
-    pthread_mutex_lock(&c->mutex);
     const char *failure = wire_read(&c->wire, events, &bytes);
     if (bytes.length > 0) {
         h2_input(&c->h2, bytes);
@@ -206,7 +213,15 @@ static void on_socket(struct source *source, uint32_t events)
             c->heard_ns = now_ns();
         c->pinged_ns = c->sent_ns = 0;
     }
-    settle(c, failure);
+    return failure;
+}
+
+static void on_socket(struct source *source, uint32_t events)
+{
+    struct channel *c = container_of(source, struct channel, wire.source);
+    pthread_mutex_lock(&c->mutex);
+    bool is_borrowers = c->wire.lent && (events & (EPOLLHUP | EPOLLERR)) == 0;
+    settle(c, is_borrowers ? NULL : take_input(c, events));
 }
 
 static const char *overdue(const struct channel *c)
@@ -229,7 +244,9 @@ static const char *check_silence(struct channel *c)
         at_ns = c->pinged_ns + ms_to_ns(PING_TIMEOUT_MS);
     if (at_ns <= now)
         return overdue(c);
-    timer_set(&c->timer, at_ns);
+    if (c->loan_end_ns <= now)
+        wire_lend(&c->wire, false);
+    timer_set(&c->timer, c->wire.lent ? ns_min(at_ns, c->loan_end_ns) : at_ns);
     return NULL;
 }
 
@@ -377,4 +394,57 @@ void stream_drop(struct stream *s)
     }
     pthread_mutex_unlock(&c->mutex);
     stream_unref(s);
+}
+
+/* ---- loans ---- */
+
+/* TLS stays in the polling thread: reading would change the application's OpenSSL error queue. */
+struct channel *stream_borrow(struct stream *s)
+{
+    struct channel *c = s->channel;
+    pthread_mutex_lock(&c->mutex);
+    bool lends = is_connected(c) && c->h2.ready && c->wire.tls == NULL && !c->has_borrower &&
+                 c->pinged_ns == 0 && atomic_load(&c->poller->asleep);
+    if (lends) {
+        atomic_fetch_add(&c->references, 1);
+        c->has_borrower = true;
+        c->loan_end_ns = now_ns() + ms_to_ns(LOAN_MS_MAX);
+        timer_set(&c->timer, c->loan_end_ns);
+        wire_lend(&c->wire, true);
+    }
+    pthread_mutex_unlock(&c->mutex);
+    return lends ? c : NULL;
+}
+
+/* False if the polling thread has to go on. It will find the end of the stream again. The
+ * descriptor may be closed and reused by now, so it only tells when to look. */
+static bool read_as_guest(struct channel *c)
+{
+    struct pollfd input = {.fd = c->wire.source.fd, .events = POLLIN};
+    if (poll(&input, 1, LOAN_WAIT_MS) != 1 || input.revents != POLLIN || !poller_enter(c->poller))
+        return false;
+    pthread_mutex_lock(&c->mutex);
+    bool good = is_connected(c) && c->wire.lent && take_input(c, EPOLLIN) == NULL;
+    if (good) {
+        flush(c);
+        good = h2_failure(&c->h2) == NULL && !c->released;
+    }
+    if (!good)
+        queue_task(c);
+    pthread_mutex_unlock(&c->mutex);
+    poller_leave(c->poller);
+    return good;
+}
+
+void channel_await(struct channel *c, sem_t *done)
+{
+    UNCANCELLABLE;
+    for (int i = 0, posted; done != NULL && i < LOAN_READS_MAX; i++)
+        if (sem_getvalue(done, &posted) != 0 || posted > 0 || !read_as_guest(c))
+            break;
+    pthread_mutex_lock(&c->mutex);
+    c->has_borrower = false;
+    wire_lend(&c->wire, false);
+    pthread_mutex_unlock(&c->mutex);
+    channel_unref(c);
 }

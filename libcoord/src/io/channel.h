@@ -1,9 +1,12 @@
 /* channel.h - one connection to a server, and the gRPC streams on it.
  *
  * A channel connects once; a failed one is replaced by its owner. Any thread may call these
- * functions. None blocks, and none calls back: results come from the polling thread. */
+ * functions. Only channel_await blocks or calls back. All other results come from the polling
+ * thread. */
 #ifndef LIBCOORD_CHANNEL_H
 #define LIBCOORD_CHANNEL_H
+
+#include <semaphore.h>
 
 #include "libcoord/src/io/h2.h"
 
@@ -22,8 +25,8 @@ enum channel_state channel_state(struct channel *c);
 /* Its streams go on, and it closes after the last one. Accepts NULL. */
 void channel_release(struct channel *c);
 
-/* Called by the polling thread with no lock held. `message` and `end` may still come after
- * stream_drop, so the owner compares the stream with the one it has. */
+/* Called by the polling thread or its guest (poller_enter), with no lock held. `message` and `end`
+ * may still come after stream_drop, so the owner compares the stream with the one it has. */
 struct stream_calls {
     const char *method;
     size_t joined_bytes_max; /* as in struct h2_call */
@@ -39,5 +42,13 @@ void stream_send(struct stream *s, struct slice bytes);
 const char *stream_overdue(struct stream *s);
 /* Cancels the stream unless it has ended, and gives it up. Accepts NULL. */
 void stream_drop(struct stream *s);
+
+/* ---- reading an answer in the thread that waits for it, which saves a wake-up ---- */
+
+/* Call before sending the request. Returns the stream's channel, or NULL if it cannot be lent. */
+struct channel *stream_borrow(struct stream *s);
+/* Delivers messages until `done` is posted, but only for a few milliseconds, and returns the
+ * channel. With a NULL `done` it only returns it. No lock may be held. */
+void channel_await(struct channel *c, sem_t *done);
 
 #endif

@@ -5,9 +5,9 @@
  * application's loop, the caller of coord_client_dispatch does that (loop.c). Application threads
  * step their session and write to the socket themselves.
  *
- * Locks, outer before inner: session.mutex (of one session), unary.mutex, conn.mutex,
- * client.mutex or channel.mutex, lookup.mutex. Those of dispatch, workers, poller and timers are
- * innermost. No application code runs under any.
+ * Locks, outer before inner: poller.guest_mutex, session.mutex (of one session), unary.mutex,
+ * conn.mutex, client.mutex or channel.mutex, lookup.mutex. Those of dispatch, workers, poller and
+ * timers are innermost. No application code runs under any.
  *
  * A session is counted: by the client, by each handle, by each stream that may still call
  * it, by each thread inside a call.

@@ -47,6 +47,7 @@ int poller_init(struct poller *p)
 {
     *p = (struct poller){.wake = {-1, on_wake}, .clock = {-1, on_clock}, .resting = true};
     CHECK(pthread_mutex_init(&p->mutex, NULL) == 0);
+    CHECK(pthread_mutex_init(&p->guest_mutex, NULL) == 0);
     CHECK(pthread_mutex_init(&p->timers.mutex, NULL) == 0);
     list_init(&p->posted);
     list_init(&p->running);
@@ -66,6 +67,7 @@ void poller_release(struct poller *p)
     descriptor_close(p->wake.fd);
     descriptor_close(p->fd);
     free(p->scratch);
+    pthread_mutex_destroy(&p->guest_mutex);
     pthread_mutex_destroy(&p->timers.mutex);
     pthread_mutex_destroy(&p->mutex);
 }
@@ -141,6 +143,43 @@ void poller_defer(struct poller *p, struct task *task)
     list_append(&p->running, &task->link);
 }
 
+/* False if there is none. */
+static bool run_task(struct poller *p)
+{
+    struct task *task = container_of_or_null(list_first(&p->running), struct task, link);
+    if (task == NULL)
+        return false;
+    list_remove(&task->link);
+    task->run(task);
+    return true;
+}
+
+/* ---- guests ---- */
+
+bool poller_enter(struct poller *p)
+{
+    pthread_mutex_lock(&p->guest_mutex);
+    bool asleep = atomic_load(&p->asleep);
+    if (!asleep)
+        pthread_mutex_unlock(&p->guest_mutex);
+    return asleep;
+}
+
+void poller_leave(struct poller *p)
+{
+    while (run_task(p)) {
+    }
+    pthread_mutex_unlock(&p->guest_mutex);
+}
+
+/* No guest enters after the store, so guests cannot starve the polling thread. */
+static void await_guest(struct poller *p)
+{
+    atomic_store(&p->asleep, false);
+    pthread_mutex_lock(&p->guest_mutex);
+    pthread_mutex_unlock(&p->guest_mutex);
+}
+
 /* ---- polling ---- */
 
 /* Returns whether it rests: it does not while tasks are posted. */
@@ -162,8 +201,12 @@ void poller_rest(struct poller *p)
 void poller_poll(struct poller *p, bool wait)
 {
     int timeout_ms = wait && set_resting(p, true) ? -1 : 0;
+    if (timeout_ms != 0)
+        atomic_store(&p->asleep, true);
     int count = epoll_wait(p->fd, p->events, POLLER_EVENTS_MAX, timeout_ms);
     CHECK(count >= 0 || errno == EINTR);
+    if (timeout_ms != 0)
+        await_guest(p);
     (void)set_resting(p, false);
     p->events_count = count > 0 ? count : 0;
     p->events_done = 0;
@@ -178,13 +221,8 @@ bool poller_step(struct poller *p)
         list_move_all(&p->running, &p->posted);
         pthread_mutex_unlock(&p->mutex);
     }
-    struct list *first = list_first(&p->running);
-    if (first != NULL) {
-        struct task *task = container_of(first, struct task, link);
-        list_remove(first);
-        task->run(task);
+    if (run_task(p))
         return true;
-    }
     if (p->events_done < p->events_count) {
         struct epoll_event event = p->events[p->events_done++];
         struct source *source = event.data.ptr;

@@ -38,6 +38,9 @@ struct poller {
     struct list posted; /* of struct task */
     bool resting;       /* the next post must make `fd` readable */
 
+    pthread_mutex_t guest_mutex; /* held from poller_enter to poller_leave */
+    atomic_bool asleep;          /* the polling thread is in epoll_wait, with nothing to do */
+
     /* Of the polling thread. */
     struct list running; /* of struct task: they precede the next event */
     bool posted_due;     /* once per event, so that tasks cannot starve the sockets */
@@ -62,6 +65,12 @@ void poller_wake(struct poller *p);
 void poller_modify(struct poller *p, struct source *source, uint32_t events);
 /* Whether this thread polls `p`, or did when its present callback began. */
 bool poller_is_current(const struct poller *p);
+
+/* If the polling thread sleeps, keeps it from going on until poller_leave. Meanwhile this thread
+ * may use `scratch` and poller_defer. It must not remove a source. No lock may be held. */
+bool poller_enter(struct poller *p);
+/* Runs the deferred tasks first. */
+void poller_leave(struct poller *p);
 
 /* ---- for the polling thread ---- */
 

@@ -27,6 +27,11 @@ static const char *socket_read(struct wire *w, size_t most, struct slice *ret)
     return NULL;
 }
 
+static void subscribe(struct wire *w)
+{
+    poller_modify(w->poller, &w->source, (w->lent ? 0u : EPOLLIN) | (w->full ? EPOLLOUT : 0u));
+}
+
 static size_t socket_write(struct wire *w, struct slice bytes)
 {
     UNCANCELLABLE;
@@ -34,10 +39,10 @@ static size_t socket_write(struct wire *w, struct slice bytes)
     if (sent < 0 && errno != EAGAIN && errno != EINTR)
         hang_up(w);
     size_t taken = sent > 0 ? (size_t)sent : 0;
-    bool full = taken < bytes.length;
-    if (full != w->full)
-        poller_modify(w->poller, &w->source, full ? EPOLLIN | EPOLLOUT : EPOLLIN);
-    w->full = full;
+    bool was_full = w->full;
+    w->full = taken < bytes.length;
+    if (w->full != was_full)
+        subscribe(w);
     return taken;
 }
 
@@ -98,6 +103,14 @@ const char *wire_read(struct wire *w, uint32_t events, struct slice *ret)
 size_t wire_write(struct wire *w, struct slice bytes)
 {
     return w->tls != NULL ? write_encrypted(w, bytes) : socket_write(w, bytes);
+}
+
+void wire_lend(struct wire *w, bool lent)
+{
+    bool changes = w->lent != lent && w->poller != NULL;
+    w->lent = lent;
+    if (changes)
+        subscribe(w);
 }
 
 void wire_release(struct wire *w)

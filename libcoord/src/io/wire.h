@@ -12,6 +12,7 @@ struct wire {
     struct source source;
     struct tls *tls; /* owned; NULL: plain */
     bool full;       /* the last write was short: `ready` is also called when there is room */
+    bool lent;       /* `ready` is not called for input */
 };
 
 /* Takes the socket and `tls`. Returns 0 or an errno value; either way wire_close follows. */
@@ -23,6 +24,8 @@ int wire_open(struct wire *w, struct poller *poller, int fd, struct tls *tls,
 const char *wire_read(struct wire *w, uint32_t events, struct slice *ret);
 /* Returns how many bytes were taken. A failure shows in wire_read, after the peer's last bytes. */
 size_t wire_write(struct wire *w, struct slice bytes);
+/* While a plain wire is lent, another thread waits for its input. Accepts one that is not open. */
+void wire_lend(struct wire *w, bool lent);
 /* Accepts one that is not open. */
 void wire_close(struct wire *w);
 /* After wire_close. */
