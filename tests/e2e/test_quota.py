@@ -14,6 +14,7 @@ import cell
 
 # Packed ExecuteRequests, and the starts of packed Answers.
 GET_ROOT = b"\x0a\x05\x0a\x03\x0a\x01/"
+PUT_A = b"\x12\x06\x12\x04\x0a\x02/a"
 JOIN_WITH_BAD_TOKEN = b"\x22\x26\x52\x24\x0a\x10" + b"c" * 16 + b"\x22\x10" + b"s" * 16
 PERMISSION, THROTTLED = b"\x08\x0e", b"\x08\x10"
 
@@ -106,14 +107,18 @@ class Audit(WithServer):
         self.assertEqual(self.log.stat().st_mode & 0o777, 0o600)
 
     def test_a_thousand_equal_denials_are_counted(self) -> None:
+        denials = {GET_ROOT: "op=get path=/ list=/", PUT_A: "op=put path=/a list=/",
+                   JOIN_WITH_BAD_TOKEN: "op=join"}
+        self.cell.ok("acl", "set", "/", "alice=admin")
         began = time.monotonic()
-        for _ in range(1000):
-            cell.until(lambda: self.execute(JOIN_WITH_BAD_TOKEN, 30).startswith(PERMISSION), 30,
-                       "the token is refused")
+        for request in [*denials] * 1000:
+            cell.until(lambda: self.execute(request, 30).startswith(PERMISSION), 30,
+                       "the request is denied")
         self.server.stop()  # writes the count of the last minute
-        times = re.findall(r"denied who=anonymous op=join times=(\d+)", self.log.read_text())
-        self.assertEqual(sum(map(int, times)), 1000)
-        self.assertLessEqual(len(times), 2 + (time.monotonic() - began) // 60)
+        for entry in denials.values():
+            times = re.findall(rf"denied who=anonymous {entry} times=(\d+)", self.log.read_text())
+            self.assertEqual(sum(map(int, times)), 1000, entry)
+            self.assertLessEqual(len(times), 2 + (time.monotonic() - began) // 60, entry)
 
     def test_entries_wait_while_the_log_cannot_be_written(self) -> None:
         broken = self.log.with_name("broken")
