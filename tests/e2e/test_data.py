@@ -274,8 +274,8 @@ class Seeing(Case):
         tcp = ("--endpoints", f"[::ffff:127.0.0.1]:{own.servers[0].port}")
         self.assertNotIn("secret", own.ok(*tcp, "history", "-r", "/acl"))
         self.refused(1, "permission denied", *tcp, "history", "/acl/secret")
-        for command in ("export", "find"):
-            self.refused(0, "unreadable subtrees skipped: 1", *tcp, command, "/acl")
+        for command, code in (("export", 1), ("find", 0)):
+            self.refused(code, "unreadable subtrees skipped: 1", *tcp, command, "/acl")
         self.refused(1, "unreadable child", *tcp, "mv", "/acl", "/acl2")
 
     def cross(self, holders: list[cell.Running], top: str, line: str) -> None:

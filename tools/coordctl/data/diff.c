@@ -111,8 +111,8 @@ static void merge(struct comparison *c, const struct nodes *ours, const struct n
 static int compare_subtree(struct cell *cell, struct comparison *c, struct nodes *theirs)
 {
     struct nodes ours = {0};
-    uint64_t revision;
-    int code = fetch_snapshot(cell, c->a->operands[0], &ours, &revision);
+    struct snapshot_info info;
+    int code = fetch_snapshot(cell, c->a->operands[0], &ours, &info);
     if (code == EXIT_DONE) {
         nodes_move(theirs, ours.items[0].path);
         nodes_drop_ephemerals(theirs);

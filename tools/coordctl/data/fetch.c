@@ -84,7 +84,7 @@ static void flatten(const struct tree *t, const char *path, struct nodes *n)
     }
 }
 
-int fetch_snapshot(struct cell *cell, const char *path, struct nodes *n, uint64_t *ret_revision)
+int fetch_snapshot(struct cell *cell, const char *path, struct nodes *n, struct snapshot_info *ret)
 {
     const struct source source = {path, true};
     const char *top = units_path_inside(path);
@@ -102,7 +102,7 @@ int fetch_snapshot(struct cell *cell, const char *path, struct nodes *n, uint64_
     code = finish(&progress, error, &why, mirror.unreadable);
     if (code == EXIT_DONE) {
         flatten(tree_find(&mirror.nodes, top), top, n);
-        *ret_revision = mirror.revision;
+        *ret = (struct snapshot_info){mirror.revision, mirror.unreadable};
     }
     mirror_release(&mirror);
     return code == EXIT_DONE && n->count == 0 ? missing(cell, path) : code;

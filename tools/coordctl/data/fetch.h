@@ -7,6 +7,11 @@
 #include "tools/coordctl/data/nodes.h"
 #include "tools/coordctl/walk.h"
 
+struct snapshot_info {
+    uint64_t revision;
+    size_t unreadable; /* subtrees that are left out */
+};
+
 /* Checks the path and the right to read it. The stat is zeroed if the node is missing. */
 int fetch_stat(struct cell *cell, const char *path, coord_stat *ret);
 /* The same, but the node must exist. */
@@ -16,6 +21,6 @@ int fetch_walk(struct cell *cell, struct walk w, const struct source *sources, s
 /* An existing node or subtree with generations, sorted. */
 int fetch_nodes(struct cell *cell, struct source source, struct nodes *n);
 /* An existing subtree at one revision, sorted. */
-int fetch_snapshot(struct cell *cell, const char *path, struct nodes *n, uint64_t *ret_revision);
+int fetch_snapshot(struct cell *cell, const char *path, struct nodes *n, struct snapshot_info *ret);
 
 #endif
