@@ -7,6 +7,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "libcoord/src/inner.h"
 #include "tests/libcoord/clients.h"
 #include "tests/libcoord/future.h"
 #include "tests/support/runner.h"
@@ -189,6 +190,24 @@ static void test_registry__the_present_follows_a_resync(void)
     close_all(client, s);
 }
 
+/* The session makes such an event when it resumes under another principal. */
+static void test_registry__a_resync_at_the_same_revision_brings_the_present_again(void)
+{
+    coord_client *client = open_client(&cell);
+    coord_session *s = open_session(client);
+    static struct view v;
+    Coord__V1__Event resync = COORD__V1__EVENT__INIT;
+    OK(AWAIT(&v.opened, coord_watch_open_async, s, "/same",
+             COORD_WATCH_CONTENT | COORD_WATCH_PRESENT, on_event, MS));
+    resync.kind = COORD__V1__EVENT__KIND__RESYNC;
+    resync.revision = v.opened.result.revision;
+    dispatch_event(&client->dispatch, v.opened.result.watch, &resync);
+    dispatch_wake(&client->dispatch);
+    CU_ASSERT(eventually(has_resynced, &v, MS));
+    coord_watch_close(v.opened.result.watch);
+    close_all(client, s);
+}
+
 static void signal_members(int signal)
 {
     for (uint32_t member = 1; member <= CELL_MEMBERS; member++)
@@ -225,6 +244,7 @@ int main(int argc, char **argv)
         TEST(test_registry__children_come_in_one_answer_up_to_the_limits),
         TEST(test_registry__a_watch_reports_the_present_and_then_each_change),
         TEST(test_registry__the_present_follows_a_resync),
+        TEST(test_registry__a_resync_at_the_same_revision_brings_the_present_again),
         TEST(test_registry__a_watch_stops_reading_while_its_session_closes),
     };
     if (!cell_start(&cell))

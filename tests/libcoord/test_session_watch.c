@@ -443,6 +443,23 @@ static void test_session_watch__a_connection_with_another_right_brings_a_resync(
     bench_release(b);
 }
 
+static void test_session_watch__answers_wait_for_the_resync_of_another_right(void)
+{
+    watching();
+    b->view = 2;
+    b->has_lists = true;
+    bench_down(b);
+    bench_clear(b);
+    reattach();
+    uint64_t get = bench_get(b, FOREVER);
+    bench_answer(b, b->requests[1].seq, ERR_OK);
+    CU_ASSERT_EQUAL(bench_status(b, get), -1);
+    bench_answer(b, b->requests[0].seq, ERR_OK);
+    CU_ASSERT_EQUAL(b->watched_count, 1);
+    CU_ASSERT_EQUAL(bench_status(b, get), ERR_OK);
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -472,6 +489,7 @@ int main(int argc, char **argv)
         TEST(test_session_watch__an_interrupted_replay_precedes_answers),
         TEST(test_session_watch__its_timeout_releases_the_answers_behind_it),
         TEST(test_session_watch__a_connection_with_another_right_brings_a_resync),
+        TEST(test_session_watch__answers_wait_for_the_resync_of_another_right),
     };
     return run_suite("session_watch", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -105,7 +105,8 @@ static void queue_put(void *context, const coord_event *event)
     pthread_mutex_lock(&q->mutex);
     while (q->count == q->capacity && !q->closed)
         wait_for_room(q, event->revision);
-    if (!q->closed && event->revision > q->resynced) {
+    bool repeats_resync = event->kind == COORD_EVENT_RESYNC && event->revision == q->resynced;
+    if (!q->closed && (event->revision > q->resynced || repeats_resync)) {
         q->records[(q->first + q->count) % q->capacity] = record_of(event);
         q->count++;
     }

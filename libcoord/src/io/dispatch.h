@@ -32,4 +32,12 @@ void dispatch_append(struct dispatch *d, struct dispatch_item *i);
 /* Whether the calling thread is in one of its callbacks. */
 bool dispatch_is_current(struct dispatch *d);
 
+/* Whether a reader of the state at `revision` needs the event no more. Rights can change without a
+ * new revision, and the RESYNC for that repeats the old one. */
+static inline bool event_is_covered(const coord_event *event, uint64_t revision)
+{
+    return event->kind == COORD_EVENT_RESYNC ? event->revision < revision
+                                             : event->revision <= revision;
+}
+
 #endif

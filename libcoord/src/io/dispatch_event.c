@@ -132,7 +132,7 @@ void dispatch_event(struct dispatch *d, struct coord_watch *w, const Coord__V1__
     struct list dropped;
     list_init(&dropped);
     pthread_mutex_lock(&d->mutex);
-    if (w->closed || event->revision <= w->resynced || !make_room(d, i, &dropped)) {
+    if (w->closed || event_is_covered(&i->event, w->resynced) || !make_room(d, i, &dropped)) {
         list_append(&dropped, &i->link);
     } else {
         w->queued_count++;

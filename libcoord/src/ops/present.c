@@ -16,7 +16,7 @@ struct present {
     coord_result state; /* owned; revision 0: there is none to deliver */
     uint64_t shown;     /* the revision of the last state delivered */
     uint64_t seen;      /* the highest revision of an event */
-    uint64_t read_from; /* `seen` when the last read began */
+    bool resynced;      /* since the last read began */
     bool reading;
 };
 
@@ -54,7 +54,8 @@ static coord_error keep_if_current(struct call *c, coord_error e)
     struct coord_watch *w = c->result.watch;
     if (e != COORD_OK && e != COORD_ERR_NO_NODE)
         return e;
-    if (c->result.revision < w->present->seen)
+    if (c->result.revision < w->present->seen ||
+        (c->result.revision == w->present->seen && w->present->resynced))
         return COORD_ERR_CANCELLED; /* events have overtaken the answer */
     keep_state(c);
     watch_prompt(w);
@@ -68,16 +69,16 @@ static void on_read(void *context, const coord_result *result)
     w->present->reading = false;
     /* A RESYNC that arrived during a denied read may have brought the right back. */
     if (result->error == COORD_ERR_CANCELLED ||
-        (result->error == COORD_ERR_PERMISSION && w->present->seen > w->present->read_from))
+        (result->error == COORD_ERR_PERMISSION && w->present->resynced))
         read_again(w);
     watch_unref(w);
 }
 
 static void read_again(struct coord_watch *w)
 {
+    w->present->resynced = w->present->reading;
     if (w->present->reading)
         return;
-    w->present->read_from = w->present->seen;
     struct call *c = call_new(on_read, w);
     c->result.watch = w;
     coord_error e = call_begin_own(c, w->session, w->path);
@@ -125,7 +126,7 @@ static void on_event(void *context, const coord_event *event)
         if (is_closed(w))
             return;
     }
-    if ((int)event->kind == DISPATCH_EVENT_BEGIN || event->revision <= p->shown)
+    if ((int)event->kind == DISPATCH_EVENT_BEGIN || event_is_covered(event, p->shown))
         return;
     if (event->revision > p->seen)
         p->seen = event->revision;

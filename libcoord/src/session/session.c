@@ -226,11 +226,11 @@ void client_session_step(struct client_session *s, const struct client_event *ev
     if (event->kind == CLIENT_EVENT_KEEPALIVE && !client_over(s))
         client_link_keepalive(s, event);
     belief_tick(s);
-    bool had_lapsed = s->lapsed_count > 0;
+    s->had_lapsed = false;
     client_calls_tick(s);
     if (!of_an_old_link(s, event))
         dispatch(s, event);
-    if (had_lapsed)
+    if (s->had_lapsed)
         tell_kept(s);
     if (!client_over(s)) {
         client_link_tick(s);

@@ -2,8 +2,6 @@
  *
  * An answer is told while the session is SAFE. One that comes in jeopardy is kept
  * with its call, which stays where it is, and told when the session is SAFE again. */
-#include <stdatomic.h>
-
 #include "libcoord/base/check.h"
 #include "libcoord/src/session/session_internal.h"
 
@@ -115,12 +113,11 @@ static struct client_call *read_of(struct client_session *s, uint64_t seq)
 }
 
 /* Answers come in order, and after a round trip no call is in the CPU's cache. */
-static inline void prefetch_next(const struct client_call *c)
+__attribute__((always_inline)) static inline void prefetch_next(const struct client_call *c)
 {
     enum { CACHE_LINE_BYTES = 64, TYPICAL_BODY_BYTES = 192 };
     for (size_t at = 0; at < sizeof *c + TYPICAL_BODY_BYTES; at += CACHE_LINE_BYTES)
         __builtin_prefetch((const void *)((uintptr_t)c->link.next + at), 1);
-    atomic_signal_fence(memory_order_seq_cst);
 }
 
 void client_call_answered(struct client_session *s, const Coord__V1__Answered *a)

@@ -204,7 +204,8 @@ struct client_session {
     struct avl watches;
     uint64_t view; /* the last SessionOpened.view */
     struct list watch_queue, watch_asked;
-    uint32_t lapsed_count; /* watches that are `started` and `throttled`: their events are late */
+    uint32_t lapsed_count; /* watches whose events or RESYNC are late; answers wait for them */
+    bool had_lapsed;       /* that count may have fallen in this step */
 
     int64_t arena_busy_until_ns;
     struct arena arena;         /* what the last step's effects point into */

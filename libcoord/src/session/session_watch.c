@@ -32,11 +32,18 @@ static struct client_watch *watch_find(const struct client_session *s, uint64_t 
     return container_of_or_null(avl_find(&s->watches, &id, by_id), struct client_watch, node);
 }
 
-static void set_throttled(struct client_session *s, struct client_watch *w, bool throttled)
+static bool is_lapsed(const struct client_watch *w)
 {
-    s->lapsed_count -= w->started && w->throttled;
-    w->throttled = throttled;
-    s->lapsed_count += w->started && w->throttled;
+    return w->started && (w->throttled || w->owes_resync);
+}
+
+/* Sets `throttled` or `owes_resync` of the watch. */
+static void set_flag(struct client_session *s, struct client_watch *w, bool *flag, bool value)
+{
+    s->had_lapsed |= is_lapsed(w);
+    s->lapsed_count -= is_lapsed(w);
+    *flag = value;
+    s->lapsed_count += is_lapsed(w);
 }
 
 static void start(struct client_watch *w)
@@ -48,7 +55,8 @@ static void start(struct client_watch *w)
 
 static void watch_free(struct client_session *s, struct client_watch *w)
 {
-    set_throttled(s, w, false);
+    set_flag(s, w, &w->throttled, false);
+    set_flag(s, w, &w->owes_resync, false);
     list_remove(&w->link);
     avl_remove(&s->watches, &w->node);
     buffer_release(&w->kept);
@@ -202,21 +210,23 @@ void client_watches_set_view(struct client_session *s, uint64_t view, bool has_l
     s->view = view;
     for (struct avl_node *at = avl_first(&s->watches); changed && at != NULL; at = avl_next(at)) {
         struct client_watch *w = container_of(at, struct client_watch, node);
-        w->owes_resync |= w->started;
+        set_flag(s, w, &w->owes_resync, w->started);
     }
 }
 
-static void resync(struct client_session *s, struct client_watch *w, uint64_t revision)
+/* False if the arena of this step is full. */
+static bool resync(struct client_session *s, struct client_watch *w, uint64_t revision)
 {
     Coord__V1__Event *event = arena_try(&s->arena, sizeof *event);
     if (event == NULL)
-        return; /* the next registration tries again */
+        return false;
     coord__v1__event__init(event);
     event->watch = w->id;
     event->kind = COORD__V1__EVENT__KIND__RESYNC;
     event->revision = w->seen = revision > w->seen ? revision : w->seen;
     client_effect_add(s, CLIENT_EFFECT_WATCHED)->event = event;
-    w->owes_resync = false;
+    set_flag(s, w, &w->owes_resync, false);
+    return true;
 }
 
 void client_watch_answered(struct client_session *s, uint64_t request,
@@ -236,14 +246,15 @@ void client_watch_answered(struct client_session *s, uint64_t request,
         client_link_redirect(s, answer->message);
         return;
     }
-    if (w->owes_resync && (status == ERR_OK || status == ERR_NO_NODE || status == ERR_PERMISSION))
-        resync(s, w, answer->revision);
+    bool is_final = status == ERR_OK || status == ERR_NO_NODE || status == ERR_PERMISSION;
+    if (w->owes_resync && is_final && !resync(s, w, answer->revision))
+        status = ERR_THROTTLED; /* so it registers again */
     list_remove(&w->link);
     if (status == ERR_NO_NODE)
         status = ERR_OK; /* a name that does not exist can be watched */
     if (status == ERR_PERMISSION && w->answered)
         status = ERR_OK; /* see Watch.resumed */
-    set_throttled(s, w, status == ERR_THROTTLED);
+    set_flag(s, w, &w->throttled, status == ERR_THROTTLED);
     if (w->answered || w->throttled) {
         if (status != ERR_OK) {
             w->asked = false;
@@ -306,7 +317,8 @@ void client_watch_event(struct client_session *s, const Coord__V1__Event *event)
         w->seen = event->revision;
     start(w);
     client_effect_add(s, CLIENT_EFFECT_WATCHED)->event = event;
-    w->owes_resync &= event->kind != COORD__V1__EVENT__KIND__RESYNC;
+    if (event->kind == COORD__V1__EVENT__KIND__RESYNC)
+        set_flag(s, w, &w->owes_resync, false);
 }
 
 void client_watches_unlinked(struct client_session *s)
