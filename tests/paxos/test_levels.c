@@ -202,6 +202,36 @@ static void test_levels__a_released_hold_does_not_return_with_an_absent_member(v
     cluster_free(c);
 }
 
+static struct message first_hello;
+
+static bool copy_first_hello_of_joiner(struct cluster *cluster, struct letter *l)
+{
+    if (l->from == cluster->founders && l->message.kind == MESSAGE_HELLO &&
+        first_hello.hello == NULL)
+        first_hello = (struct message){.kind = MESSAGE_HELLO, .hello = blob_ref(l->message.hello)};
+    return false;
+}
+
+static void test_levels__an_outdated_hello_that_arrives_last_is_corrected(void)
+{
+    struct paxos_peer peer;
+
+    c = cluster_new_at(3, LEVEL_LATEST);
+    int leader = cluster_leader(c, 2000);
+    CU_ASSERT_TRUE_FATAL(leader >= 0);
+    c->intercept = copy_first_hello_of_joiner;
+    int joiner = cluster_join(c, leader);
+    cluster_run(c, 2000); /* all agree, and nobody repeats its Hello */
+    cluster_feed(c, joiner, leader, &first_hello);
+    paxos_peer(core(leader), (uint32_t)joiner + 1, &peer);
+    CU_ASSERT_FALSE(peer.has_state);
+    cluster_run(c, 1000);
+    paxos_peer(core(leader), (uint32_t)joiner + 1, &peer);
+    CU_ASSERT_TRUE(peer.ready);
+    message_release(&first_hello);
+    cluster_free(c);
+}
+
 static const struct test_case cases[] = {
     TEST(test_levels__a_cell_opens_at_the_level_that_all_founders_know),
     TEST(test_levels__no_list_before_a_quorum_has_stored_the_level),
@@ -211,6 +241,7 @@ static const struct test_case cases[] = {
     TEST(test_levels__a_hold_spreads_and_lasts_until_the_level_rises),
     TEST(test_levels__a_program_of_level_2_gets_no_row_of_level_3),
     TEST(test_levels__a_released_hold_does_not_return_with_an_absent_member),
+    TEST(test_levels__an_outdated_hello_that_arrives_last_is_corrected),
 };
 
 int main(int argc, char **argv)

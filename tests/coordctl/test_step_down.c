@@ -1,0 +1,100 @@
+/* test_step_down.c - when step-down asks again. The cell and the clock are stand-ins. */
+#include <CUnit/CUnit.h>
+
+#include "tests/support/runner.h"
+#include "tools/coordctl/command.h"
+
+enum { OLD = 1, NEW = 2, LOOK_MS = 400, DEADLINE_MS = 8000 };
+
+static struct story {
+    int needed;          /* requests until NEW is elected */
+    int64_t election_ms; /* nobody leads for so long after each */
+    int asked;
+    int64_t now_ms, elected_ms;
+} story;
+
+int64_t __wrap_signals_now_ms(void);
+int __wrap_cell_need_client(struct cell *cell);
+coord_error __wrap_coord_step_down(coord_client *client, uint32_t to, int64_t deadline_ms);
+coord_error __wrap_coord_status_get(coord_client *client, int64_t deadline_ms, coord_status **ret);
+void __wrap_coord_status_free(coord_status *status);
+
+int64_t __wrap_signals_now_ms(void)
+{
+    return story.now_ms;
+}
+
+int __wrap_cell_need_client(struct cell *cell)
+{
+    (void)cell;
+    return EXIT_DONE;
+}
+
+coord_error __wrap_coord_step_down(coord_client *client, uint32_t to, int64_t deadline_ms)
+{
+    (void)client, (void)to, (void)deadline_ms;
+    story.asked++;
+    story.elected_ms = story.now_ms + story.election_ms;
+    return COORD_OK;
+}
+
+coord_error __wrap_coord_status_get(coord_client *client, int64_t deadline_ms, coord_status **ret)
+{
+    static coord_status status;
+
+    (void)client, (void)deadline_ms;
+    story.now_ms += LOOK_MS;
+    status.leader = story.asked < story.needed ? OLD : NEW;
+    if (story.now_ms < story.elected_ms)
+        status.leader = 0;
+    *ret = &status;
+    return COORD_OK;
+}
+
+void __wrap_coord_status_free(coord_status *status)
+{
+    (void)status;
+}
+
+static int step_down(uint32_t to, struct story told)
+{
+    struct arguments a = {.to = to, .deadline_ms = DEADLINE_MS};
+    struct cell cell = {.deadline_ms = DEADLINE_MS};
+
+    story = told;
+    return force_step_down(&cell, &a);
+}
+
+static void test_step_down__asks_up_to_three_times(void)
+{
+    for (int needed = 1; needed <= 3; needed++) {
+        CU_ASSERT_EQUAL(step_down(0, (struct story){.needed = needed}), EXIT_DONE);
+        CU_ASSERT_EQUAL(story.asked, needed);
+    }
+    CU_ASSERT_EQUAL(step_down(0, (struct story){.needed = 4}), EXIT_REFUSED);
+    CU_ASSERT_EQUAL(story.asked, 3);
+    CU_ASSERT_EQUAL(story.now_ms, DEADLINE_MS);
+}
+
+static void test_step_down__waits_out_a_long_election(void)
+{
+    CU_ASSERT_EQUAL(step_down(0, (struct story){.needed = 1, .election_ms = 3000}), EXIT_DONE);
+    CU_ASSERT_EQUAL(story.asked, 1);
+}
+
+static void test_step_down__asks_once_for_a_named_successor(void)
+{
+    CU_ASSERT_EQUAL(step_down(NEW, (struct story){.needed = 2}), EXIT_REFUSED);
+    CU_ASSERT_EQUAL(story.asked, 1);
+}
+
+static const struct test_case cases[] = {
+    TEST(test_step_down__asks_up_to_three_times),
+    TEST(test_step_down__waits_out_a_long_election),
+    TEST(test_step_down__asks_once_for_a_named_successor),
+};
+
+int main(int argc, char **argv)
+{
+    return run_suite("step_down", cases, sizeof cases / sizeof *cases, argc, argv);
+}
