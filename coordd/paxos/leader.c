@@ -550,7 +550,7 @@ void leader_on_accepted(struct paxos *p, uint32_t from, const struct message *m,
 {
     struct leader *l = &p->leader;
     struct leader_peer *peer = &l->peers[from];
-    uint64_t flight_bytes = peer->flight_bytes;
+    uint64_t flight_bytes = higher(peer->flight_bytes, peer->probing ? peer->overdue_bytes : 0);
 
     if (p->role != PAXOS_LEADER || m->ballot != l->ballot)
         return;
@@ -661,6 +661,8 @@ void leader_tick(struct paxos *p, struct paxos_effects *out)
             peer->arrived_ns > peer->progress_ns &&
             p->now_ns - peer->arrived_ns > ms_to_ns(LEADER_RESEND_MS)) {
             /* Its disk is full or stands still, or the link lost something. */
+            if (!peer->probing)
+                peer->overdue_bytes = peer->flight_bytes;
             peer->probing = true;
             rewind_peer(p, peer);
         }

@@ -38,6 +38,7 @@ struct leader_peer {
     uint64_t flight_bytes; /* so much of it */
     uint32_t lengths[LEADER_FLIGHT_MAX]; /* of each slot in flight, by slot modulo that */
     uint64_t backlog_window;             /* bytes in flight at which no more backlog is sent */
+    uint64_t overdue_bytes;              /* in flight when probing began */
     int64_t fastest_ns;                  /* the shortest round trip on this link */
     int64_t stalest_ns;                  /* the highest age of answered_ns since held last rose */
     bool granting;                       /* its last answer granted the lease */

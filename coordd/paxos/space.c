@@ -71,9 +71,18 @@ static bool told_of_space(const struct paxos *p, uint32_t index)
            p->leader.peers[index].answered_ns != LEADER_LONG_AGO_NS;
 }
 
+/* A member that just started neither grants nor stands. One that is far behind or has no state
+ * does grant. */
+static bool can_lead_soon(const struct paxos *p, uint32_t index)
+{
+    struct paxos_peer peer;
+
+    paxos_peer(p, p->membership.ids[index], &peer);
+    return peer.ready && p->leader.peers[index].granting;
+}
+
 /* The best linked successor: its index, or the number of members if there is none. Disk space
- * counts first, then a granted lease (a member that just started can neither grant nor stand),
- * then the longest log. */
+ * counts first, then whether it can lead soon, then the longest log. */
 static uint32_t heir(const struct paxos *p, uint32_t among, bool *ret_space)
 {
     uint32_t count = p->membership.places, best = count, best_rank = 0;
@@ -83,7 +92,7 @@ static uint32_t heir(const struct paxos *p, uint32_t among, bool *ret_space)
     for (uint32_t i = 0; i < count; i++) {
         const struct leader_peer *peer = &p->leader.peers[i];
         bool space = told_of_space(p, i);
-        uint32_t rank = 2u * space + peer->granting;
+        uint32_t rank = 2u * space + can_lead_soon(p, i);
 
         if (i == p->membership.self || ((p->up_mask & among) >> i & 1) == 0 || rank < best_rank ||
             (rank == best_rank && peer->held < held))

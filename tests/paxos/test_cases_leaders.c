@@ -71,7 +71,7 @@ static void test_case_05__who_hands_over_keeps_no_lease(void)
 }
 
 /* After a start, a member cannot stand until its earlier grants have run out. */
-static void test_case_05__a_member_that_just_started_is_not_the_heir(void)
+static void test_hand_over__a_member_that_just_started_is_not_the_heir(void)
 {
     for (int i = 1; i < 3; i++) {
         struct cluster *c = cluster_new(3);
@@ -84,6 +84,26 @@ static void test_case_05__a_member_that_just_started_is_not_the_heir(void)
         cluster_run(c, 150);
         cluster_step(c, old, &e);
         CU_ASSERT_EQUAL(cluster_leader(c, 50), 3 - old - started);
+        cluster_free(c);
+    }
+}
+
+/* It accepts entries and grants the lease, but cannot stand. */
+static void test_hand_over__a_member_without_a_state_is_not_the_heir(void)
+{
+    for (int i = 1; i < 3; i++) {
+        struct cluster *c = cluster_new_at(3, LEVEL_LATEST);
+        int old = leader_of(c), lost = (old + i) % 3;
+        struct paxos_event e = {.kind = PAXOS_EVENT_HAND_OVER};
+
+        cluster_run(c, 500);
+        cluster_crash(c, lost);
+        c->machines[lost].floor = c->machines[lost].applied_count;
+        cluster_start(c, lost);
+        cluster_run(c, SETTLE_MS);
+        CU_ASSERT_TRUE(paxos_lost(c->machines[lost].paxos));
+        cluster_step(c, old, &e);
+        CU_ASSERT_EQUAL(cluster_leader(c, 50), 3 - old - lost);
         cluster_free(c);
     }
 }
@@ -106,6 +126,30 @@ static void test_backlog__a_distant_member_catches_up_in_few_round_trips(void)
     c->delay_ms = DELAY_MS;
     cluster_start(c, away);
     cluster_run(c, ROUND_TRIPS * 2 * DELAY_MS);
+    CU_ASSERT_TRUE(cluster_applied(c, away, "last"));
+    cluster_free(c);
+}
+
+/* Each sync takes so long that the leader falls back to sending one entry. */
+static void test_backlog__a_member_with_a_slow_disk_catches_up_in_few_syncs(void)
+{
+    enum { SLOTS = 200, SYNC_MS = 400, SYNCS = 12 };
+    static char value[16 * 1000];
+    struct cluster *c = cluster_new(3);
+    int leader = leader_of(c), away = (leader + 1) % 3;
+
+    memset(value, 'x', sizeof value - 1);
+    cluster_run(c, 100);
+    cluster_crash(c, away);
+    for (int i = 1; i <= SLOTS; i++) {
+        CU_ASSERT_TRUE(cluster_propose(c, leader, i < SLOTS ? value : "last"));
+        cluster_run(c, 5);
+    }
+    cluster_start(c, away);
+    for (int ms = 0; ms < SYNCS * SYNC_MS; ms++) {
+        cluster_disk(c, away, ms % SYNC_MS != 0);
+        cluster_run(c, 1);
+    }
     CU_ASSERT_TRUE(cluster_applied(c, away, "last"));
     cluster_free(c);
 }
@@ -298,7 +342,9 @@ static void test_case_21__a_candidate_may_sleep_at_any_point_of_an_election(void
 static const struct test_case cases[] = {
     TEST(test_case_05__who_hands_over_keeps_no_lease),
     TEST(test_case_05__also_if_only_some_hear_of_it),
-    TEST(test_case_05__a_member_that_just_started_is_not_the_heir),
+    TEST(test_hand_over__a_member_that_just_started_is_not_the_heir),
+    TEST(test_hand_over__a_member_without_a_state_is_not_the_heir),
+    TEST(test_backlog__a_member_with_a_slow_disk_catches_up_in_few_syncs),
     TEST(test_backlog__a_distant_member_catches_up_in_few_round_trips),
     TEST(test_case_13__nobody_leads_before_an_entry_of_its_own_ballot),
     TEST(test_case_17__a_leader_that_hears_all_and_reaches_none_is_replaced),
