@@ -28,15 +28,14 @@ enum {
     BURST_MESSAGES_MAX = 128, /* then they leave, so that the server works while more are made */
     LOAN_WAIT_MS = 2, /* a borrower waits so long for input, and notices no cancel meanwhile */
     LOAN_READS_MAX = 2,
-    LOAN_MS_MAX =
-        20, /* then the polling thread reads again: a signal handler may hold the borrower */
+    LOAN_MS_MAX = 20, /* then the poller reads again: a signal handler may hold the borrower */
 };
 
 struct channel {
     struct conn *server; /* borrowed: the client waits for its channels */
     struct poller *poller;
     atomic_uint references;
-    struct timer timer;
+    struct timer timer, loan_timer;
     struct task task;
 
     pthread_mutex_t mutex;
@@ -51,7 +50,7 @@ struct channel {
     uint32_t unsent_count; /* messages since the last flush */
     int64_t sent_ns;       /* of an application thread's last write; 0: none since then */
     bool has_borrower;     /* also after its loan has run out */
-    int64_t loan_end_ns;
+    int64_t loan_end_ns;   /* NEVER_NS: the last loan was returned in time */
 };
 
 struct stream {
@@ -194,6 +193,7 @@ static void settle(struct channel *c, const char *failure)
         dial_free(c->dial);
         c->dial = NULL;
         timer_cancel(&c->timer);
+        timer_cancel(&c->loan_timer);
         wire_close(&c->wire);
         h2_release(&c->h2, failure);
         buffer_release(&c->out);
@@ -244,9 +244,7 @@ static const char *check_silence(struct channel *c)
         at_ns = c->pinged_ns + ms_to_ns(PING_TIMEOUT_MS);
     if (at_ns <= now)
         return overdue(c);
-    if (c->loan_end_ns <= now)
-        wire_lend(&c->wire, false);
-    timer_set(&c->timer, c->wire.lent ? ns_min(at_ns, c->loan_end_ns) : at_ns);
+    timer_set(&c->timer, at_ns);
     return NULL;
 }
 
@@ -281,6 +279,21 @@ static void on_timer(struct timer *timer)
     settle(c, is_connected(c) ? check_silence(c) : advance_connect(c));
 }
 
+/* The process may have been paused, and the last poll left this socket out. It is read before
+ * another timer takes the server for silent. */
+static void on_loan_timer(struct timer *timer)
+{
+    struct channel *c = container_of(timer, struct channel, loan_timer);
+    pthread_mutex_lock(&c->mutex);
+    if (c->loan_end_ns <= now_ns()) {
+        wire_lend(&c->wire, false);
+        timers_postpone(timer->all);
+    } else {
+        timer_set(timer, c->loan_end_ns);
+    }
+    pthread_mutex_unlock(&c->mutex);
+}
+
 static void on_task(struct task *task)
 {
     struct channel *c = container_of(task, struct channel, task);
@@ -307,6 +320,8 @@ struct channel *channel_new(struct conn *server)
     c->task.run = on_task;
     atomic_init(&c->references, 2);
     timer_init(&c->timer, &c->poller->timers, on_timer, NULL);
+    timer_init(&c->loan_timer, &c->poller->timers, on_loan_timer, NULL);
+    c->loan_timer.urgent = true;
     CHECK(pthread_mutex_init(&c->mutex, NULL) == 0);
     h2_init(&c->h2, is_unix ? "localhost" : server->text, &events);
     client_call_began(server->client);
@@ -409,7 +424,7 @@ struct channel *stream_borrow(struct stream *s)
         atomic_fetch_add(&c->references, 1);
         c->has_borrower = true;
         c->loan_end_ns = now_ns() + ms_to_ns(LOAN_MS_MAX);
-        timer_set(&c->timer, c->loan_end_ns);
+        timer_set(&c->loan_timer, c->loan_end_ns);
         wire_lend(&c->wire, true);
     }
     pthread_mutex_unlock(&c->mutex);
@@ -432,8 +447,7 @@ static bool read_as_guest(struct channel *c)
     if (!good)
         queue_task(c);
     pthread_mutex_unlock(&c->mutex);
-    poller_leave(c->poller);
-    return good;
+    return poller_leave(c->poller) && good;
 }
 
 void channel_await(struct channel *c, sem_t *done)
@@ -444,6 +458,8 @@ void channel_await(struct channel *c, sem_t *done)
             break;
     pthread_mutex_lock(&c->mutex);
     c->has_borrower = false;
+    if (now_ns() < c->loan_end_ns)
+        c->loan_end_ns = NEVER_NS;
     wire_lend(&c->wire, false);
     pthread_mutex_unlock(&c->mutex);
     channel_unref(c);

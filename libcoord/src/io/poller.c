@@ -115,6 +115,7 @@ void poller_remove(struct poller *p, struct source *source)
 void poller_wake(struct poller *p)
 {
     UNCANCELLABLE;
+    atomic_store(&p->asleep, false);
     CHECK(eventfd_write(p->wake.fd, 1) == 0);
 }
 
@@ -165,11 +166,14 @@ bool poller_enter(struct poller *p)
     return asleep;
 }
 
-void poller_leave(struct poller *p)
+bool poller_leave(struct poller *p)
 {
-    while (run_task(p)) {
-    }
+    bool asleep;
+    do
+        asleep = atomic_load(&p->asleep);
+    while (asleep && run_task(p));
     pthread_mutex_unlock(&p->guest_mutex);
+    return asleep;
 }
 
 /* No guest enters after the store, so guests cannot starve the polling thread. */

@@ -69,8 +69,10 @@ bool poller_is_current(const struct poller *p);
 /* If the polling thread sleeps, keeps it from going on until poller_leave. Meanwhile this thread
  * may use `scratch` and poller_defer. It must not remove a source. No lock may be held. */
 bool poller_enter(struct poller *p);
-/* Runs the deferred tasks first. */
-void poller_leave(struct poller *p);
+/* Runs the deferred tasks first. Once the polling thread is woken, leaves the rest to it and
+ * returns false: it runs the callbacks of one message before the next, so that events do not pile
+ * up. */
+bool poller_leave(struct poller *p);
 
 /* ---- for the polling thread ---- */
 

@@ -35,9 +35,22 @@ static int by_time(const void *key, const struct avl_node *node)
     return (uintptr_t)a < (uintptr_t)b ? -1 : (uintptr_t)a > (uintptr_t)b;
 }
 
+static struct avl *tree_of(const struct timer *t)
+{
+    return t->urgent ? &t->all->urgent : &t->all->by_time;
+}
+
+static struct timer *first_until(const struct avl *tree, int64_t until_ns)
+{
+    struct timer *t = container_of_or_null(avl_first(tree), struct timer, by_time);
+    return t != NULL && atomic_load(&t->at_ns) <= until_ns ? t : NULL;
+}
+
 static struct timer *first_of(const struct timers *all)
 {
-    return container_of_or_null(avl_first(&all->by_time), struct timer, by_time);
+    struct timer *t = first_until(&all->by_time, NEVER_NS);
+    struct timer *urgent = first_until(&all->urgent, t != NULL ? atomic_load(&t->at_ns) : NEVER_NS);
+    return urgent != NULL ? urgent : t;
 }
 
 /* Setting a timerfd also clears its expirations, so it is never read. 0 disarms it. */
@@ -55,7 +68,7 @@ static void take_out(struct timer *t)
 {
     if (atomic_load(&t->at_ns) == NEVER_NS)
         return;
-    avl_remove(&t->all->by_time, &t->by_time);
+    avl_remove(tree_of(t), &t->by_time);
     atomic_store(&t->at_ns, NEVER_NS);
 }
 
@@ -64,6 +77,7 @@ void timer_init(struct timer *t, struct timers *all, void (*fire)(struct timer *
 {
     t->all = all;
     t->fire = fire;
+    t->urgent = false;
     t->references = references;
     atomic_init(&t->at_ns, NEVER_NS);
 }
@@ -78,7 +92,7 @@ void timer_set(struct timer *t, int64_t at_ns)
     if (at_ns < atomic_load(&t->at_ns)) {
         take_out(t);
         atomic_store(&t->at_ns, at_ns);
-        avl_insert(&all->by_time, &t->by_time, t, by_time);
+        avl_insert(tree_of(t), &t->by_time, t, by_time);
         if (!all->firing && first_of(all) == t)
             arm(all);
     }
@@ -95,13 +109,22 @@ void timer_cancel(struct timer *t)
     pthread_mutex_unlock(&t->all->mutex);
 }
 
+void timers_postpone(struct timers *all)
+{
+    all->postponed = true;
+}
+
 void timers_fire(struct timers *all)
 {
     pthread_mutex_lock(&all->mutex);
     all->firing = true;
+    all->postponed = false;
     for (int i = 0; i < FIRED_MAX; i++) {
-        struct timer *t = first_of(all);
-        if (t == NULL || atomic_load(&t->at_ns) > now_ns())
+        int64_t now = now_ns();
+        struct timer *t = first_until(&all->urgent, now);
+        if (t == NULL && !all->postponed)
+            t = first_until(&all->by_time, now);
+        if (t == NULL)
             break;
         take_out(t);
         if (t->references != NULL)

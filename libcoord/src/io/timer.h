@@ -18,10 +18,14 @@ struct timers {
     pthread_mutex_t mutex;
     int fd;             /* a timerfd; borrowed from the poller */
     struct avl by_time; /* of struct timer */
+    struct avl urgent;  /* the same, for the urgent ones */
+    bool postponed;     /* of the polling thread */
     bool firing;        /* `fd` will be set afterwards */
 };
 /* Fires a bounded number of due timers; `fd` becomes readable again if more are due. */
 void timers_fire(struct timers *all);
+/* For `fire`: the timers that are not urgent wait for the next timers_fire. */
+void timers_postpone(struct timers *all);
 
 struct timer {
     struct timers *all;
@@ -29,6 +33,7 @@ struct timer {
     atomic_int_least64_t at_ns; /* NEVER_NS: not set; changed under timers.mutex */
     void (*fire)(struct timer *t);
     atomic_uint *references;
+    bool urgent; /* when due, it fires even before earlier ones; constant from its first use */
 };
 /* `references` is incremented for each call of `fire`. It may be NULL if only the polling thread
  * ends the timer's owner. */
