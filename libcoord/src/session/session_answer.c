@@ -118,7 +118,6 @@ __attribute__((always_inline)) static inline void prefetch_next(const struct cli
     enum { CACHE_LINE_BYTES = 64, TYPICAL_BODY_BYTES = 192 };
     for (size_t at = 0; at < sizeof *c + TYPICAL_BODY_BYTES; at += CACHE_LINE_BYTES)
         __builtin_prefetch((const void *)((uintptr_t)c->link.next + at), 1);
-    __atomic_signal_fence(__ATOMIC_SEQ_CST); /* else gcc drops the call as without effect */
 }
 
 void client_call_answered(struct client_session *s, const Coord__V1__Answered *a)
