@@ -154,6 +154,12 @@ void cell_signal(struct cell *c, uint32_t member, int signal)
         (void)kill(pid, signal);
 }
 
+void cell_signal_all(struct cell *c, int signal)
+{
+    for (uint32_t member = 1; member <= CELL_MEMBERS; member++)
+        cell_signal(c, member, signal);
+}
+
 void cell_kill(struct cell *c, uint32_t member)
 {
     /* The member may be a child of `coordd dev`, so waitpid cannot wait for it. Until it has

@@ -25,6 +25,7 @@ bool cell_start(struct cell *c);
 void cell_stop(struct cell *c);
 /* Members are numbered from 1. */
 void cell_signal(struct cell *c, uint32_t member, int signal);
+void cell_signal_all(struct cell *c, int signal);
 void cell_kill(struct cell *c, uint32_t member);
 bool cell_restart(struct cell *c, uint32_t member);
 

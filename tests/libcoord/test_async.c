@@ -272,12 +272,6 @@ static void test_async__closing_the_client_answers_all_before_it_returns(void)
     CU_ASSERT_EQUAL(t.wrong, 0);
 }
 
-static void stop_all(int signal)
-{
-    for (uint32_t i = 1; i <= CELL_MEMBERS; i++)
-        cell_signal(&cell, i, signal);
-}
-
 static void test_async__cancelling_and_deadlines_end_what_gets_no_answer(void)
 {
     coord_client *client = open_client(&cell);
@@ -285,7 +279,7 @@ static void test_async__cancelling_and_deadlines_end_what_gets_no_answer(void)
     struct tally t = tally_new();
     struct one write = {.tally = &t}, read = {.tally = &t}, late = {.tally = &t};
     make(s, "/stopped");
-    stop_all(SIGSTOP);
+    cell_signal_all(&cell, SIGSTOP);
     CU_ASSERT_EQUAL(set(s, "/stopped", &write, COORD_FOREVER), COORD_OK);
     coord_session_cancel(s);
     wait_told(&t, 1);
@@ -297,7 +291,7 @@ static void test_async__cancelling_and_deadlines_end_what_gets_no_answer(void)
     CU_ASSERT_EQUAL(coord_get_async(s, "/stopped", 200, on_done, &late), COORD_OK);
     wait_told(&t, 3);
     CU_ASSERT_EQUAL(t.last, COORD_ERR_TIMEOUT);
-    stop_all(SIGCONT);
+    cell_signal_all(&cell, SIGCONT);
     CU_ASSERT_EQUAL(coord_session_close(s, DEADLINE_MS), COORD_OK);
     CU_ASSERT_EQUAL(t.wrong, 0);
     coord_client_close(client);
@@ -314,10 +308,10 @@ static void test_async__a_session_that_expires_answers_all(void)
     static struct one calls[100];
     struct tally t = tally_new();
     make(s, "/expires");
-    stop_all(SIGSTOP);
+    cell_signal_all(&cell, SIGSTOP);
     int begun = begin_many(s, "/expires", &t, calls, 100);
     wait_told(&t, begun);
-    stop_all(SIGCONT);
+    cell_signal_all(&cell, SIGCONT);
     CU_ASSERT_EQUAL(t.last, COORD_ERR_EXPIRED);
     CU_ASSERT_EQUAL(t.told, begun);
     CU_ASSERT_EQUAL(t.wrong, 0);

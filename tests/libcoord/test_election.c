@@ -359,13 +359,6 @@ static void test_election__an_observer_that_fell_behind_is_told_so_and_told_the_
     end(client, sessions, o);
 }
 
-static void *cancel_on_and_on(void *session)
-{
-    for (int64_t until = now_ms() + CANCELS_MS; now_ms() < until;)
-        coord_session_cancel(session);
-    return NULL;
-}
-
 /* What the observer reads for itself is a call of its session, too. */
 static void test_election__an_observer_is_told_the_last_whatever_is_cancelled(void)
 {
@@ -373,7 +366,6 @@ static void test_election__an_observer_is_told_the_last_whatever_is_cancelled(vo
     coord_session *sessions[SESSIONS];
     coord_observer *o = NULL;
     coord_election *e = NULL;
-    pthread_t thread;
     begin(&client, sessions, "/cancelled", &o);
     atomic_store(&told.held_up, true);
     coord_client *other = open_client(&cell); /* whose callbacks are not held up */
@@ -384,9 +376,13 @@ static void test_election__an_observer_is_told_the_last_whatever_is_cancelled(vo
     uint64_t last = leader_generation(coord_election_sequencer(e));
     for (int i = 0; i < MANY; i++) /* more than is kept for it: it has to read who leads */
         CU_ASSERT_EQUAL(coord_set(s, "/cancelled", "b", 1, NULL, DEADLINE_MS, NULL), COORD_OK);
-    CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, cancel_on_and_on, sessions[0]), 0);
+    coord_stat stat; /* behind its answer, all events have arrived */
+    CU_ASSERT_EQUAL(coord_stat_get(sessions[0], "/cancelled", DEADLINE_MS, &stat), COORD_OK);
+    cell_signal_all(&cell, SIGSTOP); /* no read is answered before a cancel */
     atomic_store(&told.held_up, false);
-    pthread_join(thread, NULL);
+    for (int64_t until = now_ms() + CANCELS_MS; now_ms() < until;)
+        coord_session_cancel(sessions[0]);
+    cell_signal_all(&cell, SIGCONT);
     CU_ASSERT(eventually(is_told, &last, DEADLINE_MS));
     CU_ASSERT_EQUAL(coord_resign(e, DEADLINE_MS), COORD_OK);
     close_all(other, s);

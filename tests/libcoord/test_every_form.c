@@ -363,12 +363,6 @@ static void end_unanswered(enum ending ending)
     tear_down();
 }
 
-static void signal_all(int number)
-{
-    for (uint32_t member = 1; member <= CELL_MEMBERS; member++)
-        cell_signal(&cell, member, number);
-}
-
 static void test_every_form__ends_while_the_cell_is_silent(void)
 {
     static struct future f;
@@ -380,7 +374,7 @@ static void test_every_form__ends_while_the_cell_is_silent(void)
         clients[round] = client;
         sessions[round] = s;
     }
-    signal_all(SIGSTOP);
+    cell_signal_all(&cell, SIGSTOP);
     while (RUN(&f, coord_status_get_async, client, SHORT_MS) == COORD_OK)
         continue;
     for (int round = 0; round < ROUNDS; round++) {
@@ -389,7 +383,7 @@ static void test_every_form__ends_while_the_cell_is_silent(void)
         s = sessions[round];
         end_unanswered(round / 2);
     }
-    signal_all(SIGCONT);
+    cell_signal_all(&cell, SIGCONT);
 }
 
 static void test_every_form__ends_before_the_cell_is_found(void)

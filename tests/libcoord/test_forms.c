@@ -241,12 +241,6 @@ static void test_forms__a_signal_handler_interrupts_a_campaign_at_any_moment(voi
     close_all(client, s);
 }
 
-static void signal_all(int number)
-{
-    for (uint32_t member = 1; member <= CELL_MEMBERS; member++)
-        cell_signal(&cell, member, number);
-}
-
 static bool is_silent(void *client)
 {
     return AWAIT(&f, coord_status_get_async, client, 100) != COORD_OK;
@@ -258,7 +252,7 @@ static void test_forms__a_close_ends_every_call_first(void)
     coord_session *s = open_session(client);
     static struct future closed;
     const coord_read_options stale = {sizeof stale, COORD_STALE};
-    signal_all(SIGSTOP);
+    cell_signal_all(&cell, SIGSTOP);
     CU_ASSERT(eventually(is_silent, client, MS));
     OK(coord_campaign_async(s, "/c", "", 0, COORD_FOREVER, future_done, &f));
     OK(coord_get_with_async(s, "/", &stale, COORD_FOREVER, future_done, &g));
@@ -279,7 +273,7 @@ static void test_forms__a_close_ends_every_call_first(void)
         CU_ASSERT_EQUAL(future_wait(&f, COORD_OK), COORD_ERR_CANCELLED);
         CU_ASSERT_EQUAL(future_wait(&g, COORD_OK), COORD_ERR_CANCELLED);
     }
-    signal_all(SIGCONT);
+    cell_signal_all(&cell, SIGCONT);
 }
 
 int main(int argc, char **argv)

@@ -77,13 +77,11 @@ static void test_letting_go__a_deletion_that_fails_leaves_the_lock(void)
     CU_ASSERT_EQUAL(coord_node_delete(held, DEADLINE_MS), COORD_ERR_NOT_EMPTY);
     CU_ASSERT(coord_lock_safe_ms(lock) > 0);
     CU_ASSERT(!coord_lock_lost(lock));
-    for (uint32_t i = 1; i <= CELL_MEMBERS; i++)
-        cell_signal(&cell, i, SIGSTOP);
+    cell_signal_all(&cell, SIGSTOP);
     CU_ASSERT_EQUAL(coord_node_delete(held, 200), COORD_ERR_MAYBE_APPLIED);
     CU_ASSERT(coord_session_safe_ms(s) > 0);
     CU_ASSERT_EQUAL(coord_lock_safe_ms(lock), 0);
-    for (uint32_t i = 1; i <= CELL_MEMBERS; i++)
-        cell_signal(&cell, i, SIGCONT);
+    cell_signal_all(&cell, SIGCONT);
     CU_ASSERT_EQUAL(coord_unlock(lock, 3 * DEADLINE_MS), COORD_OK);
     coord_node_close(held);
     coord_node_close(child);

@@ -21,12 +21,6 @@ enum { DEADLINE_MS = 30000, SHORT_MS = 50, LOOPS = 100 / RUNNER_FEWER };
 
 static struct cell cell;
 
-static void signal_all(int signal)
-{
-    for (uint32_t member = 1; member <= CELL_MEMBERS; member++)
-        cell_signal(&cell, member, signal);
-}
-
 static int count_threads(void)
 {
     int count = 0;
@@ -281,7 +275,7 @@ static void test_open__deadlines_wake_the_loop_and_closing_ends_each_call_once(v
 
     begin(&u, 60000);
     OK(await(&u));
-    signal_all(SIGSTOP);
+    cell_signal_all(&cell, SIGSTOP);
     do { /* until the signals have taken effect */
         OK(coord_get_async(u.session, "/", SHORT_MS, on_done, &u));
     } while (await(&u) == COORD_OK);
@@ -290,7 +284,7 @@ static void test_open__deadlines_wake_the_loop_and_closing_ends_each_call_once(v
     OK(coord_get_async(u.session, "/", SHORT_MS, close_at_once, &u));
     CU_ASSERT_EQUAL(await(&u), COORD_ERR_CANCELLED);
     CU_ASSERT_EQUAL(u.results_count, 1);
-    signal_all(SIGCONT);
+    cell_signal_all(&cell, SIGCONT);
 }
 
 static bool is_gone(void *session)

@@ -208,12 +208,6 @@ static void test_registry__a_resync_at_the_same_revision_brings_the_present_agai
     close_all(client, s);
 }
 
-static void signal_members(int signal)
-{
-    for (uint32_t member = 1; member <= CELL_MEMBERS; member++)
-        cell_signal(&cell, member, signal);
-}
-
 static void test_registry__a_watch_stops_reading_while_its_session_closes(void)
 {
     enum { CLOSE_MS = 500 };
@@ -224,13 +218,13 @@ static void test_registry__a_watch_stops_reading_while_its_session_closes(void)
              COORD_WATCH_CHILDREN | COORD_WATCH_PRESENT, on_event, MS));
     callbacks_pause(s);
     add_children(s, "/closing", 12); /* queues a RESYNC */
-    signal_members(SIGSTOP);
+    cell_signal_all(&cell, SIGSTOP);
     coord_error started = coord_session_close_async(s, CLOSE_MS, future_done, &f);
     clock_t before = clock();
     callbacks_resume();
     CU_ASSERT_EQUAL(future_wait(&f, started), COORD_ERR_MAYBE_APPLIED);
     clock_t processor_ms = (clock() - before) * 1000 / CLOCKS_PER_SEC;
-    signal_members(SIGCONT);
+    cell_signal_all(&cell, SIGCONT);
     CU_ASSERT(processor_ms < CLOSE_MS / 5);
     coord_watch_close(v.opened.result.watch);
     coord_client_close(client);

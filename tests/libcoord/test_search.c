@@ -103,8 +103,7 @@ static void *let_go_on(void *argument)
     (void)argument;
     struct timespec pause = {.tv_sec = STILL_MS / 1000, .tv_nsec = STILL_MS % 1000 * NS_PER_MS};
     (void)nanosleep(&pause, NULL);
-    for (uint32_t member = 1; member <= CELL_MEMBERS; member++)
-        cell_signal(&cell, member, SIGCONT);
+    cell_signal_all(&cell, SIGCONT);
     return NULL;
 }
 
@@ -114,8 +113,7 @@ static void test_search__all_may_stand_still_for_a_while(void)
     coord_client *client = open_client(&cell);
     coord_listing *page = NULL;
     pthread_t thread;
-    for (uint32_t member = 1; member <= CELL_MEMBERS; member++)
-        cell_signal(&cell, member, SIGSTOP);
+    cell_signal_all(&cell, SIGSTOP);
     CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, let_go_on, NULL), 0);
     CU_ASSERT_EQUAL(coord_list_stale(client, "/", NULL, 0, DEADLINE_MS, &page), COORD_OK);
     pthread_join(thread, NULL);
@@ -143,14 +141,12 @@ static void test_search__a_session_may_cancel_it(void)
     void *content = NULL;
     size_t length = 0;
     pthread_t thread;
-    for (uint32_t member = 1; member <= CELL_MEMBERS; member++)
-        cell_signal(&cell, member, SIGSTOP);
+    cell_signal_all(&cell, SIGSTOP);
     CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, cancel, session), 0);
     CU_ASSERT_EQUAL(
         coord_get_with(session, "/", &stale, COORD_FOREVER, &content, &length, NULL, NULL),
         COORD_ERR_CANCELLED);
-    for (uint32_t member = 1; member <= CELL_MEMBERS; member++)
-        cell_signal(&cell, member, SIGCONT);
+    cell_signal_all(&cell, SIGCONT);
     pthread_join(thread, NULL);
     (void)coord_session_close(session, DEADLINE_MS);
     coord_client_close(client);

@@ -154,6 +154,39 @@ static void test_backlog__a_member_with_a_slow_disk_catches_up_in_few_syncs(void
     cluster_free(c);
 }
 
+static int gap_member, gap_sendings;
+static uint64_t gap_slot;
+
+/* Loses the first entry for gap_member, and counts how often it is sent. */
+static bool lose_one_entry(struct cluster *c, struct letter *l)
+{
+    (void)c;
+    if (l->to != gap_member || l->message.kind != MESSAGE_ACCEPT || l->message.entries_count == 0)
+        return false;
+    if (gap_slot == 0)
+        gap_slot = l->message.entries[0].slot;
+    return l->message.entries[0].slot == gap_slot && ++gap_sendings == 1;
+}
+
+static void test_backlog__a_gap_is_filled_once_however_often_it_is_reported(void)
+{
+    struct cluster *c = cluster_new(3);
+    int leader = leader_of(c);
+
+    cluster_run(c, 500);
+    gap_member = (leader + 1) % 3;
+    c->delay_ms = 20;
+    c->intercept = lose_one_entry;
+    for (int i = 0; i < PAXOS_WINDOW; i++) {
+        CU_ASSERT_TRUE(cluster_propose(c, leader, i == 0 ? "lost" : "later"));
+        cluster_run(c, 3);
+    }
+    cluster_run(c, 500);
+    CU_ASSERT_TRUE(cluster_applied(c, gap_member, "lost"));
+    CU_ASSERT_EQUAL(gap_sendings, 2);
+    cluster_free(c);
+}
+
 static bool lose_relinquish(struct cluster *c, struct letter *l)
 {
     (void)c;
@@ -345,6 +378,7 @@ static const struct test_case cases[] = {
     TEST(test_hand_over__a_member_that_just_started_is_not_the_heir),
     TEST(test_hand_over__a_member_without_a_state_is_not_the_heir),
     TEST(test_backlog__a_member_with_a_slow_disk_catches_up_in_few_syncs),
+    TEST(test_backlog__a_gap_is_filled_once_however_often_it_is_reported),
     TEST(test_backlog__a_distant_member_catches_up_in_few_round_trips),
     TEST(test_case_13__nobody_leads_before_an_entry_of_its_own_ballot),
     TEST(test_case_17__a_leader_that_hears_all_and_reaches_none_is_replaced),
