@@ -105,13 +105,13 @@ class Render(unittest.TestCase):
     def test_a_burst_gives_one_reload(self):
         self.put("/burst", "first\n")
         (self.top / "hold").touch()
-        running = self.begin("/burst", "--exec",
-                             'head -1 "$1" >> log; while [ -e hold ]; do sleep 0.05; done')
+        self.begin("/burst", "--exec", 'head -1 "$1" >> log; while [ -e hold ]; do sleep 0.05; done')
         self.becomes("first\n", "log")
         self.assertEqual(self.change(50, 0, "/burst").wait(WAIT_S), 0)
         (self.top / "hold").unlink()
         self.becomes("first\n0000050\n", "log")
-        cell.until(lambda: running.said().count("reloaded") == 2, WAIT_S, "the reload has ended")
+        marker = self.top / ".out.coordctl-reload"
+        cell.until(lambda: not marker.exists(), WAIT_S, "the reload has ended")
 
     def test_link_mode_and_owner_are_kept(self):
         self.out.symlink_to("real")
