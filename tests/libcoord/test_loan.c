@@ -9,6 +9,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/io/io.h"
+#include "libcoord/src/io/wire.h"
 #include "tests/libcoord/clients.h"
 #include "tests/libcoord/future.h"
 #include "tests/support/runner.h"
@@ -62,7 +63,7 @@ static struct borrower {
     coord_error result;
 } borrower;
 
-__typeof__(poll) __real_poll, __wrap_poll;
+__typeof__(wire_await) __real_wire_await, __wrap_wire_await;
 __typeof__(epoll_wait) __real_epoll_wait, __wrap_epoll_wait;
 __typeof__(channel_await) __real_channel_await, __wrap_channel_await;
 __typeof__(dispatch_event) __real_dispatch_event, __wrap_dispatch_event;
@@ -70,18 +71,18 @@ __typeof__(dispatch_event) __real_dispatch_event, __wrap_dispatch_event;
 static bool has_answer(int fd)
 {
     char input[1024];
-    ssize_t length = recv(fd, input, sizeof input, MSG_PEEK);
+    ssize_t length = recv(fd, input, sizeof input, MSG_PEEK | MSG_DONTWAIT);
     return length > 0 && memmem(input, (size_t)length, value, sizeof value) != NULL;
 }
 
-int __wrap_poll(struct pollfd *fds, nfds_t count, int timeout_ms)
+bool __wrap_wire_await(const struct wire *w)
 {
     if (!is_borrower || borrower.was_held)
-        return __real_poll(fds, count, timeout_ms);
-    int ready = __real_poll(fds, count, LOAN_OVER_MS);
-    if (has_answer(fds->fd)) {
+        return __real_wire_await(w);
+    bool ready = poll(&(struct pollfd){.fd = w->source.fd, .events = POLLIN}, 1, LOAN_OVER_MS) == 1;
+    if (has_answer(w->source.fd)) {
         borrower.was_held = true;
-        borrower.fd = fds->fd;
+        borrower.fd = w->source.fd;
         sem_post(&borrower.held);
         wait_for(&borrower.released);
     }
@@ -314,7 +315,9 @@ static void test_loan__the_connection_is_replaced_behind_the_borrower(void)
     lose_answer_and_connection();
     sem_post(&resumed);
     OK(write_watched(session));
+    CU_ASSERT(recv(borrower.fd, &(char){0}, 1, MSG_DONTWAIT) == 0); /* still the old socket */
     release_borrower();
+    CU_ASSERT(recv(borrower.fd, &(char){0}, 1, MSG_PEEK | MSG_DONTWAIT) != 0);
     end();
 }
 

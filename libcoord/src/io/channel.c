@@ -9,7 +9,6 @@
  * queued task. A stream is referenced by its owner, and by itself until `end` has been called. */
 #include "libcoord/src/io/channel.h"
 
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,7 +25,6 @@ enum {
     WRITE_BYTES = 112 * 1024, /* of one write, give or take a frame */
     BURST_NS = 20000,         /* messages that follow each other so closely are sent together */
     BURST_MESSAGES_MAX = 128, /* then they leave, so that the server works while more are made */
-    LOAN_WAIT_MS = 2, /* a borrower waits so long for input, and notices no cancel meanwhile */
     LOAN_READS_MAX = 2,
     LOAN_MS_MAX = 20, /* then the poller reads again: a signal handler may hold the borrower */
 };
@@ -49,7 +47,6 @@ struct channel {
     int64_t pinged_ns;     /* 0: no PING since then */
     uint32_t unsent_count; /* messages since the last flush */
     int64_t sent_ns;       /* of an application thread's last write; 0: none since then */
-    bool has_borrower;     /* also after its loan has run out */
     int64_t loan_end_ns;   /* NEVER_NS: the last loan was returned in time */
 };
 
@@ -286,7 +283,7 @@ static void on_loan_timer(struct timer *timer)
     struct channel *c = container_of(timer, struct channel, loan_timer);
     pthread_mutex_lock(&c->mutex);
     if (c->loan_end_ns <= now_ns()) {
-        wire_lend(&c->wire, false);
+        wire_recall(&c->wire);
         timers_postpone(timer->all);
     } else {
         timer_set(timer, c->loan_end_ns);
@@ -418,25 +415,22 @@ struct channel *stream_borrow(struct stream *s)
 {
     struct channel *c = s->channel;
     pthread_mutex_lock(&c->mutex);
-    bool lends = is_connected(c) && c->h2.ready && c->wire.tls == NULL && !c->has_borrower &&
+    bool lends = is_connected(c) && c->h2.ready && c->wire.tls == NULL && !c->wire.has_borrower &&
                  c->pinged_ns == 0 && atomic_load(&c->poller->asleep);
     if (lends) {
         atomic_fetch_add(&c->references, 1);
-        c->has_borrower = true;
         c->loan_end_ns = now_ns() + ms_to_ns(LOAN_MS_MAX);
         timer_set(&c->loan_timer, c->loan_end_ns);
-        wire_lend(&c->wire, true);
+        wire_lend(&c->wire);
     }
     pthread_mutex_unlock(&c->mutex);
     return lends ? c : NULL;
 }
 
-/* False if the polling thread has to go on. It will find the end of the stream again. The
- * descriptor may be closed and reused by now, so it only tells when to look. */
+/* False if the polling thread has to go on. It will find the end of the stream again. */
 static bool read_as_guest(struct channel *c)
 {
-    struct pollfd input = {.fd = c->wire.source.fd, .events = POLLIN};
-    if (poll(&input, 1, LOAN_WAIT_MS) != 1 || input.revents != POLLIN || !poller_enter(c->poller))
+    if (!wire_await(&c->wire) || !poller_enter(c->poller))
         return false;
     pthread_mutex_lock(&c->mutex);
     bool good = is_connected(c) && c->wire.lent && take_input(c, EPOLLIN) == NULL;
@@ -457,10 +451,9 @@ void channel_await(struct channel *c, sem_t *done)
         if (sem_getvalue(done, &posted) != 0 || posted > 0 || !read_as_guest(c))
             break;
     pthread_mutex_lock(&c->mutex);
-    c->has_borrower = false;
     if (now_ns() < c->loan_end_ns)
         c->loan_end_ns = NEVER_NS;
-    wire_lend(&c->wire, false);
+    wire_return(&c->wire);
     pthread_mutex_unlock(&c->mutex);
     channel_unref(c);
 }

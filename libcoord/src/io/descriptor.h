@@ -2,7 +2,7 @@
  *
  * The child of a fork closes its copies before fork() returns. So it cannot change the parent's
  * epoll set or keep the parent's connections open, and it never closes a number that the
- * application has reused. Descriptors are non-blocking, close on exec, and are never 0, 1 or 2,
+ * application has reused. New descriptors are non-blocking, close on exec, and are never 0, 1 or 2,
  * to which a daemon may still print. */
 #ifndef LIBCOORD_DESCRIPTOR_H
 #define LIBCOORD_DESCRIPTOR_H

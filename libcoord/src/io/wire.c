@@ -3,12 +3,15 @@
 #include "libcoord/src/io/wire.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 #include <sys/socket.h>
 
 #include "libcoord/src/io/descriptor.h"
 #include "libcoord/src/io/reason.h"
 #include "libcoord/src/io/uncancellable.h"
+
+enum { AWAIT_US = 2000 }; /* rounded up to the kernel's tick; a cancel is noticed afterwards */
 
 /* Makes `ready` come, and wire_read fail. */
 static void hang_up(struct wire *w)
@@ -18,7 +21,7 @@ static void hang_up(struct wire *w)
 
 static const char *socket_read(struct wire *w, size_t most, struct slice *ret)
 {
-    ssize_t got = recv(w->source.fd, w->poller->scratch, most, 0);
+    ssize_t got = recv(w->source.fd, w->poller->scratch, most, MSG_DONTWAIT);
     if (got == 0)
         return reason_of_errno(ECONNRESET);
     if (got < 0 && errno != EAGAIN && errno != EINTR)
@@ -35,7 +38,7 @@ static void subscribe(struct wire *w)
 static size_t socket_write(struct wire *w, struct slice bytes)
 {
     UNCANCELLABLE;
-    ssize_t sent = send(w->source.fd, bytes.data, bytes.length, MSG_NOSIGNAL);
+    ssize_t sent = send(w->source.fd, bytes.data, bytes.length, MSG_NOSIGNAL | MSG_DONTWAIT);
     if (sent < 0 && errno != EAGAIN && errno != EINTR)
         hang_up(w);
     size_t taken = sent > 0 ? (size_t)sent : 0;
@@ -83,10 +86,20 @@ static size_t write_encrypted(struct wire *w, struct slice bytes)
     return bytes.length;
 }
 
+/* For wire_await. If this fails, it returns at once and the polling thread reads. */
+static void allow_blocking(int fd)
+{
+    const struct timeval timeout = {.tv_usec = AWAIT_US};
+    if (setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) == 0)
+        (void)fcntl(fd, F_SETFL, 0);
+}
+
 int wire_open(struct wire *w, struct poller *poller, int fd, struct tls *tls,
               void (*ready)(struct source *source, uint32_t events))
 {
     *w = (struct wire){.poller = poller, .source = {fd, ready}, .tls = tls};
+    if (tls == NULL)
+        allow_blocking(fd);
     int error = poller_add(poller, &w->source, EPOLLIN);
     if (error == 0 && tls != NULL)
         send_sealed(w);
@@ -105,12 +118,34 @@ size_t wire_write(struct wire *w, struct slice bytes)
     return w->tls != NULL ? write_encrypted(w, bytes) : socket_write(w, bytes);
 }
 
-void wire_lend(struct wire *w, bool lent)
+void wire_lend(struct wire *w)
 {
-    bool changes = w->lent != lent && w->poller != NULL;
-    w->lent = lent;
+    w->lent = w->has_borrower = true;
+    subscribe(w);
+}
+
+/* recv is faster than poll here: its timeout programs no hardware timer, and on a UNIX socket it
+ * begins to wake up when the server takes the request. */
+bool wire_await(const struct wire *w)
+{
+    char byte;
+    return recv(w->source.fd, &byte, 1, MSG_PEEK) == 1;
+}
+
+void wire_recall(struct wire *w)
+{
+    bool changes = w->lent && w->poller != NULL;
+    w->lent = false;
     if (changes)
         subscribe(w);
+}
+
+void wire_return(struct wire *w)
+{
+    wire_recall(w);
+    w->has_borrower = false;
+    if (w->poller == NULL)
+        descriptor_close(w->source.fd);
 }
 
 void wire_release(struct wire *w)
@@ -123,6 +158,9 @@ void wire_close(struct wire *w)
     if (w->poller == NULL)
         return;
     poller_remove(w->poller, &w->source);
-    descriptor_close(w->source.fd);
+    if (w->has_borrower)
+        hang_up(w);
+    else
+        descriptor_close(w->source.fd);
     w->poller = NULL;
 }
