@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 
+#include "libcoord/src/api/call.h"
 #include "tests/libcoord/clients.h"
 #include "tests/support/runner.h"
 
@@ -77,9 +78,57 @@ static void test_denied__observers_and_watches_continue_when_the_right_returns(v
     close_all(client, user);
 }
 
+static void resync_only_watch(coord_session *s, uint64_t revision)
+{
+    Coord__V1__Event event = COORD__V1__EVENT__INIT;
+    event.kind = COORD__V1__EVENT__KIND__RESYNC;
+    event.revision = revision;
+    dispatch_event(&s->client->dispatch,
+                   container_of(avl_first(&s->watches), struct coord_watch, by_id), &event);
+}
+
+static _Atomic enum { RIGHT_STAYS, RIGHT_ENDS, RIGHT_ENDED } right;
+
+/* As if the session had kept the answer in jeopardy, and come back as another principal. */
+__typeof__(call_answered) __real_call_answered, __wrap_call_answered;
+void __wrap_call_answered(struct call *c, const struct client_effect *e)
+{
+    struct client_effect told = *e;
+    if (right == RIGHT_ENDED) {
+        told.status = ERR_PERMISSION;
+    } else if (right == RIGHT_ENDS) {
+        resync_only_watch(c->session, e->answer->revision);
+        right = RIGHT_ENDED;
+    }
+    __real_call_answered(c, &told);
+}
+
+static void test_denied__an_observer_reads_again_after_a_resync_at_the_revision_of_its_read(void)
+{
+    coord_client *client = open_client(&cell);
+    coord_session *user = open_session(client);
+    coord_election *election;
+    coord_observer *observer;
+    led = denied = false;
+    OK(coord_campaign(user, "/e", "v", 1, MS, &election));
+    OK(coord_observe(user, "/e", on_leader, NULL, MS, &observer));
+    CU_ASSERT(eventually(take, &led, MS));
+    pthread_mutex_lock(&user->mutex);
+    right = RIGHT_ENDS;
+    resync_only_watch(user, 1);
+    pthread_mutex_unlock(&user->mutex);
+    dispatch_wake(&client->dispatch);
+    CU_ASSERT(eventually(take, &denied, MS / 4));
+    right = RIGHT_STAYS;
+    coord_observe_close(observer);
+    OK(coord_resign(election, MS));
+    close_all(client, user);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
+        TEST(test_denied__an_observer_reads_again_after_a_resync_at_the_revision_of_its_read),
         TEST(test_denied__observers_and_watches_continue_when_the_right_returns),
     };
     if (!cell_start(&cell))

@@ -657,6 +657,7 @@ typedef enum coord_event_kind {
     COORD_EVENT_CHILD_REMOVED = 7,
     /* Events may have been lost, because there were too many, they are too old, or an access list
        has changed. All events after `revision` follow. Read the current state and continue from it.
+       If the client's rights have changed, `revision` may be that of an earlier event or read.
      */
     COORD_EVENT_RESYNC = 9,
     COORD_EVENT_PRESENT = 11, /* the state at `revision`; only with COORD_WATCH_PRESENT */

@@ -46,7 +46,7 @@ struct coord_observer {
     uint64_t content_at; /* revision of the last change of content */
     uint64_t told;       /* generation of the last grant told */
     uint64_t untold;     /* ... of one that was elected, and whose value did not come; or 0 */
-    bool overtaken;      /* an event has come since the last read began */
+    bool resynced;       /* since the last read began */
     bool led;            /* told that somebody leads */
     bool missed;         /* since then leaders may have come and gone */
     bool reading;        /* the present */
@@ -160,7 +160,7 @@ static void read_present(struct coord_observer *o)
     if (o->reading || o->closed || (!o->missed && o->untold == 0))
         return;
     atomic_fetch_add(&o->references, 1);
-    o->overtaken = false;
+    o->resynced = false;
     struct call *c = call_new(on_read, o);
     coord_error e = call_begin_own(c, o->session, o->path);
     o->reading = call_run(c, e != COORD_OK ? e : op_get(c, COORD_LEASE)) == COORD_OK;
@@ -214,9 +214,10 @@ static void on_read(void *context, const coord_result *result)
     bool shown = result->error == COORD_OK || result->error == COORD_ERR_NO_NODE;
     pthread_mutex_lock(&o->mutex);
     o->reading = false;
-    if (shown && result->revision >= o->seen)
+    /* A RESYNC for new rights may have the revision of an answer under the old ones. */
+    if (shown && (result->revision > o->seen || (result->revision == o->seen && !o->resynced)))
         take_present(o, result);
-    else if (result->error == COORD_ERR_PERMISSION && !o->overtaken)
+    else if (result->error == COORD_ERR_PERMISSION && !o->resynced)
         tell_denied(o);
     else if (!is_over(result))
         read_present(o);
@@ -276,7 +277,6 @@ static void content_set(struct coord_observer *o, const coord_event *event)
 static void take_event(struct coord_observer *o, const coord_event *event)
 {
     o->seen = event->revision > o->seen ? event->revision : o->seen;
-    o->overtaken = true;
     switch (event->kind) {
     case COORD_EVENT_CREATED:
     case COORD_EVENT_CONTENT:
@@ -295,7 +295,7 @@ static void take_event(struct coord_observer *o, const coord_event *event)
     case COORD_EVENT_RESYNC:
         o->instance = 0;
         o->untold = 0; /* then it is one of those that are missed */
-        o->missed = true;
+        o->missed = o->resynced = true;
         break;
     case COORD_EVENT_PRESENT:
     case COORD_EVENT_CHILD_ADDED:
