@@ -1,6 +1,9 @@
 /* audit.c - see audit.h. */
+#define _GNU_SOURCE
 #include "coordd/main/audit.h"
 
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "coordd/main/audit_file.h"
@@ -24,10 +27,18 @@ static struct {
     bool wants_lines;         /* guarded: the thread sleeps until the queue changes */
 } audit;
 
-struct writer {
-    struct buffer lines; /* taken from the queue, and not written yet */
+struct output {
+    const char *name;
+    char path[PATH_MAX + 32];
+    struct buffer *queued; /* in audit.queue */
+    struct buffer lines;   /* taken from there, and not written yet */
     int64_t sync_at_ns;
     int error_told;
+};
+
+/* Denials and writes rotate audit.log, so administrative entries also go to a file of their own. */
+struct writer {
+    struct output admin, all;
 };
 
 static struct audit_time now(void)
@@ -35,26 +46,57 @@ static struct audit_time now(void)
     return (struct audit_time){.now_ns = clock_now_ns(), .wall_ms = clock_wall_ms()};
 }
 
-static void report(struct writer *w, int error)
+static void output_init(struct output *o, const char *dir, const char *name, struct buffer *queued)
 {
-    if (error != 0 && error != w->error_told)
-        LOG_WARNING("audit", log_text("problem", strerror(error)),
-                    log_text("so", "entries wait in memory until audit.log can be written"));
-    w->error_told = error;
+    *o = (struct output){.name = name, .queued = queued, .sync_at_ns = NEVER_NS};
+    (void)snprintf(o->path, sizeof o->path, "%s/%s", dir, name);
 }
 
-/* Waits for work, and takes the queue's lines. After a failed write they stay in the queue, which
- * bounds them. False at the end. */
+static void report(struct output *o, int error)
+{
+    if (error != 0 && error != o->error_told)
+        LOG_WARNING("audit", log_text("file", o->name), log_text("problem", strerror(error)),
+                    log_text("so", "entries wait in memory until it can be written"));
+    o->error_told = error;
+}
+
+static void output_take(struct output *o)
+{
+    if (o->lines.length > 0) {
+        buffer_put(&o->lines, o->queued->data, o->queued->length);
+        buffer_release(o->queued);
+    } else {
+        buffer_release(&o->lines);
+        o->lines = *o->queued;
+        *o->queued = (struct buffer)BUFFER_INIT;
+    }
+}
+
+static void output_write(struct output *o, bool is_last)
+{
+    if (o->lines.length > 0) {
+        report(o, audit_file_append(o->path, AUDIT_FILE_BYTES_MAX, &o->lines));
+        o->sync_at_ns = ns_min(o->sync_at_ns, clock_now_ns() + ms_to_ns(SYNC_MS));
+    }
+    if (o->lines.length == 0 && o->sync_at_ns != NEVER_NS &&
+        (is_last || clock_now_ns() >= o->sync_at_ns)) {
+        report(o, audit_file_sync(o->path));
+        o->sync_at_ns = NEVER_NS;
+    }
+}
+
+/* Waits for work, and takes the queue's lines. After a failed write to either file they stay in the
+ * queue, which bounds them. False at the end. */
 static bool take(struct writer *w)
 {
-    struct buffer *queued = &audit.queue.lines;
-    bool failed = w->lines.length > 0;
+    bool failed = w->admin.lines.length > 0 || w->all.lines.length > 0;
+    int64_t sync_at_ns = ns_min(w->admin.sync_at_ns, w->all.sync_at_ns);
     worker_lock(&audit.worker);
     struct audit_time time = now();
     int64_t until_ns = failed ? time.now_ns + ms_to_ns(RETRY_MS)
-                              : ns_min(w->sync_at_ns, audit_queue_tick(&audit.queue, time));
+                              : ns_min(sync_at_ns, audit_queue_tick(&audit.queue, time));
     audit.wants_lines = !failed;
-    if (!audit.worker.stopping && (failed || queued->length == 0)) {
+    if (!audit.worker.stopping && (failed || audit.queue.lines.length == 0)) {
         if (until_ns == NEVER_NS)
             worker_wait(&audit.worker);
         else
@@ -63,34 +105,26 @@ static bool take(struct writer *w)
     bool stopping = audit.worker.stopping;
     if (stopping)
         audit_queue_finish(&audit.queue, now());
-    if (!failed) {
-        buffer_release(&w->lines);
-        w->lines = *queued;
-        *queued = (struct buffer)BUFFER_INIT;
-    } else if (stopping) {
-        buffer_put(&w->lines, queued->data, queued->length);
+    if (!failed || stopping) {
+        output_take(&w->admin);
+        output_take(&w->all);
     }
     worker_unlock(&audit.worker);
     return !stopping;
 }
 
-static void *run(void *context)
+static void *run(void *dir)
 {
-    struct writer w = {.sync_at_ns = NEVER_NS};
-    const char *dir = context;
+    struct writer w;
+    output_init(&w.admin, dir, "audit-admin.log", &audit.queue.admin_lines);
+    output_init(&w.all, dir, "audit.log", &audit.queue.lines);
     for (bool goes_on = true; goes_on;) {
         goes_on = take(&w);
-        if (w.lines.length > 0) {
-            report(&w, audit_file_append(dir, AUDIT_FILE_BYTES_MAX, &w.lines));
-            w.sync_at_ns = ns_min(w.sync_at_ns, clock_now_ns() + ms_to_ns(SYNC_MS));
-        }
-        if (w.lines.length == 0 && w.sync_at_ns != NEVER_NS &&
-            (!goes_on || clock_now_ns() >= w.sync_at_ns)) {
-            report(&w, audit_file_sync(dir));
-            w.sync_at_ns = NEVER_NS;
-        }
+        output_write(&w.admin, !goes_on);
+        output_write(&w.all, !goes_on);
     }
-    buffer_release(&w.lines);
+    buffer_release(&w.admin.lines);
+    buffer_release(&w.all.lines);
     return NULL;
 }
 
@@ -109,6 +143,7 @@ void audit_close(void)
         return;
     worker_end(&audit.worker);
     buffer_release(&audit.queue.lines);
+    buffer_release(&audit.queue.admin_lines);
     audit.dir = NULL;
 }
 

@@ -9,26 +9,25 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { NAME_BYTES = PATH_MAX + 32 };
+enum { NAME_BYTES = PATH_MAX + 64 };
 
-static const char *name_of(const char *dir, int age, char out[NAME_BYTES])
+static const char *name_of(const char *path, int age, char out[NAME_BYTES])
 {
     if (age == 0)
-        (void)snprintf(out, NAME_BYTES, "%s/audit.log", dir);
+        (void)snprintf(out, NAME_BYTES, "%s", path);
     else
-        (void)snprintf(out, NAME_BYTES, "%s/audit.log.%d", dir, age);
+        (void)snprintf(out, NAME_BYTES, "%s.%d", path, age);
     return out;
 }
 
-static int open_current(const char *dir)
+static int open_current(const char *path)
 {
-    char name[NAME_BYTES];
-    return open(name_of(dir, 0, name), O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC | O_NONBLOCK, 0600);
+    return open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC | O_NONBLOCK, 0600);
 }
 
-int audit_file_sync(const char *dir)
+int audit_file_sync(const char *path)
 {
-    int fd = open_current(dir);
+    int fd = open_current(path);
     if (fd < 0)
         return errno;
     int error = fdatasync(fd) == 0 ? 0 : errno;
@@ -36,12 +35,12 @@ int audit_file_sync(const char *dir)
     return error;
 }
 
-static int rotate(const char *dir)
+static int rotate(const char *path)
 {
     char from[NAME_BYTES], to[NAME_BYTES];
-    int error = audit_file_sync(dir);
+    int error = audit_file_sync(path);
     for (int age = AUDIT_FILES - 1; age > 0 && error == 0; age--) {
-        if (rename(name_of(dir, age - 1, from), name_of(dir, age, to)) != 0 && errno != ENOENT)
+        if (rename(name_of(path, age - 1, from), name_of(path, age, to)) != 0 && errno != ENOENT)
             error = errno;
     }
     return error;
@@ -75,17 +74,17 @@ static int fill(int fd, size_t file_bytes_max, struct buffer *lines)
     return done == length ? 0 : ENOSPC;
 }
 
-int audit_file_append(const char *dir, size_t file_bytes_max, struct buffer *lines)
+int audit_file_append(const char *path, size_t file_bytes_max, struct buffer *lines)
 {
     int error = 0;
     while (error == 0 && lines->length > 0) {
-        int fd = open_current(dir);
+        int fd = open_current(path);
         if (fd < 0)
             return errno;
         error = fill(fd, file_bytes_max, lines);
         (void)close(fd);
         if (error == 0 && lines->length > 0)
-            error = rotate(dir);
+            error = rotate(path);
     }
     return error;
 }

@@ -112,12 +112,15 @@ void audit_queue_add(struct audit_queue *q, enum audit_class class, const char *
                      struct audit_time time)
 {
     size_t reserve = class == AUDIT_CLASS_ADMIN ? AUDIT_QUEUE_BYTES_ADMIN : 0;
+    size_t start = q->lines.length;
     if (class == AUDIT_CLASS_REFUSAL)
         add_refusal(q, text, time);
-    else if (q->lines.length < AUDIT_QUEUE_BYTES_MAX + reserve)
+    else if (start < AUDIT_QUEUE_BYTES_MAX + reserve)
         put_line(q, text, 0, time);
     else
         drop(q, 1, time);
+    if (class == AUDIT_CLASS_ADMIN)
+        buffer_put(&q->admin_lines, q->lines.data + start, q->lines.length - start);
 }
 
 static void put_dropped(struct audit_queue *q, struct audit_time time)

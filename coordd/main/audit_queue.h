@@ -24,9 +24,10 @@ struct audit_time {
 };
 
 struct audit_queue {
-    struct buffer lines; /* the writer takes it */
-    struct avl repeats;  /* by text */
-    struct list due;     /* the same, by deadline */
+    struct buffer lines;       /* the writer takes it, together with admin_lines */
+    struct buffer admin_lines; /* copies of those of AUDIT_CLASS_ADMIN */
+    struct avl repeats;        /* by text */
+    struct list due;           /* the same, by deadline */
     int64_t second_ends_ns;
     uint32_t second_lines;
     uint64_t dropped;
@@ -39,7 +40,7 @@ void audit_queue_add(struct audit_queue *q, enum audit_class class, const char *
                      struct audit_time time);
 /* Writes the counts that are due. Returns the next deadline, or NEVER_NS. */
 int64_t audit_queue_tick(struct audit_queue *q, struct audit_time time);
-/* Writes all counts, and frees everything except `lines`. */
+/* Writes all counts, and frees everything except the lines. */
 void audit_queue_finish(struct audit_queue *q, struct audit_time time);
 
 #endif

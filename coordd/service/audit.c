@@ -6,6 +6,7 @@
 #include "coordd/contract/audit_entry.h"
 #include "coordd/state/acl.h"
 #include "coordd/state/quota.h"
+#include "coordd/state/who.h"
 
 /* The chosen member of a oneof. */
 struct operation {
@@ -83,6 +84,21 @@ static void put_acl(struct buffer *entry, const Coord__V1__Acl *list)
                          list->entries[i]->who);
 }
 
+/* What a client can repeat at will without an admin's right must not displace an admin's entries.
+ */
+static enum audit_class class_of_action(const struct state_audit *applied)
+{
+    const Coord__V1__Command *c = applied->command;
+    bool kills_own =
+        c->op_case == COORD__V1__COMMAND__OP_KILL_SESSION &&
+        (applied->session == c->session || (who_is_known(slice_of_string(c->principal)) &&
+                                            strcmp(applied->owner, c->principal) == 0));
+    bool keeps = c->op_case == COORD__V1__COMMAND__OP_KEEP ||
+                 c->op_case == COORD__V1__COMMAND__OP_RELEASE_KEPT;
+
+    return kills_own || keeps ? AUDIT_CLASS_WRITE : AUDIT_CLASS_ADMIN;
+}
+
 static void report_action(struct service *sv, const struct state_audit *applied,
                           struct operation op)
 {
@@ -99,7 +115,7 @@ static void report_action(struct service *sv, const struct state_audit *applied,
         put_quota(&entry, c->set_quota);
     if (c->op_case == COORD__V1__COMMAND__OP_KEEP)
         audit_entry_text(&entry, "note", c->keep->note);
-    audit_entry_end(&entry, AUDIT_CLASS_ADMIN, sv->out);
+    audit_entry_end(&entry, class_of_action(applied), sv->out);
 }
 
 void audit_applied(struct service *sv, const struct state_audit *applied)

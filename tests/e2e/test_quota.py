@@ -120,6 +120,33 @@ class Audit(WithServer):
             self.assertEqual(sum(map(int, times)), 1000, entry)
             self.assertLessEqual(len(times), 2 + (time.monotonic() - began) // 60, entry)
 
+    def is_rotated(self) -> bool:
+        try:
+            return 0 < self.log.stat().st_size < 1 << 20
+        except FileNotFoundError:
+            return False
+
+    def test_denials_do_not_rotate_administrative_entries_away(self) -> None:
+        with self.cell.begin("lock", "/a") as holder:
+            holder.line()
+            self.cell.ok(*self.tcp, "unlock", "--force", "/a")
+        self.cell.ok("unlock", self.cell.ok("lock", "--keep", "1h", "/kept").strip())
+        with self.cell.begin("lock", "/own") as holder:
+            holder.line()
+            self.cell.ok("session", "kill", str(self.cell.lock("/own")["holders"][0]["session"]))
+        self.cell.ok("acl", "set", "/", "alice=admin")
+        self.logged(r"set-acl .*")
+        for i in range(4):
+            os.truncate(self.log, 16 << 20)  # stands for minutes of denials
+            self.assertIn("anonymous", self.cell.ctl(*self.tcp, "get", f"/denied-{i}").stderr)
+            cell.until(self.is_rotated, 30, "the log is rotated")
+        for kept in self.log.parent.glob("audit.log*"):
+            self.assertNotIn(b"force-unlock", kept.read_bytes())
+        admin = self.log.with_name("audit-admin.log")
+        events = [line.split()[1] for line in admin.read_text().splitlines()]
+        self.assertEqual([e for e in events if e != "cell"], ["force-unlock", "set-acl"])
+        self.assertEqual(admin.stat().st_mode & 0o777, 0o600)
+
     def test_entries_wait_while_the_log_cannot_be_written(self) -> None:
         broken = self.log.with_name("broken")
         broken.symlink_to("missing/file")

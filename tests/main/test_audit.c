@@ -70,6 +70,9 @@ static void test_audit__a_full_queue_still_takes_administrative_entries(void)
     audit_queue_add(&q, AUDIT_CLASS_ADMIN, "step-down", at(0));
     CU_ASSERT_STRING_EQUAL(finish(0) + full, "1970-01-01T00:00:00.000Z step-down\n"
                                              "1970-01-01T00:00:00.000Z dropped times=2\n");
+    CU_ASSERT_TRUE(slice_equal(buffer_slice(&q.admin_lines),
+                               slice_of_string("1970-01-01T00:00:00.000Z step-down\n")));
+    buffer_release(&q.admin_lines);
     buffer_release(&q.lines);
 }
 
@@ -78,16 +81,18 @@ static void test_audit__four_files_keep_the_newest_whole_lines(void)
     static const char all[] = "0\n1\n2\n3\n4\n5\n6\n7\n8\n";
     static const char *const files[][2] = {
         {"", "8\n"}, {".1", "6\n7\n"}, {".2", "4\n5\n"}, {".3", "2\n3\n"}};
-    char dir[] = "/tmp/coord-audit-XXXXXX", path[64];
+    char dir[] = "/tmp/coord-audit-XXXXXX", current[48], path[64];
     struct buffer lines = BUFFER_INIT;
     buffer_put(&lines, all, strlen(all));
-    CU_ASSERT_EQUAL(audit_file_append(dir, 5, &lines), ENOENT);
+    snprintf(current, sizeof current, "%s/audit.log", dir);
+    CU_ASSERT_EQUAL(audit_file_append(current, 5, &lines), ENOENT);
     CU_ASSERT_EQUAL(lines.length, strlen(all));
     CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(dir));
-    CU_ASSERT_EQUAL(audit_file_append(dir, 5, &lines), 0);
+    snprintf(current, sizeof current, "%s/audit.log", dir);
+    CU_ASSERT_EQUAL(audit_file_append(current, 5, &lines), 0);
     for (int i = 0; i < AUDIT_FILES; i++) {
         char text[16] = "";
-        snprintf(path, sizeof path, "%s/audit.log%s", dir, files[i][0]);
+        snprintf(path, sizeof path, "%s%s", current, files[i][0]);
         FILE *file = fopen(path, "r");
         CU_ASSERT_PTR_NOT_NULL_FATAL(file);
         CU_ASSERT(fread(text, 1, sizeof text - 1, file) > 0);
