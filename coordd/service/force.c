@@ -1,13 +1,13 @@
 /* force.c - a lock is taken by force from one grant, and from nobody who gets it afterwards.
  *
- * The command itself takes it from whoever holds it when it is applied. So it is ordered only
- * behind a state in which that grant holds the lock, and while nothing is under way that may end
- * that: a lock passes on when its holder's own session releases it, deletes the node or ends.
- * What comes later is ordered behind it. Nothing else can get in between, also if another leads
- * from then on, for it goes on with our slots or leaves them empty. */
+ * From LEVEL_ACCESS on, the state checks the grant. Below that level the command takes the lock
+ * from whoever holds it when it is applied. So it is ordered only behind a state in which that
+ * grant holds the lock, and while nothing is under way that may end that: a lock passes on when
+ * its holder's own session releases it, deletes the node or ends. What comes later is ordered
+ * behind it. Nothing else can get in between, also if another leads from then on, for it goes on
+ * with our slots or leaves them empty. */
 #include <string.h>
 
-#include "coordd/service/access.h"
 #include "coordd/service/inner.h"
 #include "libcoord/base/check.h"
 
@@ -70,14 +70,6 @@ static bool enter_refusal(struct service *sv, struct client_stream *s, uint64_t 
     return requests_enter(sv, s, seq, &refused, origin);
 }
 
-bool force_is_of_kept(const struct service *sv, const Coord__V1__ForceUnlock *force)
-{
-    uint64_t holder, generation;
-
-    return state_lock_holder(sv->state, slice_of_string(force->path), &holder, &generation) &&
-           generation == force->generation && state_keep_of(sv->state, holder) != NULL;
-}
-
 bool force_enter(struct service *sv, struct client_stream *s, uint64_t seq,
                  const Coord__V1__Command *command, uint64_t origin)
 {
@@ -86,13 +78,6 @@ bool force_enter(struct service *sv, struct client_stream *s, uint64_t seq,
     struct slice path = slice_of_string(force.path);
     uint64_t holder, generation;
 
-    if (!acl_allows(sv->state, s->principal, path, ACL_ADMIN)) {
-        /* The state denies it. If the right arrives first, no node has this instance. */
-        force.instance = UINT64_MAX;
-        force.generation = 0;
-        plain.force_unlock = &force;
-        return requests_enter(sv, s, seq, &plain, origin);
-    }
     if (!state_lock_holder(sv->state, path, &holder, &generation) || generation != force.generation)
         return enter_refusal(sv, s, seq, command, origin);
     if (grant_may_end(sv, path, holder))

@@ -181,12 +181,10 @@ void quota_answer(struct service *sv, struct client_stream *s, uint64_t seq,
 
 /* force.c */
 void force_queued(struct service *sv, const Coord__V1__Command *command, uint64_t slot);
-/* requests_enter for a ForceUnlock that names a grant. Also false while a command that may end
- * that grant is pending. */
+/* requests_enter for a ForceUnlock that names a grant, below LEVEL_ACCESS. Also false while a
+ * command that may end that grant is pending. */
 bool force_enter(struct service *sv, struct client_stream *s, uint64_t seq,
                  const Coord__V1__Command *command, uint64_t origin);
-/* Any client may end a kept grant, so the state checks its generation instead. */
-bool force_is_of_kept(const struct service *sv, const Coord__V1__ForceUnlock *force);
 
 /* redirects.c */
 /* What a client's stream says to one that does not lead: false if it is to be redirected. */

@@ -89,7 +89,7 @@ bool requests_enter(struct service *sv, struct client_stream *s, uint64_t seq,
     uint64_t slot;
 
     if (command->op_case == COORD__V1__COMMAND__OP_FORCE_UNLOCK &&
-        command->force_unlock->generation != 0 && !force_is_of_kept(sv, command->force_unlock))
+        command->force_unlock->generation != 0 && status_members(sv)->level < LEVEL_ACCESS)
         return force_enter(sv, s, seq, command, origin);
 
     if (lacks_space(sv, s, command, why, sizeof why)) {

@@ -10,8 +10,18 @@
 #include "coordd/state/node.h"
 #include "coordd/state/session.h"
 
+static bool grant_holds(const struct state *s, const Coord__V1__ForceUnlock *c)
+{
+    uint64_t holder, generation;
+    return state_lock_holder(s, slice_of_string(c->path), &holder, &generation) &&
+           generation == c->generation;
+}
+
 enum err command_force_unlock(struct step *step, const Coord__V1__ForceUnlock *c)
 {
+    if (c->generation != 0 && !grant_holds(step->state, c))
+        return step_refuse(step, ERR_STALE_SEQUENCER,
+                           "sequencer: the lock that it names is no longer held");
     struct node *node;
     enum err e = step_find(step, c->path, c->instance, &node);
     if (e != ERR_OK)
@@ -19,8 +29,6 @@ enum err command_force_unlock(struct step *step, const Coord__V1__ForceUnlock *c
     if (node->lock == NULL || node->lock->holders_count == 0)
         return step_refuse(step, ERR_NOT_HELD, "path: nobody holds the lock");
     struct list *at = node->lock->holders.next;
-    if (c->generation != 0 && container_of(at, struct claim, place)->generation != c->generation)
-        return step_refuse(step, ERR_STALE_SEQUENCER, "generation: that grant has ended");
     /* When the last holder leaves, the lock is freed or has new holders. */
     for (uint32_t left = node->lock->holders_count; left > 0; left--) {
         struct claim *holder = container_of(at, struct claim, place);

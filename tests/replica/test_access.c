@@ -151,6 +151,27 @@ static void test_access__a_force_of_one_grant_does_not_reveal_the_holder(void)
     bench_free(b);
 }
 
+static void test_access__a_force_of_one_grant_is_judged_by_the_list_ordered_before_it(void)
+{
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    Coord__V1__ForceUnlock force = COORD__V1__FORCE_UNLOCK__INIT;
+    uint64_t holder;
+
+    begin();
+    force.path = (char *)"/a/secret";
+    CU_ASSERT_TRUE_FATAL(state_lock_holder(replica_state(b->replica), slice_of_string(force.path),
+                                           &holder, &force.generation));
+    write.op_case = COORD__V1__WRITE__OP_FORCE_UNLOCK;
+    write.force_unlock = &force;
+    b->disk_stuck = true;
+    give(force.path, ACL_ADMIN);
+    bench_write(b, alice.stream, ++seq, &write);
+    bench_unstick(b);
+    CU_ASSERT_EQUAL(take(&alice, false)->status, COORD__V1__STATUS__OK);
+    CU_ASSERT_EQUAL(bench_beat(b, &root), COORD__V1__STATUS__NOT_HELD);
+    bench_free(b);
+}
+
 /* ---- watches and caches ---- */
 
 static const Coord__V1__Answer *watch(const char *path, bool subtree, uint64_t known, bool resumed)
@@ -337,6 +358,7 @@ int main(int argc, char **argv)
     static const struct test_case cases[] = {
         TEST(test_access__listings_and_their_pages_leave_out_what_is_hidden),
         TEST(test_access__a_force_of_one_grant_does_not_reveal_the_holder),
+        TEST(test_access__a_force_of_one_grant_is_judged_by_the_list_ordered_before_it),
         TEST(test_access__events_are_judged_and_a_changed_list_resyncs_live_and_in_a_replay),
         TEST(test_access__only_a_resumed_watch_outlasts_a_denial),
         TEST(test_access__a_list_changes_only_after_its_subtree_has_left_all_caches),

@@ -111,6 +111,55 @@ static void test_force_grant__it_is_not_ordered_behind_the_end_of_the_grant(void
     force_behind_each_write(true);
 }
 
+/* Forces the lock behind a Keep of this handle, and perhaps its release. Returns the status. */
+static int force_behind_keep(uint64_t handle, bool released)
+{
+    struct bench *b = bench_new_at(LEVEL_LATEST);
+    struct bench_session holder = bench_session(b, 1), next = bench_session(b, 2);
+    uint64_t stream = bench_open(b, REPLICA_STREAM_EXECUTE), session, generation;
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    Coord__V1__Keep keep = COORD__V1__KEEP__INIT;
+    Coord__V1__Release release = COORD__V1__RELEASE__INIT;
+    struct force force;
+
+    CU_ASSERT_EQUAL(bench_put(b, &holder, 1, locked, ""), COORD__V1__STATUS__OK);
+    bench_acquire(b, &holder, ACQUIRE_SEQ, locked, false);
+    bench_acquire(b, &next, 1, locked, true);
+    force_init(&force, b->replica);
+    b->disk_stuck = true;
+    keep.path = handle == HANDLE ? locked : unrelated;
+    keep.handle = handle;
+    keep.keep_ms = 60000;
+    write.op_case = COORD__V1__WRITE__OP_KEEP;
+    write.keep = &keep;
+    bench_write(b, holder.stream, ACQUIRE_SEQ + 1, &write);
+    release.path = locked;
+    release.handle = released ? HANDLE : HANDLE + 1;
+    write.op_case = COORD__V1__WRITE__OP_RELEASE;
+    write.release = &release;
+    bench_write(b, holder.stream, ACQUIRE_SEQ + 2, &write);
+    bench_send(b, stream, &force.request.base);
+    bench_unstick(b);
+
+    Coord__V1__Answer *answer = bench_answer(b, stream);
+    int status = (int)answer->status;
+
+    CU_ASSERT_TRUE(state_lock_holder(replica_state(b->replica), slice_of_string(locked), &session,
+                                     &generation));
+    CU_ASSERT_EQUAL(session, handle == HANDLE || released ? next.session : holder.session);
+    CU_ASSERT_EQUAL(bench_beat(b, &next), COORD__V1__STATUS__OK);
+    coord__v1__answer__free_unpacked(answer, NULL);
+    bench_free(b);
+    return status;
+}
+
+static void test_force_grant__keeps_of_the_holder_do_not_delay_it(void)
+{
+    CU_ASSERT_EQUAL(force_behind_keep(HANDLE + 1, false), COORD__V1__STATUS__OK);
+    CU_ASSERT_EQUAL(force_behind_keep(HANDLE, false), COORD__V1__STATUS__OK);
+    CU_ASSERT_EQUAL(force_behind_keep(HANDLE + 1, true), COORD__V1__STATUS__STALE_SEQUENCER);
+}
+
 /* The old leader has not seen the grant, and has not noticed yet that it was replaced. */
 static void test_force_grant__a_deposed_leader_does_not_call_a_live_grant_stale(void)
 {
@@ -145,6 +194,7 @@ int main(int argc, char **argv)
     static const struct test_case cases[] = {
         TEST(test_force_grant__other_writes_of_the_holder_do_not_delay_it),
         TEST(test_force_grant__it_is_not_ordered_behind_the_end_of_the_grant),
+        TEST(test_force_grant__keeps_of_the_holder_do_not_delay_it),
         TEST(test_force_grant__a_deposed_leader_does_not_call_a_live_grant_stale),
     };
 
