@@ -21,7 +21,7 @@ static void restart_all(int down_ms)
 
 /* Member 0 leads, with a wall clock that is off by offset_ms. The others connect with clocks that
  * are off by boot_ms, and are corrected before the lock is acquired. */
-static void begin_after_correction(int64_t offset_ms, int64_t boot_ms)
+static void ask_after_correction(int64_t offset_ms, int64_t boot_ms)
 {
     c = admin_cell_new(MEMBERS, LEVEL_LATEST);
     c->wall_offset_ms = INT64_C(1700000000000);
@@ -36,6 +36,11 @@ static void begin_after_correction(int64_t offset_ms, int64_t boot_ms)
     asked_ns = c->now_ns;
     cell_acquire(c, &s, 1, "/a");
     cell_keep(c, &s, 2, "/a", KEEP_MS);
+}
+
+static void begin_after_correction(int64_t offset_ms, int64_t boot_ms)
+{
+    ask_after_correction(offset_ms, boot_ms);
     cell_run(c, 1000);
 }
 
@@ -91,6 +96,25 @@ static void test_keeps__steps_of_all_wall_clocks_in_a_running_cell_do_not_move_t
     }
 }
 
+static void test_keeps__steps_before_a_member_learns_of_it_do_not_move_the_end(void)
+{
+    static const int hours[][2] = {{1, 0}, {1, 1}, {2, -1}, {-1, 2}, {-1, 0}};
+
+    for (size_t i = 0; i < sizeof hours / sizeof hours[0]; i++) {
+        ask_after_correction(0, 0);
+        for (int k = 0; k < 2; k++) {
+            cell_run(c, 5);
+            CU_ASSERT_EQUAL(kept(), 1);
+            CU_ASSERT_EQUAL(state_keeps_count(replica_state(c->members[1].replica)), 0);
+            c->wall_offset_ms += hours[i][k] * HOUR_MS;
+            cell_step(c, 1, &(struct replica_event){.kind = REPLICA_EVENT_TIME});
+        }
+        cell_run(c, 1000);
+        cell_hand_over(c, 0, 1);
+        ends_within(PAXOS_LEASE_MS_DEFAULT);
+    }
+}
+
 static void test_keeps__a_slow_clock_of_the_old_leader_does_not_end_it_early(void)
 {
     begin(-HOUR_MS);
@@ -141,6 +165,7 @@ int main(int argc, char **argv)
         TEST(test_keeps__changes_of_leader_do_not_move_the_end),
         TEST(test_keeps__the_time_in_which_all_members_are_down_counts),
         TEST(test_keeps__steps_of_all_wall_clocks_in_a_running_cell_do_not_move_the_end),
+        TEST(test_keeps__steps_before_a_member_learns_of_it_do_not_move_the_end),
         TEST(test_keeps__a_slow_clock_of_the_old_leader_does_not_end_it_early),
         TEST(test_keeps__a_member_that_boots_with_a_fast_clock_does_not_end_it_early),
         TEST(test_keeps__a_slow_clock_prolongs_it_only_by_the_time_since_the_last_reading),
