@@ -12,7 +12,6 @@
 #include "coordd/state/path.h"
 #include "coordd/state/sequencer.h"
 #include "coordd/state/session.h"
-#include "coordd/state/who.h"
 #include "libcoord/base/arena.h"
 #include "libcoord/base/narrow.h"
 
@@ -358,14 +357,13 @@ static const struct session *next_session(const struct state *s, const char *own
     return session;
 }
 
-/* A keeper asks whether its previous session has ended. Without a certificate, its principal
- * depends on the connection, so it is shown the bare id of any session that it could attach. */
+/* A keeper asks whether its previous session has ended, which may be of another principal: that
+ * depends on the connection, and on the certificate that the client had then. */
 static bool shows_id_only(const struct state *s, const char *owner,
                           const Coord__V1__ListSessions *list)
 {
     const struct session *asked = sessions_find(s, list->after + 1);
-    return list->limit == 1 && asked != NULL && strcmp(asked->principal, owner) != 0 &&
-           !who_is_certified_user(slice_of_string(owner)) && acl_may_attach(s, owner, asked->id);
+    return list->probes && asked != NULL && strcmp(asked->principal, owner) != 0;
 }
 
 static enum err read_sessions(struct reading *r, const Coord__V1__ListSessions *list)

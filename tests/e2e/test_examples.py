@@ -9,6 +9,7 @@ import unittest
 
 import cell
 import release
+import secure
 from test_guardian import children
 from test_readme import build_example, read
 
@@ -19,12 +20,13 @@ class Examples(unittest.TestCase):
         cls.cell = cls.enterClassContext(cell.Cell(members=1, options=cell.STEADY))
         cls.top = cls.enterClassContext(tempfile.TemporaryDirectory())
 
-    def start(self, name, *arguments):
+    def start(self, name, *arguments, **environment):
         program = os.path.join(self.top, name)
         if not os.path.exists(program):
             self.assertLess(len(read(f"docs/examples/{name}.c").splitlines()), 120)
             build_example(name, self.top)
-        return self.enterContext(cell.Running([program, *arguments], env=self.cell.environment()))
+        return self.enterContext(
+            cell.Running([program, *arguments], env={**self.cell.environment(), **environment}))
 
     def stop(self, running):
         running.process.terminate()
@@ -85,6 +87,25 @@ class Examples(unittest.TestCase):
         while pool:
             self.wait_balanced(pool)
             self.stop(pool.pop())
+
+    def test_a_worker_with_a_new_name_waits_for_its_old_session(self):
+        top = self.enterContext(tempfile.TemporaryDirectory())
+        certs, link = secure.Certs(top), os.path.join(top, "current")
+        options = ("--tls", "allow", "--tls-dir", str(certs.dir / "member-1"))
+        self.cell = self.enterContext(cell.Cell(members=1, options=options))
+        self.cell.ok("acl", "set", "/", "known=write")
+        os.symlink(certs.user("alice"), link)
+        self.start("workers", COORD_TLS=link).line(seconds=30)
+        old = self.cell.ok("ls", "/demo/workers").split()
+        os.unlink(link)
+        os.symlink(certs.user("bob"), link)
+        self.cell.kill_all()
+        self.cell.start()
+
+        def joined():
+            names = self.cell.ctl("ls", "/demo/workers").stdout.split()
+            return names if set(names) - set(old) else None
+        self.assertEqual(len(cell.until(joined, 60, "it has joined again")), 1)
 
     def test_the_service_follows_its_configuration_across_sessions(self):
         self.cell.servers[0].pause()

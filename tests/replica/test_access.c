@@ -318,9 +318,11 @@ static void test_access__only_admins_of_the_root_see_the_sessions_of_others(void
     CU_ASSERT_EQUAL(READ(SESSIONS, &list)->sessions->n_sessions, 1);
     give("/", ACL_ADMIN);
     CU_ASSERT_EQUAL(READ(SESSIONS, &list)->sessions->n_sessions, 2);
-    b->principal = "anonymous"; /* a keeper that has moved from the UNIX socket to TCP */
+    b->principal = "bob";
     alice = bench_session(b, 3);
     list.limit = 1;
+    CU_ASSERT_EQUAL(READ(SESSIONS, &list)->sessions->sessions[0]->session, alice.session);
+    list.probes = true; /* a keeper whose principal has changed */
     const Coord__V1__SessionInfo *info = READ(SESSIONS, &list)->sessions->sessions[0];
     CU_ASSERT(info->session == root.session && info->principal[0] == '\0');
     bench_free(b);

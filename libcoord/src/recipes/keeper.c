@@ -88,6 +88,35 @@ static void on_loss(void *context, coord_session *session, const coord_loss *los
     leave(k);
 }
 
+/* Only the id of the first session is of interest. */
+static bool take_first(struct call *c, const Coord__V1__Answer *answer)
+{
+    if (answer->body_case != COORD__V1__ANSWER__BODY_SESSIONS)
+        return false;
+    coord_session_listing *l = check_calloc(1, sizeof *l);
+    l->sessions = check_calloc(1, sizeof *l->sessions);
+    l->count = answer->sessions->n_sessions > 0;
+    if (l->count > 0)
+        l->sessions[0].session = answer->sessions->sessions[0]->session;
+    c->result.sessions = l;
+    return true;
+}
+
+/* An ordinary listing would hide the previous session if the client's principal has changed. */
+static coord_error probe_previous(coord_keeper *k)
+{
+    Coord__V1__ListSessions m = COORD__V1__LIST_SESSIONS__INIT;
+    Coord__V1__Read read = COORD__V1__READ__INIT;
+    m.after = k->current->id - 1;
+    m.limit = 1;
+    m.probes = true;
+    read.op_case = COORD__V1__READ__OP_SESSIONS;
+    read.sessions = &m;
+    struct call *c = call_new(on_done, k);
+    coord_error e = call_begin(c, k->next, COORD_FOREVER);
+    return call_run(c, e != COORD_OK ? e : call_read(c, &read, take_first));
+}
+
 static void proceed(coord_keeper *k)
 {
     if (coord_session_state_now(k->next) == COORD_SESSION_EXPIRED) {
@@ -99,9 +128,8 @@ static void proceed(coord_keeper *k)
     o.on_loss = on_loss;
     o.context = k;
     o.deadline_ms = COORD_FOREVER;
-    coord_error e = k->next == NULL ? coord_session_open_async(k->client, &o, on_done, k)
-                                    : coord_sessions_async(k->next, k->current->id - 1, 1,
-                                                           COORD_FOREVER, on_done, k);
+    coord_error e =
+        k->next == NULL ? coord_session_open_async(k->client, &o, on_done, k) : probe_previous(k);
     if (e == COORD_OK)
         atomic_fetch_add(&k->references, 1);
     else
