@@ -3,12 +3,17 @@
 #include "libcoord/src/io/libssl.h"
 
 #include <malloc.h>
+#include <stdatomic.h>
+#include <time.h>
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/io/reason.h"
 #include "libcoord/src/io/thread.h"
 
+enum { EXIT_WAIT_S = 1 }; /* exit() may come from a signal handler that interrupted a user */
+
 struct libssl libssl;
+static atomic_bool exiting;
 static char failure[DETAIL_BYTES];
 static pthread_rwlock_t in_use = PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP;
 
@@ -53,16 +58,26 @@ static void *erase_and_move(void *memory, size_t size, const char *file, int lin
     return moved;
 }
 
+/* Runs before OpenSSL's exit handler, which frees what a handshake in another thread uses. */
+static void before_cleanup(void)
+{
+    const struct timespec until = {.tv_sec = time(NULL) + 1 + EXIT_WAIT_S};
+    atomic_store(&exiting, true);
+    if (pthread_rwlock_timedwrlock(&in_use, &until) == 0)
+        pthread_rwlock_unlock(&in_use);
+}
+
 /* OpenSSL's decoders leave copies of a key in freed memory. An application that has already used
- * OpenSSL, or has given it an allocator, keeps its setup. */
+ * OpenSSL, or has given it an allocator, keeps its setup. Only the first user of OpenSSL can turn
+ * off its exit handler. */
 static bool initialize(void)
 {
     CRYPTO_free_fn current;
     libssl.CRYPTO_get_mem_functions(NULL, NULL, &current);
-    if (current == libssl.CRYPTO_free)
-        (void)libssl.CRYPTO_set_mem_functions(NULL, erase_and_move, erase_and_free);
-    /* The library's thread may still be running at exit. */
-    return libssl.OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL);
+    bool is_first = current == libssl.CRYPTO_free &&
+                    libssl.CRYPTO_set_mem_functions(NULL, erase_and_move, erase_and_free);
+    return libssl.OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL) &&
+           (is_first || atexit(before_cleanup) == 0);
 }
 
 static void load(void)
@@ -87,6 +102,11 @@ void libssl_enter(void)
 {
     pthread_rwlock_rdlock(&in_use);
     libssl.ERR_clear_error();
+}
+
+bool libssl_is_exiting(void)
+{
+    return atomic_load(&exiting);
 }
 
 void libssl_leave(void)

@@ -39,4 +39,10 @@ const char *libssl_load(void);
 void libssl_enter(void);
 void libssl_leave(void);
 
+/* For a caller inside libssl_enter. If true, OpenSSL may have freed its global state: nothing may
+ * be created or freed. Established connections have their ciphers and go on, so that the
+ * application's exit handlers can close sessions. */
+bool libssl_is_exiting(void);
+#define LIBSSL_EXITING "no new TLS connection: the process is exiting"
+
 #endif

@@ -90,6 +90,10 @@ static void collect_output(struct tls *t)
 
 static void advance_handshake(struct tls *t)
 {
+    if (libssl_is_exiting()) {
+        set_failure(t, LIBSSL_EXITING);
+        return;
+    }
     libssl.ERR_clear_error();
     int result = libssl.SSL_do_handshake(t->ssl);
     t->established = result == 1;
@@ -140,8 +144,9 @@ struct tls *tls_new(struct tls_folder *folder, const char *endpoint)
     struct tls *t = check_calloc(1, sizeof *t);
     t->server_name = expected_name(tls_folder_server_name(folder), endpoint);
     libssl_enter();
-    t->ssl = tls_folder_connect(folder);
-    if (t->ssl != NULL && configure(t)) {
+    if (libssl_is_exiting()) {
+        set_failure(t, LIBSSL_EXITING);
+    } else if ((t->ssl = tls_folder_connect(folder)) != NULL && configure(t)) {
         advance_handshake(t);
         collect_output(t);
     } else {
@@ -156,7 +161,8 @@ void tls_free(struct tls *t)
     if (t == NULL)
         return;
     libssl_enter();
-    libssl.SSL_free(t->ssl);
+    if (!libssl_is_exiting())
+        libssl.SSL_free(t->ssl);
     libssl_leave();
     buffer_release(&t->sealed);
     free(t->server_name);

@@ -99,7 +99,8 @@ static void file_set_release(struct file_set *set)
     for (int i = 0; i < FILES_COUNT; i++)
         if (set->files[i].data != NULL)
             (void)munmap(set->files[i].data, set->files[i].length + 1);
-    libssl.SSL_CTX_free(set->context);
+    if (!libssl_is_exiting())
+        libssl.SSL_CTX_free(set->context);
 }
 
 /* ---- parsing ---- */
@@ -208,6 +209,10 @@ static bool check_key(struct tls_folder *f, const struct file_set *set)
 
 static bool parse(struct tls_folder *f, struct file_set *set)
 {
+    if (libssl_is_exiting()) {
+        (void)snprintf(f->why, sizeof f->why, LIBSSL_EXITING);
+        return false;
+    }
     set->context = libssl.SSL_CTX_new(libssl.TLS_client_method());
     if (set->context == NULL) {
         (void)snprintf(f->why, sizeof f->why, "OpenSSL cannot set up TLS; check its configuration");
