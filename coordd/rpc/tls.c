@@ -80,7 +80,8 @@ static bool is_older(const X509_CRL *a, const X509_CRL *b)
 
 /* Adds the old lists that have no successor from their CA: a folder that is replaced, rolled back
  * or unmounted must not readmit anybody. Returns false if a list was rolled back. */
-static bool keep_unreplaced(STACK_OF(X509_CRL) * lists, const STACK_OF(X509_CRL) * old)
+static bool keep_unreplaced(STACK_OF(X509_CRL) * lists, const STACK_OF(X509_CRL) * old,
+                            SSL_CTX *context)
 {
     bool current = true;
     int count = sk_X509_CRL_num(lists);
@@ -88,8 +89,9 @@ static bool keep_unreplaced(STACK_OF(X509_CRL) * lists, const STACK_OF(X509_CRL)
         X509_CRL *previous = sk_X509_CRL_value(old, i);
         bool found = false, replaced = false;
         for (int j = 0; j < count && !replaced; j++) {
-            const X509_CRL *list = sk_X509_CRL_value(lists, j);
-            if (X509_CRL_cmp(list, previous) == 0) { /* the same issuer */
+            X509_CRL *list = sk_X509_CRL_value(lists, j);
+            if (X509_CRL_cmp(list, previous) == 0 && /* the same issuer name */
+                tls_files_one_signer(context, list, previous)) {
                 found = true;
                 replaced = !is_older(list, previous);
             }
@@ -107,7 +109,7 @@ static bool reload_lists(struct tls *t, SSL_CTX *context, struct tls_reload *r)
     STACK_OF(X509_CRL) *lists = tls_files_revocations(t->dir, context, r->why);
     if (lists == NULL)
         return false;
-    bool current = keep_unreplaced(lists, old);
+    bool current = keep_unreplaced(lists, old, context);
     if (!current)
         (void)snprintf(
             r->why, TLS_WHY_BYTES,

@@ -245,13 +245,24 @@ SSL_CTX *tls_files_context(const char *dir, const struct tls_members *members, u
 
 /* ---- revocations ---- */
 
-static bool is_signed_by(X509_CRL *list, const STACK_OF(X509) * signers)
+static bool have_signer_among(X509_CRL *a, X509_CRL *b, const STACK_OF(X509) * signers)
 {
     for (int i = 0; i < sk_X509_num(signers); i++) {
-        if (X509_CRL_verify(list, X509_get0_pubkey(sk_X509_value(signers, i))) == 1)
+        EVP_PKEY *key = X509_get0_pubkey(sk_X509_value(signers, i));
+        if (X509_CRL_verify(a, key) == 1 && (a == b || X509_CRL_verify(b, key) == 1))
             return true;
     }
     return false;
+}
+
+bool tls_files_one_signer(SSL_CTX *context, X509_CRL *a, X509_CRL *b)
+{
+    STACK_OF(X509) *cas = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context)), *chain = NULL;
+    (void)SSL_CTX_get0_chain_certs(context, &chain);
+    bool found = have_signer_among(a, b, cas) || have_signer_among(a, b, chain);
+    sk_X509_pop_free(cas, X509_free);
+    ERR_clear_error();
+    return found;
 }
 
 STACK_OF(X509_CRL) * tls_files_revocations(const char *dir, SSL_CTX *context, char *why)
@@ -262,15 +273,12 @@ STACK_OF(X509_CRL) * tls_files_revocations(const char *dir, SSL_CTX *context, ch
     file_name(&f, dir, "crl.pem", why);
     if (access(f.path, F_OK) != 0 && errno == ENOENT)
         return lists;
-    STACK_OF(X509) *cas = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context)), *chain = NULL;
-    (void)SSL_CTX_get0_chain_certs(context, &chain);
     bool usable = read_blocks(&f, "revocation list", take_list, lists);
     for (int i = 0; usable && i < sk_X509_CRL_num(lists); i++) {
         X509_CRL *list = sk_X509_CRL_value(lists, i);
-        usable = is_signed_by(list, cas) || is_signed_by(list, chain) ||
+        usable = tls_files_one_signer(context, list, list) ||
                  fail(&f, "the list is not signed by a CA in ca.pem", "");
     }
-    sk_X509_pop_free(cas, X509_free);
     ERR_clear_error();
     if (usable)
         return lists;

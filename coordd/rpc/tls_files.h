@@ -19,6 +19,8 @@ SSL_CTX *tls_files_context(const char *dir, const struct tls_members *members, u
 /* The lists in crl.pem, or none if it is absent; NULL on failure. The CAs of `context` must have
  * signed them. Their dates are ignored: an outdated list must not lock everybody out. */
 STACK_OF(X509_CRL) * tls_files_revocations(const char *dir, SSL_CTX *context, char *why);
+/* Whether one CA of `context` has signed both lists. A new CA may have its predecessor's name. */
+bool tls_files_one_signer(SSL_CTX *context, X509_CRL *a, X509_CRL *b);
 
 /* An X509_V_ERR as a flaw, such as "has expired". */
 const char *tls_flaw(long error);

@@ -2,11 +2,109 @@
 """TLS among other people's tools: their CAs and revocation lists, a machine's openssl.cnf, and a
 program that uses OpenSSL itself."""
 
+import contextlib
 import os
+import pathlib
+import tempfile
 import unittest
 
 import cell
-from secure import Secured
+from secure import REQUIRE, Secured, openssl
+
+NEW_KEY = "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"
+
+
+class Authority:
+    """A CA of the openssl program. Its folder has cert.pem and key.pem."""
+
+    def __init__(self, top: str, name: str, parent: "Authority | None" = None) -> None:
+        self.dir = pathlib.Path(tempfile.mkdtemp(dir=top))
+        self.cert = openssl("req", "-x509", *NEW_KEY, "-subj", f"/CN={name}",
+                            "-keyout", self.dir / "key.pem", *(parent.signer() if parent else ()))
+        (self.dir / "cert.pem").write_text(self.cert)
+        (self.dir / "index").touch()
+        (self.dir / "conf").write_text(
+            f"[own]\ndatabase={self.dir}/index\ncrlnumber={self.dir}/number\n"
+            "[scoped]\nissuingDistributionPoint=critical,@point\n[point]\nfullname=URI:file:///crl\n")
+
+    def signer(self) -> tuple[object, ...]:
+        return "-CA", self.dir / "cert.pem", "-CAkey", self.dir / "key.pem"
+
+    def issue(self, name: str, trusted: str) -> pathlib.Path:
+        """A TLS folder. The name "member" gives member 1's."""
+        folder = pathlib.Path(tempfile.mkdtemp(dir=self.dir))
+        names = "DNS:coord-member,DNS:coord-member-1" if name == "member" else f"DNS:{name}"
+        openssl("req", "-x509", *NEW_KEY, "-subj", f"/CN={name}", *self.signer(),
+                "-addext", f"subjectAltName={names}", "-addext", "basicConstraints=CA:false",
+                "-keyout", folder / "key.pem", "-out", folder / "cert.pem")
+        (folder / "ca.pem").write_text(trusted)
+        return folder
+
+    def crl(self, number: int, *revoked: pathlib.Path, scoped: bool = False) -> str:
+        """Revokes the certificates in these folders, and returns the whole list."""
+        ca = ("ca", "-config", self.dir / "conf", "-name", "own", "-md", "sha256", "-crldays", "9",
+              "-cert", self.dir / "cert.pem", "-keyfile", self.dir / "key.pem")
+        (self.dir / "number").write_text(f"{number:02x}\n")
+        for folder in revoked:
+            openssl(*ca, "-revoke", folder / "cert.pem")
+        return openssl(*ca, "-gencrl", *(("-crlexts", "scoped") if scoped else ()))
+
+
+class OwnCa(unittest.TestCase):
+    def setUp(self) -> None:
+        self.own = self.enterContext(contextlib.closing(cell.Cell(1)))
+        self.server = self.own.servers[0]
+        self.own.init()
+
+    def serve(self, folder: pathlib.Path) -> None:
+        self.server.start(*REQUIRE, "--tls-dir", str(folder))
+        self.server.wait_started()
+
+    def complaint(self, folder: pathlib.Path) -> str:
+        done = self.own.ctl(f"--tls-dir={folder}", "stat", "/")
+        return "" if done.returncode == 0 else str(done.stderr)
+
+    def check_client(self, user: pathlib.Path, harmless: str, revoking: str) -> None:
+        (user / "crl.pem").write_text(harmless)
+        self.assertEqual(self.complaint(user), "")
+        (user / "crl.pem").write_text(revoking)
+        self.assertIn("the server's certificate is revoked", self.complaint(user))
+
+    def test_a_client_takes_a_list_with_a_distribution_point(self) -> None:
+        ca = Authority(self.own.top, "ca")
+        member = ca.issue("member", ca.cert)
+        self.serve(member)
+        self.check_client(ca.issue("a", ca.cert), ca.crl(1, scoped=True), ca.crl(2, member, scoped=True))
+
+    def test_a_client_takes_the_list_of_a_root_that_it_does_not_trust(self) -> None:
+        root = Authority(self.own.top, "root")
+        ca = Authority(self.own.top, "middle", root)
+        self.serve(ca.issue("member", ca.cert))
+        self.check_client(ca.issue("a", ca.cert), ca.crl(1) + root.crl(1), ca.crl(2) + root.crl(2, ca.dir))
+
+    def test_a_client_heeds_every_list_of_two_cas_with_one_name(self) -> None:
+        old, new = Authority(self.own.top, "ca"), Authority(self.own.top, "ca")
+        member = new.issue("member", old.cert + new.cert)
+        self.serve(member)
+        self.check_client(old.issue("a", old.cert + new.cert), old.crl(1), old.crl(2) + new.crl(1, member))
+
+    def test_a_client_heeds_a_list_that_is_appended_to_its_predecessor(self) -> None:
+        ca = Authority(self.own.top, "ca")
+        member, first = ca.issue("member", ca.cert), ca.crl(1)
+        self.serve(member)
+        self.check_client(ca.issue("a", ca.cert), first, first + ca.crl(2, member))
+
+    def test_a_member_keeps_the_lists_of_two_cas_with_one_name_apart(self) -> None:
+        old, new = Authority(self.own.top, "ca"), Authority(self.own.top, "ca")
+        member, a, b, c = (ca.issue(name, old.cert + new.cert)
+                           for ca, name in ((old, "member"), (old, "a"), (new, "b"), (new, "c")))
+        (member / "crl.pem").write_text(old.crl(5, a))
+        self.serve(member)
+        for number, user in (1, b), (9, c):
+            (member / "crl.pem").write_text(new.crl(number, user))
+            cell.until(lambda folder=user: "revoked" in self.complaint(folder), 20, "revoked")  # type: ignore[misc]
+        self.assertIn("revoked", self.complaint(a))
+        self.assertNotIn("older than the list in force", self.server.said())
 
 
 class Surroundings(unittest.TestCase):

@@ -20,10 +20,11 @@
     X(SSL_get_error) X(SSL_get_verify_result) X(SSL_new) X(SSL_read) X(SSL_set1_host) \
     X(SSL_set_alpn_protos) X(SSL_set_bio) X(SSL_set_cert_cb) X(SSL_set_connect_state) \
     X(SSL_set_hostflags) X(SSL_set_verify) X(SSL_use_PrivateKey) X(SSL_write) \
-    X(TLS_client_method) X(X509_CRL_free) X(X509_STORE_CTX_get_error) \
+    X(TLS_client_method) X(X509_CRL_free) X(X509_CRL_get0_by_cert) X(X509_get_issuer_name) \
+    X(X509_STORE_CTX_get1_crls) X(X509_STORE_CTX_get_current_cert) X(OPENSSL_sk_free) \
     X(X509_STORE_CTX_set_error) X(X509_STORE_add_cert) X(X509_STORE_add_crl) \
     X(X509_STORE_set_flags) X(X509_check_private_key) X(X509_free) \
-    X(EVP_PKEY_get0_type_name) X(EVP_PKEY_get_group_name) \
+    X(EVP_PKEY_get0_type_name) X(EVP_PKEY_get_group_name) X(OPENSSL_sk_pop) \
     X(X509_verify_cert_error_string) X(d2i_AutoPrivateKey)
 /* clang-format on */
 

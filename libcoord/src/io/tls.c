@@ -69,15 +69,21 @@ static void note_result(struct tls *t, int result)
     }
 }
 
-/* A client's crl.pem only adds refusals: it need not be recent, nor cover each CA. */
+/* A client's crl.pem only adds refusals, so its lists need not be recent, verifiable or complete.
+ * OpenSSL's own check reads one list for each CA, and fails if that list does not fit. */
 static int on_verify(int ok, X509_STORE_CTX *context)
 {
-    int error = libssl.X509_STORE_CTX_get_error(context);
-    if (error != X509_V_ERR_UNABLE_TO_GET_CRL && error != X509_V_ERR_CRL_HAS_EXPIRED &&
-        error != X509_V_ERR_CRL_NOT_YET_VALID)
-        return ok;
-    libssl.X509_STORE_CTX_set_error(context, X509_V_OK);
-    return 1;
+    if (!ok)
+        return 0;
+    X509 *cert = libssl.X509_STORE_CTX_get_current_cert(context);
+    OPENSSL_STACK *lists = (OPENSSL_STACK *)libssl.X509_STORE_CTX_get1_crls(
+        context, libssl.X509_get_issuer_name(cert));
+    for (X509_CRL *list; (list = libssl.OPENSSL_sk_pop(lists)) != NULL; libssl.X509_CRL_free(list))
+        ok = ok && libssl.X509_CRL_get0_by_cert(list, NULL, cert) != 1;
+    libssl.OPENSSL_sk_free(lists);
+    if (!ok)
+        libssl.X509_STORE_CTX_set_error(context, X509_V_ERR_CERT_REVOKED);
+    return ok;
 }
 
 static void collect_output(struct tls *t)

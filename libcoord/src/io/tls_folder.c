@@ -147,9 +147,7 @@ static bool add_next(SSL_CTX *context, enum file_kind kind, BIO *bio)
     X509_STORE *store = libssl.SSL_CTX_get_cert_store(context);
     if (kind == FILE_CRL) {
         X509_CRL *crl = libssl.PEM_read_bio_X509_CRL(bio, NULL, NULL, no_password);
-        bool added =
-            crl != NULL && libssl.X509_STORE_add_crl(store, crl) &&
-            libssl.X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
+        bool added = crl != NULL && libssl.X509_STORE_add_crl(store, crl);
         libssl.X509_CRL_free(crl);
         return added;
     }
