@@ -147,7 +147,11 @@ struct tls *tls_new(const char *dir, const struct tls_members *members, uint32_t
                     bool required, char why[TLS_WHY_BYTES])
 {
     /* A thread of gRPC may still close a connection while the process exits. */
-    CHECK(OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL) == 1);
+    if (OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL) != 1) {
+        (void)snprintf(why, TLS_WHY_BYTES,
+                       "OpenSSL cannot be initialized; check its configuration");
+        return NULL;
+    }
     struct tls *t = check_calloc(1, sizeof *t);
     t->dir = check_strdup(dir);
     t->members = *members;

@@ -207,11 +207,15 @@ static int select_h2(SSL *ssl, const unsigned char **ret, unsigned char *ret_len
     return SSL_TLSEXT_ERR_OK;
 }
 
+/* The versions in openssl.cnf are defaults for other programs, and may exclude TLS 1.3. */
 static SSL_CTX *context_new(void)
 {
     SSL_CTX *context = SSL_CTX_new(TLS_method());
-    CHECK(context != NULL && SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) &&
-          SSL_CTX_set_num_tickets(context, 0) &&
+    if (context == NULL)
+        return NULL;
+    (void)SSL_CTX_clear_options(context, SSL_OP_NO_TLSv1_3);
+    CHECK(SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) &&
+          SSL_CTX_set_max_proto_version(context, 0) && SSL_CTX_set_num_tickets(context, 0) &&
           SSL_CTX_set_alpn_protos(context, alpn_h2, sizeof alpn_h2) == 0);
     (void)SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     (void)SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN);
@@ -228,6 +232,11 @@ SSL_CTX *tls_files_context(const char *dir, const struct tls_members *members, u
 {
     struct file ca, cert, key;
     SSL_CTX *context = context_new();
+    if (context == NULL) {
+        (void)snprintf(why, TLS_WHY_BYTES, "OpenSSL cannot set up TLS; check its configuration");
+        ERR_clear_error();
+        return NULL;
+    }
     file_name(&ca, dir, "ca.pem", why);
     file_name(&cert, dir, "cert.pem", why);
     file_name(&key, dir, "key.pem", why);

@@ -7,6 +7,7 @@ import os
 import pathlib
 import tempfile
 import unittest
+import unittest.mock
 
 import cell
 from secure import REQUIRE, Secured, openssl
@@ -108,6 +109,25 @@ class OwnCa(unittest.TestCase):
 
 
 class Surroundings(unittest.TestCase):
+    def configure(self, text: str) -> None:
+        file = self.enterContext(tempfile.NamedTemporaryFile("w"))
+        print("openssl_conf=init\n[init]\n" + text, file=file, flush=True)
+        self.enterContext(unittest.mock.patch.dict(os.environ, OPENSSL_CONF=file.name))
+
+    def test_default_versions_without_tls_1_3_do_not_apply(self) -> None:
+        self.configure("ssl_conf=ssl\n[ssl]\nsystem_default=all\n[all]\nMaxProtocol=TLSv1.2\nProtocol=-TLSv1.3")
+        with Secured() as own:
+            own.ok("stat", "/")
+
+    def test_a_configuration_without_algorithms_is_named(self) -> None:
+        own = self.enterContext(contextlib.closing(Secured()))
+        own.init()
+        self.configure("alg_section=all\n[all]\ndefault_properties=provider=absent")
+        own.servers[0].start(*REQUIRE)
+        self.assertEqual(own.servers[0].wait(), 21)
+        for said in own.servers[0].said(), own.ctl("stat", "/").stderr:
+            self.assertIn("OpenSSL cannot set up TLS", said)
+
     def test_a_program_that_uses_openssl_exits_with_an_open_client(self) -> None:
         own, program = self.enterContext(Secured()), os.path.join(cell.HELPERS, "exiting")
         # Nothing can be given back to OpenSSL after its cleanup.

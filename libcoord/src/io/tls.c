@@ -140,7 +140,10 @@ static bool configure(struct tls *t)
     if (!is_ip_address(t->server_name))
         libssl.SSL_ctrl(t->ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name,
                         t->server_name);
+    /* The versions in openssl.cnf are defaults for other programs, and may exclude TLS 1.3. */
+    libssl.SSL_clear_options(t->ssl, SSL_OP_NO_TLSv1_3);
     return libssl.SSL_ctrl(t->ssl, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_3_VERSION, NULL) &&
+           libssl.SSL_ctrl(t->ssl, SSL_CTRL_SET_MAX_PROTO_VERSION, 0, NULL) &&
            libssl.SSL_set_alpn_protos(t->ssl, alpn, sizeof alpn) == 0 &&
            t->server_name[0] != '\0' && libssl.SSL_set1_host(t->ssl, t->server_name);
 }
