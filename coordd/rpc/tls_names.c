@@ -33,7 +33,8 @@ static const char *read_member(const char *at, struct tls_member *m)
     size_t length = strspn(at, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.");
     if (length == 0 || length >= sizeof m->name || strchr("," BLANKS, at[length]) == NULL)
         return NULL;
-    (void)snprintf(m->name, sizeof m->name, "%.*s", (int)length, at);
+    bool is_absolute = length > 1 && at[length - 1] == '.'; /* certificates have no final dot */
+    (void)snprintf(m->name, sizeof m->name, "%.*s", (int)length - is_absolute, at);
     at += length + strspn(at + length, BLANKS);
     return at + (*at == ',');
 }

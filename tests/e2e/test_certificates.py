@@ -160,7 +160,7 @@ class Client(unittest.TestCase):
     def test_server_names(self) -> None:
         self.says(self.alice, 69, "lacks the name 127.0.0.1", "--tls-server-name=host")
         self.front.present(self.certs.custom("m", "DNS:a.example,IP:127.0.0.1"))
-        for name in "a.example", "host":
+        for name in "a.example", "a.example.", "host":
             self.says(self.alice, 0, "", "--tls-server-name", name)
 
     def test_there_is_no_fallback_to_plain(self) -> None:

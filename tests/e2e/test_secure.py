@@ -125,7 +125,7 @@ class Closed(unittest.TestCase):
 
     def test_own_names_and_spiffe_ids(self) -> None:
         self.server.stop()
-        self.server.start(*REQUIRE, "--tls-members", "1=a.example",
+        self.server.start(*REQUIRE, "--tls-members", "1=a.example.",
                           "--tls-dir", str(self.certs.custom("a", "DNS:a.example")))
         self.server.wait_started()
         self.own.tls = str(self.certs.custom("other", "URI:spiffe://a.example/web"))

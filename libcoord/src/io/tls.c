@@ -109,14 +109,14 @@ static void advance_handshake(struct tls *t)
         libssl.SSL_certs_clear(t->ssl); /* erases the key */
 }
 
+/* Certificates have names without the final dot of an absolute name. */
 static char *expected_name(const char *server_name, const char *endpoint)
 {
-    if (strcmp(server_name, "host") != 0)
-        return check_strdup(server_name);
-    bool is_v6 = endpoint[0] == '[';
-    char *host = check_strdup(endpoint + is_v6);
-    host[strcspn(host, is_v6 ? "%]" : ":")] = '\0';
-    return host;
+    bool is_host = strcmp(server_name, "host") == 0, is_v6 = endpoint[0] == '[';
+    char *name = check_strdup(is_host ? endpoint + is_v6 : server_name);
+    size_t length = is_host ? strcspn(name, is_v6 ? "%]" : ":") : strlen(name);
+    name[length - (length > 1 && name[length - 1] == '.')] = '\0';
+    return name;
 }
 
 /* RFC 6066, section 3: the server name extension carries no IP address. */
