@@ -16,6 +16,7 @@ import unittest
 
 import cell
 import wire
+from secure import REQUIRE, Certs
 
 ISOLATED = ["unshare", "-rnm", "sh", "-c",
             'PATH=$PATH:/usr/sbin; ip link set lo up && exec "$@"', "-"]
@@ -122,6 +123,46 @@ class ClientNetwork(unittest.TestCase):
         own.ok("--endpoints", f"unknown.test:1,db.test:{server.port}", "get", "/ready")
         write("hosts", "::1 moved.test\n127.0.0.1 moved.test")
         self.assertEqual(moved.line(0), "1")
+
+    def cell_behind_one_name(self):
+        """Three members with one port, not yet started. all.test has their addresses in order."""
+        own = self.enterContext(contextlib.closing(cell.Cell(members=3)))
+        port, hosts = own.servers[0].port, os.path.join(own.top, "hosts")
+        with open(hosts, "w", encoding="ascii") as file:
+            for server in own.servers:
+                server.address = f"127.0.1.{server.id}:{port}"
+                file.write(f"127.0.1.{server.id} all.test\n")
+        cell.run(["mount", "--bind", hosts, "/etc/hosts"], check=True)
+        self.addCleanup(cell.run, ["umount", "/etc/hosts"])
+        own.members = ",".join(f"{s.id}={s.address}" for s in own.servers)
+        own.endpoints = f"all.test:{port}"
+        own.init()
+        return own
+
+    def test_a_stopped_member_does_not_hide_the_other_addresses_of_a_name(self):
+        own = self.cell_behind_one_name()
+        own.start()
+        own.servers[0].pause()
+        own.ok("--deadline", "20s", "get", "/ready")
+
+    def test_a_refused_member_does_not_hide_the_other_addresses_of_a_name(self):
+        own = self.cell_behind_one_name()
+        certs = Certs(own.top, "1,2,3")
+        for server in own.servers:
+            certs.install(server.id, server.directory)
+            server.start(*REQUIRE)
+            server.wait_started()
+        alice = certs.user("alice")
+
+        def revoke(number):
+            certs.ok("revoke", f"member-{number}")
+            (alice / "crl.pem").write_bytes((certs.dir / "crl.pem").read_bytes())
+            return own.ctl(f"--tls-dir={alice}", "--deadline=60m", "get", "--stale", "/")
+        revoke(1)
+        self.assertEqual(revoke(2).returncode, 0)
+        self.assertIn("is revoked", revoke(3).stderr)
+        own.servers[1].kill()  # the refusals end the search although one address gives none
+        self.assertEqual(own.ctl(f"--tls-dir={alice}", "--deadline=60m", "stat", "/").returncode, 69)
 
 
 if __name__ == "__main__":

@@ -62,6 +62,8 @@ static void drop_channel(struct conn *c)
 static struct stream *open_stream(struct conn *c, const struct stream_calls *calls, void *owner)
 {
     if (c->channel == NULL || c->doubted || channel_state(c->channel) == CHANNEL_OVER) {
+        if (atomic_load(&c->heard_ns) < c->channel_since_ns)
+            lookup_pass_over(c->lookup); /* a stopped server still accepts connections */
         drop_channel(c);
         c->channels_count++;
         c->channel_since_ns = now_ns();
@@ -153,8 +155,12 @@ void conn_heard(struct conn *c, uint32_t channel)
 void conn_refused(struct conn *c, uint32_t channel, const char *why)
 {
     pthread_mutex_lock(&c->mutex);
-    if (c->channels_count == channel && now_ns() - c->channel_since_ns >= ms_to_ns(REFUSAL_KEPT_MS))
-        c->doubted = true;
+    if (c->channels_count == channel) {
+        lookup_pass_over(c->lookup);
+        if (lookup_has_alternative(c->lookup) ||
+            now_ns() - c->channel_since_ns >= ms_to_ns(REFUSAL_KEPT_MS))
+            c->doubted = true;
+    }
     pthread_mutex_unlock(&c->mutex);
     unreached_note_refusal(c, why);
 }

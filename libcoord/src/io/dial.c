@@ -65,6 +65,8 @@ static void attempt_end(struct attempt *a, int error)
     poller_remove(d->poller, &a->source);
     if (error == 0 && d->connected < 0) {
         d->connected = a->source.fd;
+        for (const struct attempt *at = d->attempts; d->lookup != NULL && at <= a; at++)
+            lookup_note_attempt(d->lookup, &at->address, at == a);
     } else {
         note_error(d, error);
         descriptor_close(a->source.fd);

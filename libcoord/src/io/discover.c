@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/src/io/lookup.h"
 #include "libcoord/src/io/unreached.h"
 
 enum {
@@ -88,6 +89,19 @@ static void on_measured(void *context)
 
 static void begin_round(void *context);
 
+/* Waiting does not help against a refusal by most servers. One name may stand for several. */
+static bool is_refused(const struct discovery *d)
+{
+    struct coord_client *c = d->client;
+    bool refused =
+        d->search.deadline_ns != NEVER_NS && d->found.refusals_count > c->given_count / 2;
+    pthread_mutex_lock(&c->mutex);
+    for (struct list *at = c->conns.next; refused && at != &c->conns; at = at->next)
+        refused = !lookup_has_alternative(container_of(at, struct conn, link)->lookup);
+    pthread_mutex_unlock(&c->mutex);
+    return refused;
+}
+
 static void retry_or_fail(struct discovery *d)
 {
     struct coord_client *c = d->client;
@@ -99,10 +113,7 @@ static void retry_or_fail(struct discovery *d)
     else if (d->found.why[0] != '\0')
         memcpy(c->undiscovered, d->found.why, DETAIL_BYTES);
     pthread_mutex_unlock(&c->mutex);
-    /* Waiting does not help against a refusal by most servers. */
-    bool refused =
-        d->search.deadline_ns != NEVER_NS && d->found.refusals_count > c->given_count / 2;
-    if (refused || left_ns < least_ns || atomic_load(&c->closing)) {
+    if (is_refused(d) || left_ns < least_ns || atomic_load(&c->closing)) {
         finish(d);
         return;
     }

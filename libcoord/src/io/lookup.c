@@ -23,6 +23,8 @@ struct lookup {
     bool abandoned;     /* the running thread frees it */
     int64_t refresh_ns; /* CLOCK_MONOTONIC */
     struct lookup_result known;
+    struct lookup_result failed;   /* the latest last; at the bound the oldest is forgotten */
+    struct socket_address reached; /* of the latest connection; length 0: none, or it has failed */
     struct list listeners;
 };
 
@@ -155,10 +157,75 @@ void lookup_refresh(struct lookup *l)
     pthread_mutex_unlock(&l->mutex);
 }
 
+/* Returns the count if the address is not there. */
+static uint32_t index_of(const struct lookup_result *all, const struct socket_address *a)
+{
+    uint32_t i = 0;
+    while (i < all->count && memcmp(&all->list[i].as, &a->as, a->length) != 0)
+        i++;
+    return i;
+}
+
+static void move_to_end(struct lookup_result *all, uint32_t i)
+{
+    struct socket_address moved = all->list[i];
+    memmove(&all->list[i], &all->list[i + 1], (all->count - 1 - i) * sizeof moved);
+    all->list[all->count - 1] = moved;
+}
+
+static void note_failure(struct lookup *l, const struct socket_address *a)
+{
+    uint32_t i = index_of(&l->failed, a);
+    if (i == LOOKUP_ADDRESSES_MAX)
+        i = 0;
+    else if (i == l->failed.count)
+        l->failed.count++;
+    l->failed.list[i] = *a;
+    move_to_end(&l->failed, i);
+}
+
+void lookup_note_attempt(struct lookup *l, const struct socket_address *a, bool connected)
+{
+    pthread_mutex_lock(&l->mutex);
+    if (connected)
+        l->reached = *a;
+    else
+        note_failure(l, a);
+    pthread_mutex_unlock(&l->mutex);
+}
+
+void lookup_pass_over(struct lookup *l)
+{
+    if (l == NULL)
+        return;
+    pthread_mutex_lock(&l->mutex);
+    if (l->reached.length > 0)
+        note_failure(l, &l->reached);
+    l->reached.length = 0;
+    pthread_mutex_unlock(&l->mutex);
+}
+
+bool lookup_has_alternative(struct lookup *l)
+{
+    if (l == NULL)
+        return false;
+    bool found = false;
+    pthread_mutex_lock(&l->mutex);
+    for (uint32_t i = 0; l->failed.count > 0 && i < l->known.count; i++)
+        found = found || index_of(&l->failed, &l->known.list[i]) == l->failed.count;
+    pthread_mutex_unlock(&l->mutex);
+    return found;
+}
+
 bool lookup_read(struct lookup *l, struct lookup_result *ret)
 {
     pthread_mutex_lock(&l->mutex);
     *ret = l->known;
+    for (uint32_t i = 0; i < l->failed.count; i++) {
+        uint32_t at = index_of(ret, &l->failed.list[i]);
+        if (at < ret->count)
+            move_to_end(ret, at);
+    }
     bool running = l->running;
     pthread_mutex_unlock(&l->mutex);
     return running;

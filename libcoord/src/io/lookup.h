@@ -27,8 +27,14 @@ struct lookup *lookup_new(const char *endpoint);
 void lookup_free(struct lookup *l);
 /* Starts a lookup, unless one is running or has just ended. */
 void lookup_refresh(struct lookup *l);
-/* Writes the known addresses, and returns whether a lookup is running. */
+/* Writes the known addresses, and returns whether a lookup is running. Addresses that have failed
+ * come last, in the order of their failures: they may be different servers. */
 bool lookup_read(struct lookup *l, struct lookup_result *ret);
+void lookup_note_attempt(struct lookup *l, const struct socket_address *a, bool connected);
+/* The address of the latest connection has failed after all. Accepts NULL. */
+void lookup_pass_over(struct lookup *l);
+/* Whether some addresses have failed and another has not. Accepts NULL. */
+bool lookup_has_alternative(struct lookup *l);
 void lookup_listen(struct lookup *l, struct lookup_listener *listener);
 void lookup_unlisten(struct lookup *l, struct lookup_listener *listener);
 
