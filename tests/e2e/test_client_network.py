@@ -7,6 +7,7 @@ members through UNIX sockets in the file system, so no packet leaves the namespa
 import contextlib
 import json
 import os
+import pathlib
 import queue
 import socket
 import sys
@@ -52,6 +53,18 @@ def forward(listener, port, delay_s):
         inner = socket.create_connection(("127.0.0.1", port))
         in_background(carry, outer, inner, delay_s)
         in_background(carry, inner, outer, delay_s)
+
+
+@contextlib.contextmanager
+def only_local_port(port):
+    """Each new connection in this network namespace comes from that port."""
+    setting = pathlib.Path("/proc/sys/net/ipv4/ip_local_port_range")
+    before = setting.read_bytes()
+    setting.write_bytes(f"{port} {port}".encode())
+    try:
+        yield
+    finally:
+        setting.write_bytes(before)
 
 
 @unittest.skipUnless("--isolated" in sys.argv, "needs network and mount namespaces")
@@ -163,6 +176,17 @@ class ClientNetwork(unittest.TestCase):
         self.assertIn("is revoked", revoke(3).stderr)
         own.servers[1].kill()  # the refusals end the search although one address gives none
         self.assertEqual(own.ctl(f"--tls-dir={alice}", "--deadline=60m", "stat", "/").returncode, 69)
+
+    def test_a_client_that_gets_the_port_of_an_absent_server_does_not_keep_it_out(self):
+        own = self.enterContext(contextlib.closing(cell.Cell(members=1)))
+        own.init()
+        other = self.enterContext(cell.Cell(members=1)).servers[0].port
+        with only_local_port(own.servers[0].port):
+            to_itself = own.ctl("--deadline", "500ms", "stat", "/")
+            # A mapped address avoids the UNIX socket.
+            self.enterContext(own.begin(f"--endpoints=[::ffff:127.0.0.1]:{other}", "lock", "/a")).line()
+        own.start()
+        self.assertIn("connection refused", to_itself.stderr)
 
 
 if __name__ == "__main__":

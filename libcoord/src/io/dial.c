@@ -43,8 +43,11 @@ static int begin_connect(const struct socket_address *to)
     int fd = descriptor_socket(to->as.any.sa_family);
     if (fd < 0)
         return -errno;
-    if (to->as.any.sa_family != AF_UNIX)
+    if (to->as.any.sa_family != AF_UNIX) {
         (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+        /* The socket may get the port of a local server that is down, and must let it return. */
+        (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    }
     if (connect(fd, &to->as.any, to->length) == 0 || errno == EINPROGRESS)
         return fd;
     int error = errno;
@@ -75,6 +78,14 @@ static void attempt_end(struct attempt *a, int error)
     d->pending_count--;
 }
 
+/* TCP connects a socket to itself if it gets the very port that it dials. */
+static bool is_connected_to_itself(const struct attempt *a)
+{
+    struct socket_address own = {.length = sizeof own.as};
+    return getsockname(a->source.fd, &own.as.any, &own.length) == 0 &&
+           own.length == a->address.length && memcmp(&own.as, &a->address.as, own.length) == 0;
+}
+
 static void attempt_ready(struct source *source, uint32_t events)
 {
     (void)events;
@@ -83,6 +94,11 @@ static void attempt_ready(struct source *source, uint32_t events)
     socklen_t length = sizeof error;
     if (getsockopt(source->fd, SOL_SOCKET, SO_ERROR, &error, &length) != 0)
         error = errno;
+    if (error == 0 && is_connected_to_itself(a)) {
+        static const struct linger reset = {.l_onoff = 1}; /* no TIME_WAIT on the server's port */
+        (void)setsockopt(source->fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+        error = ECONNREFUSED;
+    }
     attempt_end(a, error);
     timer_set(a->dial->listener.timer, 0);
 }
