@@ -173,6 +173,14 @@ class Interactive(Base):
         t.expect(r"\[safe\]> ")
         self.own.wait_ready()
 
+    def test_a_lost_lock_names_the_jobs_that_go_on(self):
+        t = Terminal(self)
+        for line in ("lock /job-1 &", "lock /mine", "lock /job-2 &"):
+            t.expect("started|1 lock", line + "\r")
+        self.own.ok("unlock", "--force", "/mine")
+        self.assertNotIn("job 1", t.expect(r"lock lost.*job 2 \(lock\) goes on; 'kill 2'"))
+        self.assertEqual(t.leave(), 0)
+
     def test_colours_and_the_pager(self):
         self.assertIn("\x1b[32m[safe]", Terminal(self, NO_COLOR="").greeting)
         self.own.ok("put", "/long", "a\x1b\n" * 30)
@@ -272,6 +280,56 @@ class Scripts(Base):
         self.addCleanup(self.own.server(1).resume)
         self.own.server(1).pause()
         self.check_stopped(script, pid, 76)
+
+    def start_job(self, text: str) -> tuple[subprocess.Popen[bytes], int]:
+        """Runs a script with a short lease. Returns it once it has run `sh work` and made the
+        file `ready`, and the pid of that sh."""
+        pid, ready = self.top / "pid", self.top / "ready"
+        (self.top / "work").write_text("echo $$ > new; mv new pid; exec sleep 600\n")
+        (self.top / "s").write_text(text)
+        while True:  # the lease may lapse first
+            pid.unlink(missing_ok=True)
+            ready.unlink(missing_ok=True)
+            script = cell.spawn([cell.COORDCTL, *PATIENT, "--ttl", "2s", "-f", "s"], cwd=self.top,
+                                env=self.own.environment(), stdout=subprocess.DEVNULL,
+                                stderr=subprocess.DEVNULL)
+            self.addCleanup(script.wait)
+            self.addCleanup(script.terminate)
+            cell.until(lambda: pid.exists() and ready.exists() or script.poll(), 60, "the job runs")
+            if script.poll() is None:
+                return script, int(pid.read_text())
+            self.assertIn(script.poll(), (75, 76))
+
+    def test_jeopardy_stops_a_job_under_a_lock(self):
+        self.own.ok("lock", "--keep", "1h", "/taken")
+        for number, last in enumerate(("wait", "lock /taken")):  # the second waits in a call
+            script, pid = self.start_job(f"lock /outer{number}\n"
+                                         f"watch /job --ttl 60s --exec 'exec sh work' &\n"
+                                         f"pwd > ready\n{last}\n")
+            self.own.server(1).pause()
+            try:
+                self.check_stopped(script, pid, 76)
+            finally:
+                self.own.server(1).resume()
+                self.own.wait_ready()
+
+    def test_jeopardy_spares_a_job_from_before_the_lock(self):
+        script, pid = self.start_job("watch /job --ttl 60s --exec 'exec sh work' &\n"
+                                     "lock /later\npwd > ready\nwait\n")
+        self.addCleanup(self.own.wait_ready)
+        self.addCleanup(self.own.server(1).resume)
+        self.own.server(1).pause()
+        cell.stays(lambda: script.poll() is None and Path(f"/proc/{pid}").exists(), 3, "it runs")
+
+    def test_a_slow_job_does_not_delay_the_end_of_the_others(self):
+        (self.top / "slow").write_text("trap '' TERM; touch deaf\n"
+                                       "until [ -e told ]; do sleep 0.1; done; touch outlived\n")
+        (self.top / "quick").write_text("trap 'touch told; exit' TERM; touch ready\n"
+                                        "while :; do sleep 0.1; done\n")
+        done = self.script("lock /slow-job -- sh slow &\nlock /quick-job -- sh quick &\n"
+                           "pwd | until [ -e deaf -a -e ready ]; do sleep 0.1; done\n")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertTrue((self.top / "outlived").exists())
 
     def test_no_command_starts_if_the_lock_is_lost_while_its_input_arrives(self):
         fifo, log = self.top / "fifo", self.top / "log"

@@ -6,6 +6,7 @@
 #define COORDCTL_SHELL_INNER_H
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 #include "tools/coordctl/shell/process.h"
 #include "tools/coordctl/shell/statement.h"
@@ -35,6 +36,8 @@ struct link {
     struct link_news news;
     int64_t retry_ms; /* no call starts by itself before this time */
     bool has_expired, said_failure, said_jeopardy;
+    /* If the first is set, jeopardy interrupts the session for good and sets the second. */
+    atomic_bool stops_in_jeopardy, stopped_in_jeopardy;
 };
 
 struct shell {
@@ -104,7 +107,13 @@ void jobs_report(struct shell *sh);
 /* Closes the watches; jobs_report opens them again in the next session. */
 void jobs_suspend(struct shell *sh);
 void jobs_list(const struct shell *sh);
+/* Fails a script in jeopardy if a process that it started under a lock is running. Once a script
+ * has failed, signals all its processes. Does not wait. */
+void jobs_supervise(struct shell *sh);
+/* Tells a person which processes go on although the shell's locks may be lost. */
+void jobs_warn(const struct shell *sh);
 void jobs_stop(struct shell *sh, size_t index);
+void jobs_stop_all(struct shell *sh);
 
 /* ---- streams.c ---- */
 

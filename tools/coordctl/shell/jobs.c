@@ -22,6 +22,8 @@ struct job {
     struct watcher *watcher;     /* owned; NULL for a process, and between sessions */
     pid_t pid;                   /* 0 for a watch */
     int output;                  /* on a terminal, the pipe from the process; else -1 */
+    bool under_lock;             /* a process; the shell has held a lock ever since it started */
+    int64_t kill_ms;             /* when KILL follows TERM; 0 before TERM */
     size_t length;
     char pending[LINE_BYTES_MAX];
 };
@@ -73,6 +75,7 @@ int jobs_start(struct shell *sh, struct statement **s, struct launch *launch)
         job_free(j);
         return code;
     }
+    j->under_lock = launch != NULL && sh->held != NULL;
     j->statement = *s;
     *s = NULL;
     sh->jobs[index] = j;
@@ -143,7 +146,7 @@ void jobs_report(struct shell *sh)
         if (j == NULL || !(j->pid > 0 ? report_process : report_watch)(sh, j, &code))
             continue;
         editor_hide(sh->editor);
-        if (sh->interactive || code != EXIT_DONE)
+        if (sh->interactive || (code != EXIT_DONE && j->kill_ms == 0))
             text_message("job %zu (%s) ended with exit code %d", i + 1, j->statement->command->name,
                          code);
         shell_fail(sh, code);
@@ -169,21 +172,69 @@ void jobs_list(const struct shell *sh)
             text_line("[%zu] %s", i + 1, sh->jobs[i]->statement->line);
 }
 
+static void terminate(struct job *j)
+{
+    if (j == NULL || j->pid <= 0)
+        return;
+    if (j->kill_ms == 0) {
+        j->kill_ms = signals_now_ms() + PROCESS_STOP_MS;
+        kill(j->pid, SIGTERM);
+        kill(j->pid, SIGCONT);
+    } else if (signals_now_ms() >= j->kill_ms) {
+        kill(j->pid, SIGKILL);
+    }
+}
+
+static void terminate_all(struct shell *sh)
+{
+    for (size_t i = 0; i < SHELL_JOBS_MAX; i++)
+        terminate(sh->jobs[i]);
+}
+
+void jobs_supervise(struct shell *sh)
+{
+    bool needs_locks = false;
+    for (size_t i = 0; i < SHELL_JOBS_MAX; i++) {
+        struct job *j = sh->jobs[i];
+        if (j != NULL && sh->held == NULL)
+            j->under_lock = false;
+        needs_locks |= j != NULL && j->under_lock;
+    }
+    if (sh->interactive)
+        return;
+    sh->link.stops_in_jeopardy = needs_locks; /* before the check, so that no change is missed */
+    bool doubts = sh->link.stopped_in_jeopardy || (needs_locks && !link_is_safe(sh));
+    if (doubts || sh->failure != EXIT_DONE)
+        terminate_all(sh);
+    if (doubts && sh->failure == EXIT_DONE) {
+        shell_fail(sh, EXIT_LOST);
+        shell_alarm(sh, "stopping the jobs", "the script may have lost its locks");
+    }
+}
+
+void jobs_warn(const struct shell *sh)
+{
+    for (size_t i = 0; sh->interactive && i < SHELL_JOBS_MAX; i++)
+        if (sh->jobs[i] != NULL && sh->jobs[i]->under_lock)
+            text_message("job %zu (%s) goes on; 'kill %zu' ends it", i + 1,
+                         sh->jobs[i]->statement->command->name, i + 1);
+}
+
 void jobs_stop(struct shell *sh, size_t index)
 {
     struct job *j = sh->jobs[index];
     int code;
     if (j == NULL)
         return;
-    if (j->pid > 0) {
-        kill(j->pid, SIGTERM);
-        kill(j->pid, SIGCONT);
-        for (int64_t end_ms = signals_now_ms() + PROCESS_STOP_MS; !report_process(sh, j, &code);) {
-            if (signals_now_ms() >= end_ms)
-                kill(j->pid, SIGKILL);
-            shell_wait(sh, j->output, -1, false);
-        }
-    }
+    for (terminate(j); j->pid > 0 && !report_process(sh, j, &code); terminate(j))
+        shell_wait(sh, j->output, -1, false);
     job_free(j);
     sh->jobs[index] = NULL;
+}
+
+void jobs_stop_all(struct shell *sh)
+{
+    terminate_all(sh);
+    for (size_t i = 0; i < SHELL_JOBS_MAX; i++)
+        jobs_stop(sh, i);
 }

@@ -15,7 +15,12 @@ enum {
 
 static void on_state(void *context, coord_session *session, coord_session_state state)
 {
-    (void)context, (void)session, (void)state;
+    struct link *l = &((struct shell *)context)->link;
+    /* The main thread may be waiting in a call, and must get to stop the jobs. */
+    if (state == COORD_SESSION_JEOPARDY && l->stops_in_jeopardy) {
+        l->stopped_in_jeopardy = true;
+        coord_session_interrupt(session);
+    }
     signals_wake();
 }
 
@@ -118,9 +123,13 @@ static void check_session(struct shell *sh)
 {
     coord_session_state state = coord_session_state_now(sh->cell.session);
     bool expired = state >= COORD_SESSION_EXPIRED;
+    size_t held_count = sh->held_count;
     held_report_losses(sh, expired);
-    if (state == COORD_SESSION_JEOPARDY && !sh->link.said_jeopardy && sh->held != NULL)
+    bool doubts = state == COORD_SESSION_JEOPARDY && !sh->link.said_jeopardy && sh->held != NULL;
+    if (doubts)
         shell_alarm(sh, "the session is in jeopardy", "its locks may be lost");
+    if (doubts || sh->held_count < held_count)
+        jobs_warn(sh);
     sh->link.said_jeopardy = state == COORD_SESSION_JEOPARDY;
     if (!expired)
         return;

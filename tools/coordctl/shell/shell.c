@@ -51,6 +51,7 @@ bool shell_wait(struct shell *sh, int fd, int64_t timeout_ms, bool with_jobs)
     if (fds[1].revents != 0)
         (void)eventfd_read(sh->wake_fd, &count);
     link_update(sh);
+    jobs_supervise(sh);
     if (with_jobs)
         jobs_report(sh);
     return fds[0].revents != 0;
@@ -163,8 +164,7 @@ int shell_run(const struct arguments *a)
     int code = link_open(&sh);
     if (code == EXIT_DONE)
         code = sh.interactive ? converse(&sh) : run_script(&sh);
-    for (size_t i = 0; i < SHELL_JOBS_MAX; i++)
-        jobs_stop(&sh, i);
+    jobs_stop_all(&sh);
     link_close(&sh);
     free(sh.directory);
     free(sh.previous);
