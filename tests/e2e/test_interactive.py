@@ -239,6 +239,16 @@ class Scripts(Base):
                            "get a >> f\nput b < f >> log\nget b | tr x y\nls\ncd -\npwd\n")
         self.assertEqual((done.stdout, done.stderr), ("y\ny\na\nb\n/\n", ""))
 
+    def test_blanks_around_an_end_mark_are_named_and_store_nothing(self):
+        for rest, why in (("END \nput /here2 <<END\nb\nEND\n", "line 2 of the text .* blanks"),
+                          ("END\t\n", "line 2 of the text .* blanks"), ("  END\n", "indented")):
+            done = self.script(f"put /here <<END\na\n{rest}")
+            self.assertEqual(done.returncode, 2, rest)
+            self.assertRegex(done.stderr, why)
+        self.assertEqual(self.own.ctl("get", "/here").returncode, 1)
+        self.assertEqual(self.script("put /here <<END\n END\nEND;\nEND\n").returncode, 0)
+        self.assertEqual(self.own.ok("get", "/here", "-o", "raw"), " END\nEND;\n")
+
     def start_filter(self, lock: str, *options: str) -> tuple[subprocess.Popen[bytes], int]:
         """Returns a script that holds the lock, and the pid of a grandchild of its filter."""
         pid = self.top / lock

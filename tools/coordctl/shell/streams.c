@@ -29,23 +29,42 @@ static int redirect(struct streams *streams, int standard, int fd, const char *n
     return done ? EXIT_DONE : EXIT_REFUSED;
 }
 
-/* Reads up to the end mark even after a failure, so that no line of it runs as a command. */
+static bool is_mark_with_blanks(const char *line, const char *mark)
+{
+    size_t length = strlen(mark);
+    return strncmp(line, mark, length) == 0 && line[length + strspn(line + length, " \t")] == '\0';
+}
+
+/* Reads up to the end mark even after a failure, so that no line of it runs as a command. A mark
+ * with trailing blanks is refused: as text, it would pull in the commands up to the next mark. */
 static int read_here_document(struct shell *sh, const char *mark, struct streams *streams)
 {
     int fd = memfd_create("here-document", MFD_CLOEXEC);
-    size_t total = 0;
-    bool stored = true;
+    size_t total = 0, lines_count = 0, doubtful_line = 0;
+    bool stored = true, indented = false;
     char *line;
     for (; (line = shell_read(sh, true)) != NULL && strcmp(line, mark) != 0; free(line)) {
+        lines_count++;
+        if (doubtful_line == 0 && is_mark_with_blanks(line, mark))
+            doubtful_line = lines_count;
+        indented |= is_mark_with_blanks(line + strspn(line, " \t"), mark);
         total += strlen(line) + 1;
         stored = stored && total <= SHELL_INPUT_BYTES_MAX && dprintf(fd, "%s\n", line) > 0;
     }
     bool ended = line != NULL;
     free(line);
     int code = redirect(streams, STDIN_FILENO, fd, mark);
-    if (ended && stored && lseek(STDIN_FILENO, 0, SEEK_SET) == 0)
+    if (doubtful_line != 0)
+        text_message("<<%s: line %zu of the text is the end mark with blanks after it; remove "
+                     "them, or choose another mark",
+                     mark, doubtful_line);
+    else if (!ended)
+        text_message("<<%s: the end mark is missing%s", mark,
+                     indented ? "; it must not be indented" : "");
+    else if (!stored || lseek(STDIN_FILENO, 0, SEEK_SET) != 0)
+        text_message("<<%s: the text is too large", mark);
+    else
         return code;
-    text_message("<<%s: %s", mark, ended ? "the text is too large" : "the end mark is missing");
     return EXIT_USAGE;
 }
 
