@@ -50,6 +50,20 @@ class Access(unittest.TestCase):
         cell.until(lambda: log.is_file() and "read=u255\n" in log.read_text(), WAIT_S, "the audit")
         self.assertIn("denied who=alice op=set_acl path=/", log.read_text())
 
+    def test_set_names_removed_entries_and_a_lockout(self) -> None:
+        def said(*words: str) -> str:
+            done = self.cell.ctl(*self.alice, "acl", *words)
+            self.assertEqual((done.returncode, done.stdout), (0, ""), done.stderr)
+            return str(done.stderr)
+
+        self.cell.ok("acl", "set", "/", "alice=admin", "known=read")
+        self.assertEqual(said("set", "/shop", "bob=read", "carol=lock"), "")
+        self.assertEqual(said("set", "/ls/local/shop", "bob=write"),
+                         "coordctl: /ls/local/shop: removed carol=lock\n")
+        self.assertEqual(said("rm", "/shop"), "")
+        self.assertRegex(said("set", "/", "bob=read"),
+                         r"(?s)removed alice=admin.*removed known=read.*you \(alice\) now have none")
+
     def test_each_right_opens_its_commands(self) -> None:
         self.give("/shop", "none")
         for command in ("get", "get --stale", "stat", "ls", "watch", "locks", "leader", "acl get",

@@ -162,6 +162,49 @@ static bool parse_entry(const char *text, coord_acl_entry *ret)
     return false;
 }
 
+/* NULL on failure: the notes after a change are optional. */
+static coord_acl_listing *look(struct cell *cell, const struct arguments *a, const char *who)
+{
+    coord_acl_listing *l = NULL;
+    coord_error error = coord_acl_get(cell->session, a->operands[0], who, a->deadline_ms, &l);
+    return error == COORD_OK ? l : NULL;
+}
+
+static bool has_entry(const coord_acl_entry *entries, size_t count, const char *who)
+{
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(entries[i].who, who) == 0)
+            return true;
+    return false;
+}
+
+/* Someone who meant to add an entry learns what to put back. */
+static void note_removed(const char *path, const coord_acl_listing *before,
+                         const coord_acl_entry *entries, size_t count)
+{
+    if (count == 0 || before->count == 0 ||
+        strcmp(before->lists->path, units_path_inside(path)) != 0)
+        return;
+    for (size_t i = 0; i < before->lists->entries_count; i++) {
+        const coord_acl_entry *old = &before->lists->entries[i];
+        if (!has_entry(entries, count, old->who))
+            text_message("%s: removed %s=%s", path, old->who, right_name(old->right));
+    }
+}
+
+static void note_lockout(struct cell *cell, const struct arguments *a,
+                         const coord_acl_listing *before)
+{
+    if (before->is_operator || before->by_list == NULL)
+        return;
+    coord_acl_listing *after = look(cell, a, before->who); /* by name, this needs no right */
+    if (after != NULL && after->by_list != NULL && after->right != COORD_RIGHT_ADMIN)
+        text_message("warning: %s: you (%s) now have %s; only another admin or an operator can "
+                     "undo this",
+                     a->operands[0], after->who, right_name(after->right));
+    coord_acl_listing_free(after);
+}
+
 static int replace(struct cell *cell, const struct arguments *a, const coord_acl_entry *entries,
                    size_t count)
 {
@@ -169,17 +212,22 @@ static int replace(struct cell *cell, const struct arguments *a, const coord_acl
     int code = cell_need_session(cell);
     if (code != EXIT_DONE)
         return code;
+    coord_acl_listing *before = look(cell, a, NULL);
     coord_error error =
         coord_acl_set(cell->session, path, entries, count, a->if_generation, a->deadline_ms);
     if (error == COORD_ERR_NO_NODE) {
         text_message("%s: has no access list of its own", path);
-        return EXIT_REFUSED;
+        code = EXIT_REFUSED;
+    } else if (error != COORD_OK) {
+        code = cell_refused(cell, path, error);
+    } else if (before != NULL) {
+        note_removed(path, before, entries, count);
+        note_lockout(cell, a, before);
     }
-    if (error != COORD_OK)
-        return cell_refused(cell, path, error);
-    if (a->format == OUTPUT_JSON)
+    coord_acl_listing_free(before);
+    if (code == EXIT_DONE && a->format == OUTPUT_JSON)
         json_finish(json_of_list(path, entries, count), false, stdout);
-    return EXIT_DONE;
+    return code;
 }
 
 /* Without entries this is acl rm. */

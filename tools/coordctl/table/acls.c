@@ -13,7 +13,8 @@ static const struct command rows[] = {
      .details = "WHO is a name, prefix*, known or anyone. RIGHT is none, read, lock, write or\n"
                 "admin; each includes those before it. The nearest list at or above a node\n"
                 "decides, and admins of a list above stay admins. Only operators set a list\n"
-                "where none applies yet.\n",
+                "where none applies yet. To add an entry, repeat those that 'acl get' shows;\n"
+                "the ones you leave out are removed, and named on standard error.\n",
      .example = "acl set /shop 'shop/*=write' known=read",
      .form = {.operands = "PATH WHO=RIGHT...",
               .operands_min = 2,
