@@ -64,8 +64,23 @@ class Commands(unittest.TestCase):
         for file in first, current:
             with self.assertRaisesRegex(AssertionError, "revoked"):
                 self.verify(file, *check)
-        self.certs.ok("renew", "alice")
+        self.assertIn("alice was revoked", self.certs.ok("renew", "alice"))
         self.verify(current, *check)
+        self.assertNotIn("revoked", self.certs.ok("renew", "alice"))
+
+    def test_a_revoked_member_concerns_the_clients_too(self) -> None:
+        self.certs.user("alice")
+        self.assertNotIn("client", self.certs.ok("revoke", "alice"))
+        self.assertIn("each client's folder", self.certs.ok("revoke", "member-2"))
+
+    def test_a_wrong_directory_is_named_and_stays_unchanged(self) -> None:
+        before = set(self.dir.rglob("*"))
+        for command in "user", "renew", "revoke":
+            for wrong in "ca", "member-1", "alice":
+                done = cell.run([cell.COORDCTL, "cert", command, str(self.dir / wrong), "bob"])
+                self.assertEqual(done.returncode, 1)
+                self.assertIn("the directory that 'cert new' made", done.stderr)
+        self.assertEqual(set(self.dir.rglob("*")), before)
 
 
 class Front:

@@ -1,10 +1,12 @@
 /* cert.c - cert new, user, member, renew, revoke and show. They need no cell. */
 #define _GNU_SOURCE
+#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "tools/cert/store.h"
 #include "tools/coordctl/command.h"
@@ -129,7 +131,13 @@ static int renew(struct job *j)
     uint32_t count;
     bool is_ca = strcmp(j->name, "ca") == 0 && cert_store_find(&j->store, "ca") != NULL;
     int code = is_ca ? EXIT_DONE : visit_issued(j, false, &count);
-    return code == EXIT_DONE ? issue(j, j->name, j->a->days) : code;
+    if (code == EXIT_DONE)
+        code = issue(j, j->name, j->a->days);
+    const struct cert_entry *old = cert_store_find(&j->store, j->name); /* as before the renewal */
+    if (code == EXIT_DONE && old != NULL && old->info.revoked)
+        text_message("warning: %s was revoked, and the new certificate admits that name again",
+                     j->name);
+    return code;
 }
 
 static int revoke_all(struct job *j)
@@ -144,8 +152,10 @@ static int revoke_all(struct job *j)
         json_add_text(object, "crl", j->store.crl);
         json_finish(object, false, stdout);
     } else {
-        text_line("revoked %" PRIu32 " certificate%s of %s; copy %s to DIR/tls of each member",
-                  count, count == 1 ? "" : "s", j->name, j->store.crl);
+        text_line("revoked %" PRIu32 " certificate%s of %s; copy %s to DIR/tls of each member%s",
+                  count, count == 1 ? "" : "s", j->name, j->store.crl,
+                  cert_member_number(j->name, "member-") != 0 ? " and to each client's folder"
+                                                              : "");
     }
     return EXIT_DONE;
 }
@@ -174,6 +184,20 @@ static int show(struct job *j)
     return code;
 }
 
+static int open_store(struct job *j, int (*work)(struct job *j))
+{
+    const char *dir = j->a->operands[0];
+    bool opened = cert_store_open(&j->store, dir, work == make_all);
+    if (!opened)
+        text_message("%s", j->store.why);
+    if (work == make_all || work == show || access(j->store.ca, F_OK) == 0 || errno != ENOENT ||
+        j->store.ca[0] == '\0')
+        return opened ? EXIT_DONE : EXIT_REFUSED;
+    return complain(EXIT_REFUSED,
+                    "%s has no folder ca; the first operand is the directory that 'cert new' made",
+                    dir);
+}
+
 static int run(struct cell *cell, const struct arguments *a, int (*work)(struct job *j))
 {
     (void)cell;
@@ -185,9 +209,9 @@ static int run(struct cell *cell, const struct arguments *a, int (*work)(struct 
     table_init(&j.table, 3);
     int was_dumpable = prctl(PR_GET_DUMPABLE);
     (void)prctl(PR_SET_DUMPABLE, 0); /* a core file would hold the CA's key */
-    int code = cert_store_open(&j.store, a->operands[0], work == make_all)
-                   ? work(&j)
-                   : complain(EXIT_REFUSED, "%s", j.store.why);
+    int code = open_store(&j, work);
+    if (code == EXIT_DONE)
+        code = work(&j);
     cert_store_close(&j.store);
     (void)prctl(PR_SET_DUMPABLE, was_dumpable);
     if (a->format == OUTPUT_TABLE)

@@ -42,7 +42,8 @@ static const struct command rows[] = {
     {.name = "cert renew",
      .summary = "replace a certificate: same name, new key",
      .details = "NAME is a user's, member-N, or ca; the CA keeps its key. The old certificate\n"
-                "stays valid until it expires or is revoked.\n",
+                "stays valid until it expires or is revoked. Renewing a revoked name admits it\n"
+                "again, with a warning.\n",
      .example = "cert renew certs member-1",
      .form =
          {.operands = "DIR NAME", .operands_min = 2, .operands_max = 2, .options = {&option_days}},
