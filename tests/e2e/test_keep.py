@@ -52,6 +52,14 @@ class Commands(WithCell):
             self.refused(1, "no longer held", "lock", "--renew", sequencer)
             self.cell.ok("check", waiter.line())
 
+    def test_a_long_lease_is_readable_and_its_end_is_said_once(self) -> None:
+        for duration, shown in ("50m", r"\d+m"), ("3h", r"\dh\d+m"), ("30d", r"(29|30)d\d+h\d+m"):
+            sequencer = self.keep("/long", duration=duration)
+            self.assertRegex(self.cell.ok("locks", "/long"), rf" {shown}\d+s ")
+            self.assertRegex(self.cell.ok("session", "ls"), rf" {shown}\d+s ")
+            self.cell.ok("unlock", sequencer)
+        self.assertEqual(self.cell.ctl("unlock", sequencer).stderr.count("no longer held"), 1)
+
     def test_a_refusal_names_the_holder(self) -> None:
         def says(text: str, *words: str) -> None:
             cell.until(lambda: text in self.cell.ctl("lock", *words).stderr, 60, text)

@@ -136,6 +136,8 @@ int cell_refused_with(const struct cell *cell, const char *subject, coord_error 
                       const char *detail)
 {
     int code = cell_exit_code(error);
+    if (strcmp(detail, "sequencer: the lock that it names is no longer held") == 0)
+        detail = ""; /* the text of the error says the same */
     if (error == COORD_ERR_PERMISSION && strstr(detail, coord_error_text(error)) == NULL)
         text_message("%s%s%s: %s", subject, subject[0] != '\0' ? ": " : "", coord_error_text(error),
                      detail);

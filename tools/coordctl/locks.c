@@ -66,6 +66,13 @@ static void kept_json(cJSON *holders, const coord_lock_info *lock)
     }
 }
 
+static void add_lease(struct table *t, uint64_t ms)
+{
+    char text[UNITS_TIME_BYTES];
+    units_format_lease(ms, text);
+    table_add(t, "%s", text);
+}
+
 static void claims_table(struct table *t, const coord_lock_info *lock, bool holding)
 {
     const coord_claim *claims = holding ? lock->holders : lock->waiters;
@@ -80,7 +87,7 @@ static void claims_table(struct table *t, const coord_lock_info *lock, bool hold
         table_add(t, "%s", since);
         table_add(t, "%s", c->host);
         table_add(t, "%" PRIu32, c->pid);
-        table_add(t, "%" PRIu64 "ms", c->lease_left_ms);
+        add_lease(t, c->lease_left_ms);
         table_add(t, "%" PRIu64, c->session);
         table_add_number(t, c->generation, holding);
         const coord_kept *kept = holding ? coord_lock_info_kept(lock, i) : NULL;
@@ -203,8 +210,8 @@ static void add_session(struct table *t, cJSON *array, const coord_session_info 
     table_add(t, "%s", s->host);
     table_add(t, "%" PRIu32, s->pid);
     table_add(t, "%s", opened);
-    table_add(t, "%" PRIu32 "ms", s->ttl_ms);
-    table_add(t, "%" PRIu64 "ms", s->lease_left_ms);
+    add_lease(t, s->ttl_ms);
+    add_lease(t, s->lease_left_ms);
     table_add(t, "%" PRIu32, s->locks_count);
     table_add(t, "%" PRIu32, s->waits_count);
     table_add(t, "%" PRIu32, s->ephemerals_count);

@@ -65,6 +65,19 @@ void units_format_span(uint64_t ms, char text[UNITS_TIME_BYTES])
     snprintf(text, UNITS_TIME_BYTES, "%llu %s", value, names[unit]);
 }
 
+void units_format_lease(uint64_t ms, char text[UNITS_TIME_BYTES])
+{
+    unsigned long long s = ms / 1000, m = s / 60, h = m / 60;
+    if (ms <= 60 * 1000)
+        snprintf(text, UNITS_TIME_BYTES, "%llums", (unsigned long long)ms);
+    else if (h == 0)
+        snprintf(text, UNITS_TIME_BYTES, "%llum%llus", m, s % 60);
+    else if (h < 24)
+        snprintf(text, UNITS_TIME_BYTES, "%lluh%llum%llus", h, m % 60, s % 60);
+    else
+        snprintf(text, UNITS_TIME_BYTES, "%llud%lluh%llum%llus", h / 24, h % 24, m % 60, s % 60);
+}
+
 bool units_parse_duration_ms(const char *text, int64_t *ret_ms)
 {
     return units_parse_duration_up_to(text, UNITS_DURATION_MS_MAX, ret_ms);

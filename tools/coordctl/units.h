@@ -24,6 +24,9 @@ bool units_parse_duration_up_to(const char *text, uint64_t max_ms, int64_t *ret_
 /* A duration rounded down for a reader: "250 ms", "90 s", "14 min", "24 h", "3 days". */
 void units_format_span(uint64_t ms, char text[UNITS_TIME_BYTES]);
 
+/* One word that parses as a duration: "11989ms" up to a minute, then "1h59m59s" or "29d23h0m5s". */
+void units_format_lease(uint64_t ms, char text[UNITS_TIME_BYTES]);
+
 struct member_ids {
     uint32_t list[UNITS_IDS_MAX];
     uint32_t count;
