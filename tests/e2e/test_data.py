@@ -143,6 +143,14 @@ class Transfer(Case):
             nodes = exported("/busy")
             self.assertIn(int(nodes[first]) - int(nodes[second]), (0, 1))
 
+    def test_a_watch_continues_an_export_as_its_help_says(self) -> None:
+        self.assertIn("PATH alone, also with -r", own.ok("watch", "--help"))
+        put({"/follow/a": b"1"})
+        revision = own.json("export", "/follow", str(self.file))["revision"]
+        put({"/follow/b": b"2"})
+        with own.begin("watch", "-r", "--from", str(revision), "/follow") as watch:
+            self.assertRegex(watch.line(), "created +/follow/b")
+
     def test_diff_compares_a_node_with_a_file(self) -> None:
         put({"/text": b"a\nb\n"})
         self.refused(1, "@@ -1,2 +1,2 @@\n a\n-b\n+\\x1b\n", "diff", "/text", "-", given="a\n\x1b\n")
@@ -159,6 +167,7 @@ class Transfer(Case):
         self.assertEqual([(c["path"], c["change"]) for c in changes],
                          [("/d/a", "removed"), ("/d/b", "changed"), ("/d/c", "added")])
         self.refused(2, "line 4", "diff", "/d", "-", given=given + "{")
+        self.refused(2, "export /b | coordctl diff /a -", "diff", "/d", "/d/a")
 
 
 class Edit(Case):

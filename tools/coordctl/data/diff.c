@@ -127,8 +127,12 @@ int data_diff(struct cell *cell, const struct arguments *a)
 {
     struct item file = {0};
     file.value = input_read(a->operands[1], JSONL_FILE_BYTES_MAX, &file.length);
-    if (file.value == NULL)
+    if (file.value == NULL) {
+        if (a->operands[1][0] == '/')
+            text_message("FILE is a local file; for two subtrees: "
+                         "coordctl export /b | coordctl diff /a -");
         return EXIT_USAGE; /* 1 would mean "different" */
+    }
     struct comparison c = {
         .a = a, .file = input_name(a->operands[1]), .changes = cJSON_CreateArray()};
     struct nodes exported = {0};
