@@ -208,6 +208,7 @@ static void use_sessions(const struct opened *o)
     DONE(coord_session_resume(o->session));
     coord_keeper *keeper = NULL;
     REFUSED(coord_keeper_open(o->client, NULL, on_start, NULL, &keeper));
+    REFUSED(coord_keeper_error(o->keeper));
     REFUSED(coord_keeper_close(o->keeper, DEADLINE_MS));
     NOTHING(coord_session_id(o->session) == 0);
     NOTHING(coord_session_safe_ms(o->session) == 0);

@@ -10,6 +10,7 @@
 #include "libcoord/src/inner.h"
 #include "tests/libcoord/clients.h"
 #include "tests/libcoord/future.h"
+#include "tests/support/ports.h"
 #include "tests/support/runner.h"
 
 enum { MS = 30000 };
@@ -70,8 +71,10 @@ static void test_registry__a_keeper_starts_over_when_the_old_session_is_gone(voi
     OK(coord_keeper_open(client, &o, enrol, &f, &keeper));
     OK(future_wait(&f, COORD_OK));
     uint64_t first = f.result.stat.owner_session;
+    OK(coord_keeper_error(keeper));
     OK(coord_session_kill(s, first, MS));
     OK(future_wait(&f, COORD_OK));
+    OK(coord_keeper_error(keeper));
     CU_ASSERT(f.result.stat.owner_session > first);
     OK(AWAIT(&f, coord_keeper_close_async, keeper, MS));
     CU_ASSERT_EQUAL(coord_stat_get(s, "/kept", MS, &stat), COORD_ERR_NO_NODE);
@@ -98,6 +101,30 @@ static void add_children(coord_session *s, const char *parent, int hundreds)
         OK(coord_txn_commit(txn, MS, NULL));
         coord_txn_free(txn);
     }
+}
+
+static bool names_the_refusal(void *keeper)
+{
+    return coord_keeper_error(keeper) == COORD_ERR_UNAVAILABLE &&
+           strstr(coord_error_detail(), "refused") != NULL;
+}
+
+static void test_registry__a_keeper_says_why_it_has_no_session(void)
+{
+    coord_client_options later = COORD_CLIENT_OPTIONS_INIT;
+    coord_session_options o = COORD_SESSION_OPTIONS_INIT;
+    coord_client *client;
+    coord_keeper *keeper;
+    char closed_port[32];
+    (void)snprintf(closed_port, sizeof closed_port, "127.0.0.1:%d", ports_free(1));
+    later.flags = COORD_CLIENT_NO_WAIT;
+    o.deadline_ms = 200;
+    OK(coord_client_open(closed_port, &later, &client));
+    OK(coord_keeper_open(client, &o, enrol, &f, &keeper));
+    CU_ASSERT_NOT_EQUAL(coord_keeper_error(keeper), COORD_OK);
+    CU_ASSERT(eventually(names_the_refusal, keeper, MS));
+    OK(coord_keeper_close(keeper, MS));
+    coord_client_close(client);
 }
 
 static void test_registry__children_come_in_one_answer_up_to_the_limits(void)
@@ -235,6 +262,7 @@ int main(int argc, char **argv)
     static const struct test_case cases[] = {
         TEST(test_registry__an_ephemeral_set_writes_only_the_sessions_own_node),
         TEST(test_registry__a_keeper_starts_over_when_the_old_session_is_gone),
+        TEST(test_registry__a_keeper_says_why_it_has_no_session),
         TEST(test_registry__children_come_in_one_answer_up_to_the_limits),
         TEST(test_registry__a_watch_reports_the_present_and_then_each_change),
         TEST(test_registry__the_present_follows_a_resync),

@@ -294,11 +294,15 @@ typedef void coord_start_callback(void *context, coord_session *session);
  *
  * The keeper owns the sessions; do not close them. Each is valid until @start has returned for the
  * next one, or until the keeper is closed.
- * @options  as for coord_session_open, with its callbacks; deadline_ms is not used. */
+ * @options  as for coord_session_open, with its callbacks; deadline_ms limits each attempt. */
 COORD_API COORD_MUST_USE coord_error coord_keeper_open(coord_client *client,
                                                        const coord_session_options *options,
                                                        coord_start_callback *start, void *context,
                                                        coord_keeper **ret_keeper);
+/* COORD_OK from each @start until that session expires. Otherwise why the keeper has no session,
+ * with coord_error_detail(): the result of its last attempt, such as a refused certificate. For
+ * logs and health checks. Does not block. */
+COORD_API coord_error coord_keeper_error(coord_keeper *keeper);
 /* Closes the current session like coord_session_close, and frees the keeper unless @deadline_ms
  * is invalid. No callback runs afterwards. */
 COORD_API coord_error coord_keeper_close(coord_keeper *keeper, int64_t deadline_ms);

@@ -5,6 +5,7 @@
  *
  * The application's callbacks run without the mutex. Each is a callback of the current session, so
  * closing that session waits for it. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "libcoord/base/check.h"
@@ -23,7 +24,15 @@ struct coord_keeper {
     coord_session *next;     /* counted; open but not handed out, or NULL */
     coord_session *previous; /* counted; replaced, but its last callbacks may be pending; or NULL */
     bool closed;
+    coord_error error; /* why the application has no live session */
+    char detail[DETAIL_BYTES];
 };
+
+static void set_error(coord_keeper *k, coord_error error, const char *detail)
+{
+    k->error = error;
+    (void)snprintf(k->detail, sizeof k->detail, "%s", detail);
+}
 
 static void keeper_unref(coord_keeper *k)
 {
@@ -127,7 +136,6 @@ static void proceed(coord_keeper *k)
     o.callback = on_state;
     o.on_loss = on_loss;
     o.context = k;
-    o.deadline_ms = COORD_FOREVER;
     coord_error e =
         k->next == NULL ? coord_session_open_async(k->client, &o, on_done, k) : probe_previous(k);
     if (e == COORD_OK)
@@ -143,6 +151,7 @@ static void hand_out(coord_keeper *k)
     k->previous = session_ref(previous);
     k->current = current;
     k->next = NULL;
+    set_error(k, COORD_OK, "");
     pthread_mutex_unlock(&k->mutex);
     k->start(k->context, current);
     pthread_mutex_lock(&k->mutex);
@@ -169,7 +178,11 @@ static void on_done(void *context, const coord_result *result)
     } else if (k->next != NULL && coord_session_state_now(k->next) != COORD_SESSION_EXPIRED &&
                previous_is_gone(k, result->sessions)) {
         hand_out(k);
-    } else if (result->error != COORD_OK || result->sessions != NULL) {
+    } else if (result->error != COORD_OK) {
+        set_error(k, result->error, result->detail);
+        retry_later(k);
+    } else if (result->sessions != NULL) {
+        set_error(k, COORD_ERR_EXPIRED, "the cell has not removed the previous session yet");
         retry_later(k);
     } else {
         proceed(k);
@@ -180,6 +193,8 @@ static void on_done(void *context, const coord_result *result)
 static void on_state(void *context, coord_session *session, coord_session_state state)
 {
     coord_keeper *k = enter(context);
+    if (session == k->current && state == COORD_SESSION_EXPIRED)
+        set_error(k, COORD_ERR_EXPIRED, "the session has expired and is not replaced yet");
     if (session == k->current && k->options.callback != NULL) {
         pthread_mutex_unlock(&k->mutex);
         k->options.callback(k->options.context, session, state);
@@ -211,11 +226,26 @@ coord_error coord_keeper_open(coord_client *client, const coord_session_options 
     k->options = *options;
     k->start = start;
     k->context = context;
+    set_error(k, COORD_ERR_UNAVAILABLE, "the first session is not open yet");
     *ret_keeper = k;
     proceed(enter(k));
     leave(k);
     detail_clear();
     return COORD_OK;
+}
+
+coord_error coord_keeper_error(coord_keeper *keeper)
+{
+    if (keeper == NULL)
+        return fail_null("keeper");
+    coord_error e = check_process(keeper->client);
+    if (e != COORD_OK)
+        return e;
+    detail_clear();
+    pthread_mutex_lock(&keeper->mutex);
+    e = keeper->error == COORD_OK ? COORD_OK : fail(keeper->error, "%s", keeper->detail);
+    pthread_mutex_unlock(&keeper->mutex);
+    return e;
 }
 
 struct closing {
