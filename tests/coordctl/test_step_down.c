@@ -32,7 +32,8 @@ int __wrap_cell_need_client(struct cell *cell)
 
 coord_error __wrap_coord_step_down(coord_client *client, uint32_t to, int64_t deadline_ms)
 {
-    (void)client, (void)to, (void)deadline_ms;
+    (void)client, (void)to;
+    CU_ASSERT(story.asked == 0 || story.now_ms + deadline_ms <= DEADLINE_MS);
     story.asked++;
     story.elected_ms = story.now_ms + story.election_ms;
     return COORD_OK;

@@ -349,12 +349,14 @@ static coord_error hand_over(struct cell *cell, const struct arguments *a, uint3
         return error;
     /* If the successor is slow to stand, the old leader can be elected again. */
     int tries = a->to == 0 ? STEP_DOWN_TRIES_MAX : 1;
+    int64_t left_ms = a->deadline_ms;
     do {
         if (tries-- > 0)
-            error = coord_step_down(cell->client, (uint32_t)a->to, a->deadline_ms);
+            error = coord_step_down(cell->client, (uint32_t)a->to, left_ms);
         if (error == COORD_OK)
             error = await_successor(cell, *ret_before, end_ms, ret_now);
-    } while (error == COORD_OK && *ret_now == *ret_before && signals_now_ms() < end_ms);
+        left_ms = end_ms - signals_now_ms();
+    } while (error == COORD_OK && *ret_now == *ret_before && left_ms > 0);
     return error;
 }
 
