@@ -116,6 +116,9 @@ struct slot {
 static char content[LARGE_BYTES];
 static _Atomic int64_t until_ms;
 static _Atomic long under_way, outcomes[2][ERRORS_MAX]; /* of the hasty, of the patient */
+/* A connection was given up with a refusal on its way, and the resent write came behind later
+ * ones. The cell answers that at once with MAYBE_APPLIED. */
+static _Atomic long passed_over;
 
 /* Of whom the library took nothing: it has too much under way still. They try again later,
  * as an application would. */
@@ -127,7 +130,10 @@ static void begin(struct slot *slot);
 static void done(void *context, const coord_result *result)
 {
     struct slot *slot = context;
-    outcomes[slot->patient][result->error]++;
+    if (result->error == COORD_ERR_MAYBE_APPLIED && strstr(result->detail, "was skipped") != NULL)
+        passed_over++;
+    else
+        outcomes[slot->patient][result->error]++;
     begin(slot);
 }
 
@@ -221,6 +227,7 @@ static void load(unsigned sessions, long seconds)
     }
     say_outcomes("patient", true);
     say_outcomes("hasty", false);
+    say("passed_over", passed_over);
     for (unsigned i = 0; i < sessions; i++)
         coord_session_close(slots[i * SLOTS].session, PATIENCE_MS);
     say_sessions();
