@@ -1,4 +1,4 @@
-/* test_denied.c - observers and watches of a client that loses its right and regains it. */
+/* test_denied.c - a client that an access list or a rate quota holds back. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <stdatomic.h>
@@ -48,12 +48,17 @@ int __wrap_connect(int fd, const struct sockaddr *address, socklen_t length)
     return -1;
 }
 
-static void give(const char *entry)
+static void operator_sets(const char *what, const char *target, const char *entry)
 {
     const char *const arguments[] = {COORDCTL, "--endpoints", cell.endpoints, "--deadline", "60s",
-                                     "acl",    "set",         "/e",           entry,        NULL};
+                                     what,     "set",         target,         entry,        NULL};
     int status = -1;
     CU_ASSERT_FATAL(waitpid(child_spawn(arguments, -1), &status, 0) > 0 && status == 0);
+}
+
+static void give(const char *entry)
+{
+    operator_sets("acl", "/e", entry);
 }
 
 static void test_denied__observers_and_watches_continue_when_the_right_returns(void)
@@ -125,11 +130,36 @@ static void test_denied__an_observer_reads_again_after_a_resync_at_the_revision_
     close_all(client, user);
 }
 
+static void note_throttled(void *flag, const coord_result *result)
+{
+    if (result->error == COORD_ERR_THROTTLED)
+        *(atomic_bool *)flag = true;
+}
+
+/* A retry could revoke a lock that a later call of the session has acquired. */
+static void test_denied__throttled_asynchronous_forces_are_not_retried(void)
+{
+    enum { BURST = 8 };
+    static atomic_bool unlock_throttled, kill_throttled;
+    coord_client *client = open_client(&cell);
+    coord_session *user = open_session(client);
+    operator_sets("quota", "--who=anyone", "rate=2");
+    for (int i = 0; i < BURST; i++) {
+        OK(coord_unlock_force_async(user, "/free", COORD_FOREVER, note_throttled,
+                                    &unlock_throttled));
+        OK(coord_session_kill_async(user, UINT64_MAX, COORD_FOREVER, note_throttled,
+                                    &kill_throttled));
+    }
+    CU_ASSERT(eventually(take, &unlock_throttled, MS) && eventually(take, &kill_throttled, MS));
+    close_all(client, user);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_denied__an_observer_reads_again_after_a_resync_at_the_revision_of_its_read),
         TEST(test_denied__observers_and_watches_continue_when_the_right_returns),
+        TEST(test_denied__throttled_asynchronous_forces_are_not_retried),
     };
     if (!cell_start(&cell))
         return EXIT_FAILURE;

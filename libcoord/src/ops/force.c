@@ -9,6 +9,7 @@ static coord_error force(struct call *c, Coord__V1__ForceUnlock *m)
     Coord__V1__Write write = COORD__V1__WRITE__INIT;
     write.op_case = COORD__V1__WRITE__OP_FORCE_UNLOCK;
     write.force_unlock = m;
+    c->in_order = c->is_async;
     return call_write(c, &write, NULL);
 }
 
@@ -92,6 +93,7 @@ static coord_error kill_session(struct call *c, coord_session *session, uint64_t
     m.session = id;
     write.op_case = COORD__V1__WRITE__OP_KILL_SESSION;
     write.kill_session = &m;
+    c->in_order = c->is_async;
     return call_write(c, &write, NULL);
 }
 
