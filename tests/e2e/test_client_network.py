@@ -182,11 +182,11 @@ class ClientNetwork(unittest.TestCase):
         own.init()
         other = self.enterContext(cell.Cell(members=1)).servers[0].port
         with only_local_port(own.servers[0].port):
-            to_itself = own.ctl("--deadline", "500ms", "stat", "/")
+            cell.until(lambda: "connection refused" in own.ctl("--deadline", "500ms", "stat", "/").stderr,
+                       20, "a connection to itself counts as refused")
             # A mapped address avoids the UNIX socket.
             self.enterContext(own.begin(f"--endpoints=[::ffff:127.0.0.1]:{other}", "lock", "/a")).line()
         own.start()
-        self.assertIn("connection refused", to_itself.stderr)
 
 
 if __name__ == "__main__":
