@@ -9,14 +9,23 @@ import signal
 import subprocess
 import tempfile
 import termios
+import time
 import unittest
 from pathlib import Path
 
 import cell
+from test_guardian import children
 
 PROMPT = r"\]> "
 CTRL_C, CTRL_D, UP = "\x03", "\x04", "\x1b[A"
 PATIENT = ("--ttl", "60s", "--deadline", "60s")
+
+
+def has_ended(pid: int) -> bool:
+    try:
+        return Path(f"/proc/{pid}/cmdline").read_bytes() == b""
+    except OSError:
+        return True
 
 
 class Terminal:
@@ -175,8 +184,9 @@ class Interactive(Base):
 
     def test_a_lost_lock_names_the_jobs_that_go_on(self):
         t = Terminal(self)
-        for line in ("lock /job-1 &", "lock /mine", "lock /job-2 &"):
-            t.expect("started|1 lock", line + "\r")
+        for line, sign in (("lock /job-1 &", "started"), ("lock /mine", "1 lock"),
+                           ("lock /job-2 &", "started")):
+            t.expect(sign, line + "\r")
         self.own.ok("unlock", "--force", "/mine")
         self.assertNotIn("job 1", t.expect(r"lock lost.*job 2 \(lock\) goes on; 'kill 2'"))
         self.assertEqual(t.leave(), 0)
@@ -265,15 +275,9 @@ class Scripts(Base):
         return script, int(pid.read_text())
 
     def check_stopped(self, script: subprocess.Popen[bytes], pid: int, code: int) -> None:
-        def has_ended() -> bool:
-            try:
-                return Path(f"/proc/{pid}/cmdline").read_bytes() == b""
-            except OSError:
-                return True
-
-        self.addCleanup(lambda: None if has_ended() else os.kill(pid, signal.SIGKILL))
+        self.addCleanup(lambda: None if has_ended(pid) else os.kill(pid, signal.SIGKILL))
         self.assertEqual(script.wait(30), code)  # less than the grace period
-        cell.until(has_ended, 30, "the filter's processes have ended")
+        cell.until(lambda: has_ended(pid), 30, "the filter's processes have ended")
         self.assertFalse((self.top / "went-on").exists())
 
     def test_a_filter_ends_with_its_script(self):
@@ -300,9 +304,9 @@ class Scripts(Base):
         while True:  # the lease may lapse first
             pid.unlink(missing_ok=True)
             ready.unlink(missing_ok=True)
-            script = cell.spawn([cell.COORDCTL, *PATIENT, "--ttl", "2s", "-f", "s"], cwd=self.top,
-                                env=self.own.environment(), stdout=subprocess.DEVNULL,
-                                stderr=subprocess.DEVNULL)
+            with open(self.top / "log", "wb") as log:
+                script = cell.spawn([cell.COORDCTL, *PATIENT, "--ttl", "2s", "-f", "s"], cwd=self.top,
+                                    env=self.own.environment(), stdout=subprocess.DEVNULL, stderr=log)
             self.addCleanup(script.wait)
             self.addCleanup(script.terminate)
             cell.until(lambda: pid.exists() and ready.exists() or script.poll(), 60, "the job runs")
@@ -322,6 +326,42 @@ class Scripts(Base):
             finally:
                 self.own.server(1).resume()
                 self.own.wait_ready()
+
+    def test_jeopardy_stops_a_job_while_the_script_waits_in_an_unlock(self):
+        script, pid = self.start_job("lock /first\nlock /second\n"
+                                     "watch /job --ttl 60s --exec 'exec sh work' &\n"
+                                     "pwd | touch ready; until [ -e go ]; do sleep 0.05; done\n"
+                                     "unlock /second\nwait\n")
+        self.own.server(1).pause()
+        try:
+            paused = time.monotonic()
+            (self.top / "go").touch()
+            cell.until(lambda: has_ended(pid), 30, "the job has ended")
+            self.assertLess(time.monotonic() - paused, 40)  # the grace period is 45 s
+        finally:
+            self.own.server(1).resume()
+            self.own.wait_ready()
+        self.check_stopped(script, pid, 76)
+
+    def test_jeopardy_spares_a_script_whose_job_has_ended(self):
+        (self.top / "brief").write_text("sh work & until [ -e go ]; do sleep 0.05; done\n")
+        said = (self.top / "log").read_text
+        while True:  # the lease may lapse first
+            (self.top / "go").unlink(missing_ok=True)
+            script, _ = self.start_job("lock /long\nlock /brief --ttl 60s -- sh brief &\n"
+                                       "watch /long > ready\n")
+            (self.top / "go").touch()
+            cell.until(lambda s=script: s.poll() or all(map(has_ended, children(s.pid))),  # type: ignore[misc]
+                       60, "the job has ended")
+            if "jeopardy" not in said():
+                break
+            script.terminate()
+            script.wait()
+        self.addCleanup(self.own.wait_ready)
+        self.addCleanup(self.own.server(1).resume)
+        self.own.server(1).pause()
+        cell.until(lambda: "jeopardy" in said(), 60, "the lease has ended")
+        cell.stays(lambda: "stopping the jobs" not in said(), 1, "the script goes on")
 
     def test_jeopardy_spares_a_job_from_before_the_lock(self):
         script, pid = self.start_job("watch /job --ttl 60s --exec 'exec sh work' &\n"

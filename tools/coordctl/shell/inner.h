@@ -36,8 +36,7 @@ struct link {
     struct link_news news;
     int64_t retry_ms; /* no call starts by itself before this time */
     bool has_expired, said_failure, said_jeopardy;
-    /* If the first is set, jeopardy interrupts the session for good and sets the second. */
-    atomic_bool stops_in_jeopardy, stopped_in_jeopardy;
+    atomic_bool stopped_in_jeopardy; /* by jobs_on_jeopardy */
 };
 
 struct shell {
@@ -107,6 +106,9 @@ void jobs_report(struct shell *sh);
 /* Closes the watches; jobs_report opens them again in the next session. */
 void jobs_suspend(struct shell *sh);
 void jobs_list(const struct shell *sh);
+/* If a script has a running process that it started under a lock, sends TERM to all its jobs and
+ * returns true. For any thread: the main one may be waiting in an unlock, which nothing cancels. */
+bool jobs_on_jeopardy(struct shell *sh);
 /* Fails a script in jeopardy if a process that it started under a lock is running. Once a script
  * has failed, signals all its processes. Does not wait. */
 void jobs_supervise(struct shell *sh);

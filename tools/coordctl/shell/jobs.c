@@ -28,6 +28,16 @@ struct job {
     char pending[LINE_BYTES_MAX];
 };
 
+/* For jobs_on_jeopardy. Guards kill_ms, changes of sh->jobs and under_lock, and reaping. */
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+
+static void set_job(struct shell *sh, size_t index, struct job *j)
+{
+    pthread_mutex_lock(&mutex);
+    sh->jobs[index] = j;
+    pthread_mutex_unlock(&mutex);
+}
+
 static void job_free(struct job *j)
 {
     watcher_close(j->watcher);
@@ -78,7 +88,7 @@ int jobs_start(struct shell *sh, struct statement **s, struct launch *launch)
     j->under_lock = launch != NULL && sh->held != NULL;
     j->statement = *s;
     *s = NULL;
-    sh->jobs[index] = j;
+    set_job(sh, index, j);
     if (sh->interactive)
         fprintf(stderr, "[%zu] started; 'kill %zu' ends it\n", index + 1, index + 1);
     return EXIT_DONE;
@@ -118,7 +128,9 @@ static void relay(struct shell *sh, struct job *j, bool is_last)
 /* These two return whether the job has ended. */
 static bool report_process(struct shell *sh, struct job *j, int *code)
 {
+    pthread_mutex_lock(&mutex);
     bool ended = process_has_ended(j->pid, code);
+    pthread_mutex_unlock(&mutex);
     relay(sh, j, false);
     if (ended)
         relay(sh, j, true);
@@ -145,13 +157,15 @@ void jobs_report(struct shell *sh)
         int code = EXIT_DONE;
         if (j == NULL || !(j->pid > 0 ? report_process : report_watch)(sh, j, &code))
             continue;
+        set_job(sh, i, NULL);
+        if (!sh->interactive && j->kill_ms != 0)
+            code = EXIT_DONE; /* the script fails with the reason why it was stopped */
         editor_hide(sh->editor);
-        if (sh->interactive || (code != EXIT_DONE && j->kill_ms == 0))
+        if (sh->interactive || code != EXIT_DONE)
             text_message("job %zu (%s) ended with exit code %d", i + 1, j->statement->command->name,
                          code);
         shell_fail(sh, code);
         job_free(j);
-        sh->jobs[i] = NULL;
     }
 }
 
@@ -172,9 +186,20 @@ void jobs_list(const struct shell *sh)
             text_line("[%zu] %s", i + 1, sh->jobs[i]->statement->line);
 }
 
-static void terminate(struct job *j)
+static bool is_running(const struct job *j)
 {
-    if (j == NULL || j->pid <= 0)
+    return j != NULL && j->pid > 0 && process_is_running(j->pid);
+}
+
+static bool needs_locks(const struct job *j)
+{
+    return j != NULL && j->under_lock && is_running(j);
+}
+
+/* The caller holds the mutex. */
+static void terminate_locked(struct job *j)
+{
+    if (!is_running(j))
         return;
     if (j->kill_ms == 0) {
         j->kill_ms = signals_now_ms() + PROCESS_STOP_MS;
@@ -185,25 +210,45 @@ static void terminate(struct job *j)
     }
 }
 
+static void terminate(struct job *j)
+{
+    pthread_mutex_lock(&mutex);
+    terminate_locked(j);
+    pthread_mutex_unlock(&mutex);
+}
+
 static void terminate_all(struct shell *sh)
 {
     for (size_t i = 0; i < SHELL_JOBS_MAX; i++)
         terminate(sh->jobs[i]);
 }
 
+bool jobs_on_jeopardy(struct shell *sh)
+{
+    bool stops = false;
+    pthread_mutex_lock(&mutex);
+    for (size_t i = 0; !sh->interactive && i < SHELL_JOBS_MAX; i++)
+        stops = stops || needs_locks(sh->jobs[i]);
+    if (stops)
+        sh->link.stopped_in_jeopardy = true;
+    for (size_t i = 0; stops && i < SHELL_JOBS_MAX; i++)
+        terminate_locked(sh->jobs[i]);
+    pthread_mutex_unlock(&mutex);
+    return stops;
+}
+
 void jobs_supervise(struct shell *sh)
 {
-    bool needs_locks = false;
-    for (size_t i = 0; i < SHELL_JOBS_MAX; i++) {
-        struct job *j = sh->jobs[i];
-        if (j != NULL && sh->held == NULL)
-            j->under_lock = false;
-        needs_locks |= j != NULL && j->under_lock;
-    }
+    pthread_mutex_lock(&mutex);
+    for (size_t i = 0; sh->held == NULL && i < SHELL_JOBS_MAX; i++)
+        if (sh->jobs[i] != NULL)
+            sh->jobs[i]->under_lock = false;
+    pthread_mutex_unlock(&mutex);
     if (sh->interactive)
         return;
-    sh->link.stops_in_jeopardy = needs_locks; /* before the check, so that no change is missed */
-    bool doubts = sh->link.stopped_in_jeopardy || (needs_locks && !link_is_safe(sh));
+    if (sh->held != NULL && !link_is_safe(sh))
+        (void)jobs_on_jeopardy(sh); /* a job may have started after the callback */
+    bool doubts = sh->link.stopped_in_jeopardy;
     if (doubts || sh->failure != EXIT_DONE)
         terminate_all(sh);
     if (doubts && sh->failure == EXIT_DONE) {
@@ -215,7 +260,7 @@ void jobs_supervise(struct shell *sh)
 void jobs_warn(const struct shell *sh)
 {
     for (size_t i = 0; sh->interactive && i < SHELL_JOBS_MAX; i++)
-        if (sh->jobs[i] != NULL && sh->jobs[i]->under_lock)
+        if (needs_locks(sh->jobs[i]))
             text_message("job %zu (%s) goes on; 'kill %zu' ends it", i + 1,
                          sh->jobs[i]->statement->command->name, i + 1);
 }
@@ -228,8 +273,8 @@ void jobs_stop(struct shell *sh, size_t index)
         return;
     for (terminate(j); j->pid > 0 && !report_process(sh, j, &code); terminate(j))
         shell_wait(sh, j->output, -1, false);
+    set_job(sh, index, NULL);
     job_free(j);
-    sh->jobs[index] = NULL;
 }
 
 void jobs_stop_all(struct shell *sh)

@@ -15,12 +15,8 @@ enum {
 
 static void on_state(void *context, coord_session *session, coord_session_state state)
 {
-    struct link *l = &((struct shell *)context)->link;
-    /* The main thread may be waiting in a call, and must get to stop the jobs. */
-    if (state == COORD_SESSION_JEOPARDY && l->stops_in_jeopardy) {
-        l->stopped_in_jeopardy = true;
+    if (state == COORD_SESSION_JEOPARDY && jobs_on_jeopardy(context))
         coord_session_interrupt(session);
-    }
     signals_wake();
 }
 

@@ -156,6 +156,12 @@ void process_signal_tree(pid_t pid, int number)
     free(list);
 }
 
+bool process_is_running(pid_t pid)
+{
+    siginfo_t info = {.si_pid = 0};
+    return waitid(P_PID, (id_t)pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid == 0;
+}
+
 bool process_has_ended(pid_t pid, int *ret_code)
 {
     int status = 0;

@@ -37,6 +37,8 @@ pid_t process_start_sh(const char *command, int input);
 /* Signals a process and its descendants. A filter has no process group of its own, because it
  * shares the terminal with the command. */
 void process_signal_tree(pid_t pid, int number);
+/* Does not reap the child. */
+bool process_is_running(pid_t pid);
 /* Reaps the child if it has ended. */
 bool process_has_ended(pid_t pid, int *ret_code);
 
