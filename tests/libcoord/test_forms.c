@@ -246,6 +246,33 @@ static bool is_silent(void *client)
     return AWAIT(&f, coord_status_get_async, client, 100) != COORD_OK;
 }
 
+static void test_forms__an_interrupt_ends_a_keep(void)
+{
+    coord_client *client = open_client(&cell);
+    coord_session *s = open_session(client);
+    coord_node *node = NULL;
+    coord_lock *lock = NULL;
+    OK(coord_open(s, "/keep", COORD_CREATE, MS, &node));
+    OK(coord_lock_acquire(node, MS, &lock));
+    coord_session_interrupt(s);
+    CU_ASSERT_EQUAL_FATAL(coord_lock_keep(lock, COORD_KEEP_MS_MAX, NULL, MS, NULL),
+                          COORD_ERR_CANCELLED);
+    coord_session_resume(s);
+
+    OK(coord_lock_acquire(node, MS, &lock));
+    cell_signal_all(&cell, SIGSTOP);
+    CU_ASSERT(eventually(is_silent, client, MS));
+    OK(coord_lock_keep_async(lock, 1, NULL, COORD_FOREVER, future_done, &f));
+    coord_session_interrupt(s);
+    coord_error e = future_wait(&f, COORD_OK);
+    cell_signal_all(&cell, SIGCONT);
+    CU_ASSERT(e == COORD_ERR_MAYBE_APPLIED || e == COORD_ERR_CANCELLED);
+    coord_session_resume(s);
+    expect_lock(s, "/keep", 0, 0);
+    coord_node_close(node);
+    close_all(client, s);
+}
+
 static void test_forms__a_close_ends_every_call_first(void)
 {
     coord_client *client = open_client(&cell);
@@ -287,6 +314,7 @@ int main(int argc, char **argv)
         TEST(test_forms__a_queued_grant_that_is_cancelled_or_revoked_is_not_delivered),
         TEST(test_forms__an_interrupt_lasts_and_spares_releases),
         TEST(test_forms__a_signal_handler_interrupts_a_campaign_at_any_moment),
+        TEST(test_forms__an_interrupt_ends_a_keep),
         TEST(test_forms__a_close_ends_every_call_first),
     };
     if (!cell_start(&cell))
