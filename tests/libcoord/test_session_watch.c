@@ -443,20 +443,83 @@ static void test_session_watch__a_connection_with_another_right_brings_a_resync(
     bench_release(b);
 }
 
-static void test_session_watch__answers_wait_for_the_resync_of_another_right(void)
+static void reattach_as_another(void)
 {
-    watching();
     b->view = 2;
     b->has_lists = true;
     bench_down(b);
     bench_clear(b);
     reattach();
+}
+
+static void test_session_watch__answers_wait_for_the_resync_of_another_right(void)
+{
+    watching();
+    reattach_as_another();
     uint64_t get = bench_get(b, FOREVER);
     bench_answer(b, b->requests[1].seq, ERR_OK);
     CU_ASSERT_EQUAL(bench_status(b, get), -1);
     bench_answer(b, b->requests[0].seq, ERR_OK);
     CU_ASSERT_EQUAL(b->watched_count, 1);
     CU_ASSERT_EQUAL(bench_status(b, get), ERR_OK);
+    bench_release(b);
+}
+
+/* Returns the revision of the answer. */
+static uint64_t open_and_read(void)
+{
+    bench_open(b);
+    bench_get(b, FOREVER);
+    bench_answer(b, b->requests[0].seq, ERR_OK);
+    CU_ASSERT_FATAL(b->answers_count == 1 && b->answers[0].revision != 0);
+    return b->answers[0].revision;
+}
+
+/* COORD_WATCH_PRESENT does this. The read has left out the children that were hidden then. */
+static void test_session_watch__from_a_read_under_another_right_it_gets_a_resync(void)
+{
+    for (int added_before = 0; added_before < 2; added_before++) {
+        uint64_t revision = open_and_read(), token = 0;
+        if (added_before)
+            token = bench_watch_from(b, 1, revision);
+        reattach_as_another();
+        if (!added_before)
+            token = bench_watch_from(b, 1, revision);
+        CU_ASSERT_EQUAL_FATAL(b->requests_count, 1);
+        bench_event(b, 1, revision + 1);
+        bench_answer(b, b->requests[0].seq, ERR_OK);
+        CU_ASSERT_EQUAL(bench_status(b, token), ERR_OK);
+        CU_ASSERT_EQUAL(b->watched_count, 2);
+
+        bench_clear(b);
+        bench_watch_from(b, 2, revision + 1);
+        bench_answer(b, b->requests[0].seq, ERR_OK);
+        token = bench_watch_from(b, 3, revision);
+        bench_answer(b, b->requests[1].seq, ERR_PERMISSION);
+        CU_ASSERT_EQUAL(bench_status(b, token), ERR_PERMISSION);
+        CU_ASSERT_EQUAL(b->watched_count, 0);
+        bench_release(b);
+    }
+}
+
+static void test_session_watch__no_answer_under_the_old_right_follows_the_resync(void)
+{
+    watching();
+    bench_clear(b);
+    uint64_t first = bench_get(b, FOREVER), second = bench_list_locks(b);
+    b->now_ns += ms_to_ns(BENCH_TTL_MS);
+    bench_answer(b, b->requests[0].seq, ERR_OK); /* kept, because of the jeopardy */
+    bench_answer(b, b->requests[1].seq, ERR_OK);
+    reattach_as_another();
+    bench_answer(b, b->requests[0].seq, ERR_PERMISSION);
+    CU_ASSERT_EQUAL(b->watched_count, 1);
+    CU_ASSERT_EQUAL(b->answers_count, 0);
+    CU_ASSERT_EQUAL_FATAL(b->requests_count, 3);
+    CU_ASSERT_EQUAL(b->requests[1].read, COORD__V1__READ__OP_GET);
+    bench_answer(b, b->requests[1].seq, ERR_PERMISSION);
+    bench_answer(b, b->requests[2].seq, ERR_PERMISSION);
+    CU_ASSERT_EQUAL(bench_status(b, first), ERR_PERMISSION);
+    CU_ASSERT_EQUAL(bench_status(b, second), ERR_PERMISSION);
     bench_release(b);
 }
 
@@ -490,6 +553,8 @@ int main(int argc, char **argv)
         TEST(test_session_watch__its_timeout_releases_the_answers_behind_it),
         TEST(test_session_watch__a_connection_with_another_right_brings_a_resync),
         TEST(test_session_watch__answers_wait_for_the_resync_of_another_right),
+        TEST(test_session_watch__from_a_read_under_another_right_it_gets_a_resync),
+        TEST(test_session_watch__no_answer_under_the_old_right_follows_the_resync),
     };
     return run_suite("session_watch", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

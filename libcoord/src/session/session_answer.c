@@ -54,6 +54,18 @@ static void read_again(struct client_session *s, struct client_call *c)
     list_append(&s->read_queue, &c->link);
 }
 
+/* A kept answer would follow the RESYNC for the new rights, and show the state under the old ones.
+ * On a new link, `reads` has only kept answers. They go back in their order. */
+void client_reads_view_changed(struct client_session *s)
+{
+    while (!list_empty(&s->reads)) {
+        struct client_call *c = container_of(s->reads.previous, struct client_call, link);
+        read_again(s, c);
+        list_remove(&c->link);
+        list_prepend(&s->read_queue, &c->link);
+    }
+}
+
 static void wait_again(struct client_session *s, struct client_call *c)
 {
     c->refused = true;

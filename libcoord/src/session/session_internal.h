@@ -202,7 +202,8 @@ struct client_session {
     struct client_caching caching;
 
     struct avl watches;
-    uint64_t view; /* the last SessionOpened.view */
+    uint64_t view;              /* the last SessionOpened.view */
+    uint64_t old_view_revision; /* the highest that was seen before the view last changed */
     struct list watch_queue, watch_asked;
     uint32_t lapsed_count; /* watches whose events or RESYNC are late; answers wait for them */
     bool had_lapsed;       /* that count may have fallen in this step */
@@ -295,6 +296,7 @@ void client_hold_refused(struct client_session *s);
 /* session_answer.c */
 void client_call_answered(struct client_session *s, const Coord__V1__Answered *a);
 void client_calls_safe(struct client_session *s); /* tell what was kept */
+void client_reads_view_changed(struct client_session *s);
 
 /* session_send.c */
 /* Takes a write that was certainly not ordered out of `sent`, to go as a new one. */
@@ -315,7 +317,7 @@ void client_watch_event(struct client_session *s, const Coord__V1__Event *event)
 void client_watches_tick(struct client_session *s); /* deadlines */
 void client_watches_send(struct client_session *s);
 int64_t client_watches_wake(const struct client_session *s); /* the next retry */
-void client_watches_set_view(struct client_session *s, uint64_t view, bool has_lists);
+void client_watches_view_changed(struct client_session *s);
 void client_watches_unlinked(struct client_session *s);
 void client_watches_safe(struct client_session *s);
 void client_watches_finish(struct client_session *s, bool tell);

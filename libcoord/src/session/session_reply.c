@@ -45,6 +45,15 @@ void client_tell(struct client_session *s, uint64_t token, enum err status,
     e->maybe_applied = status == ERR_EXPIRED && maybe_applied;
 }
 
+static void set_view(struct client_session *s, const Coord__V1__SessionOpened *o)
+{
+    if (o->has_lists && o->view != s->view) {
+        client_watches_view_changed(s);
+        client_reads_view_changed(s);
+    }
+    s->view = o->view;
+}
+
 /* False if the answer is none that a server gives to Open or Attach. */
 static bool opened(struct client_session *s, const Coord__V1__Answer *answer)
 {
@@ -66,7 +75,7 @@ static bool opened(struct client_session *s, const Coord__V1__Answer *answer)
     if (o != NULL && o->ttl_ms != 0)
         s->ttl_ms = o->ttl_ms;
     if (o != NULL)
-        client_watches_set_view(s, o->view, o->has_lists);
+        set_view(s, o);
     return true;
 }
 

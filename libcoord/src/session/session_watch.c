@@ -37,7 +37,7 @@ static bool is_lapsed(const struct client_watch *w)
     return w->started && (w->throttled || w->owes_resync);
 }
 
-/* Sets `throttled` or `owes_resync` of the watch. */
+/* Sets `started`, `throttled` or `owes_resync` of the watch. */
 static void set_flag(struct client_session *s, struct client_watch *w, bool *flag, bool value)
 {
     s->had_lapsed |= is_lapsed(w);
@@ -46,11 +46,11 @@ static void set_flag(struct client_session *s, struct client_watch *w, bool *fla
     s->lapsed_count += is_lapsed(w);
 }
 
-static void start(struct client_watch *w)
+static void start(struct client_session *s, struct client_watch *w)
 {
     if (!w->started)
         w->throttled = false; /* the server has accepted it */
-    w->started = true;
+    set_flag(s, w, &w->started, true);
 }
 
 static void watch_free(struct client_session *s, struct client_watch *w)
@@ -98,6 +98,7 @@ void client_watch_add(struct client_session *s, const struct client_event *event
     w->value = event->watch->value;
     w->seen = event->watch->known_revision;
     w->from_past = w->seen != 0;
+    w->owes_resync = w->from_past && w->seen <= s->old_view_revision;
     w->token = event->token;
     w->deadline_ns = event->deadline_ns;
     list_init(&w->link);
@@ -203,14 +204,14 @@ int64_t client_watches_wake(const struct client_session *s)
 }
 
 /* Without a certificate, the UNIX socket and TCP give different principals. So a new connection
- * can change the right although no list has changed, and the server sends no RESYNC for that. */
-void client_watches_set_view(struct client_session *s, uint64_t view, bool has_lists)
+ * can change the right although no list has changed, and the server sends no RESYNC for that.
+ * A watch that is still to start needs one too, if it continues a read under the old right. */
+void client_watches_view_changed(struct client_session *s)
 {
-    bool changed = has_lists && view != s->view;
-    s->view = view;
-    for (struct avl_node *at = avl_first(&s->watches); changed && at != NULL; at = avl_next(at)) {
+    s->old_view_revision = s->revision;
+    for (struct avl_node *at = avl_first(&s->watches); at != NULL; at = avl_next(at)) {
         struct client_watch *w = container_of(at, struct client_watch, node);
-        set_flag(s, w, &w->owes_resync, w->started);
+        set_flag(s, w, &w->owes_resync, w->started || w->from_past);
     }
 }
 
@@ -246,7 +247,8 @@ void client_watch_answered(struct client_session *s, uint64_t request,
         client_link_redirect(s, answer->message);
         return;
     }
-    bool is_final = status == ERR_OK || status == ERR_NO_NODE || status == ERR_PERMISSION;
+    bool is_final =
+        status == ERR_OK || status == ERR_NO_NODE || (status == ERR_PERMISSION && w->started);
     if (w->owes_resync && is_final && !resync(s, w, answer->revision))
         status = ERR_THROTTLED; /* so it registers again */
     list_remove(&w->link);
@@ -275,7 +277,7 @@ void client_watch_answered(struct client_session *s, uint64_t request,
         return;
     }
     w->answered = true;
-    start(w);
+    start(s, w);
     /* All up to here was told before: it is in the answer, or events brought it. */
     if (answer->revision > w->seen)
         w->seen = answer->revision;
@@ -315,7 +317,7 @@ void client_watch_event(struct client_session *s, const Coord__V1__Event *event)
         return;
     if (event->revision > w->seen)
         w->seen = event->revision;
-    start(w);
+    start(s, w);
     client_effect_add(s, CLIENT_EFFECT_WATCHED)->event = event;
     if (event->kind == COORD__V1__EVENT__KIND__RESYNC)
         set_flag(s, w, &w->owes_resync, false);
