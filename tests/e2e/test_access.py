@@ -2,6 +2,7 @@
 """Access lists with a real server. The test is an operator on the UNIX socket; alice uses TLS."""
 
 import pathlib
+import signal
 import tempfile
 import unittest
 
@@ -49,6 +50,31 @@ class Access(unittest.TestCase):
         log = pathlib.Path(self.server.directory, "audit.log")
         cell.until(lambda: log.is_file() and "read=u255\n" in log.read_text(), WAIT_S, "the audit")
         self.assertIn("denied who=alice op=set_acl path=/", log.read_text())
+
+    def stopped_holder(self) -> str:
+        """The id of a session that holds /shop and does not let go. Alice may force it."""
+        self.cell.ok("acl", "set", "/", "alice=admin")
+        self.cell.ok("acl", "set", "/shop/stock", "alice=read")
+        holder = self.enterContext(self.cell.begin("lock", "--ttl", "60s", "/shop"))
+        holder.line()
+        holder.signal(signal.SIGSTOP)
+        return str(self.cell.lock("/shop")["holders"][0]["session"])
+
+    def test_a_kill_does_not_take_a_hidden_session_for_ended(self) -> None:
+        session = self.stopped_holder()
+        with self.cell.begin(*self.alice, "session", "kill", session, "--wait", "3s") as kill:
+            cell.until(lambda: "killed" in self.cell.ok("session", "ls"), WAIT_S, "the kill")
+            self.cell.ok("acl", "set", "/", "alice=read")
+            self.assertEqual(kill.wait(), 1, kill.said())
+            self.assertIn("has not ended yet", kill.complained())
+
+    def test_a_forced_unlock_does_not_take_a_hidden_lock_for_free(self) -> None:
+        self.stopped_holder()
+        with self.cell.begin(*self.alice, "unlock", "--force", "/shop") as force:
+            cell.until(lambda: "revoking" in self.cell.ok("locks"), WAIT_S, "the revocation")
+            self.cell.ok("acl", "set", "/", "alice=none")
+            self.assertEqual(force.wait(), 1, force.said())
+            self.assertIn("permission denied", force.complained())
 
     def test_set_names_removed_entries_and_a_lockout(self) -> None:
         def said(*words: str) -> str:

@@ -291,6 +291,7 @@ static void test_arguments__of_looking_around(void)
     REFUSED(coord_locks(session, "x", NULL, 0, DEADLINE_MS, &locks), "path");
     REFUSED(coord_locks(session, "/", "x", 0, DEADLINE_MS, &locks), "after");
     REFUSED(coord_locks(session, "/", NULL, 0, DEADLINE_MS, NULL), "ret_listing");
+    REFUSED(coord_session_exists(session, 0, DEADLINE_MS), "id");
     REFUSED(coord_sessions(NULL, 0, 0, DEADLINE_MS, &sessions), "session");
     REFUSED(coord_sessions(session, 0, 0, -2, &sessions), "deadline_ms");
     CU_ASSERT_PTR_NULL(status);

@@ -214,6 +214,7 @@ static const coord_member_change hold = {.size = sizeof hold, .kind = COORD_LEVE
     X(quota_set, NOTHING, true, is_full(t->path), s, t->path, NULL, &no_nodes, 1, ms)           \
     X(quotas, NOTHING, false, r->quotas != NULL, s, t->path, NULL, ms)                          \
     X(sessions, NOTHING, false, t->future.count == 1, s, 0, 1, ms)                              \
+    X(session_exists, NOTHING, false, r->error == COORD_OK, s, coord_session_id(s), ms)         \
     X(unlock_force, ELECTION, true, is_revoked(t->lock), s, t->path, ms)                        \
     X(unlock_force_only, ELECTION, true, is_revoked(t->lock), s, coord_lock_sequencer(t->lock), \
       ms)                                                                                       \

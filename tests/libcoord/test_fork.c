@@ -194,6 +194,7 @@ static void use_sessions(const struct opened *o)
     REFUSED(coord_acls(o->session, "/", DEADLINE_MS, &(coord_acl_listing *){NULL}));
     REFUSED(coord_quota_set(o->session, "/", NULL, &(coord_quota_limit){0}, 1, DEADLINE_MS));
     REFUSED(coord_quotas(o->session, "/", NULL, DEADLINE_MS, &(coord_quota_listing *){NULL}));
+    REFUSED(coord_session_exists(o->session, 1, DEADLINE_MS));
     REFUSED(coord_sessions(o->session, 0, 0, DEADLINE_MS, &sessions));
     REFUSED(coord_status_get(o->client, DEADLINE_MS, &status));
     coord_member_list *members = NULL;
@@ -241,6 +242,7 @@ static void use_async_forms(const struct opened *o)
     REFUSED(coord_acl_get_async(o->session, "/", NULL, 1, on_done, NULL));
     REFUSED(coord_acls_async(o->session, "/", 1, on_done, NULL));
     REFUSED(coord_quotas_async(o->session, "/", NULL, 1, on_done, NULL));
+    REFUSED(coord_session_exists_async(o->session, 1, 1, on_done, NULL));
     REFUSED(coord_sessions_async(o->session, 0, 0, 1, on_done, NULL));
     REFUSED(coord_children_get_async(o->session, "/fork", 1, on_done, NULL));
     REFUSED(coord_txn_commit_async(o->txn, 1, on_done, NULL));

@@ -43,11 +43,15 @@ static coord_error look_at_lock(struct cell *cell, const char *path, coord_lock_
     coord_error error = coord_locks(cell->session, path, NULL, 1, cell->deadline_ms, &page);
     if (error != COORD_OK)
         return error;
-    if (page->count > 0 && strcmp(page->locks[0].path, units_path_inside(path)) == 0)
+    if (page->count > 0 && strcmp(page->locks[0].path, units_path_inside(path)) == 0) {
         *ret = page;
-    else
-        coord_lock_listing_free(page);
-    return COORD_OK;
+        return COORD_OK;
+    }
+    coord_lock_listing_free(page);
+    /* A listing also leaves out a lock that the caller may not read. */
+    coord_stat stat;
+    error = coord_stat_get(cell->session, path, cell->deadline_ms, &stat);
+    return error == COORD_ERR_PERMISSION ? error : COORD_OK;
 }
 
 /* One that holds it still, though it was taken from it; NULL: none does. Not by who was seen
@@ -249,6 +253,18 @@ static void say_ended(const struct arguments *a, uint64_t id, const coord_sessio
     }
 }
 
+/* Not by a listing, which hides the session if the caller loses its right meanwhile. */
+static coord_error await_end(struct cell *cell, const struct arguments *a, uint64_t id,
+                             int64_t start_ms, bool *ret_ended)
+{
+    coord_error error;
+    while ((error = coord_session_exists(cell->session, id, cell->deadline_ms)) == COORD_OK &&
+           !is_late(a, start_ms))
+        pause_a_moment();
+    *ret_ended = error == COORD_ERR_NO_NODE;
+    return *ret_ended ? COORD_OK : error;
+}
+
 static int kill_session(struct cell *cell, const struct arguments *a, uint64_t id,
                         const char *subject)
 {
@@ -264,19 +280,18 @@ static int kill_session(struct cell *cell, const struct arguments *a, uint64_t i
     }
     if (error == COORD_OK)
         error = coord_session_kill(cell->session, id, a->deadline_ms);
-    while (error == COORD_OK) {
-        coord_session_listing_free(is);
+    bool ended = false;
+    if (error == COORD_OK)
+        error = await_end(cell, a, id, start_ms, &ended);
+    if (error == COORD_OK && !ended)
         error = look_at_session(cell, id, &is);
-        if (is == NULL || is_late(a, start_ms))
-            break;
-        pause_a_moment();
-    }
     int code = error == COORD_OK ? EXIT_DONE : cell_refused(cell, subject, error);
     if (error == COORD_OK)
-        say_ended(a, id, &was->sessions[0], is == NULL);
-    if (is != NULL) {
-        text_message("%s: killed, but it has not ended yet; it ends in %" PRIu64 "ms at the latest",
-                     subject, is->sessions[0].lease_left_ms);
+        say_ended(a, id, &was->sessions[0], ended);
+    if (error == COORD_OK && !ended) {
+        text_message(
+            "%s: killed, but it has not ended yet; it ends in %" PRIu64 "ms at the latest", subject,
+            is != NULL ? is->sessions[0].lease_left_ms : (uint64_t)was->sessions[0].ttl_ms);
         code = EXIT_REFUSED;
     }
     coord_session_listing_free(is);

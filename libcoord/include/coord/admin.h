@@ -165,6 +165,10 @@ COORD_API COORD_MUST_USE coord_error coord_sessions(coord_session *session, uint
                                                     uint32_t limit, int64_t deadline_ms,
                                                     coord_session_listing **ret_listing);
 COORD_API void coord_session_listing_free(coord_session_listing *listing);
+/* COORD_OK if session @id exists, else COORD_ERR_NO_NODE. Unlike a listing, it also finds a session
+ * that the access lists hide. */
+COORD_API COORD_MUST_USE coord_error coord_session_exists(coord_session *session, uint64_t id,
+                                                          int64_t deadline_ms);
 
 /* ---- administration ---- */
 
@@ -272,6 +276,10 @@ COORD_API COORD_MUST_USE coord_error coord_locks_async(coord_session *session, c
 COORD_API COORD_MUST_USE coord_error coord_sessions_async(coord_session *session, uint64_t after,
                                                           uint32_t limit, int64_t deadline_ms,
                                                           coord_done_callback *done, void *context);
+COORD_API COORD_MUST_USE coord_error coord_session_exists_async(coord_session *session, uint64_t id,
+                                                                int64_t deadline_ms,
+                                                                coord_done_callback *done,
+                                                                void *context);
 COORD_API COORD_MUST_USE coord_error coord_unlock_force_async(coord_session *session,
                                                               const char *path, int64_t deadline_ms,
                                                               coord_done_callback *done,

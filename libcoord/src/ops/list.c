@@ -330,6 +330,60 @@ coord_error coord_sessions_async(coord_session *session, uint64_t after, uint32_
     return call_run(c, list_sessions(c, session, after, limit, deadline_ms));
 }
 
+struct probe {
+    uint64_t id;
+    bool found;
+};
+
+static bool take_probe(struct call *c, const Coord__V1__Answer *answer)
+{
+    struct probe *p = c->state;
+    if (answer->body_case != COORD__V1__ANSWER__BODY_SESSIONS)
+        return false;
+    p->found = answer->sessions->n_sessions > 0 && answer->sessions->sessions[0]->session == p->id;
+    return true;
+}
+
+static coord_error probed(struct call *c, coord_error e)
+{
+    const struct probe *p = c->state;
+    return e != COORD_OK || p->found ? e : fail(COORD_ERR_NO_NODE, "id: no such session");
+}
+
+static coord_error probe_session(struct call *c, coord_session *session, uint64_t id,
+                                 int64_t deadline_ms)
+{
+    coord_error e = call_begin(c, session, deadline_ms);
+    if (e != COORD_OK)
+        return e;
+    if (id == 0)
+        return fail(COORD_ERR_INVALID, "id: must not be 0");
+    Coord__V1__ListSessions m = COORD__V1__LIST_SESSIONS__INIT;
+    Coord__V1__Read read = COORD__V1__READ__INIT;
+    struct probe *p = call_state(c, sizeof *p);
+    p->id = id;
+    m.after = id - 1;
+    m.limit = 1;
+    m.probes = true;
+    read.op_case = COORD__V1__READ__OP_SESSIONS;
+    read.sessions = &m;
+    call_then(c, probed);
+    return call_read(c, &read, take_probe);
+}
+
+coord_error coord_session_exists(coord_session *session, uint64_t id, int64_t deadline_ms)
+{
+    struct call c = {.is_async = false};
+    return call_run(&c, probe_session(&c, session, id, deadline_ms));
+}
+
+coord_error coord_session_exists_async(coord_session *session, uint64_t id, int64_t deadline_ms,
+                                       coord_done_callback *done, void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, probe_session(c, session, id, deadline_ms));
+}
+
 void coord_session_listing_free(coord_session_listing *listing)
 {
     if (listing == NULL)

@@ -1,7 +1,7 @@
 /* keeper.c - keeps a session open: after each expiry it opens a new one for the application.
  *
  * A client can give a session up while the cell still has it, with its ephemeral nodes and locks.
- * So the successor is handed out only when the cell no longer lists the old session.
+ * So the successor is handed out only when the cell no longer has the old session.
  *
  * The application's callbacks run without the mutex. Each is a callback of the current session, so
  * closing that session waits for it. */
@@ -73,7 +73,7 @@ static void close_session(coord_keeper *k, coord_session *s)
 
 /* ---- replacing the session: one call is in flight at a time ---- */
 
-static coord_done_callback on_done;
+static coord_done_callback on_done, on_probed;
 static coord_session_callback on_state;
 
 /* Refused only if the client is closing. */
@@ -97,35 +97,6 @@ static void on_loss(void *context, coord_session *session, const coord_loss *los
     leave(k);
 }
 
-/* Only the id of the first session is of interest. */
-static bool take_first(struct call *c, const Coord__V1__Answer *answer)
-{
-    if (answer->body_case != COORD__V1__ANSWER__BODY_SESSIONS)
-        return false;
-    coord_session_listing *l = check_calloc(1, sizeof *l);
-    l->sessions = check_calloc(1, sizeof *l->sessions);
-    l->count = answer->sessions->n_sessions > 0;
-    if (l->count > 0)
-        l->sessions[0].session = answer->sessions->sessions[0]->session;
-    c->result.sessions = l;
-    return true;
-}
-
-/* An ordinary listing would hide the previous session if the client's principal has changed. */
-static coord_error probe_previous(coord_keeper *k)
-{
-    Coord__V1__ListSessions m = COORD__V1__LIST_SESSIONS__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
-    m.after = k->current->id - 1;
-    m.limit = 1;
-    m.probes = true;
-    read.op_case = COORD__V1__READ__OP_SESSIONS;
-    read.sessions = &m;
-    struct call *c = call_new(on_done, k);
-    coord_error e = call_begin(c, k->next, COORD_FOREVER);
-    return call_run(c, e != COORD_OK ? e : call_read(c, &read, take_first));
-}
-
 static void proceed(coord_keeper *k)
 {
     if (coord_session_state_now(k->next) == COORD_SESSION_EXPIRED) {
@@ -136,8 +107,9 @@ static void proceed(coord_keeper *k)
     o.callback = on_state;
     o.on_loss = on_loss;
     o.context = k;
-    coord_error e =
-        k->next == NULL ? coord_session_open_async(k->client, &o, on_done, k) : probe_previous(k);
+    coord_error e = k->next == NULL ? coord_session_open_async(k->client, &o, on_done, k)
+                                    : coord_session_exists_async(k->next, k->current->id,
+                                                                 COORD_FOREVER, on_probed, k);
     if (e == COORD_OK)
         atomic_fetch_add(&k->references, 1);
     else
@@ -158,12 +130,25 @@ static void hand_out(coord_keeper *k)
     close_session(k, previous);
 }
 
-static bool previous_is_gone(const coord_keeper *k, const coord_session_listing *l)
+/* After each call; ends its reference. The mutex is held. */
+static void go_on(coord_keeper *k, bool previous_is_gone, coord_error error, const char *detail)
 {
-    return k->current == NULL ||
-           (l != NULL && (l->count == 0 || l->sessions[0].session != k->current->id));
+    if (k->closed) {
+        close_session(k, k->next);
+        k->next = NULL;
+    } else if (k->next != NULL && coord_session_state_now(k->next) != COORD_SESSION_EXPIRED &&
+               previous_is_gone) {
+        hand_out(k);
+    } else if (error != COORD_OK) {
+        set_error(k, error, detail);
+        retry_later(k);
+    } else {
+        proceed(k);
+    }
+    leave(k);
 }
 
+/* Of an open, or of a pause. */
 static void on_done(void *context, const coord_result *result)
 {
     coord_keeper *k = context;
@@ -172,22 +157,18 @@ static void on_done(void *context, const coord_result *result)
         atomic_fetch_add(&k->references, 1);
         k->next = session_ref(result->session);
     }
-    if (k->closed) {
-        close_session(k, k->next);
-        k->next = NULL;
-    } else if (k->next != NULL && coord_session_state_now(k->next) != COORD_SESSION_EXPIRED &&
-               previous_is_gone(k, result->sessions)) {
-        hand_out(k);
-    } else if (result->error != COORD_OK) {
-        set_error(k, result->error, result->detail);
-        retry_later(k);
-    } else if (result->sessions != NULL) {
-        set_error(k, COORD_ERR_EXPIRED, "the cell has not removed the previous session yet");
-        retry_later(k);
-    } else {
-        proceed(k);
-    }
-    leave(k);
+    go_on(k, k->current == NULL, result->error, result->detail);
+}
+
+static void on_probed(void *context, const coord_result *result)
+{
+    coord_keeper *k = context;
+    bool is_gone = result->error == COORD_ERR_NO_NODE;
+    pthread_mutex_lock(&k->mutex);
+    if (result->error == COORD_OK)
+        go_on(k, false, COORD_ERR_EXPIRED, "the cell has not removed the previous session yet");
+    else
+        go_on(k, is_gone, is_gone ? COORD_OK : result->error, result->detail);
 }
 
 static void on_state(void *context, coord_session *session, coord_session_state state)
