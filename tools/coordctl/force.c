@@ -51,7 +51,7 @@ static coord_error look_at_lock(struct cell *cell, const char *path, coord_lock_
     /* A listing also leaves out a lock that the caller may not read. */
     coord_stat stat;
     error = coord_stat_get(cell->session, path, cell->deadline_ms, &stat);
-    return error == COORD_ERR_PERMISSION ? error : COORD_OK;
+    return error == COORD_ERR_NO_NODE ? COORD_OK : error;
 }
 
 /* One that holds it still, though it was taken from it; NULL: none does. Not by who was seen

@@ -49,9 +49,9 @@ static coord_error keep(struct call *c, coord_lock *lock, int64_t keep_ms, const
         return e;
     c->reports_later = true;
     c->essential = false; /* only the release that follows a failure outlasts an interrupt */
+    lock_doubt(c->session, lock->handle);
     if (atomic_load(&c->group->interrupted))
         return fail(COORD_ERR_CANCELLED, "the session is interrupted");
-    lock_doubt(c->session, lock->handle);
     Coord__V1__Keep m = COORD__V1__KEEP__INIT;
     m.path = lock->node->path;
     m.handle = lock->handle;
