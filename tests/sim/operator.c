@@ -16,12 +16,32 @@ static const char *name_of(const struct operator_request *r)
     return protobuf_c_message_descriptor_get_field(&coord__v1__admin__descriptor, r->kind)->name;
 }
 
+static const Coord__V1__Admin *admin_of(const struct operator_request *r, struct scratch *scratch)
+{
+    return coord__v1__execute_request__unpack(scratch_allocator(scratch), r->length, r->bytes)
+        ->admin;
+}
+
+static bool is_given_up(const struct sim *s, const struct operator_request *r)
+{
+    struct scratch scratch;
+    scratch_init(&scratch);
+    bool too_many = operator_takes_too_many(s, admin_of(r, &scratch));
+    scratch_release(&scratch);
+    return too_many;
+}
+
 /* a: index of the request */
 static void on_attempt(void *object, const struct queue_item *item)
 {
     struct sim *s = object;
     struct operator_state *o = &s->operations;
     struct operator_request *r = &o->requests[item->a];
+    if (is_given_up(s, r)) {
+        journal_trace(&s->journal, "operator #%" PRIu64 " %s is given up", item->a, name_of(r));
+        r->length = 0;
+        return;
+    }
     uint32_t host = (uint32_t)prng_below(&s->member_random, s->swarm.hosts);
     if (o->server == NET_NOBODY || prng_chance(&s->member_random, 1, 10))
         o->server = server_draw_member(s, &s->member_random)->index;
@@ -137,8 +157,7 @@ static bool take_status(struct sim *s, const Coord__V1__Admin *admin, const Coor
 static void finish(struct sim *s, struct operator_request *r, const Coord__V1__Answer *a,
                    struct scratch *scratch)
 {
-    const Coord__V1__Admin *admin =
-        coord__v1__execute_request__unpack(scratch_allocator(scratch), r->length, r->bytes)->admin;
+    const Coord__V1__Admin *admin = admin_of(r, scratch);
     bool accepted = a->status == COORD__V1__STATUS__OK,
          joins = r->kind == COORD__V1__ADMIN__OP_JOIN;
     r->length = 0;

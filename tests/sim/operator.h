@@ -37,5 +37,8 @@ void operator_tick(struct sim *s);
 /* operator_command.c */
 void operator_command(struct sim *s);
 void operator_replace(struct sim *s, uint32_t id);
+/* Whether the request would now leave fewer than swarm.voters_min. A member that it demoted may
+ * have taken another's vote before the request is repeated. */
+bool operator_takes_too_many(const struct sim *s, const Coord__V1__Admin *admin);
 
 #endif

@@ -59,20 +59,40 @@ static bool may_invite(const struct sim *s)
     return s->truth.list.next_id <= NET_NOBODY && mask_count(listed(s)) < s->swarm.listed_max;
 }
 
-/* How many votes it may take away. Permanent faults are budgeted for swarm.voters_min. */
+static bool keeps_its_vote(const struct cell_member *m)
+{
+    return m != NULL && m->role == MEMBER_VOTER && m->pending == PENDING_NONE;
+}
+
+/* Permanent faults are budgeted for swarm.voters_min. */
 static uint32_t surplus_votes(const struct sim *s)
 {
     uint32_t staying = 0;
     if (s->swarm.voters_min == 1)
         return IDS_MAX; /* the cell itself must keep its last voter */
-    if (operator_awaits(s, COORD__V1__ADMIN__OP_REMOVE) ||
-        operator_awaits(s, COORD__V1__ADMIN__OP_DEMOTE))
-        return 0;
-    for (uint32_t i = 0; i < CELL_MEMBERS_MAX; i++) {
-        const struct cell_member *m = &s->truth.list.members[i];
-        staying += m->role == MEMBER_VOTER && m->pending == PENDING_NONE;
-    }
+    for (uint32_t i = 0; i < CELL_MEMBERS_MAX; i++)
+        staying += keeps_its_vote(&s->truth.list.members[i]);
     return staying > s->swarm.voters_min ? staying - s->swarm.voters_min : 0;
+}
+
+/* How many votes a new command may take away. */
+static uint32_t votes_to_take(const struct sim *s)
+{
+    bool is_taking = operator_awaits(s, COORD__V1__ADMIN__OP_REMOVE) ||
+                     operator_awaits(s, COORD__V1__ADMIN__OP_DEMOTE);
+    return is_taking && s->swarm.voters_min > 1 ? 0 : surplus_votes(s);
+}
+
+bool operator_takes_too_many(const struct sim *s, const Coord__V1__Admin *admin)
+{
+    const Coord__V1__MemberIds *named =
+        admin->op_case == COORD__V1__ADMIN__OP_DEMOTE   ? admin->demote
+        : admin->op_case == COORD__V1__ADMIN__OP_REMOVE ? admin->remove
+                                                        : NULL;
+    uint32_t taken = 0;
+    for (size_t i = 0; named != NULL && i < named->n_ids; i++)
+        taken += keeps_its_vote(cell_find(&s->truth.list, named->ids[i]));
+    return taken > surplus_votes(s);
 }
 
 /* ---- commands ---- */
@@ -134,7 +154,7 @@ static void demote(struct sim *s)
 {
     Coord__V1__MemberIds m;
     uint32_t ids[IDS_MAX];
-    if (draw_group(s, places_of(s, MEMBER_VOTER), surplus_votes(s), ids, &m))
+    if (draw_group(s, places_of(s, MEMBER_VOTER), votes_to_take(s), ids, &m))
         SEND(s, DEMOTE, demote, &m);
 }
 
@@ -142,7 +162,7 @@ static void remove_members(struct sim *s)
 {
     Coord__V1__MemberIds m;
     uint32_t ids[IDS_MAX];
-    if (draw_group(s, listed(s), surplus_votes(s), ids, &m))
+    if (draw_group(s, listed(s), votes_to_take(s), ids, &m))
         SEND(s, REMOVE, remove, &m);
 }
 
