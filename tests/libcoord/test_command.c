@@ -72,6 +72,22 @@ static void test_command__each_of_several_reports_its_own_end(void)
     release();
 }
 
+/* The signal is ordered before the init of the namespace has forked the command. */
+static void test_command__a_contained_one_gets_a_signal_sent_at_its_start(void)
+{
+    char *argv[] = {(char[]){"sleep"}, (char[]){"10"}, NULL};
+    coord_command_options options = COORD_COMMAND_OPTIONS_INIT;
+    options.contain = true;
+    acquire(true);
+    for (int round = 0; round < 3; round++) {
+        coord_command *command = NULL;
+        OK(coord_command_start(lock, argv, &options, &command));
+        coord_command_signal(command, SIGTERM);
+        expect_end(command, COORD_COMMAND_EXITED, 128 + SIGTERM);
+    }
+    release();
+}
+
 static void test_command__the_exit_code_survives_an_ignored_sigchld(void)
 {
     acquire(true);
@@ -138,6 +154,7 @@ int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_command__each_of_several_reports_its_own_end),
+        TEST(test_command__a_contained_one_gets_a_signal_sent_at_its_start),
         TEST(test_command__the_exit_code_survives_an_ignored_sigchld),
         TEST(test_command__a_revocation_a_release_or_a_close_ends_it),
         TEST(test_command__a_session_that_releases_revoked_locks_at_once_is_refused),

@@ -111,6 +111,33 @@ static int wait_as_init(pid_t command, const sigset_t *taken)
     }
 }
 
+/* Signals to our group reached only us while the command did not exist. */
+static void pass_pending(pid_t command, const sigset_t *taken)
+{
+    const struct timespec no_wait = {0};
+    for (int number; (number = sigtimedwait(taken, NULL, &no_wait)) > 0;)
+        if (number != SIGCHLD)
+            kill(command, number);
+}
+
+/* The command keeps its signals blocked until it has the pending ones, so one that reached both
+ * of us after the fork is delivered once. */
+static pid_t fork_command(const sigset_t *taken)
+{
+    int gate[2];
+    char none;
+    pid_t command = pipe2(gate, O_CLOEXEC) == 0 ? fork() : -1;
+    if (command < 0)
+        guardian_fail(errno);
+    if (command > 0)
+        pass_pending(command, taken);
+    close(gate[1]);
+    if (command == 0 && read(gate[0], &none, 1) < 0)
+        guardian_fail(errno);
+    close(gate[0]);
+    return command;
+}
+
 /* The first process of a PID namespace: signals from inside that it does not
  * handle pass it by, so it may share the command's group. */
 _Noreturn static void be_init(char **argv, bool has_terminal, const sigset_t *ignored)
@@ -120,11 +147,11 @@ _Noreturn static void be_init(char **argv, bool has_terminal, const sigset_t *ig
     sigaddset(&taken, SIGTERM);
     sigaddset(&taken, SIGCONT);
     sigprocmask(SIG_SETMASK, &taken, NULL);
-    pid_t command = fork();
+    pid_t command = fork_command(&taken);
     if (command == 0)
         become(argv, has_terminal, ignored);
     close_range(STDERR_FILENO + 1, UINT_MAX, 0);
-    int code = command > 0 ? wait_as_init(command, &taken) : CODE_NOT_EXECUTABLE;
+    int code = wait_as_init(command, &taken);
     end_the_rest();
     _exit(code);
 }
