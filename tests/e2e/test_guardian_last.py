@@ -126,6 +126,28 @@ class Last(WithCell):
             self.assertLess(last_ns, int(granted))
             self.assertFalse(cell.is_alive(inner))
 
+    def test_nested_commands_end_in_order_inside_a_contained_command(self):
+        """There /proc shows other pids than getpid and kill use. The shell outlives the middle
+        coordctl, so that the end of the namespace does not kill the innermost command."""
+        with self.cell.begin("lock", "--contain", "--ttl", "60s", "/last/around", "--", "sh", "-c",
+                             'echo $PPID; "$@"; echo $?; exec sleep 1000', "sh",
+                             cell.COORDCTL, "lock", "--ttl", "60s", "/last/middle", "--",
+                             cell.COORDCTL, "lock", "--ttl", "60s", "/last/innermost", "--",
+                             "sh", "-c", "echo runs; exec sleep 1000") as running:
+            if int(running.line(0)) != 1:
+                self.skipTest("no PID namespace to be had")
+            self.assertEqual(running.line(1), "runs")
+            chain = [running.process.pid]
+            while below := children(chain[-1]):
+                chain += below
+            coordctl, guardian, command = chain[-3:]
+            os.kill(guardian, signal.SIGSTOP)
+            os.kill(coordctl, signal.SIGKILL)
+            self.cell.ok("lock", "--wait", "25s", "/last/middle", "--", "true", seconds=40)
+            self.assertFalse(cell.is_alive(command))
+            running.signal(signal.SIGTERM)
+            self.assertEqual(running.wait(10), 128 + signal.SIGTERM)
+
 
 class GuardianAlone(unittest.TestCase):
     def expect_refusal(self, orders, **how):
