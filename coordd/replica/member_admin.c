@@ -237,7 +237,7 @@ bool member_admin_change_voters(struct replica *r)
     if (a->phase != ADMIN_HANDING_OVER)
         return a->phase == ADMIN_LAST_ENTRY;
     take_survey(r, &s); /* a member may have failed during the hand-over */
-    if (!paxos_can_change(r->paxos) || member_plan(&s, &a->edit) != PLAN_VOTERS ||
+    if (!paxos_can_change(r->paxos) || member_plan_voters(&s, &a->edit) != PLAN_VOTERS ||
         !paxos_ready_for(r->paxos, &a->edit.list) || has_waited_too_long(r)) {
         note(r, "the change of voters is postponed until the members are ready again");
         return false;

@@ -55,7 +55,8 @@ static bool plan_replacement(const struct member_survey *s, struct member_edit *
     for (int in = 0; in < CELL_MEMBERS_MAX; in++) {
         int out = cell_place(s->list, members[in].replaces);
 
-        if (out < 0 || !can_take_over(s, swapped(s->list, out, in)))
+        if (out < 0 || members[out].role != MEMBER_VOTER ||
+            !can_take_over(s, swapped(s->list, out, in)))
             continue;
         members[out].role = MEMBER_LEAVING;
         members[in].role = MEMBER_VOTER;
@@ -163,16 +164,20 @@ static enum member_plan plan_swap(const struct member_survey *s, struct member_e
 
 /* ---- the plan ---- */
 
-enum member_plan member_plan(const struct member_survey *s, struct member_edit *edit)
+enum member_plan member_plan_voters(const struct member_survey *s, struct member_edit *edit)
 {
     member_edit_init(edit, s->list);
-    if (plan_drop(s, edit))
-        return PLAN_LIST;
     if (s->list->configuration >= CELL_CONFIGURATION_MAX)
         return PLAN_NOTHING;
     if (plan_replacement(s, edit) || plan_pending(s, edit))
         return PLAN_VOTERS;
     return plan_swap(s, edit);
+}
+
+enum member_plan member_plan(const struct member_survey *s, struct member_edit *edit)
+{
+    member_edit_init(edit, s->list);
+    return plan_drop(s, edit) ? PLAN_LIST : member_plan_voters(s, edit);
 }
 
 uint32_t member_preferred_leader(const struct member_survey *s)

@@ -57,6 +57,9 @@ enum member_plan {
 };
 
 enum member_plan member_plan(const struct member_survey *s, struct member_edit *edit);
+/* The same without PLAN_LIST, for a hand-over that has begun. A member that is to leave the list
+ * must not cancel it: with a slow successor, that would happen in every term. */
+enum member_plan member_plan_voters(const struct member_survey *s, struct member_edit *edit);
 /* The id of a healthy voter that should lead instead, or 0. */
 uint32_t member_preferred_leader(const struct member_survey *s);
 /* True if neither of the two can find work until the list changes. */

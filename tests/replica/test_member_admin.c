@@ -168,6 +168,32 @@ static void test_admin__voters_that_cannot_write_do_not_take_over(void)
     }
 }
 
+static void test_admin__a_spares_successor_that_gets_ready_cancels_no_change_of_voters(void)
+{
+    struct cell *c = led_by_the_first(LEVEL_LATEST);
+    struct replica_view view;
+
+    admin_do(c, ADD(4));
+    admin_join(c, 4);
+    admin_do(c, REPLACE(.id = 4, .secret = SECRET(5), .force = true));
+    admin_join(c, 5);
+    c->members[4].paused = true;
+    cell_view(c, 0, &view);
+    uint64_t ballot = view.ballot;
+    admin_do(c, REMOVE(IDS(1, 3)));
+    c->members[1].disk_stuck = true;
+    cell_run(c, 50);
+    c->members[4].paused = false;
+    cell_run(c, 500);
+    cell_view(c, 0, &view);
+    CU_ASSERT(view.serving && view.ballot == ballot); /* it still waits for member 2 */
+    c->members[1].disk_stuck = false;
+    CU_ASSERT(admin_voters_become(c, "2"));
+    cell_run(c, 1000);
+    CU_ASSERT(status(c)->n_list == 2 && status(c)->configuration == 1);
+    cell_free(c);
+}
+
 static void test_admin__a_voter_cannot_join_again_with_an_empty_log(void)
 {
     struct cell *c = admin_cell_new(1, LEVEL_LATEST);
@@ -348,6 +374,7 @@ int main(int argc, char **argv)
         TEST(test_admin__a_spare_takes_over_from_a_dead_leader),
         TEST(test_admin__a_newcomer_that_dies_during_the_hand_over_gets_no_vote),
         TEST(test_admin__voters_that_cannot_write_do_not_take_over),
+        TEST(test_admin__a_spares_successor_that_gets_ready_cancels_no_change_of_voters),
         TEST(test_admin__a_voter_cannot_join_again_with_an_empty_log),
         TEST(test_admin__a_list_takes_its_turn_between_queued_writes),
         TEST(test_admin__waiting_requests_are_bounded_and_end_with_the_leadership),
