@@ -3,6 +3,13 @@
 #define COORDCTL_PROC_H
 
 #include <stdint.h>
+#include <sys/types.h>
+
+/* Inside a command with --contain, /proc lists other pids than those of fork and kill. These
+ * translate between the two, and return 0 if /proc does not tell. `listed` must be a process of
+ * our PID namespace or of one below it. */
+pid_t proc_listed_pid(pid_t own);
+pid_t proc_own_pid(pid_t listed);
 
 /* The numbers are those of proc_pid_stat(5). */
 enum proc_field { PROC_PARENT = 4, PROC_START_TICKS = 22 };

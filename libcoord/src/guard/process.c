@@ -3,6 +3,8 @@
 #include "libcoord/src/guard/process.h"
 
 #include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 
@@ -20,6 +22,25 @@ void child_reap_others(pid_t kept)
             return;
         waitpid(info.si_pid, NULL, 0);
     }
+}
+
+size_t pids_read(const char *status_name, pid_t ret[PID_LEVELS_MAX])
+{
+    static const char key[] = "NSpid:";
+    char *line = NULL;
+    size_t line_bytes = 0, count = 0;
+    FILE *file = fopen(status_name, "re");
+    while (file != NULL && count == 0 && getline(&line, &line_bytes, file) > 0) {
+        if (strncmp(line, key, strlen(key)) != 0)
+            continue;
+        char *at = line + strlen(key);
+        for (long pid; count < PID_LEVELS_MAX && (pid = strtol(at, &at, 10)) > 0;)
+            ret[count++] = (pid_t)pid;
+    }
+    free(line);
+    if (file != NULL)
+        fclose(file);
+    return count;
 }
 
 void signals_get_ignored(sigset_t *ret)

@@ -13,6 +13,12 @@ int child_code(int status);
 /* Reaps exited children until there is none, or `kept` is the next. */
 void child_reap_others(pid_t kept);
 
+enum { PID_LEVELS_MAX = 33 }; /* of PID namespaces in Linux */
+/* Inside a contained command, /proc belongs to an outer PID namespace, so its pids are not those
+ * of getpid and kill. Lists a process's pids from that namespace inwards, and returns their count:
+ * 0 if /proc does not tell. */
+size_t pids_read(const char *status_name, pid_t ret[PID_LEVELS_MAX]);
+
 /* The signals that this process ignores now. */
 void signals_get_ignored(sigset_t *ret);
 /* Adds the signals that are forwarded to a command, except the ignored ones. */

@@ -39,7 +39,7 @@ int pidfile_parse_signal(const char *name)
 /* False if /proc does not tell. */
 static bool started_after(pid_t pid, time_t moment)
 {
-    int64_t ticks = proc_stat_field((uint32_t)pid, PROC_START_TICKS);
+    int64_t ticks = proc_stat_field((uint32_t)proc_listed_pid(pid), PROC_START_TICKS);
     time_t boot = time(NULL) - signals_now_ms() / MS_PER_S;
     return ticks > 0 && boot + ticks / sysconf(_SC_CLK_TCK) > moment + ROUNDING_S;
 }

@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "tools/coordctl/proc.h"
 #include "tools/coordctl/render/disk.h"
 #include "tools/coordctl/signals.h"
 #include "tools/coordctl/text.h"
@@ -143,17 +144,23 @@ pid_t process_start_sh(const char *command, int input)
         &(struct launch){"/bin/sh", argv, {input, STDOUT_FILENO, STDERR_FILENO}, false});
 }
 
-void process_signal_tree(pid_t pid, int number)
+static void signal_tree(pid_t pid, pid_t listed, int number)
 {
     enum { NAME_BYTES = 64, LIST_BYTES_MAX = 1 << 20 }; /* a longer list is skipped */
     char name[NAME_BYTES];
     size_t length;
-    snprintf(name, sizeof(name), "/proc/%d/task/%d/children", pid, pid);
+    snprintf(name, sizeof(name), "/proc/%d/task/%d/children", listed, listed);
     char *list = disk_read((struct place){AT_FDCWD, name}, LIST_BYTES_MAX, &length), *at = list;
-    kill(pid, number); /* first, or it would start its next program */
+    if (pid > 0)
+        kill(pid, number); /* first, or it would start its next program */
     for (pid_t child; at != NULL && (child = (pid_t)strtol(at, &at, 0)) > 0;)
-        process_signal_tree(child, number);
+        signal_tree(proc_own_pid(child), child, number);
     free(list);
+}
+
+void process_signal_tree(pid_t pid, int number)
+{
+    signal_tree(pid, proc_listed_pid(pid), number);
 }
 
 bool process_is_running(pid_t pid)
