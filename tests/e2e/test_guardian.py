@@ -25,8 +25,11 @@ TTL_S = 3
 LONG = ("--ttl", "8s")
 AT_ONCE_S = 4
 WORKER = """
-import os, signal, sys, time
+import os, signal, sys, threading, time
 name, seconds = sys.argv[1], float(sys.argv[2])
+if "exec" in name and len(sys.argv) == 4:
+    threading.Thread(target=os.execv, args=(sys.executable, [*sys.orig_argv, "again"])).start()
+    time.sleep(seconds)
 if "deaf" in name:
     signal.signal(signal.SIGTERM, signal.SIG_IGN)
 if "away" in name:
@@ -156,7 +159,7 @@ class LosingOneself(WithCell):
         self.assertEqual(cell.state_of(c.guardian), "gone")
 
     def test_stopped_guardian_and_stopped_coordctl(self):
-        c = Command(self, "/both-stopped", "one-deaf")
+        c = Command(self, "/both-stopped", "one-deaf", "two-deaf")
         began = now_ns()
         os.kill(c.guardian, signal.SIGSTOP)
         c.running.signal(signal.SIGSTOP)
@@ -170,12 +173,19 @@ class LosingOneself(WithCell):
         self.at_most_after(c.check_order(began), began, AT_ONCE_S)
 
     def test_both_killed(self):
-        c = Command(self, "/both-killed", "one-deaf", options=LONG)
+        c = Command(self, "/both-killed", "one-deaf", "two-deaf", options=LONG)
         began = now_ns()
         c.running.signal(signal.SIGSTOP)  # so that it cannot do anything between the two
         os.kill(c.guardian, signal.SIGKILL)
         c.running.signal(signal.SIGKILL)
         self.at_most_after(c.check_order(began), began, AT_ONCE_S)
+
+    def test_both_stopped_after_an_exec_from_a_thread(self):
+        c = Command(self, "/thread-exec", "one-deaf-exec")
+        began = now_ns()
+        os.kill(c.guardian, signal.SIGSTOP)
+        c.running.signal(signal.SIGSTOP)
+        self.at_most_after(c.check_order(began), began, TTL_S)
 
     def test_both_killed_with_a_namespace(self):
         c = Command(self, "/contained", "one-deaf", "two-deaf", "three-away",

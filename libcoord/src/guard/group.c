@@ -58,6 +58,17 @@ static bool shows_all(int proc)
            strtol(self, NULL, 10) == getpid() && faccessat(proc, "1/stat", R_OK, 0) == 0;
 }
 
+/* When we die, the kernel closes one end of the pipe, and signals the owner of the other. */
+bool group_dies_with_us(pid_t group)
+{
+    int ends[2];
+    bool ok = pipe2(ends, O_CLOEXEC) == 0;
+    for (int i = 0; ok && i < 2; i++)
+        ok = fcntl(ends[i], F_SETOWN, -group) == 0 && fcntl(ends[i], F_SETSIG, SIGKILL) == 0 &&
+             fcntl(ends[i], F_SETFL, O_ASYNC) == 0;
+    return ok;
+}
+
 bool group_is_dead(pid_t group)
 {
     if (kill(-group, 0) != 0 && errno == ESRCH)

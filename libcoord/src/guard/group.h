@@ -11,5 +11,9 @@
 /* False also while it cannot be known. To be asked once the group was sent SIGKILL: from then
  * on nobody in it starts anybody. */
 bool group_is_dead(pid_t group);
+/* Makes the kernel kill the group when this process ends, which must not fork afterwards. A
+ * parent-death signal reaches one process only, and is lost if another of its threads calls exec.
+ * False if the system refuses. */
+bool group_dies_with_us(pid_t group);
 
 #endif

@@ -242,6 +242,7 @@ _Noreturn static void run(char **argv)
     if (g.child < 0)
         guardian_fail(-g.child);
     say(g.child); /* first: if we are killed, the holder ends the rest of its group */
+    (void)group_dies_with_us(g.child); /* otherwise the parent-death signal has to do */
     if (may_start(&g))
         child_go(go);
     while (go_on(&g)) {

@@ -10,7 +10,7 @@
  *   term_ns, kill_ns  the guardian asks it to end, and kills its group; it does
  *                     the latter at once when the pipe comes to its end
  *   end_ns            a timer of the kernel kills the guardian
- *   its death         makes the kernel kill the command
+ *   its death         makes the kernel kill the command and its group
  * What ran low once is lost: later orders do not prolong it. */
 #ifndef LIBCOORD_GUARDIAN_H
 #define LIBCOORD_GUARDIAN_H
