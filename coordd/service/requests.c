@@ -263,6 +263,20 @@ static bool is_shed(const struct service *sv, const struct client_stream *s,
            s->last_slot >= status_next_slot(sv);
 }
 
+/* No client repeats an Unwatch, so a refused one would leave its watch behind. If that may still
+ * be waiting to be registered, the stream ends, and the client registers its other watches anew. */
+static void shed(struct service *sv, struct client_stream *s, const Coord__V1__Request *q)
+{
+    static const char why[] = "too many requests are waiting";
+
+    if (q->kind_case != COORD__V1__REQUEST__KIND_UNWATCH)
+        streams_answer_status(sv, s, q->seq, true, COORD__V1__STATUS__THROTTLED, why);
+    else if (s->watches_deferred == 0)
+        watches_remove(sv, s, q->unwatch->id);
+    else
+        streams_end(sv, s, STREAM_STATUS_RESOURCE_EXHAUSTED, why);
+}
+
 void requests_look(struct service *sv, struct client_stream *s, const Coord__V1__Request *q,
                    uint64_t round)
 {
@@ -301,8 +315,7 @@ void requests_look(struct service *sv, struct client_stream *s, const Coord__V1_
     }
     length = coord__v1__request__get_packed_size(q);
     if (is_shed(sv, s, q) || !deferred_may_request(sv, s, length)) {
-        streams_answer_status(sv, s, q->seq, true, COORD__V1__STATUS__THROTTLED,
-                              "too many requests are waiting");
+        shed(sv, s, q);
         return;
     }
     coord__v1__request__pack(q, buffer_extend(&packed, length));

@@ -1,4 +1,5 @@
 /* test_meters.c - the leader's limits on a principal's request rate and watches. */
+#include "coordd/service/inner.h"
 #include "coordd/service/meters.h"
 #include "coordd/state/quota.h"
 #include "coordd/state/state.h"
@@ -131,6 +132,39 @@ static void test_meters__sessions_share_the_watches_and_resume_them_above_the_li
     bench_free(b);
 }
 
+static void unwatch(uint64_t id)
+{
+    Coord__V1__SessionRequest m = COORD__V1__SESSION_REQUEST__INIT;
+    Coord__V1__Request q = COORD__V1__REQUEST__INIT, *list = &q;
+    Coord__V1__Unwatch u = COORD__V1__UNWATCH__INIT;
+
+    u.id = q.seq = id;
+    q.kind_case = COORD__V1__REQUEST__KIND_UNWATCH;
+    q.unwatch = &u;
+    m.requests = &list;
+    m.n_requests = 1;
+    bench_send(b, s.stream, &m.base);
+}
+
+static void test_meters__a_watch_that_is_closed_under_overload_counts_no_more(void)
+{
+    for (int still_waits = 0; still_waits <= 1; still_waits++) {
+        begin(QUOTA_WATCHES, 1);
+        CU_ASSERT(still_waits || watch(&s, 1, 0) == ERR_OK);
+        b->disk_stuck = true;
+        CU_ASSERT_EQUAL(bench_put(b, &s, 2, "/a", "x"), -1); /* the rest waits behind it */
+        CU_ASSERT(!still_waits || watch(&s, 1, 0) == -1);
+        for (int i = 0; i < STREAM_DEFERRED_MAX - still_waits; i++)
+            unwatch(99);
+        unwatch(1);
+        bench_unstick(b);
+        CU_ASSERT_EQUAL(b->streams[s.stream].closed, still_waits);
+        struct bench_session other = bench_session(b, 2);
+        CU_ASSERT_EQUAL(watch(&other, 1, 0), ERR_OK);
+        bench_free(b);
+    }
+}
+
 static void test_meters__a_cell_of_an_earlier_level_takes_no_quota(void)
 {
     b = bench_new(1);
@@ -187,6 +221,7 @@ int main(int argc, char **argv)
         TEST(test_meters__above_the_rate_only_keepalives_repeats_and_releases_pass),
         TEST(test_meters__a_write_that_is_in_the_log_is_not_throttled_when_resent),
         TEST(test_meters__sessions_share_the_watches_and_resume_them_above_the_limit),
+        TEST(test_meters__a_watch_that_is_closed_under_overload_counts_no_more),
         TEST(test_meters__a_cell_of_an_earlier_level_takes_no_quota),
         TEST(test_meters__a_retraction_and_the_unlock_of_a_kept_lock_pass_above_the_rate),
         TEST(test_meters__a_client_of_the_first_release_resumes_its_watches_unmarked),
