@@ -114,6 +114,48 @@ static void test_watch_slow__one_that_is_to_be_told_all_is_told_to_read_anew(voi
     coord_client_close(two);
 }
 
+struct lock_reader {
+    struct slow_reader reader;
+    atomic_bool held;
+};
+
+static void follow_lock(void *context, const coord_event *event)
+{
+    struct lock_reader *r = context;
+    if (event->kind != COORD_EVENT_CONTENT && event->kind != COORD_EVENT_CREATED)
+        r->held = event->kind == COORD_EVENT_LOCK_HELD;
+    read_slowly(&r->reader, event);
+}
+
+static void test_watch_slow__a_deletion_that_ended_a_lock_is_not_skipped(void)
+{
+    coord_client *one = open_client(&cell), *two = open_client(&cell);
+    coord_session *s1 = open_session(one), *s2 = open_session(two);
+    coord_node *node = open_node(s1, "/slow");
+    coord_watch *watch = NULL;
+    coord_lock *lock = NULL;
+    static struct lock_reader r;
+    struct wanted wanted = {&r.reader, 0};
+    CU_ASSERT_EQUAL_FATAL(coord_watch_open(s2, "/slow", COORD_WATCH_CONTENT | COORD_WATCH_LOCK,
+                                           follow_lock, &r, DEADLINE_MS, NULL, &watch),
+                          COORD_OK);
+    CU_ASSERT_EQUAL_FATAL(coord_trylock(node, DEADLINE_MS, &lock), COORD_OK);
+    CU_ASSERT_EQUAL(coord_node_delete(node, DEADLINE_MS), COORD_OK);
+    coord_node_close(open_node(s1, "/slow"));
+    for (int i = 0; i < CHANGES / PARTS; i++)
+        wanted.revision = change(s1, PARTS);
+    coord_stat stat; /* all its events are there */
+    CU_ASSERT_EQUAL(coord_stat_get(s2, "/slow", DEADLINE_MS, &stat), COORD_OK);
+    r.reader.go = true;
+    CU_ASSERT(eventually(has_seen, &wanted, DEADLINE_MS));
+    CU_ASSERT_FALSE(r.held);
+    coord_watch_close(watch);
+    (void)coord_unlock(lock, DEADLINE_MS);
+    coord_node_close(node);
+    close_all(one, s1);
+    close_all(two, s2);
+}
+
 /* ---- a watch of many nodes ---- */
 
 struct children {
@@ -363,6 +405,7 @@ int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_watch_slow__one_that_is_to_be_told_all_is_told_to_read_anew),
+        TEST(test_watch_slow__a_deletion_that_ended_a_lock_is_not_skipped),
         TEST(test_watch_slow__of_many_children_the_last_state_of_none_is_missed),
         TEST(test_watch_slow__a_callback_that_waits_for_the_caller_costs_a_moment_once),
         TEST(test_watch_slow__a_resync_precedes_answers_that_show_the_dropped_events),

@@ -35,6 +35,13 @@ static enum aspect aspect_of(const struct dispatch_item *i)
     return ASPECT_NODE;
 }
 
+/* A watch of content and locks gets no LOCK_FREE for a deleted node: DELETED stands for both. */
+static bool tells_more(const struct dispatch_item *old, const struct dispatch_item *last)
+{
+    return old->event.kind == COORD_EVENT_DELETED && last->event.kind != COORD_EVENT_DELETED &&
+           (old->watch->what & COORD_WATCH_LOCK) != 0;
+}
+
 /* Takes out an event of the same watch that tells of the same, and so nothing that `last`
  * does not tell better. NULL: there is none. */
 static struct dispatch_item *outdated_by(struct dispatch *d, const struct dispatch_item *last)
@@ -42,7 +49,8 @@ static struct dispatch_item *outdated_by(struct dispatch *d, const struct dispat
     enum aspect aspect = aspect_of(last);
     for (struct list *at = d->queue.next; aspect != ASPECT_ALL && at != &d->queue; at = at->next) {
         struct dispatch_item *i = dispatch_item_of(at);
-        if (i->watch == last->watch && aspect_of(i) == aspect && strcmp(i->path, last->path) == 0) {
+        if (i->watch == last->watch && aspect_of(i) == aspect && strcmp(i->path, last->path) == 0 &&
+            !tells_more(i, last)) {
             list_remove(&i->link);
             return i;
         }
