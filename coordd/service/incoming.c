@@ -99,14 +99,22 @@ static void *unpack(struct service *sv, struct client_stream *s,
     return m;
 }
 
-/* The session is attached, and what came right behind that still waits for its round. */
+/* The session is attached, and what came right behind that still waits for its round. No client
+ * repeats an Unwatch, so only the end of the stream can remove that watch. */
 static void throttle(struct service *sv, struct client_stream *s,
                      const Coord__V1__SessionRequest *m)
 {
-    for (size_t i = 0; i < m->n_requests && !s->closing; i++)
-        streams_answer_status(sv, s, m->requests[i]->seq,
-                              m->requests[i]->kind_case != COORD__V1__REQUEST__KIND_WRITE,
-                              COORD__V1__STATUS__THROTTLED, "too many requests are waiting");
+    static const char why[] = "too many requests are waiting";
+
+    for (size_t i = 0; i < m->n_requests && !s->closing; i++) {
+        const Coord__V1__Request *q = m->requests[i];
+
+        if (q->kind_case == COORD__V1__REQUEST__KIND_UNWATCH)
+            streams_end(sv, s, STREAM_STATUS_RESOURCE_EXHAUSTED, why);
+        else
+            streams_answer_status(sv, s, q->seq, q->kind_case != COORD__V1__REQUEST__KIND_WRITE,
+                                  COORD__V1__STATUS__THROTTLED, why);
+    }
 }
 
 /* Who is not to trust its clock may not say of a session that it lives, or does not,

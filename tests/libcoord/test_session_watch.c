@@ -360,6 +360,17 @@ static void test_session_watch__answers_wait_for_a_throttled_registration(void)
     }
 }
 
+/* A registration that was answered in jeopardy is repeated, and stands if that is refused. */
+static void test_session_watch__a_throttled_one_is_unwatched_too(void)
+{
+    bench_open(b);
+    (void)bench_watch(b, 1, FOREVER);
+    bench_answer(b, b->requests[0].seq, ERR_THROTTLED);
+    bench_unwatch(b, 1);
+    CU_ASSERT_EQUAL(b->requests[b->requests_count - 1].unwatch, 1);
+    bench_release(b);
+}
+
 static void test_session_watch__a_throttled_open_is_retried_until_its_deadline(void)
 {
     bench_open(b);
@@ -538,6 +549,7 @@ int main(int argc, char **argv)
         TEST(test_session_watch__answered_in_jeopardy_it_is_asked_for_again_when_safe),
         TEST(test_session_watch__from_a_revision_its_answer_in_jeopardy_is_told_when_safe),
         TEST(test_session_watch__unwatched_it_is_silent),
+        TEST(test_session_watch__a_throttled_one_is_unwatched_too),
         TEST(test_session_watch__a_deadline_withdraws_it),
         TEST(test_session_watch__an_id_is_used_once),
         TEST(test_session_watch__from_a_revision_it_is_told_what_came_before_the_answer),

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "coordd/service/inner.h"
 #include "tests/replica/cell.h"
 #include "tests/support/runner.h"
 
@@ -59,6 +60,38 @@ static void test_rounds__without_trust_in_clocks_a_session_comes_back_with_a_rou
         CU_ASSERT_EQUAL(reply->items[i]->answered->answer->status, OK);
     }
     coord__v1__session_reply__free_unpacked(reply, NULL);
+    cell_free(c);
+}
+
+static bool is_after_the_attach(struct cell *c, const struct cell_letter *l)
+{
+    (void)l;
+    return c->streams[c->last_stream].out.length > 0;
+}
+
+static void test_rounds__an_unwatch_that_cannot_wait_behind_an_attach_ends_the_stream(void)
+{
+    struct cell *c = started(true);
+    int leader = cell_leader(c);
+    struct cell_session s = cell_session(c, leader, 1);
+    Coord__V1__SessionRequest nothing = COORD__V1__SESSION_REQUEST__INIT, m = nothing;
+    Coord__V1__Request q = COORD__V1__REQUEST__INIT, *list = &q;
+    Coord__V1__Unwatch unwatch = COORD__V1__UNWATCH__INIT;
+
+    q.kind_case = COORD__V1__REQUEST__KIND_UNWATCH;
+    q.unwatch = &unwatch;
+    m.requests = &list;
+    m.n_requests = 1;
+    cell_send_attach(c, leader, &s);
+    cell_send(c, s.stream, &nothing.base); /* waits for the next round, which is lost */
+    c->intercept = is_after_the_attach;
+    cell_run(c, 10);
+    CU_ASSERT(c->streams[s.stream].out.length > 0);
+    for (int i = 0; i < STREAM_DEFERRED_MAX; i++)
+        cell_send(c, s.stream, &nothing.base);
+    CU_ASSERT_FALSE(c->streams[s.stream].closed);
+    cell_send(c, s.stream, &m.base);
+    CU_ASSERT(c->streams[s.stream].closed);
     cell_free(c);
 }
 
@@ -237,6 +270,7 @@ int main(int argc, char **argv)
         TEST(test_rounds__a_session_comes_back_with_all_the_watches_it_may_have),
         TEST(test_rounds__who_comes_back_on_another_stream_ends_the_one_before),
         TEST(test_rounds__who_sends_more_than_may_wait_is_to_ask_again),
+        TEST(test_rounds__an_unwatch_that_cannot_wait_behind_an_attach_ends_the_stream),
         TEST(test_rounds__who_hands_over_renews_nothing_that_waited_for_a_round),
     };
 

@@ -112,7 +112,7 @@ struct client_watch {
     bool answered;       /* the first answer came; `kept` if it is not told yet */
     bool started;        /* an event or the answer came: later answers wait for its events */
     bool throttled;      /* its last registration was */
-    bool asked;          /* on this link */
+    bool asked;          /* on this link; after a refusal, an earlier registration may stand */
     bool owes_resync;    /* the rights may have changed with the connection */
     uint64_t token;      /* 0 once told */
     int64_t deadline_ns; /* of the token */

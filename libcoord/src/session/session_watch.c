@@ -259,7 +259,6 @@ void client_watch_answered(struct client_session *s, uint64_t request,
     set_flag(s, w, &w->throttled, status == ERR_THROTTLED);
     if (w->answered || w->throttled) {
         if (status != ERR_OK) {
-            w->asked = false;
             w->retry_at_ns = s->now_ns + ms_to_ns(CLIENT_SESSION_THROTTLED_MS);
             list_append(&s->watch_queue, &w->link);
         }
