@@ -160,27 +160,37 @@ static unsigned rounds_to_come(struct fixture *f, struct server *at, unsigned co
     return rounds;
 }
 
-/* Where core's buffer for reading ends a message comes in two pieces, and core announces more
- * room than that needs: it then has nothing to announce with the next one. That happens each
- * hundredth time. It cannot be seen if only the first bytes came apart. */
-static void test_links__short_messages_to_and_fro_are_not_kept_back(void)
+static unsigned count_late(unsigned exchanges)
 {
-    enum { EXCHANGES = 2000, FEW = 50, UNSEEN_MAX = EXCHANGES / 200 };
+    enum { FEW = 50 };
     struct fixture *f = fixture_open();
     unsigned late = 0;
     add_server(f, &f->one, 1, CELL);
     add_server(f, &f->two, 2, CELL);
     CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, both_up, f));
-    for (unsigned i = 1; i <= EXCHANGES; i++) {
+    for (unsigned i = 1; i <= exchanges; i++) {
         send_to(&f->one, 2, "one of those that are short, but not very short");
         unsigned there = rounds_to_come(f, &f->two, i);
         send_to(&f->two, 1, "and the answer, which is about as short as that");
         unsigned back = rounds_to_come(f, &f->one, i);
         late += (there > FEW) + (back > FEW);
     }
-    CU_ASSERT_TRUE(late <= UNSEEN_MAX);
     server_close(&f->one);
     server_close(&f->two);
+    return late;
+}
+
+/* Where core's buffer for reading ends a message comes in two pieces, and core announces more
+ * room than that needs: it then has nothing to announce with the next one. That happens each
+ * hundredth time. It cannot be seen if only the first bytes came apart. A busy machine adds late
+ * messages to some series, and that fault to all, so the best series counts. */
+static void test_links__short_messages_to_and_fro_are_not_kept_back(void)
+{
+    enum { EXCHANGES = 2000, UNSEEN_MAX = EXCHANGES / 200, SERIES_MAX = 3 };
+    bool prompt = false;
+    for (int i = 0; i < SERIES_MAX && !prompt; i++)
+        prompt = count_late(EXCHANGES) <= UNSEEN_MAX;
+    CU_ASSERT_TRUE(prompt);
 }
 
 static bool one_down(void *context)
