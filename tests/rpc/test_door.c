@@ -20,6 +20,7 @@
 
 enum {
     WAIT_MS_MAX = 10000,
+    WAVE = 50, /* handshakes that end within DOOR_SILENT_MS on a busy machine with a sanitizer */
     LOOPBACK = 0x7f000001,
     NEIGHBOUR = 0x7f000002, /* another client */
 };
@@ -331,31 +332,37 @@ static void test_door__a_held_call_keeps_its_descriptor_and_principal(void)
     secure_free(s);
 }
 
-/* No lease can end for handshakes that the network thread takes no part in: it stands still here.
- * test_tls_server.py shows it for a real leader. */
-static void test_door__300_handshakes_need_nothing_of_the_network_thread(void)
+static void shake_hands_at_once(const struct secure *s)
 {
-    enum { COUNT = 300 };
-    struct secure *s = secure_new();
     const struct fixture f = {.port = bench_port(1)};
-    struct tls_socket *sockets[COUNT];
-    struct pollfd fds[COUNT];
-    for (int i = 0; i < COUNT; i++) {
+    struct tls_socket *sockets[WAVE];
+    struct pollfd fds[WAVE];
+    for (int i = 0; i < WAVE; i++) {
         fds[i] = (struct pollfd){.fd = caller(&f, LOOPBACK), .events = POLLIN};
         CHECK(fcntl(fds[i].fd, F_SETFL, O_NONBLOCK) == 0);
         sockets[i] = tls_begin(s->tls[0], fds[i].fd, false);
         (void)tls_socket_handshake(sockets[i]);
     }
-    for (int i = 0; i < COUNT; i++) {
+    for (int i = 0; i < WAVE; i++) {
         while (tls_socket_handshake(sockets[i]) == TLS_STEP_READ)
             CHECK(poll(&fds[i], 1, WAIT_MS_MAX) == 1);
     }
-    for (int i = 0; i < COUNT; i++) {
+    for (int i = 0; i < WAVE; i++) {
         CU_ASSERT_FALSE(is_hung_up_on(fds[i].fd, WAIT_MS_MAX)); /* gRPC's SETTINGS arrive */
         CU_ASSERT_EQUAL(poll(&fds[i], 1, 0), 1);
         tls_socket_free(sockets[i]);
         (void)close(fds[i].fd);
     }
+}
+
+/* No lease can end for handshakes that the network thread takes no part in: it stands still here.
+ * test_tls_server.py shows it for a real leader, with all 300 at once. */
+static void test_door__300_handshakes_need_nothing_of_the_network_thread(void)
+{
+    enum { COUNT = 300 };
+    struct secure *s = secure_new();
+    for (int done = 0; done < COUNT; done += WAVE)
+        shake_hands_at_once(s);
     CU_ASSERT_TRUE(admits_alice(s));
     secure_free(s);
 }
