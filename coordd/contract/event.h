@@ -5,7 +5,7 @@
  * effects come out; time and randomness come in with the event. Nothing in an
  * event is kept after the step unless the field says so.
  *
- * Pure: see docs/architecture.md. */
+ * Pure: see docs/internals/architecture.md. */
 #ifndef COORD_CONTRACT_EVENT_H
 #define COORD_CONTRACT_EVENT_H
 

@@ -1,7 +1,7 @@
 /* acceptor.h - what one replica has promised and accepted, and what of that is
  * durable.
  *
- * Invariants (Lamport 2001, 2.2; docs/protocol.md):
+ * Invariants (Lamport 2001, 2.2; docs/internals/protocol.md):
  *   A1  promised never falls, and is at least the ballot of every entry.
  *   A2  held: every slot to here is known chosen, or accepted in `promised`.
  *   A3  what leaves this replica says no more than what is durable:

@@ -1,4 +1,4 @@
-/* cell_config.c - see cell_config.h. The encodings are in docs/storage-format.md. */
+/* cell_config.c - see cell_config.h. The encodings are in docs/internals/storage-format.md. */
 #include "coordd/paxos/cell_config.h"
 
 #include <string.h>

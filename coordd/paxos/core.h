@@ -32,7 +32,8 @@ enum {
     LOG_KEEP_ENTRIES_DEFAULT = 1024, /* applied entries kept in memory for those who lag */
     LOG_KEEP_BYTES = 4 * 1024 * 1024,
     /* Without a state nothing can be applied, or cut: so much is taken all the same, in
-     * memory and on disk (docs/protocol.md). From a half on it says that it is short of space. */
+     * memory and on disk (docs/internals/protocol.md). From a half on it says that it is short of
+     * space. */
     LOG_UNAPPLIED_ENTRIES_DEFAULT = 100 * 1000,
     LOG_UNAPPLIED_BYTES_MAX = 64 * 1024 * 1024,
     READ_BYTES_MAX = 1024 * 1024, /* of one read from the storage */

@@ -9,7 +9,7 @@
  *
  * Sources: Lamport, Paxos Made Simple (2001); Chandra et al., Paxos Made Live
  * (2007); Ng et al., Omni-Paxos (2023) for when to stand; Gray and Cheriton
- * (1989) for leases. Design: docs/protocol.md.
+ * (1989) for leases. Design: docs/internals/protocol.md.
  *
  * Pure: libcoord/base only. */
 #ifndef COORD_PAXOS_PAXOS_H

@@ -1,4 +1,5 @@
-/* reconfigure.c - proposes, applies and adopts member lists (docs/protocol.md, "Members").
+/* reconfigure.c - proposes, applies and adopts member lists (docs/internals/protocol.md,
+ * "Members").
  *
  * Invariants:
  *   M1  a member promises no ballot of a configuration that it has never applied.

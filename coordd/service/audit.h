@@ -1,5 +1,5 @@
-/* audit.h - describes requests for the audit log (docs/quotas.md). Contents, sequencers and
- * secrets are never part of an entry. */
+/* audit.h - describes requests for the audit log (docs/operate/monitoring.md). Contents, sequencers
+ * and secrets are never part of an entry. */
 #ifndef COORD_SERVICE_AUDIT_H
 #define COORD_SERVICE_AUDIT_H
 

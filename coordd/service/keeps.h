@@ -1,4 +1,4 @@
-/* keeps.h - runs the clock of kept locks, and ends them (docs/protocol.md, "Kept locks").
+/* keeps.h - runs the clock of kept locks, and ends them (docs/internals/protocol.md, "Kept locks").
  *
  * A leader advances the clock by its monotonic time alone, and writes readings to the log. The
  * next leader continues from the last reading. Wall clocks measure only how old that reading was

@@ -1,4 +1,5 @@
-/* acl.h - access lists, and the right that they give a principal at a path (docs/access.md).
+/* acl.h - access lists, and the right that they give a principal at a path
+ * (docs/operate/security.md).
  *
  * A list belongs to a path, whether or not a node is there, so no decision depends on the nodes.
  * A change of a list takes a revision, whose only event is STATE_EVENT_ACL.

@@ -1,4 +1,4 @@
-/* keep.h - locks that outlive the session that acquired them (docs/decisions/0040).
+/* keep.h - locks that outlive the session that acquired them (docs/internals/decisions/0040).
  *
  * A kept lock belongs to a session of its own that has no client, no nonce and no lease. The
  * session ends when the lock is released or forced, or when the leader finds its time over.

@@ -1,4 +1,4 @@
-/* quota.h - limits on subtrees and on principals (docs/quotas.md).
+/* quota.h - limits on subtrees and on principals (docs/operate/quotas.md).
  *
  * Only the limits are records. Usage is counted when a quota is set or loaded, and then kept up to
  * date. The content of a waiting Acquire counts already, so a grant never needs room.

@@ -1,5 +1,5 @@
 /* backup_file.h - reads a backup: one SQLite file with all records of the state at
- * one slot (docs/storage-format.md). Every call blocks on the disk. */
+ * one slot (docs/internals/storage-format.md). Every call blocks on the disk. */
 #ifndef COORD_STORAGE_BACKUP_FILE_H
 #define COORD_STORAGE_BACKUP_FILE_H
 

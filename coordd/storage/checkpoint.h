@@ -1,6 +1,6 @@
 /* checkpoint.h - the applied state on disk: records, the slot behind which they
  * are the state, and what the replica wants kept beside them. An SQLite database
- * of its own in the member's directory (docs/storage-format.md).
+ * of its own in the member's directory (docs/internals/storage-format.md).
  *
  * A checkpoint is one transaction, from checkpoint_begin to checkpoint_commit:
  * what is there is always the whole state behind one slot. A reader sees the one

@@ -1,5 +1,5 @@
 /* schema.c - the tables, who wrote them, and what they say at opening
- * (docs/storage-format.md).
+ * (docs/internals/storage-format.md).
  *
  * Each row carries a checksum of its own (XXH3): SQLite has none for pages that
  * have left the -wal, so a bit that flips there is found here. */

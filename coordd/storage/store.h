@@ -1,5 +1,5 @@
 /* store.h - what a replica has on disk: its identity, its promise and its log,
- * in one SQLite database in write-ahead mode (docs/storage-format.md). The state
+ * in one SQLite database in write-ahead mode (docs/internals/storage-format.md). The state
  * is in another: checkpoint.h.
  *
  * Every call blocks on the disk. A store is used by one thread at a time: main

@@ -15,7 +15,7 @@
  *
  * Told apart: CLEAN, TORN and CORRUPT as below; a single flipped bit is found
  * wherever it is, but in the last transaction. Damage there and a torn write are
- * not told apart (docs/storage-format.md).
+ * not told apart (docs/internals/storage-format.md).
  *
  * The format is SQLite's: https://www.sqlite.org/walformat.html */
 #ifndef COORD_STORAGE_WAL_SCAN_H

@@ -1,5 +1,6 @@
 /* seal.h - the checksum over every byte of a backup file, except the eight that store it. The
- * server writes it, and the client checks it while it downloads (docs/storage-format.md). */
+ * server writes it, and the client checks it while it downloads (docs/internals/storage-format.md).
+ */
 #ifndef COORD_BASE_SEAL_H
 #define COORD_BASE_SEAL_H
 

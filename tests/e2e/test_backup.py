@@ -434,7 +434,7 @@ class BadDisk(Case):
 class Manual(Case):
     def test_each_command_prints_what_the_manual_shows(self):
         self.begin(1)
-        steps = sum(manual.steps_by_heading("backup.md").values(), [])
+        steps = sum(manual.steps_by_heading("operate/backup.md").values(), [])
         self.assertGreater(len(steps), 8)
         environment = {**self.cell.environment(), "PATH": cell.BIN + ":" + os.environ["PATH"]}
         for _, command, shown in steps:

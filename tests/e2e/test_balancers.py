@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Clients that reach the cell only through haproxy or nginx, configured as docs/monitoring.md says.
+"""Clients that reach the cell only through haproxy or nginx, configured as docs/operate/monitoring.md says.
 The clients of all balancers live through the same events of one cell."""
 
 import contextlib
@@ -15,7 +15,7 @@ import cell
 import secure
 
 OUTSIDER = os.path.join(cell.HELPERS, "outsider")
-MANUAL = pathlib.Path(cell.ROOT, "docs/monitoring.md").read_text(encoding="utf-8")
+MANUAL = pathlib.Path(cell.ROOT, "docs/operate/monitoring.md").read_text(encoding="utf-8")
 PATH = os.environ["PATH"] + ":/usr/sbin"
 
 

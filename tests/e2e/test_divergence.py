@@ -67,7 +67,7 @@ def put_about(state, of, self_id, incarnation, slot, about):
 
 def mark(directory):
     """The saved state says that its member is quarantined, and trusts all others
-    (docs/storage-format.md)."""
+    (docs/internals/storage-format.md)."""
     with contextlib.closing(sqlite3.connect(directory + "/state.db")) as state:
         of, self_id, incarnation, slot, about = state.execute(
             "SELECT cell, self, incarnation, slot, about FROM about").fetchone()

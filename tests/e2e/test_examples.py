@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Builds the programs of docs/library.md as a user would, and runs them through their failures."""
+"""Builds the programs of docs/use/library.md as a user would, and runs them through their failures."""
 
 import os
 import signal

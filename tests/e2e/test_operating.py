@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Causes each symptom of docs/operating.md and runs its commands; likewise docs/members.md."""
+"""Causes each symptom of docs/operating.md and runs its commands; likewise docs/operate/members.md."""
 
 import cell
 import manual
@@ -59,7 +59,7 @@ class Operating(manual.Page):
 
 
 class Members(manual.Page):
-    PAGE = "members.md"
+    PAGE = "operate/members.md"
 
     def test_planned_changes(self):
         own = self.scene(cell.Cell(3, options=HELD))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""`coordd restore` and `coordd recover` with real servers, and the commands of docs/recovery.md."""
+"""`coordd restore` and `coordd recover` with real servers, and the commands of docs/operate/recovery.md."""
 
 import concurrent.futures
 import contextlib
@@ -40,7 +40,7 @@ def files(directory):
 def documented(heading):
     """[(words of a command, lines of its output)] in a section of the manual."""
     return [(step.command.split(), step.output)
-            for step in manual.steps_by_heading("recovery.md")[heading]]
+            for step in manual.steps_by_heading("operate/recovery.md")[heading]]
 
 
 def counters(own):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Cells with TLS: refusals, renewal, revocation, the way from open to closed, docs/security.md."""
+"""Cells with TLS: refusals, renewal, revocation, the way from open to closed, docs/operate/security.md."""
 
 import contextlib
 import os
@@ -182,7 +182,7 @@ class Migration(unittest.TestCase):
 
 
 class Manual(manual.Page):
-    PAGE = "security.md"
+    PAGE = "operate/security.md"
 
     def test_a_new_cell(self) -> None:
         own = self.cell = self.enterContext(contextlib.closing(cell.Cell(1)))

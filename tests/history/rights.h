@@ -1,7 +1,7 @@
 /* rights.h - which rights a principal may have had, by the recorded changes of access lists.
  *
- * It follows docs/access.md. A change of unknown outcome may be in force from its invocation on,
- * so an answer is a set of rights: one bit for each. */
+ * It follows docs/operate/security.md. A change of unknown outcome may be in force from its
+ * invocation on, so an answer is a set of rights: one bit for each. */
 #ifndef TESTS_HISTORY_RIGHTS_H
 #define TESTS_HISTORY_RIGHTS_H
 

@@ -361,7 +361,7 @@ static void test_wal_scan__a_frame_cut_by_a_full_disk_is_wiped(void)
     fixture_remove(&f);
 }
 
-/* The limit, which docs/storage-format.md names: without its last frames a -wal
+/* The limit, which docs/internals/storage-format.md names: without its last frames a -wal
  * looks like one to which they were never written. */
 static void test_wal_scan__a_wiped_last_commit_cannot_be_told_from_none(void)
 {

@@ -1,4 +1,4 @@
-/* coord/acl.h - access lists (docs/access.md).
+/* coord/acl.h - access lists (docs/operate/security.md).
  * <coord/coord.h> includes this header and states the conventions.
  *
  * A call that a list denies returns COORD_ERR_PERMISSION and changes nothing. Its detail names the

@@ -1,4 +1,4 @@
-/* coord/history.h - the recent changes of a node or a subtree (docs/data.md).
+/* coord/history.h - the recent changes of a node or a subtree (docs/use/data.md).
  * <coord/coord.h> includes this header and states the conventions. */
 #ifndef COORD_HISTORY_H
 #define COORD_HISTORY_H

@@ -1,4 +1,4 @@
-/* coord/keep.h - locks that outlive their session (docs/kept-locks.md).
+/* coord/keep.h - locks that outlive their session (docs/use/locks.md).
  * <coord/coord.h> includes this header and states the conventions. */
 #ifndef COORD_KEEP_H
 #define COORD_KEEP_H

@@ -1,4 +1,4 @@
-/* coord/quota.h - quotas on subtrees and on principals (docs/quotas.md).
+/* coord/quota.h - quotas on subtrees and on principals (docs/operate/quotas.md).
  * <coord/coord.h> includes this header and states the conventions. */
 #ifndef COORD_QUOTA_H
 #define COORD_QUOTA_H

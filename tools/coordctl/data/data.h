@@ -1,4 +1,4 @@
-/* data.h - the commands that move, compare and search data (docs/data.md). */
+/* data.h - the commands that move, compare and search data (docs/use/data.md). */
 #ifndef COORDCTL_DATA_DATA_H
 #define COORDCTL_DATA_DATA_H
 
