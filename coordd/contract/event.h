@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "coordd/paxos/entry.h"
+#include "coordd/contract/entry.h"
 #include "libcoord/base/bytes.h"
 
 enum replica_event_kind {

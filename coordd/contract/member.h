@@ -4,7 +4,7 @@
 
 #include <stdint.h>
 
-#include "coordd/paxos/cell_config.h"
+#include "coordd/contract/cell_config.h"
 
 enum {
     REPLICA_MEMBERS_MAX = CELL_MEMBERS_MAX,

@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "coordd/contract/cell_config.h"
 #include "coordd/contract/checkpoint_about.h"
 #include "coordd/contract/chunk.h"
 #include "coordd/main/clock.h"
-#include "coordd/paxos/cell_config.h"
 #include "coordd/storage/pending_io.h"
 #include "libcoord/base/units.h"
 

@@ -12,7 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "coordd/paxos/cell_config.h"
+#include "coordd/contract/cell_config.h"
 
 #define SUFFIX_FORMAT "%Y%m%dT%H%M%SZ.backup"
 

@@ -7,12 +7,12 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "coordd/contract/cell_config.h"
 #include "coordd/main/exit_codes.h"
 #include "coordd/main/say.h"
 #include "coordd/main/serve.h"
 #include "coordd/main/spool.h"
 #include "coordd/main/text.h"
-#include "coordd/paxos/cell_config.h"
 #include "tools/progress/progress.h"
 
 struct verifier {

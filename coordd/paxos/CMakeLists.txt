@@ -1,7 +1,3 @@
-# The contract shares the member list with rpc and storage.
-add_library(coord_cell_config STATIC cell_config.c)
-target_link_libraries(coord_cell_config PUBLIC coord_base PRIVATE coord_flags)
-
 add_library(coord_paxos STATIC
     acceptor.c
     effects.c
@@ -23,4 +19,4 @@ add_library(coord_paxos STATIC
     start.c
     view.c
 )
-target_link_libraries(coord_paxos PUBLIC coord_cell_config coord_base PRIVATE coord_flags)
+target_link_libraries(coord_paxos PUBLIC coord_contract coord_base PRIVATE coord_flags)

@@ -5,7 +5,7 @@
 #ifndef COORD_PAXOS_LOG_H
 #define COORD_PAXOS_LOG_H
 
-#include "coordd/paxos/entry.h"
+#include "coordd/contract/entry.h"
 
 struct log {
     struct log_entry *ring; /* owned, with the references in it */

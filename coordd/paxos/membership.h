@@ -13,7 +13,7 @@
 #ifndef COORD_PAXOS_MEMBERSHIP_H
 #define COORD_PAXOS_MEMBERSHIP_H
 
-#include "coordd/paxos/cell_config.h"
+#include "coordd/contract/cell_config.h"
 #include "coordd/paxos/quorum.h"
 #include "libcoord/base/bytes.h"
 

@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-#include "coordd/paxos/entry.h"
+#include "coordd/contract/entry.h"
 
 enum message_kind {
     MESSAGE_PREPARE = 1,

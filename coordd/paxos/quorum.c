@@ -1,7 +1,7 @@
 /* quorum.c - see quorum.h. */
 #include "coordd/paxos/quorum.h"
 
-#include "coordd/paxos/cell_config.h"
+#include "coordd/contract/cell_config.h"
 #include "libcoord/base/check.h"
 
 bool quorums_init(struct quorums *q, uint32_t members_count, uint32_t prepare, uint32_t accept)

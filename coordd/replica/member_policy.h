@@ -12,7 +12,7 @@
 #define COORD_REPLICA_MEMBER_POLICY_H
 
 #include "coord/v1/coord.pb-c.h"
-#include "coordd/paxos/cell_config.h"
+#include "coordd/contract/cell_config.h"
 #include "libcoord/base/err.h"
 
 enum {

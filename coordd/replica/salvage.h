@@ -11,8 +11,8 @@
 #ifndef COORD_REPLICA_SALVAGE_H
 #define COORD_REPLICA_SALVAGE_H
 
-#include "coordd/paxos/cell_config.h"
-#include "coordd/paxos/entry.h"
+#include "coordd/contract/cell_config.h"
+#include "coordd/contract/entry.h"
 #include "coordd/state/state.h"
 
 struct salvage {

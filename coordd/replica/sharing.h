@@ -9,7 +9,7 @@
 #ifndef COORD_REPLICA_SHARING_H
 #define COORD_REPLICA_SHARING_H
 
-#include "coordd/paxos/cell_config.h"
+#include "coordd/contract/cell_config.h"
 #include "coordd/state/revocations.h"
 
 struct replica;

@@ -6,12 +6,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "coordd/contract/cell_config.h"
 #include "coordd/contract/chunk.h"
 #include "coordd/main/backup_folder.h"
 #include "coordd/main/config.h"
 #include "coordd/main/exit_codes.h"
 #include "coordd/main/verify.h"
-#include "coordd/paxos/cell_config.h"
 #include "coordd/storage/backup_writer.h"
 #include "tests/support/runner.h"
 

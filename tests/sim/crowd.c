@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "coordd/paxos/cell_config.h"
+#include "coordd/contract/cell_config.h"
 #include "coordd/service/budget.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"

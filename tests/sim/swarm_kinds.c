@@ -1,7 +1,7 @@
 /* swarm_kinds.c - see swarm_kinds.h. */
 #include "tests/sim/swarm_kinds.h"
 
-#include "coordd/paxos/cell_config.h"
+#include "coordd/contract/cell_config.h"
 
 #include "tests/sim/draw.h"
 

@@ -1,6 +1,6 @@
 /* entry.h - one slot of the log. */
-#ifndef COORD_PAXOS_ENTRY_H
-#define COORD_PAXOS_ENTRY_H
+#ifndef COORD_CONTRACT_ENTRY_H
+#define COORD_CONTRACT_ENTRY_H
 
 #include <stdint.h>
 
@@ -11,7 +11,7 @@ enum entry_kind {
     ENTRY_NOOP = 1,         /* fills a slot for which phase 1 found nothing */
     ENTRY_LEADER_START = 2, /* the barrier: everything of earlier ballots lies before it; its value
                                is its ballot, 8 bytes little-endian */
-    ENTRY_FOUND = 3,        /* binds member ids to data directories (membership.h) */
+    ENTRY_FOUND = 3,        /* binds member ids to data directories (paxos/membership.h) */
     ENTRY_OPEN = 4,         /* every member holds ENTRY_FOUND durably: clients may be served */
     ENTRY_BATCH = 5,        /* opaque to consensus: commands of the state machine */
     ENTRY_MEMBERS = 6,      /* the next member list (cell_config.h) */

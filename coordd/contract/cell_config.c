@@ -1,5 +1,5 @@
 /* cell_config.c - see cell_config.h. The encodings are in docs/internals/storage-format.md. */
-#include "coordd/paxos/cell_config.h"
+#include "coordd/contract/cell_config.h"
 
 #include <string.h>
 

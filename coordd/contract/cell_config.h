@@ -1,11 +1,12 @@
 /* cell_config.h - the member list: the one replicated configuration of a cell.
  *
- * Consensus owns it (membership.h); everything else reads it. It is the value of ENTRY_MEMBERS.
- * A member keeps its place in `members` while it is listed, and masks have one bit per place.
+ * Consensus owns it (paxos/membership.h); everything else reads it. It is the value of
+ * ENTRY_MEMBERS. A member keeps its place in `members` while it is listed, and masks have one bit
+ * per place.
  *
  * Pure. */
-#ifndef COORD_PAXOS_CELL_CONFIG_H
-#define COORD_PAXOS_CELL_CONFIG_H
+#ifndef COORD_CONTRACT_CELL_CONFIG_H
+#define COORD_CONTRACT_CELL_CONFIG_H
 
 #include "libcoord/base/bytes.h"
 
