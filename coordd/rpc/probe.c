@@ -72,7 +72,7 @@ static void ask(grpc_call *call, grpc_completion_queue *queue, struct exchange *
     x->answer = status == GRPC_STATUS_OK ? unpack_answer(answer) : NULL;
     (void)snprintf(x->error, sizeof x->error, "%.*s", (int)GRPC_SLICE_LENGTH(details),
                    (const char *)GRPC_SLICE_START_PTR(details));
-    /* gRPC has no status code for it; tests/e2e/test_join.py pins the words. */
+    /* gRPC has no status code for it; tests/e2e/members/test_join.py pins the words. */
     x->connected = strstr(x->error, "failed to connect") == NULL;
     x->unauthenticated = status == GRPC_STATUS_UNAUTHENTICATED;
     grpc_byte_buffer_destroy(request);

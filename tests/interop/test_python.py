@@ -14,7 +14,7 @@ import unittest
 
 sys.dont_write_bytecode = True
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(os.path.dirname(HERE), "e2e"))
+sys.path.insert(0, os.path.join(os.path.dirname(HERE), "e2e/support"))
 import cell
 from session import (CALL_S, Session, channel_to, command, coord, execute, grpc, health, printable,
                      status_name, unary)

@@ -1,5 +1,5 @@
-/* test_command.c - commands under a lock. tests/e2e/test_guardian.py tests the timing of the same
- * code through coordctl. */
+/* test_command.c - commands under a lock. tests/e2e/coordctl/test_guardian.py tests the timing of
+ * the same code through coordctl. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <signal.h>

@@ -1,4 +1,4 @@
-/* Backup files, their folder and their settings. tests/e2e/test_backup.py has the servers. */
+/* Backup files, their folder and their settings. tests/e2e/disk/test_backup.py has the servers. */
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <stdio.h>

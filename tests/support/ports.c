@@ -49,7 +49,7 @@ static bool is_free(int port)
     return free;
 }
 
-/* Keeps other tests (tests/e2e/cell.py does the same) from choosing the port before anybody
+/* Keeps other tests (tests/e2e/support/cell.py does the same) from choosing the port before anybody
  * listens there. The name is in no file system, and ends with this process, which is why
  * nobody closes the socket. -1: another test has it. */
 static int reserve(int port)

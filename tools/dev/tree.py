@@ -14,14 +14,15 @@ ROOT = os.path.dirname(os.path.dirname(HERE))
 
 
 def files(root, suffixes=None):
-    """Paths below root, sorted: tracked and new ones, none that git ignores."""
+    """Paths below root, sorted: tracked and new ones, no links, none that git ignores."""
     listed = subprocess.run(
         ["git", "-C", root, "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
         check=True, stdout=subprocess.PIPE, encoding="utf-8").stdout
     paths = sorted(set(listed.split("\0")) - {""})
     return [path for path in paths
             if (suffixes is None or path.endswith(suffixes))
-            and os.path.isfile(os.path.join(root, path))]
+            and os.path.isfile(os.path.join(root, path))
+            and not os.path.islink(os.path.join(root, path))]
 
 
 def c_files(root):
@@ -62,7 +63,7 @@ def tests(root):
             if path.startswith("tests/sim/"):
                 names.update("sim." + name for name in
                              re.findall(r"^(?:static )?\w[\w *]*?\b(\w+)\(", text, re.M))
-        elif re.fullmatch(r"tests/\w+/test_\w+\.py", path):
+        elif re.fullmatch(r"tests/(e2e/)?\w+/test_\w+\.py", path):
             module = path.rpartition("/")[2].removesuffix(".py")
             names.update(f"{module}.{name}" for name in
                          re.findall(r"^    def (test_\w+)\(", read(root, path), re.M))

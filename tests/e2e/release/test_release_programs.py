@@ -290,7 +290,7 @@ class Programs:
 
     def test_a_program_is_told_what_it_was(self):
         for name, lines in self.PROGRAMS.items():
-            self.compare(self.compile(name, os.path.join(cell.HERE, f"release/{name}.c")), lines)
+            self.compare(self.compile(name, os.path.join(cell.E2E, f"release/{name}.c")), lines)
 
     def compare(self, program, lines):
         def said(own, library):

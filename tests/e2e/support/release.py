@@ -2,7 +2,7 @@
 """The programs of earlier releases: built from this repository's own history, and kept in
 build/releases.
 
-    tests/e2e/release.py [VERSION...]    builds them, if they are not there; says where they are
+    tests/e2e/support/release.py [VERSION...]    builds them, if they are not there; says where they are
 
 Data that they stored is in tests/e2e/release, for clones whose history does not reach back."""
 
@@ -15,8 +15,8 @@ import sys
 import unittest
 from collections.abc import Iterator
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-ROOT = os.path.dirname(os.path.dirname(HERE))
+E2E = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+ROOT = os.path.dirname(os.path.dirname(E2E))
 TARGETS = ("coordd", "coordctl", "coord_shared")
 # By format: where the members of a stored cell expect each other.
 STORED_PORTS = {1: range(9471, 9474), 2: range(9474, 9475), 3: range(9475, 9478)}
@@ -42,7 +42,7 @@ class Release:
         self.commit = commit
         self.formats = formats  # the feature levels that it added
         self.level = formats[-1]
-        self.stored = os.path.join(HERE, "release", version + ".tar.xz")  # see release/make.py
+        self.stored = os.path.join(E2E, "release", version + ".tar.xz")  # see release/make.py
         self.tree = os.path.join(ROOT, "build/releases", version)
         self.include = os.path.join(self.tree, "libcoord/include")
         self.lib = os.path.join(self.tree, "build/release/lib")

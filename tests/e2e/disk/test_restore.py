@@ -408,7 +408,7 @@ class Secured(Case):
 
 
 class Asker(cell.Running):
-    """tests/e2e/asker.c"""
+    """tests/e2e/support/asker.c"""
 
     def __init__(self, *addresses):
         endpoints = ",".join(addresses)

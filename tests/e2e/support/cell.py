@@ -5,9 +5,13 @@ loopback ports. It knows their pids, kills by pid, and always cleans up.
 
 COORD_BIN names the folder with coordd and coordctl (default build/release/bin);
 the tests' own helpers are in ../tests beside it.
+
+Each folder of tests/e2e has a link to this file. `import cell` there makes the other modules of
+support/ importable, and the tests of the other folders.
 """
 
 import contextlib
+import glob
 import json
 import os
 import random
@@ -20,6 +24,9 @@ import tempfile
 import time
 import unittest
 
+E2E = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+sys.path += sorted(glob.glob(os.path.join(glob.escape(E2E), "[a-z]*", "")))
+
 import processes
 from processes import CALL_S, Running, deadline, run, spawn, until
 
@@ -30,8 +37,8 @@ processes_with = processes.processes_with
 state_of = processes.state_of
 stays = processes.stays
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-ROOT = os.path.dirname(os.path.dirname(HERE))
+HERE = os.path.join(E2E, "support")
+ROOT = os.path.dirname(os.path.dirname(E2E))
 BIN = os.path.abspath(os.environ.get("COORD_BIN", os.path.join(ROOT, "build/release/bin")))
 HELPERS = os.path.join(os.path.dirname(BIN), "tests")
 COORDD = os.path.join(BIN, "coordd")
@@ -411,7 +418,7 @@ class Cell:
 
 
 class Writer(Running):
-    """tests/e2e/writer.c: puts number after number below the prefix, until it is ended."""
+    """tests/e2e/support/writer.c: puts number after number below the prefix, until it is ended."""
 
     def __init__(self, own, prefix):
         super().__init__([WRITER, prefix, str(WRITER_S)], env=own.environment())
