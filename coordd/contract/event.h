@@ -1,7 +1,7 @@
 /* event.h - everything that can happen to a replica.
  *
  * With effects.h this is the whole contract between the pure core and the world
- * (the driver in coordd/main, or the simulator in tests/sim). One event goes in,
+ * (the driver in coordd/host, or the simulator in tests/sim). One event goes in,
  * effects come out; time and randomness come in with the event. Nothing in an
  * event is kept after the step unless the field says so.
  *

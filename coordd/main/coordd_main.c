@@ -9,13 +9,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "coordd/main/dev.h"
-#include "coordd/main/exit_codes.h"
-#include "coordd/main/new_epoch.h"
-#include "coordd/main/security.h"
+#include "coordd/admin/dev.h"
+#include "coordd/admin/init.h"
+#include "coordd/admin/new_epoch.h"
+#include "coordd/admin/verify.h"
+#include "coordd/host/exit_codes.h"
+#include "coordd/host/security.h"
 #include "coordd/main/serve.h"
-#include "coordd/main/text.h"
-#include "coordd/main/verify.h"
+#include "coordd/os/text.h"
 #include "libcoord/base/lookalike.h"
 
 #define EPOCH_OPTIONS                                                                \
@@ -145,7 +146,9 @@ static int run_join(int argc, char **argv, const struct store_options *storage)
     char why[SETTINGS_WHY_BYTES];
     if (config_join(argc, argv, &config, why) != ERR_OK)
         return wrong_usage(why);
-    return join_run(&config, storage);
+    struct serve_config serve;
+    int status = join_prepare(&config, storage, &serve);
+    return status == COORDD_EXIT_OK ? serve_run(&serve, storage) : status;
 }
 
 static int run_restore(int argc, char **argv, const struct store_options *storage)

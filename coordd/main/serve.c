@@ -16,18 +16,18 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "coordd/main/audit.h"
-#include "coordd/main/backups.h"
-#include "coordd/main/clock.h"
-#include "coordd/main/connection_quotas.h"
-#include "coordd/main/driver.h"
-#include "coordd/main/exit_codes.h"
-#include "coordd/main/load.h"
-#include "coordd/main/log.h"
-#include "coordd/main/relay.h"
-#include "coordd/main/reloader.h"
-#include "coordd/main/security.h"
-#include "coordd/main/watchdog.h"
+#include "coordd/host/audit.h"
+#include "coordd/host/backup/backups.h"
+#include "coordd/host/connection_quotas.h"
+#include "coordd/host/driver.h"
+#include "coordd/host/exit_codes.h"
+#include "coordd/host/load.h"
+#include "coordd/host/reloader.h"
+#include "coordd/host/security.h"
+#include "coordd/host/watchdog.h"
+#include "coordd/os/clock.h"
+#include "coordd/os/log.h"
+#include "coordd/os/relay.h"
 #include "coordd/replica/member_admin.h"
 #include "coordd/state/acl.h"
 #include "libcoord/base/check.h"
@@ -150,13 +150,6 @@ static const char *listen_address(const struct serve *s)
                     log_text("text", "--address is ignored, because this member has joined "
                                      "already; change its address with `coordctl member move`"));
     return s->config->listen[0] != '\0' ? s->config->listen : listed;
-}
-
-int exit_for_rpc(enum rpc_result result)
-{
-    if (result == RPC_ADDRESS_TAKEN)
-        return COORDD_EXIT_PORT_TAKEN;
-    return result == RPC_ADDRESS_ABSENT ? COORDD_EXIT_NO_ADDRESS : COORDD_EXIT_OTHER;
 }
 
 /* Debian maps a machine's own name to 127.0.1.1. Listening on all interfaces instead would expose

@@ -10,18 +10,16 @@
 #include <grpc/grpc.h>
 #include <stdatomic.h>
 
-#include "coordd/rpc/address.h"
-#include "coordd/rpc/admission.h"
-#include "coordd/rpc/intake.h"
-#include "coordd/rpc/resolver.h"
+#include "coordd/net/address.h"
+#include "coordd/net/admission.h"
+#include "coordd/net/intake.h"
+#include "coordd/net/resolver.h"
 #include "coordd/rpc/rpc.h"
 #include "libcoord/base/list.h"
 
 enum {
     /* Calls that may arrive in one instant without waiting for our next round. */
     RPC_ACCEPTS_POSTED = 8,
-    /* An unusual number on purpose: admission.c recognises members by it. */
-    RPC_METADATA_BYTES_MAX = 16 * 1024 + 67,
     RPC_PEER_TIMEOUT_MS = 1000, /* for the answer to a ping */
     RPC_LINK_NOTE_BYTES = 768,
     RPC_PEERS_MAX = CELL_MEMBERS_MAX + RPC_GUESTS_MAX,
@@ -141,7 +139,6 @@ struct rpc {
     struct buffer joined; /* for messages that arrive in pieces */
 };
 
-int64_t rpc_now_ns(void); /* CLOCK_BOOTTIME */
 void rpc_emit(struct rpc *rpc, struct replica_event *event);
 void rpc_tell(struct rpc *rpc, enum rpc_note note, uint32_t peer, const char *text);
 void rpc_tell_refusal(void *rpc, const char *from, const char *who, const char *reason);

@@ -4,7 +4,7 @@
 #define COORD_RPC_PROBE_H
 
 #include "coordd/contract/member.h"
-#include "coordd/rpc/tls.h"
+#include "coordd/net/tls.h"
 #include "libcoord/base/join_token.h"
 
 enum { PROBE_TEXT_BYTES = 512 };

@@ -22,7 +22,8 @@
 
 #include "coordd/contract/effects.h"
 #include "coordd/contract/member.h"
-#include "coordd/rpc/tls.h"
+#include "coordd/net/net.h"
+#include "coordd/net/tls.h"
 #include "libcoord/base/err.h"
 
 enum {
@@ -56,18 +57,6 @@ enum {
      * writing to their streams. The next round goes on with the rest. */
     RPC_SLICE_MS = 5,
     RPC_UNREAD_MS_MAX = 3000, /* see rpc_unread_ns */
-
-    RPC_WHY_BYTES = 256,
-    RPC_ADDRESSES_BYTES = 512, /* a longer list is cut */
-};
-
-enum rpc_result {
-    RPC_OK = 0,
-    RPC_ADDRESS_INVALID, /* not host:port */
-    RPC_ADDRESS_TAKEN,   /* another process listens there */
-    RPC_ADDRESS_ABSENT,  /* no interface has the address, or the name does not resolve */
-    RPC_ADDRESS_FAILED,  /* the system refuses for another reason */
-    RPC_GRPC_UNFIT,      /* this version of gRPC fails the self-test */
 };
 
 enum rpc_note {
@@ -82,8 +71,6 @@ enum rpc_note {
 typedef void rpc_take_event(void *context, struct replica_event *event);
 /* For the log file. `peer` is a member id or 0. */
 typedef void rpc_take_note(void *context, enum rpc_note note, uint32_t peer, const char *text);
-/* For the audit log; called from any thread. `who` may be empty, or only claimed. */
-typedef void rpc_take_refusal(void *context, const char *from, const char *who, const char *reason);
 
 /* The most connections that the principal may have; called from any thread. */
 typedef uint64_t rpc_connection_quota(void *context, const char *principal);
@@ -106,13 +93,6 @@ struct rpc_options {
     rpc_take_event *take_event;
     rpc_take_note *take_note; /* may be NULL */
     void *context;
-};
-
-/* The TCP addresses of the listening sockets, as comma-separated IP:port. */
-struct rpc_addresses {
-    char bound[RPC_ADDRESSES_BYTES];
-    char absent[RPC_ADDRESSES_BYTES]; /* bound in advance: no interface had them */
-    bool loopback_only;               /* a name other than localhost has only loopback addresses */
 };
 
 struct rpc;

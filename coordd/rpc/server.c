@@ -11,8 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "coordd/net/door.h"
 #include "coordd/rpc/credentials.h"
-#include "coordd/rpc/door.h"
 #include "coordd/rpc/internal.h"
 #include "libcoord/base/avl.h"
 #include "libcoord/base/check.h"

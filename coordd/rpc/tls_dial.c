@@ -11,8 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "coordd/os/thread.h"
 #include "coordd/rpc/internal.h"
-#include "coordd/rpc/thread.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 

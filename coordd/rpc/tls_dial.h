@@ -5,8 +5,8 @@
 
 #include <grpc/grpc.h>
 
-#include "coordd/rpc/address.h"
-#include "coordd/rpc/tls.h"
+#include "coordd/net/address.h"
+#include "coordd/net/tls.h"
 
 enum { TLS_DIAL_CONNECT_MS = 1500, TLS_DIAL_HANDSHAKE_MS = 3000 };
 

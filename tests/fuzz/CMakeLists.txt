@@ -56,7 +56,7 @@ coord_fuzz(http2 PARTS LIBS coord)
 
 # Files and command lines.
 coord_fuzz(wal_scan PARTS LIBS coord_storage)
-coord_fuzz(config LIBS coord_main)
+coord_fuzz(config LIBS coord_settings)
 coord_fuzz(arguments LIBS coordctl_parts)
 coord_fuzz(txn_script LIBS coordctl_parts)
 

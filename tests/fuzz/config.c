@@ -1,7 +1,7 @@
 /* config.c - what coordd is told: a configuration file, and command lines. The first
  * byte says which; the words of a command line stand on lines of their own. */
 #define _GNU_SOURCE
-#include "coordd/main/config.h"
+#include "coordd/settings/config.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,10 +4,8 @@ target_link_libraries(coord_rpc_bench
     PUBLIC coord_rpc coord_base coord_cert coord_grpc
     PRIVATE coord_flags coord_runner)
 
-coord_test(test_address LIBS coord_rpc)
 coord_test(test_door LIBS coord_rpc_bench)
 coord_test(test_tls LIBS coord_rpc_bench)
-coord_test(test_listen LIBS coord_rpc)
 coord_test(test_stream LIBS coord_rpc_bench)
 coord_test(test_slow_readers LIBS coord_rpc_bench)
 coord_test(test_links LIBS coord_rpc_bench)

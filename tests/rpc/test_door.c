@@ -12,7 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "coordd/rpc/door.h"
+#include "coordd/net/door.h"
 #include "libcoord/base/check.h"
 #include "tests/rpc/secure.h"
 #include "tests/support/ports.h"

@@ -10,7 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "coordd/rpc/tls_socket.h"
+#include "coordd/net/tls_socket.h"
 #include "libcoord/base/check.h"
 #include "tests/rpc/secure.h"
 #include "tests/support/runner.h"

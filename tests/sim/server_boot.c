@@ -1,5 +1,5 @@
 /* server_boot.c - a server starts: what its disk holds becomes a replica. The part
- * that coordd/main/load.c plays. */
+ * that coordd/host/load.c plays. */
 #include <inttypes.h>
 
 #include "libcoord/base/check.h"

@@ -256,9 +256,9 @@ class Interfaces:
         self.assertEqual(options(before) - options(now), set())
 
     def test_each_exit_code_of_a_server_means_what_it_did(self):
-        header = "coordd/main/exit_codes.h"
         codes = [dict(re.findall(r"(COORDD_EXIT_\w+) = (\d+)", read(top, header)))
-                 for top in (self.OLD.tree, cell.ROOT)]
+                 for top, header in ((self.OLD.tree, "coordd/main/exit_codes.h"),
+                                     (cell.ROOT, "coordd/host/exit_codes.h"))]
         self.assertEqual(len(codes[0]), self.COUNTS["exit codes"])
         self.assertEqual(codes[1], {**codes[1], **codes[0]})
 

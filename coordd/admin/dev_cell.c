@@ -1,0 +1,363 @@
+/* dev_cell.c - see dev_cell.h. */
+#define _GNU_SOURCE
+#include "coordd/admin/dev_cell.h"
+
+#include <arpa/inet.h>
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "coordd/host/exit_codes.h"
+#include "coordd/net/address.h"
+#include "coordd/os/memory.h"
+#include "coordd/os/random.h"
+#include "libcoord/base/check.h"
+#include "libcoord/base/units.h"
+
+_Static_assert(DEV_PATH_BYTES_MAX >= PATH_MAX, "realpath writes as much");
+
+enum {
+    FILE_NAME_BYTES_MAX = DEV_PATH_BYTES_MAX + 32,
+    EXEC_FAILED = 127, /* what shells say */
+};
+/* All members are in one file system. */
+static const char reserve_option[] = "--reserve-mib", reserve_mib[] = "4";
+/* ... and on one machine. */
+static const char state_option[] = "--state-mib";
+
+static int complain(const char *what, const char *why)
+{
+    (void)fprintf(stderr, "coordd dev: %s: %s\n", what, why);
+    return COORDD_EXIT_OTHER;
+}
+
+static int complain_errno(const char *path)
+{
+    int error = errno;
+    int status = complain(path, strerror(error));
+    return error == EACCES ? COORDD_EXIT_DENIED : status;
+}
+
+bool dev_quote(const char *word, char *out, size_t out_bytes)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-+:,@%";
+    size_t length = 0;
+    bool quote = word[0] == '\0' || word[strspn(word, plain)] != '\0';
+    if (!quote) {
+        if (strlen(word) >= out_bytes)
+            return false;
+        memcpy(out, word, strlen(word) + 1);
+        return true;
+    }
+    if (out_bytes < 3)
+        return false;
+    out[length++] = '\'';
+    for (const char *c = word; *c != '\0'; c++) {
+        const char *piece = *c == '\'' ? "'\\''" : NULL;
+        size_t needs = piece == NULL ? 1 : strlen(piece);
+        if (length + needs + 2 > out_bytes)
+            return false;
+        memcpy(out + length, piece == NULL ? c : piece, needs);
+        length += needs;
+    }
+    out[length++] = '\'';
+    out[length] = '\0';
+    return true;
+}
+
+/* ---- the plan: DIR/cell ---- */
+
+static int write_plan(const struct dev_cell *c, const char *path)
+{
+    char cell[2 * REPLICA_CELL_ID_BYTES + 1], fresh[FILE_NAME_BYTES_MAX + 8];
+    hex_encode(c->id, sizeof c->id, cell);
+    (void)snprintf(fresh, sizeof fresh, "%s.new", path);
+    FILE *file = fopen(fresh, "we");
+    if (file == NULL)
+        return complain_errno(fresh);
+    bool written =
+        fprintf(file,
+                "# Written by `coordd dev`. The members are in the directories 1, 2, ...\n"
+                "cell = %s\nport = %u\nmembers = %" PRIu32 "\n",
+                cell, c->port, c->members_count) > 0;
+    written = fflush(file) == 0 && written;
+    written = fsync(fileno(file)) == 0 && written;
+    written = fclose(file) == 0 && written;
+    if (!written || rename(fresh, path) != 0)
+        return complain_errno(path);
+    return COORDD_EXIT_OK;
+}
+
+static int read_plan(struct dev_cell *c, const char *path, bool *ret_found)
+{
+    char cell[SETTING_TEXT_BYTES_MAX] = "", why[SETTINGS_WHY_BYTES];
+    uint64_t port = 0, members = 0;
+    const struct setting settings[] = {
+        {.key = "cell", .kind = SETTING_TEXT, .in_file = true, .value = cell},
+        {"port", SETTING_NUMBER, true, &port, 1, UINT16_MAX},
+        {"members", SETTING_NUMBER, true, &members, 1, REPLICA_MEMBERS_MAX},
+    };
+    enum err e = settings_take_file(settings, sizeof settings / sizeof settings[0], path, why);
+    *ret_found = e != ERR_NO_NODE;
+    if (e == ERR_NO_NODE)
+        return COORDD_EXIT_OK;
+    if (e != ERR_OK) {
+        (void)fprintf(stderr, "coordd dev: %s\n", why);
+        return COORDD_EXIT_OTHER;
+    }
+    if (!config_parse_cell(cell, c->id))
+        return complain(path, "cell: expected 32 hexadecimal digits");
+    if (port != c->port || members != c->members_count) {
+        (void)fprintf(stderr,
+                      "coordd dev: %s holds a cell of %" PRIu64 " members starting at port %" PRIu64
+                      "; use --port %" PRIu64 " --members %" PRIu64 ", or another directory\n",
+                      c->dir, members, port, port, members);
+        return COORDD_EXIT_MISMATCH;
+    }
+    return COORDD_EXIT_OK;
+}
+
+static int name_member(const struct dev_cell *c, struct dev_member *m, uint32_t id)
+{
+    char executable[DEV_PATH_BYTES_MAX + 64], dir[DEV_PATH_BYTES_MAX + 64];
+    m->id = id;
+    (void)snprintf(m->address, sizeof m->address, "127.0.0.1:%" PRIu32, c->port + id - 1);
+    (void)snprintf(m->dir, sizeof m->dir, "%s/%" PRIu32, c->dir, id);
+    if (!dev_quote(c->executable, executable, sizeof executable) ||
+        !dev_quote(m->dir, dir, sizeof dir))
+        return complain(c->dir, "the name is too long");
+    (void)snprintf(m->command, sizeof m->command, "%s serve --dir %s %s %s %s %s%s", executable,
+                   dir, reserve_option, reserve_mib, state_option, c->state_mib,
+                   c->tls ? " --tls require" : "");
+    return COORDD_EXIT_OK;
+}
+
+/* ---- members that changed since the founding ---- */
+
+/* A directory that does not open is skipped; its server reports why. */
+static void take_newer_list(const struct dev_cell *c, const char *name, struct cell_config *list)
+{
+    char path[DEV_PATH_BYTES_MAX + NAME_MAX + 2];
+    struct store *store = NULL;
+    struct member_record record;
+    (void)snprintf(path, sizeof path, "%s/%s", c->dir, name);
+    if (store_open(path, NULL, &store, NULL, 0) != STORE_OK)
+        return;
+    store_record(store, &record);
+    bool newer = record.list.epoch != list->epoch ? record.list.epoch > list->epoch
+                                                  : record.list.version > list->version;
+    if (newer && store_expect(store, c->id, 0) == STORE_OK)
+        *list = record.list;
+    store_close(store);
+}
+
+/* Replaces the founders by the servers of the newest list in DIR/1, DIR/2, ... */
+static int follow_member_list(struct dev_cell *c)
+{
+    struct cell_config list = {.version = 0};
+    DIR *entries = opendir(c->dir);
+    if (entries == NULL)
+        return complain_errno(c->dir);
+    for (const struct dirent *e; (e = readdir(entries)) != NULL;)
+        if (e->d_name[strspn(e->d_name, "0123456789")] == '\0')
+            take_newer_list(c, e->d_name, &list);
+    (void)closedir(entries);
+    c->founded = list.version != 0;
+    if (!c->founded)
+        return COORDD_EXIT_OK;
+    c->members_count = 0;
+    for (uint32_t i = 0; i < CELL_MEMBERS_MAX; i++) {
+        char path[FILE_NAME_BYTES_MAX];
+        if ((cell_servers(&list) >> i & 1) == 0)
+            continue;
+        struct dev_member *m = &c->members[c->members_count++];
+        int status = name_member(c, m, list.members[i].id);
+        if (status != COORDD_EXIT_OK)
+            return status;
+        memcpy(m->address, list.members[i].address, sizeof m->address);
+        (void)snprintf(path, sizeof path, "%s/log.db", m->dir);
+        m->external = access(path, F_OK) != 0 && errno == ENOENT;
+    }
+    return COORDD_EXIT_OK;
+}
+
+/* ---- the directory ---- */
+
+/* With its parents. made[i]: what the first i bytes of the path name was not there; to be all
+ * false before. */
+static bool make_directory(const char *path, bool made[DEV_PATH_BYTES_MAX])
+{
+    char part[DEV_PATH_BYTES_MAX];
+    size_t length = strlen(path);
+    for (size_t end = 1; end <= length; end++) {
+        if (end < length && path[end] != '/')
+            continue;
+        (void)snprintf(part, sizeof part, "%.*s", (int)end, path);
+        made[end] = mkdir(part, 0700) == 0;
+        if (!made[end] && errno != EEXIST)
+            return false;
+    }
+    return true;
+}
+
+/* What make_directory made, unless something is in it now. */
+static void remove_directory(const char *path, const bool made[DEV_PATH_BYTES_MAX])
+{
+    char part[DEV_PATH_BYTES_MAX];
+    for (size_t end = strlen(path); end > 0; end--) {
+        if (!made[end])
+            continue;
+        (void)snprintf(part, sizeof part, "%.*s", (int)end, path);
+        (void)rmdir(part);
+    }
+}
+
+/* In the directory, which is there. */
+static int plan(struct dev_cell *c, const char *dir)
+{
+    char path[FILE_NAME_BYTES_MAX];
+    bool found = false;
+    if (realpath(dir, c->dir) == NULL)
+        return complain_errno(dir);
+    (void)snprintf(path, sizeof path, "%s/certs/dev", c->dir);
+    c->tls |= access(path, F_OK) == 0; /* a closed cell stays closed */
+    (void)snprintf(path, sizeof path, "%s/cell", c->dir);
+    if (access(path, R_OK) != 0 && errno == EACCES)
+        return complain_errno(path);
+    int status = read_plan(c, path, &found);
+    for (uint32_t i = 0; status == COORDD_EXIT_OK && i < c->members_count; i++)
+        status = name_member(c, &c->members[i], i + 1);
+    if (status == COORDD_EXIT_OK && found)
+        status = follow_member_list(c);
+    if (status == COORDD_EXIT_OK)
+        status = dev_cell_check_ports(c);
+    if (status != COORDD_EXIT_OK || found)
+        return status;
+    random_fill(c->id, sizeof c->id);
+    return write_plan(c, path);
+}
+
+int dev_cell_plan(struct dev_cell *c, const struct dev_config *config)
+{
+    bool made[DEV_PATH_BYTES_MAX] = {false};
+    memset(c, 0, sizeof *c);
+    c->tls = config->tls;
+    c->port = config->port;
+    c->members_count = config->members_count;
+    (void)snprintf(c->state_mib, sizeof c->state_mib, "%" PRIu64,
+                   memory_bytes("") / MIB / 2 / c->members_count);
+    ssize_t length = readlink("/proc/self/exe", c->executable, sizeof c->executable - 1);
+    if (length < 0)
+        return complain_errno("/proc/self/exe");
+    int status =
+        make_directory(config->dir, made) ? plan(c, config->dir) : complain_errno(config->dir);
+    if (status != COORDD_EXIT_OK)
+        remove_directory(config->dir, made);
+    return status;
+}
+
+/* ---- processes ---- */
+
+int dev_cell_check_ports(const struct dev_cell *c)
+{
+    for (uint32_t i = 0; i < c->members_count; i++) {
+        struct address address;
+        struct sockaddr_in at = {.sin_family = AF_INET};
+        if (c->members[i].external || !address_parse(c->members[i].address, &address) ||
+            inet_pton(AF_INET, address.host, &at.sin_addr) != 1)
+            continue;
+        at.sin_port = htons(address.port);
+        int yes = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        if (fd < 0)
+            return complain_errno("socket");
+        (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
+        int failure = bind(fd, (struct sockaddr *)&at, sizeof at) == 0 ? 0 : errno;
+        (void)close(fd);
+        if (failure == EADDRINUSE) {
+            (void)fprintf(stderr, "coordd dev: port %" PRIu32 " is taken by another process\n",
+                          (uint32_t)address.port);
+            return COORDD_EXIT_PORT_TAKEN;
+        }
+        if (failure != 0)
+            return complain(c->members[i].address, strerror(failure));
+    }
+    return COORDD_EXIT_OK;
+}
+
+int dev_cell_initialise(const struct dev_cell *c, const struct store_options *storage)
+{
+    struct store_identity identity;
+    memset(&identity, 0, sizeof identity);
+    memcpy(identity.cell, c->id, sizeof identity.cell);
+    (void)snprintf(identity.cell_name, sizeof identity.cell_name, "local");
+    identity.members_count = c->members_count;
+    for (uint32_t i = 0; i < c->members_count; i++) {
+        identity.members[i].id = c->members[i].id;
+        memcpy(identity.members[i].address, c->members[i].address, REPLICA_ADDRESS_BYTES_MAX + 1);
+    }
+    for (uint32_t i = 0; i < c->members_count; i++) {
+        char why[SETTINGS_WHY_BYTES] = "";
+        identity.self = c->members[i].id;
+        identity.incarnation = random_incarnation();
+        enum store_result result =
+            store_initialise(c->members[i].dir, &identity, storage, why, sizeof why);
+        if (result != STORE_OK && result != STORE_EXISTS) {
+            (void)complain(store_result_text(result), why);
+            return exit_for_store(result);
+        }
+    }
+    return COORDD_EXIT_OK;
+}
+
+/* In the child; there is nobody to tell but the log. */
+_Noreturn static void become_member(const struct dev_cell *c, const struct dev_member *m,
+                                    pid_t parent, int log)
+{
+    sigset_t none;
+    (void)sigemptyset(&none);
+    (void)sigprocmask(SIG_SETMASK, &none, NULL);
+    (void)signal(SIGPIPE, SIG_DFL);
+    /* The cell is for trying out: it goes when we go, in whatever way. */
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (getppid() != parent)
+        _exit(EXEC_FAILED);
+    int null = open("/dev/null", O_RDONLY);
+    (void)dup2(null, STDIN_FILENO);
+    (void)dup2(log, STDOUT_FILENO);
+    (void)dup2(log, STDERR_FILENO);
+    (void)execl(c->executable, c->executable, "serve", "--dir", m->dir, reserve_option, reserve_mib,
+                state_option, c->state_mib, c->tls ? "--tls" : NULL, "require", (char *)NULL);
+    _exit(EXEC_FAILED);
+}
+
+int dev_cell_start(struct dev_cell *c, struct dev_member *m)
+{
+    char path[FILE_NAME_BYTES_MAX];
+    (void)snprintf(path, sizeof path, "%s/log", m->dir);
+    int log = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    if (log < 0)
+        return complain_errno(path);
+    (void)fchmod(log, 0600); /* it may exist already */
+    pid_t parent = getpid();
+    (void)fflush(NULL);
+    m->pid = fork();
+    if (m->pid == 0)
+        become_member(c, m, parent, log);
+    (void)close(log);
+    if (m->pid < 0) {
+        m->pid = 0;
+        return complain_errno("fork");
+    }
+    return COORDD_EXIT_OK;
+}

@@ -1,0 +1,87 @@
+/* epoch_config.c - see epoch_config.h. */
+#include "coordd/admin/epoch_config.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "coordd/host/exit_codes.h"
+#include "coordd/os/say.h"
+#include "coordd/state/epoch.h"
+
+static enum err refuse(char *why, const char *text)
+{
+    (void)snprintf(why, SETTINGS_WHY_BYTES, "%s", text);
+    return ERR_INVALID;
+}
+
+/* Each command has two settings of its own. */
+static enum err parse(int argc, char **argv, const struct setting own[2], struct epoch_config *c,
+                      char *why)
+{
+    uint64_t wait_ms = 0;
+    bool no_wait = false;
+    const struct setting settings[] = {
+        own[0],
+        own[1],
+        {.key = "dir", .kind = SETTING_PATH, .value = c->dir},
+        {.key = "address", .kind = SETTING_TEXT, .value = c->address},
+        {.key = "cell", .kind = SETTING_TEXT, .value = c->cell},
+        {.key = "first", .kind = SETTING_FLAG, .value = &c->first},
+        {.key = "no_wait", .kind = SETTING_FLAG, .value = &no_wait},
+        {.key = "trust_clock", .kind = SETTING_FLAG, .value = &c->trusts_clock},
+        {"after", SETTING_NUMBER, false, &c->after, 1, EPOCH_MAX},
+        {"wait", SETTING_DURATION, false, &wait_ms, LIMIT_SESSION_TTL_MIN_MS,
+         LIMIT_SESSION_TTL_MAX_MS},
+    };
+    memset(c, 0, sizeof *c);
+    enum err e =
+        settings_take_arguments(settings, sizeof settings / sizeof settings[0], argc, argv, why);
+    if (e != ERR_OK)
+        return e;
+    if (c->dir[0] == '\0')
+        return refuse(why, "--dir is missing");
+    if (c->first && c->after != 0)
+        return refuse(why, "--first and --after cannot be combined");
+    if (no_wait && wait_ms != 0)
+        return refuse(why, "--wait and --no-wait cannot be combined");
+    if (wait_ms == 0 && !no_wait && c->clone[0] == '\0') /* a clone has had no clients */
+        wait_ms = LIMIT_SESSION_TTL_MAX_MS;
+    c->wait_ms = (uint32_t)wait_ms;
+    return c->address[0] == '\0' ? ERR_OK
+                                 : config_check_address("--address", c->address, false, why);
+}
+
+enum err config_restore(int argc, char **argv, struct epoch_config *ret, char *why)
+{
+    const struct setting own[] = {{.key = "FILE", .kind = SETTING_OPERAND, .value = ret->file},
+                                  {.key = "clone", .kind = SETTING_TEXT, .value = ret->clone}};
+    if (parse(argc, argv, own, ret, why) != ERR_OK)
+        return ERR_INVALID;
+    if (ret->address[0] == '\0')
+        return refuse(why, "--address is missing");
+    if (ret->file[0] == '\0')
+        return refuse(why, "the backup file is missing");
+    return config_check_name("--clone", ret->clone, why);
+}
+
+enum err config_recover(int argc, char **argv, struct epoch_config *ret, char *why)
+{
+    const struct setting own[] = {{.key = "look", .kind = SETTING_FLAG, .value = &ret->look},
+                                  {.key = "force", .kind = SETTING_FLAG, .value = &ret->force}};
+    if (parse(argc, argv, own, ret, why) != ERR_OK)
+        return ERR_INVALID;
+    return ret->look != ret->force ? ERR_OK : refuse(why, "give either --look or --force");
+}
+
+int epoch_config_check_cell(const struct epoch_config *c, const char *source,
+                            const uint8_t cell[REPLICA_CELL_ID_BYTES], const char *name)
+{
+    uint8_t expected[REPLICA_CELL_ID_BYTES];
+    char id[2 * REPLICA_CELL_ID_BYTES + 1];
+    if (c->cell[0] == '\0' || strcmp(c->cell, name) == 0 ||
+        (config_parse_cell(c->cell, expected) && memcmp(expected, cell, sizeof expected) == 0))
+        return COORDD_EXIT_OK;
+    hex_encode(cell, REPLICA_CELL_ID_BYTES, id);
+    return say_error(COORDD_EXIT_MISMATCH, "%s belongs to another cell: %s (%s), not %s", source,
+                     id, name, c->cell);
+}

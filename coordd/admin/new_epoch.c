@@ -1,0 +1,247 @@
+/* new_epoch.c - see new_epoch.h.
+ *
+ * The epoch is the next full second, and the directory is not committed before that second has
+ * begun. So a restore that starts after another has ended always gets a higher epoch. If an earlier
+ * clock was ahead, this one does not bound the lost numbers, and the epoch leaps. */
+#define _GNU_SOURCE
+#include "coordd/admin/new_epoch.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "coordd/contract/chunk.h"
+#include "coordd/host/exit_codes.h"
+#include "coordd/os/clock.h"
+#include "coordd/os/random.h"
+#include "coordd/os/say.h"
+#include "coordd/state/acl.h"
+#include "coordd/storage/access.h"
+#include "coordd/storage/checkpoint.h"
+#include "libcoord/base/units.h"
+#include "tools/progress/progress.h"
+
+enum { MS_PER_SECOND = 1000, JUST_BEGUN_S = 600 };
+
+/* ---- the plan ---- */
+
+/* Older data cannot show that the epoch of --after began on a fast clock. But if it did, a command
+ * that is repeated until it is accepted finds that epoch just begun. */
+static bool may_have_waited(const struct new_epoch *n)
+{
+    uint64_t after = n->config->after;
+    return after > n->written_ms / MS_PER_SECOND + JUST_BEGUN_S && n->time_s < after + JUST_BEGUN_S;
+}
+
+static int choose_epoch(const struct new_epoch *n, uint64_t *ret)
+{
+    const struct epoch_config *c = n->config;
+    uint64_t last = state_next_epoch_min(n->salvage.state) - 1;
+    uint64_t data_s = state_time_ms(n->salvage.state) / MS_PER_SECOND;
+    if (c->after != 0 && c->after < n->salvage.list.epoch)
+        return say_error(COORDD_EXIT_USAGE,
+                         "--after %" PRIu64 " is not the cell's last epoch: the data is already "
+                         "of epoch %" PRIu64,
+                         c->after, n->salvage.list.epoch);
+    bool ahead = state_is_ahead_of(n->salvage.state, n->written_ms);
+    /* The old cell's own clock was behind its epoch too, and so confirms this one. */
+    bool trusted = c->trusts_clock ||
+                   (ahead && c->after <= last && n->time_s >= n->written_ms / MS_PER_SECOND);
+    if (c->after > last)
+        last = c->after;
+    if (n->time_s <= last && !trusted)
+        return say_error(COORDD_EXIT_OTHER,
+                         "this machine's clock is behind epoch %" PRIu64 " by %" PRIu64
+                         " s; correct the clock, or give --trust-clock if it is right. Do not wait "
+                         "for that time or set the clock to it: numbers could be issued twice",
+                         last, last - n->time_s + 1);
+    if (n->time_s < data_s && !trusted)
+        return say_error(COORDD_EXIT_OTHER,
+                         "this machine's clock is behind the time of the data by %" PRIu64
+                         " s; correct the clock, or give --trust-clock if the cell's was wrong",
+                         data_s - n->time_s + 1);
+    *ret = trusted || ahead || may_have_waited(n) ? epoch_leap(last, n->time_s) : n->time_s;
+    if (*ret > EPOCH_MAX)
+        return say_error(COORDD_EXIT_OTHER,
+                         "this machine's clock or the last epoch is in the year 2242 or later");
+    return COORDD_EXIT_OK;
+}
+
+int new_epoch_plan(struct new_epoch *n, const char *address)
+{
+    int64_t wall_ms = clock_wall_ms();
+    n->time_s = (uint64_t)wall_ms / MS_PER_SECOND + 1;
+    n->begins_ns = clock_now_ns() + ms_to_ns(MS_PER_SECOND - wall_ms % MS_PER_SECOND);
+    struct epoch_terms terms = {
+        .time_s = n->time_s, .cell = n->identity.cell, .wait_ms = n->config->wait_ms};
+    struct cell_config *list = &n->record.list;
+    int status = choose_epoch(n, &terms.epoch);
+    if (status != COORDD_EXIT_OK)
+        return status;
+    n->identity.incarnation = random_incarnation();
+    if (!salvage_list(&n->salvage, terms.epoch, n->identity.incarnation, address, list))
+        return say_error(COORDD_EXIT_OTHER,
+                         "the cell has used up its member ids or configurations");
+    n->identity.self = list->members[0].id;
+    n->record.level = list->level;
+    n->record.chosen = list->voters_slot;
+    n->losses = state_begin_epoch(n->salvage.state, &terms);
+    const char *broken = state_check(n->salvage.state);
+    return broken == NULL ? COORDD_EXIT_OK
+                          : say_error(COORDD_EXIT_CORRUPT, "the state is damaged: %s", broken);
+}
+
+int new_epoch_announce(const struct new_epoch *n, const char *lost_writes)
+{
+    const struct state *state = n->salvage.state;
+    bool clone = n->config->clone[0] != '\0';
+    say("This machine's clock shows %s.", say_time(n->time_s * MS_PER_SECOND).text);
+    if (n->record.list.epoch > n->time_s)
+        say("An earlier clock may have been ahead, so the epoch leaps to %s.",
+            say_time(n->record.list.epoch * MS_PER_SECOND).text);
+    say("Promised:");
+    say("  - a consistent state of %" PRIu64 " nodes, in epoch %" PRIu64, state_nodes_count(state),
+        n->record.list.epoch);
+    say("  - new revisions, lock generations, session ids and suffixes are above %" PRIu64,
+        state_revision(state));
+    say("  - earlier sessions, sequencers and members are refused");
+    if (n->config->wait_ms > 0)
+        say("  - no client is served for %g s after the start, so that earlier leases run out",
+            (double)n->config->wait_ms / MS_PER_SECOND);
+    say("Lost:");
+    say("  - %s", lost_writes);
+    say("  - all sessions (%" PRIu64 "), held locks (%" PRIu64 ") and ephemeral nodes (%" PRIu64
+        ")",
+        n->losses.sessions_count, n->losses.locks_count, n->losses.ephemerals_count);
+    if (n->losses.kept_count > 0)
+        say("  - the sequencers of kept locks (%" PRIu64 "); these locks stay, and get new ones",
+            n->losses.kept_count);
+    say("  - the event history: resumed watches get RESYNC");
+    say("  - redundancy, until other members have joined with empty directories");
+    if (!clone) {
+        say("Not promised:");
+        say("  - earlier servers that still run keep serving their clients: stop them first");
+        if (n->config->wait_ms < LIMIT_SESSION_TTL_MAX_MS)
+            say("  - a client whose lease outlasts the wait may still believe that it holds a "
+                "lock");
+    }
+    if (fflush(stdout) == 0 && !ferror(stdout))
+        return COORDD_EXIT_OK;
+    return say_error(COORDD_EXIT_OTHER, "cannot print the plan: %s; nothing was changed",
+                     strerror(errno));
+}
+
+/* ---- the files ---- */
+
+struct writer {
+    struct checkpoint *checkpoint; /* owned */
+    enum store_result result;
+    struct buffer chunk;
+    struct progress progress;
+    uint64_t done, total;
+};
+
+static void flush(struct writer *w)
+{
+    if (w->result == STORE_OK)
+        w->result = checkpoint_put(w->checkpoint, buffer_slice(&w->chunk));
+    if (w->result == STORE_OK)
+        progress_update(&w->progress, w->done, w->total);
+    buffer_clear(&w->chunk);
+}
+
+static void put(void *writer, struct slice key, struct slice value)
+{
+    struct writer *w = writer;
+    if (w->chunk.length >= CHUNK_BYTES)
+        flush(w);
+    chunk_put(&w->chunk, key, value);
+    w->done++;
+}
+
+static enum store_result write_state(struct new_epoch *n, const char *path, char *why,
+                                     size_t why_bytes)
+{
+    struct writer w = {.chunk = BUFFER_INIT};
+    w.result = checkpoint_open(path, &n->identity, n->storage, &w.checkpoint, NULL, why, why_bytes);
+    if (w.result != STORE_OK)
+        return w.result;
+    struct blob *about = salvage_about(&n->salvage, &n->record.list);
+    state_unclean(n->salvage.state);
+    w.total = state_changes(n->salvage.state);
+    progress_begin(&w.progress, n->task, PROGRESS_RECORDS);
+    w.result = checkpoint_begin(w.checkpoint, true);
+    state_records(n->salvage.state, put, &w);
+    flush(&w);
+    if (w.result == STORE_OK)
+        w.result = checkpoint_commit(w.checkpoint, n->record.chosen, blob_slice(about));
+    if (w.result == STORE_OK)
+        w.result = checkpoint_maintain(w.checkpoint);
+    progress_end(&w.progress);
+    (void)snprintf(why, why_bytes, "%s", checkpoint_why(w.checkpoint));
+    checkpoint_close(w.checkpoint);
+    buffer_release(&w.chunk);
+    blob_unref(about);
+    return w.result;
+}
+
+/* The wall clock may be set back meanwhile. */
+static void await_epoch(const struct new_epoch *n)
+{
+    const struct timespec pause = {.tv_nsec = NS_PER_MS};
+    while (clock_now_ns() < n->begins_ns)
+        (void)nanosleep(&pause, NULL);
+}
+
+enum store_result new_epoch_fill(void *context, const char *path, char *why, size_t why_bytes)
+{
+    struct new_epoch *n = context;
+    enum store_result result = store_initialise_with(path, &n->identity, &n->record,
+                                                     n->record.chosen, n->storage, why, why_bytes);
+    if (result == STORE_OK)
+        result = write_state(n, path, why, why_bytes);
+    if (result == STORE_OK)
+        await_epoch(n);
+    return result;
+}
+
+/* Data does not record the setting `tls`, but access lists are useless without it. */
+static void advise(const struct new_epoch *n)
+{
+    const char *dir = n->config->dir;
+    char tls_dir[sizeof n->config->dir + sizeof "/tls"];
+    (void)snprintf(tls_dir, sizeof tls_dir, "%s/tls", dir);
+    bool secured = acl_any(n->salvage.state) || access(tls_dir, F_OK) == 0;
+    say("Next: `coordd serve --dir %s%s`, then `coordctl member add` for each further member.", dir,
+        secured ? " --tls require" : "");
+    say("%s", secured ? "The cell is secured: without TLS, anybody can read and change its data."
+                      : "If the cell used TLS, add --tls require: the data does not record it.");
+    say("For TLS, the new id needs its own certificate: run `coordctl cert member CERTS %u`, and "
+        "copy "
+        "the files of CERTS/member-%u to %s.",
+        n->identity.self, n->identity.self, tls_dir);
+    if (n->config->clone[0] != '\0')
+        say("Give a clone its own CA, with `coordctl cert new`: a member's certificate is an "
+            "operator's in every cell that trusts its CA.");
+}
+
+int new_epoch_report(const struct new_epoch *n, enum store_result result, const char *why)
+{
+    char cell[2 * REPLICA_CELL_ID_BYTES + 1], warning[SETTINGS_WHY_BYTES];
+    const char *dir = n->config->dir;
+    if (result != STORE_OK)
+        return say_error(exit_for_store(result), "%s: %s%s", store_result_text(result), why,
+                         stage_pending(dir)       ? "; `coordd serve` will finish the change"
+                         : result == STORE_FAILED ? ""
+                                                  : "; nothing was changed");
+    if (!access_restrict(dir, warning, sizeof warning))
+        (void)say_error(COORDD_EXIT_OK, "warning: %s", warning);
+    hex_encode(n->identity.cell, sizeof n->identity.cell, cell);
+    say("Done: member %u at %s is the only voter of cell %s (%s), epoch %" PRIu64 ".",
+        n->identity.self, n->record.list.members[0].address, cell, n->identity.cell_name,
+        n->record.list.epoch);
+    advise(n);
+    return COORDD_EXIT_OK;
+}

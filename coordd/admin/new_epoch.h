@@ -1,0 +1,39 @@
+/* new_epoch.h - the steps that `coordd restore` and `coordd recover --force` share. Both make a
+ * cell of one voter in a new epoch. Functions that return an int return an exit status, and have
+ * printed the error. */
+#ifndef COORD_ADMIN_NEW_EPOCH_H
+#define COORD_ADMIN_NEW_EPOCH_H
+
+#include "coordd/admin/epoch_config.h"
+#include "coordd/replica/salvage.h"
+#include "coordd/state/epoch.h"
+#include "coordd/storage/stage.h"
+
+struct new_epoch {
+    /* Set by the caller; the pointers are borrowed. */
+    const char *task;
+    const struct epoch_config *config;
+    const struct store_options *storage;
+    struct salvage salvage;
+    uint64_t written_ms;            /* when the data was written, by the old cell's clock */
+    struct store_identity identity; /* the cell's id and name; the plan adds the rest */
+
+    uint64_t time_s;   /* the next full second of this machine's clock */
+    int64_t begins_ns; /* that moment on the monotonic clock */
+    struct member_record record;
+    struct epoch_losses losses;
+};
+
+/* Chooses the epoch, and transforms the state in memory. */
+int new_epoch_plan(struct new_epoch *n, const char *address);
+/* Prints the promises and the losses; `lost_writes` is the first of the losses. */
+int new_epoch_announce(const struct new_epoch *n, const char *lost_writes);
+/* The context is the struct new_epoch. */
+stage_fill new_epoch_fill;
+/* Reports the result of writing the directory. */
+int new_epoch_report(const struct new_epoch *n, enum store_result result, const char *why);
+
+int restore_run(const struct epoch_config *config, const struct store_options *storage);
+int recover_run(const struct epoch_config *config, const struct store_options *storage);
+
+#endif

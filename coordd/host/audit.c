@@ -1,0 +1,181 @@
+/* audit.c - see audit.h. */
+#define _GNU_SOURCE
+#include "coordd/host/audit.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "coordd/host/audit_file.h"
+#include "coordd/host/audit_queue.h"
+#include "coordd/os/clock.h"
+#include "coordd/os/worker.h"
+#include "libcoord/base/units.h"
+
+enum {
+    SYNC_MS = 1000,             /* after a write: the replicated log shares the disk */
+    RETRY_MS = 1000,            /* after a failed write */
+    FIELDS_MAX = 264,           /* of an entry; further ones are left out */
+    LINE_BYTES_MAX = 32 * 1024, /* a longer line is cut, ... */
+    REFUSAL_BYTES_MAX = 4096,   /* ... and a refusal earlier, for it is kept for a minute */
+};
+
+static struct {
+    const char *dir; /* borrowed; NULL: closed */
+    struct worker worker;
+    struct audit_queue queue; /* guarded */
+    bool wants_lines;         /* guarded: the thread sleeps until the queue changes */
+} audit;
+
+struct output {
+    const char *name;
+    char path[PATH_MAX + 32];
+    struct buffer *queued; /* in audit.queue */
+    struct buffer lines;   /* taken from there, and not written yet */
+    int64_t sync_at_ns;
+    int error_told;
+};
+
+/* Denials and writes rotate audit.log, so administrative entries also go to a file of their own. */
+struct writer {
+    struct output admin, all;
+};
+
+static struct audit_time now(void)
+{
+    return (struct audit_time){.now_ns = clock_now_ns(), .wall_ms = clock_wall_ms()};
+}
+
+static void output_init(struct output *o, const char *dir, const char *name, struct buffer *queued)
+{
+    *o = (struct output){.name = name, .queued = queued, .sync_at_ns = NEVER_NS};
+    (void)snprintf(o->path, sizeof o->path, "%s/%s", dir, name);
+}
+
+static void report(struct output *o, int error)
+{
+    if (error != 0 && error != o->error_told)
+        LOG_WARNING("audit", log_text("file", o->name), log_text("problem", strerror(error)),
+                    log_text("so", "entries wait in memory until it can be written"));
+    o->error_told = error;
+}
+
+static void output_take(struct output *o)
+{
+    if (o->lines.length > 0) {
+        buffer_put(&o->lines, o->queued->data, o->queued->length);
+        buffer_release(o->queued);
+    } else {
+        buffer_release(&o->lines);
+        o->lines = *o->queued;
+        *o->queued = (struct buffer)BUFFER_INIT;
+    }
+}
+
+static void output_write(struct output *o, bool is_last)
+{
+    if (o->lines.length > 0) {
+        report(o, audit_file_append(o->path, AUDIT_FILE_BYTES_MAX, &o->lines));
+        o->sync_at_ns = ns_min(o->sync_at_ns, clock_now_ns() + ms_to_ns(SYNC_MS));
+    }
+    if (o->lines.length == 0 && o->sync_at_ns != NEVER_NS &&
+        (is_last || clock_now_ns() >= o->sync_at_ns)) {
+        report(o, audit_file_sync(o->path));
+        o->sync_at_ns = NEVER_NS;
+    }
+}
+
+/* Waits for work, and takes the queue's lines. After a failed write to either file they stay in the
+ * queue, which bounds them. False at the end. */
+static bool take(struct writer *w)
+{
+    bool failed = w->admin.lines.length > 0 || w->all.lines.length > 0;
+    int64_t sync_at_ns = ns_min(w->admin.sync_at_ns, w->all.sync_at_ns);
+    worker_lock(&audit.worker);
+    struct audit_time time = now();
+    int64_t until_ns = failed ? time.now_ns + ms_to_ns(RETRY_MS)
+                              : ns_min(sync_at_ns, audit_queue_tick(&audit.queue, time));
+    audit.wants_lines = !failed;
+    if (!audit.worker.stopping && (failed || audit.queue.lines.length == 0)) {
+        if (until_ns == NEVER_NS)
+            worker_wait(&audit.worker);
+        else
+            (void)worker_wait_ms(&audit.worker, ns_max(until_ns - time.now_ns, 0) / NS_PER_MS + 1);
+    }
+    bool stopping = audit.worker.stopping;
+    if (stopping)
+        audit_queue_finish(&audit.queue, now());
+    if (!failed || stopping) {
+        output_take(&w->admin);
+        output_take(&w->all);
+    }
+    worker_unlock(&audit.worker);
+    return !stopping;
+}
+
+static void *run(void *dir)
+{
+    struct writer w;
+    output_init(&w.admin, dir, "audit-admin.log", &audit.queue.admin_lines);
+    output_init(&w.all, dir, "audit.log", &audit.queue.lines);
+    for (bool goes_on = true; goes_on;) {
+        goes_on = take(&w);
+        output_write(&w.admin, !goes_on);
+        output_write(&w.all, !goes_on);
+    }
+    buffer_release(&w.admin.lines);
+    buffer_release(&w.all.lines);
+    return NULL;
+}
+
+bool audit_open(const char *dir)
+{
+    memset(&audit, 0, sizeof audit);
+    audit_queue_init(&audit.queue);
+    if (worker_start(&audit.worker, "coordd-audit", run, (void *)(uintptr_t)dir))
+        audit.dir = dir;
+    return audit.dir != NULL;
+}
+
+void audit_close(void)
+{
+    if (audit.dir == NULL)
+        return;
+    worker_end(&audit.worker);
+    buffer_release(&audit.queue.lines);
+    buffer_release(&audit.queue.admin_lines);
+    audit.dir = NULL;
+}
+
+void audit_write(enum audit_class class, const char *event, const struct log_field *fields,
+                 size_t count)
+{
+    char text[LINE_BYTES_MAX];
+    if (audit.dir == NULL)
+        return;
+    (void)log_format_event(text, class == AUDIT_CLASS_REFUSAL ? REFUSAL_BYTES_MAX : sizeof text,
+                           event, fields, count);
+    worker_lock(&audit.worker);
+    bool dropping = audit.queue.dropped > 0;
+    audit_queue_add(&audit.queue, class, text, now());
+    if (audit.wants_lines &&
+        (audit.queue.lines.length > 0 || (!dropping && audit.queue.dropped > 0)))
+        worker_rouse(&audit.worker);
+    worker_unlock(&audit.worker);
+}
+
+static const char *next_string(const char *string)
+{
+    return string + strlen(string) + 1;
+}
+
+void audit_write_effect(const struct effect *e)
+{
+    struct log_field fields[FIELDS_MAX];
+    const char *event = (const char *)e->bytes->data, *end = event + e->bytes->length;
+    size_t count = 0;
+    for (const char *key = next_string(event); key < end && count < FIELDS_MAX;
+         key = next_string(next_string(key)))
+        fields[count++] = log_text(key, next_string(key));
+    audit_write((enum audit_class)e->number, event, fields, count);
+}

@@ -1,0 +1,46 @@
+/* audit_queue.h - turns audit entries into the lines that wait to be written.
+ *
+ * A refusal is written at once with times=1. Equal ones are counted, and written as one line each
+ * minute. Every entry ends up in a line, in a `times` or in the count of a `dropped` line.
+ *
+ * No clock, file or mutex: the caller passes the time. */
+#ifndef COORD_HOST_AUDIT_QUEUE_H
+#define COORD_HOST_AUDIT_QUEUE_H
+
+#include "coordd/contract/audit_entry.h"
+#include "libcoord/base/avl.h"
+#include "libcoord/base/list.h"
+
+enum {
+    AUDIT_REPEAT_MS = 60000,
+    AUDIT_REPEATS_MAX = 1024,        /* different refusals; the oldest is written and forgotten */
+    AUDIT_REFUSALS_PER_SECOND = 100, /* lines; further entries are dropped */
+    AUDIT_QUEUE_BYTES_MAX = 4 * 1024 * 1024, /* further entries are dropped, ... */
+    AUDIT_QUEUE_BYTES_ADMIN = 1024 * 1024,   /* ... but AUDIT_CLASS_ADMIN has this much more */
+};
+
+struct audit_time {
+    int64_t now_ns, wall_ms;
+};
+
+struct audit_queue {
+    struct buffer lines;       /* the writer takes it, together with admin_lines */
+    struct buffer admin_lines; /* copies of those of AUDIT_CLASS_ADMIN */
+    struct avl repeats;        /* by text */
+    struct list due;           /* the same, by deadline */
+    int64_t second_ends_ns;
+    uint32_t second_lines;
+    uint64_t dropped;
+    int64_t dropped_due_ns;
+};
+
+void audit_queue_init(struct audit_queue *q);
+/* `text`: the line without its time and newline. */
+void audit_queue_add(struct audit_queue *q, enum audit_class class, const char *text,
+                     struct audit_time time);
+/* Writes the counts that are due. Returns the next deadline, or NEVER_NS. */
+int64_t audit_queue_tick(struct audit_queue *q, struct audit_time time);
+/* Writes all counts, and frees everything except the lines. */
+void audit_queue_finish(struct audit_queue *q, struct audit_time time);
+
+#endif

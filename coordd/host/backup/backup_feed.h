@@ -1,0 +1,86 @@
+/* backup_feed.h - hands a snapshot of the state to a backup thread, one chunk at a time.
+ *
+ * The backup thread asks and blocks. The network thread waits for the wanted writes, has the
+ * replica make a checkpoint, and has the checkpoint thread read it, as for a transfer to a peer.
+ * At most one chunk is under way, and the network thread touches no file.
+ *
+ * The open reader keeps state.db's WAL from being reset. The network thread therefore closes it,
+ * and the backup fails, if the backup thread stalls or the WAL outgrows its bound. */
+#ifndef COORD_HOST_BACKUP_FEED_H
+#define COORD_HOST_BACKUP_FEED_H
+
+#include <stdatomic.h>
+
+#include "coordd/host/driver.h"
+#include "coordd/storage/backup_file.h"
+
+/* The server that is backed up; all borrowed. */
+struct backup_host {
+    struct driver *driver; /* for the network thread */
+    const struct store_identity *identity;
+    struct reserve *reserve; /* may be NULL */
+    const char *dir;         /* the data directory */
+    atomic_bool attention;   /* the network thread has work to do for a backup */
+    uint64_t tokens_count;
+};
+/* From any thread. */
+void backup_host_wake(struct backup_host *host);
+/* Network thread. NULL, or a constant that says why this member's state must not be used. */
+const char *backup_host_refusal(const struct backup_host *host);
+
+/* Set in the tokens of a backup's checkpoint reads, and never in the replica's. */
+#define BACKUP_TOKEN (UINT64_C(1) << 63)
+
+/* What a backup must contain. Some writes take no revision, but every write takes a slot. */
+struct backup_minimum {
+    uint64_t revision, slot;
+    bool current; /* the slot is the one that the leader next announces as chosen */
+};
+
+enum feed_phase {
+    FEED_IDLE,
+    FEED_CATCHING_UP,
+    FEED_SAVING, /* waits for a checkpoint at info.slot or later */
+    FEED_WANTS_CHUNK,
+    FEED_READING,
+    FEED_HAS_CHUNK,
+};
+
+struct backup_feed {
+    struct backup_host *host; /* borrowed */
+    uint64_t token;           /* of the open reader, or 0; the network thread's */
+    struct worker worker;     /* the backup thread; its mutex guards all below */
+    enum feed_phase phase;
+    int64_t since_ns;   /* of this phase */
+    int64_t working_ns; /* when the backup thread last made progress; 0: it waits, or is idle */
+    struct backup_minimum minimum;
+    uint64_t fed_bytes;
+    const char *error; /* constant */
+    bool cancelled;
+    /* The backup thread's during FEED_HAS_CHUNK: */
+    struct backup_info info; /* without revision and records_count */
+    struct buffer chunk, about;
+    bool last;
+};
+
+/* ---- backup thread ---- */
+
+/* Brackets all use of the backup's disk, so that a stall is noticed. */
+void backup_feed_set_working(struct backup_feed *f, bool working);
+/* Waits for the first or next chunk. Returns NULL, or a constant that says why there is none. */
+const char *backup_feed_next(struct backup_feed *f, struct backup_minimum minimum);
+/* Notes progress. NULL, or a constant if the client has given up or the server is stopping. */
+const char *backup_feed_interruption(struct backup_feed *f);
+void backup_feed_end(struct backup_feed *f);
+
+/* ---- network thread ---- */
+
+void backup_feed_round(struct backup_feed *f);
+/* NULL, or a constant if the backup thread makes no progress. The caller holds the mutex. */
+const char *backup_feed_stall(const struct backup_feed *f);
+/* A REPLICA_EVENT_CHECKPOINT_READ; ignored unless this feed waits for it. */
+void backup_feed_take(struct backup_feed *f, const struct replica_event *event);
+/* Ends the backup thread. */
+void backup_feed_stop(struct backup_feed *f);
+
+#endif

@@ -1,0 +1,153 @@
+/* backup_folder.c - see backup_folder.h. */
+#define _GNU_SOURCE
+#include "coordd/host/backup/backup_folder.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "coordd/contract/cell_config.h"
+
+#define SUFFIX_FORMAT "%Y%m%dT%H%M%SZ.backup"
+
+/* Times are Unix seconds; 0: none. */
+struct survey {
+    uint32_t count;
+    time_t oldest; /* other than the reference time */
+    time_t newest; /* not later than the reference time */
+    time_t next;   /* the first after the reference time */
+};
+
+static bool failed(const char *doing, const char *path, char *why)
+{
+    (void)snprintf(why, BACKUP_WHY_BYTES, "cannot %s %.400s: %s", doing, path, strerror(errno));
+    return false;
+}
+
+void backup_folder_init(struct backup_folder *f, const char *dir, const struct store_identity *own,
+                        uint64_t epoch)
+{
+    char cell[2 * sizeof own->cell + 1], later[24] = "";
+
+    if (epoch > CELL_EPOCH_FIRST)
+        (void)snprintf(later, sizeof later, "-e%" PRIu64, epoch);
+    hex_encode(own->cell, sizeof own->cell, cell);
+    f->dir = dir;
+    (void)snprintf(f->prefix, sizeof f->prefix, "%s-%s-m%" PRIu32 "%s-", own->cell_name, cell,
+                   own->self, later);
+    (void)snprintf(f->partial, sizeof f->partial, "%s/.%s-m%" PRIu32 "%s.partial", dir, cell,
+                   own->self, later);
+}
+
+static void path_of(const struct backup_folder *f, time_t when, char path[BACKUP_PATH_BYTES])
+{
+    char suffix[48] = "";
+    struct tm utc;
+
+    if (gmtime_r(&when, &utc) != NULL)
+        (void)strftime(suffix, sizeof suffix, SUFFIX_FORMAT, &utc);
+    (void)snprintf(path, BACKUP_PATH_BYTES, "%s/%s%s", f->dir, f->prefix, suffix);
+}
+
+/* 0 unless it has exactly the name of one of this member's backups. */
+static time_t time_of(const struct backup_folder *f, const char *name)
+{
+    size_t length = strlen(f->prefix);
+    char path[BACKUP_PATH_BYTES];
+    struct tm utc = {0};
+
+    if (strncmp(name, f->prefix, length) != 0 ||
+        strptime(name + length, SUFFIX_FORMAT, &utc) == NULL)
+        return 0;
+    time_t when = timegm(&utc);
+    path_of(f, when, path);
+    return strcmp(path + strlen(f->dir) + 1, name) == 0 ? when : 0;
+}
+
+static bool survey(const struct backup_folder *f, time_t reference, struct survey *s)
+{
+    DIR *listing = opendir(f->dir);
+
+    *s = (struct survey){0};
+    if (listing == NULL)
+        return false;
+    for (const struct dirent *entry; (entry = readdir(listing)) != NULL;) {
+        time_t when = time_of(f, entry->d_name);
+
+        if (when <= 0)
+            continue;
+        s->count++;
+        if (when != reference && (s->oldest == 0 || when < s->oldest))
+            s->oldest = when;
+        if (when <= reference && when > s->newest)
+            s->newest = when;
+        if (when > reference && (s->next == 0 || when < s->next))
+            s->next = when;
+    }
+    (void)closedir(listing);
+    return true;
+}
+
+/* Unlike the storage's directory_sync, this is hidden from the watchdog. */
+static bool sync_folder(const char *dir, char *why)
+{
+    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    /* Some network file systems cannot sync a directory. */
+    bool ok = (fd >= 0 && (fsync(fd) == 0 || errno == EINVAL)) || failed("sync", dir, why);
+
+    if (fd >= 0)
+        (void)close(fd);
+    return ok;
+}
+
+bool backup_folder_create(const struct backup_folder *f, char *why)
+{
+    char parent[BACKUP_PATH_BYTES];
+
+    if (mkdir(f->dir, 0700) != 0)
+        return errno == EEXIST || failed("create", f->dir, why);
+    (void)snprintf(parent, sizeof parent, "%s/..", f->dir);
+    return sync_folder(parent, why);
+}
+
+uint64_t backup_folder_newest(const struct backup_folder *f, uint64_t now_ms)
+{
+    struct survey s;
+
+    return survey(f, (time_t)(now_ms / 1000), &s) ? (uint64_t)s.newest * 1000 : 0;
+}
+
+bool backup_folder_publish(const struct backup_folder *f, uint64_t time_ms,
+                           char path[BACKUP_PATH_BYTES], char *why)
+{
+    path_of(f, (time_t)(time_ms / 1000), path);
+    return rename(f->partial, path) == 0 ? sync_folder(f->dir, why) : failed("create", path, why);
+}
+
+/* A file dated in the future counts as old as it is ahead. Otherwise the files of a clock that was
+ * once wrong would stay for good, in place of newer backups. */
+static time_t first_to_delete(const struct survey *s, time_t now)
+{
+    return s->next != 0 && s->next - now > now - s->oldest ? s->next : s->oldest;
+}
+
+bool backup_folder_prune(const struct backup_folder *f, uint64_t time_ms, uint32_t keep, char *why)
+{
+    char path[BACKUP_PATH_BYTES];
+    time_t now = (time_t)(time_ms / 1000);
+
+    for (struct survey s; survey(f, now, &s);) {
+        if (s.count <= keep)
+            return true;
+        path_of(f, first_to_delete(&s, now), path);
+        if (unlink(path) != 0)
+            return failed("delete", path, why);
+    }
+    return failed("list", f->dir, why);
+}

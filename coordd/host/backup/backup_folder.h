@@ -1,0 +1,38 @@
+/* backup_folder.h - one member's scheduled backups in backup_dir:
+ *
+ *   NAME-CELLID-mMEMBER-20261219T041000Z.backup
+ *   NAME-CELLID-mMEMBER-eEPOCH-20261219T041000Z.backup   after a restore, which can reuse an id
+ *
+ * Files with any other name are never touched, so members and cells can share a folder. Every call
+ * but the first blocks on the disk; one that returns false has set `why` (BACKUP_WHY_BYTES). */
+#ifndef COORD_HOST_BACKUP_FOLDER_H
+#define COORD_HOST_BACKUP_FOLDER_H
+
+#include "coordd/settings/settings.h"
+#include "coordd/storage/backup_file.h"
+
+enum {
+    BACKUP_PREFIX_BYTES = REPLICA_CELL_NAME_BYTES_MAX + 80,
+    BACKUP_PATH_BYTES = SETTING_TEXT_BYTES_MAX + BACKUP_PREFIX_BYTES + 64,
+};
+
+struct backup_folder {
+    const char *dir; /* borrowed */
+    char prefix[BACKUP_PREFIX_BYTES];
+    char partial[BACKUP_PATH_BYTES]; /* the path under which the next backup is written */
+};
+
+void backup_folder_init(struct backup_folder *f, const char *dir, const struct store_identity *own,
+                        uint64_t epoch);
+/* Creates the folder, but not its parents: a missing parent is often a missing mount. */
+MUST_USE bool backup_folder_create(const struct backup_folder *f, char *why);
+/* The Unix time of the newest backup that is not later than now_ms; 0 if there is none. */
+uint64_t backup_folder_newest(const struct backup_folder *f, uint64_t now_ms);
+/* Durably renames `partial` to the name for that time, which it writes to `path`. */
+MUST_USE bool backup_folder_publish(const struct backup_folder *f, uint64_t time_ms,
+                                    char path[BACKUP_PATH_BYTES], char *why);
+/* Deletes the oldest backups until `keep` are left, but never the one of time_ms. */
+MUST_USE bool backup_folder_prune(const struct backup_folder *f, uint64_t time_ms, uint32_t keep,
+                                  char *why);
+
+#endif

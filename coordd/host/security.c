@@ -1,0 +1,61 @@
+/* security.c - see security.h. */
+#define _GNU_SOURCE
+#include "coordd/host/security.h"
+
+#include <fcntl.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "coordd/host/audit.h"
+#include "coordd/host/exit_codes.h"
+#include "coordd/os/clock.h"
+#include "libcoord/base/units.h"
+
+enum { REFUSAL_QUIET_MS = 60000 };
+
+void security_forbid_core_files(void)
+{
+    (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
+    /* The limit does not apply if core_pattern is a pipe. */
+    int fd = open("/proc/self/coredump_filter", O_WRONLY | O_CLOEXEC);
+    if (fd >= 0) {
+        (void)!write(fd, "0", 1);
+        (void)close(fd);
+    }
+}
+
+int security_load(const struct serve_config *config, uint32_t self, struct tls **ret)
+{
+    const struct tls_config *c = &config->tls;
+    char why[TLS_WHY_BYTES], dir[sizeof config->dir + sizeof "/tls"];
+    if (c->mode == TLS_OFF && (c->dir[0] != '\0' || c->members.count > 0))
+        LOG_WARNING("tls",
+                    log_text("text", "tls_dir and tls_members are ignored, because tls is off"));
+    if (c->mode == TLS_OFF)
+        return COORDD_EXIT_OK;
+    (void)prctl(PR_SET_DUMPABLE, 0);
+    (void)snprintf(dir, sizeof dir, "%s/tls", config->dir);
+    *ret =
+        tls_new(c->dir[0] != '\0' ? c->dir : dir, &c->members, self, c->mode == TLS_REQUIRE, why);
+    if (*ret != NULL)
+        return COORDD_EXIT_OK;
+    LOG_ERROR("tls", log_text("text", why), log_number("member", self),
+              log_text("so", "exiting; `coordctl cert member` makes the files for tls_dir"));
+    return COORDD_EXIT_TLS;
+}
+
+void security_log_refusal(void *context, const char *from, const char *who, const char *reason)
+{
+    static _Atomic int64_t quiet_until_ns;
+    (void)context;
+    AUDIT_REFUSAL("refused", log_text("who", who), log_text("from", from),
+                  log_text("reason", reason));
+    if (clock_now_ns() < quiet_until_ns)
+        return;
+    quiet_until_ns = clock_now_ns() + ms_to_ns(REFUSAL_QUIET_MS);
+    LOG_WARNING("refused", log_text("who", who), log_text("from", from), log_text("reason", reason),
+                log_text("so", "see audit.log for further refusals"));
+}

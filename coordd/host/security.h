@@ -1,0 +1,16 @@
+/* security.h - the TLS files at the start of a server, and the protection of its memory. */
+#ifndef COORD_HOST_SECURITY_H
+#define COORD_HOST_SECURITY_H
+
+#include "coordd/settings/config.h"
+
+/* Keeps session secrets and contents out of core files. */
+void security_forbid_core_files(void);
+
+/* Returns an exit status, and logs a failure. *ret is untouched if TLS is off. */
+int security_load(const struct serve_config *config, uint32_t self, struct tls **ret);
+
+/* Fits rpc_take_refusal. */
+void security_log_refusal(void *context, const char *from, const char *who, const char *reason);
+
+#endif

@@ -1,0 +1,23 @@
+/* slow_rounds.h - logs rounds of the network thread that take long.
+ *
+ * The leader renews its lease between two rounds. The log gets the longest round of each
+ * SLOW_ROUNDS_EVERY_MS, if that reaches the limit: its elapsed time, and its CPU time. A round with
+ * little CPU time has waited for a processor. */
+#ifndef COORD_HOST_SLOW_ROUNDS_H
+#define COORD_HOST_SLOW_ROUNDS_H
+
+#include <stdint.h>
+
+enum { SLOW_ROUNDS_EVERY_MS = 1000 };
+
+struct slow_rounds {
+    int64_t limit_ns;                   /* 0: nothing is logged */
+    int64_t sampled_ns, sampled_cpu_ns; /* the last reading of the thread's CPU clock */
+    int64_t longest_ns, longest_cpu_ns; /* since the last line; they may be of two rounds */
+    int64_t log_at_ns;
+};
+
+/* After each round, on its thread. */
+void slow_rounds_count(struct slow_rounds *s, int64_t began_ns, int64_t now_ns);
+
+#endif

@@ -1,0 +1,203 @@
+/* admission.c - see admission.h. */
+#define _GNU_SOURCE
+#include "coordd/net/admission.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "coordd/net/address.h"
+#include "coordd/net/net.h"
+#include "libcoord/base/tally.h"
+
+enum {
+    KEPT_ONE_IN = 4,
+    /* The SETTINGS frame that follows the preface: RFC 9113, sections 4.1 and 6.5. */
+    SETTING_BYTES = 6,
+    SETTINGS_SEEN_MAX = 16,
+    SETTINGS_MAX_HEADER_LIST_SIZE = 6,
+};
+
+/* The descriptors below which clients stay, and those below which members do. */
+struct zones {
+    int64_t all_end, members_end;
+};
+
+static struct zones zones(void)
+{
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur > CONNECTION_DESCRIPTORS_MAX)
+        limit.rlim_cur = CONNECTION_DESCRIPTORS_MAX;
+    int64_t end = (int64_t)limit.rlim_cur, kept = end / KEPT_ONE_IN;
+    if (kept > ADMISSION_KEPT_FILES)
+        kept = ADMISSION_KEPT_FILES;
+    return (struct zones){end - kept, end - kept / 2};
+}
+
+/* The kernel returns the lowest free number, so the number shows how many are in use. */
+enum zone admission_zone(int fd)
+{
+    struct zones z = zones();
+    if (fd < z.all_end)
+        return ZONE_ALL;
+    return fd < z.members_end ? ZONE_MEMBERS : ZONE_NONE;
+}
+
+/* gRPC sends no headers before the server has answered, so a member is recognised by a value in
+ * its SETTINGS frame. This only grants a descriptor; the greeting is checked as usual. */
+static bool looks_like_member(int fd)
+{
+    static const uint8_t mark[SETTING_BYTES] = {
+        0, SETTINGS_MAX_HEADER_LIST_SIZE, 0,
+        0, RPC_METADATA_BYTES_MAX >> 8,   RPC_METADATA_BYTES_MAX & 0xff};
+    uint8_t said[sizeof HTTP2_PREFACE + HTTP2_FRAME_HEADER_BYTES + SETTINGS_SEEN_MAX * sizeof mark];
+    ssize_t length = recv(fd, said, sizeof said, MSG_PEEK | MSG_DONTWAIT);
+    return length > 0 && memmem(said, (size_t)length, mark, sizeof mark) != NULL;
+}
+
+/* Returns whether the user needs no certificate. */
+static bool name_local_user(const struct admission *a, int fd, struct connection *c,
+                            char who[TLS_NAME_BYTES])
+{
+    struct ucred user;
+    socklen_t length = sizeof user;
+    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &user, &length) != 0)
+        return false;
+    if (user.uid == 0 || user.uid == geteuid()) {
+        (void)snprintf(who, TLS_NAME_BYTES, "member:%u", a->self);
+        c->has_share = false;
+        return true;
+    }
+    (void)snprintf(who, TLS_NAME_BYTES, "uid:%u", user.uid);
+    c->has_share = true;
+    return a->local_users;
+}
+
+static bool authenticate(const struct admission *a, int fd, struct connection *c, struct verdict *v)
+{
+    if (c->kind == CONNECTION_TLS) {
+        const char *flaw = tls_check_peer(a->tls, c->socket, v->who);
+        if (flaw != NULL)
+            (void)snprintf(v->text, sizeof v->text, "your certificate %s", flaw);
+        return flaw == NULL;
+    }
+    bool local = c->kind == CONNECTION_LOCAL;
+    if (local && name_local_user(a, fd, c, v->who))
+        return true;
+    c->lacks_tls = !local || a->tls != NULL;
+    if (tls_mode(a->tls) != TLS_REQUIRE)
+        return true;
+    (void)snprintf(v->text, sizeof v->text, ADMISSION_WANTS_TLS "%s",
+                   local ? ", or let local users in with local_users = 1" : "");
+    return false;
+}
+
+/* If so, v->text says which limit the client has met. */
+static bool is_one_too_many(const struct admission *a, int fd, const struct connection *c,
+                            struct verdict *v)
+{
+    uint32_t own = connections_of(a->counts, v->who);
+    uint64_t quota = a->quota == NULL ? UINT64_MAX : a->quota(a->quota_context, v->who);
+    int64_t free_after = (int64_t)a->connections_max - a->counts->clients - 1;
+    int64_t files_after = zones().all_end - fd - 1;
+    if (free_after < 0)
+        (void)snprintf(v->text, sizeof v->text,
+                       "too many connections: member %u has the setting connections = %u", a->self,
+                       a->connections_max);
+    else if (own >= quota)
+        (void)snprintf(v->text, sizeof v->text,
+                       "too many connections: the quota of %.48s is connections=%" PRIu64, v->who,
+                       quota);
+    else if (c->has_share &&
+             !share_allows(own, free_after < files_after ? free_after : files_after))
+        (void)snprintf(v->text, sizeof v->text,
+                       "too many connections: %.40s has used up its share of member %u with %u",
+                       v->who, a->self, own);
+    else
+        return false;
+    return true;
+}
+
+struct verdict admission_decide(const struct admission *a, int fd, bool local,
+                                struct tls_socket *socket)
+{
+    struct verdict v = {.kind = VERDICT_UNAUTHENTICATED, .who = "anonymous"};
+    struct connection c = {.kind = local ? CONNECTION_LOCAL : CONNECTION_PLAIN,
+                           .has_share = a->tls != NULL,
+                           .principal = v.who,
+                           .socket = socket,
+                           .counts = a->counts,
+                           .verifier = a->tls};
+    if (socket != NULL)
+        c.kind = CONNECTION_TLS;
+    if (!authenticate(a, fd, &c, &v))
+        return v;
+    bool member =
+        socket != NULL ? tls_peer_is_member(a->tls, socket, 0) : !local && looks_like_member(fd);
+    bool limited = a->counts != NULL && a->connections_max != 0;
+    c.reserved = limited && member && a->counts->reserved < ADMISSION_RESERVED_MAX;
+    if (member && socket != NULL)
+        c.has_share = false;
+    if (!member && admission_zone(fd) != ZONE_ALL) {
+        v.kind = VERDICT_NO_FILES;
+    } else if (limited && !c.reserved && is_one_too_many(a, fd, &c, &v)) {
+        v.kind = VERDICT_FULL;
+    } else {
+        v.kind = VERDICT_ADMITTED;
+        connection_add(fd, &c);
+        if (socket != NULL)
+            tls_recheck_peer(a->tls, socket);
+    }
+    return v;
+}
+
+bool admission_allows_link(const struct admission *a, const struct connection *c, uint32_t id,
+                           char *why, size_t why_bytes)
+{
+    bool secure = c->kind == CONNECTION_TLS;
+    if (secure ? tls_peer_is_member(a->tls, c->socket, id) : tls_mode(a->tls) != TLS_REQUIRE)
+        return true;
+    char member[sizeof "member 4294967295"] = "a member";
+    if (id != 0)
+        (void)snprintf(member, sizeof member, "member %u", id);
+    (void)snprintf(why, why_bytes, "this link needs the certificate of %s, but the caller has %s%s",
+                   member, secure ? "that of " : "none", secure ? c->principal : "");
+    if (secure)
+        tls_advise_on_member(a->tls, id, why, why_bytes);
+    return false;
+}
+
+/* For a loopback HOST:PORT the library takes the UNIX socket by itself. A program that merely
+ * lacks COORD_TLS should be told so, and not become an operator by accident. */
+bool admission_allows_call(const struct admission *a, const struct connection *c,
+                           struct slice authority)
+{
+    if (a->tls == NULL || c->kind != CONNECTION_LOCAL || a->local_users)
+        return true;
+    char text[ADDRESS_TARGET_BYTES_MAX];
+    struct address address;
+    (void)snprintf(text, sizeof text, "%.*s", (int)authority.length, (const char *)authority.data);
+    if (!address_parse(text, &address))
+        return true;
+    if (tls_mode(a->tls) == TLS_REQUIRE)
+        return false;
+    connection_mark_plain(c);
+    return true;
+}
+
+bool admission_begin_call(struct avl *calls, const struct connection *c, enum call_pool pool,
+                          uint32_t free_count)
+{
+    uint64_t own = c->has_share ? tally_get(calls, c->principal, pool) : 0;
+    if (!share_allows(own, (int64_t)free_count - 1))
+        return false;
+    (void)tally_add(calls, c->principal, pool, 1);
+    return true;
+}
+
+void admission_end_call(struct avl *calls, const char *principal, enum call_pool pool)
+{
+    (void)tally_add(calls, principal, pool, -1);
+}

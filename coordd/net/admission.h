@@ -1,0 +1,61 @@
+/* admission.h - decides who is at the other end of a connection, and whether it is served.
+ *
+ * A principal gets only a share (tally.h) of a server's connections and calls. Operators have no
+ * share, and nor has `anonymous` at a server without TLS, where it is everybody. */
+#ifndef COORD_NET_ADMISSION_H
+#define COORD_NET_ADMISSION_H
+
+#include "coordd/net/connection.h"
+#include "coordd/net/rejection.h"
+#include "coordd/net/tls.h"
+
+#define ADMISSION_WANTS_TLS "this cell wants TLS: set COORD_TLS"
+
+enum {
+    /* File descriptors that clients do not get: members, files and tools need some. With a
+     * low limit it is a quarter of that. */
+    ADMISSION_KEPT_FILES = 256,
+    /* Connections of members beyond `connections_max`; further ones count as clients. */
+    ADMISSION_RESERVED_MAX = 64,
+};
+
+struct admission {
+    struct tls *tls; /* borrowed; NULL: off */
+    uint32_t self;
+    bool local_users;
+    uint32_t connections_max;                                /* 0: no limit */
+    uint64_t (*quota)(void *context, const char *principal); /* on connections; may be NULL */
+    void *quota_context;
+    struct connection_counts *counts; /* borrowed; NULL: nothing is counted or limited */
+};
+
+/* Which connections may use a descriptor. */
+enum zone { ZONE_ALL, ZONE_MEMBERS, ZONE_NONE };
+enum zone admission_zone(int fd);
+
+struct verdict {
+    enum { VERDICT_ADMITTED, VERDICT_UNAUTHENTICATED, VERDICT_FULL, VERDICT_NO_FILES } kind;
+    char who[TLS_NAME_BYTES];
+    char text[REJECTION_TEXT_BYTES_MAX + 1]; /* if unauthenticated or full */
+};
+
+/* For a connection that has sent the preface, or finished its handshake on `socket`. If admitted,
+ * it is added to connection.h, which takes `socket` over. */
+struct verdict admission_decide(const struct admission *a, int fd, bool local,
+                                struct tls_socket *socket);
+
+/* May this connection carry the link of member `id`? */
+bool admission_allows_link(const struct admission *a, const struct connection *c, uint32_t id,
+                           char *why, size_t why_bytes);
+/* May it carry a call with this :authority? If only `tls = allow` permits that, the connection
+ * counts as plain from now on. */
+bool admission_allows_call(const struct admission *a, const struct connection *c,
+                           struct slice authority);
+
+enum call_pool { CALLS_STREAMS, CALLS_HEALTH };
+/* Counts a call in the tallies, unless none of the `free_count` places is for its principal. */
+bool admission_begin_call(struct avl *calls, const struct connection *c, enum call_pool pool,
+                          uint32_t free_count);
+void admission_end_call(struct avl *calls, const char *principal, enum call_pool pool);
+
+#endif

@@ -1,0 +1,28 @@
+/* callers.h - the connections that the door has accepted and not yet passed on. Only the door's
+ * thread uses them. */
+#ifndef COORD_NET_CALLERS_H
+#define COORD_NET_CALLERS_H
+
+#include "coordd/net/door.h"
+
+/* Their events in the door's epoll set have a data.u32 below this. */
+enum { CALLERS_TOKENS = DOOR_SILENT_MAX + 1 };
+
+struct callers;
+
+/* The arguments are borrowed until callers_free. NULL: no thread or descriptor is available. */
+struct callers *callers_new(int epoll, const struct door_calls *calls, void *context);
+void callers_free(struct callers *all);
+
+/* DOOR_HANDSHAKES_MAX is reached: nobody may be added. */
+bool callers_are_busy(const struct callers *all);
+/* Takes `fd` over. */
+void callers_add(struct callers *all, int fd, const struct sockaddr_storage *from);
+void callers_serve(struct callers *all, uint32_t token);
+/* Stops waiting for one of them; false if none is waited for. */
+bool callers_make_room(struct callers *all);
+
+int64_t callers_wake_at_ns(const struct callers *all);
+void callers_expire(struct callers *all, int64_t now_ns);
+
+#endif

@@ -1,0 +1,41 @@
+/* door.h - takes new connections, and passes on those that are admitted. Only coordd/rpc
+ * includes it. */
+#ifndef COORD_NET_DOOR_H
+#define COORD_NET_DOOR_H
+
+#include "coordd/net/admission.h"
+#include "coordd/net/listen.h"
+
+enum {
+    /* Connections that are not admitted yet. At the bound the oldest goes, but first
+     * of all one of whoever has more than its share, a /64 of IPv6 or an address of IPv4. */
+    DOOR_SILENT_MAX = 1024,
+    DOOR_SHARE = 64,
+    DOOR_SILENT_MS = 5000,
+    /* Handshakes that wait for a thread. At the bound new connections stay in the listen queue. */
+    DOOR_HANDSHAKES_MAX = 512,
+    /* How long nobody is taken in after the system had no descriptor at all. */
+    DOOR_PAUSE_MS = 100,
+    DOOR_QUIET_MS = 60000, /* between two words about that */
+};
+
+struct door;
+
+struct door_calls {
+    /* Takes over a connected socket, which connection_find knows. */
+    void (*pass)(void *context, int fd);
+    /* There are too few descriptors for new connections: told at once, then each
+     * DOOR_QUIET_MS. */
+    void (*is_short)(void *context);
+    rpc_take_refusal *refused; /* may be NULL */
+    struct admission admission;
+};
+
+/* Takes the listeners over, and begins. All calls come from a thread of its own. NULL:
+ * the system gives no thread, or no descriptor; then the listeners are still the caller's. */
+struct door *door_open(const struct listeners *listeners, const struct door_calls *calls,
+                       void *context);
+/* Nobody listens any more, and no call comes. Accepts NULL. */
+void door_close(struct door *door);
+
+#endif

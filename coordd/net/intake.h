@@ -1,0 +1,43 @@
+/* intake.h - the order in which gRPC reads sockets: members first, and clients in short slices.
+ *
+ * gRPC reads all sockets in the order of one epoll set, and each until it is empty. A member's
+ * message would wait behind the input of thousands of clients. So this module defines epoll_ctl
+ * and epoll_wait for the whole program, and puts members' sockets into a second set as well.
+ * Clients' input waits in the kernel meanwhile, in the order of its arrival.
+ *
+ * It acts only on a thread between intake_enter and intake_leave. A version of gRPC that reads
+ * sockets in threads of its own is not affected, and does not need it. */
+#ifndef COORD_NET_INTAKE_H
+#define COORD_NET_INTAKE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum {
+    INTAKE_SOCKETS_MAX = 16, /* of one poll; the others follow after a look at the members */
+    INTAKE_SLICE_MS = 5,     /* after a poll; a client that has more to read then queues again */
+};
+
+/* Of one polling thread. */
+struct intake {
+    bool members_only; /* set by the caller: a poll reports no client, and does not wait */
+    bool more;         /* the last poll of clients left input unread */
+    int64_t polled_ns; /* when the last poll returned */
+    uint32_t reads;    /* of clients' sockets since then */
+};
+
+/* Around each call in which gRPC may poll. `intake` is borrowed until intake_leave. */
+void intake_enter(struct intake *intake);
+void intake_leave(void);
+
+/* The accepted connection `fd` carries a link. Dialled connections need no such call. */
+void intake_prefer(int fd);
+
+/* Before each read from a socket that gRPC has. If false, the read must fail with EAGAIN; gRPC
+ * will be told again that the socket is readable. */
+bool intake_may_read(int fd);
+
+/* Before any descriptor is closed. */
+void intake_forget(int fd);
+
+#endif

@@ -1,0 +1,22 @@
+/* rejection.h - just enough HTTP/2 to answer every call of a connection with one gRPC status, so
+ * that a rejected client learns the reason without reaching gRPC's parser. It does no I/O. */
+#ifndef COORD_NET_REJECTION_H
+#define COORD_NET_REJECTION_H
+
+#include "libcoord/base/bytes.h"
+
+#define HTTP2_PREFACE "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
+
+enum {
+    HTTP2_FRAME_HEADER_BYTES = 9,
+    REJECTION_TEXT_BYTES_MAX = 126, /* the longest string with a one-byte length in HPACK */
+};
+
+struct rejection;
+
+/* `text` is ASCII without '%', and is copied. The caller frees the result with free(). */
+struct rejection *rejection_new(int grpc_status, const char *text);
+/* Takes the client's next bytes, from the preface on, and appends the answers to `out`. */
+void rejection_answer(struct rejection *r, struct slice in, struct buffer *out);
+
+#endif

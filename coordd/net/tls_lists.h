@@ -1,0 +1,59 @@
+/* tls_lists.h - the revocation lists in force on this member: from its crl.pem, and from the cell.
+ *
+ * A list applies to the certificates of the CA whose key signed it. That CA may be unknown when the
+ * list is read, because clients bring their intermediate CAs with them. Such a list is checked
+ * against each chain that it names, and goes to the cell once its CA was seen.
+ *
+ * The lists of one CA and scope are a series. Only a list that is newer by both number and date
+ * can readmit a certificate. Dates are otherwise ignored: an old list must not lock everybody out.
+ *
+ * Any thread may call the first group of functions; the others are for one thread at a time. */
+#ifndef COORD_NET_TLS_LISTS_H
+#define COORD_NET_TLS_LISTS_H
+
+#include "coordd/net/tls_list.h"
+#include "coordd/net/tls_report.h"
+#include "libcoord/base/bytes.h"
+
+enum {
+    TLS_SEEN_CAS_MAX = 64, /* the one that was seen longest ago is forgotten */
+    TLS_ORPHANS_MAX = 64,  /* lists of unknown CAs that have left crl.pem; the oldest goes */
+};
+
+struct tls_lists;
+
+struct tls_lists *tls_lists_new(void);
+void tls_lists_free(struct tls_lists *l);
+
+/* Whether a list revokes the certificate at this place of a verified chain. */
+bool tls_lists_revoke(struct tls_lists *l, const STACK_OF(X509) * chain, int place);
+/* Remembers the CAs of a verified chain. */
+void tls_lists_see_chain(struct tls_lists *l, const STACK_OF(X509) * chain);
+
+/* The lists that crl.pem holds now; earlier ones stay in force. Takes `lists` over. */
+void tls_lists_set_file(struct tls_lists *l, STACK_OF(X509_CRL) * lists);
+/* Adds the body of a tls_shared_list. False: it is malformed, or its signature is wrong. */
+bool tls_lists_add(struct tls_lists *l, struct slice body);
+/* After those two, and now and then: finds the lists' signers among `cas` and the CAs that were
+ * seen, and drops what is outdated. */
+void tls_lists_settle(struct tls_lists *l, const STACK_OF(X509) * cas);
+
+/* Changes with the lists in force. */
+uint64_t tls_lists_version(const struct tls_lists *l);
+/* Whether crl.pem lacks a newer list that is in force. */
+bool tls_lists_outdate_file(const struct tls_lists *l);
+
+/* A list for the cell. A higher rank, compared as bytes, replaces a lower one of its series. */
+struct tls_shared_list {
+    const uint8_t *series, *rank;
+    int64_t until;     /* UNIX time at which the CA expires */
+    struct slice body; /* the CA's certificate and the list, in DER */
+};
+typedef void tls_take_list(void *context, const struct tls_shared_list *list);
+/* Passes on each list in force whose CA is known. The argument is borrowed for the call. */
+void tls_lists_share(const struct tls_lists *l, tls_take_list *take, void *context);
+
+/* Adds the hash, the count, and warnings of lists and of the CAs that were seen lately. */
+void tls_lists_report(struct tls_lists *l, const STACK_OF(X509) * cas, struct tls_report *report);
+
+#endif

@@ -1,0 +1,191 @@
+/* tls_names.c - see tls_names.h. */
+#define _GNU_SOURCE
+#include "coordd/net/tls_names.h"
+
+#include <openssl/x509v3.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "coordd/contract/member.h"
+
+#define MEMBER_PREFIX "coord-member-"
+#define BLANKS        " \t\r\n"
+
+/* Advances *text. Returns 0 if it does not begin with a member id. */
+static uint32_t read_id(const char **text)
+{
+    char *end;
+    if (**text < '1' || **text > '9')
+        return 0;
+    unsigned long id = strtoul(*text, &end, 10);
+    *text = end;
+    return id <= CELL_ID_MAX ? (uint32_t)id : 0;
+}
+
+/* Returns the rest of the text, or NULL. */
+static const char *read_member(const char *at, struct tls_member *m)
+{
+    m->id = read_id(&at);
+    at += strspn(at, BLANKS);
+    if (m->id == 0 || *at++ != '=')
+        return NULL;
+    at += strspn(at, BLANKS);
+    size_t length = strspn(at, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.");
+    if (length == 0 || length >= sizeof m->name || strchr("," BLANKS, at[length]) == NULL)
+        return NULL;
+    bool is_absolute = length > 1 && at[length - 1] == '.'; /* certificates have no final dot */
+    (void)snprintf(m->name, sizeof m->name, "%.*s", (int)length - is_absolute, at);
+    at += length + strspn(at + length, BLANKS);
+    return at + (*at == ',');
+}
+
+bool tls_members_parse(const char *text, struct tls_members *ret, char why[TLS_WHY_BYTES])
+{
+    struct tls_members all = {.count = 0};
+    while (*(text += strspn(text, BLANKS)) != '\0') {
+        struct tls_member m;
+        const char *rest = read_member(text, &m);
+        if (rest == NULL) {
+            (void)snprintf(why, TLS_WHY_BYTES, "tls_members: expected ID=DNS-NAME, not '%.64s'",
+                           text);
+            return false;
+        }
+        if (all.count > 0 && tls_member_name(&all, m.id, m.name)) {
+            (void)snprintf(why, TLS_WHY_BYTES, "tls_members: the id %u is used twice", m.id);
+            return false;
+        }
+        if (all.count == TLS_MEMBERS_MAX) {
+            (void)snprintf(why, TLS_WHY_BYTES, "tls_members: more than %d names", TLS_MEMBERS_MAX);
+            return false;
+        }
+        all.list[all.count++] = m;
+        text = rest;
+    }
+    *ret = all;
+    return true;
+}
+
+bool tls_members_equal(const struct tls_members *a, const struct tls_members *b)
+{
+    bool equal = a->count == b->count;
+    for (uint32_t i = 0; equal && i < a->count; i++)
+        equal = a->list[i].id == b->list[i].id && strcmp(a->list[i].name, b->list[i].name) == 0;
+    return equal;
+}
+
+bool tls_member_name(const struct tls_members *members, uint32_t id, char ret[TLS_NAME_BYTES])
+{
+    for (uint32_t i = 0; i < members->count; i++) {
+        if (members->list[i].id == id) {
+            memcpy(ret, members->list[i].name, TLS_NAME_BYTES);
+            return true;
+        }
+    }
+    if (members->count == 0)
+        (void)snprintf(ret, TLS_NAME_BYTES, MEMBER_PREFIX "%u", id);
+    return members->count == 0;
+}
+
+/* The C0 and C1 ranges, in valid UTF-8. */
+static bool has_control(const unsigned char *text, int length)
+{
+    for (int i = 0; i < length; i++) {
+        if (text[i] < 0x20 || text[i] == 0x7f || (i > 0 && text[i - 1] == 0xc2 && text[i] < 0xa0))
+            return true;
+    }
+    return false;
+}
+
+static const char *copy_name(const ASN1_STRING *string, char ret[TLS_NAME_BYTES])
+{
+    unsigned char *text = NULL;
+    const char *flaw = NULL;
+    int length = ASN1_STRING_to_UTF8(&text, string);
+    if (length <= 0)
+        flaw = "has an empty or unreadable name";
+    else if (length >= TLS_NAME_BYTES)
+        flaw = "has a name that is too long: the limit is 255 bytes";
+    else if (has_control(text, length))
+        flaw = "has a name with control characters";
+    else
+        (void)snprintf(ret, TLS_NAME_BYTES, "%.*s", length, (const char *)text);
+    OPENSSL_free(text);
+    return flaw;
+}
+
+static uint32_t member_named(const struct tls_members *members, const char *dns, uint32_t wanted)
+{
+    for (const struct tls_member *m = members->list; m < members->list + members->count; m++) {
+        if ((wanted == 0 || m->id == wanted) && strcasecmp(m->name, dns) == 0)
+            return m->id;
+    }
+    if (members->count > 0 || strncmp(dns, MEMBER_PREFIX, strlen(MEMBER_PREFIX)) != 0)
+        return 0;
+    dns += strlen(MEMBER_PREFIX);
+    uint32_t id = read_id(&dns);
+    return *dns == '\0' && (wanted == 0 || id == wanted) ? id : 0;
+}
+
+uint32_t tls_member_of(const struct tls_members *members, const X509 *cert, uint32_t wanted)
+{
+    GENERAL_NAMES *names = X509_get_ext_d2i(cert, NID_subject_alt_name, NULL, NULL);
+    uint32_t id = 0;
+    for (int i = 0; id == 0 && i < sk_GENERAL_NAME_num(names); i++) {
+        const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
+        char dns[TLS_NAME_BYTES];
+        if (name->type == GEN_DNS && copy_name(name->d.dNSName, dns) == NULL)
+            id = member_named(members, dns, wanted);
+    }
+    GENERAL_NAMES_free(names);
+    return id;
+}
+
+static const char *copy_common_name(const X509 *cert, char ret[TLS_NAME_BYTES])
+{
+    const X509_NAME *subject = X509_get_subject_name(cert);
+    int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+    if (at < 0)
+        return "has no name: it needs one URI or a CN";
+    if (X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0)
+        return "has several CNs: it needs exactly one";
+    return copy_name(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)), ret);
+}
+
+static const char *copy_user_name(const X509 *cert, char ret[TLS_NAME_BYTES])
+{
+    GENERAL_NAMES *names = X509_get_ext_d2i(cert, NID_subject_alt_name, NULL, NULL);
+    const char *flaw = NULL;
+    int uris = 0;
+    for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
+        const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
+        if (name->type == GEN_URI)
+            flaw = ++uris == 1 ? copy_name(name->d.uniformResourceIdentifier, ret)
+                               : "has several URIs: only one can be its name";
+    }
+    GENERAL_NAMES_free(names);
+    return uris == 0 ? copy_common_name(cert, ret) : flaw;
+}
+
+static const char *check_user_name(const char *name)
+{
+    const char *colon = strchr(name, ':');
+    if (strcmp(name, "anonymous") == 0 || strcmp(name, "known") == 0 ||
+        strcmp(name, "anyone") == 0 || strncmp(name, "member:", strlen("member:")) == 0 ||
+        strncmp(name, "uid:", strlen("uid:")) == 0)
+        return "has a reserved name (member:N, uid:N, anonymous, known, anyone)";
+    if (colon != NULL && strncmp(colon, "://", strlen("://")) != 0)
+        return "has a name with a ':' but without '//', which is reserved";
+    return NULL;
+}
+
+const char *tls_principal_of(const struct tls_members *members, const X509 *cert,
+                             char ret[TLS_NAME_BYTES])
+{
+    uint32_t id = tls_member_of(members, cert, 0);
+    if (id != 0) {
+        (void)snprintf(ret, TLS_NAME_BYTES, "member:%u", id);
+        return NULL;
+    }
+    const char *flaw = copy_user_name(cert, ret);
+    return flaw != NULL ? flaw : check_user_name(ret);
+}

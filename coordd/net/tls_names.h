@@ -1,0 +1,38 @@
+/* tls_names.h - whom a certificate names. The certificate itself is verified elsewhere. */
+#ifndef COORD_NET_TLS_NAMES_H
+#define COORD_NET_TLS_NAMES_H
+
+#include <openssl/types.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+enum {
+    TLS_NAME_BYTES = 256, /* with the NUL; a longer name is refused */
+    TLS_MEMBERS_MAX = 32,
+    TLS_WHY_BYTES = 512,
+};
+
+/* The setting tls_members. If it is empty, member N has the DNS name coord-member-N. Several ids
+ * may share a name, because a replacement on the same machine has a new id. */
+struct tls_members {
+    struct tls_member {
+        uint32_t id;
+        char name[TLS_NAME_BYTES];
+    } list[TLS_MEMBERS_MAX];
+    uint32_t count;
+};
+
+/* 1=a.example,2=b.example; "" is the empty list. */
+bool tls_members_parse(const char *text, struct tls_members *ret, char why[TLS_WHY_BYTES]);
+bool tls_members_equal(const struct tls_members *a, const struct tls_members *b);
+/* False if the list lacks the id. */
+bool tls_member_name(const struct tls_members *members, uint32_t id, char ret[TLS_NAME_BYTES]);
+
+/* The member whose exact DNS name the certificate has, or 0. Unless `wanted` is 0, only that
+ * member counts. */
+uint32_t tls_member_of(const struct tls_members *members, const X509 *cert, uint32_t wanted);
+/* member:N, else the only URI, else the CN. Returns NULL, or a flaw such as "has no name". */
+const char *tls_principal_of(const struct tls_members *members, const X509 *cert,
+                             char ret[TLS_NAME_BYTES]);
+
+#endif

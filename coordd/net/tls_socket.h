@@ -1,0 +1,42 @@
+/* tls_socket.h - TLS on a non-blocking TCP socket, behind the interface of recvmsg and sendmsg.
+ * An idle socket holds no buffer. After the handshake any thread may use it. */
+#ifndef COORD_NET_TLS_SOCKET_H
+#define COORD_NET_TLS_SOCKET_H
+
+#include <openssl/types.h>
+#include <stdbool.h>
+#include <sys/socket.h>
+
+enum {
+    TLS_RECORD_BYTES_MAX = 16384,
+    /* A peer that sends this much in a row without application data is disconnected. */
+    TLS_OVERHEAD_BYTES_MAX = 256 * 1024,
+    /* So is one that changes its key more often: each change costs the reading thread time. */
+    TLS_KEY_UPDATES_PER_SECOND = 32,
+};
+
+enum tls_step { TLS_STEP_DONE, TLS_STEP_READ, TLS_STEP_WRITE, TLS_STEP_FAILED };
+
+struct tls_socket;
+
+/* `fd` is borrowed until tls_socket_free. */
+struct tls_socket *tls_socket_new(SSL_CTX *context, int fd, bool accepts);
+void tls_socket_free(struct tls_socket *s);
+
+/* Reads nothing beyond the handshake, so the first application data makes `fd` readable. */
+enum tls_step tls_socket_handshake(struct tls_socket *s);
+/* OpenSSL's reason for TLS_STEP_FAILED; NULL if the connection just ended. */
+const char *tls_socket_failure(const struct tls_socket *s);
+/* For the peer's certificates, which do not change after the handshake. */
+const SSL *tls_socket_ssl(const struct tls_socket *s);
+
+/* Call it until it fails with EAGAIN or reports 0 in TCP_CM_INQ. */
+ssize_t tls_socket_receive(struct tls_socket *s, struct msghdr *message);
+/* The next call must begin with the bytes that were not taken. */
+ssize_t tls_socket_send(struct tls_socket *s, const struct msghdr *message);
+/* For a rejected peer: from now on all that it sends counts towards TLS_OVERHEAD_BYTES_MAX. */
+void tls_socket_distrust(struct tls_socket *s);
+/* Ends the connection. Data that has arrived is not delivered. */
+void tls_socket_cut(struct tls_socket *s);
+
+#endif

@@ -1,0 +1,113 @@
+/* memory.c - see memory.h. */
+#define _GNU_SOURCE
+#include "coordd/os/memory.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/resource.h>
+
+enum { LINE_BYTES = PATH_MAX + 64 };
+
+/* 0: no limit. */
+static uint64_t least(uint64_t a, uint64_t b)
+{
+    if (a == 0 || b == 0)
+        return a == 0 ? b : a;
+    return a < b ? a : b;
+}
+
+/* The first number of the file; 0 if there is none, as in "max". */
+static uint64_t number_in(const char *path)
+{
+    uint64_t number = 0;
+    FILE *file = fopen(path, "re");
+    if (file == NULL)
+        return 0;
+    if (fscanf(file, "%" SCNu64, &number) != 1)
+        number = 0;
+    (void)fclose(file);
+    return number;
+}
+
+static uint64_t of_machine(const char *root)
+{
+    char path[PATH_MAX], line[LINE_BYTES];
+    uint64_t kib = 0;
+    (void)snprintf(path, sizeof path, "%s/proc/meminfo", root);
+    FILE *file = fopen(path, "re");
+    if (file == NULL)
+        return 0;
+    while (kib == 0 && fgets(line, sizeof line, file) != NULL)
+        if (sscanf(line, "MemTotal: %" SCNu64, &kib) != 1)
+            kib = 0;
+    (void)fclose(file);
+    return kib * 1024;
+}
+
+/* Of the group, which is shortened to the top on the way, and of all above it. In a container
+ * the name may be that of the host, where nothing is: then the top is the container's own. */
+static uint64_t of_group(const char *root, const char *mount, const char *name, char *group)
+{
+    uint64_t bytes = 0;
+    for (;;) {
+        char path[2 * PATH_MAX + 64];
+        (void)snprintf(path, sizeof path, "%s/sys/fs/cgroup%s%s/%s", root, mount, group, name);
+        bytes = least(bytes, number_in(path));
+        char *slash = strrchr(group, '/');
+        if (slash == NULL)
+            return bytes;
+        *slash = '\0';
+    }
+}
+
+/* A line is number:controllers:group; without controllers it is of version 2. */
+static uint64_t of_groups(const char *root)
+{
+    char path[PATH_MAX], line[LINE_BYTES];
+    uint64_t bytes = 0;
+    (void)snprintf(path, sizeof path, "%s/proc/self/cgroup", root);
+    FILE *file = fopen(path, "re");
+    if (file == NULL)
+        return 0;
+    while (fgets(line, sizeof line, file) != NULL) {
+        line[strcspn(line, "\n")] = '\0';
+        char *controllers = strchr(line, ':');
+        char *group = controllers == NULL ? NULL : strchr(controllers + 1, ':');
+        if (group == NULL)
+            continue;
+        *group++ = '\0';
+        controllers++;
+        if (controllers[0] == '\0')
+            bytes = least(bytes, of_group(root, "", "memory.max", group));
+        else if (strcmp(controllers, "memory") == 0)
+            bytes = least(bytes, of_group(root, "/memory", "memory.limit_in_bytes", group));
+    }
+    (void)fclose(file);
+    return bytes;
+}
+
+static uint64_t of_process(void)
+{
+    struct rlimit limit;
+    uint64_t bytes = 0;
+    if (getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY)
+        bytes = least(bytes, limit.rlim_cur);
+    if (getrlimit(RLIMIT_DATA, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY)
+        bytes = least(bytes, limit.rlim_cur);
+    return bytes;
+}
+
+uint64_t memory_bytes(const char *root)
+{
+    return least(of_machine(root), least(of_groups(root), of_process()));
+}
+
+/* A member that fetches a snapshot holds it beside its own state until it is installed. The last
+ * third is for queues, caches and the allocator. */
+uint64_t memory_for_state(const char *root)
+{
+    return memory_bytes(root) / 3;
+}

@@ -1,0 +1,18 @@
+/* say.h - the output of coordd's offline commands: one line per call, with control characters
+ * escaped. */
+#ifndef COORD_OS_SAY_H
+#define COORD_OS_SAY_H
+
+#include <stdint.h>
+
+/* To stdout. */
+__attribute__((format(printf, 1, 2))) void say(const char *format, ...);
+/* To stderr, after "coordd: ". Returns `status`. */
+__attribute__((format(printf, 2, 3))) int say_error(int status, const char *format, ...);
+
+struct time_text {
+    char text[40];
+};
+struct time_text say_time(uint64_t unix_ms);
+
+#endif

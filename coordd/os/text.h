@@ -1,0 +1,17 @@
+/* text.h - normalises text that was saved by an editor or pasted from a document. */
+#ifndef COORD_OS_TEXT_H
+#define COORD_OS_TEXT_H
+
+#include <stdio.h>
+
+/* In place: line ends become LF, special spaces and invisible characters become a space, and
+ * typographic quotes become ASCII quotes. */
+void text_normalise(char *text);
+
+/* Removes blanks of any kind from both ends, in place. */
+char *text_trim(char *text);
+
+/* Escapes control characters: a user's text must not control the terminal. */
+void text_print(FILE *out, const char *text);
+
+#endif

@@ -1,0 +1,468 @@
+/* config.c - see config.h. */
+#define _GNU_SOURCE
+#include "coordd/settings/config.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "coordd/net/address.h"
+#include "coordd/os/text.h"
+#include "coordd/paxos/paxos.h"
+#include "coordd/storage/reserve.h"
+#include "libcoord/base/check.h"
+
+enum {
+    MEMBER_ID_MAX = 65535,
+    LEASE_MS_MAX = 60 * 1000,
+    HEARTBEAT_MS_MAX = 10 * 1000,
+    RATE_PPM_MAX = 100 * 1000,
+    DISK_TIMEOUT_MS_DEFAULT = 30 * 1000,
+    DISK_TIMEOUT_MS_MAX = 3600 * 1000,
+    BACKUP_EVERY_MS_DEFAULT = 3600 * 1000,
+    BACKUP_KEEP_DEFAULT = 24,
+    BACKUP_KEEP_MAX = 10000,
+    JOIN_TIMEOUT_MS_DEFAULT = 60 * 1000,
+    DAY_MS = 24 * 3600 * 1000,
+    CONNECTIONS_DEFAULT = 20000,
+    CONNECTIONS_MAX = 250000,
+    WAL_MIB_MAX = 1024,
+    RESERVE_MIB_MAX = 4096,
+    STATE_MIB_MAX = 64 * 1024 * 1024,
+    CHECKPOINT_FRAMES_MAX = 1000 * 1000,
+    SLOTS_MAX = 100 * 1000 * 1000,
+    MIB_BYTES = 1024 * 1024,
+};
+static const uint64_t CHECKPOINT_BYTES_MAX = UINT64_C(1) << 40;
+static const uint64_t BACKUP_EVERY_MS_MAX = UINT64_C(365) * DAY_MS;
+static const char default_name[] = "local";
+
+bool config_parse_cell(const char *text, uint8_t ret[REPLICA_CELL_ID_BYTES])
+{
+    char digits[2 * REPLICA_CELL_ID_BYTES + 1];
+    size_t length = 0;
+    for (const char *c = text; *c != '\0'; c++) {
+        if (*c == '-')
+            continue;
+        if (length + 1 >= sizeof digits)
+            return false;
+        digits[length++] = (char)tolower((unsigned char)*c);
+    }
+    digits[length] = '\0';
+    return hex_decode(digits, ret, REPLICA_CELL_ID_BYTES);
+}
+
+/* One ID=HOST:PORT. */
+static enum err parse_member(const char *item, struct replica_member *ret, char *why)
+{
+    struct address address;
+    size_t digits = strspn(item, "0123456789");
+    unsigned long id = strtoul(item, NULL, 10);
+    const char *equals = item + digits + strspn(item + digits, " \t");
+    const char *where = *equals == '=' ? equals + 1 + strspn(equals + 1, " \t") : "";
+    if (digits == 0 || id == 0 || id > MEMBER_ID_MAX || !address_parse(where, &address) ||
+        strlen(where) > REPLICA_ADDRESS_BYTES_MAX) {
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "--members: expected ID=HOST:PORT, not '%.64s'",
+                       item);
+        return ERR_INVALID;
+    }
+    if (address_is_mistyped(&address)) {
+        (void)snprintf(why, SETTINGS_WHY_BYTES,
+                       "--members: '%.64s' is not a valid IP address or host name", address.host);
+        return ERR_INVALID;
+    }
+    memset(ret, 0, sizeof *ret);
+    ret->id = (uint32_t)id;
+    memcpy(ret->address, where, strlen(where) + 1);
+    return ERR_OK;
+}
+
+/* An empty item between two commas is an error: it is usually an unset shell variable, and the
+ * cell would be founded without that member. */
+static enum err parse_members(char *rest, struct replica_member *ret, uint32_t *ret_count,
+                              char *why)
+{
+    struct replica_member members[REPLICA_MEMBERS_MAX];
+    uint32_t count = 0;
+    while (rest != NULL && *(rest = text_trim(rest)) != '\0') {
+        if (count == REPLICA_MEMBERS_MAX) {
+            (void)snprintf(why, SETTINGS_WHY_BYTES, "--members: more than %d members",
+                           REPLICA_MEMBERS_MAX);
+            return ERR_INVALID;
+        }
+        struct replica_member m;
+        enum err e = parse_member(text_trim(strsep(&rest, ",\n")), &m, why);
+        if (e != ERR_OK)
+            return e;
+        uint32_t place = count;
+        for (uint32_t i = 0; i < count; i++) {
+            if (members[i].id == m.id || strcmp(members[i].address, m.address) == 0) {
+                (void)snprintf(why, SETTINGS_WHY_BYTES,
+                               "--members: the %s in %" PRIu32 "=%s is used twice",
+                               members[i].id == m.id ? "id" : "address", m.id, m.address);
+                return ERR_INVALID;
+            }
+        }
+        for (; place > 0 && members[place - 1].id > m.id; place--)
+            members[place] = members[place - 1];
+        members[place] = m;
+        count++;
+    }
+    if (count == 0) {
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "--members: the list is empty");
+        return ERR_INVALID;
+    }
+    memcpy(ret, members, count * sizeof members[0]);
+    *ret_count = count;
+    return ERR_OK;
+}
+
+enum err config_parse_members(const char *text, struct replica_member *ret, uint32_t *ret_count,
+                              char *why)
+{
+    char *copy = check_strdup(text);
+    text_normalise(copy);
+    enum err e = parse_members(copy, ret, ret_count, why);
+    free(copy);
+    return e;
+}
+
+static enum err missing(const char *option, char *why)
+{
+    (void)snprintf(why, SETTINGS_WHY_BYTES, "%s is missing", option);
+    return ERR_INVALID;
+}
+
+static enum err wrong_cell(char *why)
+{
+    (void)snprintf(why, SETTINGS_WHY_BYTES, "--cell: expected 32 hexadecimal digits");
+    return ERR_INVALID;
+}
+
+enum err config_check_name(const char *what, const char *name, char *why)
+{
+    size_t length = strlen(name);
+    size_t plain =
+        strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.");
+    if (length > REPLICA_CELL_NAME_BYTES_MAX || plain != length || name[0] == '.') {
+        (void)snprintf(why, SETTINGS_WHY_BYTES,
+                       "%s: expected at most %d letters, digits, dashes, dots", what,
+                       REPLICA_CELL_NAME_BYTES_MAX);
+        return ERR_INVALID;
+    }
+    return ERR_OK;
+}
+
+static enum err name_cell(const char *name, struct init_config *c, char *why)
+{
+    enum err e = config_check_name("--name", name, why);
+    if (e == ERR_OK)
+        memcpy(c->name, name, strlen(name) + 1);
+    return e;
+}
+
+static bool is_member(const struct init_config *c, uint32_t id)
+{
+    for (uint32_t i = 0; i < c->members_count; i++) {
+        if (c->members[i].id == id)
+            return true;
+    }
+    return false;
+}
+
+static enum err take_audit(const char *text, struct serve_config *c, char *why)
+{
+    c->audits_writes = strcmp(text, "all") == 0;
+    if (c->audits_writes || strcmp(text, "admin") == 0)
+        return ERR_OK;
+    (void)snprintf(why, SETTINGS_WHY_BYTES, "audit: expected admin or all, not '%.64s'", text);
+    return ERR_INVALID;
+}
+
+enum err config_init(int argc, char **argv, struct init_config *ret, char *why)
+{
+    static const struct init_config empty;
+    struct init_config c = empty;
+    char cell[SETTING_TEXT_BYTES_MAX] = "", members[SETTING_TEXT_BYTES_MAX] = "";
+    char name[SETTING_TEXT_BYTES_MAX] = "";
+    uint64_t id = 0;
+    const struct setting settings[] = {
+        {.key = "dir", .kind = SETTING_PATH, .value = c.dir},
+        {.key = "cell", .kind = SETTING_TEXT, .value = cell},
+        {.key = "name", .kind = SETTING_TEXT, .value = name},
+        {.key = "members", .kind = SETTING_TEXT, .value = members},
+        {.key = "id", .kind = SETTING_NUMBER, .value = &id, .low = 1, .high = MEMBER_ID_MAX},
+    };
+    enum err e =
+        settings_take_arguments(settings, sizeof settings / sizeof settings[0], argc, argv, why);
+    if (e != ERR_OK)
+        return e;
+    if (c.dir[0] == '\0')
+        return missing("--dir", why);
+    if (id == 0)
+        return missing("--id", why);
+    if (cell[0] == '\0')
+        return missing("--cell", why);
+    if (members[0] == '\0')
+        return missing("--members", why);
+    if (!config_parse_cell(cell, c.cell))
+        return wrong_cell(why);
+    e = name_cell(name[0] == '\0' ? default_name : name, &c, why);
+    if (e == ERR_OK)
+        e = config_parse_members(members, c.members, &c.members_count, why);
+    if (e != ERR_OK)
+        return e;
+    c.id = (uint32_t)id;
+    if (!is_member(&c, c.id)) {
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "--id: %" PRIu32 " is not among --members", c.id);
+        return ERR_INVALID;
+    }
+    *ret = c;
+    return ERR_OK;
+}
+
+enum err config_set_addresses(int argc, char **argv, struct init_config *ret, char *why)
+{
+    struct init_config c = {.dir = ""};
+    char members[SETTING_TEXT_BYTES_MAX] = "";
+    const struct setting settings[] = {
+        {.key = "dir", .kind = SETTING_PATH, .value = c.dir},
+        {.key = "members", .kind = SETTING_TEXT, .value = members},
+    };
+    enum err e =
+        settings_take_arguments(settings, sizeof settings / sizeof settings[0], argc, argv, why);
+    if (e == ERR_OK && (c.dir[0] == '\0' || members[0] == '\0'))
+        e = missing(c.dir[0] == '\0' ? "--dir" : "--members", why);
+    if (e == ERR_OK)
+        e = config_parse_members(members, c.members, &c.members_count, why);
+    if (e == ERR_OK)
+        *ret = c;
+    return e;
+}
+
+static enum err complete_backup(struct backup_config *c, char *why)
+{
+    if (c->dir[0] == '\0')
+        return c->every_ms == 0 && c->keep == 0 ? ERR_OK : missing("backup_dir", why);
+    if (c->every_ms == 0)
+        c->every_ms = BACKUP_EVERY_MS_DEFAULT;
+    if (c->keep == 0)
+        c->keep = BACKUP_KEEP_DEFAULT;
+    return ERR_OK;
+}
+
+static enum err take_tls(const char *mode, const char *members, struct tls_config *c, char *why)
+{
+    static const char *const modes[] = {
+        [TLS_OFF] = "off", [TLS_ALLOW] = "allow", [TLS_REQUIRE] = "require"};
+    _Static_assert((int)TLS_WHY_BYTES <= (int)SETTINGS_WHY_BYTES, "`why` is passed on");
+    for (enum tls_mode m = TLS_OFF; m <= TLS_REQUIRE; m++) {
+        if (strcmp(mode, modes[m]) == 0) {
+            c->mode = m;
+            return tls_members_parse(members, &c->members, why) ? ERR_OK : ERR_INVALID;
+        }
+    }
+    (void)snprintf(why, SETTINGS_WHY_BYTES, "tls: expected off, allow or require, not '%.64s'",
+                   mode);
+    return ERR_INVALID;
+}
+
+/* Reads the settings of `coordd serve`, and `more` besides. */
+static enum err parse_serve(int argc, char **argv, const struct setting *more, size_t more_count,
+                            struct serve_config *ret, char *why)
+{
+    struct serve_config c = {.connections = CONNECTIONS_DEFAULT, .argc = argc, .argv = argv};
+    char tls[SETTING_TEXT_BYTES_MAX] = "off", tls_members[SETTING_TEXT_BYTES_MAX] = "";
+    char cell[SETTING_TEXT_BYTES_MAX] = "";
+    char audit[SETTING_TEXT_BYTES_MAX] = "admin";
+    uint64_t id = 0, lease_ms = 0, heartbeat_ms = 0, rate_ppm = 0, wal_mib = 0, frames = 0;
+    uint64_t slots = 0, bytes = 0, keep = 0, trust = 1, reserve_mib = RESERVE_MIB_MAX + 1;
+    uint64_t state_mib = STATE_MIB_MAX + 1, compare = 1, disk_ms = DISK_TIMEOUT_MS_DEFAULT;
+    uint64_t slow_ms = UINT64_MAX;
+    struct setting settings[SETTINGS_MAX] = {
+        {.key = "dir", .kind = SETTING_PATH, .value = c.dir},
+        {.key = "config", .kind = SETTING_PATH, .value = c.file},
+        {.key = "listen", .kind = SETTING_TEXT, .in_file = true, .value = c.listen},
+        {.key = "cell", .kind = SETTING_TEXT, .in_file = true, .value = cell},
+        {"level_after", SETTING_DELAY, true, &c.level_after_ms, 1, UINT64_C(365) * DAY_MS},
+        {"id", SETTING_NUMBER, true, &id, 1, MEMBER_ID_MAX},
+        {"lease_ms", SETTING_NUMBER, true, &lease_ms, 20, LEASE_MS_MAX},
+        {"heartbeat_ms", SETTING_NUMBER, true, &heartbeat_ms, 1, HEARTBEAT_MS_MAX},
+        {"rate_ppm", SETTING_NUMBER, true, &rate_ppm, 1, RATE_PPM_MAX},
+        {"trust_clocks", SETTING_NUMBER, true, &trust, 0, 1},
+        {"compare_members", SETTING_NUMBER, true, &compare, 0, 1},
+        {"slow_round_ms", SETTING_NUMBER, true, &slow_ms, 0, LEASE_MS_MAX},
+        {"disk_timeout_ms", SETTING_NUMBER, true, &disk_ms, 0, DISK_TIMEOUT_MS_MAX},
+        {.key = "backup_dir", .kind = SETTING_PATH, .in_file = true, .value = c.backup.dir},
+        {"backup_every", SETTING_DURATION, true, &c.backup.every_ms, 1000, BACKUP_EVERY_MS_MAX},
+        {"backup_keep", SETTING_NUMBER, true, &c.backup.keep, 1, BACKUP_KEEP_MAX},
+        {.key = "audit", .kind = SETTING_TEXT, .in_file = true, .value = audit},
+        {.key = "tls", .kind = SETTING_TEXT, .in_file = true, .value = tls},
+        {.key = "tls_dir", .kind = SETTING_PATH, .in_file = true, .value = c.tls.dir},
+        {.key = "tls_members", .kind = SETTING_TEXT, .in_file = true, .value = tls_members},
+        {"local_users", SETTING_NUMBER, true, &c.tls.local_users, 0, 1},
+        {"connections", SETTING_NUMBER, true, &c.connections, 1, CONNECTIONS_MAX},
+        {"wal_mib", SETTING_NUMBER, true, &wal_mib, 1, WAL_MIB_MAX},
+        {"reserve_mib", SETTING_NUMBER, true, &reserve_mib, 0, RESERVE_MIB_MAX},
+        {"state_mib", SETTING_NUMBER, true, &state_mib, 0, STATE_MIB_MAX},
+        {"checkpoint_frames", SETTING_NUMBER, true, &frames, 1, CHECKPOINT_FRAMES_MAX},
+        {"checkpoint_slots", SETTING_NUMBER, true, &slots, 1, SLOTS_MAX},
+        {"checkpoint_bytes", SETTING_NUMBER, true, &bytes, 1, CHECKPOINT_BYTES_MAX},
+        {"log_keep_slots", SETTING_NUMBER, true, &keep, 1, SLOTS_MAX},
+    };
+    size_t count = 0;
+    while (settings[count].key != NULL)
+        count++;
+    for (size_t i = 0; i < more_count; i++)
+        settings[count++] = more[i];
+    enum err e = settings_take_arguments(settings, count, argc, argv, why);
+    if (e == ERR_OK && c.file[0] != '\0') {
+        e = settings_take_file(settings, count, c.file, why);
+        /* Once more: an option on the command line outweighs the file. */
+        if (e == ERR_OK)
+            e = settings_take_arguments(settings, count, argc, argv, why);
+    }
+    if (e != ERR_OK)
+        return ERR_INVALID;
+    if (c.dir[0] == '\0')
+        return missing("--dir", why);
+    if (complete_backup(&c.backup, why) != ERR_OK || take_audit(audit, &c, why) != ERR_OK ||
+        take_tls(tls, tls_members, &c.tls, why) != ERR_OK)
+        return ERR_INVALID;
+    c.has_cell = cell[0] != '\0';
+    if (c.has_cell && !config_parse_cell(cell, c.cell))
+        return wrong_cell(why);
+    struct address address;
+    if (c.listen[0] != '\0' && !address_parse(c.listen, &address)) {
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "listen: expected host:port, not '%.64s'",
+                       c.listen);
+        return ERR_INVALID;
+    }
+    if (heartbeat_ms != 0 && lease_ms != 0 && heartbeat_ms >= lease_ms) {
+        (void)snprintf(why, SETTINGS_WHY_BYTES,
+                       "heartbeat_ms: expected less than lease_ms, %" PRIu64 ", not %" PRIu64,
+                       lease_ms, heartbeat_ms);
+        return ERR_INVALID;
+    }
+    c.id = (uint32_t)id;
+    c.level_hold = c.level_after_ms == SETTING_NEVER;
+    if (c.level_hold)
+        c.level_after_ms = 0;
+    c.lease_ms = (uint32_t)lease_ms;
+    c.heartbeat_ms = (uint32_t)heartbeat_ms;
+    c.rate_ppm = (uint32_t)rate_ppm;
+    c.distrusts_clocks = trust == 0;
+    c.compares_members = compare == 1;
+    if (slow_ms == UINT64_MAX)
+        slow_ms = (lease_ms == 0 ? PAXOS_LEASE_MS_DEFAULT : lease_ms) / 5;
+    c.slow_round_ms = (uint32_t)slow_ms;
+    c.disk_timeout_ms = (uint32_t)disk_ms;
+    c.wal_bytes = wal_mib * MIB_BYTES;
+    c.reserve_bytes = reserve_mib > RESERVE_MIB_MAX ? RESERVE_BYTES_AUTO : reserve_mib * MIB_BYTES;
+    c.state_bytes_max = state_mib > STATE_MIB_MAX ? STATE_BYTES_AUTO : state_mib * MIB_BYTES;
+    c.checkpoint_frames = (uint32_t)frames;
+    c.checkpoint_slots = (uint32_t)slots;
+    c.checkpoint_bytes = bytes;
+    c.log_keep_slots = (uint32_t)keep;
+    *ret = c;
+    return ERR_OK;
+}
+
+enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why)
+{
+    return parse_serve(argc, argv, NULL, 0, ret, why);
+}
+
+enum err config_check_address(const char *what, const char *text, bool may_be_wildcard, char *why)
+{
+    struct address address;
+    if (strcmp(text, "HOST:PORT") == 0)
+        (void)snprintf(why, SETTINGS_WHY_BYTES,
+                       "%s: replace HOST:PORT with this machine's address, such as d.example:7400",
+                       what);
+    else if (strlen(text) > CELL_ADDRESS_BYTES_MAX || !address_parse(text, &address) ||
+             address_is_mistyped(&address))
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s: expected HOST:PORT, not '%.64s'", what, text);
+    else if (!may_be_wildcard && address_is_wildcard(&address))
+        (void)snprintf(why, SETTINGS_WHY_BYTES,
+                       "%s: other machines cannot connect to %.64s; give this machine's address, "
+                       "and the wildcard with --listen",
+                       what, text);
+    else
+        return ERR_OK;
+    return ERR_INVALID;
+}
+
+/* A token has no blanks or quotes, so these were added on its way, as by a mail that wraps lines.
+ */
+static void compact_token(char *text)
+{
+    char *to = text;
+    text_normalise(text);
+    for (const char *from = text; *from != '\0'; from++)
+        if (strchr(" \t\n\"'`", *from) == NULL)
+            *to++ = *from;
+    *to = '\0';
+}
+
+/* The token also says which directory may be served. */
+static enum err parse_token(char *text, struct join_config *c, char *why)
+{
+    compact_token(text);
+    const char *wrong = join_token_parse(text, &c->token);
+    if (wrong == NULL && c->serve.id != 0 && c->serve.id != c->token.id)
+        wrong = "id: the token is for another member";
+    if (wrong == NULL && c->serve.has_cell &&
+        memcmp(c->serve.cell, c->token.cell, sizeof c->token.cell) != 0)
+        wrong = "cell: the token is for another cell";
+    if (wrong != NULL) {
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s", wrong);
+        return ERR_INVALID;
+    }
+    for (uint32_t i = 0; i < c->token.addresses_count; i++) {
+        if (config_check_address("an address in the token", c->token.addresses[i], true, why) !=
+            ERR_OK)
+            return ERR_INVALID;
+    }
+    c->serve.id = c->token.id;
+    c->serve.has_cell = true;
+    memcpy(c->serve.cell, c->token.cell, sizeof c->serve.cell);
+    return ERR_OK;
+}
+
+enum err config_join(int argc, char **argv, struct join_config *ret, char *why)
+{
+    struct join_config c = {.address = ""};
+    char token[SETTING_TEXT_BYTES_MAX] = "";
+    uint64_t timeout_ms = JOIN_TIMEOUT_MS_DEFAULT;
+    const struct setting more[] = {
+        {.key = "address", .kind = SETTING_TEXT, .value = c.address},
+        {.key = "TOKEN", .kind = SETTING_OPERAND, .value = token},
+        {"timeout", SETTING_DURATION, false, &timeout_ms, 100, DAY_MS},
+    };
+    enum err e = parse_serve(argc, argv, more, sizeof more / sizeof more[0], &c.serve, why);
+    if (e == ERR_OK && (c.address[0] == '\0' || token[0] == '\0'))
+        e = missing(token[0] == '\0' ? "the token" : "--address", why);
+    if (e == ERR_OK)
+        e = config_check_address("--address", c.address, false, why);
+    if (e == ERR_OK)
+        e = parse_token(token, &c, why);
+    c.timeout_ms = (uint32_t)timeout_ms;
+    if (e == ERR_OK)
+        *ret = c;
+    return e;
+}
+
+enum err config_reread_tls_members(const struct serve_config *config, struct tls_members *ret,
+                                   char *why)
+{
+    struct join_config c;
+    enum err e = config->join_address != NULL
+                     ? config_join(config->argc, config->argv, &c, why)
+                     : config_serve(config->argc, config->argv, &c.serve, why);
+    if (e == ERR_OK)
+        *ret = c.serve.tls.members;
+    return e;
+}

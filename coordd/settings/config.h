@@ -1,0 +1,92 @@
+/* config.h - what `coordd init`, `coordd join` and `coordd serve` are told. */
+#ifndef COORD_SETTINGS_CONFIG_H
+#define COORD_SETTINGS_CONFIG_H
+
+#include "coordd/net/tls.h"
+#include "coordd/replica/replica.h"
+#include "coordd/settings/settings.h"
+#include "libcoord/base/join_token.h"
+
+struct init_config {
+    char dir[SETTING_TEXT_BYTES_MAX];
+    uint8_t cell[REPLICA_CELL_ID_BYTES];
+    char name[REPLICA_CELL_NAME_BYTES_MAX + 1];
+    uint32_t id;
+    struct replica_member members[REPLICA_MEMBERS_MAX]; /* by rising id */
+    uint32_t members_count;
+};
+
+struct backup_config {
+    char dir[SETTING_TEXT_BYTES_MAX]; /* empty: no scheduled backups */
+    uint64_t every_ms, keep;
+};
+
+struct tls_config {
+    enum tls_mode mode;
+    char dir[SETTING_TEXT_BYTES_MAX]; /* empty: DIR/tls */
+    struct tls_members members;
+    uint64_t local_users;
+};
+
+/* 0 in a number means: the default. */
+struct serve_config {
+    char dir[SETTING_TEXT_BYTES_MAX];
+    char listen[SETTING_TEXT_BYTES_MAX]; /* empty: the member's own address */
+    bool has_cell;                       /* the directory must be of this cell, if given */
+    uint8_t cell[REPLICA_CELL_ID_BYTES];
+    uint32_t id; /* and of this member */
+    uint32_t lease_ms, heartbeat_ms, rate_ppm;
+    bool distrusts_clocks;
+    bool audits_writes;
+    bool compares_members;    /* until the cell is founded */
+    uint32_t slow_round_ms;   /* 0: none is logged */
+    uint32_t disk_timeout_ms; /* 0: no limit */
+    struct backup_config backup;
+    struct tls_config tls;
+    uint64_t connections;
+    uint64_t wal_bytes;
+    uint64_t reserve_bytes; /* 0: none; RESERVE_BYTES_AUTO */
+    uint32_t checkpoint_frames;
+    uint32_t checkpoint_slots;
+    uint64_t checkpoint_bytes;
+    uint32_t log_keep_slots;
+    uint64_t state_bytes_max; /* 0: no limit; STATE_BYTES_AUTO: from the machine's memory */
+    char file[SETTING_TEXT_BYTES_MAX]; /* of the settings; empty: none */
+    int argc;
+    char **argv; /* borrowed: what the settings were read from */
+    uint64_t level_after_ms;
+    bool level_hold;
+    const char *join_address;  /* borrowed; NULL unless the command is `coordd join` */
+    uint64_t join_state_bytes; /* the expected size of the first snapshot; 0: unknown */
+};
+#define STATE_BYTES_AUTO UINT64_MAX
+
+struct join_config {
+    struct serve_config serve;
+    struct join_token token;
+    char address[SETTING_TEXT_BYTES_MAX];
+    uint32_t timeout_ms;
+};
+
+/* `argv` begins behind the subcommand. ERR_INVALID and `why`
+ * (SETTINGS_WHY_BYTES) if not all is well. */
+MUST_USE enum err config_init(int argc, char **argv, struct init_config *ret, char *why);
+/* Sets only the directory and the members. */
+MUST_USE enum err config_set_addresses(int argc, char **argv, struct init_config *ret, char *why);
+MUST_USE enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why);
+MUST_USE enum err config_join(int argc, char **argv, struct join_config *ret, char *why);
+/* Reads the arguments and the file of a running server again. */
+MUST_USE enum err config_reread_tls_members(const struct serve_config *config,
+                                            struct tls_members *ret, char *why);
+
+/* A cell name and a HOST:PORT; `what` names the option in the error. */
+MUST_USE enum err config_check_name(const char *what, const char *name, char *why);
+MUST_USE enum err config_check_address(const char *what, const char *text, bool may_be_wildcard,
+                                       char *why);
+/* 32 hexadecimal digits; dashes are ignored, letters may be large. */
+bool config_parse_cell(const char *text, uint8_t ret[REPLICA_CELL_ID_BYTES]);
+/* 1=host:port,2=host:port,... Newlines also separate; blanks and a trailing comma are ignored. */
+MUST_USE enum err config_parse_members(const char *text, struct replica_member *ret,
+                                       uint32_t *ret_count, char *why);
+
+#endif

@@ -1,0 +1,2 @@
+coord_test(test_address LIBS coord_net)
+coord_test(test_listen LIBS coord_net)
