@@ -1,5 +1,4 @@
 add_library(coord_replica STATIC
-    checkpoint.c
     divergence.c
     drain.c
     hand_over.c
@@ -12,9 +11,9 @@ add_library(coord_replica STATIC
     peer_codec.c
     replica.c
     salvage.c
+    saving.c
     sharing.c
-    transfer.c
 )
 target_link_libraries(coord_replica
-    PUBLIC coord_service coord_paxos
+    PUBLIC coord_service coord_snapshot coord_paxos
     PRIVATE coord_flags)

@@ -285,8 +285,8 @@ uint64_t divergence_quarantined(const struct replica *r, uint32_t *ret_trusted_m
 
 bool divergence_tells_quarantine(const struct replica *r)
 {
-    return r->divergence.quarantined &&
-           (!r->checkpoint.marking || r->checkpoint.phase == CHECKPOINT_TAKEN_OVER);
+    return r->divergence.quarantined && (!r->snapshots.checkpoint.marking ||
+                                         r->snapshots.checkpoint.phase == CHECKPOINT_TAKEN_OVER);
 }
 
 bool divergence_owes_mark(const struct replica *r)
@@ -504,11 +504,7 @@ static void warn(struct replica *r)
 static void withdraw(struct replica *r)
 {
     r->divergence.tells_left = 0;
-    if (r->checkpoint.phase == CHECKPOINT_WRITING) {
-        effects_add(r->out, EFFECT_CHECKPOINT_ABORT);
-        checkpoint_forget(r);
-    }
-    transfer_withdraw(r);
+    saving_withdraw(r);
 }
 
 static void begin_stop(struct replica *r)

@@ -27,7 +27,7 @@
  * nothing of its state, but keeps its promise, its log and its vote, for those do not
  * rest on the state. It gets the state of one of the majority, and is well again.
  *
- * This outlives the process: the saved state is marked as wrong (checkpoint.c) until the
+ * This outlives the process: the saved state is marked as wrong (saving.c) until the
  * new one takes its place. Where none is saved a start makes the state anew, and applies
  * the entry that told of it again. */
 #ifndef COORD_REPLICA_DIVERGENCE_H

@@ -91,7 +91,7 @@ static const struct {
 
 static void put_note(struct replica *r, const struct paxos_note *note)
 {
-    if (note->kind == PAXOS_NOTE_BEHIND && transfer_is_first(r))
+    if (note->kind == PAXOS_NOTE_BEHIND && saving_is_first(r))
         return;
     if (notes[note->kind].text != NULL)
         replica_note(r, notes[note->kind].kind, note->member, notes[note->kind].text);

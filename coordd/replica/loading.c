@@ -22,9 +22,10 @@ enum err replica_load_record(struct replica *r, struct slice key, struct slice v
 
 enum err replica_load_checkpoint_end(struct replica *r)
 {
-    if (state_loaded(r->state) != ERR_OK || !checkpoint_is_of(r, &r->loading, r->state))
+    if (state_loaded(r->state) != ERR_OK || !checkpoint_is_of(&r->snapshots, &r->loading, r->state))
         return ERR_INVALID;
-    checkpoint_loaded(r, &r->loading);
+    checkpoint_loaded(&r->snapshots, &r->loading);
+    saving_loaded(r, &r->loading);
     divergence_loaded(r, &r->loading);
     return ERR_OK;
 }

@@ -50,7 +50,6 @@ enum err replica_new(const struct replica_config *config, const struct replica_d
     if (paxos_new(&pc, &paxos, ret_why) != ERR_OK)
         return ERR_INVALID;
     r = check_calloc(1, sizeof *r);
-    r->room = UINT64_MAX; /* until the storage says */
     r->config = *config;
     r->config.epoch = paxos_members(paxos)->epoch;
     if (r->config.version == NULL)
@@ -60,7 +59,7 @@ enum err replica_new(const struct replica_config *config, const struct replica_d
     r->paxos = paxos;
     paxos_effects_init(&r->owed);
     r->state = state_new(config->cell);
-    checkpoint_init(&r->checkpoint, &r->config);
+    saving_init(r);
     divergence_init(&r->config);
     state_output_init(&r->said);
     r->said.audits_writes = config->audits_writes;
@@ -78,7 +77,7 @@ void replica_free(struct replica *r)
     service_release(&r->service);
     arena_release(&r->arena);
     state_output_release(&r->said);
-    transfer_release(r);
+    transfer_release(&r->snapshots);
     revocations_release(&r->sharing.known);
     state_free(r->state);
     paxos_effects_release(&r->owed);
@@ -118,8 +117,8 @@ void replica_view(const struct replica *r, int64_t now_ns, struct replica_view *
 {
     service_view(&r->service, health_of(r), now_ns, ret);
     ret->copied = r->divergence.copied;
-    ret->transfer_bytes = transfer_received_bytes(r);
-    ret->checkpoint = r->checkpoint.slot;
+    ret->transfer_bytes = transfer_received_bytes(&r->snapshots);
+    ret->checkpoint = r->snapshots.checkpoint.slot;
 }
 
 /* ---- applying ---- */
@@ -139,7 +138,7 @@ static bool leads_still(const struct replica *r)
 
 static void apply(struct replica *r, const struct log_entry *entry)
 {
-    checkpoint_applied(r, entry);
+    checkpoint_applied(&r->snapshots, entry);
     if (entry->kind == ENTRY_BATCH) {
         state_apply(r->state, blob_slice(entry->value), &r->said);
         budget_spend(&r->service.budget,
@@ -281,7 +280,7 @@ static void peer_message(struct replica *r, const struct replica_event *e)
         else if (known && message.kind == MESSAGE_REVOCATIONS)
             (void)replica_add_revocations(r, blob_slice(message.records));
         else if (known)
-            transfer_message(r, envelope.from, &message);
+            saving_message(r, envelope.from, &message);
         message_release(&message);
         return;
     }
@@ -312,7 +311,7 @@ static void dispatch(struct replica *r, const struct replica_event *e)
         pe.kind = PAXOS_EVENT_TIME;
         break;
     case REPLICA_EVENT_PEER_LINK:
-        transfer_link(r, e->peer);
+        transfer_link(&r->snapshots, e->peer);
         sharing_link(r, e->peer);
         set_wall(r);
         pe.kind = PAXOS_EVENT_LINK;
@@ -332,32 +331,21 @@ static void dispatch(struct replica *r, const struct replica_event *e)
         pe.kind = PAXOS_EVENT_FULL;
         pe.sequence = e->sequence;
         break;
-    case REPLICA_EVENT_SPACE:
-        checkpoint_space(r, e->low, e->room);
-        return;
     case REPLICA_EVENT_LOG_READ:
         pe.kind = PAXOS_EVENT_LOG_READ;
         pe.token = e->token;
         pe.entries = e->entries;
         pe.entries_count = e->entries_count;
         break;
+    case REPLICA_EVENT_SPACE:
     case REPLICA_EVENT_CHECKPOINT_TAKEN:
-        checkpoint_taken(r);
-        transfer_room(r);
-        return;
     case REPLICA_EVENT_CHECKPOINTED:
-        if (!transfer_saved(r, e->slot))
-            checkpoint_saved(r, e->slot);
-        return;
     case REPLICA_EVENT_CHECKPOINT_LOST:
-        transfer_lost(r);
-        checkpoint_lost(r);
-        return;
     case REPLICA_EVENT_CHECKPOINT_READ:
-        transfer_read(r, e);
+        saving_event(r, e);
         return;
     case REPLICA_EVENT_STREAM_OPENED:
-        service_set_transfer_bytes(&r->service, transfer_received_bytes(r));
+        service_set_transfer_bytes(&r->service, transfer_received_bytes(&r->snapshots));
         /* fall through */
     case REPLICA_EVENT_STREAM_MESSAGE:
     case REPLICA_EVENT_STREAM_CLOSED:
@@ -403,8 +391,8 @@ static void serve_step(struct replica *r, bool all_is_read)
 void replica_step(struct replica *r, const struct replica_event *event, struct effects *out)
 {
     effects_clear(out);
-    r->out = out;
-    r->now_ns = ns_max(r->now_ns, event->now_ns);
+    r->out = r->snapshots.out = out;
+    r->now_ns = r->snapshots.now_ns = ns_max(r->now_ns, event->now_ns);
     r->wall_ms = event->wall_ms;
     service_begin_step(&r->service, r->now_ns, event->kind == REPLICA_EVENT_TIME, out);
     /* The log has dropped all that it was handed up to now, and takes what comes from now
@@ -416,7 +404,7 @@ void replica_step(struct replica *r, const struct replica_event *event, struct e
         on_time(r); /* whoever leads no longer must know before it serves */
     if (!found_no_space)
         dispatch(r, event);
-    transfer_step(r);
+    saving_transfer_step(r);
     replica_apply_chosen(r);
     replica_drain(r);
     follow_leadership(r);
@@ -428,12 +416,12 @@ void replica_step(struct replica *r, const struct replica_event *event, struct e
     }
     service_flush(&r->service);
     divergence_step(r);
-    checkpoint_step(r);
+    saving_checkpoint_step(r);
     tell_role(r);
     out->wake_at_ns = paxos_wake_at(r->paxos);
-    out->wake_at_ns = ns_min(out->wake_at_ns, ns_min(checkpoint_wake_at(r), transfer_wake_at(r)));
+    out->wake_at_ns = ns_min(out->wake_at_ns, saving_wake_at(r));
     out->wake_at_ns = ns_min(out->wake_at_ns, divergence_wake_at(r));
     out->wake_at_ns = ns_min(out->wake_at_ns, sharing_wake_at(r));
     service_end_step(&r->service);
-    r->out = NULL;
+    r->out = r->snapshots.out = NULL;
 }

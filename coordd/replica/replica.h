@@ -10,7 +10,7 @@
  *   replica_step, for ever           first with REPLICA_EVENT_TIME
  *   replica_free                     at any time
  *
- * May include: coordd/contract, coordd/service, coordd/paxos, coordd/state, proto, libcoord/base.
+ * May include: coordd/{contract,service,snapshot,paxos,state}, proto, libcoord/base.
  */
 #ifndef COORD_REPLICA_REPLICA_H
 #define COORD_REPLICA_REPLICA_H
