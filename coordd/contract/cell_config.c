@@ -44,6 +44,55 @@ uint32_t cell_servers(const struct cell_config *c)
     return cell_mask(c, MEMBER_LEARNER) | cell_mask(c, MEMBER_VOTER) | cell_mask(c, MEMBER_LEAVING);
 }
 
+uint32_t cell_seat(const struct cell_config *c, uint32_t id)
+{
+    const struct cell_member *m = cell_find(c, id);
+
+    return m == NULL ? id : member_seat(m);
+}
+
+uint32_t cell_awaited_seats(const struct cell_config *c)
+{
+    uint32_t mask = 0;
+
+    for (uint32_t i = 0; c->memory && i < CELL_MEMBERS_MAX; i++)
+        if (c->members[i].pending == PENDING_PROMOTE)
+            mask |= 1u << i;
+    return mask;
+}
+
+/* A list without seats keeps the encoding of level 2. */
+static void put_seats(const struct cell_config *c, struct buffer *b)
+{
+    bool needed = c->memory;
+
+    for (uint32_t i = 0; i < CELL_MEMBERS_MAX; i++)
+        needed |= c->members[i].seat != 0;
+    if (!needed)
+        return;
+    buffer_put_u8(b, c->memory);
+    for (uint32_t i = 0; i < CELL_MEMBERS_MAX; i++)
+        buffer_put_u32(b, c->members[i].seat);
+}
+
+static bool take_seats(struct reader *r, struct cell_config *c)
+{
+    if (r->left == 0)
+        return true;
+    uint8_t memory = reader_u8(r);
+    bool valid = memory <= 1 && c->level >= LEVEL_BOUNDS, needed = memory != 0;
+
+    c->memory = memory != 0;
+    for (uint32_t i = 0; i < CELL_MEMBERS_MAX; i++) {
+        struct cell_member *m = &c->members[i];
+
+        m->seat = reader_u32(r);
+        valid &= m->seat <= (m->id == 0 ? 0 : CELL_ID_MAX);
+        needed |= m->seat != 0;
+    }
+    return valid && needed;
+}
+
 static void put_member(const struct cell_member *m, struct buffer *b)
 {
     buffer_put_u8(b, (uint8_t)m->role);
@@ -74,6 +123,7 @@ void cell_encode(const struct cell_config *c, struct buffer *bytes)
     buffer_put_u64(bytes, c->auto_after_ms);
     for (uint32_t i = 0; i < CELL_MEMBERS_MAX; i++)
         put_member(&c->members[i], bytes);
+    put_seats(c, bytes);
 }
 
 /* `text` is zeroed. */
@@ -133,9 +183,10 @@ bool cell_decode(struct slice bytes, struct cell_config *ret)
             (m->id != 0 && cell_place(ret, m->id) != i))
             return false;
     }
-    return reader_done(&r) && ret->level >= LEVEL_MEMBERS && ret->level <= LEVEL_LATEST &&
-           ret->epoch > 0 && ret->version > 0 && ret->next_id <= CELL_ID_MAX + 1 &&
-           ret->configuration <= CELL_CONFIGURATION_MAX && cell_mask(ret, MEMBER_VOTER) != 0;
+    return take_seats(&r, ret) && reader_done(&r) && ret->level >= LEVEL_MEMBERS &&
+           ret->level <= LEVEL_LATEST && ret->epoch > 0 && ret->version > 0 &&
+           ret->next_id <= CELL_ID_MAX + 1 && ret->configuration <= CELL_CONFIGURATION_MAX &&
+           cell_mask(ret, MEMBER_VOTER) != 0;
 }
 
 uint32_t cell_encoded_level(struct slice bytes)

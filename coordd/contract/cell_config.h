@@ -46,7 +46,8 @@ enum member_pending {
 };
 
 struct cell_member {
-    uint32_t id; /* 0: a free place */
+    uint32_t id;   /* 0: a free place */
+    uint32_t seat; /* the number of its machine, from LEVEL_BOUNDS on; 0: its id */
     enum member_role role;
     enum member_pending pending;
     uint32_t replaces;         /* the id whose vote it takes when ready, or 0 */
@@ -68,7 +69,8 @@ struct cell_config {
     uint64_t auto_after_ms; /* a spare replaces a voter that is missed so long; 0: never */
     uint32_t configuration; /* rises by one with each change of voters */
     uint32_t level;
-    uint32_t next_id; /* ids are never reused */
+    uint32_t next_id; /* ids are never reused within an epoch */
+    bool memory;      /* a memory cell: its seats are fixed, and a reboot makes a new member */
     struct cell_member members[CELL_MEMBERS_MAX];
 };
 
@@ -79,6 +81,16 @@ const struct cell_member *cell_find(const struct cell_config *c, uint32_t id); /
 int cell_next_by_id(const struct cell_config *c, uint32_t mask, uint32_t after);
 uint32_t cell_mask(const struct cell_config *c, enum member_role role);
 uint32_t cell_servers(const struct cell_config *c); /* mask of learners, voters and leavers */
+
+/* Certificates and backups name the seat. A member shares it only with its successor. */
+static inline uint32_t member_seat(const struct cell_member *m)
+{
+    return m->seat != 0 ? m->seat : m->id;
+}
+
+uint32_t cell_seat(const struct cell_config *c, uint32_t id); /* `id` if it is not listed */
+/* The places that a memory cell waits for before it serves clients in a new epoch. */
+uint32_t cell_awaited_seats(const struct cell_config *c);
 
 static inline uint32_t mask_count(uint32_t mask)
 {

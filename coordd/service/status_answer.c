@@ -73,6 +73,7 @@ static void describe_member(const struct service *sv, const struct cell_member *
     status_peer(sv, m->id, &peer);
     coord__v1__member_info__init(info);
     info->id = m->id;
+    info->seat = member_seat(m);
     info->address = (char *)(uintptr_t)m->address;
     info->role = (Coord__V1__MemberInfo__Role)m->role;
     info->pending = (Coord__V1__MemberInfo__Pending)m->pending;
@@ -95,6 +96,7 @@ static void describe_cell(const struct service *sv, Coord__V1__MemberStatus *mem
     const struct cell_config *list = status_members(sv);
 
     member->epoch = list->epoch;
+    member->memory = list->memory;
     member->list_version = list->version;
     member->configuration = list->configuration;
     member->auto_after_ms = list->auto_after_ms;
