@@ -5,6 +5,7 @@
 
 #include "coordd/contract/audit_entry.h"
 #include "coordd/state/acl.h"
+#include "coordd/state/command_table.h"
 #include "coordd/state/quota.h"
 #include "coordd/state/who.h"
 
@@ -93,10 +94,9 @@ static enum audit_class class_of_action(const struct state_audit *applied)
         c->op_case == COORD__V1__COMMAND__OP_KILL_SESSION &&
         (applied->session == c->session || (who_is_known(slice_of_string(c->principal)) &&
                                             strcmp(applied->owner, c->principal) == 0));
-    bool keeps = c->op_case == COORD__V1__COMMAND__OP_KEEP ||
-                 c->op_case == COORD__V1__COMMAND__OP_RELEASE_KEPT;
 
-    return kills_own || keeps ? AUDIT_CLASS_WRITE : AUDIT_CLASS_ADMIN;
+    return kills_own || command_traits(c)->audit == AUDITED_AS_WRITE ? AUDIT_CLASS_WRITE
+                                                                     : AUDIT_CLASS_ADMIN;
 }
 
 static void report_action(struct service *sv, const struct state_audit *applied,

@@ -165,8 +165,7 @@ static bool retracts(const struct service *sv, const char *principal, const Coor
 static bool lets_go(const struct service *sv, const struct client_stream *s,
                     const Coord__V1__Command *command)
 {
-    return command_traits(command)->when_killed == KILLED_ALLOWED ||
-           command->op_case == COORD__V1__COMMAND__OP_RELEASE_KEPT ||
+    return command_traits(command)->rate == RATE_EXEMPT ||
            (command->op_case == COORD__V1__COMMAND__OP_PUT &&
             retracts(sv, s->principal, command->put));
 }

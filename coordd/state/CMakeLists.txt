@@ -4,18 +4,19 @@ add_library(coord_state STATIC
     acl_right.c
     apply.c
     command.c
-    command_acl.c
     command_authorize.c
     command_check.c
-    command_compare.c
-    command_force.c
-    command_keep.c
-    command_lock.c
-    command_node.c
-    command_quota.c
-    command_session.c
     command_table.c
-    command_transaction.c
+    commands/acl.c
+    commands/compare.c
+    commands/force.c
+    commands/keep.c
+    commands/lock.c
+    commands/node.c
+    commands/quota.c
+    commands/revocation.c
+    commands/session.c
+    commands/transaction.c
     epoch.c
     hand_over.c
     history.c

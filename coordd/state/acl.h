@@ -104,7 +104,4 @@ struct record *acl_load(struct state *s, struct slice key, struct slice value);
 /* NULL, or the invariant that is broken. */
 const char *acl_check_all(const struct state *s);
 
-/* command_acl.c */
-MUST_USE enum err acl_check_command(const Coord__V1__Acl *c, const char **ret_why);
-
 #endif

@@ -50,20 +50,6 @@ static bool admit(struct step *step)
     return true;
 }
 
-static enum err dispatch(struct step *step)
-{
-    const Coord__V1__Command *c = step->command;
-    switch (c->op_case) {
-#define ROW(op, field, check, apply, ...) \
-    case COORD__V1__COMMAND__OP_##op:     \
-        return apply(step, c->field);
-        COMMAND_TABLE(ROW)
-#undef ROW
-    default:
-        return step_refuse(step, ERR_UNSUPPORTED, "op: unknown");
-    }
-}
-
 void command_apply(struct state *s, struct state_output *out, const Coord__V1__Command *command,
                    uint32_t index)
 {
@@ -85,7 +71,7 @@ void command_apply(struct state *s, struct state_output *out, const Coord__V1__C
     if (e == ERR_OK && has_acls(s))
         e = command_authorize(&step);
     if (e == ERR_OK)
-        e = dispatch(&step);
+        e = command_kind(command)->apply(&step, command->create);
     if (!step.answered)
         step_answer(&step, e);
     const struct session *after = step.session;

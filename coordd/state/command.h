@@ -24,33 +24,6 @@ struct refusal {
 MUST_USE enum err command_check(const Coord__V1__Command *command, const struct limits *limits,
                                 struct refusal *refusal);
 
-/* A Check may be about a lock alone. */
-bool command_check_asks_of_node(const Coord__V1__Check *check);
-
-/* The digits behind a sequential name. */
-enum { COMMAND_SUFFIX_BYTES = 20 };
-
-/* Handlers. They answer by their return value, or set step->answered. */
-enum err command_create(struct step *step, const Coord__V1__Create *c);
-enum err command_put(struct step *step, const Coord__V1__Put *c);
-enum err command_delete(struct step *step, const Coord__V1__Delete *c);
-enum err command_acquire(struct step *step, const Coord__V1__Acquire *c);
-enum err command_release(struct step *step, const Coord__V1__Release *c);
-enum err command_cancel(struct step *step, const Coord__V1__Cancel *c);
-enum err command_open_session(struct step *step, const Coord__V1__OpenSession *c);
-enum err command_end_session(struct step *step, const Coord__V1__EndSession *c);
-enum err command_expire_session(struct step *step, const Coord__V1__ExpireSession *c);
-enum err command_transaction(struct step *step, const Coord__V1__Transaction *t);
-enum err command_hand_over(struct step *step, const Coord__V1__HandOver *c);
-enum err command_force_unlock(struct step *step, const Coord__V1__ForceUnlock *c);
-enum err command_kill_session(struct step *step, const Coord__V1__KillSession *c);
-enum err command_set_acl(struct step *step, const Coord__V1__Acl *c);
-enum err command_set_quota(struct step *step, const Coord__V1__Quota *c);
-enum err command_add_revocations(struct step *step, const Coord__V1__RevocationList *c);
-enum err command_end_lock_delay(struct step *step, const Coord__V1__EndLockDelay *c);
-enum err command_begin_caching(struct step *step, const Coord__V1__BeginCaching *c);
-enum err command_compare_states(struct step *step, const Coord__V1__CompareStates *c);
-
 /* After lock_leave: lets in who is next, with events and answers; the lock may go. */
 void command_settle_lock(struct step *step, struct lock *lock, bool content_changed);
 /* The session leaves all lines and gives up all locks, in the order of its
@@ -67,10 +40,6 @@ MUST_USE enum err command_authorize(struct step *step);
 void command_close_session(struct step *step, struct session *session,
                            enum state_session_change how);
 
-enum err command_keep(struct step *step, const Coord__V1__Keep *c);
-enum err command_release_kept(struct step *step, const Coord__V1__ReleaseKept *c);
-enum err command_keep_clock(struct step *step, const Coord__V1__KeepClock *c);
-enum err command_expire_kept(struct step *step, const Coord__V1__ExpireKept *c);
 /* Ends a kept lock by force, at once: it has no client that could confirm. */
 void command_break_kept(struct step *step, struct session *session);
 

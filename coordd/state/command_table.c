@@ -1,13 +1,17 @@
 /* command_table.c - see command_table.h. */
 #include "coordd/state/command_table.h"
 
-const struct command_traits command_traits_by_op[] = {
-#define ROW(op, field, check, apply, write_set, authorize, sender, level, session, killed, full, \
-            queue, ends)                                                                         \
-    [COORD__V1__COMMAND__OP_##op] = {level, session, killed, full, queue, ends},
+const struct command_kind *const command_kinds[] = {
+#define ROW(op, field, sender) [COORD__V1__COMMAND__OP_##op] = &command_kind_##field,
     COMMAND_TABLE(ROW)
 #undef ROW
 };
+
+bool command_is_known(const Coord__V1__Command *c)
+{
+    return (size_t)c->op_case < sizeof command_kinds / sizeof(const struct command_kind *) &&
+           command_kind(c) != NULL;
+}
 
 static bool only_deletes(const Coord__V1__Transaction *t)
 {
@@ -33,7 +37,7 @@ bool command_of_write(Coord__V1__Command *c, const Coord__V1__Write *w)
         c->op_case = COORD__V1__COMMAND__OP_##op; \
         c->field = w->field;                      \
         return true;
-#define ROW(op, field, check, apply, write_set, authorize, sender, ...) FROM_##sender(op, field)
+#define ROW(op, field, sender) FROM_##sender(op, field)
         COMMAND_TABLE(ROW)
 #undef ROW
     default:

@@ -1,23 +1,42 @@
-/* command_table.h - what each command is and may do: one row per choice of Command.op.
+/* command_table.h - the list of commands, and what each is and may do.
  *
- * A row that lacks a column does not compile. A command of command.proto without a row is
- * refused by command_check, and fails tests/state/test_state_table.c.
- *
- *   op, field   the choice of Command.op, and its member of the union
- *   check       validates the arguments (command_check.c)
- *   apply       the handler (command.h)
- *   write_set   names the nodes that it may change, for client caches (write_set.c)
- *   authorize   demands the rights that it needs (command_authorize.c)
- *   sender      CLIENT: it is also a choice of Write.op. LEADER: only a leader proposes it
- *
- * The remaining columns are the fields of struct command_traits, in order. Function columns
- * expand to switches, so each function takes its own message type and can be inlined. */
+ * A command has one line in COMMAND_TABLE, and is defined by COMMAND in its family's file under
+ * commands/. A command of command.proto without a line is refused by command_check, and fails
+ * tests/state/test_state_table.c. */
 #ifndef COORD_STATE_COMMAND_TABLE_H
 #define COORD_STATE_COMMAND_TABLE_H
 
 #include <stdbool.h>
 
 #include "coord/v1/coord.pb-c.h"
+#include "libcoord/base/err.h"
+
+/* The choice of Command.op, its member of the union, and its sender. CLIENT: it is also a choice
+ * of Write.op. LEADER: only a leader proposes it. */
+#define COMMAND_TABLE(ROW)                        \
+    ROW(CREATE, create, CLIENT)                   \
+    ROW(PUT, put, CLIENT)                         \
+    ROW(DELETE, delete_, CLIENT)                  \
+    ROW(TRANSACTION, transaction, CLIENT)         \
+    ROW(ACQUIRE, acquire, CLIENT)                 \
+    ROW(RELEASE, release, CLIENT)                 \
+    ROW(CANCEL, cancel, CLIENT)                   \
+    ROW(END_SESSION, end_session, CLIENT)         \
+    ROW(FORCE_UNLOCK, force_unlock, CLIENT)       \
+    ROW(KILL_SESSION, kill_session, CLIENT)       \
+    ROW(SET_ACL, set_acl, CLIENT)                 \
+    ROW(SET_QUOTA, set_quota, CLIENT)             \
+    ROW(KEEP, keep, CLIENT)                       \
+    ROW(RELEASE_KEPT, release_kept, CLIENT)       \
+    ROW(KEEP_CLOCK, keep_clock, LEADER)           \
+    ROW(EXPIRE_KEPT, expire_kept, LEADER)         \
+    ROW(ADD_REVOCATIONS, add_revocations, LEADER) \
+    ROW(OPEN_SESSION, open_session, LEADER)       \
+    ROW(EXPIRE_SESSION, expire_session, LEADER)   \
+    ROW(END_LOCK_DELAY, end_lock_delay, LEADER)   \
+    ROW(HAND_OVER, hand_over, LEADER)             \
+    ROW(COMPARE_STATES, compare_states, LEADER)   \
+    ROW(BEGIN_CACHING, begin_caching, LEADER)
 
 struct command_traits {
     /* The leader refuses the command while the cell is below this feature level. */
@@ -33,64 +52,46 @@ struct command_traits {
     enum { QUEUE_NORMAL, QUEUE_RESERVE } queue;
     /* The most that it may end of a session: see command_subject. */
     enum { ENDS_NOTHING, ENDS_GRANTS, ENDS_SESSION, ENDS_EXPIRED_SESSION } ends;
+    /* Quotas on the rate and on memory never hold back a command that gives something up. */
+    enum { RATE_COUNTED, RATE_EXEMPT } rate;
+    /* The class of its entries in the audit log. A command that any client can repeat at will
+     * must not displace an administrator's entries. */
+    enum { AUDITED_AS_WRITE, AUDITED_AS_ADMIN } audit;
 };
 
-/* clang-format off */
-#define COMMAND_TABLE(ROW) \
-  ROW(CREATE, create, check_create, command_create, touch_create, may_create, \
-      CLIENT, 1, SESSION_OPTIONAL, KILLED_REFUSED, FULL_REFUSED, QUEUE_NORMAL, ENDS_NOTHING) \
-  ROW(PUT, put, check_put, command_put, touch_put, may_put, \
-      CLIENT, 1, SESSION_OPTIONAL, KILLED_REFUSED, FULL_REFUSED, QUEUE_NORMAL, ENDS_NOTHING) \
-  ROW(DELETE, delete_, check_delete, command_delete, touch_delete, may_delete, \
-      CLIENT, 1, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_GRANTS) \
-  ROW(TRANSACTION, transaction, check_transaction, command_transaction, touch_transaction, may_transact, \
-      CLIENT, 1, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ONLY_DELETES, QUEUE_NORMAL, ENDS_GRANTS) \
-  ROW(ACQUIRE, acquire, check_acquire, command_acquire, touch_acquire, may_acquire, \
-      CLIENT, 1, SESSION_REQUIRED, KILLED_REFUSED, FULL_REFUSED, QUEUE_NORMAL, ENDS_NOTHING) \
-  ROW(RELEASE, release, check_release, command_release, touch_release, may_always, \
-      CLIENT, 1, SESSION_REQUIRED, KILLED_ALLOWED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_GRANTS) \
-  ROW(CANCEL, cancel, check_cancel, command_cancel, touch_cancel, may_always, \
-      CLIENT, 1, SESSION_REQUIRED, KILLED_ALLOWED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_GRANTS) \
-  ROW(END_SESSION, end_session, check_nothing, command_end_session, touch_end_session, may_always, \
-      CLIENT, 1, SESSION_REQUIRED, KILLED_ALLOWED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_SESSION) \
-  ROW(FORCE_UNLOCK, force_unlock, check_force_unlock, command_force_unlock, touch_force, may_force, \
-      CLIENT, 1, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_NOTHING) \
-  ROW(KILL_SESSION, kill_session, check_kill, command_kill_session, touch_kill, may_kill, \
-      CLIENT, 1, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_NOTHING) \
-  ROW(SET_ACL, set_acl, check_acl, command_set_acl, touch_acl, may_set_acl, \
-      CLIENT, 3, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_NOTHING) \
-  ROW(SET_QUOTA, set_quota, check_quota, command_set_quota, touch_nothing, may_set_quota, \
-      CLIENT, 3, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_NOTHING) \
-  ROW(KEEP, keep, check_keep, command_keep, touch_keep, may_keep, \
-      CLIENT, 3, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_GRANTS) \
-  ROW(RELEASE_KEPT, release_kept, check_release_kept, command_release_kept, touch_release_kept, may_release_kept, \
-      CLIENT, 3, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_NOTHING) \
-  ROW(KEEP_CLOCK, keep_clock, check_nothing, command_keep_clock, touch_nothing, may_always, \
-      LEADER, 3, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_NOTHING) \
-  ROW(EXPIRE_KEPT, expire_kept, check_nothing, command_expire_kept, touch_expire_kept, may_always, \
-      LEADER, 3, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_NOTHING) \
-  ROW(ADD_REVOCATIONS, add_revocations, check_nothing, command_add_revocations, touch_nothing, may_always, \
-      LEADER, 4, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_NOTHING) \
-  ROW(OPEN_SESSION, open_session, check_open, command_open_session, touch_nothing, may_always, \
-      LEADER, 1, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_NOTHING) \
-  ROW(EXPIRE_SESSION, expire_session, check_expire, command_expire_session, touch_expire, may_always, \
-      LEADER, 1, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_EXPIRED_SESSION) \
-  ROW(END_LOCK_DELAY, end_lock_delay, check_end_delay, command_end_lock_delay, touch_end_delay, may_always, \
-      LEADER, 1, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_NOTHING) \
-  ROW(HAND_OVER, hand_over, check_hand_over, command_hand_over, touch_nothing, may_always, \
-      LEADER, 1, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_NOTHING) \
-  ROW(COMPARE_STATES, compare_states, check_compare, command_compare_states, touch_nothing, may_always, \
-      LEADER, 1, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_NOTHING) \
-  ROW(BEGIN_CACHING, begin_caching, check_begin_caching, command_begin_caching, touch_nothing, may_always, \
-      LEADER, 1, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_NOTHING)
-/* clang-format on */
+struct checking;
+struct step;
+struct touching;
+struct weighing;
 
-extern const struct command_traits command_traits_by_op[];
+/* commands/family.h describes the functions. Every choice of Command.op is a message, so
+ * `Command.create` points to the `arguments` of each. */
+struct command_kind {
+    enum err (*check)(const void *arguments, const struct checking *k);
+    enum err (*authorize)(struct step *step, const void *arguments);
+    void (*write_set)(struct touching *t, const void *arguments);
+    uint64_t (*weight)(const struct weighing *w, const void *arguments);
+    enum err (*apply)(struct step *step, const void *arguments);
+    struct command_traits traits;
+};
+
+#define ROW(op, field, sender) extern const struct command_kind command_kind_##field;
+COMMAND_TABLE(ROW)
+#undef ROW
+
+extern const struct command_kind *const command_kinds[];
+
+bool command_is_known(const Coord__V1__Command *c);
 
 /* The command has passed state_check_command, or the leader made it. */
+static inline const struct command_kind *command_kind(const Coord__V1__Command *c)
+{
+    return command_kinds[c->op_case];
+}
+
 static inline const struct command_traits *command_traits(const Coord__V1__Command *c)
 {
-    return &command_traits_by_op[c->op_case];
+    return &command_kind(c)->traits;
 }
 
 /* The session that the column `ends` refers to; 0: none. */

@@ -108,7 +108,6 @@ const char *quota_check_usage(const struct state *s);
 
 /* ---- command_quota.c ---- */
 
-MUST_USE enum err quota_check_command(const Coord__V1__Quota *c, const char **ret_why);
 /* Does it name a kind that needs QUOTA_SHARES_LEVEL? */
 bool quota_names_later_kind(const Coord__V1__Quota *c);
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "coordd/state/command.h"
+#include "coordd/state/step.h"
 #include "libcoord/base/check.h"
 
 void revocation_encode(struct buffer *entry, const uint8_t series[REVOCATION_SERIES_BYTES],
@@ -128,16 +128,6 @@ void revocations_release(struct revocations *set)
 const struct revocations *state_revocations(const struct state *s)
 {
     return &s->revocations;
-}
-
-/* No node changes, so the revision stays. */
-enum err command_add_revocations(struct step *step, const Coord__V1__RevocationList *c)
-{
-    struct state *s = step->state;
-    if (revocations_add(&s->revocations, slice_of(c->entry.data, c->entry.len), s->time_ms, s) ==
-        REVOCATION_NO_ROOM)
-        return step_refuse(step, ERR_QUOTA, "revocation list: malformed, or there is no room");
-    return ERR_OK;
 }
 
 void revocation_put_key(const struct revocation *r, struct buffer *key)

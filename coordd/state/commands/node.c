@@ -1,11 +1,13 @@
-/* command_node.c - create, put, delete. */
+/* node.c - create, put, delete. */
 #include <string.h>
 
-#include "coordd/state/command.h"
+#include "coordd/state/commands/family.h"
 #include "coordd/state/lock.h"
 #include "coordd/state/node.h"
 #include "coordd/state/path.h"
 #include "coordd/state/session.h"
+
+enum { COMMAND_SUFFIX_BYTES = 20 }; /* the digits behind a sequential name */
 
 static const Coord__V1__Condition no_condition = COORD__V1__CONDITION__INIT;
 
@@ -79,7 +81,7 @@ static const char *sequential_path(struct step *step, const char *path, uint64_t
     return name;
 }
 
-enum err command_create(struct step *step, const Coord__V1__Create *c)
+static enum err command_create(struct step *step, const Coord__V1__Create *c)
 {
     enum err e = step_guard(step, c->sequencer);
     if (e != ERR_OK)
@@ -129,7 +131,7 @@ static enum err put_new(struct step *step, const Coord__V1__Put *c,
     return ERR_OK;
 }
 
-enum err command_put(struct step *step, const Coord__V1__Put *c)
+static enum err command_put(struct step *step, const Coord__V1__Put *c)
 {
     const Coord__V1__Condition *condition = c->condition == NULL ? &no_condition : c->condition;
     enum err e = step_guard(step, condition->sequencer);
@@ -170,7 +172,7 @@ static enum err judge_lock(struct step *step, const struct node *node, uint64_t 
     return ERR_OK;
 }
 
-enum err command_delete(struct step *step, const Coord__V1__Delete *c)
+static enum err command_delete(struct step *step, const Coord__V1__Delete *c)
 {
     const Coord__V1__Condition *condition = c->condition == NULL ? &no_condition : c->condition;
     enum err e = step_guard(step, condition->sequencer);
@@ -196,3 +198,167 @@ enum err command_delete(struct step *step, const Coord__V1__Delete *c)
     step->out->events[step->out->events_count - 1].was_free = own == NULL;
     return ERR_OK;
 }
+
+/* ---- checks ---- */
+
+static enum err check_condition(const Coord__V1__Condition *condition, const struct checking *k)
+{
+    if (condition == NULL)
+        return ERR_OK;
+    if (has_unknown(&condition->base))
+        return no(k, ERR_UNSUPPORTED, "condition: has an unknown field");
+    return check_sequencer(condition->sequencer, k);
+}
+
+/* Judged with its suffix: "/queue/" will do, for a name that is nothing else. */
+static enum err check_sequential(const char *path, const struct checking *k)
+{
+    char name[STATE_PATH_BYTES_HARD + COMMAND_SUFFIX_BYTES];
+    struct slice given = slice_of_string(path);
+    if (given.length == 0)
+        return no(k, ERR_INVALID, "path: empty");
+    if (given.length > STATE_PATH_BYTES_HARD)
+        return no(k, ERR_TOO_LARGE, "path: too long");
+    memcpy(name, given.data, given.length);
+    memset(name + given.length, '0', COMMAND_SUFFIX_BYTES);
+    return path_check(slice_of(name, given.length + COMMAND_SUFFIX_BYTES), k->limits,
+                      &k->refusal->why);
+}
+
+static enum err check_create(const Coord__V1__Create *c, const struct checking *k)
+{
+    if (k->command->session == 0 && c->ephemeral)
+        return no(k, ERR_INVALID, "ephemeral: needs a session");
+    enum err e = c->sequential ? check_sequential(c->path, k) : check_path(c->path, k);
+    if (e == ERR_OK)
+        e = check_content(c->content, k);
+    return e == ERR_OK ? check_sequencer(c->sequencer, k) : e;
+}
+
+static enum err check_put(const Coord__V1__Put *c, const struct checking *k)
+{
+    enum err e = check_path(c->path, k);
+    if (e == ERR_OK)
+        e = check_content(c->content, k);
+    return e == ERR_OK ? check_condition(c->condition, k) : e;
+}
+
+static enum err check_delete(const Coord__V1__Delete *c, const struct checking *k)
+{
+    enum err e = check_path(c->path, k);
+    if (e != ERR_OK)
+        return e;
+    if (path_is_root(slice_of_string(c->path)))
+        return no(k, ERR_INVALID, "path: the root cannot be deleted");
+    return check_condition(c->condition, k);
+}
+
+/* ---- rights ---- */
+
+/* A sequential name never has a list of its own, so its parent decides. */
+static enum err may_create(struct step *step, const Coord__V1__Create *c)
+{
+    struct slice path = slice_of_string(c->path);
+    return need_at(step, c->sequential && !path_is_root(path) ? path_parent(path) : path,
+                   c->ephemeral || c->content.len > 0 ? ACL_WRITE : ACL_LOCK);
+}
+
+static enum err may_put(struct step *step, const Coord__V1__Put *c)
+{
+    return need(step, c->path, ACL_WRITE);
+}
+
+static enum err may_delete(struct step *step, const Coord__V1__Delete *c)
+{
+    return need(step, c->path, ACL_WRITE);
+}
+
+/* ---- write sets ---- */
+
+/* A child of `parent` is made, if it is missing. With `parents`, so are the nodes on the way. */
+static void touch_parents(const struct touching *t, struct slice parent, bool child_missing,
+                          bool parents)
+{
+    struct slice rest;
+    (void)node_deepest(t->state, parent, &rest);
+    /* The deepest that exists gets a child, and what is below it is made. */
+    size_t changed_from = rest.length == 0 ? parent.length : parent.length - rest.length;
+    if (changed_from == 0)
+        changed_from = 1;
+    touch(t, parent, child_missing);
+    while (parents && !path_is_root(parent)) {
+        parent = path_parent(parent);
+        touch(t, parent, rest.length > 0 && parent.length >= changed_from);
+    }
+}
+
+static void touch_made(const struct touching *t, struct slice path, bool parents)
+{
+    touch(t, path, true);
+    if (!path_is_root(path))
+        touch_parents(t, path_parent(path), node_find(t->state, path) == NULL, parents);
+}
+
+/* Its name is not known yet; it ends in COMMAND_SUFFIX_BYTES digits. */
+static void touch_sequential(const struct touching *t, struct slice path, bool parents)
+{
+    touch_parents(t, path_is_root(path) ? path : path_parent(path), true, parents);
+}
+
+static void touch_create(const struct touching *t, const Coord__V1__Create *c)
+{
+    struct slice path = slice_of_string(c->path);
+    if (c->sequential)
+        touch_sequential(t, path, c->parents);
+    else
+        touch_made(t, path, c->parents);
+}
+
+static void touch_put(const struct touching *t, const Coord__V1__Put *c)
+{
+    struct slice path = slice_of_string(c->path);
+    if (c->create)
+        touch_made(t, path, c->parents);
+    else
+        touch(t, path, true);
+}
+
+static void touch_delete(const struct touching *t, const Coord__V1__Delete *c)
+{
+    touch_removed(t, slice_of_string(c->path));
+}
+
+/* ---- weights ---- */
+
+enum { PARENTS_FREE = 4 }; /* a path this deep counts as one node */
+
+static uint64_t parents_of(const char *path)
+{
+    uint64_t levels = 0;
+    for (; *path != '\0'; path++)
+        levels += *path == '/';
+    return levels > PARENTS_FREE ? levels - PARENTS_FREE : 0;
+}
+
+static uint64_t weigh_create(const struct weighing *w, const Coord__V1__Create *c)
+{
+    (void)w;
+    return c->parents ? parents_of(c->path) : 0;
+}
+
+static uint64_t weigh_put(const struct weighing *w, const Coord__V1__Put *c)
+{
+    (void)w;
+    return c->parents ? parents_of(c->path) : 0;
+}
+
+COMMAND(create, Create, check_create, may_create, touch_create, weigh_create, command_create, 1,
+        SESSION_OPTIONAL, KILLED_REFUSED, FULL_REFUSED, QUEUE_NORMAL, ENDS_NOTHING, RATE_COUNTED,
+        AUDITED_AS_WRITE);
+
+COMMAND(put, Put, check_put, may_put, touch_put, weigh_put, command_put, 1, SESSION_OPTIONAL,
+        KILLED_REFUSED, FULL_REFUSED, QUEUE_NORMAL, ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE);
+
+COMMAND(delete_, Delete, check_delete, may_delete, touch_delete, weigh_nothing, command_delete, 1,
+        SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_GRANTS, RATE_COUNTED,
+        AUDITED_AS_WRITE);

@@ -1,14 +1,16 @@
-/* command_force.c - take a lock from its holders, end a session, by force.
+/* force.c - take a lock from its holders, end a session, by force.
  *
  * By force is still not behind the holder's back: a lock passes on, and a session
  * ends, only when its library has agreed or its lease has run out. Until then it is
  * only marked, and the leader answers none of its KeepAlives. A kept lock has no
  * library to ask, and ends at once. */
-#include "coordd/state/command.h"
-#include "coordd/state/command_table.h"
+#include <string.h>
+
+#include "coordd/state/commands/family.h"
 #include "coordd/state/lock.h"
 #include "coordd/state/node.h"
 #include "coordd/state/session.h"
+#include "coordd/state/who.h"
 
 static bool grant_holds(const struct state *s, const Coord__V1__ForceUnlock *c)
 {
@@ -17,7 +19,7 @@ static bool grant_holds(const struct state *s, const Coord__V1__ForceUnlock *c)
            generation == c->generation;
 }
 
-enum err command_force_unlock(struct step *step, const Coord__V1__ForceUnlock *c)
+static enum err command_force_unlock(struct step *step, const Coord__V1__ForceUnlock *c)
 {
     if (c->generation != 0 && !grant_holds(step->state, c))
         return step_refuse(step, ERR_STALE_SEQUENCER,
@@ -49,7 +51,7 @@ enum err command_force_unlock(struct step *step, const Coord__V1__ForceUnlock *c
 
 /* It leaves all lines, so that nothing is granted to it any more. Who waited is not
  * answered: that the session is being ended says it. */
-enum err command_kill_session(struct step *step, const Coord__V1__KillSession *c)
+static enum err command_kill_session(struct step *step, const Coord__V1__KillSession *c)
 {
     struct state *s = step->state;
     struct session *session = sessions_find(s, c->session);
@@ -101,3 +103,70 @@ bool state_may_end_grant(const struct state *s, struct slice path, const Coord__
         return true;
     }
 }
+
+/* ---- checks ---- */
+
+static enum err check_force_unlock(const Coord__V1__ForceUnlock *c, const struct checking *k)
+{
+    return check_path(c->path, k);
+}
+
+static enum err check_kill(const Coord__V1__KillSession *c, const struct checking *k)
+{
+    return check_session_id(c->session, k);
+}
+
+/* ---- rights ---- */
+
+static enum err may_force(struct step *step, const Coord__V1__ForceUnlock *c)
+{
+    return need(step, c->path, ACL_ADMIN);
+}
+
+/* Anonymous clients share a name, but not their sessions. */
+static enum err may_kill(struct step *step, const Coord__V1__KillSession *c)
+{
+    const struct session *target = sessions_find(step->state, c->session);
+    const char *principal = step->command->principal;
+    bool own =
+        target != NULL && (target == step->session || (who_is_known(slice_of_string(principal)) &&
+                                                       strcmp(target->principal, principal) == 0));
+    return own ? ERR_OK : need(step, "/", ACL_NAMED_ADMIN);
+}
+
+/* ---- write sets ---- */
+
+static void touch_force(const struct touching *t, const Coord__V1__ForceUnlock *c)
+{
+    struct slice path = slice_of_string(c->path);
+    const struct node *node = node_find(t->state, path);
+    touch(t, path, node != NULL && keeps_of_lock(node->lock) > 0 && line_sets_content(node->lock));
+}
+
+static void touch_kill(struct touching *t, const Coord__V1__KillSession *c)
+{
+    touch_session(t, c->session, false);
+}
+
+/* ---- weights ---- */
+
+static uint64_t weigh_force(const struct weighing *w, const Coord__V1__ForceUnlock *c)
+{
+    const struct node *node = node_find(w->state, slice_of_string(c->path));
+    const struct lock *lock = node == NULL ? NULL : node->lock;
+    return lock == NULL ? 0
+                        : lock->holders_count + (lock->kept_count > 0 ? lock->sharers_waiting : 0);
+}
+
+static uint64_t weigh_kill(const struct weighing *w, const Coord__V1__KillSession *c)
+{
+    return weight_of_session(w->state, c->session);
+}
+
+COMMAND(force_unlock, ForceUnlock, check_force_unlock, may_force, touch_force, weigh_force,
+        command_force_unlock, 1, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE,
+        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_ADMIN);
+
+COMMAND(kill_session, KillSession, check_kill, may_kill, touch_kill, weigh_kill,
+        command_kill_session, 1, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE,
+        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_ADMIN);

@@ -1,11 +1,11 @@
-/* command_lock.c - acquire, release, cancel, and the end of a delay.
+/* lock.c - acquire, release, cancel, and the end of a delay.
  *
  * An Acquire that finds the lock free is an Acquire that waits, and is let in at
  * once: one way of granting. Releasing a lock and granting it to the next is one
  * command and one revision: nobody ever sees it free in between, so the event is
  * LOCK_HELD. */
-#include "coordd/state/command.h"
 #include "coordd/state/lock.h"
+#include "coordd/state/commands/family.h"
 #include "coordd/state/node.h"
 #include "coordd/state/session.h"
 #include "libcoord/base/check.h"
@@ -78,7 +78,7 @@ static enum err judge_acquire(struct step *step, const Coord__V1__Acquire *c,
     return quota_judge(step, c->path, 0, (int64_t)c->content.len - (int64_t)replaced);
 }
 
-enum err command_acquire(struct step *step, const Coord__V1__Acquire *c)
+static enum err command_acquire(struct step *step, const Coord__V1__Acquire *c)
 {
     struct node *node;
     enum err e = step_find(step, c->path, c->instance, &node);
@@ -119,7 +119,7 @@ static bool releaser_has(const struct step *step, const char *path, enum acl_rig
 
 /* Idempotent: what is not held answers NOT_HELD, whether it was released before,
  * is still in line, or its node is gone; the caller has what it wanted. */
-enum err command_release(struct step *step, const Coord__V1__Release *c)
+static enum err command_release(struct step *step, const Coord__V1__Release *c)
 {
     struct node *node = NULL;
     enum err e = step_find(step, c->path, c->instance, &node);
@@ -134,7 +134,7 @@ enum err command_release(struct step *step, const Coord__V1__Release *c)
 
 /* OK means: this Acquire holds nothing and never will. If it was never applied
  * that follows from its number, which the cancel's own has passed. */
-enum err command_cancel(struct step *step, const Coord__V1__Cancel *c)
+static enum err command_cancel(struct step *step, const Coord__V1__Cancel *c)
 {
     struct claim *claim = claim_of_seq(step->session, c->acquire_seq);
     if (claim == NULL)
@@ -191,7 +191,7 @@ void command_leave_locks(struct step *step, struct session *session, bool died)
     leave_locks(step, session, died ? LEAVE_ALL_DEAD : LEAVE_ALL);
 }
 
-enum err command_end_lock_delay(struct step *step, const Coord__V1__EndLockDelay *c)
+static enum err command_end_lock_delay(struct step *step, const Coord__V1__EndLockDelay *c)
 {
     struct state *s = step->state;
     if (c->ballot < s->leader_ballot)
@@ -208,3 +208,110 @@ enum err command_end_lock_delay(struct step *step, const Coord__V1__EndLockDelay
     command_settle_lock(step, lock, false);
     return ERR_OK;
 }
+
+/* ---- checks ---- */
+
+static enum err check_acquire(const Coord__V1__Acquire *c, const struct checking *k)
+{
+    if (c->handle == 0)
+        return no(k, ERR_INVALID, "handle: 0");
+    if (c->mode != COORD__V1__LOCK_MODE__LOCK_SHARED &&
+        c->mode != COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE)
+        return no(k, ERR_INVALID, "mode: neither shared nor exclusive");
+    if (c->lock_delay_ms > k->limits->lock_delay_ms)
+        return no(k, ERR_INVALID, "lock_delay_ms: too long");
+    if (c->on_grant_case == COORD__V1__ACQUIRE__ON_GRANT_CONTENT) {
+        if (c->mode != COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE)
+            return no(k, ERR_INVALID, "content: set only by who is alone");
+        enum err e = check_content(c->content, k);
+        if (e != ERR_OK)
+            return e;
+    }
+    return check_path(c->path, k);
+}
+
+static enum err check_release(const Coord__V1__Release *c, const struct checking *k)
+{
+    if (c->handle == 0)
+        return no(k, ERR_INVALID, "handle: 0");
+    return check_path(c->path, k);
+}
+
+static enum err check_cancel(const Coord__V1__Cancel *c, const struct checking *k)
+{
+    /* What comes later could not be kept from being applied. */
+    if (c->acquire_seq == 0 || c->acquire_seq >= k->command->seq)
+        return no(k, ERR_INVALID, "acquire_seq: not below the seq of the cancel");
+    return ERR_OK;
+}
+
+static enum err check_end_delay(const Coord__V1__EndLockDelay *c, const struct checking *k)
+{
+    if (c->instance == 0)
+        return no(k, ERR_INVALID, "instance: 0");
+    return check_path(c->path, k);
+}
+
+/* ---- rights ---- */
+
+static enum err may_acquire(struct step *step, const Coord__V1__Acquire *c)
+{
+    bool writes = c->on_grant_case == COORD__V1__ACQUIRE__ON_GRANT_CONTENT;
+    return need(step, c->path, writes ? ACL_WRITE : ACL_LOCK);
+}
+
+/* ---- write sets ---- */
+
+/* It sets the content now or with a later grant. */
+static void touch_acquire(const struct touching *t, const Coord__V1__Acquire *c)
+{
+    if (c->on_grant_case == COORD__V1__ACQUIRE__ON_GRANT_CONTENT)
+        touch(t, slice_of_string(c->path), true);
+}
+
+static void touch_release(const struct touching *t, const Coord__V1__Release *c)
+{
+    touch_lock(t, slice_of_string(c->path), c->clear_content);
+}
+
+static void touch_cancel(struct touching *t, const Coord__V1__Cancel *c)
+{
+    const struct session *session = sessions_find(t->state, t->session);
+    const struct claim *claim = session == NULL ? NULL : claim_of_seq(session, c->acquire_seq);
+    t->complete = false;
+    if (claim != NULL)
+        touch(t, lock_path(claim->lock), line_sets_content(claim->lock));
+}
+
+static void touch_end_delay(const struct touching *t, const Coord__V1__EndLockDelay *c)
+{
+    touch_lock(t, slice_of_string(c->path), false);
+}
+
+/* ---- weights ---- */
+
+static uint64_t weigh_release(const struct weighing *w, const Coord__V1__Release *c)
+{
+    return weight_of_leaving(w->state, c->path);
+}
+
+static uint64_t weigh_end_delay(const struct weighing *w, const Coord__V1__EndLockDelay *c)
+{
+    return 1 + weight_of_leaving(w->state, c->path);
+}
+
+COMMAND(acquire, Acquire, check_acquire, may_acquire, touch_acquire, weigh_nothing, command_acquire,
+        1, SESSION_REQUIRED, KILLED_REFUSED, FULL_REFUSED, QUEUE_NORMAL, ENDS_NOTHING, RATE_COUNTED,
+        AUDITED_AS_WRITE);
+
+COMMAND(release, Release, check_release, may_always, touch_release, weigh_release, command_release,
+        1, SESSION_REQUIRED, KILLED_ALLOWED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_GRANTS, RATE_EXEMPT,
+        AUDITED_AS_WRITE);
+
+COMMAND(cancel, Cancel, check_cancel, may_always, touch_cancel, weigh_nothing, command_cancel, 1,
+        SESSION_REQUIRED, KILLED_ALLOWED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_GRANTS, RATE_EXEMPT,
+        AUDITED_AS_WRITE);
+
+COMMAND(end_lock_delay, EndLockDelay, check_end_delay, may_always, touch_end_delay, weigh_end_delay,
+        command_end_lock_delay, 1, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE,
+        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE);

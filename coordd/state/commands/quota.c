@@ -1,7 +1,7 @@
-/* command_quota.c - sets and removes quotas. See quota.h. */
+/* quota.c - sets and removes quotas. See quota.h. */
 #include <string.h>
 
-#include "coordd/state/command.h"
+#include "coordd/state/commands/family.h"
 #include "coordd/state/quota.h"
 #include "coordd/state/who.h"
 
@@ -36,7 +36,7 @@ static const char *flaw_of(const Coord__V1__Quota *c)
     return named == 0 ? "limits: none is given" : quota_check_name(scope_of(c), name_of(c));
 }
 
-enum err quota_check_command(const Coord__V1__Quota *c, const char **ret_why)
+static enum err quota_check_command(const Coord__V1__Quota *c, const char **ret_why)
 {
     const char *why = flaw_of(c);
     if (why == NULL)
@@ -54,7 +54,7 @@ bool quota_names_later_kind(const Coord__V1__Quota *c)
 }
 
 /* No node changes, so the revision stays. */
-enum err command_set_quota(struct step *step, const Coord__V1__Quota *c)
+static enum err command_set_quota(struct step *step, const Coord__V1__Quota *c)
 {
     struct state *s = step->state;
     struct quota *q = quota_find(s, scope_of(c), name_of(c));
@@ -85,3 +85,21 @@ enum err command_set_quota(struct step *step, const Coord__V1__Quota *c)
     step_audit_admin(step, NULL);
     return ERR_OK;
 }
+
+/* ---- checks ---- */
+
+static enum err check_quota(const Coord__V1__Quota *c, const struct checking *k)
+{
+    return quota_check_command(c, &k->refusal->why);
+}
+
+/* ---- rights ---- */
+
+static enum err may_set_quota(struct step *step, const Coord__V1__Quota *c)
+{
+    return need(step, c->path[0] == '\0' ? "/" : c->path, ACL_NAMED_ADMIN);
+}
+
+COMMAND(set_quota, Quota, check_quota, may_set_quota, touch_nothing, weigh_nothing,
+        command_set_quota, 3, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL,
+        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_ADMIN);

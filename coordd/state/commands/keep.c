@@ -1,12 +1,13 @@
-/* command_keep.c - keeps, renews, releases and expires kept locks; see keep.h. */
-#include "coordd/state/command.h"
+/* keep.c - keeps, renews, releases and expires kept locks; see keep.h. */
+#include "coordd/state/commands/family.h"
 #include "coordd/state/lock.h"
 #include "coordd/state/node.h"
 #include "coordd/state/sequencer.h"
 #include "coordd/state/session.h"
+#include "coordd/state/text.h"
 #include "libcoord/base/check.h"
 
-enum err command_keep_clock(struct step *step, const Coord__V1__KeepClock *c)
+static enum err command_keep_clock(struct step *step, const Coord__V1__KeepClock *c)
 {
     struct keeps *keeps = &step->state->keeps;
     if (c == NULL || c->clock_ms < keeps->clock.clock_ms || c->clock_ms > KEEP_CLOCK_MS_MAX ||
@@ -72,7 +73,7 @@ static void detach(struct step *step, struct claim *claim)
     }
 }
 
-enum err command_keep(struct step *step, const Coord__V1__Keep *c)
+static enum err command_keep(struct step *step, const Coord__V1__Keep *c)
 {
     struct state *s = step->state;
     struct claim *claim = NULL;
@@ -96,7 +97,7 @@ enum err command_keep(struct step *step, const Coord__V1__Keep *c)
     return ERR_OK;
 }
 
-enum err command_release_kept(struct step *step, const Coord__V1__ReleaseKept *c)
+static enum err command_release_kept(struct step *step, const Coord__V1__ReleaseKept *c)
 {
     struct claim *claim;
     enum err e = find_kept(step, c->sequencer, &claim);
@@ -107,7 +108,7 @@ enum err command_release_kept(struct step *step, const Coord__V1__ReleaseKept *c
     return ERR_OK;
 }
 
-enum err command_expire_kept(struct step *step, const Coord__V1__ExpireKept *c)
+static enum err command_expire_kept(struct step *step, const Coord__V1__ExpireKept *c)
 {
     const struct keep_end *end = state_keep_of(step->state, c->session);
     if (end == NULL || end->ends_ms != c->ends_ms)
@@ -122,3 +123,90 @@ void command_break_kept(struct step *step, struct session *session)
     session->killed = true; /* its lock delay applies */
     command_close_session(step, session, STATE_SESSION_ENDED);
 }
+
+/* ---- checks ---- */
+
+static enum err check_kept(const char *path, const char *sequencer, const struct checking *k)
+{
+    struct sequencer parsed;
+    if (!sequencer_parse(slice_of_string(sequencer), &parsed) ||
+        !slice_equal(parsed.path, slice_of_string(path)))
+        return no(k, ERR_INVALID, "sequencer: does not name a lock of this path");
+    return ERR_OK;
+}
+
+static enum err check_release_kept(const Coord__V1__ReleaseKept *c, const struct checking *k)
+{
+    return check_kept(c->path, c->sequencer, k);
+}
+
+static enum err check_keep(const Coord__V1__Keep *c, const struct checking *k)
+{
+    struct slice note = slice_of_string(c->note);
+    if (note.length > KEEP_NOTE_BYTES_MAX)
+        return no(k, ERR_TOO_LARGE, "note: is longer than 256 bytes");
+    if (!text_is_utf8(note))
+        return no(k, ERR_INVALID, "note: is not UTF-8");
+    if (c->keep_ms > KEEP_MS_MAX || (c->keep_ms == 0 && c->handle != 0))
+        return no(k, ERR_INVALID, "keep_ms: must be between 1 ms and 30 days");
+    if (c->handle == 0)
+        return check_kept(c->path, c->sequencer, k);
+    if (k->command->session == 0 || c->sequencer[0] != '\0')
+        return no(k, ERR_INVALID, "handle: needs a session, and excludes a sequencer");
+    return check_path(c->path, k);
+}
+
+/* ---- rights ---- */
+
+static enum err may_keep(struct step *step, const Coord__V1__Keep *c)
+{
+    return need(step, c->path, ACL_LOCK);
+}
+
+/* A sequencer is no secret: readers see it, and others can guess it. */
+static enum err may_release_kept(struct step *step, const Coord__V1__ReleaseKept *c)
+{
+    return need(step, c->path, ACL_LOCK);
+}
+
+/* ---- write sets ---- */
+
+/* It changes no content, but a ForceUnlock behind it may then pass the lock on. */
+static void touch_keep(const struct touching *t, const Coord__V1__Keep *c)
+{
+    if (c->handle != 0)
+        touch_lock(t, slice_of_string(c->path), false);
+}
+
+static void touch_release_kept(const struct touching *t, const Coord__V1__ReleaseKept *c)
+{
+    touch_lock(t, slice_of_string(c->path), false);
+}
+
+static void touch_expire_kept(struct touching *t, const Coord__V1__ExpireKept *c)
+{
+    touch_session(t, c->session, false);
+}
+
+/* ---- weights ---- */
+
+static uint64_t weigh_expire_kept(const struct weighing *w, const Coord__V1__ExpireKept *c)
+{
+    return weight_of_session(w->state, c->session);
+}
+
+COMMAND(keep, Keep, check_keep, may_keep, touch_keep, weigh_nothing, command_keep, 3,
+        SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_GRANTS, RATE_COUNTED,
+        AUDITED_AS_WRITE);
+
+COMMAND(release_kept, ReleaseKept, check_release_kept, may_release_kept, touch_release_kept,
+        weigh_nothing, command_release_kept, 3, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED,
+        QUEUE_RESERVE, ENDS_NOTHING, RATE_EXEMPT, AUDITED_AS_WRITE);
+
+COMMAND(keep_clock, KeepClock, check_nothing, may_always, touch_nothing, weigh_nothing,
+        command_keep_clock, 3, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL,
+        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE);
+
+COMMAND(expire_kept, ExpireKept, check_nothing, may_always, touch_expire_kept, weigh_expire_kept,
+        command_expire_kept, 3, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE,
+        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE);

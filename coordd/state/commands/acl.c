@@ -1,5 +1,5 @@
-/* command_acl.c - sets and removes access lists. See acl.h. */
-#include "coordd/state/command.h"
+/* acl.c - sets and removes access lists. See acl.h. */
+#include "coordd/state/commands/family.h"
 #include "coordd/state/path.h"
 
 static struct acl_entry entry_of(const Coord__V1__AclEntry *m)
@@ -7,7 +7,7 @@ static struct acl_entry entry_of(const Coord__V1__AclEntry *m)
     return (struct acl_entry){slice_of_string(m->who), (enum acl_right)m->right};
 }
 
-enum err acl_check_command(const Coord__V1__Acl *c, const char **ret_why)
+static enum err acl_check_command(const Coord__V1__Acl *c, const char **ret_why)
 {
     struct acl_entry entries[ACL_ENTRIES_MAX];
     if (c->n_entries > ACL_ENTRIES_MAX) {
@@ -39,7 +39,7 @@ static bool has_entries(const struct acl *list, const struct acl_entry *entries,
     return same;
 }
 
-enum err command_set_acl(struct step *step, const Coord__V1__Acl *c)
+static enum err command_set_acl(struct step *step, const Coord__V1__Acl *c)
 {
     struct state *s = step->state;
     struct slice path = slice_of_string(c->path);
@@ -76,3 +76,30 @@ enum err command_set_acl(struct step *step, const Coord__V1__Acl *c)
     step_audit_admin(step, NULL);
     return ERR_OK;
 }
+
+/* ---- checks ---- */
+
+static enum err check_acl(const Coord__V1__Acl *c, const struct checking *k)
+{
+    return acl_check_command(c, &k->refusal->why);
+}
+
+/* ---- rights ---- */
+
+static enum err may_set_acl(struct step *step, const Coord__V1__Acl *c)
+{
+    return need(step, c->path, ACL_NAMED_ADMIN);
+}
+
+/* ---- write sets ---- */
+
+/* It affects every name below the path too. Only the caller knows which of them are cached. */
+static void touch_acl(struct touching *t, const Coord__V1__Acl *c)
+{
+    t->complete = false;
+    touch(t, slice_of_string(c->path), true);
+}
+
+COMMAND(set_acl, Acl, check_acl, may_set_acl, touch_acl, weigh_nothing, command_set_acl, 3,
+        SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_NOTHING, RATE_COUNTED,
+        AUDITED_AS_ADMIN);
