@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "tests/support/runner.h"
-#include "tools/coordctl/agreement.h"
+#include "tools/coordctl/commands/cell/agreement.h"
 
 /* Begun anew by each test. */
 static struct agreement a;

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "tests/support/runner.h"
-#include "tools/coordctl/command.h"
+#include "tools/coordctl/cli/command.h"
 
 enum { WORDS_MAX = 16, LINE_BYTES_MAX = 256 };
 

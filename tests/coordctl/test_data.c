@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "tests/support/runner.h"
-#include "tools/coordctl/data/hunks.h"
-#include "tools/coordctl/data/jsonl.h"
-#include "tools/coordctl/waits.h"
+#include "tools/common/waits.h"
+#include "tools/coordctl/commands/data/hunks.h"
+#include "tools/coordctl/commands/data/jsonl.h"
 
 /* An apostrophe stands for a quotation mark. */
 static bool parse(const char *text, struct nodes *n, struct problem *why)

@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "tests/support/runner.h"
-#include "tools/coordctl/event_run.h"
-#include "tools/coordctl/signals.h"
+#include "tools/coordctl/cli/event_run.h"
+#include "tools/coordctl/cli/signals.h"
 
 static const struct event_words plain = {
     .kind = "content", .path = "/a b", .revision = UINT64_MAX, .generation = 7, .exists = true};

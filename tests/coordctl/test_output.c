@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "tests/support/runner.h"
-#include "tools/coordctl/output.h"
+#include "tools/coordctl/cli/output.h"
 
 static char *printed_json(cJSON *object)
 {

@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "tests/support/runner.h"
-#include "tools/coordctl/member_wait.h"
-#include "tools/coordctl/roster.h"
+#include "tools/common/roster.h"
+#include "tools/coordctl/commands/member/member_wait.h"
 
 enum { COUNT = 4 };
 

@@ -4,7 +4,7 @@
 
 #include "libcoord/encoding/encoding.h"
 #include "tests/support/runner.h"
-#include "tools/coordctl/memory.h"
+#include "tools/common/memory.h"
 #include "tools/coordctl/shell/inner.h"
 #include "tools/coordctl/shell/tab.h"
 

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "tests/support/runner.h"
-#include "tools/coordctl/standing.h"
+#include "tools/common/standing.h"
 
 /* The struct owns its texts elsewhere; here nobody frees or writes them. */
 static char *borrowed(const char *text)

@@ -2,7 +2,7 @@
 #include <CUnit/CUnit.h>
 
 #include "tests/support/runner.h"
-#include "tools/coordctl/command.h"
+#include "tools/coordctl/cli/command.h"
 
 enum { OLD = 1, NEW = 2, LOOK_MS = 400, DEADLINE_MS = 8000 };
 

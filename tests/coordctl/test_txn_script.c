@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "tests/support/runner.h"
-#include "tools/coordctl/txn_script.h"
+#include "tools/coordctl/commands/node/txn_script.h"
 
 static bool parse(struct txn_script *s, const char *text, uint32_t *ret_line,
                   char why[TXN_WHY_BYTES])

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "tests/support/runner.h"
-#include "tools/coordctl/units.h"
+#include "tools/common/units.h"
 
 static void test_units__durations_have_a_unit(void)
 {

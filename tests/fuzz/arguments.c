@@ -1,13 +1,13 @@
 /* arguments.c - command lines of coordctl, each word on a line of its own; and what
  * people write as numbers, durations and endpoints. */
-#include "tools/coordctl/arguments.h"
+#include "tools/coordctl/cli/arguments.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "tests/fuzz/fuzz.h"
-#include "tools/coordctl/command.h"
-#include "tools/coordctl/units.h"
+#include "tools/common/units.h"
+#include "tools/coordctl/cli/command.h"
 
 enum { WORDS_MAX = 32 };
 

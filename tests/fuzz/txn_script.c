@@ -1,5 +1,5 @@
 /* txn_script.c - a file for coordctl txn. */
-#include "tools/coordctl/txn_script.h"
+#include "tools/coordctl/commands/node/txn_script.h"
 
 #include <stdlib.h>
 #include <string.h>

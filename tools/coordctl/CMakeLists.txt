@@ -1,66 +1,65 @@
 # The shell. Everything but main.c is a library, so that the tests can link it.
 add_library(coordctl_parts STATIC
-    agreement.c
-    arguments.c
-    backup.c
-    cell.c
-    cert.c
-    commands.c
-    complete.c
-    data/copy.c
-    data/diff.c
-    data/draft.c
-    data/edit.c
-    data/export.c
-    data/fetch.c
-    data/foreign.c
-    data/history.c
-    data/hunks.c
-    data/import.c
-    data/jsonl.c
-    data/nodes.c
-    data/search.c
-    decode.c
-    event_run.c
-    expiry.c
-    force.c
-    graph.c
-    hold.c
-    input.c
-    keep.c
-    leader.c
-    lock.c
-    locks.c
-    locks_tree.c
-    member.c
-    member_show.c
-    member_wait.c
-    memory.c
-    new_file.c
-    node_read.c
-    node_tree.c
-    node_write.c
-    acl.c
-    quota.c
-    output.c
-    proc.c
-    render/disk.c
+    cli/arguments.c
+    cli/cell.c
+    cli/command.c
+    cli/complete.c
+    cli/decode.c
+    cli/event_run.c
+    cli/expiry.c
+    cli/input.c
+    cli/new_file.c
+    cli/output.c
+    cli/proc.c
+    cli/signals.c
+    cli/typed.c
+    cli/usage.c
+    commands/acl.c
+    commands/cell/agreement.c
+    commands/cell/backup.c
+    commands/cell/status.c
+    commands/cert.c
+    commands/data/copy.c
+    commands/data/diff.c
+    commands/data/draft.c
+    commands/data/edit.c
+    commands/data/export.c
+    commands/data/fetch.c
+    commands/data/foreign.c
+    commands/data/history.c
+    commands/data/hunks.c
+    commands/data/import.c
+    commands/data/jsonl.c
+    commands/data/nodes.c
+    commands/data/search.c
+    commands/lock/force.c
+    commands/lock/hold.c
+    commands/lock/keep.c
+    commands/lock/leader.c
+    commands/lock/lock.c
+    commands/lock/locks.c
+    commands/lock/locks_tree.c
+    commands/member/member.c
+    commands/member/member_show.c
+    commands/member/member_wait.c
+    commands/node/read.c
+    commands/node/tree.c
+    commands/node/txn.c
+    commands/node/txn_script.c
+    commands/node/write.c
+    commands/quota.c
+    commands/watch/watcher.c
     render/folder.c
     render/folder_stage.c
-    render/mirror.c
     render/options.c
     render/outlet.c
     render/pidfile.c
-    render/problem.c
     render/quote.c
     render/render.c
-    render/rights.c
     render/schedule.c
     render/target.c
     render/template_expand.c
     render/template_parse.c
-    render/tree.c
-    roster.c
     shell/builtins.c
     shell/editor.c
     shell/execute.c
@@ -77,10 +76,6 @@ add_library(coordctl_parts STATIC
     shell/streams.c
     shell/tab.c
     shell/words.c
-    signals.c
-    standing.c
-    status.c
-    stream.c
     table/acls.c
     table/cell.c
     table/certs.c
@@ -90,20 +85,10 @@ add_library(coordctl_parts STATIC
     table/nodes.c
     table/options.c
     table/quotas.c
-    table/watches.c
-    text.c
-    txn.c
-    txn_script.c
-    typed.c
-    units.c
-    unreadable.c
-    usage.c
-    waits.c
-    walk.c
-    watch.c)
+    table/watches.c)
 target_link_libraries(coordctl_parts
     PRIVATE coord_flags
-    PUBLIC coord coord_cert coord_encoding coord_progress PkgConfig::CJSON Threads::Threads)
+    PUBLIC coord_common coord_cert coord_encoding coord_progress)
 target_include_directories(coordctl_parts SYSTEM PRIVATE ${HISTEDIT_INCLUDE_DIR})
 
 add_executable(coordctl main.c)

@@ -11,14 +11,14 @@
 #include <unistd.h>
 
 #include "libcoord/base/lookalike.h"
-#include "tools/coordctl/command.h"
-#include "tools/coordctl/complete.h"
-#include "tools/coordctl/output.h"
+#include "tools/common/text.h"
+#include "tools/common/units.h"
+#include "tools/coordctl/cli/command.h"
+#include "tools/coordctl/cli/complete.h"
+#include "tools/coordctl/cli/output.h"
+#include "tools/coordctl/cli/signals.h"
+#include "tools/coordctl/cli/usage.h"
 #include "tools/coordctl/shell/shell.h"
-#include "tools/coordctl/signals.h"
-#include "tools/coordctl/text.h"
-#include "tools/coordctl/units.h"
-#include "tools/coordctl/usage.h"
 
 static int locate_cell(const struct command *c, struct arguments *a)
 {

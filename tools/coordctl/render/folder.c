@@ -13,9 +13,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "tools/coordctl/memory.h"
-#include "tools/coordctl/render/disk.h"
-#include "tools/coordctl/units.h"
+#include "tools/common/disk.h"
+#include "tools/common/memory.h"
+#include "tools/common/units.h"
 
 #define MANIFEST     FOLDER_RESERVED "-files"
 #define NEW_MANIFEST FOLDER_RESERVED "-files-new"

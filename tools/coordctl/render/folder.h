@@ -12,9 +12,9 @@
 
 #include <stdint.h>
 
-#include "tools/coordctl/render/problem.h"
-#include "tools/coordctl/render/rights.h"
-#include "tools/coordctl/render/tree.h"
+#include "tools/common/problem.h"
+#include "tools/common/rights.h"
+#include "tools/common/tree.h"
 
 /* Nodes whose names start with this are not written. */
 #define FOLDER_RESERVED ".coordctl"

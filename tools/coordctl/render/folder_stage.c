@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "tools/coordctl/render/disk.h"
+#include "tools/common/disk.h"
 #include "tools/coordctl/render/folder.h"
 
 static const struct tree nothing;

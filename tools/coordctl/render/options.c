@@ -1,7 +1,7 @@
 /* options.c - see options.h. */
 #include "tools/coordctl/render/options.h"
 
-#include "tools/coordctl/arguments.h"
+#include "tools/coordctl/cli/arguments.h"
 #include "tools/coordctl/render/pidfile.h"
 #include "tools/coordctl/render/quote.h"
 

@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/coordctl/memory.h"
-#include "tools/coordctl/render/disk.h"
-#include "tools/coordctl/signals.h"
-#include "tools/coordctl/stream.h"
+#include "tools/common/disk.h"
+#include "tools/common/memory.h"
+#include "tools/common/stream.h"
+#include "tools/coordctl/cli/signals.h"
 
 bool outlet_prepare(struct outlet *o, const struct render_options *options, struct problem *why)
 {

@@ -1,4 +1,4 @@
-/* outlet.h - writes versions to a stream (tools/coordctl/stream.h), one after the other.
+/* outlet.h - writes versions to a stream (tools/common/stream.h), one after the other.
  *
  * The stream is opened for each version, so the reader of a named pipe sees where a version ends.
  */
@@ -7,8 +7,8 @@
 
 #include <stddef.h>
 
+#include "tools/common/problem.h"
 #include "tools/coordctl/render/options.h"
-#include "tools/coordctl/render/problem.h"
 
 struct outlet {
     const struct render_options *options; /* borrowed */

@@ -12,10 +12,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "tools/coordctl/proc.h"
-#include "tools/coordctl/render/disk.h"
-#include "tools/coordctl/signals.h"
-#include "tools/coordctl/units.h"
+#include "tools/common/disk.h"
+#include "tools/common/units.h"
+#include "tools/coordctl/cli/proc.h"
+#include "tools/coordctl/cli/signals.h"
 
 enum {
     FILE_BYTES_MAX = 4096,

@@ -2,7 +2,7 @@
 #ifndef COORDCTL_RENDER_PIDFILE_H
 #define COORDCTL_RENDER_PIDFILE_H
 
-#include "tools/coordctl/render/problem.h"
+#include "tools/common/problem.h"
 
 /* The number of "HUP", "SIGHUP", "hup" or "1"; 0 if there is no such signal. */
 int pidfile_parse_signal(const char *name);

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "tools/coordctl/memory.h"
-#include "tools/coordctl/units.h"
+#include "tools/common/memory.h"
+#include "tools/common/units.h"
 
 #define WORD "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 

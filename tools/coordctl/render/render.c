@@ -10,18 +10,19 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "tools/coordctl/output.h"
-#include "tools/coordctl/render/disk.h"
-#include "tools/coordctl/render/mirror.h"
+#include "tools/common/disk.h"
+#include "tools/common/mirror.h"
+#include "tools/common/stream.h"
+#include "tools/common/text.h"
+#include "tools/common/unreadable.h"
+#include "tools/common/walk.h"
+#include "tools/coordctl/cli/output.h"
+#include "tools/coordctl/cli/signals.h"
 #include "tools/coordctl/render/pidfile.h"
 #include "tools/coordctl/render/schedule.h"
 #include "tools/coordctl/render/target.h"
 #include "tools/coordctl/render/template.h"
-#include "tools/coordctl/signals.h"
-#include "tools/coordctl/stream.h"
-#include "tools/coordctl/text.h"
-#include "tools/coordctl/unreadable.h"
-#include "tools/coordctl/walk.h"
+#include "tools/progress/progress.h"
 
 struct render {
     struct cell *cell;
@@ -205,7 +206,7 @@ static int render_sources(struct render *r, const struct source *sources, size_t
     struct problem why;
     int code = EXIT_REFUSED;
     r->target.source = units_path_inside(a->operands_count > 0 ? a->operands[0] : sources[0].path);
-    mirror_init(&r->mirror, sources, count, a->deadline_ms);
+    mirror_init(&r->mirror, sources, count, a->deadline_ms, signals_wake);
     if (target_prepare(&r->target, &r->mirror.nodes, &why)) {
         r->mirror.revision = r->target.revision;
         code = follow(r);

@@ -2,7 +2,7 @@
 #ifndef COORDCTL_RENDER_RENDER_H
 #define COORDCTL_RENDER_RENDER_H
 
-#include "tools/coordctl/command.h"
+#include "tools/coordctl/cli/command.h"
 
 int render_run(struct cell *cell, const struct arguments *a);
 

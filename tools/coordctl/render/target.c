@@ -11,14 +11,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "tools/coordctl/event_run.h"
-#include "tools/coordctl/memory.h"
-#include "tools/coordctl/render/disk.h"
+#include "tools/common/disk.h"
+#include "tools/common/memory.h"
+#include "tools/common/stream.h"
+#include "tools/common/text.h"
+#include "tools/coordctl/cli/event_run.h"
+#include "tools/coordctl/cli/signals.h"
 #include "tools/coordctl/render/folder.h"
 #include "tools/coordctl/render/pidfile.h"
-#include "tools/coordctl/signals.h"
-#include "tools/coordctl/stream.h"
-#include "tools/coordctl/text.h"
 
 enum { LOCK_POLL_MS = 20, STEM_BYTES_MAX = NAME_MAX - 20 };
 

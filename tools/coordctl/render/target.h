@@ -7,12 +7,12 @@
 #ifndef COORDCTL_RENDER_TARGET_H
 #define COORDCTL_RENDER_TARGET_H
 
-#include "tools/coordctl/arguments.h"
-#include "tools/coordctl/event_run.h"
+#include "tools/common/problem.h"
+#include "tools/common/rights.h"
+#include "tools/common/tree.h"
+#include "tools/coordctl/cli/arguments.h"
+#include "tools/coordctl/cli/event_run.h"
 #include "tools/coordctl/render/outlet.h"
-#include "tools/coordctl/render/problem.h"
-#include "tools/coordctl/render/rights.h"
-#include "tools/coordctl/render/tree.h"
 
 struct target {
     const struct arguments *a; /* borrowed */

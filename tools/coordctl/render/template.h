@@ -3,9 +3,9 @@
 #ifndef COORDCTL_RENDER_TEMPLATE_H
 #define COORDCTL_RENDER_TEMPLATE_H
 
-#include "tools/coordctl/render/problem.h"
+#include "tools/common/problem.h"
+#include "tools/common/tree.h"
 #include "tools/coordctl/render/quote.h"
-#include "tools/coordctl/render/tree.h"
 
 /* Beyond a bound, the template or the version is refused. */
 enum {

@@ -2,9 +2,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/coordctl/memory.h"
+#include "tools/common/memory.h"
+#include "tools/common/units.h"
 #include "tools/coordctl/render/template.h"
-#include "tools/coordctl/units.h"
 
 struct expansion {
     const struct tag *tags;

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/coordctl/memory.h"
+#include "tools/common/memory.h"
+#include "tools/common/units.h"
 #include "tools/coordctl/render/template.h"
-#include "tools/coordctl/units.h"
 
 enum { DELIMITER_BYTES = 16, NAME_BYTES_MAX = 1024 };
 

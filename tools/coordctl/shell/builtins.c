@@ -3,12 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/coordctl/memory.h"
+#include "tools/common/memory.h"
+#include "tools/common/text.h"
+#include "tools/coordctl/cli/signals.h"
 #include "tools/coordctl/shell/history.h"
 #include "tools/coordctl/shell/inner.h"
-#include "tools/coordctl/signals.h"
 #include "tools/coordctl/table/table.h"
-#include "tools/coordctl/text.h"
 
 static struct shell *shell_of(struct cell *cell)
 {

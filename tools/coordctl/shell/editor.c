@@ -11,14 +11,14 @@
 #include <wchar.h>
 #include <wctype.h>
 
-#include "tools/coordctl/input.h"
-#include "tools/coordctl/memory.h"
+#include "tools/common/memory.h"
+#include "tools/common/text.h"
+#include "tools/coordctl/cli/input.h"
 #include "tools/coordctl/shell/history.h"
 #include "tools/coordctl/shell/inner.h"
 #include "tools/coordctl/shell/keys.h"
 #include "tools/coordctl/shell/screen.h"
 #include "tools/coordctl/shell/tab.h"
-#include "tools/coordctl/text.h"
 
 #include "libcoord/src/io/symbols.h"
 

@@ -8,13 +8,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "tools/coordctl/keep.h"
+#include "tools/common/text.h"
+#include "tools/coordctl/cli/usage.h"
+#include "tools/coordctl/commands/lock/keep.h"
+#include "tools/coordctl/commands/watch/watcher.h"
 #include "tools/coordctl/shell/history.h"
 #include "tools/coordctl/shell/inner.h"
 #include "tools/coordctl/shell/screen.h"
-#include "tools/coordctl/text.h"
-#include "tools/coordctl/usage.h"
-#include "tools/coordctl/watch.h"
 
 static bool is_named(const struct statement *s, const char *name)
 {

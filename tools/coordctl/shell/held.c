@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/coordctl/hold.h"
-#include "tools/coordctl/memory.h"
+#include "tools/common/memory.h"
+#include "tools/common/text.h"
+#include "tools/coordctl/commands/lock/hold.h"
 #include "tools/coordctl/shell/inner.h"
-#include "tools/coordctl/text.h"
 
 struct held {
     struct held *next;

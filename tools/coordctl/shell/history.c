@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "tools/coordctl/memory.h"
+#include "tools/common/memory.h"
 
 static FILE *open_file(void)
 {

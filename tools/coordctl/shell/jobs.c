@@ -7,11 +7,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "tools/coordctl/memory.h"
+#include "tools/common/memory.h"
+#include "tools/common/text.h"
+#include "tools/coordctl/cli/signals.h"
+#include "tools/coordctl/commands/watch/watcher.h"
 #include "tools/coordctl/shell/inner.h"
-#include "tools/coordctl/signals.h"
-#include "tools/coordctl/text.h"
-#include "tools/coordctl/watch.h"
 
 enum {
     LINE_BYTES_MAX = 64 * 1024, /* a longer line of a job is broken */

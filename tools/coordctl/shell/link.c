@@ -2,10 +2,10 @@
 #define _GNU_SOURCE
 #include <string.h>
 
-#include "tools/coordctl/expiry.h"
+#include "tools/common/text.h"
+#include "tools/coordctl/cli/expiry.h"
+#include "tools/coordctl/cli/signals.h"
 #include "tools/coordctl/shell/inner.h"
-#include "tools/coordctl/signals.h"
-#include "tools/coordctl/text.h"
 
 enum {
     RETRY_MS = 1000,

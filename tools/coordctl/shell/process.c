@@ -12,10 +12,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "tools/coordctl/proc.h"
-#include "tools/coordctl/render/disk.h"
-#include "tools/coordctl/signals.h"
-#include "tools/coordctl/text.h"
+#include "tools/common/disk.h"
+#include "tools/common/text.h"
+#include "tools/coordctl/cli/proc.h"
+#include "tools/coordctl/cli/signals.h"
 
 enum { EXIT_NOT_STARTED = 127 };
 

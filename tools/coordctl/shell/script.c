@@ -7,11 +7,11 @@
 #include <unistd.h>
 
 #include "libcoord/encoding/encoding.h"
-#include "tools/coordctl/input.h"
-#include "tools/coordctl/memory.h"
+#include "tools/common/memory.h"
+#include "tools/common/text.h"
+#include "tools/coordctl/cli/input.h"
+#include "tools/coordctl/cli/usage.h"
 #include "tools/coordctl/shell/inner.h"
-#include "tools/coordctl/text.h"
-#include "tools/coordctl/usage.h"
 
 enum { READ_BYTES = 64 * 1024 };
 

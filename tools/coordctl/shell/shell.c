@@ -10,11 +10,11 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "tools/coordctl/memory.h"
+#include "tools/common/memory.h"
+#include "tools/common/text.h"
+#include "tools/coordctl/cli/signals.h"
 #include "tools/coordctl/shell/inner.h"
 #include "tools/coordctl/shell/screen.h"
-#include "tools/coordctl/signals.h"
-#include "tools/coordctl/text.h"
 
 enum {
     TICK_MS = 1000,     /* between attempts to connect */

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/coordctl/keep.h"
-#include "tools/coordctl/memory.h"
+#include "tools/common/memory.h"
+#include "tools/coordctl/commands/lock/keep.h"
 
 static void parse(struct statement *s, const struct topic *builtins)
 {

@@ -2,9 +2,9 @@
 #ifndef COORDCTL_SHELL_STATEMENT_H
 #define COORDCTL_SHELL_STATEMENT_H
 
-#include "tools/coordctl/command.h"
+#include "tools/coordctl/cli/command.h"
+#include "tools/coordctl/cli/typed.h"
 #include "tools/coordctl/shell/words.h"
-#include "tools/coordctl/typed.h"
 
 struct statement {
     char *line; /* owned */

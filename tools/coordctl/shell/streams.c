@@ -11,12 +11,12 @@
 #include <unistd.h>
 
 #include "libcoord/base/lookalike.h"
-#include "tools/coordctl/input.h"
-#include "tools/coordctl/memory.h"
-#include "tools/coordctl/output.h"
+#include "tools/common/memory.h"
+#include "tools/common/text.h"
+#include "tools/coordctl/cli/input.h"
+#include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/shell/inner.h"
 #include "tools/coordctl/shell/screen.h"
-#include "tools/coordctl/text.h"
 
 enum { EXIT_NOT_EXECUTABLE = 126, EXIT_NOT_FOUND = 127 }; /* of sh */
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/coordctl/memory.h"
+#include "tools/common/memory.h"
 #include "tools/coordctl/shell/screen.h"
 #include "tools/coordctl/shell/words.h"
 

@@ -2,7 +2,7 @@
 #ifndef COORDCTL_SHELL_TAB_H
 #define COORDCTL_SHELL_TAB_H
 
-#include "tools/coordctl/complete.h"
+#include "tools/coordctl/cli/complete.h"
 
 /* Returns the text to insert after `line`, which the caller frees; `next` is the character under
  * the cursor. *ret has the candidates. */

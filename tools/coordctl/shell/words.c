@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "libcoord/base/lookalike.h"
-#include "tools/coordctl/memory.h"
-#include "tools/coordctl/text.h"
-#include "tools/coordctl/units.h"
+#include "tools/common/memory.h"
+#include "tools/common/text.h"
+#include "tools/common/units.h"
 
 static const char blanks[] = " \t";
 

@@ -1,5 +1,5 @@
 /* data.c - the data commands and their options. */
-#include "tools/coordctl/data/data.h"
+#include "tools/coordctl/commands/data/data.h"
 
 #include "tools/coordctl/table/table.h"
 

@@ -1,7 +1,7 @@
 /* locks.c - the lock and session commands and their options. */
 #include <string.h>
 
-#include "tools/coordctl/keep.h"
+#include "tools/coordctl/commands/lock/keep.h"
 #include "tools/coordctl/table/table.h"
 
 static const struct option_row option_tree = {

@@ -4,7 +4,7 @@
 #ifndef COORDCTL_TABLE_TABLE_H
 #define COORDCTL_TABLE_TABLE_H
 
-#include "tools/coordctl/command.h"
+#include "tools/coordctl/cli/command.h"
 
 #define TOPIC(title, rows)                                \
     {                                                     \

@@ -1,0 +1,22 @@
+# What coordctl and the console share. It uses only <coord/coord.h> and libcoord/base.
+add_library(coord_common STATIC
+    disk.c
+    graph.c
+    json.c
+    json_forms.c
+    memory.c
+    mirror.c
+    problem.c
+    rights.c
+    roster.c
+    standing.c
+    stream.c
+    text.c
+    tree.c
+    units.c
+    unreadable.c
+    waits.c
+    walk.c)
+target_link_libraries(coord_common
+    PRIVATE coord_flags
+    PUBLIC coord coord_base PkgConfig::CJSON Threads::Threads)

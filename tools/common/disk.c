@@ -1,0 +1,177 @@
+/* disk.c - see disk.h. */
+#define _GNU_SOURCE
+#include "tools/common/disk.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/limits.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "tools/common/memory.h"
+#include "tools/common/stream.h"
+
+unsigned disk_type(struct place at)
+{
+    struct stat s;
+    return fstatat(at.directory, at.name, &s, AT_SYMLINK_NOFOLLOW) == 0 ? s.st_mode & S_IFMT : 0;
+}
+
+int disk_enter(struct place at)
+{
+    return openat(at.directory, at.name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+}
+
+void disk_close(int fd)
+{
+    int error = errno;
+    if (fd >= 0)
+        close(fd);
+    errno = error;
+}
+
+bool disk_sync(int directory)
+{
+    return fsync(directory) == 0 || errno == EINVAL; /* some network file systems cannot */
+}
+
+char *disk_read(struct place at, size_t bytes_max, size_t *ret_length)
+{
+    return disk_drain(openat(at.directory, at.name, O_RDONLY | O_CLOEXEC), bytes_max, ret_length);
+}
+
+char *disk_drain(int fd, size_t bytes_max, size_t *ret_length)
+{
+    enum { FIRST_BYTES = 4096 };
+    char *data = NULL;
+    size_t length = 0, capacity = 0;
+    ssize_t got = fd;
+    while (got >= 0 && length <= bytes_max) {
+        if (length == capacity) {
+            capacity = 2 * capacity + FIRST_BYTES;
+            data = memory_resize(data, capacity, 1);
+        }
+        got = stream_read(fd, data + length, capacity - length);
+        if (got == 0) {
+            close(fd);
+            data[length] = '\0';
+            *ret_length = length;
+            return data;
+        }
+        length += got > 0 ? (size_t)got : 0;
+    }
+    int error = got < 0 ? errno : EFBIG;
+    disk_close(fd);
+    free(data);
+    errno = error;
+    return NULL;
+}
+
+bool disk_equals(struct place at, const char *data, size_t length)
+{
+    size_t found = 0;
+    char *old = disk_type(at) == S_IFREG ? disk_read(at, length, &found) : NULL;
+    bool equal = old != NULL && found == length && memcmp(old, data, length) == 0;
+    free(old);
+    return equal;
+}
+
+bool disk_is_mount_point(struct place at)
+{
+    struct statx s;
+    return statx(at.directory, at.name, AT_SYMLINK_NOFOLLOW, 0, &s) == 0 &&
+           (s.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+}
+
+static bool copy_attribute(int from, int to, const char *name)
+{
+    char *value = memory_resize(NULL, XATTR_SIZE_MAX, 1);
+    ssize_t length = fgetxattr(from, name, value, XATTR_SIZE_MAX);
+    if (length < 0)
+        (void)fremovexattr(to, name); /* the directory may have passed one on */
+    bool ok = length < 0 || fsetxattr(to, name, value, (size_t)length, 0) == 0 || errno == ENOTSUP;
+    free(value);
+    return ok;
+}
+
+static bool copy_permissions(struct place model, int to)
+{
+    struct stat s;
+    int from = openat(model.directory, model.name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    bool ok = from >= 0 && fstat(from, &s) == 0 && fchown(to, s.st_uid, s.st_gid) == 0 &&
+              copy_attribute(from, to, "system.posix_acl_access") &&
+              copy_attribute(from, to, "security.selinux") && fchmod(to, s.st_mode & ALLPERMS) == 0;
+    disk_close(from);
+    return ok;
+}
+
+bool disk_create(struct place at, struct place model, const struct rights *rights, const char *data,
+                 size_t length)
+{
+    bool has_model = disk_type(model) == S_IFREG;
+    bool gets_mode = has_model || (rights != NULL && rights->has_mode);
+    int fd = openat(at.directory, at.name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+                    gets_mode ? S_IRUSR | S_IWUSR : DEFFILEMODE);
+    bool ok = fd >= 0 && (has_model || rights == NULL || rights_give(rights, fd)) &&
+              stream_write(fd, data, length) && (!has_model || copy_permissions(model, fd)) &&
+              fsync(fd) == 0;
+    disk_close(fd);
+    return ok;
+}
+
+bool disk_create_directory(struct place at, const struct rights *rights)
+{
+    if (mkdirat(at.directory, at.name, rights->has_mode ? S_IRWXU : ACCESSPERMS) != 0)
+        return false;
+    int fd = disk_enter(at);
+    bool ok = fd >= 0 && rights_give(rights, fd);
+    int error = errno;
+    disk_close(fd);
+    if (!ok) /* otherwise a retry would keep it as it is */
+        (void)unlinkat(at.directory, at.name, AT_REMOVEDIR);
+    errno = error;
+    return ok;
+}
+
+static DIR *open_names(struct place at)
+{
+    int fd = disk_enter(at);
+    DIR *entries = fd >= 0 ? fdopendir(fd) : NULL;
+    if (entries == NULL)
+        disk_close(fd);
+    return entries;
+}
+
+/* Closes the directory after its last name. */
+static const char *next_name(DIR *entries)
+{
+    for (const struct dirent *e; (e = readdir(entries)) != NULL;)
+        if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0)
+            return e->d_name;
+    closedir(entries);
+    return NULL;
+}
+
+size_t disk_count_names(struct place at)
+{
+    DIR *entries = open_names(at);
+    size_t count = 0;
+    while (entries != NULL && next_name(entries) != NULL)
+        count++;
+    return entries != NULL ? count : SIZE_MAX;
+}
+
+void disk_remove_all(struct place at)
+{
+    if (unlinkat(at.directory, at.name, 0) == 0 || errno != EISDIR)
+        return;
+    DIR *entries = open_names(at);
+    for (const char *name; entries != NULL && (name = next_name(entries)) != NULL;)
+        disk_remove_all((struct place){dirfd(entries), name});
+    (void)unlinkat(at.directory, at.name, AT_REMOVEDIR);
+}

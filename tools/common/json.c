@@ -1,0 +1,128 @@
+/* json.c - see json.h. */
+#include "tools/common/json.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/common/memory.h"
+#include "tools/common/text.h"
+#include "tools/common/units.h"
+
+enum { U64_TEXT_BYTES = 24 };
+
+cJSON *json_append_object(cJSON *array)
+{
+    cJSON *object = cJSON_CreateObject();
+    cJSON_AddItemToArray(array, object);
+    return object;
+}
+
+void json_add_u64(cJSON *object, const char *name, uint64_t value)
+{
+    char text[U64_TEXT_BYTES];
+    snprintf(text, sizeof(text), "%" PRIu64, value);
+    cJSON_AddRawToObject(object, name, text);
+}
+
+void json_add_text(cJSON *object, const char *name, const char *value)
+{
+    const char *text = value != NULL ? value : "";
+    size_t length = strlen(text);
+    char *escaped = units_is_text(text, length) ? NULL : text_escape(text, length);
+    cJSON_AddStringToObject(object, name, escaped != NULL ? escaped : text); /* JSON is UTF-8 */
+    free(escaped);
+}
+
+void json_add_bool(cJSON *object, const char *name, bool value)
+{
+    cJSON_AddBoolToObject(object, name, value);
+}
+
+void json_add_content(cJSON *object, const char *name, const void *data, size_t length)
+{
+    bool is_text = units_is_text(data, length);
+    char *key = memory_join(name, is_text ? "" : "_base64", "");
+    char *text;
+    if (is_text) {
+        text = memory_resize(NULL, length + 1, 1);
+        if (length > 0)
+            memcpy(text, data, length);
+        text[length] = '\0';
+    } else {
+        text = units_base64(data, length);
+    }
+    cJSON_AddStringToObject(object, key, text);
+    free(text);
+    free(key);
+}
+
+const char *event_word(coord_event_kind kind)
+{
+    switch (kind) {
+    case COORD_EVENT_CREATED:
+        return "created";
+    case COORD_EVENT_CONTENT:
+        return "content";
+    case COORD_EVENT_DELETED:
+        return "deleted";
+    case COORD_EVENT_LOCK_HELD:
+        return "lock-held";
+    case COORD_EVENT_LOCK_FREE:
+        return "lock-free";
+    case COORD_EVENT_CHILD_ADDED:
+        return "child-added";
+    case COORD_EVENT_CHILD_REMOVED:
+        return "child-removed";
+    case COORD_EVENT_RESYNC:
+        return "resync";
+    default:
+        return NULL;
+    }
+}
+
+const char *lock_word(const coord_stat *stat)
+{
+    return stat->lock_exclusive ? "exclusive" : stat->lock_shared ? "shared" : "free";
+}
+
+void json_add_stat(cJSON *object, const coord_stat *stat)
+{
+    char text[U64_TEXT_BYTES];
+    json_add_u64(object, "instance", stat->instance);
+    json_add_u64(object, "content_generation", stat->content_generation);
+    json_add_u64(object, "lock_generation", stat->lock_generation);
+    json_add_u64(object, "acl_generation", stat->acl_generation);
+    json_add_u64(object, "children_generation", stat->children_generation);
+    json_add_u64(object, "modified_revision", stat->modified_revision);
+    json_add_u64(object, "created_ms", stat->created_ms);
+    json_add_u64(object, "modified_ms", stat->modified_ms);
+    json_add_u64(object, "content_bytes", stat->content_bytes);
+    snprintf(text, sizeof(text), "%016" PRIx64, stat->content_checksum);
+    json_add_text(object, "content_checksum", text);
+    json_add_u64(object, "children_count", stat->children_count);
+    json_add_bool(object, "ephemeral", stat->owner_session != 0);
+    json_add_u64(object, "owner_session", stat->owner_session);
+    json_add_text(object, "lock", lock_word(stat));
+    json_add_u64(object, "lock_holders_count", stat->lock_holders_count);
+    json_add_u64(object, "lock_waiters_count", stat->lock_waiters_count);
+    json_add_bool(object, "lock_delayed", stat->lock_delayed);
+}
+
+char *json_format(cJSON *object, bool line)
+{
+    char *raw = line ? cJSON_PrintUnformatted(object) : cJSON_Print(object);
+    if (raw == NULL)
+        abort();
+    char *text = text_escape_json(raw);
+    cJSON_free(raw);
+    cJSON_Delete(object);
+    return text;
+}
+
+void json_finish(cJSON *object, bool line, FILE *out)
+{
+    char *text = json_format(object, line);
+    fprintf(out, "%s\n", text);
+    free(text);
+}

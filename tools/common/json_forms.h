@@ -1,0 +1,22 @@
+/* json_forms.h - the JSON of locks, sessions, members and the status. Scripts rely on the fields.
+ */
+#ifndef COMMON_JSON_FORMS_H
+#define COMMON_JSON_FORMS_H
+
+#include "tools/common/json.h"
+
+/* "exclusive" or "shared". */
+const char *mode_word(const coord_claim *c);
+void locks_add_json(cJSON *array, const coord_lock_info *lock);
+/* An array of that name, of holders or waiters. */
+void locks_claims_json(cJSON *object, const char *name, const coord_claim *claims, size_t count);
+/* own: it is the session through which we ask. */
+void sessions_add_json(cJSON *array, const coord_session_info *s, bool own);
+
+/* Adds the fields that describe the whole cell: epoch, configuration, level. */
+void json_add_cell(cJSON *object, const coord_member_list *list);
+/* The same, and the array "members". */
+void json_add_member_list(cJSON *object, const coord_member_list *list);
+cJSON *status_json(const coord_status *status);
+
+#endif

@@ -1,0 +1,271 @@
+/* walk.c - see walk.h. The caller's thread starts the requests; callbacks queue further ones. */
+#include "tools/common/walk.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/common/memory.h"
+#include "tools/common/units.h"
+#include "tools/common/unreadable.h"
+
+/* A readable node below an unreadable one has an access list of its own. TASK_LISTS fetches those
+ * of a source, and TASK_PARENT asks whether the walk cannot reach such a node from above. */
+enum task_kind { TASK_NODE, TASK_CHILDREN, TASK_PAGE, TASK_RECOUNT, TASK_LISTS, TASK_PARENT };
+
+/* A listing that is shorter than its parent's count is repeated this often while children come and
+ * go. After that, the difference is put down to those changes. */
+enum { RECOUNTS_MAX = 8 };
+
+struct tally {
+    coord_stat before; /* of the parent */
+    size_t listed;
+    unsigned recounts; /* above 0, the listing only counts */
+};
+
+struct task {
+    struct task *next;
+    struct walker *walker; /* borrowed until the task is answered */
+    enum task_kind kind;
+    size_t source;
+    char *path, *after; /* owned; `after` may be NULL, and is the child in TASK_PARENT */
+    size_t answers_at_start;
+    struct tally tally;
+    char *who; /* owned; in TASK_PARENT our own name, about which we may always ask */
+};
+
+struct walker {
+    struct walk *w;
+    const struct source *sources;
+    struct problem *why;
+
+    pthread_mutex_t mutex; /* guards the rest */
+    pthread_cond_t has_room;
+    struct task *queue, **tail; /* owned */
+    size_t in_flight, window, answers, visited, bytes;
+    bool *has_lists; /* owned; for each source, whether TASK_LISTS was queued */
+    coord_error error;
+};
+
+char *walk_address(const char *path)
+{
+    return memory_join(units_path_inside(path) == path ? "" : "/ls/local", path, "");
+}
+
+static struct task *push(struct walker *k, enum task_kind kind, size_t source, const char *path,
+                         const char *after)
+{
+    struct task *t = memory_resize(NULL, 1, sizeof(*t));
+    *t = (struct task){.walker = k,
+                       .kind = kind,
+                       .source = source,
+                       .path = memory_copy(path, strlen(path)),
+                       .after = after != NULL ? memory_copy(after, strlen(after)) : NULL};
+    *k->tail = t;
+    k->tail = &t->next;
+    return t;
+}
+
+static struct task *pop(struct walker *k)
+{
+    struct task *t = k->queue;
+    k->queue = t->next;
+    if (k->queue == NULL)
+        k->tail = &k->queue;
+    return t;
+}
+
+static void task_free(struct task *t)
+{
+    free(t->path);
+    free(t->after);
+    free(t->who);
+    free(t);
+}
+
+static void visit(struct walker *k, struct walk_node node)
+{
+    k->bytes += sizeof(node) + strlen(node.path) + node.length;
+    if (k->bytes > k->w->bytes_max) {
+        problem_set(k->why, "the nodes exceed the limit of %zu bytes", k->w->bytes_max);
+        k->error = COORD_ERR_TOO_LARGE;
+        return;
+    }
+    if (node.length == 0)
+        node.value = "";
+    k->w->visit(k->w->context, &node);
+    k->visited++;
+    if (k->sources[node.source].subtree && node.stat->children_count > 0)
+        push(k, k->w->skips_values ? TASK_PAGE : TASK_CHILDREN, node.source, node.path, NULL)
+            ->tally = (struct tally){.before = *node.stat};
+}
+
+/* `after` is NULL at the end of the listing. */
+static void follow_listing(struct walker *k, const struct task *t, size_t listed, const char *after)
+{
+    struct tally tally = t->tally;
+    tally.listed += listed;
+    if (after != NULL || tally.listed < tally.before.children_count)
+        push(k, after != NULL ? TASK_PAGE : TASK_RECOUNT, t->source, t->path, after)->tally = tally;
+}
+
+static void take_children(struct walker *k, const struct task *t, const coord_children *all)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        const coord_child *c = &all->entries[i];
+        char *path = tree_path(t->path, c->name);
+        visit(k, (struct walk_node){t->source, path, c->content, c->length, &c->stat});
+        free(path);
+    }
+    follow_listing(k, t, all->count, NULL);
+}
+
+static void take_page(struct walker *k, const struct task *t, const coord_listing *page)
+{
+    for (size_t i = 0; i < page->count && t->tally.recounts == 0; i++) {
+        char *path = tree_path(t->path, page->entries[i].name);
+        if (k->w->skips_values)
+            visit(k, (struct walk_node){t->source, path, "", 0, &page->entries[i].stat});
+        else
+            push(k, TASK_NODE, t->source, path, NULL);
+        free(path);
+    }
+    bool more = page->more && page->count > 0;
+    follow_listing(k, t, page->count, more ? page->entries[page->count - 1].name : NULL);
+}
+
+static void take_recount(struct walker *k, const struct task *t, const coord_stat *now)
+{
+    size_t hidden = unreadable_count(&t->tally.before, t->tally.listed, now);
+    if (hidden > 0) {
+        tree_set_hidden(k->w->unreadable, t->path, hidden);
+        if (!k->has_lists[t->source])
+            push(k, TASK_LISTS, t->source, units_path_inside(k->sources[t->source].path), NULL);
+        k->has_lists[t->source] = true;
+    } else if (now->children_count > t->tally.listed && t->tally.recounts < RECOUNTS_MAX) {
+        push(k, TASK_PAGE, t->source, t->path, NULL)->tally =
+            (struct tally){.before = *now, .recounts = t->tally.recounts + 1};
+    }
+}
+
+static void take_lists(struct walker *k, const struct task *t, const coord_acl_listing *acls)
+{
+    for (size_t i = 0; i < acls->count; i++) {
+        const char *path = acls->lists[i].path;
+        if (strcmp(path, t->path) == 0)
+            continue;
+        size_t length = (size_t)(strrchr(path, '/') - path);
+        char *parent = memory_copy(path, length > 0 ? length : 1);
+        push(k, TASK_PARENT, t->source, parent, path)->who = memory_join(acls->who, "", "");
+        free(parent);
+    }
+}
+
+static void take_failure(struct walker *k, const struct task *t, const coord_result *r)
+{
+    bool is_late = r->error == COORD_ERR_TIMEOUT || r->error == COORD_ERR_THROTTLED;
+    if (t->kind == TASK_CHILDREN &&
+        (r->error == COORD_ERR_TOO_LARGE || r->error == COORD_ERR_UNSUPPORTED)) {
+        push(k, TASK_PAGE, t->source, t->path, NULL)->tally = t->tally;
+    } else if (is_late && k->answers > t->answers_at_start) {
+        /* It waited behind our other requests, on a slow link or under a rate quota. */
+        k->window = (k->window + 1) / 2;
+        struct task *again = push(k, t->kind, t->source, t->path, t->after);
+        again->tally = t->tally;
+        again->who = t->who != NULL ? memory_join(t->who, "", "") : NULL;
+    } else {
+        problem_set(k->why, "%s: %s (%s)", t->path, coord_error_text(r->error), r->detail);
+        k->error = r->error;
+    }
+}
+
+static void take(struct walker *k, const struct task *t, const coord_result *r)
+{
+    k->answers += r->error == COORD_OK || r->error == COORD_ERR_NO_NODE;
+    if (k->error != COORD_OK || r->error == COORD_ERR_NO_NODE)
+        return;
+    if (r->error != COORD_OK)
+        take_failure(k, t, r);
+    else if (t->kind == TASK_CHILDREN)
+        take_children(k, t, r->children);
+    else if (t->kind == TASK_PAGE)
+        take_page(k, t, r->listing);
+    else if (t->kind == TASK_NODE)
+        visit(k, (struct walk_node){t->source, t->path, r->content, r->length, &r->stat});
+    else if (t->kind == TASK_RECOUNT)
+        take_recount(k, t, &r->stat);
+    else if (t->kind == TASK_LISTS)
+        take_lists(k, t, r->acls);
+    else if (r->acls->right == COORD_RIGHT_NONE)
+        push(k, TASK_NODE, t->source, t->after, NULL);
+}
+
+static void on_answer(void *context, const coord_result *result)
+{
+    struct task *t = context;
+    struct walker *k = t->walker;
+    pthread_mutex_lock(&k->mutex);
+    take(k, t, result);
+    task_free(t);
+    if (--k->in_flight <= k->window / 2)
+        pthread_cond_signal(&k->has_room);
+    pthread_mutex_unlock(&k->mutex);
+}
+
+static void start(const struct walk *w, struct task *t)
+{
+    char *path = walk_address(t->path);
+    coord_error error;
+    if (t->kind == TASK_CHILDREN)
+        error = coord_children_get_async(w->session, path, w->deadline_ms, on_answer, t);
+    else if (t->kind == TASK_PAGE)
+        error = coord_list_async(w->session, path, t->after, 0, w->deadline_ms, on_answer, t);
+    else if (t->kind == TASK_LISTS)
+        error = coord_acls_async(w->session, path, w->deadline_ms, on_answer, t);
+    else if (t->kind == TASK_PARENT)
+        error = coord_acl_get_async(w->session, path, t->who, w->deadline_ms, on_answer, t);
+    else if (w->skips_values || t->kind == TASK_RECOUNT)
+        error = coord_stat_get_async(w->session, path, w->deadline_ms, on_answer, t);
+    else
+        error = coord_get_async(w->session, path, w->deadline_ms, on_answer, t);
+    free(path);
+    if (error != COORD_OK)
+        on_answer(t, &(coord_result){.error = error, .detail = coord_error_detail()});
+}
+
+coord_error walk_run(struct walk *w, const struct source *sources, size_t count,
+                     struct problem *why)
+{
+    struct walker k = {
+        .w = w, .sources = sources, .why = why, .tail = &k.queue, .window = WALK_REQUESTS_MAX};
+    k.has_lists = memory_resize(NULL, count, sizeof(*k.has_lists));
+    for (size_t i = 0; i < count; i++) {
+        k.has_lists[i] = false;
+        push(&k, TASK_NODE, i, units_path_inside(sources[i].path), NULL);
+    }
+    pthread_mutex_init(&k.mutex, NULL);
+    pthread_cond_init(&k.has_room, NULL);
+    pthread_mutex_lock(&k.mutex);
+    while (k.queue != NULL || k.in_flight > 0) {
+        if (k.queue == NULL || k.in_flight >= k.window) {
+            pthread_cond_wait(&k.has_room, &k.mutex);
+        } else if (k.error != COORD_OK) {
+            task_free(pop(&k));
+        } else {
+            struct task *t = pop(&k);
+            size_t done = k.visited > k.answers ? k.visited : k.answers;
+            t->answers_at_start = k.answers;
+            k.in_flight++;
+            pthread_mutex_unlock(&k.mutex);
+            start(w, t);
+            if (w->progress.update != NULL)
+                w->progress.update(w->progress.context, done, sources[0].subtree ? 0 : count);
+            pthread_mutex_lock(&k.mutex);
+        }
+    }
+    pthread_mutex_unlock(&k.mutex);
+    pthread_cond_destroy(&k.has_room);
+    pthread_mutex_destroy(&k.mutex);
+    free(k.has_lists);
+    return k.error;
+}

@@ -1,0 +1,48 @@
+/* walk.h - reads nodes and subtrees with many requests in flight.
+ *
+ * A readable node that exists throughout is visited once, after its parent if that is readable.
+ * Missing nodes are skipped. The result is no snapshot; mirror.h makes one of it. */
+#ifndef COMMON_WALK_H
+#define COMMON_WALK_H
+
+#include <coord/coord.h>
+
+#include "tools/common/problem.h"
+#include "tools/common/tree.h"
+
+enum { WALK_REQUESTS_MAX = 128 }; /* in flight; others wait */
+
+struct walk_node {
+    size_t source; /* the index of the source that led to it */
+    const char *path;
+    const void *value; /* empty with skips_values */
+    size_t length;
+    const coord_stat *stat;
+};
+
+struct walk_progress {
+    void (*update)(void *context, size_t done, size_t total); /* may be NULL */
+    void *context;
+};
+
+struct walk {
+    coord_session *session;
+    int64_t deadline_ms; /* of each request */
+    bool skips_values;
+    size_t bytes_max; /* of all visited nodes; beyond it, the walk fails with TOO_LARGE */
+    /* Runs on a library thread, one call at a time. */
+    void (*visit)(void *context, const struct walk_node *node);
+    void *context;
+    struct walk_progress progress;
+    /* Borrowed; gets the numbers of hidden children (unreadable.h). Only subtrees need it. */
+    struct tree *unreadable;
+};
+
+/* Visited paths have no /ls/CELL prefix. */
+coord_error walk_run(struct walk *w, const struct source *sources, size_t count,
+                     struct problem *why);
+/* Spells a path without prefix for the library, which would misread a node below /ls. The caller
+ * frees it. */
+char *walk_address(const char *path);
+
+#endif

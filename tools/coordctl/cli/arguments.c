@@ -1,0 +1,356 @@
+/* arguments.c - see arguments.h. */
+#define _GNU_SOURCE
+#include "tools/coordctl/cli/arguments.h"
+
+#include <ctype.h>
+#include <getopt.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include "tools/common/units.h"
+#include "tools/coordctl/cli/typed.h"
+
+enum { ROWS_MAX = 2 * ARGUMENTS_OPTIONS_MAX }; /* own and global options */
+
+size_t arguments_options_count(const struct arguments_form *form)
+{
+    size_t count = 0;
+    while (count < ARGUMENTS_OPTIONS_MAX && form->options[count] != NULL)
+        count++;
+    return count;
+}
+
+const struct option_row *arguments_option(const struct arguments_form *form, size_t index)
+{
+    size_t own = form != NULL ? arguments_options_count(form) : 0;
+    return index < own ? form->options[index] : arguments_global.options[index - own];
+}
+
+const char *arguments_placeholder(const struct arguments_form *form, size_t index)
+{
+    const char *at = form->operands;
+    for (const char *blank; index > 0 && (blank = strchr(at, ' ')) != NULL; index--)
+        at = blank + 1;
+    return at;
+}
+
+static bool mentions(const char *placeholder, const char *word)
+{
+    return memmem(placeholder, strcspn(placeholder, " "), word, strlen(word)) != NULL;
+}
+
+enum word_kind arguments_kind(const char *placeholder)
+{
+    if (mentions(placeholder, "PATH"))
+        return WORD_PATH;
+    if (mentions(placeholder, "FILE") || mentions(placeholder, "DIR"))
+        return WORD_FILE;
+    if (mentions(placeholder, "VALUE") || mentions(placeholder, "SEQUENCER"))
+        return WORD_VALUE;
+    return islower((unsigned char)placeholder[0]) ? WORD_CHOICE : WORD_TEXT;
+}
+
+void arguments_init(struct arguments *a)
+{
+    *a = (struct arguments){
+        .deadline_ms = ARGUMENTS_DEADLINE_MS_DEFAULT,
+        .ttl_ms = ARGUMENTS_TTL_MS_DEFAULT,
+        .wait_ms = -1,
+        .after_ms = -1,
+        .render = {.settle_ms = RENDER_SETTLE_MS_DEFAULT, .timeout_ms = RENDER_TIMEOUT_MS_DEFAULT},
+    };
+}
+
+__attribute__((format(printf, 2, 3))) static bool refuse(char *why, const char *format, ...)
+{
+    va_list list;
+    va_start(list, format);
+    vsnprintf(why, ARGUMENTS_WHY_BYTES, format, list);
+    va_end(list);
+    return false;
+}
+
+static bool parse_format(const char *text, enum output_format *ret)
+{
+    static const char *const names[] = {"table", "json", "raw"};
+    for (uint32_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        if (strcmp(text, names[i]) == 0) {
+            *ret = (enum output_format)i;
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool out_of_range(const struct option_row *row, const char *text, char *why)
+{
+    enum { DAY_MS = 24 * 60 * 60 * 1000 };
+    bool in_days = row->maximum_ms % DAY_MS == 0;
+    return refuse(why, "--%s: '%.64s' is not between %lldms and %lld%s", row->name, text,
+                  (long long)row->minimum_ms,
+                  (long long)row->maximum_ms / (in_days ? DAY_MS : 1000), in_days ? "d" : "s");
+}
+
+static bool take_option(struct arguments *a, const struct option_row *row, const char *text,
+                        char *why)
+{
+    void *field = (char *)a + row->offset;
+    uint64_t number;
+    int64_t duration_ms;
+    a->own_process |= row->own_process;
+    a->path_replaced |= row->replaces_path;
+    switch (row->kind) {
+    case OPTION_SWITCH:
+        *(bool *)field = true;
+        return true;
+    case OPTION_TEXT:
+        *(const char **)field = text;
+        return true;
+    case OPTION_NUMBER:
+        if (!units_parse_u64(text, &number) || number == 0)
+            return refuse(why, "--%s: '%.64s' is not a positive integer", row->name, text);
+        *(uint64_t *)field = number;
+        return true;
+    case OPTION_DURATION:
+        if (!units_parse_duration_up_to(text, INT64_MAX, &duration_ms))
+            return refuse(why, "--%s: '%.64s' is not a duration such as 250ms, 5s or 2m", row->name,
+                          text);
+        if (duration_ms < row->minimum_ms || duration_ms > row->maximum_ms)
+            return out_of_range(row, text, why);
+        *(int64_t *)field = duration_ms;
+        return true;
+    case OPTION_IDS:
+        if (!units_parse_ids(text, field))
+            return refuse(why, "--%s: '%.64s' is not a list of distinct member ids", row->name,
+                          text);
+        return true;
+    case OPTION_JSON:
+        return parse_format("json", field);
+    case OPTION_FORMAT:
+        if (!parse_format(text, field))
+            return refuse(why, "-o: '%.64s' is not table, json or raw", text);
+        return true;
+    }
+    return false;
+}
+
+/* getopt's two descriptions of the options. A long option's value is its
+ * row's number above the letters. */
+enum { ROW_BASE = 256 };
+struct getopt_form {
+    char letters[2 + 2 * ROWS_MAX + 1];
+    struct option names[ROWS_MAX + 1];
+};
+
+static bool is_offered(const struct option_row *row, int argc, char **argv)
+{
+    bool offered = row->shortest == 0;
+    for (int i = 1; !offered && i < argc; i++)
+        offered =
+            strncmp(argv[i], "--", 2) == 0 && strncmp(argv[i] + 2, row->name, row->shortest) == 0;
+    return offered;
+}
+
+static void describe(const struct arguments_form *form, const char *prefix, int argc, char **argv,
+                     struct getopt_form *ret)
+{
+    memset(ret, 0, sizeof(*ret));
+    char *letter = ret->letters;
+    for (; *prefix != '\0'; prefix++)
+        *letter++ = *prefix;
+    uint32_t count = 0;
+    const struct option_row *row;
+    for (size_t i = 0; (row = arguments_option(form, i)) != NULL; i++) {
+        if (!is_offered(row, argc, argv))
+            continue;
+        int has_argument = row->argument == NULL ? no_argument : required_argument;
+        ret->names[count++] = (struct option){row->name, has_argument, NULL, ROW_BASE + (int)i};
+        if (row->letter != 0) {
+            *letter++ = row->letter;
+            if (has_argument == required_argument)
+                *letter++ = ':';
+        }
+    }
+}
+
+/* The index of the option that getopt found; for none, the index after the last. */
+static size_t index_of(const struct arguments_form *form, int found)
+{
+    size_t i = 0;
+    if (found >= ROW_BASE)
+        return (size_t)(found - ROW_BASE);
+    for (const struct option_row *row; (row = arguments_option(form, i)) != NULL; i++)
+        if (row->letter == found)
+            break;
+    return i;
+}
+
+static bool check_needs(const struct arguments_form *form, const bool given[ROWS_MAX], char *why)
+{
+    size_t count = arguments_options_count(form);
+    for (size_t i = 0; i < count; i++)
+        for (size_t k = 0; given[i] && k < count; k++)
+            if (form->options[i]->needs == form->options[k] && !given[k])
+                return refuse(why, "--%s is missing", form->options[k]->name);
+    return true;
+}
+
+static void take_operand(struct arguments *a, const char *text)
+{
+    if (a->operands_count < ARGUMENTS_OPERANDS_MAX)
+        a->operands[a->operands_count] = text;
+    else if (a->operands_count == ARGUMENTS_OPERANDS_MAX)
+        a->too_many = text;
+    a->operands_count++;
+    a->instead = NULL;
+}
+
+/* Whether `word` is a long option with one dash, as in find's -name. */
+static bool lacks_a_dash(const struct arguments_form *form, const char *word)
+{
+    const struct option_row *row;
+    for (size_t i = 0; (row = arguments_option(form, i)) != NULL; i++)
+        if (word[0] == '-' && strcmp(word + 1, row->name) == 0)
+            return true;
+    return false;
+}
+
+/* Word processors turn - and -- into other dashes, and the option would become a value. */
+static bool is_option_with_wrong_dash(const struct arguments_form *form, const char *word)
+{
+    const char *name = typed_after_dashes(word);
+    size_t length = name != NULL ? strcspn(name, "=") : 0;
+    const struct option_row *row;
+    for (size_t i = 0; length > 0 && (row = arguments_option(form, i)) != NULL; i++)
+        if ((name[0] == row->letter && name[1] == '\0') ||
+            (strlen(row->name) == length && strncmp(name, row->name, length) == 0))
+            return true;
+    return false;
+}
+
+/* What getopt gives for an operand, with the prefix "-:". */
+enum { FOUND_OPERAND = 1 };
+
+/* Options up to the first operand (prefix "+:") or among operands (prefix "-:"). */
+static bool parse_options(struct arguments *a, const struct arguments_form *form,
+                          const char *prefix, int argc, char **argv, char *why)
+{
+    struct getopt_form described;
+    bool given[ROWS_MAX] = {false};
+    describe(form, prefix, argc, argv, &described);
+    opterr = 0;
+    optind = 0; /* a GNU extension: forget the last run altogether */
+    for (;;) {
+        int word = optind;
+        int found = getopt_long(argc, argv, described.letters, described.names, NULL);
+        if (found == -1)
+            return a->help || check_needs(form, given, why);
+        if (found == FOUND_OPERAND) {
+            if (is_option_with_wrong_dash(form, optarg))
+                return refuse(
+                    why, "'%.64s': write an option with ASCII hyphens, and such a value after --",
+                    optarg);
+            take_operand(a, optarg);
+            continue;
+        }
+        if (found == ':')
+            return refuse(why, "%.64s needs a value", argv[optind - 1]);
+        size_t index = index_of(form, found);
+        const struct option_row *row = arguments_option(form, index);
+        if (row == NULL) {
+            const char *typed = argv[word > 0 ? word : 1];
+            if (lacks_a_dash(form, typed))
+                return refuse(why, "unknown option %s; write -%s", typed, typed);
+            if (optopt >= '0' && optopt <= '9')
+                return refuse(why, "unknown option -%c; write a negative value after --", optopt);
+            if (optopt > 0 && optopt < ROW_BASE)
+                return refuse(why, "unknown option -%c", optopt);
+            return refuse(why, "unknown option %.64s", argv[optind - 1]);
+        }
+        given[index] = true;
+        a->has_own_options |= index < arguments_options_count(form);
+        if (!take_option(a, row, optarg, why))
+            return false;
+        if (a->operands_count == 1 && optind <= word + 1) /* two words cannot be one value */
+            a->instead = argv[word];
+    }
+}
+
+bool arguments_parse_global(struct arguments *a, int argc, char **argv, int *ret_index,
+                            char why[ARGUMENTS_WHY_BYTES])
+{
+    if (!parse_options(a, &arguments_shell, "+:", argc, argv, why))
+        return false;
+    if (a->has_own_options && optind < argc)
+        return refuse(why, "%s before a command is not allowed", a->file != NULL ? "-f" : "--ttl");
+    *ret_index = optind;
+    return true;
+}
+
+/* Names the operand behind `count` others. */
+static bool missing(const struct arguments_form *form, uint32_t count, char *why)
+{
+    const char *at = arguments_placeholder(form, count);
+    return refuse(why, "%.*s is missing", (int)strcspn(at, " ."), at);
+}
+
+static bool check_together(const struct arguments_form *form, const struct arguments *a, char *why)
+{
+    const char *wrong = form->check != NULL ? form->check(a) : NULL;
+    if (wrong != NULL)
+        return refuse(why, "%s", wrong);
+    if (a->no_wait && a->wait_ms >= 0)
+        return refuse(why, "--no-wait and --wait exclude each other");
+    if (a->stale && a->quorum)
+        return refuse(why, "--stale and --quorum exclude each other");
+    if (a->try_once && a->wait_ms >= 0)
+        return refuse(why, "--try and --wait exclude each other");
+    if (a->recursive && a->children)
+        return refuse(why, "-r and --children exclude each other: -r includes the children");
+    return true;
+}
+
+/* After getopt: "--" and "-- -" may be values from a variable. */
+static void note_dashes(struct arguments *a, int argc, char **argv)
+{
+    const char *last = argv[argc - 1];
+    if (a->operands_count == 2 && optind < argc && strcmp(last, "-") == 0)
+        a->instead = last;
+    if (a->operands_count == 1 && strcmp(last, "--") == 0)
+        a->instead = last;
+}
+
+bool arguments_parse(struct arguments *a, const struct arguments_form *form, int argc, char **argv,
+                     char why[ARGUMENTS_WHY_BYTES])
+{
+    if (form->takes_child) {
+        /* Nothing behind -- is ours, whatever it looks like. */
+        for (int i = 1; i < argc; i++) {
+            if (strcmp(argv[i], "--") != 0)
+                continue;
+            if (i + 1 == argc)
+                return refuse(why, "the command is missing after --");
+            a->child = argv + i + 1;
+            argc = i;
+        }
+    }
+    if (!parse_options(a, form, "-:", argc, argv, why))
+        return false;
+    for (int i = optind; i < argc; i++)
+        take_operand(a, argv[i]);
+    note_dashes(a, argc, argv);
+    if (a->help || a->version)
+        return true;
+
+    uint32_t count = a->operands_count;
+    if (count < form->operands_min)
+        return missing(form, count, why);
+    if (count > form->operands_max)
+        return refuse(why,
+                      form->takes_child
+                          ? "unexpected argument '%.64s'; write the command to run after --"
+                          : "unexpected argument '%.64s'",
+                      form->operands_max < ARGUMENTS_OPERANDS_MAX ? a->operands[form->operands_max]
+                                                                  : a->too_many);
+    return check_together(form, a, why);
+}

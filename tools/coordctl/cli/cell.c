@@ -1,0 +1,353 @@
+/* cell.c - see cell.h. */
+#define _GNU_SOURCE
+#include "tools/coordctl/cli/cell.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <pthread.h>
+#include <semaphore.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "tools/common/standing.h"
+#include "tools/common/text.h"
+#include "tools/common/unreadable.h"
+#include "tools/coordctl/cli/command.h"
+#include "tools/coordctl/cli/expiry.h"
+#include "tools/coordctl/cli/signals.h"
+
+/* Ending a session is a courtesy: without an answer it ends with its lease. */
+enum { CLOSE_MS_MAX = 2000 };
+
+/* So long we ask each server how it is, when the cell gave no answer. */
+enum { LOOK_MS_MAX = 500, DETAIL_BYTES = 256 };
+
+/* While connections are refused: a status request waits for no server to start. */
+enum { CONNECT_MS_MAX = 2000 };
+
+/* So long nothing is said to a person who waits for the cell. */
+enum { SILENT_S = 2 };
+
+void cell_init(struct cell *cell, const struct arguments *a)
+{
+    *cell = (struct cell){
+        .endpoints = a->endpoints, .deadline_ms = a->deadline_ms, .ttl_ms = a->ttl_ms};
+    atomic_init(&cell->session_lost, false);
+    atomic_init(&cell->lock_taken, false);
+}
+
+void cell_end_session(struct cell *cell)
+{
+    if (cell->session != NULL) {
+        bool lost = atomic_load(&cell->session_lost);
+        int64_t patience_ms = cell->deadline_ms < CLOSE_MS_MAX ? cell->deadline_ms : CLOSE_MS_MAX;
+        (void)coord_session_close(cell->session, lost ? 0 : patience_ms);
+    }
+    cell->session = NULL;
+    atomic_store(&cell->session_lost, false);
+}
+
+void cell_release(struct cell *cell)
+{
+    cell_end_session(cell);
+    coord_client_close(cell->client);
+    cell->client = NULL;
+}
+
+int cell_exit_code(coord_error error)
+{
+    switch (error) {
+    case COORD_OK:
+        return EXIT_DONE;
+    case COORD_ERR_INVALID:
+        return EXIT_USAGE;
+    case COORD_ERR_UNAVAILABLE:
+    case COORD_ERR_TIMEOUT:
+    case COORD_ERR_JEOPARDY:
+    case COORD_ERR_MAYBE_APPLIED:
+        return EXIT_UNREACHABLE;
+    default:
+        return EXIT_REFUSED;
+    }
+}
+
+/* The library and the servers name their own arguments: whoever types a command knows
+ * others. What is said of the path is said of the subject. */
+static const char *in_our_words(const char *subject, const char *detail, const char **ret_argument)
+{
+    static const struct {
+        const char *theirs, *ours;
+    } words[] = {
+        {"path: ", ""},
+        {"content_generation: ", "--if-gen: "},
+        {"options: if_sequencer: ", "--if-seq: "},
+        {"known_revision: ", "--from: "},
+        {"to: ", "--to: "},
+    };
+    *ret_argument = "";
+    for (size_t i = subject[0] == '\0' ? 1 : 0; i < sizeof(words) / sizeof(words[0]); i++) {
+        size_t length = strlen(words[i].theirs);
+        if (strncmp(detail, words[i].theirs, length) != 0)
+            continue;
+        *ret_argument = words[i].ours;
+        return detail + length;
+    }
+    return detail;
+}
+
+static void print_reason(const char *subject, const char *text, const char *detail)
+{
+    const char *argument;
+    detail = in_our_words(subject, detail, &argument);
+    const char *colon = subject[0] != '\0' ? ": " : "";
+    if (strstr(text, detail) != NULL) /* the detail adds nothing */
+        text_message("%s%s%s", subject, colon, text);
+    else if (strstr(detail, text) != NULL)
+        text_message("%s%s%s%s", subject, colon, argument, detail);
+    else
+        text_message("%s%s%s (%s%s)", subject, colon, text, argument, detail);
+}
+
+/* Why the cell gave no answer, as far as its servers tell. If none was ever reached, that
+ * was said. */
+static void print_standing(const struct cell *cell)
+{
+    char standing[STANDING_BYTES];
+    coord_status *status;
+    if (cell->client == NULL)
+        return;
+    if (coord_status_get(cell->client, LOOK_MS_MAX, &status) != COORD_OK) {
+        text_message("no server answered a status request within %d ms", LOOK_MS_MAX);
+        return;
+    }
+    standing_text(status, standing);
+    text_message("%s", standing);
+    coord_status_free(status);
+}
+
+/* The library reports a refused certificate with the same code as a timeout. */
+static bool is_about_tls(const char *detail)
+{
+    return strstr(detail, " certificate") != NULL || strstr(detail, " TLS") != NULL;
+}
+
+int cell_refused_with(const struct cell *cell, const char *subject, coord_error error,
+                      const char *detail)
+{
+    int code = cell_exit_code(error);
+    if (strcmp(detail, "sequencer: the lock that it names is no longer held") == 0)
+        detail = ""; /* the text of the error says the same */
+    if (error == COORD_ERR_PERMISSION && strstr(detail, coord_error_text(error)) == NULL)
+        text_message("%s%s%s: %s", subject, subject[0] != '\0' ? ": " : "", coord_error_text(error),
+                     detail);
+    else if (error == COORD_ERR_UNAVAILABLE && cell->client == NULL && is_about_tls(detail))
+        print_reason(subject, "cannot connect to the cell", detail);
+    else
+        print_reason(subject, coord_error_text(error), detail);
+    if (code == EXIT_UNREACHABLE)
+        print_standing(cell);
+    return code;
+}
+
+int cell_refused(const struct cell *cell, const char *subject, coord_error error)
+{
+    return cell_refused_with(cell, subject, error, coord_error_detail());
+}
+
+int cell_refused_write(const struct cell *cell, const char *subject, const char *path,
+                       coord_error error)
+{
+    char detail[DETAIL_BYTES];
+    coord_stat stat;
+    snprintf(detail, sizeof(detail), "%s", coord_error_detail());
+    if (error == COORD_ERR_BAD_GENERATION && path != NULL &&
+        coord_stat_get(cell->session, path, cell->deadline_ms, &stat) == COORD_OK)
+        snprintf(detail, sizeof(detail), "it is %" PRIu64 " now", stat.content_generation);
+    return cell_refused_with(cell, subject, error, detail);
+}
+
+static coord_error open_client(struct cell *cell, int64_t connect_ms)
+{
+    if (cell->client != NULL)
+        return COORD_OK;
+    coord_client_options options = COORD_CLIENT_OPTIONS_INIT;
+    options.connect_timeout_ms = connect_ms;
+    coord_error error = coord_client_open(cell->endpoints, &options, &cell->client);
+    if (error == COORD_ERR_UNAVAILABLE && connect_ms < cell->deadline_ms &&
+        strstr(coord_error_detail(), "no answer in time") != NULL) { /* it may be far away */
+        options.connect_timeout_ms = cell->deadline_ms - connect_ms;
+        error = coord_client_open(cell->endpoints, &options, &cell->client);
+    }
+    if (error == COORD_OK)
+        expiry_warn_of_own();
+    return error;
+}
+
+int cell_need_client_within(struct cell *cell, int64_t connect_ms)
+{
+    coord_error error = open_client(cell, connect_ms);
+    return error == COORD_OK ? EXIT_DONE : cell_refused(cell, "", error);
+}
+
+int cell_need_client(struct cell *cell)
+{
+    return cell_need_client_within(cell, cell->deadline_ms);
+}
+
+int cell_ask_all(struct cell *cell, coord_status **ret)
+{
+    int64_t connect_ms = cell->deadline_ms < CONNECT_MS_MAX ? cell->deadline_ms : CONNECT_MS_MAX;
+    int code = cell_need_client_within(cell, connect_ms);
+    if (code != EXIT_DONE)
+        return code;
+    coord_error error = coord_status_get(cell->client, cell->deadline_ms, ret);
+    return error == COORD_OK ? EXIT_DONE : cell_refused(cell, "", error);
+}
+
+static void session_changed(void *context, coord_session *session, coord_session_state state)
+{
+    (void)session;
+    struct cell *cell = context;
+    if (state == COORD_SESSION_EXPIRED) {
+        atomic_store(&cell->session_lost, true);
+        signals_wake();
+    }
+}
+
+static void lock_taken(void *context, coord_session *session, const coord_loss *loss)
+{
+    (void)session;
+    (void)loss;
+    struct cell *cell = context;
+    atomic_store(&cell->lock_taken, true);
+    signals_wake();
+}
+
+static coord_error open_session(struct cell *cell, bool holding)
+{
+    coord_error error = open_client(cell, cell->deadline_ms);
+    if (error != COORD_OK || cell->session != NULL)
+        return error;
+    coord_session_options options = COORD_SESSION_OPTIONS_INIT;
+    options.ttl_ms = (uint32_t)cell->ttl_ms;
+    options.deadline_ms = cell->deadline_ms;
+    options.callback = session_changed;
+    options.context = cell;
+    options.on_loss = lock_taken;
+    options.lets_go_late = holding;
+    return coord_session_open(cell->client, &options, &cell->session);
+}
+
+coord_error cell_try_session(struct cell *cell)
+{
+    return open_session(cell, false);
+}
+
+/* An address may be wrong, or the cell about to start: we cannot know, but a person may. */
+struct patience {
+    pthread_t thread;
+    sem_t over;
+    const char *endpoints;
+};
+
+static void *say_what_we_wait_for(void *context)
+{
+    struct patience *p = context;
+    struct timespec until;
+    int result;
+    clock_gettime(CLOCK_REALTIME, &until);
+    until.tv_sec += SILENT_S;
+    do
+        result = sem_timedwait(&p->over, &until);
+    while (result != 0 && errno == EINTR);
+    if (result == 0)
+        return NULL;
+    text_message("still waiting for an answer from %s", p->endpoints);
+    return NULL;
+}
+
+static bool patience_begins(struct patience *p, const struct cell *cell)
+{
+    p->endpoints = cell->endpoints;
+    return isatty(STDERR_FILENO) && sem_init(&p->over, 0, 0) == 0 &&
+           pthread_create(&p->thread, NULL, say_what_we_wait_for, p) == 0;
+}
+
+static void patience_ends(struct patience *p)
+{
+    sem_post(&p->over);
+    pthread_join(p->thread, NULL);
+    sem_destroy(&p->over);
+}
+
+enum need { NEED_SESSION, NEED_HOLDING_SESSION, NEED_SESSION_OR_NONE };
+
+/* To find the cell and a leader may take until the deadline. Who is told to end meanwhile
+ * has nothing yet; the session, if there is one, ends with its lease. */
+static int need_session(struct cell *cell, enum need need, int told_to_end)
+{
+    if (cell->in_shell)
+        return EXIT_DONE;
+    signals_end_with(told_to_end);
+    struct patience patience;
+    bool begun = patience_begins(&patience, cell);
+    coord_error error = open_session(cell, need == NEED_HOLDING_SESSION);
+    if (error == COORD_ERR_QUOTA && need == NEED_SESSION_OR_NONE)
+        error = coord_sessionless_open(cell->client, &cell->session);
+    int code = error == COORD_OK ? EXIT_DONE : cell_refused(cell, "", error);
+    if (begun)
+        patience_ends(&patience);
+    signals_end_no_more();
+    return code;
+}
+
+int cell_need_session(struct cell *cell)
+{
+    return need_session(cell, NEED_SESSION, EXIT_NOT_ACQUIRED);
+}
+
+int cell_need_session_or_none(struct cell *cell)
+{
+    return need_session(cell, NEED_SESSION_OR_NONE, EXIT_NOT_ACQUIRED);
+}
+
+int cell_need_session_to_follow(struct cell *cell)
+{
+    return need_session(cell, NEED_SESSION, EXIT_DONE);
+}
+
+int cell_need_holding_session(struct cell *cell)
+{
+    return need_session(cell, NEED_HOLDING_SESSION, EXIT_NOT_ACQUIRED);
+}
+
+void cell_end_killed(struct cell *cell)
+{
+    uint8_t secret[COORD_SECRET_BYTES];
+    coord_session *again;
+    coord_session_options options = COORD_SESSION_OPTIONS_INIT;
+    options.deadline_ms = CLOSE_MS_MAX;
+    uint64_t id = coord_session_id(cell->session);
+    coord_session_secret(cell->session, secret);
+    (void)coord_session_close(cell->session, 0); /* a client has a session once */
+    cell->session = NULL;
+    /* The library is told once more that it is killed, and now agrees at once. If its
+     * agreement is lost on the way, as we go on and end, the second try finds out. */
+    for (int tries = 0; tries < 2; tries++) {
+        if (coord_session_attach(cell->client, &options, id, secret, &again) == COORD_OK)
+            (void)coord_session_close(again, CLOSE_MS_MAX);
+    }
+}
+
+int unreadable_finish(struct tree *nodes, int code)
+{
+    struct problem why;
+    if (!unreadable_check(nodes, "/", &why)) {
+        text_message("%s; unreadable subtrees skipped: %zu", why.text, tree_hidden(nodes));
+        code = code == EXIT_DONE ? EXIT_REFUSED : code;
+    }
+    tree_release(nodes);
+    return code;
+}

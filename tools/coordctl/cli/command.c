@@ -1,0 +1,93 @@
+/* command.c - the list of topics, and the search for a command in them. */
+#include <stdio.h>
+#include <string.h>
+
+#include "tools/common/units.h"
+#include "tools/coordctl/table/table.h"
+
+const struct topic *const topics[] = {
+    &topic_nodes,   &topic_data,  &topic_watches, &topic_locks,  &topic_cell,
+    &topic_members, &topic_certs, &topic_acls,    &topic_quotas, NULL,
+};
+
+const struct command *command_next(const struct command *c)
+{
+    if (c == NULL)
+        return topics[0]->rows;
+    for (const struct topic *const *t = topics; *t != NULL; t++)
+        if (c == &(*t)->rows[(*t)->count - 1])
+            return t[1] != NULL ? t[1]->rows : NULL;
+    return c + 1;
+}
+
+const struct command *command_find(int argc, char **argv, int *ret_words)
+{
+    char two[64];
+    for (int words = argc > 1 ? 2 : 1; words > 0; words--) {
+        snprintf(two, sizeof(two), "%s%s%s", argv[0], words > 1 ? " " : "",
+                 words > 1 ? argv[1] : "");
+        for (const struct command *c = command_next(NULL); c != NULL; c = command_next(c)) {
+            if (strcmp(c->name, two) == 0) {
+                *ret_words = words;
+                return c;
+            }
+        }
+    }
+    return NULL;
+}
+
+const struct command *command_find_with(const struct topic *extra, int argc, char **argv,
+                                        int *ret_words)
+{
+    const struct command *c = command_find(argc, argv, ret_words);
+    for (size_t i = 0; extra != NULL && i < extra->count && (c == NULL || argc == 1); i++) {
+        if (strcmp(extra->rows[i].name, argv[0]) == 0) {
+            *ret_words = 1;
+            return &extra->rows[i];
+        }
+    }
+    return c;
+}
+
+/* What it is called elsewhere. */
+static const struct {
+    const char *word, *command;
+} elsewhere[] = {
+    {"cat", "get"},
+    {"set", "put"},
+    {"del", "rm"},
+    {"delete", "rm"},
+    {"deleteall", "rm"},
+    {"snapshot", "backup"},
+    {"move-leader", "step-down"},
+    {"whoami", "acl get /"},
+    {"user", "cert user"},
+    {"role", "acl"},
+    {"getAcl", "acl get"},
+    {"setAcl", "acl set"},
+    {"setquota", "quota set"},
+    {"init", "coordd init"},
+    {"serve", "coordd serve"},
+    {"join", "coordd join"},
+    {"verify", "coordd verify"},
+    {"restore", "coordd restore"},
+    {"recover", "coordd recover"},
+};
+
+const char *command_nearest(const char *word)
+{
+    for (size_t i = 0; i < sizeof(elsewhere) / sizeof(elsewhere[0]); i++)
+        if (strcmp(word, elsewhere[i].word) == 0)
+            return elsewhere[i].command;
+    const char *nearest = NULL;
+    /* One slip in a short word, two in a longer one. */
+    size_t least = strlen(word) < 4 ? 2 : 3;
+    for (const struct command *c = command_next(NULL); c != NULL; c = command_next(c)) {
+        size_t distance = units_distance(word, c->name);
+        if (distance < least) {
+            least = distance;
+            nearest = c->name;
+        }
+    }
+    return nearest;
+}

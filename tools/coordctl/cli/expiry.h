@@ -1,0 +1,14 @@
+/* expiry.h - warnings of certificates that end soon. */
+#ifndef COORDCTL_CLI_EXPIRY_H
+#define COORDCTL_CLI_EXPIRY_H
+
+#include <stdint.h>
+
+enum { EXPIRY_WARNING_DAYS = 30 };
+
+/* Whole days until this UNIX time; negative once it has passed. */
+int64_t expiry_days_left(int64_t not_after);
+/* Prints a line on standard error if the certificate in $COORD_TLS or its chain ends soon. */
+void expiry_warn_of_own(void);
+
+#endif

@@ -1,0 +1,49 @@
+/* signals.h - signals as something to wait for, in the main thread.
+ *
+ * signals_hold() comes before any other thread is made, so that all of them
+ * inherit the mask and nothing is ever interrupted. */
+#ifndef COORDCTL_CLI_SIGNALS_H
+#define COORDCTL_CLI_SIGNALS_H
+
+#include <signal.h>
+#include <spawn.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Blocks INT, TERM, HUP and CHLD until signals_wait takes them. A signal that was ignored at
+ * startup (nohup, `&` in a script) stays ignored. */
+void signals_hold(void);
+/* After signals_hold, if a command will be run: also blocks every signal that can be forwarded. */
+void signals_hold_for_command(void);
+
+/* Whether the signal was ignored before signals_hold. */
+bool signals_was_ignored(int number);
+/* For POSIX_SPAWN_SETSIGDEF: resets every signal that was not ignored at startup. */
+void signals_set_spawn_defaults(posix_spawnattr_t *attributes);
+
+/* While the main thread is in calls that do not look for signals, and we have nothing to give
+ * back yet: what asks us to end does so at once, with this code. Does nothing unless
+ * signals_hold was called. */
+void signals_end_with(int code);
+/* They wait for signals_wait again; one that comes now ends us here or is taken there. */
+void signals_end_no_more(void);
+
+/* While no command runs. Returns INT, TERM or HUP, or 0 after a wake-up or timeout_ms (-1: no
+ * timeout). Other signals have their default action, and exited children are reaped. */
+int signals_wait(int64_t timeout_ms);
+/* While a command runs. Returns a signal to forward, or 0, also when a child has exited. */
+int signals_wait_to_forward(int64_t timeout_ms);
+
+/* End the wait of the main thread, or its next one. From any thread; does nothing
+ * unless signals_hold was called. */
+void signals_wake(void);
+/* For the shell, before there is a second thread: signals_wake writes to this eventfd instead. */
+void signals_wake_through(int fd);
+
+/* Milliseconds of CLOCK_BOOTTIME. */
+int64_t signals_now_ms(void);
+
+/* True of what asks us to end. */
+bool signals_is_end(int signal_number);
+
+#endif

@@ -1,0 +1,244 @@
+/* acl.c - acl set, get, ls and rm. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/common/memory.h"
+#include "tools/common/text.h"
+#include "tools/coordctl/cli/command.h"
+#include "tools/coordctl/cli/output.h"
+
+_Static_assert(ARGUMENTS_OPERANDS_MAX > COORD_ACL_ENTRIES_MAX, "a path and a whole list fit");
+
+static const char *right_name(uint32_t right)
+{
+    static const char *const names[] = {"none", "read", "lock", "write", "admin"};
+    return right <= COORD_RIGHT_ADMIN ? names[right] : "unknown";
+}
+
+/* ---- output ---- */
+
+static cJSON *json_of_list(const char *path, const coord_acl_entry *entries, size_t count)
+{
+    cJSON *object = cJSON_CreateObject();
+    json_add_text(object, "path", path);
+    cJSON *array = cJSON_AddArrayToObject(object, "entries");
+    for (size_t i = 0; i < count; i++) {
+        cJSON *item = cJSON_CreateObject();
+        json_add_text(item, "who", entries[i].who);
+        json_add_text(item, "right", right_name(entries[i].right));
+        cJSON_AddItemToArray(array, item);
+    }
+    return object;
+}
+
+static void print_json(const char *path, const coord_acl_listing *l)
+{
+    cJSON *object = cJSON_CreateObject();
+    json_add_text(object, "path", path);
+    json_add_text(object, "who", l->who);
+    json_add_text(object, "right", right_name(l->right));
+    json_add_bool(object, "operator", l->is_operator);
+    if (l->by_list != NULL)
+        json_add_text(object, "by_list", l->by_list);
+    if (l->by_entry != NULL)
+        json_add_text(object, "by_entry", l->by_entry);
+    cJSON *array = cJSON_AddArrayToObject(object, "lists");
+    for (const coord_acl *list = l->lists; list < l->lists + l->count; list++) {
+        cJSON *item = json_of_list(list->path, list->entries, list->entries_count);
+        json_add_u64(item, "revision", list->revision);
+        cJSON_AddItemToArray(array, item);
+    }
+    json_add_u64(object, "revision", l->revision);
+    json_finish(object, false, stdout);
+}
+
+static void print_lists(const coord_acl_listing *l, bool with_titles)
+{
+    static const char *const titles[] = {"LIST", "ENTRY"};
+    struct table t;
+    if (with_titles && l->count > 0)
+        table_begin(&t, titles, 2);
+    else
+        table_init(&t, 2);
+    for (const coord_acl *list = l->lists; list < l->lists + l->count; list++) {
+        for (size_t i = 0; i < list->entries_count; i++) {
+            table_add(&t, "%s", list->path);
+            table_add(&t, "%s=%s", list->entries[i].who, right_name(list->entries[i].right));
+        }
+    }
+    table_print(&t, stdout);
+    table_release(&t);
+}
+
+static void print_right(const coord_acl_listing *l)
+{
+    const char *right = right_name(l->right);
+    if (l->is_operator)
+        text_line("%s: %s, as an operator", l->who, right);
+    else if (l->by_list == NULL)
+        text_line("%s: %s, because no list covers this path", l->who, right);
+    else if (l->by_entry == NULL)
+        text_line("%s: %s, not in the list of %s", l->who, right, l->by_list);
+    else
+        text_line("%s: %s, by %s=%s in the list of %s", l->who, right, l->by_entry, right,
+                  l->by_list);
+}
+
+static void print_text(const struct arguments *a, const coord_acl_listing *l, bool subtree)
+{
+    bool for_person = a->format != OUTPUT_RAW;
+    if (a->operands_count < 2)
+        print_lists(l, for_person);
+    else if (!for_person)
+        text_line("%s", right_name(l->right));
+    if (for_person && !subtree)
+        print_right(l);
+    else if (for_person && l->count == 0)
+        text_line("no access list");
+}
+
+static int show(struct cell *cell, const struct arguments *a, bool subtree)
+{
+    const char *path = a->operands_count > 0 ? a->operands[0] : "/";
+    const char *who = a->operands_count > 1 ? a->operands[1] : NULL;
+    coord_acl_listing *l;
+    int code = cell_need_session(cell);
+    if (code != EXIT_DONE)
+        return code;
+    coord_error error = subtree ? coord_acls(cell->session, path, a->deadline_ms, &l)
+                                : coord_acl_get(cell->session, path, who, a->deadline_ms, &l);
+    if (error != COORD_OK)
+        return cell_refused(cell, path, error);
+    if (a->format == OUTPUT_JSON)
+        print_json(path, l);
+    else
+        print_text(a, l, subtree);
+    coord_acl_listing_free(l);
+    return EXIT_DONE;
+}
+
+int acl_get(struct cell *cell, const struct arguments *a)
+{
+    return show(cell, a, false);
+}
+
+int acl_list(struct cell *cell, const struct arguments *a)
+{
+    return show(cell, a, true);
+}
+
+/* ---- changes ---- */
+
+/* "a=read,b=write" would otherwise replace the list by one entry for the name "a=read,b". */
+static bool has_several_entries(const char *text)
+{
+    for (const char *sign = strchr(text, '='); sign != NULL; sign = strchr(sign + 1, '=')) {
+        size_t length = strcspn(sign + 1, ",; \t\n");
+        for (uint32_t right = 0; sign[1 + length] != '\0' && right <= COORD_RIGHT_ADMIN; right++)
+            if (length == strlen(right_name(right)) &&
+                memcmp(sign + 1, right_name(right), length) == 0)
+                return true;
+    }
+    return false;
+}
+
+/* A name may contain '='. The caller frees ret->who. */
+static bool parse_entry(const char *text, coord_acl_entry *ret)
+{
+    if (has_several_entries(text)) {
+        text_message("acl set: '%.300s': give each WHO=RIGHT as a separate argument", text);
+        return false;
+    }
+    const char *sign = strrchr(text, '=');
+    for (uint32_t right = 0; sign != NULL && sign != text && right <= COORD_RIGHT_ADMIN; right++) {
+        if (strcmp(sign + 1, right_name(right)) == 0) {
+            *ret = (coord_acl_entry){memory_copy(text, (size_t)(sign - text)), right};
+            return true;
+        }
+    }
+    text_message(
+        "acl set: '%.300s': expected WHO=RIGHT, where RIGHT is none, read, lock, write or admin",
+        text);
+    return false;
+}
+
+/* NULL on failure: the notes after a change are optional. */
+static coord_acl_listing *look(struct cell *cell, const struct arguments *a, const char *who)
+{
+    coord_acl_listing *l = NULL;
+    coord_error error = coord_acl_get(cell->session, a->operands[0], who, a->deadline_ms, &l);
+    return error == COORD_OK ? l : NULL;
+}
+
+static bool has_entry(const coord_acl_entry *entries, size_t count, const char *who)
+{
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(entries[i].who, who) == 0)
+            return true;
+    return false;
+}
+
+/* Someone who meant to add an entry learns what to put back. */
+static void note_removed(const char *path, const coord_acl_listing *before,
+                         const coord_acl_entry *entries, size_t count)
+{
+    if (count == 0 || before->count == 0 ||
+        strcmp(before->lists->path, units_path_inside(path)) != 0)
+        return;
+    for (size_t i = 0; i < before->lists->entries_count; i++) {
+        const coord_acl_entry *old = &before->lists->entries[i];
+        if (!has_entry(entries, count, old->who))
+            text_message("%s: removed %s=%s", path, old->who, right_name(old->right));
+    }
+}
+
+static void note_lockout(struct cell *cell, const struct arguments *a,
+                         const coord_acl_listing *before)
+{
+    if (before->is_operator || before->by_list == NULL)
+        return;
+    coord_acl_listing *after = look(cell, a, before->who); /* by name, this needs no right */
+    if (after != NULL && after->by_list != NULL && after->right != COORD_RIGHT_ADMIN)
+        text_message("warning: %s: you (%s) now have %s; only another admin or an operator can "
+                     "undo this",
+                     a->operands[0], after->who, right_name(after->right));
+    coord_acl_listing_free(after);
+}
+
+static int replace(struct cell *cell, const struct arguments *a, const coord_acl_entry *entries,
+                   size_t count)
+{
+    const char *path = a->operands[0];
+    int code = cell_need_session(cell);
+    if (code != EXIT_DONE)
+        return code;
+    coord_acl_listing *before = look(cell, a, NULL);
+    coord_error error =
+        coord_acl_set(cell->session, path, entries, count, a->if_generation, a->deadline_ms);
+    if (error == COORD_ERR_NO_NODE) {
+        text_message("%s: has no access list of its own", path);
+        code = EXIT_REFUSED;
+    } else if (error != COORD_OK) {
+        code = cell_refused(cell, path, error);
+    } else if (before != NULL) {
+        note_removed(path, before, entries, count);
+        note_lockout(cell, a, before);
+    }
+    coord_acl_listing_free(before);
+    if (code == EXIT_DONE && a->format == OUTPUT_JSON)
+        json_finish(json_of_list(path, entries, count), false, stdout);
+    return code;
+}
+
+/* Without entries this is acl rm. */
+int acl_set(struct cell *cell, const struct arguments *a)
+{
+    coord_acl_entry entries[COORD_ACL_ENTRIES_MAX] = {0};
+    size_t count = 0;
+    while (count + 1 < a->operands_count && parse_entry(a->operands[count + 1], &entries[count]))
+        count++;
+    int code = count + 1 < a->operands_count ? EXIT_USAGE : replace(cell, a, entries, count);
+    while (count > 0)
+        free((void *)(uintptr_t)entries[--count].who);
+    return code;
+}

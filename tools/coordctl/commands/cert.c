@@ -1,0 +1,257 @@
+/* cert.c - cert new, user, member, renew, revoke and show. They need no cell. */
+#define _GNU_SOURCE
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "tools/cert/store.h"
+#include "tools/common/text.h"
+#include "tools/coordctl/cli/command.h"
+#include "tools/coordctl/cli/expiry.h"
+#include "tools/coordctl/cli/output.h"
+
+enum { DAYS_MAX = CERT_CA_DAYS, MEMBER_NAME_BYTES = 24 };
+
+#define complain(code, ...) (text_message(__VA_ARGS__), (code))
+
+struct job {
+    const struct arguments *a;
+    const char *name; /* the second operand */
+    struct cert_store store;
+    struct table table;
+    cJSON *array;
+};
+
+static void add_row(struct job *j, const char *folder, const struct cert_info *info,
+                    const char *note)
+{
+    char date[32] = "";
+    struct tm parts;
+    if (gmtime_r(&(time_t){info->not_after}, &parts) != NULL)
+        (void)strftime(date, sizeof date, "%Y-%m-%d", &parts);
+    table_add(&j->table, "%s", folder);
+    table_add(&j->table, "until %s", date);
+    table_add(&j->table, "%s", note);
+    cJSON *object = cJSON_CreateObject();
+    json_add_text(object, "folder", folder);
+    json_add_text(object, "name", info->name);
+    json_add_text(object, "until", date);
+    cJSON_AddNumberToObject(object, "days_left", (double)expiry_days_left(info->not_after));
+    json_add_bool(object, "revoked", info->revoked);
+    cJSON_AddItemToArray(j->array, object);
+    if (j->a->format == OUTPUT_RAW)
+        text_line("%s", folder);
+}
+
+static int issue(struct job *j, const char *name, uint64_t days)
+{
+    char folder[PATH_MAX], text[PATH_MAX + 32];
+    struct cert_info info;
+    if (!cert_store_issue(&j->store, name, (uint32_t)days, folder))
+        return complain(EXIT_REFUSED, "%s", j->store.why);
+    snprintf(text, sizeof text, "%s/cert.pem", folder);
+    if (!cert_read(text, NULL, &info, j->store.why))
+        return complain(EXIT_REFUSED, "%s", j->store.why);
+    if (info.member != 0)
+        snprintf(text, sizeof text, "copy to DIR/tls of member %" PRIu32, info.member);
+    else
+        snprintf(text, sizeof text, "export COORD_TLS=%s", folder);
+    add_row(j, folder, &info, info.is_ca ? "keep it off the servers" : text);
+    return EXIT_DONE;
+}
+
+static int issue_first(struct job *j, const char *name)
+{
+    const struct cert_entry *old = cert_store_find(&j->store, name);
+    if (old != NULL)
+        return complain(EXIT_REFUSED, "%s already exists; 'coordctl cert renew' replaces it",
+                        old->folder);
+    return issue(j, name, j->a->days);
+}
+
+static int issue_members(struct job *j, const struct member_ids *members)
+{
+    int code = EXIT_DONE;
+    for (size_t i = 0; code == EXIT_DONE && i < members->count; i++) {
+        char name[MEMBER_NAME_BYTES];
+        snprintf(name, sizeof name, "member-%" PRIu32, members->list[i]);
+        code = issue_first(j, name);
+    }
+    return code;
+}
+
+static int make_all(struct job *j)
+{
+    if (j->store.count > 0)
+        return complain(EXIT_REFUSED,
+                        "%s already holds certificates; 'coordctl cert member' adds a member",
+                        j->store.dir);
+    int code = issue(j, "ca", 0);
+    return code == EXIT_DONE ? issue_members(j, &j->a->members) : code;
+}
+
+static int make_member(struct job *j)
+{
+    struct member_ids members = {0};
+    if (!units_parse_ids(j->name, &members))
+        return complain(EXIT_USAGE, "'%.64s' is not a list of distinct member ids", j->name);
+    return issue_members(j, &members);
+}
+
+static int make_user(struct job *j)
+{
+    const char *wrong = cert_check_user_name(j->name);
+    char *escaped = text_escape(j->name, strlen(j->name));
+    if (wrong == NULL && strcmp(escaped, j->name) != 0)
+        wrong = "has a control character or invalid UTF-8";
+    free(escaped);
+    if (wrong != NULL)
+        return complain(EXIT_USAGE, "the name '%.64s' %s", j->name, wrong);
+    return issue_first(j, j->name);
+}
+
+static int visit_issued(struct job *j, bool revoke, uint32_t *ret_count)
+{
+    if (!cert_store_issued(&j->store, j->name, revoke, ret_count))
+        return complain(EXIT_REFUSED, "%s", j->store.why);
+    if (*ret_count > 0)
+        return EXIT_DONE;
+    return complain(EXIT_REFUSED,
+                    "%s has issued no certificate for '%.255s'; NAME is a user's name "
+                    "or member-N, not a folder",
+                    j->store.ca, j->name);
+}
+
+static int renew(struct job *j)
+{
+    uint32_t count;
+    bool is_ca = strcmp(j->name, "ca") == 0 && cert_store_find(&j->store, "ca") != NULL;
+    int code = is_ca ? EXIT_DONE : visit_issued(j, false, &count);
+    if (code == EXIT_DONE)
+        code = issue(j, j->name, j->a->days);
+    const struct cert_entry *old = cert_store_find(&j->store, j->name); /* as before the renewal */
+    if (code == EXIT_DONE && old != NULL && old->info.revoked)
+        text_message("warning: %s was revoked, and the new certificate admits that name again",
+                     j->name);
+    return code;
+}
+
+static int revoke_all(struct job *j)
+{
+    uint32_t count;
+    int code = visit_issued(j, true, &count);
+    if (code != EXIT_DONE)
+        return code;
+    if (j->a->format == OUTPUT_JSON) {
+        cJSON *object = cJSON_CreateObject();
+        json_add_u64(object, "revoked_count", count);
+        json_add_text(object, "crl", j->store.crl);
+        json_finish(object, false, stdout);
+    } else {
+        text_line(
+            "revoked %" PRIu32 " certificate%s of %s; copy %s to DIR/tls of a running member%s",
+            count, count == 1 ? "" : "s", j->name, j->store.crl,
+            cert_member_number(j->name, "member-") != 0 ? " and to each client's folder" : "");
+    }
+    return EXIT_DONE;
+}
+
+static int show_entry(struct job *j, const struct cert_entry *e)
+{
+    if (e->damage != NULL)
+        return complain(EXIT_REFUSED, "%s", e->damage);
+    int64_t days = expiry_days_left(e->info.not_after);
+    bool ends = days<EXPIRY_WARNING_DAYS, early = e->info.not_before> time(NULL);
+    char note[64] = "expired: renew it";
+    if (days >= 0)
+        snprintf(note, sizeof note, "%" PRId64 " days left%s", days, ends ? ": renew it" : "");
+    add_row(j, e->folder, &e->info, e->info.revoked ? "revoked" : early ? "not yet valid" : note);
+    return !e->info.revoked && (ends || early) ? EXIT_REFUSED : EXIT_DONE;
+}
+
+static int show(struct job *j)
+{
+    int code = EXIT_DONE;
+    if (j->store.count == 0)
+        return complain(EXIT_REFUSED, "%s holds no certificate", j->store.dir);
+    for (size_t i = 0; i < j->store.count; i++)
+        if (show_entry(j, &j->store.entries[i]) != EXIT_DONE)
+            code = EXIT_REFUSED;
+    return code;
+}
+
+static int open_store(struct job *j, int (*work)(struct job *j))
+{
+    const char *dir = j->a->operands[0];
+    bool opened = cert_store_open(&j->store, dir, work == make_all);
+    if (!opened)
+        text_message("%s", j->store.why);
+    if (work == make_all || work == show || access(j->store.ca, F_OK) == 0 || errno != ENOENT ||
+        j->store.ca[0] == '\0')
+        return opened ? EXIT_DONE : EXIT_REFUSED;
+    return complain(EXIT_REFUSED,
+                    "%s has no folder ca; the first operand is the directory that 'cert new' made",
+                    dir);
+}
+
+static int run(struct cell *cell, const struct arguments *a, int (*work)(struct job *j))
+{
+    (void)cell;
+    if (a->days > DAYS_MAX)
+        return complain(EXIT_USAGE, "--days: the limit is %d", DAYS_MAX);
+    cJSON *object = cJSON_CreateObject();
+    struct job j = {
+        .a = a, .name = a->operands[1], .array = cJSON_AddArrayToObject(object, "certificates")};
+    table_init(&j.table, 3);
+    int was_dumpable = prctl(PR_GET_DUMPABLE);
+    (void)prctl(PR_SET_DUMPABLE, 0); /* a core file would hold the CA's key */
+    int code = open_store(&j, work);
+    if (code == EXIT_DONE)
+        code = work(&j);
+    cert_store_close(&j.store);
+    (void)prctl(PR_SET_DUMPABLE, was_dumpable);
+    if (a->format == OUTPUT_TABLE)
+        table_print(&j.table, stdout);
+    if (a->format == OUTPUT_JSON && j.table.count > 0)
+        json_finish(object, false, stdout);
+    else
+        cJSON_Delete(object);
+    table_release(&j.table);
+    return code;
+}
+
+int certs_new(struct cell *cell, const struct arguments *a)
+{
+    if (a->members.count == 0)
+        return complain(EXIT_USAGE, "cert new: --members is missing");
+    return run(cell, a, make_all);
+}
+
+int certs_user(struct cell *cell, const struct arguments *a)
+{
+    return run(cell, a, make_user);
+}
+
+int certs_member(struct cell *cell, const struct arguments *a)
+{
+    return run(cell, a, make_member);
+}
+
+int certs_renew(struct cell *cell, const struct arguments *a)
+{
+    return run(cell, a, renew);
+}
+
+int certs_revoke(struct cell *cell, const struct arguments *a)
+{
+    return run(cell, a, revoke_all);
+}
+
+int certs_show(struct cell *cell, const struct arguments *a)
+{
+    return run(cell, a, show);
+}

@@ -1,0 +1,242 @@
+/* copy.c - cp and mv, each as one transaction.
+ *
+ * A node takes two parts: a guard on its source, and the write of its target. The guard of cp
+ * checks the generation. That of mv deletes this generation, and so also fails on a new child. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/common/text.h"
+#include "tools/coordctl/cli/output.h"
+#include "tools/coordctl/commands/data/data.h"
+#include "tools/coordctl/commands/data/fetch.h"
+
+enum { COPY_NODES_MAX = COORD_TXN_PARTS_MAX / 2, COPY_BYTES_MAX = 2 << 20 }; /* more is refused */
+
+struct copy {
+    struct cell *cell;
+    const struct arguments *a;
+    bool moves;
+    const char *from, *to; /* without the cell's prefix */
+    struct nodes nodes;
+};
+
+static int refuse(const char *path, const char *why)
+{
+    text_message("%s: %s", path, why);
+    return EXIT_REFUSED;
+}
+
+static int check_operands(const struct copy *c)
+{
+    coord_stat from, to;
+    int code = fetch_existing(c->cell, c->a->operands[0], &from);
+    if (code == EXIT_DONE)
+        code = fetch_stat(c->cell, c->a->operands[1], &to);
+    if (code != EXIT_DONE)
+        return code;
+    if (nodes_within(c->to, c->from) || nodes_within(c->from, c->to))
+        return refuse(c->to, "the source and the target must not contain each other");
+    if (to.size != 0 && !c->a->data.overwrite)
+        return refuse(c->to, "the node exists; give the full new path, or use --overwrite");
+    if (!c->moves && !c->a->recursive && from.children_count > 0)
+        return refuse(c->from, "the node has children; -r copies them");
+    return EXIT_DONE;
+}
+
+static int read_source(struct copy *c)
+{
+    struct tree unreadable = {0};
+    struct problem why;
+    const struct source source = {c->a->operands[0], c->moves || c->a->recursive};
+    int code = fetch_nodes(c->cell, source, &c->nodes, &unreadable);
+    if (code == EXIT_DONE && !unreadable_check(&unreadable, "/", &why)) {
+        text_message("%s; nothing was written", why.text);
+        code = EXIT_REFUSED;
+    }
+    tree_release(&unreadable);
+    return code;
+}
+
+static int check_nodes(struct copy *c)
+{
+    size_t bytes = 0;
+    for (size_t i = 0; i < c->nodes.count; i++) {
+        const struct item *item = &c->nodes.items[i];
+        if (item->ephemeral && (c->moves || i == 0))
+            return refuse(item->path, "an ephemeral node cannot be copied or moved");
+        bytes += item->ephemeral ? 0 : item->length;
+    }
+    size_t skipped = nodes_drop_ephemerals(&c->nodes);
+    if (skipped > 0)
+        text_message("ephemeral nodes skipped: %zu", skipped);
+    if (c->nodes.count <= COPY_NODES_MAX && bytes <= COPY_BYTES_MAX)
+        return EXIT_DONE;
+    text_message("%s: %zu nodes with %zu bytes are too large for one transaction; the limit is %d "
+                 "nodes and %d bytes; use export and import",
+                 c->from, c->nodes.count, bytes, COPY_NODES_MAX, COPY_BYTES_MAX);
+    return EXIT_REFUSED;
+}
+
+static int check_list(const struct copy *c, const char *path)
+{
+    char *moved = nodes_moved_path(path, c->from, c->to), *address = walk_address(moved);
+    coord_acl_listing *target = NULL;
+    coord_error error = coord_acl_get(c->cell->session, address, NULL, c->a->deadline_ms, &target);
+    int code = error == COORD_OK ? EXIT_DONE : cell_refused(c->cell, moved, error);
+    if (error == COORD_OK && (target->count == 0 || strcmp(target->lists[0].path, moved) != 0)) {
+        text_message("%s%s: its access list stays at this path; set one for %s%s",
+                     c->moves ? "" : "warning: ", path, moved,
+                     c->moves ? " first, or use cp and rm" : "");
+        code = c->moves ? EXIT_REFUSED : EXIT_DONE;
+    }
+    coord_acl_listing_free(target);
+    free(address);
+    free(moved);
+    return code;
+}
+
+/* Lists belong to paths, so a rename could make protected nodes readable to everybody. */
+static int check_lists(const struct copy *c)
+{
+    coord_acl_listing *source;
+    coord_error error = coord_acls(c->cell->session, c->a->operands[0], c->a->deadline_ms, &source);
+    if (error == COORD_ERR_INVALID || error == COORD_ERR_UNSUPPORTED) /* too old to have lists */
+        return EXIT_DONE;
+    if (error != COORD_OK)
+        return cell_refused(c->cell, c->from, error);
+    int code = EXIT_DONE;
+    for (size_t i = 0; i < source->count && code == EXIT_DONE; i++)
+        code = check_list(c, source->lists[i].path);
+    coord_acl_listing_free(source);
+    return code;
+}
+
+/* The guards come first, children before parents. The writes follow in the opposite order. */
+static const struct item *item_of(const struct copy *c, size_t part)
+{
+    size_t count = c->nodes.count;
+    return &c->nodes.items[part < count ? count - 1 - part : part - count];
+}
+
+/* The caller frees it. */
+static char *path_of(const struct copy *c, size_t part)
+{
+    char *path =
+        nodes_moved_path(item_of(c, part)->path, c->from, part < c->nodes.count ? c->from : c->to);
+    char *address = walk_address(path);
+    free(path);
+    return address;
+}
+
+static coord_error add_part(const struct copy *c, coord_txn *txn, size_t part, const char *path)
+{
+    const struct item *item = item_of(c, part);
+    coord_write_options options = COORD_WRITE_OPTIONS_INIT;
+    if (part < c->nodes.count) {
+        options.if_content_generation = item->generation;
+        return c->moves ? coord_txn_delete(txn, path, &options)
+                        : coord_txn_check_generation(txn, path, item->generation);
+    }
+    options.flags = c->a->parents ? COORD_PARENTS : 0;
+    coord_stat target = {0};
+    coord_error error = c->a->data.overwrite
+                            ? coord_stat_get(c->cell->session, path, c->a->deadline_ms, &target)
+                            : COORD_ERR_NO_NODE;
+    if (error == COORD_ERR_NO_NODE)
+        return coord_txn_create(txn, path, item->value, item->length, &options);
+    if (error != COORD_OK)
+        return error;
+    if (target.owner_session != 0) /* the data would end with that session */
+        return COORD_ERR_EPHEMERAL;
+    options.flags = 0;
+    options.if_content_generation = target.content_generation;
+    return coord_txn_set(txn, path, item->value, item->length, &options);
+}
+
+/* `failed` counts from 1; 0 names no part. */
+static int explain(const struct copy *c, size_t failed, coord_error error)
+{
+    if (failed == 0 || failed > 2 * c->nodes.count)
+        return cell_refused(c->cell, c->from, error);
+    char *path = path_of(c, failed - 1);
+    if (error == COORD_ERR_BAD_GENERATION)
+        refuse(path, "the node changed meanwhile; nothing was written");
+    else if (error == COORD_ERR_NOT_EMPTY)
+        refuse(path, "the node has a new or unreadable child; nothing was written");
+    else if (error == COORD_ERR_EPHEMERAL)
+        refuse(path, "the target or its parent is ephemeral");
+    else if (error == COORD_ERR_NO_NODE && strstr(coord_error_detail(), "parent") != NULL)
+        refuse(path, "no such parent; -p creates it");
+    else
+        cell_refused(c->cell, path, error);
+    free(path);
+    return cell_exit_code(error);
+}
+
+static int report(const struct copy *c, uint64_t revision)
+{
+    if (c->a->format != OUTPUT_JSON) {
+        text_line("%s -> %s  %zu node%s  revision %" PRIu64, c->from, c->to, c->nodes.count,
+                  c->nodes.count == 1 ? "" : "s", revision);
+        return EXIT_DONE;
+    }
+    cJSON *object = cJSON_CreateObject();
+    json_add_text(object, "from", c->from);
+    json_add_text(object, "to", c->to);
+    json_add_u64(object, "nodes", c->nodes.count);
+    json_add_u64(object, "revision", revision);
+    json_finish(object, false, stdout);
+    return EXIT_DONE;
+}
+
+static int commit(const struct copy *c)
+{
+    coord_txn *txn = NULL;
+    coord_txn_result *result = NULL;
+    size_t part = 0;
+    coord_error error = coord_txn_new(c->cell->session, &txn);
+    for (; error == COORD_OK && part < 2 * c->nodes.count; part++) {
+        char *path = path_of(c, part);
+        error = add_part(c, txn, part, path);
+        free(path);
+    }
+    if (error == COORD_OK) {
+        error = coord_txn_commit(txn, c->a->deadline_ms, &result);
+        part = error != COORD_OK && result != NULL ? result->failed : 0;
+    }
+    int code = error == COORD_OK ? report(c, result->revision) : explain(c, part, error);
+    coord_txn_result_free(result);
+    coord_txn_free(txn);
+    return code;
+}
+
+static int run(struct cell *cell, const struct arguments *a, bool moves)
+{
+    struct copy c = {.cell = cell,
+                     .a = a,
+                     .moves = moves,
+                     .from = units_path_inside(a->operands[0]),
+                     .to = units_path_inside(a->operands[1])};
+    int code = check_operands(&c);
+    if (code == EXIT_DONE)
+        code = check_lists(&c);
+    if (code == EXIT_DONE)
+        code = read_source(&c);
+    if (code == EXIT_DONE)
+        code = check_nodes(&c);
+    if (code == EXIT_DONE)
+        code = commit(&c);
+    nodes_release(&c.nodes);
+    return code;
+}
+
+int data_copy(struct cell *cell, const struct arguments *a)
+{
+    return run(cell, a, false);
+}
+
+int data_move(struct cell *cell, const struct arguments *a)
+{
+    return run(cell, a, true);
+}

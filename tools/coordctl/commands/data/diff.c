@@ -1,0 +1,164 @@
+/* diff.c - compares a node with a file, or a subtree with an export. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/common/text.h"
+#include "tools/coordctl/cli/decode.h"
+#include "tools/coordctl/cli/input.h"
+#include "tools/coordctl/cli/output.h"
+#include "tools/coordctl/commands/data/data.h"
+#include "tools/coordctl/commands/data/fetch.h"
+#include "tools/coordctl/commands/data/foreign.h"
+#include "tools/coordctl/commands/data/hunks.h"
+#include "tools/coordctl/commands/data/jsonl.h"
+
+enum { TEXT_BYTES_MAX = 4 << 20 }; /* a larger file is compared like a binary one */
+
+struct comparison {
+    const struct arguments *a;
+    const char *file;
+    cJSON *changes; /* owned */
+    bool differs;
+};
+
+static bool has_lines(const struct item *item)
+{
+    return item == NULL ||
+           (item->length <= TEXT_BYTES_MAX && units_is_text(item->value, item->length));
+}
+
+/* One of `ours`, in the cell, and `theirs`, in the file, may be NULL. */
+static void report(struct comparison *c, const char *path, const struct item *ours,
+                   const struct item *theirs)
+{
+    char *hunks = NULL;
+    c->differs = true;
+    if (has_lines(ours) && has_lines(theirs))
+        hunks = hunks_format(ours != NULL ? ours->value : "", theirs != NULL ? theirs->value : "");
+    if (c->a->format == OUTPUT_JSON) {
+        cJSON *change = json_append_object(c->changes);
+        json_add_text(change, "path", path);
+        json_add_text(change, "change",
+                      ours == NULL     ? "added"
+                      : theirs == NULL ? "removed"
+                                       : "changed");
+        if (hunks != NULL)
+            json_add_text(change, "diff", hunks);
+    } else if (ours == NULL || theirs == NULL) {
+        text_line("Only in %s: %s", ours == NULL ? c->file : "the cell", path);
+    } else if (hunks == NULL) {
+        text_line("Binary contents of %s and %s differ", path, c->file);
+    } else {
+        text_line("--- %s", path);
+        text_line("+++ %s", c->file);
+        if (c->a->format == OUTPUT_RAW)
+            fputs(hunks, stdout);
+        else
+            text_write_lines(stdout, hunks, strlen(hunks));
+    }
+    free(hunks);
+}
+
+static void compare_texts(struct comparison *c, const struct item *node, const struct item *file)
+{
+    struct problem why;
+    struct item ours = {0}, theirs = {0};
+    ours.value = decode_lines(node->value, node->length, &ours.length, &why);
+    theirs.value = decode_lines(file->value, file->length, &theirs.length, &why);
+    if (ours.value != NULL && theirs.value == NULL)
+        text_message("%s: %s", c->file, why.text);
+    if (ours.value == NULL || theirs.value == NULL)
+        report(c, node->path, node, file);
+    else if (item_has_value(&ours, theirs.value, theirs.length))
+        text_message("only the encoding or the line endings differ; --bytes compares them too");
+    else
+        report(c, node->path, &ours, &theirs);
+    free(ours.value);
+    free(theirs.value);
+}
+
+static int compare_node(struct cell *cell, struct comparison *c, const struct item *file)
+{
+    struct nodes n = {0};
+    int code = fetch_nodes(cell, (struct source){.path = c->a->operands[0]}, &n, NULL);
+    if (code == EXIT_DONE && !item_has_value(n.items, file->value, file->length)) {
+        if (c->a->data.bytes || !has_lines(n.items))
+            report(c, n.items->path, n.items, file);
+        else
+            compare_texts(c, n.items, file);
+    }
+    nodes_release(&n);
+    return code;
+}
+
+static void merge(struct comparison *c, const struct nodes *ours, const struct nodes *theirs)
+{
+    for (size_t i = 0, k = 0; i < ours->count || k < theirs->count;) {
+        const struct item *a = &ours->items[i], *b = &theirs->items[k];
+        int order = i == ours->count     ? 1
+                    : k == theirs->count ? -1
+                                         : nodes_compare(a->path, b->path);
+        if (order < 0)
+            report(c, a->path, a, NULL);
+        else if (order > 0)
+            report(c, b->path, NULL, b);
+        else if (!b->implied && !item_has_value(a, b->value, b->length))
+            report(c, a->path, a, b);
+        i += order <= 0;
+        k += order >= 0;
+    }
+}
+
+static int compare_subtree(struct cell *cell, struct comparison *c, struct nodes *theirs)
+{
+    struct nodes ours = {0};
+    struct tree unreadable = {0};
+    uint64_t revision;
+    int code = fetch_snapshot(cell, c->a->operands[0], &ours, &unreadable, &revision);
+    code = unreadable_finish(&unreadable, code);
+    if (code == EXIT_DONE) {
+        nodes_move(theirs, ours.items[0].path);
+        nodes_drop_ephemerals(theirs);
+        nodes_drop_ephemerals(&ours);
+        merge(c, &ours, theirs);
+    }
+    nodes_release(&ours);
+    return code;
+}
+
+int data_diff(struct cell *cell, const struct arguments *a)
+{
+    struct item file = {0};
+    file.value = input_read(a->operands[1], JSONL_FILE_BYTES_MAX, &file.length);
+    if (file.value == NULL) {
+        if (a->operands[1][0] == '/')
+            text_message("FILE is a local file; for two subtrees: "
+                         "coordctl export /b | coordctl diff /a -");
+        return EXIT_USAGE; /* 1 would mean "different" */
+    }
+    struct comparison c = {
+        .a = a, .file = input_name(a->operands[1]), .changes = cJSON_CreateArray()};
+    struct nodes exported = {0};
+    struct problem why = {""};
+    int code = EXIT_USAGE;
+    struct foreign_notes notes;
+    /* Without -r, another JSON document is a node's content. */
+    if (a->recursive ? foreign_or_jsonl_parse(file.value, file.length, &exported, &notes, &why)
+                     : !a->data.bytes && jsonl_parse(file.value, file.length, &exported, &why))
+        code = compare_subtree(cell, &c, &exported);
+    else if (a->recursive || exported.count > 0)
+        text_message("%s: %s", c.file, why.text);
+    else
+        code = compare_node(cell, &c, &file);
+    if (code == EXIT_DONE && a->format == OUTPUT_JSON) {
+        cJSON *object = cJSON_CreateObject();
+        json_add_text(object, "path", a->operands[0]);
+        json_add_bool(object, "equal", !c.differs);
+        cJSON_AddItemReferenceToObject(object, "changes", c.changes);
+        json_finish(object, false, stdout);
+    }
+    cJSON_Delete(c.changes);
+    nodes_release(&exported);
+    free(file.value);
+    return c.differs ? EXIT_REFUSED : code;
+}

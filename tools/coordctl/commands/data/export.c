@@ -1,0 +1,90 @@
+/* export.c - writes a subtree as JSON lines. The same data always gives the same bytes. */
+#define _GNU_SOURCE
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "tools/common/stream.h"
+#include "tools/common/text.h"
+#include "tools/coordctl/cli/new_file.h"
+#include "tools/coordctl/cli/output.h"
+#include "tools/coordctl/commands/data/data.h"
+#include "tools/coordctl/commands/data/fetch.h"
+#include "tools/coordctl/commands/data/jsonl.h"
+
+static bool write_nodes(const struct nodes *n, FILE *out)
+{
+    for (size_t i = 0; i < n->count && !ferror(out); i++) {
+        char *line = jsonl_format(&n->items[i]);
+        fprintf(out, "%s\n", line);
+        free(line);
+    }
+    return fflush(out) == 0 && !ferror(out);
+}
+
+/* Returns 0 or an errno. */
+static int fill(const struct new_file *file, const struct nodes *n)
+{
+    FILE *out = fdopen(dup(file->fd), "w");
+    if (out == NULL)
+        return errno;
+    int error = write_nodes(n, out) ? 0 : errno;
+    return fclose(out) == 0 ? error : errno;
+}
+
+static int save(const struct nodes *n, const char *name)
+{
+    struct new_file file;
+    int error = new_file_begin(&file, name);
+    if (error == 0)
+        error = fill(&file, n);
+    if (error == 0)
+        error = new_file_commit(&file);
+    new_file_release(&file);
+    if (error != 0)
+        text_message("cannot write %s: %s", name, strerror(error));
+    return error == 0 ? EXIT_DONE : EXIT_REFUSED;
+}
+
+static void report(const struct arguments *a, size_t count, size_t skipped, uint64_t revision)
+{
+    if (a->format != OUTPUT_JSON) {
+        text_line("%s: %s %zu node%s at revision %" PRIu64, a->operands[0],
+                  a->data.dry_run ? "would export" : "exported", count, count == 1 ? "" : "s",
+                  revision);
+        return;
+    }
+    cJSON *object = cJSON_CreateObject();
+    json_add_text(object, "path", a->operands[0]);
+    json_add_u64(object, "nodes", count);
+    json_add_u64(object, "skipped", skipped);
+    json_add_u64(object, "revision", revision);
+    json_add_bool(object, "dry_run", a->data.dry_run);
+    json_finish(object, false, stdout);
+}
+
+int data_export(struct cell *cell, const struct arguments *a)
+{
+    bool to_file = a->operands_count > 1 && !stream_is_standard_output(a->operands[1]);
+    if (to_file && !new_file_check_name(a->operands[1]))
+        return EXIT_USAGE;
+    struct nodes n = {0};
+    struct tree unreadable = {0};
+    uint64_t revision = 0;
+    int code = fetch_snapshot(cell, a->operands[0], &n, &unreadable, &revision);
+    size_t skipped = a->ephemeral ? 0 : nodes_drop_ephemerals(&n);
+    if (skipped > 0)
+        text_message("ephemeral nodes skipped: %zu; --ephemeral includes them", skipped);
+    if (code == EXIT_DONE && n.count == 0)
+        code = EXIT_REFUSED;
+    if (code == EXIT_DONE && to_file && !a->data.dry_run)
+        code = save(&n, a->operands[1]);
+    if (code == EXIT_DONE && (to_file || a->data.dry_run))
+        report(a, n.count, skipped, revision);
+    else if (code == EXIT_DONE)
+        (void)write_nodes(&n, stdout); /* the caller checks standard output */
+    nodes_release(&n);
+    return unreadable_finish(&unreadable, code);
+}

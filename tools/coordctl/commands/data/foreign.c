@@ -1,0 +1,210 @@
+/* foreign.c - see foreign.h. The `line` of an item is the number of its entry in the file. */
+#include "tools/coordctl/commands/data/foreign.h"
+
+#include <cjson/cJSON.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/common/memory.h"
+#include "tools/common/units.h"
+#include "tools/coordctl/cli/decode.h"
+#include "tools/coordctl/commands/data/jsonl.h"
+
+static const char blanks[] = " \t\r\n";
+
+struct reader {
+    struct nodes *nodes;
+    struct foreign_notes *notes;
+    struct problem *why;
+    bool is_etcd, has_value;
+};
+
+/* Case is ignored, so the answer of Consul's HTTP API, with "Key" and "Value", is read too. */
+static const cJSON *field(const cJSON *object, const char *name)
+{
+    const cJSON *found = cJSON_IsObject(object) ? cJSON_GetObjectItem(object, name) : NULL;
+    return cJSON_IsNull(found) ? NULL : found;
+}
+
+/* etcd's HTTP gateway writes numbers as strings. */
+static bool is_nonzero(const cJSON *number)
+{
+    return cJSON_IsString(number)
+               ? strcmp(number->valuestring, "0") != 0
+               : cJSON_IsNumber(number) && (number->valuedouble < 0 || number->valuedouble > 0);
+}
+
+/* A key need not start with a slash, and may end with one. The caller frees the path. */
+static char *path_of(const char *key, size_t length)
+{
+    size_t from = key[0] == '/';
+    if (length > from + 1 && key[length - 1] == '/')
+        length--;
+    char *inner = memory_copy(key + from, length - from), *path = memory_join("/", inner, "");
+    free(inner);
+    return path;
+}
+
+static const char *check_key(const char *key, size_t length, const char *path)
+{
+    if (length == 0)
+        return "the key is empty";
+    if (strlen(key) < length)
+        return "the path has a control character";
+    const char *wrong = jsonl_check_path(path);
+    return wrong != NULL || units_is_text(key, length) ? wrong : "the key is not UTF-8";
+}
+
+static bool take_value(struct reader *r, const cJSON *entry, const char *path, bool is_folder,
+                       struct problem *why)
+{
+    const cJSON *value = field(entry, "value");
+    size_t length = 0;
+    if (value != NULL &&
+        (!cJSON_IsString(value) || !units_parse_base64(value->valuestring, &length)))
+        return problem_set(why, "\"value\" is not a string of padded base64");
+    if (length > NODES_CONTENT_BYTES_MAX)
+        return problem_set(why, "the value has %zu bytes; the limit is %d", length,
+                           NODES_CONTENT_BYTES_MAX);
+    struct item *item = nodes_add(r->nodes, path, length > 0 ? value->valuestring : "", length);
+    item->line = r->nodes->count;
+    item->ephemeral = is_nonzero(field(entry, "lease"));
+    item->implied = is_folder && length == 0;
+    r->has_value |= length > 0;
+    r->notes->leased += item->ephemeral;
+    r->notes->flagged += is_nonzero(field(entry, "flags"));
+    return true;
+}
+
+static bool take_entry(struct reader *r, const cJSON *entry, bool is_etcd)
+{
+    size_t number = r->nodes->count + 1;
+    const cJSON *name = field(entry, "key");
+    if (name == NULL || !cJSON_IsString(name))
+        return problem_set(r->why, "entry %zu: expected an object with the string \"key\"", number);
+    char *key = name->valuestring;
+    size_t length = strlen(key);
+    is_etcd |= field(entry, "mod_revision") != NULL; /* as after jq .kvs */
+    r->is_etcd |= is_etcd;
+    if (is_etcd && !units_parse_base64(key, &length))
+        return problem_set(r->why, "entry %zu: \"key\" is not padded base64", number);
+    key[length] = '\0';
+    if (!is_etcd && cJSON_GetObjectItem(entry, "value") == NULL)
+        return problem_set(r->why, "entry %zu, key '%.200s': \"value\" is missing", number, key);
+    struct problem cause;
+    char *path = path_of(key, length);
+    const char *wrong = check_key(key, length, path);
+    bool ok = wrong != NULL ? problem_set(&cause, "%s", wrong)
+                            : take_value(r, entry, path, key[length - 1] == '/', &cause);
+    free(path);
+    return ok || problem_set(r->why, "entry %zu, key '%.200s': %s", number, key, cause.text);
+}
+
+static bool is_etcd_answer(const cJSON *document)
+{
+    return field(document, "header") != NULL || field(document, "kvs") != NULL;
+}
+
+static bool take_document(struct reader *r, const cJSON *document)
+{
+    bool is_etcd = is_etcd_answer(document);
+    const cJSON *entries = is_etcd ? field(document, "kvs") : document;
+    if (cJSON_IsTrue(field(document, "more")))
+        return problem_set(r->why, "has only some of the keys; run etcdctl without --limit");
+    if (entries == NULL)
+        return !is_nonzero(field(document, "count")) ||
+               problem_set(r->why, "has only a count; run etcdctl without --count-only");
+    if (!cJSON_IsArray(entries))
+        return problem_set(r->why, "expected an array of keys, as etcdctl and consul write it");
+    for (const cJSON *entry = entries->child; entry != NULL; entry = entry->next)
+        if (!take_entry(r, entry, is_etcd))
+            return false;
+    return true;
+}
+
+static bool refuse_syntax(const char *text, const char *at, struct problem *why)
+{
+    size_t line = 1;
+    for (; text < at; text++)
+        line += *text == '\n';
+    return problem_set(why,
+                       "line %zu: the JSON is invalid or cut off; look for a trailing comma, a "
+                       "comment or other text",
+                       line);
+}
+
+static bool take_documents(struct reader *r, char *text)
+{
+    if (!jsonl_mark_nuls(text))
+        return problem_set(r->why, "\\u needs four hexadecimal digits");
+    const char *end = text + strlen(text);
+    for (const char *at = text; *(at += strspn(at, blanks)) != '\0';) {
+        cJSON *document = cJSON_ParseWithLengthOpts(at, (size_t)(end - at), &at, false);
+        bool ok = document != NULL ? take_document(r, document) : refuse_syntax(text, at, r->why);
+        cJSON_Delete(document);
+        if (!ok)
+            return false;
+    }
+    r->notes->lacks_values = r->is_etcd && !r->has_value;
+    return r->nodes->count > 0 ||
+           problem_set(r->why, "contains no keys; the result is empty, so check the prefix");
+}
+
+/* "a", "/a" and "a/" are one node. Each of them must have its content, or be an empty folder. */
+static bool merge(const struct nodes *keys, struct nodes *n, struct problem *why)
+{
+    for (size_t i = 0; i < keys->count;) {
+        const struct item *kept = &keys->items[i];
+        for (i++; i < keys->count && strcmp(keys->items[i].path, kept->path) == 0; i++) {
+            const struct item *other = &keys->items[i];
+            if (!kept->implied && !other->implied &&
+                !item_has_value(kept, other->value, other->length))
+                return problem_set(why, "entries %zu and %zu are both %s, with different values",
+                                   kept->line, other->line, kept->path);
+            if (kept->implied || (kept->ephemeral && !other->implied))
+                kept = other;
+        }
+        /* An ephemeral node has no children, so only its place remains. */
+        bool is_place =
+            kept->ephemeral && i < keys->count && nodes_within(keys->items[i].path, kept->path);
+        struct item *item = nodes_add(n, kept->path, kept->value, is_place ? 0 : kept->length);
+        item->ephemeral = kept->ephemeral && !is_place;
+        item->implied = kept->implied || is_place;
+    }
+    nodes_connect(n);
+    return true;
+}
+
+/* The first name decides for a document that is damaged. */
+static bool is_foreign(const char *text)
+{
+    text += strspn(text, blanks);
+    cJSON *first = cJSON_ParseWithOpts(text + (text[0] == '['), NULL, false);
+    bool is_ours = field(first, "path") != NULL,
+         is_theirs = text[0] == '[' || is_etcd_answer(first);
+    if (first == NULL && text[0] == '{')
+        is_theirs = strncmp(text + 1 + strspn(text + 1, blanks), "\"header\"", 8) == 0;
+    cJSON_Delete(first);
+    return is_theirs && !is_ours;
+}
+
+bool foreign_or_jsonl_parse(const char *data, size_t length, struct nodes *n,
+                            struct foreign_notes *notes, struct problem *why)
+{
+    *notes = (struct foreign_notes){0};
+    size_t text_length;
+    char *text = decode_lines(data, length, &text_length, why);
+    if (text == NULL)
+        return false;
+    if (!is_foreign(text)) {
+        free(text);
+        return jsonl_parse(data, length, n, why);
+    }
+    struct nodes keys = {0};
+    bool ok = take_documents(&(struct reader){.nodes = &keys, .notes = notes, .why = why}, text);
+    free(text);
+    nodes_sort(&keys);
+    ok = ok && merge(&keys, n, why);
+    nodes_release(&keys);
+    return ok;
+}

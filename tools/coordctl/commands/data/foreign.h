@@ -1,0 +1,22 @@
+/* foreign.h - reads the output of `etcdctl get -w json` and of `consul kv export`. Pure.
+ *
+ * etcd gives {"header":...,"kvs":[{"key":BASE64,"value":BASE64,"lease":N}],"more":BOOL,"count":N}
+ * and omits fields that are empty or zero. Consul gives [{"key":TEXT,"flags":N,"value":BASE64}].
+ * A file may have several such documents. */
+#ifndef COORDCTL_COMMANDS_DATA_FOREIGN_H
+#define COORDCTL_COMMANDS_DATA_FOREIGN_H
+
+#include "tools/common/problem.h"
+#include "tools/coordctl/commands/data/nodes.h"
+
+struct foreign_notes {
+    size_t leased;     /* keys that became ephemeral items */
+    size_t flagged;    /* keys whose flags were dropped */
+    bool lacks_values; /* etcd gave no value at all */
+};
+
+/* Like jsonl_parse, to which it leaves a file in neither format. */
+bool foreign_or_jsonl_parse(const char *data, size_t length, struct nodes *n,
+                            struct foreign_notes *notes, struct problem *why);
+
+#endif

@@ -1,0 +1,46 @@
+/* nodes.h - a flat list of nodes, from a cell or from a file. Pure. A zeroed struct is empty. */
+#ifndef COORDCTL_COMMANDS_DATA_NODES_H
+#define COORDCTL_COMMANDS_DATA_NODES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum { NODES_CONTENT_BYTES_MAX = 256 << 10 }; /* the cell refuses more */
+
+struct item {
+    char *path, *value; /* owned; a NUL follows the value */
+    size_t length;
+    size_t line;         /* in the file; 0 if it has none */
+    uint64_t generation; /* in the cell; 0 if it is unknown */
+    bool ephemeral;
+    bool implied; /* the file says that it exists, but gives no content */
+};
+
+struct nodes {
+    struct item *items; /* owned */
+    size_t count;
+};
+
+void nodes_release(struct nodes *n);
+/* Copies path and value. The item is valid until the next change. */
+struct item *nodes_add(struct nodes *n, const char *path, const void *value, size_t length);
+/* Tree order: a node, its descendants, then its next sibling. */
+int nodes_compare(const char *a, const char *b);
+void nodes_sort(struct nodes *n);
+/* Whether `path` is `top` or lies below it. */
+bool nodes_within(const char *path, const char *top);
+/* Returns how many there were. */
+size_t nodes_drop_ephemerals(struct nodes *n);
+bool item_has_value(const struct item *item, const void *value, size_t length);
+/* The new path of a node when its ancestor `from` becomes `to`. The caller frees it. */
+char *nodes_moved_path(const char *path, const char *from, const char *to);
+
+/* These need a sorted list that is not empty. */
+
+/* Adds implied nodes until the list is one subtree. Its top is then the first item. */
+void nodes_connect(struct nodes *n);
+/* Gives the top of a subtree a new path. */
+void nodes_move(struct nodes *n, const char *to);
+
+#endif

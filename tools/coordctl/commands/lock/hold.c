@@ -1,0 +1,306 @@
+/* hold.c - see hold.h. */
+#define _GNU_SOURCE
+#include "tools/coordctl/commands/lock/hold.h"
+
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "tools/common/memory.h"
+#include "tools/common/text.h"
+#include "tools/coordctl/cli/command.h"
+#include "tools/coordctl/cli/output.h"
+#include "tools/coordctl/cli/signals.h"
+
+enum {
+    SILENT_MS = 1000, /* of waiting in line; then a person is told for whom */
+    LOOK_MS_MAX = 2000,
+    REFUSAL_LOOK_MS_MAX = 500, /* then a refusal does not name the holder */
+};
+
+struct waiting {
+    const struct holding *holding;
+    int64_t timeout_ms;
+    coord_error error;
+    char detail[256]; /* the library keeps it per thread */
+    bool told;        /* to end, meanwhile */
+    atomic_bool done;
+};
+
+static void *wait_in_line(void *context)
+{
+    struct waiting *w = context;
+    w->error = w->holding->acquire(w->holding->self, w->timeout_ms);
+    snprintf(w->detail, sizeof(w->detail), "%s", coord_error_detail());
+    atomic_store(&w->done, true);
+    signals_wake();
+    return NULL;
+}
+
+/* A listing also has the locks of descendants. */
+static const coord_lock_info *lock_at(const coord_lock_listing *listing, const char *path)
+{
+    bool found = listing->count > 0 && strcmp(listing->locks[0].path, units_path_inside(path)) == 0;
+    return found ? &listing->locks[0] : NULL;
+}
+
+void hold_say_who_holds(const struct cell *cell, const char *path)
+{
+    coord_lock_listing *listing;
+    if (coord_locks(cell->session, path, NULL, 1, LOOK_MS_MAX, &listing) != COORD_OK)
+        return;
+    const coord_lock_info *lock = lock_at(listing, path);
+    const coord_kept *kept = coord_lock_info_kept(lock, 0);
+    char left[UNITS_TIME_BYTES];
+    if (lock != NULL && kept != NULL) {
+        units_format_span(lock->holders[0].lease_left_ms, left);
+        text_message("waiting for a lock that %s keeps for another %s%s%s", kept->principal, left,
+                     kept->note[0] != '\0' ? ": " : "", kept->note);
+    } else if (lock != NULL && lock->holders_count > 0)
+        text_message("waiting for session %" PRIu64 " (%s, pid %" PRIu32
+                     ") to release the lock; %zu in the queue",
+                     lock->holders[0].session, lock->holders[0].host, lock->holders[0].pid,
+                     lock->waiters_count);
+    else if (lock != NULL && lock->delay_left_ms > 0)
+        text_message("waiting for the lock delay of an expired session: %" PRIu64 " ms are left",
+                     lock->delay_left_ms);
+    coord_lock_listing_free(listing);
+}
+
+/* COORD_ERR_CANCELLED if we were told to end meanwhile; also if it was granted all the
+ * same, for what is told once must not be forgotten. */
+static coord_error acquire(struct cell *cell, struct waiting *w)
+{
+    pthread_t thread;
+    if (pthread_create(&thread, NULL, wait_in_line, w) != 0)
+        return COORD_ERR_INTERNAL;
+    bool silent = isatty(STDERR_FILENO);
+    while (!atomic_load(&w->done)) {
+        int64_t wait_ms = silent ? SILENT_MS : -1;
+        int taken = signals_wait(wait_ms);
+        w->told = signals_is_end(taken) || w->told;
+        if (silent && taken == 0 && !w->told && !atomic_load(&w->done))
+            hold_say_who_holds(cell, w->holding->path);
+        silent = silent && taken != 0;
+        if (w->told)
+            coord_session_interrupt(cell->session);
+    }
+    pthread_join(thread, NULL);
+    if (!w->told || w->error != COORD_OK)
+        return w->error;
+    (void)w->holding->release(w->holding->self, cell->deadline_ms);
+    return COORD_ERR_CANCELLED;
+}
+
+/* The log of a cron or CI job is read when 'locks' no longer shows the holder. */
+static int refuse_naming_holder(const struct cell *cell, const char *path, const char *how,
+                                const char *detail)
+{
+    char *why = memory_join(how, detail, ""); /* the next call overwrites the library's detail */
+    char when[UNITS_TIME_BYTES];
+    coord_lock_listing *listing = NULL;
+    coord_error error = coord_locks(cell->session, path, NULL, 1, REFUSAL_LOOK_MS_MAX, &listing);
+    const coord_lock_info *lock = error == COORD_OK ? lock_at(listing, path) : NULL;
+    const coord_kept *kept = coord_lock_info_kept(lock, 0);
+    if (kept != NULL) {
+        units_format_time(kept->until_ms, when);
+        text_message("%s: %s; kept by %s until %s%s%s", path, why, kept->principal, when,
+                     kept->note[0] != '\0' ? ": " : "", kept->note);
+    } else if (lock != NULL && lock->holders_count > 0) {
+        const coord_claim *c = &lock->holders[0];
+        units_format_time(c->since_ms, when);
+        text_message("%s: %s; held by session %" PRIu64 " (%s, pid %" PRIu32 ") since %s", path,
+                     why, c->session, c->host, c->pid, when);
+    } else {
+        text_message("%s: %s", path, why);
+    }
+    coord_lock_listing_free(listing);
+    free(why);
+    return EXIT_NOT_ACQUIRED;
+}
+
+int hold_not_acquired(const struct cell *cell, const char *path, coord_error error,
+                      const char *detail)
+{
+    switch (error) {
+    case COORD_ERR_CANCELLED:
+        text_message("%s: interrupted before the lock was acquired", path);
+        return EXIT_NOT_ACQUIRED;
+    case COORD_ERR_TIMEOUT:
+        return refuse_naming_holder(cell, path, "not acquired: ", detail);
+    case COORD_ERR_LOCK_HELD:
+        return refuse_naming_holder(cell, path, "not acquired, someone else holds it", "");
+    case COORD_ERR_EXPIRED:
+    case COORD_ERR_INSTANCE_GONE:
+    case COORD_ERR_THROTTLED:
+    case COORD_ERR_NOT_HELD: /* any more: taken by force before we had it */
+        text_message("%s: not acquired: %s", path, coord_error_text(error));
+        return EXIT_NOT_ACQUIRED;
+    default:
+        return cell_refused_with(cell, path, error, detail);
+    }
+}
+
+/* How long it is certainly ours, by CLOCK_BOOTTIME, and whether it was taken from us: by
+ * force, or the session was killed. */
+struct belief {
+    int64_t until_ms;
+    bool taken, killed;
+};
+
+static void look(const struct cell *cell, struct belief *b)
+{
+    if (b->taken)
+        return;
+    int64_t now_ms = signals_now_ms(); /* first: what is late is then on the safe side */
+    int64_t safe_ms = coord_session_safe_ms(cell->session);
+    if (safe_ms > 0) /* else that time has come, or the session is killed */
+        b->until_ms = now_ms + safe_ms;
+    b->killed = atomic_load(&cell->session_lost) && now_ms < b->until_ms;
+    b->taken = b->killed || atomic_load(&cell->lock_taken);
+}
+
+/* Printed only after the release: standard error may be a pipe that nobody reads. */
+struct report {
+    const char *lost;  /* the reason, or NULL */
+    int start_error;   /* an errno, or 0 */
+    char failure[256]; /* why no guardian was started */
+    bool uncontained;
+};
+
+static void print_report(const struct report *r, const struct arguments *a, const char *path)
+{
+    if (a->child != NULL && r->start_error != 0)
+        text_message("%s: %s", a->child[0], strerror(r->start_error));
+    if (a->child != NULL && r->failure[0] != '\0')
+        text_message("%s: %s", a->child[0], r->failure);
+    if (r->uncontained)
+        text_message("no PID namespace was available; the command ran without one");
+    if (r->lost != NULL)
+        text_message("%s: lost: %s", path, r->lost);
+}
+
+static int lost(const struct belief *b, struct report *report)
+{
+    report->lost = b->killed  ? "our session was killed"
+                   : b->taken ? "it was taken by force"
+                              : "the cell did not renew our lease in time";
+    return EXIT_LOST;
+}
+
+static void wake(void *context, const coord_result *result)
+{
+    (void)context, (void)result;
+    signals_wake();
+}
+
+/* The command's code, or EXIT_LOST. Its whole process group is dead when this returns. */
+static int keep_with_child(const struct cell *cell, const struct holding *h,
+                           const struct arguments *a, struct belief *b, struct report *report)
+{
+    coord_command_options options = COORD_COMMAND_OPTIONS_INIT;
+    options.contain = a->contain;
+    options.foreground = options.reaps = true;
+    options.ignores_sigchld = signals_was_ignored(SIGCHLD);
+    coord_command *command = NULL;
+    coord_error error = coord_command_start(h->lock(h->self), a->child, &options, &command);
+    if (error == COORD_OK)
+        error = coord_command_wait_async(command, COORD_FOREVER, wake, NULL);
+    if (error == COORD_ERR_NOT_HELD || error == COORD_ERR_JEOPARDY) {
+        look(cell, b);
+        b->taken = error == COORD_ERR_NOT_HELD;
+        return lost(b, report);
+    }
+    if (error != COORD_OK) {
+        snprintf(report->failure, sizeof(report->failure), "%s", coord_error_detail());
+        coord_command_close(command);
+        return EXIT_REFUSED;
+    }
+    coord_command_end end;
+    while (coord_command_wait(command, 0, &end) != COORD_OK)
+        coord_command_signal(command, signals_wait_to_forward(-1));
+    coord_command_close(command);
+    report->uncontained = end.uncontained;
+    report->start_error = end.start_error;
+    b->killed = end.cause == COORD_COMMAND_SESSION_KILLED;
+    b->taken = b->killed || end.cause == COORD_COMMAND_REVOKED;
+    return end.cause == COORD_COMMAND_EXITED ? end.code : lost(b, report);
+}
+
+void hold_print(const struct arguments *a, const char *path, const coord_lock *lock)
+{
+    if (a->format == OUTPUT_JSON) {
+        cJSON *object = cJSON_CreateObject();
+        json_add_text(object, "path", path);
+        json_add_text(object, "sequencer", coord_lock_sequencer(lock));
+        json_finish(object, true, stdout);
+    } else {
+        puts(coord_lock_sequencer(lock));
+    }
+}
+
+/* False if nobody can be told of it: who waits for the sequencer would wait for ever. */
+static bool announce(const struct arguments *a, const struct holding *h)
+{
+    signal(SIGPIPE, SIG_IGN); /* it would end us with the lock, which then stays for a lease */
+    hold_print(a, h->path, h->lock(h->self));
+    if (!output_flush())
+        return false;
+    if (isatty(STDERR_FILENO))
+        text_message("lock acquired; press Ctrl-C to release it");
+    return true;
+}
+
+static int keep_until_told(const struct cell *cell, struct belief *b, struct report *report)
+{
+    for (;;) {
+        look(cell, b);
+        int64_t left_ms = b->until_ms - signals_now_ms();
+        if (left_ms <= 0 || b->taken)
+            return lost(b, report);
+        if (signals_is_end(signals_wait(left_ms)))
+            return EXIT_DONE;
+    }
+}
+
+/* Whatever this comes to, the session's end releases it too. */
+static void let_go(struct cell *cell, const struct holding *h, const struct belief *b, int code)
+{
+    bool late = code == EXIT_LOST && !b->taken;
+    (void)h->release(h->self, late || b->killed ? 0 : cell->deadline_ms);
+    if (b->killed)
+        cell_end_killed(cell);
+}
+
+int hold_acquire(struct cell *cell, const struct arguments *a, const struct holding *holding)
+{
+    struct waiting w = {.holding = holding, .timeout_ms = a->try_once ? 0 : a->wait_ms};
+    atomic_init(&w.done, false);
+    w.error = acquire(cell, &w);
+    if (w.error != COORD_OK)
+        return hold_not_acquired(cell, holding->path, w.error, w.detail);
+    return EXIT_DONE;
+}
+
+int hold_run(struct cell *cell, const struct arguments *a, const struct holding *holding)
+{
+    int code = hold_acquire(cell, a, holding);
+    if (code != EXIT_DONE)
+        return code;
+
+    struct belief belief = {.until_ms = 0};
+    struct report report = {.lost = NULL};
+    look(cell, &belief);
+    if (a->child != NULL) {
+        code = keep_with_child(cell, holding, a, &belief, &report);
+    } else {
+        /* If not announced: main says why we end with an error. */
+        code = announce(a, holding) ? keep_until_told(cell, &belief, &report) : EXIT_DONE;
+    }
+    let_go(cell, holding, &belief, code);
+    print_report(&report, a, holding->path);
+    return code;
+}

@@ -1,0 +1,207 @@
+/* locks.c - locks, check, session ls: who holds what. */
+#include "tools/coordctl/commands/lock/locks.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/common/memory.h"
+#include "tools/common/text.h"
+#include "tools/common/units.h"
+#include "tools/coordctl/cli/command.h"
+
+/* ---- locks ---- */
+
+void locks_print_holder(const char *path, const char *how, const coord_claim *c)
+{
+    text_line("%s  %s  session %" PRIu64 " (%s, pid %" PRIu32 "), %s, generation %" PRIu64, path,
+              how, c->session, c->host, c->pid, mode_word(c), c->generation);
+}
+
+static void kept_note(struct table *t, const coord_kept *kept)
+{
+    char until[UNITS_TIME_BYTES];
+    units_format_time(kept->until_ms, until);
+    table_add(t, "kept by %s until %s%s%s", kept->principal, until,
+              kept->note[0] != '\0' ? ": " : "", kept->note);
+}
+
+static void add_lease(struct table *t, uint64_t ms)
+{
+    char text[UNITS_TIME_BYTES];
+    units_format_lease(ms, text);
+    table_add(t, "%s", text);
+}
+
+static void claims_table(struct table *t, const coord_lock_info *lock, bool holding)
+{
+    const coord_claim *claims = holding ? lock->holders : lock->waiters;
+    size_t count = holding ? lock->holders_count : lock->waiters_count;
+    for (size_t i = 0; i < count; i++) {
+        const coord_claim *c = &claims[i];
+        char since[UNITS_TIME_BYTES];
+        units_format_time(c->since_ms, since);
+        table_add(t, "%s", lock->path);
+        table_add(t, "%s", holding ? "holds" : "waits");
+        table_add(t, "%s", mode_word(c));
+        table_add(t, "%s", since);
+        table_add(t, "%s", c->host);
+        table_add(t, "%" PRIu32, c->pid);
+        add_lease(t, c->lease_left_ms);
+        table_add(t, "%" PRIu64, c->session);
+        table_add_number(t, c->generation, holding);
+        const coord_kept *kept = holding ? coord_lock_info_kept(lock, i) : NULL;
+        if (kept != NULL)
+            kept_note(t, kept);
+        else
+            table_add(t, "%s", c->revoking ? "revoking" : "");
+    }
+}
+
+/* Nobody has it, and yet it is not to be had. */
+static void delay_table(struct table *t, const coord_lock_info *lock)
+{
+    enum { EMPTY_COUNT = 7 };
+    if (lock->delay_left_ms == 0)
+        return;
+    table_add(t, "%s", lock->path);
+    table_add(t, "delayed");
+    for (int i = 0; i < EMPTY_COUNT; i++)
+        table_add(t, "-");
+    table_add(t, "for %" PRIu64 "ms", lock->delay_left_ms);
+}
+
+static void add_lock(struct table *t, cJSON *array, const coord_lock_info *lock)
+{
+    claims_table(t, lock, true);
+    delay_table(t, lock);
+    claims_table(t, lock, false);
+    locks_add_json(array, lock);
+}
+
+int locks_show(struct cell *cell, const struct arguments *a)
+{
+    if (a->data.tree)
+        return locks_tree(cell, a);
+    static const char *const titles[] = {"PATH", "CLAIM", "MODE",    "SINCE",      "HOST",
+                                         "PID",  "LEASE", "SESSION", "GENERATION", "NOTE"};
+    const char *path = a->operands_count > 0 ? a->operands[0] : "/";
+    int code = cell_need_session_or_none(cell);
+    if (code != EXIT_DONE)
+        return code;
+    struct table t;
+    table_begin(&t, titles, sizeof(titles) / sizeof(titles[0]));
+    cJSON *array = cJSON_CreateArray();
+    char *after = NULL;
+    for (bool more = true; more && code == EXIT_DONE;) {
+        coord_lock_listing *page;
+        coord_error error = coord_locks(cell->session, path, after, 0, a->deadline_ms, &page);
+        if (error != COORD_OK) {
+            code = cell_refused(cell, path, error);
+            break;
+        }
+        for (size_t i = 0; i < page->count; i++)
+            add_lock(&t, array, &page->locks[i]);
+        if (page->claims_omitted > 0)
+            text_message("%s: the listing omits %" PRIu64 " of the holders and waiters", path,
+                         page->claims_omitted);
+        more = page->more && page->count > 0;
+        free(after);
+        after = more ? memory_join(page->locks[page->count - 1].path, "", "") : NULL;
+        coord_lock_listing_free(page);
+    }
+    free(after);
+    if (code == EXIT_DONE && a->format == OUTPUT_JSON) {
+        cJSON *object = cJSON_CreateObject();
+        json_add_text(object, "path", path);
+        cJSON_AddItemToObject(object, "locks", array);
+        array = NULL;
+        json_finish(object, false, stdout);
+    } else if (code == EXIT_DONE) {
+        table_print(&t, stdout);
+    }
+    cJSON_Delete(array);
+    table_release(&t);
+    return code;
+}
+
+/* ---- check ---- */
+
+int locks_check(struct cell *cell, const struct arguments *a)
+{
+    int code = cell_need_session_or_none(cell);
+    if (code != EXIT_DONE)
+        return code;
+    coord_error error = coord_check_sequencer(cell->session, a->operands[0], a->deadline_ms);
+    if (error != COORD_OK && error != COORD_ERR_STALE_SEQUENCER)
+        return cell_refused(cell, a->operands[0], error);
+    bool held = error == COORD_OK;
+    if (a->format == OUTPUT_JSON) {
+        cJSON *object = cJSON_CreateObject();
+        json_add_text(object, "sequencer", a->operands[0]);
+        json_add_bool(object, "held", held);
+        json_finish(object, false, stdout);
+    } else if (held) {
+        puts("held");
+    }
+    return held ? EXIT_DONE : cell_refused(cell, a->operands[0], error);
+}
+
+/* ---- session ---- */
+
+/* own: it is the session through which we ask. */
+static void add_session(struct table *t, cJSON *array, const coord_session_info *s, bool own)
+{
+    char opened[UNITS_TIME_BYTES];
+    units_format_time(s->opened_ms, opened);
+    table_add(t, "%" PRIu64, s->session);
+    table_add(t, "%s", s->host);
+    table_add(t, "%" PRIu32, s->pid);
+    table_add(t, "%s", opened);
+    add_lease(t, s->ttl_ms);
+    add_lease(t, s->lease_left_ms);
+    table_add(t, "%" PRIu32, s->locks_count);
+    table_add(t, "%" PRIu32, s->waits_count);
+    table_add(t, "%" PRIu32, s->ephemerals_count);
+    table_add(t, "%s", s->principal);
+    table_add(t, "%s", s->killed ? "killed" : s->kept ? "kept lock" : own ? "this command" : "");
+    sessions_add_json(array, s, own);
+}
+
+int locks_sessions(struct cell *cell, const struct arguments *a)
+{
+    static const char *const titles[] = {"SESSION",    "HOST",      "PID",   "OPENED",
+                                         "TTL",        "LEASE",     "LOCKS", "WAITS",
+                                         "EPHEMERALS", "PRINCIPAL", "NOTE"};
+    int code = cell_need_session_or_none(cell);
+    if (code != EXIT_DONE)
+        return code;
+    struct table t;
+    table_begin(&t, titles, sizeof(titles) / sizeof(titles[0]));
+    cJSON *array = cJSON_CreateArray();
+    uint64_t after = 0, own = coord_session_id(cell->session);
+    for (bool more = true; more && code == EXIT_DONE;) {
+        coord_session_listing *page;
+        coord_error error = coord_sessions(cell->session, after, 0, a->deadline_ms, &page);
+        if (error != COORD_OK) {
+            code = cell_refused(cell, "", error);
+            break;
+        }
+        for (size_t i = 0; i < page->count; i++)
+            add_session(&t, array, &page->sessions[i], page->sessions[i].session == own);
+        more = page->more && page->count > 0;
+        after = more ? page->sessions[page->count - 1].session : 0;
+        coord_session_listing_free(page);
+    }
+    if (code == EXIT_DONE && a->format == OUTPUT_JSON) {
+        cJSON *object = cJSON_CreateObject();
+        cJSON_AddItemToObject(object, "sessions", array);
+        array = NULL;
+        json_finish(object, false, stdout);
+    } else if (code == EXIT_DONE) {
+        table_print(&t, stdout);
+    }
+    cJSON_Delete(array);
+    table_release(&t);
+    return code;
+}

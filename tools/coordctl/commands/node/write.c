@@ -1,0 +1,296 @@
+/* write.c - put, create, mkdir, rm. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "tools/common/memory.h"
+#include "tools/common/text.h"
+#include "tools/coordctl/cli/command.h"
+#include "tools/coordctl/cli/input.h"
+#include "tools/coordctl/cli/output.h"
+#include "tools/coordctl/cli/signals.h"
+
+/* More than any cell allows, so that a longer input is not read to its end. */
+enum {
+    CONTENT_BYTES_TAKEN = 256 * 1024, /* by a cell, as servers are built */
+    CONTENT_BYTES_MAX = 1024 * 1024,  /* by any; what is longer is not even read */
+    READ_BYTES = 64 * 1024,
+};
+
+/* All of standard input, to be freed; NULL and a message if it cannot be had. */
+static char *read_input(size_t *ret_length)
+{
+    char *content = NULL;
+    size_t length = 0;
+    if (isatty(STDIN_FILENO))
+        text_message("reading the value from the terminal; finish with Ctrl-D");
+    for (;;) {
+        content = memory_resize(content, length + READ_BYTES, 1);
+        size_t got = fread(content + length, 1, READ_BYTES, stdin);
+        length += got;
+        if (length > CONTENT_BYTES_MAX) {
+            text_message("standard input: more than %d bytes; the limit is %d", CONTENT_BYTES_MAX,
+                         CONTENT_BYTES_TAKEN);
+            break;
+        }
+        if (got > 0 && !feof(stdin) && !ferror(stdin)) /* a terminal can be read past its end */
+            continue;
+        if (ferror(stdin)) {
+            text_message("standard input: %s",
+                         errno == EINTR ? "interrupted" : "cannot be read; give a VALUE or < FILE");
+            break;
+        }
+        if (input_is_cut(content, length))
+            break;
+        *ret_length = length;
+        return content;
+    }
+    free(content);
+    return NULL;
+}
+
+/* Standard input is empty under cron. If a word after PATH may have been meant as the value, the
+ * command is refused instead of emptying the node. */
+static char *read_value(const struct arguments *a, size_t *ret_length)
+{
+    char *content = read_input(ret_length);
+    if (content == NULL || *ret_length > 0 || a->instead == NULL)
+        return content;
+    text_message("%s: standard input is empty, and '%s' was not taken as the value; pipe such a "
+                 "value in%s, and write an empty value as ''",
+                 a->operands[0], a->instead,
+                 strcmp(a->instead, "-") == 0 ? "" : " or write it after --");
+    free(content);
+    return NULL;
+}
+
+/* The second operand, or standard input for "-"; without one, `otherwise` or,
+ * where that is NULL, standard input. To be freed; NULL after a message. */
+static char *content_of(const struct arguments *a, const char *otherwise, size_t *ret_length)
+{
+    const char *text = a->operands_count > 1 ? a->operands[1] : otherwise;
+    if (text == NULL || strcmp(text, "-") == 0)
+        return read_value(a, ret_length);
+    *ret_length = strlen(text);
+    return memory_join(text, "", "");
+}
+
+static int refused(const struct cell *cell, const struct arguments *a, const char *path,
+                   size_t length, coord_error error)
+{
+    char detail[96];
+    if (error == COORD_ERR_NO_NODE && !a->parents && strstr(coord_error_detail(), "parent") != NULL)
+        return cell_refused_with(cell, path, error, "no such parent; -p creates it");
+    if (error != COORD_ERR_TOO_LARGE || length <= CONTENT_BYTES_TAKEN)
+        return cell_refused_write(cell, path, path, error);
+    snprintf(detail, sizeof(detail), "the content has %zu bytes; the limit is %d", length,
+             CONTENT_BYTES_TAKEN);
+    return cell_refused_with(cell, path, error, detail);
+}
+
+static void report(const struct arguments *a, const char *path, const coord_stat *stat)
+{
+    if (a->format == OUTPUT_JSON) {
+        cJSON *object = cJSON_CreateObject();
+        json_add_text(object, "path", path);
+        json_add_stat(object, stat);
+        json_finish(object, a->ephemeral, stdout);
+    } else if (a->format == OUTPUT_TABLE) {
+        text_line("%s  generation %" PRIu64, path, stat->content_generation);
+    } else if (a->sequential) {
+        puts(path);
+    } else { /* for --if-gen of the next write */
+        printf("%" PRIu64 "\n", stat->content_generation);
+    }
+}
+
+int node_put(struct cell *cell, const struct arguments *a)
+{
+    const char *path = a->operands[0];
+    size_t length;
+    char *content = content_of(a, NULL, &length);
+    if (content == NULL)
+        return EXIT_REFUSED;
+    int code = cell_need_session(cell);
+    if (code == EXIT_DONE) {
+        coord_write_options options = COORD_WRITE_OPTIONS_INIT;
+        options.if_content_generation = a->if_generation;
+        options.if_sequencer = a->if_sequencer;
+        /* A node that is not there has no generation that could be met. */
+        options.flags = a->if_generation == 0 ? COORD_CREATE : 0;
+        options.flags |= a->parents ? COORD_PARENTS : 0;
+        coord_stat stat;
+        coord_error error =
+            coord_set(cell->session, path, content, length, &options, a->deadline_ms, &stat);
+        if (error == COORD_OK)
+            report(a, path, &stat);
+        else
+            code = refused(cell, a, path, length, error);
+    }
+    free(content);
+    return code;
+}
+
+/* *ret_path is the whole name of what was made, to be freed with coord_free; NULL: as
+ * it was given. */
+static coord_error create(struct cell *cell, const struct arguments *a, const char *content,
+                          size_t length, coord_stat *ret_stat, char **ret_path)
+{
+    coord_write_options options = COORD_WRITE_OPTIONS_INIT;
+    options.if_sequencer = a->if_sequencer;
+    options.flags = (a->ephemeral ? COORD_EPHEMERAL : 0) | (a->parents ? COORD_PARENTS : 0);
+    *ret_path = NULL;
+    if (a->sequential)
+        return coord_create_sequential(cell->session, a->operands[0], content, length, &options,
+                                       a->deadline_ms, ret_stat, ret_path);
+    return coord_create(cell->session, a->operands[0], content, length, &options, a->deadline_ms,
+                        ret_stat);
+}
+
+/* An ephemeral node lives as long as its session, so we stay; unless nobody can be told of
+ * it, which main says. */
+static int stay(const struct cell *cell, const char *path)
+{
+    signal(SIGPIPE, SIG_IGN); /* it would end us, and leave the node for a lease */
+    if (!output_flush())
+        return EXIT_DONE;
+    for (;;) {
+        if (signals_is_end(signals_wait(-1)))
+            return EXIT_DONE;
+        if (atomic_load(&cell->session_lost)) {
+            text_message("%s: lost: the session expired", path);
+            return EXIT_LOST;
+        }
+    }
+}
+
+int node_create(struct cell *cell, const struct arguments *a)
+{
+    if (a->instead != NULL && strcmp(a->instead, "--") == 0) {
+        text_message("create: VALUE is missing after --");
+        return EXIT_USAGE;
+    }
+    size_t length;
+    char *content = content_of(a, "", &length);
+    if (content == NULL)
+        return EXIT_REFUSED;
+    bool stays = a->ephemeral && !cell->in_shell;
+    if (stays)
+        signals_hold();
+    int code = cell_need_session(cell);
+    if (code == EXIT_DONE) {
+        coord_stat stat;
+        char *made;
+        coord_error error = create(cell, a, content, length, &stat, &made);
+        const char *path = made != NULL ? made : a->operands[0];
+        if (error == COORD_OK)
+            report(a, path, &stat);
+        code = error == COORD_OK ? EXIT_DONE : refused(cell, a, path, length, error);
+        if (error == COORD_OK && stays)
+            code = stay(cell, path);
+        coord_free(made);
+    }
+    free(content);
+    return code;
+}
+
+int node_make_directory(struct cell *cell, const struct arguments *a)
+{
+    const char *path = a->operands[0];
+    int code = cell_need_session(cell);
+    if (code != EXIT_DONE)
+        return code;
+    coord_stat stat;
+    char *none;
+    coord_error error = create(cell, a, "", 0, &stat, &none);
+    if (error == COORD_ERR_NODE_EXISTS && a->parents)
+        error = coord_stat_get(cell->session, path, a->deadline_ms, &stat);
+    if (error != COORD_OK)
+        return refused(cell, a, path, 0, error);
+    if (a->format == OUTPUT_JSON)
+        report(a, path, &stat);
+    return EXIT_DONE;
+}
+
+/* ---- rm ---- */
+
+/* Listings omit unreadable children. One empty listing of a node that had children may be a race;
+ * after this many in a row, rm gives up. */
+enum { EMPTY_LISTINGS_MAX = 16 };
+
+/* Paths still to be deleted. A node whose children have been pushed is met again
+ * after them. */
+struct removal {
+    struct cell *cell;
+    const struct arguments *a;
+    char **paths; /* owned, and each of them; a stack */
+    size_t count, capacity;
+};
+
+static void push(struct removal *r, char *path)
+{
+    if (r->count == r->capacity) {
+        r->capacity = r->capacity > 0 ? 2 * r->capacity : 16;
+        r->paths = memory_resize(r->paths, r->capacity, sizeof(*r->paths));
+    }
+    r->paths[r->count++] = path;
+}
+
+static coord_error push_children(struct removal *r, const char *path)
+{
+    /* One page at a time: when these are gone the node is met again. */
+    coord_listing *page;
+    coord_error error = coord_list(r->cell->session, path, NULL, 0, r->a->deadline_ms, &page);
+    if (error != COORD_OK) /* if it has just been deleted, the next attempt finds that out */
+        return error == COORD_ERR_NO_NODE ? COORD_OK : error;
+    for (size_t i = 0; i < page->count; i++)
+        push(r, memory_join(path, strcmp(path, "/") == 0 ? "" : "/", page->entries[i].name));
+    coord_listing_free(page);
+    return COORD_OK;
+}
+
+static int remove_all(struct removal *r)
+{
+    int empty_listings = 0;
+    while (r->count > 0) {
+        size_t top = r->count - 1;
+        bool is_first = top == 0;
+        char *path = r->paths[top];
+        coord_write_options options = COORD_WRITE_OPTIONS_INIT;
+        options.if_content_generation = is_first ? r->a->if_generation : 0;
+        coord_error error = coord_delete(r->cell->session, path, &options, r->a->deadline_ms);
+        if (error == COORD_ERR_NOT_EMPTY && r->a->recursive) {
+            error = push_children(r, path);
+        } else if (error == COORD_OK || (error == COORD_ERR_NO_NODE && !is_first)) {
+            error = COORD_OK; /* below the first, it may have been somebody else's doing */
+            r->count--;
+            free(path);
+        }
+        empty_listings = error == COORD_OK && r->count == top + 1 ? empty_listings + 1 : 0;
+        if (empty_listings == EMPTY_LISTINGS_MAX)
+            return cell_refused_with(r->cell, r->paths[top], COORD_ERR_NOT_EMPTY,
+                                     "the node has children that you may not read");
+        if (error == COORD_ERR_NOT_EMPTY)
+            return cell_refused_with(r->cell, path, error,
+                                     "the node has children; -r deletes them too");
+        if (error != COORD_OK)
+            return cell_refused_write(r->cell, path, path, error);
+    }
+    return EXIT_DONE;
+}
+
+int node_remove(struct cell *cell, const struct arguments *a)
+{
+    int code = cell_need_session(cell);
+    if (code != EXIT_DONE)
+        return code;
+    struct removal r = {.cell = cell, .a = a};
+    push(&r, memory_join(a->operands[0], "", ""));
+    code = remove_all(&r);
+    while (r.count > 0)
+        free(r.paths[--r.count]);
+    free(r.paths);
+    return code;
+}

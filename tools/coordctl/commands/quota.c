@@ -1,0 +1,246 @@
+/* quota.c - quota set, get, ls and rm. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "tools/common/text.h"
+#include "tools/coordctl/cli/command.h"
+#include "tools/coordctl/cli/output.h"
+
+enum { KINDS = COORD_QUOTA_LISTS + 1 };
+static const char *const kind_names[KINDS] = {"nodes",       "bytes", "sessions", "watches", "rate",
+                                              "connections", "waits", "memory",   "lists"};
+
+static const struct unit {
+    const char *name;
+    uint64_t bytes;
+} units[] = {
+    {"TiB", UINT64_C(1) << 40}, {"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}, {"", 1}};
+
+static const char *path_of(const struct arguments *a)
+{
+    return a->who == NULL && a->operands_count > 0 ? a->operands[0] : NULL;
+}
+
+static const char *subject_of(const struct arguments *a)
+{
+    if (a->who != NULL)
+        return a->who;
+    return a->operands_count > 0 ? a->operands[0] : "quota ls";
+}
+
+static bool has_one_subject(const struct arguments *a, const char *command)
+{
+    if ((a->who != NULL) != (a->operands_count > 0))
+        return true;
+    text_message("%s: give either PATH or --who", command);
+    return false;
+}
+
+static bool fits_subject(const struct arguments *a, uint32_t kind)
+{
+    return (kind <= COORD_QUOTA_BYTES || kind == COORD_QUOTA_LISTS) == (a->who == NULL);
+}
+
+static bool is_size(uint32_t kind)
+{
+    return kind == COORD_QUOTA_BYTES || kind == COORD_QUOTA_MEMORY;
+}
+
+/* ---- output ---- */
+
+/* Each principal that matches a pattern has its own usage. */
+static bool has_usage(const struct arguments *a, const coord_quota *q)
+{
+    const char *who = a->who != NULL ? a->who : q->who;
+    return who == NULL ||
+           (strchr(who, '*') == NULL && strcmp(who, "known") != 0 && strcmp(who, "anyone") != 0);
+}
+
+/* NULL if it has no row. Few subtrees have lists of their own, so these are shown only if limited.
+ */
+static const coord_quota_limit *row_of(const coord_quota *q, uint32_t kind)
+{
+    const coord_quota_limit *l = coord_quota_limit_of(q, kind);
+    return l != NULL && kind == COORD_QUOTA_LISTS && l->limit == COORD_QUOTA_NONE ? NULL : l;
+}
+
+static void print_json(const struct arguments *a, const coord_quota_listing *listing)
+{
+    cJSON *object = cJSON_CreateObject(), *array = cJSON_AddArrayToObject(object, "quotas");
+    for (const coord_quota *q = listing->quotas; q < listing->quotas + listing->count; q++) {
+        cJSON *item = cJSON_CreateObject();
+        json_add_text(item, q->who != NULL ? "who" : "path", q->who != NULL ? q->who : q->path);
+        cJSON *limits = cJSON_AddObjectToObject(item, "limits");
+        cJSON *used = cJSON_AddObjectToObject(item, "used");
+        for (uint32_t kind = 0; kind < KINDS; kind++) {
+            const coord_quota_limit *l = row_of(q, kind);
+            if (l == NULL)
+                continue;
+            if (l->limit != COORD_QUOTA_NONE)
+                json_add_u64(limits, kind_names[l->kind], l->limit);
+            if (has_usage(a, q))
+                json_add_u64(used, kind_names[l->kind], l->used);
+        }
+        cJSON_AddItemToArray(array, item);
+    }
+    json_add_u64(object, "revision", listing->revision);
+    json_finish(object, false, stdout);
+}
+
+static void add_limit(struct table *t, const coord_quota_limit *l, bool with_unit)
+{
+    const struct unit *unit = units;
+    while (unit->bytes > 1 && !(with_unit && l->limit > 0 && l->limit % unit->bytes == 0))
+        unit++;
+    if (l->limit == COORD_QUOTA_NONE)
+        table_add(t, "none");
+    else
+        table_add(t, "%" PRIu64 "%s", l->limit / unit->bytes, unit->name);
+}
+
+static void print_table(const struct arguments *a, const coord_quota_listing *listing)
+{
+    static const char *const titles[] = {"QUOTA", "RESOURCE", "USED", "LIMIT"};
+    struct table t;
+    if (a->format == OUTPUT_RAW)
+        table_init(&t, sizeof titles / sizeof titles[0]);
+    else
+        table_begin(&t, titles, sizeof titles / sizeof titles[0]);
+    for (const coord_quota *q = listing->quotas; q < listing->quotas + listing->count; q++) {
+        for (uint32_t kind = 0; kind < KINDS; kind++) {
+            const coord_quota_limit *l = row_of(q, kind);
+            if (l == NULL)
+                continue;
+            table_add(&t, "%s", q->who != NULL ? q->who : q->path);
+            table_add(&t, "%s", kind_names[l->kind]);
+            table_add_number(&t, l->used, has_usage(a, q));
+            add_limit(&t, l, is_size(l->kind) && a->format != OUTPUT_RAW);
+        }
+    }
+    table_print(&t, stdout);
+    table_release(&t);
+}
+
+static int fetch(struct cell *cell, const struct arguments *a, coord_quota_listing **ret)
+{
+    *ret = NULL;
+    int code = cell_need_session_or_none(cell);
+    if (code != EXIT_DONE)
+        return code;
+    coord_error error = coord_quotas(cell->session, path_of(a), a->who, a->deadline_ms, ret);
+    return error == COORD_OK ? EXIT_DONE : cell_refused(cell, subject_of(a), error);
+}
+
+int quota_list(struct cell *cell, const struct arguments *a)
+{
+    coord_quota_listing *listing;
+    int code = fetch(cell, a, &listing);
+    if (code != EXIT_DONE)
+        return code;
+    if (a->format == OUTPUT_JSON)
+        print_json(a, listing);
+    else if (listing->count > 0)
+        print_table(a, listing);
+    else if (a->format == OUTPUT_TABLE)
+        text_line("no quota");
+    coord_quota_listing_free(listing);
+    return EXIT_DONE;
+}
+
+int quota_get(struct cell *cell, const struct arguments *a)
+{
+    return has_one_subject(a, "quota get") ? quota_list(cell, a) : EXIT_USAGE;
+}
+
+/* ---- changes ---- */
+
+static bool parse_amount(const char *text, bool with_unit, uint64_t *ret)
+{
+    *ret = COORD_QUOTA_NONE;
+    if (strcmp(text, "none") == 0)
+        return true;
+    return with_unit ? units_parse_size(text, ret)
+                     : units_parse_u64(text, ret) && *ret != COORD_QUOTA_NONE;
+}
+
+/* Returns what is wrong with NAME=VALUE, or NULL. */
+static const char *parse_limit(const struct arguments *a, const char *text, uint32_t *given,
+                               coord_quota_limit *ret)
+{
+    for (uint32_t kind = 0; kind < KINDS; kind++) {
+        size_t length = strlen(kind_names[kind]);
+        if (!fits_subject(a, kind) || strncmp(text, kind_names[kind], length) != 0 ||
+            text[length] != '=')
+            continue;
+        if ((*given >> kind & 1) != 0)
+            return "this limit is given twice";
+        *given |= 1u << kind;
+        ret->kind = kind;
+        if (!parse_amount(text + length + 1, is_size(kind), &ret->limit))
+            return is_size(kind) ? "expected a size such as 4096 or 64MiB, or none"
+                                 : "expected a whole number, or none";
+        return kind == COORD_QUOTA_RATE && ret->limit == 0 ? "expected at least 1, or none" : NULL;
+    }
+    return a->who == NULL ? "a path takes nodes=N, bytes=SIZE and lists=N; other limits need --who"
+                          : "--who takes sessions=N, watches=N, rate=N, connections=N, waits=N and "
+                            "memory=SIZE";
+}
+
+static int change(struct cell *cell, const struct arguments *a, const coord_quota_limit *limits,
+                  size_t count)
+{
+    int code = cell_need_session_or_none(cell);
+    if (code != EXIT_DONE)
+        return code;
+    coord_error error =
+        coord_quota_set(cell->session, path_of(a), a->who, limits, count, a->deadline_ms);
+    if (error == COORD_ERR_NO_NODE) {
+        text_message("%s: no such quota", subject_of(a));
+        return EXIT_REFUSED;
+    }
+    if (error != COORD_OK)
+        return cell_refused(cell, subject_of(a), error);
+    return a->format == OUTPUT_JSON ? quota_list(cell, a) : EXIT_DONE;
+}
+
+int quota_set(struct cell *cell, const struct arguments *a)
+{
+    coord_quota_limit limits[ARGUMENTS_OPERANDS_MAX] = {0};
+    uint32_t count = 0, given = 0;
+    for (uint32_t i = a->who == NULL; i < a->operands_count; i++) {
+        const char *why = parse_limit(a, a->operands[i], &given, &limits[count++]);
+        if (why != NULL) {
+            text_message("quota set: '%.64s': %s", a->operands[i], why);
+            return EXIT_USAGE;
+        }
+    }
+    if (count > 0)
+        return change(cell, a, limits, count);
+    text_message("quota set: give PATH or --who, and a limit such as nodes=10000");
+    return EXIT_USAGE;
+}
+
+static bool has_limit(const coord_quota_listing *listing, uint32_t kind)
+{
+    const coord_quota_limit *l =
+        listing->count == 0 ? NULL
+                            : coord_quota_limit_of(&listing->quotas[listing->count - 1], kind);
+    return l != NULL && l->limit != COORD_QUOTA_NONE;
+}
+
+/* A cell below feature level 4 refuses the later kinds, so these are named only if they are set. */
+int quota_remove(struct cell *cell, const struct arguments *a)
+{
+    coord_quota_limit limits[KINDS];
+    coord_quota_listing *listing;
+    size_t count = 0;
+    int code = has_one_subject(a, "quota rm") ? fetch(cell, a, &listing) : EXIT_USAGE;
+    if (code != EXIT_DONE)
+        return code;
+    for (uint32_t kind = 0; kind < KINDS; kind++) {
+        if (fits_subject(a, kind) && (kind <= COORD_QUOTA_RATE || has_limit(listing, kind)))
+            limits[count++] = (coord_quota_limit){.kind = kind, .limit = COORD_QUOTA_NONE};
+    }
+    coord_quota_listing_free(listing);
+    return change(cell, a, limits, count);
+}
