@@ -10,6 +10,7 @@ struct line {
     char text[LINE_BYTES_MAX];
     char *argv[WORDS_MAX + 1];
     int argc;
+    const struct command *command;
 };
 
 /* Words apart by single spaces; the struct must outlive what was parsed. */
@@ -40,6 +41,7 @@ static bool parse_why(struct line *l, const char *text, struct arguments *a,
     if (good) {
         const struct command *c = command_find(l->argc - at, l->argv + at, &words);
         CU_ASSERT_PTR_NOT_NULL_FATAL(c);
+        l->command = c;
         at += words - 1;
         good = arguments_parse(a, &c->form, l->argc - at, l->argv + at, why);
     }
@@ -51,6 +53,18 @@ static bool parse(struct line *l, const char *text, struct arguments *a)
 {
     char why[ARGUMENTS_WHY_BYTES];
     return parse_why(l, text, a, why);
+}
+
+/* An option of the line's command. */
+static const struct option_row *row(const struct line *l, const char *name)
+{
+    const struct option_row *found;
+    size_t i = 0;
+    while ((found = arguments_option(&l->command->form, i++)) != NULL &&
+           strcmp(found->name, name) != 0)
+        continue;
+    CU_ASSERT_PTR_NOT_NULL_FATAL(found);
+    return found;
 }
 
 static void test_arguments__global_options_stand_before_and_behind_the_command(void)
@@ -71,7 +85,7 @@ static void test_arguments__defaults_stay_where_nothing_is_said(void)
     CU_ASSERT_TRUE(parse(&l, "coordctl lock /a", &a));
     CU_ASSERT_EQUAL(a.deadline_ms, ARGUMENTS_DEADLINE_MS_DEFAULT);
     CU_ASSERT_EQUAL(a.ttl_ms, ARGUMENTS_TTL_MS_DEFAULT);
-    CU_ASSERT_EQUAL(a.wait_ms, -1);
+    CU_ASSERT_EQUAL(option_ms(&a, row(&l, "wait")), -1);
     CU_ASSERT_EQUAL(a.format, OUTPUT_TABLE);
     CU_ASSERT_PTR_NULL(a.endpoints);
     CU_ASSERT_PTR_NULL(a.child);
@@ -82,7 +96,7 @@ static void test_arguments__nothing_behind_the_dashes_is_ours(void)
     struct line l;
     struct arguments a;
     CU_ASSERT_TRUE(parse(&l, "coordctl lock --wait 5s /a -- sh -c -o --help", &a));
-    CU_ASSERT_EQUAL(a.wait_ms, 5000);
+    CU_ASSERT_EQUAL(option_ms(&a, row(&l, "wait")), 5000);
     CU_ASSERT_FALSE(a.help);
     CU_ASSERT_STRING_EQUAL(a.operands[0], "/a");
     CU_ASSERT_PTR_NOT_NULL(a.child);
@@ -98,13 +112,13 @@ static void test_arguments__a_value_may_look_like_an_option(void)
     struct line l;
     struct arguments a;
     CU_ASSERT_TRUE(parse(&l, "coordctl put --parents /a -- -5", &a));
-    CU_ASSERT_TRUE(a.parents);
+    CU_ASSERT_TRUE(option_is_set(&a, row(&l, "parents")));
     CU_ASSERT_STRING_EQUAL(a.operands[1], "-5");
     CU_ASSERT_TRUE(parse(&l, "coordctl put /a -", &a));
     CU_ASSERT_STRING_EQUAL(a.operands[1], "-");
     CU_ASSERT_TRUE(parse(&l, "coordctl put /a v --if-gen 7 --if-seq s", &a));
-    CU_ASSERT_EQUAL(a.if_generation, 7);
-    CU_ASSERT_STRING_EQUAL(a.if_sequencer, "s");
+    CU_ASSERT_EQUAL(option_number(&a, row(&l, "if-gen")), 7);
+    CU_ASSERT_STRING_EQUAL(option_text(&a, row(&l, "if-seq")), "s");
 }
 
 static void test_arguments__an_option_in_the_place_of_a_value_is_known(void)
@@ -203,15 +217,15 @@ static void test_arguments__the_same_letter_means_what_its_command_says(void)
     struct line l;
     struct arguments a;
     CU_ASSERT_TRUE(parse(&l, "coordctl ls -lR /", &a));
-    CU_ASSERT_TRUE(a.details && a.recursive);
+    CU_ASSERT_TRUE(option_is_set(&a, row(&l, "long")) && option_is_set(&a, row(&l, "recursive")));
     CU_ASSERT_TRUE(parse(&l, "coordctl rm -r /a", &a));
-    CU_ASSERT_TRUE(a.recursive);
+    CU_ASSERT_TRUE(option_is_set(&a, row(&l, "recursive")));
     CU_ASSERT_TRUE(parse(&l, "coordctl watch --value /a", &a));
-    CU_ASSERT_TRUE(a.show_value);
+    CU_ASSERT_TRUE(option_is_set(&a, row(&l, "value")));
     CU_ASSERT_TRUE(parse(&l, "coordctl elect --value v /a", &a));
-    CU_ASSERT_STRING_EQUAL(a.value, "v");
+    CU_ASSERT_STRING_EQUAL(option_text(&a, row(&l, "value")), "v");
     CU_ASSERT_TRUE(parse(&l, "coordctl mkdir -p /a", &a));
-    CU_ASSERT_TRUE(a.parents);
+    CU_ASSERT_TRUE(option_is_set(&a, row(&l, "parents")));
 }
 
 static void test_arguments__what_is_wrong_is_named(void)
@@ -248,36 +262,41 @@ static void test_arguments__each_command_takes_its_own(void)
     struct line l;
     struct arguments a;
     CU_ASSERT_TRUE(parse(&l, "coordctl get --stale /a", &a));
-    CU_ASSERT_TRUE(a.stale && !a.quorum);
+    CU_ASSERT_TRUE(option_is_set(&a, row(&l, "stale")) && !option_is_set(&a, row(&l, "quorum")));
     CU_ASSERT_TRUE(parse(&l, "coordctl stat --quorum /a", &a));
-    CU_ASSERT_TRUE(a.quorum && !a.stale);
+    CU_ASSERT_TRUE(option_is_set(&a, row(&l, "quorum")) && !option_is_set(&a, row(&l, "stale")));
     CU_ASSERT_TRUE(parse(&l, "coordctl create -s -p /a/b- v", &a));
-    CU_ASSERT_TRUE(a.sequential && a.parents);
+    CU_ASSERT_TRUE(option_is_set(&a, row(&l, "sequential")) &&
+                   option_is_set(&a, row(&l, "parents")));
     CU_ASSERT_TRUE(parse(&l, "coordctl lock --shared --delay 10s --wait 5s /a", &a));
-    CU_ASSERT_TRUE(a.shared && a.delay_ms == 10000 && a.wait_ms == 5000);
+    CU_ASSERT_TRUE(option_is_set(&a, row(&l, "shared")) &&
+                   option_ms(&a, row(&l, "delay")) == 10000 &&
+                   option_ms(&a, row(&l, "wait")) == 5000);
     CU_ASSERT_TRUE(parse(&l, "coordctl elect --try --delay 1s --value v /a", &a));
-    CU_ASSERT_TRUE(a.try_once && a.delay_ms == 1000);
+    CU_ASSERT_TRUE(option_is_set(&a, row(&l, "try")) && option_ms(&a, row(&l, "delay")) == 1000);
     CU_ASSERT_TRUE(parse(&l, "coordctl watch -r --from 7 --value --exec true /a", &a));
-    CU_ASSERT_TRUE(a.recursive && a.from_revision == 7 && a.show_value);
-    CU_ASSERT_STRING_EQUAL(a.exec, "true");
+    CU_ASSERT_TRUE(option_is_set(&a, row(&l, "recursive")) &&
+                   option_number(&a, row(&l, "from")) == 7 && option_is_set(&a, row(&l, "value")));
+    CU_ASSERT_STRING_EQUAL(option_text(&a, row(&l, "exec")), "true");
     CU_ASSERT_TRUE(parse(&l, "coordctl watch --children /a", &a));
-    CU_ASSERT_TRUE(a.children && !a.recursive);
+    CU_ASSERT_TRUE(option_is_set(&a, row(&l, "children")) &&
+                   !option_is_set(&a, row(&l, "recursive")));
     CU_ASSERT_TRUE(parse(&l, "coordctl txn -f -", &a));
-    CU_ASSERT_STRING_EQUAL(a.file, "-");
+    CU_ASSERT_STRING_EQUAL(option_text(&a, row(&l, "file")), "-");
     CU_ASSERT_TRUE(parse(&l, "coordctl unlock --force --wait 0s /a", &a));
-    CU_ASSERT_TRUE(a.force && a.wait_ms == 0);
+    CU_ASSERT_TRUE(option_is_set(&a, row(&l, "force")) && option_ms(&a, row(&l, "wait")) == 0);
     CU_ASSERT_TRUE(parse(&l, "coordctl session kill 12 --wait 3s", &a));
     CU_ASSERT_STRING_EQUAL(a.operands[0], "12");
     CU_ASSERT_TRUE(parse(&l, "coordctl session ls -o json", &a));
     CU_ASSERT_EQUAL(a.operands_count, 0);
     CU_ASSERT_TRUE(parse(&l, "coordctl step-down --to 3", &a));
-    CU_ASSERT_EQUAL(a.to, 3);
+    CU_ASSERT_EQUAL(option_number(&a, row(&l, "to")), 3);
     CU_ASSERT_TRUE(parse(&l, "coordctl leader --follow /a", &a));
-    CU_ASSERT_TRUE(a.follow);
+    CU_ASSERT_TRUE(option_is_set(&a, row(&l, "follow")));
     CU_ASSERT_TRUE(parse(&l, "coordctl resign --if-seq s", &a));
-    CU_ASSERT_STRING_EQUAL(a.if_sequencer, "s");
+    CU_ASSERT_STRING_EQUAL(option_text(&a, row(&l, "if-seq")), "s");
     CU_ASSERT_TRUE(parse(&l, "coordctl tree -l", &a));
-    CU_ASSERT_TRUE(a.details && a.operands_count == 0);
+    CU_ASSERT_TRUE(option_is_set(&a, row(&l, "long")) && a.operands_count == 0);
 }
 
 static void test_arguments__the_table_of_commands_is_whole(void)

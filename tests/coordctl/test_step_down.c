@@ -59,11 +59,17 @@ void __wrap_coord_status_free(coord_status *status)
 
 static int step_down(uint32_t to, struct story told)
 {
-    struct arguments a = {.to = to, .deadline_ms = DEADLINE_MS};
+    char name[] = "step-down", option[32], why[ARGUMENTS_WHY_BYTES], *argv[] = {name, option, NULL};
+    const struct command *c = command_find(1, argv, &(int){0});
+    struct arguments a;
     struct cell cell = {.deadline_ms = DEADLINE_MS};
 
+    snprintf(option, sizeof(option), "--to=%u", to);
+    arguments_init(&a);
+    a.deadline_ms = DEADLINE_MS;
+    CU_ASSERT_TRUE(arguments_parse(&a, &c->form, to != 0 ? 2 : 1, argv, why));
     story = told;
-    return force_step_down(&cell, &a);
+    return c->run(&cell, &a);
 }
 
 static void test_step_down__asks_up_to_three_times(void)

@@ -9,6 +9,7 @@ add_library(coordctl_parts STATIC
     cli/expiry.c
     cli/input.c
     cli/new_file.c
+    cli/options.c
     cli/output.c
     cli/proc.c
     cli/signals.c
@@ -18,6 +19,7 @@ add_library(coordctl_parts STATIC
     commands/cell/agreement.c
     commands/cell/backup.c
     commands/cell/status.c
+    commands/cell/step_down.c
     commands/cert.c
     commands/data/copy.c
     commands/data/diff.c
@@ -31,6 +33,7 @@ add_library(coordctl_parts STATIC
     commands/data/import.c
     commands/data/jsonl.c
     commands/data/nodes.c
+    commands/data/options.c
     commands/data/search.c
     commands/lock/force.c
     commands/lock/hold.c
@@ -39,19 +42,24 @@ add_library(coordctl_parts STATIC
     commands/lock/lock.c
     commands/lock/locks.c
     commands/lock/locks_tree.c
+    commands/lock/options.c
     commands/member/member.c
     commands/member/member_show.c
     commands/member/member_wait.c
+    commands/node/list.c
+    commands/node/options.c
     commands/node/read.c
     commands/node/tree.c
     commands/node/txn.c
     commands/node/txn_script.c
     commands/node/write.c
     commands/quota.c
+    commands/topics.c
+    commands/watch/options.c
+    commands/watch/watch.c
     commands/watch/watcher.c
     render/folder.c
     render/folder_stage.c
-    render/options.c
     render/outlet.c
     render/pidfile.c
     render/quote.c
@@ -75,17 +83,7 @@ add_library(coordctl_parts STATIC
     shell/statement.c
     shell/streams.c
     shell/tab.c
-    shell/words.c
-    table/acls.c
-    table/cell.c
-    table/certs.c
-    table/data.c
-    table/locks.c
-    table/members.c
-    table/nodes.c
-    table/options.c
-    table/quotas.c
-    table/watches.c)
+    shell/words.c)
 target_link_libraries(coordctl_parts
     PRIVATE coord_flags
     PUBLIC coord_common coord_cert coord_encoding coord_progress)

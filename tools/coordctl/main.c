@@ -2,7 +2,7 @@
  *
  *   coordctl [GLOBAL OPTIONS] COMMAND [OPTIONS] OPERANDS
  *
- * table/ declares the commands and their options; shell/ runs them interactively.
+ * commands/ has the commands and their options; shell/ runs them interactively.
  * All talk to the cell through <coord/coord.h> alone. */
 #define _GNU_SOURCE
 #include <fcntl.h>
@@ -64,7 +64,7 @@ static int run(const struct command *c, struct arguments *a)
         return EXIT_USAGE;
     if (c->holds)
         signals_hold();
-    if (a->child != NULL || a->exec != NULL)
+    if (a->child != NULL || a->runs_command)
         signals_hold_for_command();
     struct cell cell;
     cell_init(&cell, a);

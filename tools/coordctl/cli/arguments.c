@@ -55,10 +55,76 @@ void arguments_init(struct arguments *a)
     *a = (struct arguments){
         .deadline_ms = ARGUMENTS_DEADLINE_MS_DEFAULT,
         .ttl_ms = ARGUMENTS_TTL_MS_DEFAULT,
-        .wait_ms = -1,
-        .after_ms = -1,
-        .render = {.settle_ms = RENDER_SETTLE_MS_DEFAULT, .timeout_ms = RENDER_TIMEOUT_MS_DEFAULT},
     };
+}
+
+static const struct given_option *find_given(const struct arguments *a, const char *name)
+{
+    for (uint32_t i = 0; i < a->given_count; i++)
+        if (strcmp(a->given[i].row->name, name) == 0)
+            return &a->given[i];
+    return NULL;
+}
+
+bool option_is_set(const struct arguments *a, const struct option_row *row)
+{
+    return find_given(a, row->name) != NULL;
+}
+
+/* NULL if it was not given, or if the command takes another kind of value under this name. */
+static const struct given_option *find_value(const struct arguments *a,
+                                             const struct option_row *row)
+{
+    const struct given_option *given = find_given(a, row->name);
+    return given != NULL && given->row->kind == row->kind ? given : NULL;
+}
+
+const char *option_text(const struct arguments *a, const struct option_row *row)
+{
+    const struct given_option *given = find_value(a, row);
+    const char *text = given != NULL ? given->value.text : NULL;
+    if (row->offset != 0)
+        memcpy(&text, (const char *)a + row->offset, sizeof(text));
+    return text;
+}
+
+uint64_t option_number(const struct arguments *a, const struct option_row *row)
+{
+    const struct given_option *given = find_value(a, row);
+    return given != NULL ? given->value.number : 0;
+}
+
+int64_t option_ms(const struct arguments *a, const struct option_row *row)
+{
+    const struct given_option *given = find_value(a, row);
+    return given != NULL ? given->value.ms : row->default_ms;
+}
+
+const struct member_ids *option_ids(const struct arguments *a, const struct option_row *row)
+{
+    static const struct member_ids none;
+    const struct given_option *given = find_value(a, row);
+    return given != NULL ? &given->value.ids : &none;
+}
+
+void option_forget(struct arguments *a, const struct option_row *row)
+{
+    const struct given_option *given = find_given(a, row->name);
+    if (given != NULL)
+        a->given[given - a->given] = a->given[--a->given_count];
+}
+
+/* Where the value of the option goes. A form has no more options than `given` has room for. */
+static void *field_of(struct arguments *a, const struct option_row *row)
+{
+    if (row->offset != 0)
+        return (char *)a + row->offset;
+    const struct given_option *given = find_given(a, row->name);
+    if (given != NULL)
+        return &a->given[given - a->given].value;
+    struct given_option *added = memset(&a->given[a->given_count++], 0, sizeof(*added));
+    added->row = row;
+    return &added->value;
 }
 
 __attribute__((format(printf, 2, 3))) static bool refuse(char *why, const char *format, ...)
@@ -94,11 +160,13 @@ static bool out_of_range(const struct option_row *row, const char *text, char *w
 static bool take_option(struct arguments *a, const struct option_row *row, const char *text,
                         char *why)
 {
-    void *field = (char *)a + row->offset;
+    void *field = field_of(a, row);
     uint64_t number;
     int64_t duration_ms;
     a->own_process |= row->own_process;
     a->path_replaced |= row->replaces_path;
+    a->path_extended |= row->extends_path;
+    a->runs_command |= row->runs_command;
     switch (row->kind) {
     case OPTION_SWITCH:
         *(bool *)field = true;
@@ -282,7 +350,8 @@ bool arguments_parse_global(struct arguments *a, int argc, char **argv, int *ret
     if (!parse_options(a, &arguments_shell, "+:", argc, argv, why))
         return false;
     if (a->has_own_options && optind < argc)
-        return refuse(why, "%s before a command is not allowed", a->file != NULL ? "-f" : "--ttl");
+        return refuse(why, "%s before a command is not allowed",
+                      a->given_count > 0 ? "-f" : "--ttl");
     *ret_index = optind;
     return true;
 }
@@ -299,14 +368,11 @@ static bool check_together(const struct arguments_form *form, const struct argum
     const char *wrong = form->check != NULL ? form->check(a) : NULL;
     if (wrong != NULL)
         return refuse(why, "%s", wrong);
-    if (a->no_wait && a->wait_ms >= 0)
-        return refuse(why, "--no-wait and --wait exclude each other");
-    if (a->stale && a->quorum)
-        return refuse(why, "--stale and --quorum exclude each other");
-    if (a->try_once && a->wait_ms >= 0)
-        return refuse(why, "--try and --wait exclude each other");
-    if (a->recursive && a->children)
-        return refuse(why, "-r and --children exclude each other: -r includes the children");
+    for (uint32_t i = 0; i < a->given_count; i++) {
+        const struct option_row *row = a->given[i].row;
+        if (row->excludes != NULL && find_given(a, row->excludes) != NULL)
+            return refuse(why, "--%s and --%s exclude each other", row->name, row->excludes);
+    }
     return true;
 }
 

@@ -1,4 +1,4 @@
-/* arguments.h - parses a command line by the form that the command declares in table/.
+/* arguments.h - parses a command line by the form that the command declares.
  * Pure but for getopt's
  * own globals: not to be called from two threads. */
 #ifndef COORDCTL_CLI_ARGUMENTS_H
@@ -10,8 +10,6 @@
 #include <stdio.h>
 
 #include "tools/common/units.h"
-#include "tools/coordctl/commands/data/options.h"
-#include "tools/coordctl/render/options.h"
 
 enum {
     ARGUMENTS_OPERANDS_MAX = 257, /* a path and the longest access list */
@@ -40,12 +38,15 @@ struct option_row {
     uint8_t shortest;
     bool replaces_path; /* with it, the first operand is left out */
     bool own_process;   /* with it, the shell runs the command as a child process */
+    bool extends_path;  /* with it, the path is a prefix, and the shell leaves a final slash */
+    bool runs_command;  /* its value is a command for sh */
     enum option_kind kind;
-    size_t offset;        /* of the field in struct arguments */
+    size_t offset; /* of a global option's field in struct arguments; 0 for a command's own */
     const char *argument; /* a placeholder; NULL for a switch */
     const char *help;     /* may have several lines */
-    int64_t minimum_ms, maximum_ms;
+    int64_t minimum_ms, maximum_ms, default_ms;
     const struct option_row *needs; /* must be given too; NULL: none */
+    const char *excludes; /* the name of an option that must not be given too; NULL: none */
 };
 
 /* The placeholder of an operand or an option's value declares its kind. */
@@ -57,44 +58,34 @@ enum word_kind {
     WORD_VALUE,  /* contains VALUE or SEQUENCER: omitted from the history file */
 };
 
+/* A command's own option that was given. */
+struct given_option {
+    const struct option_row *row;
+    union {
+        bool on;
+        const char *text;
+        uint64_t number;
+        int64_t ms;
+        struct member_ids ids;
+    } value;
+};
+
 struct arguments {
+    struct given_option given[ARGUMENTS_OPTIONS_MAX]; /* first, so that no field has offset 0 */
+    uint32_t given_count;
+
     const char *endpoints, *tls_dir, *server_name; /* NULL: not given */
     int64_t deadline_ms;
+    int64_t ttl_ms;
     enum output_format format;
     bool help;
     bool version;
 
-    bool details, recursive, parents, ephemeral, sequential, try_once, show_value, contain;
-    bool stale, quorum, force, children, follow, shared;
-    uint64_t if_generation;   /* 0: none */
-    uint64_t from_revision;   /* 0: from now */
-    uint64_t to;              /* a member, 0: any */
-    const char *if_sequencer; /* NULL: none, and so below */
-    const char *value;
-    const char *file;
-    const char *exec;
-    const char *who;
-    int64_t wait_ms; /* -1: for ever */
-    int64_t delay_ms;
-    int64_t ttl_ms;
-    int64_t keep_ms; /* 0: not given */
-    const char *note;
-    bool renew;
-
-    bool no_wait, even, off;
-    const char *zone, *priority, *spare; /* NULL: not given */
-    int64_t after_ms;                    /* -1: not given */
-    struct member_ids without, members;
-    uint64_t days; /* 0: not given */
-
-    struct render_options render;
-    struct data_options data;
-
     const char *operands[ARGUMENTS_OPERANDS_MAX];
     uint32_t operands_count;
-    bool path_replaced, own_process; /* see struct option_row */
-    bool has_own_options;            /* one was given that is not global */
-    const char *too_many;            /* the first for which there was no room, or NULL */
+    bool path_replaced, path_extended, own_process, runs_command; /* see struct option_row */
+    bool has_own_options; /* one was given that is not global */
+    const char *too_many; /* the first for which there was no room, or NULL */
     /* A word after PATH that may have been meant as the value, as in "put /a -p"; else NULL. */
     const char *instead;
     char **child; /* what stands behind --, NULL-terminated; NULL if there is no -- */
@@ -122,6 +113,17 @@ bool arguments_parse_global(struct arguments *a, int argc, char **argv, int *ret
  * With --help given nothing is demanded of the operands. */
 bool arguments_parse(struct arguments *a, const struct arguments_form *form, int argc, char **argv,
                      char why[ARGUMENTS_WHY_BYTES]);
+
+/* The value of a command's own option. Rows of the same name are the same option, so commands that
+ * share a handler may each have their own help. If the option was not given, the value is false,
+ * NULL, 0, the row's default_ms or an empty list. */
+bool option_is_set(const struct arguments *a, const struct option_row *row);
+const char *option_text(const struct arguments *a, const struct option_row *row);
+uint64_t option_number(const struct arguments *a, const struct option_row *row);
+int64_t option_ms(const struct arguments *a, const struct option_row *row);
+const struct member_ids *option_ids(const struct arguments *a, const struct option_row *row);
+/* Makes it as if the option had not been given. */
+void option_forget(struct arguments *a, const struct option_row *row);
 
 size_t arguments_options_count(const struct arguments_form *form);
 /* The form's options and then the global ones; NULL after the last. `form` may be NULL. */

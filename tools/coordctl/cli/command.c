@@ -1,14 +1,9 @@
-/* command.c - the list of topics, and the search for a command in them. */
+/* command.c - the search for a command in the topics. */
 #include <stdio.h>
 #include <string.h>
 
 #include "tools/common/units.h"
-#include "tools/coordctl/table/table.h"
-
-const struct topic *const topics[] = {
-    &topic_nodes,   &topic_data,  &topic_watches, &topic_locks,  &topic_cell,
-    &topic_members, &topic_certs, &topic_acls,    &topic_quotas, NULL,
-};
+#include "tools/coordctl/cli/command.h"
 
 const struct command *command_next(const struct command *c)
 {

@@ -1,9 +1,13 @@
-/* command.h - what every command is, and what it may end with. */
+/* command.h - what every command is, and what it may end with.
+ *
+ * A file under commands/ has the options, handlers and rows of its commands, and commands/topics.c
+ * lists these files. Parsing, help, man pages and completion all read the rows. */
 #ifndef COORDCTL_CLI_COMMAND_H
 #define COORDCTL_CLI_COMMAND_H
 
 #include "tools/coordctl/cli/arguments.h"
 #include "tools/coordctl/cli/cell.h"
+#include "tools/coordctl/cli/options.h"
 
 /* Part of the interface: scripts go by them. Otherwise a child's own code. */
 enum exit_code {
@@ -40,11 +44,16 @@ struct command {
     int (*run)(struct cell *cell, const struct arguments *a);
 };
 
+/* Rows of one file. Neighbours in `topics` that have the same title share a heading. */
 struct topic {
     const char *title; /* the overview appends " commands:" */
     const struct command *rows;
     size_t count;
 };
+#define TOPIC(title, rows)                                \
+    {                                                     \
+        (title), (rows), sizeof(rows) / sizeof((rows)[0]) \
+    }
 extern const struct topic *const topics[]; /* ends with NULL */
 
 /* Iterates over the commands of all topics, from NULL to NULL. */
@@ -58,56 +67,5 @@ const struct command *command_find_with(const struct topic *extra, int argc, cha
                                         int *ret_words);
 /* The name that was likely meant, or NULL. */
 const char *command_nearest(const char *word);
-
-int node_get(struct cell *cell, const struct arguments *a);
-int node_stat(struct cell *cell, const struct arguments *a);
-int node_list(struct cell *cell, const struct arguments *a);
-int node_put(struct cell *cell, const struct arguments *a);
-int node_create(struct cell *cell, const struct arguments *a);
-int node_make_directory(struct cell *cell, const struct arguments *a);
-int node_remove(struct cell *cell, const struct arguments *a);
-int node_tree(struct cell *cell, const struct arguments *a);
-int backup_save(struct cell *cell, const struct arguments *a);
-int certs_new(struct cell *cell, const struct arguments *a);
-int certs_user(struct cell *cell, const struct arguments *a);
-int certs_member(struct cell *cell, const struct arguments *a);
-int certs_renew(struct cell *cell, const struct arguments *a);
-int certs_revoke(struct cell *cell, const struct arguments *a);
-int certs_show(struct cell *cell, const struct arguments *a);
-int txn_run(struct cell *cell, const struct arguments *a);
-int watch_node(struct cell *cell, const struct arguments *a);
-int lock_hold(struct cell *cell, const struct arguments *a);
-int lock_elect(struct cell *cell, const struct arguments *a);
-int force_unlock(struct cell *cell, const struct arguments *a);
-int force_resign(struct cell *cell, const struct arguments *a);
-int force_session_kill(struct cell *cell, const struct arguments *a);
-int force_step_down(struct cell *cell, const struct arguments *a);
-int member_show(struct cell *cell, const struct arguments *a);
-int member_add(struct cell *cell, const struct arguments *a);
-int member_replace(struct cell *cell, const struct arguments *a);
-int member_promote(struct cell *cell, const struct arguments *a);
-int member_demote(struct cell *cell, const struct arguments *a);
-int member_remove(struct cell *cell, const struct arguments *a);
-int member_move(struct cell *cell, const struct arguments *a);
-int member_cancel(struct cell *cell, const struct arguments *a);
-int member_set(struct cell *cell, const struct arguments *a);
-int member_auto(struct cell *cell, const struct arguments *a);
-int acl_set(struct cell *cell, const struct arguments *a);
-int acl_get(struct cell *cell, const struct arguments *a);
-int acl_list(struct cell *cell, const struct arguments *a);
-int quota_set(struct cell *cell, const struct arguments *a);
-int quota_get(struct cell *cell, const struct arguments *a);
-int quota_list(struct cell *cell, const struct arguments *a);
-int quota_remove(struct cell *cell, const struct arguments *a);
-int level_hold(struct cell *cell, const struct arguments *a);
-int level_raise(struct cell *cell, const struct arguments *a);
-int level_show(struct cell *cell, const struct arguments *a);
-int leader_show(struct cell *cell, const struct arguments *a);
-int locks_show(struct cell *cell, const struct arguments *a);
-int locks_tree(struct cell *cell, const struct arguments *a);
-int locks_check(struct cell *cell, const struct arguments *a);
-int locks_sessions(struct cell *cell, const struct arguments *a);
-int status_show(struct cell *cell, const struct arguments *a);
-int status_hash(struct cell *cell, const struct arguments *a);
 
 #endif

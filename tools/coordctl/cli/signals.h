@@ -43,6 +43,9 @@ void signals_wake_through(int fd);
 /* Milliseconds of CLOCK_BOOTTIME. */
 int64_t signals_now_ms(void);
 
+/* Takes no signal meanwhile. */
+void signals_sleep(int64_t ms);
+
 /* True of what asks us to end. */
 bool signals_is_end(int signal_number);
 

@@ -23,11 +23,18 @@ static void print_options(FILE *out, const struct arguments_form *form)
     }
 }
 
-static void print_topic(const struct topic *t, FILE *out)
+static void print_topic(const struct topic *t, bool has_heading, FILE *out)
 {
-    fprintf(out, "\n%s commands:\n", t->title);
+    if (has_heading)
+        fprintf(out, "\n%s commands:\n", t->title);
     for (size_t i = 0; i < t->count; i++)
         fprintf(out, "  %-14s  %s\n", t->rows[i].name, t->rows[i].summary);
+}
+
+static void print_topics(FILE *out)
+{
+    for (const struct topic *const *t = topics; *t != NULL; t++)
+        print_topic(*t, t == topics || strcmp(t[-1]->title, (*t)->title) != 0, out);
 }
 
 void usage_print_overview(FILE *out)
@@ -36,8 +43,7 @@ void usage_print_overview(FILE *out)
           "Without COMMAND, starts an interactive shell on a terminal, or runs the commands\n"
           "from standard input until one fails.\n",
           out);
-    for (const struct topic *const *t = topics; *t != NULL; t++)
-        print_topic(*t, out);
+    print_topics(out);
     fputs("\nShell options:\n", out);
     print_options(out, &arguments_shell);
     fputs("\nGlobal options:\n", out);
@@ -146,9 +152,8 @@ static void print_shell_overview(const struct topic *builtins, FILE *out)
           "A command may end with < FILE, <<END, > FILE, >> FILE or | PROGRAM.\n"
           "See 'help COMMAND' for details.\n",
           out);
-    print_topic(builtins, out);
-    for (const struct topic *const *t = topics; *t != NULL; t++)
-        print_topic(*t, out);
+    print_topic(builtins, true, out);
+    print_topics(out);
 }
 
 /* Sets *ret only if the command is to run. */

@@ -7,6 +7,12 @@
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
 
+static const struct option_row option_if_rev = {
+    .name = "if-rev",
+    .kind = OPTION_NUMBER,
+    .argument = "N",
+    .help = "only if the list's revision is N (see acl get --json)"};
+
 _Static_assert(ARGUMENTS_OPERANDS_MAX > COORD_ACL_ENTRIES_MAX, "a path and a whole list fit");
 
 static const char *right_name(uint32_t right)
@@ -117,12 +123,12 @@ static int show(struct cell *cell, const struct arguments *a, bool subtree)
     return EXIT_DONE;
 }
 
-int acl_get(struct cell *cell, const struct arguments *a)
+static int acl_get(struct cell *cell, const struct arguments *a)
 {
     return show(cell, a, false);
 }
 
-int acl_list(struct cell *cell, const struct arguments *a)
+static int acl_list(struct cell *cell, const struct arguments *a)
 {
     return show(cell, a, true);
 }
@@ -213,8 +219,8 @@ static int replace(struct cell *cell, const struct arguments *a, const coord_acl
     if (code != EXIT_DONE)
         return code;
     coord_acl_listing *before = look(cell, a, NULL);
-    coord_error error =
-        coord_acl_set(cell->session, path, entries, count, a->if_generation, a->deadline_ms);
+    coord_error error = coord_acl_set(cell->session, path, entries, count,
+                                      option_number(a, &option_if_rev), a->deadline_ms);
     if (error == COORD_ERR_NO_NODE) {
         text_message("%s: has no access list of its own", path);
         code = EXIT_REFUSED;
@@ -231,7 +237,7 @@ static int replace(struct cell *cell, const struct arguments *a, const coord_acl
 }
 
 /* Without entries this is acl rm. */
-int acl_set(struct cell *cell, const struct arguments *a)
+static int acl_set(struct cell *cell, const struct arguments *a)
 {
     coord_acl_entry entries[COORD_ACL_ENTRIES_MAX] = {0};
     size_t count = 0;
@@ -242,3 +248,46 @@ int acl_set(struct cell *cell, const struct arguments *a)
         free((void *)(uintptr_t)entries[--count].who);
     return code;
 }
+
+static const struct command rows[] = {
+    {.name = "acl set",
+     .summary = "replace the access list of a path",
+     .details = "WHO is a name, prefix*, known or anyone. RIGHT is none, read, lock, write or\n"
+                "admin; each includes those before it. The nearest list at or above a node\n"
+                "decides, and admins of a list above stay admins. Only operators set a list\n"
+                "where none applies yet. To add an entry, repeat those that 'acl get' shows;\n"
+                "the ones you leave out are removed, and named on standard error.\n",
+     .example = "acl set /shop 'shop/*=write' known=read",
+     .form = {.operands = "PATH WHO=RIGHT...",
+              .operands_min = 2,
+              .operands_max = 1 + COORD_ACL_ENTRIES_MAX,
+              .options = {&option_if_rev}},
+     .shell = SHELL_SESSION,
+     .run = acl_set},
+    {.name = "acl get",
+     .summary = "show the list that covers a path, or the right of WHO",
+     .details = "Without WHO, also shows your own name and right. With WHO and -o raw, prints\n"
+                "only the right.\n",
+     .example = "acl get /shop/stock alice",
+     .form = {.operands = "PATH [WHO]", .operands_min = 1, .operands_max = 2},
+     .shell = SHELL_SESSION | SHELL_PAGED,
+     .run = acl_get},
+    {.name = "acl ls",
+     .summary = "show all access lists at and below a path",
+     .details = "Leaves out the lists of paths that you may not read.\n",
+     .example = "acl ls /shop",
+     .form = {.operands = "[PATH]", .operands_max = 1},
+     .shell = SHELL_SESSION | SHELL_PAGED | SHELL_HERE,
+     .run = acl_list},
+    {.name = "acl rm",
+     .summary = "remove the access list of a path",
+     .details = "The list above then decides; without one, the path is open to everybody.\n"
+                "Exits with 1 if the path has no list of its own.\n",
+     .example = "acl rm /shop",
+     .form =
+         {.operands = "PATH", .operands_min = 1, .operands_max = 1, .options = {&option_if_rev}},
+     .shell = SHELL_SESSION,
+     .run = acl_set},
+};
+
+const struct topic topic_acl = TOPIC("Access", rows);

@@ -14,6 +14,16 @@
 #include "tools/coordctl/cli/expiry.h"
 #include "tools/coordctl/cli/output.h"
 
+static const struct option_row option_members = {.name = "members",
+                                                 .kind = OPTION_IDS,
+                                                 .argument = "ID,...",
+                                                 .help = "the ids of the cell's members"};
+static const struct option_row option_days = {
+    .name = "days",
+    .kind = OPTION_NUMBER,
+    .argument = "N",
+    .help = "days of validity (default 400), at most the CA's"};
+
 enum { DAYS_MAX = CERT_CA_DAYS, MEMBER_NAME_BYTES = 24 };
 
 #define complain(code, ...) (text_message(__VA_ARGS__), (code))
@@ -70,7 +80,7 @@ static int issue_first(struct job *j, const char *name)
     if (old != NULL)
         return complain(EXIT_REFUSED, "%s already exists; 'coordctl cert renew' replaces it",
                         old->folder);
-    return issue(j, name, j->a->days);
+    return issue(j, name, option_number(j->a, &option_days));
 }
 
 static int issue_members(struct job *j, const struct member_ids *members)
@@ -91,7 +101,7 @@ static int make_all(struct job *j)
                         "%s already holds certificates; 'coordctl cert member' adds a member",
                         j->store.dir);
     int code = issue(j, "ca", 0);
-    return code == EXIT_DONE ? issue_members(j, &j->a->members) : code;
+    return code == EXIT_DONE ? issue_members(j, option_ids(j->a, &option_members)) : code;
 }
 
 static int make_member(struct job *j)
@@ -132,7 +142,7 @@ static int renew(struct job *j)
     bool is_ca = strcmp(j->name, "ca") == 0 && cert_store_find(&j->store, "ca") != NULL;
     int code = is_ca ? EXIT_DONE : visit_issued(j, false, &count);
     if (code == EXIT_DONE)
-        code = issue(j, j->name, j->a->days);
+        code = issue(j, j->name, option_number(j->a, &option_days));
     const struct cert_entry *old = cert_store_find(&j->store, j->name); /* as before the renewal */
     if (code == EXIT_DONE && old != NULL && old->info.revoked)
         text_message("warning: %s was revoked, and the new certificate admits that name again",
@@ -201,7 +211,7 @@ static int open_store(struct job *j, int (*work)(struct job *j))
 static int run(struct cell *cell, const struct arguments *a, int (*work)(struct job *j))
 {
     (void)cell;
-    if (a->days > DAYS_MAX)
+    if (option_number(a, &option_days) > DAYS_MAX)
         return complain(EXIT_USAGE, "--days: the limit is %d", DAYS_MAX);
     cJSON *object = cJSON_CreateObject();
     struct job j = {
@@ -224,34 +234,91 @@ static int run(struct cell *cell, const struct arguments *a, int (*work)(struct 
     return code;
 }
 
-int certs_new(struct cell *cell, const struct arguments *a)
+static int certs_new(struct cell *cell, const struct arguments *a)
 {
-    if (a->members.count == 0)
+    if (option_ids(a, &option_members)->count == 0)
         return complain(EXIT_USAGE, "cert new: --members is missing");
     return run(cell, a, make_all);
 }
 
-int certs_user(struct cell *cell, const struct arguments *a)
+static int certs_user(struct cell *cell, const struct arguments *a)
 {
     return run(cell, a, make_user);
 }
 
-int certs_member(struct cell *cell, const struct arguments *a)
+static int certs_member(struct cell *cell, const struct arguments *a)
 {
     return run(cell, a, make_member);
 }
 
-int certs_renew(struct cell *cell, const struct arguments *a)
+static int certs_renew(struct cell *cell, const struct arguments *a)
 {
     return run(cell, a, renew);
 }
 
-int certs_revoke(struct cell *cell, const struct arguments *a)
+static int certs_revoke(struct cell *cell, const struct arguments *a)
 {
     return run(cell, a, revoke_all);
 }
 
-int certs_show(struct cell *cell, const struct arguments *a)
+static int certs_show(struct cell *cell, const struct arguments *a)
 {
     return run(cell, a, show);
 }
+
+static const struct command rows[] = {
+    {.name = "cert new",
+     .summary = "make a CA and the members' certificates",
+     .details = "Creates DIR/ca and a folder DIR/member-N for each member. Replaces nothing.\n",
+     .example = "cert new certs --members 1,2,3,4,5",
+     .form = {.operands = "DIR",
+              .operands_min = 1,
+              .operands_max = 1,
+              .options = {&option_members, &option_days}},
+     .is_local = true,
+     .run = certs_new},
+    {.name = "cert user",
+     .summary = "make a certificate for a person or a service",
+     .details = "NAME is the principal in access lists: alice, shop/web, or a URI such as\n"
+                "spiffe://example.org/web. Prints the folder to put in COORD_TLS.\n",
+     .example = "cert user certs alice",
+     .form =
+         {.operands = "DIR NAME", .operands_min = 2, .operands_max = 2, .options = {&option_days}},
+     .is_local = true,
+     .run = certs_user},
+    {.name = "cert member",
+     .summary = "make a certificate for a member that joins later",
+     .details = "'member add' and 'member replace' print the new member's id.\n",
+     .example = "cert member certs 6",
+     .form =
+         {.operands = "DIR ID", .operands_min = 2, .operands_max = 2, .options = {&option_days}},
+     .is_local = true,
+     .run = certs_member},
+    {.name = "cert renew",
+     .summary = "replace a certificate: same name, new key",
+     .details = "NAME is a user's, member-N, or ca; the CA keeps its key. The old certificate\n"
+                "stays valid until it expires or is revoked. Renewing a revoked name admits it\n"
+                "again, with a warning.\n",
+     .example = "cert renew certs member-1",
+     .form =
+         {.operands = "DIR NAME", .operands_min = 2, .operands_max = 2, .options = {&option_days}},
+     .is_local = true,
+     .run = certs_renew},
+    {.name = "cert revoke",
+     .summary = "revoke all certificates of a name",
+     .details = "Writes DIR/crl.pem, and a copy into the members' folders in DIR. It takes effect\n"
+                "in the whole cell when one running member gets a copy.\n",
+     .example = "cert revoke certs alice",
+     .form = {.operands = "DIR NAME", .operands_min = 2, .operands_max = 2},
+     .is_local = true,
+     .run = certs_revoke},
+    {.name = "cert show",
+     .summary = "show how long certificates remain valid",
+     .details = "Exits with 1 if one that is not revoked has fewer than 30 days left.\n",
+     .example = "cert show certs",
+     .form = {.operands = "DIR", .operands_min = 1, .operands_max = 1},
+     .is_local = true,
+     .run = certs_show},
+};
+
+const struct topic topic_cert = TOPIC("Certificate", rows);

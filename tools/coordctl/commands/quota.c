@@ -6,6 +6,13 @@
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
 
+static const struct option_row option_who = {
+    .name = "who",
+    .kind = OPTION_TEXT,
+    .argument = "WHO",
+    .help = "instead of PATH: a name, prefix*, known or anyone",
+    .replaces_path = true};
+
 enum { KINDS = COORD_QUOTA_LISTS + 1 };
 static const char *const kind_names[KINDS] = {"nodes",       "bytes", "sessions", "watches", "rate",
                                               "connections", "waits", "memory",   "lists"};
@@ -18,19 +25,19 @@ static const struct unit {
 
 static const char *path_of(const struct arguments *a)
 {
-    return a->who == NULL && a->operands_count > 0 ? a->operands[0] : NULL;
+    return option_text(a, &option_who) == NULL && a->operands_count > 0 ? a->operands[0] : NULL;
 }
 
 static const char *subject_of(const struct arguments *a)
 {
-    if (a->who != NULL)
-        return a->who;
+    if (option_text(a, &option_who) != NULL)
+        return option_text(a, &option_who);
     return a->operands_count > 0 ? a->operands[0] : "quota ls";
 }
 
 static bool has_one_subject(const struct arguments *a, const char *command)
 {
-    if ((a->who != NULL) != (a->operands_count > 0))
+    if ((option_text(a, &option_who) != NULL) != (a->operands_count > 0))
         return true;
     text_message("%s: give either PATH or --who", command);
     return false;
@@ -38,7 +45,8 @@ static bool has_one_subject(const struct arguments *a, const char *command)
 
 static bool fits_subject(const struct arguments *a, uint32_t kind)
 {
-    return (kind <= COORD_QUOTA_BYTES || kind == COORD_QUOTA_LISTS) == (a->who == NULL);
+    return (kind <= COORD_QUOTA_BYTES || kind == COORD_QUOTA_LISTS) ==
+           (option_text(a, &option_who) == NULL);
 }
 
 static bool is_size(uint32_t kind)
@@ -51,7 +59,7 @@ static bool is_size(uint32_t kind)
 /* Each principal that matches a pattern has its own usage. */
 static bool has_usage(const struct arguments *a, const coord_quota *q)
 {
-    const char *who = a->who != NULL ? a->who : q->who;
+    const char *who = option_text(a, &option_who) != NULL ? option_text(a, &option_who) : q->who;
     return who == NULL ||
            (strchr(who, '*') == NULL && strcmp(who, "known") != 0 && strcmp(who, "anyone") != 0);
 }
@@ -127,11 +135,12 @@ static int fetch(struct cell *cell, const struct arguments *a, coord_quota_listi
     int code = cell_need_session_or_none(cell);
     if (code != EXIT_DONE)
         return code;
-    coord_error error = coord_quotas(cell->session, path_of(a), a->who, a->deadline_ms, ret);
+    coord_error error =
+        coord_quotas(cell->session, path_of(a), option_text(a, &option_who), a->deadline_ms, ret);
     return error == COORD_OK ? EXIT_DONE : cell_refused(cell, subject_of(a), error);
 }
 
-int quota_list(struct cell *cell, const struct arguments *a)
+static int quota_list(struct cell *cell, const struct arguments *a)
 {
     coord_quota_listing *listing;
     int code = fetch(cell, a, &listing);
@@ -147,7 +156,7 @@ int quota_list(struct cell *cell, const struct arguments *a)
     return EXIT_DONE;
 }
 
-int quota_get(struct cell *cell, const struct arguments *a)
+static int quota_get(struct cell *cell, const struct arguments *a)
 {
     return has_one_subject(a, "quota get") ? quota_list(cell, a) : EXIT_USAGE;
 }
@@ -181,9 +190,10 @@ static const char *parse_limit(const struct arguments *a, const char *text, uint
                                  : "expected a whole number, or none";
         return kind == COORD_QUOTA_RATE && ret->limit == 0 ? "expected at least 1, or none" : NULL;
     }
-    return a->who == NULL ? "a path takes nodes=N, bytes=SIZE and lists=N; other limits need --who"
-                          : "--who takes sessions=N, watches=N, rate=N, connections=N, waits=N and "
-                            "memory=SIZE";
+    return option_text(a, &option_who) == NULL
+               ? "a path takes nodes=N, bytes=SIZE and lists=N; other limits need --who"
+               : "--who takes sessions=N, watches=N, rate=N, connections=N, waits=N and "
+                 "memory=SIZE";
 }
 
 static int change(struct cell *cell, const struct arguments *a, const coord_quota_limit *limits,
@@ -192,8 +202,8 @@ static int change(struct cell *cell, const struct arguments *a, const coord_quot
     int code = cell_need_session_or_none(cell);
     if (code != EXIT_DONE)
         return code;
-    coord_error error =
-        coord_quota_set(cell->session, path_of(a), a->who, limits, count, a->deadline_ms);
+    coord_error error = coord_quota_set(cell->session, path_of(a), option_text(a, &option_who),
+                                        limits, count, a->deadline_ms);
     if (error == COORD_ERR_NO_NODE) {
         text_message("%s: no such quota", subject_of(a));
         return EXIT_REFUSED;
@@ -203,11 +213,11 @@ static int change(struct cell *cell, const struct arguments *a, const coord_quot
     return a->format == OUTPUT_JSON ? quota_list(cell, a) : EXIT_DONE;
 }
 
-int quota_set(struct cell *cell, const struct arguments *a)
+static int quota_set(struct cell *cell, const struct arguments *a)
 {
     coord_quota_limit limits[ARGUMENTS_OPERANDS_MAX] = {0};
     uint32_t count = 0, given = 0;
-    for (uint32_t i = a->who == NULL; i < a->operands_count; i++) {
+    for (uint32_t i = option_text(a, &option_who) == NULL; i < a->operands_count; i++) {
         const char *why = parse_limit(a, a->operands[i], &given, &limits[count++]);
         if (why != NULL) {
             text_message("quota set: '%.64s': %s", a->operands[i], why);
@@ -229,7 +239,7 @@ static bool has_limit(const coord_quota_listing *listing, uint32_t kind)
 }
 
 /* A cell below feature level 4 refuses the later kinds, so these are named only if they are set. */
-int quota_remove(struct cell *cell, const struct arguments *a)
+static int quota_remove(struct cell *cell, const struct arguments *a)
 {
     coord_quota_limit limits[KINDS];
     coord_quota_listing *listing;
@@ -244,3 +254,42 @@ int quota_remove(struct cell *cell, const struct arguments *a)
     coord_quota_listing_free(listing);
     return change(cell, a, limits, count);
 }
+
+static const struct command rows[] = {
+    {.name = "quota set",
+     .summary = "limit a subtree or a principal",
+     .details = "A path takes nodes=N, bytes=SIZE and lists=N. --who takes sessions=N,\n"
+                "watches=N, rate=N (requests per second), connections=N, waits=N and\n"
+                "memory=SIZE, which apply to each matching principal. Limits that are not\n"
+                "named stay as they are; the value 'none' removes one.\n",
+     .example = "quota set /shop nodes=10000 bytes=64MiB",
+     .form = {.operands = "PATH LIMIT...",
+              .operands_min = 1,
+              .operands_max = ARGUMENTS_OPERANDS_MAX,
+              .options = {&option_who}},
+     .shell = SHELL_SESSION,
+     .run = quota_set},
+    {.name = "quota get",
+     .summary = "show the quotas that apply to a path or a principal",
+     .details = "Shows their usage too. All quotas at and above a path apply to it.\n",
+     .example = "quota get /shop",
+     .form = {.operands = "[PATH]", .operands_max = 1, .options = {&option_who}},
+     .shell = SHELL_SESSION | SHELL_PAGED | SHELL_HERE,
+     .run = quota_get},
+    {.name = "quota ls",
+     .summary = "list all quotas with their usage",
+     .details = "For the usage under a pattern, run 'quota get --who NAME'.\n",
+     .example = "quota ls",
+     .form = {.operands = ""},
+     .shell = SHELL_SESSION | SHELL_PAGED,
+     .run = quota_list},
+    {.name = "quota rm",
+     .summary = "remove the quota of a path or a principal",
+     .details = "Exits with 1 if there is none.\n",
+     .example = "quota rm /shop",
+     .form = {.operands = "[PATH]", .operands_max = 1, .options = {&option_who}},
+     .shell = SHELL_SESSION,
+     .run = quota_remove},
+};
+
+const struct topic topic_quota = TOPIC("Quota", rows);

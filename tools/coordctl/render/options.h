@@ -1,4 +1,4 @@
-/* options.h - the options of watch --render, and which of them go together. */
+/* options.h - the options of watch --render. */
 #ifndef COORDCTL_RENDER_OPTIONS_H
 #define COORDCTL_RENDER_OPTIONS_H
 
@@ -9,13 +9,9 @@ enum { RENDER_SETTLE_MS_DEFAULT = 200, RENDER_TIMEOUT_MS_DEFAULT = 60000 };
 
 struct render_options {
     const char *target, *template_file, *quote, *check, *signal, *pidfile; /* NULL: not given */
-    const char *mode, *owner;                                              /* the same */
+    const char *mode, *owner, *exec;                                       /* the same */
     int64_t settle_ms, timeout_ms;
-    bool once;
+    bool once, recursive;
 };
-
-struct arguments;
-/* Checks the arguments of watch. Returns NULL, or a phrase that says what is wrong. */
-const char *render_options_check(const struct arguments *a);
 
 #endif

@@ -26,6 +26,7 @@
 
 struct render {
     struct cell *cell;
+    const struct arguments *a;
     const struct render_options *options;
     struct mustache template;
     enum quote quote;
@@ -47,7 +48,7 @@ static void print_result(const struct render *r, const char *event)
 {
     if (r->target.outlet.is_standard_output)
         return;
-    if (r->target.a->format == OUTPUT_JSON) {
+    if (r->a->format == OUTPUT_JSON) {
         cJSON *object = cJSON_CreateObject();
         json_add_text(object, "event", event);
         json_add_text(object, "file", r->options->target);
@@ -202,7 +203,7 @@ static bool load_template(struct render *r, struct problem *why)
 
 static int render_sources(struct render *r, const struct source *sources, size_t count)
 {
-    const struct arguments *a = r->target.a;
+    const struct arguments *a = r->a;
     struct problem why;
     int code = EXIT_REFUSED;
     r->target.source = units_path_inside(a->operands_count > 0 ? a->operands[0] : sources[0].path);
@@ -218,26 +219,25 @@ static int render_sources(struct render *r, const struct source *sources, size_t
     return code;
 }
 
-int render_run(struct cell *cell, const struct arguments *a)
+int render_run(struct cell *cell, const struct arguments *a, const struct render_options *options)
 {
-    struct render r = {.cell = cell, .options = &a->render, .target = {.a = a}};
+    struct render r = {.cell = cell, .a = a, .options = options, .target = {.options = options}};
     struct problem why;
     int code = EXIT_USAGE;
     signal(SIGPIPE, SIG_IGN); /* a closed log does not stop the updates */
-    if (a->render.signal != NULL)
-        r.target.signal_number = pidfile_parse_signal(a->render.signal);
-    r.target.is_stream = stream_is_named(a->render.target);
-    if (r.target.is_stream && a->recursive)
-        text_message("%s: -r needs a folder; export writes a subtree to a stream",
-                     a->render.target);
-    else if (!rights_parse(&r.target.rights, a->render.mode, a->render.owner, &why))
+    if (options->signal != NULL)
+        r.target.signal_number = pidfile_parse_signal(options->signal);
+    r.target.is_stream = stream_is_named(options->target);
+    if (r.target.is_stream && options->recursive)
+        text_message("%s: -r needs a folder; export writes a subtree to a stream", options->target);
+    else if (!rights_parse(&r.target.rights, options->mode, options->owner, &why))
         text_message("%s", why.text);
-    else if (a->render.template_file == NULL)
-        code = render_sources(&r, &(struct source){a->operands[0], a->recursive}, 1);
+    else if (options->template_file == NULL)
+        code = render_sources(&r, &(struct source){a->operands[0], options->recursive}, 1);
     else if (load_template(&r, &why))
         code = render_sources(&r, r.template.sources, r.template.sources_count);
     else
-        text_message("%s: %s", a->render.template_file, why.text);
+        text_message("%s: %s", options->template_file, why.text);
     template_release(&r.template);
     return code;
 }

@@ -3,7 +3,8 @@
 #define COORDCTL_RENDER_RENDER_H
 
 #include "tools/coordctl/cli/command.h"
+#include "tools/coordctl/render/options.h"
 
-int render_run(struct cell *cell, const struct arguments *a);
+int render_run(struct cell *cell, const struct arguments *a, const struct render_options *options);
 
 #endif

@@ -33,8 +33,8 @@ struct site {
 /* site_close follows in any case. */
 static bool site_open(struct site *s, const struct target *t, struct problem *why)
 {
-    bool is_folder = t->a->recursive;
-    char *path = stream_follow_links(t->a->render.target);
+    bool is_folder = t->options->recursive;
+    char *path = stream_follow_links(t->options->target);
     *s = (struct site){.name = memory_join(is_folder ? "" : basename(path), "", ""),
                        .directory = -1};
     path[strlen(path) - strlen(s->name)] = '\0';
@@ -76,7 +76,7 @@ static bool try_lock(const struct site *s)
 
 static bool lock(struct target *t, const struct site *s, struct problem *why)
 {
-    int64_t end_ms = signals_now_ms() + t->a->render.timeout_ms;
+    int64_t end_ms = signals_now_ms() + t->options->timeout_ms;
     while (!try_lock(s)) {
         t->told = signals_is_end(signals_wait(LOCK_POLL_MS));
         if (t->told || signals_now_ms() > end_ms)
@@ -90,29 +90,29 @@ static bool run(struct target *t, const struct site *s, const struct tree *draft
                 struct problem *why)
 {
     bool checks = draft != NULL;
-    if (checks && t->a->render.check == NULL)
+    if (checks && t->options->check == NULL)
         return true;
     char *file = s != NULL ? tree_path(s->directory_path, checks ? s->draft : s->name)
-                           : memory_join(checks ? "/dev/stdin" : t->a->render.target, "", "");
+                           : memory_join(checks ? "/dev/stdin" : t->options->target, "", "");
     struct event_words words = {.kind = checks ? "check" : "rendered",
                                 .path = t->source,
                                 .revision = revision,
                                 .exists = true,
                                 .file = file,
-                                .timeout_ms = t->a->render.timeout_ms,
+                                .timeout_ms = t->options->timeout_ms,
                                 .strays = checks ? &t->stray_checks : &t->stray_reloads,
                                 .prints_to_stderr = t->outlet.is_standard_output};
-    if (checks && !t->a->recursive) {
+    if (checks && !t->options->recursive) {
         words.value = draft->value;
         words.value_length = draft->length;
     }
-    int code = event_run(checks ? t->a->render.check : t->a->exec, &words, &t->told);
+    int code = event_run(checks ? t->options->check : t->options->exec, &words, &t->told);
     free(file);
     if (code == 0 && !t->told)
         return true;
     if (!checks)
         return problem_set(why, "--exec exited with code %d", code);
-    bool may_check_old_file = strchr(t->a->render.check, '$') == NULL;
+    bool may_check_old_file = strchr(t->options->check, '$') == NULL;
     return problem_set(why, "the new version failed the check: --check exited with code %d%s", code,
                        may_check_old_file ? " (the new version is in \"$1\", not yet in place)"
                                           : "");
@@ -120,7 +120,7 @@ static bool run(struct target *t, const struct site *s, const struct tree *draft
 
 static bool reloads(const struct target *t)
 {
-    return t->a->exec != NULL || t->signal_number != 0;
+    return t->options->exec != NULL || t->signal_number != 0;
 }
 
 static bool create_marker(const struct target *t, const struct site *s, struct problem *why)
@@ -170,7 +170,7 @@ static bool install_file(struct target *t, const struct site *s, const struct tr
 static bool check_folder(struct target *t, const struct site *s, const struct folder *f,
                          const struct tree *node, uint64_t revision, struct problem *why)
 {
-    if (t->a->render.check == NULL)
+    if (t->options->check == NULL)
         return true;
     bool ok = folder_draft(f, why) && run(t, s, node, revision, why);
     folder_sweep(f);
@@ -221,7 +221,8 @@ bool target_install(struct target *t, const struct tree *node, uint64_t revision
     struct site s;
     bool ok = site_open(&s, t, why) && lock(t, &s, why);
     if (ok) {
-        ok = (t->a->recursive ? install_folder : install_file)(t, &s, node, revision, changed, why);
+        ok = (t->options->recursive ? install_folder : install_file)(t, &s, node, revision, changed,
+                                                                     why);
         disk_remove_all((struct place){s.directory, s.draft});
     }
     if (ok)
@@ -233,16 +234,16 @@ bool target_install(struct target *t, const struct tree *node, uint64_t revision
 bool target_prepare(struct target *t, struct tree *nodes, struct problem *why)
 {
     if (t->is_stream)
-        return outlet_prepare(&t->outlet, &t->a->render, why);
+        return outlet_prepare(&t->outlet, t->options, why);
     struct site s;
     struct folder f = {0};
     bool ok = site_open(&s, t, why);
     if (ok)
         (void)try_lock(&s);
-    ok = ok && (!t->a->recursive || folder_open(&f, s.directory, t->source, &t->rights, why));
+    ok = ok && (!t->options->recursive || folder_open(&f, s.directory, t->source, &t->rights, why));
     folder_recall(&f, nodes);
     t->revision = f.listed_revision;
-    t->may_be_mixed = t->a->recursive;
+    t->may_be_mixed = t->options->recursive;
     folder_release(&f);
     site_close(&s);
     return ok;
@@ -250,8 +251,8 @@ bool target_prepare(struct target *t, struct tree *nodes, struct problem *why)
 
 static bool reload(struct target *t, const struct site *s, struct problem *why)
 {
-    return t->a->exec != NULL ? run(t, s, NULL, t->revision, why)
-                              : pidfile_signal(t->a->render.pidfile, t->signal_number, why);
+    return t->options->exec != NULL ? run(t, s, NULL, t->revision, why)
+                                    : pidfile_signal(t->options->pidfile, t->signal_number, why);
 }
 
 bool target_reload(struct target *t, struct problem *why)

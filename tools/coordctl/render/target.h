@@ -10,19 +10,19 @@
 #include "tools/common/problem.h"
 #include "tools/common/rights.h"
 #include "tools/common/tree.h"
-#include "tools/coordctl/cli/arguments.h"
 #include "tools/coordctl/cli/event_run.h"
+#include "tools/coordctl/render/options.h"
 #include "tools/coordctl/render/outlet.h"
 
 struct target {
-    const struct arguments *a; /* borrowed */
-    const char *source;        /* borrowed */
-    int signal_number;         /* 0: none */
-    uint64_t revision;         /* of the installed version; 0: unknown */
-    bool may_be_mixed;         /* a folder can have files of two versions */
-    bool told;                 /* INT, TERM or HUP arrived */
-    size_t skipped_count;      /* as last reported */
-    struct rights rights;      /* of new files */
+    const struct render_options *options; /* borrowed */
+    const char *source;                   /* borrowed */
+    int signal_number;                    /* 0: none */
+    uint64_t revision;                    /* of the installed version; 0: unknown */
+    bool may_be_mixed;                    /* a folder can have files of two versions */
+    bool told;                            /* INT, TERM or HUP arrived */
+    size_t skipped_count;                 /* as last reported */
+    struct rights rights;                 /* of new files */
     struct event_strays stray_checks, stray_reloads;
     bool is_stream, owes_reload; /* the second only of a stream */
     struct outlet outlet;        /* the caller releases it */

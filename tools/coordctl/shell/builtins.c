@@ -5,10 +5,10 @@
 
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
+#include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/signals.h"
 #include "tools/coordctl/shell/history.h"
 #include "tools/coordctl/shell/inner.h"
-#include "tools/coordctl/table/table.h"
 
 static struct shell *shell_of(struct cell *cell)
 {

@@ -6,6 +6,7 @@
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/commands/lock/hold.h"
+#include "tools/coordctl/commands/lock/options.h"
 #include "tools/coordctl/shell/inner.h"
 
 struct held {
@@ -39,11 +40,12 @@ static coord_error acquire(struct shell *sh, const struct arguments *a, int64_t 
                            struct held *h)
 {
     coord_lock_options options = COORD_LOCK_OPTIONS_INIT;
-    options.shared = a->shared;
-    options.delay_ms = (uint32_t)a->delay_ms;
-    if (a->value != NULL)
-        return coord_campaign_with(sh->cell.session, a->operands[0], a->value, strlen(a->value),
-                                   &options, wait_ms, &h->election);
+    options.shared = option_is_set(a, &option_shared);
+    options.delay_ms = (uint32_t)option_ms(a, &option_delay);
+    if (option_text(a, &option_value) != NULL)
+        return coord_campaign_with(sh->cell.session, a->operands[0], option_text(a, &option_value),
+                                   strlen(option_text(a, &option_value)), &options, wait_ms,
+                                   &h->election);
     return wait_ms == 0 ? coord_trylock_with(h->node, &options, a->deadline_ms, &h->lock)
                         : coord_lock_acquire_with(h->node, &options, wait_ms, &h->lock);
 }
@@ -56,7 +58,7 @@ int held_acquire(struct shell *sh, const struct arguments *a)
         coord_open(sh->cell.session, path, COORD_CREATE | COORD_PARENTS, a->deadline_ms, &h.node);
     if (error != COORD_OK)
         return cell_refused(&sh->cell, path, error);
-    int64_t wait_ms = a->try_once ? 0 : a->wait_ms;
+    int64_t wait_ms = option_is_set(a, &option_try) ? 0 : option_ms(a, &option_wait);
     error = acquire(sh, a, sh->interactive ? 0 : wait_ms, &h);
     if (error == COORD_ERR_LOCK_HELD && wait_ms != 0) {
         hold_say_who_holds(&sh->cell, path);

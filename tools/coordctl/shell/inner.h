@@ -87,7 +87,7 @@ void link_close(struct shell *sh);
 
 /* ---- held.c ---- */
 
-/* A lock, or with a->value the leadership of an election. */
+/* A lock, or with --value the leadership of an election. */
 int held_acquire(struct shell *sh, const struct arguments *a);
 bool held_has(struct shell *sh, const char *path);
 /* A NULL path means the only lock. */

@@ -10,6 +10,7 @@
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/signals.h"
+#include "tools/coordctl/commands/watch/options.h"
 #include "tools/coordctl/commands/watch/watcher.h"
 #include "tools/coordctl/shell/inner.h"
 
@@ -141,7 +142,7 @@ static bool report_watch(struct shell *sh, struct job *j, int *code)
 {
     if (j->watcher == NULL && link_is_safe(sh) && !shell_is_cancelled(sh)) {
         editor_hide(sh->editor);
-        j->statement->arguments.from_revision = 0;
+        option_forget(&j->statement->arguments, &option_from);
         *code = watcher_open(&sh->cell, &j->statement->arguments, &j->watcher);
     } else if (j->watcher != NULL && watcher_pending(j->watcher) > 0) {
         editor_hide(sh->editor);

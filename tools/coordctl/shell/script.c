@@ -31,7 +31,7 @@ bool script_uses_stdin(const struct shell *sh)
 
 int script_open(struct shell *sh)
 {
-    const char *name = sh->defaults.file;
+    const char *name = option_text(&sh->defaults, &option_script);
     bool is_stdin = name == NULL || input_is_standard(name);
     int fd = is_stdin ? STDIN_FILENO : open(name, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
@@ -112,7 +112,8 @@ int script_close(struct shell *sh, int code)
     struct script *s = sh->script;
     if (code != EXIT_DONE && !sh->exits) {
         text_message("%s: line %zu: the script stopped with exit code %d", s->name, s->line, code);
-    } else if (s->line == 0 && sh->defaults.file == NULL) { /* `coordctl $EMPTY` under cron */
+    } else if (s->line == 0 && option_text(&sh->defaults, &option_script) ==
+                                   NULL) { /* `coordctl $EMPTY` under cron */
         usage_print_overview(stderr);
         code = EXIT_USAGE;
     }

@@ -150,7 +150,8 @@ static int run_script(struct shell *sh)
 int shell_run(const struct arguments *a)
 {
     struct shell sh = {.defaults = *a,
-                       .interactive = a->file == NULL && isatty(STDIN_FILENO),
+                       .interactive =
+                           option_text(a, &option_script) == NULL && isatty(STDIN_FILENO),
                        .link.mutex = PTHREAD_MUTEX_INITIALIZER};
     sh.wake_fd = process_catch_signals(sh.interactive);
     if (sh.wake_fd < 0) {

@@ -48,20 +48,19 @@ static void hide_from(struct statement *s, const char *secret)
 }
 
 /* NULL if the option was not given or takes another kind of word. */
-static const char *option_text(const struct statement *s, const struct option_row *o,
+static const char *option_word(const struct statement *s, const struct option_row *o,
                                enum word_kind kind)
 {
-    const char *text = NULL;
-    if (o->kind == OPTION_TEXT && arguments_kind(o->argument) == kind)
-        memcpy(&text, (const char *)&s->arguments + o->offset, sizeof(text));
-    return text;
+    return o->kind == OPTION_TEXT && arguments_kind(o->argument) == kind
+               ? option_text(&s->arguments, o)
+               : NULL;
 }
 
 static void hide_options(struct statement *s)
 {
     const struct option_row *o;
     for (size_t i = 0; (o = arguments_option(&s->command->form, i)) != NULL; i++) {
-        const char *value = option_text(s, o, WORD_VALUE);
+        const char *value = option_word(s, o, WORD_VALUE);
         if (value != NULL)
             hide_from(s, value);
     }
@@ -77,7 +76,7 @@ static void resolve(struct statement *s, uint32_t index, const char *directory)
         return;
     char *path = units_path_resolve(directory, typed);
     bool ends_with_slash = typed[strlen(typed) - 1] == '/' && path[1] != '\0';
-    bool keeps_slash = a->sequential && ends_with_slash;
+    bool keeps_slash = a->path_extended && ends_with_slash;
     if (ends_with_slash || strstr(typed, "//") != NULL)
         s->incomplete_path = typed;
     s->paths[index] = memory_join(path, keeps_slash ? "/" : "", "");
@@ -176,7 +175,7 @@ void statement_expand_home(struct statement *s, const char *home)
     const struct arguments_form *form = &s->command->form;
     const struct option_row *o;
     for (size_t i = 0; (o = arguments_option(form, i)) != NULL; i++)
-        expand_argument(s, option_text(s, o, WORD_FILE), home);
+        expand_argument(s, option_word(s, o, WORD_FILE), home);
     for (uint32_t i = 0; i < a->operands_count; i++)
         if (arguments_kind(arguments_placeholder(form, i + a->path_replaced)) == WORD_FILE)
             expand_argument(s, a->operands[i], home);

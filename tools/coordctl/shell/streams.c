@@ -97,12 +97,13 @@ static bool reads_input(const struct statement *s)
 {
     static const char *const readers[] = {"put", "create", "txn", "import", "diff"};
     const struct arguments *a = &s->arguments;
-    bool names_it = a->file != NULL && input_is_standard(a->file);
+    const char *file = option_text(a, &option_script); /* txn has an option of that name */
+    bool names_it = file != NULL && input_is_standard(file);
     for (uint32_t i = 0; i < a->operands_count && i < ARGUMENTS_OPERANDS_MAX; i++)
         names_it |= input_is_standard(a->operands[i]);
     for (size_t i = 0; s->command != NULL && i < sizeof(readers) / sizeof(readers[0]); i++)
         if (strcmp(s->command->name, readers[i]) == 0)
-            return names_it || (s->command->run == node_put && a->operands_count == 1);
+            return names_it || (strcmp(s->command->name, "put") == 0 && a->operands_count == 1);
     return false;
 }
 
@@ -132,7 +133,7 @@ static bool may_read_terminal(const struct statement *s)
     const struct arguments *a = &s->arguments;
     bool edits = s->command != NULL && strcmp(s->command->name, "edit") == 0;
     return !s->words.background &&
-           (s->words.filter != NULL || a->child != NULL || a->exec != NULL || edits ||
+           (s->words.filter != NULL || a->child != NULL || a->runs_command || edits ||
             (reads_input(s) && isatty(STDIN_FILENO)));
 }
 
@@ -145,7 +146,7 @@ static int begin_input(struct shell *sh, const struct statement *s, struct strea
         return redirect(streams, STDIN_FILENO, open(file, O_RDONLY | O_CLOEXEC), file);
     if (!s->words.background && reads_input(s) && editor_has_input(sh->editor))
         return read_pasted_input(sh, streams);
-    bool lacks_value = s->command != NULL && s->command->run == node_put &&
+    bool lacks_value = s->command != NULL && strcmp(s->command->name, "put") == 0 &&
                        s->arguments.operands_count < 2 && !isatty(STDIN_FILENO);
     if (!s->words.background && !script_uses_stdin(sh) && !lacks_value)
         return EXIT_DONE;

@@ -66,7 +66,8 @@ static int download(struct cell *cell, const struct arguments *a, struct saving 
     if (code != EXIT_DONE)
         return code;
     progress_begin(&s->progress, "backup", PROGRESS_BYTES);
-    coord_error error = coord_backup(cell->client, a->stale, take_piece, s, a->deadline_ms);
+    coord_error error =
+        coord_backup(cell->client, option_is_set(a, &option_stale), take_piece, s, a->deadline_ms);
     if (error == COORD_OK)
         s->error = new_file_commit(&s->file);
     progress_end(&s->progress);
@@ -74,7 +75,7 @@ static int download(struct cell *cell, const struct arguments *a, struct saving 
         return EXIT_REFUSED;
     if (error != COORD_OK) {
         text_message("backup failed: %s", coord_error_detail());
-        if (error == COORD_ERR_TIMEOUT && !a->stale)
+        if (error == COORD_ERR_TIMEOUT && !option_is_set(a, &option_stale))
             text_message(
                 "--stale saves the state of any member that answers; recent writes may be missing");
         return cell_exit_code(error);
@@ -83,7 +84,7 @@ static int download(struct cell *cell, const struct arguments *a, struct saving 
     return EXIT_DONE;
 }
 
-int backup_save(struct cell *cell, const struct arguments *a)
+static int backup_save(struct cell *cell, const struct arguments *a)
 {
     const char *path = a->operands[0];
     struct saving s;
@@ -104,3 +105,21 @@ int backup_save(struct cell *cell, const struct arguments *a)
     new_file_release(&s.file);
     return code;
 }
+
+static const struct command rows[] = {
+    {.name = "backup",
+     .summary = "save the cell's state in a file",
+     .details = "The backup contains every write that was acknowledged before the command began.\n"
+                "FILE is replaced only by a complete backup. The deadline applies to each answer,\n"
+                "not to the whole download. With --stale no leader is needed, but recent writes\n"
+                "may be missing. Exits with 1 if FILE cannot be written, and with 69 if no member\n"
+                "can supply a backup. FILE may be a pipe, or - for standard output.\n",
+     .example = "backup prod.backup",
+     .form = {.operands = "FILE",
+              .operands_min = 1,
+              .operands_max = 1,
+              .options = {&option_stale, &option_quorum}},
+     .run = backup_save},
+};
+
+const struct topic topic_backup = TOPIC("Cell", rows);

@@ -187,7 +187,7 @@ static void status_of_nobody(const struct arguments *a)
     free(list);
 }
 
-int status_show(struct cell *cell, const struct arguments *a)
+static int status_show(struct cell *cell, const struct arguments *a)
 {
     coord_status *status;
     int code = cell_ask_all(cell, &status);
@@ -287,7 +287,7 @@ static void hash_json(const coord_status *status, const struct agreement *c)
     json_finish(object, false, stdout);
 }
 
-int status_hash(struct cell *cell, const struct arguments *a)
+static int status_hash(struct cell *cell, const struct arguments *a)
 {
     const int64_t end_ms = signals_now_ms() + a->deadline_ms;
     const struct timespec pause = {.tv_nsec = HASH_PAUSE_MS * NS_PER_MS};
@@ -319,3 +319,24 @@ int status_hash(struct cell *cell, const struct arguments *a)
     free(c);
     return code;
 }
+
+static const struct command rows[] = {
+    {.name = "status",
+     .summary = "show the status of each server",
+     .details = "Unreachable servers are listed too. Exits with 69 if no server answers. Exits\n"
+                "with 70, and prints the reason, if there is no leader, the leader cannot be\n"
+                "reached from here, or the cell is not founded yet.\n",
+     .example = "status",
+     .form = {.operands = ""},
+     .run = status_show},
+    {.name = "hash",
+     .summary = "check that all servers have the same state",
+     .details = "Compares state hashes at the same log position, retrying until the deadline.\n"
+                "Prints AGREE and exits with 0, or DIFFER and 1. Exits with 69 if no two servers\n"
+                "could be compared.\n",
+     .example = "hash",
+     .form = {.operands = ""},
+     .run = status_hash},
+};
+
+const struct topic topic_status = TOPIC("Cell", rows);

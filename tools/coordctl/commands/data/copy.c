@@ -7,9 +7,10 @@
 #include <string.h>
 
 #include "tools/common/text.h"
+#include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
-#include "tools/coordctl/commands/data/data.h"
 #include "tools/coordctl/commands/data/fetch.h"
+#include "tools/coordctl/commands/data/options.h"
 
 enum { COPY_NODES_MAX = COORD_TXN_PARTS_MAX / 2, COPY_BYTES_MAX = 2 << 20 }; /* more is refused */
 
@@ -37,9 +38,9 @@ static int check_operands(const struct copy *c)
         return code;
     if (nodes_within(c->to, c->from) || nodes_within(c->from, c->to))
         return refuse(c->to, "the source and the target must not contain each other");
-    if (to.size != 0 && !c->a->data.overwrite)
+    if (to.size != 0 && !option_is_set(c->a, &option_overwrite))
         return refuse(c->to, "the node exists; give the full new path, or use --overwrite");
-    if (!c->moves && !c->a->recursive && from.children_count > 0)
+    if (!c->moves && !option_is_set(c->a, &option_subtree) && from.children_count > 0)
         return refuse(c->from, "the node has children; -r copies them");
     return EXIT_DONE;
 }
@@ -48,7 +49,8 @@ static int read_source(struct copy *c)
 {
     struct tree unreadable = {0};
     struct problem why;
-    const struct source source = {c->a->operands[0], c->moves || c->a->recursive};
+    const struct source source = {c->a->operands[0],
+                                  c->moves || option_is_set(c->a, &option_subtree)};
     int code = fetch_nodes(c->cell, source, &c->nodes, &unreadable);
     if (code == EXIT_DONE && !unreadable_check(&unreadable, "/", &why)) {
         text_message("%s; nothing was written", why.text);
@@ -138,9 +140,9 @@ static coord_error add_part(const struct copy *c, coord_txn *txn, size_t part, c
         return c->moves ? coord_txn_delete(txn, path, &options)
                         : coord_txn_check_generation(txn, path, item->generation);
     }
-    options.flags = c->a->parents ? COORD_PARENTS : 0;
+    options.flags = option_is_set(c->a, &option_parents) ? COORD_PARENTS : 0;
     coord_stat target = {0};
-    coord_error error = c->a->data.overwrite
+    coord_error error = option_is_set(c->a, &option_overwrite)
                             ? coord_stat_get(c->cell->session, path, c->a->deadline_ms, &target)
                             : COORD_ERR_NO_NODE;
     if (error == COORD_ERR_NO_NODE)
@@ -231,12 +233,40 @@ static int run(struct cell *cell, const struct arguments *a, bool moves)
     return code;
 }
 
-int data_copy(struct cell *cell, const struct arguments *a)
+static int data_copy(struct cell *cell, const struct arguments *a)
 {
     return run(cell, a, false);
 }
 
-int data_move(struct cell *cell, const struct arguments *a)
+static int data_move(struct cell *cell, const struct arguments *a)
 {
     return run(cell, a, true);
 }
+
+#define COPY_HELP                                                                   \
+    "NEW_PATH is the full new name. The command is one transaction of at most 64\n" \
+    "nodes and 2 MiB, and fails if one of the nodes changes meanwhile.\n"
+
+static const struct command rows[] = {
+    {.name = "cp",
+     .summary = "copy a node or a subtree atomically",
+     .details = COPY_HELP "Ephemeral descendants are skipped.\n"
+                          "For a local file, use 'put PATH < FILE' or 'get -o raw PATH > FILE'.\n",
+     .example = "cp -r /app /app-old",
+     .form = {.operands = "PATH NEW_PATH",
+              .operands_min = 2,
+              .operands_max = 2,
+              .options = {&option_subtree, &option_parents, &option_overwrite}},
+     .run = data_copy},
+    {.name = "mv",
+     .summary = "move a node and its descendants atomically",
+     .details = COPY_HELP "Locked and ephemeral nodes cannot be moved.\n",
+     .example = "mv /app-old /archive",
+     .form = {.operands = "PATH NEW_PATH",
+              .operands_min = 2,
+              .operands_max = 2,
+              .options = {&option_always_subtree, &option_parents, &option_overwrite}},
+     .run = data_move},
+};
+
+const struct topic topic_copy = TOPIC("Data", rows);

@@ -3,14 +3,15 @@
 #include <string.h>
 
 #include "tools/common/text.h"
+#include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/decode.h"
 #include "tools/coordctl/cli/input.h"
 #include "tools/coordctl/cli/output.h"
-#include "tools/coordctl/commands/data/data.h"
 #include "tools/coordctl/commands/data/fetch.h"
 #include "tools/coordctl/commands/data/foreign.h"
 #include "tools/coordctl/commands/data/hunks.h"
 #include "tools/coordctl/commands/data/jsonl.h"
+#include "tools/coordctl/commands/data/options.h"
 
 enum { TEXT_BYTES_MAX = 4 << 20 }; /* a larger file is compared like a binary one */
 
@@ -82,7 +83,7 @@ static int compare_node(struct cell *cell, struct comparison *c, const struct it
     struct nodes n = {0};
     int code = fetch_nodes(cell, (struct source){.path = c->a->operands[0]}, &n, NULL);
     if (code == EXIT_DONE && !item_has_value(n.items, file->value, file->length)) {
-        if (c->a->data.bytes || !has_lines(n.items))
+        if (option_is_set(c->a, &option_bytes) || !has_lines(n.items))
             report(c, n.items->path, n.items, file);
         else
             compare_texts(c, n.items, file);
@@ -126,7 +127,7 @@ static int compare_subtree(struct cell *cell, struct comparison *c, struct nodes
     return code;
 }
 
-int data_diff(struct cell *cell, const struct arguments *a)
+static int data_diff(struct cell *cell, const struct arguments *a)
 {
     struct item file = {0};
     file.value = input_read(a->operands[1], JSONL_FILE_BYTES_MAX, &file.length);
@@ -143,10 +144,12 @@ int data_diff(struct cell *cell, const struct arguments *a)
     int code = EXIT_USAGE;
     struct foreign_notes notes;
     /* Without -r, another JSON document is a node's content. */
-    if (a->recursive ? foreign_or_jsonl_parse(file.value, file.length, &exported, &notes, &why)
-                     : !a->data.bytes && jsonl_parse(file.value, file.length, &exported, &why))
+    if (option_is_set(a, &option_subtree)
+            ? foreign_or_jsonl_parse(file.value, file.length, &exported, &notes, &why)
+            : !option_is_set(a, &option_bytes) &&
+                  jsonl_parse(file.value, file.length, &exported, &why))
         code = compare_subtree(cell, &c, &exported);
-    else if (a->recursive || exported.count > 0)
+    else if (option_is_set(a, &option_subtree) || exported.count > 0)
         text_message("%s: %s", c.file, why.text);
     else
         code = compare_node(cell, &c, &file);
@@ -162,3 +165,29 @@ int data_diff(struct cell *cell, const struct arguments *a)
     free(file.value);
     return c.differs ? EXIT_REFUSED : code;
 }
+
+static const char *check_diff(const struct arguments *a)
+{
+    return option_is_set(a, &option_subtree) && option_is_set(a, &option_bytes)
+               ? "--recursive and --bytes exclude each other"
+               : NULL;
+}
+
+static const struct command rows[] = {
+    {.name = "diff",
+     .summary = "compare a node with a file, or a subtree with an export",
+     .details = "Prints a unified diff, and exits with 1 if they differ. FILE is read as an\n"
+                "export if it starts like one, or with -r. The encoding and line endings of\n"
+                "another text file count only with --bytes. FILE may be - for standard input.\n"
+                "To compare two subtrees: coordctl export /b | coordctl diff /a -\n",
+     .example = "diff /app app.jsonl",
+     .form = {.operands = "PATH FILE",
+              .operands_min = 2,
+              .operands_max = 2,
+              .options = {&option_subtree, &option_bytes},
+              .check = check_diff},
+     .shell = SHELL_PAGED,
+     .run = data_diff},
+};
+
+const struct topic topic_diff = TOPIC("Data", rows);

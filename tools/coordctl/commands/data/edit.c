@@ -10,12 +10,13 @@
 #include "tools/common/disk.h"
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
+#include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/decode.h"
 #include "tools/coordctl/cli/input.h"
 #include "tools/coordctl/cli/output.h"
-#include "tools/coordctl/commands/data/data.h"
 #include "tools/coordctl/commands/data/draft.h"
 #include "tools/coordctl/commands/data/nodes.h"
+#include "tools/coordctl/commands/data/options.h"
 
 /* UTF-16 with CRLF takes up to four times the room. A larger draft is refused. */
 enum { DRAFT_BYTES_MAX = 4 * NODES_CONTENT_BYTES_MAX + 8 };
@@ -107,7 +108,7 @@ static int edit(struct cell *cell, const struct arguments *a, const struct item 
     struct draft draft;
     struct item saved = {0};
     int code = EXIT_REFUSED;
-    if (!a->data.bytes && !units_is_text(old->value, old->length)) {
+    if (!option_is_set(a, &option_bytes) && !units_is_text(old->value, old->length)) {
         text_message("%s: the content is not UTF-8 text; --bytes edits it as it is",
                      a->operands[0]);
         return code;
@@ -116,7 +117,8 @@ static int edit(struct cell *cell, const struct arguments *a, const struct item 
         return code;
     if (draft_edit(&draft))
         saved.value = input_read(draft.file, DRAFT_BYTES_MAX, &saved.length);
-    if (saved.value != NULL && (a->data.bytes || restore_style(old, &saved, draft.file)))
+    if (saved.value != NULL &&
+        (option_is_set(a, &option_bytes) || restore_style(old, &saved, draft.file)))
         code = write_back(cell, a, old, &saved);
     const struct place file = {AT_FDCWD, draft.file};
     draft_end(&draft, code != EXIT_DONE && disk_type(file) != 0 &&
@@ -125,7 +127,7 @@ static int edit(struct cell *cell, const struct arguments *a, const struct item 
     return code;
 }
 
-int data_edit(struct cell *cell, const struct arguments *a)
+static int data_edit(struct cell *cell, const struct arguments *a)
 {
     struct item old = {0};
     int code = read_node(cell, a->operands[0], &old);
@@ -134,3 +136,17 @@ int data_edit(struct cell *cell, const struct arguments *a)
     free(old.value);
     return code;
 }
+
+static const struct command rows[] = {
+    {.name = "edit",
+     .summary = "change a node in your editor",
+     .details = "Runs $EDITOR, $VISUAL or vi, and writes the result unless the node has changed\n"
+                "meanwhile. After a failure, your text stays in a file whose name is printed.\n"
+                "Creates a missing node. Without --bytes, removes what the editor added: a byte\n"
+                "order mark, UTF-16, CRLF, or a newline after a one-line value.\n",
+     .example = "edit /app/config",
+     .form = {.operands = "PATH", .operands_min = 1, .operands_max = 1, .options = {&option_bytes}},
+     .run = data_edit},
+};
+
+const struct topic topic_edit = TOPIC("Data", rows);

@@ -8,11 +8,17 @@
 
 #include "tools/common/stream.h"
 #include "tools/common/text.h"
+#include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/new_file.h"
 #include "tools/coordctl/cli/output.h"
-#include "tools/coordctl/commands/data/data.h"
 #include "tools/coordctl/commands/data/fetch.h"
 #include "tools/coordctl/commands/data/jsonl.h"
+#include "tools/coordctl/commands/data/options.h"
+
+static const struct option_row option_with_ephemeral = {
+    .name = "ephemeral",
+    .kind = OPTION_SWITCH,
+    .help = "include ephemeral nodes; import skips them"};
 
 static bool write_nodes(const struct nodes *n, FILE *out)
 {
@@ -52,8 +58,8 @@ static void report(const struct arguments *a, size_t count, size_t skipped, uint
 {
     if (a->format != OUTPUT_JSON) {
         text_line("%s: %s %zu node%s at revision %" PRIu64, a->operands[0],
-                  a->data.dry_run ? "would export" : "exported", count, count == 1 ? "" : "s",
-                  revision);
+                  option_is_set(a, &option_dry_run) ? "would export" : "exported", count,
+                  count == 1 ? "" : "s", revision);
         return;
     }
     cJSON *object = cJSON_CreateObject();
@@ -61,11 +67,11 @@ static void report(const struct arguments *a, size_t count, size_t skipped, uint
     json_add_u64(object, "nodes", count);
     json_add_u64(object, "skipped", skipped);
     json_add_u64(object, "revision", revision);
-    json_add_bool(object, "dry_run", a->data.dry_run);
+    json_add_bool(object, "dry_run", option_is_set(a, &option_dry_run));
     json_finish(object, false, stdout);
 }
 
-int data_export(struct cell *cell, const struct arguments *a)
+static int data_export(struct cell *cell, const struct arguments *a)
 {
     bool to_file = a->operands_count > 1 && !stream_is_standard_output(a->operands[1]);
     if (to_file && !new_file_check_name(a->operands[1]))
@@ -74,17 +80,35 @@ int data_export(struct cell *cell, const struct arguments *a)
     struct tree unreadable = {0};
     uint64_t revision = 0;
     int code = fetch_snapshot(cell, a->operands[0], &n, &unreadable, &revision);
-    size_t skipped = a->ephemeral ? 0 : nodes_drop_ephemerals(&n);
+    size_t skipped = option_is_set(a, &option_with_ephemeral) ? 0 : nodes_drop_ephemerals(&n);
     if (skipped > 0)
         text_message("ephemeral nodes skipped: %zu; --ephemeral includes them", skipped);
     if (code == EXIT_DONE && n.count == 0)
         code = EXIT_REFUSED;
-    if (code == EXIT_DONE && to_file && !a->data.dry_run)
+    if (code == EXIT_DONE && to_file && !option_is_set(a, &option_dry_run))
         code = save(&n, a->operands[1]);
-    if (code == EXIT_DONE && (to_file || a->data.dry_run))
+    if (code == EXIT_DONE && (to_file || option_is_set(a, &option_dry_run)))
         report(a, n.count, skipped, revision);
     else if (code == EXIT_DONE)
         (void)write_nodes(&n, stdout); /* the caller checks standard output */
     nodes_release(&n);
     return unreadable_finish(&unreadable, code);
 }
+
+static const struct command rows[] = {
+    {.name = "export",
+     .summary = "write a subtree as JSON lines",
+     .details =
+         "Each line has a node's \"path\" and its \"content\", or \"content_base64\" if that is\n"
+         "not text. All nodes are from one revision. Locks, access lists and quotas are\n"
+         "not exported. Replaces FILE; without it, or with -, writes to standard output.\n"
+         "Exits with 1 if a node is unreadable.\n",
+     .example = "export /app app.jsonl",
+     .form = {.operands = "PATH [FILE]",
+              .operands_min = 1,
+              .operands_max = 2,
+              .options = {&option_dry_run, &option_with_ephemeral}},
+     .run = data_export},
+};
+
+const struct topic topic_export = TOPIC("Data", rows);

@@ -5,9 +5,16 @@
 
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
+#include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
-#include "tools/coordctl/commands/data/data.h"
 #include "tools/coordctl/commands/data/fetch.h"
+#include "tools/coordctl/commands/data/options.h"
+
+static const struct option_row option_limit = {.name = "limit",
+                                               .letter = 'n',
+                                               .kind = OPTION_NUMBER,
+                                               .argument = "N",
+                                               .help = "show only the latest N events"};
 
 enum { FIRST_REVISION = 1 }; /* of an empty cell */
 
@@ -41,8 +48,9 @@ static coord_error read_pages(struct cell *cell, const struct arguments *a, cons
     coord_history_page last = {.more = true};
     while (last.more && last.last_revision <= e->revision) {
         coord_history_page *page;
-        coord_error error = coord_history(cell->session, a->operands[0], a->recursive, &last,
-                                          a->deadline_ms, &page);
+        coord_error error =
+            coord_history(cell->session, a->operands[0], option_is_set(a, &option_subtree), &last,
+                          a->deadline_ms, &page);
         if (error != COORD_OK)
             return error;
         if (page->floor >= last.last_revision)
@@ -95,7 +103,7 @@ static void print_table(const struct events *e, size_t first)
     table_release(&t);
 }
 
-int data_history(struct cell *cell, const struct arguments *a)
+static int data_history(struct cell *cell, const struct arguments *a)
 {
     const char *path = a->operands[0];
     struct events e = {0};
@@ -104,7 +112,9 @@ int data_history(struct cell *cell, const struct arguments *a)
     if (code != EXIT_DONE)
         return code;
     coord_error error = read_pages(cell, a, &stat, &e);
-    size_t first = a->data.limit > 0 && a->data.limit < e.count ? e.count - a->data.limit : 0;
+    size_t first = option_number(a, &option_limit) > 0 && option_number(a, &option_limit) < e.count
+                       ? e.count - option_number(a, &option_limit)
+                       : 0;
     if (error == COORD_ERR_INVALID) /* the path is valid, so the request is unknown */
         code = cell_refused_with(cell, path, COORD_ERR_UNSUPPORTED,
                                  "the leader is too old to list its history; use 'watch --from'");
@@ -121,3 +131,20 @@ int data_history(struct cell *cell, const struct arguments *a)
     free(e.list);
     return code;
 }
+
+static const struct command rows[] = {
+    {.name = "history",
+     .summary = "show the recent changes of a node",
+     .details = "Lists creations, writes, deletions and lock changes, oldest first. The cell\n"
+                "keeps its latest 4 MiB of events, and no old contents. A time is - if the leader\n"
+                "no longer knows it, as after a restart.\n",
+     .example = "history -r /app",
+     .form = {.operands = "PATH",
+              .operands_min = 1,
+              .operands_max = 1,
+              .options = {&option_subtree, &option_limit}},
+     .shell = SHELL_PAGED,
+     .run = data_history},
+};
+
+const struct topic topic_history = TOPIC("Data", rows);

@@ -8,12 +8,16 @@
 
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
+#include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/input.h"
 #include "tools/coordctl/cli/output.h"
-#include "tools/coordctl/commands/data/data.h"
 #include "tools/coordctl/commands/data/fetch.h"
 #include "tools/coordctl/commands/data/foreign.h"
 #include "tools/coordctl/commands/data/jsonl.h"
+#include "tools/coordctl/commands/data/options.h"
+
+static const struct option_row option_skip = {
+    .name = "skip-existing", .kind = OPTION_SWITCH, .help = "leave existing nodes as they are"};
 
 enum {
     BATCH_BYTES = 256 << 10,  /* a transaction ends with the node that reaches it */
@@ -84,13 +88,13 @@ static void compare(void *context, const struct walk_node *found)
     bool is_parent = found->source + 1 < m->nodes.count && nodes_within(item[1].path, item->path);
     item->generation = found->stat->content_generation;
     if (found->stat->owner_session != 0)
-        *action = m->a->data.skip_existing && !is_parent ? SKIP : OWNED;
+        *action = option_is_set(m->a, &option_skip) && !is_parent ? SKIP : OWNED;
     else if (item->implied || item_has_value(item, found->value, found->length))
         *action = UNCHANGED;
-    else if (m->a->data.skip_existing)
+    else if (option_is_set(m->a, &option_skip))
         *action = SKIP;
     else
-        *action = m->a->data.overwrite ? UPDATE : CONFLICT;
+        *action = option_is_set(m->a, &option_overwrite) ? UPDATE : CONFLICT;
 }
 
 /* Reading every target also makes the cell check its path. */
@@ -195,7 +199,7 @@ static void report(const struct import *m)
 {
     static const char *const verbs[] = {"create", "update"};
     static const char *const totals[] = {"created", "updated", "unchanged", "skipped"};
-    bool dry_run = m->a->data.dry_run;
+    bool dry_run = option_is_set(m->a, &option_dry_run);
     if (m->a->format != OUTPUT_JSON) {
         for (size_t i = 0; dry_run && i < m->nodes.count; i++)
             if (m->actions[i] <= UPDATE)
@@ -220,7 +224,7 @@ static void report(const struct import *m)
     json_finish(object, false, stdout);
 }
 
-int data_import(struct cell *cell, const struct arguments *a)
+static int data_import(struct cell *cell, const struct arguments *a)
 {
     struct import m = {.cell = cell, .a = a};
     int code = load(&m);
@@ -230,7 +234,7 @@ int data_import(struct cell *cell, const struct arguments *a)
         code = plan(&m);
     if (code == EXIT_DONE)
         code = check_conflicts(&m);
-    if (code == EXIT_DONE && !a->data.dry_run)
+    if (code == EXIT_DONE && !option_is_set(a, &option_dry_run))
         code = write_all(&m);
     if (code == EXIT_DONE)
         report(&m);
@@ -238,3 +242,29 @@ int data_import(struct cell *cell, const struct arguments *a)
     nodes_release(&m.nodes);
     return code;
 }
+
+static const char *check_import(const struct arguments *a)
+{
+    return option_is_set(a, &option_overwrite) && option_is_set(a, &option_skip)
+               ? "--overwrite and --skip-existing exclude each other"
+               : NULL;
+}
+
+static const struct command rows[] = {
+    {.name = "import",
+     .summary = "create the nodes of an export, also of etcd or Consul",
+     .details = "With NEW_PATH, the top node of the export gets that path. Nothing is written if\n"
+                "a line is invalid or a node exists with other content. No node is deleted.\n"
+                "A large import is not atomic; if it stops, run it again. Without FILE, or with\n"
+                "-, reads standard input.\n"
+                "FILE may also be the output of 'etcdctl get --prefix -w json' or of\n"
+                "'consul kv export'. Keys with a lease are skipped, like ephemeral nodes.\n",
+     .example = "import --dry-run app.jsonl /staging/app",
+     .form = {.operands = "[FILE [NEW_PATH]]",
+              .operands_max = 2,
+              .options = {&option_dry_run, &option_overwrite, &option_skip},
+              .check = check_import},
+     .run = data_import},
+};
+
+const struct topic topic_import = TOPIC("Data", rows);

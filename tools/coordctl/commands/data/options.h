@@ -1,16 +1,10 @@
-/* options.h - the options of the data commands. */
+/* options.h - the options that several files of the data commands read. */
 #ifndef COORDCTL_COMMANDS_DATA_OPTIONS_H
 #define COORDCTL_COMMANDS_DATA_OPTIONS_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "tools/coordctl/cli/arguments.h"
 
-struct data_options {
-    bool dry_run, overwrite, skip_existing, bytes;
-    bool ignore_case, fixed, paths_only, line_numbers, locked, tree;
-    const char *name; /* NULL: any */
-    int64_t newer_ms; /* 0: any age */
-    uint64_t limit;   /* 0: none */
-};
+extern const struct option_row option_dry_run, option_overwrite, option_bytes, option_subtree,
+    option_always_subtree;
 
 #endif

@@ -10,9 +10,37 @@
 #include "tools/common/memory.h"
 #include "tools/common/mirror.h"
 #include "tools/common/text.h"
+#include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
-#include "tools/coordctl/commands/data/data.h"
 #include "tools/coordctl/commands/data/fetch.h"
+#include "tools/coordctl/commands/data/options.h"
+
+static const struct option_row option_name = {.name = "name",
+                                              .kind = OPTION_TEXT,
+                                              .argument = "GLOB",
+                                              .help = "only names that match, such as '*.conf'"};
+static const struct option_row option_ignore_case = {.name = "ignore-case",
+                                                     .letter = 'i',
+                                                     .kind = OPTION_SWITCH,
+                                                     .help = "match upper and lower case alike"};
+static const struct option_row option_only_ephemeral = {
+    .name = "ephemeral", .kind = OPTION_SWITCH, .help = "only ephemeral nodes"};
+static const struct option_row option_locked = {
+    .name = "locked", .kind = OPTION_SWITCH, .help = "only nodes whose lock is held"};
+static const struct option_row option_newer = {.name = "newer",
+                                               .kind = OPTION_DURATION,
+                                               .argument = "DURATION",
+                                               .help = "only nodes modified within this time",
+                                               .minimum_ms = 1,
+                                               .maximum_ms = UNITS_DURATION_MS_MAX};
+static const struct option_row option_fixed = {
+    .name = "fixed-strings", .letter = 'F', .kind = OPTION_SWITCH, .help = "PATTERN is plain text"};
+static const struct option_row option_paths = {.name = "paths-only",
+                                               .letter = 'l',
+                                               .kind = OPTION_SWITCH,
+                                               .help = "print only the paths of matching nodes"};
+static const struct option_row option_numbers = {
+    .name = "line-number", .letter = 'n', .kind = OPTION_SWITCH, .help = "print line numbers"};
 
 enum { NO_MATCH = -1 }; /* a result of a search, besides the exit codes */
 
@@ -45,12 +73,13 @@ static void collect_stat(void *context, const struct walk_node *node)
 static bool is_wanted(const struct arguments *a, const char *path, const coord_stat *stat,
                       int64_t now_ms)
 {
-    const struct data_options *o = &a->data;
-    return (!a->ephemeral || stat->owner_session != 0) &&
-           (!o->locked || stat->lock_holders_count > 0) &&
-           (o->newer_ms == 0 || (int64_t)stat->modified_ms >= now_ms - o->newer_ms) &&
-           (o->name == NULL ||
-            fnmatch(o->name, strrchr(path, '/') + 1, o->ignore_case ? FNM_CASEFOLD : 0) == 0);
+    const char *name = option_text(a, &option_name);
+    int64_t newer_ms = option_ms(a, &option_newer);
+    return (!option_is_set(a, &option_only_ephemeral) || stat->owner_session != 0) &&
+           (!option_is_set(a, &option_locked) || stat->lock_holders_count > 0) &&
+           (newer_ms == 0 || (int64_t)stat->modified_ms >= now_ms - newer_ms) &&
+           (name == NULL || fnmatch(name, strrchr(path, '/') + 1,
+                                    option_is_set(a, &option_ignore_case) ? FNM_CASEFOLD : 0) == 0);
 }
 
 static int find(struct cell *cell, const struct arguments *a, cJSON *results,
@@ -89,25 +118,26 @@ static int find(struct cell *cell, const struct arguments *a, cJSON *results,
     return code;
 }
 
-int data_find(struct cell *cell, const struct arguments *a)
+static int data_find(struct cell *cell, const struct arguments *a)
 {
     return run(find, "nodes", cell, a);
 }
 
 /* ---- grep ---- */
 
-static bool compile(regex_t *regex, const char *pattern, const struct data_options *o)
+static bool compile(regex_t *regex, const char *pattern, const struct arguments *a)
 {
     char why[ARGUMENTS_WHY_BYTES];
     char *escaped = memory_resize(NULL, strlen(pattern) + 1, 2), *out = escaped;
     for (const char *in = pattern; *in != '\0'; in++) {
-        if (o->fixed && strchr("\\^$.[|()*+?{", *in) != NULL)
+        if (option_is_set(a, &option_fixed) && strchr("\\^$.[|()*+?{", *in) != NULL)
             *out++ = '\\';
         *out++ = *in;
     }
     *out = '\0';
     int error =
-        regcomp(regex, escaped, REG_EXTENDED | REG_NOSUB | (o->ignore_case ? REG_ICASE : 0));
+        regcomp(regex, escaped,
+                REG_EXTENDED | REG_NOSUB | (option_is_set(a, &option_ignore_case) ? REG_ICASE : 0));
     free(escaped);
     if (error != 0) {
         regerror(error, regex, why, sizeof(why));
@@ -129,8 +159,8 @@ static void print_match(const struct arguments *a, const char *path, size_t numb
             json_add_text(match, "text", line);
         }
     } else if (line == NULL) {
-        text_line("%s%s", path, a->data.paths_only ? "" : ": binary content matches");
-    } else if (a->data.line_numbers) {
+        text_line("%s%s", path, option_is_set(a, &option_paths) ? "" : ": binary content matches");
+    } else if (option_is_set(a, &option_numbers)) {
         text_line("%s:%zu:%s", path, number, line);
     } else {
         text_line("%s:%s", path, line);
@@ -142,7 +172,7 @@ static bool grep_node(const struct arguments *a, const regex_t *regex, struct it
                       cJSON *results)
 {
     bool found = false,
-         shows_lines = !a->data.paths_only && units_is_text(node->value, node->length);
+         shows_lines = !option_is_set(a, &option_paths) && units_is_text(node->value, node->length);
     for (size_t at = 0, number = 1; at < node->length && (shows_lines || !found); number++) {
         char *line = node->value + at;
         size_t length = strcspn(line, "\n");
@@ -162,7 +192,7 @@ static int grep(struct cell *cell, const struct arguments *a, cJSON *results,
     regex_t regex;
     struct nodes n = {0};
     bool found = false;
-    if (!compile(&regex, a->operands[0], &a->data))
+    if (!compile(&regex, a->operands[0], a))
         return EXIT_USAGE;
     int code = fetch_nodes(
         cell, (struct source){a->operands_count > 1 ? a->operands[1] : "/", true}, &n, unreadable);
@@ -173,7 +203,35 @@ static int grep(struct cell *cell, const struct arguments *a, cJSON *results,
     return code == EXIT_DONE && !found ? NO_MATCH : code;
 }
 
-int data_grep(struct cell *cell, const struct arguments *a)
+static int data_grep(struct cell *cell, const struct arguments *a)
 {
     return run(grep, "matches", cell, a);
 }
+
+static const struct command rows[] = {
+    {.name = "find",
+     .summary = "find nodes by name, kind or age",
+     .details = "Prints the paths at PATH and below that meet all conditions. Exits with 1 if a\n"
+                "node is unreadable.\n",
+     .example = "find /app --name '*.conf'",
+     .form = {.operands = "[PATH]",
+              .operands_max = 1,
+              .options = {&option_name, &option_ignore_case, &option_only_ephemeral, &option_locked,
+                          &option_newer}},
+     .shell = SHELL_PAGED | SHELL_HERE,
+     .run = data_find},
+    {.name = "grep",
+     .summary = "search the contents of a subtree",
+     .details = "PATTERN is a POSIX extended regular expression. Prints each matching line with\n"
+                "its path, and exits with 1 if there is none or a node is unreadable.\n",
+     .example = "grep -i 'colou?r' /app",
+     .form = {.operands = "PATTERN [PATH]",
+              .operands_min = 1,
+              .operands_max = 2,
+              .options = {&option_ignore_case, &option_fixed, &option_paths, &option_numbers,
+                          &option_always_subtree}},
+     .shell = SHELL_PAGED | SHELL_HERE,
+     .run = data_grep},
+};
+
+const struct topic topic_search = TOPIC("Data", rows);

@@ -1,4 +1,4 @@
-/* force.c - unlock, resign, session kill, step-down: what only an operator does.
+/* force.c - unlock, resign, session kill: what only an operator does.
  *
  * None of it goes behind the holder's back: the cell passes on what was taken only
  * when the holder's library has let go or its lease has run out. So all of these
@@ -7,7 +7,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
@@ -18,18 +17,24 @@
 #include "tools/coordctl/commands/lock/keep.h"
 #include "tools/coordctl/commands/lock/locks.h"
 
-enum { LOOK_AGAIN_MS = 50, NS_PER_MS = 1000000 };
+static const struct option_row option_force = {
+    .name = "force", .kind = OPTION_SWITCH, .help = "revoke the lock from its holders"};
+static const struct option_row option_wait_force = {
+    .name = "wait",
+    .kind = OPTION_DURATION,
+    .default_ms = -1,
+    .argument = "DURATION",
+    .help = "maximum wait for completion (default: no limit; it\n"
+            "takes at most one lease)",
+    .maximum_ms = UNITS_DURATION_MS_MAX};
 
-static void pause_a_moment(void)
-{
-    const struct timespec pause = {.tv_nsec = LOOK_AGAIN_MS * NS_PER_MS};
-    nanosleep(&pause, NULL);
-}
+enum { LOOK_AGAIN_MS = 50 };
 
 /* Whether the time of --wait, which began at start_ms, is over. */
 static bool is_late(const struct arguments *a, int64_t start_ms)
 {
-    return a->wait_ms >= 0 && signals_now_ms() - start_ms >= a->wait_ms;
+    return option_ms(a, &option_wait_force) >= 0 &&
+           signals_now_ms() - start_ms >= option_ms(a, &option_wait_force);
 }
 
 /* ---- unlock, resign ---- */
@@ -113,7 +118,7 @@ static int await_passing(struct cell *cell, const struct arguments *a, const cha
         stays = error == COORD_OK ? one_that_stays(now) : NULL;
         if (stays == NULL || is_late(a, start_ms))
             break;
-        pause_a_moment();
+        signals_sleep(LOOK_AGAIN_MS);
     }
     int code = error == COORD_OK ? EXIT_DONE : cell_refused(cell, path, error);
     if (error == COORD_OK)
@@ -187,18 +192,18 @@ static int take(struct cell *cell, const struct arguments *a, const char *path,
     return code;
 }
 
-int force_unlock(struct cell *cell, const struct arguments *a)
+static int force_unlock(struct cell *cell, const struct arguments *a)
 {
-    if (!a->force)
+    if (!option_is_set(a, &option_force))
         return keep_release(cell, a);
     int code = cell_need_session_or_none(cell);
     return code == EXIT_DONE ? take(cell, a, a->operands[0], NULL) : code;
 }
 
-int force_resign(struct cell *cell, const struct arguments *a)
+static int force_resign(struct cell *cell, const struct arguments *a)
 {
     const char *path = a->operands_count > 0 ? a->operands[0] : getenv("COORD_LOCK_PATH");
-    const char *sequencer = a->if_sequencer;
+    const char *sequencer = option_text(a, &option_if_seq);
     if (path == NULL || path[0] == '\0') {
         text_message("resign: PATH is missing, and COORD_LOCK_PATH is not set");
         return EXIT_USAGE;
@@ -260,7 +265,7 @@ static coord_error await_end(struct cell *cell, const struct arguments *a, uint6
     coord_error error;
     while ((error = coord_session_exists(cell->session, id, cell->deadline_ms)) == COORD_OK &&
            !is_late(a, start_ms))
-        pause_a_moment();
+        signals_sleep(LOOK_AGAIN_MS);
     *ret_ended = error == COORD_ERR_NO_NODE;
     return *ret_ended ? COORD_OK : error;
 }
@@ -299,7 +304,7 @@ static int kill_session(struct cell *cell, const struct arguments *a, uint64_t i
     return code;
 }
 
-int force_session_kill(struct cell *cell, const struct arguments *a)
+static int force_session_kill(struct cell *cell, const struct arguments *a)
 {
     uint64_t id;
     if (!units_parse_u64(a->operands[0], &id) || id == 0) {
@@ -319,89 +324,67 @@ int force_session_kill(struct cell *cell, const struct arguments *a)
     return code;
 }
 
-/* ---- step-down ---- */
+static const struct command resign_rows[] = {
+    {.name = "resign",
+     .summary = "force the leader of an election to resign",
+     .details = "The leader's command is terminated, and the next candidate is elected. With\n"
+                "--if-seq, only the leader with that sequencer resigns. Without PATH, uses\n"
+                "$COORD_LOCK_PATH and $COORD_LOCK_SEQUENCER, so a command under 'elect' can end\n"
+                "its own leadership.\n",
+     .example = "resign /app/leader",
+     .form = {.operands = "[PATH]",
+              .operands_max = 1,
+              .options = {&option_if_seq, &option_wait_force}},
+     .shell = SHELL_SESSION,
+     .run = force_resign},
+};
 
-enum { STEP_DOWN_TRIES_MAX = 3, STEP_DOWN_AGAIN_MS = 1000 };
+const struct topic topic_resign = TOPIC("Lock and session", resign_rows);
 
-/* 0: nobody leads. */
-static coord_error leader_now(struct cell *cell, uint32_t *ret)
+static const char *check_unlock(const struct arguments *a)
 {
-    coord_status *status;
-    coord_error error = coord_status_get(cell->client, cell->deadline_ms, &status);
-    if (error != COORD_OK)
-        return error;
-    *ret = status->leader;
-    coord_status_free(status);
-    return COORD_OK;
+    if (keep_is_sequencer(a->operands[0]))
+        return option_is_set(a, &option_force)
+                   ? "--force takes a path; a sequencer needs no --force"
+                   : NULL;
+    if (!option_is_set(a, &option_force))
+        return "--force is missing: without it, unlock takes the sequencer of a kept lock "
+               "('locks --json' shows it)";
+    return NULL;
 }
 
-/* Waits until `before` no longer leads, or until it has led again for STEP_DOWN_AGAIN_MS. */
-static coord_error await_successor(struct cell *cell, uint32_t before, int64_t end_ms,
-                                   uint32_t *ret_now)
-{
-    for (int64_t since_ms = signals_now_ms();; pause_a_moment()) {
-        coord_error error = leader_now(cell, ret_now);
-        int64_t now_ms = signals_now_ms();
-        if (*ret_now == 0)
-            since_ms = now_ms;
-        if (error != COORD_OK || (*ret_now != 0 && *ret_now != before) || now_ms >= end_ms ||
-            now_ms - since_ms >= STEP_DOWN_AGAIN_MS)
-            return error;
-    }
-}
+static const struct command unlock_rows[] = {
+    {.name = "unlock",
+     .summary = "release a kept lock, or revoke a lock from its holders",
+     .details = "With the SEQUENCER that 'lock --keep' printed, releases that lock. Exits with 1\n"
+                "if it has ended already.\n"
+                "\n"
+                "With --force and PATH, prints the holders and waits until they have released\n"
+                "the lock. A kept lock ends at once. An unresponsive holder loses the lock when\n"
+                "its lease expires; its lock delay then applies. Exits with 1 if the lock is not\n"
+                "held, or if --wait expires first; the revocation still completes.\n",
+     .example = "unlock --force /app/backup",
+     .form = {.operands = "PATH|SEQUENCER",
+              .operands_min = 1,
+              .operands_max = 1,
+              .options = {&option_force, &option_wait_force},
+              .check = check_unlock},
+     .shell = SHELL_SESSION,
+     .run = force_unlock},
+};
 
-static coord_error hand_over(struct cell *cell, const struct arguments *a, uint32_t *ret_before,
-                             uint32_t *ret_now)
-{
-    int64_t end_ms = signals_now_ms() + a->deadline_ms;
-    coord_error error = leader_now(cell, ret_before);
-    while (error == COORD_OK && *ret_before == 0 && signals_now_ms() < end_ms) {
-        pause_a_moment();
-        error = leader_now(cell, ret_before);
-    }
-    *ret_now = *ret_before;
-    if (error != COORD_OK || (a->to != 0 && a->to == *ret_before))
-        return error;
-    /* If the successor is slow to stand, the old leader can be elected again. */
-    int tries = a->to == 0 ? STEP_DOWN_TRIES_MAX : 1;
-    int64_t left_ms = a->deadline_ms;
-    do {
-        if (tries-- > 0)
-            error = coord_step_down(cell->client, (uint32_t)a->to, left_ms);
-        if (error == COORD_OK)
-            error = await_successor(cell, *ret_before, end_ms, ret_now);
-        left_ms = end_ms - signals_now_ms();
-    } while (error == COORD_OK && *ret_now == *ret_before && left_ms > 0);
-    return error;
-}
+const struct topic topic_unlock = TOPIC("Lock and session", unlock_rows);
 
-int force_step_down(struct cell *cell, const struct arguments *a)
-{
-    uint32_t before = 0, now = 0;
-    if (a->to > UINT32_MAX) {
-        text_message("step-down: --to: there is no such member");
-        return EXIT_USAGE;
-    }
-    int code = cell_need_client(cell);
-    if (code != EXIT_DONE)
-        return code;
-    coord_error error = hand_over(cell, a, &before, &now);
-    if (error != COORD_OK)
-        return cell_refused(cell, "step-down", error);
-    bool wanted = now != 0 && (a->to != 0 ? now == a->to : now != before);
-    if (a->format == OUTPUT_JSON) {
-        cJSON *object = cJSON_CreateObject();
-        json_add_u64(object, "before", before);
-        json_add_u64(object, "leader", now);
-        json_finish(object, false, stdout);
-    } else if (now != 0) {
-        printf("leader  %" PRIu32 ", before %" PRIu32 "\n", now, before);
-    }
-    if (!wanted)
-        fputs(
-            now == 0
-                ? "coordctl: step-down: the leader stepped down, but no new leader is elected yet\n"
-                : "coordctl: step-down: the leadership did not move as requested\n",
-            stderr);
-    return wanted ? EXIT_DONE : EXIT_REFUSED;
-}
+static const struct command session_kill_rows[] = {
+    {.name = "session kill",
+     .summary = "end a session and release its locks and ephemeral nodes",
+     .details = "Waits until the client confirms or its lease expires. Exits with 1 if the\n"
+                "session does not exist, or if --wait expires first; the session still ends.\n",
+     .example = "session kill 12",
+     .form =
+         {.operands = "ID", .operands_min = 1, .operands_max = 1, .options = {&option_wait_force}},
+     .shell = SHELL_SESSION,
+     .run = force_session_kill},
+};
+
+const struct topic topic_session_kill = TOPIC("Lock and session", session_kill_rows);

@@ -14,6 +14,7 @@
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/cli/signals.h"
+#include "tools/coordctl/commands/lock/options.h"
 
 enum {
     SILENT_MS = 1000, /* of waiting in line; then a person is told for whom */
@@ -202,7 +203,7 @@ static int keep_with_child(const struct cell *cell, const struct holding *h,
                            const struct arguments *a, struct belief *b, struct report *report)
 {
     coord_command_options options = COORD_COMMAND_OPTIONS_INIT;
-    options.contain = a->contain;
+    options.contain = option_is_set(a, &option_contain);
     options.foreground = options.reaps = true;
     options.ignores_sigchld = signals_was_ignored(SIGCHLD);
     coord_command *command = NULL;
@@ -277,7 +278,9 @@ static void let_go(struct cell *cell, const struct holding *h, const struct beli
 
 int hold_acquire(struct cell *cell, const struct arguments *a, const struct holding *holding)
 {
-    struct waiting w = {.holding = holding, .timeout_ms = a->try_once ? 0 : a->wait_ms};
+    struct waiting w = {.holding = holding,
+                        .timeout_ms =
+                            option_is_set(a, &option_try) ? 0 : option_ms(a, &option_wait)};
     atomic_init(&w.done, false);
     w.error = acquire(cell, &w);
     if (w.error != COORD_OK)

@@ -7,6 +7,7 @@
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
+#include "tools/coordctl/commands/lock/options.h"
 
 bool keep_is_sequencer(const char *word)
 {
@@ -37,7 +38,8 @@ int keep_lock(struct cell *cell, const struct arguments *a, coord_lock *lock)
 {
     const char *path = a->operands[0];
     char *sequencer;
-    coord_error error = coord_lock_keep(lock, a->keep_ms, a->note, a->deadline_ms, &sequencer);
+    coord_error error = coord_lock_keep(lock, option_ms(a, &option_keep),
+                                        option_text(a, &option_note), a->deadline_ms, &sequencer);
     if (error != COORD_OK) {
         int code = cell_refused(cell, path, error);
         if (error == COORD_ERR_MAYBE_APPLIED || error == COORD_ERR_EXPIRED)
@@ -61,9 +63,10 @@ static int change(struct cell *cell, const struct arguments *a, bool renews)
     int code = cell_need_session_or_none(cell);
     if (code != EXIT_DONE)
         return code;
-    coord_error error =
-        renews ? coord_kept_renew(cell->session, sequencer, a->keep_ms, a->note, a->deadline_ms)
-               : coord_kept_release(cell->session, sequencer, a->deadline_ms);
+    coord_error error = renews
+                            ? coord_kept_renew(cell->session, sequencer, option_ms(a, &option_keep),
+                                               option_text(a, &option_note), a->deadline_ms)
+                            : coord_kept_release(cell->session, sequencer, a->deadline_ms);
     if (error != COORD_OK)
         return cell_refused(cell, path, error);
     print(a, sequencer, renews);

@@ -10,6 +10,12 @@
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/cli/signals.h"
 
+static const struct option_row option_follow = {.name = "follow",
+                                                .own_process = true,
+                                                .kind = OPTION_SWITCH,
+                                                .help =
+                                                    "print every leader change, until INT or TERM"};
+
 /* sequencer NULL: nobody leads. */
 static void leader_json(const char *path, const coord_leadership *l, bool line)
 {
@@ -151,12 +157,28 @@ static int show_all(struct cell *cell, const struct arguments *a)
     return code;
 }
 
-int leader_show(struct cell *cell, const struct arguments *a)
+static int leader_show(struct cell *cell, const struct arguments *a)
 {
-    if (a->follow)
+    if (option_is_set(a, &option_follow))
         signals_hold();
     int code = cell_need_session_to_follow(cell);
     if (code != EXIT_DONE)
         return code;
-    return a->follow ? show_all(cell, a) : show_now(cell, a);
+    return option_is_set(a, &option_follow) ? show_all(cell, a) : show_now(cell, a);
 }
+
+static const struct command rows[] = {
+    {.name = "leader",
+     .summary = "show the value and sequencer of an election's leader",
+     .details = "Exits with 1 if there is no leader. With --follow, prints one line for the\n"
+                "current leader and one for each change, until INT or TERM.\n",
+     .example = "leader /app/leader -o raw",
+     .form = {.operands = "PATH",
+              .operands_min = 1,
+              .operands_max = 1,
+              .options = {&option_follow, &option_ttl}},
+     .shell = SHELL_SESSION,
+     .run = leader_show},
+};
+
+const struct topic topic_leader = TOPIC("Lock and session", rows);

@@ -2,9 +2,18 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "tools/common/units.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/commands/lock/hold.h"
 #include "tools/coordctl/commands/lock/keep.h"
+#include "tools/coordctl/commands/lock/options.h"
+
+static const struct option_row option_renew = {
+    .name = "renew",
+    .own_process = true,
+    .kind = OPTION_SWITCH,
+    .help = "restart the time of a kept lock; give its sequencer\n"
+            "in place of PATH"};
 
 struct lock_self {
     coord_node *node;
@@ -16,8 +25,8 @@ struct lock_self {
 static coord_lock_options options_of(const struct arguments *a)
 {
     coord_lock_options options = COORD_LOCK_OPTIONS_INIT;
-    options.shared = a->shared;
-    options.delay_ms = (uint32_t)a->delay_ms;
+    options.shared = option_is_set(a, &option_shared);
+    options.delay_ms = (uint32_t)option_ms(a, &option_delay);
     return options;
 }
 
@@ -39,10 +48,10 @@ static coord_error lock_release(void *self, int64_t deadline_ms)
     return coord_unlock(((struct lock_self *)self)->lock, deadline_ms);
 }
 
-int lock_hold(struct cell *cell, const struct arguments *a)
+static int lock_hold(struct cell *cell, const struct arguments *a)
 {
     const char *path = a->operands[0];
-    if (a->renew)
+    if (option_is_set(a, &option_renew))
         return keep_renew(cell, a);
     int code = cell_need_holding_session(cell);
     if (code != EXIT_DONE)
@@ -53,8 +62,9 @@ int lock_hold(struct cell *cell, const struct arguments *a)
     if (error != COORD_OK)
         return cell_refused(cell, path, error);
     const struct holding holding = {&self, path, lock_acquire, lock_held, lock_release};
-    code = a->keep_ms == 0 ? hold_run(cell, a, &holding) : hold_acquire(cell, a, &holding);
-    if (a->keep_ms != 0 && code == EXIT_DONE)
+    code = option_ms(a, &option_keep) == 0 ? hold_run(cell, a, &holding)
+                                           : hold_acquire(cell, a, &holding);
+    if (option_ms(a, &option_keep) != 0 && code == EXIT_DONE)
         code = keep_lock(cell, a, self.lock);
     coord_node_close(self.node);
     return code;
@@ -84,14 +94,95 @@ static coord_error elect_release(void *self, int64_t deadline_ms)
     return coord_resign(((struct elect_self *)self)->election, deadline_ms);
 }
 
-int lock_elect(struct cell *cell, const struct arguments *a)
+static int lock_elect(struct cell *cell, const struct arguments *a)
 {
     const char *path = a->operands[0];
     int code = cell_need_holding_session(cell);
     if (code != EXIT_DONE)
         return code;
-    struct elect_self self = {
-        .session = cell->session, .path = path, .value = a->value, .options = options_of(a)};
+    struct elect_self self = {.session = cell->session,
+                              .path = path,
+                              .value = option_text(a, &option_value),
+                              .options = options_of(a)};
     const struct holding holding = {&self, path, elect_acquire, elect_held, elect_release};
     return hold_run(cell, a, &holding);
 }
+
+static const char *check_lock(const struct arguments *a)
+{
+    if (option_ms(a, &option_keep) == 0 && !option_is_set(a, &option_renew))
+        return option_text(a, &option_note) != NULL ? "--note needs --keep or --renew" : NULL;
+    if (a->child != NULL || option_is_set(a, &option_contain))
+        return "--keep and --renew run no command";
+    if (option_text(a, &option_note) != NULL &&
+        (strlen(option_text(a, &option_note)) > COORD_NOTE_BYTES_MAX ||
+         !units_is_text(option_text(a, &option_note), strlen(option_text(a, &option_note)))))
+        return "--note must be UTF-8 of at most 256 bytes";
+    if (option_is_set(a, &option_renew) && !keep_is_sequencer(a->operands[0]))
+        return "--renew needs the sequencer that 'lock --keep' printed in place of PATH "
+               "('locks --json' shows it)";
+    if (option_is_set(a, &option_renew) &&
+        (option_is_set(a, &option_shared) || option_is_set(a, &option_try) ||
+         option_ms(a, &option_wait) >= 0 || option_ms(a, &option_delay) != 0))
+        return "--renew excludes --shared, --try, --wait and --delay";
+    return NULL;
+}
+
+static const char *check_elect(const struct arguments *a)
+{
+    if (option_text(a, &option_value) == NULL)
+        return "--value is missing";
+    return NULL;
+}
+
+static const struct command rows[] = {
+    {.name = "lock",
+     .summary = "hold the lock of a node while CMD runs, or for a set time",
+     .details =
+         "Creates the node and its ancestors if they are missing. CMD gets\n"
+         "COORD_LOCK_SEQUENCER and COORD_LOCK_PATH in its environment, and signals are\n"
+         "forwarded to it. When CMD exits, coordctl terminates the rest of its process\n"
+         "group, releases the lock and exits with CMD's code. Exits with 75 if the lock\n"
+         "was not acquired. In a cron job, use --try to skip a run while another is active,\n"
+         "and --endpoints, because cron does not pass on your environment.\n"
+         "\n"
+         "If the lease is about to expire, CMD gets TERM and then KILL before another\n"
+         "client can acquire the lock, and the exit code is 76. A guardian process does\n"
+         "this even if coordctl is killed or stopped. The option --contain extends it to\n"
+         "processes that left CMD's group. CMD should pass the sequencer to external\n"
+         "services as a fencing token.\n"
+         "\n"
+         "Without CMD, prints the sequencer and holds the lock until INT or TERM.\n"
+         "The interactive shell holds it until 'unlock PATH'.\n"
+         "\n"
+         "With --keep, prints the sequencer and exits. The lock stays until its time is\n"
+         "over, or until 'unlock SEQUENCER'. 'lock --renew SEQUENCER' restarts the time.\n",
+     .example = "lock --wait 30s /app/backup -- sh -c 'echo alone, by $COORD_LOCK_SEQUENCER'",
+     .form = {.operands = "PATH [-- CMD ARG...]",
+              .operands_min = 1,
+              .operands_max = 1,
+              .takes_child = true,
+              .options = {&option_shared, &option_delay, &option_try, &option_wait, &option_ttl,
+                          &option_contain, &option_keep, &option_note, &option_renew},
+              .check = check_lock},
+     .holds = true,
+     .shell = SHELL_SESSION,
+     .run = lock_hold},
+    {.name = "elect",
+     .summary = "campaign in an election and lead while CMD runs",
+     .details = "Works like lock. VALUE becomes the node's content atomically with the election,\n"
+                "and is cleared on resignation. See also: leader, resign.\n",
+     .example = "elect /app/leader --value 10.0.0.1:80 -- sleep 1",
+     .form = {.operands = "PATH --value VALUE [-- CMD ARG...]",
+              .operands_min = 1,
+              .operands_max = 1,
+              .takes_child = true,
+              .options = {&option_delay, &option_try, &option_wait, &option_ttl, &option_contain,
+                          &option_value},
+              .check = check_elect},
+     .holds = true,
+     .shell = SHELL_SESSION,
+     .run = lock_elect},
+};
+
+const struct topic topic_lock = TOPIC("Lock and session", rows);

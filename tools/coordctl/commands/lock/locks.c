@@ -10,6 +10,9 @@
 #include "tools/common/units.h"
 #include "tools/coordctl/cli/command.h"
 
+static const struct option_row option_tree = {
+    .name = "tree", .kind = OPTION_SWITCH, .help = "show who waits for whom, and deadlocks"};
+
 /* ---- locks ---- */
 
 void locks_print_holder(const char *path, const char *how, const coord_claim *c)
@@ -79,9 +82,9 @@ static void add_lock(struct table *t, cJSON *array, const coord_lock_info *lock)
     locks_add_json(array, lock);
 }
 
-int locks_show(struct cell *cell, const struct arguments *a)
+static int locks_show(struct cell *cell, const struct arguments *a)
 {
-    if (a->data.tree)
+    if (option_is_set(a, &option_tree))
         return locks_tree(cell, a);
     static const char *const titles[] = {"PATH", "CLAIM", "MODE",    "SINCE",      "HOST",
                                          "PID",  "LEASE", "SESSION", "GENERATION", "NOTE"};
@@ -127,7 +130,7 @@ int locks_show(struct cell *cell, const struct arguments *a)
 
 /* ---- check ---- */
 
-int locks_check(struct cell *cell, const struct arguments *a)
+static int locks_check(struct cell *cell, const struct arguments *a)
 {
     int code = cell_need_session_or_none(cell);
     if (code != EXIT_DONE)
@@ -168,7 +171,7 @@ static void add_session(struct table *t, cJSON *array, const coord_session_info 
     sessions_add_json(array, s, own);
 }
 
-int locks_sessions(struct cell *cell, const struct arguments *a)
+static int locks_sessions(struct cell *cell, const struct arguments *a)
 {
     static const char *const titles[] = {"SESSION",    "HOST",      "PID",   "OPENED",
                                          "TTL",        "LEASE",     "LOCKS", "WAITS",
@@ -205,3 +208,39 @@ int locks_sessions(struct cell *cell, const struct arguments *a)
     table_release(&t);
     return code;
 }
+
+static const struct command locks_rows[] = {
+    {.name = "locks",
+     .summary = "list lock holders and waiters at PATH and below",
+     .details = "'revoking' marks a holder that was forced to release the lock and has not done\n"
+                "so yet. 'delayed' marks a lock that is unavailable for the lock delay of an\n"
+                "expired session. For a kept lock, NOTE says who keeps it, until when and why,\n"
+                "and --json adds its sequencer.\n",
+     .example = "locks /app",
+     .form = {.operands = "[PATH]", .operands_max = 1, .options = {&option_tree}},
+     .shell = SHELL_SESSION | SHELL_PAGED | SHELL_HERE,
+     .run = locks_show},
+    {.name = "check",
+     .summary = "check whether a sequencer's lock is still held",
+     .details = "Exits with 0 if it is held, 1 if it is not, and 2 if the sequencer is\n"
+                "malformed.\n",
+     .example = "check \"$COORD_LOCK_SEQUENCER\"",
+     .form = {.operands = "SEQUENCER", .operands_min = 1, .operands_max = 1},
+     .shell = SHELL_SESSION,
+     .run = locks_check},
+};
+
+const struct topic topic_locks = TOPIC("Lock and session", locks_rows);
+
+static const struct command session_ls_rows[] = {
+    {.name = "session ls",
+     .summary = "list the sessions of the cell",
+     .details = "NOTE marks killed sessions that have not ended yet, and this command's own\n"
+                "session.\n",
+     .example = "session ls",
+     .form = {.operands = ""},
+     .shell = SHELL_SESSION | SHELL_PAGED,
+     .run = locks_sessions},
+};
+
+const struct topic topic_session_ls = TOPIC("Lock and session", session_ls_rows);

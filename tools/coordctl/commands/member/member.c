@@ -10,6 +10,51 @@
 #include "tools/coordctl/commands/member/member_show.h"
 #include "tools/coordctl/commands/member/member_wait.h"
 
+static const struct option_row option_with = {.name = "with",
+                                              .kind = OPTION_TEXT,
+                                              .argument = "ID",
+                                              .help = "use this spare instead of a new machine"};
+static const struct option_row option_force = {
+    .name = "force", .kind = OPTION_SWITCH, .help = "replace the member although it still answers"};
+static const struct option_row option_zone = {.name = "zone",
+                                              .kind = OPTION_TEXT,
+                                              .argument = "ZONE",
+                                              .help =
+                                                  "the member's failure domain, such as a rack"};
+static const struct option_row option_priority = {.name = "priority",
+                                                  .kind = OPTION_TEXT,
+                                                  .argument = "N",
+                                                  .help =
+                                                      "preference for leadership (initially 0)"};
+static const struct option_row option_even = {
+    .name = "even", .kind = OPTION_SWITCH, .help = "allow an even number of voters"};
+static const struct option_row option_after = {
+    .name = "after",
+    .kind = OPTION_DURATION,
+    .default_ms = -1,
+    .argument = "DURATION",
+    .help = "replace a voter that has not answered for this long",
+    .maximum_ms = UNITS_DURATION_MS_MAX};
+static const struct option_row option_off = {
+    .name = "off", .kind = OPTION_SWITCH, .help = "stop replacing voters"};
+static const struct option_row option_without = {
+    .name = "without",
+    .kind = OPTION_IDS,
+    .argument = "ID,...",
+    .help = "lost members; they can return only with a new program"};
+static const struct option_row option_no_wait = {
+    .name = "no-wait",
+    .kind = OPTION_SWITCH,
+    .excludes = "wait",
+    .help = "return as soon as the cell has accepted the change"};
+static const struct option_row option_wait = {.name = "wait",
+                                              .kind = OPTION_DURATION,
+                                              .default_ms = -1,
+                                              .argument = "DURATION",
+                                              .help =
+                                                  "maximum wait for completion (default: no limit)",
+                                              .maximum_ms = UNITS_DURATION_MS_MAX};
+
 enum { KIB = 1024, MIB = 1024 * KIB, SURVEY_MS = 500 };
 
 static void print_json(const struct change *c)
@@ -166,8 +211,8 @@ static void hand_over_before_move(struct cell *cell, uint32_t id, const char *ad
 static bool should_wait(const struct arguments *a, const struct change *c)
 {
     if (c->list->token != NULL && (c->request.kind == COORD_MEMBER_ADD || a->format == OUTPUT_RAW))
-        return a->wait_ms >= 0;
-    return !a->no_wait;
+        return option_ms(a, &option_wait) >= 0;
+    return !option_is_set(a, &option_no_wait);
 }
 
 static int submit(struct cell *cell, const struct arguments *a, struct change *c)
@@ -179,7 +224,7 @@ static int submit(struct cell *cell, const struct arguments *a, struct change *c
         hand_over_before_move(cell, c->request.ids[0], c->request.address);
     coord_error error = coord_members_change(cell->client, &c->request, a->deadline_ms, &c->list);
     bool replaces = c->request.kind == COORD_MEMBER_REPLACE;
-    if (error == COORD_ERR_INVALID && replaces && !a->force) {
+    if (error == COORD_ERR_INVALID && replaces && !option_is_set(a, &option_force)) {
         member_wait_for_liveness(cell, c->request.ids[0]);
         error = coord_members_change(cell->client, &c->request, a->deadline_ms, &c->list);
     }
@@ -201,7 +246,7 @@ static int submit(struct cell *cell, const struct arguments *a, struct change *c
     if (c->list->token != NULL || !waits)
         code = report(c, a->format);
     if (code == EXIT_DONE && waits)
-        code = change_wait(cell, c, a->wait_ms);
+        code = change_wait(cell, c, option_ms(a, &option_wait));
     if (code == EXIT_DONE && waits)
         code = report(c, a->format);
     coord_member_list_free(c->list);
@@ -218,15 +263,18 @@ static int run(struct cell *cell, const struct arguments *a, const char *name,
                coord_member_change_kind kind)
 {
     const char *address = kind == COORD_MEMBER_MOVE ? a->operands[1] : NULL;
-    struct member_ids ids = a->without, spare = {0};
+    struct member_ids ids = *option_ids(a, &option_without), spare = {0};
     uint64_t priority = 0;
     for (uint32_t i = 0; i < (address != NULL ? 1 : a->operands_count); i++)
         if (!units_parse_ids(a->operands[i], &ids))
             return refuse(name, a->operands[i], " is not a member id, or is named twice");
-    if (a->spare != NULL && (!units_parse_ids(a->spare, &spare) || spare.count != 1))
-        return refuse(name, a->spare, " is not a member id");
-    if (a->priority != NULL && (!units_parse_u64(a->priority, &priority) || priority > UINT32_MAX))
-        return refuse(name, a->priority, " is not a priority from 0 to 4294967295");
+    if (option_text(a, &option_with) != NULL &&
+        (!units_parse_ids(option_text(a, &option_with), &spare) || spare.count != 1))
+        return refuse(name, option_text(a, &option_with), " is not a member id");
+    if (option_text(a, &option_priority) != NULL &&
+        (!units_parse_u64(option_text(a, &option_priority), &priority) || priority > UINT32_MAX))
+        return refuse(name, option_text(a, &option_priority),
+                      " is not a priority from 0 to 4294967295");
     if (address != NULL && (units_check_endpoints(address) != NULL || strpbrk(address, ", \t\n")))
         return refuse(name, address, " is not an address of the form HOST:PORT");
     struct change c = {
@@ -236,68 +284,194 @@ static int run(struct cell *cell, const struct arguments *a, const char *name,
                     .ids = ids.list,
                     .ids_count = ids.count,
                     .address = address,
-                    .zone = a->zone,
+                    .zone = option_text(a, &option_zone),
                     .spare = spare.list[0],
                     .priority = (uint32_t)priority,
-                    .has_priority = a->priority != NULL,
-                    .even = a->even,
-                    .force = a->force,
-                    .after_ms = a->after_ms > 0 ? (uint64_t)a->after_ms : 0},
+                    .has_priority = option_text(a, &option_priority) != NULL,
+                    .even = option_is_set(a, &option_even),
+                    .force = option_is_set(a, &option_force),
+                    .after_ms = option_ms(a, &option_after) > 0
+                                    ? (uint64_t)option_ms(a, &option_after)
+                                    : 0},
     };
     return submit(cell, a, &c);
 }
 
-int member_add(struct cell *cell, const struct arguments *a)
+static int member_add(struct cell *cell, const struct arguments *a)
 {
     return run(cell, a, "member add", COORD_MEMBER_ADD);
 }
 
-int member_replace(struct cell *cell, const struct arguments *a)
+static int member_replace(struct cell *cell, const struct arguments *a)
 {
     return run(cell, a, "member replace", COORD_MEMBER_REPLACE);
 }
 
-int member_promote(struct cell *cell, const struct arguments *a)
+static int member_promote(struct cell *cell, const struct arguments *a)
 {
     return run(cell, a, "member promote", COORD_MEMBER_PROMOTE);
 }
 
-int member_demote(struct cell *cell, const struct arguments *a)
+static int member_demote(struct cell *cell, const struct arguments *a)
 {
     return run(cell, a, "member demote", COORD_MEMBER_DEMOTE);
 }
 
-int member_remove(struct cell *cell, const struct arguments *a)
+static int member_remove(struct cell *cell, const struct arguments *a)
 {
     return run(cell, a, "member remove", COORD_MEMBER_REMOVE);
 }
 
-int member_move(struct cell *cell, const struct arguments *a)
+static int member_move(struct cell *cell, const struct arguments *a)
 {
     return run(cell, a, "member move", COORD_MEMBER_MOVE);
 }
 
-int member_cancel(struct cell *cell, const struct arguments *a)
+static int member_cancel(struct cell *cell, const struct arguments *a)
 {
     return run(cell, a, "member cancel", COORD_MEMBER_CANCEL);
 }
 
-int member_set(struct cell *cell, const struct arguments *a)
+static int member_set(struct cell *cell, const struct arguments *a)
 {
     return run(cell, a, "member set", COORD_MEMBER_SET);
 }
 
-int member_auto(struct cell *cell, const struct arguments *a)
+static int member_auto(struct cell *cell, const struct arguments *a)
 {
     return run(cell, a, "member auto", COORD_MEMBER_AUTO);
 }
 
-int level_hold(struct cell *cell, const struct arguments *a)
+static int level_hold(struct cell *cell, const struct arguments *a)
 {
     return run(cell, a, "level hold", COORD_LEVEL_HOLD);
 }
 
-int level_raise(struct cell *cell, const struct arguments *a)
+static int level_raise(struct cell *cell, const struct arguments *a)
 {
     return run(cell, a, "level raise", COORD_LEVEL_RAISE);
 }
+
+static const char *check_replace(const struct arguments *a)
+{
+    if (option_text(a, &option_with) != NULL && option_text(a, &option_zone) != NULL)
+        return "--with and --zone exclude each other: a spare keeps its zone";
+    return NULL;
+}
+
+static const char *check_set(const struct arguments *a)
+{
+    if (option_text(a, &option_priority) == NULL && option_text(a, &option_zone) == NULL)
+        return "--zone or --priority is missing";
+    return NULL;
+}
+
+static const char *check_auto(const struct arguments *a)
+{
+    if (option_is_set(a, &option_off) == (option_ms(a, &option_after) >= 0))
+        return "give either --after or --off";
+    return NULL;
+}
+
+static const struct command member_add_rows[] = {
+    {.name = "member add",
+     .summary = "invite a new machine as a spare",
+     .details = "Prints the 'coordd join' command for the new machine, and returns. With --wait,\n"
+                "it waits until that machine has caught up. With -o raw, prints only the token.\n"
+                "'member cancel' withdraws the invitation.\n",
+     .example = "member add --zone rack-b",
+     .form = {.operands = "", .options = {&option_zone, &option_no_wait, &option_wait}},
+     .run = member_add},
+    {.name = "member replace",
+     .summary = "replace a member with a new machine or a spare",
+     .details = "Prints the 'coordd join' command for the new machine, and waits until that has\n"
+                "caught up and votes in place of ID. ID is then removed for good. With -o raw,\n"
+                "prints only the token, and waits for a new machine only with --wait. The change\n"
+                "continues if the wait is interrupted.\n",
+     .example = "member replace 3",
+     .form = {.operands = "ID",
+              .operands_min = 1,
+              .operands_max = 1,
+              .options = {&option_with, &option_force, &option_zone, &option_no_wait, &option_wait},
+              .check = check_replace},
+     .run = member_replace},
+    {.name = "member promote",
+     .summary = "make spares voters",
+     .details = "They get their votes together, when all of them have caught up.\n",
+     .example = "member promote 6 7",
+     .form = {.operands = "ID...",
+              .operands_min = 1,
+              .operands_max = UNITS_IDS_MAX,
+              .options = {&option_even, &option_no_wait, &option_wait}},
+     .run = member_promote},
+    {.name = "member demote",
+     .summary = "make voters spares",
+     .details = "They keep their data and can be promoted again.\n",
+     .example = "member demote 6 7",
+     .form = {.operands = "ID...",
+              .operands_min = 1,
+              .operands_max = UNITS_IDS_MAX,
+              .options = {&option_even, &option_no_wait, &option_wait}},
+     .run = member_demote},
+    {.name = "member remove",
+     .summary = "remove members for good",
+     .details = "Keep them running until the command returns. A removed server exits with 20,\n"
+                "and so does every later start of its directory.\n",
+     .example = "member remove 6 7",
+     .form = {.operands = "ID...",
+              .operands_min = 1,
+              .operands_max = UNITS_IDS_MAX,
+              .options = {&option_even, &option_no_wait, &option_wait}},
+     .run = member_remove},
+    {.name = "member move",
+     .summary = "change the address of a member",
+     .details = "The member keeps its id and data directory, and may be down. Start it at the\n"
+                "new address with 'coordd serve --listen HOST:PORT'.\n",
+     .example = "member move 7 127.0.0.1:7410",
+     .form = {.operands = "ID HOST:PORT", .operands_min = 2, .operands_max = 2},
+     .run = member_move},
+    {.name = "member cancel",
+     .summary = "withdraw an invitation or a pending change",
+     .details = "A successor that has already joined stays as a spare.\n",
+     .example = "member cancel 6",
+     .form = {.operands = "ID", .operands_min = 1, .operands_max = 1},
+     .run = member_cancel},
+    {.name = "member set",
+     .summary = "set the zone or the leader priority of a member",
+     .details = "'member auto' avoids a majority of voters in one zone, and 'status' warns of\n"
+                "one. Leadership moves to the healthy voter with the highest priority, at most\n"
+                "once a minute.\n",
+     .example = "member set 1 --zone rack-b --priority 2",
+     .form = {.operands = "ID",
+              .operands_min = 1,
+              .operands_max = 1,
+              .options = {&option_zone, &option_priority},
+              .check = check_set},
+     .run = member_set},
+    {.name = "member auto",
+     .summary = "let spares replace lost voters automatically",
+     .details = "Off by default. The leader swaps one voter at a time for a spare that has\n"
+                "caught up. The lost voter stays in the list, and is a spare if it returns.\n",
+     .example = "member auto --after 10m",
+     .form = {.operands = "", .options = {&option_after, &option_off}, .check = check_auto},
+     .run = member_auto},
+};
+
+const struct topic topic_member_add = TOPIC("Member", member_add_rows);
+
+static const struct command level_hold_rows[] = {
+    {.name = "level hold",
+     .summary = "keep the feature level until 'level raise'",
+     .details = "While the level stays, any member can return to the previous release.\n",
+     .example = "level hold",
+     .form = {.operands = ""},
+     .run = level_hold},
+    {.name = "level raise",
+     .summary = "raise the feature level now",
+     .details = "This cannot be undone: older programs can no longer open the data directories.\n",
+     .example = "level raise",
+     .form = {.operands = "", .options = {&option_without, &option_no_wait, &option_wait}},
+     .run = level_raise},
+};
+
+const struct topic topic_level_hold = TOPIC("Member", level_hold_rows);

@@ -90,12 +90,38 @@ static int show(struct cell *cell, const struct arguments *a, void (*print)(cons
     return EXIT_DONE;
 }
 
-int member_show(struct cell *cell, const struct arguments *a)
+static int member_show(struct cell *cell, const struct arguments *a)
 {
     return show(cell, a, members_table);
 }
 
-int level_show(struct cell *cell, const struct arguments *a)
+static int level_show(struct cell *cell, const struct arguments *a)
 {
     return show(cell, a, a->format == OUTPUT_RAW ? level_number : levels_table);
 }
+
+static const struct command member_ls_rows[] = {
+    {.name = "member ls",
+     .summary = "list the members of the cell and their roles",
+     .details = "A voter counts towards the majority. A learner receives the log but has no\n"
+                "vote; an idle one is a spare. An invited member has not joined yet, and a\n"
+                "leaving one has been voted out. BEHIND is in log slots.\n",
+     .example = "member ls",
+     .form = {.operands = ""},
+     .run = member_show},
+};
+
+const struct topic topic_member_ls = TOPIC("Member", member_ls_rows);
+
+static const struct command level_rows[] = {
+    {.name = "level",
+     .summary = "show the feature level and the members that hold it back",
+     .details = "PROGRAM is the highest level that a member's program supports. DATA is the\n"
+                "lowest level of a program that can open its directory. The level rises an hour\n"
+                "after all members support a higher one. See also: level hold, level raise.\n",
+     .example = "level",
+     .form = {.operands = ""},
+     .run = level_show},
+};
+
+const struct topic topic_level = TOPIC("Member", level_rows);

@@ -8,6 +8,7 @@
 #include "tools/common/unreadable.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
+#include "tools/coordctl/commands/node/options.h"
 
 enum { LEVELS_MAX = 64 }; /* of a path, and so of our recursion */
 
@@ -100,7 +101,7 @@ static int draw_entry(const struct drawing *d, const char *path, const char *ind
     } else {
         printf("%s%s", indent, is_last ? "└── " : "├── ");
         text_write(stdout, entry->name, strlen(entry->name));
-        if (d->a->details)
+        if (option_is_set(d->a, &option_long))
             print_details(&entry->stat);
         putchar('\n');
     }
@@ -134,7 +135,7 @@ static int draw_below(const struct drawing *d, const char *path, const coord_sta
     return code;
 }
 
-int node_tree(struct cell *cell, const struct arguments *a)
+static int node_tree(struct cell *cell, const struct arguments *a)
 {
     const char *path = a->operands_count > 0 ? a->operands[0] : "/";
     int code = cell_need_session(cell);
@@ -148,7 +149,7 @@ int node_tree(struct cell *cell, const struct arguments *a)
         return cell_refused(cell, path, error);
     if (a->format != OUTPUT_JSON) {
         text_write(stdout, path, strlen(path));
-        if (a->details)
+        if (option_is_set(a, &option_long))
             print_details(&stat);
         putchar('\n');
         return unreadable_finish(&unreadable, draw_below(&d, path, &stat, "", 0, NULL));
@@ -164,3 +165,15 @@ int node_tree(struct cell *cell, const struct arguments *a)
         cJSON_Delete(object);
     return unreadable_finish(&unreadable, code);
 }
+
+static const struct command rows[] = {
+    {.name = "tree",
+     .summary = "show a node and its descendants as a tree",
+     .details = "Each node is listed separately, so the tree is not a snapshot of one moment.\n",
+     .example = "tree /app",
+     .form = {.operands = "[PATH]", .operands_max = 1, .options = {&option_long}},
+     .shell = SHELL_SESSION | SHELL_PAGED | SHELL_HERE,
+     .run = node_tree},
+};
+
+const struct topic topic_tree = TOPIC("Node", rows);

@@ -11,6 +11,13 @@
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/commands/node/txn_script.h"
 
+static const struct option_row option_file = {.name = "file",
+                                              .letter = 'f',
+                                              .kind = OPTION_TEXT,
+                                              .argument = "FILE",
+                                              .help =
+                                                  "the transaction script; - is standard input"};
+
 _Static_assert((int)TXN_PARTS_MAX == (int)COORD_TXN_PARTS_MAX, "as many as the library takes");
 
 /* Four times what a transaction can hold: each byte may be written as \xHH. */
@@ -123,7 +130,7 @@ static int commit(struct cell *cell, const struct arguments *a, const struct txn
     for (uint32_t i = 0; i < s->count; i++) {
         coord_error error = add(txn, &s->parts[i]);
         if (error != COORD_OK)
-            return refused_at(cell, a->file, &s->parts[i], error);
+            return refused_at(cell, option_text(a, &option_file), &s->parts[i], error);
     }
     coord_txn_result *result = NULL;
     coord_error error = coord_txn_commit(txn, a->deadline_ms, &result);
@@ -131,9 +138,9 @@ static int commit(struct cell *cell, const struct arguments *a, const struct txn
         result != NULL && result->failed != 0 ? part_at(s, result->failed) : NULL;
     int code = EXIT_DONE;
     if (failed != NULL)
-        code = refused_at(cell, a->file, failed, error);
+        code = refused_at(cell, option_text(a, &option_file), failed, error);
     else if (error != COORD_OK)
-        code = cell_refused(cell, a->file, error);
+        code = cell_refused(cell, option_text(a, &option_file), error);
     else if (result != NULL) /* which it always is then */
         report(a, s, result);
     coord_txn_result_free(result);
@@ -148,34 +155,68 @@ static int run(struct cell *cell, const struct arguments *a, const struct txn_sc
         return code;
     coord_error error = coord_txn_new(cell->session, &txn);
     if (error != COORD_OK)
-        return cell_refused(cell, a->file, error);
+        return cell_refused(cell, option_text(a, &option_file), error);
     code = commit(cell, a, s, txn);
     coord_txn_free(txn);
     return code;
 }
 
-int txn_run(struct cell *cell, const struct arguments *a)
+static int txn_run(struct cell *cell, const struct arguments *a)
 {
     struct txn_script script;
     char why[TXN_WHY_BYTES];
     uint32_t line;
     size_t length;
     const char *cause;
-    char *saved = input_read(a->file, FILE_BYTES_MAX, &length);
+    char *saved = input_read(option_text(a, &option_file), FILE_BYTES_MAX, &length);
     if (saved == NULL)
         return EXIT_REFUSED;
     char *text = encoding_to_utf8(saved, length, &length, &cause);
     free(saved);
     if (text == NULL) {
-        text_message("%s: %s", input_name(a->file), cause);
+        text_message("%s: %s", input_name(option_text(a, &option_file)), cause);
         return EXIT_USAGE;
     }
     int code = EXIT_USAGE;
     if (txn_script_parse(&script, text, length, &line, why))
         code = run(cell, a, &script);
     else
-        text_message("%s:%" PRIu32 ": %s", a->file, line, why);
+        text_message("%s:%" PRIu32 ": %s", option_text(a, &option_file), line, why);
     txn_script_release(&script);
     free(text);
     return code;
 }
+
+static const char *check_txn(const struct arguments *a)
+{
+    if (option_text(a, &option_file) == NULL)
+        return "-f is missing";
+    return NULL;
+}
+
+static const struct command rows[] = {
+    {.name = "txn",
+     .summary = "run checks and changes atomically",
+     .details =
+         "FILE has one check or change per line. Spaces separate words. 'Single quotes'\n"
+         "keep text literal; \"double quotes\" allow \\\\ \\\" \\n \\t \\r and \\xHH. # starts a\n"
+         "comment.\n"
+         "\n"
+         "  check exists PATH\n"
+         "  check absent PATH\n"
+         "  check generation PATH N\n"
+         "  check sequencer SEQUENCER\n"
+         "  put PATH VALUE [--parents] [--if-gen N] [--if-seq SEQUENCER]\n"
+         "  create PATH [VALUE] [--parents] [--sequential] [--if-seq SEQUENCER]\n"
+         "  delete PATH [--if-gen N] [--if-seq SEQUENCER]\n"
+         "\n"
+         "All checks run first, then the changes in order. Each change sees the earlier\n"
+         "ones. If a line fails, coordctl names it, changes nothing and exits with 1. The\n"
+         "limit is 128 checks and changes.\n",
+     .example = "txn -f - <<'END'\ncheck absent /app/owner\nput /app/owner \"me\"\nEND",
+     .form = {.operands = "", .options = {&option_file}, .check = check_txn},
+     .shell = SHELL_SESSION,
+     .run = txn_run},
+};
+
+const struct topic topic_txn = TOPIC("Node", rows);

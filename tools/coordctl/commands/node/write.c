@@ -12,6 +12,27 @@
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/cli/signals.h"
 
+static const struct option_row option_remove_all = {.name = "recursive",
+                                                    .letter = 'r',
+                                                    .kind = OPTION_SWITCH,
+                                                    .help =
+                                                        "also delete all descendants (not atomic)"};
+static const struct option_row option_ephemeral = {.name = "ephemeral",
+                                                   .letter = 'e',
+                                                   .kind = OPTION_SWITCH,
+                                                   .help =
+                                                       "delete the node when this command exits"};
+static const struct option_row option_sequential = {
+    .name = "sequential",
+    .letter = 's',
+    .extends_path = true,
+    .kind = OPTION_SWITCH,
+    .help = "append an increasing 20-digit number to the name"};
+static const struct option_row option_if_gen = {.name = "if-gen",
+                                                .kind = OPTION_NUMBER,
+                                                .argument = "N",
+                                                .help = "only if the content generation is N"};
+
 /* More than any cell allows, so that a longer input is not read to its end. */
 enum {
     CONTENT_BYTES_TAKEN = 256 * 1024, /* by a cell, as servers are built */
@@ -81,7 +102,8 @@ static int refused(const struct cell *cell, const struct arguments *a, const cha
                    size_t length, coord_error error)
 {
     char detail[96];
-    if (error == COORD_ERR_NO_NODE && !a->parents && strstr(coord_error_detail(), "parent") != NULL)
+    if (error == COORD_ERR_NO_NODE && !option_is_set(a, &option_parents) &&
+        strstr(coord_error_detail(), "parent") != NULL)
         return cell_refused_with(cell, path, error, "no such parent; -p creates it");
     if (error != COORD_ERR_TOO_LARGE || length <= CONTENT_BYTES_TAKEN)
         return cell_refused_write(cell, path, path, error);
@@ -96,17 +118,17 @@ static void report(const struct arguments *a, const char *path, const coord_stat
         cJSON *object = cJSON_CreateObject();
         json_add_text(object, "path", path);
         json_add_stat(object, stat);
-        json_finish(object, a->ephemeral, stdout);
+        json_finish(object, option_is_set(a, &option_ephemeral), stdout);
     } else if (a->format == OUTPUT_TABLE) {
         text_line("%s  generation %" PRIu64, path, stat->content_generation);
-    } else if (a->sequential) {
+    } else if (option_is_set(a, &option_sequential)) {
         puts(path);
     } else { /* for --if-gen of the next write */
         printf("%" PRIu64 "\n", stat->content_generation);
     }
 }
 
-int node_put(struct cell *cell, const struct arguments *a)
+static int node_put(struct cell *cell, const struct arguments *a)
 {
     const char *path = a->operands[0];
     size_t length;
@@ -116,11 +138,11 @@ int node_put(struct cell *cell, const struct arguments *a)
     int code = cell_need_session(cell);
     if (code == EXIT_DONE) {
         coord_write_options options = COORD_WRITE_OPTIONS_INIT;
-        options.if_content_generation = a->if_generation;
-        options.if_sequencer = a->if_sequencer;
+        options.if_content_generation = option_number(a, &option_if_gen);
+        options.if_sequencer = option_text(a, &option_if_seq);
         /* A node that is not there has no generation that could be met. */
-        options.flags = a->if_generation == 0 ? COORD_CREATE : 0;
-        options.flags |= a->parents ? COORD_PARENTS : 0;
+        options.flags = option_number(a, &option_if_gen) == 0 ? COORD_CREATE : 0;
+        options.flags |= option_is_set(a, &option_parents) ? COORD_PARENTS : 0;
         coord_stat stat;
         coord_error error =
             coord_set(cell->session, path, content, length, &options, a->deadline_ms, &stat);
@@ -139,10 +161,11 @@ static coord_error create(struct cell *cell, const struct arguments *a, const ch
                           size_t length, coord_stat *ret_stat, char **ret_path)
 {
     coord_write_options options = COORD_WRITE_OPTIONS_INIT;
-    options.if_sequencer = a->if_sequencer;
-    options.flags = (a->ephemeral ? COORD_EPHEMERAL : 0) | (a->parents ? COORD_PARENTS : 0);
+    options.if_sequencer = option_text(a, &option_if_seq);
+    options.flags = (option_is_set(a, &option_ephemeral) ? COORD_EPHEMERAL : 0) |
+                    (option_is_set(a, &option_parents) ? COORD_PARENTS : 0);
     *ret_path = NULL;
-    if (a->sequential)
+    if (option_is_set(a, &option_sequential))
         return coord_create_sequential(cell->session, a->operands[0], content, length, &options,
                                        a->deadline_ms, ret_stat, ret_path);
     return coord_create(cell->session, a->operands[0], content, length, &options, a->deadline_ms,
@@ -166,7 +189,7 @@ static int stay(const struct cell *cell, const char *path)
     }
 }
 
-int node_create(struct cell *cell, const struct arguments *a)
+static int node_create(struct cell *cell, const struct arguments *a)
 {
     if (a->instead != NULL && strcmp(a->instead, "--") == 0) {
         text_message("create: VALUE is missing after --");
@@ -176,7 +199,7 @@ int node_create(struct cell *cell, const struct arguments *a)
     char *content = content_of(a, "", &length);
     if (content == NULL)
         return EXIT_REFUSED;
-    bool stays = a->ephemeral && !cell->in_shell;
+    bool stays = option_is_set(a, &option_ephemeral) && !cell->in_shell;
     if (stays)
         signals_hold();
     int code = cell_need_session(cell);
@@ -196,7 +219,7 @@ int node_create(struct cell *cell, const struct arguments *a)
     return code;
 }
 
-int node_make_directory(struct cell *cell, const struct arguments *a)
+static int node_make_directory(struct cell *cell, const struct arguments *a)
 {
     const char *path = a->operands[0];
     int code = cell_need_session(cell);
@@ -205,7 +228,7 @@ int node_make_directory(struct cell *cell, const struct arguments *a)
     coord_stat stat;
     char *none;
     coord_error error = create(cell, a, "", 0, &stat, &none);
-    if (error == COORD_ERR_NODE_EXISTS && a->parents)
+    if (error == COORD_ERR_NODE_EXISTS && option_is_set(a, &option_parents))
         error = coord_stat_get(cell->session, path, a->deadline_ms, &stat);
     if (error != COORD_OK)
         return refused(cell, a, path, 0, error);
@@ -259,9 +282,9 @@ static int remove_all(struct removal *r)
         bool is_first = top == 0;
         char *path = r->paths[top];
         coord_write_options options = COORD_WRITE_OPTIONS_INIT;
-        options.if_content_generation = is_first ? r->a->if_generation : 0;
+        options.if_content_generation = is_first ? option_number(r->a, &option_if_gen) : 0;
         coord_error error = coord_delete(r->cell->session, path, &options, r->a->deadline_ms);
-        if (error == COORD_ERR_NOT_EMPTY && r->a->recursive) {
+        if (error == COORD_ERR_NOT_EMPTY && option_is_set(r->a, &option_remove_all)) {
             error = push_children(r, path);
         } else if (error == COORD_OK || (error == COORD_ERR_NO_NODE && !is_first)) {
             error = COORD_OK; /* below the first, it may have been somebody else's doing */
@@ -281,7 +304,7 @@ static int remove_all(struct removal *r)
     return EXIT_DONE;
 }
 
-int node_remove(struct cell *cell, const struct arguments *a)
+static int node_remove(struct cell *cell, const struct arguments *a)
 {
     int code = cell_need_session(cell);
     if (code != EXIT_DONE)
@@ -294,3 +317,53 @@ int node_remove(struct cell *cell, const struct arguments *a)
     free(r.paths);
     return code;
 }
+
+static const struct command rows[] = {
+    {.name = "put",
+     .summary = "replace the content of a node",
+     .details = "Creates a missing node, except with --if-gen. Without VALUE, or with -, reads\n"
+                "the content from standard input. Write a VALUE that starts with - after --.\n"
+                "With -o raw, prints the new generation.\n",
+     .example = "put --parents /app/config 'colour=blue'",
+     .form = {.operands = "PATH [VALUE|-]",
+              .operands_min = 1,
+              .operands_max = 2,
+              .options = {&option_parents, &option_if_gen, &option_if_seq}},
+     .shell = SHELL_SESSION,
+     .run = node_put},
+    {.name = "create",
+     .summary = "create a node",
+     .details = "Fails if the node exists. Without VALUE, the node is empty. Write a VALUE that\n"
+                "starts with - after --. With --ephemeral, runs until INT or TERM and then\n"
+                "deletes the node; exits with 76 if the session expires. With --sequential and\n"
+                "-o raw, prints the new path.\n",
+     .example = "create --sequential --parents /queue/job- 'first job'",
+     .form = {.operands = "PATH [VALUE|-]",
+              .operands_min = 1,
+              .operands_max = 2,
+              .options = {&option_parents, &option_ephemeral, &option_sequential, &option_if_seq,
+                          &option_ttl}},
+     .shell = SHELL_SESSION,
+     .run = node_create},
+    {.name = "mkdir",
+     .summary = "create an empty permanent node",
+     .details = "With -p, an existing node is not an error.\n",
+     .example = "mkdir -p /app/workers",
+     .form =
+         {.operands = "PATH", .operands_min = 1, .operands_max = 1, .options = {&option_parents}},
+     .shell = SHELL_SESSION,
+     .run = node_make_directory},
+    {.name = "rm",
+     .summary = "delete a node",
+     .details = "A node with children requires -r. A locked node can be deleted only by the lock\n"
+                "holder.\n",
+     .example = "rm -r /app",
+     .form = {.operands = "PATH",
+              .operands_min = 1,
+              .operands_max = 1,
+              .options = {&option_remove_all, &option_if_gen}},
+     .shell = SHELL_SESSION,
+     .run = node_remove},
+};
+
+const struct topic topic_write = TOPIC("Node", rows);

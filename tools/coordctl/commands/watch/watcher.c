@@ -22,7 +22,7 @@
 #include "tools/coordctl/cli/event_run.h"
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/cli/signals.h"
-#include "tools/coordctl/render/render.h"
+#include "tools/coordctl/commands/watch/options.h"
 
 enum { QUEUE_COUNT_MAX = 256, SHELL_QUEUE_COUNT_MAX = 2048, MS_PER_S = 1000 };
 
@@ -186,7 +186,7 @@ static int run_command(const struct arguments *a, const struct record *r, bool *
                                       .exists = r->exists,
                                       .value = r->value,
                                       .value_length = r->value_length};
-    int code = event_run(a->exec, &words, told);
+    int code = event_run(option_text(a, &option_exec), &words, told);
     if (code != 0 && !*told)
         text_message("%s: CMD exited with code %d for the %s event of revision %" PRIu64, r->path,
                      code, words.kind, r->revision);
@@ -197,7 +197,7 @@ static int run_command(const struct arguments *a, const struct record *r, bool *
 static int handle(const struct arguments *a, struct record *r, bool *told)
 {
     int code = EXIT_DONE;
-    if (a->exec != NULL) {
+    if (option_text(a, &option_exec) != NULL) {
         code = run_command(a, r, told);
     } else {
         if (a->format == OUTPUT_JSON)
@@ -276,7 +276,7 @@ static int show_present(struct cell *cell, const struct arguments *a, const coor
 {
     const char *path = a->operands[0];
     struct record r = {.exists = stat->size != 0, .stat = *stat};
-    if (a->show_value && r.exists) {
+    if (option_is_set(a, &option_with_value) && r.exists) {
         void *content;
         coord_error error =
             coord_get(cell->session, path, a->deadline_ms, &content, &r.value_length, &r.stat);
@@ -296,9 +296,9 @@ static int show_present(struct cell *cell, const struct arguments *a, const coor
 static uint32_t what_of(const struct arguments *a)
 {
     uint32_t what = COORD_WATCH_CONTENT | COORD_WATCH_LOCK;
-    what |= a->recursive ? COORD_WATCH_SUBTREE : 0;
-    what |= a->children ? COORD_WATCH_CHILDREN : 0;
-    what |= a->show_value ? COORD_WATCH_VALUE : 0;
+    what |= option_is_set(a, &option_recursive) ? COORD_WATCH_SUBTREE : 0;
+    what |= option_is_set(a, &option_children) ? COORD_WATCH_CHILDREN : 0;
+    what |= option_is_set(a, &option_with_value) ? COORD_WATCH_VALUE : 0;
     return what;
 }
 
@@ -307,7 +307,7 @@ static int watch(struct cell *cell, const struct arguments *a, struct watcher *w
     struct queue *q = &w->queue;
     coord_watch_options options = COORD_WATCH_OPTIONS_INIT;
     options.what = what_of(a);
-    options.from_revision = a->from_revision;
+    options.from_revision = option_number(a, &option_from);
     coord_stat stat;
     coord_error error = coord_watch_open_with(cell->session, a->operands[0], &options, queue_put, q,
                                               a->deadline_ms, &stat, &w->watch);
@@ -317,7 +317,8 @@ static int watch(struct cell *cell, const struct arguments *a, struct watcher *w
     if (!q->never_waits)
         q->opening = NULL;
     pthread_mutex_unlock(&q->mutex);
-    return a->from_revision == 0 ? show_present(cell, a, &stat, &w->told, &w->shown) : EXIT_DONE;
+    return option_number(a, &option_from) == 0 ? show_present(cell, a, &stat, &w->told, &w->shown)
+                                               : EXIT_DONE;
 }
 
 int watcher_open(struct cell *cell, const struct arguments *a, struct watcher **ret)
@@ -354,10 +355,8 @@ void watcher_close(struct watcher *w)
     free(w);
 }
 
-int watch_node(struct cell *cell, const struct arguments *a)
+int watcher_run(struct cell *cell, const struct arguments *a)
 {
-    if (a->render.target != NULL)
-        return render_run(cell, a);
     int code = cell_need_session_to_follow(cell);
     if (code != EXIT_DONE)
         return code;

@@ -4,6 +4,9 @@
 
 #include "tools/coordctl/cli/cell.h"
 
+/* The whole command: follows the node until a signal ends it. Returns an exit code. */
+int watcher_run(struct cell *cell, const struct arguments *a);
+
 struct watcher;
 
 /* Opens the watch and prints the present state. Returns an exit code. Each event calls

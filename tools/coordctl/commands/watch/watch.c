@@ -1,75 +1,61 @@
-/* watches.c - the watch commands and their options. */
-#include "tools/coordctl/table/table.h"
+/* watch.c - the watch command: prints events, or renders a file. */
+#include "tools/coordctl/cli/command.h"
+#include "tools/coordctl/commands/watch/options.h"
+#include "tools/coordctl/commands/watch/watcher.h"
+#include "tools/coordctl/render/pidfile.h"
+#include "tools/coordctl/render/quote.h"
+#include "tools/coordctl/render/render.h"
 
-static const struct option_row option_recursive = {.name = "recursive",
-                                                   .letter = 'r',
-                                                   SETS_SWITCH(recursive),
-                                                   .help =
-                                                       "also report changes of all descendants"};
-static const struct option_row option_children = {
-    .name = "children", SETS_SWITCH(children), .help = "also report added and removed children"};
-static const struct option_row option_from = {
-    .name = "from",
-    SETS_NUMBER(from_revision),
-    .argument = "REVISION",
-    .help = "replay all events after REVISION; reports resync if\n"
-            "the cell no longer has them"};
-static const struct option_row option_exec = {.name = "exec",
-                                              .own_process = true,
-                                              SETS_TEXT(exec),
-                                              .argument = "CMD",
-                                              .help =
-                                                  "run CMD with sh for each event, one at a time"};
 static const struct option_row option_render = {
     .name = "render",
     .own_process = true,
-    SETS_TEXT(render.target),
+    .kind = OPTION_TEXT,
     .argument = "FILE",
     .help = "keep FILE equal to the node; with -r, a folder;\n"
             "- or a pipe gets each version",
     .shortest = 3};
 static const struct option_row option_template = {.name = "template",
-                                                  SETS_TEXT(render.template_file),
+                                                  .kind = OPTION_TEXT,
                                                   .argument = "FILE",
                                                   .help =
                                                       "render this template; PATH is not needed",
                                                   .shortest = 3,
                                                   .needs = &option_render};
 static const struct option_row option_quote = {.name = "quote",
-                                               SETS_TEXT(render.quote),
+                                               .kind = OPTION_TEXT,
                                                .argument = "none|json|shell|html",
                                                .help = "how values are quoted (default none)",
                                                .shortest = 3,
                                                .needs = &option_render};
 static const struct option_row option_mode = {.name = "mode",
-                                              SETS_TEXT(render.mode),
+                                              .kind = OPTION_TEXT,
                                               .argument = "OCTAL",
                                               .help = "the mode of new files, such as 640",
                                               .shortest = 3,
                                               .needs = &option_render};
 static const struct option_row option_owner = {
     .name = "owner",
-    SETS_TEXT(render.owner),
+    .kind = OPTION_TEXT,
     .argument = "USER[:GROUP]",
     .help = "the owner of new files; :GROUP sets only the group",
     .shortest = 3,
     .needs = &option_render};
 static const struct option_row option_check = {
     .name = "check",
-    SETS_TEXT(render.check),
+    .kind = OPTION_TEXT,
     .argument = "CMD",
     .help = "take a version only if CMD accepts the draft in $1",
     .shortest = 3,
     .needs = &option_render};
 static const struct option_row option_signal = {
     .name = "signal",
-    SETS_TEXT(render.signal),
+    .kind = OPTION_TEXT,
     .argument = "SIGNAL",
     .help = "send SIGNAL, such as HUP, after each new version",
     .shortest = 3,
     .needs = &option_render};
 static const struct option_row option_pidfile = {.name = "pidfile",
-                                                 SETS_TEXT(render.pidfile),
+                                                 .kind = OPTION_TEXT,
                                                  .argument = "FILE",
                                                  .help =
                                                      "the file with the process id for --signal",
@@ -77,7 +63,8 @@ static const struct option_row option_pidfile = {.name = "pidfile",
                                                  .needs = &option_render};
 static const struct option_row option_settle = {
     .name = "settle",
-    SETS_DURATION(render.settle_ms),
+    .kind = OPTION_DURATION,
+    .default_ms = RENDER_SETTLE_MS_DEFAULT,
     .argument = "DURATION",
     .help = "render when changes pause this long (default 200ms)",
     .maximum_ms = UNITS_DURATION_MS_MAX,
@@ -85,7 +72,8 @@ static const struct option_row option_settle = {
     .needs = &option_render};
 static const struct option_row option_timeout = {
     .name = "timeout",
-    SETS_DURATION(render.timeout_ms),
+    .kind = OPTION_DURATION,
+    .default_ms = RENDER_TIMEOUT_MS_DEFAULT,
     .argument = "DURATION",
     .help = "kill a check or reload after this long (default 60s)",
     .minimum_ms = 1,
@@ -93,12 +81,71 @@ static const struct option_row option_timeout = {
     .shortest = 3,
     .needs = &option_render};
 static const struct option_row option_once = {.name = "once",
-                                              SETS_SWITCH(render.once),
+                                              .kind = OPTION_SWITCH,
                                               .help = "render one version and exit",
                                               .shortest = 3,
                                               .needs = &option_render};
-static const struct option_row option_value = {
-    .name = "value", SETS_SWITCH(show_value), .help = "include the content"};
+
+static struct render_options render_options_of(const struct arguments *a)
+{
+    return (struct render_options){
+        .target = option_text(a, &option_render),
+        .template_file = option_text(a, &option_template),
+        .quote = option_text(a, &option_quote),
+        .check = option_text(a, &option_check),
+        .signal = option_text(a, &option_signal),
+        .pidfile = option_text(a, &option_pidfile),
+        .mode = option_text(a, &option_mode),
+        .owner = option_text(a, &option_owner),
+        .settle_ms = option_ms(a, &option_settle),
+        .timeout_ms = option_ms(a, &option_timeout),
+        .once = option_is_set(a, &option_once),
+        .exec = option_text(a, &option_exec),
+        .recursive = option_is_set(a, &option_recursive),
+    };
+}
+
+static const char *check_render(const struct arguments *a)
+{
+    const struct render_options options = render_options_of(a), *o = &options;
+    enum quote quote;
+    if (a->operands_count == 0 && o->template_file == NULL)
+        return "PATH is missing";
+    if (o->target == NULL)
+        return NULL;
+    if (o->target[0] == '\0')
+        return "--render is empty";
+    if (option_number(a, &option_from) != 0 || option_is_set(a, &option_children) ||
+        option_is_set(a, &option_with_value))
+        return "--render excludes --from, --children and --value";
+    if (o->template_file != NULL && option_is_set(a, &option_recursive))
+        return "--template and -r exclude each other: the template names its nodes";
+    if (o->quote != NULL && o->template_file == NULL)
+        return "--quote needs --template";
+    if (o->quote != NULL && !quote_parse(o->quote, &quote))
+        return "--quote is not none, json, shell or html";
+    if ((o->signal == NULL) != (o->pidfile == NULL))
+        return "--signal and --pidfile need each other";
+    if (o->signal != NULL && option_text(a, &option_exec) != NULL)
+        return "--signal and --exec exclude each other";
+    if (o->signal != NULL && pidfile_parse_signal(o->signal) == 0)
+        return "--signal is not a signal such as HUP or USR1";
+    return NULL;
+}
+
+static const char *check_watch(const struct arguments *a)
+{
+    const char *wrong = check_render(a);
+    if (wrong == NULL && option_is_set(a, &option_recursive) && option_is_set(a, &option_children))
+        return "-r and --children exclude each other: -r includes the children";
+    return wrong;
+}
+
+static int watch_node(struct cell *cell, const struct arguments *a)
+{
+    const struct render_options options = render_options_of(a);
+    return options.target != NULL ? render_run(cell, a, &options) : watcher_run(cell, a);
+}
 
 static const struct command rows[] = {
     {.name = "watch",
@@ -135,11 +182,11 @@ static const struct command rows[] = {
                           &option_render, &option_template, &option_quote, &option_mode,
                           &option_owner, &option_check, &option_signal, &option_pidfile,
                           &option_settle, &option_timeout, &option_once, &option_ttl,
-                          &option_value},
-              .check = render_options_check},
+                          &option_with_value},
+              .check = check_watch},
      .holds = true,
      .shell = SHELL_SESSION,
      .run = watch_node},
 };
 
-const struct topic topic_watches = TOPIC("Watch", rows);
+const struct topic topic_watch = TOPIC("Watch", rows);

@@ -1,0 +1,17 @@
+/* options.c - see options.h. */
+#include "tools/coordctl/commands/data/options.h"
+
+const struct option_row option_dry_run = {.name = "dry-run",
+                                          .letter = 'n',
+                                          .kind = OPTION_SWITCH,
+                                          .help = "check and report, but write nothing"};
+const struct option_row option_overwrite = {
+    .name = "overwrite", .kind = OPTION_SWITCH, .help = "replace the content of existing nodes"};
+const struct option_row option_bytes = {
+    .name = "bytes", .kind = OPTION_SWITCH, .help = "take the file as exact bytes"};
+const struct option_row option_subtree = {
+    .name = "recursive", .letter = 'r', .kind = OPTION_SWITCH, .help = "include all descendants"};
+const struct option_row option_always_subtree = {.name = "recursive",
+                                                 .letter = 'r',
+                                                 .kind = OPTION_SWITCH,
+                                                 .help = "include all descendants (the default)"};
