@@ -27,11 +27,25 @@ enum {
     LOG_TAIL_BYTES = 1024,
 };
 
+/* The XDG Base Directory Specification says to ignore a relative path. */
+static bool default_dir(char *dir, size_t dir_bytes)
+{
+    const char *state = getenv("XDG_STATE_HOME"), *home = getenv("HOME");
+    int length = -1;
+    if (state != NULL && state[0] == '/')
+        length = snprintf(dir, dir_bytes, "%s/coord/dev", state);
+    else if (home != NULL && home[0] == '/')
+        length = snprintf(dir, dir_bytes, "%s/.local/state/coord/dev", home);
+    if (length < 0 || (size_t)length >= dir_bytes)
+        dir[0] = '\0';
+    return dir[0] != '\0';
+}
+
 enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why)
 {
     char dir[SETTING_TEXT_BYTES_MAX] = "";
-    uint64_t port = 0, members = DEV_MEMBERS_DEFAULT;
-    bool tls = false;
+    uint64_t port = 0, members = 0;
+    bool tls = false, has_default = default_dir(dir, sizeof dir);
     const struct setting settings[] = {
         {.key = "dir", .kind = SETTING_PATH, .value = dir},
         {.key = "tls", .kind = SETTING_FLAG, .value = &tls},
@@ -42,9 +56,11 @@ enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why)
         settings_take_arguments(settings, sizeof settings / sizeof settings[0], argc, argv, why);
     if (e != ERR_OK)
         return e;
-    if (dir[0] == '\0' || port == 0) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s is missing",
-                       dir[0] == '\0' ? "--dir" : "--port");
+    if (dir[0] == '\0') {
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "--dir is %s",
+                       has_default
+                           ? "empty"
+                           : "missing, and neither XDG_STATE_HOME nor HOME is an absolute path");
         return ERR_INVALID;
     }
     if (strlen(dir) >= sizeof ret->dir) {
@@ -73,6 +89,7 @@ static void say_plan(const struct dev_cell *c)
     say("endpoints: ");
     for (uint32_t i = 0; i < c->members_count; i++)
         say("%s%s", i == 0 ? "" : ",", c->members[i].address);
+    say("\ndata: %s", c->dir);
     say("\nlogs: %s/log", c->members[0].dir);
     if (c->members_count > 1)
         say(" to %s/log", c->members[c->members_count - 1].dir);

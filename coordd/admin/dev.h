@@ -3,6 +3,7 @@
  * On stdout, each line flushed at once:
  *
  *   endpoints: 127.0.0.1:7400,127.0.0.1:7401,...
+ *   data: DIR
  *   logs: DIR/1/log to DIR/5/log
  *   member 1 at 127.0.0.1:7400, pid 4242, start it again: coordd serve --dir DIR/1
  *   ...
@@ -25,8 +26,8 @@ enum {
 
 struct dev_config {
     char dir[DEV_PATH_BYTES_MAX];
-    uint16_t port;
-    uint32_t members_count;
+    uint16_t port;          /* 0: that of the cell in `dir`, or ENDPOINTS_DEV_PORT */
+    uint32_t members_count; /* 0: that of the cell in `dir`, or DEV_MEMBERS_DEFAULT */
     bool tls;
 };
 

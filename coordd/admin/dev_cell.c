@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -22,6 +23,7 @@
 #include "coordd/os/memory.h"
 #include "coordd/os/random.h"
 #include "libcoord/base/check.h"
+#include "libcoord/base/endpoints.h"
 #include "libcoord/base/units.h"
 
 _Static_assert(DEV_PATH_BYTES_MAX >= PATH_MAX, "realpath writes as much");
@@ -110,6 +112,10 @@ static int read_plan(struct dev_cell *c, const char *path, bool *ret_found)
     };
     enum err e = settings_take_file(settings, sizeof settings / sizeof settings[0], path, why);
     *ret_found = e != ERR_NO_NODE;
+    if (c->port == 0)
+        c->port = port != 0 ? (uint16_t)port : ENDPOINTS_DEV_PORT;
+    if (c->members_count == 0)
+        c->members_count = members != 0 ? (uint32_t)members : DEV_MEMBERS_DEFAULT;
     if (e == ERR_NO_NODE)
         return COORDD_EXIT_OK;
     if (e != ERR_OK) {
@@ -223,6 +229,22 @@ static void remove_directory(const char *path, const bool made[DEV_PATH_BYTES_MA
     }
 }
 
+/* The lock lasts as long as this process. A file system without locks is left to the members. */
+static int claim(const struct dev_cell *c)
+{
+    int fd = open(c->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return complain_errno(c->dir);
+    if (flock(fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK)
+        return COORDD_EXIT_OK;
+    (void)close(fd);
+    (void)fprintf(stderr,
+                  "coordd dev: the cell in %s is already running on port %u; use that one, or "
+                  "start a second cell with --dir and --port\n",
+                  c->dir, c->port);
+    return COORDD_EXIT_PORT_TAKEN;
+}
+
 /* In the directory, which is there. */
 static int plan(struct dev_cell *c, const char *dir)
 {
@@ -236,6 +258,10 @@ static int plan(struct dev_cell *c, const char *dir)
     if (access(path, R_OK) != 0 && errno == EACCES)
         return complain_errno(path);
     int status = read_plan(c, path, &found);
+    if (status == COORDD_EXIT_OK)
+        status = claim(c);
+    (void)snprintf(c->state_mib, sizeof c->state_mib, "%" PRIu64,
+                   memory_bytes("") / MIB / 2 / c->members_count);
     for (uint32_t i = 0; status == COORDD_EXIT_OK && i < c->members_count; i++)
         status = name_member(c, &c->members[i], i + 1);
     if (status == COORDD_EXIT_OK && found)
@@ -255,8 +281,6 @@ int dev_cell_plan(struct dev_cell *c, const struct dev_config *config)
     c->tls = config->tls;
     c->port = config->port;
     c->members_count = config->members_count;
-    (void)snprintf(c->state_mib, sizeof c->state_mib, "%" PRIu64,
-                   memory_bytes("") / MIB / 2 / c->members_count);
     ssize_t length = readlink("/proc/self/exe", c->executable, sizeof c->executable - 1);
     if (length < 0)
         return complain_errno("/proc/self/exe");
@@ -285,8 +309,11 @@ int dev_cell_check_ports(const struct dev_cell *c)
         int failure = bind(fd, (struct sockaddr *)&at, sizeof at) == 0 ? 0 : errno;
         (void)close(fd);
         if (failure == EADDRINUSE) {
-            (void)fprintf(stderr, "coordd dev: port %" PRIu32 " is taken by another process\n",
-                          (uint32_t)address.port);
+            (void)fprintf(
+                stderr,
+                "coordd dev: port %" PRIu32 " is taken by another process; stop it, or %s\n",
+                (uint32_t)address.port,
+                c->founded ? "start a new cell with --dir and --port" : "choose another --port");
             return COORDD_EXIT_PORT_TAKEN;
         }
         if (failure != 0)

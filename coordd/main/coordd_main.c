@@ -89,9 +89,12 @@ static const char help_recover[] =
     "    make it the only voter in a new epoch (--force). Also takes --address.\n" EPOCH_OPTIONS;
 
 static const char help_dev[] =
-    "coordd dev --dir DIR --port PORT\n"
+    "coordd dev [--dir DIR] [--port PORT]\n"
     "    Run a development cell on this machine until SIGTERM or Ctrl-C. Member N\n"
     "    keeps its data in DIR/N, logs to DIR/N/log and listens on PORT+N-1.\n"
+    "    A later start reuses the cell in DIR, with its port and members.\n"
+    "    --dir DIR              default: $XDG_STATE_HOME or ~/.local/state, + /coord/dev\n"
+    "    --port PORT            default: 7400, where coordctl looks without endpoints\n"
     "    --members N            number of members (default: 5)\n"
     "    --tls                  require TLS; makes DIR/certs and prints a COORD_TLS\n";
 

@@ -26,7 +26,7 @@ static void test_dev__takes_a_directory_and_a_port(void)
     CU_ASSERT_EQUAL_FATAL(take("--dir /d --port 7400"), ERR_OK);
     CU_ASSERT_STRING_EQUAL(config.dir, "/d");
     CU_ASSERT_EQUAL(config.port, 7400);
-    CU_ASSERT_EQUAL(config.members_count, DEV_MEMBERS_DEFAULT);
+    CU_ASSERT_EQUAL(config.members_count, 0);
     CU_ASSERT_EQUAL_FATAL(take("--dir=/d --port=7400 --members=3"), ERR_OK);
     CU_ASSERT_EQUAL(config.members_count, 3);
 }
@@ -34,9 +34,6 @@ static void test_dev__takes_a_directory_and_a_port(void)
 static void test_dev__refuses_what_cannot_be(void)
 {
     static const char *const wrong[] = {
-        "",
-        "--port 7400",
-        "--dir /d",
         "--dir /d --port 0",
         "--dir /d --port 65533",
         "--dir /d --port 1 --members 0",

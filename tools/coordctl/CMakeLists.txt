@@ -8,6 +8,7 @@ add_library(coordctl_parts STATIC
     cli/event_run.c
     cli/expiry.c
     cli/input.c
+    cli/local_cell.c
     cli/new_file.c
     cli/options.c
     cli/output.c

@@ -10,11 +10,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "libcoord/base/endpoints.h"
 #include "libcoord/base/lookalike.h"
 #include "tools/common/text.h"
 #include "tools/common/units.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/complete.h"
+#include "tools/coordctl/cli/local_cell.h"
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/cli/signals.h"
 #include "tools/coordctl/cli/usage.h"
@@ -27,8 +29,15 @@ static int locate_cell(const struct command *c, struct arguments *a)
         a->endpoints = getenv("COORD_ENDPOINTS");
     if (is_given && a->endpoints[0] == '\0')
         return usage_error(c, "--endpoints is empty");
-    if (a->endpoints == NULL || a->endpoints[0] == '\0')
+    /* An empty variable is a script's mistake, which must not lead it to another cell. */
+    if (a->endpoints != NULL && a->endpoints[0] == '\0')
         return usage_error(c, "no endpoints given: use --endpoints or set COORD_ENDPOINTS");
+    if (a->endpoints == NULL && (a->endpoints = local_cell_find()) == NULL) {
+        text_message("no endpoints given, and no cell answers on 127.0.0.1:%d; start one with "
+                     "'coordd dev', or use --endpoints or set COORD_ENDPOINTS",
+                     ENDPOINTS_DEV_PORT);
+        return EXIT_USAGE;
+    }
     const char *wrong = units_check_endpoints(a->endpoints);
     if (wrong != NULL) {
         char why[ARGUMENTS_WHY_BYTES];

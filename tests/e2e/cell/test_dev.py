@@ -140,8 +140,7 @@ class Dev(unittest.TestCase):
                          str(cell.free_ports(5))], 30)
         self.assertNotEqual(used.returncode, 0)
         directory = self.top + "/f"
-        for named, arguments in (("--dir", []), ("--dir", ["--dir", "--port", "7400"]),
-                                 ("--port", ["--dir", directory]),
+        for named, arguments in (("--dir", ["--dir", "--port", "7400"]), ("--dir", ["--dir", ""]),
                                  ("--port", ["--dir", directory, "--port"]),
                                  ("--port", ["--port", "--dir", directory]),
                                  ("--port", ["--dir", directory, "--port", "x"]),

@@ -51,6 +51,7 @@ class Completion(unittest.TestCase):
         shell = cell.spawn(["setsid", "-c", *command], stdin=slave, stdout=slave, stderr=slave,
                            cwd=self.top,
                            env={"PATH": f"{self.top}:{os.environ['PATH']}", "HOME": self.top,
+                                "COORD_ENDPOINTS": "",
                                 "XDG_DATA_HOME": self.top, "TERM": "xterm", "LANG": "C.UTF-8"})
         self.addCleanup(shell.wait)
         self.addCleanup(shell.kill)

@@ -222,7 +222,7 @@ class ShellNodes(unittest.TestCase):
                              f"{said}; see 'coordctl --help'\n")
         self.assertIn("--endpoints 'nowhere': an endpoint has no port",
                       self.cell.ctl("--endpoints", "nowhere", "status").stderr)
-        done = cell.run([cell.COORDCTL, "status"], env={"PATH": "/usr/bin:/bin"})
+        done = cell.run([cell.COORDCTL, "status"], env={"COORD_ENDPOINTS": "", "PATH": "/usr/bin:/bin"})
         self.assertEqual(done.returncode, 2)
         self.assertIn("COORD_ENDPOINTS", done.stderr)
 

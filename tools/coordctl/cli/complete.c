@@ -8,6 +8,7 @@
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
+#include "tools/coordctl/cli/local_cell.h"
 #include "tools/coordctl/cli/signals.h"
 
 /* The meaning of the words before the cursor. */
@@ -193,6 +194,8 @@ static void offer_paths(struct line *l)
         l->typed = "/";
     if (l->typed[0] != '/')
         return;
+    if (l->endpoints == NULL && getenv("COORD_ENDPOINTS") == NULL)
+        l->endpoints = local_cell_find();
     if (coord_client_open(l->endpoints, &l->client, &own) == COORD_OK)
         offer_children(l, own, end_ms);
     coord_client_close(own);

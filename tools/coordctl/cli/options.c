@@ -33,7 +33,8 @@ static const struct option_row option_endpoints = {
     .own_process = true,
     SETS(OPTION_TEXT, endpoints),
     .argument = "HOST:PORT,...",
-    .help = "one or more servers of the cell (default $COORD_ENDPOINTS)"};
+    .help = "one or more servers of the cell (default $COORD_ENDPOINTS,\n"
+            "or else the cell of 'coordd dev' on 127.0.0.1:7400)"};
 static const struct option_row option_tls_dir = {
     .name = "tls-dir",
     .own_process = true,

@@ -1,0 +1,88 @@
+#!/usr/bin/env python3
+"""coordd dev and coordctl without options. The file runs in a network namespace of its own."""
+
+import json
+import os
+import pathlib
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import unittest
+
+import cell
+
+UNSHARE = ["unshare", "--map-root-user", "--net"]
+
+
+class FirstMinute(unittest.TestCase):
+    def setUp(self):
+        self.assertIn("COORD_TEST_UNSHARED", os.environ)
+        self.home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        self.env = {k: v for k, v in os.environ.items() if not k.startswith(("COORD_", "XDG_"))}
+        self.env["HOME"] = str(self.home)
+
+    def dev(self, *options):
+        running = self.enterContext(cell.Running([cell.COORDD, "dev", *options], env=self.env))
+        cell.until(lambda: "ready" in running.lines() or running.process.poll() is not None, 30,
+                   "the cell is ready")
+        self.assertIn("ready", running.lines(), running.complained())
+        return running
+
+    def ctl(self, *words, **variables):
+        return cell.run([cell.COORDCTL, *words], env={**self.env, **variables})
+
+    def test_the_cell_is_private_found_and_reused(self):
+        place = self.home / ".local/state/coord/dev"
+        running = self.dev("--members", "3")
+        self.assertIn(f"data: {place}", running.lines())
+        self.assertEqual(place.stat().st_mode & 0o777, 0o700)
+        self.assertEqual(self.ctl("put", "/first", "1").returncode, 0)
+        cell.until(lambda: "/first" in self.ctl("__complete", "get", "/f").stdout, 20, "completion")
+        self.assertEqual(self.ctl("get", "/first", COORD_ENDPOINTS="").returncode, 2)
+
+        second = cell.run([cell.COORDD, "dev"], env=self.env)
+        self.assertEqual(second.returncode, 10)
+        self.assertIn(f"the cell in {place} is already running on port 7400", second.stderr)
+
+        running.signal(signal.SIGTERM)
+        self.assertEqual(running.wait(), 0)
+        self.dev()
+        members = json.loads(self.ctl("status", "--json").stdout)["members"]
+        self.assertEqual([m["address"] for m in members], [f"127.0.0.1:{7400 + i}" for i in range(3)])
+        first = cell.until(lambda: json.loads(self.ctl("status", "--json").stdout)["members"][0]["pid"],
+                           20, "member 1 answers")
+        os.kill(first, signal.SIGKILL)
+        cell.until(lambda: not cell.is_alive(first), 10, "member 1 is gone")
+        self.assertEqual(self.ctl("--deadline", "30s", "get", "/first").stdout, "1\n")
+
+    def test_xdg_state_home_is_used_if_it_is_absolute(self):
+        self.env["XDG_STATE_HOME"] = str(self.home / "state")
+        self.assertIn(f"data: {self.home}/state/coord/dev", self.dev("--members", "1").lines())
+        done = cell.run([cell.COORDD, "dev"], env={"XDG_STATE_HOME": "state", "PATH": os.defpath})
+        self.assertEqual(done.returncode, 2)
+        self.assertIn("--dir is missing", done.stderr)
+
+    def test_a_taken_port_is_named_and_nothing_is_left(self):
+        with socket.create_server(("127.0.0.1", 7404)):
+            done = cell.run([cell.COORDD, "dev"], env=self.env)
+        self.assertEqual(done.returncode, 10)
+        self.assertIn("port 7404 is taken by another process; stop it, or choose", done.stderr)
+        self.assertEqual(list(self.home.iterdir()), [])
+
+    def test_without_a_cell_coordctl_says_where_it_looked(self):
+        done = self.ctl("--deadline", "1h", "ls", "/")
+        self.assertEqual(done.returncode, 2)
+        self.assertIn("no cell answers on 127.0.0.1:7400; start one with 'coordd dev'", done.stderr)
+
+
+if __name__ == "__main__":
+    if "COORD_TEST_UNSHARED" in os.environ:
+        subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+        cell.main()
+    if cell.run([*UNSHARE, "true"]).returncode != 0:
+        print("skipped: namespaces are not available\n0 passed, 0 failed")
+        sys.exit(0)
+    os.environ["COORD_TEST_UNSHARED"] = "1"
+    os.execvp("unshare", [*UNSHARE, sys.executable, *sys.argv])
