@@ -22,6 +22,7 @@ enum {
     ATTEMPT_MS = 400,           /* for phase 1, or between two steps forward in it */
     PROMISE_BYTES_PER_MS = 512, /* so slow a link may be before a Promise is sent on it again */
     PROMISE_PAUSE_MS = 120,     /* having promised, how long to leave the field to the other */
+    BID_PAUSE_MS = 60,          /* the same, having accepted a bid */
     BACKOFF_MIN_MS = 15,        /* after an attempt that came to nothing */
     BACKOFF_MAX_MS = 90,
     FETCH_RETRY_MS = 100, /* before a follower asks the next peer for a change of voters */
@@ -42,8 +43,9 @@ enum {
 struct election {
     int64_t happy_until_ns; /* heard a leader that hears a quorum and gets on */
     int64_t pause_until_ns; /* leave the field to others until then */
-    bool yielding;          /* ... because another was promised: answer Probes as happy */
+    bool yielding;          /* ... because another bid or was promised: answer Probes as happy */
     bool probing;
+    bool bidding;    /* the Probe under way is a bid */
     uint64_t number; /* of the Probe under way */
     uint32_t answered_mask, happy_mask;
     uint64_t highest_ballot; /* that anybody reported */
@@ -51,7 +53,6 @@ struct election {
     int64_t asked_ns, answered_ns; /* the Probe under way, and its last answer */
     int64_t stand_at_ns;           /* not before */
     bool spread;                   /* stand_at_ns bears in mind what the answers took */
-    bool put_off;                  /* once, because the timer came late */
     uint32_t patience;             /* attempts since the last that found a quorum, bounded */
     uint64_t heir_of; /* the ballot whose leader named this one after a change of voters; 0 */
 };

@@ -5,11 +5,13 @@
  * connected to a quorum decides, not having missed a heartbeat). A replica that
  * one link cuts off from a healthy leader so never disturbs it.
  *
+ * Right before it stands it bids: it asks once more, and each member accepts one
+ * bid at a time. A busy member that has not read a rival's Prepare yet finds no
+ * quorum for its bid, and so does not depose that rival with a higher ballot.
+ *
  * A link that goes down may make a replica ask earlier; it never shortens what
  * it granted. */
 #include "coordd/paxos/core.h"
-
-enum { STAND_LATE_MS = 2 }; /* a timer of an idle server is less late */
 
 bool election_happy(const struct paxos *p)
 {
@@ -41,24 +43,31 @@ void election_lose_patience(struct paxos *p)
         p->election.patience++;
 }
 
+static void send_probe(struct paxos *p, bool bid, struct paxos_effects *out)
+{
+    struct election *e = &p->election;
+    struct message *m =
+        paxos_effects_send(out, membership_other_voters(&p->membership), MESSAGE_PROBE);
+
+    e->probing = true;
+    e->bidding = m->bid = bid;
+    m->number = ++e->number;
+    e->answered_mask = 1u << p->membership.self;
+    e->happy_mask = 0;
+    e->probe_until_ns = p->now_ns + election_patience_ns(p, PROBE_WINDOW_MS);
+}
+
 static void ask(struct paxos *p, struct paxos_effects *out)
 {
     struct election *e = &p->election;
-    struct message *m;
 
-    e->probing = true;
     e->yielding = false;
-    e->number++;
-    e->answered_mask = 1u << p->membership.self;
-    e->happy_mask = 0;
     e->asked_ns = e->answered_ns = p->now_ns;
-    e->spread = e->put_off = false;
-    e->probe_until_ns = p->now_ns + election_patience_ns(p, PROBE_WINDOW_MS);
+    e->spread = false;
     e->stand_at_ns = ns_max(p->now_ns, p->acceptor.grant_until_ns) +
                      (int64_t)prng_below(&p->prng, (uint64_t)ms_to_ns(STAGGER_MS)) +
                      (p->low ? ms_to_ns(LOW_STAND_MS) : 0);
-    m = paxos_effects_send(out, membership_other_voters(&p->membership), MESSAGE_PROBE);
-    m->number = e->number;
+    send_probe(p, false, out);
 }
 
 /* Whose answer is worth waiting for: those whose link stands, but for the leader
@@ -109,16 +118,23 @@ static void judge(struct paxos *p, struct paxos_effects *out)
     spread_out(p);
     if (!acceptor_free(&p->acceptor, p->now_ns) || p->now_ns < e->stand_at_ns)
         return; /* what we granted has to run out first; judged again then */
-    /* This member was busy or had no processor. A rival's Prepare may wait unread, and a higher
-     * ballot would depose that rival right after it has won. */
-    if (all && !e->put_off &&
-        p->now_ns - ns_max(e->stand_at_ns, e->answered_ns) > ms_to_ns(STAND_LATE_MS)) {
-        e->put_off = true;
-        e->stand_at_ns = p->now_ns + ms_to_ns(STAGGER_MS);
-        return;
+    send_probe(p, true, out);
+}
+
+/* Late answers do not count: their senders may have accepted another bid since. */
+static void judge_bid(struct paxos *p, struct paxos_effects *out)
+{
+    struct election *e = &p->election;
+
+    if (p->now_ns >= e->probe_until_ns) {
+        election_back_off(p);
+        election_lose_patience(p);
+    } else if (quorum_prepared(&p->membership.quorums, e->answered_mask & ~e->happy_mask)) {
+        e->probing = false;
+        proposer_stand(p, out);
+    } else if ((expected(p) & ~e->answered_mask) == 0) {
+        election_back_off(p);
     }
-    e->probing = false;
-    proposer_stand(p, out);
 }
 
 /* One whose storage has not yet taken its last promise could not stand: it would only
@@ -166,7 +182,10 @@ void election_tick(struct paxos *p, struct paxos_effects *out)
             election_lose_patience(p);
         ask(p, out);
     }
-    judge(p, out);
+    if (!e->bidding)
+        judge(p, out);
+    if (e->bidding)
+        judge_bid(p, out);
 }
 
 int64_t election_wake_at(const struct paxos *p)
@@ -184,6 +203,20 @@ int64_t election_wake_at(const struct paxos *p)
     return ns_max(p->acceptor.wait_until_ns, ns_max(e->happy_until_ns, e->pause_until_ns));
 }
 
+/* Of two bids that cross, that of the lower id wins. */
+static bool accept_bid(struct paxos *p, uint32_t from)
+{
+    struct election *e = &p->election;
+
+    if (p->role == PAXOS_CANDIDATE ||
+        (e->probing && e->bidding && p->config.self < p->membership.ids[from]))
+        return false;
+    e->probing = false;
+    e->yielding = true;
+    e->pause_until_ns = p->now_ns + election_patience_ns(p, BID_PAUSE_MS);
+    return true;
+}
+
 void election_on_probe(struct paxos *p, uint32_t from, const struct message *m,
                        struct paxos_effects *out)
 {
@@ -191,6 +224,8 @@ void election_on_probe(struct paxos *p, uint32_t from, const struct message *m,
 
     answer->number = m->number;
     answer->happy = election_happy(p) && !learner_is_mute(p);
+    if (m->bid && !answer->happy)
+        answer->happy = !accept_bid(p, from);
     answer->ballot = p->acceptor.promised;
     answer->chosen = p->acceptor.chosen;
 }

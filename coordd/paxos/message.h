@@ -54,6 +54,7 @@ struct message {
     uint32_t chunk;
     uint32_t lease_ms;
     bool done, healthy, granted, gap, low, lease, stranger, happy, copied, unlogged, no_majority;
+    bool bid;                  /* of PROBE */
     struct log_entry *entries; /* each with a reference; who holds the struct owns them */
     uint32_t entries_count;
     struct blob *records, *about; /* of TRANSFERRED: references, or NULL */

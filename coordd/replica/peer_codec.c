@@ -182,6 +182,7 @@ static void put_small(struct packed *p, const struct message *m)
     case MESSAGE_PROBE:
         coord__v1__probe__init(&p->probe);
         p->probe.number = m->number;
+        p->probe.bid = m->bid;
         p->message.probe = &p->probe;
         p->message.body_case = COORD__V1__MESSAGE__BODY_PROBE;
         break;
@@ -432,6 +433,7 @@ static bool take_message(struct message *m, const Coord__V1__Message *p)
     case COORD__V1__MESSAGE__BODY_PROBE:
         m->kind = MESSAGE_PROBE;
         m->number = p->probe->number;
+        m->bid = p->probe->bid;
         return true;
     case COORD__V1__MESSAGE__BODY_PROBED:
         take_probed(m, p->probed);

@@ -262,7 +262,7 @@ static void say_election(struct buffer *to, const struct message *m)
         say_if(to, m->lease, "a lease is out");
         say_if(to, m->stranger, "a stranger");
     } else if (m->kind == MESSAGE_PROBE) {
-        words(to, "may I stand?");
+        words(to, "%s", m->bid ? "I stand now, unless another does" : "may I stand?");
     } else if (m->kind == MESSAGE_PROBED) {
         words(to, "%s", m->happy ? "no, I hear a healthy leader" : "yes");
         words(to, "  promised ");

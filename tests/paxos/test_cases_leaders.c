@@ -397,6 +397,48 @@ static void test_election__a_late_member_does_not_depose_the_new_leader(void)
     }
 }
 
+static int slow_reader, slow_from_ms, slow_by_ms;
+static int64_t crashed_ns;
+static uint64_t first_ballot;
+static bool two_ballots;
+
+static bool delay_for_the_slow_reader(struct cluster *c, struct letter *l)
+{
+    int64_t from_ns = crashed_ns + ms_to_ns(slow_from_ms), to_ns = from_ns + ms_to_ns(slow_by_ms);
+
+    if (l->message.kind == MESSAGE_PREPARE && first_ballot == 0)
+        first_ballot = l->message.ballot;
+    two_ballots |= l->message.kind == MESSAGE_PREPARE && l->message.ballot != first_ballot;
+    if (l->to != slow_reader || c->now_ns < from_ns || c->now_ns >= to_ns)
+        return false;
+    c->letters[c->letters_count++] = (struct letter){l->from, l->to, to_ns, l->message};
+    l->message = (struct message){0};
+    return true;
+}
+
+/* A member with a storm of clients has its timers on time, and reads its links late. */
+static void test_election__a_slow_reader_does_not_stand_beside_a_rival(void)
+{
+    for (int turn = 0; turn < 4 * 20; turn++) {
+        struct cluster *c = cluster_new(5);
+        int old = leader_of(c);
+
+        cluster_run(c, 100 + turn);
+        cluster_crash(c, old);
+        slow_reader = (old + 1 + turn % 4) % 5;
+        slow_from_ms = 300 + 4 * (turn / 4);
+        slow_by_ms = 20 + 30 * (turn % 7);
+        crashed_ns = c->now_ns;
+        first_ballot = 0;
+        two_ballots = false;
+        c->intercept = delay_for_the_slow_reader;
+        (void)leader_of(c);
+        cluster_run(c, 400);
+        CU_ASSERT_FALSE(two_ballots);
+        cluster_free(c);
+    }
+}
+
 static const struct test_case cases[] = {
     TEST(test_case_05__who_hands_over_keeps_no_lease),
     TEST(test_case_05__also_if_only_some_hear_of_it),
@@ -413,6 +455,7 @@ static const struct test_case cases[] = {
     TEST(test_case_21__a_leader_may_sleep_at_any_point_of_a_proposal),
     TEST(test_case_21__a_candidate_may_sleep_at_any_point_of_an_election),
     TEST(test_election__a_late_member_does_not_depose_the_new_leader),
+    TEST(test_election__a_slow_reader_does_not_stand_beside_a_rival),
 };
 
 int main(int argc, char **argv)

@@ -104,6 +104,7 @@ static void test_peer_codec__every_small_message_comes_back(void)
          .gap = true},
         {.kind = MESSAGE_REFUSED, .ballot = 7, .lease = true, .stranger = true},
         {.kind = MESSAGE_PROBE, .number = 4},
+        {.kind = MESSAGE_PROBE, .number = 5, .bid = true},
         {.kind = MESSAGE_PROBED, .number = 4, .happy = true, .ballot = 6, .chosen = 2},
         {.kind = MESSAGE_FETCH, .first_slot = 2, .last_slot = 9},
         {.kind = MESSAGE_FETCHED, .first_slot = 2},
