@@ -48,7 +48,7 @@ target_include_directories(coord_grpc SYSTEM INTERFACE ${GRPC_INCLUDE_DIR})
 target_link_libraries(coord_grpc INTERFACE
     $<IF:$<BOOL:$<TARGET_PROPERTY:COORD_CARRIES_GRPC>>,coord_grpc_carried,coord_grpc_shared>)
 
-# A carried gRPC is tuned through C++ functions that are not public (decision 27). This sets
+# A carried gRPC is tuned through C++ functions that are not public (docs/internals/tuning.md). This sets
 # `variable` to the mangled name in `archive` that matches, and stops the build if there is none.
 function(coord_find_function variable archive name pattern)
     if(${variable})

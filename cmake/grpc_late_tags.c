@@ -1,4 +1,4 @@
-/* grpc_late_tags.c - keeps gRPC's list of pending operations short (decision 27).
+/* grpc_late_tags.c - keeps gRPC's list of pending operations short (docs/internals/tuning.md).
  *
  * A debug check of gRPC lists the tag of every pending operation, and searches that list at each
  * completion. Each idle stream has two pending operations. The linker routes both calls here, and

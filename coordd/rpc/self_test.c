@@ -1,7 +1,7 @@
 /* self_test.c - proves at the start that this gRPC behaves as the server needs.
  *
- * The server relies on behaviour that gRPC does not document (decisions 24 and 36). Without it TLS
- * would be bypassed, calls would have no principal, or links would hang. So one call is made
+ * The server relies on behaviour that gRPC does not document (tuning.md, decision 36). Without it
+ * TLS would be bypassed, calls would have no principal, or links would hang. So one call is made
  * between a server and a channel of the test's own, over a pair of sockets. */
 #define _GNU_SOURCE
 #include <errno.h>

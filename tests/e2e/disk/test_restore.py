@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""`coordd restore` and `coordd recover` with real servers, and the commands of docs/operate/recovery.md."""
+"""`coordd restore` and `coordd recover` with real servers, and the commands of docs/operate/backup.md."""
 
 import concurrent.futures
 import contextlib

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What README.md and docs/use/recipes.md show is compiled and run as it stands there; and no
+"""What README.md and docs/use/library.md show is compiled and run as it stands there; and no
 link in the documentation leads nowhere."""
 
 import glob
@@ -178,13 +178,13 @@ class Readme(unittest.TestCase):
         self.assertEqual(self.cell.ctl("stat", "/shop").returncode, 1)
 
     def test_the_recipe_of_the_children(self):
-        self.assertEqual(len(blocks("sh", "docs/use/recipes.md")), 2)
-        self.assertRegex(self.run_shell(0, "docs/use/recipes.md"),
+        self.assertEqual(len(blocks("sh", "docs/use/library.md")), 2)
+        self.assertRegex(self.run_shell(0, "docs/use/library.md"),
                          r"(?m)^child-added +/jobs/two  revision \d+ ")
         self.assertEqual(self.cell.ctl("stat", "/jobs").returncode, 1)
 
     def test_the_recipe_of_a_job_in_steps(self):
-        self.assertIn("migrating\n", self.run_shell(1, "docs/use/recipes.md"))
+        self.assertIn("migrating\n", self.run_shell(1, "docs/use/library.md"))
         self.cell.ok("rm", "/release")
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Builds and runs the examples of docs/use/client.md, and checks what the library costs a process."""
+"""Builds and runs the examples of docs/use/library.md, and checks what the library costs a process."""
 
 import os
 import re
