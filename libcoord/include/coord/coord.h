@@ -99,7 +99,7 @@ typedef enum coord_error {
     COORD_ERR_NOT_HELD = 20,
     COORD_ERR_PERMISSION = 14,
     COORD_ERR_QUOTA = 15,
-    COORD_ERR_DEADLOCK = 18,
+    COORD_ERR_DEADLOCK = 18, /* reserved: no call returns it */
     /* Safe to retry. Nothing was changed. */
     COORD_ERR_TIMEOUT = 10,
     COORD_ERR_THROTTLED = 16,
@@ -116,9 +116,9 @@ typedef enum coord_error {
     COORD_ERR_INTERNAL = 19,
 } coord_error;
 
-/* A constant description, never NULL. */
+/* A constant description of @error, never NULL. */
 COORD_API const char *coord_error_text(coord_error error);
-/* A constant such as "NO_NODE", never NULL. */
+/* The constant name of @error, such as "NO_NODE"; never NULL. */
 COORD_API const char *coord_error_name(coord_error error);
 /* Explains the result of this thread's last call that returned a coord_error: never empty after
  * an error, "" after COORD_OK. Valid until the thread's next such call. The wording may change
@@ -268,7 +268,7 @@ COORD_API COORD_MUST_USE coord_error coord_session_attach(coord_client *client,
                                                           uint64_t id, const void *secret,
                                                           coord_session **ret_session);
 enum { COORD_SECRET_BYTES = 16 };
-/* Writes COORD_SECRET_BYTES. Keep it as secret as a password. */
+/* Writes the session's secret of COORD_SECRET_BYTES. Keep it as secret as a password. */
 COORD_API void coord_session_secret(const coord_session *session, void *ret_secret);
 /* Ends the session, which releases its locks at once, and always frees it. Waits at most
  * @deadline_ms for the servers, then for a running callback of the session or its watches; none
@@ -290,7 +290,7 @@ COORD_API void coord_session_cancel(coord_session *session);
 COORD_API void coord_session_interrupt(coord_session *session);
 /* Allows calls again after coord_session_interrupt. */
 COORD_API void coord_session_resume(coord_session *session);
-/* Never reused within the cell, and never 0. */
+/* The id of the session. It is never reused within the cell, and never 0. */
 COORD_API uint64_t coord_session_id(const coord_session *session);
 /* The current state; may show JEOPARDY just before the callback does. Does not block. */
 COORD_API coord_session_state coord_session_state_now(coord_session *session);
@@ -530,7 +530,7 @@ enum { COORD_TXN_PARTS_MAX = 128 };
  * one thread may use a transaction at a time.
  * @ret_txn  free with coord_txn_free(); it may be committed more than once. */
 COORD_API COORD_MUST_USE coord_error coord_txn_new(coord_session *session, coord_txn **ret_txn);
-/* @instance 0: any. */
+/* Add a check to the transaction. @instance 0: any. */
 COORD_API COORD_MUST_USE coord_error coord_txn_check_exists(coord_txn *txn, const char *path,
                                                             uint64_t instance);
 COORD_API COORD_MUST_USE coord_error coord_txn_check_absent(coord_txn *txn, const char *path);
@@ -744,8 +744,8 @@ COORD_API COORD_MUST_USE coord_error coord_watch_open_with(coord_session *sessio
                                                            void *context, int64_t deadline_ms,
                                                            coord_stat *ret_stat,
                                                            coord_watch **ret_watch);
-/* The callback does not run after this returns. If the callback itself calls it, the current
- * invocation is the last. */
+/* Closes the watch. The callback does not run after this returns. If the callback itself calls it,
+ * the current invocation is the last. */
 COORD_API void coord_watch_close(coord_watch *watch);
 
 /* ---- election ---- */
@@ -761,7 +761,8 @@ COORD_API COORD_MUST_USE coord_error coord_campaign(coord_session *session, cons
                                                     const void *value, size_t length,
                                                     int64_t timeout_ms,
                                                     coord_election **ret_election);
-/* @options (may be NULL) are as for coord_lock_acquire_with, but `shared` is not allowed. */
+/* Like coord_campaign. @options (may be NULL) are as for coord_lock_acquire_with, but `shared` is
+ * not allowed. */
 COORD_API COORD_MUST_USE coord_error coord_campaign_with(coord_session *session, const char *path,
                                                          const void *value, size_t length,
                                                          const coord_lock_options *options,
@@ -806,7 +807,7 @@ COORD_API COORD_MUST_USE coord_error coord_observe(coord_session *session, const
                                                    coord_leader_callback *callback, void *context,
                                                    int64_t deadline_ms,
                                                    coord_observer **ret_observer);
-/* After it returns the callback does not run any more. */
+/* Closes the observer. The callback does not run after this returns. */
 COORD_API void coord_observe_close(coord_observer *observer);
 
 /* ---- commands under a lock ---- */
@@ -954,7 +955,7 @@ COORD_API COORD_MUST_USE coord_error coord_get_async(coord_session *session, con
  * A result that has already arrived is delivered, except that an undelivered grant is released.
  * Open watches and held locks are not affected. Does not wait. */
 COORD_API void coord_cancel(coord_session *session, const void *context);
-/* Does the same for all sessions of the client, and for the calls that take a coord_client. */
+/* Like coord_cancel, for all sessions of the client and for the calls that take a coord_client. */
 COORD_API void coord_client_cancel(coord_client *client, const void *context);
 
 /* Sessions. */

@@ -1,0 +1,98 @@
+#!/usr/bin/env python3
+"""The man pages and the reference pages cover what the programs and the library have."""
+
+import functools
+import os
+import pathlib
+import re
+import tempfile
+import unittest
+
+import cell
+import manual
+
+ROOT = pathlib.Path(cell.ROOT)
+BUILD = pathlib.Path(cell.BIN).parent
+
+
+def first_column(page):
+    return " ".join(re.findall(r"(?m)^\| ([^|]*)\|", (ROOT / "docs" / page).read_text()))
+
+
+class ManPages(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        prefix = cls.enterClassContext(tempfile.TemporaryDirectory(prefix="coord-man-"))
+        cell.run(["cmake", "--install", BUILD, "--component", "client", "--prefix", prefix], check=True)
+        cls.man = pathlib.Path(prefix, "share/man")
+        symbols = cell.run(["nm", "-D", "--defined-only", BUILD / "lib/libcoord.so"], check=True).stdout
+        cls.functions = re.findall(r" T (coord_\w+)", symbols)
+
+    def shown(self, name):
+        done = cell.run(["man", "-M", self.man, "3", name], env={**os.environ, "MANWIDTH": "200"})
+        self.assertEqual((done.returncode, done.stderr), (0, ""), name)
+        return " ".join(done.stdout.split())
+
+    def test_every_exported_function_has_a_page_with_its_prototype_and_a_description(self):
+        self.assertGreater(len(self.functions), 170)
+        found = cell.run(["man", "-M", self.man, "-w", "3", *self.functions])
+        self.assertEqual((found.returncode, found.stderr), (0, ""))
+        overview = (self.man / "man3/libcoord.3").read_text()
+        for name, path in zip(self.functions, found.stdout.splitlines(), strict=True):
+            page = pathlib.Path(path).read_text()
+            self.assertRegex(page, rf"\.SH NAME\n.*\b{name}\b.* \\- \S", "a function needs a comment")
+            self.assertRegex(page.partition(".SH DESCRIPTION")[0], rf"\b{name}\(")
+            self.assertRegex(overview, rf"\b{name}\b")
+
+    def test_a_page_has_arguments_errors_and_types(self):
+        self.assertRegex(self.shown("coord_trylock"),
+                         r"coord_error coord_trylock\(coord_node \*node, .*DESCRIPTION Acquires .*"
+                         r"ret_lock free with coord_unlock.*RETURN VALUE .*COORD_ERR_LOCK_HELD a try")
+        self.assertRegex(self.shown("coord_session_open"), r"uint32_t ttl_ms; .*COORD_SESSION_OPTIONS_INIT")
+        self.assertRegex(self.shown("libcoord"), r"Threads\. .*ERRORS .*COORD_ERR_MAYBE_APPLIED = 11")
+
+    def test_groff_has_no_warning(self):
+        done = cell.run(["groff", "-man", "-ww", "-Tutf8", "-rLL=200n", "-z",
+                         *(page for page in self.man.glob("man3/*") if page.stat().st_size > 100)])
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+
+
+@functools.cache
+def help_of(*command):
+    done = cell.run([os.path.join(cell.BIN, command[0]), *command[1:], "--help"])
+    return done.stdout if done.returncode == 0 else ""
+
+
+class Pages(unittest.TestCase):
+    def test_every_option_of_serve_is_a_documented_setting(self):
+        options = set(re.findall(r"(?m)^ +--([a-z-]+)", help_of("coordd", "serve"))) - {"config"}
+        self.assertGreater(len(options), 20)
+        documented = first_column("reference/settings.md")
+        self.assertEqual([name for name in options if f"`{name.replace('-', '_')}`" not in documented], [])
+
+    def test_every_exit_code_is_documented(self):
+        (header,) = ROOT.glob("coordd/*/exit_codes.h")
+        codes = set(re.findall(r"COORDD_EXIT_\w+ = (\d+)", header.read_text()))
+        codes |= set(re.findall(r"(\d+) [a-z]", help_of("coordctl").partition("Exit codes:")[2]))
+        self.assertGreater(len(codes), 20)
+        self.assertEqual(codes - set(first_column("reference/exit-codes.md").split()), set())
+
+    def test_commands_in_running_text_have_the_options_that_it_gives_them(self):
+        """Blocks are played. A command within a sentence or a table is checked against --help."""
+        wrong, count = [], 0
+        for page in [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")]:
+            for quoted in re.findall(r"`([^`]+)`", manual.pages.prose(page.read_text())):
+                line = " ".join(quoted.split()).partition(" -- ")[0].partition(" | ")[0]
+                if not (command := re.match(r"(coordd|coordctl) ([a-z][a-z-]*)( [a-z]+\b(?![./=]))?", line)):
+                    continue
+                count += 1
+                words = command[0].split()
+                text = help_of(*words) or help_of(*words[:2])
+                if not text or any(option not in text + "--help" for option in re.findall(r"--[a-z-]+", line)):
+                    wrong.append(f"{page.relative_to(ROOT)}: {line}")
+        self.assertGreater(count, 100)
+        self.assertEqual(wrong, [])
+
+
+if __name__ == "__main__":
+    cell.main()
