@@ -431,10 +431,15 @@ class BadDisk(Case):
         cell.until(lambda: "failed" not in self.cell.ctl("status").stdout, 20, "the error is gone")
 
 
+def documented(heading):
+    return manual.steps_by_heading("operate/backup.md")[heading]
+
+
 class Manual(Case):
     def test_each_command_prints_what_the_manual_shows(self):
         self.begin(1)
-        steps = sum(manual.steps_by_heading("operate/backup.md").values(), [])
+        steps = [*documented("Make a backup"), *documented("Verify"),
+                 *documented("Read a backup with sqlite3")]
         self.assertGreater(len(steps), 8)
         environment = {**self.cell.environment(), "PATH": cell.BIN + ":" + os.environ["PATH"]}
         for _, command, shown in steps:

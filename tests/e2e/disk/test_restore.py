@@ -40,7 +40,7 @@ def files(directory):
 def documented(heading):
     """[(words of a command, lines of its output)] in a section of the manual."""
     return [(step.command.split(), step.output)
-            for step in manual.steps_by_heading("operate/recovery.md")[heading]]
+            for step in manual.steps_by_heading("operate/backup.md")[heading]]
 
 
 def counters(own):

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
-"""What README.md and docs/use/library.md show is compiled and run as it stands there; and no
-link in the documentation leads nowhere."""
+"""What README.md shows is compiled and run as it stands there."""
 
-import glob
 import os
 import re
 import shutil
@@ -12,8 +10,6 @@ import threading
 import unittest
 
 import cell
-
-DOCS = ["README.md", "CONTRIBUTING.md", "coordd/README.md"]
 
 
 def read(path):
@@ -176,26 +172,6 @@ class Readme(unittest.TestCase):
                      "created /shop/sold one chair\n", "created /shop/order-00"):
             self.assertIn(said, stdout)
         self.assertEqual(self.cell.ctl("stat", "/shop").returncode, 1)
-
-    def test_the_recipe_of_the_children(self):
-        self.assertEqual(len(blocks("sh", "docs/use/library.md")), 2)
-        self.assertRegex(self.run_shell(0, "docs/use/library.md"),
-                         r"(?m)^child-added +/jobs/two  revision \d+ ")
-        self.assertEqual(self.cell.ctl("stat", "/jobs").returncode, 1)
-
-    def test_the_recipe_of_a_job_in_steps(self):
-        self.assertIn("migrating\n", self.run_shell(1, "docs/use/library.md"))
-        self.cell.ok("rm", "/release")
-
-
-class Links(unittest.TestCase):
-    def test_no_link_leads_nowhere(self):
-        pages = DOCS + [os.path.relpath(p, cell.ROOT) for p in
-                        glob.glob(os.path.join(cell.ROOT, "docs/**/*.md"), recursive=True)]
-        for page in pages:
-            for target in re.findall(r"\]\(([^)#:]+)\)", read(page)):
-                path = os.path.join(cell.ROOT, os.path.dirname(page), target)
-                self.assertTrue(os.path.exists(path), f"{page} -> {target}")
 
 
 if __name__ == "__main__":

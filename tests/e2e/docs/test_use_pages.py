@@ -1,0 +1,158 @@
+#!/usr/bin/env python3
+"""Plays the commands of the pages under docs/use, and of docs/reference/grpc.md."""
+
+import os
+import re
+import shlex
+import shutil
+import subprocess
+
+import cell
+import manual
+from test_import_foreign import consul, etcd
+
+
+class Page(manual.Page):
+    def setUp(self):
+        super().setUp()
+        self.scene(cell.Cell(1, options=cell.STEADY))
+        self.names["127.0.0.1:7400"] = self.cell.endpoints
+
+    def put(self, nodes):
+        for path, content in nodes.items():
+            self.cell.ok("put", "--parents", path, input=content, text=isinstance(content, str))
+
+
+class Library(Page):
+    PAGE = "use/library.md"
+
+    def test_linking(self):
+        self.names.update({"build/release": os.path.dirname(cell.BIN), "docs/": cell.ROOT + "/docs/"})
+        self.assertIn("we hold ", self.follow("Linking your program"))
+        self.assertEqual((self.folder / "log.txt").read_text(), "one line\n")
+
+    def test_the_recipe_for_children(self):
+        self.assertRegex(self.follow("Track the children of a node"),
+                         r"(?m)^child-added +/jobs/two  revision \d+ ")
+        self.assertEqual(self.cell.ctl("stat", "/jobs").returncode, 1)
+
+
+class Locks(Page):
+    PAGE = "use/locks.md"
+
+    def test_kept_locks(self):
+        self.assertIn("disk swap", self.follow("Kept locks"))
+        self.assertIn("migrating\n", self.follow("Hold a lock across the steps of a CI job"))
+        self.assertEqual(self.cell.json("locks")["locks"], [])
+
+
+class CommandLine(Page):
+    PAGE = "use/shell.md"
+
+    def test_a_script(self):
+        printed = self.follow("Calling coordctl from a script")
+        for line in ("present /shop \n", "content /shop/stock 9\n", "created /shop/sold one chair\n",
+                     "created /shop/order-00", "├── sold  (9 bytes, "):
+            self.assertIn(line, printed)
+
+    def test_the_interactive_shell(self):
+        """Types each line when the output of the one before is there."""
+        self.put({"/app/port": "80"})
+        shell = self.enterContext(self.cell.begin(stdin=subprocess.PIPE, text=True, cwd=self.folder))
+        for line in self.documented("The interactive shell", "coordctl").splitlines():
+            if typed := re.match(r"prod:\S+ \[.*?\]> (.*)", line):
+                print(typed[1], file=shell.process.stdin, flush=True)
+            elif not line.startswith("[1] started"):  # only on a terminal
+                shown = re.sub(r"(revision|generation) \d+", r"\1 ...", line)
+                cell.until(lambda: manual.shows(shell.said(), [shown]), 10, line)
+        shell.process.stdin.close()
+        self.assertEqual(shell.wait(), 0, shell.complained())
+        self.assertIn(":/app/deploy", (self.folder / "sequencer.txt").read_text())
+
+
+class Data(Page):
+    PAGE = "use/data.md"
+
+    def test_export_and_import(self):
+        self.put({"/app/key": b"\0\xff", "/app/port": "8080"})
+        self.names["revision 41"] = "revision ..."
+        self.follow("Export and import")
+        self.assertEqual(self.cell.ok("get", "/staging/app/port"), "8080\n")
+
+    def test_imports_from_others(self):
+        """Scripts print what etcdctl and consul would."""
+        self.program("etcdctl", "printf %s " + shlex.quote(etcd({"/app/port": "1"})))
+        self.program("consul", "printf %s " + shlex.quote(consul({"app/port": "2", "app/host": "h"})))
+        self.follow("From etcd and Consul")
+        self.assertEqual([self.cell.ok("get", path) for path in ("/app/port", "/staging/app/port")],
+                         ["1\n", "2\n"])
+
+    def test_a_backup_through_pipes(self):
+        self.assertIn("records, whole", self.follow("Pipes and devices"))
+
+    def test_find_and_grep(self):
+        self.put({"/app/a.conf": "x", "/app/b": "Timeout = 5"})
+        self.assertRegex(self.follow("Find and grep"), r"^/app/a.conf\n/app/b:1:Timeout = 5\n$")
+
+    def test_history(self):
+        self.put({"/app/port": "80"})
+        self.put({"/app/port": "8080"})
+        self.names.update({"17        2026-03-02T09:14:07.120Z": "...Z",
+                           "41        2026-03-02T11:30:52.004Z": "...Z"})
+        self.follow("History")
+
+    def test_a_deadlock(self):
+        shells = {path: self.enterContext(self.cell.begin(stdin=subprocess.PIPE, text=True))
+                  for path in ("/a", "/b")}
+        for path, shell in shells.items():
+            print("lock", path, file=shell.process.stdin, flush=True)
+            shell.line()
+        for path, shell in zip(("/b", "/a"), shells.values()):
+            print("lock", path, file=shell.process.stdin, flush=True)
+        self.names.update({text: "..." for text in (
+            "7 (web1, pid 311)", "8 (web2, pid 954)", "2026-03-02T11:31:00.210Z", "2026-03-02T11:31:02.473Z")})
+        self.follow("Who waits for whom")
+
+
+class Render(Page):
+    PAGE = "use/render.md"
+
+    def test_a_file_a_folder_and_a_template(self):
+        """nginx checks the draft. A script stands for systemctl, and a sleep for the running nginx."""
+        self.put({"/app/config": "blue", "/app/conf.d/one": "1", "/app/port": str(cell.free_ports(1)),
+                  "/app/servers/a": "127.0.0.1:81"})
+        self.program("systemctl", 'echo "$@" >reloaded')
+        nginx = shutil.which("nginx", path=os.environ["PATH"] + ":/usr/sbin")
+        self.program("nginx", f'exec {nginx} -e stderr -p "$PWD" "$@"')
+        temporary = "".join(f"{kind}_temp_path {self.folder};"
+                            for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        (self.folder / "nginx.tmpl").write_text(
+            f"pid {self.folder}/test.pid; events {{ }} http {{ access_log off; {temporary}\n"
+            + self.documented("Templates", "mustache").replace("listen ", "listen 127.0.0.1:") + "}\n")
+        service = self.enterContext(cell.Running(["sleep", "600"]))
+        (self.folder / "nginx.pid").write_text(str(service.process.pid))
+        self.names.update({"/etc/nginx": str(self.folder), "/run": str(self.folder)})
+        self.follow("Files that follow the cell")
+        for name, text in (("app.conf", "blue"), ("reloaded", "reload app"), ("conf.d/one", "1"),
+                           ("nginx.conf", "server 127.0.0.1:81; # a")):
+            path = self.folder / name
+            cell.until(lambda: path.exists() and text in path.read_text(), 10, name)
+        self.assertEqual(service.wait(), -1, "SIGHUP")
+
+
+class Grpc(Page):
+    PAGE = "reference/grpc.md"
+
+    def test_the_example(self):
+        """It passes over a server that is down and the followers."""
+        own = self.scene(cell.Cell(3, options=cell.STEADY))
+        addresses = [self.endpoints, *(server.address for server in [*own.followers(), own.leader()])]
+        self.names.update({"127.0.0.1:7400,127.0.0.1:7401,127.0.0.1:7402": ",".join(addresses),
+                           "-I proto": f"-I {cell.ROOT}/proto"})
+        (self.folder / "execute.py").write_text(
+            self.documented("Reads and writes without a session", "python"))
+        self.follow("Reads and writes without a session")
+
+
+if __name__ == "__main__":
+    cell.main()
