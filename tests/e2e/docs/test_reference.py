@@ -88,7 +88,8 @@ class Pages(unittest.TestCase):
                 count += 1
                 words = command[0].split()
                 text = help_of(*words) or help_of(*words[:2])
-                if not text or any(option not in text + "--help" for option in re.findall(r"--[a-z-]+", line)):
+                needed = [" ".join(words[:2]), *re.findall(r"--[a-z-]+", line)]
+                if any(word not in text + "--help coordctl help" for word in needed):
                     wrong.append(f"{page.relative_to(ROOT)}: {line}")
         self.assertGreater(count, 100)
         self.assertEqual(wrong, [])
