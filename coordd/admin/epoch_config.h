@@ -9,7 +9,7 @@ struct epoch_config {
     char dir[SETTING_TEXT_BYTES_MAX], address[SETTING_TEXT_BYTES_MAX];
     char cell[SETTING_TEXT_BYTES_MAX]; /* the expected id or name */
     char file[SETTING_TEXT_BYTES_MAX], clone[SETTING_TEXT_BYTES_MAX];
-    uint64_t after;
+    uint64_t after, seat;
     uint32_t wait_ms; /* 0: no wait */
     bool first, trusts_clock, look, force;
 };

@@ -49,7 +49,7 @@ static int fail(int status, const char *text, const char *so)
 static enum join_outcome ask_server(struct join *j, const char *first)
 {
     const struct join_request request = {&j->config->token, j->config->address,
-                                         j->directory.incarnation, j->tls};
+                                         j->directory.incarnation, j->tls, j->config->serve.seat};
     char address[PROBE_TEXT_BYTES];
     enum join_outcome outcome = JOIN_REDIRECTED;
     for (int i = 0; outcome == JOIN_REDIRECTED && i <= REDIRECTS_MAX; i++) {
@@ -166,7 +166,7 @@ int join_prepare(const struct join_config *config, const struct store_options *s
     struct join j = {.config = config};
     struct serve_config serve = config->serve;
     (void)setenv("GRPC_VERBOSITY", "NONE", 0);
-    int status = security_load(&serve, config->token.id, &j.tls);
+    int status = security_load(&serve, serve.seat != 0 ? serve.seat : config->token.id, &j.tls);
     if (status == COORDD_EXIT_OK)
         status = prepare_directory(&j, storage);
     tls_free(j.tls);

@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdarg.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
@@ -17,6 +18,7 @@
 #include "coordd/os/clock.h"
 #include "coordd/os/random.h"
 #include "coordd/os/say.h"
+#include "coordd/replica/member_policy.h"
 #include "coordd/state/acl.h"
 #include "coordd/storage/access.h"
 #include "coordd/storage/checkpoint.h"
@@ -27,6 +29,16 @@ enum { MS_PER_SECOND = 1000, JUST_BEGUN_S = 600 };
 
 /* ---- the plan ---- */
 
+__attribute__((format(printf, 3, 4))) static int refuse(struct new_epoch *n, int status,
+                                                        const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(n->why, sizeof n->why, format, arguments);
+    va_end(arguments);
+    return status;
+}
+
 /* Older data cannot show that the epoch of --after began on a fast clock. But if it did, a command
  * that is repeated until it is accepted finds that epoch just begun. */
 static bool may_have_waited(const struct new_epoch *n)
@@ -35,16 +47,16 @@ static bool may_have_waited(const struct new_epoch *n)
     return after > n->written_ms / MS_PER_SECOND + JUST_BEGUN_S && n->time_s < after + JUST_BEGUN_S;
 }
 
-static int choose_epoch(const struct new_epoch *n, uint64_t *ret)
+static int choose_epoch(struct new_epoch *n, uint64_t *ret)
 {
     const struct epoch_config *c = n->config;
     uint64_t last = state_next_epoch_min(n->salvage.state) - 1;
     uint64_t data_s = state_time_ms(n->salvage.state) / MS_PER_SECOND;
     if (c->after != 0 && c->after < n->salvage.list.epoch)
-        return say_error(COORDD_EXIT_USAGE,
-                         "--after %" PRIu64 " is not the cell's last epoch: the data is already "
-                         "of epoch %" PRIu64,
-                         c->after, n->salvage.list.epoch);
+        return refuse(n, COORDD_EXIT_USAGE,
+                      "--after %" PRIu64 " is not the cell's last epoch: the data is already "
+                      "of epoch %" PRIu64,
+                      c->after, n->salvage.list.epoch);
     bool ahead = state_is_ahead_of(n->salvage.state, n->written_ms);
     /* The old cell's own clock was behind its epoch too, and so confirms this one. */
     bool trusted = c->trusts_clock ||
@@ -52,20 +64,20 @@ static int choose_epoch(const struct new_epoch *n, uint64_t *ret)
     if (c->after > last)
         last = c->after;
     if (n->time_s <= last && !trusted)
-        return say_error(COORDD_EXIT_OTHER,
-                         "this machine's clock is behind epoch %" PRIu64 " by %" PRIu64
-                         " s; correct the clock, or give --trust-clock if it is right. Do not wait "
-                         "for that time or set the clock to it: numbers could be issued twice",
-                         last, last - n->time_s + 1);
+        return refuse(n, COORDD_EXIT_OTHER,
+                      "this machine's clock is behind epoch %" PRIu64 " by %" PRIu64
+                      " s; correct the clock, or give --trust-clock if it is right. Do not wait "
+                      "for that time or set the clock to it: numbers could be issued twice",
+                      last, last - n->time_s + 1);
     if (n->time_s < data_s && !trusted)
-        return say_error(COORDD_EXIT_OTHER,
-                         "this machine's clock is behind the time of the data by %" PRIu64
-                         " s; correct the clock, or give --trust-clock if the cell's was wrong",
-                         data_s - n->time_s + 1);
+        return refuse(n, COORDD_EXIT_OTHER,
+                      "this machine's clock is behind the time of the data by %" PRIu64
+                      " s; correct the clock, or give --trust-clock if the cell's was wrong",
+                      data_s - n->time_s + 1);
     *ret = trusted || ahead || may_have_waited(n) ? epoch_leap(last, n->time_s) : n->time_s;
     if (*ret > EPOCH_MAX)
-        return say_error(COORDD_EXIT_OTHER,
-                         "this machine's clock or the last epoch is in the year 2242 or later");
+        return refuse(n, COORDD_EXIT_OTHER,
+                      "this machine's clock or the last epoch is in the year 2242 or later");
     return COORDD_EXIT_OK;
 }
 
@@ -81,16 +93,26 @@ int new_epoch_plan(struct new_epoch *n, const char *address)
     if (status != COORDD_EXIT_OK)
         return status;
     n->identity.incarnation = random_incarnation();
+    if (n->seats_count > 0)
+        n->salvage.next_id = 1; /* see member_open_seats */
     if (!salvage_list(&n->salvage, terms.epoch, n->identity.incarnation, address, list))
-        return say_error(COORDD_EXIT_OTHER,
-                         "the cell has used up its member ids or configurations");
+        return refuse(n, COORDD_EXIT_OTHER,
+                      "the cell has used up its member ids or configurations");
+    if (n->seats_count > 0)
+        member_open_seats(list, n->seats, n->seats_count, n->seat);
+    else if (n->seat != 0 && list->level < LEVEL_BOUNDS)
+        return refuse(n, COORDD_EXIT_USAGE,
+                      "--seat needs feature level %d, and the data is of level %u", LEVEL_BOUNDS,
+                      list->level);
+    else if (n->seat != list->members[0].id)
+        list->members[0].seat = n->seat;
     n->identity.self = list->members[0].id;
     n->record.level = list->level;
     n->record.chosen = list->voters_slot;
     n->losses = state_begin_epoch(n->salvage.state, &terms);
     const char *broken = state_check(n->salvage.state);
     return broken == NULL ? COORDD_EXIT_OK
-                          : say_error(COORDD_EXIT_CORRUPT, "the state is damaged: %s", broken);
+                          : refuse(n, COORDD_EXIT_CORRUPT, "the state is damaged: %s", broken);
 }
 
 int new_epoch_announce(const struct new_epoch *n, const char *lost_writes)
@@ -212,16 +234,24 @@ static void advise(const struct new_epoch *n)
 {
     const char *dir = n->config->dir;
     char tls_dir[sizeof n->config->dir + sizeof "/tls"];
+    if (n->seats_count > 0) {
+        say("Next: start this server as before. The other seats join by themselves, and clients "
+            "are "
+            "served when all have.");
+        return;
+    }
     (void)snprintf(tls_dir, sizeof tls_dir, "%s/tls", dir);
     bool secured = acl_any(n->salvage.state) || access(tls_dir, F_OK) == 0;
     say("Next: `coordd serve --dir %s%s`, then `coordctl member add` for each further member.", dir,
         secured ? " --tls require" : "");
     say("%s", secured ? "The cell is secured: without TLS, anybody can read and change its data."
                       : "If the cell used TLS, add --tls require: the data does not record it.");
-    say("For TLS, the new id needs its own certificate: run `coordctl cert member CERTS %u`, and "
-        "copy "
-        "the files of CERTS/member-%u to %s.",
-        n->identity.self, n->identity.self, tls_dir);
+    if (n->seat == 0)
+        say("For TLS, the new id needs its own certificate: run `coordctl cert member CERTS %u`, "
+            "and "
+            "copy "
+            "the files of CERTS/member-%u to %s.",
+            n->identity.self, n->identity.self, tls_dir);
     if (n->config->clone[0] != '\0')
         say("Give a clone its own CA, with `coordctl cert new`: a member's certificate is an "
             "operator's in every cell that trusts its CA.");

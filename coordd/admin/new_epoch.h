@@ -17,14 +17,18 @@ struct new_epoch {
     struct salvage salvage;
     uint64_t written_ms;            /* when the data was written, by the old cell's clock */
     struct store_identity identity; /* the cell's id and name; the plan adds the rest */
+    uint32_t seat;                  /* of the new member; 0: its id */
+    struct replica_member seats[REPLICA_MEMBERS_MAX]; /* of a memory cell */
+    uint32_t seats_count;                             /* 0: a cell on disk */
 
     uint64_t time_s;   /* the next full second of this machine's clock */
     int64_t begins_ns; /* that moment on the monotonic clock */
     struct member_record record;
     struct epoch_losses losses;
+    char why[SETTINGS_WHY_BYTES];
 };
 
-/* Chooses the epoch, and transforms the state in memory. */
+/* Chooses the epoch, and transforms the state in memory. An error is in `why`, not printed. */
 int new_epoch_plan(struct new_epoch *n, const char *address);
 /* Prints the promises and the losses; `lost_writes` is the first of the losses. */
 int new_epoch_announce(const struct new_epoch *n, const char *lost_writes);

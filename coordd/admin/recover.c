@@ -104,6 +104,20 @@ static void describe(const struct recovery *r)
         say("Warning: this member was removed from the cell, and has none of its later writes.");
 }
 
+/* A memory cell stays one. */
+static bool keep_seats(struct new_epoch *n, const struct cell_config *list,
+                       const struct cell_member *self)
+{
+    for (const struct cell_member *m = list->members; m < list->members + CELL_MEMBERS_MAX; m++) {
+        if (m->id == 0 || m->replaces != 0 || m->role == MEMBER_LEAVING)
+            continue;
+        n->seats[n->seats_count].id = member_seat(m);
+        memcpy(n->seats[n->seats_count++].address, m->address, sizeof m->address);
+    }
+    n->seat = self == NULL ? 0 : member_seat(self);
+    return self != NULL && (n->config->seat == 0 || n->config->seat == n->seat);
+}
+
 static int force(struct recovery *r)
 {
     struct new_epoch *n = &r->next;
@@ -112,13 +126,17 @@ static int force(struct recovery *r)
     const struct cell_member *self = cell_find(&r->record.list, own->self);
     if (c->address[0] == '\0' && self == NULL)
         return say_error(COORDD_EXIT_USAGE, "--address is missing: a removed member has none");
+    n->seat = (uint32_t)c->seat;
+    if (r->record.list.memory && !keep_seats(n, &r->record.list, self))
+        return say_error(COORDD_EXIT_USAGE, "--seat: a member of a memory cell keeps its seat");
     memcpy(n->identity.cell, own->cell, sizeof own->cell);
     memcpy(n->identity.cell_name, own->cell_name, sizeof own->cell_name);
     n->written_ms = state_time_ms(n->salvage.state);
     inspection_close(&r->old); /* its copies may be on the same disk */
     int status = new_epoch_plan(n, c->address[0] != '\0' ? c->address : self->address);
-    if (status == COORDD_EXIT_OK)
-        status = new_epoch_announce(n, "acknowledged writes that had not reached this member");
+    if (status != COORDD_EXIT_OK)
+        return say_error(status, "%s", n->why);
+    status = new_epoch_announce(n, "acknowledged writes that had not reached this member");
     if (status != COORDD_EXIT_OK)
         return status;
     uint32_t kept = stage_kept_number(c->dir);

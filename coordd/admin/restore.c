@@ -35,10 +35,12 @@ static int restore(struct new_epoch *n, const struct backup_info *info)
         memcpy(n->identity.cell, info->cell, sizeof n->identity.cell);
     n->written_ms = info->time_ms;
     int status = check_backup(c, info);
-    if (status == COORDD_EXIT_OK)
-        status = new_epoch_plan(n, c->address);
     if (status != COORDD_EXIT_OK)
         return status;
+    n->seat = (uint32_t)c->seat;
+    status = new_epoch_plan(n, c->address);
+    if (status != COORDD_EXIT_OK)
+        return say_error(status, "%s", n->why);
 
     hex_encode(info->cell, sizeof info->cell, cell);
     say("%s cell %s (%s) from epoch %" PRIu64 ", revision %" PRIu64 " of %s.",

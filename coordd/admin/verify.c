@@ -87,8 +87,9 @@ static enum store_result check_backup(struct verifier *v, struct backup_file *fi
     return r;
 }
 
-int verify_load_backup(const char *path, const char *task, struct backup_file **ret_file,
-                       struct state **ret_state)
+enum store_result verify_open_backup(const char *path, const char *task,
+                                     struct backup_file **ret_file, struct state **ret_state,
+                                     char why[BACKUP_WHY_BYTES])
 {
     struct verifier v = {0};
     struct backup_file *file = NULL;
@@ -101,11 +102,21 @@ int verify_load_backup(const char *path, const char *task, struct backup_file **
     if (r != STORE_OK) {
         backup_file_close(file);
         state_free(v.state);
-        return report(path, r, v.why);
+        memcpy(why, v.why, sizeof v.why);
+        return r;
     }
     *ret_file = file;
     *ret_state = v.state;
-    return COORDD_EXIT_OK;
+    return STORE_OK;
+}
+
+int verify_load_backup(const char *path, const char *task, struct backup_file **ret_file,
+                       struct state **ret_state)
+{
+    char why[BACKUP_WHY_BYTES];
+    enum store_result r = verify_open_backup(path, task, ret_file, ret_state, why);
+
+    return r == STORE_OK ? COORDD_EXIT_OK : report(path, r, why);
 }
 
 static void begin_result(const char *path, bool with_path, const char *cell_name)

@@ -12,6 +12,10 @@
  * and returns coordd's exit status. */
 int verify_load_backup(const char *path, const char *task, struct backup_file **ret_file,
                        struct state **ret_state);
+/* The same, but the error is not printed. */
+MUST_USE enum store_result verify_open_backup(const char *path, const char *task,
+                                              struct backup_file **ret_file,
+                                              struct state **ret_state, char why[BACKUP_WHY_BYTES]);
 
 /* Loads and checks the checkpoint of a directory; without one, the state is new. The caller owns
  * it. */

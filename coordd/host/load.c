@@ -95,6 +95,19 @@ static bool was_removed(const struct store *store)
     return record.removed;
 }
 
+static int check_seat(const struct serve_config *config, const struct store *store)
+{
+    char why[SETTINGS_WHY_BYTES];
+    struct member_record record;
+    store_record(store, &record);
+    uint32_t seat = cell_seat(&record.list, store_identity(store)->self);
+    if (config->seat == 0 || config->seat == seat)
+        return COORDD_EXIT_OK;
+    (void)snprintf(why, sizeof why, "%.256s belongs to seat %u, not to seat %u", config->dir, seat,
+                   config->seat);
+    return fail_store(STORE_MISMATCH, why);
+}
+
 static int open_store(struct loading *l)
 {
     const struct serve_config *config = l->config;
@@ -111,6 +124,8 @@ static int open_store(struct loading *l)
         return fail_store(result, store_why(store));
     if (was_removed(store))
         return COORDD_EXIT_REMOVED;
+    if (check_seat(config, store) != COORDD_EXIT_OK)
+        return COORDD_EXIT_MISMATCH;
     tell_reserve(store);
     store_durable(store, &l->durable);
     if (l->durable.log_damaged)

@@ -242,9 +242,9 @@ static void warn_of_unlisted(struct reloader *r, struct tls_report *report)
     const struct cell_config *list = replica_members(r->replica);
     for (int i = 0; i < CELL_MEMBERS_MAX; i++) {
         const struct cell_member *m = &list->members[i];
-        if (m->role != MEMBER_NONE && !tls_knows_member(r->tls, m->id))
+        if (m->role != MEMBER_NONE && !tls_knows_member(r->tls, member_seat(m)))
             tls_report_warn(report, "its setting tls_members lacks member %u; add %u=NAME %s",
-                            m->id, m->id, "to its configuration file");
+                            member_seat(m), member_seat(m), "to its configuration file");
     }
 }
 

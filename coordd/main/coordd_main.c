@@ -19,9 +19,10 @@
 #include "coordd/os/text.h"
 #include "libcoord/base/lookalike.h"
 
-#define EPOCH_OPTIONS                                                                \
-    "    --cell HEX|NAME        refuse the data of another cell\n"                   \
-    "    --wait TIME, --no-wait wait for old leases before serving (default: 60s)\n" \
+#define EPOCH_OPTIONS                                                                   \
+    "    --cell HEX|NAME        refuse the data of another cell\n"                      \
+    "    --seat N               keep the certificate of seat N (default: the new id)\n" \
+    "    --wait TIME, --no-wait wait for old leases before serving (default: 60s)\n"    \
     "    --trust-clock          accept a clock that is behind the time of the data\n"
 
 static const char help_init[] =
@@ -37,6 +38,7 @@ static const char help_serve[] =
     "    --config FILE          read `key = value` lines; options override the file\n"
     "    --listen HOST:PORT     listen here (default: this member's own address)\n"
     "    --id N, --cell HEX     refuse a directory of another member or cell\n"
+    "    --seat N               refuse a directory of another seat\n"
     "    --compare-members 0    found the cell even if member lists differ (NAT)\n"
     "    --level-after TIME     raise the feature level this long after all members\n"
     "                           support a higher one, or `never` (default: 1h)\n"
@@ -69,6 +71,8 @@ static const char help_join[] =
     "coordd join --dir DIR --address HOST:PORT TOKEN\n"
     "    Join a running cell with a token from `coordctl member add` or `replace`,\n"
     "    then serve. Takes all options of `serve`, and is safe to run again.\n"
+    "    --seat N               the number in this machine's certificate\n"
+    "                           (default: the new member's id)\n"
     "    --timeout TIME         give up if no leader answers (default: 1m)\n";
 
 static const char help_set_addresses[] =

@@ -169,7 +169,10 @@ static void warn_about_addresses(const char *listen, const struct rpc_addresses 
 /* Before the port opens, so that the revocations in the state hold for the first connection. */
 static int start_tls(struct serve *s)
 {
-    int status = security_load(s->config, store_identity(s->loaded.store)->self, &s->tls);
+    int status = security_load(
+        s->config,
+        cell_seat(replica_members(s->loaded.replica), store_identity(s->loaded.store)->self),
+        &s->tls);
     if (s->tls == NULL)
         return status;
     s->reloader = reloader_new(s->tls, s->config, s->loaded.replica);

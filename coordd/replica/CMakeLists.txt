@@ -8,6 +8,7 @@ add_library(coord_replica STATIC
     member_plan.c
     member_policy.c
     member_rules.c
+    member_seats.c
     peer_codec.c
     replica.c
     salvage.c

@@ -5,6 +5,14 @@
 
 /* ---- changes that affect no vote ---- */
 
+static bool is_needless(const struct member_survey *s, const struct cell_member *m)
+{
+    int holder = cell_place(s->list, m->replaces);
+
+    return holder >= 0 && member_in(s->ready, holder) &&
+           !member_in(s->alive, cell_place(s->list, m->id));
+}
+
 /* Why the member leaves the list now, or NULL. */
 static const char *reason_to_drop(const struct member_survey *s, const struct cell_member *m)
 {
@@ -12,6 +20,8 @@ static const char *reason_to_drop(const struct member_survey *s, const struct ce
 
     if (m->role == MEMBER_LEAVING)
         return "the new voters have taken over";
+    if (s->list->memory) /* a late request of an earlier boot can add such a successor */
+        return is_needless(s, m) ? "the member in its seat still answers" : NULL;
     if (m->role == MEMBER_INVITED && s->wall_ms >= m->invited_until_ms)
         return "its invitation has expired";
     if (m->role == MEMBER_LEARNER && successor >= 0 && member_in(s->ready, successor))

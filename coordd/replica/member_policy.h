@@ -2,6 +2,7 @@
  *
  *   member_policy.c  queries and edits that the other files share
  *   member_rules.c   validates an operator's request and records it in the list
+ *   member_seats.c   the same for seats, and for a server that rejoins a memory cell
  *   member_plan.c    decides what the leader does next about the list
  *   member_level.c   decides when the feature level may rise
  *
@@ -13,6 +14,7 @@
 
 #include "coord/v1/coord.pb-c.h"
 #include "coordd/contract/cell_config.h"
+#include "coordd/contract/member.h"
 #include "libcoord/base/err.h"
 
 enum {
@@ -75,6 +77,11 @@ MUST_USE enum err member_level_check_raise(const struct member_survey *s,
 /* The time of the automatic rise, or NEVER_NS. `after_ms` 0: the default. */
 int64_t member_level_rise_at(const struct member_survey *s, uint64_t after_ms);
 
+/* Turns the first list of an epoch into that of a memory cell. Its one voter is in seat `own`, and
+ * the other seats are invited and promoted together. Ids start again, at the seats' numbers. */
+void member_open_seats(struct cell_config *list, const struct replica_member *seats, uint32_t count,
+                       uint32_t own);
+
 /* ---- shared by the files above ---- */
 
 struct member_ids {
@@ -103,5 +110,14 @@ void member_edit_init(struct member_edit *edit, const struct cell_config *list);
 __attribute__((format(printf, 3, 4))) enum err
 member_conclude(struct member_edit *edit, enum err outcome, const char *format, ...);
 enum err member_unknown(struct member_edit *edit, uint32_t id);
+enum err member_check_configurations(struct member_edit *edit);
+enum err member_check_program(const struct member_survey *s, uint32_t level,
+                              struct member_edit *edit);
+enum err member_set_address(struct member_edit *edit, struct cell_member *m, const char *text);
+/* For a member that joins. `seat` 0: its id. */
+enum err member_take_seat(const struct member_survey *s, struct member_edit *edit,
+                          struct cell_member *m, uint32_t seat);
+enum err member_rejoin(const struct member_survey *s, const Coord__V1__MemberRejoin *q,
+                       struct member_edit *edit);
 
 #endif

@@ -62,7 +62,7 @@ static enum err check_no_conflict(struct member_edit *edit, const struct cell_me
     return ERR_OK;
 }
 
-static enum err check_configurations(struct member_edit *edit)
+enum err member_check_configurations(struct member_edit *edit)
 {
     if (edit->list.configuration < CELL_CONFIGURATION_MAX)
         return ERR_OK;
@@ -92,7 +92,7 @@ static enum err set_zone(struct member_edit *edit, struct cell_member *m, const 
     return ERR_OK;
 }
 
-static enum err set_address(struct member_edit *edit, struct cell_member *m, const char *text)
+enum err member_set_address(struct member_edit *edit, struct cell_member *m, const char *text)
 {
     struct address address, used;
 
@@ -204,7 +204,7 @@ static enum err replace(const struct member_survey *s, const Coord__V1__MemberRe
         return member_conclude(edit, ERR_INVALID,
                                "member %u (%s) is alive and still answers; stop it, or use --force",
                                q->id, old->address);
-    if (check_configurations(edit) != ERR_OK)
+    if (member_check_configurations(edit) != ERR_OK)
         return ERR_QUOTA;
     if (q->spare != 0)
         return assign_spare(q, edit);
@@ -246,6 +246,17 @@ static enum err check_token(const struct member_survey *s, const Coord__V1__Memb
     return ERR_OK;
 }
 
+enum err member_check_program(const struct member_survey *s, uint32_t level,
+                              struct member_edit *edit)
+{
+    if (level >= s->stored_level)
+        return ERR_OK;
+    return member_conclude(edit, ERR_UNSUPPORTED,
+                           "the joining program supports feature level %u, and the cell needs "
+                           "level %u; upgrade it",
+                           level, s->stored_level);
+}
+
 static enum err join(const struct member_survey *s, const Coord__V1__MemberJoin *q,
                      struct member_edit *edit)
 {
@@ -255,17 +266,17 @@ static enum err join(const struct member_survey *s, const Coord__V1__MemberJoin 
         return ERR_PERMISSION;
     if (q->incarnation == 0)
         return member_conclude(edit, ERR_INVALID, "incarnation: must not be 0");
-    if (q->level < s->stored_level)
-        return member_conclude(edit, ERR_UNSUPPORTED,
-                               "the joining program supports feature level %u, and the cell needs "
-                               "level %u; upgrade it",
-                               q->level, s->stored_level);
+    if (member_check_program(s, q->level, edit) != ERR_OK)
+        return ERR_UNSUPPORTED;
     /* A repeated join may correct the address of a learner that nobody reaches. */
     if (m->role != MEMBER_INVITED &&
         (m->moved || is_alive(s, m->id) || strcmp(m->address, q->address) == 0))
         return ERR_OK;
-    if (set_address(edit, m, q->address) != ERR_OK)
+    if (member_set_address(edit, m, q->address) != ERR_OK)
         return ERR_INVALID;
+    enum err e = m->role == MEMBER_INVITED ? member_take_seat(s, edit, m, q->seat) : ERR_OK;
+    if (e != ERR_OK)
+        return e;
     m->role = MEMBER_LEARNER;
     m->incarnation = q->incarnation;
     m->invited_until_ms = 0;
@@ -295,7 +306,7 @@ static enum err check_future_voters(const struct member_survey *s, bool even,
                                "the remaining voters (%s) would have no ready majority; down or "
                                "behind: %s",
                                all.text, late.text);
-    return check_configurations(edit);
+    return member_check_configurations(edit);
 }
 
 /* Adds the member's place to *marked unless the request is already in force. */
@@ -374,7 +385,7 @@ static enum err move(const Coord__V1__MemberMove *q, struct member_edit *edit)
         return not_joined(edit, q->id);
     if (m->moved && strcmp(m->address, q->address) == 0)
         return ERR_OK;
-    if (set_address(edit, m, q->address) != ERR_OK)
+    if (member_set_address(edit, m, q->address) != ERR_OK)
         return ERR_INVALID;
     m->moved = true;
     return member_conclude(edit, ERR_OK, "member %u has moved to %s", m->id, m->address);
@@ -422,6 +433,12 @@ enum err member_request(const struct member_survey *s, const Coord__V1__Admin *r
     member_edit_init(edit, s->list);
     if (request->op_case == COORD__V1__ADMIN__OP_JOIN)
         return join(s, request->join, edit); /* at too low a level no token is valid */
+    if (request->op_case == COORD__V1__ADMIN__OP_REJOIN)
+        return member_rejoin(s, request->rejoin, edit);
+    if (s->list->memory && request->op_case != COORD__V1__ADMIN__OP_SET)
+        return member_conclude(edit, ERR_INVALID,
+                               "the seats of a memory cell are fixed; to replace a machine, stop "
+                               "its server and start another with the same --seat");
     if (member_level_check(s, edit) != ERR_OK)
         return ERR_UNSUPPORTED;
     switch (request->op_case) {

@@ -195,7 +195,8 @@ void peer_dial(struct peer *p, int64_t now_ns)
     if (p->rpc->admission.tls == NULL)
         dial_plain(p);
     else
-        p->dial = tls_dial_begin(p->rpc->admission.tls, address, p->id, wake, p->rpc);
+        p->dial = tls_dial_begin(p->rpc->admission.tls, address, cell_seat(&p->rpc->members, p->id),
+                                 wake, p->rpc);
 }
 
 bool peer_continue_dial(struct peer *p)

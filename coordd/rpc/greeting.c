@@ -2,6 +2,7 @@
  *
  *   coord-cell         32 hexadecimal digits; from a client too, if it knows
  *   coord-member       who speaks, decimal
+ *   coord-seat         the speaker's seat, decimal; absent: its id
  *   coord-incarnation  of the speaker's data directory, 16 hexadecimal digits
  *   coord-epoch        decimal; absent: 1. From a client: the highest that it has seen
  *   coord-list         the version of the speaker's member list, decimal; absent: 0
@@ -86,6 +87,7 @@ void greeting_init(struct greeting *g, const struct rpc *rpc, uint32_t target)
     hex_encode(rpc->cell, sizeof rpc->cell, cell);
     add(g, "coord-cell", cell);
     add_number(g, "coord-member", rpc->self);
+    add_number(g, "coord-seat", cell_seat(&rpc->members, rpc->self));
     (void)snprintf(number, sizeof number, "%016" PRIx64, rpc->incarnation);
     add(g, "coord-incarnation", number);
     add_number(g, "coord-epoch", rpc->members.epoch);
@@ -147,6 +149,12 @@ static uint64_t member_epoch(const grpc_metadata_array *metadata)
 uint32_t greeting_member(const grpc_metadata_array *metadata)
 {
     return metadata_member(metadata, "coord-member");
+}
+
+uint32_t greeting_seat(const grpc_metadata_array *metadata)
+{
+    uint32_t seat = metadata_member(metadata, "coord-seat");
+    return seat != 0 ? seat : greeting_member(metadata);
 }
 
 uint32_t greeting_target(const grpc_metadata_array *metadata)

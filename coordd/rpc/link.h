@@ -12,6 +12,7 @@ struct link {
     grpc_call *call;       /* owned */
     struct rpc_tag on_start, on_message, on_written, on_end;
     uint32_t tags_out;
+    uint32_t seat; /* that a caller has named; 0 if we dialled */
     int64_t up_since_ns;
     bool up;      /* greeted: it carries messages */
     bool writing; /* at most one write at a time */
@@ -79,7 +80,7 @@ static inline bool peer_is_higher(const struct peer *p)
 
 /* What a member says of itself in a call's first metadata (greeting.c). */
 struct greeting {
-    grpc_metadata list[8 + REPLICA_MEMBERS_MAX];
+    grpc_metadata list[9 + REPLICA_MEMBERS_MAX];
     size_t count;
 };
 /* `target` is 0 in an acceptor's answer. */
@@ -92,6 +93,7 @@ uint32_t greeting_judge_caller(const struct rpc *rpc, const grpc_metadata_array 
 bool greeting_agrees(const struct rpc *rpc, const grpc_metadata_array *metadata, uint32_t caller,
                      char *why, size_t why_bytes);
 uint32_t greeting_member(const grpc_metadata_array *metadata);
+uint32_t greeting_seat(const grpc_metadata_array *metadata);
 uint32_t greeting_target(const grpc_metadata_array *metadata);
 uint64_t greeting_list_version(const grpc_metadata_array *metadata);
 /* Is it the answer of member `id` of our cell and epoch? */

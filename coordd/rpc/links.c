@@ -143,12 +143,26 @@ static struct peer *admit_call(struct rpc *rpc, grpc_call *call,
     return NULL;
 }
 
-/* Refuses the call unless the certificate is that of the member in the greeting. */
+/* A guest's seat is compared when the list names it (peers.c). */
+static bool has_listed_seat(const struct rpc *rpc, uint32_t id, uint32_t seat, char *why,
+                            size_t why_bytes)
+{
+    const struct cell_member *m = cell_find(&rpc->members, id);
+    if (m == NULL || m->role == MEMBER_INVITED || member_seat(m) == seat)
+        return true;
+    (void)snprintf(why, why_bytes, "wrong seat: member %u has seat %u, but the caller has seat %u",
+                   id, member_seat(m), seat);
+    return false;
+}
+
+/* Refuses the call unless the greeting, the certificate and the list name the same seat. */
 static bool authenticate_call(struct rpc *rpc, grpc_call *call, const grpc_metadata_array *metadata,
                               const struct connection *from)
 {
     char why[RPC_LINK_NOTE_BYTES];
-    if (admission_allows_link(&rpc->admission, from, greeting_member(metadata), why, sizeof why))
+    uint32_t seat = greeting_seat(metadata);
+    if (admission_allows_link(&rpc->admission, from, seat, why, sizeof why) &&
+        has_listed_seat(rpc, greeting_member(metadata), seat, why, sizeof why))
         return true;
     if (is_new_refusal(rpc, why))
         rpc_tell(rpc, RPC_NOTE_LINK_REFUSED, 0, why);
@@ -176,6 +190,7 @@ void rpc_link_accept(struct rpc *rpc, grpc_call *call, const grpc_metadata_array
     p->due_ns = p->listed ? NEVER_NS : rpc_now_ns() + ms_to_ns(RPC_GUEST_MS);
     struct link *l = link_new(p);
     l->call = call;
+    l->seat = greeting_seat(metadata);
     l->on_end.done = link_on_accepted_end;
     p->link = l;
 

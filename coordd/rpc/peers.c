@@ -113,7 +113,10 @@ static void peer_list(struct rpc *rpc, const struct cell_member *m)
         p = peer_add(rpc, m->id); /* guests leave room for all members */
     if (p->listed && strcmp(p->address, address) == 0)
         return;
-    p->announce |= !p->listed && p->link != NULL;
+    if (p->link != NULL && p->link->seat != 0 && p->link->seat != member_seat(m))
+        link_break(p->link);
+    else
+        p->announce |= !p->listed && p->link != NULL;
     p->listed = true;
     peer_set_address(p, address);
 }

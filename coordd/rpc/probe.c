@@ -224,6 +224,7 @@ enum join_outcome probe_join(const char *address, const struct join_request *req
     join.incarnation = request->incarnation;
     join.address = (char *)(uintptr_t)request->address;
     join.level = LEVEL_LATEST;
+    join.seat = request->seat;
     admin.op_case = COORD__V1__ADMIN__OP_JOIN;
     admin.join = &join;
     x.request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_ADMIN;

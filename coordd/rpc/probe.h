@@ -26,6 +26,7 @@ struct join_request {
     const char *address;            /* borrowed; of the new member */
     uint64_t incarnation;
     struct tls *tls; /* borrowed; NULL: off */
+    uint32_t seat;   /* 0: its id */
 };
 
 struct join_answer {

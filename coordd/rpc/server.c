@@ -239,7 +239,7 @@ enum rpc_result rpc_new(const struct rpc_options *options, struct rpc **ret, cha
     rpc->take_note = options->take_note;
     rpc->take_refusal = options->take_refusal;
     rpc->admission = (struct admission){.tls = options->tls,
-                                        .self = options->self,
+                                        .self = cell_seat(options->members, options->self),
                                         .local_users = options->local_users,
                                         .connections_max = options->connections_max,
                                         .quota = options->connection_quota,

@@ -1,4 +1,5 @@
 /* admin.c - queues Admin requests for the replica and sends their answers. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -38,12 +39,36 @@ static void enqueue(struct admin_queue *q, const struct client_stream *s,
     q->asked = true;
 }
 
+/* A server that admits `anonymous` takes links from anybody too. */
+static bool denies_seat(struct service *sv, struct client_stream *s, uint32_t seat)
+{
+    char owner[sizeof "member:4294967295"], why[PRINCIPAL_BYTES_MAX + 80];
+
+    (void)snprintf(owner, sizeof owner, "member:%u", seat);
+    if (strcmp(s->principal, owner) == 0 || strcmp(s->principal, "anonymous") == 0)
+        return false;
+    (void)snprintf(why, sizeof why, "seat %u needs the certificate of %s, not that of %s", seat,
+                   owner, s->principal);
+    audit_denied(sv, s->principal, "rejoin", "", "");
+    streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__PERMISSION, why);
+    return true;
+}
+
+static bool joins(const Coord__V1__Admin *request)
+{
+    return request->op_case == COORD__V1__ADMIN__OP_JOIN ||
+           request->op_case == COORD__V1__ADMIN__OP_REJOIN;
+}
+
 void admin_asked(struct service *sv, struct client_stream *s, const Coord__V1__Admin *request)
 {
     bool holds = request->op_case == COORD__V1__ADMIN__OP_HOLD;
 
-    /* The token authorizes a join. */
-    if ((holds || sv->leading) && request->op_case != COORD__V1__ADMIN__OP_JOIN &&
+    /* The token authorizes a join, and the certificate a rejoin. */
+    if (request->op_case == COORD__V1__ADMIN__OP_REJOIN &&
+        denies_seat(sv, s, request->rejoin->seat))
+        return;
+    if ((holds || sv->leading) && !joins(request) &&
         access_denies(sv, s, 0, "admin", "/", ACL_NAMED_ADMIN))
         return;
     if (holds) {
@@ -121,7 +146,7 @@ void service_admin_done(struct service *sv, uint32_t invited)
     struct client_stream *s = first_stream(sv);
 
     audit_admin(sv, sv->admin.waiting[0].principal, sv->admin.waiting[0].request, invited);
-    if (s != NULL && sv->admin.waiting[0].request->op_case == COORD__V1__ADMIN__OP_JOIN)
+    if (s != NULL && joins(sv->admin.waiting[0].request))
         answer_join(sv, s);
     else if (s != NULL)
         status_answer(sv, s, 0, invited);

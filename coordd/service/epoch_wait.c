@@ -1,5 +1,6 @@
 /* epoch_wait.c - turns clients away while a new epoch waits for the leases of the earlier one
- * (state/epoch.h). Status and member changes are served meanwhile. */
+ * (state/epoch.h), or for the seats of a memory cell. Status and member changes are served
+ * meanwhile. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -22,11 +23,14 @@ bool epoch_wait_refuses(struct service *sv, struct client_stream *s)
     uint64_t left_ms = epoch_wait_left_ms(sv);
     char why[128];
 
-    if (left_ms == 0)
+    if (cell_awaited_seats(status_members(sv)) != 0)
+        (void)snprintf(why, sizeof why, EPOCH_WAITS " until all its seats have joined");
+    else if (left_ms != 0)
+        (void)snprintf(why, sizeof why,
+                       EPOCH_WAITS " %" PRIu64 " s more for the leases of the earlier epoch",
+                       (left_ms + 999) / 1000);
+    else
         return false;
-    (void)snprintf(why, sizeof why,
-                   EPOCH_WAITS " %" PRIu64 " s more for the leases of the earlier epoch",
-                   (left_ms + 999) / 1000);
     if (s->kind == REPLICA_STREAM_EXECUTE)
         streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__UNAVAILABLE, why);
     else

@@ -280,7 +280,7 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
     uint64_t id = 0, lease_ms = 0, heartbeat_ms = 0, rate_ppm = 0, wal_mib = 0, frames = 0;
     uint64_t slots = 0, bytes = 0, keep = 0, trust = 1, reserve_mib = RESERVE_MIB_MAX + 1;
     uint64_t state_mib = STATE_MIB_MAX + 1, compare = 1, disk_ms = DISK_TIMEOUT_MS_DEFAULT;
-    uint64_t slow_ms = UINT64_MAX;
+    uint64_t slow_ms = UINT64_MAX, seat = 0;
     struct setting settings[SETTINGS_MAX] = {
         {.key = "dir", .kind = SETTING_PATH, .value = c.dir},
         {.key = "config", .kind = SETTING_PATH, .value = c.file},
@@ -288,6 +288,7 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
         {.key = "cell", .kind = SETTING_TEXT, .in_file = true, .value = cell},
         {"level_after", SETTING_DELAY, true, &c.level_after_ms, 1, UINT64_C(365) * DAY_MS},
         {"id", SETTING_NUMBER, true, &id, 1, MEMBER_ID_MAX},
+        {"seat", SETTING_NUMBER, true, &seat, 1, MEMBER_ID_MAX},
         {"lease_ms", SETTING_NUMBER, true, &lease_ms, 20, LEASE_MS_MAX},
         {"heartbeat_ms", SETTING_NUMBER, true, &heartbeat_ms, 1, HEARTBEAT_MS_MAX},
         {"rate_ppm", SETTING_NUMBER, true, &rate_ppm, 1, RATE_PPM_MAX},
@@ -347,6 +348,7 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
         return ERR_INVALID;
     }
     c.id = (uint32_t)id;
+    c.seat = (uint32_t)seat;
     c.level_hold = c.level_after_ms == SETTING_NEVER;
     if (c.level_hold)
         c.level_after_ms = 0;

@@ -34,7 +34,8 @@ struct serve_config {
     char listen[SETTING_TEXT_BYTES_MAX]; /* empty: the member's own address */
     bool has_cell;                       /* the directory must be of this cell, if given */
     uint8_t cell[REPLICA_CELL_ID_BYTES];
-    uint32_t id; /* and of this member */
+    uint32_t id;   /* and of this member */
+    uint32_t seat; /* and of this seat; a new member takes it */
     uint32_t lease_ms, heartbeat_ms, rate_ppm;
     bool distrusts_clocks;
     bool audits_writes;

@@ -23,7 +23,7 @@ static void begin(void)
 {
     (void)snprintf(top, sizeof top, "/tmp/coord-backup-XXXXXX");
     CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(top));
-    backup_folder_init(&folder, top, &OWN, 1);
+    backup_folder_init(&folder, top, &OWN, OWN.self, 1);
 }
 
 static void end(void)
@@ -125,7 +125,7 @@ static void test_backup__pruning_spares_other_members_cells_and_names(void)
     others[0].self = 11;
     others[1].cell[15] = 1;
     for (int i = 0; i < 3; i++) {
-        backup_folder_init(&other, top, &others[i], i == 2 ? 2 : 1);
+        backup_folder_init(&other, top, &others[i], others[i].self, i == 2 ? 2 : 1);
         publish(&other, 1000, kept[i]);
     }
     publish(&folder, 2000, path);

@@ -39,6 +39,9 @@
     ADMIN(JOIN, join, MemberJoin, member_join, .cell = {16, (cell_id)}, .epoch = CELL_EPOCH_FIRST, \
           .id = (member), .secret = SECRET((uint8_t)(member)), .incarnation = (directory),         \
           .address = TEXT(at), .level = LEVEL_LATEST)
+#define REJOIN(number, boot, at)                                                                \
+    ADMIN(REJOIN, rejoin, MemberRejoin, member_rejoin, .seat = (number), .incarnation = (boot), \
+          .address = TEXT(at), .level = LEVEL_LATEST)
 #define HOLD()     ADMIN(HOLD, hold, LevelHold, level_hold, )
 #define RAISE(...) ADMIN(RAISE_LEVEL, raise_level, LevelRaise, level_raise, __VA_ARGS__)
 

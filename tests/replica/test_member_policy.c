@@ -314,6 +314,68 @@ static void test_policy__random_requests_keep_the_voters_odd_and_ready(void)
     CU_ASSERT(changes > 1000);
 }
 
+static bool survives_encoding(void)
+{
+    struct buffer bytes = BUFFER_INIT;
+    struct cell_config decoded;
+
+    cell_encode(&list, &bytes);
+    bool same = cell_decode(buffer_slice(&bytes), &decoded) && decoded.memory == list.memory;
+
+    for (int i = 0; same && i < CELL_MEMBERS_MAX; i++)
+        same = decoded.members[i].seat == list.members[i].seat;
+    buffer_release(&bytes);
+    return same;
+}
+
+static void test_policy__only_a_successor_shares_a_seat(void)
+{
+    Coord__V1__Admin *fourth = JOIN(cell, 4, 9, "h4:1"), *fifth = JOIN(cell, 5, 10, "h5:1");
+
+    begin(3, 0);
+    down(3, 0);
+    CU_ASSERT(takes(REPLACE(.id = 3, .secret = SECRET(4))) && takes(ADD(5)) && takes(ADD(6)));
+    fourth->join->seat = 3;
+    CU_ASSERT(refuses(fourth, ERR_UNSUPPORTED, "needs feature level 4"));
+    list.level = LEVEL_BOUNDS;
+    fifth->join->seat = 3;
+    CU_ASSERT(refuses(fifth, ERR_INVALID, "seat 3 is taken by member 3"));
+    CU_ASSERT(takes(fourth) && cell_seat(&list, 4) == 3);
+    fifth->join->seat = CELL_ID_MAX + 1;
+    CU_ASSERT(refuses(fifth, ERR_INVALID, "at most 65535"));
+    fifth->join->seat = 6;
+    CU_ASSERT(takes(fifth) && survives_encoding());
+    CU_ASSERT(refuses(JOIN(cell, 6, 11, "h6:1"), ERR_INVALID, "seat 6 is taken by member 5"));
+    CU_ASSERT(refuses(REJOIN(3, 12, "h3:1"), ERR_INVALID, "not a memory cell"));
+    list.level = LEVEL_ACCESS;
+    CU_ASSERT_FALSE(survives_encoding());
+}
+
+static void test_policy__a_rebooted_machine_is_a_new_member_in_its_seat(void)
+{
+    begin(3, 0);
+    list.memory = true;
+    list.level = LEVEL_BOUNDS;
+    CU_ASSERT(takes(ZONE(3, "rack-c")));
+    CU_ASSERT(refuses(REJOIN(3, 9, "h3:1"), ERR_UNAVAILABLE, "seat 3 is taken: member 3"));
+    CU_ASSERT(refuses(REJOIN(4, 9, "h4:1"), ERR_NO_NODE, "no seat 4"));
+    down(3, 0);
+    CU_ASSERT(refuses(REJOIN(3, 9, "h2:1"), ERR_INVALID, "in use by member 2"));
+    CU_ASSERT(takes(REJOIN(3, 9, "h3:1")) && takes(REJOIN(3, 10, "h3:1")));
+    CU_ASSERT(have_role(MEMBER_LEARNER, "5") && have_role(MEMBER_VOTER, "1,2,3"));
+    CU_ASSERT(cell_seat(&list, 5) == 3 && survives_encoding());
+    CU_ASSERT_STRING_EQUAL(cell_find(&list, 5)->zone, "rack-c");
+    up(4); /* the place of member 5 */
+    CU_ASSERT(refuses(REJOIN(3, 11, "h3:1"), ERR_UNAVAILABLE, "seat 3 is taken: member 5"));
+    CU_ASSERT(step() == PLAN_VOTERS && step() == PLAN_LIST && have_role(MEMBER_VOTER, "1,2,5"));
+    CU_ASSERT(refuses(ADD(6), ERR_INVALID, "seats of a memory cell are fixed"));
+    CU_ASSERT(refuses(REMOVE(IDS(1, 2)), ERR_INVALID, "are fixed"));
+    CU_ASSERT(refuses(DEMOTE(IDS(1, 2)), ERR_INVALID, "are fixed"));
+    down(2, 0);
+    list.next_id = CELL_ID_MAX + 1;
+    CU_ASSERT(refuses(REJOIN(2, 12, "h2:1"), ERR_QUOTA, "used all member ids up to 65535"));
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -328,6 +390,8 @@ int main(int argc, char **argv)
         TEST(test_policy__the_healthy_voter_with_the_highest_priority_is_preferred),
         TEST(test_policy__the_level_waits_for_every_member),
         TEST(test_policy__random_requests_keep_the_voters_odd_and_ready),
+        TEST(test_policy__only_a_successor_shares_a_seat),
+        TEST(test_policy__a_rebooted_machine_is_a_new_member_in_its_seat),
     };
 
     return run_suite("member_policy", cases, sizeof cases / sizeof cases[0], argc, argv);

@@ -413,6 +413,29 @@ static void close_both(struct fixture *f)
     server_close(&f->two);
 }
 
+static bool names_the_seats(void *context)
+{
+    const struct fixture *f = context;
+    return strstr(f->one.noted, "member 2 has seat 2, but the caller has seat 7") != NULL;
+}
+
+/* Member 2 knows itself in seat 7. */
+static void test_links__a_caller_in_another_seat_than_the_listed_one_has_no_link(void)
+{
+    struct fixture *f = fixture_open();
+    struct cell_config without = list_without(2), all = bench_members(), seated = all;
+    seated.members[1].seat = 7;
+    add_server_with(f, &f->one, 1, &without);
+    add_server_with(f, &f->two, 2, &seated);
+    CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, both_up, f)); /* as a guest */
+    rpc_set_members(f->one.rpc, &all);
+    CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, names_the_seats, f));
+    CU_ASSERT_EQUAL(server_link(&f->one, 2), REPLICA_LINK_DOWN);
+    rpc_set_members(f->one.rpc, &seated);
+    CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, both_up, f));
+    close_both(f);
+}
+
 static void test_links__a_guest_becomes_a_member_and_leaves_after_its_last_message(void)
 {
     struct fixture *f = fixture_open();
@@ -515,6 +538,7 @@ int main(int argc, char **argv)
         TEST(test_links__strangers_are_refused_with_a_reason),
         TEST(test_links__a_second_call_of_a_peer_replaces_the_first),
         TEST(test_links__a_peer_that_does_not_read_loses_its_link_at_the_bound),
+        TEST(test_links__a_caller_in_another_seat_than_the_listed_one_has_no_link),
         TEST(test_links__a_guest_becomes_a_member_and_leaves_after_its_last_message),
         TEST(test_links__guests_are_bounded_and_leave_room_for_all_members),
         TEST(test_links__a_moved_member_calls_back_and_is_then_dialled_at_its_new_address),

@@ -80,6 +80,7 @@ void json_add_cell(cJSON *object, const coord_member_list *list)
     size_t count;
     json_add_u64(object, "epoch", list->epoch);
     json_add_u64(object, "epoch_wait_ms", list->epoch_wait_ms);
+    json_add_bool(object, "memory", list->memory);
     json_add_u64(object, "configuration", list->configuration);
     json_add_u64(object, "list_version", list->version);
     json_add_u64(object, "voters_count", roster_voters_count(list));
@@ -98,6 +99,7 @@ static cJSON *member_json(const coord_member_list *list, const coord_member_info
 {
     cJSON *object = cJSON_CreateObject();
     json_add_u64(object, "id", m->id);
+    json_add_u64(object, "seat", m->seat);
     json_add_text(object, "role", roster_role(m));
     json_add_text(object, "address", m->address);
     json_add_text(object, "zone", m->zone);

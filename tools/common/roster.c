@@ -60,7 +60,9 @@ const char *roster_pending(const coord_member_info *m)
 static void add_health(const coord_member_list *list, const coord_member_info *m, char *text)
 {
     char time[UNITS_TIME_BYTES];
-    if (m->role == COORD_ROLE_INVITED) {
+    if (m->role == COORD_ROLE_INVITED && list->memory) {
+        add(text, ", ", "has not joined, and no client is served until it has");
+    } else if (m->role == COORD_ROLE_INVITED) {
         units_format_time(m->invited_until_ms, time);
         add(text, ", ", "may join until %s", time);
     } else if (!list->from_leader) {
@@ -78,6 +80,8 @@ void roster_note(const coord_status *status, const coord_member_info *m,
                  char text[ROSTER_TEXT_BYTES])
 {
     text[0] = '\0';
+    if (m->seat != m->id || status->list->memory)
+        add(text, ", ", "seat %" PRIu32, m->seat);
     if (m->id == status->leader || m->id == status->unreachable_leader)
         add(text, ", ", "leads");
     if (m->replaces != 0)

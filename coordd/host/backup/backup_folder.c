@@ -31,7 +31,7 @@ static bool failed(const char *doing, const char *path, char *why)
 }
 
 void backup_folder_init(struct backup_folder *f, const char *dir, const struct store_identity *own,
-                        uint64_t epoch)
+                        uint32_t seat, uint64_t epoch)
 {
     char cell[2 * sizeof own->cell + 1], later[24] = "";
 
@@ -39,10 +39,10 @@ void backup_folder_init(struct backup_folder *f, const char *dir, const struct s
         (void)snprintf(later, sizeof later, "-e%" PRIu64, epoch);
     hex_encode(own->cell, sizeof own->cell, cell);
     f->dir = dir;
-    (void)snprintf(f->prefix, sizeof f->prefix, "%s-%s-m%" PRIu32 "%s-", own->cell_name, cell,
-                   own->self, later);
-    (void)snprintf(f->partial, sizeof f->partial, "%s/.%s-m%" PRIu32 "%s.partial", dir, cell,
-                   own->self, later);
+    (void)snprintf(f->prefix, sizeof f->prefix, "%s-%s-m%" PRIu32 "%s-", own->cell_name, cell, seat,
+                   later);
+    (void)snprintf(f->partial, sizeof f->partial, "%s/.%s-m%" PRIu32 "%s.partial", dir, cell, seat,
+                   later);
 }
 
 static void path_of(const struct backup_folder *f, time_t when, char path[BACKUP_PATH_BYTES])

@@ -1,7 +1,7 @@
 /* backup_folder.h - one member's scheduled backups in backup_dir:
  *
- *   NAME-CELLID-mMEMBER-20261219T041000Z.backup
- *   NAME-CELLID-mMEMBER-eEPOCH-20261219T041000Z.backup   after a restore, which can reuse an id
+ *   NAME-CELLID-mSEAT-20261219T041000Z.backup
+ *   NAME-CELLID-mSEAT-eEPOCH-20261219T041000Z.backup   after a restore, which can reuse an id
  *
  * Files with any other name are never touched, so members and cells can share a folder. Every call
  * but the first blocks on the disk; one that returns false has set `why` (BACKUP_WHY_BYTES). */
@@ -23,7 +23,7 @@ struct backup_folder {
 };
 
 void backup_folder_init(struct backup_folder *f, const char *dir, const struct store_identity *own,
-                        uint64_t epoch);
+                        uint32_t seat, uint64_t epoch);
 /* Creates the folder, but not its parents: a missing parent is often a missing mount. */
 MUST_USE bool backup_folder_create(const struct backup_folder *f, char *why);
 /* The Unix time of the newest backup that is not later than now_ms; 0 if there is none. */

@@ -103,12 +103,13 @@ struct backup_schedule *backup_schedule_new(struct backup_host *host,
                                             const struct backup_config *config)
 {
     struct backup_schedule *s = check_calloc(1, sizeof *s);
+    const struct cell_config *list = replica_members(host->driver->replica);
 
     s->feed.host = host;
     s->config = config;
     s->status.every_ms = config->every_ms;
     backup_folder_init(&s->folder, config->dir, host->identity,
-                       replica_members(host->driver->replica)->epoch);
+                       cell_seat(list, host->identity->self), list->epoch);
     if (worker_start(&s->feed.worker, "coordd-backup", run, s))
         return s;
     free(s);

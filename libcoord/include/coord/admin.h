@@ -52,6 +52,7 @@ typedef struct coord_member_info {
      * equal lists. The hash is "" without TLS, and up to release 0.2.0. */
     uint64_t revoked_count;
     char revocations_hash[17];
+    uint32_t seat; /* the number of its machine, which its certificate names; by default its id */
 } coord_member_info;
 typedef struct coord_member_list {
     coord_member_info **members; /* by id */
@@ -68,6 +69,7 @@ typedef struct coord_member_list {
     uint32_t invited;       /* after an invitation: the new member's id; else 0 */
     char *token;            /* after an invitation: the argument of `coordd join`; else NULL */
     uint64_t epoch_wait_ms; /* after a restore or recovery: time until clients are served */
+    bool memory;            /* a memory cell: a rebooted machine is a new member in its seat */
 } coord_member_list;
 
 typedef struct coord_member {

@@ -42,6 +42,7 @@ static void append(coord_member_list *list, const Coord__V1__MemberInfo *from)
     coord_member_info *m = check_calloc(1, sizeof *m);
     *m = (coord_member_info){
         .id = from->id,
+        .seat = from->seat != 0 ? from->seat : from->id,
         .role = (coord_member_role)from->role,
         .pending = (coord_member_pending)from->pending,
         .address = check_strdup(from->address),
@@ -86,6 +87,7 @@ coord_member_list *member_list_new(const Coord__V1__MemberStatus *from)
     *list = (coord_member_list){
         .epoch = member_epoch(from),
         .epoch_wait_ms = from->epoch_wait_ms,
+        .memory = from->memory,
         .version = from->list_version,
         .configuration = from->configuration,
         .from_leader = member_leads(from) && from->n_list > 0,

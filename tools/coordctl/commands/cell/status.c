@@ -129,6 +129,8 @@ static void status_table(const coord_status *status)
     roster_level(status->list, level);
     text_line("cell      %s (%s)", status->cell_name, status->cell);
     printf("epoch     %" PRIu64 "\n", status->list->epoch);
+    if (status->list->memory)
+        printf("storage   memory\n");
     if (status->list->epoch_wait_ms != 0)
         printf("waiting   %" PRIu64 " s for the leases of the earlier epoch; no client is served\n",
                (status->list->epoch_wait_ms + 999) / 1000);
