@@ -1,0 +1,90 @@
+/* seat.c - see seat.h. */
+#include "coordd/memory/rule/seat.h"
+
+#include <string.h>
+
+static struct seat_decision wait_for(uint32_t mask)
+{
+    return (struct seat_decision){.move = SEAT_WAIT, .mask = mask};
+}
+
+/* `move` if the previous pass had the same incarnations and the same result. */
+static struct seat_decision confirm(const struct seat *s, const struct seat_report pass[],
+                                    enum seat_move move)
+{
+    for (uint32_t i = 0; i < s->count; i++)
+        if (s->seen[i] != pass[i].incarnation)
+            return (struct seat_decision){.move = SEAT_ASK_AGAIN};
+    return (struct seat_decision){.move = move};
+}
+
+static bool is_heard(const struct seat_report *r)
+{
+    return r->phase != SEAT_SILENT && !r->differs;
+}
+
+/* The index of the leader of the highest epoch, or -1. */
+static int find_leader(const struct seat *s, const struct seat_report pass[])
+{
+    int best = -1;
+
+    for (int i = 0; i < (int)s->count; i++)
+        if (pass[i].leads && (best < 0 || pass[i].epoch > pass[best].epoch))
+            best = i;
+    return best;
+}
+
+/* Backups differ from one boot to the next, so two servers can each take themselves for the
+ * founder. Each claims before its second pass, and so at least one sees the other's claim. */
+static struct seat_decision decide_empty(const struct seat *s, const struct seat_report pass[])
+{
+    const struct seat_report *own = &pass[s->self];
+    int leader = find_leader(s, pass);
+    uint32_t blocking = 0, founder = 0;
+
+    if (own->phase != SEAT_SILENT && own->incarnation != s->own.incarnation)
+        return (struct seat_decision){.move = SEAT_TAKEN};
+    if (leader >= 0)
+        return (struct seat_decision){.move = SEAT_REJOIN, .leader = (uint32_t)leader};
+    for (uint32_t i = 0; i < s->count; i++) {
+        if (!is_heard(&pass[i]) || (pass[i].phase > SEAT_EMPTY && i != s->self))
+            blocking |= 1u << i;
+        if (pass[i].backup > pass[founder].backup)
+            founder = i;
+    }
+    if (blocking != 0)
+        return wait_for(blocking);
+    return founder == s->self ? confirm(s, pass, SEAT_FOUND) : wait_for(1u << founder);
+}
+
+/* A learner whose voters are all gone would keep the others from founding for ever. */
+static struct seat_decision decide_member(const struct seat *s, const struct seat_report pass[])
+{
+    uint32_t silent = 0, voters = 0;
+
+    for (uint32_t i = 0; i < s->count; i++) {
+        if (!is_heard(&pass[i]))
+            silent |= 1u << i;
+        else if (pass[i].phase == SEAT_VOTER && pass[i].epoch > s->own.epoch)
+            return (struct seat_decision){.move = SEAT_GIVE_UP};
+        else if (pass[i].phase == SEAT_VOTER && pass[i].epoch == s->own.epoch)
+            voters |= 1u << i;
+    }
+    if (s->own.phase == SEAT_VOTER)
+        return wait_for(~voters & ((1u << s->count) - 1));
+    return (silent | voters) != 0 ? wait_for(silent | voters) : confirm(s, pass, SEAT_GIVE_UP);
+}
+
+struct seat_decision seat_decide(struct seat *s, const struct seat_report pass[])
+{
+    bool empty = s->own.phase < SEAT_LEARNER;
+    struct seat_decision d = empty ? decide_empty(s, pass) : decide_member(s, pass);
+
+    memset(s->seen, 0, sizeof s->seen);
+    for (uint32_t i = 0; d.move == SEAT_ASK_AGAIN && i < s->count; i++)
+        s->seen[i] = pass[i].incarnation;
+    if (empty)
+        s->own.phase =
+            d.move == SEAT_ASK_AGAIN || d.move == SEAT_FOUND ? SEAT_CLAIMING : SEAT_EMPTY;
+    return d;
+}

@@ -1,0 +1,1 @@
+coord_test(test_model SOURCES model.c LIBS coord_seat coord_replica)
