@@ -28,6 +28,7 @@ add_library(coord_service STATIC
     term.c
     watches.c
     wire.c
+    witness.c
 )
 target_link_libraries(coord_service
     PUBLIC coord_contract coord_paxos coord_state coord_proto

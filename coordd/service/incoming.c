@@ -34,6 +34,9 @@ static void attach(struct service *sv, struct client_stream *s, const Coord__V1_
         answer.message = (char *)(uintptr_t) "attach: no such session, or wrong secret";
     } else if (access_denies_session(sv, s, asked->session)) {
         return;
+    } else if (witness_delays_attach(sv, l, asked)) {
+        streams_redirect(sv, s);
+        return;
     } else {
         s->resumes_until_ns = sv->now_ns + ms_to_ns(METERS_RESUME_MS);
         old = streams_find(sv, l->stream);

@@ -21,6 +21,7 @@
  *   force.c     locks that are taken from one grant and no other
  *   deliver.c   what an entry had to say, to those who wait for it
  *   leases.c    sessions' timers at the leader
+ *   witness.c   sessions whose process is reported dead
  *   watches.c   who is to be told of what, and telling it
  *   catch_up.c  watches that come back, and slow readers
  *   delays.c    locks whose holder died, at the leader
@@ -172,6 +173,7 @@ struct lease {
     uint64_t last_slot;    /* ... and where: who attaches reads what is behind it */
     bool expiring;         /* its Expire is proposed: no KeepAlive is answered any more */
     bool extended;         /* by leases_on_release, since the last renewal */
+    bool drops_witness;    /* its DropWitness is proposed */
     uint64_t stream;       /* attached, 0: none */
     uint32_t watches_most; /* that it had at a time under this leader */
 };
@@ -359,8 +361,15 @@ void leases_ordered(struct service *sv, uint64_t session, uint64_t seq, uint64_t
 /* The highest number of a write of it that is ordered, applied or not. */
 uint64_t leases_last_seq(const struct service *sv, const struct lease *l);
 uint64_t leases_left_ms(void *service, uint64_t session);
+void leases_expire(struct service *sv, struct lease *l); /* proposes that */
 void leases_expire_later(struct service *sv, uint64_t session);
 int64_t leases_wake_at(const struct service *sv);
+
+/* witness.c */
+void witness_reports(struct service *sv, struct client_stream *s,
+                     const Coord__V1__ReportDeath *report);
+/* True if another process attaches while the witness still counts. That then ends soon. */
+bool witness_delays_attach(struct service *sv, struct lease *l, const Coord__V1__Attach *asked);
 
 /* watches.c */
 void watches_add(struct service *sv, struct client_stream *s, uint64_t seq,

@@ -168,6 +168,13 @@ void leases_expire_later(struct service *sv, uint64_t session)
     avl_insert(&sv->deadlines, &l->by_deadline, l, by_deadline);
 }
 
+void leases_expire(struct service *sv, struct lease *l)
+{
+    avl_remove(&sv->deadlines, &l->by_deadline);
+    l->expiring = true;
+    requests_expire(sv, l->session);
+}
+
 void leases_tick(struct service *sv)
 {
     struct avl_node *node;
@@ -178,9 +185,7 @@ void leases_tick(struct service *sv)
         if (l->deadline_ns + ms_to_ns(LEASE_SLACK_MS) > leases_clock_ns(sv) - sv->unread_ns ||
             !timers_may_fire(sv))
             break;
-        avl_remove(&sv->deadlines, node);
-        l->expiring = true;
-        requests_expire(sv, l->session);
+        leases_expire(sv, l);
     }
 }
 

@@ -190,6 +190,7 @@ void requests_open(struct service *sv, struct client_stream *s, const Coord__V1_
     asked.secret.len = sizeof s->random;
     asked.host = open->host;
     asked.pid = open->pid;
+    asked.witnessed = open->witnessed && status_members(sv)->level >= LEVEL_BOUNDS;
     command.op_case = COORD__V1__COMMAND__OP_OPEN_SESSION;
     command.open_session = &asked;
     command.principal = s->principal;
@@ -370,6 +371,8 @@ void requests_execute(struct service *sv, struct client_stream *s,
         streams_redirect(sv, s);
     } else if (m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN) {
         step_down_asked(sv, s, m->step_down);
+    } else if (m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_DEATH) {
+        witness_reports(sv, s, m->death);
     } else if (m->request_case != COORD__V1__EXECUTE_REQUEST__REQUEST_WRITE ||
                !command_of_write(&command, m->write)) {
         streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__INVALID, "write: has no kind");

@@ -36,7 +36,8 @@
     ROW(END_LOCK_DELAY, end_lock_delay, LEADER)   \
     ROW(HAND_OVER, hand_over, LEADER)             \
     ROW(COMPARE_STATES, compare_states, LEADER)   \
-    ROW(BEGIN_CACHING, begin_caching, LEADER)
+    ROW(BEGIN_CACHING, begin_caching, LEADER)     \
+    ROW(DROP_WITNESS, drop_witness, LEADER)
 
 struct command_traits {
     /* The leader refuses the command while the cell is below this feature level. */

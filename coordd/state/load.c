@@ -75,7 +75,7 @@ static struct record *load_session(struct state *s, struct slice key, struct sli
     terms.principal = reader_slice(&r);
     key = after_kind(key);
     terms.keeps = (flags & SESSION_KEEPS) != 0;
-    if (r.failed || flags > (SESSION_KILLED | SESSION_CACHES | SESSION_KEEPS) || key.length != 8 ||
+    if (r.failed || flags >= 2 * SESSION_WITNESSED || key.length != 8 ||
         !is_text(terms.host, STATE_HOST_BYTES_MAX) ||
         !is_text(terms.principal, STATE_PRINCIPAL_BYTES_MAX))
         return NULL;
@@ -88,6 +88,7 @@ static struct record *load_session(struct state *s, struct slice key, struct sli
     session->kept_order = kept_order;
     session->killed = (flags & SESSION_KILLED) != 0;
     session->caches = (flags & SESSION_CACHES) != 0;
+    session->witnessed = (flags & SESSION_WITNESSED) != 0;
     return &session->record;
 }
 

@@ -167,6 +167,7 @@ static void put_session(const struct session *session, struct buffer *value)
     buffer_put_u64(value, session->kept_order);
     buffer_put_u8(value, (uint8_t)((session->killed ? SESSION_KILLED : 0) |
                                    (session->caches ? SESSION_CACHES : 0) |
+                                   (session->witnessed ? SESSION_WITNESSED : 0) |
                                    (session->keep != NULL ? SESSION_KEEPS : 0)));
     buffer_put_slice(value, slice_of_string(session->host));
     buffer_put_slice(value, slice_of_string(session->principal));

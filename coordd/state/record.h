@@ -48,8 +48,9 @@ enum record_kind {
     RECORD_CLOCK = 12,
     RECORD_REVOCATION = 13,
 };
-enum { RECORD_FORMAT = 1 };                                         /* stands in the META record */
-enum { SESSION_KILLED = 1, SESSION_CACHES = 2, SESSION_KEEPS = 4 }; /* in a SESSION record */
+enum { RECORD_FORMAT = 1 }; /* stands in the META record */
+/* The flags of a SESSION record. The last needs feature level 4. */
+enum { SESSION_KILLED = 1, SESSION_CACHES = 2, SESSION_KEEPS = 4, SESSION_WITNESSED = 8 };
 
 /* Part of the object that the record is of; ledger.h writes all but `kind`. */
 struct record {

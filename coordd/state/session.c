@@ -335,6 +335,19 @@ bool state_session_caches(const struct state *s, uint64_t session)
     return found != NULL && found->caches;
 }
 
+bool state_session_witnessed(const struct state *s, uint64_t session)
+{
+    const struct session *found = sessions_find(s, session);
+    return found != NULL && found->witnessed;
+}
+
+bool state_session_has_nonce(const struct state *s, uint64_t session, struct slice nonce)
+{
+    const struct session *found =
+        nonce.length == STATE_NONCE_BYTES ? sessions_find_nonce(s, nonce.data) : NULL;
+    return found != NULL && found->id == session;
+}
+
 bool state_session_authentic(const struct state *s, uint64_t session, struct slice secret)
 {
     const struct session *found = sessions_find(s, session);

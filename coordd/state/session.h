@@ -47,6 +47,7 @@ struct session {
     uint32_t revoked_count; /* of the locks: taken by force, and not let go yet */
     bool killed;            /* by force: it holds on only until it or its lease ends */
     bool caches;            /* it may keep answers to its reads: a new leader reckons with that */
+    bool witnessed;         /* a witness may report the death of the process that opened it */
     struct avl ephemerals;  /* of struct ephemeral, by instance, then by path */
     char *host, *principal; /* owned, with a NUL */
     struct tally *tally;    /* of its principal; borrowed */

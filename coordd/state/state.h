@@ -277,7 +277,9 @@ bool state_session_authentic(const struct state *s, uint64_t session, struct sli
 /* Will the command, once applied, leave its session no stored answer but its own? */
 bool state_frees_all_answers(const struct state *s, const Coord__V1__Command *c);
 bool state_session_exists(const struct state *s, uint64_t session);
-bool state_session_caches(const struct state *s, uint64_t session); /* false if there is none */
+bool state_session_caches(const struct state *s, uint64_t session);    /* false if there is none */
+bool state_session_witnessed(const struct state *s, uint64_t session); /* likewise */
+bool state_session_has_nonce(const struct state *s, uint64_t session, struct slice nonce);
 /* The highest seq of a write of it that was applied; 0 if none was, or no session is. */
 uint64_t state_session_last_seq(const struct state *s, uint64_t session);
 /* What would become of this seq: new; waiting in line; or answered, then with the

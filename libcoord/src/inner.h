@@ -60,6 +60,7 @@ struct coord_session {
     coord_session_callback *callback;
     coord_loss_callback *on_loss;
     bool lets_go_late;
+    struct witness *witness; /* owned, or NULL; constant */
     void *context;
 };
 /* May its stream be made now? If not, its timer fires when it may. (attach_limit.c) */

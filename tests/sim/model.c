@@ -232,6 +232,7 @@ static enum err apply_one(struct model *m, struct model_session *s, const Coord_
     case COORD__V1__COMMAND__OP_COMPARE_STATES:
     case COORD__V1__COMMAND__OP_ADD_REVOCATIONS:
     case COORD__V1__COMMAND__OP_BEGIN_CACHING:
+    case COORD__V1__COMMAND__OP_DROP_WITNESS:
         return ERR_OK; /* changes no node */
     default:
         return ERR_INTERNAL;

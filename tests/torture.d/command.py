@@ -50,7 +50,8 @@ def summary(run):
         print(f"  not done here: {what}")
     needed = {name: 1 for name in ("calls", "beliefs in locks", "events of watches",
                                    "expiries of sessions", "hand-offs of locks", "leader changes",
-                                   "stops", "checks of progress", "members replaced")}
+                                   "stops", "checks of progress", "members replaced",
+                                   "hand-offs by a witness")}
     needed["kills of the leader"] = run.options.needed
     if run.network.can_cut:
         needed["cuts"] = run.options.needed

@@ -9,6 +9,7 @@ import itertools
 KILLS, CUTS, OTHERS, CLIENTS = [], [], [], []
 FAT_BYTES = 24 << 20
 FAT_S = 5
+HOLDERS_IN_A_ROW = 5
 EXPIRE_S = 6  # three times the lease of the sessions
 
 
@@ -400,3 +401,20 @@ def kill_a_client(run, client):
     run.clients.replace(client)
     run.count("kills of clients")
     run.say("kill", f"client at {client.host}; another takes its place")
+
+
+@of(CLIENTS, "kill a holder", 3)
+def kill_a_holder(run, _client=None):
+    """During whatever is done to the cell next. Returns whether there was one."""
+    host = run.holders.kill_the_holder()
+    if host is not None:
+        run.count("kills of holders")
+        run.say("kill", f"the coordctl at {host} that holds a lock; its witness reports that")
+    return host is not None
+
+
+@of(OTHERS, "kill holders")
+def kill_holders(run):
+    for _ in range(HOLDERS_IN_A_ROW):
+        run.hold_until(lambda: kill_a_holder(run), EXPIRE_S)
+    run.progress("after that")

@@ -13,6 +13,7 @@ import histories
 import leases
 import replacements
 from clients import CLIENT, Clients
+from holders import Holders
 from members import Members
 from network import Loopback, Namespaces, NotPermitted, apart_in_mounts
 from report import Report
@@ -69,7 +70,7 @@ class Run:
         self.report = Report()
         self.say, self.count = self.report.say, self.report.count
         self.counts = self.report.counts
-        self.network = self.cell = self.clients = self.probe = None
+        self.network = self.cell = self.clients = self.holders = self.probe = None
         self.client_hosts = []
         self.tasks = []  # (when, what)
         self.doing = "starting"
@@ -102,9 +103,11 @@ class Run:
         self.clients = Clients(self.network, self.cell.endpoints, self.client_hosts, self.top,
                                self.options.seed)
         self.progress("at first")
+        self.holders = Holders(self.network.inside, self.cell.endpoints, self.client_hosts,
+                               self.top)
 
     def close(self):
-        for part in (self.clients, self.probe, self.network):
+        for part in (self.holders, self.clients, self.probe, self.network):
             if part is not None:
                 part.close()
         if self.cell is not None:
@@ -132,6 +135,8 @@ class Run:
             if client is not None:
                 raise Failed(ENDED, f"the client at {client.host} ended by itself, with "
                              f"{client.process.returncode}: {client.complained()}")
+        if self.holders is not None:
+            self.holders.pump()
         now = time.monotonic()
         for task in [t for t in self.tasks if t[0] <= now]:
             self.tasks.remove(task)
@@ -216,7 +221,7 @@ class Run:
         if self.network.can_cut:
             first += [leases.an_old_leader_with_clients, leases.clients_that_hear_late,
                       faults.the_leader_from_the_members]
-        first.append(faults.expire_a_client)
+        first += [faults.kill_holders, faults.expire_a_client]
         deck = []
         self.began = time.monotonic()
         self.end = self.began + self.options.minutes * 60
@@ -272,7 +277,14 @@ class Run:
                 cell.json.loads(done.stdout)["members"]]
         return len(seen) == MEMBERS and len(set(seen)) == 1 and None not in seen[0]
 
+    def judge_holders(self):
+        self.counts["hand-offs by a witness"] = self.holders.witnessed_count()
+        overlap = self.holders.overlap()
+        if overlap is not None:
+            raise Failed(ANOMALY, f"ANOMALY holders: {overlap}; see {self.holders.trace}")
+
     def judge(self, files):
+        self.judge_holders()
         began = time.monotonic()
         status, said = histories.judge(files, JUDGE_S)
         self.say("judged", f"{len(files)} histories in {time.monotonic() - began:.1f} s: "
@@ -297,6 +309,7 @@ class Run:
         self.begin()
         try:
             self.torture()
+            self.holders.close()
             self.settle()
         except Failed as why:
             if why.status in (NO_PROGRESS, ENDED):

@@ -21,6 +21,7 @@ static struct session *open_new(struct step *step, const Coord__V1__OpenSession 
     struct session *session = sessions_add(s, ++s->sessions_opened, &terms);
     CHECK(session != NULL);
     session->opened_ms = s->time_ms;
+    session->witnessed = c->witnessed;
     ledger_touch(&s->ledger, &session->record);
     step_session_note(step, STATE_SESSION_OPENED, session->id, session->ttl_ms);
     return session;
@@ -112,6 +113,16 @@ static enum err command_begin_caching(struct step *step, const Coord__V1__BeginC
     return ERR_OK;
 }
 
+static enum err command_drop_witness(struct step *step, const Coord__V1__DropWitness *c)
+{
+    struct session *session = sessions_find(step->state, c->session);
+    if (session == NULL)
+        return step_refuse(step, ERR_EXPIRED, "session: ended or expired before");
+    session->witnessed = false;
+    ledger_touch(&step->state->ledger, &session->record);
+    return ERR_OK;
+}
+
 static enum err command_hand_over(struct step *step, const Coord__V1__HandOver *c)
 {
     if (c->ballot < step->state->leader_ballot)
@@ -141,6 +152,11 @@ static enum err check_open(const Coord__V1__OpenSession *c, const struct checkin
 }
 
 static enum err check_expire(const Coord__V1__ExpireSession *c, const struct checking *k)
+{
+    return check_session_id(c->session, k);
+}
+
+static enum err check_drop_witness(const Coord__V1__DropWitness *c, const struct checking *k)
 {
     return check_session_id(c->session, k);
 }
@@ -208,6 +224,10 @@ COMMAND(expire_session, ExpireSession, check_expire, may_always, touch_expire, w
 
 COMMAND(begin_caching, BeginCaching, check_begin_caching, may_always, touch_nothing, weigh_nothing,
         command_begin_caching, 1, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL,
+        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE);
+
+COMMAND(drop_witness, DropWitness, check_drop_witness, may_always, touch_nothing, weigh_nothing,
+        command_drop_witness, 4, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE,
         ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE);
 
 COMMAND(hand_over, HandOver, check_hand_over, may_always, touch_nothing, weigh_nothing,

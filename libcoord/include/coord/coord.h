@@ -228,6 +228,19 @@ typedef struct coord_loss {
  * coord_session_callback. */
 typedef void coord_loss_callback(void *context, coord_session *session, const coord_loss *loss);
 
+enum {
+    /* A child process, the witness, tells the cell when this process has died. The session then
+     * expires at once, and not when its lease ends; lock delays apply. Commands of
+     * coord_command_start are dead first. Do not set it if other processes rely on this one's
+     * coord_lock_safe_ms, or resume the session after its death.
+     *
+     * The witness is this program if it calls coord_guardian_main. Otherwise it is the program
+     * coord-witness: COORD_WITNESS_PROGRAM, or beside the library, in its ../bin, or in PATH. It
+     * ends when the session or its client is closed. It has no effect once another process has
+     * attached the session, or in a cell below feature level 4. Since 0.3. */
+    COORD_WITNESS = 1,
+};
+
 typedef struct coord_session_options {
     size_t size;
     uint32_t ttl_ms;                  /* lease: 2000 to 60000; default 12000 */
@@ -242,10 +255,11 @@ typedef struct coord_session_options {
      * killed session then ends when its lease expires. The library releases locks that were not
      * adopted (coord_lock_adopt) at once. */
     bool lets_go_late;
+    uint64_t flags; /* 0 or COORD_WITNESS */
 } coord_session_options;
-#define COORD_SESSION_OPTIONS_INIT                                                  \
-    {                                                                               \
-        sizeof(coord_session_options), 12000, 45000, NULL, NULL, 10000, NULL, false \
+#define COORD_SESSION_OPTIONS_INIT                                                     \
+    {                                                                                  \
+        sizeof(coord_session_options), 12000, 45000, NULL, NULL, 10000, NULL, false, 0 \
     }
 
 /* Opens a session, waiting at most options->deadline_ms.
@@ -253,7 +267,8 @@ typedef struct coord_session_options {
  * @ret_session  free with coord_session_close().
  * Returns COORD_OK, COORD_ERR_UNAVAILABLE (no leader was reached in time; the detail says why),
  * COORD_ERR_THROTTLED (a rate quota or overload, until the deadline), COORD_ERR_QUOTA (a limit on
- * sessions; see coord_sessionless_open) or COORD_ERR_INVALID. */
+ * sessions; see coord_sessionless_open), COORD_ERR_UNSUPPORTED (no witness could be started) or
+ * COORD_ERR_INVALID. */
 COORD_API COORD_MUST_USE coord_error coord_session_open(coord_client *client,
                                                         const coord_session_options *options,
                                                         coord_session **ret_session);
@@ -261,7 +276,7 @@ COORD_API COORD_MUST_USE coord_error coord_session_open(coord_client *client,
  * nodes remain; coord_lock_adopt returns a coord_lock for a held lock.
  * @secret   the COORD_SECRET_BYTES from coord_session_secret; they give full control of the
  *           session.
- * @options  as for coord_session_open, but the lease length is unchanged.
+ * @options  as for coord_session_open, but the lease length is unchanged, and it has no witness.
  * Returns COORD_ERR_EXPIRED if the session does not exist or the secret is wrong. */
 COORD_API COORD_MUST_USE coord_error coord_session_attach(coord_client *client,
                                                           const coord_session_options *options,
@@ -815,7 +830,8 @@ COORD_API void coord_observe_close(coord_observer *observer);
 /* A program that starts commands calls this first in main. Each command gets a guardian process,
  * which is the same program with the first argument "--guard"; there this function does not
  * return. It exits with 126 and runs nothing if the program is set-user-ID, or has not inherited a
- * pipe of its own user above descriptor 2. */
+ * pipe of its own user above descriptor 2. The same holds for a session's witness, whose first
+ * argument is "--coord-witness". */
 COORD_API void coord_guardian_main(int argc, char **argv);
 
 typedef struct coord_command coord_command;

@@ -16,6 +16,7 @@
 #include "libcoord/src/io/thread.h"
 #include "libcoord/src/io/uncancellable.h"
 #include "libcoord/src/ops/ops.h"
+#include "libcoord/src/witness/witness.h"
 
 /* Fractions of the lease. With a sixth left the command gets TERM, with a twentieth KILL, and with
  * a fortieth the kernel kills the guardian. KeepAlives are a third apart, so one may be lost. */
@@ -125,6 +126,8 @@ static void *supervise(void *context)
                                  .uncontained = end->uncontained};
     if (end->lost)
         m->end.cause = m->lost != COORD_COMMAND_EXITED ? m->lost : COORD_COMMAND_LEASE_LOW;
+    if (!end->exited)
+        witness_note(m->session->witness, WITNESS_COMMAND_DEAD);
     list_remove(&m->place);
     if (!m->session->closed)
         session_look(m->session); /* ends the waits */
@@ -155,6 +158,13 @@ static int start_thread(struct coord_command *m)
     return error;
 }
 
+static void tell_witness(struct coord_session *s, enum witness_note note)
+{
+    pthread_mutex_lock(&s->mutex);
+    witness_note(s->witness, note);
+    pthread_mutex_unlock(&s->mutex);
+}
+
 static coord_error start(struct coord_command *m, const coord_lock *lock, char *const *argv,
                          const coord_command_options *options)
 {
@@ -166,9 +176,13 @@ static coord_error start(struct coord_command *m, const coord_lock *lock, char *
         return fail(COORD_ERR_NOT_HELD, "the lock is lost");
     if (first.term_ns <= now_ns())
         return fail(COORD_ERR_JEOPARDY, "the lease is about to expire");
-    int error = guard_start(&m->guard, argv, options, &first, lock->sequencer, lock->node->path);
+    tell_witness(m->session, WITNESS_COMMAND_STARTS);
+    int error = guard_start(&m->guard, argv, options, &first, lock->sequencer, lock->node->path,
+                            witness_pipe(m->session->witness));
     if (error == 0)
         error = start_thread(m);
+    else
+        tell_witness(m->session, WITNESS_COMMAND_DEAD);
     if (error != 0)
         return fail(COORD_ERR_UNAVAILABLE, "cannot start the guardian process: %s",
                     strerror(error));

@@ -2,8 +2,8 @@
  *
  * A dead process stays in its group until its parent has asked how it ended. A parent that
  * left the group may never do so, and then no signal tells the dead from the living. */
-#ifndef LIBCOORD_GROUP_H
-#define LIBCOORD_GROUP_H
+#ifndef LIBCOORD_GUARD_GROUP_H
+#define LIBCOORD_GUARD_GROUP_H
 
 #include <stdbool.h>
 #include <sys/types.h>

@@ -23,7 +23,7 @@
 
 enum {
     NUMBER_BYTES = 24,
-    FLAGS_BYTES = 4,
+    FLAGS_BYTES = 4 + NUMBER_BYTES,
     CLEAR_POLL_MS = 5,
     CLEAR_MS_MAX = 100, /* at a time */
 };
@@ -73,6 +73,8 @@ static int spawn(struct guard *g, int orders, int report, char **argv, char **en
     /* Onto itself: kept open in the guardian, and in nobody else. */
     posix_spawn_file_actions_adddup2(&actions, orders, orders);
     posix_spawn_file_actions_adddup2(&actions, report, report);
+    if (g->witness >= 0)
+        posix_spawn_file_actions_adddup2(&actions, g->witness, g->witness);
     int error = posix_spawn(&g->pid, "/proc/self/exe", &actions, &attributes, argv, environment);
     posix_spawnattr_destroy(&attributes);
     posix_spawn_file_actions_destroy(&actions);
@@ -93,6 +95,8 @@ static int spawn_with(struct guard *g, int orders, int report, char *const *argv
         flags[flags_count++] = GUARDIAN_CONTAIN;
     if (g->options.ignores_sigchld)
         flags[flags_count++] = GUARDIAN_NO_CHLD;
+    if (g->witness >= 0)
+        snprintf(flags + flags_count, NUMBER_BYTES, "%c%d", GUARDIAN_WITNESS, g->witness);
 
     while (argv[count] != NULL)
         count++;
@@ -122,7 +126,8 @@ void guard_release(struct guard *guard)
 }
 
 int guard_start(struct guard *ret, char *const *argv, const coord_command_options *options,
-                const struct guard_order *first, const char *sequencer, const char *path)
+                const struct guard_order *first, const char *sequencer, const char *path,
+                int witness)
 {
     int orders[2], report[2];
     /* If the guardian dies, a subreaper inherits its children, whose pids then stay reserved. */
@@ -137,6 +142,7 @@ int guard_start(struct guard *ret, char *const *argv, const coord_command_option
     *ret = (struct guard){.orders = {orders[0], orders[1]},
                           .options = *options,
                           .report = report[0],
+                          .witness = witness,
                           .has_terminal = options->foreground && owns_terminal()};
     guard_order(ret, first);
     int error = spawn_with(ret, orders[0], report[1], argv, sequencer, path);
@@ -185,7 +191,6 @@ static void take_reports(struct guard *guard)
 {
     struct guard_end *end = &guard->end;
     guard_report report;
-    bool exited = false;
     while (read(guard->report, &report, sizeof(report)) == (ssize_t)sizeof(report)) {
         if (report > 0) {
             guard->left = report;
@@ -194,12 +199,12 @@ static void take_reports(struct guard *guard)
         } else if (report <= GUARD_REPORT_EXIT) {
             end->code = GUARD_REPORT_EXIT - report;
             guard->left = 0;
-            exited = true;
+            end->exited = true;
         }
         end->lost |= report == GUARD_REPORT_LOST;
         end->uncontained |= report == GUARD_REPORT_NO_NAMESPACE;
     }
-    if (!exited) {
+    if (!end->exited) {
         end->lost = end->start_error == 0;
         end->code = end->lost ? CODE_SIGNAL + SIGKILL : CODE_NOT_EXECUTABLE;
     }

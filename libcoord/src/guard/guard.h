@@ -13,12 +13,14 @@ struct guard_end {
     int code;         /* as a shell reports it */
     int start_error;  /* an errno, or 0 */
     bool uncontained; /* no PID namespace was available */
+    bool exited;      /* the guardian saw the group die, and tells the witness so */
 };
 
 struct guard {
     pid_t pid;
     int orders[2]; /* the reading end stays open, so that an order never raises SIGPIPE */
     int report;    /* hangs up when the guardian exits */
+    int witness;   /* borrowed: the pipe to the session's witness, or -1 */
     coord_command_options options;
     bool has_terminal;
     bool over;  /* the guardian has ended, as `end` says */
@@ -28,7 +30,8 @@ struct guard {
 
 /* Returns 0 or an errno. */
 int guard_start(struct guard *ret, char *const *argv, const coord_command_options *options,
-                const struct guard_order *first, const char *sequencer, const char *path);
+                const struct guard_order *first, const char *sequencer, const char *path,
+                int witness);
 /* Never blocks: the order is dropped if the guardian does not read. */
 void guard_order(const struct guard *guard, const struct guard_order *order);
 /* True once the guardian and the command's group are dead. Kills the group if the guardian was

@@ -5,16 +5,11 @@
 #include <coord/coord.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/auxv.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
-#include <sys/stat.h>
 #include <sys/timerfd.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -24,6 +19,7 @@
 #include "libcoord/src/guard/group.h"
 #include "libcoord/src/guard/nested.h"
 #include "libcoord/src/io/timer.h"
+#include "libcoord/src/witness/witness.h"
 
 enum {
     REST_POLL_MS = 10,
@@ -207,13 +203,6 @@ _Noreturn void guardian_fail(int error)
     _exit(error == ENOENT ? CODE_NOT_FOUND : CODE_NOT_EXECUTABLE);
 }
 
-static int descriptor_of(const char *text)
-{
-    char *end;
-    long fd = strtol(text, &end, 10);
-    return end == text || *end != '\0' || fd < 0 || fd > INT_MAX ? -1 : (int)fd;
-}
-
 /* The holder may have died or lost the lock since it wrote the first order. */
 static bool may_start(struct guardian *g)
 {
@@ -223,12 +212,28 @@ static bool may_start(struct guardian *g)
     return !g->lost;
 }
 
+/* The pipe to the session's witness, which the command must not inherit; -1: there is none. */
+static int witness_of(const char *flags)
+{
+    const char *flag = strchr(flags, GUARDIAN_WITNESS);
+    int fd = flag == NULL ? -1 : descriptor_of(flag + 1);
+    return fd >= 0 && fcntl(fd, F_SETFD, FD_CLOEXEC) == 0 ? fd : -1;
+}
+
+static void tell_witness(int fd)
+{
+    const char dead = WITNESS_COMMAND_DEAD;
+    if (fd >= 0 && write(fd, &dead, 1) < 0)
+        return; /* the lease decides */
+}
+
 _Noreturn static void run(char **argv)
 {
     struct guardian g = {.orders = descriptor_of(argv[2]), .poll_ms = REST_POLL_MS};
     report_fd = descriptor_of(argv[3]);
     bool has_terminal = strchr(argv[4], GUARDIAN_TERMINAL) != NULL;
     bool is_contained = strchr(argv[4], GUARDIAN_CONTAIN) != NULL;
+    int witness = witness_of(argv[4]);
     if (!arm(&g))
         guardian_fail(errno);
     if (is_contained && child_contain() != 0) {
@@ -253,22 +258,9 @@ _Noreturn static void run(char **argv)
     }
     if (g.lost)
         say(GUARD_REPORT_LOST);
-    say(GUARD_REPORT_EXIT - g.code);
+    say(GUARD_REPORT_EXIT - g.code); /* first: without it the holder tells the witness, too */
+    tell_witness(witness);
     _exit(g.code);
-}
-
-/* Also true after seteuid(): the guardian would then start with AT_SECURE. */
-static bool is_set_id(void)
-{
-    return getauxval(AT_SECURE) != 0 || getuid() != geteuid() || getgid() != getegid();
-}
-
-/* A guardian runs any command. A caller of sudo or of a forced SSH command chooses the arguments
- * and the standard descriptors, but cannot pass a further pipe that this user has created. */
-static bool is_own_pipe(int fd)
-{
-    struct stat s;
-    return fd > STDERR_FILENO && fstat(fd, &s) == 0 && S_ISFIFO(s.st_mode) && s.st_uid == geteuid();
 }
 
 bool guardian_is_available(void)
@@ -279,10 +271,10 @@ bool guardian_is_available(void)
 void coord_guardian_main(int argc, char **argv)
 {
     is_available = true;
+    witness_main(argc, argv);
     if (argc <= GUARDIAN_ARGUMENTS || strcmp(argv[1], GUARDIAN_ARGUMENT) != 0)
         return;
-    if (!is_set_id() && is_own_pipe(descriptor_of(argv[2])))
+    if (is_own_pipe(descriptor_of(argv[2])))
         run(argv);
-    (void)fputs(GUARDIAN_ARGUMENT " is for internal use by libcoord\n", stderr);
-    _exit(CODE_NOT_EXECUTABLE);
+    refuse_internal_use(GUARDIAN_ARGUMENT);
 }

@@ -22,6 +22,7 @@
 #define GUARDIAN_TERMINAL 't' /* give the foreground to the command */
 #define GUARDIAN_CONTAIN  'c' /* in a PID namespace */
 #define GUARDIAN_NO_CHLD  'i' /* the command ignores SIGCHLD; other signals are inherited */
+#define GUARDIAN_WITNESS  'w' /* the last letter; the descriptor of the witness's pipe follows */
 enum { GUARDIAN_ARGUMENTS = 5 };
 
 /* Much smaller than PIPE_BUF, so written and read as a whole. Times are of

@@ -2,11 +2,14 @@
 #define _GNU_SOURCE
 #include "libcoord/src/guard/process.h"
 
-#include <stdbool.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/auxv.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 int child_code(int status)
 {
@@ -80,4 +83,31 @@ void signals_reset_at_spawn(posix_spawnattr_t *attributes, const sigset_t *ignor
         if (sigismember(ignored, number) == 1)
             sigdelset(&reset, number);
     posix_spawnattr_setsigdefault(attributes, &reset);
+}
+
+int descriptor_of(const char *text)
+{
+    char *end;
+    long fd = strtol(text, &end, 10);
+    return end == text || *end != '\0' || fd < 0 || fd > INT_MAX ? -1 : (int)fd;
+}
+
+bool is_set_id(void)
+{
+    return getauxval(AT_SECURE) != 0 || getuid() != geteuid() || getgid() != getegid();
+}
+
+/* A caller of sudo or of a forced SSH command chooses the arguments and the standard descriptors,
+ * but cannot pass a further pipe that this user has created. */
+bool is_own_pipe(int fd)
+{
+    struct stat s;
+    return !is_set_id() && fd > STDERR_FILENO && fstat(fd, &s) == 0 && S_ISFIFO(s.st_mode) &&
+           s.st_uid == geteuid();
+}
+
+_Noreturn void refuse_internal_use(const char *argument)
+{
+    (void)fprintf(stderr, "%s is for internal use by libcoord\n", argument);
+    _exit(CODE_NOT_EXECUTABLE);
 }

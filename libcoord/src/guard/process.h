@@ -4,6 +4,7 @@
 
 #include <signal.h>
 #include <spawn.h>
+#include <stdbool.h>
 
 /* Codes that shells use. */
 enum { CODE_NOT_EXECUTABLE = 126, CODE_NOT_FOUND = 127, CODE_SIGNAL = 128 };
@@ -25,5 +26,12 @@ void signals_get_ignored(sigset_t *ret);
 void signals_add_forwarded(sigset_t *set, const sigset_t *ignored);
 /* For POSIX_SPAWN_SETSIGDEF: resets every signal except the ignored ones. */
 void signals_reset_at_spawn(posix_spawnattr_t *attributes, const sigset_t *ignored);
+
+/* For a guardian or witness, which does what its arguments say. */
+int descriptor_of(const char *text); /* -1 if it is no number */
+bool is_set_id(void);                /* also after seteuid(): a child would start with AT_SECURE */
+/* Whether the library of this same user has passed the descriptor. Never in a set-ID program. */
+bool is_own_pipe(int fd);
+_Noreturn void refuse_internal_use(const char *argument);
 
 #endif

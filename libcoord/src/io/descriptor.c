@@ -8,6 +8,7 @@
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
@@ -108,6 +109,12 @@ int descriptor_event(void)
 {
     lock();
     return record_and_unlock(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
+}
+
+int descriptor_process(pid_t pid)
+{
+    lock();
+    return record_and_unlock((int)syscall(SYS_pidfd_open, pid, 0));
 }
 
 void descriptor_close(int fd)

@@ -7,12 +7,15 @@
 #ifndef LIBCOORD_DESCRIPTOR_H
 #define LIBCOORD_DESCRIPTOR_H
 
+#include <sys/types.h>
+
 /* Each returns -1 and sets errno on failure. */
 int descriptor_socket(int family);
 int descriptor_epoll(void);
 int descriptor_timer(void); /* on CLOCK_BOOTTIME */
 int descriptor_event(void);
 int descriptor_pipe(int ends[2]);
+int descriptor_process(pid_t pid); /* a pidfd, which alone is blocking */
 /* Accepts -1. */
 void descriptor_close(int fd);
 

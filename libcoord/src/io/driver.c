@@ -10,6 +10,7 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/inner.h"
 #include "libcoord/src/io/unreached.h"
+#include "libcoord/src/witness/witness.h"
 
 struct coord_session *session_ref(struct coord_session *s)
 {
@@ -26,6 +27,7 @@ void session_unref(struct coord_session *s)
     client_effects_release(&s->out);
     client_session_free(s->pure);
     free(s->throttled);
+    witness_free(s->witness);
     pthread_mutex_destroy(&s->mutex);
     client_unref(s->client);
     free(s);
@@ -482,6 +484,7 @@ bool session_abandon(struct coord_session *s)
         return false;
     calls_close(&s->calls);
     s->closed = true;
+    witness_dismiss(s->witness);
     set_renews(s, false);
     leave(s);
     pthread_mutex_lock(&s->client->mutex);

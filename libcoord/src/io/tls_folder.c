@@ -265,6 +265,11 @@ SSL *tls_folder_connect(struct tls_folder *f)
     return ssl;
 }
 
+const char *tls_folder_path(const struct tls_folder *f)
+{
+    return f->path;
+}
+
 const char *tls_folder_server_name(const struct tls_folder *f)
 {
     return f->server_name;

@@ -18,6 +18,8 @@ coord_error tls_folder_open(const coord_client_options *options, struct tls_fold
 /* Accepts NULL. */
 void tls_folder_free(struct tls_folder *f);
 
+/* These two are constant, so any thread may ask. */
+const char *tls_folder_path(const struct tls_folder *f); /* absolute */
 const char *tls_folder_server_name(const struct tls_folder *f);
 /* A new SSL with the current files, or NULL. The caller is inside libssl_enter. */
 struct ssl_st *tls_folder_connect(struct tls_folder *f);

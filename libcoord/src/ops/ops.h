@@ -36,6 +36,8 @@ coord_error read_options_check(const coord_read_options *o, coord_freshness *ret
 coord_error op_cached(struct call *c, call_take *take);
 /* sessionless.c: a coord_session.bypass. */
 coord_error op_sessionless(struct call *c, const struct client_event *event);
+/* Sends the request to the leader. Unless it `writes`, it is sent again if no answer comes. */
+coord_error op_ask_leader(struct call *c, const Coord__V1__ExecuteRequest *request, bool writes);
 /* stale.c: asks any server. Uses c->state. */
 coord_error op_stale(struct call *c, const Coord__V1__Read *read, call_take *take);
 /* ephemeral.c: creates or writes the session's ephemeral node. Uses c->state. */

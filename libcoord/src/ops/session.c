@@ -11,6 +11,7 @@
 #include "libcoord/src/io/uncancellable.h"
 #include "libcoord/src/io/unreached.h"
 #include "libcoord/src/ops/ops.h"
+#include "libcoord/src/witness/witness.h"
 
 enum { TTL_MS_MIN = 2000, TTL_MS_MAX = 60000 };
 /* An open is repeated sooner than this, so an older refusal does not explain a timeout. */
@@ -38,6 +39,8 @@ coord_error session_options_check(const coord_session_options *o)
                     TTL_MS_MAX);
     if (o->deadline_ms < COORD_FOREVER)
         return fail(COORD_ERR_INVALID, "options: deadline_ms is negative");
+    if ((o->flags & ~(uint64_t)COORD_WITNESS) != 0)
+        return fail(COORD_ERR_INVALID, "options: flags has an unknown bit");
     return COORD_OK;
 }
 
@@ -46,6 +49,11 @@ struct origin {
     uint64_t session; /* 0: none, open a new one */
     const uint8_t *secret;
 };
+
+static bool has_witness(const coord_session_options *options, const struct origin *origin)
+{
+    return (options->flags & COORD_WITNESS) != 0 && origin->session == 0;
+}
 
 static struct client_session *pure_new(const coord_session_options *options,
                                        const struct origin *origin)
@@ -59,6 +67,7 @@ static struct client_session *pure_new(const coord_session_options *options,
         .host = host,
         .pid = (uint32_t)getpid(),
         .lets_go_late = options->lets_go_late,
+        .witnessed = has_witness(options, origin),
     };
     if (origin->session != 0) {
         config.session = origin->session;
@@ -223,14 +232,16 @@ static coord_error explain(struct coord_session *s, coord_error e)
 static coord_error opened(struct call *c, coord_error e)
 {
     struct coord_session *s = c->session;
-    if (e == COORD_OK) {
-        c->result.session = s;
-        return COORD_OK;
-    }
     pthread_mutex_lock(&s->mutex);
-    e = explain(s, e);
+    if (e == COORD_OK)
+        witness_brief(s->witness, s);
+    else
+        e = explain(s, e);
     pthread_mutex_unlock(&s->mutex);
-    return discard(c, e);
+    if (e != COORD_OK)
+        return discard(c, e);
+    c->result.session = s;
+    return COORD_OK;
 }
 
 static coord_error begin(struct call *c, coord_client *client, const coord_session_options *options,
@@ -240,9 +251,13 @@ static coord_error begin(struct call *c, coord_client *client, const coord_sessi
     coord_error e = session_options_check(options);
     if (e == COORD_OK)
         e = call_begin_client(c, client, options->deadline_ms);
+    struct witness *witness = NULL;
+    if (e == COORD_OK && has_witness(options, origin))
+        e = witness_start(&witness);
     if (e != COORD_OK)
         return e;
     struct coord_session *s = session_new(client, options, origin);
+    s->witness = witness;
     call_move(c, s);
     if (!add_to_client(s)) {
         session_unref(s);

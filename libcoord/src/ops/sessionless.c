@@ -92,6 +92,16 @@ static coord_error probe(struct call *c, coord_error e)
                probed);
 }
 
+coord_error op_ask_leader(struct call *c, const Coord__V1__ExecuteRequest *request, bool writes)
+{
+    free(c->sessionless);
+    struct sessionless *q = c->sessionless =
+        check_calloc(1, sizeof *q + coord__v1__execute_request__get_packed_size(request));
+    q->writes = writes;
+    q->length = coord__v1__execute_request__pack(request, q->request);
+    return probe(c, COORD_OK);
+}
+
 static bool is_administrative(const Coord__V1__Write *w)
 {
     return w->op_case == COORD__V1__WRITE__OP_KEEP ||
@@ -115,10 +125,5 @@ coord_error op_sessionless(struct call *c, const struct client_event *event)
     } else {
         return fail(COORD_ERR_UNSUPPORTED, "session: this call needs one of coord_session_open");
     }
-    free(c->sessionless);
-    struct sessionless *q = c->sessionless =
-        check_calloc(1, sizeof *q + coord__v1__execute_request__get_packed_size(&request));
-    q->writes = event->kind == CLIENT_EVENT_SUBMIT_WRITE;
-    q->length = coord__v1__execute_request__pack(&request, q->request);
-    return probe(c, COORD_OK);
+    return op_ask_leader(c, &request, event->kind == CLIENT_EVENT_SUBMIT_WRITE);
 }

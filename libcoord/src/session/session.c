@@ -22,6 +22,7 @@ struct client_session *client_session_new(const struct client_session_config *co
     s->rate_ppm = config->rate_ppm != 0 ? config->rate_ppm : CLIENT_SESSION_RATE_PPM_DEFAULT;
     CHECK(s->rate_ppm < PPM);
     memcpy(s->nonce, config->nonce, sizeof s->nonce);
+    s->witnessed = config->witnessed;
     const char *host = config->host != NULL ? config->host : "";
     CHECK(strlen(host) <= CLIENT_SESSION_HOST_BYTES_MAX);
     s->host = check_strdup(host);

@@ -102,6 +102,7 @@ struct client_session_config {
     uint32_t pid;
     uint32_t round_trip_ms; /* to a distant cell; lengthens timeouts, never the lease */
     bool lets_go_late;      /* what is taken by force is released by the caller; session_force.c */
+    bool witnessed;         /* a witness may report this process's death; only when opening */
     /* Reattach instead of opening: both set. */
     uint64_t session;
     uint8_t secret[16];

@@ -140,6 +140,7 @@ struct client_caching {
 struct client_session {
     uint32_t ttl_ms, grace_ms, rate_ppm;
     uint8_t nonce[16];
+    bool witnessed;
     char *host; /* owned */
     uint32_t pid;
     struct prng prng;

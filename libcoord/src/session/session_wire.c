@@ -90,11 +90,14 @@ void client_wire_begin(struct client_session *s)
         open.ttl_ms = s->ttl_ms;
         open.host = s->host;
         open.pid = s->pid;
+        open.witnessed = s->witnessed;
         m.begin_case = COORD__V1__SESSION_REQUEST__BEGIN_OPEN;
         m.open = &open;
     } else {
         attach.session = s->id;
         attach.secret = (ProtobufCBinaryData){sizeof s->secret, s->secret};
+        if (s->witnessed)
+            attach.nonce = (ProtobufCBinaryData){sizeof s->nonce, s->nonce};
         m.begin_case = COORD__V1__SESSION_REQUEST__BEGIN_ATTACH;
         m.attach = &attach;
     }

@@ -41,7 +41,7 @@ class HandOver(unittest.TestCase):
         self.assertEqual(self.cell.missing("/w", [int(number) for _, number, _ in lines]), set())
 
     def test_what_is_left_of_a_lease_is_passed_on(self):
-        with self.cell.begin("lock", "--ttl", f"{TTL_S}s", "/l") as holder:
+        with self.cell.begin("lock", "--no-witness", "--ttl", f"{TTL_S}s", "/l") as holder:
             holder.line()
             opened = time.monotonic()
             holder.process.kill()

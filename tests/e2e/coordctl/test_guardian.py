@@ -19,6 +19,7 @@ import time
 import unittest
 
 import cell
+from processes import children
 
 TTL_S = 3
 # For what is at once and does not wait for a lease: of this one more than half is left.
@@ -44,11 +45,6 @@ while time.monotonic() < end:
 
 def now_ns():
     return time.clock_gettime_ns(time.CLOCK_BOOTTIME)
-
-
-def children(pid):
-    with open(f"/proc/{pid}/task/{pid}/children", encoding="ascii") as file:
-        return [int(word) for word in file.read().split()]
 
 
 class Command:

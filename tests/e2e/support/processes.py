@@ -110,6 +110,25 @@ def processes_with(text):
     return found
 
 
+def children(pid, witnesses=False):
+    """The children of its main thread: either the witnesses of its sessions, or the others."""
+    def is_witness(child):
+        with contextlib.suppress(OSError), open(f"/proc/{child}/cmdline", "rb") as file:
+            return file.read().startswith(b"coord-witness\0")
+        return False
+    with open(f"/proc/{pid}/task/{pid}/children", encoding="ascii") as file:
+        return [int(word) for word in file.read().split() if is_witness(word) == witnesses]
+
+
+def kill_with_witnesses(process):
+    """A witness outlives its process, and would look for a cell that may be gone."""
+    with contextlib.suppress(OSError):
+        for witness in children(process.pid, witnesses=True) if process.poll() is None else ():
+            os.kill(witness, signal.SIGKILL)
+    process.kill()
+    process.wait()
+
+
 class Running:
     """A process whose lines can be waited for. Use as a context: it is killed at the end."""
 
@@ -123,8 +142,7 @@ class Running:
         return self
 
     def __exit__(self, *_):
-        self.process.kill()
-        self.process.wait()
+        kill_with_witnesses(self.process)
         if self.process.stdin is not None:
             with contextlib.suppress(OSError):
                 self.process.stdin.close()

@@ -237,6 +237,11 @@ static coord_error open_session(struct cell *cell, bool holding)
     options.context = cell;
     options.on_loss = lock_taken;
     options.lets_go_late = holding;
+    options.flags = cell->witnessed ? COORD_WITNESS : 0;
+    error = coord_session_open(cell->client, &options, &cell->session);
+    if (error != COORD_ERR_UNSUPPORTED || !cell->witnessed)
+        return error;
+    options.flags = 0; /* no pidfd, no /proc or no further process: the lease decides */
     return coord_session_open(cell->client, &options, &cell->session);
 }
 
@@ -318,8 +323,9 @@ int cell_need_session_to_follow(struct cell *cell)
     return need_session(cell, NEED_SESSION, EXIT_DONE);
 }
 
-int cell_need_holding_session(struct cell *cell)
+int cell_need_holding_session(struct cell *cell, bool witnessed)
 {
+    cell->witnessed = witnessed;
     return need_session(cell, NEED_HOLDING_SESSION, EXIT_NOT_ACQUIRED);
 }
 

@@ -15,6 +15,7 @@ struct cell {
     coord_client *client;   /* owned; NULL until needed */
     coord_session *session; /* owned; NULL until needed */
     bool in_shell;          /* the session outlives the command */
+    bool witnessed;         /* the session is to have a witness, if the system allows it */
     /* Set by the library's thread, which then wakes signals_wait. */
     atomic_bool session_lost;
     atomic_bool lock_taken; /* by force; we have one lock at most */
@@ -36,7 +37,7 @@ int cell_need_session_or_none(struct cell *cell);
 /* As cell_need_session, for what goes on until it is told to end, and is done then. */
 int cell_need_session_to_follow(struct cell *cell);
 /* The same; what is taken from it by force is ours to let go. */
-int cell_need_holding_session(struct cell *cell);
+int cell_need_holding_session(struct cell *cell, bool witnessed);
 /* Opens a session if there is none, and prints no error. */
 coord_error cell_try_session(struct cell *cell);
 /* Closes the session, so that a new one can be opened. */

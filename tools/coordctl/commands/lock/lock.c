@@ -8,6 +8,11 @@
 #include "tools/coordctl/commands/lock/keep.h"
 #include "tools/coordctl/commands/lock/options.h"
 
+static const struct option_row option_no_witness = {
+    .name = "no-witness",
+    .kind = OPTION_SWITCH,
+    .help = "if coordctl is killed, let its lease run out before the\n"
+            "lock passes on"};
 static const struct option_row option_renew = {
     .name = "renew",
     .own_process = true,
@@ -53,7 +58,7 @@ static int lock_hold(struct cell *cell, const struct arguments *a)
     const char *path = a->operands[0];
     if (option_is_set(a, &option_renew))
         return keep_renew(cell, a);
-    int code = cell_need_holding_session(cell);
+    int code = cell_need_holding_session(cell, !option_is_set(a, &option_no_witness));
     if (code != EXIT_DONE)
         return code;
     struct lock_self self = {.options = options_of(a), .deadline_ms = a->deadline_ms};
@@ -97,7 +102,7 @@ static coord_error elect_release(void *self, int64_t deadline_ms)
 static int lock_elect(struct cell *cell, const struct arguments *a)
 {
     const char *path = a->operands[0];
-    int code = cell_need_holding_session(cell);
+    int code = cell_need_holding_session(cell, !option_is_set(a, &option_no_witness));
     if (code != EXIT_DONE)
         return code;
     struct elect_self self = {.session = cell->session,
@@ -152,6 +157,9 @@ static const struct command rows[] = {
          "processes that left CMD's group. CMD should pass the sequencer to external\n"
          "services as a fencing token.\n"
          "\n"
+         "If coordctl is killed, a witness process tells the cell once CMD is dead. The\n"
+         "lock then passes on at once, or after --delay.\n"
+         "\n"
          "Without CMD, prints the sequencer and holds the lock until INT or TERM.\n"
          "The interactive shell holds it until 'unlock PATH'.\n"
          "\n"
@@ -163,7 +171,8 @@ static const struct command rows[] = {
               .operands_max = 1,
               .takes_child = true,
               .options = {&option_shared, &option_delay, &option_try, &option_wait, &option_ttl,
-                          &option_contain, &option_keep, &option_note, &option_renew},
+                          &option_contain, &option_no_witness, &option_keep, &option_note,
+                          &option_renew},
               .check = check_lock},
      .holds = true,
      .shell = SHELL_SESSION,
@@ -178,7 +187,7 @@ static const struct command rows[] = {
               .operands_max = 1,
               .takes_child = true,
               .options = {&option_delay, &option_try, &option_wait, &option_ttl, &option_contain,
-                          &option_value},
+                          &option_no_witness, &option_value},
               .check = check_elect},
      .holds = true,
      .shell = SHELL_SESSION,

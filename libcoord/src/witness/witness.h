@@ -1,0 +1,57 @@
+/* witness.h - the process beside a session's holder that reports the holder's death to the cell:
+ *
+ *   PROGRAM --coord-witness PIPE HOLDER
+ *
+ * PIPE and HOLDER are file descriptors; HOLDER is a pidfd. The pipe carries one struct
+ * witness_brief with its text, and then one byte whenever a command starts or is dead. The witness
+ * reports only when the kernel says that the whole holder has ended, and every command that started
+ * is dead. A closed pipe proves neither. */
+#ifndef LIBCOORD_WITNESS_H
+#define LIBCOORD_WITNESS_H
+
+#include "libcoord/src/inner.h"
+
+#define WITNESS_ARGUMENT "--coord-witness"
+#define WITNESS_PROGRAM  "coord-witness"
+enum {
+    WITNESS_ARGUMENTS = 4,
+    WITNESS_VERSION = 1, /* of the pipe's format; a witness of another version exits */
+    WITNESS_TEXT_BYTES_MAX = 16 * 1024, /* more than the longest endpoints and path */
+};
+
+/* The holder writes STARTS before it spawns a guardian. DEAD comes from the guardian, or from the
+ * holder if the guardian ended without reporting its command's exit. */
+enum witness_note { WITNESS_COMMAND_STARTS = '+', WITNESS_COMMAND_DEAD = '-' };
+
+/* Three strings follow, each with a NUL: the endpoints, the TLS folder and the server name. */
+struct witness_brief {
+    uint32_t version, text_bytes;
+    uint64_t session;
+    uint32_t ttl_ms;
+    uint8_t secret[COORD_SECRET_BYTES];
+    char cell[2 * CELL_ID_BYTES + 1];
+};
+
+/* ---- in the holder (holder.c) ---- */
+
+struct witness;
+/* Starts the process, which waits for its brief. An error has a detail. */
+coord_error witness_start(struct witness **ret);
+
+/* These accept NULL, and need session.mutex. If a write fails, they dismiss the witness. */
+void witness_brief(struct witness *w, struct coord_session *s);
+void witness_note(struct witness *w, enum witness_note note);
+/* Kills and reaps the process. */
+void witness_dismiss(struct witness *w);
+
+/* The pipe's writing end, for a guardian; -1 for NULL. Valid until witness_free. */
+int witness_pipe(const struct witness *w);
+/* In the child of a fork this only frees the memory. Accepts NULL. */
+void witness_free(struct witness *w);
+
+/* ---- in the witness (witness.c) ---- */
+
+/* Returns only if these are not the arguments of a witness. */
+void witness_main(int argc, char **argv);
+
+#endif
