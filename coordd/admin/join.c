@@ -18,8 +18,8 @@
 #include "coordd/os/clock.h"
 #include "coordd/os/log.h"
 #include "coordd/os/random.h"
+#include "coordd/rpc/port.h"
 #include "coordd/rpc/probe.h"
-#include "coordd/rpc/rpc.h"
 #include "coordd/storage/joining.h"
 #include "libcoord/base/units.h"
 
@@ -85,8 +85,8 @@ static int ask_cell(struct join *j)
     j->deadline_ns = clock_now_ns() + ms_to_ns(c->timeout_ms);
     while (clock_now_ns() < j->deadline_ns) {
         char why[RPC_WHY_BYTES];
-        enum rpc_result result =
-            rpc_try_listen(c->serve.listen[0] != '\0' ? c->serve.listen : c->address, why);
+        const char *listen = c->serve.listen[0] != '\0' ? c->serve.listen : c->address;
+        enum rpc_result result = c->only_prepares ? RPC_OK : port_try_listen(listen, why);
         if (result != RPC_OK)
             return fail(exit_for_rpc(result), why,
                         "correct --address or --listen, and run the command again");

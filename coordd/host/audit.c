@@ -4,12 +4,15 @@
 
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "coordd/host/audit_file.h"
 #include "coordd/host/audit_queue.h"
 #include "coordd/os/clock.h"
+#include "coordd/os/pending_io.h"
 #include "coordd/os/worker.h"
+#include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 
 enum {
@@ -20,17 +23,17 @@ enum {
     REFUSAL_BYTES_MAX = 4096,   /* ... and a refusal earlier, for it is kept for a minute */
 };
 
-static struct {
-    const char *dir; /* borrowed; NULL: closed */
+struct audit {
+    const char *dir; /* borrowed */
     struct worker worker;
     struct audit_queue queue; /* guarded */
     bool wants_lines;         /* guarded: the thread sleeps until the queue changes */
-} audit;
+};
 
 struct output {
     const char *name;
     char path[PATH_MAX + 32];
-    struct buffer *queued; /* in audit.queue */
+    struct buffer *queued; /* in audit->queue */
     struct buffer lines;   /* taken from there, and not written yet */
     int64_t sync_at_ns;
     int error_told;
@@ -87,39 +90,40 @@ static void output_write(struct output *o, bool is_last)
 
 /* Waits for work, and takes the queue's lines. After a failed write to either file they stay in the
  * queue, which bounds them. False at the end. */
-static bool take(struct writer *w)
+static bool take(struct audit *audit, struct writer *w)
 {
     bool failed = w->admin.lines.length > 0 || w->all.lines.length > 0;
     int64_t sync_at_ns = ns_min(w->admin.sync_at_ns, w->all.sync_at_ns);
-    worker_lock(&audit.worker);
+    worker_lock(&audit->worker);
     struct audit_time time = now();
     int64_t until_ns = failed ? time.now_ns + ms_to_ns(RETRY_MS)
-                              : ns_min(sync_at_ns, audit_queue_tick(&audit.queue, time));
-    audit.wants_lines = !failed;
-    if (!audit.worker.stopping && (failed || audit.queue.lines.length == 0)) {
+                              : ns_min(sync_at_ns, audit_queue_tick(&audit->queue, time));
+    audit->wants_lines = !failed;
+    if (!audit->worker.stopping && (failed || audit->queue.lines.length == 0)) {
         if (until_ns == NEVER_NS)
-            worker_wait(&audit.worker);
+            worker_wait(&audit->worker);
         else
-            (void)worker_wait_ms(&audit.worker, ns_max(until_ns - time.now_ns, 0) / NS_PER_MS + 1);
+            (void)worker_wait_ms(&audit->worker, ns_max(until_ns - time.now_ns, 0) / NS_PER_MS + 1);
     }
-    bool stopping = audit.worker.stopping;
+    bool stopping = audit->worker.stopping;
     if (stopping)
-        audit_queue_finish(&audit.queue, now());
+        audit_queue_finish(&audit->queue, now());
     if (!failed || stopping) {
         output_take(&w->admin);
         output_take(&w->all);
     }
-    worker_unlock(&audit.worker);
+    worker_unlock(&audit->worker);
     return !stopping;
 }
 
-static void *run(void *dir)
+static void *run(void *context)
 {
+    struct audit *audit = context;
     struct writer w;
-    output_init(&w.admin, dir, "audit-admin.log", &audit.queue.admin_lines);
-    output_init(&w.all, dir, "audit.log", &audit.queue.lines);
+    output_init(&w.admin, audit->dir, "audit-admin.log", &audit->queue.admin_lines);
+    output_init(&w.all, audit->dir, "audit.log", &audit->queue.lines);
     for (bool goes_on = true; goes_on;) {
-        goes_on = take(&w);
+        goes_on = take(audit, &w);
         output_write(&w.admin, !goes_on);
         output_write(&w.all, !goes_on);
     }
@@ -128,40 +132,42 @@ static void *run(void *dir)
     return NULL;
 }
 
-bool audit_open(const char *dir)
+struct audit *audit_open(const char *dir)
 {
-    memset(&audit, 0, sizeof audit);
-    audit_queue_init(&audit.queue);
-    if (worker_start(&audit.worker, "coordd-audit", run, (void *)(uintptr_t)dir))
-        audit.dir = dir;
-    return audit.dir != NULL;
+    struct audit *audit = check_calloc(1, sizeof *audit);
+    audit->dir = dir;
+    audit_queue_init(&audit->queue);
+    if (worker_start(&audit->worker, "coordd-audit", run, audit))
+        return audit;
+    free(audit);
+    return NULL;
 }
 
-void audit_close(void)
+void audit_close(struct audit *audit)
 {
-    if (audit.dir == NULL)
+    if (audit == NULL)
         return;
-    worker_end(&audit.worker);
-    buffer_release(&audit.queue.lines);
-    buffer_release(&audit.queue.admin_lines);
-    audit.dir = NULL;
+    uint32_t io = pending_io_begin(IO_SYNC, 0); /* the watchdog ends a wait for a hung disk */
+    worker_end(&audit->worker);
+    pending_io_end(io);
+    buffer_release(&audit->queue.lines);
+    buffer_release(&audit->queue.admin_lines);
+    free(audit);
 }
 
-void audit_write(enum audit_class class, const char *event, const struct log_field *fields,
-                 size_t count)
+void audit_write(struct audit *audit, enum audit_class class, const char *event,
+                 const struct log_field *fields, size_t count)
 {
     char text[LINE_BYTES_MAX];
-    if (audit.dir == NULL)
-        return;
     (void)log_format_event(text, class == AUDIT_CLASS_REFUSAL ? REFUSAL_BYTES_MAX : sizeof text,
                            event, fields, count);
-    worker_lock(&audit.worker);
-    bool dropping = audit.queue.dropped > 0;
-    audit_queue_add(&audit.queue, class, text, now());
-    if (audit.wants_lines &&
-        (audit.queue.lines.length > 0 || (!dropping && audit.queue.dropped > 0)))
-        worker_rouse(&audit.worker);
-    worker_unlock(&audit.worker);
+    worker_lock(&audit->worker);
+    bool dropping = audit->queue.dropped > 0;
+    audit_queue_add(&audit->queue, class, text, now());
+    if (audit->wants_lines &&
+        (audit->queue.lines.length > 0 || (!dropping && audit->queue.dropped > 0)))
+        worker_rouse(&audit->worker);
+    worker_unlock(&audit->worker);
 }
 
 static const char *next_string(const char *string)
@@ -169,7 +175,7 @@ static const char *next_string(const char *string)
     return string + strlen(string) + 1;
 }
 
-void audit_write_effect(const struct effect *e)
+void audit_write_effect(struct audit *audit, const struct effect *e)
 {
     struct log_field fields[FIELDS_MAX];
     const char *event = (const char *)e->bytes->data, *end = event + e->bytes->length;
@@ -177,5 +183,5 @@ void audit_write_effect(const struct effect *e)
     for (const char *key = next_string(event); key < end && count < FIELDS_MAX;
          key = next_string(next_string(key)))
         fields[count++] = log_text(key, next_string(key));
-    audit_write((enum audit_class)e->number, event, fields, count);
+    audit_write(audit, (enum audit_class)e->number, event, fields, count);
 }

@@ -5,14 +5,12 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "coordd/host/audit.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/os/clock.h"
 #include "coordd/os/log.h"
 #include "coordd/os/random.h"
-#include "coordd/os/relay.h"
 #include "libcoord/base/units.h"
 
 enum {
@@ -26,12 +24,23 @@ void driver_init(struct driver *d, struct replica *replica)
     effects_init(&d->effects);
 }
 
+void driver_reset(struct driver *d)
+{
+    d->replica = NULL;
+    d->journal = NULL;
+    d->saver = NULL;
+    d->positions = NULL;
+    d->wake_at_ns = d->founding_said_ns = 0;
+    d->events_count = 0;
+    d->led = false;
+}
+
 void driver_release(struct driver *d)
 {
     effects_release(&d->effects);
 }
 
-static void write_note(const struct effect *e)
+static void write_note(const struct driver *d, const struct effect *e)
 {
     switch (e->note) {
     case NOTE_ROLE:
@@ -45,7 +54,7 @@ static void write_note(const struct effect *e)
         break;
     case NOTE_ADMIN:
         LOG_INFO("admin", log_text("text", e->text));
-        AUDIT_ADMIN("cell", log_text("text", e->text));
+        AUDIT_ADMIN(d->audit, "cell", log_text("text", e->text));
         break;
     case NOTE_PEER:
         LOG_WARNING("peer", log_number("peer", e->number), log_text("text", e->text));
@@ -56,16 +65,14 @@ static void write_note(const struct effect *e)
     }
 }
 
-/* No clean-up: what is not durable by now must not become so. Only the verdict on an outdated
- * directory is saved, for the next start. */
-_Noreturn static void halt(struct driver *d, const struct effect *e)
+static void halt(struct driver *d, const struct effect *e)
 {
-    rpc_flush_peers(d->rpc);
-    positions_close(d->positions);
     bool removed = e->number == HALT_REMOVED;
+    int none = 0;
+    rpc_flush_peers(d->rpc);
     LOG_ERROR(removed ? "removed" : "halt", log_text("text", e->text));
-    relay_flush();
-    _exit(removed ? COORDD_EXIT_REMOVED : COORDD_EXIT_HALTED);
+    d->halted = atomic_compare_exchange_strong(&d->fault, &none,
+                                               removed ? COORDD_EXIT_REMOVED : COORDD_EXIT_HALTED);
 }
 
 static void take_members(struct driver *d)
@@ -122,13 +129,14 @@ static void execute(struct driver *d, const struct effect *e)
         positions_save(d->positions, blob_slice(e->bytes));
         break;
     case EFFECT_NOTE:
-        write_note(e);
+        write_note(d, e);
         break;
     case EFFECT_AUDIT:
-        audit_write_effect(e);
+        audit_write_effect(d->audit, e);
         break;
     case EFFECT_HALT:
         halt(d, e);
+        break;
     }
 }
 
@@ -198,6 +206,9 @@ static void tell_awaited(struct driver *d, const struct replica_view *view, int6
 void driver_take_event(void *driver, struct replica_event *event)
 {
     struct driver *d = driver;
+    if (d->fault != 0)
+        return;
+    d->events_count++;
     if (d->intercept != NULL && d->intercept(d->intercept_context, event))
         return;
     if (event->kind == REPLICA_EVENT_PEER_LINK)
@@ -209,7 +220,7 @@ void driver_take_event(void *driver, struct replica_event *event)
     replica_step(d->replica, event, &d->effects);
     d->wake_at_ns = d->effects.wake_at_ns;
     send_and_persist(d);
-    for (uint32_t i = 0; i < d->effects.count; i++)
+    for (uint32_t i = 0; i < d->effects.count && !d->halted; i++)
         execute(d, &d->effects.list[i]);
     effects_clear(&d->effects);
     struct replica_view view;
@@ -236,9 +247,6 @@ void driver_take_note(void *driver, enum rpc_note note, uint32_t peer, const cha
     case RPC_NOTE_UNRESOLVED:
         LOG_WARNING("resolve", log_number("peer", peer), log_text("text", text));
         break;
-    case RPC_NOTE_FILES_SHORT:
-        LOG_WARNING("connections", log_text("text", text));
-        break;
     }
 }
 
@@ -248,17 +256,16 @@ void driver_begin(struct driver *d)
     driver_take_event(d, &event);
 }
 
-void driver_round(struct driver *d, int64_t until_ns)
+int64_t driver_step(struct driver *d)
 {
-    rpc_poll(d->rpc, ns_min(d->wake_at_ns, until_ns));
     journal_take(d->journal, driver_take_event, d);
     saver_take(d->saver, driver_take_event, d);
     int64_t now_ns = clock_now_ns();
     if (now_ns >= d->wake_at_ns) {
         struct replica_event event = {.kind = REPLICA_EVENT_TIME,
-                                      .unread_ns = rpc_unread_ns(d->rpc, now_ns)};
+                                      .unread_ns = port_unread_ns(d->port, now_ns)};
         driver_take_event(d, &event);
         now_ns = clock_now_ns();
     }
-    slow_rounds_count(&d->slow_rounds, rpc_woke_ns(d->rpc), now_ns);
+    return now_ns;
 }

@@ -1,4 +1,4 @@
-/* driver.h - the network thread's loop: events go into the replica one by one,
+/* driver.h - one cell's part of the network thread: events go into the replica one by one,
  * its effects are executed in their order: first what other members are told and what
  * the log is to hold, then the rest.
  *
@@ -11,24 +11,30 @@
 
 #include <stdatomic.h>
 
+#include "coordd/host/audit.h"
 #include "coordd/host/journal.h"
 #include "coordd/host/positions.h"
 #include "coordd/host/saver.h"
-#include "coordd/host/slow_rounds.h"
 #include "coordd/replica/replica.h"
 #include "coordd/rpc/rpc.h"
 
 struct driver {
     struct replica *replica;     /* borrowed */
-    struct rpc *rpc;             /* borrowed; set after driver_init, before driver_run */
+    struct rpc *rpc;             /* borrowed; set after driver_init, before driver_begin */
+    struct port *port;           /* borrowed; likewise */
+    struct audit *audit;         /* borrowed; likewise */
     struct journal *journal;     /* borrowed; likewise */
     struct saver *saver;         /* borrowed; likewise */
     struct positions *positions; /* borrowed; likewise */
     /* Sees each event first; the replica gets it only if this returns false. May be NULL. */
     bool (*intercept)(void *context, const struct replica_event *event);
     void *intercept_context;
+    /* 0, or the exit status of the cell's fault. Any thread may set it, and then the replica gets
+     * no more events. */
+    atomic_int fault;
+    bool halted; /* the replica has set it */
+    uint64_t events_count;
     struct effects effects;
-    struct slow_rounds slow_rounds;
     int64_t wake_at_ns;       /* as the last step said */
     bool led;                 /* what rpc was told */
     uint32_t self;            /* set like rpc */
@@ -37,6 +43,8 @@ struct driver {
 };
 
 void driver_init(struct driver *d, struct replica *replica);
+/* Forgets the replica and its threads, but not a fault. */
+void driver_reset(struct driver *d);
 void driver_release(struct driver *d);
 
 /* Gives one event to the replica, with the time of now, and executes what comes
@@ -48,8 +56,8 @@ void driver_take_note(void *driver, enum rpc_note note, uint32_t peer, const cha
 /* The first event of all: the time. To be called once, before the first round. */
 void driver_begin(struct driver *d);
 
-/* One round: waits for input until until_ns at most, serves it, then the
- * replica's deadline if it has come. */
-void driver_round(struct driver *d, int64_t until_ns);
+/* After port_poll: hands over what the disk threads have reported, and then serves the replica's
+ * deadline if it has come. Returns the time of its end. */
+int64_t driver_step(struct driver *d);
 
 #endif

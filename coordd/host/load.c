@@ -218,6 +218,19 @@ static int open_checkpoint(struct loading *l)
     return COORDD_EXIT_OK;
 }
 
+/* Checking a snapshot blocks the network thread for about 1 us a node. In a shared process that
+ * must stay well below the neighbours' leases. */
+static uint64_t state_bytes_max(const struct serve_config *set)
+{
+    const uint64_t shared_bytes_max = 32 * MIB;
+    if (set->state_bytes_max != STATE_BYTES_AUTO)
+        return set->state_bytes_max;
+    uint64_t bytes = memory_for_state("") / (set->neighbours_count + 1);
+    if (set->neighbours_count > 0 && (bytes == 0 || bytes > shared_bytes_max))
+        return shared_bytes_max;
+    return bytes;
+}
+
 static int make_replica(struct loading *l)
 {
     const struct store_identity *own = store_identity(l->to->store);
@@ -234,8 +247,7 @@ static int make_replica(struct loading *l)
         .checkpoint_slots = set->checkpoint_slots,
         .checkpoint_bytes = set->checkpoint_bytes,
         .log_keep_slots = set->log_keep_slots,
-        .state_bytes_max =
-            set->state_bytes_max == STATE_BYTES_AUTO ? memory_for_state("") : set->state_bytes_max,
+        .state_bytes_max = state_bytes_max(set),
         .level = LEVEL_LATEST,
         .level_hold = set->level_hold,
         .level_after_ms = set->level_after_ms,
@@ -347,6 +359,8 @@ int load_directory(const struct serve_config *config, const struct store_options
     if (config->wal_bytes != 0)
         l.options.wal_bytes = config->wal_bytes;
     l.options.reserve_bytes = config->reserve_bytes;
+    if (config->reserve_bytes == RESERVE_BYTES_AUTO && config->neighbours_count > 0)
+        l.options.reserve_bytes = reserve_divided_bytes(config->dir, config->neighbours_count + 1);
     if (config->checkpoint_frames != 0)
         l.options.checkpoint_frames = config->checkpoint_frames;
     int status = load_all(&l);

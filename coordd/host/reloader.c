@@ -26,11 +26,12 @@ _Static_assert((int)TLS_SERIES_BYTES == (int)REVOCATION_SERIES_BYTES &&
 struct reloader {
     struct tls *tls;                   /* borrowed */
     const struct serve_config *config; /* borrowed */
-    struct replica *replica;           /* borrowed; only for the network thread */
     pthread_t thread;
+    bool started;
     int wake; /* owned */
-    atomic_bool stops, lacks_room, has_outgoing;
-    uint64_t passed; /* the last change of the replica's lists that the thread was given */
+    atomic_bool stops;
+    atomic_uint lacking_count;         /* cells without room for a list */
+    _Atomic uint64_t outgoing_version; /* rises when `outgoing` changes */
 
     /* The thread's own. */
     struct tls_members members; /* the setting, as last read */
@@ -41,7 +42,7 @@ struct reloader {
     int32_t days;
 
     pthread_mutex_t mutex; /* for the rest */
-    /* Slices, one behind the other: bodies for the thread, and entries for the replica. Beyond
+    /* Slices, one behind the other: bodies for the thread, and entries for the replicas. Beyond
      * REVOCATIONS_BYTES_MAX in the first, further lists wait in the replica. */
     struct buffer incoming, outgoing;
     struct tls_report report;
@@ -127,7 +128,7 @@ static void share_lists(struct reloader *r)
     (void)pthread_mutex_lock(&r->mutex);
     buffer_release(&r->outgoing);
     r->outgoing = entries;
-    r->has_outgoing = true;
+    r->outgoing_version++;
     (void)pthread_mutex_unlock(&r->mutex);
 }
 
@@ -164,7 +165,7 @@ static void report(struct reloader *r)
     _Static_assert(REVOCATION_BYTES_MAX == 512 << 10 && REVOCATIONS_BYTES_MAX == 4 << 20 &&
                        REVOCATIONS_MAX == 64,
                    "named in the message");
-    if (r->lacks_room)
+    if (r->lacking_count > 0)
         tls_report_warn(&now, "a revocation list holds only on this member, because the cell keeps "
                               "at most 64 lists, 512 KiB each and 4 MiB in all; copy crl.pem to "
                               "every member");
@@ -202,44 +203,51 @@ static void *run(void *reloader)
 
 /* ---- the network thread ---- */
 
-static void pass_lists(struct reloader *r)
+static void pass_lists(struct reloader *r, struct reloader_cell *cell)
 {
-    const struct revocations *known = replica_revocations(r->replica);
-    const struct revocation *next = revocations_after(known, r->passed);
+    const struct revocations *known = replica_revocations(cell->replica);
+    const struct revocation *next = revocations_after(known, cell->passed);
     if (next == NULL)
         return;
     (void)pthread_mutex_lock(&r->mutex);
     for (; next != NULL && r->incoming.length <= REVOCATIONS_BYTES_MAX;
-         next = revocations_after(known, r->passed)) {
+         next = revocations_after(known, cell->passed)) {
         buffer_put_slice(&r->incoming, revocation_body(next));
-        r->passed = next->change;
+        cell->passed = next->change;
     }
     (void)pthread_mutex_unlock(&r->mutex);
     (void)eventfd_write(r->wake, 1);
 }
 
-static bool offer_lists(struct reloader *r)
+static bool offer_lists(struct reloader *r, struct reloader_cell *cell)
 {
-    struct buffer entries = take_buffer(r, &r->outgoing);
+    struct buffer entries = BUFFER_INIT;
+    (void)pthread_mutex_lock(&r->mutex);
+    buffer_put(&entries, r->outgoing.data, r->outgoing.length);
+    cell->offered = r->outgoing_version;
+    (void)pthread_mutex_unlock(&r->mutex);
     bool any = entries.length > 0, fits = true;
     for (struct reader in = reader_of(buffer_slice(&entries)); in.left > 0;)
-        fits &= replica_add_revocations(r->replica, reader_slice(&in));
+        fits &= replica_add_revocations(cell->replica, reader_slice(&in));
     buffer_release(&entries);
-    if (any)
-        r->lacks_room = !fits;
+    if (any && cell->lacks_room == fits) {
+        cell->lacks_room = !fits;
+        r->lacking_count = fits ? r->lacking_count - 1 : r->lacking_count + 1;
+    }
     return any;
 }
 
-bool reloader_round(struct reloader *r)
+bool reloader_round(struct reloader *r, struct reloader_cell *cell)
 {
-    pass_lists(r);
-    return r->has_outgoing && atomic_exchange(&r->has_outgoing, false) && offer_lists(r);
+    pass_lists(r, cell);
+    return cell->offered != r->outgoing_version && offer_lists(r, cell);
 }
 
 /* An invited member is named before it uses its token. */
-static void warn_of_unlisted(struct reloader *r, struct tls_report *report)
+static void warn_of_unlisted(struct reloader *r, const struct reloader_cell *cell,
+                             struct tls_report *report)
 {
-    const struct cell_config *list = replica_members(r->replica);
+    const struct cell_config *list = replica_members(cell->replica);
     for (int i = 0; i < CELL_MEMBERS_MAX; i++) {
         const struct cell_member *m = &list->members[i];
         if (m->role != MEMBER_NONE && !tls_knows_member(r->tls, member_seat(m)))
@@ -248,12 +256,13 @@ static void warn_of_unlisted(struct reloader *r, struct tls_report *report)
     }
 }
 
-void reloader_look(struct reloader *r, struct transport_status *status)
+void reloader_look(struct reloader *r, const struct reloader_cell *cell,
+                   struct transport_status *status)
 {
     (void)pthread_mutex_lock(&r->mutex);
     struct tls_report report = r->report;
     (void)pthread_mutex_unlock(&r->mutex);
-    warn_of_unlisted(r, &report);
+    warn_of_unlisted(r, cell, &report);
     status->has_certificate = true;
     status->certificate_days = tls_days_left(r->tls);
     (void)snprintf(status->revocations_hash, sizeof status->revocations_hash, "%016" PRIx64,
@@ -265,34 +274,29 @@ void reloader_look(struct reloader *r, struct transport_status *status)
 
 /* ---- life ---- */
 
-static void release(struct reloader *r)
-{
-    if (r->wake >= 0)
-        (void)close(r->wake);
-    buffer_release(&r->incoming);
-    buffer_release(&r->outgoing);
-    (void)pthread_mutex_destroy(&r->mutex);
-    free(r);
-}
-
-struct reloader *reloader_new(struct tls *tls, const struct serve_config *config,
-                              struct replica *replica)
+struct reloader *reloader_new(struct tls *tls, const struct serve_config *config)
 {
     struct reloader *r = check_calloc(1, sizeof *r);
     r->tls = tls;
     r->config = config;
-    r->replica = replica;
     r->members = config->tls.members;
     r->days = TLS_WARNING_DAYS;
     r->wake = eventfd(0, EFD_CLOEXEC);
     CHECK(pthread_mutex_init(&r->mutex, NULL) == 0);
-    pass_lists(r);
+    return r;
+}
+
+void reloader_load(struct reloader *r, struct reloader_cell *cell)
+{
+    pass_lists(r, cell);
     take_cell_lists(r);
+}
+
+bool reloader_start(struct reloader *r)
+{
     report(r);
-    if (r->wake >= 0 && thread_start(&r->thread, "tls", run, r))
-        return r;
-    release(r);
-    return NULL;
+    r->started = r->wake >= 0 && thread_start(&r->thread, "tls", run, r);
+    return r->started;
 }
 
 void reloader_free(struct reloader *r)
@@ -300,6 +304,12 @@ void reloader_free(struct reloader *r)
     if (r == NULL)
         return;
     r->stops = true;
-    CHECK(eventfd_write(r->wake, 1) == 0 && pthread_join(r->thread, NULL) == 0);
-    release(r);
+    if (r->started)
+        CHECK(eventfd_write(r->wake, 1) == 0 && pthread_join(r->thread, NULL) == 0);
+    if (r->wake >= 0)
+        (void)close(r->wake);
+    buffer_release(&r->incoming);
+    buffer_release(&r->outgoing);
+    (void)pthread_mutex_destroy(&r->mutex);
+    free(r);
 }

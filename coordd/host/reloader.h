@@ -1,7 +1,8 @@
 /* reloader.h - keeps a running server's TLS up to date.
  *
  * Its thread rereads the certificate files and the setting tls_members, and does all work on
- * revocation lists. The network thread only carries lists between it and the replica. */
+ * revocation lists. The network thread only carries lists between it and the replicas. A process
+ * has one reloader, so a list that one of its cells learns holds for all of them. */
 #ifndef COORD_HOST_RELOADER_H
 #define COORD_HOST_RELOADER_H
 
@@ -9,18 +10,29 @@
 
 struct reloader;
 
-/* The arguments are borrowed. The lists of the replica's state are in force when it returns.
- * NULL: no thread can be created. */
-struct reloader *reloader_new(struct tls *tls, const struct serve_config *config,
-                              struct replica *replica);
+/* What the reloader knows of one cell; all but `replica` begins as zero. */
+struct reloader_cell {
+    struct replica *replica; /* borrowed */
+    uint64_t passed;         /* the last change of the replica's lists that the thread was given */
+    uint64_t offered;        /* the version of the lists in force that the replica was given */
+    bool lacks_room;
+};
+
+/* The arguments are borrowed. */
+struct reloader *reloader_new(struct tls *tls, const struct serve_config *config);
+/* Before reloader_start: puts the lists of the cell's state in force. */
+void reloader_load(struct reloader *r, struct reloader_cell *cell);
+/* False if no thread can be created. */
+bool reloader_start(struct reloader *r);
 /* Accepts NULL. */
 void reloader_free(struct reloader *r);
 
 /* The rest is for the network thread. */
 
 /* After every round: carries new lists both ways. Returns whether the replica needs a step. */
-bool reloader_round(struct reloader *r);
+bool reloader_round(struct reloader *r, struct reloader_cell *cell);
 /* Fills the TLS fields of `status`. */
-void reloader_look(struct reloader *r, struct transport_status *status);
+void reloader_look(struct reloader *r, const struct reloader_cell *cell,
+                   struct transport_status *status);
 
 #endif

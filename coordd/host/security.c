@@ -9,9 +9,9 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "coordd/host/audit.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/os/clock.h"
+#include "coordd/os/log.h"
 #include "libcoord/base/units.h"
 
 enum { REFUSAL_QUIET_MS = 60000 };
@@ -47,12 +47,9 @@ int security_load(const struct serve_config *config, uint32_t self, struct tls *
     return COORDD_EXIT_TLS;
 }
 
-void security_log_refusal(void *context, const char *from, const char *who, const char *reason)
+void security_log_refusal(const char *from, const char *who, const char *reason)
 {
     static _Atomic int64_t quiet_until_ns;
-    (void)context;
-    AUDIT_REFUSAL("refused", log_text("who", who), log_text("from", from),
-                  log_text("reason", reason));
     if (clock_now_ns() < quiet_until_ns)
         return;
     quiet_until_ns = clock_now_ns() + ms_to_ns(REFUSAL_QUIET_MS);

@@ -10,7 +10,7 @@ void security_forbid_core_files(void);
 /* Returns an exit status, and logs a failure. *ret is untouched if TLS is off. */
 int security_load(const struct serve_config *config, uint32_t self, struct tls **ret);
 
-/* Fits rpc_take_refusal. */
-void security_log_refusal(void *context, const char *from, const char *who, const char *reason);
+/* Logs at most one refusal a minute; the audit log has the others. For any thread. */
+void security_log_refusal(const char *from, const char *who, const char *reason);
 
 #endif

@@ -3,14 +3,13 @@
 #include "coordd/host/watchdog.h"
 
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
-#include "coordd/host/exit_codes.h"
 #include "coordd/os/log.h"
-#include "coordd/os/relay.h"
+#include "coordd/os/pending_io.h"
+#include "coordd/os/scope.h"
 #include "coordd/os/worker.h"
-#include "coordd/storage/pending_io.h"
 #include "libcoord/base/check.h"
 
 enum {
@@ -28,8 +27,7 @@ struct observation {
 };
 
 struct watchdog {
-    const char *directory; /* borrowed until watchdog_free */
-    uint32_t timeout_ms;
+    struct watchdog_options options;
     struct observation seen[PENDING_IO_MAX];
     struct worker worker; /* its mutex guards the next field */
     bool shutting_down;
@@ -45,7 +43,7 @@ static bool is_stop_pending(void)
 
 static bool is_hung(const struct watchdog *w, uint64_t waited_ms, uint64_t allowance_ms)
 {
-    if (w->timeout_ms != 0 && waited_ms >= w->timeout_ms + allowance_ms)
+    if (w->options.timeout_ms != 0 && waited_ms >= w->options.timeout_ms + allowance_ms)
         return true;
     return waited_ms >= SHUTDOWN_TIMEOUT_MS + allowance_ms &&
            (w->shutting_down || is_stop_pending());
@@ -56,18 +54,19 @@ static uint64_t pending_mib(void)
 {
     uint64_t sum = 0;
     for (uint32_t slot = 0; slot < PENDING_IO_MAX; slot++)
-        sum += pending_io_at(slot).size_mib;
+        sum += pending_io_at(&scope_current()->io, slot).size_mib;
     return sum;
 }
 
-static void observe(const struct watchdog *w, struct observation *o, struct pending_io io)
+/* True if the operation has timed out. */
+static bool observe(const struct watchdog *w, struct observation *o, struct pending_io io)
 {
     if (io.id == 0 || io.id != o->id) {
         if (o->warned)
             LOG_INFO("disk", log_text("text", "the disk is responding again"),
                      log_number("waited_ms", o->waited_ms));
         *o = (struct observation){.id = io.id, .backlog_mib = io.size_mib};
-        return;
+        return false;
     }
     uint64_t backlog_mib = pending_mib();
     if (backlog_mib > o->backlog_mib)
@@ -76,39 +75,40 @@ static void observe(const struct watchdog *w, struct observation *o, struct pend
     o->waited_ms += TICK_MS;
     bool hung = is_hung(w, o->waited_ms, allowance_ms);
     if (!hung && (o->warned || o->waited_ms < WARNING_MS + allowance_ms))
-        return;
+        return false;
+    char text[128] = "the disk is not responding";
+    if (hung)
+        (void)snprintf(text, sizeof text,
+                       "the disk is hung: %s; restart the server when the disk responds",
+                       w->options.consequence);
     const struct log_field fields[] = {
-        log_text("text",
-                 hung ? "the disk is hung: exiting; restart the server when the disk responds"
-                      : "the disk is not responding"),
-        log_text("dir", w->directory), log_text("operation", io.name),
-        log_number("waited_ms", o->waited_ms)};
+        log_text("text", text), log_text("dir", w->options.directory),
+        log_text("operation", io.name), log_number("waited_ms", o->waited_ms)};
     log_write(hung ? LOG_LEVEL_ERROR : LOG_LEVEL_WARNING, "disk", fields,
               sizeof fields / sizeof fields[0]);
     o->warned = true;
-    if (hung) {
-        relay_flush();
-        _exit(COORDD_EXIT_DISK_HUNG);
-    }
+    return hung;
 }
 
 static void *run(void *watchdog)
 {
     struct watchdog *w = watchdog;
+    bool hung = false;
     worker_lock(&w->worker);
-    while (!w->worker.stopping && !worker_wait_ms(&w->worker, TICK_MS)) {
-        for (uint32_t slot = 0; slot < PENDING_IO_MAX; slot++)
-            observe(w, &w->seen[slot], pending_io_at(slot));
+    while (!hung && !w->worker.stopping && !worker_wait_ms(&w->worker, TICK_MS)) {
+        for (uint32_t slot = 0; slot < PENDING_IO_MAX && !hung; slot++)
+            hung = observe(w, &w->seen[slot], pending_io_at(&scope_current()->io, slot));
     }
     worker_unlock(&w->worker);
+    if (hung)
+        w->options.hung(w->options.context);
     return NULL;
 }
 
-struct watchdog *watchdog_new(const char *directory, uint32_t timeout_ms)
+struct watchdog *watchdog_new(const struct watchdog_options *options)
 {
     struct watchdog *w = check_calloc(1, sizeof *w);
-    w->directory = directory;
-    w->timeout_ms = timeout_ms;
+    w->options = *options;
     if (worker_start(&w->worker, "coordd-watchdog", run, w))
         return w;
     free(w);

@@ -1,4 +1,4 @@
-/* watchdog.h - a thread that reports a hung disk and ends the process.
+/* watchdog.h - a thread that reports when a cell's disk hangs.
  *
  * It counts its own ticks instead of reading a clock, so time during which the whole process was
  * stopped or suspended is not blamed on the disk. */
@@ -9,10 +9,19 @@
 
 struct watchdog;
 
-/* Exits with COORDD_EXIT_DISK_HUNG when one disk operation takes longer than timeout_ms; with 0
- * it only warns. `directory` is borrowed. NULL if the thread cannot be created. */
-struct watchdog *watchdog_new(const char *directory, uint32_t timeout_ms);
-/* The server is shutting down: a hung operation now ends the process within seconds. */
+/* All pointers are borrowed until watchdog_free. */
+struct watchdog_options {
+    const char *directory;
+    uint32_t timeout_ms;     /* for one disk operation; 0: it only warns */
+    const char *consequence; /* of a timeout, for the log */
+    /* From the watchdog's thread, the last it does. */
+    void (*hung)(void *context);
+    void *context;
+};
+
+/* Watches the operations of the caller's scope (scope.h). NULL if the thread cannot be created. */
+struct watchdog *watchdog_new(const struct watchdog_options *options);
+/* The server is shutting down: a hung operation now times out within seconds. */
 void watchdog_shorten(struct watchdog *w);
 /* Accepts NULL. */
 void watchdog_free(struct watchdog *w);

@@ -17,6 +17,7 @@
 #include "coordd/host/security.h"
 #include "coordd/main/serve.h"
 #include "coordd/os/text.h"
+#include "coordd/settings/config_cells.h"
 #include "libcoord/base/lookalike.h"
 
 #define EPOCH_OPTIONS                                                                   \
@@ -33,8 +34,9 @@ static const char help_init[] =
     "    --name NAME            the cell's name in paths (default: local)\n";
 
 static const char help_serve[] =
-    "coordd serve --dir DIR\n"
-    "    Run the member until SIGTERM or Ctrl-C.\n"
+    "coordd serve --dir DIR [--dir DIR]...\n"
+    "    Run the member until SIGTERM or Ctrl-C. With several directories, serve up to\n"
+    "    32 cells on one port; DIR/coordd.conf then overrides the options for its cell.\n"
     "    --config FILE          read `key = value` lines; options override the file\n"
     "    --listen HOST:PORT     listen here (default: this member's own address)\n"
     "    --id N, --cell HEX     refuse a directory of another member or cell\n"
@@ -73,7 +75,8 @@ static const char help_join[] =
     "    then serve. Takes all options of `serve`, and is safe to run again.\n"
     "    --seat N               the number in this machine's certificate\n"
     "                           (default: the new member's id)\n"
-    "    --timeout TIME         give up if no leader answers (default: 1m)\n";
+    "    --timeout TIME         give up if no leader answers (default: 1m)\n"
+    "    --no-serve             only create the directory, for `serve` with several\n";
 
 static const char help_set_addresses[] =
     "coordd set-addresses --dir DIR --members 1=HOST:PORT,2=HOST:PORT,...\n"
@@ -140,11 +143,13 @@ static int run_set_addresses(int argc, char **argv, const struct store_options *
 
 static int run_serve(int argc, char **argv, const struct store_options *storage)
 {
-    struct serve_config config;
+    struct config_cells config;
     char why[SETTINGS_WHY_BYTES];
-    if (config_serve(argc, argv, &config, why) != ERR_OK)
+    if (config_cells_read(argc, argv, &config, why) != ERR_OK)
         return wrong_usage(why);
-    return serve_run(&config, storage);
+    int status = serve_run(config.cells, config.count, storage);
+    config_cells_release(&config);
+    return status;
 }
 
 static int run_join(int argc, char **argv, const struct store_options *storage)
@@ -155,7 +160,8 @@ static int run_join(int argc, char **argv, const struct store_options *storage)
         return wrong_usage(why);
     struct serve_config serve;
     int status = join_prepare(&config, storage, &serve);
-    return status == COORDD_EXIT_OK ? serve_run(&serve, storage) : status;
+    return status == COORDD_EXIT_OK && !config.only_prepares ? serve_run(&serve, 1, storage)
+                                                             : status;
 }
 
 static int run_restore(int argc, char **argv, const struct store_options *storage)

@@ -5,8 +5,10 @@
 #include "coordd/settings/config.h"
 #include "coordd/storage/store.h"
 
-/* Runs until SIGTERM or SIGINT, and returns the exit status. `storage` holds what tests do
- * differently. */
-int serve_run(const struct serve_config *config, const struct store_options *storage);
+/* Serves `count` cells until SIGTERM or SIGINT, and returns the exit status. The process exits at
+ * once with the fault of its last cell. The first settings are also those of the process. `storage`
+ * holds what tests do differently. */
+int serve_run(const struct serve_config *configs, uint32_t count,
+              const struct store_options *storage);
 
 #endif

@@ -15,7 +15,8 @@ enum {
     /* File descriptors that clients do not get: members, files and tools need some. With a
      * low limit it is a quarter of that. */
     ADMISSION_KEPT_FILES = 256,
-    /* Connections of members beyond `connections_max`; further ones count as clients. */
+    /* Connections of members beyond `connections_max`, for each cell; further ones count as
+       clients. */
     ADMISSION_RESERVED_MAX = 64,
 };
 
@@ -23,7 +24,8 @@ struct admission {
     struct tls *tls; /* borrowed; NULL: off */
     uint32_t self;
     bool local_users;
-    uint32_t connections_max;                                /* 0: no limit */
+    uint32_t further_cells;   /* beside the first; each has its own members */
+    uint32_t connections_max; /* 0: no limit */
     uint64_t (*quota)(void *context, const char *principal); /* on connections; may be NULL */
     void *quota_context;
     struct connection_counts *counts; /* borrowed; NULL: nothing is counted or limited */

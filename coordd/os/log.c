@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "coordd/os/clock.h"
+#include "coordd/os/scope.h"
 #include "libcoord/base/text_escape.h"
 #include "libcoord/base/utf8.h"
 
@@ -141,7 +142,14 @@ static void tell_dropped(void)
 void log_write(enum log_level level, const char *event, const struct log_field *fields,
                size_t count)
 {
-    char line[LOG_LINE_BYTES_MAX];
+    char line[LOG_LINE_BYTES_MAX], head[LOG_LINE_BYTES_MAX];
+    const struct scope *scope = scope_current();
+    const char *cell = scope == NULL ? NULL : scope->cell;
+    if (cell != NULL) {
+        (void)log_format_event(head, sizeof head, event,
+                               (struct log_field[]){log_text("cell", cell)}, 1);
+        event = head;
+    }
     tell_dropped();
     size_t length = log_format(line, clock_wall_ms(), level, event, fields, count);
     if (write(STDERR_FILENO, line, length) < 0 && errno == EAGAIN)

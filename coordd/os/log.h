@@ -47,6 +47,7 @@ size_t log_format_time(char out[LOG_TIME_BYTES], int64_t wall_ms);
 size_t log_format_event(char *out, size_t out_bytes, const char *event,
                         const struct log_field *fields, size_t count);
 
+/* The first field is the cell of the thread's scope (scope.h), if that names one. */
 void log_write(enum log_level level, const char *event, const struct log_field *fields,
                size_t count);
 

@@ -52,7 +52,7 @@ static void link_on_greeted(struct rpc_tag *tag, bool ok)
 static bool is_refused(const char *details)
 {
     /* There is no code for it; tests/rpc pins the words. */
-    return strstr(details, "Connection refused") != NULL;
+    return strstr(details, "Connection refused") != NULL || strstr(details, CELL_DOWN_TEXT) != NULL;
 }
 
 /* Then a rejected call back is the other side of a mismatch that is logged already. */
@@ -108,7 +108,7 @@ static void link_on_dialled_end(struct rpc_tag *tag, bool ok)
         char *details = grpc_slice_to_c_string(l->details);
         p->link = NULL;
         bool unauthenticated = l->status == GRPC_STATUS_UNAUTHENTICATED && !l->up && !l->broken;
-        enum tls_mode mode = tls_mode(l->rpc->admission.tls);
+        enum tls_mode mode = tls_mode(l->rpc->port->admission.tls);
         if (unauthenticated && (l->secure || mode == TLS_OFF))
             peer_note(p, RPC_NOTE_LINK_REJECTED,
                       l->secure ? details
@@ -149,7 +149,7 @@ static void start_call(struct peer *p, grpc_channel *channel, bool secure)
     l->channel = channel;
     l->secure = secure;
     const char *method = peer_is_higher(p) ? CALL_BACK_METHOD : LINK_METHOD;
-    l->call = grpc_channel_create_call(l->channel, NULL, GRPC_PROPAGATE_DEFAULTS, rpc->queue,
+    l->call = grpc_channel_create_call(l->channel, NULL, GRPC_PROPAGATE_DEFAULTS, rpc->port->queue,
                                        grpc_slice_from_static_string(method), NULL,
                                        gpr_inf_future(GPR_CLOCK_REALTIME), NULL);
 
@@ -179,9 +179,9 @@ static void dial_plain(struct peer *p)
     start_call(p, rpc_plain_channel(target), false);
 }
 
-static void wake(void *rpc)
+static void wake(void *port)
 {
-    rpc_wake(rpc);
+    port_wake(port);
 }
 
 void peer_dial(struct peer *p, int64_t now_ns)
@@ -192,11 +192,11 @@ void peer_dial(struct peer *p, int64_t now_ns)
         return;
     }
     p->dialled = *address;
-    if (p->rpc->admission.tls == NULL)
+    if (p->rpc->port->admission.tls == NULL)
         dial_plain(p);
     else
-        p->dial = tls_dial_begin(p->rpc->admission.tls, address, cell_seat(&p->rpc->members, p->id),
-                                 wake, p->rpc);
+        p->dial = tls_dial_begin(p->rpc->port->admission.tls, address,
+                                 cell_seat(&p->rpc->members, p->id), wake, p->rpc->port);
 }
 
 bool peer_continue_dial(struct peer *p)
@@ -204,7 +204,7 @@ bool peer_continue_dial(struct peer *p)
     if (!tls_dial_is_done(p->dial))
         return false;
     struct tls_dial_result r = tls_dial_end(p->dial);
-    bool may_be_plain = tls_mode(p->rpc->admission.tls) == TLS_ALLOW;
+    bool may_be_plain = tls_mode(p->rpc->port->admission.tls) == TLS_ALLOW;
     p->dial = NULL;
     /* A peer that is just stopping also fails one handshake. */
     bool lacks_tls =

@@ -54,6 +54,7 @@ static void health_free_if_done(struct health_call *h)
         return;
     list_remove(&h->place);
     h->rpc->health_calls_count--;
+    h->rpc->port->health_calls_count--;
     admission_end_call(&h->rpc->calls_by_principal, h->from->principal, CALLS_HEALTH);
     connection_release(h->from);
     h->rpc->calls_out--;
@@ -199,8 +200,9 @@ static void health_on_end(struct rpc_tag *tag, bool ok)
 
 void rpc_health_accept(struct rpc *rpc, grpc_call *call, const struct connection *from, bool watch)
 {
+    uint32_t free_count = RPC_HEALTH_CALLS_MAX - rpc->port->health_calls_count;
     if (!admission_begin_call(&rpc->calls_by_principal, from, CALLS_HEALTH,
-                              RPC_HEALTH_CALLS_MAX - rpc->health_calls_count)) {
+                              port_share(rpc->port, rpc->health_calls_count, free_count))) {
         rpc_refuse_call(rpc, call, GRPC_STATUS_RESOURCE_EXHAUSTED, "too many health calls");
         return;
     }
@@ -215,6 +217,7 @@ void rpc_health_accept(struct rpc *rpc, grpc_call *call, const struct connection
     h->on_end = (struct rpc_tag){.done = health_on_end, .of_client = true};
     list_append(&rpc->health_calls, &h->place);
     rpc->health_calls_count++;
+    rpc->port->health_calls_count++;
     rpc->calls_out++;
 
     grpc_op op = {.op = GRPC_OP_RECV_CLOSE_ON_SERVER};

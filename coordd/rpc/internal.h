@@ -60,7 +60,7 @@ struct peer {
 /* A posted request for the next call from anybody. */
 struct accept {
     struct rpc_tag tag;
-    struct rpc *rpc; /* borrowed */
+    struct port *port; /* borrowed */
     grpc_call *call;
     grpc_call_details details;
     grpc_metadata_array metadata;
@@ -73,7 +73,17 @@ struct logged_refusal {
 
 struct stream;
 
-struct rpc {
+struct port_cell {
+    struct port *port; /* borrowed */
+    bool has_id;
+    uint8_t id[REPLICA_CELL_ID_BYTES];
+    char id_text[2 * REPLICA_CELL_ID_BYTES + 1];
+    char name[REPLICA_CELL_NAME_BYTES_MAX + 1];
+    struct rpc *rpc;         /* borrowed; NULL: calls are refused ... */
+    char why[RPC_WHY_BYTES]; /* ... with this text */
+};
+
+struct port {
     grpc_completion_queue *queue;      /* owned */
     grpc_server *server;               /* owned */
     grpc_server_credentials *insecure; /* owned */
@@ -81,19 +91,15 @@ struct rpc {
     atomic_bool files_short;           /* as it says, and nobody was told yet */
     struct admission admission;
     struct connection_counts counts;
-    uint16_t port;
+    uint16_t number;
     struct rpc_addresses addresses;
-
-    uint8_t cell[REPLICA_CELL_ID_BYTES];
-    uint32_t self;
-    uint64_t incarnation;
-    struct cell_config members;
-    bool founding;
-    const char *cell_name; /* borrowed until rpc_free */
-    rpc_take_event *take_event;
-    rpc_take_note *take_note;
     rpc_take_refusal *take_refusal;
+    void (*take_warning)(void *context, const char *text);
     void *context;
+
+    struct port_cell cells[PORT_CELLS_MAX];
+    uint32_t cells_count;
+    struct list closed; /* owned: rpcs after rpc_free, until their calls have ended */
 
     grpc_channel *lame; /* owned; never connects, but lends its calls a place in the queue */
     grpc_call *wake_call;
@@ -107,11 +113,12 @@ struct rpc {
     int64_t behind_since_ns;                /* clients' input waits since then; 0: none does */
 
     struct accept accepts[RPC_ACCEPTS_POSTED];
-    bool stopping; /* no callbacks, nothing new */
+    bool stopping; /* nothing new */
     bool server_down;
     struct rpc_tag down_tag;
-    uint32_t calls_out; /* streams, health calls, links and refusals with tags out */
+    uint32_t refusals_out;
 
+    /* Of all cells, so that they share one budget per round, in the order of arrival. */
     struct stream **streams; /* owned; by the low bits of the id; NULL: free */
     uint32_t streams_capacity, streams_count;
     uint32_t streams_next; /* where to look for a free place */
@@ -121,6 +128,34 @@ struct rpc {
     struct list streams_lagging; /* too much of it, which is not told yet */
     struct list streams_unread;  /* the next receive is to be posted */
     struct list streams_linger;  /* ending; oldest first */
+    uint32_t health_calls_count;
+    struct list links_dirty;
+    struct list links_unread; /* no receive is posted; oldest first */
+    struct list links_unsure; /* what was sent last may not have left; oldest first */
+    struct blob *shared_blob; /* owned reference: the last one sent to a peer ... */
+    grpc_slice shared_slice;  /* ... and gRPC's copy of it */
+
+    struct buffer joined; /* for messages that arrive in pieces */
+};
+
+struct rpc {
+    struct port *port;       /* borrowed */
+    struct port_cell *place; /* borrowed */
+    uint8_t cell[REPLICA_CELL_ID_BYTES];
+    uint32_t self;
+    uint64_t incarnation;
+    struct cell_config members;
+    bool founding;
+    const char *cell_name; /* borrowed from `place` */
+    rpc_take_event *take_event;
+    rpc_take_note *take_note;
+    rpc_take_refusal *take_refusal;
+    void *context;
+
+    bool stopping;      /* no callbacks, nothing new */
+    struct list closed; /* in port->closed from then on */
+    uint32_t calls_out; /* streams, health calls and links with tags out */
+    struct rpc_counters counters;
 
     bool serving, leading;    /* what health.c says */
     struct list health_calls; /* of struct health_call */
@@ -129,19 +164,22 @@ struct rpc {
 
     struct peer peers[RPC_PEERS_MAX];
     uint32_t peers_count;
-    struct list links_dirty;
-    struct list links_unread; /* no receive is posted; oldest first */
-    struct list links_unsure; /* what was sent last may not have left; oldest first */
-    struct blob *shared_blob; /* owned reference: the last one sent to a peer ... */
-    grpc_slice shared_slice;  /* ... and gRPC's copy of it */
     struct logged_refusal refusals[REPLICA_MEMBERS_MAX]; /* the oldest is replaced */
-
-    struct buffer joined; /* for messages that arrive in pieces */
 };
+
+/* Ends the text of a refusal by a cell that is down, before the reason. */
+#define CELL_DOWN_TEXT "is down on this server: "
+
+/* cells.c: the rpc that the call is for. NULL: the call was taken over and refused. */
+struct rpc *port_route(struct port *port, grpc_call *call, const grpc_metadata_array *metadata);
+/* How many of `free_count` places a cell that has `own_count` may regard as free. */
+uint32_t port_share(const struct port *port, uint32_t own_count, uint32_t free_count);
+/* Frees the closed rpcs whose calls have ended. */
+void port_reap(struct port *port);
 
 void rpc_emit(struct rpc *rpc, struct replica_event *event);
 void rpc_tell(struct rpc *rpc, enum rpc_note note, uint32_t peer, const char *text);
-void rpc_tell_refusal(void *rpc, const char *from, const char *who, const char *reason);
+void rpc_tell_refusal(struct rpc *rpc, const char *from, const char *who, const char *reason);
 
 /* The bytes of a message, borrowed until the next call or the buffer's end.
  * False if it is compressed, which we never asked for. */
@@ -155,8 +193,8 @@ const struct connection *rpc_connection_of(grpc_call *call);
 void rpc_queue_destroy(grpc_completion_queue *queue);
 
 /* round.c. NULL if none came within wait_ns; else the caller calls its `done`. */
-struct rpc_tag *rpc_next_completion(struct rpc *rpc, int64_t wait_ns);
-void rpc_serve_backlog(struct rpc *rpc); /* for one slice */
+struct rpc_tag *rpc_next_completion(struct port *port, int64_t wait_ns);
+void rpc_serve_backlog(struct port *port); /* for one slice */
 
 /* args.c: settings for grpc_server_create and grpc_channel_create. */
 enum { ARGS_MAX = 32 };
@@ -175,6 +213,8 @@ grpc_channel *rpc_socket_channel(int fd);
 bool rpc_self_test(char *why);
 
 /* refuse.c: takes the call over, answers it with a status and nothing else. */
+void port_refuse_call(struct port *port, grpc_call *call, grpc_status_code status,
+                      const char *text);
 void rpc_refuse_call(struct rpc *rpc, grpc_call *call, grpc_status_code status, const char *text);
 
 /* greeting.c: false, with the reason, for who says that it wants another cell. */
@@ -184,12 +224,12 @@ bool rpc_greeting_allows(const struct rpc *rpc, const grpc_metadata_array *metad
 /* stream.c: takes the call over. */
 void rpc_stream_accept(struct rpc *rpc, grpc_call *call, enum replica_stream_kind kind,
                        const struct connection *from);
-void rpc_streams_flush(struct rpc *rpc); /* for one slice */
-void rpc_streams_receive(struct rpc *rpc);
+void rpc_streams_flush(struct port *port); /* for one slice */
+void rpc_streams_receive(struct port *port);
 /* False if there was nothing to tell. */
-bool rpc_streams_tell_lagging(struct rpc *rpc);
-void rpc_streams_end_lingering(struct rpc *rpc, int64_t now_ns);
-int64_t rpc_streams_wake_at_ns(const struct rpc *rpc);
+bool rpc_streams_tell_lagging(struct port *port);
+void rpc_streams_end_lingering(struct port *port, int64_t now_ns);
+int64_t rpc_streams_wake_at_ns(const struct port *port);
 void rpc_streams_stop(struct rpc *rpc, const char *text);
 
 /* health.c: takes the call over. */
@@ -202,8 +242,10 @@ void rpc_link_accept(struct rpc *rpc, grpc_call *call, const grpc_metadata_array
 /* True if an event was emitted. */
 bool rpc_links_serve_due(struct rpc *rpc, int64_t now_ns);
 int64_t rpc_links_wake_at_ns(const struct rpc *rpc);
-void rpc_links_flush(struct rpc *rpc);
-void rpc_links_hurry_due(struct rpc *rpc, int64_t now_ns);
+/* When rpc_links_hurry_due has something to do: NEVER_NS for nothing. */
+int64_t link_wake_at_ns(const struct port *port);
+void rpc_links_flush(struct port *port);
+void rpc_links_hurry_due(struct port *port, int64_t now_ns);
 void rpc_links_stop(struct rpc *rpc);
 
 #endif

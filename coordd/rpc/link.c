@@ -74,7 +74,7 @@ static void link_receive_later(struct link *l, bool answered)
         return;
     }
     l->read_at_ns = rpc_now_ns() + ms_to_ns(LINK_UNREAD_MS);
-    list_append(&l->rpc->links_unread, &l->unread);
+    list_append(&l->rpc->port->links_unread, &l->unread);
 }
 
 static void link_drop_queue(struct link *l)
@@ -137,7 +137,7 @@ static bool link_may_buffer(struct link *l)
     }
     if (list_empty(&l->unsure)) {
         l->hurry_at_ns = now_ns + ms_to_ns(LINK_HURRY_MS);
-        list_append(&l->rpc->links_unsure, &l->unsure);
+        list_append(&l->rpc->port->links_unsure, &l->unsure);
     }
     return true;
 }
@@ -172,7 +172,7 @@ static void link_write(struct link *l)
 static void link_make_dirty(struct link *l)
 {
     if (list_empty(&l->dirty))
-        list_append(&l->rpc->links_dirty, &l->dirty);
+        list_append(&l->rpc->port->links_dirty, &l->dirty);
 }
 
 static void link_on_written(struct rpc_tag *tag, bool ok)
@@ -207,6 +207,7 @@ static void link_on_message(struct rpc_tag *tag, bool ok)
             .peer = l->peer->id,
             .bytes = bytes,
         };
+        l->rpc->counters.peer_bytes_in += bytes.length;
         rpc_emit(l->rpc, &event);
     }
     grpc_byte_buffer_destroy(message);
@@ -263,10 +264,10 @@ void link_send(struct link *l, grpc_slice bytes)
     }
 }
 
-void rpc_links_hurry_due(struct rpc *rpc, int64_t now_ns)
+void rpc_links_hurry_due(struct port *port, int64_t now_ns)
 {
     struct list *first;
-    while ((first = list_first(&rpc->links_unread)) != NULL) {
+    while ((first = list_first(&port->links_unread)) != NULL) {
         struct link *l = container_of(first, struct link, unread);
         if (l->read_at_ns > now_ns)
             break;
@@ -274,7 +275,7 @@ void rpc_links_hurry_due(struct rpc *rpc, int64_t now_ns)
         l->answers = false;
         link_receive(l);
     }
-    while ((first = list_first(&rpc->links_unsure)) != NULL) {
+    while ((first = list_first(&port->links_unsure)) != NULL) {
         struct link *l = container_of(first, struct link, unsure);
         if (l->hurry_at_ns > now_ns)
             break;
@@ -286,11 +287,11 @@ void rpc_links_hurry_due(struct rpc *rpc, int64_t now_ns)
     }
 }
 
-int64_t link_wake_at_ns(const struct rpc *rpc)
+int64_t link_wake_at_ns(const struct port *port)
 {
     int64_t at_ns = NEVER_NS;
-    struct list *unread = list_first(&rpc->links_unread);
-    struct list *unsure = list_first(&rpc->links_unsure);
+    struct list *unread = list_first(&port->links_unread);
+    struct list *unsure = list_first(&port->links_unsure);
     if (unread != NULL)
         at_ns = container_of(unread, struct link, unread)->read_at_ns;
     if (unsure != NULL)
@@ -298,16 +299,16 @@ int64_t link_wake_at_ns(const struct rpc *rpc)
     return at_ns;
 }
 
-void rpc_links_flush(struct rpc *rpc)
+void rpc_links_flush(struct port *port)
 {
     struct list *first;
-    while ((first = list_first(&rpc->links_dirty)) != NULL) {
+    while ((first = list_first(&port->links_dirty)) != NULL) {
         list_remove(first);
         link_write(container_of(first, struct link, dirty));
     }
     /* An idle replica does not keep the last batch twice. */
-    blob_unref(rpc->shared_blob);
-    rpc->shared_blob = NULL;
-    grpc_slice_unref(rpc->shared_slice);
-    rpc->shared_slice = grpc_empty_slice();
+    blob_unref(port->shared_blob);
+    port->shared_blob = NULL;
+    grpc_slice_unref(port->shared_slice);
+    port->shared_slice = grpc_empty_slice();
 }

@@ -28,16 +28,16 @@ struct link {
     grpc_slice *queue; /* owned ring of messages to send */
     uint32_t queue_first, queue_count, queue_capacity;
     uint64_t queue_bytes;
-    struct list dirty; /* in rpc->links_dirty, or alone */
+    struct list dirty; /* in port->links_dirty, or alone */
 
     /* What link.c does to spare window updates. */
     bool answers;        /* something was sent since a receive waited in vain */
     bool buffered;       /* what was written last has not left */
     int64_t written_ns;  /* when it was handed to core */
     uint64_t room_bytes; /* that the peer may have left of what core once announced */
-    struct list unread;  /* in rpc->links_unread, or alone */
+    struct list unread;  /* in port->links_unread, or alone */
     int64_t read_at_ns;  /* while it is there: when a receive must be posted */
-    struct list unsure;  /* in rpc->links_unsure, or alone */
+    struct list unsure;  /* in port->links_unsure, or alone */
     int64_t hurry_at_ns; /* while it is there: when something must leave for certain */
 };
 
@@ -51,8 +51,6 @@ void link_stands(struct link *l);
 void link_break(struct link *l);
 /* Takes the slice over. At RPC_LINK_QUEUE_BYTES_MAX the link is broken instead. */
 void link_send(struct link *l, grpc_slice bytes);
-/* When rpc_links_hurry_due has something to do: NEVER_NS for nothing. */
-int64_t link_wake_at_ns(const struct rpc *rpc);
 
 /* peers.c */
 struct peer *peer_find(struct rpc *rpc, uint32_t id);

@@ -161,7 +161,7 @@ static bool authenticate_call(struct rpc *rpc, grpc_call *call, const grpc_metad
 {
     char why[RPC_LINK_NOTE_BYTES];
     uint32_t seat = greeting_seat(metadata);
-    if (admission_allows_link(&rpc->admission, from, seat, why, sizeof why) &&
+    if (admission_allows_link(&rpc->port->admission, from, seat, why, sizeof why) &&
         has_listed_seat(rpc, greeting_member(metadata), seat, why, sizeof why))
         return true;
     if (is_new_refusal(rpc, why))
@@ -242,7 +242,7 @@ bool rpc_links_serve_due(struct rpc *rpc, int64_t now_ns)
 
 int64_t rpc_links_wake_at_ns(const struct rpc *rpc)
 {
-    int64_t at_ns = link_wake_at_ns(rpc);
+    int64_t at_ns = NEVER_NS;
     for (uint32_t i = 0; i < rpc->peers_count; i++)
         at_ns = ns_min(at_ns, rpc->peers[i].due_ns);
     return at_ns;
@@ -256,13 +256,15 @@ void rpc_send_peer(struct rpc *rpc, uint32_t peer, struct blob *bytes)
         return;
     /* Core may drop its copy from a thread of its own, and a blob's references
      * belong to one thread: hence one copy, shared by core's own count. */
-    if (rpc->shared_blob != bytes) {
-        blob_unref(rpc->shared_blob);
-        grpc_slice_unref(rpc->shared_slice);
-        rpc->shared_blob = blob_ref(bytes);
-        rpc->shared_slice = grpc_slice_from_copied_buffer((const char *)bytes->data, bytes->length);
+    if (rpc->port->shared_blob != bytes) {
+        blob_unref(rpc->port->shared_blob);
+        grpc_slice_unref(rpc->port->shared_slice);
+        rpc->port->shared_blob = blob_ref(bytes);
+        rpc->port->shared_slice =
+            grpc_slice_from_copied_buffer((const char *)bytes->data, bytes->length);
     }
-    link_send(l, grpc_slice_ref(rpc->shared_slice));
+    rpc->counters.peer_bytes_out += bytes->length;
+    link_send(l, grpc_slice_ref(rpc->port->shared_slice));
 }
 
 void rpc_links_stop(struct rpc *rpc)

@@ -8,8 +8,8 @@
 
 struct refusal {
     struct rpc_tag tag;
-    struct rpc *rpc; /* borrowed */
-    grpc_call *call; /* owned */
+    struct port *port; /* borrowed */
+    grpc_call *call;   /* owned */
     int cancelled;
 };
 
@@ -17,18 +17,18 @@ static void refusal_done(struct rpc_tag *tag, bool ok)
 {
     (void)ok; /* the caller may be gone already: all the same to us */
     struct refusal *r = container_of(tag, struct refusal, tag);
-    r->rpc->calls_out--;
+    r->port->refusals_out--;
     grpc_call_unref(r->call);
     free(r);
 }
 
-void rpc_refuse_call(struct rpc *rpc, grpc_call *call, grpc_status_code status, const char *text)
+void port_refuse_call(struct port *port, grpc_call *call, grpc_status_code status, const char *text)
 {
     struct refusal *r = check_calloc(1, sizeof *r);
     r->tag = (struct rpc_tag){.done = refusal_done, .of_client = true};
-    r->rpc = rpc;
+    r->port = port;
     r->call = call;
-    rpc->calls_out++;
+    port->refusals_out++;
 
     grpc_slice details = grpc_slice_from_copied_string(text);
     grpc_op ops[3] = {
@@ -41,4 +41,9 @@ void rpc_refuse_call(struct rpc *rpc, grpc_call *call, grpc_status_code status, 
     ops[2].data.recv_close_on_server.cancelled = &r->cancelled;
     rpc_start_batch(call, ops, 3, &r->tag);
     grpc_slice_unref(details);
+}
+
+void rpc_refuse_call(struct rpc *rpc, grpc_call *call, grpc_status_code status, const char *text)
+{
+    port_refuse_call(rpc->port, call, status, text);
 }

@@ -4,7 +4,10 @@
  * If RPC_SLICE_MS pass without a look at the members' sockets, it empties gRPC's queue instead:
  * members' completions are served, and clients' wait in the backlog. A round serves the backlog
  * for one slice and writes to streams for another. No client's socket is read until both are
- * done, so the backlog holds at most three completions for each stream. */
+ * done, so the backlog holds at most three completions for each stream.
+ *
+ * All cells of the port share these slices, and their clients are served in the order of arrival.
+ */
 #include "coordd/rpc/internal.h"
 #include "libcoord/base/avl.h"
 #include "libcoord/base/units.h"
@@ -16,10 +19,10 @@ static gpr_timespec from_now(int64_t ns)
     return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_nanos(ns, GPR_TIMESPAN));
 }
 
-struct rpc_tag *rpc_next_completion(struct rpc *rpc, int64_t wait_ns)
+struct rpc_tag *rpc_next_completion(struct port *port, int64_t wait_ns)
 {
-    intake_enter(&rpc->intake);
-    grpc_event event = grpc_completion_queue_next(rpc->queue, from_now(wait_ns), NULL);
+    intake_enter(&port->intake);
+    grpc_event event = grpc_completion_queue_next(port->queue, from_now(wait_ns), NULL);
     intake_leave();
     if (event.type != GRPC_OP_COMPLETE)
         return NULL;
@@ -28,76 +31,77 @@ struct rpc_tag *rpc_next_completion(struct rpc *rpc, int64_t wait_ns)
     return tag;
 }
 
-static void serve(struct rpc *rpc, struct rpc_tag *tag)
+static void serve(struct port *port, struct rpc_tag *tag)
 {
     tag->done(tag, tag->ok);
-    (void)rpc_streams_tell_lagging(rpc);
+    (void)rpc_streams_tell_lagging(port);
 }
 
-static bool is_behind(const struct rpc *rpc)
+static bool is_behind(const struct port *port)
 {
-    return rpc->backlog != NULL || !list_empty(&rpc->streams_dirty);
+    return port->backlog != NULL || !list_empty(&port->streams_dirty);
 }
 
 /* False if the members have waited for a slice. */
-static bool serve_in_order(struct rpc *rpc, int64_t wait_ns)
+static bool serve_in_order(struct port *port, int64_t wait_ns)
 {
     for (int i = 0; i < RPC_ROUND_EVENTS_MAX; i++) {
-        struct rpc_tag *tag = rpc_next_completion(rpc, i == 0 ? wait_ns : 0);
+        struct rpc_tag *tag = rpc_next_completion(port, i == 0 ? wait_ns : 0);
         int64_t now_ns = rpc_now_ns();
         if (i == 0 && wait_ns > 0)
-            rpc->woke_ns = now_ns;
+            port->woke_ns = now_ns;
         if (tag == NULL) {
-            rpc->emptied_ns = now_ns;
+            port->emptied_ns = now_ns;
             break;
         }
-        serve(rpc, tag);
-        if (now_ns - ns_max(rpc->emptied_ns, rpc->intake.polled_ns) > ms_to_ns(RPC_SLICE_MS))
+        serve(port, tag);
+        if (now_ns - ns_max(port->emptied_ns, port->intake.polled_ns) > ms_to_ns(RPC_SLICE_MS))
             return false;
-        if (now_ns - rpc->woke_ns > ms_to_ns(RPC_SLICE_MS))
+        if (now_ns - port->woke_ns > ms_to_ns(RPC_SLICE_MS))
             break;
     }
     return true;
 }
 
-static void postpone(struct rpc *rpc, struct rpc_tag *tag)
+static void postpone(struct port *port, struct rpc_tag *tag)
 {
     tag->next = NULL;
-    *(rpc->backlog == NULL ? &rpc->backlog : &rpc->backlog_last->next) = tag;
-    rpc->backlog_last = tag;
+    *(port->backlog == NULL ? &port->backlog : &port->backlog_last->next) = tag;
+    port->backlog_last = tag;
 }
 
 /* gRPC handles one socket in each call, and a socket may bring no completion. So one call without
  * a completion does not show that all members were read. */
-static void serve_members(struct rpc *rpc)
+static void serve_members(struct port *port)
 {
-    rpc->intake.members_only = true;
-    rpc_links_hurry_due(rpc, NEVER_NS);
-    for (int served = 0, idle = 0;
-         served < RPC_ROUND_EVENTS_MAX && idle < 2 * INTAKE_SOCKETS_MAX;) {
-        struct rpc_tag *tag = rpc_next_completion(rpc, 0);
+    port->intake.members_only = true;
+    rpc_links_hurry_due(port, NEVER_NS);
+    uint32_t served_max = RPC_ROUND_EVENTS_MAX * port->cells_count;
+    uint32_t idle_max = 2 * INTAKE_SOCKETS_MAX + REPLICA_MEMBERS_MAX * (port->cells_count - 1);
+    for (uint32_t served = 0, idle = 0; served < served_max && idle < idle_max;) {
+        struct rpc_tag *tag = rpc_next_completion(port, 0);
         if (tag == NULL) {
             idle++;
         } else if (tag->of_client) {
-            postpone(rpc, tag);
+            postpone(port, tag);
         } else {
-            serve(rpc, tag);
-            rpc_links_flush(rpc);
-            rpc_links_hurry_due(rpc, NEVER_NS); /* else the link's next message waits a round */
+            serve(port, tag);
+            rpc_links_flush(port);
+            rpc_links_hurry_due(port, NEVER_NS); /* else the link's next message waits a round */
             served++;
         }
     }
-    rpc->intake.members_only = false;
-    rpc->emptied_ns = rpc_now_ns();
+    port->intake.members_only = false;
+    port->emptied_ns = rpc_now_ns();
 }
 
-void rpc_serve_backlog(struct rpc *rpc)
+void rpc_serve_backlog(struct port *port)
 {
     int64_t until_ns = rpc_now_ns() + ms_to_ns(RPC_SLICE_MS);
-    while (rpc->backlog != NULL) {
-        struct rpc_tag *tag = rpc->backlog;
-        rpc->backlog = tag->next;
-        serve(rpc, tag);
+    while (port->backlog != NULL) {
+        struct rpc_tag *tag = port->backlog;
+        port->backlog = tag->next;
+        serve(port, tag);
         if (rpc_now_ns() > until_ns)
             break;
     }
@@ -105,56 +109,72 @@ void rpc_serve_backlog(struct rpc *rpc)
 
 void rpc_flush_peers(struct rpc *rpc)
 {
-    rpc_links_flush(rpc);
+    rpc_links_flush(rpc->port);
 }
 
-void rpc_flush(struct rpc *rpc)
+void port_flush(struct port *port)
 {
-    rpc_links_flush(rpc); /* peers first: their disks are what clients wait for */
-    rpc_streams_flush(rpc);
-    rpc_streams_receive(rpc);
+    rpc_links_flush(port); /* peers first: their disks are what clients wait for */
+    rpc_streams_flush(port);
+    rpc_streams_receive(port);
 }
 
-static void tell_shortage(struct rpc *rpc)
+static void tell_shortage(struct port *port)
 {
-    if (atomic_load_explicit(&rpc->files_short, memory_order_relaxed) &&
-        atomic_exchange(&rpc->files_short, false))
-        rpc_tell(rpc, RPC_NOTE_FILES_SHORT, 0,
-                 "too few file descriptors are free: new connections are refused until some are "
-                 "closed; raise the limit with `ulimit -n` or LimitNOFILE");
+    if (atomic_load_explicit(&port->files_short, memory_order_relaxed) &&
+        atomic_exchange(&port->files_short, false) && port->take_warning != NULL)
+        port->take_warning(
+            port->context,
+            "too few file descriptors are free: new connections are refused until some are "
+            "closed; raise the limit with `ulimit -n` or LimitNOFILE");
 }
 
-void rpc_poll(struct rpc *rpc, int64_t deadline_ns)
+/* True if an event was emitted. Lowers *until_ns to the next time at which a link needs a round. */
+static bool serve_due_links(struct port *port, int64_t now_ns, int64_t *until_ns)
 {
-    int64_t now_ns = rpc->woke_ns = rpc_now_ns();
-    tell_shortage(rpc);
-    bool told = rpc_links_serve_due(rpc, now_ns);
-    rpc_streams_end_lingering(rpc, now_ns);
+    bool told = false;
+    for (uint32_t i = 0; i < port->cells_count; i++) {
+        struct rpc *rpc = port->cells[i].rpc;
+        if (rpc == NULL)
+            continue;
+        told |= rpc_links_serve_due(rpc, now_ns);
+        *until_ns = ns_min(*until_ns, rpc_links_wake_at_ns(rpc));
+    }
+    return told;
+}
+
+void port_poll(struct port *port, int64_t deadline_ns)
+{
+    int64_t now_ns = port->woke_ns = rpc_now_ns();
+    tell_shortage(port);
+    port_reap(port);
+    bool told = serve_due_links(port, now_ns, &deadline_ns);
+    rpc_streams_end_lingering(port, now_ns);
     /* What was queued since the last round; the deadline is from before. */
-    told |= rpc_streams_tell_lagging(rpc);
-    rpc_flush(rpc);
-    rpc_links_hurry_due(rpc, now_ns);
-    int64_t until_ns = ns_min(deadline_ns, rpc_links_wake_at_ns(rpc));
-    until_ns = ns_min(until_ns, rpc_streams_wake_at_ns(rpc));
-    if (!is_behind(rpc) && serve_in_order(rpc, told ? 0 : until_ns - now_ns)) {
-        if (!rpc->intake.more)
-            rpc->behind_since_ns = 0;
+    told |= rpc_streams_tell_lagging(port);
+    port_flush(port);
+    rpc_links_hurry_due(port, now_ns);
+    int64_t until_ns = ns_min(deadline_ns, link_wake_at_ns(port));
+    until_ns = ns_min(until_ns, rpc_streams_wake_at_ns(port));
+    if (!is_behind(port) && serve_in_order(port, told ? 0 : until_ns - now_ns)) {
+        if (!port->intake.more)
+            port->behind_since_ns = 0;
         return;
     }
-    if (rpc->behind_since_ns == 0)
-        rpc->behind_since_ns = now_ns;
-    serve_members(rpc);
-    rpc_serve_backlog(rpc);
+    if (port->behind_since_ns == 0)
+        port->behind_since_ns = now_ns;
+    serve_members(port);
+    rpc_serve_backlog(port);
 }
 
-int64_t rpc_woke_ns(const struct rpc *rpc)
+int64_t port_woke_ns(const struct port *port)
 {
-    return rpc->woke_ns;
+    return port->woke_ns;
 }
 
-int64_t rpc_unread_ns(const struct rpc *rpc, int64_t now_ns)
+int64_t port_unread_ns(const struct port *port, int64_t now_ns)
 {
-    if (rpc->behind_since_ns == 0)
+    if (port->behind_since_ns == 0)
         return 0;
-    return ns_min(now_ns - rpc->behind_since_ns, ms_to_ns(RPC_UNREAD_MS_MAX));
+    return ns_min(now_ns - port->behind_since_ns, ms_to_ns(RPC_UNREAD_MS_MAX));
 }

@@ -1,19 +1,17 @@
-/* rpc.h - the network of one replica: gRPC's C core behind a few calls that
+/* rpc.h - the network of one replica: its share of the port (port.h), behind a few calls that
  * move bytes. Nothing here knows what a message means.
  *
  * Clients' streams and links between replicas become replica_events, handed to
  * the callback given at rpc_new; what the replica wants sent is queued here.
  *
- * - One thread uses an rpc: the one that calls rpc_poll. Only rpc_wake may be
- *   called from another.
- * - Nothing is written to a socket before rpc_flush (or the next rpc_poll): all
+ * - Nothing is written to a socket before port_flush (or the next port_poll): all
  *   that a round of events made for one stream leaves as one message. That works
  *   because serialized messages of one type merge by being joined; links carry
  *   one message for each envelope.
  * - A call handed to the callback may call every rpc_send_* and rpc_close_*;
  *   no callback is ever made from inside those.
  * - STREAM_LAGS comes right after the callback whose sending was too much, or at
- *   the begin of the next rpc_poll if it was sent outside of one.
+ *   the begin of the next port_poll if it was sent outside of one.
  * - Messages to one stream or over one link arrive in order or the stream ends.
  *
  * May include: coordd/replica (the contract's structs), proto, libcoord/base, gRPC. */
@@ -22,9 +20,7 @@
 
 #include "coordd/contract/effects.h"
 #include "coordd/contract/member.h"
-#include "coordd/net/net.h"
-#include "coordd/net/tls.h"
-#include "libcoord/base/err.h"
+#include "coordd/rpc/port.h"
 
 enum {
     /* A message from a client; a larger one ends its stream with RESOURCE_EXHAUSTED. */
@@ -32,7 +28,8 @@ enum {
     /* A message between replicas; a larger one breaks the link. */
     RPC_PEER_MESSAGE_BYTES_MAX = 8 * 1024 * 1024,
     /* Clients' streams at one time, one for each session and one for each connection's
-     * KeepAlives; one more is refused with RESOURCE_EXHAUSTED. */
+     * KeepAlives; one more is refused with RESOURCE_EXHAUSTED. All cells share this bound and the
+     * next, and each of several gets one more only while it has fewer than are free. */
     RPC_STREAMS_MAX = 131072,
     /* Calls of grpc.health.v1.Health at one time; one more is refused likewise. */
     RPC_HEALTH_CALLS_MAX = 1024,
@@ -56,7 +53,7 @@ enum {
     /* A round spends about this long on each kind of work for clients: serving their input, and
      * writing to their streams. The next round goes on with the rest. */
     RPC_SLICE_MS = 5,
-    RPC_UNREAD_MS_MAX = 3000, /* see rpc_unread_ns */
+    RPC_UNREAD_MS_MAX = 3000, /* see port_unread_ns */
 };
 
 enum rpc_note {
@@ -64,7 +61,6 @@ enum rpc_note {
     RPC_NOTE_LINK_REFUSED,  /* we refused somebody */
     RPC_NOTE_LINK_BROKEN,   /* a link that stood ended */
     RPC_NOTE_UNRESOLVED,    /* the lookup of a member's name failed */
-    RPC_NOTE_FILES_SHORT,   /* new connections are refused */
 };
 
 /* The event has no time yet; it and its bytes are borrowed. */
@@ -72,24 +68,13 @@ typedef void rpc_take_event(void *context, struct replica_event *event);
 /* For the log file. `peer` is a member id or 0. */
 typedef void rpc_take_note(void *context, enum rpc_note note, uint32_t peer, const char *text);
 
-/* The most connections that the principal may have; called from any thread. */
-typedef uint64_t rpc_connection_quota(void *context, const char *principal);
-
 struct rpc_options {
-    uint8_t cell[REPLICA_CELL_ID_BYTES];
     uint32_t self;
     uint64_t incarnation;
     const struct cell_config *members; /* copied */
     /* Until rpc_set_founded, refuse links with members that were initialised differently. */
     bool founding;
-    const char *cell_name;    /* borrowed until rpc_free; needed only if `founding` */
-    const char *listen;       /* host:port */
-    struct tls *tls;          /* borrowed until rpc_free; NULL: off */
-    bool local_users;         /* every user of the UNIX socket gets in although TLS is required */
-    uint32_t connections_max; /* of clients; 0: no limit */
-    rpc_connection_quota *connection_quota; /* may be NULL */
-    void *quota_context;
-    rpc_take_refusal *take_refusal; /* may be NULL */
+    rpc_take_refusal *take_refusal; /* of a link; may be NULL */
     rpc_take_event *take_event;
     rpc_take_note *take_note; /* may be NULL */
     void *context;
@@ -97,34 +82,12 @@ struct rpc_options {
 
 struct rpc;
 
-/* Listens on options->listen and, if that is reachable over loopback, on the
- * abstract UNIX socket coord-<IP address>-<port>. Links are dialled by the first
- * rpc_poll. `why` (RPC_WHY_BYTES) names what was wrong, for a person. */
-MUST_USE enum rpc_result rpc_new(const struct rpc_options *options, struct rpc **ret, char *why);
+/* Serves the cell, which has an id and no rpc. Links are dialled by the next port_poll. */
+struct rpc *rpc_new(struct port_cell *cell, const struct rpc_options *options);
 
-/* Listens as rpc_new would, and closes the sockets again. */
-MUST_USE enum rpc_result rpc_try_listen(const char *listen, char *why);
-
-/* Ends every client's stream with UNAVAILABLE and `text`, breaks the links, and
- * gives what is under way a moment to leave. No callbacks any more. Accepts NULL. */
+/* Ends every client's stream with UNAVAILABLE and `text`, and breaks the links. No callback comes
+ * any more, and new calls get the same answer. Must not be called from a callback. Accepts NULL. */
 void rpc_free(struct rpc *rpc, const char *text);
-
-/* Sends what is queued, then waits until something happened or deadline_ns
- * (CLOCK_BOOTTIME) came, and hands over what has arrived: members' messages first, and
- * clients' for one slice. Returns at once after an rpc_wake, and while work is left over. */
-void rpc_poll(struct rpc *rpc, int64_t deadline_ns);
-
-/* When the last rpc_poll began, or stopped waiting. */
-int64_t rpc_woke_ns(const struct rpc *rpc);
-
-/* For how long clients' input may have waited unread. It is at most RPC_UNREAD_MS_MAX, so that
- * sessions also expire on a server that never catches up. */
-int64_t rpc_unread_ns(const struct rpc *rpc, int64_t now_ns);
-
-/* From any thread: makes the current or the next rpc_poll return. Must not be
- * called again before a rpc_poll has returned since (one wake-up is one entry in
- * a queue). */
-void rpc_wake(struct rpc *rpc);
 
 /* The bytes are copied. A stream that is unknown or ending is ignored. The
  * answer to an Execute ends its stream. */
@@ -143,26 +106,21 @@ void rpc_set_serving(struct rpc *rpc, bool serving);
 void rpc_set_leading(struct rpc *rpc, bool leading);
 
 /* Adds, drops and re-addresses links. Makes no callback, and may be called from one. If a guest
- * becomes a member its link stays, and the next rpc_poll reports LINK_UP again. */
+ * becomes a member its link stays, and the next port_poll reports LINK_UP again. */
 void rpc_set_members(struct rpc *rpc, const struct cell_config *members);
 
 /* The cell is founded: member lists are no longer compared. */
 void rpc_set_founded(struct rpc *rpc);
 
-/* Starts writing what is queued: for members and, for one slice, for clients; or only for members.
- * The second also
- * from within a callback. */
-void rpc_flush(struct rpc *rpc);
+/* Starts writing what is queued for members; also from within a callback. */
 void rpc_flush_peers(struct rpc *rpc);
 
-/* Accepted TCP connections without TLS, those of members included. */
-uint32_t rpc_plain_connections(const struct rpc *rpc);
-/* Those of a principal, for transport_status. */
-uint32_t rpc_connections_of(const void *rpc, const char *principal);
-
-/* For tests and the log file. */
-uint32_t rpc_streams_count(const struct rpc *rpc);
-const struct rpc_addresses *rpc_addresses(const struct rpc *rpc);
-uint16_t rpc_port(const struct rpc *rpc);
+struct rpc_counters {
+    uint32_t streams_count, links_count; /* open now */
+    /* Since rpc_new. */
+    uint64_t streams_opened, streams_refused;
+    uint64_t client_bytes_in, client_bytes_out, peer_bytes_in, peer_bytes_out;
+};
+struct rpc_counters rpc_counters(const struct rpc *rpc);
 
 #endif

@@ -1,4 +1,4 @@
-/* server.c - the server's life, and the call that comes in: which method is it?
+/* server.c - the port's life, and the call that comes in: which method is it?
  *
  * No method is registered with core: one that is not known here would otherwise
  * hang until its caller's deadline. One thread pulls completions; it must pull
@@ -26,25 +26,6 @@ enum {
 
 /* ---- small things for the other files ---- */
 
-void rpc_emit(struct rpc *rpc, struct replica_event *event)
-{
-    if (!rpc->stopping)
-        rpc->take_event(rpc->context, event);
-}
-
-void rpc_tell(struct rpc *rpc, enum rpc_note note, uint32_t peer, const char *text)
-{
-    if (!rpc->stopping && rpc->take_note != NULL)
-        rpc->take_note(rpc->context, note, peer, text);
-}
-
-void rpc_tell_refusal(void *rpc, const char *from, const char *who, const char *reason)
-{
-    const struct rpc *r = rpc;
-    if (r->take_refusal != NULL)
-        r->take_refusal(r->context, from, who, reason);
-}
-
 bool rpc_message_bytes(struct rpc *rpc, grpc_byte_buffer *message, struct slice *ret)
 {
     if (message->data.raw.compression != GRPC_COMPRESS_NONE)
@@ -54,9 +35,9 @@ bool rpc_message_bytes(struct rpc *rpc, grpc_byte_buffer *message, struct slice 
         return false;
     size_t length = grpc_byte_buffer_length(message);
     grpc_slice *piece = NULL;
-    if (rpc->joined.capacity > JOINED_KEPT_BYTES)
-        buffer_release(&rpc->joined);
-    buffer_clear(&rpc->joined);
+    if (rpc->port->joined.capacity > JOINED_KEPT_BYTES)
+        buffer_release(&rpc->port->joined);
+    buffer_clear(&rpc->port->joined);
     while (grpc_byte_buffer_reader_peek(&reader, &piece)) {
         /* Mostly the whole message is one piece. */
         if (GRPC_SLICE_LENGTH(*piece) == length) {
@@ -64,10 +45,10 @@ bool rpc_message_bytes(struct rpc *rpc, grpc_byte_buffer *message, struct slice 
             grpc_byte_buffer_reader_destroy(&reader);
             return true;
         }
-        buffer_put(&rpc->joined, GRPC_SLICE_START_PTR(*piece), GRPC_SLICE_LENGTH(*piece));
+        buffer_put(&rpc->port->joined, GRPC_SLICE_START_PTR(*piece), GRPC_SLICE_LENGTH(*piece));
     }
     grpc_byte_buffer_reader_destroy(&reader);
-    *ret = buffer_slice(&rpc->joined);
+    *ret = buffer_slice(&rpc->port->joined);
     return true;
 }
 
@@ -95,12 +76,12 @@ void rpc_queue_destroy(grpc_completion_queue *queue)
 
 static void accept_post(struct accept *a)
 {
-    struct rpc *rpc = a->rpc;
+    struct port *port = a->port;
     a->call = NULL;
     grpc_call_details_init(&a->details);
     grpc_metadata_array_init(&a->metadata);
-    grpc_call_error error = grpc_server_request_call(rpc->server, &a->call, &a->details,
-                                                     &a->metadata, rpc->queue, rpc->queue, &a->tag);
+    grpc_call_error error = grpc_server_request_call(
+        port->server, &a->call, &a->details, &a->metadata, port->queue, port->queue, &a->tag);
     CHECK(error == GRPC_CALL_OK);
 }
 
@@ -112,18 +93,10 @@ const struct connection *rpc_connection_of(grpc_call *call)
     return c;
 }
 
-static void accept_dispatch(struct accept *a)
+static void dispatch_method(struct accept *a, struct rpc *rpc, const struct connection *from)
 {
-    struct rpc *rpc = a->rpc;
     char why[RPC_WHY_BYTES];
-    const struct connection *from = rpc_connection_of(a->call);
-    struct slice authority =
-        slice_of(GRPC_SLICE_START_PTR(a->details.host), GRPC_SLICE_LENGTH(a->details.host));
-    if (from == NULL)
-        rpc_refuse_call(rpc, a->call, GRPC_STATUS_UNAVAILABLE, "the connection has ended");
-    else if (!admission_allows_call(&rpc->admission, from, authority))
-        rpc_refuse_call(rpc, a->call, GRPC_STATUS_UNAUTHENTICATED, ADMISSION_WANTS_TLS);
-    else if (!rpc_greeting_allows(rpc, &a->metadata, why, sizeof why))
+    if (!rpc_greeting_allows(rpc, &a->metadata, why, sizeof why))
         rpc_refuse_call(rpc, a->call, GRPC_STATUS_FAILED_PRECONDITION, why);
     else if (rpc_slice_is(a->details.method, "/coord.v1.Coord/Session"))
         rpc_stream_accept(rpc, a->call, REPLICA_STREAM_SESSION, from);
@@ -141,19 +114,36 @@ static void accept_dispatch(struct accept *a)
         rpc_health_accept(rpc, a->call, from, true);
     else
         rpc_refuse_call(rpc, a->call, GRPC_STATUS_UNIMPLEMENTED, "unknown method");
+}
+
+static void accept_dispatch(struct accept *a)
+{
+    struct port *port = a->port;
+    const struct connection *from = rpc_connection_of(a->call);
+    struct slice authority =
+        slice_of(GRPC_SLICE_START_PTR(a->details.host), GRPC_SLICE_LENGTH(a->details.host));
+    struct rpc *rpc = NULL;
+    if (from == NULL)
+        port_refuse_call(port, a->call, GRPC_STATUS_UNAVAILABLE, "the connection has ended");
+    else if (!admission_allows_call(&port->admission, from, authority))
+        port_refuse_call(port, a->call, GRPC_STATUS_UNAUTHENTICATED, ADMISSION_WANTS_TLS);
+    else
+        rpc = port_route(port, a->call, &a->metadata);
+    if (rpc != NULL)
+        dispatch_method(a, rpc, from);
     connection_release(from);
 }
 
 static void accept_done(struct rpc_tag *tag, bool ok)
 {
     struct accept *a = container_of(tag, struct accept, tag);
-    if (ok && a->rpc->stopping)
-        rpc_refuse_call(a->rpc, a->call, GRPC_STATUS_UNAVAILABLE, "the server is stopping");
+    if (ok && a->port->stopping)
+        port_refuse_call(a->port, a->call, GRPC_STATUS_UNAVAILABLE, "the server is stopping");
     else if (ok)
         accept_dispatch(a);
     grpc_call_details_destroy(&a->details);
     grpc_metadata_array_destroy(&a->metadata);
-    if (ok && !a->rpc->stopping)
+    if (ok && !a->port->stopping)
         accept_post(a);
 }
 
@@ -162,17 +152,17 @@ static void accept_done(struct rpc_tag *tag, bool ok)
 static void wake_done(struct rpc_tag *tag, bool ok)
 {
     (void)ok;
-    struct rpc *rpc = container_of(tag, struct rpc, wake_tag);
-    atomic_store(&rpc->wake_posted, false);
+    struct port *port = container_of(tag, struct port, wake_tag);
+    atomic_store(&port->wake_posted, false);
 }
 
 /* Core has no public alarm. A batch without operations completes at once and
  * wakes whoever waits on the queue; any call will do, and one on a channel that
  * never connects costs nothing else. */
-void rpc_wake(struct rpc *rpc)
+void port_wake(struct port *port)
 {
-    if (!atomic_exchange(&rpc->wake_posted, true))
-        rpc_start_batch(rpc->wake_call, NULL, 0, &rpc->wake_tag);
+    if (!atomic_exchange(&port->wake_posted, true))
+        rpc_start_batch(port->wake_call, NULL, 0, &port->wake_tag);
 }
 
 /* ---- beginning ---- */
@@ -180,103 +170,105 @@ void rpc_wake(struct rpc *rpc)
 /* From the door's thread, as the next one. */
 static void take_connection(void *context, int fd)
 {
-    struct rpc *rpc = context;
-    grpc_server_add_channel_from_fd(rpc->server, fd, rpc->insecure);
+    struct port *port = context;
+    grpc_server_add_channel_from_fd(port->server, fd, port->insecure);
 }
 
 static void note_shortage(void *context)
 {
-    struct rpc *rpc = context;
-    atomic_store(&rpc->files_short, true);
-    rpc_wake(rpc);
+    struct port *port = context;
+    atomic_store(&port->files_short, true);
+    port_wake(port);
 }
 
-static enum rpc_result begin(struct rpc *rpc, struct listeners *listeners, char *why)
+static void note_refusal(void *context, const char *from, const char *who, const char *reason)
+{
+    const struct port *port = context;
+    if (port->take_refusal != NULL)
+        port->take_refusal(port->context, from, who, reason);
+}
+
+static enum rpc_result begin(struct port *port, struct listeners *listeners, char *why)
 {
     const struct door_calls calls = {.pass = take_connection,
                                      .is_short = note_shortage,
-                                     .refused = rpc_tell_refusal,
-                                     .admission = rpc->admission};
-    grpc_server_start(rpc->server);
+                                     .refused = note_refusal,
+                                     .admission = port->admission};
+    grpc_server_start(port->server);
     /* Shows intake.c where gRPC polls, before there is any socket. */
-    CHECK(rpc_next_completion(rpc, 0) == NULL);
+    CHECK(rpc_next_completion(port, 0) == NULL);
     for (int i = 0; i < RPC_ACCEPTS_POSTED; i++) {
-        rpc->accepts[i].tag = (struct rpc_tag){.done = accept_done, .of_client = true};
-        rpc->accepts[i].rpc = rpc;
-        accept_post(&rpc->accepts[i]);
+        port->accepts[i].tag = (struct rpc_tag){.done = accept_done, .of_client = true};
+        port->accepts[i].port = port;
+        accept_post(&port->accepts[i]);
     }
-    rpc->port = listeners->port;
-    rpc->addresses = listeners->addresses;
-    rpc->door = door_open(listeners, &calls, rpc);
-    if (rpc->door != NULL)
+    port->number = listeners->port;
+    port->addresses = listeners->addresses;
+    port->door = door_open(listeners, &calls, port);
+    if (port->door != NULL)
         return RPC_OK;
     listeners_close(listeners);
     (void)snprintf(why, RPC_WHY_BYTES, "cannot create a thread or a file descriptor");
     return RPC_ADDRESS_FAILED;
 }
 
-static void open_wake_call(struct rpc *rpc)
+static void open_wake_call(struct port *port)
 {
-    rpc->wake_tag.done = wake_done;
-    rpc->lame = grpc_lame_client_channel_create("wake", GRPC_STATUS_UNAVAILABLE, "wake");
-    rpc->wake_call = grpc_channel_create_call(rpc->lame, NULL, GRPC_PROPAGATE_DEFAULTS, rpc->queue,
-                                              grpc_slice_from_static_string("/wake"), NULL,
-                                              gpr_inf_future(GPR_CLOCK_REALTIME), NULL);
+    port->wake_tag.done = wake_done;
+    port->lame = grpc_lame_client_channel_create("wake", GRPC_STATUS_UNAVAILABLE, "wake");
+    port->wake_call = grpc_channel_create_call(port->lame, NULL, GRPC_PROPAGATE_DEFAULTS,
+                                               port->queue, grpc_slice_from_static_string("/wake"),
+                                               NULL, gpr_inf_future(GPR_CLOCK_REALTIME), NULL);
 }
 
-enum rpc_result rpc_new(const struct rpc_options *options, struct rpc **ret, char *why)
+enum rpc_result port_new(const struct port_options *options, struct port **ret, char *why)
 {
     grpc_init();
     if (!rpc_self_test(why))
         return RPC_GRPC_UNFIT;
-    struct rpc *rpc = check_calloc(1, sizeof *rpc);
-    memcpy(rpc->cell, options->cell, sizeof rpc->cell);
-    rpc->self = options->self;
-    rpc->incarnation = options->incarnation;
-    rpc->founding = options->founding;
-    rpc->cell_name = options->cell_name;
-    rpc->take_event = options->take_event;
-    rpc->take_note = options->take_note;
-    rpc->take_refusal = options->take_refusal;
-    rpc->admission = (struct admission){.tls = options->tls,
-                                        .self = cell_seat(options->members, options->self),
-                                        .local_users = options->local_users,
-                                        .connections_max = options->connections_max,
-                                        .quota = options->connection_quota,
-                                        .quota_context = options->quota_context,
-                                        .counts = &rpc->counts};
-    rpc->context = options->context;
-    rpc->shared_slice = grpc_empty_slice();
-    list_init(&rpc->streams_dirty);
-    list_init(&rpc->streams_lagging);
-    list_init(&rpc->streams_unread);
-    list_init(&rpc->streams_linger);
-    list_init(&rpc->health_calls);
-    list_init(&rpc->links_dirty);
-    list_init(&rpc->links_unread);
-    list_init(&rpc->links_unsure);
+    struct port *port = check_calloc(1, sizeof *port);
+    port->take_warning = options->take_warning;
+    port->take_refusal = options->take_refusal;
+    port->admission =
+        (struct admission){.tls = options->tls,
+                           .self = options->self,
+                           .local_users = options->local_users,
+                           .connections_max = options->connections_max,
+                           .quota = options->connection_quota,
+                           .quota_context = options->context,
+                           .further_cells = options->cells_count > 1 ? options->cells_count - 1 : 0,
+                           .counts = &port->counts};
+    port->context = options->context;
+    port->shared_slice = grpc_empty_slice();
+    list_init(&port->streams_dirty);
+    list_init(&port->streams_lagging);
+    list_init(&port->streams_unread);
+    list_init(&port->streams_linger);
+    list_init(&port->closed);
+    list_init(&port->links_dirty);
+    list_init(&port->links_unread);
+    list_init(&port->links_unsure);
 
     struct args args;
     rpc_args_server(&args);
-    rpc->queue = grpc_completion_queue_create_for_next(NULL);
-    rpc->server = grpc_server_create(&args.args, NULL);
-    grpc_server_register_completion_queue(rpc->server, rpc->queue, NULL);
-    open_wake_call(rpc);
-    rpc->insecure = grpc_insecure_server_credentials_create();
+    port->queue = grpc_completion_queue_create_for_next(NULL);
+    port->server = grpc_server_create(&args.args, NULL);
+    grpc_server_register_completion_queue(port->server, port->queue, NULL);
+    open_wake_call(port);
+    port->insecure = grpc_insecure_server_credentials_create();
     struct listeners listeners = {.count = 0};
-    rpc_set_members(rpc, options->members);
     enum rpc_result result = listeners_open(options->listen, &listeners, why);
     if (result == RPC_OK)
-        result = begin(rpc, &listeners, why);
+        result = begin(port, &listeners, why);
     if (result != RPC_OK) {
-        rpc_free(rpc, "");
+        port_free(port);
         return result;
     }
-    *ret = rpc;
+    *ret = port;
     return RPC_OK;
 }
 
-enum rpc_result rpc_try_listen(const char *listen, char *why)
+enum rpc_result port_try_listen(const char *listen, char *why)
 {
     struct listeners listeners = {.count = 0};
     enum rpc_result result = listeners_open(listen, &listeners, why);
@@ -290,72 +282,81 @@ enum rpc_result rpc_try_listen(const char *listen, char *why)
 static void server_down(struct rpc_tag *tag, bool ok)
 {
     (void)ok;
-    container_of(tag, struct rpc, down_tag)->server_down = true;
+    container_of(tag, struct port, down_tag)->server_down = true;
 }
 
-static void drain(struct rpc *rpc, int64_t until_ns)
+static bool is_drained(struct port *port)
 {
-    while (!(rpc->server_down && rpc->calls_out == 0) && rpc_now_ns() < until_ns) {
-        rpc_serve_backlog(rpc);
-        rpc_flush(rpc);
-        if (rpc->backlog != NULL || (rpc->server_down && rpc->calls_out == 0))
+    port_reap(port);
+    return port->server_down && port->refusals_out == 0 && list_empty(&port->closed);
+}
+
+static void drain(struct port *port, int64_t until_ns)
+{
+    while (!is_drained(port) && rpc_now_ns() < until_ns) {
+        rpc_serve_backlog(port);
+        port_flush(port);
+        if (port->backlog != NULL || is_drained(port))
             continue;
-        bool written = list_empty(&rpc->streams_dirty);
-        struct rpc_tag *tag = rpc_next_completion(rpc, written ? until_ns - rpc_now_ns() : 0);
+        bool written = list_empty(&port->streams_dirty);
+        struct rpc_tag *tag = rpc_next_completion(port, written ? until_ns - rpc_now_ns() : 0);
         if (tag != NULL)
             tag->done(tag, tag->ok);
     }
 }
 
-void rpc_free(struct rpc *rpc, const char *text)
+void port_stop(struct port *port)
 {
-    if (rpc == NULL)
+    if (port == NULL || port->stopping)
         return;
     int64_t now_ns = rpc_now_ns();
-    rpc->stopping = true;
-    door_close(rpc->door);
-    rpc->down_tag.done = server_down;
-    grpc_server_shutdown_and_notify(rpc->server, rpc->queue, &rpc->down_tag);
-    rpc_links_stop(rpc);
-    rpc_streams_stop(rpc, text);
-    rpc_health_stop(rpc, text);
-    drain(rpc, now_ns + ms_to_ns(SHUTDOWN_POLITE_MS));
-    grpc_server_cancel_all_calls(rpc->server);
-    drain(rpc, now_ns + ms_to_ns(SHUTDOWN_TOTAL_MS));
-    CHECK(rpc->server_down && rpc->calls_out == 0);
+    for (uint32_t i = 0; i < port->cells_count; i++)
+        CHECK(port->cells[i].rpc == NULL);
+    port->stopping = true;
+    door_close(port->door);
+    port->down_tag.done = server_down;
+    grpc_server_shutdown_and_notify(port->server, port->queue, &port->down_tag);
+    drain(port, now_ns + ms_to_ns(SHUTDOWN_POLITE_MS));
+    grpc_server_cancel_all_calls(port->server);
+    drain(port, now_ns + ms_to_ns(SHUTDOWN_TOTAL_MS));
+    CHECK(is_drained(port));
+}
 
-    grpc_call_unref(rpc->wake_call);
-    grpc_channel_destroy(rpc->lame);
-    grpc_server_destroy(rpc->server);
-    grpc_server_credentials_release(rpc->insecure);
-    rpc_queue_destroy(rpc->queue);
-    blob_unref(rpc->shared_blob);
-    grpc_slice_unref(rpc->shared_slice);
-    buffer_release(&rpc->joined);
-    for (uint32_t i = 0; i < rpc->peers_count; i++)
-        resolver_free(rpc->peers[i].resolver);
-    connections_detach(&rpc->counts);
-    free(rpc->streams);
-    free(rpc);
+void port_free(struct port *port)
+{
+    if (port == NULL)
+        return;
+    port_stop(port);
+    grpc_call_unref(port->wake_call);
+    grpc_channel_destroy(port->lame);
+    grpc_server_destroy(port->server);
+    grpc_server_credentials_release(port->insecure);
+    rpc_queue_destroy(port->queue);
+    blob_unref(port->shared_blob);
+    grpc_slice_unref(port->shared_slice);
+    buffer_release(&port->joined);
+    connections_detach(&port->counts);
+    free(port->streams);
+    free(port);
     grpc_shutdown();
 }
 
-const struct rpc_addresses *rpc_addresses(const struct rpc *rpc)
+const struct rpc_addresses *port_addresses(const struct port *port)
 {
-    return &rpc->addresses;
+    return &port->addresses;
 }
 
-uint32_t rpc_plain_connections(const struct rpc *rpc)
+uint32_t port_plain_connections(const struct port *port)
 {
-    return rpc->counts.plain;
+    return port->counts.plain;
 }
 
-uint32_t rpc_connections_of(const void *rpc, const char *principal)
+uint32_t port_connections_of(const void *port, const char *principal)
 {
-    return connections_of(&((const struct rpc *)rpc)->counts, principal);
+    return connections_of(&((const struct port *)port)->counts, principal);
 }
 
-uint16_t rpc_port(const struct rpc *rpc)
+uint16_t port_number(const struct port *port)
 {
-    return rpc->port;
+    return port->number;
 }

@@ -55,10 +55,10 @@ struct stream {
     struct buffer queue;
     size_t writing_bytes; /* of the write under way */
     bool lags;            /* until it is drained */
-    struct list lagging;  /* in rpc->streams_lagging until that is told, or alone */
-    struct list unread;   /* in rpc->streams_unread, or alone */
-    struct list dirty;    /* in rpc->streams_dirty, or alone */
-    struct list linger;   /* in rpc->streams_linger, or alone */
+    struct list lagging;  /* in port->streams_lagging until that is told, or alone */
+    struct list unread;   /* in port->streams_unread, or alone */
+    struct list dirty;    /* in port->streams_dirty, or alone */
+    struct list linger;   /* in port->streams_linger, or alone */
     int64_t linger_until_ns;
 
     bool told;     /* STREAM_OPENED */
@@ -75,38 +75,38 @@ struct stream {
 static struct stream *stream_find(const struct rpc *rpc, uint64_t id)
 {
     uint64_t place = id & ((1u << STREAM_PLACE_BITS) - 1);
-    if (place >= rpc->streams_capacity)
+    if (place >= rpc->port->streams_capacity)
         return NULL;
-    struct stream *s = rpc->streams[place];
-    return s != NULL && s->id == id ? s : NULL;
+    struct stream *s = rpc->port->streams[place];
+    return s != NULL && s->id == id && s->rpc == rpc ? s : NULL;
 }
 
 /* Finds a free place; there is one, for count < RPC_STREAMS_MAX. */
-static void stream_place(struct rpc *rpc, struct stream *s)
+static void stream_place(struct port *port, struct stream *s)
 {
-    if (rpc->streams_count == rpc->streams_capacity) {
-        uint32_t capacity = rpc->streams_capacity * 2;
+    if (port->streams_count == port->streams_capacity) {
+        uint32_t capacity = port->streams_capacity * 2;
         if (capacity < STREAMS_CAPACITY_MIN)
             capacity = STREAMS_CAPACITY_MIN;
-        rpc->streams = check_realloc(rpc->streams, capacity * sizeof(struct stream *));
-        for (uint32_t i = rpc->streams_capacity; i < capacity; i++)
-            rpc->streams[i] = NULL;
-        rpc->streams_next = rpc->streams_capacity;
-        rpc->streams_capacity = capacity;
+        port->streams = check_realloc(port->streams, capacity * sizeof(struct stream *));
+        for (uint32_t i = port->streams_capacity; i < capacity; i++)
+            port->streams[i] = NULL;
+        port->streams_next = port->streams_capacity;
+        port->streams_capacity = capacity;
     }
-    uint32_t place = rpc->streams_next;
-    while (rpc->streams[place % rpc->streams_capacity] != NULL)
+    uint32_t place = port->streams_next;
+    while (port->streams[place % port->streams_capacity] != NULL)
         place++;
-    place %= rpc->streams_capacity;
-    rpc->streams[place] = s;
-    rpc->streams_next = (place + 1) % rpc->streams_capacity;
-    rpc->streams_count++;
-    s->id = ++rpc->streams_serial << STREAM_PLACE_BITS | place;
+    place %= port->streams_capacity;
+    port->streams[place] = s;
+    port->streams_next = (place + 1) % port->streams_capacity;
+    port->streams_count++;
+    s->id = ++port->streams_serial << STREAM_PLACE_BITS | place;
 }
 
 static void stream_forget_queue(struct stream *s)
 {
-    s->rpc->queued_bytes -= s->queue.length;
+    s->rpc->port->queued_bytes -= s->queue.length;
     buffer_clear(&s->queue);
 }
 
@@ -122,8 +122,9 @@ static void stream_free_if_done(struct stream *s)
     list_remove(&s->lagging);
     list_remove(&s->unread);
     list_remove(&s->linger);
-    rpc->streams[s->id & ((1u << STREAM_PLACE_BITS) - 1)] = NULL;
-    rpc->streams_count--;
+    rpc->port->streams[s->id & ((1u << STREAM_PLACE_BITS) - 1)] = NULL;
+    rpc->port->streams_count--;
+    rpc->counters.streams_count--;
     admission_end_call(&rpc->calls_by_principal, s->from->principal, CALLS_STREAMS);
     connection_release(s->from);
     rpc->calls_out--;
@@ -159,7 +160,7 @@ static void stream_emit(struct stream *s, enum replica_event_kind kind, struct s
 static void stream_make_dirty(struct stream *s)
 {
     if (list_empty(&s->dirty))
-        list_append(&s->rpc->streams_dirty, &s->dirty);
+        list_append(&s->rpc->port->streams_dirty, &s->dirty);
 }
 
 static void stream_end(struct stream *s, enum stream_status status, const char *text)
@@ -170,7 +171,7 @@ static void stream_end(struct stream *s, enum stream_status status, const char *
     s->status = status;
     (void)snprintf(s->text, sizeof s->text, "%s", text);
     s->linger_until_ns = rpc_now_ns() + ms_to_ns(RPC_LINGER_MS);
-    list_append(&s->rpc->streams_linger, &s->linger);
+    list_append(&s->rpc->port->streams_linger, &s->linger);
     stream_make_dirty(s);
 }
 
@@ -230,7 +231,7 @@ static void stream_note_lag(struct stream *s)
     if (s->lags || s->queue.length + s->writing_bytes < STREAM_LAG_BYTES)
         return;
     s->lags = true;
-    list_append(&s->rpc->streams_lagging, &s->lagging);
+    list_append(&s->rpc->port->streams_lagging, &s->lagging);
 }
 
 static void stream_drained(struct stream *s)
@@ -242,11 +243,11 @@ static void stream_drained(struct stream *s)
 }
 
 /* A callback may make more of them, which are told in the same go. */
-bool rpc_streams_tell_lagging(struct rpc *rpc)
+bool rpc_streams_tell_lagging(struct port *port)
 {
     bool told = false;
     struct list *first;
-    while ((first = list_first(&rpc->streams_lagging)) != NULL) {
+    while ((first = list_first(&port->streams_lagging)) != NULL) {
         struct stream *s = container_of(first, struct stream, lagging);
         list_remove(first);
         if (s->ending || s->ended)
@@ -286,6 +287,7 @@ static void stream_take(struct stream *s)
         s->told = true;
         stream_emit(s, REPLICA_EVENT_STREAM_OPENED, slice_of(NULL, 0));
     }
+    s->rpc->counters.client_bytes_in += bytes.length;
     stream_emit(s, REPLICA_EVENT_STREAM_MESSAGE, bytes);
 }
 
@@ -299,7 +301,7 @@ static void stream_on_message(struct rpc_tag *tag, bool ok)
         grpc_byte_buffer_destroy(s->incoming);
         s->incoming = NULL;
         if (s->kind != REPLICA_STREAM_EXECUTE && !s->ending && !s->ended)
-            list_append(&s->rpc->streams_unread, &s->unread);
+            list_append(&s->rpc->port->streams_unread, &s->unread);
     } else if (s->kind == REPLICA_STREAM_EXECUTE) {
         stream_end(s, STREAM_STATUS_INVALID_ARGUMENT, "the call contained no request");
     }
@@ -322,8 +324,10 @@ static void stream_on_end(struct rpc_tag *tag, bool ok)
 void rpc_stream_accept(struct rpc *rpc, grpc_call *call, enum replica_stream_kind kind,
                        const struct connection *from)
 {
+    uint32_t free_count = RPC_STREAMS_MAX - rpc->port->streams_count;
     if (!admission_begin_call(&rpc->calls_by_principal, from, CALLS_STREAMS,
-                              RPC_STREAMS_MAX - rpc->streams_count)) {
+                              port_share(rpc->port, rpc->counters.streams_count, free_count))) {
+        rpc->counters.streams_refused++;
         rpc_refuse_call(rpc, call, GRPC_STATUS_RESOURCE_EXHAUSTED, "too many streams");
         return;
     }
@@ -339,7 +343,9 @@ void rpc_stream_accept(struct rpc *rpc, grpc_call *call, enum replica_stream_kin
     list_init(&s->lagging);
     list_init(&s->unread);
     list_init(&s->linger);
-    stream_place(rpc, s);
+    stream_place(rpc->port, s);
+    rpc->counters.streams_count++;
+    rpc->counters.streams_opened++;
     rpc->calls_out++;
 
     grpc_op op = {.op = GRPC_OP_RECV_CLOSE_ON_SERVER};
@@ -358,12 +364,12 @@ void rpc_stream_accept(struct rpc *rpc, grpc_call *call, enum replica_stream_kin
 
 static const char too_slow[] = "the client reads too slowly";
 
-static size_t longest_queue(const struct rpc *rpc)
+static size_t longest_queue(const struct port *port)
 {
     size_t longest = 0;
-    for (uint32_t i = 0; i < rpc->streams_capacity; i++) {
-        if (rpc->streams[i] != NULL && rpc->streams[i]->queue.length > longest)
-            longest = rpc->streams[i]->queue.length;
+    for (uint32_t i = 0; i < port->streams_capacity; i++) {
+        if (port->streams[i] != NULL && port->streams[i]->queue.length > longest)
+            longest = port->streams[i]->queue.length;
     }
     return longest;
 }
@@ -372,15 +378,15 @@ static size_t longest_queue(const struct rpc *rpc)
  * STREAMS_FREED_BYTES if it can, so that the next message does not search all streams again. */
 static void end_slowest(struct stream *s)
 {
-    struct rpc *rpc = s->rpc;
-    size_t longest = longest_queue(rpc), slow = longest - longest / 64;
-    uint64_t before = rpc->queued_bytes;
+    struct port *port = s->rpc->port;
+    size_t longest = longest_queue(port), slow = longest - longest / 64;
+    uint64_t before = port->queued_bytes;
     if (s->queue.length == longest)
         stream_abort(s, STREAM_STATUS_RESOURCE_EXHAUSTED, too_slow);
     for (uint32_t i = 0;
-         i < rpc->streams_capacity && before - rpc->queued_bytes < STREAMS_FREED_BYTES; i++) {
-        if (rpc->streams[i] != NULL && rpc->streams[i]->queue.length >= slow)
-            stream_abort(rpc->streams[i], STREAM_STATUS_RESOURCE_EXHAUSTED, too_slow);
+         i < port->streams_capacity && before - port->queued_bytes < STREAMS_FREED_BYTES; i++) {
+        if (port->streams[i] != NULL && port->streams[i]->queue.length >= slow)
+            stream_abort(port->streams[i], STREAM_STATUS_RESOURCE_EXHAUSTED, too_slow);
     }
 }
 
@@ -390,7 +396,7 @@ static bool stream_make_room(struct stream *s, size_t length)
 {
     if (s->queue.length + length > RPC_STREAM_QUEUE_BYTES_MAX)
         stream_abort(s, STREAM_STATUS_RESOURCE_EXHAUSTED, too_slow);
-    while (!s->ending && s->rpc->queued_bytes + length > RPC_ALL_QUEUES_BYTES_MAX)
+    while (!s->ending && s->rpc->port->queued_bytes + length > RPC_ALL_QUEUES_BYTES_MAX)
         end_slowest(s);
     return !s->ending;
 }
@@ -403,7 +409,8 @@ void rpc_send_stream(struct rpc *rpc, uint64_t stream, const struct blob *bytes)
     if (!stream_make_room(s, bytes->length))
         return;
     buffer_put(&s->queue, bytes->data, bytes->length);
-    rpc->queued_bytes += bytes->length;
+    rpc->port->queued_bytes += bytes->length;
+    rpc->counters.client_bytes_out += bytes->length;
     if (s->kind == REPLICA_STREAM_EXECUTE) {
         s->answered = true;
         stream_end(s, STREAM_STATUS_OK, "");
@@ -424,14 +431,14 @@ void rpc_close_stream(struct rpc *rpc, uint64_t stream, enum stream_status statu
     stream_end(s, status, text);
 }
 
-void rpc_streams_flush(struct rpc *rpc)
+void rpc_streams_flush(struct port *port)
 {
     int64_t until_ns = 0;
     struct list *first;
-    while ((first = list_first(&rpc->streams_dirty)) != NULL) {
+    while ((first = list_first(&port->streams_dirty)) != NULL) {
         list_remove(first);
         stream_write(container_of(first, struct stream, dirty));
-        if (list_empty(&rpc->streams_dirty))
+        if (list_empty(&port->streams_dirty))
             return;
         if (until_ns == 0)
             until_ns = rpc_now_ns() + ms_to_ns(RPC_SLICE_MS);
@@ -440,10 +447,10 @@ void rpc_streams_flush(struct rpc *rpc)
     }
 }
 
-void rpc_streams_receive(struct rpc *rpc)
+void rpc_streams_receive(struct port *port)
 {
     struct list *first;
-    while ((first = list_first(&rpc->streams_unread)) != NULL) {
+    while ((first = list_first(&port->streams_unread)) != NULL) {
         struct stream *s = container_of(first, struct stream, unread);
         list_remove(first);
         if (!s->ending && !s->ended)
@@ -451,16 +458,16 @@ void rpc_streams_receive(struct rpc *rpc)
     }
 }
 
-int64_t rpc_streams_wake_at_ns(const struct rpc *rpc)
+int64_t rpc_streams_wake_at_ns(const struct port *port)
 {
-    struct list *first = list_first(&rpc->streams_linger);
+    struct list *first = list_first(&port->streams_linger);
     return first == NULL ? NEVER_NS : container_of(first, struct stream, linger)->linger_until_ns;
 }
 
-void rpc_streams_end_lingering(struct rpc *rpc, int64_t now_ns)
+void rpc_streams_end_lingering(struct port *port, int64_t now_ns)
 {
     struct list *first;
-    while ((first = list_first(&rpc->streams_linger)) != NULL) {
+    while ((first = list_first(&port->streams_linger)) != NULL) {
         struct stream *s = container_of(first, struct stream, linger);
         if (s->linger_until_ns > now_ns || rpc_now_ns() - now_ns > ms_to_ns(RPC_SLICE_MS))
             return;
@@ -471,14 +478,10 @@ void rpc_streams_end_lingering(struct rpc *rpc, int64_t now_ns)
 
 void rpc_streams_stop(struct rpc *rpc, const char *text)
 {
-    for (uint32_t i = 0; i < rpc->streams_capacity; i++) {
-        if (rpc->streams[i] != NULL)
-            stream_end(rpc->streams[i], STREAM_STATUS_UNAVAILABLE, text);
+    struct port *port = rpc->port;
+    for (uint32_t i = 0; i < port->streams_capacity; i++) {
+        if (port->streams[i] != NULL && port->streams[i]->rpc == rpc)
+            stream_end(port->streams[i], STREAM_STATUS_UNAVAILABLE, text);
     }
-    rpc_streams_flush(rpc);
-}
-
-uint32_t rpc_streams_count(const struct rpc *rpc)
-{
-    return rpc->streams_count;
+    rpc_streams_flush(port);
 }

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "coordd/net/address.h"
 #include "coordd/os/text.h"
@@ -269,9 +270,34 @@ static enum err take_tls(const char *mode, const char *members, struct tls_confi
     return ERR_INVALID;
 }
 
+static bool is_same_file(const char *a, const char *b)
+{
+    struct stat x, y;
+    return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+}
+
+/* A directory that cannot be read is not reported here: it is the fault of that cell alone. */
+static enum err take_cell_file(struct setting *settings, size_t count, const struct serve_config *c,
+                               char *why)
+{
+    static const char *const of_process[] = {
+        "listen", "tls", "tls_dir", "tls_members", "local_users", "connections", "slow_round_ms"};
+    char path[sizeof c->dir + sizeof "/coordd.conf"];
+    struct stat about;
+    (void)snprintf(path, sizeof path, "%s/coordd.conf", c->dir);
+    if (stat(path, &about) != 0 || is_same_file(path, c->file))
+        return ERR_OK;
+    for (size_t i = 0; i < count; i++) {
+        for (size_t k = 0; k < sizeof of_process / sizeof of_process[0]; k++)
+            if (strcmp(settings[i].key, of_process[k]) == 0)
+                settings[i].value = NULL;
+    }
+    return settings_take_file(settings, count, path, why);
+}
+
 /* Reads the settings of `coordd serve`, and `more` besides. */
 static enum err parse_serve(int argc, char **argv, const struct setting *more, size_t more_count,
-                            struct serve_config *ret, char *why)
+                            bool shared, struct serve_config *ret, char *why)
 {
     struct serve_config c = {.connections = CONNECTIONS_DEFAULT, .argc = argc, .argv = argv};
     char tls[SETTING_TEXT_BYTES_MAX] = "off", tls_members[SETTING_TEXT_BYTES_MAX] = "";
@@ -325,6 +351,8 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
         if (e == ERR_OK)
             e = settings_take_arguments(settings, count, argc, argv, why);
     }
+    if (e == ERR_OK && shared)
+        e = take_cell_file(settings, count, &c, why);
     if (e != ERR_OK)
         return ERR_INVALID;
     if (c.dir[0] == '\0')
@@ -374,7 +402,12 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
 
 enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why)
 {
-    return parse_serve(argc, argv, NULL, 0, ret, why);
+    return parse_serve(argc, argv, NULL, 0, false, ret, why);
+}
+
+enum err config_serve_shared(int argc, char **argv, struct serve_config *ret, char *why)
+{
+    return parse_serve(argc, argv, NULL, 0, true, ret, why);
 }
 
 enum err config_check_address(const char *what, const char *text, bool may_be_wildcard, char *why)
@@ -442,9 +475,10 @@ enum err config_join(int argc, char **argv, struct join_config *ret, char *why)
     const struct setting more[] = {
         {.key = "address", .kind = SETTING_TEXT, .value = c.address},
         {.key = "TOKEN", .kind = SETTING_OPERAND, .value = token},
+        {.key = "no_serve", .kind = SETTING_FLAG, .value = &c.only_prepares},
         {"timeout", SETTING_DURATION, false, &timeout_ms, 100, DAY_MS},
     };
-    enum err e = parse_serve(argc, argv, more, sizeof more / sizeof more[0], &c.serve, why);
+    enum err e = parse_serve(argc, argv, more, sizeof more / sizeof more[0], false, &c.serve, why);
     if (e == ERR_OK && (c.address[0] == '\0' || token[0] == '\0'))
         e = missing(token[0] == '\0' ? "the token" : "--address", why);
     if (e == ERR_OK)

@@ -31,6 +31,7 @@ struct tls_config {
 /* 0 in a number means: the default. */
 struct serve_config {
     char dir[SETTING_TEXT_BYTES_MAX];
+    uint32_t neighbours_count;           /* the other cells of the process */
     char listen[SETTING_TEXT_BYTES_MAX]; /* empty: the member's own address */
     bool has_cell;                       /* the directory must be of this cell, if given */
     uint8_t cell[REPLICA_CELL_ID_BYTES];
@@ -67,6 +68,7 @@ struct join_config {
     struct join_token token;
     char address[SETTING_TEXT_BYTES_MAX];
     uint32_t timeout_ms;
+    bool only_prepares; /* another process is to serve the directory */
 };
 
 /* `argv` begins behind the subcommand. ERR_INVALID and `why`
@@ -75,6 +77,8 @@ MUST_USE enum err config_init(int argc, char **argv, struct init_config *ret, ch
 /* Sets only the directory and the members. */
 MUST_USE enum err config_set_addresses(int argc, char **argv, struct init_config *ret, char *why);
 MUST_USE enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why);
+/* For one of several cells: DIR/coordd.conf, if it exists, overrides the arguments. */
+MUST_USE enum err config_serve_shared(int argc, char **argv, struct serve_config *ret, char *why);
 MUST_USE enum err config_join(int argc, char **argv, struct join_config *ret, char *why);
 /* Reads the arguments and the file of a running server again. */
 MUST_USE enum err config_reread_tls_members(const struct serve_config *config,

@@ -213,6 +213,13 @@ static enum err take_line(const struct setting *settings, size_t count, const ch
                        s == NULL ? "unknown key" : "only allowed on the command line:", key);
         return ERR_INVALID;
     }
+    if (s->value == NULL) {
+        (void)snprintf(
+            why, SETTINGS_WHY_BYTES,
+            "%s:%u: %s holds for all cells of the process; give it as an option or in --config",
+            path, number, key);
+        return ERR_INVALID;
+    }
     if (!is_first(settings, s, given)) {
         (void)snprintf(why, SETTINGS_WHY_BYTES, "%s:%u: %s is given twice", path, number, key);
         return ERR_INVALID;

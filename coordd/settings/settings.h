@@ -33,7 +33,7 @@ struct setting {
     const char *key; /* with underscores */
     enum setting_kind kind;
     bool in_file; /* may stand in a file, too */
-    void *value;  /* borrowed */
+    void *value;  /* borrowed; NULL: the key is the process's, and this is the file of one cell */
     uint64_t low, high;
 };
 

@@ -11,8 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "coordd/os/pending_io.h"
 #include "coordd/storage/internal.h"
-#include "coordd/storage/pending_io.h"
 #include "coordd/storage/positions_file.h"
 #include "coordd/storage/reserve.h"
 

@@ -11,9 +11,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "coordd/os/pending_io.h"
 #include "coordd/storage/disk_vfs.h"
 #include "coordd/storage/internal.h"
-#include "coordd/storage/pending_io.h"
 
 _Static_assert(STORE_PATH_BYTES < PATH_MAX, "a path of the store fits");
 

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "coordd/storage/pending_io.h"
+#include "coordd/os/pending_io.h"
 #include "libcoord/base/check.h"
 
 enum { NAME_BYTES = 64 };

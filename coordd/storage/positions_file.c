@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "coordd/os/pending_io.h"
 #include "coordd/storage/internal.h"
-#include "coordd/storage/pending_io.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
 #include "libcoord/base/units.h"

@@ -11,9 +11,9 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "coordd/os/pending_io.h"
 #include "coordd/storage/disk_vfs.h"
 #include "coordd/storage/internal.h"
-#include "coordd/storage/pending_io.h"
 #include "libcoord/base/check.h"
 
 enum { BLOCK_BYTES = 512 }; /* of st_blocks */
@@ -134,6 +134,19 @@ static uint64_t size_for(const struct reserve *r, uint64_t bytes)
             bytes = least(bytes, (uint64_t)found.f_blocks * found.f_frsize / RESERVE_FULL_SHARE);
     }
     return (bytes + unit - 1) / unit * unit;
+}
+
+uint64_t reserve_divided_bytes(const char *directory, uint32_t count)
+{
+    uint64_t bytes = RESERVE_BYTES_DEFAULT / count;
+    struct statvfs found;
+
+    if (bytes < RESERVE_BYTES_DIVIDED_MIN)
+        bytes = RESERVE_BYTES_DIVIDED_MIN;
+    if (statvfs(directory, &found) == 0)
+        bytes =
+            least(bytes, (uint64_t)found.f_blocks * found.f_frsize / RESERVE_FULL_SHARE / count);
+    return bytes;
 }
 
 /* A file that was copied may be as long and hold nothing back. */

@@ -28,14 +28,18 @@ enum {
     RESERVE_SCARCE = 3,             /* times its size are free: no hurry */
     RESERVE_FULL_SHARE = 16,        /* by default at most this part of a file system */
 };
-#define RESERVE_FILE          "reserve"
-#define RESERVE_BYTES_DEFAULT (UINT64_C(64) * 1024 * 1024)
+#define RESERVE_FILE              "reserve"
+#define RESERVE_BYTES_DEFAULT     (UINT64_C(64) * 1024 * 1024)
+#define RESERVE_BYTES_DIVIDED_MIN (UINT64_C(8) * 1024 * 1024)
 /* As a size: the default, or less on a small file system. */
 #define RESERVE_BYTES_AUTO UINT64_MAX
 /* As room: more than anybody asks for. */
 #define RESERVE_ROOM_MAX (UINT64_C(4) * 1024 * 1024 * 1024)
 
 struct reserve;
+
+/* The default size for one of `count` cells that may share a file system. */
+uint64_t reserve_divided_bytes(const char *directory, uint32_t count);
 
 /* Takes what there is of it, or can be had. NULL for 0 bytes: nothing is kept back, and
  * what was is given away. */

@@ -5,8 +5,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include "coordd/host/exit_codes.h"
 #include "coordd/os/clock.h"
@@ -60,26 +58,11 @@ void replica_view(const struct replica *r, int64_t now_ns, struct replica_view *
 
 /* ---- network and log thread: tell what they were told ---- */
 
-static int64_t polled_until_ns;
-
-int64_t rpc_woke_ns(const struct rpc *rpc)
+int64_t port_unread_ns(const struct port *port, int64_t now_ns)
 {
-    (void)rpc;
-    return 0;
-}
-
-int64_t rpc_unread_ns(const struct rpc *rpc, int64_t now_ns)
-{
-    (void)rpc;
+    (void)port;
     (void)now_ns;
     return 0;
-}
-
-void rpc_poll(struct rpc *rpc, int64_t deadline_ns)
-{
-    (void)rpc;
-    polled_until_ns = deadline_ns;
-    tell("poll");
 }
 
 void rpc_send_peer(struct rpc *rpc, uint32_t peer, struct blob *bytes)
@@ -269,14 +252,12 @@ static void test_driver__sends_the_time_first_and_when_it_is_due(void)
     CU_ASSERT_STRING_EQUAL(story, "");
     CU_ASSERT_EQUAL(steps, 1);
     CU_ASSERT_EQUAL(stepped, REPLICA_EVENT_TIME);
-    driver_round(&driver, NEVER_NS);
-    CU_ASSERT_STRING_EQUAL(story, "poll take saved");
+    CU_ASSERT_TRUE(driver_step(&driver) < later_ns);
+    CU_ASSERT_STRING_EQUAL(story, "take saved");
     CU_ASSERT_EQUAL(steps, 1); /* not due */
-    CU_ASSERT_EQUAL(polled_until_ns, later_ns);
-    driver_round(&driver, later_ns - 5);
-    CU_ASSERT_EQUAL(polled_until_ns, later_ns - 5);
+    CU_ASSERT_EQUAL(driver.wake_at_ns, later_ns);
     driver.wake_at_ns = clock_now_ns();
-    driver_round(&driver, NEVER_NS);
+    (void)driver_step(&driver);
     CU_ASSERT_EQUAL(steps, 2);
     driver_release(&driver);
 }
@@ -311,23 +292,17 @@ static void test_driver__tells_each_change_of_health_once(void)
     driver_release(&driver);
 }
 
-static void test_driver__halting_ends_the_process_at_once(void)
+static void test_driver__nothing_follows_a_halt(void)
 {
     open_driver();
-    (void)fflush(NULL);
-    pid_t child = fork();
-    if (child == 0) {
-        (void)close(STDERR_FILENO); /* the line is not for the test's log */
-        struct effect *halt = ask(EFFECT_HALT);
-        (void)snprintf(halt->text, sizeof halt->text, "two values for one slot");
-        ask(EFFECT_SEND_PEER)->peer = 2;
-        give(REPLICA_EVENT_TIME);
-        _exit(0);
-    }
-    int status = 0;
-    CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
-    CU_ASSERT_TRUE(WIFEXITED(status));
-    CU_ASSERT_EQUAL(WEXITSTATUS(status), COORDD_EXIT_HALTED);
+    struct effect *halt = ask(EFFECT_HALT);
+    (void)snprintf(halt->text, sizeof halt->text, "two values for one slot");
+    ask(EFFECT_READ_LOG);
+    give(REPLICA_EVENT_TIME);
+    CU_ASSERT_EQUAL(driver.fault, COORDD_EXIT_HALTED);
+    give(REPLICA_EVENT_PEER_MESSAGE);
+    CU_ASSERT_STRING_EQUAL(story, "leave");
+    CU_ASSERT_EQUAL(steps, 1);
     driver_release(&driver);
 }
 
@@ -340,7 +315,7 @@ int main(int argc, char **argv)
         TEST(test_driver__sends_the_time_first_and_when_it_is_due),
         TEST(test_driver__each_opened_stream_gets_random_bytes_of_its_own),
         TEST(test_driver__tells_each_change_of_health_once),
-        TEST(test_driver__halting_ends_the_process_at_once),
+        TEST(test_driver__nothing_follows_a_halt),
     };
     effects_init(&asked);
     int status = run_suite("driver", cases, sizeof cases / sizeof cases[0], argc, argv);

@@ -115,30 +115,64 @@ void server_open(struct server *s, uint32_t self, uint8_t cell)
 void server_open_with(struct server *s, uint32_t self, uint8_t cell,
                       const struct cell_config *members)
 {
-    struct rpc_options options = {.self = self, .members = members};
-    memset(options.cell, cell, sizeof options.cell);
-    server_open_as(s, options);
+    server_open_as(s, cell, (struct port_options){.self = self}, members);
 }
 
-void server_open_as(struct server *s, struct rpc_options options)
+static void open_cell(struct server *s, uint32_t self, uint8_t cell, const char *name,
+                      const struct cell_config *members)
 {
-    options.incarnation = 1000 + options.self;
-    options.listen = cell_find(options.members, options.self)->address;
-    options.take_event = on_event;
-    options.take_note = on_note;
-    options.context = s;
+    uint8_t id[REPLICA_CELL_ID_BYTES];
+    memset(id, cell, sizeof id);
+    s->cell = port_add_cell(s->port, id, name);
+    s->rpc = rpc_new(s->cell, &(struct rpc_options){.self = self,
+                                                    .incarnation = 1000 + self,
+                                                    .members = members,
+                                                    .take_event = on_event,
+                                                    .take_note = on_note,
+                                                    .context = s});
+}
+
+static void on_warning(void *context, const char *text)
+{
+    struct server *s = context;
+    s->notes++;
+    (void)snprintf(s->noted, sizeof s->noted, "%s", text);
+}
+
+void server_open_as(struct server *s, uint8_t cell, struct port_options port,
+                    const struct cell_config *members)
+{
+    port.listen = cell_find(members, port.self)->address;
+    port.take_warning = on_warning;
+    port.context = s;
     memset(s, 0, sizeof *s);
     char why[RPC_WHY_BYTES] = "";
-    enum rpc_result result = rpc_new(&options, &s->rpc, why);
+    uint32_t self = port.self;
+    port.self = cell_seat(members, self);
+    enum rpc_result result = port_new(&port, &s->port, why);
     if (result != RPC_OK)
         (void)fprintf(stderr, "server_open: %s\n", why);
     CHECK(result == RPC_OK);
+    open_cell(s, self, cell, "first", members);
+}
+
+void server_open_beside(struct server *s, const struct server *first, uint32_t self, uint8_t cell,
+                        const char *name)
+{
+    struct cell_config members = bench_members();
+    memset(s, 0, sizeof *s);
+    s->port = first->port;
+    s->borrows_port = true;
+    open_cell(s, self, cell, name, &members);
 }
 
 void server_close(struct server *s)
 {
     rpc_free(s->rpc, "the test is over");
+    if (!s->borrows_port)
+        port_free(s->port);
     s->rpc = NULL;
+    s->port = NULL;
 }
 
 enum replica_link server_link(const struct server *s, uint32_t peer)
@@ -154,8 +188,8 @@ enum replica_link server_link(const struct server *s, uint32_t peer)
 static void bench_round(struct bench *b)
 {
     for (unsigned i = 0; i < b->servers_count; i++) {
-        if (b->servers[i]->rpc != NULL)
-            rpc_poll(b->servers[i]->rpc, now_ns() + ms_to_ns(ROUND_MS));
+        if (b->servers[i]->port != NULL)
+            port_poll(b->servers[i]->port, now_ns() + ms_to_ns(ROUND_MS));
     }
     for (unsigned i = 0; i < b->clients_count; i++)
         client_pump(b->clients[i]);

@@ -26,6 +26,9 @@ struct seen {
 };
 
 struct server {
+    struct port *port;
+    bool borrows_port;
+    struct port_cell *cell;
     struct rpc *rpc;
     bool echoes;    /* every message of a client goes back to it */
     bool answers;   /* a member's message, from within the callback, and that leaves at once */
@@ -58,7 +61,11 @@ struct cell_config bench_members(void);
 void server_open_with(struct server *s, uint32_t self, uint8_t cell,
                       const struct cell_config *members);
 /* Fills in the address, the incarnation and the callbacks. */
-void server_open_as(struct server *s, struct rpc_options options);
+void server_open_as(struct server *s, uint8_t cell, struct port_options port,
+                    const struct cell_config *members);
+/* Makes `s` a further cell on the port of `first`, which is to be closed last. */
+void server_open_beside(struct server *s, const struct server *first, uint32_t self, uint8_t cell,
+                        const char *name);
 void server_close(struct server *s);
 enum replica_link server_link(const struct server *s, uint32_t peer); /* as told last */
 

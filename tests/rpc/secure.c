@@ -42,7 +42,7 @@ void secure_append(const char *from, const char *to)
     CHECK(file != NULL && read_pem(".", from, text) && fputs(text, file) >= 0 && fclose(file) == 0);
 }
 
-void secure_start(struct secure *s, uint32_t id, enum tls_mode mode, struct rpc_options options)
+void secure_start(struct secure *s, uint32_t id, enum tls_mode mode, struct port_options options)
 {
     static const struct tls_members default_names;
     struct cell_config members = bench_members();
@@ -57,8 +57,7 @@ void secure_start(struct secure *s, uint32_t id, enum tls_mode mode, struct rpc_
     }
     s->tls[id - 1] = options.tls;
     options.self = id;
-    options.members = &members;
-    server_open_as(server, options);
+    server_open_as(server, 0, options, &members);
     server->echoes = true;
 }
 
@@ -74,7 +73,7 @@ struct secure *secure_new(void)
     secure_issue("ca", "member-2", (struct cert_spec){.member = 2});
     secure_issue("ca", "alice", (struct cert_spec){.common_name = "alice"});
     s->bench = (struct bench){.servers = {&s->server, &s->peer}, .servers_count = 2};
-    secure_start(s, 1, TLS_REQUIRE, (struct rpc_options){0});
+    secure_start(s, 1, TLS_REQUIRE, (struct port_options){0});
     return s;
 }
 

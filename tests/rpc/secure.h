@@ -19,7 +19,7 @@ struct secure {
 struct secure *secure_new(void);
 void secure_free(struct secure *s);
 /* Starts or restarts member 1 or 2. */
-void secure_start(struct secure *s, uint32_t id, enum tls_mode mode, struct rpc_options options);
+void secure_start(struct secure *s, uint32_t id, enum tls_mode mode, struct port_options options);
 
 void secure_issue(const char *ca, const char *folder, struct cert_spec spec);
 void secure_revoke(const char *cert_file, const char *crl_file);

@@ -299,16 +299,16 @@ static void test_door__the_connection_limit_spares_members(void)
 {
     struct secure *s = secure_new();
     struct client plain;
-    secure_start(s, 1, TLS_ALLOW, (struct rpc_options){.connections_max = 1});
+    secure_start(s, 1, TLS_ALLOW, (struct port_options){.connections_max = 1});
     secure_client(&plain, NULL);
     CU_ASSERT_TRUE(secure_echoes(s, &plain));
     CU_ASSERT_STRING_EQUAL(s->server.principal, "anonymous");
-    CU_ASSERT_EQUAL(rpc_plain_connections(s->server.rpc), 1);
+    CU_ASSERT_EQUAL(port_plain_connections(s->server.port), 1);
     CU_ASSERT(strstr(secure_visit(s, "alice"), "status 8: too many connections") != NULL);
     CU_ASSERT_STRING_EQUAL(secure_visit(s, "member-2"), "member:2");
     client_close(&plain);
     CU_ASSERT_TRUE(bench_until(&s->bench, admits_alice, s));
-    CU_ASSERT_EQUAL(rpc_plain_connections(s->server.rpc), 0);
+    CU_ASSERT_EQUAL(port_plain_connections(s->server.port), 0);
     secure_free(s);
 }
 

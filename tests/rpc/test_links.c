@@ -113,7 +113,7 @@ static void test_links__what_answers_at_once_takes_the_receive_with_it(void)
         send_to(&f->one, 2, "question");
         answer.count++;
         CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, has_come, &answer));
-        left += !list_empty(&f->two.rpc->links_unread);
+        left += !list_empty(&f->two.port->links_unread);
     }
     CU_ASSERT(left < ROUNDS / 2); /* a write before may not have been over */
     server_close(&f->one);
@@ -154,8 +154,8 @@ static unsigned rounds_to_come(struct fixture *f, struct server *at, unsigned co
     enum { ROUNDS_MAX = 10 * 1000 * 1000 };
     unsigned rounds = 0;
     for (; peer_messages(at) < count && rounds < ROUNDS_MAX; rounds++) {
-        rpc_poll(f->one.rpc, 0);
-        rpc_poll(f->two.rpc, 0);
+        port_poll(f->one.port, 0);
+        port_poll(f->two.port, 0);
     }
     return rounds;
 }

@@ -135,8 +135,8 @@ static bool all_have_sent(void *context)
 static bool all_are_served(void *context)
 {
     bool *was_behind = context;
-    *was_behind |= rpc_unread_ns(one.rpc, rpc_now_ns()) > 0;
-    return one.messages == CLIENTS && rpc_unread_ns(one.rpc, rpc_now_ns()) == 0;
+    *was_behind |= port_unread_ns(one.port, rpc_now_ns()) > 0;
+    return one.messages == CLIENTS && port_unread_ns(one.port, rpc_now_ns()) == 0;
 }
 
 static void test_members_first__a_member_is_served_before_waiting_clients(void)
@@ -155,7 +155,7 @@ static void test_members_first__a_member_is_served_before_waiting_clients(void)
         CU_ASSERT_TRUE(client_send(&clients[i], "x", 1));
     CU_ASSERT_TRUE_FATAL(bench_until(&none, all_have_sent, NULL));
     rpc_send_peer(two.rpc, 1, heartbeat);
-    rpc_flush(two.rpc);
+    port_flush(two.port);
 
     one.message_ms = 2;
     one.seen_count = 0;

@@ -111,12 +111,10 @@ static void test_server__a_client_of_another_cell_is_refused(void)
 
 static enum rpc_result try_listen(const char *address, char *why)
 {
-    struct cell_config members = bench_members();
-    struct rpc_options options = {
-        .self = 1, .incarnation = 1, .members = &members, .listen = address};
-    struct rpc *rpc = NULL;
-    enum rpc_result result = rpc_new(&options, &rpc, why);
-    rpc_free(rpc, "");
+    struct port *port = NULL;
+    enum rpc_result result =
+        port_new(&(struct port_options){.listen = address, .self = 1}, &port, why);
+    port_free(port);
     return result;
 }
 
@@ -207,7 +205,7 @@ struct shortage {
 static bool told_of_shortage(void *context)
 {
     const struct server *s = &((struct shortage *)context)->f->server;
-    return s->notes > 0 && s->note == RPC_NOTE_FILES_SHORT;
+    return s->notes > 0 && strstr(s->noted, "too few file descriptors") != NULL;
 }
 
 /* By HTTP/2's first frame. */
@@ -248,12 +246,12 @@ static int64_t now_ns(void)
     return (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
 }
 
-static void *wake_later(void *rpc)
+static void *wake_later(void *port)
 {
     struct timespec wait = {.tv_nsec = 50 * 1000 * 1000};
     (void)nanosleep(&wait, NULL);
-    rpc_wake(rpc);
-    rpc_wake(rpc); /* the second changes nothing */
+    port_wake(port);
+    port_wake(port); /* the second changes nothing */
     return NULL;
 }
 
@@ -264,13 +262,13 @@ static void test_server__another_thread_can_wake_it(void)
     for (int i = 0; i < 3; i++) {
         pthread_t thread;
         int64_t before_ns = now_ns();
-        CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, wake_later, s.rpc), 0);
-        rpc_poll(s.rpc, before_ns + 8 * INT64_C(1000000000));
+        CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, wake_later, s.port), 0);
+        port_poll(s.port, before_ns + 8 * INT64_C(1000000000));
         int64_t took_ns = now_ns() - before_ns;
         CU_ASSERT_TRUE(took_ns > 40 * 1000 * 1000);
         CU_ASSERT_TRUE(took_ns < 4 * INT64_C(1000000000));
         CU_ASSERT_EQUAL(pthread_join(thread, NULL), 0);
-        rpc_poll(s.rpc, now_ns()); /* the second wake, if it was one */
+        port_poll(s.port, now_ns()); /* the second wake, if it was one */
     }
     server_close(&s);
 }
@@ -280,7 +278,7 @@ static void test_server__returns_at_the_deadline(void)
     struct server s;
     server_open(&s, 1, 7);
     int64_t before_ns = now_ns();
-    rpc_poll(s.rpc, before_ns + 30 * 1000 * 1000);
+    port_poll(s.port, before_ns + 30 * 1000 * 1000);
     int64_t took_ns = now_ns() - before_ns;
     CU_ASSERT_TRUE(took_ns >= 29 * 1000 * 1000);
     CU_ASSERT_TRUE(took_ns < 2 * INT64_C(1000000000));

@@ -54,7 +54,7 @@ static void test_slow_readers__full_queues_end_a_slow_stream_and_no_other(void)
     for (int i = 0; i < SLOW_READERS; i++)
         rpc_send_stream(server.rpc, slow_streams[i], large);
     rpc_send_stream(server.rpc, prompt_stream, answer);
-    rpc_flush(server.rpc);
+    port_flush(server.port);
 
     CU_ASSERT_TRUE(bench_until(&bench, has_heard, &prompt));
     CU_ASSERT_TRUE(bench_until(&bench, has_closed_one, NULL));

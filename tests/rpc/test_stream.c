@@ -76,7 +76,7 @@ static bool got_eleven(void *f)
 
 static bool all_freed(void *f)
 {
-    return rpc_streams_count(((struct fixture *)f)->server.rpc) == 0;
+    return rpc_counters(((struct fixture *)f)->server.rpc).streams_count == 0;
 }
 
 static void send_to_client(struct fixture *f, const char *text)
@@ -111,9 +111,9 @@ static void test_stream__queued_blobs_are_joined(void)
     CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, greeted, f));
     bench_for_ms(&f->bench, 2); /* the server, too, knows that its greeting has left */
     send_to_client(f, "one");
-    rpc_flush(f->server.rpc);
+    port_flush(f->server.port);
     send_to_client(f, "two");
-    rpc_flush(f->server.rpc); /* must wait for the first */
+    port_flush(f->server.port); /* must wait for the first */
     send_to_client(f, "three");
     CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, got_eleven, f));
     CU_ASSERT_EQUAL(memcmp(f->client.received.data, "onetwothree", 11), 0);
@@ -253,7 +253,7 @@ static void test_stream__each_time_that_much_waits_is_told(void)
     for (unsigned time = 1; time <= 3; time++) {
         f->server.drained = 0;
         send_bytes(f, STREAM_LAG_BYTES - 1);
-        rpc_poll(f->server.rpc, 0); /* it is being written now, or has left */
+        port_poll(f->server.port, 0); /* it is being written now, or has left */
         CU_ASSERT_EQUAL(f->server.lagged, time - 1);
         send_bytes(f, STREAM_LAG_BYTES);
         CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, drained, f));

@@ -15,7 +15,7 @@
 #include "tests/rpc/secure.h"
 #include "tests/support/runner.h"
 
-static const struct rpc_options defaults;
+static const struct port_options defaults;
 
 /* "" if the folder is usable. */
 static const char *flaw_of(const char *folder, const char *names, uint32_t id)
@@ -125,7 +125,7 @@ static void test_tls__neighbouring_modes_link_and_prefer_tls(void)
                 continue;
             }
             CU_ASSERT_TRUE(bench_until(&s->bench, is_linked, s));
-            CU_ASSERT_EQUAL(rpc_plain_connections(s->server.rpc) > 0,
+            CU_ASSERT_EQUAL(port_plain_connections(s->server.port) > 0,
                             one == TLS_OFF || two == TLS_OFF);
         }
     }
@@ -146,7 +146,7 @@ static void test_tls__the_dialler_checks_the_member_and_its_revocation(void)
 
     char why[TLS_WHY_BYTES];
     struct tls *wrong = tls_new("member-2", &(struct tls_members){.count = 0}, 2, true, why);
-    secure_start(s, 1, TLS_OFF, (struct rpc_options){.tls = wrong});
+    secure_start(s, 1, TLS_OFF, (struct port_options){.tls = wrong});
     secure_start(s, 2, TLS_REQUIRE, defaults);
     CU_ASSERT_TRUE(bench_until(&s->bench, is_rejected, s));
     CU_ASSERT(strstr(s->peer.noted, "has the certificate of member:2") != NULL);

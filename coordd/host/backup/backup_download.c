@@ -194,7 +194,7 @@ static struct blob *admit(struct backup_download *d, uint64_t stream, const char
                   (struct backup_minimum){.revision = q->min_revision,
                                           .slot = q->min_slot,
                                           .current = q->min_slot == 0 && q->min_revision != 0});
-        AUDIT_ADMIN("backup", log_text("who", principal));
+        AUDIT_ADMIN(d->feed.host->driver->audit, "backup", log_text("who", principal));
     }
     d->heard_ns = clock_now_ns();
     if (!d->prepared) {
@@ -224,7 +224,8 @@ static bool denies(const struct backup_download *d, uint64_t stream, const char 
     if (!acl_any(state) || v.right == ACL_NAMED_ADMIN)
         return false;
     acl_explain(v, principal, ACL_NAMED_ADMIN, why);
-    AUDIT_REFUSAL("denied", log_text("who", principal), log_text("op", "backup"));
+    AUDIT_REFUSAL(d->feed.host->driver->audit, "denied", log_text("who", principal),
+                  log_text("op", "backup"));
     send_answer(d, stream, pack(ERR_PERMISSION, why, NULL));
     return true;
 }

@@ -9,7 +9,7 @@
 #include "coordd/contract/checkpoint_about.h"
 #include "coordd/contract/chunk.h"
 #include "coordd/os/clock.h"
-#include "coordd/storage/pending_io.h"
+#include "coordd/os/pending_io.h"
 #include "libcoord/base/units.h"
 
 enum {
@@ -25,7 +25,7 @@ static const char QUARANTINED[] =
 void backup_host_wake(struct backup_host *host)
 {
     atomic_store(&host->attention, true);
-    rpc_wake(host->driver->rpc);
+    port_wake(host->driver->port);
 }
 
 const char *backup_host_refusal(const struct backup_host *host)

@@ -1,6 +1,6 @@
 /* slow_rounds.c - see slow_rounds.h. */
 #define _GNU_SOURCE
-#include "coordd/host/slow_rounds.h"
+#include "coordd/main/slow_rounds.h"
 
 #include <time.h>
 

@@ -3,8 +3,8 @@
  * The leader renews its lease between two rounds. The log gets the longest round of each
  * SLOW_ROUNDS_EVERY_MS, if that reaches the limit: its elapsed time, and its CPU time. A round with
  * little CPU time has waited for a processor. */
-#ifndef COORD_HOST_SLOW_ROUNDS_H
-#define COORD_HOST_SLOW_ROUNDS_H
+#ifndef COORD_MAIN_SLOW_ROUNDS_H
+#define COORD_MAIN_SLOW_ROUNDS_H
 
 #include <stdint.h>
 

@@ -1,0 +1,48 @@
+/* host_inner.h - what host.c, host_fault.c and host_look.c share. */
+#ifndef COORD_HOST_HOST_INNER_H
+#define COORD_HOST_HOST_INNER_H
+
+#include "coordd/host/backup/backups.h"
+#include "coordd/host/connection_quotas.h"
+#include "coordd/host/driver.h"
+#include "coordd/host/host.h"
+#include "coordd/host/load.h"
+#include "coordd/host/watchdog.h"
+#include "coordd/os/scope.h"
+
+struct host {
+    /* From host_new to host_free. */
+    struct host_options options;
+    const struct serve_config *config; /* borrowed */
+    struct scope scope;
+    struct watchdog *watchdog;                   /* owned */
+    struct connection_quotas *connection_quotas; /* owned */
+    struct port *_Atomic port;                   /* borrowed; NULL before host_open */
+    atomic_bool has_reports;                     /* of the disk threads */
+    atomic_bool has_ended;                       /* options.ended was called */
+    pthread_mutex_t audit_mutex;                 /* for the door's thread; guards the next field */
+    struct audit *audit;                         /* owned */
+
+    /* From host_load to host_close. The driver's rpc is set while the host is open. */
+    struct loaded loaded;
+    struct driver driver; /* its rpc, journal and saver are owned */
+    struct backups *backups;
+    struct port_cell *cell;    /* borrowed */
+    struct reloader *reloader; /* borrowed; NULL without TLS */
+    struct reloader_cell revocations;
+    struct transport_status transport;
+    bool exposed; /* at the last look */
+    char listed_at_start[CELL_ADDRESS_BYTES_MAX + 1];
+    char listed[CELL_ADDRESS_BYTES_MAX + 1]; /* this member's address when it was last looked at */
+};
+
+/* host_fault.c. The context is the host; the first three fit the threads' callbacks. */
+void host_log_failed(void *context, enum store_result result);
+void host_checkpoint_failed(void *context, enum store_result result);
+void host_disk_hung(void *context);
+/* "exiting", or what happens instead if the process has other cells. */
+const char *host_consequence(const struct host *h);
+/* The network thread has noticed the fault of an open host. */
+void host_go_down(struct host *h);
+
+#endif

@@ -1,0 +1,81 @@
+/* host_look.c - what a host checks and reports between its steps. */
+#include <stdio.h>
+#include <string.h>
+
+#include "coordd/host/host_inner.h"
+#include "coordd/os/clock.h"
+#include "coordd/replica/member_admin.h"
+#include "coordd/state/acl.h"
+
+/* The listening sockets do not follow `coordctl member move`. */
+static void notice_move(struct host *h)
+{
+    const struct cell_member *self = cell_find(replica_members(h->loaded.replica), h->driver.self);
+    if (self == NULL || strcmp(self->address, h->listed) == 0)
+        return;
+    if (h->listed[0] == '\0')
+        (void)snprintf(h->listed_at_start, sizeof h->listed_at_start, "%s", self->address);
+    bool displaced = strcmp(self->address, h->listed_at_start) != 0 &&
+                     strcmp(self->address, h->config->listen) != 0;
+    member_admin_set_displaced(h->loaded.replica, displaced);
+    if (displaced)
+        LOG_WARNING("listen", log_text("listed", self->address),
+                    log_text("bound", port_addresses(h->driver.port)->bound),
+                    log_text("text", "this member was moved; it avoids leading until it is "
+                                     "restarted at the listed address"));
+    (void)snprintf(h->listed, sizeof h->listed, "%s", self->address);
+}
+
+static void report_transport(struct host *h)
+{
+    h->transport.plain_connections = port_plain_connections(h->driver.port);
+    h->transport.connections_of = port_connections_of;
+    h->transport.context = h->driver.port;
+    if (h->reloader != NULL)
+        reloader_look(h->reloader, &h->revocations, &h->transport);
+    replica_report_transport(h->loaded.replica, &h->transport);
+}
+
+/* A restored member is easily started without the settings of the old ones. */
+static void warn_if_exposed(struct host *h)
+{
+    bool exposed = h->config->tls.mode != TLS_REQUIRE && acl_any(replica_state(h->loaded.replica));
+    if (exposed && !h->exposed)
+        LOG_WARNING("tls",
+                    log_text("text", "the state has access lists, but this member accepts "
+                                     "connections without TLS"),
+                    log_text("so", "anybody who reaches its port can read and change all data; "
+                                   "start it with --tls require"));
+    h->exposed = exposed;
+}
+
+void host_look(struct host *h)
+{
+    if (h->driver.rpc == NULL)
+        return;
+    struct scope *outer = scope_enter(&h->scope);
+    warn_if_exposed(h);
+    notice_move(h);
+    report_transport(h);
+    connection_quotas_update(h->connection_quotas, replica_state(h->loaded.replica));
+    (void)scope_enter(outer);
+}
+
+uint64_t host_connection_quota(struct host *h, const char *principal)
+{
+    return connection_quotas_limit(h->connection_quotas, principal);
+}
+
+struct host_counters host_counters(const struct host *h)
+{
+    struct host_counters c = {.fault = h->driver.fault};
+    if (c.fault != 0 || h->driver.rpc == NULL)
+        return c;
+    c.open = true;
+    c.self = h->driver.self;
+    replica_view(h->loaded.replica, clock_now_ns(), &c.view);
+    c.rpc = rpc_counters(h->driver.rpc);
+    c.events_count = h->driver.events_count;
+    c.load_ms = h->loaded.took_ms;
+    return c;
+}

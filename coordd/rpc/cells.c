@@ -1,0 +1,195 @@
+/* cells.c - the cells of a port: which one a call is for, and the life of a cell's struct rpc.
+ *
+ *   coord-cell       the cell's id; it decides if it is present
+ *   coord-cell-name  the cell's name. "local" also means the first cell, and "*" any that is up
+ *
+ * A call with neither goes to the first cell, so that programs which know one cell keep working. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "coordd/rpc/link.h"
+#include "libcoord/base/avl.h"
+#include "libcoord/base/check.h"
+
+enum {
+    NAMES_BYTES = PORT_CELLS_MAX * (REPLICA_CELL_NAME_BYTES_MAX + 2),
+    REFUSAL_BYTES = NAMES_BYTES + 256,
+};
+
+struct port_cell *port_add_cell(struct port *port, const uint8_t *id, const char *name)
+{
+    CHECK(port->cells_count < PORT_CELLS_MAX);
+    struct port_cell *cell = &port->cells[port->cells_count++];
+    cell->port = port;
+    cell->has_id = id != NULL;
+    if (id != NULL) {
+        memcpy(cell->id, id, sizeof cell->id);
+        hex_encode(id, sizeof cell->id, cell->id_text);
+    }
+    (void)snprintf(cell->name, sizeof cell->name, "%s", name);
+    port_cell_explain(cell, "the server is starting");
+    return cell;
+}
+
+void port_cell_explain(struct port_cell *cell, const char *text)
+{
+    (void)snprintf(cell->why, sizeof cell->why, "%s", text);
+}
+
+void port_cell_set_down(struct port_cell *cell, const char *reason)
+{
+    (void)snprintf(cell->why, sizeof cell->why, "the cell %s%s" CELL_DOWN_TEXT "%s", cell->name,
+                   cell->has_id ? " " : "", reason);
+}
+
+uint32_t port_share(const struct port *port, uint32_t own_count, uint32_t free_count)
+{
+    if (port->cells_count == 1)
+        return free_count;
+    return own_count < free_count ? free_count - own_count : 0;
+}
+
+/* ---- routing ---- */
+
+static const grpc_slice *value_of(const grpc_metadata_array *metadata, const char *key)
+{
+    for (size_t i = 0; i < metadata->count; i++) {
+        if (rpc_slice_is(metadata->metadata[i].key, key))
+            return &metadata->metadata[i].value;
+    }
+    return NULL;
+}
+
+static struct port_cell *find_by_id(struct port *port, grpc_slice id)
+{
+    /* A lone cell refuses strangers itself, and logs those that claim to be members. */
+    if (port->cells_count == 1)
+        return port->cells;
+    for (struct port_cell *c = port->cells; c < port->cells + port->cells_count; c++) {
+        if (c->has_id && rpc_slice_is(id, c->id_text))
+            return c;
+    }
+    return NULL;
+}
+
+static struct port_cell *find_by_name(struct port *port, grpc_slice name)
+{
+    bool any = rpc_slice_is(name, "*");
+    for (struct port_cell *c = port->cells; c < port->cells + port->cells_count; c++) {
+        if (any ? c->rpc != NULL : c->has_id && rpc_slice_is(name, c->name))
+            return c;
+    }
+    return any || rpc_slice_is(name, "local") ? port->cells : NULL;
+}
+
+/* The caller's words are not repeated: they may be any bytes. */
+static void refuse_unknown(struct port *port, grpc_call *call, bool by_id)
+{
+    char names[NAMES_BYTES] = "", text[REFUSAL_BYTES];
+    bool has_unread = false;
+    for (const struct port_cell *c = port->cells; c < port->cells + port->cells_count; c++) {
+        size_t length = strlen(names);
+        has_unread |= !c->has_id;
+        if (c->has_id)
+            (void)snprintf(names + length, sizeof names - length, "%s%s", length == 0 ? "" : ", ",
+                           c->name);
+    }
+    (void)snprintf(text, sizeof text, "%s cell: this server has %s%s", by_id ? "wrong" : "unknown",
+                   names, has_unread ? ", and a cell whose directory it cannot read" : "");
+    port_refuse_call(port, call,
+                     has_unread ? GRPC_STATUS_UNAVAILABLE : GRPC_STATUS_FAILED_PRECONDITION, text);
+}
+
+struct rpc *port_route(struct port *port, grpc_call *call, const grpc_metadata_array *metadata)
+{
+    const grpc_slice *id = value_of(metadata, "coord-cell");
+    const grpc_slice *name = id != NULL ? NULL : value_of(metadata, "coord-cell-name");
+    struct port_cell *cell = port->cells;
+    if (id != NULL)
+        cell = find_by_id(port, *id);
+    else if (name != NULL)
+        cell = find_by_name(port, *name);
+    if (cell == NULL)
+        refuse_unknown(port, call, id != NULL);
+    else if (cell->rpc == NULL)
+        port_refuse_call(port, call, GRPC_STATUS_UNAVAILABLE, cell->why);
+    return cell == NULL ? NULL : cell->rpc;
+}
+
+/* ---- a cell's rpc ---- */
+
+void rpc_emit(struct rpc *rpc, struct replica_event *event)
+{
+    if (!rpc->stopping)
+        rpc->take_event(rpc->context, event);
+}
+
+void rpc_tell(struct rpc *rpc, enum rpc_note note, uint32_t peer, const char *text)
+{
+    if (!rpc->stopping && rpc->take_note != NULL)
+        rpc->take_note(rpc->context, note, peer, text);
+}
+
+void rpc_tell_refusal(struct rpc *rpc, const char *from, const char *who, const char *reason)
+{
+    if (!rpc->stopping && rpc->take_refusal != NULL)
+        rpc->take_refusal(rpc->context, from, who, reason);
+}
+
+struct rpc *rpc_new(struct port_cell *cell, const struct rpc_options *options)
+{
+    CHECK(cell->has_id && cell->rpc == NULL);
+    struct rpc *rpc = check_calloc(1, sizeof *rpc);
+    rpc->port = cell->port;
+    rpc->place = cell;
+    memcpy(rpc->cell, cell->id, sizeof rpc->cell);
+    rpc->cell_name = cell->name;
+    rpc->self = options->self;
+    rpc->incarnation = options->incarnation;
+    rpc->founding = options->founding;
+    rpc->take_event = options->take_event;
+    rpc->take_note = options->take_note;
+    rpc->take_refusal = options->take_refusal;
+    rpc->context = options->context;
+    list_init(&rpc->health_calls);
+    rpc_set_members(rpc, options->members);
+    cell->rpc = rpc;
+    return rpc;
+}
+
+void rpc_free(struct rpc *rpc, const char *text)
+{
+    if (rpc == NULL)
+        return;
+    rpc->stopping = true;
+    rpc->place->rpc = NULL;
+    port_cell_explain(rpc->place, text);
+    rpc_links_stop(rpc);
+    rpc_links_flush(rpc->port); /* drops the port's reference to the replica's last message */
+    rpc_streams_stop(rpc, text);
+    rpc_health_stop(rpc, text);
+    list_append(&rpc->port->closed, &rpc->closed);
+}
+
+void port_reap(struct port *port)
+{
+    for (struct list *at = port->closed.next, *next; at != &port->closed; at = next) {
+        struct rpc *rpc = container_of(at, struct rpc, closed);
+        next = at->next;
+        if (rpc->calls_out > 0)
+            continue;
+        list_remove(at);
+        for (uint32_t i = 0; i < rpc->peers_count; i++)
+            resolver_free(rpc->peers[i].resolver);
+        free(rpc);
+    }
+}
+
+struct rpc_counters rpc_counters(const struct rpc *rpc)
+{
+    struct rpc_counters counters = rpc->counters;
+    for (uint32_t i = 0; i < rpc->peers_count; i++)
+        counters.links_count += rpc->peers[i].link != NULL && rpc->peers[i].link->up;
+    return counters;
+}

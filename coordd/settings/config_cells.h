@@ -1,0 +1,19 @@
+/* config_cells.h - the settings of each cell of `coordd serve --dir A --dir B ...`. */
+#ifndef COORD_SETTINGS_CONFIG_CELLS_H
+#define COORD_SETTINGS_CONFIG_CELLS_H
+
+#include "coordd/settings/config.h"
+
+enum { CONFIG_CELLS_MAX = 32 };
+
+struct config_cells {
+    struct serve_config *cells; /* owned; in the order of the arguments */
+    uint32_t count;
+    char **words; /* owned: each cell's arguments, which have only its own --dir */
+};
+
+/* As config_serve. The strings of `argv` stay borrowed. */
+MUST_USE enum err config_cells_read(int argc, char **argv, struct config_cells *ret, char *why);
+void config_cells_release(struct config_cells *c);
+
+#endif
