@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""What README.md shows is compiled and run as it stands there."""
+"""Plays README.md and the tutorial, and runs the small programs of docs/examples."""
 
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -10,16 +11,11 @@ import threading
 import unittest
 
 import cell
+import manual
 
 
 def read(path):
-    with open(os.path.join(cell.ROOT, path), encoding="utf-8") as file:
-        return file.read()
-
-
-def blocks(language, page="README.md"):
-    """The fenced blocks of the page in that language."""
-    return re.findall(rf"^```{language}\n(.*?)^```$", read(page), re.M | re.S)
+    return pathlib.Path(cell.ROOT, path).read_text(encoding="utf-8")
 
 
 def build_example(name, directory):
@@ -34,7 +30,55 @@ def build_example(name, directory):
     return path
 
 
-class Readme(unittest.TestCase):
+class FirstCell(manual.Page):
+    """`coordd dev` gets a folder and ports of the test. test_first_minute.py covers its defaults."""
+
+    def setUp(self):
+        super().setUp()
+        port = cell.free_ports(5)
+        self.endpoints = ",".join(f"127.0.0.1:{port + i}" for i in range(5))
+        self.names = {"coordd dev": f"coordd dev --dir cell --port {port}",
+                      "127.0.0.1:7400": f"127.0.0.1:{port}",
+                      "build/release": os.path.dirname(cell.BIN),
+                      **{folder: f"{cell.ROOT}/{folder}" for folder in ("docs/", "libcoord/")}}
+
+    def tearDown(self):
+        for running in self.running.values():
+            running.process.terminate()
+            running.wait()
+
+
+class Readme(FirstCell):
+    PAGE = "../README.md"
+
+    def test_the_first_screen(self):
+        self.follow("Install and run")
+
+    def test_it_is_short_and_names_the_command_that_ci_runs(self):
+        text = read("README.md")
+        self.assertLess(len(text.splitlines()), 120)
+        command = re.search(r"exec (\S+)", read(".ci/run"))[1]
+        self.assertIn(f"\n{command} ", text)
+
+
+class Tutorial(FirstCell):
+    PAGE = "tutorial.md"
+
+    def test_from_start_to_end(self):
+        self.follow("Start a cell")
+        self.follow("Store and watch a setting")
+        self.follow("Take a lock")
+        self.follow("Elect a leader")
+        self.follow("Kill the cell's leader")
+        self.follow("A lock in C")
+        self.follow("An election in C")
+
+    def test_it_shows_the_examples_as_they_are(self):
+        for heading, name in (("A lock in C", "lock"), ("An election in C", "election")):
+            self.assertEqual(self.documented(heading, "c"), read(f"docs/examples/{name}.c"))
+
+
+class Examples(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.cell = cls.enterClassContext(cell.Cell(options=cell.STEADY))
@@ -43,9 +87,6 @@ class Readme(unittest.TestCase):
 
     def build(self, name):
         return build_example(name, self.top)
-
-    def test_it_shows_two_of_the_examples(self):
-        self.assertEqual(blocks("c"), [read(f"docs/examples/{name}.c") for name in ("lock", "election")])
 
     def test_the_lock(self):
         program = self.build("lock")
@@ -136,42 +177,6 @@ class Readme(unittest.TestCase):
         self.cell.ok("create", "/children/last")
         read_until("added last\n")
         self.assertEqual(there, {*names[1:], "last"})
-
-    def run_shell(self, index, page="README.md"):
-        """The block of that number, as it stands there; what it said."""
-        script = blocks("sh", page)[index]
-        self.assertLessEqual(len(script.splitlines()), 20)
-        environment = {**self.cell.environment(), "PATH": cell.BIN + ":" + os.environ["PATH"]}
-        done = cell.run(["bash", "-e", "-u", "-o", "pipefail", "-c", script], 60,
-                        env=environment, cwd=self.top)
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        return done.stdout
-
-    def test_there_are_three_runs_of_the_shell(self):
-        self.assertEqual(len(blocks("sh")), 3)
-
-    def test_a_freeze_a_rendered_file_and_an_export(self) -> None:
-        stdout = self.run_shell(2)
-        for said in (": disk swap\n", "not now\n", "listen 8080;\n", "\n+80\n", "3 created"):
-            self.assertIn(said, stdout)
-
-    def test_the_shell_in_twenty_lines(self):
-        stdout = self.run_shell(0)
-        for said in ("colour=blue\n", "somebody was faster\n", "we are alone, by ",
-                     "that lock was given back\n", "value      10.0.0.1:80\n", "nobody leads now\n",
-                     "present        /app/config", "colour=green\n"):
-            self.assertIn(said, stdout)
-        self.assertNotIn("too late\n", stdout)
-        self.assertEqual(self.cell.ctl("stat", "/app").returncode, 1)
-
-    def test_more_of_the_shell(self):
-        stdout = self.run_shell(1)
-        for said in ("/shop/sold  generation ", "├── sold  (9 bytes, ", "\n9\n", " shared ",
-                     "/shop/till  was held by  session ", "the till was taken from us\n", "leader  ",
-                     "AGREE\n", "present /shop \n", "content /shop/stock 9\n",
-                     "created /shop/sold one chair\n", "created /shop/order-00"):
-            self.assertIn(said, stdout)
-        self.assertEqual(self.cell.ctl("stat", "/shop").returncode, 1)
 
 
 if __name__ == "__main__":

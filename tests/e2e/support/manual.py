@@ -6,6 +6,7 @@ A ```console block has commands after `$ ` or `MACHINE$ `, each followed by its 
 - `...` matches any text, and a run of blanks any other.
 - A last line `(exit N)` gives the exit status, which is otherwise 0. With `(keeps running)` the
   command continues in the background until the test ends, or until `^C` on the same machine.
+  The lines after `^C` are what it has printed by then.
 - A join token in a command stands for the last one that was printed.
 
 A ```sh block runs as one script, in which every command must succeed.
@@ -33,8 +34,8 @@ import pages
 
 Step = collections.namedtuple("Step", "machine command output")
 TOKEN = re.compile(r"coord1\.\d+\.\S+")
-# Commands that change nothing are repeated until the cell has settled.
-LOOKS = re.compile(r"coordctl (status|hash|member ls|level$|locks|leader|session ls|get)|cat ")
+# Commands that change nothing, or nothing if they fail, are repeated until the cell has settled.
+LOOKS = re.compile(r"coordctl (status|hash|member ls|level$|locks|leader|session ls|get)|cat |kill ")
 
 
 def blocks(page, heading=None):
@@ -108,9 +109,10 @@ class Page(unittest.TestCase):
 
     def _run(self, step):
         if step.command == "^C":
-            self.running[step.machine].signal(signal.SIGINT)
-            self.running[step.machine].wait()
-            self.assertTrue(shows(self.running[step.machine].said(), step.output), step)
+            running = self.running.pop(step.machine)
+            cell.until(lambda: shows(running.said(), step.output), 10, step)
+            running.signal(signal.SIGINT)
+            running.wait()
             return ""
         command = TOKEN.sub(lambda _: shlex.quote(self.token), self._real(step.command, step.machine))
         expected = [self._real(line, step.machine) for line in step.output]
