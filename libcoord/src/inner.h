@@ -140,6 +140,8 @@ struct coord_node {
     bool caches;
     atomic_uint_fast64_t holding; /* handle of the lock held or asked for; 0: none */
 };
+/* Takes over `path`. The handle is bound to no instance yet. */
+struct coord_node *node_new(struct coord_session *session, char *path);
 struct coord_node *node_ref(struct coord_node *node); /* coord_node_close gives it back */
 
 struct coord_lock {
@@ -150,6 +152,8 @@ struct coord_lock {
     /* session.mutex: of releases and deletions that are under way, or may have been applied */
     uint32_t doubts_count;
     bool elects;             /* its release clears the content */
+    bool withheld;           /* a recipe hands it out later, or never */
+    struct coord_lock *next; /* owned: the other locks of coord_lock_acquire_all */
     struct coord_node *node; /* counted */
     uint64_t handle;
     char *sequencer;

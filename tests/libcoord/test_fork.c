@@ -139,6 +139,12 @@ static void use_locks(const struct opened *o)
     REFUSED(coord_trylock(o->free_node, DEADLINE_MS, &lock));
     REFUSED(coord_trylock_with(o->free_node, NULL, DEADLINE_MS, &lock));
     REFUSED(coord_lock_adopt(o->free_node, 0, DEADLINE_MS, &lock));
+    const char *path = "/fork";
+    REFUSED(coord_lock_acquire_all(o->session, &path, 1, NULL, DEADLINE_MS, &lock));
+    REFUSED(coord_lock_acquire_all_async(o->session, &path, 1, NULL, DEADLINE_MS, on_done, NULL));
+    REFUSED(coord_semaphore_acquire(o->session, path, 2, NULL, DEADLINE_MS, &lock));
+    REFUSED(coord_semaphore_acquire_async(o->session, path, 2, NULL, DEADLINE_MS, on_done, NULL));
+    NOTHING(coord_lock_sequencer_at(o->lock, 0) == NULL);
     REFUSED(coord_check_sequencer(o->session, sequencer, DEADLINE_MS));
     REFUSED(coord_locks(o->session, "/", NULL, 0, DEADLINE_MS, &locks));
     REFUSED(coord_kept_renew(o->session, sequencer, 1, NULL, DEADLINE_MS));

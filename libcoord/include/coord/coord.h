@@ -866,7 +866,8 @@ typedef struct coord_command_end {
 
 /* Runs a command as `coordctl lock` does: its process group is dead before another client gets
  * the lock, even if this process is killed, stopped or cut off. It has COORD_LOCK_SEQUENCER and
- * COORD_LOCK_PATH in its environment. Does not wait for the cell; uses one thread.
+ * COORD_LOCK_PATH in its environment, and COORD_LOCK_SEQUENCERS with a line for each path of
+ * coord_lock_acquire_all. Does not wait for the cell; uses one thread.
  * @lock     of a session with lets_go_late. Close the command before releasing the lock or closing
  *           the session; otherwise it is killed, but possibly after the next grant.
  * @argv     ends with NULL; argv[0] is searched in PATH.
@@ -1130,5 +1131,6 @@ COORD_API const char *coord_version(void);
 #include <coord/history.h>
 #include <coord/keep.h>
 #include <coord/quota.h>
+#include <coord/recipes.h>
 
 #endif

@@ -53,7 +53,7 @@ static coord_command_cause loss_of(const struct coord_command *m)
         return COORD_COMMAND_RELEASED;
     if (s->state == COORD_SESSION_EXPIRED)
         return now_ns() < m->until_ns ? COORD_COMMAND_SESSION_KILLED : COORD_COMMAND_LEASE_LOW;
-    return lock->lost ? COORD_COMMAND_REVOKED : COORD_COMMAND_EXITED;
+    return lock_is_revoked(lock) ? COORD_COMMAND_REVOKED : COORD_COMMAND_EXITED;
 }
 
 /* A revoked lock is held until it is released or the lease ends. The command then gets as much
@@ -177,8 +177,14 @@ static coord_error start(struct coord_command *m, const coord_lock *lock, char *
     if (first.term_ns <= now_ns())
         return fail(COORD_ERR_JEOPARDY, "the lease is about to expire");
     tell_witness(m->session, WITNESS_COMMAND_STARTS);
-    int error = guard_start(&m->guard, argv, options, &first, lock->sequencer, lock->node->path,
-                            witness_pipe(m->session->witness));
+    struct buffer lines = BUFFER_INIT;
+    for (const coord_lock *at = lock; at != NULL; at = at->next) {
+        buffer_put(&lines, at->sequencer, strlen(at->sequencer));
+        buffer_put(&lines, at->next != NULL ? "\n" : "", 1);
+    }
+    int error = guard_start(&m->guard, argv, options, &first, (const char *)lines.data,
+                            lock->node->path, witness_pipe(m->session->witness));
+    buffer_release(&lines);
     if (error == 0)
         error = start_thread(m);
     else

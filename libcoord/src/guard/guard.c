@@ -28,19 +28,21 @@ enum {
     CLEAR_MS_MAX = 100, /* at a time */
 };
 
-/* The environment with our two variables, and without what had their names. */
-static char **environment_with(char *sequencer, char *path)
+/* The environment with our variables, and without what had their names. */
+static char **environment_with(char *sequencer, char *all, char *path)
 {
     size_t count = 0, kept = 0;
     while (environ != NULL && environ[count] != NULL) /* NULL after clearenv() */
         count++;
-    char **list = check_calloc(count + 3, sizeof(*list));
+    char **list = check_calloc(count + 4, sizeof(*list));
     for (size_t i = 0; i < count; i++) {
         if (strncmp(environ[i], "COORD_LOCK_SEQUENCER=", 21) != 0 &&
+            strncmp(environ[i], "COORD_LOCK_SEQUENCERS=", 22) != 0 &&
             strncmp(environ[i], "COORD_LOCK_PATH=", 16) != 0)
             list[kept++] = environ[i];
     }
     list[kept++] = sequencer;
+    list[kept++] = all;
     list[kept++] = path;
     list[kept] = NULL;
     return list;
@@ -106,13 +108,16 @@ static int spawn_with(struct guard *g, int orders, int report, char *const *argv
     memcpy(list, own, sizeof(own));
     memcpy(list + GUARDIAN_ARGUMENTS, argv, (count + 1) * sizeof(*list));
 
-    char *sequencer_variable, *path_variable;
+    char *sequencer_variable, *all_variable, *path_variable;
     CHECK(asprintf(&sequencer_variable, "COORD_LOCK_SEQUENCER=%s", sequencer) > 0);
+    sequencer_variable[strcspn(sequencer_variable, "\n")] = '\0'; /* a line for each lock */
+    CHECK(asprintf(&all_variable, "COORD_LOCK_SEQUENCERS=%s", sequencer) > 0);
     CHECK(asprintf(&path_variable, "COORD_LOCK_PATH=%s", path) > 0);
-    char **environment = environment_with(sequencer_variable, path_variable);
+    char **environment = environment_with(sequencer_variable, all_variable, path_variable);
     int error = spawn(g, orders, report, list, environment);
     free(environment);
     free(path_variable);
+    free(all_variable);
     free(sequencer_variable);
     free(list);
     return error;

@@ -43,7 +43,7 @@ static void retract_value(struct coord_node *node, uint64_t generation)
 static coord_error hand_out(struct call *c, coord_error e)
 {
     struct coord_lock *lock = c->lock;
-    if (e == COORD_OK)
+    if (e == COORD_OK && !lock->withheld)
         e = lock_hand_out(lock); /* if not, the session has released it */
     if (e == COORD_OK) {
         c->result.lock = lock;
@@ -80,6 +80,7 @@ coord_error lock_acquire(struct call *c, const struct lock_wish *wish)
     if (e != COORD_OK)
         return e;
     c->lock->elects = wish->elects;
+    c->lock->withheld = wish->withheld;
     link_lock(c->lock);
     Coord__V1__Acquire m = COORD__V1__ACQUIRE__INIT;
     Coord__V1__Write write = COORD__V1__WRITE__INIT;

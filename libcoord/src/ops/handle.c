@@ -42,13 +42,11 @@ static coord_error make_handle(struct call *c, coord_error e)
         return e;
     if (c->result.stat.size == 0)
         return call_odd_answer();
-    struct coord_node *node = check_calloc(1, sizeof *node);
-    node->session = session_ref(c->session);
-    node->path = c->path;
+    struct coord_node *node = node_new(c->session, c->path);
     node->instance = c->result.stat.instance;
     node->caches = (c->flags & COORD_CACHING) != 0;
     c->path = NULL;
-    c->node = node_ref(node);
+    c->node = node;
     return COORD_OK;
 }
 
@@ -96,6 +94,14 @@ coord_error coord_open_async(coord_session *session, const char *path, uint32_t 
 {
     struct call *c = call_new(done, context);
     return call_run(c, open_node(c, session, path, flags, deadline_ms));
+}
+
+struct coord_node *node_new(struct coord_session *session, char *path)
+{
+    struct coord_node *node = check_calloc(1, sizeof *node);
+    node->session = session_ref(session);
+    node->path = path;
+    return node_ref(node);
 }
 
 struct coord_node *node_ref(struct coord_node *node)

@@ -40,6 +40,10 @@ static coord_error keep(struct call *c, coord_lock *lock, int64_t keep_ms, const
 {
     if (lock == NULL)
         return fail_null("lock");
+    if (lock->next != NULL) {
+        (void)coord_unlock_async(lock, COORD_FOREVER, NULL, NULL);
+        return fail(COORD_ERR_INVALID, "lock: stands for several locks, which cannot be kept");
+    }
     coord_error e = call_begin_release(c, lock->node->session, deadline_ms);
     if (e == COORD_ERR_UNSUPPORTED)
         return e; /* the call may not block here */

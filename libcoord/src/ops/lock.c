@@ -115,14 +115,21 @@ bool locks_revoked(struct coord_session *s, uint64_t handle)
     return handed_out;
 }
 
+bool lock_is_revoked(const struct coord_lock *lock)
+{
+    while (lock != NULL && !lock->lost)
+        lock = lock->next;
+    return lock != NULL;
+}
+
 bool coord_lock_lost(coord_lock *lock)
 {
     if (lock == NULL || is_inherited(lock))
         return true;
     struct coord_session *s = lock->node->session;
     pthread_mutex_lock(&s->mutex);
-    bool lost = lock->lost || lock->deleted || s->closed || s->state == COORD_SESSION_EXPIRED ||
-                s->state == COORD_SESSION_ENDED;
+    bool lost = lock_is_revoked(lock) || lock->deleted || s->closed ||
+                s->state == COORD_SESSION_EXPIRED || s->state == COORD_SESSION_ENDED;
     pthread_mutex_unlock(&s->mutex);
     return lost;
 }
@@ -131,8 +138,9 @@ coord_error lock_hand_out(struct coord_lock *lock)
 {
     struct coord_session *s = lock->node->session;
     pthread_mutex_lock(&s->mutex);
-    bool lost = lock->lost;
-    lock->handed_out = !lost;
+    bool lost = lock_is_revoked(lock);
+    for (; lock != NULL; lock = lock->next)
+        lock->handed_out = !lost;
     pthread_mutex_unlock(&s->mutex);
     return lost ? fail(COORD_ERR_NOT_HELD, "the lock was taken by force") : COORD_OK;
 }
@@ -148,7 +156,7 @@ int64_t coord_lock_safe_ms(coord_lock *lock)
         return 0;
     struct coord_session *s = lock->node->session;
     pthread_mutex_lock(&s->mutex);
-    bool believed = !lock->lost && lock->doubts_count == 0 && !s->closed;
+    bool believed = !lock_is_revoked(lock) && lock->doubts_count == 0 && !s->closed;
     int64_t safe_ns = believed ? client_session_safe_ns(s->pure, now_ns()) : 0;
     pthread_mutex_unlock(&s->mutex);
     return safe_ns / NS_PER_MS;

@@ -62,6 +62,7 @@ struct lock_wish {
     bool wait, shared;
     uint32_t delay_ms;
     bool elects;
+    bool withheld; /* the caller calls lock_hand_out; until then a revoked lock is released */
     struct slice content; /* of an election: written with the grant */
 };
 coord_error lock_options_check(const coord_lock_options *options);
@@ -82,6 +83,8 @@ coord_error lock_new(struct coord_node *node, struct coord_lock **ret);
 void lock_free(struct coord_lock *lock); /* does not release it */
 /* session.mutex is held. NULL if this process has none with the handle. */
 struct coord_lock *lock_of(struct coord_session *s, uint64_t handle);
+/* Whether it, or a lock chained to it, was revoked. session.mutex is held. */
+bool lock_is_revoked(const struct coord_lock *lock);
 /* Marks the lock as the application's; COORD_ERR_NOT_HELD if it was revoked meanwhile. */
 coord_error lock_hand_out(struct coord_lock *lock);
 /* Before and after the holder deletes the node. Meanwhile the lock does not count as held. */

@@ -83,6 +83,24 @@ static coord_error report_revoked(struct call *c, coord_error e)
     return fail(COORD_ERR_NOT_HELD, "the lock was taken by force");
 }
 
+/* Their releases are sent before that of the first lock, so its answer covers them. Returns
+ * whether one was revoked. */
+static bool release_chained(struct coord_lock *lock)
+{
+    struct coord_session *s = lock->node->session;
+    bool usable = session_is_usable(s);
+    if (usable)
+        pthread_mutex_lock(&s->mutex);
+    struct coord_lock *rest = lock->next;
+    bool revoked = lock_is_revoked(rest);
+    lock->next = NULL;
+    lock->doubts_count++;
+    if (usable)
+        pthread_mutex_unlock(&s->mutex);
+    (void)coord_unlock_async(rest, COORD_FOREVER, NULL, NULL);
+    return revoked;
+}
+
 coord_error lock_release(struct call *c, struct coord_lock *lock, int64_t deadline_ms)
 {
     if (lock == NULL)
@@ -92,6 +110,8 @@ coord_error lock_release(struct call *c, struct coord_lock *lock, int64_t deadli
         return e;
     c->lock = lock;
     call_then(c, free_lock);
+    if (lock->next != NULL && release_chained(lock) && e == COORD_OK)
+        call_then(c, report_revoked);
     if (e != COORD_OK)
         return e; /* after a fork: the parent keeps the lock */
     c->reports_later = true;

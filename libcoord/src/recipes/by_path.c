@@ -1,0 +1,74 @@
+/* by_path.c - see by_path.h. The node is not looked up first: the request names no instance, so
+ * the lock of an existing node costs one round trip. */
+#include "libcoord/src/recipes/by_path.h"
+
+#include "libcoord/base/check.h"
+
+enum { CREATIONS_MAX = 16 }; /* of a node that others keep deleting; then NO_NODE */
+
+coord_error by_path_begin(struct call *c, coord_session *session, const coord_lock_options *options,
+                          int64_t timeout_ms, struct lock_wish *ret_wish)
+{
+    options = lock_options_or_default(options);
+    coord_error e = lock_options_check(options);
+    if (e != COORD_OK)
+        return e;
+    if (timeout_ms < COORD_FOREVER)
+        return fail(COORD_ERR_INVALID, "timeout_ms: is negative");
+    *ret_wish = (struct lock_wish){.wait = timeout_ms != 0,
+                                   .shared = options->shared,
+                                   .delay_ms = options->delay_ms,
+                                   .withheld = true};
+    return call_begin(c, session, timeout_ms != 0 ? timeout_ms : TRY_DEADLINE_MS);
+}
+
+static call_step create_if_missing;
+
+static coord_error ask(struct call *c)
+{
+    call_then(c, create_if_missing);
+    return lock_acquire(c, c->state);
+}
+
+static coord_error created(struct call *c, coord_error e)
+{
+    /* The node may have been created, but its lock was certainly not requested. */
+    if (e == COORD_ERR_MAYBE_APPLIED) {
+        e = call_is_cancelled(c) ? COORD_ERR_CANCELLED : COORD_ERR_TIMEOUT;
+        return fail(e, "the call ended while the node was being created");
+    }
+    return e == COORD_OK || e == COORD_ERR_NODE_EXISTS ? ask(c) : e;
+}
+
+static coord_error create_if_missing(struct call *c, coord_error e)
+{
+    if (e != COORD_ERR_NO_NODE || ++c->tries > CREATIONS_MAX)
+        return e;
+    coord_write_options o = COORD_WRITE_OPTIONS_INIT;
+    o.flags = COORD_PARENTS;
+    call_then(c, created);
+    return op_create(c, slice_of("", 0), &o);
+}
+
+coord_error by_path_acquire(struct call *c, const char *path)
+{
+    coord_node_close(c->node);
+    c->node = node_new(c->session, check_strdup(path));
+    c->tries = 0;
+    return ask(c);
+}
+
+struct coord_lock *by_path_take(struct call *c)
+{
+    struct coord_lock *lock = c->result.lock;
+    c->result = (coord_result){.revision = c->result.revision};
+    return lock;
+}
+
+void by_path_drop(struct coord_lock *lock)
+{
+    if (lock == NULL)
+        return;
+    lock_release_in_background(lock);
+    lock_free(lock);
+}

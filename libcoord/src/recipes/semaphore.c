@@ -1,0 +1,297 @@
+/* semaphore.c - a fair semaphore, made of locks.
+ *
+ * Permit K of N is the exclusive lock of the child "permit-K-of-N", so at most N are held. The lock
+ * of the semaphore's own node is the gate: only its holder takes a permit, and then releases the
+ * gate. So callers get their permits in the order of the gate's queue, and only the first one
+ * watches for a free permit.
+ *
+ * The gate's holder takes no permit while one of another N is held. It lists the permits first,
+ * and nobody else can take one in between.
+ *
+ *   survey -> acquire the gate -> survey -> try a free permit -> release the gate
+ *                                   ^  \-> none is free: watch and wait --\
+ *                                    \------------------------------------/ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "libcoord/src/recipes/by_path.h"
+
+#define PREFIX "permit-"
+
+/* A try waits for the gate, whose holder may be about to take another permit. After this time,
+ * doubled for each attempt, it checks again whether one is free. */
+enum { TRY_GATE_MS = 100 };
+enum { NAME_BYTES = 256, PERMIT_PATH_BYTES = 1024 + NAME_BYTES };
+
+struct semaphore {
+    struct lock_wish wish; /* of the acquire in progress */
+    struct lock_wish asked;
+    uint32_t limit;
+    int64_t deadline_ns; /* of the whole call */
+    int64_t try_gate_ms;
+    struct coord_lock *gate;   /* owned; NULL until it is granted */
+    struct coord_watch *watch; /* owned; NULL until the call has to wait for a permit */
+    struct coord_session *session;
+    bool changed; /* session.mutex: a lock has changed since the last survey began */
+
+    /* Of the last survey. */
+    bool taken[COORD_SEMAPHORE_LIMIT_MAX];
+    uint32_t other_limit;   /* of a held permit; 0: none */
+    char after[NAME_BYTES]; /* where the next page begins; "": there is none */
+};
+
+/* ---- the survey ---- */
+
+static bool parse_name(const char *name, uint32_t *ret_number, uint32_t *ret_limit)
+{
+    char *end;
+    unsigned long number = strtoul(name + strlen(PREFIX), &end, 10);
+    if (strncmp(end, "-of-", 4) != 0)
+        return false;
+    unsigned long limit = strtoul(end + 4, &end, 10);
+    if (*end != '\0' || number < 1 || number > limit || limit > COORD_SEMAPHORE_LIMIT_MAX)
+        return false;
+    *ret_number = (uint32_t)number;
+    *ret_limit = (uint32_t)limit;
+    return true;
+}
+
+static bool take_page(struct call *c, const Coord__V1__Answer *answer)
+{
+    struct semaphore *s = c->state;
+    if (answer->body_case != COORD__V1__ANSWER__BODY_LISTING)
+        return false;
+    const Coord__V1__Listing *page = answer->listing;
+    bool more = page->more && page->n_children > 0;
+    for (size_t i = 0; i < page->n_children; i++) {
+        const char *slash = strrchr(page->children[i]->path, '/');
+        const char *name = slash != NULL ? slash + 1 : page->children[i]->path;
+        if (strncmp(name, PREFIX, strlen(PREFIX)) != 0) {
+            more = false;
+            break;
+        }
+        (void)snprintf(s->after, sizeof s->after, "%s", name);
+        coord_stat stat;
+        uint32_t number, limit;
+        stat_take(&stat, page->children[i]);
+        if (!(stat.lock_holders_count > 0 || stat.lock_delayed) ||
+            !parse_name(name, &number, &limit))
+            continue;
+        if (limit == s->limit)
+            s->taken[number - 1] = true;
+        else
+            s->other_limit = limit;
+    }
+    if (!more)
+        s->after[0] = '\0';
+    return true;
+}
+
+static call_step page_read;
+
+static coord_error read_page(struct call *c)
+{
+    struct semaphore *s = c->state;
+    Coord__V1__List m = COORD__V1__LIST__INIT;
+    Coord__V1__Read read = COORD__V1__READ__INIT;
+    m.path = c->path;
+    m.after = s->after;
+    read.op_case = COORD__V1__READ__OP_LIST;
+    read.list = &m;
+    call_then(c, page_read);
+    return call_read(c, &read, take_page);
+}
+
+static coord_error page_read(struct call *c, coord_error e)
+{
+    const struct semaphore *s = c->state;
+    if (e != COORD_OK)
+        return e == COORD_ERR_NO_NODE ? COORD_OK : e;
+    if (s->other_limit != 0)
+        return fail(COORD_ERR_INVALID, "limit: is %u, but the current holders use the limit %u",
+                    s->limit, s->other_limit);
+    return s->after[0] != '\0' ? read_page(c) : COORD_OK;
+}
+
+static coord_error survey(struct call *c, call_step *next)
+{
+    struct semaphore *s = c->state;
+    pthread_mutex_lock(&c->session->mutex);
+    s->changed = false;
+    pthread_mutex_unlock(&c->session->mutex);
+    (void)memset(s->taken, 0, sizeof s->taken);
+    (void)snprintf(s->after, sizeof s->after, PREFIX);
+    call_then(c, next);
+    return read_page(c);
+}
+
+/* 0: none. */
+static uint32_t first_free(const struct semaphore *s)
+{
+    for (uint32_t i = 0; i < s->limit; i++)
+        if (!s->taken[i])
+            return i + 1;
+    return 0;
+}
+
+static coord_error all_are_held(const struct semaphore *s, coord_error e)
+{
+    return fail(e, "all %u permits are held", s->limit);
+}
+
+/* ---- with the gate ---- */
+
+static call_step choose_permit;
+
+static void on_event(void *context, const coord_event *event)
+{
+    struct semaphore *s = context;
+    (void)event;
+    pthread_mutex_lock(&s->session->mutex);
+    s->changed = true;
+    if (!s->session->closed)
+        session_look(s->session);
+    pthread_mutex_unlock(&s->session->mutex);
+}
+
+static coord_error has_changed(const struct call *c)
+{
+    const struct semaphore *s = c->state;
+    if (c->session->state == COORD_SESSION_EXPIRED || c->session->state == COORD_SESSION_ENDED)
+        return COORD_ERR_EXPIRED;
+    if (s->gate->lost)
+        return COORD_ERR_NOT_HELD;
+    return s->changed ? COORD_OK : CALL_PENDING;
+}
+
+static coord_error survey_again(struct call *c, coord_error e)
+{
+    if (e == COORD_ERR_TIMEOUT)
+        return all_are_held(c->state, e);
+    return e != COORD_OK ? e : survey(c, choose_permit);
+}
+
+static coord_error await_change(struct call *c)
+{
+    struct semaphore *s = c->state;
+    call_then(c, survey_again);
+    if (s->watch != NULL)
+        return call_until(c, has_changed);
+    s->watch = watch_new(c, COORD_WATCH_LOCK | COORD_WATCH_SUBTREE, on_event, s);
+    return watch_register(c, s->watch, 0);
+}
+
+static coord_error permit_tried(struct call *c, coord_error e)
+{
+    /* Somebody has locked the permit's node directly. */
+    return e == COORD_ERR_LOCK_HELD ? survey(c, choose_permit) : e;
+}
+
+static coord_error choose_permit(struct call *c, coord_error e)
+{
+    struct semaphore *s = c->state;
+    if (e != COORD_OK)
+        return e;
+    uint32_t number = first_free(s);
+    if (number == 0)
+        return s->asked.wait ? await_change(c) : all_are_held(s, COORD_ERR_LOCK_HELD);
+    char path[PERMIT_PATH_BYTES];
+    (void)snprintf(path, sizeof path, "%s/" PREFIX "%u-of-%u", c->path[1] != '\0' ? c->path : "",
+                   number, s->limit);
+    s->wish = s->asked;
+    s->wish.wait = false;
+    call_then(c, permit_tried);
+    return by_path_acquire(c, path);
+}
+
+/* ---- the gate ---- */
+
+static call_step join_queue;
+
+static coord_error gate_granted(struct call *c, coord_error e)
+{
+    struct semaphore *s = c->state;
+    c->deadline_ns = s->deadline_ns;
+    if (e == COORD_ERR_TIMEOUT && now_ns() < s->deadline_ns)
+        return survey(c, join_queue);
+    if (e != COORD_OK)
+        return e;
+    s->gate = by_path_take(c);
+    return survey(c, choose_permit);
+}
+
+static coord_error join_queue(struct call *c, coord_error e)
+{
+    struct semaphore *s = c->state;
+    if (e != COORD_OK)
+        return e;
+    if (!s->asked.wait) {
+        if (first_free(s) == 0)
+            return all_are_held(s, COORD_ERR_LOCK_HELD);
+        c->deadline_ns = ns_min(s->deadline_ns, deadline_of(s->try_gate_ms));
+        s->try_gate_ms *= 2;
+    }
+    s->wish = (struct lock_wish){.wait = true, .withheld = true};
+    call_then(c, gate_granted);
+    return by_path_acquire(c, c->path);
+}
+
+static coord_error finish(struct call *c, coord_error e)
+{
+    struct semaphore *s = c->state;
+    struct coord_lock *permit = by_path_take(c);
+    coord_watch_close(s->watch);
+    /* Without the gate, a caller with another limit may have taken a permit too. */
+    if (e == COORD_OK && coord_lock_lost(s->gate))
+        e = fail(COORD_ERR_NOT_HELD, "the place in the semaphore's queue was lost");
+    if (e == COORD_OK)
+        e = lock_hand_out(permit);
+    if (e == COORD_OK)
+        c->result.lock = permit;
+    else
+        by_path_drop(permit);
+    by_path_drop(s->gate);
+    return e;
+}
+
+static coord_error acquire(struct call *c, coord_session *session, const char *path, uint32_t limit,
+                           const coord_lock_options *options, int64_t timeout_ms)
+{
+    struct lock_wish wish;
+    coord_error e = by_path_begin(c, session, options, timeout_ms, &wish);
+    if (e == COORD_OK)
+        e = path_take(c->client, "path", path, &c->path);
+    if (e != COORD_OK)
+        return e;
+    if (limit < 1 || limit > COORD_SEMAPHORE_LIMIT_MAX)
+        return fail(COORD_ERR_INVALID, "limit: is not between 1 and %d", COORD_SEMAPHORE_LIMIT_MAX);
+    if (wish.shared)
+        return fail(COORD_ERR_INVALID, "options: a permit cannot be shared");
+    struct semaphore *s = call_state(c, sizeof *s);
+    s->asked = wish;
+    s->limit = limit;
+    s->deadline_ns = c->deadline_ns;
+    s->try_gate_ms = TRY_GATE_MS;
+    s->session = session;
+    call_then(c, finish);
+    return survey(c, join_queue);
+}
+
+coord_error coord_semaphore_acquire(coord_session *session, const char *path, uint32_t limit,
+                                    const coord_lock_options *options, int64_t timeout_ms,
+                                    coord_lock **ret_lock)
+{
+    if (ret_lock == NULL)
+        return fail_null("ret_lock");
+    struct call c = {.ret = {.lock = ret_lock}};
+    return call_run(&c, acquire(&c, session, path, limit, options, timeout_ms));
+}
+
+coord_error coord_semaphore_acquire_async(coord_session *session, const char *path, uint32_t limit,
+                                          const coord_lock_options *options, int64_t timeout_ms,
+                                          coord_done_callback *done, void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, acquire(c, session, path, limit, options, timeout_ms));
+}
