@@ -4,6 +4,7 @@ add_executable(coord-bench
     election.c
     failover.c
     flow.c
+    holder.c
     idle.c
     locks.c
     main.c

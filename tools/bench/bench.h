@@ -65,6 +65,7 @@ void keys_make(void); /* unless they are there */
 void warm_up(double seconds); /* flow.c */
 void write_latency(void);
 void read_latency(void);
+void read_after_pause(void);
 void read_cached(void); /* cached.c */
 void write_throughput_1000(void);
 void write_throughput_100x1(void);
@@ -74,6 +75,8 @@ void read_throughput_1000(void);
 void read_throughput_100x1(void);
 void lock_cycle(void); /* locks.c */
 void lock_contended(void);
+void lock_holder_killed(void);
+void lock_hold(void);
 void election(void); /* election.c */
 void failover(void); /* failover.c */
 void election_close(void);

@@ -123,10 +123,9 @@ static void once(enum kind kind, coord_session *s, const char *path)
     }
 }
 
-static void one_by_one(enum kind kind)
+static void one_by_one(enum kind kind, uint32_t count, uint32_t pause_ms)
 {
     struct samples all = {.us = NULL};
-    uint32_t count = count_or(LATENCY_COUNT);
     char path[32] = "/bench/value";
     keys_make();
     conns_open(1);
@@ -139,6 +138,8 @@ static void one_by_one(enum kind kind)
         once(kind, conns[0].session, path);
     meter_start();
     for (uint32_t i = 0; i < count; i++) {
+        if (pause_ms > 0)
+            sleep_ms(pause_ms);
         uint64_t began = clock_ns();
         once(kind, conns[0].session, path);
         samples_add(&all, clock_ns() - began);
@@ -153,12 +154,17 @@ static void one_by_one(enum kind kind)
 
 void write_latency(void)
 {
-    one_by_one(WRITE);
+    one_by_one(WRITE, count_or(LATENCY_COUNT), 0);
 }
 
 void read_latency(void)
 {
-    one_by_one(READ);
+    one_by_one(READ, count_or(LATENCY_COUNT), 0);
+}
+
+void read_after_pause(void)
+{
+    one_by_one(READ, count_or(PAUSES_COUNT), PAUSE_MS);
 }
 
 void write_throughput_1000(void)

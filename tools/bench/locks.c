@@ -1,6 +1,7 @@
-/* locks.c - a lock alone, and a lock that fifty want. */
+/* locks.c - a lock alone, a lock that fifty want, and a lock whose holder is killed. */
 #define _GNU_SOURCE
 #include <stdatomic.h>
+#include <unistd.h>
 
 #include "tools/bench/bench.h"
 
@@ -73,4 +74,40 @@ void lock_contended(void)
     report_latencies("", &all);
     samples_release(&all);
     conns_close(CONTENDERS);
+}
+
+/* ---- a holder is killed ---- */
+
+static const char held_lock[] = "/bench/holder-killed";
+
+void lock_hold(void)
+{
+    enum { SHORTEST_LEASE_MS = 2000 };
+    coord_session_options terms = COORD_SESSION_OPTIONS_INIT;
+    coord_lock *lock = NULL;
+    terms.ttl_ms = SHORTEST_LEASE_MS;
+    check(coord_client_open(options.endpoints, NULL, &conns[0].client), "connect");
+    check(coord_session_open(conns[0].client, &terms, &conns[0].session), "open a session");
+    check(coord_lock_acquire(node_open(conns[0].session, held_lock), CALL_MS, &lock), "acquire");
+    holder_announce(terms.ttl_ms);
+    for (;;)
+        (void)pause();
+}
+
+static uint64_t succeed(void)
+{
+    coord_node *node = node_open(conns[0].session, held_lock);
+    coord_lock *lock = NULL;
+    check(coord_lock_acquire(node, CALL_MS, &lock), "acquire");
+    uint64_t held_ns = clock_ns();
+    check(coord_unlock(lock, CALL_MS), "release");
+    coord_node_close(node);
+    return held_ns;
+}
+
+void lock_holder_killed(void)
+{
+    conns_open(1);
+    holders_kill(succeed);
+    conns_close(1);
 }

@@ -20,6 +20,7 @@ static const struct workload {
     {"write-throughput-1000", write_throughput_1000, false, "10 connections, 100 writes each"},
     {"write-throughput-100x1", write_throughput_100x1, false, "100 connections, 1 write each"},
     {"read-latency", read_latency, false, "1 connection, 2,000 reads one by one"},
+    {"read-after-pause", read_after_pause, false, "1 connection, 50 reads 47 ms apart"},
     {"cached-read", read_cached, false, "1 connection, 2,000 batches of 1,000 cached reads"},
     {"read-throughput-1000", read_throughput_1000, false, "10 connections, 100 reads each"},
     {"read-throughput-100x1", read_throughput_100x1, false, "100 connections, 1 read each"},
@@ -27,6 +28,9 @@ static const struct workload {
     {"read-throughput", read_throughput, false, "reads, with --clients and --inflight"},
     {"lock-cycle", lock_cycle, false, "acquire and release a free lock, 1,000 times"},
     {"lock-contended", lock_contended, false, "50 connections in a loop on one lock"},
+    {"holder-killed", lock_holder_killed, true,
+     "kill -9 of a holder until the next holds, 5 times"},
+    {HOLDER_WORKLOAD, lock_hold, true, "the process that holder-killed starts and kills"},
     {"election", election, false, "10 candidates, 50 changes of leader"},
     {"election-close", election_close, false, "the same; the leader closes its session"},
     {"failover", failover, false, "kill -9 of the leader until the next write, 5 times"},
@@ -151,6 +155,7 @@ int main(int argc, char **argv)
     if (options.clients == 0 || options.inflight < options.clients)
         die("--clients must be between 1 and --inflight");
     (void)signal(SIGPIPE, SIG_IGN);
+    options.arguments = argv;
     value_fill();
     servers_find();
     if (!w->untouched) {

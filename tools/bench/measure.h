@@ -17,6 +17,9 @@ enum {
     VALUE_BYTES_MAX = 256 * 1024,
     LATENCY_COUNT = 2000,
     LATENCY_UNCOUNTED = 50,
+    PAUSES_COUNT = 50,
+    PAUSE_MS = 47, /* before a read; not in step with a heartbeat */
+    HOLDERS_COUNT = 5,
     CYCLES_COUNT = 1000,
     CYCLES_UNCOUNTED = 20,
     CONTENDERS = 50,
@@ -25,7 +28,7 @@ enum {
     LEAD_MS = 20,
     KILLS_COUNT = 5,
     WRITING_MS = 1000,   /* before a kill */
-    RESTARTED_MS = 2000, /* after a killed server serves again */
+    RESTARTED_MS = 1000, /* after a killed server serves again */
     AGAIN_MS = 10,       /* after a write that failed */
     WATCHES = 1000,
     FANOUT_WRITES_COUNT = 50,
@@ -43,6 +46,7 @@ enum {
 
 struct bench_options {
     const char *endpoints, *medium, *restart;
+    char **arguments;           /* of the program; the workload is the last */
     double seconds;             /* how long a throughput is measured */
     double warmup_s;            /* of load before */
     uint32_t count;             /* operations of a workload that counts them; 0: as defined */
@@ -97,6 +101,14 @@ void timeline_start(void);       /* of the next kill */
 void timeline_add(uint64_t now); /* a write was acknowledged */
 void timeline_kill(uint64_t now);
 void report_timelines(void);
+
+/* ---- holder.c ---- */
+
+#define HOLDER_WORKLOAD "hold"
+/* That workload calls this when it holds the lock, and then waits to be killed. */
+void holder_announce(uint32_t lease_ms);
+/* `succeed` acquires the same lock, releases it, and returns when it got it, as clock_ns(). */
+void holders_kill(uint64_t (*succeed)(void));
 
 /* ---- process.c ---- */
 

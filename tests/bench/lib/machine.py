@@ -12,6 +12,7 @@ import tempfile
 import time
 
 QUIET_CORES = 0.3
+LOOK_S = 0.2
 LOCK_S = 1800  # for others that measure
 STOP_S = 15
 COMPLAINT_BYTES = 1000
@@ -115,7 +116,7 @@ def wait_quiet(folder, seconds):
     until = time.monotonic() + seconds
     while time.monotonic() < until:
         foreign = Foreign(folder)
-        time.sleep(1)
+        time.sleep(LOOK_S)
         if foreign.cores() < QUIET_CORES:
             return
 

@@ -2,21 +2,25 @@
 
 import statistics
 
+from table import at_best
 from workloads import ALL, CURVE, TUNED
 
 # As the eye tells them apart on a bright and on a dark ground.
 COLOURS = {"coord": "#0072b2", "etcd": "#d55e00", "zookeeper": "#009e73", "etcd-tuned": "#cc79a7"}
-SPREADS = {"write-latency": "a write, one under way", "read-latency": "a read, one under way",
+SPREADS = {"write-latency": "a write, one in flight",
+           "read-latency": "a read, one in flight; the peers' may be stale",
            "lock-cycle": "acquire and release a free lock",
-           "write-throughput-1000": "a write, 1,000 under way"}
+           "write-throughput-1000": "a write, 1,000 in flight"}
+CURVES = {"write": "writes", "read": "reads; the peers' may be stale"}
 SVG = 'set terminal svg size 720,420 background "#ffffff" font "sans-serif,13"'
 NAMES = (*ALL, TUNED)
 
 
 def of(results, workload):
-    """The lines of each service that has some."""
-    found = {name: [r for r in results if r["workload"] == workload and r["peer"] == name]
-             for name in NAMES}
+    """The lines of each service that has some; of its stale reads, if it has those."""
+    def lines(name, wanted):
+        return [r for r in results if r["workload"] == wanted and r["peer"] == name]
+    found = {name: lines(name, f"stale-{workload}") or lines(name, workload) for name in NAMES}
     return {name: some for name, some in found.items() if some}
 
 
@@ -82,10 +86,10 @@ def some_points(lines):
 
 def all_plots(results):
     """The scripts by the names of the files that they draw; those without data are left out."""
-    drawn = {}
-    for kind in ("write", "read"):
-        drawn[f"{kind}-curve"] = (f"{kind}s: throughput", ("under way", "a second"),
-                                  curve(results, kind), ("set logscale xy",))
+    drawn, results = {}, at_best(results)
+    for kind, what in CURVES.items():
+        drawn[f"{kind}-curve"] = (what, ("in flight", "a second"), curve(results, kind),
+                                  ("set logscale xy", 'set format y "%.0f"'))
     for workload, what in SPREADS.items():
         lines = {name: spread(some) for name, some in of(results, workload).items()}
         drawn[f"{workload}-spread"] = (what, ("ms", "took no longer, %"), lines,

@@ -36,9 +36,10 @@ def ours(folder):
 
 
 def _sources(name):
-    folders = [os.path.join(ROOT, "tests/bench/peers", name)]
-    if name == "zookeeper":
-        folders.append(os.path.join(ROOT, "tools/bench"))
+    peers = os.path.dirname(BUILD)
+    folders = [os.path.join(ROOT, "tools/bench"),
+               *(os.path.join(peers, folder) for folder in os.listdir(peers)
+                 if folder == "common" or folder.startswith(name))]
     return [BUILD, *(os.path.join(folder, file) for folder in folders
                      for file in os.listdir(folder))]
 

@@ -10,17 +10,23 @@ import time
 import health
 import tls
 from machine import STOP_S, end, pids_in, rss_kib, run
-from workloads import COLD_START, ETCD_TLS, OURS, OURS_TLS
+from workloads import COLD_START, ETCD_TLS, OURS, OURS_TLS, WORKLOADS
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 CLUSTER = os.path.join(os.path.dirname(HERE), "peers", "cluster")
 HOST = "127.0.0.1"
+# The same address in a form for which Coord uses no UNIX socket: the others have only TCP.
+TCP_HOST = f"[::ffff:{HOST}]"
 MEMBERS = 5
 READY_S = 60
 LOAD_S = 300     # for one workload
 SETTLE_S = 2     # after a start
 POLL_S = 0.005
-WARMUP_S = 7
+WARMUP_S = 5
+JVM_WARMUP_S = 55  # five JVMs compile on the same CPUs
+REHEARSED = (("lock-contended", "spread"), ("lock-contended", "leader"), ("watch-fanout", "spread"),
+             ("election-close", "spread"), ("stale-read-throughput-1000x1", "leader"))
+RESUMED_S = 1    # of load after a pause
 CELL = "0123456789abcdef0123456789abcdef"
 
 
@@ -43,13 +49,17 @@ class Service:
                 "inflight": 0, "ops": 1, "seconds": took_us / 1e6, "p50_us": took_us,
                 "server_rss_kib": sum(each), "rss_each_kib": each, "tries": 1}
 
-    def load(self, workload, more):
-        text = run([*self.program(), *self.common, "--warmup", "0", "--restart", self.restart(),
-                    *self.placement(workload), *more, *workload.command], LOAD_S)
+    def load(self, workload, placement):
+        text = run([*self.program(workload), *self.common, "--warmup", "0", "--restart",
+                    self.restart(), *self.placement(placement), *workload.command], LOAD_S)
         return {**json.loads(text), "peer": self.name, "workload": workload.name}
 
-    def warm_up(self):
-        run([*self.program(), *self.common, "--warmup", str(WARMUP_S), "warmup"], LOAD_S)
+    def warm_up(self, seconds=WARMUP_S):
+        run([*self.program(), *self.common, "--warmup", str(seconds), "warmup"], LOAD_S)
+
+    def warm_fully(self) -> None:
+        """Brings new servers to their full speed."""
+        self.warm_up()
 
     def signal(self, number):
         for pid in pids_in(self.folder):
@@ -63,7 +73,8 @@ class Service:
         self.signal(signal.SIGCONT)
 
     def stop(self):
-        self.resume()
+        """Their data is thrown away, and etcd's orderly end takes seconds."""
+        self.signal(signal.SIGKILL)
         end(self.folder)
 
 
@@ -84,7 +95,7 @@ class Coord(Service):
                 *(["--tls", "require"] if self.user else [])]
 
     def _prepare(self):
-        members = ",".join(f"{i + 1}={HOST}:{port}" for i, port in enumerate(self.ports))
+        members = ",".join(f"{i + 1}={TCP_HOST}:{port}" for i, port in enumerate(self.ports))
         os.makedirs(self.folder)
         for i in range(1, MEMBERS + 1):
             run([self._binary("coordd"), "init", "--dir", f"{self.folder}/{i}", "--id", str(i),
@@ -121,15 +132,15 @@ class Coord(Service):
                 time.sleep(POLL_S)
         return self.started(int((time.monotonic() - began) * 1e6))
 
-    def program(self):
-        endpoints = ",".join(f"{HOST}:{port}" for port in self.ports)
+    def program(self, _workload=None):
+        endpoints = ",".join(f"{TCP_HOST}:{port}" for port in self.ports)
         secure = ["env", f"COORD_TLS={self.user}"] if self.user else []
         return [*secure, self._binary("coord-bench"), "--endpoints", endpoints]
 
     def restart(self):
         return f"sh {shlex.quote(self.again)} {{id}}"
 
-    def placement(self, _workload):
+    def placement(self, _placement):
         """The library finds the leader: there is no choice."""
         return []
 
@@ -140,9 +151,11 @@ class Coord(Service):
 
 
 class Peer(Service):
-    def __init__(self, name, options, folder, repetition):
-        super().__init__(name, options, folder, repetition)
-        self.loader = os.path.join(options.peers_bin, name.partition("-")[0] + "-load")
+    def _loader(self, workload):
+        """etcd's Go client takes CPU time from the servers; etcd-frames has no TLS or recipes."""
+        frames = self.name == "etcd" and workload is not None and workload.reads_or_writes
+        return os.path.join(self.options.peers_bin,
+                            "etcd-frames" if frames else self.name.partition("-")[0] + "-load")
 
     def _cluster(self, verb):
         return run([CLUSTER, self.name, verb, self.folder], READY_S + STOP_S)
@@ -150,20 +163,32 @@ class Peer(Service):
     def start(self):
         return self.started(int(self._cluster("start")))
 
-    def program(self):
+    def program(self, workload=None):
         with open(os.path.join(self.folder, "endpoints"), encoding="ascii") as file:
             endpoints = file.read().strip()
         secure = ["env", f"ETCD_LOAD_TLS={self.folder}/tls"] if self.name == ETCD_TLS else []
-        return [*secure, self.loader, "--endpoints", endpoints, "--pids", self.folder]
+        return [*secure, self._loader(workload), "--endpoints", endpoints, "--pids", self.folder]
 
-    def placement(self, workload):
-        return ["--placement", workload.placement]
+    def placement(self, placement):
+        return ["--placement", placement]
 
     def restart(self):
         return shlex.join([CLUSTER, self.name, "again", self.folder]) + " {id}"
 
 
+class ZooKeeper(Peer):
+    def warm_fully(self) -> None:
+        """A JVM compiles again when it meets a new kind of request, so it meets all of them."""
+        self._rehearse()
+        self.warm_up(JVM_WARMUP_S)
+        self._rehearse()
+
+    def _rehearse(self) -> None:
+        for name, placement in REHEARSED:
+            self.load(WORKLOADS[name], placement)
+
+
 def service(name, options, folder, repetition):
     if name in (OURS, OURS_TLS):
         return Coord(name, options, folder, repetition)
-    return Peer(name, options, folder, repetition)
+    return (ZooKeeper if name == "zookeeper" else Peer)(name, options, folder, repetition)

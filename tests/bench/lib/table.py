@@ -3,7 +3,7 @@
 import json
 import statistics
 
-from workloads import ROWS
+from workloads import P50, RATE, ROWS
 
 MEMBERS = 5
 
@@ -16,10 +16,26 @@ def last_run(path):
     return [r for r in lines if r.get("run") == last]
 
 
+def best_placement(lines: list[dict]) -> str | None:
+    """Of one service and workload: that of the best line of the earliest repetition."""
+    first = min(lines, key=lambda r: (r["rep"], -r.get(RATE, 0), r.get(P50, 0)))
+    return first.get("placement")
+
+
+def at_best(results: list[dict]) -> list[dict]:
+    """Without the lines of placements that lost."""
+    same: dict[tuple, list[dict]] = {}
+    for r in results:
+        same.setdefault((r["peer"], r["workload"]), []).append(r)
+    return [r for r in results
+            if r.get("placement") == best_placement(same[r["peer"], r["workload"]])]
+
+
 def by_repetition(results, row, service):
     """What was measured: a repetition's number, and the value of the row."""
     return {r["rep"]: r[row.field] for r in results
-            if r["workload"] == row.workload and r["peer"] == service and row.field in r}
+            if r["workload"] == row.workload_of(service) and r["peer"] == service
+            and row.field in r}
 
 
 def better(row, numbers):
@@ -66,37 +82,42 @@ def shown(row, number):
         return f"{number / MEMBERS / 1024:.1f} MiB"
     if row.unit == "KiB":
         return f"{number / 1024:.1f} KiB"
+    if number < 300:
+        return f"{number:.0f} us"
     return f"{number / 1000:,.0f} ms" if number >= 100000 else f"{number / 1000:.2f} ms"
 
 
 def cell(results, row, service):
     numbers = by_repetition(results, row, service).values()
-    if not numbers:
-        return "-"
-    text = shown(row, statistics.median(numbers))
-    if len(numbers) > 1:
-        text += f" ({shown(row, min(numbers))} to {shown(row, max(numbers))})"
-    return text
+    return shown(row, statistics.median(numbers)) if numbers else "-"
 
 
 def row_line(results, row, services):
+    """A row against one other service shows it in the column of its kind: etcd-tls as etcd."""
     ratio, met = compared(results, row)
-    columns = [row.label, *(cell(results, row, name) for name in services),
+    each = ratios(results, row)
+    named = {name.partition("-")[0]: name for name in (row.ours, *row.against)}
+    columns = [row.label, *(cell(results, row, named.get(name, "")) for name in services),
                "-" if ratio is None else f"{ratio:.2f} x",
+               f"{min(each):.2f} to {max(each):.2f}" if len(each) > 1 else "-",
                "-" if row.target is None else row.target.text(), met]
     return "| " + " | ".join(columns) + " |"
 
 
 def cost_lines(results, services):
-    """What an operation costs, which depends less on what else the machine does."""
+    """What an operation costs the servers, and the load generator's share of all CPU time."""
     def cost(workload, service):
-        each = [1000 * r["server_cpu_s"] / r["ops"] for r in results
-                if r["workload"] == workload and r["peer"] == service
+        some = [r for r in results if r["workload"] == workload and r["peer"] == service
                 and r.get("server_cpu_s") and r.get("ops")]
-        return f"{statistics.median(each):.3f}" if each else "-"
-    lines = ["| processor time of all servers, ms an operation | " + " | ".join(services) + " |",
-             "|---|" + "--:|" * len(services)]
-    timed = dict.fromkeys(row.workload for row in ROWS if row.unit in ("ms", "/s"))
+        if not some:
+            return "-"
+        each_us = statistics.median(1e6 * r["server_cpu_s"] / r["ops"] for r in some)
+        share = statistics.median(r.get("load_cpu_share", 0) for r in some)
+        return f"{each_us:,.{0 if each_us >= 10 else 1}f} us ({100 * share:.0f} %)"
+    lines = ["| servers' CPU time per operation (generator's share) | " + " | ".join(services)
+             + " |", "|---|" + "--:|" * len(services)]
+    timed = dict.fromkeys(row.workload_of(row.against[0]) for row in ROWS
+                          if row.unit in ("ms", "/s"))
     for workload in timed:
         costs = [cost(workload, name) for name in services]
         if set(costs) != {"-"}:
@@ -106,12 +127,14 @@ def cost_lines(results, services):
 
 def lines(results, services):
     """As Markdown. A row without any number is left out."""
-    text = ["| | " + " | ".join(services) + " | ours to the better other | target | met |",
-            "|---|" + "--:|" * (len(services) + 2) + "---|"]
+    quiet = [r["foreign_cores"] for r in results if "foreign_cores" in r]
+    results = at_best(results)
+    services = list(dict.fromkeys(name.partition("-")[0] for name in services))
+    text = ["| | " + " | ".join(services) + " | ratio | its range | target | met |",
+            "|---|" + "--:|" * (len(services) + 3) + "---|"]
     text += [row_line(results, row, services) for row in ROWS
              if any(by_repetition(results, row, name) for name in (row.ours, *row.against))]
     text += ["", *cost_lines(results, services)]
-    quiet = [r["foreign_cores"] for r in results if "foreign_cores" in r]
     if quiet:
         text += ["", f"Busy elsewhere on the machine, in cores: median "
                      f"{statistics.median(quiet):.2f}, at most {max(quiet):.2f}."]

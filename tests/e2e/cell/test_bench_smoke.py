@@ -16,6 +16,7 @@ TIMED = {"write-throughput-1000": (10, 1000), "write-throughput-100x1": (100, 10
          "read-throughput-1000": (10, 1000), "read-throughput-100x1": (100, 100),
          "lock-contended": (50, 50)}
 COUNTED = {"write-latency": (1, 1), "read-latency": (1, 1), "lock-cycle": (1, 1),
+           "read-after-pause": (1, 1),
            "election": (10, 10), "election-close": (10, 10)}
 COUNT = 10
 
@@ -60,6 +61,11 @@ class Bench(unittest.TestCase):
                 result = self.line(name)
                 self.check_shape(result, shape)
                 self.assertEqual(result["ops"], COUNT)
+
+    def test_a_killed_holders_lock_passes_on(self):
+        result = self.line("--count", "1", "holder-killed")
+        self.assertEqual((result["ops"], result["lease_ms"]), (1, 2000))
+        self.assertGreater(result["p50_us"], 0)
 
     def test_reads_of_what_is_kept(self):
         result = self.line("cached-read")

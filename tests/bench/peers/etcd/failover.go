@@ -18,7 +18,7 @@ const (
 	attemptLimit   = 50 * time.Millisecond
 	attemptPause   = 10 * time.Millisecond
 	failoverLimit  = time.Minute
-	restartedPause = 2 * time.Second
+	restartedPause = time.Second
 	timelineStep   = 20 * time.Millisecond
 	timelineAfter  = 5 * time.Second
 )

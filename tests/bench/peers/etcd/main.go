@@ -48,6 +48,8 @@ var workloads = map[string]func(){
 	"stale-read-throughput-100x1": func() { manyAtOnce(getStale, 100, 100) },
 	"lock-cycle":                  lockCycle,
 	"lock-contended":              lockContended,
+	"holder-killed":               holderKilled,
+	"hold":                        hold,
 	"election":                    func() { elect(false) },
 	"election-close":              func() { elect(true) },
 	"failover":                    failover,

@@ -1,135 +1,207 @@
-/* conns.c - connections. Each is to one server, which the placement says. */
+/* conns.c - connections: opening them, waiting on them, and keeping their sessions alive.
+ *
+ * ZooKeeper 3.8.0 sometimes holds a reply back until its next message arrives. A client whose
+ * reply is late therefore sends a ping. */
 #define _GNU_SOURCE
-#include <errno.h>
-#include <stdio.h>
-#include <string.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <sys/time.h>
+#include <unistd.h>
 
 #include "tests/bench/peers/zookeeper/load.h"
 
-enum { OPENED_AT_ONCE = 100, CLOSERS = 16 };
-
-struct conn conns[CONNS_MAX];
-
-void must(int code, const char *doing)
-{
-    if (code != ZOK)
-        die("%s: %s", doing, zerror(code));
-}
-
-static void wait_for(zhandle_t *handle)
-{
-    uint64_t began = clock_ns();
-    while (zoo_state(handle) != ZOO_CONNECTED_STATE) {
-        if (clock_ns() - began > (uint64_t)PATIENCE_MS * NS_PER_MS)
-            die("not connected after %u ms", (unsigned)PATIENCE_MS);
-        sleep_ms(1);
-    }
-}
-
-static zhandle_t *dial(const char *endpoints)
-{
-    zhandle_t *handle = zookeeper_init(endpoints, NULL, LEASE_MS, NULL, NULL, 0);
-    if (handle == NULL)
-        die("connect: %s", strerror(errno));
-    return handle;
-}
-
-zhandle_t *connect_to(const char *endpoints)
-{
-    zhandle_t *handle = dial(endpoints);
-    wait_for(handle);
-    return handle;
-}
-
-static void endpoint_of(uint32_t server, char endpoint[PATH_BYTES])
-{
-    const char *at = options.endpoints;
-    for (uint32_t i = 1; i < server; i++)
-        at = strchr(at, ',') + 1;
-    (void)snprintf(endpoint, PATH_BYTES, "%.*s", (int)strcspn(at, ","), at);
-}
-
-void conns_open(uint32_t first, uint32_t count)
-{
-    bool spread = strcmp(zookeeper.placement, "spread") == 0;
-    uint32_t leader = spread ? 0 : server_leading();
-    uint32_t one =
-        strcmp(zookeeper.placement, "leader") == 0 ? leader : leader % servers_count() + 1;
-    for (uint32_t i = 0; i < count; i++) {
-        struct conn *c = &conns[first + i];
-        char endpoint[PATH_BYTES];
-        c->server = spread ? i % servers_count() + 1 : one;
-        endpoint_of(c->server, endpoint);
-        c->handle = dial(endpoint);
-        if (i >= OPENED_AT_ONCE)
-            wait_for(conns[first + i - OPENED_AT_ONCE].handle);
-    }
-    for (uint32_t i = count > OPENED_AT_ONCE ? count - OPENED_AT_ONCE : 0; i < count; i++)
-        wait_for(conns[first + i].handle);
-}
-
-/* A close waits for the server's answer: several at a time. */
-struct closing {
-    uint32_t first, count;
+enum {
+    OPENED_AT_ONCE = 32, /* below the server's listen backlog of 50 */
+    LATE_MS = 100,
 };
 
-static void *close_some(void *argument)
+struct conn conns[LINKS_MAX];
+
+static uint64_t ms_since(uint64_t then_ns)
 {
-    const struct closing *c = argument;
-    for (uint32_t i = c->first; i < c->count; i += CLOSERS) {
-        (void)zookeeper_close(conns[i].handle);
-        samples_release(&conns[i].latencies);
-        conns[i] = (struct conn){.handle = NULL};
+    return (clock_ns() - then_ns) / NS_PER_MS;
+}
+
+static void must_hold(bool held)
+{
+    if (!held)
+        die("a connection was refused or lost");
+}
+
+static bool greet(struct conn *c)
+{
+    struct timeval late = {.tv_usec = LATE_MS * 1000L};
+    c->in.start = c->in.end = c->out.end = 0;
+    c->fd = server_dial(c->server);
+    ask_session(c);
+    return c->fd >= 0 && setsockopt(c->fd, SOL_SOCKET, SO_RCVTIMEO, &late, sizeof late) == 0 &&
+           wire_send(c);
+}
+
+static bool await_session(struct conn *c)
+{
+    while (!wire_session(c))
+        if (!wire_receive(c) || ms_since(c->sent_ns) > PATIENCE_MS)
+            return false;
+    return c->session != 0;
+}
+
+bool conn_try_open(struct conn *c)
+{
+    return greet(c) && await_session(c);
+}
+
+void conn_open(struct conn *c, uint32_t server, uint32_t lease_ms)
+{
+    *c = (struct conn){.server = server, .lease_ms = lease_ms};
+    must_hold(conn_try_open(c));
+}
+
+bool conn_try_reply(struct conn *c, struct reply *ret)
+{
+    uint64_t began = clock_ns();
+    while (!wire_reply(c, ret)) {
+        if (ms_since(began) >= LATE_MS && ms_since(c->sent_ns) >= LATE_MS)
+            ask_ping(c);
+        if (!wire_send(c) || !wire_receive(c) || ms_since(began) > PATIENCE_MS)
+            return false;
     }
-    return NULL;
+    return true;
 }
 
-void conns_close(uint32_t count)
+static void check_error(const struct reply *r, int32_t tolerated)
 {
-    pthread_t threads[CLOSERS];
-    struct closing each[CLOSERS];
-    for (uint32_t i = 0; i < CLOSERS; i++) {
-        each[i] = (struct closing){.first = i, .count = count};
-        if (pthread_create(&threads[i], NULL, close_some, &each[i]) != 0)
-            die("no thread");
+    if (r->error != 0 && r->error != tolerated)
+        die("a request failed with error %d", r->error);
+}
+
+struct reply conn_reply(struct conn *c, int32_t tolerated)
+{
+    struct reply r;
+    must_hold(conn_try_reply(c, &r));
+    check_error(&r, tolerated);
+    return r;
+}
+
+static void keep_alive(struct conn *c)
+{
+    if (ms_since(c->sent_ns) >= c->lease_ms / 3)
+        ask_ping(c);
+    must_hold(wire_send(c));
+}
+
+void conns_keep_alive(uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        keep_alive(&conns[i]);
+}
+
+void conn_await_event(struct conn *c)
+{
+    struct reply none;
+    while (!wire_reply(c, &none) && c->events == 0) {
+        keep_alive(c);
+        must_hold(wire_receive(c));
     }
-    for (uint32_t i = 0; i < CLOSERS; i++)
-        pthread_join(threads[i], NULL);
 }
 
-void conn_again(struct conn *c)
+static void await_close(struct conn *c)
 {
-    char endpoint[PATH_BYTES];
-    endpoint_of(c->server, endpoint);
-    must(zookeeper_close(c->handle), "close a session");
-    c->handle = connect_to(endpoint);
+    struct reply ignored; /* the server may hang up before it replies */
+    (void)conn_try_reply(c, &ignored);
+    (void)close(c->fd);
+    free(c->in.bytes);
+    free(c->out.bytes);
+    samples_release(&c->latencies);
 }
 
-void node_make(zhandle_t *handle, const char *path)
+void conn_close(struct conn *c)
 {
-    char above[PATH_BYTES];
-    (void)snprintf(above, sizeof above, "%s", path);
-    for (char *at = strchr(above + 1, '/');; at = strchr(at + 1, '/')) {
-        if (at != NULL)
-            *at = '\0';
-        int code = zoo_create(handle, above, value, VALUE_BYTES, &ZOO_OPEN_ACL_UNSAFE, 0, NULL, 0);
-        if (code != ZNODEEXISTS)
-            must(code, above);
-        if (at == NULL)
-            return;
-        *at = '/';
-    }
+    ask_close(c);
+    await_close(c);
 }
 
-void keys_make(void)
+void node_make(struct conn *c, const char *path)
 {
-    zhandle_t *handle = connect_to(options.endpoints);
-    char path[32];
-    key_path(KEYS - 1, path);
-    if (zoo_exists(handle, path, 0, NULL) != ZOK)
-        for (uint32_t i = 0; i < KEYS; i++) {
-            key_path(i, path);
-            node_make(handle, path);
+    ask_create(c, "/bench", VALUE_BYTES, 0);
+    ask_create(c, path, VALUE_BYTES, 0);
+    (void)conn_reply(c, NODE_EXISTS);
+    (void)conn_reply(c, NODE_EXISTS);
+}
+
+/* ---- as links ---- */
+
+void links_open(uint32_t count)
+{
+    for (uint32_t first = 0; first < count; first += OPENED_AT_ONCE) {
+        uint32_t end = count - first > OPENED_AT_ONCE ? first + OPENED_AT_ONCE : count;
+        for (uint32_t i = first; i < end; i++) {
+            conns[i] = (struct conn){.server = server_placed(i), .lease_ms = LEASE_MS};
+            must_hold(greet(&conns[i]));
         }
-    (void)zookeeper_close(handle);
+        for (uint32_t i = first; i < end; i++)
+            must_hold(await_session(&conns[i]));
+        conns_keep_alive(end);
+    }
+}
+
+void links_close(uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        ask_close(&conns[i]);
+        link_flush(i);
+    }
+    for (uint32_t i = 0; i < count; i++)
+        await_close(&conns[i]);
+}
+
+int link_fd(uint32_t link)
+{
+    return conns[link].fd;
+}
+
+/* A read that sees earlier writes is a sync and a get, sent together. */
+void link_ask(struct call *call)
+{
+    struct conn *c = &conns[call->link];
+    if (call->what == READ)
+        ask_sync(c, call->path);
+    if (call->what == WRITE)
+        ask_set(c, call->path);
+    else if (call->what == MAKE)
+        ask_create(c, call->path, VALUE_BYTES, 0);
+    else
+        ask_get(c, call->path, false);
+    call->next = NULL;
+    *(c->first == NULL ? &c->first : &c->last->next) = call;
+    c->last = call;
+}
+
+void link_flush(uint32_t link)
+{
+    must_hold(wire_send(&conns[link]));
+}
+
+void link_receive(uint32_t link)
+{
+    struct conn *c = &conns[link];
+    must_hold(wire_receive(c));
+    for (struct reply r; wire_reply(c, &r);) {
+        struct call *call = c->first;
+        if (call == NULL)
+            die("a reply came without a request");
+        check_error(&r, call->what == MAKE ? NODE_EXISTS : 0);
+        if (call->what == READ && call->progress++ == 0)
+            continue; /* that was the sync */
+        if ((call->what == READ || call->what == READ_STALE) && reply_number(&r) != VALUE_BYTES)
+            die("%s is not what was written", call->path);
+        c->first = call->next;
+        flow_answered(call);
+    }
+}
+
+void link_nudge(uint32_t link)
+{
+    ask_ping(&conns[link]);
+    link_flush(link);
 }

@@ -4,50 +4,58 @@
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "tests/bench/peers/zookeeper/load.h"
 
 enum { WRITTEN_MS = 60000 };
 
-/* A session that has ended is opened anew. */
-static void write_once(zhandle_t **handle, const char *path)
+/* Tries the servers in turn. */
+static void reconnect(struct conn *c, uint64_t began_ns)
 {
-    uint64_t began = clock_ns();
-    int code;
-    while ((code = zoo_set(*handle, path, value, VALUE_BYTES, -1)) != ZOK) {
-        if (clock_ns() - began > (uint64_t)WRITTEN_MS * NS_PER_MS)
-            die("no write after a kill: %s", zerror(code));
-        if (code == ZSESSIONEXPIRED || code == ZINVALIDSTATE) {
-            (void)zookeeper_close(*handle);
-            *handle = connect_to(options.endpoints);
-        }
+    for (;;) {
+        if (c->fd >= 0)
+            (void)close(c->fd);
+        c->server = c->server % servers_count() + 1;
+        if (conn_try_open(c))
+            return;
+        if (clock_ns() - began_ns > (uint64_t)WRITTEN_MS * NS_PER_MS)
+            die("no write after a kill");
         sleep_ms(AGAIN_MS);
     }
+}
+
+static void write_once(struct conn *c, const char *path)
+{
+    uint64_t began = clock_ns();
+    struct reply r;
+    for (ask_set(c, path); !conn_try_reply(c, &r) || r.error != 0; ask_set(c, path))
+        reconnect(c, began);
     timeline_add(clock_ns());
 }
 
-static void write_on(zhandle_t **handle, const char *path)
+static void write_on(struct conn *c, const char *path)
 {
     uint64_t until = clock_ns() + (uint64_t)WRITING_MS * NS_PER_MS;
     while (clock_ns() < until)
-        write_once(handle, path);
+        write_once(c, path);
 }
 
-static uint64_t kill_leader(zhandle_t **handle, const char *path)
+static uint64_t kill_leader(struct conn *c, const char *path)
 {
     uint32_t leader = server_leading();
     int pid = server_pid(leader);
     process_named(pid, "java");
     timeline_start();
-    write_on(handle, path);
+    write_on(c, path);
     uint64_t began = clock_ns();
     if (kill(pid, SIGKILL) != 0)
         die("kill: %s", strerror(errno));
     timeline_kill(began);
-    write_once(handle, path);
+    write_once(c, path);
     uint64_t took = clock_ns() - began;
     if (options.details)
-        write_on(handle, path);
+        write_on(c, path);
     server_restart(leader);
     sleep_ms(RESTARTED_MS);
     return took;
@@ -60,11 +68,11 @@ void failover(void)
     char path[32];
     if (options.restart == NULL)
         die("--restart says how a killed server is started again");
-    keys_make();
     key_path(0, path);
-    zhandle_t *handle = connect_to(options.endpoints);
+    links_open(1);
+    node_make(conns, path);
     for (uint32_t i = 0; i < count; i++) {
-        uint64_t took = kill_leader(&handle, path);
+        uint64_t took = kill_leader(conns, path);
         samples_add(&all, took);
         report("%s%.1f", i == 0 ? "\"each_ms\":[" : ",", (double)took / NS_PER_MS);
     }
@@ -74,5 +82,5 @@ void failover(void)
     report_shape(1, 1);
     report_latencies("", &all);
     samples_release(&all);
-    (void)zookeeper_close(handle);
+    conn_close(conns);
 }

@@ -2,77 +2,83 @@
 #ifndef ZOOKEEPER_LOAD_H
 #define ZOOKEEPER_LOAD_H
 
-#include <pthread.h>
-#include <zookeeper/zookeeper.h>
+#include "tests/bench/peers/common/peer.h"
 
-#include "tools/bench/measure.h"
+enum { LEASE_MS = 12000, PASSWORD_BYTES = 16 };
+enum { NO_NODE = -101, NODE_EXISTS = -110 }; /* errors of a reply */
+enum { EPHEMERAL = 1, SEQUENTIAL = 2 };      /* flags of a create */
 
-enum {
-    LEASE_MS = 12000,
-    PATIENCE_MS = 30000, /* until connected, led, or told */
-    CONNS_MAX = SESSIONS_COUNT + 1,
-    PATH_BYTES = 256,
+struct buffer {
+    uint8_t *bytes; /* owned */
+    size_t start, end, capacity;
 };
 
-/* Of this program alone; the rest is in struct bench_options. */
-struct zookeeper_options {
-    const char *pids, *placement;
-};
-extern struct zookeeper_options zookeeper;
-
-/* ---- servers.c ---- */
-
-uint32_t servers_count(void);
-int server_pid(uint32_t number); /* from 1 */
-uint32_t server_leading(void);   /* waits for one */
-void servers_report_rss(void);
-
-/* ---- conns.c: connections, which are sessions here ---- */
-
+/* A connection with its session. One thread uses it at a time. */
 struct conn {
-    zhandle_t *handle;
+    int fd;
+    uint32_t server, lease_ms;
+    uint32_t xid;           /* of the last request */
+    uint64_t session, zxid; /* zxid: the latest seen */
+    uint8_t password[PASSWORD_BYTES];
+    struct buffer in, out;
+    uint64_t sent_ns;
+    uint32_t events;           /* watch events received */
+    struct call *first, *last; /* in flight, in the order of their replies */
     struct samples latencies;
-    uint32_t server;
 };
-extern struct conn conns[CONNS_MAX];
-void must(int code, const char *doing); /* dies unless it is ZOK */
-zhandle_t *connect_to(const char *endpoints);
-void conns_open(uint32_t first, uint32_t count);
-void conns_close(uint32_t count);
-void conn_again(struct conn *c); /* closes it, and opens another to the same server */
-void node_make(zhandle_t *handle, const char *path); /* and those above; there may be one */
-void keys_make(void);
 
-/* ---- tally.c: a count that callbacks raise, and one thread waits for ---- */
-
-struct tally {
-    pthread_mutex_t mutex;
-    pthread_cond_t changed;
-    uint32_t count;
-    uint64_t last_ns; /* when it was raised last */
+struct reply {
+    int32_t error;
+    const uint8_t *at, *end; /* the unread body; borrowed until the connection reads again */
 };
-#define TALLY_INIT                                                \
-    {                                                             \
-        PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, 0, 0 \
-    }
-void tally_reset(struct tally *t);
-void tally_add(struct tally *t);
-/* Dies if it takes longer than that. */
-void tally_wait(struct tally *t, uint32_t count, uint64_t limit_ms);
+
+/* ---- wire.c: requests and replies. An ask_ function only queues its request. ---- */
+
+void ask_create(struct conn *c, const char *path, uint32_t value_bytes, uint32_t flags);
+void ask_delete(struct conn *c, const char *path);
+void ask_get(struct conn *c, const char *path, bool watch);
+void ask_set(struct conn *c, const char *path);
+void ask_children(struct conn *c, const char *path);
+void ask_sync(struct conn *c, const char *path);
+void ask_close(struct conn *c);
+void ask_ping(struct conn *c);
+void ask_session(struct conn *c); /* a new one if c->session is 0 */
+
+uint32_t reply_number(struct reply *r);
+void reply_text(struct reply *r, char text[PATH_BYTES]);
+
+/* These return false if the connection is lost. */
+bool wire_send(struct conn *c);
+bool wire_receive(struct conn *c); /* reads once, or times out */
+/* These return false if the next one has not arrived. Ping replies and events are consumed. */
+bool wire_reply(struct conn *c, struct reply *ret);
+bool wire_session(struct conn *c); /* sets c->session to 0 if it has expired */
+
+/* ---- conns.c: waiting for replies. Only the _try functions survive a lost connection. ---- */
+
+extern struct conn conns[LINKS_MAX];
+bool conn_try_open(struct conn *c); /* resumes c->session at c->server, or opens one */
+void conn_open(struct conn *c, uint32_t server, uint32_t lease_ms);
+void conn_close(struct conn *c);
+bool conn_try_reply(struct conn *c, struct reply *ret); /* sends what is queued first */
+/* Dies if the reply has an error other than `tolerated`. */
+struct reply conn_reply(struct conn *c, int32_t tolerated);
+void conn_await_event(struct conn *c); /* until c->events is not 0 */
+void conns_keep_alive(uint32_t count);
+void node_make(struct conn *c, const char *path); /* a child of /bench; it may exist */
 
 /* ---- the workloads ---- */
 
-enum operation { WRITE, READ, READ_STALE, MAKE };
-void warm_up(void);
-void one_by_one(enum operation what);
-void many(enum operation what, uint32_t clients, uint32_t inflight);
-void make_nodes(uint32_t count);
-void lock_cycle(void);
+void lock_cycle(void); /* locks.c */
 void lock_contended(void);
-void elect(bool closes);
-void fan_out(uint32_t clients);
+void lock_holder_killed(void);
+void lock_hold(void);
+void election(void);
+void election_close(void);
+void watch_fanout(void); /* waiting.c */
+void watch_fanout_1000conns(void);
 void servers_alone(void);
 void idle_sessions(void);
-void failover(void);
+void failover(void); /* failover.c */
 
 #endif

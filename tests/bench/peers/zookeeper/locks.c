@@ -2,61 +2,50 @@
  * session and has the next number; the lowest has the lock, and each of the others
  * watches the one before its own. */
 #define _GNU_SOURCE
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "tests/bench/peers/zookeeper/load.h"
 
-static void on_event(zhandle_t *handle, int type, int state, const char *path, void *context)
+/* Finds the greatest name below this one in a list of children; false if there is none. */
+static bool name_before(struct reply children, const char *name, char found[PATH_BYTES])
 {
-    (void)handle;
-    (void)state;
-    (void)path;
-    if (type != ZOO_SESSION_EVENT)
-        tally_add(context);
+    char child[PATH_BYTES];
+    found[0] = '\0';
+    for (uint32_t left = reply_number(&children); left > 0; left--) {
+        reply_text(&children, child);
+        if (strcmp(child, name) < 0 && strcmp(child, found) > 0)
+            memcpy(found, child, sizeof child);
+    }
+    return found[0] != '\0';
 }
 
-/* The greatest name below this one; false if there is none. */
-static bool name_before(zhandle_t *handle, const char *lock, const char *name,
-                        char before[PATH_BYTES])
+/* Puts the path of its node into `mine`: to delete it is to release the lock. The create and
+ * the first listing are sent together. */
+static void acquire(struct conn *c, const char *lock, char mine[PATH_BYTES])
 {
-    struct String_vector all = {0, NULL};
-    const char *found = NULL;
-    must(zoo_get_children(handle, lock, 0, &all), "who is in line");
-    for (int32_t i = 0; i < all.count; i++)
-        if (strcmp(all.data[i], name) < 0 && (found == NULL || strcmp(all.data[i], found) > 0))
-            found = all.data[i];
-    if (found != NULL)
-        (void)snprintf(before, PATH_BYTES, "%s/%s", lock, found);
-    deallocate_String_vector(&all);
-    return found != NULL;
-}
-
-/* Puts the path of its node into `mine`: to delete it is to release the lock. */
-static void acquire(zhandle_t *handle, const char *lock, char mine[PATH_BYTES])
-{
-    enum { FOR_EVER_MS = 600000 };
-    char prefix[PATH_BYTES], before[PATH_BYTES];
-    struct tally told = TALLY_INIT;
-    (void)snprintf(prefix, sizeof prefix, "%s/", lock);
-    must(zoo_create(handle, prefix, "", 0, &ZOO_OPEN_ACL_UNSAFE, ZOO_EPHEMERAL | ZOO_SEQUENCE, mine,
-                    PATH_BYTES),
-         "get in line");
-    while (name_before(handle, lock, strrchr(mine, '/') + 1, before)) {
-        int length = 0;
-        tally_reset(&told);
-        int code = zoo_wget(handle, before, on_event, &told, NULL, &length, NULL);
-        if (code == ZNONODE)
-            continue; /* it is gone meanwhile, and no watch is left */
-        must(code, "watch");
-        tally_wait(&told, 1, FOR_EVER_MS);
+    char path[2 * PATH_BYTES], before[PATH_BYTES];
+    (void)snprintf(path, sizeof path, "%s/", lock);
+    ask_create(c, path, 0, EPHEMERAL | SEQUENTIAL);
+    ask_children(c, lock);
+    struct reply created = conn_reply(c, 0);
+    reply_text(&created, mine);
+    while (name_before(conn_reply(c, 0), mine + strlen(lock) + 1, before)) {
+        (void)snprintf(path, sizeof path, "%s/%s", lock, before);
+        c->events = 0;
+        ask_get(c, path, true);
+        if (conn_reply(c, NO_NODE).error == 0) /* a missing node leaves no watch */
+            conn_await_event(c);
+        ask_children(c, lock);
     }
 }
 
-static void release(zhandle_t *handle, const char *mine)
+static void release(struct conn *c, const char *mine)
 {
-    must(zoo_delete(handle, mine, -1), "release");
+    ask_delete(c, mine);
+    (void)conn_reply(c, 0);
 }
 
 void lock_cycle(void)
@@ -64,14 +53,14 @@ void lock_cycle(void)
     struct samples all = {.us = NULL};
     uint32_t count = CYCLES_UNCOUNTED + count_or(CYCLES_COUNT);
     char mine[PATH_BYTES];
-    conns_open(0, 1);
-    node_make(conns[0].handle, "/bench/lock-cycle");
+    links_open(1);
+    node_make(conns, "/bench/lock-cycle");
     for (uint32_t i = 0; i < count; i++) {
         if (i == CYCLES_UNCOUNTED)
             meter_start();
         uint64_t began = clock_ns();
-        acquire(conns[0].handle, "/bench/lock-cycle", mine);
-        release(conns[0].handle, mine);
+        acquire(conns, "/bench/lock-cycle", mine);
+        release(conns, mine);
         if (i >= CYCLES_UNCOUNTED)
             samples_add(&all, clock_ns() - began);
     }
@@ -79,7 +68,7 @@ void lock_cycle(void)
     report_shape(1, 1);
     report_latencies("", &all);
     samples_release(&all);
-    conns_close(1);
+    links_close(1);
 }
 
 /* Runs a thread for each of the first connections. */
@@ -105,12 +94,12 @@ static void *contend(void *argument)
     struct conn *c = argument;
     char mine[PATH_BYTES];
     for (uint64_t began = clock_ns(); began <= contest.until_ns; began = clock_ns()) {
-        acquire(c->handle, "/bench/lock-contended", mine);
+        acquire(c, "/bench/lock-contended", mine);
         samples_add(&c->latencies, clock_ns() - began);
         if (atomic_fetch_add(&contest.holders, 1) != 0)
             die("two holders at once");
         atomic_fetch_sub(&contest.holders, 1);
-        release(c->handle, mine);
+        release(c, mine);
     }
     return NULL;
 }
@@ -118,8 +107,8 @@ static void *contend(void *argument)
 void lock_contended(void)
 {
     struct samples all = {.us = NULL};
-    conns_open(0, CONTENDERS);
-    node_make(conns[0].handle, "/bench/lock-contended");
+    links_open(CONTENDERS);
+    node_make(conns, "/bench/lock-contended");
     meter_start();
     contest.until_ns = clock_ns() + (uint64_t)(options.seconds * NS_PER_S);
     in_threads(contend, CONTENDERS);
@@ -129,7 +118,7 @@ void lock_contended(void)
     report_shape(CONTENDERS, CONTENDERS);
     report_latencies("", &all);
     samples_release(&all);
-    conns_close(CONTENDERS);
+    links_close(CONTENDERS);
 }
 
 /* ---- elections ---- */
@@ -158,25 +147,27 @@ static void *stand(void *argument)
     struct conn *c = argument;
     for (bool going = true; going;) {
         char mine[PATH_BYTES];
-        acquire(c->handle, "/bench/election", mine);
+        acquire(c, "/bench/election", mine);
         going = won(clock_ns());
         if (going)
             sleep_ms(LEAD_MS);
         pthread_mutex_lock(&turns.mutex);
         turns.left_ns = clock_ns();
         pthread_mutex_unlock(&turns.mutex);
-        if (turns.closes)
-            conn_again(c);
-        else
-            release(c->handle, mine);
+        if (turns.closes) {
+            conn_close(c);
+            conn_open(c, c->server, LEASE_MS);
+        } else {
+            release(c, mine);
+        }
     }
     return NULL;
 }
 
-void elect(bool closes)
+static void elect(bool closes)
 {
-    conns_open(0, CANDIDATES);
-    node_make(conns[0].handle, "/bench/election");
+    links_open(CANDIDATES);
+    node_make(conns, "/bench/election");
     turns.closes = closes;
     meter_start();
     in_threads(stand, CANDIDATES);
@@ -184,5 +175,47 @@ void elect(bool closes)
     report_shape(CANDIDATES, CANDIDATES);
     report_latencies("", &turns.all);
     samples_release(&turns.all);
-    conns_close(CANDIDATES);
+    links_close(CANDIDATES);
+}
+
+void election(void)
+{
+    elect(false);
+}
+
+void election_close(void)
+{
+    elect(true);
+}
+
+/* ---- a holder is killed ---- */
+
+static const char held_lock[] = "/bench/holder-killed";
+
+void lock_hold(void)
+{
+    char mine[PATH_BYTES];
+    conn_open(conns, server_placed(0), 1); /* the server raises it to its minimum */
+    acquire(conns, held_lock, mine);
+    holder_announce(conns->lease_ms);
+    conns->events = 0;
+    conn_await_event(conns);
+    die("the holder got an event without a watch");
+}
+
+static uint64_t succeed(void)
+{
+    char mine[PATH_BYTES];
+    acquire(conns, held_lock, mine);
+    uint64_t held_ns = clock_ns();
+    release(conns, mine);
+    return held_ns;
+}
+
+void lock_holder_killed(void)
+{
+    links_open(1);
+    node_make(conns, held_lock);
+    holders_kill(succeed);
+    links_close(1);
 }

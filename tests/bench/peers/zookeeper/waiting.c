@@ -1,64 +1,79 @@
 /* waiting.c - watches of one node, and those who do nothing. */
 #define _GNU_SOURCE
+#include <sys/epoll.h>
+#include <unistd.h>
+
 #include "tests/bench/peers/zookeeper/load.h"
 
-enum { TOLD_MS = 10000, SETTLE_MS = 5000 };
+enum { TOLD_MS = 10000, SETTLE_MS = 5000, STEP_MS = 20, READY_MAX = 256 };
 
-static struct tally armed = TALLY_INIT, told = TALLY_INIT;
+static const char watched[] = "/bench/watched";
 
-static void on_armed(int code, const char *data, int length, const struct Stat *stat,
-                     const void *context)
-{
-    (void)data;
-    (void)length;
-    (void)stat;
-    (void)context;
-    must(code, "watch");
-    tally_add(&armed);
-}
-
-static void on_change(zhandle_t *handle, int type, int state, const char *path, void *context)
-{
-    (void)handle;
-    (void)state;
-    (void)path;
-    (void)context;
-    if (type == ZOO_CHANGED_EVENT)
-        tally_add(&told);
-}
-
-/* A watch is good for one event: all are set anew before each write. The library calls
- * a function once for each context, so these differ. */
+/* A watch is good for one event, so all are set again before each write. The server keeps one
+ * watch per session and node; it stands for all watches of that connection. */
 static void arm(uint32_t clients)
 {
-    static char contexts[WATCHES];
-    tally_reset(&armed);
-    tally_reset(&told);
-    for (uint32_t i = 0; i < WATCHES; i++)
-        must(zoo_awget(conns[i % clients].handle, "/bench/watched", on_change, &contexts[i],
-                       on_armed, NULL),
-             "watch");
-    tally_wait(&armed, WATCHES, TOLD_MS);
+    for (uint32_t i = 0; i < clients; i++) {
+        conns[i].events = 0;
+        ask_get(&conns[i], watched, true);
+        link_flush(i);
+    }
+    for (uint32_t i = 0; i < clients; i++)
+        (void)conn_reply(&conns[i], 0);
 }
 
-void fan_out(uint32_t clients)
+struct moments {
+    uint64_t began_ns, answered_ns, told_ns;
+};
+
+/* The connection after the watchers writes. */
+static struct moments write_watched(int poller, uint32_t clients)
+{
+    struct epoll_event ready[READY_MAX];
+    struct moments m = {.began_ns = clock_ns()};
+    ask_set(&conns[clients], watched);
+    link_flush(clients);
+    for (uint32_t told = 0; m.answered_ns == 0 || m.told_ns == 0;) {
+        int count = epoll_wait(poller, ready, READY_MAX, STEP_MS);
+        for (int i = 0; i < count; i++) {
+            struct conn *c = &conns[ready[i].data.u32];
+            struct reply r;
+            if (!wire_receive(c))
+                die("a connection was lost");
+            while (wire_reply(c, &r))
+                m.answered_ns = clock_ns();
+            told += c->events;
+            c->events = 0;
+            if (told == clients && m.told_ns == 0)
+                m.told_ns = clock_ns();
+        }
+        for (uint32_t i = 0; count == 0 && i < servers_count(); i++)
+            link_nudge(i);
+        if (clock_ns() - m.began_ns > (uint64_t)TOLD_MS * NS_PER_MS)
+            die("%u of %u connections got the event", told, clients);
+    }
+    return m;
+}
+
+static void fan_out(uint32_t clients)
 {
     struct samples issued = {.us = NULL}, acknowledged = {.us = NULL};
     uint32_t writes = count_or(FANOUT_WRITES_COUNT);
-    conns_open(0, clients);
-    conns_open(clients, 1);
-    zhandle_t *writer = conns[clients].handle;
-    node_make(writer, "/bench/watched");
+    int poller = epoll_create1(EPOLL_CLOEXEC);
+    links_open(clients + 1);
+    node_make(conns, watched);
+    for (uint32_t i = 0; i <= clients; i++) {
+        struct epoll_event event = {.events = EPOLLIN, .data.u32 = i};
+        if (epoll_ctl(poller, EPOLL_CTL_ADD, conns[i].fd, &event) != 0)
+            die("cannot poll a connection");
+    }
     meter_start();
     for (uint32_t i = 0; i < writes; i++) {
         arm(clients);
         sleep_ms(FANOUT_PAUSE_MS);
-        uint64_t began = clock_ns();
-        must(zoo_set(writer, "/bench/watched", value, VALUE_BYTES, -1), "write");
-        uint64_t answered = clock_ns();
-        tally_wait(&told, WATCHES, TOLD_MS);
-        samples_add(&issued, told.last_ns - began);
-        samples_add(&acknowledged, told.last_ns > answered ? told.last_ns - answered : 0);
+        struct moments m = write_watched(poller, clients);
+        samples_add(&issued, m.told_ns - m.began_ns);
+        samples_add(&acknowledged, m.told_ns > m.answered_ns ? m.told_ns - m.answered_ns : 0);
     }
     meter_stop(writes, false);
     report_shape(clients, 1);
@@ -67,16 +82,35 @@ void fan_out(uint32_t clients)
     report_latencies("from_ack_", &acknowledged);
     samples_release(&issued);
     samples_release(&acknowledged);
-    conns_close(clients + 1);
+    (void)close(poller);
+    links_close(clients + 1);
+}
+
+void watch_fanout(void)
+{
+    fan_out(100);
+}
+
+void watch_fanout_1000conns(void)
+{
+    fan_out(WATCHES);
 }
 
 /* ---- nothing is done ---- */
+
+static void ping_for(uint32_t sessions, double seconds)
+{
+    for (uint64_t until = clock_ns() + (uint64_t)(seconds * NS_PER_S); clock_ns() < until;) {
+        conns_keep_alive(sessions);
+        sleep_ms(STEP_MS);
+    }
+}
 
 static void stay(uint32_t sessions)
 {
     double before_s = servers_cpu_s();
     meter_start();
-    sleep_ms((uint32_t)(options.seconds * 1000));
+    ping_for(sessions, options.seconds);
     double used_s = servers_cpu_s() - before_s;
     meter_stop(sessions, false);
     report("\"server_cpu_pct\":%.1f,", 100 * used_s / options.seconds);
@@ -92,18 +126,19 @@ void idle_sessions(void)
 {
     uint32_t count = count_or(SESSIONS_COUNT);
     uint64_t before_kib = servers_rss_kib(), began = clock_ns();
-    if (count >= CONNS_MAX)
-        die("--count: below %u", (unsigned)CONNS_MAX);
-    conns_open(0, count);
+    if (count >= LINKS_MAX)
+        die("--count: below %u", (unsigned)LINKS_MAX);
+    links_open(count);
     report("\"setup_seconds\":%.3f,", (double)(clock_ns() - began) / NS_PER_S);
-    sleep_ms(SETTLE_MS);
+    ping_for(count, SETTLE_MS / 1000.0);
     uint64_t after_kib = servers_rss_kib();
     stay(count);
     report_shape(count, 0);
     report("\"sessions\":%u,\"servers_bytes_per_session\":%.0f,", count,
            ((double)after_kib - (double)before_kib) * 1024 / count);
-    for (uint32_t i = 0; i < count; i++)
-        if (zoo_state(conns[i].handle) != ZOO_CONNECTED_STATE)
-            die("session %u did not live through it", i);
-    conns_close(count);
+    for (uint32_t i = 0; i < count; i++) { /* an expired session has lost its connection */
+        ask_get(&conns[i], "/zookeeper", false);
+        (void)conn_reply(&conns[i], 0);
+    }
+    links_close(count);
 }

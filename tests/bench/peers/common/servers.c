@@ -2,13 +2,14 @@
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "tests/bench/peers/zookeeper/load.h"
+#include "tests/bench/peers/common/peer.h"
 
 uint32_t servers_count(void)
 {
@@ -22,7 +23,7 @@ int server_pid(uint32_t number)
 {
     char path[4096];
     int pid = 0;
-    (void)snprintf(path, sizeof path, "%s/%u.pid", zookeeper.pids, number);
+    (void)snprintf(path, sizeof path, "%s/%u.pid", peer.pids, number);
     FILE *f = fopen(path, "r");
     if (f == NULL || fscanf(f, "%d", &pid) != 1)
         die("%s has no process", path);
@@ -66,32 +67,36 @@ static uint16_t port_of(uint32_t number)
     return at == NULL ? 0 : (uint16_t)strtoul(at + 1, NULL, 10);
 }
 
-static bool leads(uint32_t number)
+int server_dial(uint32_t number)
 {
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(port_of(number))};
-    char answer[4096];
-    size_t length = 0;
-    ssize_t n = 0;
+    int on = 1, s = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    int s = socket(AF_INET, SOCK_STREAM, 0);
-    if (s < 0)
-        die("no socket");
-    if (connect(s, (struct sockaddr *)&to, sizeof to) == 0 && send(s, "srvr", 4, 0) == 4)
-        while (length + 1 < sizeof answer &&
-               (n = recv(s, answer + length, sizeof answer - 1 - length, 0)) > 0)
-            length += (size_t)n;
+    if (s < 0 || setsockopt(s, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) != 0)
+        die("no socket: is the limit on open files too low?");
+    if (connect(s, (struct sockaddr *)&to, sizeof to) == 0)
+        return s;
     (void)close(s);
-    answer[length] = '\0';
-    return strstr(answer, "Mode: leader") != NULL;
+    return -1;
 }
 
 uint32_t server_leading(void)
 {
     for (uint32_t waited_ms = 0; waited_ms < PATIENCE_MS; waited_ms += AGAIN_MS) {
         for (uint32_t i = 1; i <= servers_count(); i++)
-            if (leads(i))
+            if (server_leads(i))
                 return i;
         sleep_ms(AGAIN_MS);
     }
     die("nobody leads");
+}
+
+uint32_t server_placed(uint32_t link)
+{
+    static uint32_t leader;
+    if (strcmp(peer.placement, "spread") == 0)
+        return link % servers_count() + 1;
+    if (leader == 0)
+        leader = server_leading();
+    return strcmp(peer.placement, "leader") == 0 ? leader : leader % servers_count() + 1;
 }

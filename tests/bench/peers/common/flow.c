@@ -1,0 +1,186 @@
+/* flow.c - writes, reads and new nodes, from one thread. The answer to a call begins the next
+ * one, until the time is up or enough calls have begun. */
+#define _GNU_SOURCE
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/epoll.h>
+#include <unistd.h>
+
+#include "tests/bench/peers/common/peer.h"
+
+enum { READY_MAX = 256, NUDGE_MS = 20 };
+
+struct plan {
+    enum operation what;
+    uint32_t clients, inflight;
+    void (*name)(struct call *call); /* chooses its path */
+    double seconds;                  /* used if count is 0 */
+    uint32_t count, pause_ms;
+};
+
+static struct {
+    struct plan plan;
+    uint64_t until_ns;
+    uint32_t begun, running;
+    struct samples latencies;
+} flow;
+
+static void any_key(struct call *call)
+{
+    key_path((uint32_t)rand_r(&call->random) % KEYS, call->path);
+}
+
+static void first_key(struct call *call)
+{
+    key_path(0, call->path);
+}
+
+static void next_key(struct call *call)
+{
+    key_path(flow.begun, call->path);
+}
+
+static void next_folder(struct call *call)
+{
+    (void)snprintf(call->path, sizeof call->path, "/bench%s", flow.begun == 0 ? "" : "/nodes");
+}
+
+static void next_node(struct call *call)
+{
+    (void)snprintf(call->path, sizeof call->path, "/bench/nodes/%u", flow.begun);
+}
+
+static void begin(struct call *call)
+{
+    if (flow.plan.pause_ms > 0)
+        sleep_ms(flow.plan.pause_ms);
+    call->began_ns = clock_ns();
+    if (flow.plan.count > 0 ? flow.begun == flow.plan.count : call->began_ns > flow.until_ns)
+        return;
+    flow.plan.name(call);
+    flow.begun++;
+    flow.running++;
+    call->progress = 0;
+    link_ask(call);
+}
+
+void flow_answered(struct call *call)
+{
+    samples_add(&flow.latencies, clock_ns() - call->began_ns);
+    flow.running--;
+    begin(call);
+}
+
+static void await_answers(int poller)
+{
+    struct epoll_event ready[READY_MAX];
+    for (uint32_t silent_ms = 0; flow.running > 0;) {
+        int count = epoll_wait(poller, ready, READY_MAX, NUDGE_MS);
+        for (int i = 0; i < count; i++) {
+            link_receive(ready[i].data.u32);
+            link_flush(ready[i].data.u32);
+        }
+        silent_ms = count > 0 ? 0 : silent_ms + NUDGE_MS;
+        if (silent_ms > PATIENCE_MS || clock_ns() > flow.until_ns + 600ULL * NS_PER_S)
+            die("%u calls got no answer", flow.running);
+        for (uint32_t i = 0; count == 0 && i < flow.plan.clients && i < servers_count(); i++)
+            link_nudge(i);
+    }
+}
+
+/* Leaves the calls' latencies in flow.latencies. */
+static void drive(struct plan plan)
+{
+    struct call *calls = allocate(plan.inflight, sizeof *calls);
+    int poller = epoll_create1(EPOLL_CLOEXEC);
+    samples_release(&flow.latencies);
+    flow.plan = plan;
+    flow.begun = 0;
+    flow.until_ns = clock_ns() + (uint64_t)(plan.seconds * NS_PER_S);
+    for (uint32_t link = 0; link < plan.clients; link++) {
+        struct epoll_event event = {.events = EPOLLIN, .data.u32 = link};
+        if (epoll_ctl(poller, EPOLL_CTL_ADD, link_fd(link), &event) != 0)
+            die("cannot poll a connection");
+        for (uint32_t i = link; i < plan.inflight; i += plan.clients) {
+            calls[i] = (struct call){.what = plan.what, .link = link, .random = i + 1};
+            begin(&calls[i]);
+        }
+        link_flush(link);
+    }
+    await_answers(poller);
+    (void)close(poller);
+    free(calls);
+}
+
+static void make(void (*name)(struct call *), uint32_t count, uint32_t clients, uint32_t inflight)
+{
+    drive((struct plan){MAKE, clients, inflight, name, .count = count});
+}
+
+static void open_with_keys(uint32_t clients)
+{
+    links_open(clients);
+    make(next_folder, 1, 1, 1);
+    make(next_key, KEYS, 1, MADE_AT_ONCE);
+}
+
+static void measure(struct plan plan)
+{
+    meter_start();
+    drive(plan);
+    meter_stop(flow.latencies.count, true);
+    report_shape(plan.clients, plan.inflight);
+    report_latencies("", &flow.latencies);
+    links_close(plan.clients);
+}
+
+void many(enum operation what, uint32_t clients, uint32_t inflight)
+{
+    open_with_keys(clients);
+    measure((struct plan){what, clients, inflight, any_key, .seconds = options.seconds});
+}
+
+void one_by_one(enum operation what, uint32_t count, uint32_t pause_ms)
+{
+    open_with_keys(1);
+    drive((struct plan){what, 1, 1, first_key, .count = LATENCY_UNCOUNTED});
+    measure((struct plan){what, 1, 1, first_key, .count = count, .pause_ms = pause_ms});
+}
+
+/* Runs each operation with full and with shallow queues, which take different paths in a JVM. */
+void warm_up(void)
+{
+    enum { CLIENTS = 10, TURN_S = 5 };
+    static const struct plan plans[] = {
+        /* with their shares of a turn */
+        {WRITE, CLIENTS, 1000, any_key, .seconds = 0.4},
+        {READ, CLIENTS, 1000, any_key, .seconds = 0.15},
+        {READ_STALE, CLIENTS, 1000, any_key, .seconds = 0.15},
+        {WRITE, CLIENTS, CLIENTS, any_key, .seconds = 0.15},
+        {READ, CLIENTS, CLIENTS, any_key, .seconds = 0.15},
+    };
+    uint32_t turns = (uint32_t)(options.warmup_s / TURN_S) + 1;
+    open_with_keys(CLIENTS);
+    for (uint32_t turn = 0; turn < turns; turn++)
+        for (size_t i = 0; i < sizeof plans / sizeof plans[0]; i++) {
+            struct plan plan = plans[i];
+            plan.seconds *= options.warmup_s / turns;
+            drive(plan);
+        }
+    links_close(CLIENTS);
+}
+
+void make_nodes(uint32_t count)
+{
+    links_open(MAKERS);
+    make(next_folder, 2, 1, 1);
+    uint64_t before_kib = servers_rss_kib();
+    meter_start();
+    make(next_node, count, MAKERS, MAKERS * MADE_AT_ONCE);
+    sleep_ms(REST_MS);
+    meter_stop(flow.latencies.count, false);
+    report_shape(MAKERS, MAKERS * MADE_AT_ONCE);
+    report("\"nodes\":%u,\"servers_bytes_per_node\":%.0f,", count,
+           ((double)servers_rss_kib() - (double)before_kib) * 1024 / count);
+    links_close(MAKERS);
+}

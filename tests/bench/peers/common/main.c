@@ -1,0 +1,139 @@
+/* main.c - runs one workload, with the shape that coord-bench has, against another service
+ * whose servers run on this machine. ../build builds it. */
+#define _GNU_SOURCE
+#include <getopt.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tests/bench/peers/common/peer.h"
+
+struct peer_options peer = {.placement = "spread"};
+
+/* The workloads whose names start with "write-", "read-" or "stale-read-". */
+static bool run_flow(enum operation what, const char *shape)
+{
+    if (strcmp(shape, "latency") == 0)
+        one_by_one(what, count_or(LATENCY_COUNT), 0);
+    else if (strcmp(shape, "after-pause") == 0)
+        one_by_one(what, count_or(PAUSES_COUNT), PAUSE_MS);
+    else if (strcmp(shape, "throughput") == 0)
+        many(what, options.clients, options.inflight);
+    else if (strcmp(shape, "throughput-1000") == 0)
+        many(what, 10, 1000);
+    else if (strcmp(shape, "throughput-100x1") == 0)
+        many(what, 100, 100);
+    else
+        return false;
+    return true;
+}
+
+/* Returns false if there is no such workload. */
+static bool run(const char *name)
+{
+    static const char *const prefixes[] = {
+        [WRITE] = "write-", [READ] = "read-", [READ_STALE] = "stale-read-"};
+    for (enum operation what = WRITE; what <= READ_STALE; what++)
+        if (strncmp(name, prefixes[what], strlen(prefixes[what])) == 0)
+            return run_flow(what, name + strlen(prefixes[what]));
+    for (const struct own_workload *w = own_workloads; w->name != NULL; w++)
+        if (strcmp(name, w->name) == 0) {
+            w->run();
+            return true;
+        }
+    if (strcmp(name, "rss-100k") == 0)
+        make_nodes(count_or(NODES_100K));
+    else if (strcmp(name, "rss") == 0)
+        servers_report_rss();
+    else
+        return false;
+    return true;
+}
+
+static void take(int option, const char *name)
+{
+    switch (option) {
+    case 'e':
+        options.endpoints = optarg;
+        break;
+    case 'p':
+        peer.pids = optarg;
+        break;
+    case 'a':
+        peer.placement = option_word(name, optarg);
+        break;
+    case 'w':
+        options.warmup_s = option_number(name, optarg, 3600);
+        break;
+    case 's':
+        options.seconds = option_number(name, optarg, 3600);
+        break;
+    case 'c':
+        options.count = (uint32_t)option_number(name, optarg, 1e7);
+        break;
+    case 'l':
+        options.clients = (uint32_t)option_number(name, optarg, LINKS_MAX);
+        break;
+    case 'i':
+        options.inflight = (uint32_t)option_number(name, optarg, INFLIGHT_MAX);
+        break;
+    case 'd':
+        options.details = true;
+        break;
+    case 'r':
+        options.restart = optarg;
+        break;
+    case 'm':
+        options.medium = option_word(name, optarg);
+        break;
+    case 'n':
+        options.repetition = (uint32_t)option_number(name, optarg, 1e6);
+        break;
+    default:
+        options.endpoints = NULL; /* main() complains */
+    }
+}
+
+int main(int argc, char **argv)
+{
+    static const struct option known[] = {
+        {"endpoints", required_argument, NULL, 'e'},
+        {"pids", required_argument, NULL, 'p'},
+        {"placement", required_argument, NULL, 'a'},
+        {"warmup", required_argument, NULL, 'w'},
+        {"seconds", required_argument, NULL, 's'},
+        {"count", required_argument, NULL, 'c'},
+        {"clients", required_argument, NULL, 'l'},
+        {"inflight", required_argument, NULL, 'i'},
+        {"details", no_argument, NULL, 'd'},
+        {"restart", required_argument, NULL, 'r'},
+        {"medium", required_argument, NULL, 'm'},
+        {"rep", required_argument, NULL, 'n'},
+        {NULL, 0, NULL, 0},
+    };
+    int option, index = 0;
+    while ((option = getopt_long(argc, argv, "", known, &index)) != -1)
+        take(option, known[index].name);
+    if (optind + 1 != argc || options.endpoints == NULL || peer.pids == NULL) {
+        fprintf(stderr,
+                "Usage: %s --endpoints LIST --pids DIR [OPTION...] WORKLOAD\n"
+                "The other options are those of coord-bench, and --placement leader, follower or "
+                "spread.\n",
+                argv[0]);
+        return 2;
+    }
+    const char *name = argv[optind];
+    options.arguments = argv;
+    if (options.clients == 0 || options.inflight < options.clients)
+        die("--clients and --inflight: one operation for each connection, or more");
+    (void)signal(SIGPIPE, SIG_IGN);
+    value_fill();
+    if (strcmp(name, "warmup") == 0)
+        warm_up();
+    else if (run(name))
+        report_end(service_name, name, peer.placement);
+    else
+        die("there is no workload %s", name);
+    return EXIT_SUCCESS;
+}
