@@ -86,6 +86,7 @@ void lock_hold(void)
     coord_session_options terms = COORD_SESSION_OPTIONS_INIT;
     coord_lock *lock = NULL;
     terms.ttl_ms = SHORTEST_LEASE_MS;
+    terms.flags = options.witness ? COORD_WITNESS : 0;
     check(coord_client_open(options.endpoints, NULL, &conns[0].client), "connect");
     check(coord_session_open(conns[0].client, &terms, &conns[0].session), "open a session");
     check(coord_lock_acquire(node_open(conns[0].session, held_lock), CALL_MS, &lock), "acquire");

@@ -67,6 +67,7 @@ static void usage(FILE *out)
           "  --inflight N      total operations in flight on them; default 1000\n"
           "  --bytes N         written and read by write-latency and read-latency; default 100\n"
           "  --details         add a latency histogram and failover timelines\n"
+          "  --witness         the holder of holder-killed has a witness\n"
           "  --restart CMD     a shell command that starts server {id} again, and returns\n"
           "  --medium NAME     output label for the storage medium; default disk\n"
           "  --rep N           output label for the repetition\n",
@@ -108,6 +109,9 @@ static void take(int option, const char *name)
     case 'd':
         options.details = true;
         break;
+    case 'W':
+        options.witness = true;
+        break;
     case 'r':
         options.restart = optarg;
         break;
@@ -137,6 +141,7 @@ int main(int argc, char **argv)
         {"inflight", required_argument, NULL, 'i'},
         {"bytes", required_argument, NULL, 'b'},
         {"details", no_argument, NULL, 'd'},
+        {"witness", no_argument, NULL, 'W'},
         {"restart", required_argument, NULL, 'r'},
         {"medium", required_argument, NULL, 'm'},
         {"rep", required_argument, NULL, 'n'},
@@ -144,6 +149,7 @@ int main(int argc, char **argv)
         {NULL, 0, NULL, 0},
     };
     int option, index = 0;
+    coord_guardian_main(argc, argv);
     options.endpoints = getenv("COORD_ENDPOINTS");
     while ((option = getopt_long(argc, argv, "", known, &index)) != -1)
         take(option, known[index].name);

@@ -54,6 +54,7 @@ struct bench_options {
     uint32_t value_bytes;       /* of what is written and read one by one */
     uint32_t repetition;
     bool details;
+    bool witness; /* a holder that is killed has one */
 };
 extern struct bench_options options;
 uint32_t count_or(uint32_t defined);

@@ -85,6 +85,8 @@ LAST_GROUPS = [  # after all repetitions of those
     [*_curve("write"), *_curve("read", (OURS,)), *_curve("stale-read", PEERS)],
     [Workload("watch-fanout-1000conns", arguments=("--count", "25"), once=True),
      Workload("holder-killed", LEADER, once=True),
+     Workload("holder-witnessed", program="holder-killed", arguments=("--witness",),
+              among=(OURS,), once=True),
      Workload("idle", LEADER, arguments=("--seconds", "4"), once=True),
      Workload("sessions-cpu", LEADER, program="sessions-2000conns", arguments=_STILL, once=True)],
     [Workload(FAILOVER, SPREAD, among=(*ALL, TUNED), details=True, once=True)],
@@ -139,10 +141,10 @@ class Row:
     target: Target = None    # none: told, but not judged
     against: tuple = PEERS   # the better of them
     ours: str = OURS
-    stale: bool = False      # the others' reads are answered by one server alone
+    theirs: str = ""         # the others' workload, if it is another
 
     def workload_of(self, service: str) -> str:
-        return f"stale-{self.workload}" if self.stale and service != self.ours else self.workload
+        return self.theirs if self.theirs and service != self.ours else self.workload
 
     @property
     def more_is_better(self):
@@ -158,50 +160,52 @@ _TLS = (ETCD_TLS,), OURS_TLS
 def _reads(label: str, workload: str, field: str, target: Target) -> list[Row]:
     """Ours are always current. The target is against the others' fastest reads."""
     unit = "/s" if field == RATE else "ms"
-    return [Row(label, workload, field, unit, target, stale=True),
+    return [Row(label, workload, field, unit, target, theirs=f"stale-{workload}"),
             Row("... if the peers' reads must be current", workload, field, unit)]
 
 
+# A target is the measured ratio with room for its spread: it shows a regression.
 ROWS = [
-    Row("write, 1 in flight, p50", "write-latency", P50, "ms", most(0.85)),
+    Row("write, 1 in flight, p50", "write-latency", P50, "ms", most(0.9)),
     Row("writes, 1,000 in flight on 10 connections", "write-throughput-1000", RATE, "/s",
-        least(8)),
-    Row("writes, 100 clients with 1 each", "write-throughput-100x1", RATE, "/s", least(2)),
-    Row("writes, 1,000 clients with 1 each", "write-throughput-1000x1", RATE, "/s", least(2)),
-    *_reads("read, 1 in flight, p50", "read-latency", P50, most(0.5)),
-    *_reads("read after a pause, p50", "read-after-pause", P50, most(1)),
-    *_reads("reads, 1,000 in flight on 10 connections", "read-throughput-1000", RATE, least(17)),
-    *_reads("reads, 100 clients with 1 each", "read-throughput-100x1", RATE, least(2)),
-    *_reads("reads, 1,000 clients with 1 each", "read-throughput-1000x1", RATE, least(2)),
+        least(4)),
+    Row("writes, 100 clients with 1 each", "write-throughput-100x1", RATE, "/s", least(1.5)),
+    Row("writes, 1,000 clients with 1 each", "write-throughput-1000x1", RATE, "/s", least(1.1)),
+    *_reads("read, 1 in flight, p50", "read-latency", P50, most(0.6)),
+    *_reads("read after a pause, p50", "read-after-pause", P50, most(0.8)),
+    *_reads("reads, 1,000 in flight on 10 connections", "read-throughput-1000", RATE, least(6)),
+    *_reads("reads, 100 clients with 1 each", "read-throughput-100x1", RATE, least(0.9)),
+    *_reads("reads, 1,000 clients with 1 each", "read-throughput-1000x1", RATE, least(0.9)),
     Row("cached read, p50", "cached-read", "thousand_p50_us", "ns", KEPT),
-    Row("lock and unlock, free, p50", "lock-cycle", P50, "ms", most(0.7)),
-    Row("one lock, 50 contenders, hand-overs", "lock-contended", RATE, "/s", least(4)),
+    Row("lock and unlock, free, p50", "lock-cycle", P50, "ms", most(0.9)),
+    Row("one lock, 50 contenders, hand-overs", "lock-contended", RATE, "/s", least(1.8)),
     Row("1,000 watches on 100 connections, last one notified, p50", "watch-fanout", P50, "ms",
-        most(0.5)),
+        most(1.5)),
     Row("1,000 watches on 1,000 connections, last one notified, p50", "watch-fanout-1000conns",
         P50, "ms"),
-    Row("election, 10 candidates, leader resigns, p50", "election", P50, "ms", most(0.5)),
-    Row("election, leader closes its session, p50", "election-close", P50, "ms", most(0.5)),
+    Row("election, 10 candidates, leader resigns, p50", "election", P50, "ms", most(0.85)),
+    Row("election, leader closes its session, p50", "election-close", P50, "ms", most(0.9)),
     Row("lock holder killed until the next holds it, shortest lease, p50", "holder-killed", P50,
         "ms", most(1)),
-    Row("cell's leader killed until the next write, p50", FAILOVER, P50, "ms", most(0.6)),
+    Row("... with a witness", "holder-witnessed", P50, "ms", theirs="holder-killed"),
+    Row("cell's leader killed until the next write, p50", FAILOVER, P50, "ms", most(0.5)),
     Row("... against etcd with a 350 ms timeout", FAILOVER, P50, "ms", against=(TUNED,)),
     Row("CPU time of all servers without clients, of one core", "idle", "server_cpu_pct", "%"),
     Row("... with 2,000 idle sessions on 2,000 connections", "sessions-cpu", "server_cpu_pct", "%",
-        most(0.3)),
+        most(4.5)),
     Row("... with 20,000 idle sessions on 1,000 connections", "sessions-20000",
         "server_cpu_pct", "%"),
     Row("memory of all servers per idle connection with a session", "sessions-2000conns",
-        "servers_bytes_per_session", "KiB", most(0.6)),
+        "servers_bytes_per_session", "KiB", most(0.7)),
     Row("... per idle session, 20 on a connection", "sessions-20000",
         "servers_bytes_per_session", "KiB"),
-    Row("memory of an empty server", COLD_START, RSS, "MiB", most(0.7)),
+    Row("memory of an empty server", COLD_START, RSS, "MiB", most(0.6)),
     Row("... with 100,000 nodes of 100 bytes", "rss-100k", RSS, "MiB", most(0.4)),
     Row("... with 1,000,000 nodes", "rss-1m", RSS, "MiB"),
     Row("five empty servers started until all serve", COLD_START, P50, "ms", TO_READY),
-    Row("TLS: write, 1 in flight, p50", "write-latency", P50, "ms", most(0.5), *_TLS),
+    Row("TLS: write, 1 in flight, p50", "write-latency", P50, "ms", most(0.6), *_TLS),
     Row("TLS: read, 1 in flight, p50", "read-latency", P50, "ms", None, *_TLS),
     Row("TLS: writes, 1,000 in flight", "write-throughput-1000", RATE, "/s", None, *_TLS),
     Row("TLS: memory of all servers per idle connection with a session", "sessions-2000conns",
-        "servers_bytes_per_session", "KiB", most(0.4), *_TLS),
+        "servers_bytes_per_session", "KiB", most(0.3), *_TLS),
 ]

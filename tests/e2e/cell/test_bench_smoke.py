@@ -63,9 +63,11 @@ class Bench(unittest.TestCase):
                 self.assertEqual(result["ops"], COUNT)
 
     def test_a_killed_holders_lock_passes_on(self):
-        result = self.line("--count", "1", "holder-killed")
-        self.assertEqual((result["ops"], result["lease_ms"]), (1, 2000))
-        self.assertGreater(result["p50_us"], 0)
+        for more in ((), ("--witness",)):
+            with self.subTest(more):
+                result = self.line("--count", "1", *more, "holder-killed")
+                self.assertEqual((result["ops"], result["lease_ms"]), (1, 2000))
+                self.assertGreater(result["p50_us"], 0)
 
     def test_reads_of_what_is_kept(self):
         result = self.line("cached-read")
