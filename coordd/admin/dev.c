@@ -43,11 +43,13 @@ static bool default_dir(char *dir, size_t dir_bytes)
 
 enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why)
 {
-    char dir[SETTING_TEXT_BYTES_MAX] = "";
+    char dir[SETTING_TEXT_BYTES_MAX] = "", cells[SETTING_TEXT_BYTES_MAX] = "";
+    struct dev_names names;
     uint64_t port = 0, members = 0;
     bool tls = false, has_default = default_dir(dir, sizeof dir);
     const struct setting settings[] = {
         {.key = "dir", .kind = SETTING_PATH, .value = dir},
+        {.key = "cells", .kind = SETTING_TEXT, .value = cells},
         {.key = "tls", .kind = SETTING_FLAG, .value = &tls},
         {"port", SETTING_NUMBER, false, &port, 1, UINT16_MAX - REPLICA_MEMBERS_MAX},
         {"members", SETTING_NUMBER, false, &members, 1, REPLICA_MEMBERS_MAX},
@@ -67,6 +69,9 @@ enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why)
         (void)snprintf(why, SETTINGS_WHY_BYTES, "--dir: too long");
         return ERR_INVALID;
     }
+    if (dev_names_parse(cells, &names, why) != ERR_OK)
+        return ERR_INVALID;
+    memcpy(ret->cells, cells, sizeof cells);
     memcpy(ret->dir, dir, strlen(dir) + 1);
     ret->tls = tls;
     ret->port = (uint16_t)port;
@@ -89,6 +94,8 @@ static void say_plan(const struct dev_cell *c)
     say("endpoints: ");
     for (uint32_t i = 0; i < c->members_count; i++)
         say("%s%s", i == 0 ? "" : ",", c->members[i].address);
+    if (c->names.count > 0)
+        say("\ncells: %s", c->cells);
     say("\ndata: %s", c->dir);
     say("\nlogs: %s/log", c->members[0].dir);
     if (c->members_count > 1)
@@ -243,20 +250,28 @@ static bool majority_may_run(const struct dev_cell *c)
     return count > c->members_count / 2;
 }
 
-static bool anybody_serves(const struct dev_cell *c)
+static bool anybody_serves(const struct dev_cell *c, const char *cell)
 {
     for (uint32_t i = 0; i < c->members_count; i++) {
-        if (may_run(&c->members[i]) && probe_serves(c->members[i].address, c->tls, PROBE_MS))
+        if (may_run(&c->members[i]) && probe_serves(c->members[i].address, cell, c->tls, PROBE_MS))
             return true;
     }
     return false;
+}
+
+/* The first *served_count cells have served already. */
+static bool all_cells_serve(const struct dev_cell *c, uint32_t *served_count)
+{
+    while (*served_count < c->names.count && anybody_serves(c, c->names.list[*served_count]))
+        ++*served_count;
+    return c->names.count > 0 ? *served_count == c->names.count : anybody_serves(c, NULL);
 }
 
 /* *ret_stop: a signal asked for the end. */
 static int wait_ready(struct dev_cell *c, bool *ret_stop)
 {
     int64_t end_ns = clock_now_ns() + ms_to_ns(READY_MS_MAX);
-    while (!anybody_serves(c)) {
+    for (uint32_t served_count = 0; !all_cells_serve(c, &served_count);) {
         int signal_number = wait_signal(PROBE_PAUSE_MS);
         int status = reap(c, true);
         *ret_stop = signal_number != 0 && signal_number != SIGCHLD;

@@ -11,7 +11,10 @@
  *   member 3 (pid 4244) died: signal 9; start it again: coordd serve --dir DIR/3
  *
  * The members' own log lines are in DIR/<id>/log. A member that dies is not
- * started again: trying out what happens then is what the command is for. */
+ * started again: trying out what happens then is what the command is for.
+ *
+ * With --cells each member is one process for all of them, with its data in DIR/<id>/cell-<name>.
+ */
 #ifndef COORD_ADMIN_DEV_H
 #define COORD_ADMIN_DEV_H
 
@@ -29,6 +32,7 @@ struct dev_config {
     uint16_t port;          /* 0: that of the cell in `dir`, or ENDPOINTS_DEV_PORT */
     uint32_t members_count; /* 0: that of the cell in `dir`, or DEV_MEMBERS_DEFAULT */
     bool tls;
+    char cells[SETTING_TEXT_BYTES_MAX]; /* names with commas; empty: those in `dir`, or one cell */
 };
 
 MUST_USE enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why);

@@ -32,10 +32,6 @@ enum {
     FILE_NAME_BYTES_MAX = DEV_PATH_BYTES_MAX + 32,
     EXEC_FAILED = 127, /* what shells say */
 };
-/* All members are in one file system. */
-static const char reserve_option[] = "--reserve-mib", reserve_mib[] = "4";
-/* ... and on one machine. */
-static const char state_option[] = "--state-mib";
 
 static int complain(const char *what, const char *why)
 {
@@ -78,6 +74,85 @@ bool dev_quote(const char *word, char *out, size_t out_bytes)
     return true;
 }
 
+enum err dev_names_parse(const char *text, struct dev_names *ret, char *why)
+{
+    char copy[SETTING_TEXT_BYTES_MAX];
+    (void)snprintf(copy, sizeof copy, "%s", text);
+    ret->count = 0;
+    for (char *rest = copy[0] != '\0' ? copy : NULL, *name; (name = strsep(&rest, ",")) != NULL;) {
+        const char *wrong = NULL;
+        if (config_check_name("--cells", name, why) != ERR_OK)
+            return ERR_INVALID;
+        for (uint32_t i = 0; i < ret->count; i++)
+            wrong = strcmp(ret->list[i], name) == 0 ? "a name is given twice" : wrong;
+        if (name[0] == '\0')
+            wrong = "a name is empty";
+        else if (ret->count == CONFIG_CELLS_MAX)
+            wrong = "a process serves at most 32 cells";
+        if (wrong != NULL) {
+            (void)snprintf(why, SETTINGS_WHY_BYTES, "--cells: %s", wrong);
+            return ERR_INVALID;
+        }
+        memcpy(ret->list[ret->count++], name, strlen(name) + 1);
+    }
+    return ERR_OK;
+}
+
+/* ---- a member's command ---- */
+
+static uint32_t cells_count(const struct dev_cell *c)
+{
+    return c->names.count > 0 ? c->names.count : 1;
+}
+
+/* The caller frees it. */
+static char *data_dir(const struct dev_cell *c, const struct dev_member *m, uint32_t cell)
+{
+    char *dir = NULL;
+    CHECK(asprintf(&dir, "%s%s%s", m->dir, c->names.count > 0 ? "/cell-" : "",
+                   c->names.list[cell]) > 0);
+    return dir;
+}
+
+struct words {
+    char *list[DEV_WORDS_MAX + 1]; /* owned; ends with NULL */
+    uint32_t count;
+};
+
+static void add_option(struct words *w, const char *option, const char *value)
+{
+    CHECK(w->count + 2 <= DEV_WORDS_MAX);
+    w->list[w->count++] = check_strdup(option);
+    w->list[w->count++] = check_strdup(value);
+}
+
+static struct words member_words(const struct dev_cell *c, const struct dev_member *m)
+{
+    struct words w = {.count = 0};
+    char tls_dir[FILE_NAME_BYTES_MAX];
+    add_option(&w, c->executable, "serve");
+    for (uint32_t i = 0; i < cells_count(c); i++) {
+        char *dir = data_dir(c, m, i);
+        add_option(&w, "--dir", dir);
+        free(dir);
+    }
+    add_option(&w, "--reserve-mib", "4"); /* all members are in one file system */
+    if (cells_count(c) == 1) /* ... and on one machine; several cells have a low default */
+        add_option(&w, "--state-mib", c->state_mib);
+    if (c->tls)
+        add_option(&w, "--tls", "require");
+    (void)snprintf(tls_dir, sizeof tls_dir, "%s/tls", m->dir);
+    if (c->tls && c->names.count > 0)
+        add_option(&w, "--tls-dir", tls_dir);
+    return w;
+}
+
+static void words_release(struct words *w)
+{
+    while (w->count > 0)
+        free(w->list[--w->count]);
+}
+
 /* ---- the plan: DIR/cell ---- */
 
 static int write_plan(const struct dev_cell *c, const char *path)
@@ -93,6 +168,8 @@ static int write_plan(const struct dev_cell *c, const char *path)
                 "# Written by `coordd dev`. The members are in the directories 1, 2, ...\n"
                 "cell = %s\nport = %u\nmembers = %" PRIu32 "\n",
                 cell, c->port, c->members_count) > 0;
+    if (c->cells[0] != '\0')
+        written = fprintf(file, "cells = %s\n", c->cells) > 0 && written;
     written = fflush(file) == 0 && written;
     written = fsync(fileno(file)) == 0 && written;
     written = fclose(file) == 0 && written;
@@ -103,10 +180,12 @@ static int write_plan(const struct dev_cell *c, const char *path)
 
 static int read_plan(struct dev_cell *c, const char *path, bool *ret_found)
 {
-    char cell[SETTING_TEXT_BYTES_MAX] = "", why[SETTINGS_WHY_BYTES];
+    char cell[SETTING_TEXT_BYTES_MAX] = "", cells[SETTING_TEXT_BYTES_MAX] = "",
+         why[SETTINGS_WHY_BYTES];
     uint64_t port = 0, members = 0;
     const struct setting settings[] = {
         {.key = "cell", .kind = SETTING_TEXT, .in_file = true, .value = cell},
+        {.key = "cells", .kind = SETTING_TEXT, .in_file = true, .value = cells},
         {"port", SETTING_NUMBER, true, &port, 1, UINT16_MAX},
         {"members", SETTING_NUMBER, true, &members, 1, REPLICA_MEMBERS_MAX},
     };
@@ -116,6 +195,10 @@ static int read_plan(struct dev_cell *c, const char *path, bool *ret_found)
         c->port = port != 0 ? (uint16_t)port : ENDPOINTS_DEV_PORT;
     if (c->members_count == 0)
         c->members_count = members != 0 ? (uint32_t)members : DEV_MEMBERS_DEFAULT;
+    if (c->cells[0] == '\0')
+        memcpy(c->cells, cells, sizeof cells);
+    if ((e == ERR_OK || e == ERR_NO_NODE) && dev_names_parse(c->cells, &c->names, why) != ERR_OK)
+        e = ERR_INVALID;
     if (e == ERR_NO_NODE)
         return COORDD_EXIT_OK;
     if (e != ERR_OK) {
@@ -124,6 +207,12 @@ static int read_plan(struct dev_cell *c, const char *path, bool *ret_found)
     }
     if (!config_parse_cell(cell, c->id))
         return complain(path, "cell: expected 32 hexadecimal digits");
+    if (strcmp(cells, c->cells) != 0) {
+        (void)fprintf(stderr,
+                      "coordd dev: %s holds %s%s; leave out --cells, or use another directory\n",
+                      c->dir, cells[0] != '\0' ? "the cells " : "one cell", cells);
+        return COORDD_EXIT_MISMATCH;
+    }
     if (port != c->port || members != c->members_count) {
         (void)fprintf(stderr,
                       "coordd dev: %s holds a cell of %" PRIu64 " members starting at port %" PRIu64
@@ -136,17 +225,20 @@ static int read_plan(struct dev_cell *c, const char *path, bool *ret_found)
 
 static int name_member(const struct dev_cell *c, struct dev_member *m, uint32_t id)
 {
-    char executable[DEV_PATH_BYTES_MAX + 64], dir[DEV_PATH_BYTES_MAX + 64];
     m->id = id;
     (void)snprintf(m->address, sizeof m->address, "127.0.0.1:%" PRIu32, c->port + id - 1);
     (void)snprintf(m->dir, sizeof m->dir, "%s/%" PRIu32, c->dir, id);
-    if (!dev_quote(c->executable, executable, sizeof executable) ||
-        !dev_quote(m->dir, dir, sizeof dir))
-        return complain(c->dir, "the name is too long");
-    (void)snprintf(m->command, sizeof m->command, "%s serve --dir %s %s %s %s %s%s", executable,
-                   dir, reserve_option, reserve_mib, state_option, c->state_mib,
-                   c->tls ? " --tls require" : "");
-    return COORDD_EXIT_OK;
+    struct words w = member_words(c, m);
+    size_t length = 0;
+    bool fits = true;
+    for (uint32_t i = 0; i < w.count && fits; i++) {
+        if (i > 0)
+            m->command[length++] = ' ';
+        fits = dev_quote(w.list[i], m->command + length, sizeof m->command - length);
+        length += fits ? strlen(m->command + length) : 0;
+    }
+    words_release(&w);
+    return fits ? COORDD_EXIT_OK : complain(c->dir, "the name is too long");
 }
 
 /* ---- members that changed since the founding ---- */
@@ -264,7 +356,7 @@ static int plan(struct dev_cell *c, const char *dir)
                    memory_bytes("") / MIB / 2 / c->members_count);
     for (uint32_t i = 0; status == COORDD_EXIT_OK && i < c->members_count; i++)
         status = name_member(c, &c->members[i], i + 1);
-    if (status == COORDD_EXIT_OK && found)
+    if (status == COORDD_EXIT_OK && found && c->names.count == 0) /* else each has its own list */
         status = follow_member_list(c);
     if (status == COORDD_EXIT_OK)
         status = dev_cell_check_ports(c);
@@ -279,6 +371,7 @@ int dev_cell_plan(struct dev_cell *c, const struct dev_config *config)
     bool made[DEV_PATH_BYTES_MAX] = {false};
     memset(c, 0, sizeof *c);
     c->tls = config->tls;
+    memcpy(c->cells, config->cells, sizeof c->cells);
     c->port = config->port;
     c->members_count = config->members_count;
     ssize_t length = readlink("/proc/self/exe", c->executable, sizeof c->executable - 1);
@@ -322,12 +415,14 @@ int dev_cell_check_ports(const struct dev_cell *c)
     return COORDD_EXIT_OK;
 }
 
-int dev_cell_initialise(const struct dev_cell *c, const struct store_options *storage)
+static int initialise(const struct dev_cell *c, uint32_t cell, const struct store_options *storage)
 {
     struct store_identity identity;
     memset(&identity, 0, sizeof identity);
-    memcpy(identity.cell, c->id, sizeof identity.cell);
-    (void)snprintf(identity.cell_name, sizeof identity.cell_name, "local");
+    for (size_t i = 0; i < sizeof identity.cell; i++) /* each cell's id follows from the plan's */
+        identity.cell[i] = (uint8_t)(c->id[i] + cell * (2 * i + 37));
+    (void)snprintf(identity.cell_name, sizeof identity.cell_name, "%s",
+                   c->names.count > 0 ? c->names.list[cell] : "local");
     identity.members_count = c->members_count;
     for (uint32_t i = 0; i < c->members_count; i++) {
         identity.members[i].id = c->members[i].id;
@@ -337,8 +432,11 @@ int dev_cell_initialise(const struct dev_cell *c, const struct store_options *st
         char why[SETTINGS_WHY_BYTES] = "";
         identity.self = c->members[i].id;
         identity.incarnation = random_incarnation();
-        enum store_result result =
-            store_initialise(c->members[i].dir, &identity, storage, why, sizeof why);
+        char *dir = data_dir(c, &c->members[i], cell);
+        if (c->names.count > 0)
+            (void)mkdir(c->members[i].dir, 0700); /* the next call reports a failure */
+        enum store_result result = store_initialise(dir, &identity, storage, why, sizeof why);
+        free(dir);
         if (result != STORE_OK && result != STORE_EXISTS) {
             (void)complain(store_result_text(result), why);
             return exit_for_store(result);
@@ -347,9 +445,16 @@ int dev_cell_initialise(const struct dev_cell *c, const struct store_options *st
     return COORDD_EXIT_OK;
 }
 
+int dev_cell_initialise(const struct dev_cell *c, const struct store_options *storage)
+{
+    int status = COORDD_EXIT_OK;
+    for (uint32_t i = 0; i < cells_count(c) && status == COORDD_EXIT_OK; i++)
+        status = initialise(c, i, storage);
+    return status;
+}
+
 /* In the child; there is nobody to tell but the log. */
-_Noreturn static void become_member(const struct dev_cell *c, const struct dev_member *m,
-                                    pid_t parent, int log)
+_Noreturn static void become_member(const struct words *w, pid_t parent, int log)
 {
     sigset_t none;
     (void)sigemptyset(&none);
@@ -363,8 +468,7 @@ _Noreturn static void become_member(const struct dev_cell *c, const struct dev_m
     (void)dup2(null, STDIN_FILENO);
     (void)dup2(log, STDOUT_FILENO);
     (void)dup2(log, STDERR_FILENO);
-    (void)execl(c->executable, c->executable, "serve", "--dir", m->dir, reserve_option, reserve_mib,
-                state_option, c->state_mib, c->tls ? "--tls" : NULL, "require", (char *)NULL);
+    (void)execv(w->list[0], w->list);
     _exit(EXEC_FAILED);
 }
 
@@ -377,10 +481,12 @@ int dev_cell_start(struct dev_cell *c, struct dev_member *m)
         return complain_errno(path);
     (void)fchmod(log, 0600); /* it may exist already */
     pid_t parent = getpid();
+    struct words w = member_words(c, m);
     (void)fflush(NULL);
     m->pid = fork();
     if (m->pid == 0)
-        become_member(c, m, parent, log);
+        become_member(&w, parent, log);
+    words_release(&w);
     (void)close(log);
     if (m->pid < 0) {
         m->pid = 0;

@@ -7,10 +7,19 @@
 
 #include "coordd/admin/dev.h"
 #include "coordd/settings/config.h"
+#include "coordd/settings/config_cells.h"
 
 enum {
-    DEV_COMMAND_BYTES = 2 * (DEV_PATH_BYTES_MAX + 64) + 128,
+    DEV_COMMAND_BYTES = 8 * DEV_PATH_BYTES_MAX, /* a longer command is refused */
+    DEV_WORDS_MAX = 2 * CONFIG_CELLS_MAX + 32,
 };
+
+/* Of --cells. */
+struct dev_names {
+    char list[CONFIG_CELLS_MAX][REPLICA_CELL_NAME_BYTES_MAX + 1];
+    uint32_t count; /* 0: one cell, named local, directly in the members' directories */
+};
+MUST_USE enum err dev_names_parse(const char *text, struct dev_names *ret, char *why);
 
 struct dev_member {
     uint32_t id;
@@ -26,6 +35,8 @@ struct dev_cell {
     char dir[DEV_PATH_BYTES_MAX]; /* absolute */
     uint16_t port;
     uint8_t id[REPLICA_CELL_ID_BYTES];
+    char cells[SETTING_TEXT_BYTES_MAX];
+    struct dev_names names;
     uint32_t members_count;
     bool tls;
     bool founded;       /* `members` is the stored member list, and nothing is initialised */

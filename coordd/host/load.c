@@ -241,6 +241,7 @@ static int make_replica(struct loading *l)
         .members_count = own->members_count,
         .lease_ms = set->lease_ms,
         .heartbeat_ms = set->heartbeat_ms,
+        .aligns_heartbeats = set->neighbours_count > 0,
         .rate_ppm = set->rate_ppm,
         .distrusts_clocks = set->distrusts_clocks,
         .audits_writes = set->audits_writes,

@@ -103,6 +103,7 @@ static const char help_dev[] =
     "    --dir DIR              default: $XDG_STATE_HOME or ~/.local/state, + /coord/dev\n"
     "    --port PORT            default: 7400, where coordctl looks without endpoints\n"
     "    --members N            number of members (default: 5)\n"
+    "    --cells NAME,NAME,...  several cells; each member is one process for all\n"
     "    --tls                  require TLS; makes DIR/certs and prints a COORD_TLS\n";
 
 static const char help_verify[] =

@@ -13,6 +13,7 @@ struct process_cell {
     bool is_known;                     /* the next two are set */
     uint8_t id[REPLICA_CELL_ID_BYTES];
     char name[REPLICA_CELL_NAME_BYTES_MAX + 1];
+    uint32_t self; /* the member's id at the start; 0: not known */
     bool is_loaded;
 
     /* For process_each. The thread of a cell with a fault may still write them. */

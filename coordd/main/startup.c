@@ -15,6 +15,7 @@
 
 #include "coordd/host/exit_codes.h"
 #include "coordd/host/security.h"
+#include "coordd/main/cell_listing.h"
 #include "coordd/main/process.h"
 #include "coordd/net/address.h"
 #include "coordd/os/log.h"
@@ -78,8 +79,11 @@ static int make_hosts(struct process *p, const struct store_options *storage)
 {
     p->running_count = p->count;
     for (struct process_cell *c = p->cells; c < p->cells + p->count; c++) {
-        c->host = host_new(&(struct host_options){
-            .config = c->config, .storage = storage, .ended = cell_ended, .context = p});
+        c->host = host_new(&(struct host_options){.config = c->config,
+                                                  .storage = storage,
+                                                  .ended = cell_ended,
+                                                  .intercept = cell_listing_intercept,
+                                                  .context = p});
         if (c->host == NULL)
             return fail("thread", COORDD_EXIT_OTHER, "cannot create a thread");
     }
@@ -89,6 +93,7 @@ static int make_hosts(struct process *p, const struct store_options *storage)
 /* Returns an exit status: two cells of a process differ in name and in id. */
 static int identify(struct process *p, struct process_cell *c, const struct store_identity *own)
 {
+    c->self = own->self;
     if (c->is_known && strcmp(c->name, own->cell_name) == 0 &&
         memcmp(c->id, own->cell, sizeof c->id) == 0)
         return COORDD_EXIT_OK;

@@ -36,6 +36,7 @@ struct paxos_config {
     uint64_t incarnation;
     uint32_t prepare_quorum, accept_quorum;    /* 0: majority */
     uint32_t lease_ms, heartbeat_ms, rate_ppm; /* 0: default */
+    bool aligns_heartbeats;                    /* sends them at the multiples of heartbeat_ms */
     uint32_t log_keep_entries;                 /* applied ones kept in memory; 0: default */
     uint32_t log_unapplied_entries;            /* taken without a state to apply them to, at most;
                                                   0: default */

@@ -22,6 +22,7 @@ enum err replica_new(const struct replica_config *config, const struct replica_d
                               .accept_quorum = config->accept_quorum,
                               .lease_ms = config->lease_ms,
                               .heartbeat_ms = config->heartbeat_ms,
+                              .aligns_heartbeats = config->aligns_heartbeats,
                               .rate_ppm = config->rate_ppm,
                               .log_keep_entries = config->log_keep_entries,
                               .log_unapplied_entries = config->log_unapplied_entries,

@@ -10,6 +10,7 @@
 
 #include "coordd/rpc/link.h"
 #include "libcoord/base/avl.h"
+#include "libcoord/base/cell_name.h"
 #include "libcoord/base/check.h"
 
 enum {
@@ -95,8 +96,13 @@ static void refuse_unknown(struct port *port, grpc_call *call, bool by_id)
             (void)snprintf(names + length, sizeof names - length, "%s%s", length == 0 ? "" : ", ",
                            c->name);
     }
-    (void)snprintf(text, sizeof text, "%s cell: this server has %s%s", by_id ? "wrong" : "unknown",
-                   names, has_unread ? ", and a cell whose directory it cannot read" : "");
+    if (has_unread)
+        (void)snprintf(
+            text, sizeof text,
+            "this server cannot read the directory of one of its cells; the others are %s", names);
+    else
+        (void)snprintf(text, sizeof text, "%s%s",
+                       by_id ? "wrong cell: this server has " : CELL_UNKNOWN_TEXT, names);
     port_refuse_call(port, call,
                      has_unread ? GRPC_STATUS_UNAVAILABLE : GRPC_STATUS_FAILED_PRECONDITION, text);
 }

@@ -15,12 +15,13 @@
 #include "libcoord/base/check.h"
 
 struct exchange {
+    const char *cell_name, *cell_id; /* borrowed; the id counts first. Both NULL: the first cell */
     Coord__V1__ExecuteRequest request;
     uint32_t timeout_ms;
     bool local;
     struct tls *tls;           /* borrowed; may be NULL */
     Coord__V1__Answer *answer; /* owned; NULL: see `error` */
-    bool connected, unauthenticated;
+    bool connected, unauthenticated, wrong_cell;
     char error[PROBE_TEXT_BYTES];
 };
 
@@ -65,6 +66,12 @@ static void ask(grpc_call *call, grpc_completion_queue *queue, struct exchange *
     ops[5].data.recv_status_on_client.trailing_metadata = &trailing;
     ops[5].data.recv_status_on_client.status = &status;
     ops[5].data.recv_status_on_client.status_details = &details;
+    const char *cell = x->cell_id != NULL ? x->cell_id : x->cell_name;
+    grpc_metadata choice = {
+        .key = grpc_slice_from_static_string(x->cell_id != NULL ? "coord-cell" : "coord-cell-name"),
+        .value = grpc_slice_from_copied_string(cell != NULL ? cell : "")};
+    ops[0].data.send_initial_metadata.count = cell != NULL;
+    ops[0].data.send_initial_metadata.metadata = &choice;
     CHECK(grpc_call_start_batch(call, ops, 6, NULL, NULL) == GRPC_CALL_OK);
     /* The call's deadline ends it; no other is needed here. */
     (void)grpc_completion_queue_next(queue, gpr_inf_future(GPR_CLOCK_MONOTONIC), NULL);
@@ -74,10 +81,12 @@ static void ask(grpc_call *call, grpc_completion_queue *queue, struct exchange *
                    (const char *)GRPC_SLICE_START_PTR(details));
     /* gRPC has no status code for it; tests/e2e/members/test_join.py pins the words. */
     x->connected = strstr(x->error, "failed to connect") == NULL;
+    x->wrong_cell = status == GRPC_STATUS_FAILED_PRECONDITION;
     x->unauthenticated = status == GRPC_STATUS_UNAUTHENTICATED;
     grpc_byte_buffer_destroy(request);
     grpc_byte_buffer_destroy(answer);
     grpc_slice_unref(details);
+    grpc_slice_unref(choice.value);
     grpc_metadata_array_destroy(&initial);
     grpc_metadata_array_destroy(&trailing);
 }
@@ -148,13 +157,14 @@ static void exchange(const char *text, struct exchange *x)
     freeaddrinfo(all);
 }
 
-bool probe_serves(const char *address, bool local, uint32_t timeout_ms)
+bool probe_serves(const char *address, const char *cell, bool local, uint32_t timeout_ms)
 {
     static char root[] = "/";
     Coord__V1__GetStat stat = COORD__V1__GET_STAT__INIT;
     Coord__V1__Read read = COORD__V1__READ__INIT;
     struct exchange x = {.request = COORD__V1__EXECUTE_REQUEST__INIT, .timeout_ms = timeout_ms};
     x.local = local;
+    x.cell_name = cell;
     stat.path = root;
     read.op_case = COORD__V1__READ__OP_STAT;
     read.stat = &stat;
@@ -229,7 +239,14 @@ enum join_outcome probe_join(const char *address, const struct join_request *req
     admin.join = &join;
     x.request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_ADMIN;
     x.request.admin = &admin;
+    char cell[2 * sizeof token.cell + 1];
+    hex_encode(token.cell, sizeof token.cell, cell);
+    x.cell_id = cell;
     exchange(address, &x);
+    if (x.wrong_cell) { /* the server's first cell then refuses the token, and says why */
+        x.cell_id = NULL;
+        exchange(address, &x);
+    }
     enum join_outcome outcome = judge_join(&x, answer);
     coord__v1__answer__free_unpacked(x.answer, NULL);
     return outcome;

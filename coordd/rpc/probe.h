@@ -10,8 +10,9 @@
 enum { PROBE_TEXT_BYTES = 512 };
 
 /* Does the server at `address` answer a linearizable read within the time? Only a leader that
- * serves does. `local` asks on its UNIX socket, where its own user needs no certificate. */
-bool probe_serves(const char *address, bool local, uint32_t timeout_ms);
+ * serves does. `local` asks on its UNIX socket, where its own user needs no certificate.
+ * `cell` is a name, or NULL for the server's first cell. */
+bool probe_serves(const char *address, const char *cell, bool local, uint32_t timeout_ms);
 
 enum join_outcome {
     JOIN_ACCEPTED,

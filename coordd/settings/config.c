@@ -13,6 +13,7 @@
 #include "coordd/os/text.h"
 #include "coordd/paxos/paxos.h"
 #include "coordd/storage/reserve.h"
+#include "libcoord/base/cell_name.h"
 #include "libcoord/base/check.h"
 
 enum {
@@ -144,10 +145,7 @@ static enum err wrong_cell(char *why)
 
 enum err config_check_name(const char *what, const char *name, char *why)
 {
-    size_t length = strlen(name);
-    size_t plain =
-        strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.");
-    if (length > REPLICA_CELL_NAME_BYTES_MAX || plain != length || name[0] == '.') {
+    if (!cell_name_is_valid(name, REPLICA_CELL_NAME_BYTES_MAX)) {
         (void)snprintf(why, SETTINGS_WHY_BYTES,
                        "%s: expected at most %d letters, digits, dashes, dots", what,
                        REPLICA_CELL_NAME_BYTES_MAX);

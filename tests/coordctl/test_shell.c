@@ -138,7 +138,7 @@ static void test_shell__tab_inserts_the_common_part(void)
         {"histo", "ry "}, {"ls -o j", "son "}, {"put --if", "-"},    {"ls > /dev/nul", "l "},
         {"# pw", ""},     {"pw\\", ""},
     };
-    const struct complete_scope scope = {NULL, "/", &shell_builtins};
+    const struct complete_scope scope = {NULL, NULL, "/", &shell_builtins};
     for (size_t i = 0; i < COUNT(cases); i++) {
         struct completion c;
         char *text = tab_complete(&scope, cases[i][0], '\0', &c);

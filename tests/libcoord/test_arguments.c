@@ -284,6 +284,7 @@ static void test_arguments__of_looking_around(void)
     coord_status *status = NULL;
     coord_lock_listing *locks = NULL;
     coord_session_listing *sessions = NULL;
+    REFUSED(coord_cells(client, DEADLINE_MS, NULL), "ret_listing");
     REFUSED(coord_status_get(NULL, DEADLINE_MS, &status), "client");
     REFUSED(coord_status_get(client, -2, &status), "deadline_ms");
     REFUSED(coord_status_get(client, DEADLINE_MS, NULL), "ret_status");

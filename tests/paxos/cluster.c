@@ -165,6 +165,7 @@ void cluster_start(struct cluster *c, int i)
                                   .incarnation = m->incarnation,
                                   .seed = (uint64_t)i + 77,
                                   .state_bytes_max = m->state_bytes_max,
+                                  .aligns_heartbeats = m->aligns_heartbeats,
                                   .promised = m->promised,
                                   .longest_lease_ms = m->longest_lease_ms};
     struct paxos_event e = {.kind = PAXOS_EVENT_TIME};

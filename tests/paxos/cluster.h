@@ -28,6 +28,7 @@ struct machine {
     uint64_t incarnation;
     uint64_t state_bytes_max; /* that it has memory for, from its next start on */
     uint32_t level;           /* of its program, from its next start on */
+    bool aligns_heartbeats;   /* likewise */
     /* the disk */
     uint64_t promised;
     uint32_t longest_lease_ms;

@@ -491,6 +491,41 @@ static void test_paxos__who_lost_its_state_promises_only_to_those_who_need_nothi
     paxos_free(p);
 }
 
+enum { HEARTBEAT_MS = PAXOS_LEASE_MS_DEFAULT / 7 + 1 };
+static int beating, beats_count, stray_beats_count;
+
+static bool count_beats(struct cluster *c, struct letter *l)
+{
+    (void)c;
+    beats_count += l->from == beating;
+    stray_beats_count += l->from == beating && l->due_ns / NS_PER_MS % HEARTBEAT_MS > 2;
+    return false;
+}
+
+static void test_paxos__aligned_heartbeats_leave_at_multiples_of_their_interval(void)
+{
+    struct cluster *c = cluster_new(3);
+    for (int i = 0; i < 3; i++) {
+        cluster_crash(c, i);
+        c->machines[i].aligns_heartbeats = true;
+        cluster_start(c, i);
+    }
+    beating = cluster_leader(c, 5000);
+    CU_ASSERT_FATAL(beating >= 0);
+    for (int shift_ms = 7; shift_ms < 30; shift_ms += 11) {
+        cluster_run(c, shift_ms);
+        CU_ASSERT_TRUE(cluster_propose(c, beating, "value"));
+        cluster_run(c, 2 * HEARTBEAT_MS);
+        beats_count = 0;
+        c->intercept = count_beats;
+        cluster_run(c, 10 * HEARTBEAT_MS);
+        c->intercept = NULL;
+        CU_ASSERT_EQUAL(beats_count, 2 * 10);
+    }
+    CU_ASSERT_EQUAL(stray_beats_count, 0);
+    cluster_free(c);
+}
+
 static const struct test_case cases[] = {
     TEST(test_paxos__who_lost_its_state_promises_only_to_those_who_need_nothing_of_it),
     TEST(test_paxos__rows_below_a_checkpoint_are_given_to_nobody),
@@ -510,6 +545,7 @@ static const struct test_case cases[] = {
     TEST(test_paxos__one_cut_link_does_not_change_the_leader),
     TEST(test_case_16__a_member_with_another_directory_is_a_stranger),
     TEST(test_paxos__lost_messages_cost_time_only),
+    TEST(test_paxos__aligned_heartbeats_leave_at_multiples_of_their_interval),
     TEST(test_paxos__a_leader_that_stops_is_replaced_without_waiting_for_its_lease),
     TEST(test_paxos__only_a_leader_with_a_quorum_is_followed),
     TEST(test_paxos__a_follower_without_space_is_not_flooded),

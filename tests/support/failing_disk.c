@@ -4,7 +4,8 @@
  *   read    state.db cannot be read behind its first page: EIO
  *   hang    fsync and fdatasync do not return
  *   backup  writes behind the first MiB of a file named *.partial do not return
- *   quota   no file gets another block: EDQUOT */
+ *   quota   no file gets another block: EDQUOT
+ * If COORD_FAILING_ONLY is set, this holds only for files whose path contains it. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
@@ -26,8 +27,21 @@ enum {
     HANG_POLL_US = 20000
 };
 
-static bool wants(const char *fault)
+static bool path_of(int fd, char path[PATH_MAX])
 {
+    char link[LINK_BYTES];
+    (void)snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    ssize_t length = readlink(link, path, PATH_MAX - 1);
+    path[length < 0 ? 0 : length] = '\0';
+    return length >= 0;
+}
+
+static bool wants(int fd, const char *fault)
+{
+    char path[PATH_MAX];
+    const char *only = getenv("COORD_FAILING_ONLY");
+    if (only != NULL && (!path_of(fd, path) || strstr(path, only) == NULL))
+        return false;
     const char *name = getenv("COORD_FAILING_DISK");
     char wish[WISH_BYTES];
     int file = name == NULL ? -1 : open(name, O_RDONLY | O_CLOEXEC);
@@ -42,13 +56,9 @@ static bool wants(const char *fault)
 
 static bool is_named(int fd, const char *suffix)
 {
-    char link[LINK_BYTES], path[PATH_MAX];
-    (void)snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-    ssize_t length = readlink(link, path, sizeof path - 1);
-    if (length < (ssize_t)strlen(suffix))
-        return false;
-    path[length] = '\0';
-    return strcmp(path + length - strlen(suffix), suffix) == 0;
+    char path[PATH_MAX];
+    return path_of(fd, path) && strlen(path) >= strlen(suffix) &&
+           strcmp(path + strlen(path) - strlen(suffix), suffix) == 0;
 }
 
 /* Has the file no block for it? */
@@ -60,7 +70,7 @@ static bool grows(int fd, size_t bytes, off_t offset)
 
 __attribute__((visibility("default"))) ssize_t pread64(int fd, void *to, size_t bytes, off_t offset)
 {
-    if (offset >= PAGE_BYTES && is_named(fd, "/state.db") && wants("read")) {
+    if (offset >= PAGE_BYTES && is_named(fd, "/state.db") && wants(fd, "read")) {
         errno = EIO;
         return -1;
     }
@@ -72,9 +82,9 @@ __attribute__((visibility("default"))) ssize_t pread64(int fd, void *to, size_t 
 __attribute__((visibility("default"))) ssize_t pwrite64(int fd, const void *from, size_t bytes,
                                                         off_t offset)
 {
-    while (offset >= HALFWAY_BYTES && wants("backup") && is_named(fd, ".partial"))
+    while (offset >= HALFWAY_BYTES && wants(fd, "backup") && is_named(fd, ".partial"))
         usleep(HANG_POLL_US);
-    if (wants("quota") && grows(fd, bytes, offset)) {
+    if (wants(fd, "quota") && grows(fd, bytes, offset)) {
         errno = EDQUOT;
         return -1;
     }
@@ -85,7 +95,7 @@ __attribute__((visibility("default"))) ssize_t pwrite64(int fd, const void *from
 
 __attribute__((visibility("default"))) int fallocate(int fd, int mode, off_t offset, off_t bytes)
 {
-    if (wants("quota")) {
+    if (wants(fd, "quota")) {
         errno = EDQUOT;
         return -1;
     }
@@ -96,7 +106,7 @@ __attribute__((visibility("default"))) int fallocate(int fd, int mode, off_t off
 
 static int sync_after_hang(int fd, const char *function)
 {
-    while (wants("hang"))
+    while (wants(fd, "hang"))
         usleep(HANG_POLL_US);
     int (*real)(int) = (int (*)(int))dlsym(RTLD_NEXT, function);
     return real(fd);

@@ -203,6 +203,17 @@ char *units_path_resolve(const char *directory, const char *path)
     return whole;
 }
 
+const char *units_path_cell(const char *path, char ret[UNITS_CELL_NAME_BYTES])
+{
+    size_t length = strncmp(path, "/ls/", 4) == 0 ? strcspn(path + 4, "/") : 0;
+    if (length == 0 || (length == strlen("local") && strncmp(path + 4, "local", length) == 0))
+        return NULL;
+    length = length < UNITS_CELL_NAME_BYTES ? length : UNITS_CELL_NAME_BYTES - 1;
+    memcpy(ret, path + 4, length);
+    ret[length] = '\0';
+    return ret;
+}
+
 const char *units_path_inside(const char *path)
 {
     if (strncmp(path, "/ls/", 4) != 0)

@@ -40,6 +40,9 @@ void units_format_time(uint64_t unix_ms, char text[UNITS_TIME_BYTES]);
 /* Bytes that can stand in a text as they are: UTF-8 without a NUL. */
 bool units_is_text(const void *data, size_t length);
 
+enum { UNITS_CELL_NAME_BYTES = 80 }; /* a longer name is cut, and stays too long for a cell */
+/* Copies the NAME of /ls/NAME/... and returns it. NULL if the path names no cell, or `local`. */
+const char *units_path_cell(const char *path, char ret[UNITS_CELL_NAME_BYTES]);
 /* A path as the cell names it: without the cell's own name, "/ls/...". */
 const char *units_path_inside(const char *path);
 

@@ -19,6 +19,7 @@ add_library(coordctl_parts STATIC
     commands/acl.c
     commands/cell/agreement.c
     commands/cell/backup.c
+    commands/cell/cells.c
     commands/cell/status.c
     commands/cell/step_down.c
     commands/cert.c
@@ -77,6 +78,7 @@ add_library(coordctl_parts STATIC
     shell/jobs.c
     shell/keys.c
     shell/link.c
+    shell/others.c
     shell/process.c
     shell/screen.c
     shell/script.c

@@ -45,6 +45,15 @@ static int locate_cell(const struct command *c, struct arguments *a)
                  a->endpoints, wrong);
         return usage_error(c, why);
     }
+    if (a->cell != NULL && a->cell[0] == '\0')
+        return usage_error(c, "--cell is empty");
+    if (a->cell != NULL && setenv("COORD_CELL", a->cell, 1) != 0)
+        abort();
+    if (a->cell == NULL && getenv("COORD_CELL") != NULL) {
+        static char inherited[UNITS_CELL_NAME_BYTES]; /* the variable changes with the path */
+        snprintf(inherited, sizeof(inherited), "%s", getenv("COORD_CELL"));
+        a->cell = inherited;
+    }
     if (a->tls_dir != NULL && a->tls_dir[0] == '\0')
         return usage_error(c, "--tls-dir is empty");
     /* For the library, and for the commands that we run. */
@@ -77,6 +86,12 @@ static int run(const struct command *c, struct arguments *a)
         signals_hold_for_command();
     struct cell cell;
     cell_init(&cell, a);
+    const char *path = arguments_path(a, &c->form);
+    if (path != NULL)
+        cell_choose(&cell, path);
+    if (cell.name[0] != '\0' &&
+        setenv("COORD_CELL", cell.name, 1) != 0) /* for the commands that we run */
+        abort();
     int code = c->run(&cell, a);
     if (!output_flush() && code == EXIT_DONE) {
         text_message("standard output cannot be written");

@@ -116,6 +116,26 @@ COORD_API COORD_MUST_USE coord_error coord_status_get(coord_client *client, int6
                                                       coord_status **ret_status);
 COORD_API void coord_status_free(coord_status *status);
 
+/* One cell on one server. */
+typedef struct coord_cell_info {
+    char *name;      /* "", like `id`, if the server cannot read the cell's directory */
+    char id[33];     /* as in its sequencers */
+    char *address;   /* at which the server answered */
+    uint32_t member; /* the server's id in this cell; 0: not known */
+    char *role;      /* as in coord_member, or "down" */
+    char *reason;    /* why it is down, or "" */
+} coord_cell_info;
+typedef struct coord_cell_listing {
+    coord_cell_info **cells; /* server by server, each in the order of its directories */
+    size_t count;
+} coord_cell_listing;
+/* Asks the endpoints, and the servers that they name, which cells they serve. It needs no session,
+ * and also works while the client's own cell is down. Free the result with coord_cell_listing_free.
+ * Returns COORD_ERR_UNAVAILABLE if no server answers within @deadline_ms. */
+COORD_API COORD_MUST_USE coord_error coord_cells(coord_client *client, int64_t deadline_ms,
+                                                 coord_cell_listing **ret_listing);
+COORD_API void coord_cell_listing_free(coord_cell_listing *listing);
+
 /* A holder or waiter of a lock. */
 typedef struct coord_claim {
     uint64_t session, handle;
@@ -274,6 +294,8 @@ COORD_API COORD_MUST_USE coord_error coord_backup(coord_client *client, bool sta
 
 /* ---- asynchronous calls ---- */
 
+COORD_API COORD_MUST_USE coord_error coord_cells_async(coord_client *client, int64_t deadline_ms,
+                                                       coord_done_callback *done, void *context);
 COORD_API COORD_MUST_USE coord_error coord_status_get_async(coord_client *client,
                                                             int64_t deadline_ms,
                                                             coord_done_callback *done,

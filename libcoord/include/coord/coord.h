@@ -153,10 +153,14 @@ typedef struct coord_client_options {
     /* The DNS name that the servers' certificates must have, or "host" for the host of each
      * address. NULL reads COORD_SERVER_NAME; the default is "coord-member". */
     const char *server_name;
+    /* The name of the cell, for servers that have several. NULL reads the environment variable
+     * COORD_CELL; "" means the servers' first cell, and so does "local" unless a cell has that
+     * name. */
+    const char *cell;
 } coord_client_options;
-#define COORD_CLIENT_OPTIONS_INIT                          \
-    {                                                      \
-        sizeof(coord_client_options), 10000, 0, NULL, NULL \
+#define COORD_CLIENT_OPTIONS_INIT                                \
+    {                                                            \
+        sizeof(coord_client_options), 10000, 0, NULL, NULL, NULL \
     }
 
 /* Connects to a cell. To return at once instead, set COORD_CLIENT_NO_WAIT in options->flags; a
@@ -166,9 +170,9 @@ typedef struct coord_client_options {
  *             enough: the library discovers the others. NULL reads the environment variable
  *             COORD_ENDPOINTS.
  * @options    NULL for the defaults.
- * Returns COORD_OK, COORD_ERR_INVALID (endpoints or TLS files), COORD_ERR_UNSUPPORTED (TLS without
- * OpenSSL installed) or COORD_ERR_UNAVAILABLE. If authentication fails with most endpoints, the
- * latter comes at once, unless connect_timeout_ms is COORD_FOREVER. */
+ * Returns COORD_OK, COORD_ERR_INVALID (endpoints, TLS files or cell), COORD_ERR_UNSUPPORTED (TLS
+ * without OpenSSL installed) or COORD_ERR_UNAVAILABLE. If most endpoints fail authentication or
+ * lack the cell, the error comes at once, unless connect_timeout_ms is COORD_FOREVER. */
 COORD_API COORD_MUST_USE coord_error coord_client_open(const char *endpoints,
                                                        const coord_client_options *options,
                                                        coord_client **ret_client);
@@ -178,6 +182,9 @@ COORD_API COORD_MUST_USE coord_error coord_client_open(const char *endpoints,
  * In one of the client's callbacks it returns at once. Calls in flight still get their @done, and
  * no other callback runs. */
 COORD_API void coord_client_close(coord_client *client);
+/* The name of the client's cell, valid until the client is closed. NULL until a server has
+ * answered. */
+COORD_API const char *coord_client_cell(const coord_client *client);
 
 /* Opens a client for the application's event loop. Arguments are as for coord_client_open, with
  * COORD_CLIENT_NO_WAIT implied. It starts no thread, except briefly to resolve a host name.
@@ -929,6 +936,7 @@ typedef struct coord_result {
     const struct coord_quota_listing *quotas;
     const struct coord_history_page *history;
     const struct coord_acl_listing *acls;
+    const struct coord_cell_listing *cells;
 } coord_result;
 
 /* May start other asynchronous calls. Must not block. */

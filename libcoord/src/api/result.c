@@ -17,6 +17,7 @@ void result_clear(coord_result *r)
     FREE(coord_lock_listing_free, locks);
     FREE(coord_session_listing_free, sessions);
     FREE(coord_status_free, status);
+    FREE(coord_cell_listing_free, cells);
     FREE(coord_member_list_free, members);
     FREE(coord_acl_listing_free, acls);
     FREE(coord_quota_listing_free, quotas);
@@ -56,6 +57,7 @@ void result_return(coord_result *r, const struct call_returns *ret)
     MOVE(locks);
     MOVE(sessions);
     MOVE(status);
+    MOVE(cells);
     MOVE(members);
     MOVE(acls);
     MOVE(quotas);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/base/cell_name.h"
 #include "libcoord/base/check.h"
 #include "libcoord/src/api/options.h"
 #include "libcoord/src/inner.h"
@@ -122,6 +123,18 @@ static coord_error endpoints_take(const char *given, struct address_list *ret)
     return COORD_OK;
 }
 
+/* Sets *ret to "" if no cell is named. */
+static coord_error cell_take(const char *given, const char **ret)
+{
+    const char *name = given != NULL ? given : secure_getenv("COORD_CELL");
+    *ret = name != NULL ? name : "";
+    if (!cell_name_is_valid(*ret, CELL_NAME_BYTES_MAX))
+        return fail(COORD_ERR_INVALID,
+                    "%s: a cell's name has only letters, digits, dashes and dots, and at most %d",
+                    given != NULL ? "cell" : "COORD_CELL", CELL_NAME_BYTES_MAX);
+    return COORD_OK;
+}
+
 static coord_error check_options(const coord_client_options *o)
 {
     if (o->size != sizeof *o)
@@ -141,12 +154,15 @@ static coord_error client_open(const char *endpoints, const coord_client_options
     struct address_list list;
     struct engine *engine = NULL;
     struct tls_folder *tls = NULL;
+    const char *cell = "";
     detail_clear();
     if (ret_client == NULL)
         return fail(COORD_ERR_INVALID, "ret_client: is NULL");
     coord_error e = check_options(&o);
     if (e == COORD_OK)
         e = endpoints_take(endpoints, &list);
+    if (e == COORD_OK)
+        e = cell_take(o.cell, &cell);
     if (e == COORD_OK)
         e = tls_folder_open(&o, &tls);
     if (e != COORD_OK)
@@ -159,13 +175,18 @@ static coord_error client_open(const char *endpoints, const coord_client_options
     }
     struct coord_client *c = client_new(&list, engine);
     c->tls = tls;
+    if (cell[0] != '\0')
+        client_metadata_set(c, "coord-cell-name", cell);
+    if (strcmp(cell, "local") != 0)
+        (void)snprintf(c->wanted_name, sizeof c->wanted_name, "%s", cell);
     bool waits = !loop && (o.flags & COORD_CLIENT_NO_WAIT) == 0;
     discover_begin(c, waits ? deadline_of(o.connect_timeout_ms) : NEVER_NS);
     if (waits && !discover_wait(c)) {
         char why[DETAIL_BYTES];
         discover_explain(c, why);
+        e = c->is_unknown ? COORD_ERR_INVALID : COORD_ERR_UNAVAILABLE;
         client_close(c);
-        return fail(COORD_ERR_UNAVAILABLE, "%s", why);
+        return fail(e, "%s", why);
     }
     *ret_client = c;
     return COORD_OK;
@@ -181,6 +202,11 @@ coord_error coord_client_open_loop(const char *endpoints, const coord_client_opt
                                    coord_client **ret_client)
 {
     return client_open(endpoints, options, true, ret_client);
+}
+
+const char *coord_client_cell(const coord_client *client)
+{
+    return client != NULL && client_has_cell(client) ? client->cell_name : NULL;
 }
 
 /* ---- closing ---- */

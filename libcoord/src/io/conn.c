@@ -88,7 +88,13 @@ static struct stream *open_stream(struct conn *c, const struct stream_calls *cal
         c->doubted = c->misled = false;
         c->channel = channel_new(c);
     }
-    return stream_open(c->channel, calls, owner, client_metadata(c->client));
+    static const char any_cell[] = "coord-cell-name\0*";
+    struct buffer metadata = BUFFER_INIT;
+    if (calls->for_any_cell)
+        buffer_put(&metadata, any_cell, sizeof any_cell);
+    else
+        metadata = client_metadata(c->client);
+    return stream_open(c->channel, calls, owner, metadata);
 }
 
 struct stream *conn_session_stream(struct conn *c, struct coord_session *s, bool *ret_alone,

@@ -90,11 +90,10 @@ static void on_measured(void *context)
 static void begin_round(void *context);
 
 /* Waiting does not help against a refusal by most servers. One name may stand for several. */
-static bool is_refused(const struct discovery *d)
+static bool is_refused(const struct discovery *d, uint32_t refusals_count)
 {
     struct coord_client *c = d->client;
-    bool refused =
-        d->search.deadline_ns != NEVER_NS && d->found.refusals_count > c->given_count / 2;
+    bool refused = d->search.deadline_ns != NEVER_NS && refusals_count > c->given_count / 2;
     pthread_mutex_lock(&c->mutex);
     for (struct list *at = c->conns.next; refused && at != &c->conns; at = at->next)
         refused = !lookup_has_alternative(container_of(at, struct conn, link)->lookup);
@@ -107,13 +106,20 @@ static void retry_or_fail(struct discovery *d)
     struct coord_client *c = d->client;
     int64_t now = now_ns(), least_ns = ms_to_ns(PAUSE_MS_MIN);
     int64_t left_ns = d->search.deadline_ns - now - least_ns; /* servers need time to answer */
+    bool is_unknown = is_refused(d, d->found.unknown_count);
     pthread_mutex_lock(&c->mutex);
-    if (d->found.refusals_count > 0)
+    c->is_unknown = is_unknown;
+    if (d->found.unknown_count > c->given_count / 2)
+        (void)snprintf(c->undiscovered, DETAIL_BYTES,
+                       "unknown cell \"%.40s\": the servers have %.180s", c->wanted_name,
+                       d->found.cells);
+    else if (d->found.refusals_count > 0)
         memcpy(c->undiscovered, c->tls_refusal, DETAIL_BYTES);
     else if (d->found.why[0] != '\0')
         memcpy(c->undiscovered, d->found.why, DETAIL_BYTES);
     pthread_mutex_unlock(&c->mutex);
-    if (is_refused(d) || left_ns < least_ns || atomic_load(&c->closing)) {
+    if (is_unknown || is_refused(d, d->found.refusals_count) || left_ns < least_ns ||
+        atomic_load(&c->closing)) {
         finish(d);
         return;
     }

@@ -263,7 +263,9 @@ struct coord_client {
     atomic_bool closing;
     atomic_uint interrupters_count; /* in coord_session_interrupt, which uses the engine */
     _Atomic enum discovery_state discovery;
-    char undiscovered[DETAIL_BYTES]; /* why the last round failed */
+    char undiscovered[DETAIL_BYTES];           /* why the last round failed */
+    char wanted_name[CELL_NAME_BYTES_MAX + 1]; /* constant; "": any cell */
+    bool is_unknown; /* discovery failed, as most servers lack that cell */
     /* Constant once client_has_cell, and not to be read before. */
     char cell[2 * CELL_ID_BYTES + 1];
     char cell_name[CELL_NAME_BYTES_MAX + 1];

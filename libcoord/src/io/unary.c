@@ -6,7 +6,9 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "libcoord/base/cell_name.h"
 #include "libcoord/base/check.h"
 #include "libcoord/src/io/unreached.h"
 
@@ -37,6 +39,7 @@ struct unary {
     unary_done *done;
     void *context;
     struct buffer request;
+    bool for_any_cell;
     struct unary_search search;
     /* A pause has neither. */
     struct unary_reply *replies;
@@ -93,11 +96,13 @@ static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, 
 
 static void leg_send(struct leg *l)
 {
-    static const struct stream_calls calls = {
-        .method = "/coord.v1.Coord/Execute", .message = on_message, .end = on_end};
+    static const char method[] = "/coord.v1.Coord/Execute";
+    static const struct stream_calls calls[] = {
+        {.method = method, .message = on_message, .end = on_end},
+        {.method = method, .for_any_cell = true, .message = on_message, .end = on_end}};
     atomic_fetch_add(&l->unary->references, 1);
     l->sends_count++;
-    l->stream = conn_call(l->conn, &calls, l, &l->channel);
+    l->stream = conn_call(l->conn, &calls[l->unary->for_any_cell], l, &l->channel);
     stream_send(l->stream, buffer_slice(&l->unary->request));
 }
 
@@ -109,6 +114,19 @@ static void leg_drop(struct leg *l)
     l->stream = NULL;
     conn_leave(l->conn);
     buffer_release(&l->answer);
+}
+
+static void note_unknown_cell(struct unary_found *found, const char *names)
+{
+    found->unknown_count++;
+    (void)snprintf(found->cells, sizeof found->cells, "%s", names);
+}
+
+/* Servers up to 0.2.0 ignore the name in the call. */
+static bool is_other_cell(const struct unary *u, const Coord__V1__Answer *a)
+{
+    const char *wanted = u->client->wanted_name;
+    return u->search.finds_cell && wanted[0] != '\0' && strcmp(a->member->cell_name, wanted) != 0;
 }
 
 /* Ends the search if the answer is acceptable. */
@@ -125,6 +143,10 @@ static void judge(struct leg *l)
     if (refused == NULL && client_is_past(u->client, a)) {
         unreached_note_outdated(l->conn, outdated);
         refused = outdated;
+    }
+    if (refused == NULL && is_other_cell(u, a)) {
+        note_unknown_cell(u->found, a->member->cell_name);
+        refused = "the server belongs to another cell";
     }
     if (refused != NULL) {
         conn_misled(l->conn, l->channel);
@@ -161,6 +183,8 @@ static void leg_end(struct leg *l, const char *failure)
         judge(l);
     } else {
         reason_add(u->found->why, l->conn->text, failure);
+        if (strncmp(failure, CELL_UNKNOWN_TEXT, strlen(CELL_UNKNOWN_TEXT)) == 0)
+            note_unknown_cell(u->found, failure + strlen(CELL_UNKNOWN_TEXT));
     }
     leg_drop(l);
     u->ended_count++;
@@ -215,7 +239,7 @@ static void plan_search(struct unary *u, int64_t left_ns)
 /* Returns false if it has to wait. */
 static bool plan(struct unary *u, int64_t now)
 {
-    if (!u->search.finds_cell && !client_has_cell(u->client))
+    if (!u->search.finds_cell && !u->for_any_cell && !client_has_cell(u->client))
         return false;
     if (u->found != NULL && u->search.deadline_ns - now >= NS_PER_MS)
         plan_search(u, u->search.deadline_ns - now);
@@ -357,6 +381,7 @@ static struct unary *begin(struct unary *u, struct coord_client *client,
     timer_init(&u->timer, &client->engine->poller.timers, on_timer, NULL);
     CHECK(pthread_mutex_init(&u->mutex, NULL) == 0);
     if (request != NULL) {
+        u->for_any_cell = request->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_CELLS;
         size_t length = coord__v1__execute_request__get_packed_size(request);
         coord__v1__execute_request__pack(request, buffer_extend(&u->request, length));
     }

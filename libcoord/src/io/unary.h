@@ -1,5 +1,6 @@
 /* unary.h - the Execute call: one request to several servers at once, or to one after the other
- * until one gives an acceptable answer. Requests wait until the client has found its cell. */
+ * until one gives an acceptable answer. Requests wait until the client has found its cell, except
+ * ListCells, which is for the process. */
 #ifndef LIBCOORD_UNARY_H
 #define LIBCOORD_UNARY_H
 
@@ -37,6 +38,8 @@ struct unary_found {
     const char *address;       /* of the server that answered; valid until the client closes */
     char why[DETAIL_BYTES];    /* if there was none */
     uint32_t refusals_count;   /* calls that ended as H2_UNAUTHENTICATED */
+    uint32_t unknown_count;    /* servers that lack the cell that the client names */
+    char cells[DETAIL_BYTES];  /* the names that the last of them has */
 };
 
 /* Any thread may begin, cancel or release, also under session.mutex. The request and the search

@@ -204,6 +204,7 @@ void witness_brief(struct witness *w, struct coord_session *s)
     put_endpoints(&text, s->client);
     put_string(&text, tls != NULL ? tls_folder_path(tls) : "");
     put_string(&text, tls != NULL ? tls_folder_server_name(tls) : "");
+    put_string(&text, s->client->cell_name);
 
     struct witness_brief brief;
     memset(&brief, 0, sizeof brief); /* with its padding */

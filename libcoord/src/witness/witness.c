@@ -21,7 +21,7 @@ enum {
 struct watcher {
     int pipe, holder;
     struct witness_brief brief;
-    char text[WITNESS_TEXT_BYTES_MAX + 3]; /* ends with three NULs, whatever was read */
+    char text[WITNESS_TEXT_BYTES_MAX + 4]; /* ends with four NULs, whatever was read */
     int64_t commands_count;                /* that may be alive */
     bool pipe_is_closed;
 };
@@ -108,8 +108,10 @@ static void report(struct watcher *w)
     coord_client *client;
     options.connect_timeout_ms = w->brief.ttl_ms;
     options.tls_dir = w->text + strlen(w->text) + 1;
+    const char *server_name = options.tls_dir + strlen(options.tls_dir) + 1;
     if (options.tls_dir[0] != '\0')
-        options.server_name = options.tls_dir + strlen(options.tls_dir) + 1;
+        options.server_name = server_name;
+    options.cell = server_name + strlen(server_name) + 1;
     if (coord_client_open(w->text, &options, &client) != COORD_OK ||
         memcmp(client->cell, w->brief.cell, sizeof client->cell) != 0)
         return;

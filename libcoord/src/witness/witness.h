@@ -23,7 +23,8 @@ enum {
  * holder if the guardian ended without reporting its command's exit. */
 enum witness_note { WITNESS_COMMAND_STARTS = '+', WITNESS_COMMAND_DEAD = '-' };
 
-/* Three strings follow, each with a NUL: the endpoints, the TLS folder and the server name. */
+/* Four strings follow, each with a NUL: the endpoints, the TLS folder, the server name and the
+ * cell's name. */
 struct witness_brief {
     uint32_t version, text_bytes;
     uint64_t session;

@@ -420,3 +420,11 @@ bool arguments_parse(struct arguments *a, const struct arguments_form *form, int
                                                                   : a->too_many);
     return check_together(form, a, why);
 }
+
+const char *arguments_path(const struct arguments *a, const struct arguments_form *form)
+{
+    for (uint32_t i = 0; i < a->operands_count; i++)
+        if (arguments_kind(arguments_placeholder(form, i + a->path_replaced)) == WORD_PATH)
+            return a->operands[i];
+    return NULL;
+}

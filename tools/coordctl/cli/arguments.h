@@ -74,7 +74,7 @@ struct arguments {
     struct given_option given[ARGUMENTS_OPTIONS_MAX]; /* first, so that no field has offset 0 */
     uint32_t given_count;
 
-    const char *endpoints, *tls_dir, *server_name; /* NULL: not given */
+    const char *endpoints, *cell, *tls_dir, *server_name; /* NULL: not given */
     int64_t deadline_ms;
     int64_t ttl_ms;
     enum output_format format;
@@ -131,6 +131,8 @@ const struct option_row *arguments_option(const struct arguments_form *form, siz
 
 /* The placeholder of an operand. It ends at a blank. */
 const char *arguments_placeholder(const struct arguments_form *form, size_t index);
+/* The first operand that is a node's path, or NULL. */
+const char *arguments_path(const struct arguments *a, const struct arguments_form *form);
 enum word_kind arguments_kind(const char *placeholder);
 
 #endif

@@ -36,6 +36,14 @@ void cell_init(struct cell *cell, const struct arguments *a)
         .endpoints = a->endpoints, .deadline_ms = a->deadline_ms, .ttl_ms = a->ttl_ms};
     atomic_init(&cell->session_lost, false);
     atomic_init(&cell->lock_taken, false);
+    cell->default_name = a->cell != NULL ? a->cell : "";
+    cell_choose(cell, "/");
+}
+
+void cell_choose(struct cell *cell, const char *path)
+{
+    if (units_path_cell(path, cell->name) == NULL)
+        snprintf(cell->name, sizeof(cell->name), "%s", cell->default_name);
 }
 
 void cell_end_session(struct cell *cell)
@@ -174,6 +182,7 @@ static coord_error open_client(struct cell *cell, int64_t connect_ms)
         return COORD_OK;
     coord_client_options options = COORD_CLIENT_OPTIONS_INIT;
     options.connect_timeout_ms = connect_ms;
+    options.cell = cell->name;
     coord_error error = coord_client_open(cell->endpoints, &options, &cell->client);
     if (error == COORD_ERR_UNAVAILABLE && connect_ms < cell->deadline_ms &&
         strstr(coord_error_detail(), "no answer in time") != NULL) { /* it may be far away */
@@ -311,6 +320,25 @@ static int need_session(struct cell *cell, enum need need, int told_to_end)
 int cell_need_session(struct cell *cell)
 {
     return need_session(cell, NEED_SESSION, EXIT_NOT_ACQUIRED);
+}
+
+int cell_need_second(struct cell *cell, const char *path, struct cell *other, struct cell **ret)
+{
+    *other = (struct cell){.endpoints = cell->endpoints,
+                           .default_name = cell->default_name,
+                           .deadline_ms = cell->deadline_ms,
+                           .ttl_ms = cell->ttl_ms};
+    *ret = cell;
+    cell_choose(other, path);
+    int code = cell_need_session(cell);
+    if (code != EXIT_DONE || strcmp(other->name, cell->name) == 0)
+        return code;
+    code = cell_need_client(other);
+    if (code != EXIT_DONE ||
+        strcmp(coord_client_cell(other->client), coord_client_cell(cell->client)) == 0)
+        return code;
+    *ret = other;
+    return cell_need_session(other);
 }
 
 int cell_need_session_or_none(struct cell *cell)

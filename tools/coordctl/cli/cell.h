@@ -10,6 +10,8 @@
 
 struct cell {
     const char *endpoints;
+    const char *default_name;         /* borrowed; the cell of plain paths. "": the first */
+    char name[UNITS_CELL_NAME_BYTES]; /* of this one; likewise */
     int64_t deadline_ms;
     int64_t ttl_ms;
     coord_client *client;   /* owned; NULL until needed */
@@ -22,6 +24,11 @@ struct cell {
 };
 
 void cell_init(struct cell *cell, const struct arguments *a);
+/* Before it connects: makes it the cell that the path names, or the default one. */
+void cell_choose(struct cell *cell, const char *path);
+/* Opens a session in `cell`, and sets *ret to the cell of `path`: `cell` itself, or `other`, with a
+ * session as well. The caller releases `other` in any case. */
+int cell_need_second(struct cell *cell, const char *path, struct cell *other, struct cell **ret);
 /* Ends the session at the servers too, so that nothing of it lingers. */
 void cell_release(struct cell *cell);
 

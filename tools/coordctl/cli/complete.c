@@ -87,6 +87,8 @@ static int read_option(struct line *l, int argc, char **argv)
         l->awaited = o->argument;
     else if (strcmp(o->name, "endpoints") == 0)
         l->endpoints = value;
+    else if (strcmp(o->name, "cell") == 0)
+        l->client.cell = value;
     else if (strcmp(o->name, "tls-dir") == 0)
         l->client.tls_dir = value;
     else if (strcmp(o->name, "tls-server-name") == 0)
@@ -185,20 +187,30 @@ static void offer_paths(struct line *l)
 {
     coord_client *own = NULL;
     int64_t end_ms = signals_now_ms() + l->deadline_ms;
+    char name[UNITS_CELL_NAME_BYTES];
+    const char *from = l->scope != NULL && l->typed[0] != '/' ? l->scope->directory : l->typed;
+    /* A name that is still being typed is no cell yet. */
+    bool is_whole =
+        from != l->typed || (strncmp(from, "/ls/", 4) == 0 && strchr(from + 4, '/') != NULL);
+    if (is_whole && units_path_cell(from, name) != NULL)
+        l->client.cell = name;
+    if (l->scope != NULL && l->endpoints == NULL && l->client.cell != NULL)
+        l->endpoints = l->scope->endpoints;
     if (l->scope != NULL && l->endpoints == NULL) {
         offer_children(l, l->scope->client, end_ms);
         return;
     }
     l->client.connect_timeout_ms = l->deadline_ms;
-    if (l->typed[0] == '\0')
+    if (l->scope == NULL && l->typed[0] == '\0')
         l->typed = "/";
-    if (l->typed[0] != '/')
+    if (l->scope == NULL && l->typed[0] != '/')
         return;
     if (l->endpoints == NULL && getenv("COORD_ENDPOINTS") == NULL)
         l->endpoints = local_cell_find();
     if (coord_client_open(l->endpoints, &l->client, &own) == COORD_OK)
         offer_children(l, own, end_ms);
     coord_client_close(own);
+    l->client.cell = NULL;
 }
 
 /* The placeholder ends at a blank. `head` is "--option=" or "". */

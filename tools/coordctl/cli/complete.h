@@ -19,6 +19,7 @@ struct completion {
 /* What the interactive shell adds. There, a node with children is offered only with a slash. */
 struct complete_scope {
     coord_client *client;
+    const char *endpoints; /* for a path in another cell */
     const char *directory; /* of relative paths */
     const struct topic *builtins;
 };

@@ -35,6 +35,14 @@ static const struct option_row option_endpoints = {
     .argument = "HOST:PORT,...",
     .help = "one or more servers of the cell (default $COORD_ENDPOINTS,\n"
             "or else the cell of 'coordd dev' on 127.0.0.1:7400)"};
+static const struct option_row option_cell = {
+    .name = "cell",
+    .own_process = true,
+    SETS(OPTION_TEXT, cell),
+    .argument = "NAME",
+    .help = "if the servers have several (default $COORD_CELL, or else\n"
+            "their first); a path /ls/NAME/... names its cell itself",
+    .shortest = 2};
 static const struct option_row option_tls_dir = {
     .name = "tls-dir",
     .own_process = true,
@@ -70,8 +78,8 @@ static const struct option_row option_version = {
 
 const struct arguments_form arguments_global = {
     .operands = "",
-    .options = {&option_endpoints, &option_tls_dir, &option_tls_server_name, &option_deadline,
-                &option_output, &option_json, &option_help, &option_version}};
+    .options = {&option_endpoints, &option_cell, &option_tls_dir, &option_tls_server_name,
+                &option_deadline, &option_output, &option_json, &option_help, &option_version}};
 
 const struct option_row option_script = {.name = "file",
                                          .letter = 'f',

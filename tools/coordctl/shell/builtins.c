@@ -23,14 +23,16 @@ static int run_cd(struct cell *cell, const struct arguments *a)
         path = sh->previous;
     if (strcmp(path, "/") != 0) {
         coord_stat stat;
-        int code = link_need_session(sh, a->deadline_ms);
+        int code = others_find(sh, path, a->deadline_ms, &cell);
+        if (code == EXIT_DONE)
+            code = others_need_session(sh, cell, a->deadline_ms);
         if (code != EXIT_DONE)
             return code;
         coord_error error = coord_stat_get(cell->session, path, a->deadline_ms, &stat);
         if (error != COORD_OK)
             return cell_refused(cell, path, error);
     }
-    char *next = memory_join(units_path_inside(path), "", "");
+    char *next = memory_join(cell == &sh->cell ? units_path_inside(path) : path, "", "");
     free(sh->previous);
     sh->previous = sh->directory;
     sh->directory = next;

@@ -76,7 +76,8 @@ static char *make_prompt(const struct editor *e, bool colours)
     if (sh->held_count > 0)
         snprintf(locks, sizeof(locks), ", %zu lock%s", sh->held_count,
                  sh->held_count > 1 ? "s" : "");
-    const char *tint = link_is_safe(sh) ? UNSEEN(COLOUR_GREEN) : UNSEEN(COLOUR_RED);
+    const char *tint =
+        link_is_safe(sh) && held_are_safe(sh) ? UNSEEN(COLOUR_GREEN) : UNSEEN(COLOUR_RED);
     if (asprintf(&prompt, "%s%s %s[%s%s]%s> ", colours ? UNSEEN(COLOUR_BLUE) : "", place,
                  colours ? tint : "", link_state(sh), locks, colours ? UNSEEN(COLOUR_OFF) : "") < 0)
         abort();
@@ -225,8 +226,8 @@ static unsigned char on_tab(EditLine *line, wint_t key)
     (void)key;
     struct editor *e = editor_of(line);
     const LineInfo *typed = libedit.el_line(line);
-    const struct complete_scope scope = {e->shell->cell.client, e->shell->directory,
-                                         &shell_builtins};
+    const struct complete_scope scope = {e->shell->cell.client, e->shell->cell.endpoints,
+                                         e->shell->directory, &shell_builtins};
     struct completion candidates = {0};
     char *before = memory_copy(typed->buffer, (size_t)(typed->cursor - typed->buffer)),
          *text = NULL;

@@ -71,8 +71,8 @@ static int run_command(struct shell *sh, struct statement **statement)
                    ? usage_error(s->command,
                                  "a shell command takes neither & nor connection options")
                    : s->command->run(&sh->cell, a);
-    if (acquires && !s->words.background && a->endpoints == NULL && a->operands_count > 0 &&
-        held_has(sh, a->operands[0])) {
+    if (acquires && !s->words.background && a->endpoints == NULL && a->cell == NULL &&
+        a->operands_count > 0 && held_has(sh, a->operands[0])) {
         text_message("%s: this shell already holds the lock", a->operands[0]);
         return EXIT_REFUSED;
     }
@@ -86,12 +86,20 @@ static int run_command(struct shell *sh, struct statement **statement)
         return run_child(sh, statement);
     if (a->ttl_ms != sh->defaults.ttl_ms)
         text_message("warning: --ttl is ignored; 'coordctl --ttl' sets the shell's lease");
-    int code = link_need_session(sh, a->deadline_ms);
+    struct cell *cell;
+    int code = others_find(sh, arguments_path(a, &s->command->form), a->deadline_ms, &cell);
+    if (code == EXIT_DONE && cell != &sh->cell && is_named(s, "watch"))
+        return run_child(sh, statement);
+    if (code == EXIT_DONE)
+        code = others_need_session(sh, cell, a->deadline_ms);
     if (code != EXIT_DONE)
         return code;
     if (is_named(s, "watch"))
         return s->words.background ? jobs_start(sh, statement, NULL) : follow(sh, a);
-    return acquires ? held_acquire(sh, a) : s->command->run(&sh->cell, a);
+    process_guard(cell->session);
+    code = acquires ? held_acquire(sh, cell, a) : s->command->run(cell, a);
+    process_guard(sh->cell.session);
+    return code;
 }
 
 static bool releases_own_lock(struct shell *sh, const struct statement *s)

@@ -11,7 +11,8 @@
 
 struct held {
     struct held *next;
-    char *path; /* owned, like the handles */
+    struct cell *cell; /* borrowed */
+    char *path;        /* owned, like the handles */
     coord_node *node;
     coord_lock *lock;
     coord_election *election; /* instead of the lock */
@@ -26,7 +27,9 @@ static coord_lock *lock_of(const struct held *h)
 static struct held **find(struct shell *sh, const char *path)
 {
     struct held **at = &sh->held;
-    while (*at != NULL && strcmp((*at)->path, units_path_inside(path)) != 0)
+    const struct cell *cell = others_known(sh, path);
+    while (*at != NULL && ((*at)->cell != cell ||
+                           strcmp(coord_node_path((*at)->node), units_path_inside(path)) != 0))
         at = &(*at)->next;
     return at;
 }
@@ -36,40 +39,39 @@ bool held_has(struct shell *sh, const char *path)
     return *find(sh, path) != NULL;
 }
 
-static coord_error acquire(struct shell *sh, const struct arguments *a, int64_t wait_ms,
-                           struct held *h)
+static coord_error acquire(const struct arguments *a, int64_t wait_ms, struct held *h)
 {
     coord_lock_options options = COORD_LOCK_OPTIONS_INIT;
     options.shared = option_is_set(a, &option_shared);
     options.delay_ms = (uint32_t)option_ms(a, &option_delay);
     if (option_text(a, &option_value) != NULL)
-        return coord_campaign_with(sh->cell.session, a->operands[0], option_text(a, &option_value),
+        return coord_campaign_with(h->cell->session, a->operands[0], option_text(a, &option_value),
                                    strlen(option_text(a, &option_value)), &options, wait_ms,
                                    &h->election);
     return wait_ms == 0 ? coord_trylock_with(h->node, &options, a->deadline_ms, &h->lock)
                         : coord_lock_acquire_with(h->node, &options, wait_ms, &h->lock);
 }
 
-int held_acquire(struct shell *sh, const struct arguments *a)
+int held_acquire(struct shell *sh, struct cell *cell, const struct arguments *a)
 {
     const char *path = a->operands[0];
-    struct held h = {.next = sh->held};
+    struct held h = {.next = sh->held, .cell = cell};
     coord_error error =
-        coord_open(sh->cell.session, path, COORD_CREATE | COORD_PARENTS, a->deadline_ms, &h.node);
+        coord_open(cell->session, path, COORD_CREATE | COORD_PARENTS, a->deadline_ms, &h.node);
     if (error != COORD_OK)
-        return cell_refused(&sh->cell, path, error);
+        return cell_refused(cell, path, error);
     int64_t wait_ms = option_is_set(a, &option_try) ? 0 : option_ms(a, &option_wait);
-    error = acquire(sh, a, sh->interactive ? 0 : wait_ms, &h);
+    error = acquire(a, sh->interactive ? 0 : wait_ms, &h);
     if (error == COORD_ERR_LOCK_HELD && wait_ms != 0) {
-        hold_say_who_holds(&sh->cell, path);
-        error = acquire(sh, a, wait_ms, &h);
+        hold_say_who_holds(cell, path);
+        error = acquire(a, wait_ms, &h);
     }
     if (error != COORD_OK) {
-        int code = hold_not_acquired(&sh->cell, path, error, coord_error_detail());
+        int code = hold_not_acquired(cell, path, error, coord_error_detail());
         coord_node_close(h.node);
         return code;
     }
-    h.path = memory_join(coord_node_path(h.node), "", "");
+    h.path = memory_join(cell == &sh->cell ? coord_node_path(h.node) : path, "", "");
     sh->held = memory_resize(NULL, 1, sizeof(h));
     *sh->held = h;
     sh->held_count++;
@@ -108,21 +110,37 @@ int held_release(struct shell *sh, const char *path)
         return EXIT_REFUSED;
     }
     coord_error error = let_go(*at, sh->cell.deadline_ms);
-    int code = error == COORD_OK ? EXIT_DONE : cell_refused(&sh->cell, (*at)->path, error);
+    int code = error == COORD_OK ? EXIT_DONE : cell_refused((*at)->cell, (*at)->path, error);
     forget(sh, at);
     return error == COORD_ERR_NOT_HELD ? EXIT_LOST : code;
 }
 
-void held_report_losses(struct shell *sh, bool expired)
+static bool is_safe(const struct held *h)
+{
+    return coord_session_state_now(h->cell->session) == COORD_SESSION_SAFE;
+}
+
+bool held_are_safe(const struct shell *sh)
+{
+    const struct cell *checked = NULL;
+    for (const struct held *h = sh->held; h != NULL; h = h->next) {
+        if (h->cell != checked && !is_safe(h))
+            return false;
+        checked = h->cell;
+    }
+    return true;
+}
+
+void held_report_losses(struct shell *sh, const struct cell *cell, bool expired)
 {
     for (struct held **at = &sh->held, *h; (h = *at) != NULL;) {
-        if (!expired && !coord_lock_lost(lock_of(h))) {
+        if (h->cell != cell || (!expired && !coord_lock_lost(lock_of(h)))) {
             at = &h->next;
             continue;
         }
         shell_alarm(sh, h->path,
-                    link_is_safe(sh) ? "lock lost: it was taken by force"
-                                     : "lock lost: the session expired");
+                    is_safe(h) ? "lock lost: it was taken by force"
+                               : "lock lost: the session expired");
         shell_fail(sh, EXIT_LOST);
         (void)let_go(h, 0);
         forget(sh, at);

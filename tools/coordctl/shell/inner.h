@@ -15,6 +15,7 @@ enum {
     SHELL_JOBS_MAX = 64,              /* one more is refused */
     SHELL_INPUT_BYTES_MAX = 20 << 20, /* a longer line, here-document or UTF-16 script is refused */
     SHELL_NAME_BYTES = 256,
+    SHELL_OTHERS_MAX = 31, /* cells beside the shell's own; one more is refused */
 };
 
 #define COLOUR_RED   "\033[1;31m"
@@ -48,6 +49,8 @@ struct shell {
     struct script *script; /* owned; NULL on a terminal */
     int wake_fd;
     struct link link;
+    struct cell *others[SHELL_OTHERS_MAX]; /* owned */
+    size_t others_count;
     struct held *held; /* owned; a list, bounded by the cell's limit for a session */
     size_t held_count;
     struct job *jobs[SHELL_JOBS_MAX]; /* owned; a job's number is its index plus 1 */
@@ -81,18 +84,33 @@ int link_open(struct shell *sh);
 void link_update(struct shell *sh);
 int link_need_session(struct shell *sh, int64_t deadline_ms);
 struct link_news link_news(struct shell *sh);
+/* The options of a session of this shell. */
+coord_session_options link_session_options(struct shell *sh, int64_t deadline_ms);
+/* Whether the session in the shell's own cell is safe. */
 bool link_is_safe(const struct shell *sh);
 const char *link_state(const struct shell *sh);
 void link_close(struct shell *sh);
 
+/* ---- others.c ---- */
+
+/* Sets *ret to the cell of the path, which may be NULL. Opens no session. */
+int others_find(struct shell *sh, const char *path, int64_t deadline_ms, struct cell **ret);
+/* For the shell's own cell or another. */
+int others_need_session(struct shell *sh, struct cell *cell, int64_t deadline_ms);
+/* The cell that others_find has given for this path, or the shell's own. NULL: it is neither. */
+struct cell *others_known(struct shell *sh, const char *path);
+void others_close(struct shell *sh);
+
 /* ---- held.c ---- */
 
 /* A lock, or with --value the leadership of an election. */
-int held_acquire(struct shell *sh, const struct arguments *a);
+int held_acquire(struct shell *sh, struct cell *cell, const struct arguments *a);
 bool held_has(struct shell *sh, const char *path);
 /* A NULL path means the only lock. */
 int held_release(struct shell *sh, const char *path);
-void held_report_losses(struct shell *sh, bool expired);
+void held_report_losses(struct shell *sh, const struct cell *cell, bool expired);
+/* The sessions of all its locks are safe. */
+bool held_are_safe(const struct shell *sh);
 void held_release_all(struct shell *sh);
 
 /* ---- jobs.c ---- */

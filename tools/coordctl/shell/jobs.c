@@ -247,7 +247,7 @@ void jobs_supervise(struct shell *sh)
     pthread_mutex_unlock(&mutex);
     if (sh->interactive)
         return;
-    if (sh->held != NULL && !link_is_safe(sh))
+    if (!held_are_safe(sh))
         (void)jobs_on_jeopardy(sh); /* a job may have started after the callback */
     bool doubts = sh->link.stopped_in_jeopardy;
     if (doubts || sh->failure != EXIT_DONE)

@@ -1,4 +1,5 @@
-/* link.c - the shell's one session. It is opened in the background, so the prompt never waits. */
+/* link.c - the session in the shell's own cell. It is opened in the background, so the prompt
+ * never waits. */
 #define _GNU_SOURCE
 #include <string.h>
 
@@ -71,16 +72,22 @@ static bool begin_call(struct link *l, bool *running)
     return begins;
 }
 
-static bool start_opening(struct shell *sh, int64_t deadline_ms)
+coord_session_options link_session_options(struct shell *sh, int64_t deadline_ms)
 {
-    if (!begin_call(&sh->link, &sh->link.news.opening))
-        return false;
     coord_session_options options = COORD_SESSION_OPTIONS_INIT;
     options.ttl_ms = (uint32_t)sh->defaults.ttl_ms;
     options.deadline_ms = deadline_ms;
     options.callback = on_state;
     options.on_loss = on_loss;
     options.context = sh;
+    return options;
+}
+
+static bool start_opening(struct shell *sh, int64_t deadline_ms)
+{
+    if (!begin_call(&sh->link, &sh->link.news.opening))
+        return false;
+    coord_session_options options = link_session_options(sh, deadline_ms);
     coord_error error = coord_session_open_async(sh->cell.client, &options, on_opened, &sh->link);
     if (error != COORD_OK)
         on_opened(&sh->link, &(coord_result){.error = error, .detail = coord_error_detail()});
@@ -115,35 +122,38 @@ static void take_session(struct shell *sh)
     l->has_expired = l->said_failure = l->said_jeopardy = false;
 }
 
-static void check_session(struct shell *sh)
+static bool check_session(struct shell *sh, struct cell *cell)
 {
-    coord_session_state state = coord_session_state_now(sh->cell.session);
-    bool expired = state >= COORD_SESSION_EXPIRED;
+    bool expired = coord_session_state_now(cell->session) >= COORD_SESSION_EXPIRED;
     size_t held_count = sh->held_count;
-    held_report_losses(sh, expired);
-    bool doubts = state == COORD_SESSION_JEOPARDY && !sh->link.said_jeopardy && sh->held != NULL;
+    held_report_losses(sh, cell, expired);
+    bool is_safe = held_are_safe(sh), doubts = !is_safe && !sh->link.said_jeopardy;
     if (doubts)
         shell_alarm(sh, "the session is in jeopardy", "its locks may be lost");
     if (doubts || sh->held_count < held_count)
         jobs_warn(sh);
-    sh->link.said_jeopardy = state == COORD_SESSION_JEOPARDY;
+    sh->link.said_jeopardy = !is_safe;
     if (!expired)
-        return;
+        return false;
     shell_alarm(sh, "the session expired", "its locks and ephemeral nodes are gone");
     shell_fail(sh, EXIT_LOST);
-    jobs_suspend(sh);
-    process_guard(NULL);
-    atomic_store(&sh->cell.session_lost, true);
-    cell_end_session(&sh->cell);
-    sh->link.has_expired = true;
+    if (cell == &sh->cell)
+        jobs_suspend(sh);
+    process_guard(cell == &sh->cell ? NULL : sh->cell.session);
+    atomic_store(&cell->session_lost, true);
+    cell_end_session(cell);
+    return true;
 }
 
 void link_update(struct shell *sh)
 {
+    for (size_t i = 0; i < sh->others_count; i++)
+        if (sh->others[i]->session != NULL)
+            (void)check_session(sh, sh->others[i]);
     if (sh->cell.session == NULL)
         take_session(sh);
-    else
-        check_session(sh);
+    else if (check_session(sh, &sh->cell))
+        sh->link.has_expired = true;
     if (!sh->interactive || signals_now_ms() < sh->link.retry_ms)
         return;
     struct link_news news = link_news(sh);
@@ -184,7 +194,7 @@ const char *link_state(const struct shell *sh)
 {
     if (sh->cell.session == NULL)
         return sh->link.has_expired ? "expired" : "connecting";
-    return link_is_safe(sh) ? "safe" : "jeopardy";
+    return link_is_safe(sh) && held_are_safe(sh) ? "safe" : "jeopardy";
 }
 
 int link_open(struct shell *sh)
@@ -192,6 +202,7 @@ int link_open(struct shell *sh)
     coord_client_options options = COORD_CLIENT_OPTIONS_INIT;
     options.flags = COORD_CLIENT_NO_WAIT;
     cell_init(&sh->cell, &sh->defaults);
+    options.cell = sh->cell.name;
     sh->cell.in_shell = true;
     coord_error error = coord_client_open(sh->cell.endpoints, &options, &sh->cell.client);
     if (error != COORD_OK)
@@ -206,5 +217,6 @@ void link_close(struct shell *sh)
         take_session(sh);
     held_release_all(sh);
     process_guard(NULL);
+    others_close(sh);
     cell_release(&sh->cell);
 }

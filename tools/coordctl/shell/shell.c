@@ -60,7 +60,7 @@ bool shell_wait(struct shell *sh, int fd, int64_t timeout_ms, bool with_jobs)
 /* Calls in the shell's session wait in jeopardy, but another process would go on working. */
 static void fail_in_jeopardy(struct shell *sh)
 {
-    if (sh->interactive || sh->failure != EXIT_DONE || sh->held == NULL || link_is_safe(sh))
+    if (sh->interactive || sh->failure != EXIT_DONE || held_are_safe(sh))
         return;
     shell_alarm(sh, "stopping the command", "the script may have lost its locks");
     shell_fail(sh, EXIT_LOST);
@@ -127,7 +127,7 @@ static int converse(struct shell *sh)
 bool shell_may_continue(struct shell *sh)
 {
     shell_wait(sh, -1, 0, true);
-    while (sh->held != NULL && !link_is_safe(sh) && !shell_is_cancelled(sh))
+    while (!held_are_safe(sh) && !shell_is_cancelled(sh))
         shell_wait(sh, -1, -1, true);
     return !shell_is_cancelled(sh);
 }

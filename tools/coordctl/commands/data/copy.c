@@ -1,5 +1,7 @@
 /* copy.c - cp and mv, each as one transaction.
  *
+ * A copy to another cell is two: the guards in the source's cell, and then the writes.
+ *
  * A node takes two parts: a guard on its source, and the write of its target. The guard of cp
  * checks the generation. That of mv deletes this generation, and so also fails on a new child. */
 #include <inttypes.h>
@@ -15,7 +17,7 @@
 enum { COPY_NODES_MAX = COORD_TXN_PARTS_MAX / 2, COPY_BYTES_MAX = 2 << 20 }; /* more is refused */
 
 struct copy {
-    struct cell *cell;
+    struct cell *cell, *target; /* mostly the same */
     const struct arguments *a;
     bool moves;
     const char *from, *to; /* without the cell's prefix */
@@ -33,10 +35,10 @@ static int check_operands(const struct copy *c)
     coord_stat from, to;
     int code = fetch_existing(c->cell, c->a->operands[0], &from);
     if (code == EXIT_DONE)
-        code = fetch_stat(c->cell, c->a->operands[1], &to);
+        code = fetch_stat(c->target, c->a->operands[1], &to);
     if (code != EXIT_DONE)
         return code;
-    if (nodes_within(c->to, c->from) || nodes_within(c->from, c->to))
+    if (c->target == c->cell && (nodes_within(c->to, c->from) || nodes_within(c->from, c->to)))
         return refuse(c->to, "the source and the target must not contain each other");
     if (to.size != 0 && !option_is_set(c->a, &option_overwrite))
         return refuse(c->to, "the node exists; give the full new path, or use --overwrite");
@@ -84,8 +86,9 @@ static int check_list(const struct copy *c, const char *path)
 {
     char *moved = nodes_moved_path(path, c->from, c->to), *address = walk_address(moved);
     coord_acl_listing *target = NULL;
-    coord_error error = coord_acl_get(c->cell->session, address, NULL, c->a->deadline_ms, &target);
-    int code = error == COORD_OK ? EXIT_DONE : cell_refused(c->cell, moved, error);
+    coord_error error =
+        coord_acl_get(c->target->session, address, NULL, c->a->deadline_ms, &target);
+    int code = error == COORD_OK ? EXIT_DONE : cell_refused(c->target, moved, error);
     if (error == COORD_OK && (target->count == 0 || strcmp(target->lists[0].path, moved) != 0)) {
         text_message("%s%s: its access list stays at this path; set one for %s%s",
                      c->moves ? "" : "warning: ", path, moved,
@@ -143,7 +146,7 @@ static coord_error add_part(const struct copy *c, coord_txn *txn, size_t part, c
     options.flags = option_is_set(c->a, &option_parents) ? COORD_PARENTS : 0;
     coord_stat target = {0};
     coord_error error = option_is_set(c->a, &option_overwrite)
-                            ? coord_stat_get(c->cell->session, path, c->a->deadline_ms, &target)
+                            ? coord_stat_get(c->target->session, path, c->a->deadline_ms, &target)
                             : COORD_ERR_NO_NODE;
     if (error == COORD_ERR_NO_NODE)
         return coord_txn_create(txn, path, item->value, item->length, &options);
@@ -157,10 +160,10 @@ static coord_error add_part(const struct copy *c, coord_txn *txn, size_t part, c
 }
 
 /* `failed` counts from 1; 0 names no part. */
-static int explain(const struct copy *c, size_t failed, coord_error error)
+static int explain(const struct copy *c, const struct cell *cell, size_t failed, coord_error error)
 {
     if (failed == 0 || failed > 2 * c->nodes.count)
-        return cell_refused(c->cell, c->from, error);
+        return cell_refused(cell, c->from, error);
     char *path = path_of(c, failed - 1);
     if (error == COORD_ERR_BAD_GENERATION)
         refuse(path, "the node changed meanwhile; nothing was written");
@@ -171,46 +174,64 @@ static int explain(const struct copy *c, size_t failed, coord_error error)
     else if (error == COORD_ERR_NO_NODE && strstr(coord_error_detail(), "parent") != NULL)
         refuse(path, "no such parent; -p creates it");
     else
-        cell_refused(c->cell, path, error);
+        cell_refused(cell, path, error);
     free(path);
     return cell_exit_code(error);
 }
 
 static int report(const struct copy *c, uint64_t revision)
 {
+    bool crosses = c->target != c->cell;
+    const char *from = crosses ? c->a->operands[0] : c->from,
+               *to = crosses ? c->a->operands[1] : c->to;
     if (c->a->format != OUTPUT_JSON) {
-        text_line("%s -> %s  %zu node%s  revision %" PRIu64, c->from, c->to, c->nodes.count,
+        text_line("%s -> %s  %zu node%s  revision %" PRIu64, from, to, c->nodes.count,
                   c->nodes.count == 1 ? "" : "s", revision);
         return EXIT_DONE;
     }
     cJSON *object = cJSON_CreateObject();
-    json_add_text(object, "from", c->from);
-    json_add_text(object, "to", c->to);
+    json_add_text(object, "from", from);
+    json_add_text(object, "to", to);
     json_add_u64(object, "nodes", c->nodes.count);
     json_add_u64(object, "revision", revision);
     json_finish(object, false, stdout);
     return EXIT_DONE;
 }
 
-static int commit(const struct copy *c)
+/* The parts from `first` up to `end` as one transaction. */
+static int commit(const struct copy *c, const struct cell *cell, size_t first, size_t end,
+                  uint64_t *ret_revision)
 {
     coord_txn *txn = NULL;
     coord_txn_result *result = NULL;
-    size_t part = 0;
-    coord_error error = coord_txn_new(c->cell->session, &txn);
-    for (; error == COORD_OK && part < 2 * c->nodes.count; part++) {
+    size_t part = first;
+    coord_error error = coord_txn_new(cell->session, &txn);
+    for (; error == COORD_OK && part < end; part++) {
         char *path = path_of(c, part);
         error = add_part(c, txn, part, path);
         free(path);
     }
     if (error == COORD_OK) {
         error = coord_txn_commit(txn, c->a->deadline_ms, &result);
-        part = error != COORD_OK && result != NULL ? result->failed : 0;
+        part =
+            error != COORD_OK && result != NULL && result->failed != 0 ? first + result->failed : 0;
     }
-    int code = error == COORD_OK ? report(c, result->revision) : explain(c, part, error);
+    if (error == COORD_OK)
+        *ret_revision = result->revision;
+    int code = error == COORD_OK ? EXIT_DONE : explain(c, cell, part, error);
     coord_txn_result_free(result);
     coord_txn_free(txn);
     return code;
+}
+
+static int write_target(const struct copy *c)
+{
+    uint64_t revision = 0;
+    size_t first = c->target == c->cell ? 0 : c->nodes.count;
+    int code = first == 0 ? EXIT_DONE : commit(c, c->cell, 0, first, &revision);
+    if (code == EXIT_DONE)
+        code = commit(c, c->target, first, 2 * c->nodes.count, &revision);
+    return code == EXIT_DONE ? report(c, revision) : code;
 }
 
 static int run(struct cell *cell, const struct arguments *a, bool moves)
@@ -220,7 +241,14 @@ static int run(struct cell *cell, const struct arguments *a, bool moves)
                      .moves = moves,
                      .from = units_path_inside(a->operands[0]),
                      .to = units_path_inside(a->operands[1])};
-    int code = check_operands(&c);
+    struct cell other;
+    int code = cell_need_second(cell, a->operands[1], &other, &c.target);
+    if (code == EXIT_DONE && moves && c.target != cell) {
+        text_message("mv is one transaction, which cannot span two cells; use cp and rm");
+        code = EXIT_USAGE;
+    }
+    if (code == EXIT_DONE)
+        code = check_operands(&c);
     if (code == EXIT_DONE)
         code = check_lists(&c);
     if (code == EXIT_DONE)
@@ -228,8 +256,9 @@ static int run(struct cell *cell, const struct arguments *a, bool moves)
     if (code == EXIT_DONE)
         code = check_nodes(&c);
     if (code == EXIT_DONE)
-        code = commit(&c);
+        code = write_target(&c);
     nodes_release(&c.nodes);
+    cell_release(&other);
     return code;
 }
 
@@ -250,8 +279,9 @@ static int data_move(struct cell *cell, const struct arguments *a)
 static const struct command rows[] = {
     {.name = "cp",
      .summary = "copy a node or a subtree atomically",
-     .details = COPY_HELP "Ephemeral descendants are skipped.\n"
-                          "For a local file, use 'put PATH < FILE' or 'get -o raw PATH > FILE'.\n",
+     .details =
+         COPY_HELP "Ephemeral descendants are skipped. /ls/CELL/... copies between two cells.\n"
+                   "For a local file, use 'put PATH < FILE' or 'get -o raw PATH > FILE'.\n",
      .example = "cp -r /app /app-old",
      .form = {.operands = "PATH NEW_PATH",
               .operands_min = 2,

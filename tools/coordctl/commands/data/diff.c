@@ -1,6 +1,8 @@
-/* diff.c - compares a node with a file, or a subtree with an export. */
+/* diff.c - compares a node with a file, or a subtree with an export or with a subtree of any cell.
+ */
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
@@ -17,8 +19,8 @@ enum { TEXT_BYTES_MAX = 4 << 20 }; /* a larger file is compared like a binary on
 
 struct comparison {
     const struct arguments *a;
-    const char *file;
-    cJSON *changes; /* owned */
+    const char *ours, *file; /* the names of the two sides */
+    cJSON *changes;          /* owned */
     bool differs;
 };
 
@@ -46,7 +48,7 @@ static void report(struct comparison *c, const char *path, const struct item *ou
         if (hunks != NULL)
             json_add_text(change, "diff", hunks);
     } else if (ours == NULL || theirs == NULL) {
-        text_line("Only in %s: %s", ours == NULL ? c->file : "the cell", path);
+        text_line("Only in %s: %s", ours == NULL ? c->file : c->ours, path);
     } else if (hunks == NULL) {
         text_line("Binary contents of %s and %s differ", path, c->file);
     } else {
@@ -127,8 +129,43 @@ static int compare_subtree(struct cell *cell, struct comparison *c, struct nodes
     return code;
 }
 
+static int finish(struct comparison *c, int code)
+{
+    if (code == EXIT_DONE && c->a->format == OUTPUT_JSON) {
+        cJSON *object = cJSON_CreateObject();
+        json_add_text(object, "path", c->a->operands[0]);
+        json_add_bool(object, "equal", !c->differs);
+        cJSON_AddItemReferenceToObject(object, "changes", c->changes);
+        json_finish(object, false, stdout);
+    }
+    cJSON_Delete(c->changes);
+    return c->differs ? EXIT_REFUSED : code;
+}
+
+/* The second operand is /ls/CELL/... */
+static int diff_cells(struct cell *cell, const struct arguments *a)
+{
+    struct comparison c = {
+        .a = a, .ours = a->operands[0], .file = a->operands[1], .changes = cJSON_CreateArray()};
+    struct cell other, *second;
+    struct nodes theirs = {0};
+    struct tree unreadable = {0};
+    uint64_t revision;
+    int code = cell_need_second(cell, c.file, &other, &second);
+    if (code == EXIT_DONE)
+        code = fetch_snapshot(second, c.file, &theirs, &unreadable, &revision);
+    code = unreadable_finish(&unreadable, code);
+    if (code == EXIT_DONE)
+        code = compare_subtree(cell, &c, &theirs);
+    nodes_release(&theirs);
+    cell_release(&other);
+    return finish(&c, code);
+}
+
 static int data_diff(struct cell *cell, const struct arguments *a)
 {
+    if (units_path_inside(a->operands[1]) != a->operands[1] && access(a->operands[1], F_OK) != 0)
+        return diff_cells(cell, a);
     struct item file = {0};
     file.value = input_read(a->operands[1], JSONL_FILE_BYTES_MAX, &file.length);
     if (file.value == NULL) {
@@ -137,8 +174,10 @@ static int data_diff(struct cell *cell, const struct arguments *a)
                          "coordctl export /b | coordctl diff /a -");
         return EXIT_USAGE; /* 1 would mean "different" */
     }
-    struct comparison c = {
-        .a = a, .file = input_name(a->operands[1]), .changes = cJSON_CreateArray()};
+    struct comparison c = {.a = a,
+                           .ours = "the cell",
+                           .file = input_name(a->operands[1]),
+                           .changes = cJSON_CreateArray()};
     struct nodes exported = {0};
     struct problem why = {""};
     int code = EXIT_USAGE;
@@ -153,17 +192,9 @@ static int data_diff(struct cell *cell, const struct arguments *a)
         text_message("%s: %s", c.file, why.text);
     else
         code = compare_node(cell, &c, &file);
-    if (code == EXIT_DONE && a->format == OUTPUT_JSON) {
-        cJSON *object = cJSON_CreateObject();
-        json_add_text(object, "path", a->operands[0]);
-        json_add_bool(object, "equal", !c.differs);
-        cJSON_AddItemReferenceToObject(object, "changes", c.changes);
-        json_finish(object, false, stdout);
-    }
-    cJSON_Delete(c.changes);
     nodes_release(&exported);
     free(file.value);
-    return c.differs ? EXIT_REFUSED : code;
+    return finish(&c, code);
 }
 
 static const char *check_diff(const struct arguments *a)
@@ -179,7 +210,7 @@ static const struct command rows[] = {
      .details = "Prints a unified diff, and exits with 1 if they differ. FILE is read as an\n"
                 "export if it starts like one, or with -r. The encoding and line endings of\n"
                 "another text file count only with --bytes. FILE may be - for standard input.\n"
-                "To compare two subtrees: coordctl export /b | coordctl diff /a -\n",
+                "To compare two subtrees, write the second as /ls/CELL/PATH or /ls/local/PATH.\n",
      .example = "diff /app app.jsonl",
      .form = {.operands = "PATH FILE",
               .operands_min = 2,

@@ -147,10 +147,34 @@ static int commit(struct cell *cell, const struct arguments *a, const struct txn
     return code;
 }
 
+/* If plain paths stand beside /ls/NAME/..., the library checks that NAME is their cell. */
+static int choose_cell(struct cell *cell, const char *file, const struct txn_script *s)
+{
+    char first[UNITS_CELL_NAME_BYTES], name[UNITS_CELL_NAME_BYTES];
+    const char *naming = NULL;
+    bool has_plain = false;
+    for (const struct txn_part *p = s->parts; p < s->parts + s->count; p++) {
+        if (p->path == NULL || units_path_cell(p->path, naming == NULL ? first : name) == NULL) {
+            has_plain |= p->path != NULL;
+        } else if (naming == NULL) {
+            naming = p->path;
+        } else if (strcmp(name, first) != 0) {
+            text_message("%s:%" PRIu32 ": a transaction cannot span two cells, %s and %s", file,
+                         p->line, first, name);
+            return EXIT_USAGE;
+        }
+    }
+    if (naming != NULL && !has_plain && cell->client == NULL)
+        cell_choose(cell, naming);
+    return EXIT_DONE;
+}
+
 static int run(struct cell *cell, const struct arguments *a, const struct txn_script *s)
 {
     coord_txn *txn;
-    int code = cell_need_session(cell);
+    int code = choose_cell(cell, option_text(a, &option_file), s);
+    if (code == EXIT_DONE)
+        code = cell_need_session(cell);
     if (code != EXIT_DONE)
         return code;
     coord_error error = coord_txn_new(cell->session, &txn);

@@ -1,0 +1,153 @@
+/* cells.c - which cells the servers have.
+ *
+ * The endpoints are asked at once, and then the servers that their answers name. A server up to
+ * 0.2.0 does not know the request, so a last round asks those for the status of their one cell. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "libcoord/base/check.h"
+#include "libcoord/src/io/reason.h"
+#include "libcoord/src/ops/ops.h"
+
+struct census {
+    struct address_list asked, old;
+    uint32_t first, old_first; /* in those lists, of the current round */
+    bool asks_old;
+    int64_t wait_ms;             /* for a round */
+    coord_cell_listing *listing; /* borrowed from the result */
+    char why[DETAIL_BYTES];
+};
+
+/* A server may answer at two addresses. */
+static void add(coord_cell_listing *l, const char *address, const Coord__V1__ServedCell *from)
+{
+    coord_cell_info row = {.member = from->member};
+    if (from->id.len == CELL_ID_BYTES)
+        hex_encode(from->id.data, from->id.len, row.id);
+    for (size_t i = 0; i < l->count && row.member != 0; i++) {
+        if (l->cells[i]->member == row.member && strcmp(l->cells[i]->id, row.id) == 0)
+            return;
+    }
+    row.name = check_strdup(from->name);
+    row.address = check_strdup(address);
+    row.role = check_strdup(from->role);
+    row.reason = check_strdup(from->reason);
+    l->cells = check_realloc(l->cells, (l->count + 1) * sizeof(coord_cell_info *));
+    l->cells[l->count] = check_malloc(sizeof row);
+    *l->cells[l->count++] = row;
+}
+
+static void note_listing(struct census *census, const char *address,
+                         const Coord__V1__CellListing *from)
+{
+    enum { CELLS_MAX = 256 }; /* of one server; more than any has */
+    for (size_t i = 0; i < from->n_cells && i < CELLS_MAX; i++)
+        add(census->listing, address, from->cells[i]);
+    for (size_t i = 0; i < from->n_addresses; i++)
+        (void)address_list_add(&census->asked, from->addresses[i]);
+}
+
+static void note_status(struct census *census, const char *address,
+                        const Coord__V1__MemberStatus *from)
+{
+    Coord__V1__ServedCell cell = COORD__V1__SERVED_CELL__INIT;
+    cell.name = from->cell_name;
+    cell.id = from->cell;
+    cell.member = from->id;
+    cell.role = from->role;
+    add(census->listing, address, &cell);
+    for (size_t i = 0; i < from->n_members; i++)
+        (void)address_list_add(&census->asked, from->members[i]->address);
+}
+
+static call_step asked;
+
+/* Begins the next round, or ends the call. */
+static coord_error ask(struct call *c)
+{
+    static Coord__V1__ListCells cells = COORD__V1__LIST_CELLS__INIT;
+    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
+    struct census *census = c->state;
+    const char *addresses[CLIENT_SESSION_ADDRESSES_MAX];
+    bool of_old = census->first == census->asked.count;
+    const struct address_list *list = of_old ? &census->old : &census->asked;
+    size_t count = 0;
+    for (uint32_t i = of_old ? census->old_first : census->first; i < list->count; i++)
+        addresses[count++] = list->list[i];
+    if (count == 0)
+        return census->listing->count > 0 ? COORD_OK
+                                          : fail(COORD_ERR_UNAVAILABLE, "%s", census->why);
+    census->asks_old = of_old;
+    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_CELLS;
+    request.cells = &cells;
+    call_then(c, asked);
+    return call_ask_all(c, of_old ? unary_status_request() : &request, addresses, count,
+                        unary_wait_ms(c->deadline_ns, census->wait_ms));
+}
+
+static coord_error asked(struct call *c, coord_error e)
+{
+    struct census *census = c->state;
+    if (e != COORD_OK)
+        return e;
+    bool of_old = census->asks_old;
+    const struct address_list *list = of_old ? &census->old : &census->asked;
+    uint32_t *first = of_old ? &census->old_first : &census->first, count = list->count - *first;
+    for (uint32_t i = 0; i < count; i++) {
+        const char *why, *address = list->list[*first + i];
+        const Coord__V1__Answer *a = call_reply(c, i, &why);
+        if (a == NULL)
+            reason_add(census->why, address, why);
+        else if (a->body_case == COORD__V1__ANSWER__BODY_CELLS)
+            note_listing(census, address, a->cells);
+        else if (a->body_case == COORD__V1__ANSWER__BODY_MEMBER)
+            note_status(census, address, a->member);
+        else if (!of_old)
+            (void)address_list_add(&census->old, address);
+    }
+    *first += count;
+    return ask(c);
+}
+
+static coord_error list(struct call *c, coord_client *client, int64_t deadline_ms)
+{
+    coord_error e = call_begin_client(c, client, deadline_ms);
+    if (e != COORD_OK)
+        return e;
+    struct census *census = call_state(c, sizeof *census);
+    census->wait_ms = client_patience_ms(client);
+    census->listing = check_calloc(1, sizeof *census->listing);
+    c->result.cells = census->listing;
+    client_endpoints(client, &census->asked);
+    return ask(c);
+}
+
+coord_error coord_cells(coord_client *client, int64_t deadline_ms, coord_cell_listing **ret_listing)
+{
+    if (ret_listing == NULL)
+        return fail_null("ret_listing");
+    struct call c = {.ret = {.cells = ret_listing}};
+    return call_run(&c, list(&c, client, deadline_ms));
+}
+
+coord_error coord_cells_async(coord_client *client, int64_t deadline_ms, coord_done_callback *done,
+                              void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(c, list(c, client, deadline_ms));
+}
+
+void coord_cell_listing_free(coord_cell_listing *listing)
+{
+    if (listing == NULL)
+        return;
+    for (size_t i = 0; i < listing->count; i++) {
+        free(listing->cells[i]->name);
+        free(listing->cells[i]->address);
+        free(listing->cells[i]->role);
+        free(listing->cells[i]->reason);
+        free(listing->cells[i]);
+    }
+    free(listing->cells);
+    free(listing);
+}

@@ -1,0 +1,1 @@
+coord_test(test_turns LIBS coord_main)
