@@ -15,12 +15,22 @@ struct backup_status {
 
 enum { TRANSPORT_WARNINGS_MAX = 8, TRANSPORT_WARNING_BYTES = 512 }; /* further ones are left out */
 
+/* The fields of coord.v1.Vitals. */
+struct machine_status {
+    uint64_t disk_free_bytes, disk_bytes, sync_us;
+    bool disk_full;
+    uint32_t files_max, files_percent;
+};
+
 /* What the network layer adds to status answers. */
 struct transport_status {
     uint32_t plain_connections;
     /* The principal's connections to this member; only shown, never judged. May be NULL. */
     uint32_t (*connections_of)(const void *context, const char *principal);
     const void *context; /* borrowed */
+    /* Likewise only shown. It never blocks. May be NULL. */
+    void (*machine)(void *machine_context, struct machine_status *ret);
+    void *machine_context; /* borrowed */
     bool has_certificate;
     int32_t certificate_days;
     char revocations_hash[17]; /* of the lists in force, in hexadecimal */

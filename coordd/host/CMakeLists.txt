@@ -2,7 +2,7 @@
 add_library(coord_host STATIC
     audit.c audit_file.c audit_queue.c connection_quotas.c driver.c exit_codes.c
     host.c host_fault.c host_look.c journal.c load.c
-    positions.c reloader.c saver.c security.c watchdog.c backup/backup_download.c
+    positions.c reloader.c saver.c security.c vitals.c watchdog.c backup/backup_download.c
     backup/backup_feed.c backup/backup_folder.c backup/backup_make.c backup/backup_schedule.c
     backup/backups.c)
 target_compile_definitions(coord_host PRIVATE COORD_VERSION="${PROJECT_VERSION}")

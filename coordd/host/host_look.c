@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "coordd/host/host_inner.h"
+#include "coordd/host/vitals.h"
 #include "coordd/os/clock.h"
 #include "coordd/replica/member_admin.h"
 #include "coordd/state/acl.h"
@@ -31,6 +32,8 @@ static void report_transport(struct host *h)
     h->transport.plain_connections = port_plain_connections(h->driver.port);
     h->transport.connections_of = port_connections_of;
     h->transport.context = h->driver.port;
+    h->transport.machine = vitals_get;
+    h->transport.machine_context = h->driver.journal;
     if (h->reloader != NULL)
         reloader_look(h->reloader, &h->revocations, &h->transport);
     replica_report_transport(h->loaded.replica, &h->transport);

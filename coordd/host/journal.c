@@ -44,6 +44,8 @@ struct journal {
     bool low;           /* the reserve is in use, or little is free beside it */
     uint64_t room;      /* for a checkpoint */
     bool space_new;     /* that is to be told */
+    struct journal_disk disk;
+    int64_t disk_asked_ns;
 };
 
 static void log_read_free(struct log_read *r)
@@ -83,10 +85,13 @@ static bool commit(struct journal *j, struct effects *batch)
 {
     uint64_t first = batch->list[0].sequence;
     uint64_t last = batch->list[batch->count - 1].sequence;
+    int64_t began_ns = clock_now_ns();
     enum store_result result = store_commit(j->store, batch->list, batch->count);
+    int64_t took_ns = clock_now_ns() - began_ns;
     if (!bear(j, result))
         return false;
     worker_lock(&j->worker);
+    j->disk.commit_ns[j->disk.commits_count++ % JOURNAL_COMMITS_KEPT] = took_ns;
     if (result == STORE_OK)
         j->persisted = last;
     else
@@ -122,7 +127,7 @@ static bool look(struct journal *j, bool now)
 {
     int64_t now_ns = clock_now_ns();
     bool low, changed, was_low = j->low; /* this thread alone changes it */
-    uint64_t room;
+    uint64_t room, free_bytes = j->disk.free_bytes, bytes = j->disk.bytes; /* likewise */
 
     if (j->reserve == NULL ||
         (!now && now_ns < j->look_at_ns && (was_low || reserve_is_whole(j->reserve))))
@@ -136,7 +141,11 @@ static bool look(struct journal *j, bool now)
     }
     low = reserve_is_low(j->reserve);
     room = reserve_room(j->reserve);
+    if (now)
+        reserve_space(j->reserve, &free_bytes, &bytes);
     worker_lock(&j->worker);
+    j->disk.free_bytes = free_bytes;
+    j->disk.bytes = bytes;
     changed = low != was_low || room < j->room - j->room / ROOM_TOLD_SHARE ||
               room > j->room + j->room / ROOM_TOLD_SHARE;
     if (changed)
@@ -247,6 +256,20 @@ void journal_look(struct journal *j)
     worker_lock(&j->worker);
     j->look = true;
     worker_rouse(&j->worker);
+    worker_unlock(&j->worker);
+}
+
+void journal_disk(struct journal *j, struct journal_disk *ret)
+{
+    int64_t now_ns = clock_now_ns();
+    worker_lock(&j->worker);
+    *ret = j->disk;
+    ret->low = j->low;
+    if (now_ns - j->disk_asked_ns >= ms_to_ns(LOOK_MS)) {
+        j->disk_asked_ns = now_ns;
+        j->look = true;
+        worker_rouse(&j->worker);
+    }
     worker_unlock(&j->worker);
 }
 

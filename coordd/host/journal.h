@@ -47,6 +47,16 @@ void journal_read(struct journal *j, const struct effect *read);
 /* The checkpoint thread has taken of the reserve, or needs it no more. Any thread. */
 void journal_look(struct journal *j);
 
+/* The latest figures of the disk. The log thread then examines it again, for the next call. */
+enum { JOURNAL_COMMITS_KEPT = 15 };
+struct journal_disk {
+    uint64_t free_bytes, bytes;
+    bool low;
+    int64_t commit_ns[JOURNAL_COMMITS_KEPT]; /* a ring of the times that commits took */
+    uint64_t commits_count;
+};
+void journal_disk(struct journal *j, struct journal_disk *ret);
+
 /* Hands over each report: PERSISTED, SPACE, PERSIST_FULL or LOG_READ. */
 void journal_take(struct journal *j, worker_take_event *take, void *context);
 

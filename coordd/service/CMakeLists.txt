@@ -1,6 +1,8 @@
 add_library(coord_service STATIC
     access.c
     acl_answer.c
+    activity.c
+    activity_answer.c
     admin.c
     audit.c
     batch.c

@@ -4,36 +4,15 @@
 #include <string.h>
 
 #include "coordd/contract/audit_entry.h"
+#include "coordd/service/wire.h"
 #include "coordd/state/acl.h"
 #include "coordd/state/command_table.h"
 #include "coordd/state/quota.h"
 #include "coordd/state/who.h"
 
-/* The chosen member of a oneof. */
-struct operation {
-    const char *name;
-    const ProtobufCMessage *arguments;
-};
-
 static const void *member_at(const ProtobufCMessage *m, unsigned offset)
 {
     return (const char *)m + offset;
-}
-
-static struct operation operation_of(const ProtobufCMessage *m, unsigned op_case)
-{
-    const ProtobufCFieldDescriptor *f =
-        protobuf_c_message_descriptor_get_field(m->descriptor, op_case);
-
-    return (struct operation){f->name, *(const ProtobufCMessage *const *)member_at(m, f->offset)};
-}
-
-static const char *path_of(struct operation op)
-{
-    const ProtobufCFieldDescriptor *f =
-        protobuf_c_message_descriptor_get_field_by_name(op.arguments->descriptor, "path");
-
-    return f == NULL ? "" : *(const char *const *)member_at(op.arguments, f->offset);
 }
 
 void audit_denied(struct service *sv, const char *who, const char *op, const char *path,
@@ -54,7 +33,7 @@ static void report_write(struct service *sv, const struct state_audit *applied, 
     struct buffer entry = audit_entry_begin("", "write", applied->command->principal);
 
     audit_entry_text(&entry, "op", op.name);
-    audit_entry_text(&entry, "path", path_of(op));
+    audit_entry_text(&entry, "path", wire_operation_path(op));
     if (applied->command->session != 0)
         audit_entry_number(&entry, "session", applied->command->session);
     audit_entry_number(&entry, "revision", applied->revision);
@@ -105,7 +84,7 @@ static void report_action(struct service *sv, const struct state_audit *applied,
     const Coord__V1__Command *c = applied->command;
     struct buffer entry = audit_entry_begin("", op.name, c->principal);
 
-    audit_entry_text(&entry, "path", path_of(op));
+    audit_entry_text(&entry, "path", wire_operation_path(op));
     if (applied->session != 0)
         audit_entry_number(&entry, "session", applied->session);
     audit_entry_text(&entry, "owner", applied->owner);
@@ -121,7 +100,7 @@ static void report_action(struct service *sv, const struct state_audit *applied,
 void audit_applied(struct service *sv, const struct state_audit *applied)
 {
     const Coord__V1__Command *c = applied->command;
-    struct operation op = operation_of(&c->base, c->op_case);
+    struct operation op = wire_operation(&c->base, c->op_case);
 
     if (applied->kind == STATE_AUDIT_DENIED) {
         audit_denied(sv, c->principal, op.name, applied->path, applied->list);
@@ -133,7 +112,7 @@ void audit_applied(struct service *sv, const struct state_audit *applied)
         for (size_t i = 0; i < c->transaction->n_changes; i++) {
             const Coord__V1__Change *change = c->transaction->changes[i];
 
-            report_write(sv, applied, operation_of(&change->base, change->op_case));
+            report_write(sv, applied, wire_operation(&change->base, change->op_case));
         }
     }
 }
@@ -176,7 +155,7 @@ static void put_argument(struct buffer *entry, const ProtobufCMessage *m,
 void audit_admin(struct service *sv, const char *who, const Coord__V1__Admin *request,
                  uint32_t invited)
 {
-    struct operation op = operation_of(&request->base, request->op_case);
+    struct operation op = wire_operation(&request->base, request->op_case);
     bool raises = request->op_case == COORD__V1__ADMIN__OP_RAISE_LEVEL;
     bool level = raises || request->op_case == COORD__V1__ADMIN__OP_HOLD;
     struct buffer entry =

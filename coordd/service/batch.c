@@ -49,7 +49,7 @@ static struct batch *open_batch(struct batch_queue *q)
 {
     struct batch *b = check_calloc(1, sizeof *b);
 
-    b->since_ns = q->now_ns;
+    b->since_ns = b->oldest_entered_ns = q->now_ns;
     list_append(&q->batches, &b->place);
     q->count++;
     return b;
@@ -92,6 +92,11 @@ bool batch_queue_add(struct batch_queue *q, const Coord__V1__Command *command, u
     if (b->commands_count == b->origins_capacity) {
         b->origins_capacity = b->origins_capacity == 0 ? 16 : b->origins_capacity * 2;
         b->origins = check_realloc(b->origins, b->origins_capacity * sizeof *b->origins);
+    }
+    if (q->held_ns != 0 && q->now_ns - q->held_ns < b->oldest_entered_ns - b->oldest_held_ns) {
+        b->oldest = b->commands_count;
+        b->oldest_entered_ns = q->now_ns;
+        b->oldest_held_ns = q->held_ns;
     }
     b->origins[b->commands_count++] = origin;
     wire_put_header(&b->bytes, BATCH_COMMANDS, length);
@@ -157,6 +162,24 @@ void batch_queue_chosen(struct batch_queue *q, const struct batch *b, int64_t le
     else if (took_ns < lease_ns / 4 && b->bytes.length >= q->bytes_max / 2 &&
              q->bytes_max < BATCH_BYTES_MAX)
         q->bytes_max *= 2;
+}
+
+Coord__V1__Command *batch_command(const struct batch *b, uint32_t index)
+{
+    const uint8_t *at = b->bytes.data;
+    size_t length = 0;
+
+    CHECK(index < b->commands_count);
+    for (uint32_t i = 0; i <= index; i++) {
+        at += length + 1; /* the previous command, and a tag of one byte */
+        length = 0;
+        for (unsigned shift = 0, more = 1; more; shift += 7, more = *at++ >> 7)
+            length |= (size_t)(*at & 0x7f) << shift;
+    }
+    Coord__V1__Command *command = coord__v1__command__unpack(NULL, length, at);
+
+    CHECK(command != NULL); /* it was packed here */
+    return command;
 }
 
 struct blob *batch_value(const struct batch *b, uint64_t time_ms)

@@ -44,7 +44,11 @@ struct batch {
     uint32_t patient_count; /* of the commands: those that can wait for company */
     uint64_t slot;          /* once proposed */
     int64_t taken_ns;       /* likewise */
-    bool split;             /* the next batch continues it */
+    /* The command that reached the leader first: its index, when it joined the batch, and how
+     * long it was blocked before that. */
+    uint32_t oldest;
+    int64_t oldest_entered_ns, oldest_held_ns;
+    bool split; /* the next batch continues it */
 };
 
 struct batch_queue {
@@ -56,6 +60,7 @@ struct batch_queue {
     uint64_t timer_work; /* of all */
     size_t bytes_max;    /* of a new batch; a nearly empty one takes any command */
     int64_t now_ns;      /* of the step under way: set by the owner */
+    int64_t held_ns;     /* likewise: how long the command that is being added was blocked */
 };
 
 void batch_queue_init(struct batch_queue *q);
@@ -79,6 +84,8 @@ struct batch *batch_queue_take(struct batch_queue *q);
 const struct batch *batch_queue_first(const struct batch_queue *q);
 /* The batch is chosen: adapts the size of later ones to the time that it took. */
 void batch_queue_chosen(struct batch_queue *q, const struct batch *b, int64_t lease_ns);
+/* A decoded copy of one command, which the caller frees. */
+Coord__V1__Command *batch_command(const struct batch *b, uint32_t index);
 /* The value to propose. */
 struct blob *batch_value(const struct batch *b, uint64_t time_ms);
 void batch_free(struct batch *b);

@@ -13,6 +13,7 @@ struct blocked {
     struct list place;
     uint64_t seq, origin; /* as of requests_enter */
     uint64_t number;      /* in its stream */
+    int64_t since_ns;
     size_t length;
     uint8_t bytes[]; /* a packed Command */
 };
@@ -95,6 +96,7 @@ bool blocked_take(struct service *sv, struct client_stream *s, uint64_t seq,
         return true;
     }
     h = blocked_new(command);
+    h->since_ns = sv->now_ns;
     h->seq = seq;
     h->origin = origin;
     h->number = ++s->blocked_last;
@@ -125,7 +127,11 @@ static enum entry enter_first(struct service *sv, struct client_stream *s, struc
     if (!caches_let(sv, command))
         return BLOCKED_STILL;
     unlink_blocked(sv, s, h); /* first: a refusal may end the stream */
-    if (requests_enter(sv, s, h->seq, command, h->origin)) {
+    sv->queue.held_ns = sv->now_ns - h->since_ns;
+    bool entered = requests_enter(sv, s, h->seq, command, h->origin);
+
+    sv->queue.held_ns = 0;
+    if (entered) {
         free(h);
         return ENTERED;
     }

@@ -219,8 +219,10 @@ static void deliver(struct service *sv)
     if (d->stage != DELIVERY_AUDITS || !deliver_audits(sv))
         return;
     d->stage = DELIVERY_DONE;
-    if (batch != NULL)
+    if (batch != NULL) {
+        activity_delivered(sv, batch);
         drop_batch(sv, batch);
+    }
     step_down_applied(sv, d->slot);
 }
 
@@ -231,6 +233,7 @@ void service_applied(struct service *sv, uint64_t slot, const struct state_outpu
     bool meters_change = false;
 
     *d = (struct delivery){.stage = DELIVERY_EVENTS, .said = said, .slot = slot};
+    sv->activity.applied_ns = sv->now_ns;
     for (uint32_t i = 0; i < said->sessions_count; i++) {
         const struct state_session_note *note = &said->sessions[i];
 

@@ -8,6 +8,7 @@
  *   admin.c     requests about members and levels, until the replica has decided them
  *   access.c    denies reads and other requests by the access lists: a header of its own
  *   acl_answer.c  access lists, as clients get them
+ *   activity.c  rates, latencies and the busiest clients: a header of its own
  *   audit.c     entries for the audit log: a header of its own
  *   meters.c    watches and request rates of principals: a header of its own
  *   quota_answer.c  quotas and their usage, as clients get them
@@ -192,6 +193,8 @@ void admin_drop_all(struct service *sv);
 
 /* status_answer.c */
 void status_answer(struct service *sv, struct client_stream *s, uint64_t seq, uint32_t invited);
+void status_answer_asked(struct service *sv, struct client_stream *s, uint64_t seq,
+                         const Coord__V1__GetStatus *asked);
 /* Sends the servers' addresses if the stream has a session and the list has ever changed. */
 void status_tell_members(struct service *sv, struct client_stream *s);
 

@@ -118,6 +118,9 @@ static void gather(struct service *sv, struct client_stream *s, uint64_t seq,
     enum err e = state_check_command(command, why, sizeof why);
 
     level_stamp(sv, command);
+    sv->activity.writes++;
+    if (e == ERR_OK && activity_is_due(&sv->activity))
+        activity_sample(sv, s, &command->base, command->op_case);
     if (e == ERR_OK && meters_refuse_write(sv, s, command))
         return;
     if (e == ERR_OK && level_needed(command) > LEVEL_FIRST)
@@ -231,12 +234,25 @@ static bool may_be_kept(struct service *sv, struct client_stream *s, const Coord
            caches_keep(sv, s, slice_of_string(read->get->path), outcome == ERR_OK);
 }
 
+/* `top` and the console are not to show their own polling. */
+static bool is_monitoring(const struct client_stream *s, const Coord__V1__Read *read)
+{
+    return s->kind == REPLICA_STREAM_EXECUTE && (read->op_case == COORD__V1__READ__OP_LOCKS ||
+                                                 read->op_case == COORD__V1__READ__OP_SESSIONS ||
+                                                 read->op_case == COORD__V1__READ__OP_HISTORY);
+}
+
 static void serve(struct service *sv, struct client_stream *s, uint64_t seq,
                   const Coord__V1__Read *read)
 {
     const char *principal = acl_any(sv->state) ? s->principal : NULL;
     enum err outcome;
 
+    if (!is_monitoring(s, read)) {
+        sv->activity.reads++;
+        if (activity_is_due(&sv->activity))
+            activity_sample(sv, s, &read->base, read->op_case);
+    }
     if (principal != NULL && access_denies_read(sv, s, seq, read))
         return;
     if (read->op_case == COORD__V1__READ__OP_ACL) {
@@ -305,7 +321,7 @@ void requests_look(struct service *sv, struct client_stream *s, const Coord__V1_
 
     if (q->kind_case == COORD__V1__REQUEST__KIND_READ &&
         q->read->op_case == COORD__V1__READ__OP_STATUS) {
-        status_answer(sv, s, q->seq, 0);
+        status_answer_asked(sv, s, q->seq, q->read->status);
         return;
     }
     if (q->kind_case == COORD__V1__REQUEST__KIND_READ &&

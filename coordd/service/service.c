@@ -35,6 +35,7 @@ void service_release(struct service *sv)
 {
     streams_free_all(sv);
     term_release(sv);
+    activity_release(&sv->activity);
     buffer_release(&sv->scratch);
     buffer_release(&sv->reworded);
     arena_release(&sv->arena);

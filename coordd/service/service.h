@@ -12,6 +12,7 @@
 #include "coordd/contract/config.h"
 #include "coordd/contract/effects.h"
 #include "coordd/contract/view.h"
+#include "coordd/service/activity.h"
 #include "coordd/service/batch.h"
 #include "coordd/service/budget.h"
 #include "coordd/service/caches.h"
@@ -155,6 +156,7 @@ struct service {
     struct admin_queue admin;
     int64_t level_rise_at_ns; /* these two are only for status answers */
     uint64_t transfer_bytes;
+    struct activity activity;
 };
 
 /* ---- life ---- */

@@ -137,9 +137,27 @@ static void describe_transport(const struct transport_status *t, Coord__V1__Memb
     member->n_tls_warnings = t->warnings_count;
 }
 
-/* What this replica says of itself; no agreement is behind it. */
-void status_answer(struct service *sv, struct client_stream *s, uint64_t seq, uint32_t invited)
+static void describe_machine(const struct service *sv, Coord__V1__Vitals *vitals)
 {
+    const struct transport_status *t = sv->config->transport;
+    struct machine_status machine;
+
+    t->machine(t->machine_context, &machine);
+    coord__v1__vitals__init(vitals);
+    vitals->wall_ms = *sv->wall_ms;
+    vitals->disk_free_bytes = machine.disk_free_bytes;
+    vitals->disk_bytes = machine.disk_bytes;
+    vitals->disk_full = machine.disk_full;
+    vitals->sync_us = machine.sync_us;
+    vitals->files_max = machine.files_max;
+    vitals->files_percent = machine.files_percent;
+}
+
+/* What this replica says of itself; no agreement is behind it. */
+static void send_status(struct service *sv, struct client_stream *s, uint64_t seq, uint32_t invited,
+                        Coord__V1__Activity *activity)
+{
+    Coord__V1__Vitals vitals;
     Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
     Coord__V1__MemberStatus member = COORD__V1__MEMBER_STATUS__INIT;
     const struct cell_config *list = status_members(sv);
@@ -183,10 +201,29 @@ void status_answer(struct service *sv, struct client_stream *s, uint64_t seq, ui
         describe_backups(sv->config->backups, &member);
     if (sv->config->transport != NULL)
         describe_transport(sv->config->transport, &member, warnings);
+    if (sv->config->transport != NULL && sv->config->transport->machine != NULL)
+        describe_machine(sv, member.vitals = &vitals);
+    member.activity = activity;
     member.awaited = view.awaited;
     member.n_awaited = view.awaited_count;
     answer.revision = view.revision;
     answer.body_case = COORD__V1__ANSWER__BODY_MEMBER;
     answer.member = &member;
     streams_answer_message(sv, s, seq, true, &answer);
+}
+
+void status_answer(struct service *sv, struct client_stream *s, uint64_t seq, uint32_t invited)
+{
+    send_status(sv, s, seq, invited, NULL);
+}
+
+void status_answer_asked(struct service *sv, struct client_stream *s, uint64_t seq,
+                         const Coord__V1__GetStatus *asked)
+{
+    struct activity_report report;
+    bool shows = asked->activity && sv->leading;
+
+    if (shows)
+        activity_describe(sv, s->principal, &report);
+    send_status(sv, s, seq, 0, shows ? &report.message : NULL);
 }

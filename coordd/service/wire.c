@@ -58,3 +58,21 @@ size_t wire_bytes_size(uint32_t field, size_t length)
 {
     return raw_size((uint64_t)field << 3) + raw_size(length) + length;
 }
+
+struct operation wire_operation(const ProtobufCMessage *m, unsigned op_case)
+{
+    const ProtobufCFieldDescriptor *f =
+        protobuf_c_message_descriptor_get_field(m->descriptor, op_case);
+
+    return (struct operation){
+        f->name, *(const ProtobufCMessage *const *)(const void *)((const char *)m + f->offset)};
+}
+
+const char *wire_operation_path(struct operation op)
+{
+    const ProtobufCFieldDescriptor *f =
+        protobuf_c_message_descriptor_get_field_by_name(op.arguments->descriptor, "path");
+
+    return f == NULL ? ""
+                     : *(const char *const *)(const void *)((const char *)op.arguments + f->offset);
+}

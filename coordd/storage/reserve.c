@@ -64,17 +64,30 @@ static bool shorten(struct reserve *r, uint64_t to)
     return true;
 }
 
+static bool ask_disk(const struct reserve *r, struct statvfs *ret)
+{
+    uint32_t io = pending_io_begin(IO_METADATA, 0);
+    bool failed = r->directory < 0 || fstatvfs(r->directory, ret) != 0;
+
+    pending_io_end(io);
+    return !failed;
+}
+
 /* What cannot be asked for its space has some: writing will tell. */
 static uint64_t free_on_disk(const struct reserve *r)
 {
     struct statvfs found;
-    uint32_t io = pending_io_begin(IO_METADATA, 0);
-    bool failed = r->directory < 0 || fstatvfs(r->directory, &found) != 0;
 
-    pending_io_end(io);
-    if (failed)
-        return RESERVE_ROOM_MAX;
-    return (uint64_t)found.f_bavail * found.f_frsize;
+    return ask_disk(r, &found) ? (uint64_t)found.f_bavail * found.f_frsize : RESERVE_ROOM_MAX;
+}
+
+void reserve_space(struct reserve *r, uint64_t *ret_free_bytes, uint64_t *ret_bytes)
+{
+    struct statvfs found;
+    bool known = r != NULL && ask_disk(r, &found);
+
+    *ret_free_bytes = known ? (uint64_t)found.f_bavail * found.f_frsize : 0;
+    *ret_bytes = known ? (uint64_t)found.f_blocks * found.f_frsize : 0;
 }
 
 static uint64_t free_bytes(const struct reserve *r)

@@ -70,6 +70,8 @@ bool reserve_is_whole(struct reserve *r);
 bool reserve_is_low(struct reserve *r);
 /* It may be low soon: what can be given back to the file system should be. */
 bool reserve_is_scarce(struct reserve *r);
+/* The free and the total bytes of the file system; both 0 if they are unknown. */
+void reserve_space(struct reserve *r, uint64_t *ret_free_bytes, uint64_t *ret_bytes);
 /* So much a checkpoint would find, at most RESERVE_ROOM_MAX. */
 uint64_t reserve_room(struct reserve *r);
 

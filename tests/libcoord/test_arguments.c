@@ -263,6 +263,8 @@ static void test_arguments__of_changing_members(void)
     static const uint32_t ids[] = {1, 2};
     coord_member_list *list = NULL;
     coord_member_change change = {.size = 1};
+    REFUSED(coord_activity_get(NULL, DEADLINE_MS, &(coord_activity *){NULL}), "client");
+    REFUSED(coord_activity_get(client, DEADLINE_MS, NULL), "ret_activity");
     REFUSED(coord_members_get(NULL, DEADLINE_MS, &list), "client");
     REFUSED(coord_members_get(client, DEADLINE_MS, NULL), "ret_list");
     REFUSED(coord_members_change(client, NULL, DEADLINE_MS, &list), "change");

@@ -24,6 +24,16 @@ typedef enum coord_member_pending {
     COORD_PENDING_REMOVE = 2,
     COORD_PENDING_DEMOTE = 3
 } coord_member_pending;
+/* The machine of a member. The figures of the disk are those of the previous status request. */
+typedef struct coord_vitals {
+    bool known;     /* false up to release 0.2.0 */
+    bool disk_full; /* it runs on its reserve */
+    /* Its Unix time minus the caller's when it was asked. This includes the time of the request. */
+    int64_t clock_offset_ms;
+    uint64_t disk_free_bytes, disk_bytes; /* 0 and 0: unknown */
+    uint64_t sync_us;                     /* the median time of its latest log commits, or 0 */
+    uint32_t files_max, files_percent;    /* its limit on descriptors; the share in use */
+} coord_vitals;
 /* An entry of the cell's member list. */
 typedef struct coord_member_info {
     uint32_t id;
@@ -53,6 +63,7 @@ typedef struct coord_member_info {
     uint64_t revoked_count;
     char revocations_hash[17];
     uint32_t seat; /* the number of its machine, which its certificate names; by default its id */
+    coord_vitals vitals; /* only from coord_status_get */
 } coord_member_info;
 typedef struct coord_member_list {
     coord_member_info **members; /* by id */
@@ -198,6 +209,48 @@ COORD_API void coord_session_listing_free(coord_session_listing *listing);
 COORD_API COORD_MUST_USE coord_error coord_session_exists(coord_session *session, uint64_t id,
                                                           int64_t deadline_ms);
 
+typedef struct coord_latency {
+    uint64_t below_us, count;
+} coord_latency;
+/* `count` is an estimate of the requests within the activity's `sampled_us`. */
+typedef struct coord_busy {
+    uint64_t session; /* 0 in the list of paths */
+    char *path;       /* "" in the list of sessions */
+    uint64_t count;
+} coord_busy;
+/* A write, and the parts of its time in the leader. */
+typedef struct coord_slow_write {
+    char *op, *path; /* the path may be "" */
+    uint64_t session, age_ms;
+    uint64_t caches_us;   /* until clients had dropped the node from their caches */
+    uint64_t queue_us;    /* until it was proposed */
+    uint64_t commit_us;   /* until it was durable on a majority, and applied */
+    uint64_t answer_us;   /* until the events and answers of its log entry were queued */
+    uint32_t batch_count; /* the writes in that entry */
+} coord_slow_write;
+typedef struct coord_activity {
+    uint32_t member;  /* the leader */
+    uint64_t pid;     /* of its process; the counters start with it */
+    uint64_t time_us; /* of its monotonic clock */
+    uint64_t reads, writes;
+    coord_latency *latencies; /* a histogram of the writes, ascending, without empty buckets */
+    size_t latencies_count;
+    uint64_t sampled_us;
+    coord_busy *sessions, *paths; /* busiest first */
+    size_t sessions_count, paths_count;
+    coord_slow_write *slowest; /* of the last minute, slowest first */
+    size_t slowest_count;
+} coord_activity;
+/* Asks the leader what its clients do; needs no session. Rates are the differences of two results.
+ * The leader samples requests for ten seconds after each call, so the first result has no busy
+ * sessions or paths. The lists have at most ten entries, and omit what the access lists hide.
+ * Free the result with coord_activity_free. Returns COORD_ERR_UNAVAILABLE if no leader answers,
+ * and COORD_ERR_UNSUPPORTED if it runs release 0.2.0 or an earlier one. */
+COORD_API COORD_MUST_USE coord_error coord_activity_get(coord_client *client, int64_t deadline_ms,
+                                                        coord_activity **ret_activity);
+/* Accepts NULL. */
+COORD_API void coord_activity_free(coord_activity *activity);
+
 /* ---- administration ---- */
 
 /* Revokes a node's lock from all holders. The next waiter gets it when each holder has released
@@ -300,6 +353,10 @@ COORD_API COORD_MUST_USE coord_error coord_status_get_async(coord_client *client
                                                             int64_t deadline_ms,
                                                             coord_done_callback *done,
                                                             void *context);
+COORD_API COORD_MUST_USE coord_error coord_activity_get_async(coord_client *client,
+                                                              int64_t deadline_ms,
+                                                              coord_done_callback *done,
+                                                              void *context);
 COORD_API COORD_MUST_USE coord_error coord_locks_async(coord_session *session, const char *path,
                                                        const char *after, uint32_t limit,
                                                        int64_t deadline_ms,

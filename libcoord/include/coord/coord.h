@@ -937,6 +937,7 @@ typedef struct coord_result {
     const struct coord_history_page *history;
     const struct coord_acl_listing *acls;
     const struct coord_cell_listing *cells;
+    const struct coord_activity *activity;
 } coord_result;
 
 /* May start other asynchronous calls. Must not block. */

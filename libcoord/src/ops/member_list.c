@@ -132,6 +132,7 @@ static void keep_own_report(coord_member_info *m, const coord_member_info *old)
     m->certificate_days = old->certificate_days;
     m->has_certificate = old->has_certificate;
     m->revoked_count = old->revoked_count;
+    m->vitals = old->vitals;
     memcpy(m->revocations_hash, old->revocations_hash, sizeof m->revocations_hash);
     free(m->backup_error);
     m->backup_error = check_strdup(old->backup_error);

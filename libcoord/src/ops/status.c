@@ -3,11 +3,13 @@
  * Every known address is asked at once; members that only an answer names are
  * asked in further rounds. Who does not answer is listed as unreachable, under
  * the address that its peers know. */
+#define _GNU_SOURCE
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "libcoord/base/check.h"
 #include "libcoord/base/epoch.h"
@@ -48,6 +50,7 @@ struct survey {
         uint32_t id;
         uint64_t epoch;
     } answers[CLIENT_SESSION_ADDRESSES_MAX]; /* of each asked; zero if it did not answer */
+    int64_t asked_wall_ms;                   /* when the current round began */
     bool awaited_by_leader;
     uint32_t named_leader; /* by the member with the highest rank */
     struct rank named_rank, leader_rank;
@@ -85,6 +88,23 @@ static void note_awaited(struct survey *survey, const Coord__V1__MemberStatus *f
     s->awaited_count = from->n_awaited;
 }
 
+static void note_vitals(const struct survey *survey, const Coord__V1__MemberStatus *from)
+{
+    coord_member_info *listed = member_list_find(survey->status->list, from->id);
+    const Coord__V1__Vitals *v = from->vitals;
+    if (listed == NULL || v == NULL)
+        return;
+    listed->vitals = (coord_vitals){
+        .known = true,
+        .disk_full = v->disk_full,
+        .clock_offset_ms = (int64_t)((uint64_t)v->wall_ms - (uint64_t)survey->asked_wall_ms),
+        .disk_free_bytes = v->disk_free_bytes,
+        .disk_bytes = v->disk_bytes,
+        .sync_us = v->sync_us,
+        .files_max = v->files_max,
+        .files_percent = v->files_percent};
+}
+
 static void note_member(struct survey *survey, const Coord__V1__MemberStatus *from)
 {
     coord_status *s = survey->status;
@@ -93,6 +113,7 @@ static void note_member(struct survey *survey, const Coord__V1__MemberStatus *fr
         survey->named_leader = from->leader;
     bool leads = member_leads(from) && rank_raise(&survey->leader_rank, from);
     member_list_note(&s->list, from, leads);
+    note_vitals(survey, from);
     coord_member *m = member_of(s, from->id);
     set_text(&m->address, from->address);
     set_text(&m->role, from->role);
@@ -304,9 +325,12 @@ static call_step asked;
 
 static coord_error ask(struct call *c)
 {
-    const struct survey *survey = c->state;
+    struct survey *survey = c->state;
     const char *addresses[CLIENT_SESSION_ADDRESSES_MAX];
     size_t count = 0;
+    struct timespec now;
+    CHECK(clock_gettime(CLOCK_REALTIME, &now) == 0);
+    survey->asked_wall_ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
     for (uint32_t i = survey->first; i < survey->asked.count; i++)
         addresses[count++] = survey->asked.list[i];
     call_then(c, asked);

@@ -1,0 +1,85 @@
+/* activity.h - what a member's clients ask for, and how long their writes take (`coordctl top`).
+ *
+ * It is only shown, never judged. Counters, the histogram and the slowest writes are always
+ * recorded, the last two once for each log entry. The busiest sessions and paths are sampled only
+ * while somebody asks for them. All tables have a fixed size. */
+#ifndef COORD_SERVICE_ACTIVITY_H
+#define COORD_SERVICE_ACTIVITY_H
+
+#include "coord/v1/coord.pb-c.h"
+#include "libcoord/base/bytes.h"
+
+enum {
+    ACTIVITY_BUCKETS = 104,   /* four for each power of two; the last takes all from 117 s */
+    ACTIVITY_SLOTS = 128,     /* keys that hash to one slot compete for it */
+    ACTIVITY_SHOWN_MAX = 10,  /* of each list; the others are left out */
+    ACTIVITY_SLOW_MS = 60000, /* a slow write is forgotten after this time */
+    ACTIVITY_SAMPLING_MS = 10000,
+};
+
+/* The key that has the majority of its slot (Boyer and Moore, 1991). */
+struct busy {
+    uint64_t key, votes;
+    uint64_t count;     /* since it took the slot */
+    struct buffer text; /* with a NUL: the path, or the session's principal */
+};
+
+struct slow_write {
+    int64_t done_ns, total_ns; /* 0: unused */
+    int64_t caches_ns, queue_ns, commit_ns;
+    uint64_t session;
+    uint32_t batch_count;
+    const char *op;         /* constant */
+    char *path, *principal; /* owned */
+};
+
+struct activity {
+    uint64_t reads, writes;
+    uint64_t latencies[ACTIVITY_BUCKETS];
+    int64_t applied_ns; /* of the entry that is being delivered */
+
+    struct slow_write slowest[ACTIVITY_SHOWN_MAX];
+    int64_t slow_bar_ns, slow_bar_until_ns; /* until then, only a slower write enters */
+
+    struct busy *sessions, *paths; /* owned; ACTIVITY_SLOTS each; NULL until first asked for */
+    int64_t sampled_since_ns, sampled_until_ns, halved_ns;
+    uint32_t countdown; /* requests until the next sample; 0: no sampling */
+    uint32_t weight;    /* the requests that it stands for */
+    uint32_t stride, samples_count, random;
+};
+
+struct batch;
+struct client_stream;
+struct service;
+
+/* `request` is a Command or a Read, and `op_case` its choice. */
+void activity_sample(struct service *sv, const struct client_stream *s,
+                     const ProtobufCMessage *request, unsigned op_case);
+
+/* Whether this request is to be passed to activity_sample. */
+static inline bool activity_is_due(struct activity *a)
+{
+    return a->countdown != 0 && --a->countdown == 0;
+}
+
+/* All results of the batch have been queued. */
+void activity_delivered(struct service *sv, const struct batch *batch);
+void activity_release(struct activity *a);
+/* The end of a bucket of `latencies`, which is not part of it. */
+uint64_t activity_bucket_us(uint32_t index);
+/* Starts or continues the sampling, and lets old samples fade. */
+void activity_keep_sampling(struct service *sv);
+
+/* ---- activity_answer.c ---- */
+
+struct activity_report {
+    Coord__V1__Activity message;
+    Coord__V1__Activity__Bucket buckets[ACTIVITY_BUCKETS], *bucket_pointers[ACTIVITY_BUCKETS];
+    Coord__V1__Activity__Busy busy[2][ACTIVITY_SHOWN_MAX], *busy_pointers[2][ACTIVITY_SHOWN_MAX];
+    Coord__V1__Activity__Slow slow[ACTIVITY_SHOWN_MAX], *slow_pointers[ACTIVITY_SHOWN_MAX];
+};
+
+/* What the principal may see. The texts are borrowed until the next request. */
+void activity_describe(struct service *sv, const char *principal, struct activity_report *ret);
+
+#endif
