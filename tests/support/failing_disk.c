@@ -3,6 +3,7 @@
  * COORD_FAILING_DISK names a file. While it is there, what it says goes wrong:
  *   read    state.db cannot be read behind its first page: EIO
  *   hang    fsync and fdatasync do not return
+ *   slow    fsync and fdatasync take 150 ms
  *   backup  writes behind the first MiB of a file named *.partial do not return
  *   quota   no file gets another block: EDQUOT
  * If COORD_FAILING_ONLY is set, this holds only for files whose path contains it. */
@@ -24,6 +25,7 @@ enum {
     HALFWAY_BYTES = 1024 * 1024,
     LINK_BYTES = 64,
     WISH_BYTES = 16,
+    SLOW_US = 150000,
     HANG_POLL_US = 20000
 };
 
@@ -108,6 +110,8 @@ static int sync_after_hang(int fd, const char *function)
 {
     while (wants(fd, "hang"))
         usleep(HANG_POLL_US);
+    if (wants("slow"))
+        usleep(SLOW_US);
     int (*real)(int) = (int (*)(int))dlsym(RTLD_NEXT, function);
     return real(fd);
 }

@@ -1,12 +1,14 @@
 # What coordctl and the console share. It uses only <coord/coord.h> and libcoord/base.
 add_library(coord_common STATIC
     disk.c
+    findings.c
     graph.c
     json.c
     json_forms.c
     memory.c
     mirror.c
     problem.c
+    pulse.c
     rights.c
     roster.c
     standing.c

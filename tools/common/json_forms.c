@@ -4,6 +4,13 @@
 #include "tools/common/roster.h"
 #include "tools/common/standing.h"
 
+const char *quota_kind_word(uint32_t kind)
+{
+    static const char *const names[QUOTA_KINDS_COUNT] = {
+        "nodes", "bytes", "sessions", "watches", "rate", "connections", "waits", "memory", "lists"};
+    return names[kind];
+}
+
 const char *mode_word(const coord_claim *c)
 {
     return c->exclusive ? "exclusive" : "shared";

@@ -5,6 +5,9 @@
 
 #include "tools/common/json.h"
 
+enum { QUOTA_KINDS_COUNT = COORD_QUOTA_LISTS + 1 };
+/* "nodes", "bytes" and so on. */
+const char *quota_kind_word(uint32_t kind);
 /* "exclusive" or "shared". */
 const char *mode_word(const coord_claim *c);
 void locks_add_json(cJSON *array, const coord_lock_info *lock);

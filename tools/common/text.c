@@ -79,6 +79,22 @@ void text_message(const char *format, ...)
     va_end(list);
 }
 
+char *text_for_shell(const char *text)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-:";
+    if (text[0] != '\0' && text[strspn(text, plain)] == '\0')
+        return memory_join(text, "", "");
+    char *word = memory_resize(NULL, strlen(text) + 1, strlen("'\\''")), *out = word;
+    *out++ = '\'';
+    for (; *text != '\0'; text++)
+        for (const char *piece = *text == '\'' ? "'\\''" : (const char[]){*text, '\0'};
+             *piece != '\0'; piece++)
+            *out++ = *piece;
+    memcpy(out, "'", 2);
+    return word;
+}
+
 static int hex_digit(char c)
 {
     if (c >= '0' && c <= '9')

@@ -17,6 +17,9 @@ __attribute__((format(printf, 1, 2))) void text_line(const char *format, ...);
 /* The same on standard error, after "coordctl: ". Names a lookalike (lookalike.h) in the line. */
 __attribute__((format(printf, 1, 2))) void text_message(const char *format, ...);
 
+/* One word for sh, in single quotes if it needs them. The caller frees it. */
+char *text_for_shell(const char *text);
+
 /* Reads what follows the backslash of \\ \" \n \t \r or \xHH. Returns its length, or 0. */
 size_t text_unescape(const char *at, const char *end, char *ret);
 

@@ -5,7 +5,7 @@
 
 #include "tools/common/memory.h"
 
-struct findings {
+struct hidden {
     size_t children, parents;
     char *paths; /* owned */
 };
@@ -17,7 +17,7 @@ size_t unreadable_count(const coord_stat *before, size_t listed, const coord_sta
     return is_still && after->children_count > listed ? after->children_count - listed : 0;
 }
 
-static void gather(const struct tree *t, const char *path, struct findings *f)
+static void gather(const struct tree *t, const char *path, struct hidden *f)
 {
     f->children += t->hidden;
     if (t->hidden > 0 && f->parents++ < UNREADABLE_SHOWN_MAX) {
@@ -36,7 +36,7 @@ static void gather(const struct tree *t, const char *path, struct findings *f)
 
 bool unreadable_check(const struct tree *nodes, const char *path, struct problem *why)
 {
-    struct findings f = {.paths = memory_copy("", 0)};
+    struct hidden f = {.paths = memory_copy("", 0)};
     gather(nodes, path, &f);
     if (f.children > 0)
         problem_set(why, "permission denied: %zu unreadable child%s of %s%s", f.children,

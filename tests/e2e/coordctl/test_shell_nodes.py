@@ -308,6 +308,7 @@ class ShellNodes(unittest.TestCase):
         # Nobody leads, holds or is to be killed; and no lock set the variable.
         codes = {"leader": 1, "resign": 1, "unlock": 1, "session kill": 1, "check": 2}
         names = [n for n in names if not n.startswith(("member", "level"))]  # see test_members.py
+        names.remove("doctor")  # its code depends on the machine; see test_doctor.py
         environment = self.cell.environment()
         environment["EDITOR"] = "true"
         environment["PATH"] = cell.BIN + ":" + environment["PATH"]

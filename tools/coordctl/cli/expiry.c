@@ -15,16 +15,26 @@ int64_t expiry_days_left(int64_t not_after)
     return left / CERT_DAY_SECONDS - (left < 0);
 }
 
-void expiry_warn_of_own(void)
+bool expiry_of_own(struct problem *why)
 {
     const char *folder = getenv("COORD_TLS");
     if (folder == NULL || folder[0] == '\0')
-        return;
-    char *path = memory_join(folder, "/", "cert.pem"), why[CERT_WHY_BYTES];
+        return false;
+    char *path = memory_join(folder, "/", "cert.pem"), unread[CERT_WHY_BYTES];
     struct cert_info info;
-    if (cert_read(path, NULL, &info, why) && expiry_days_left(info.not_after) < EXPIRY_WARNING_DAYS)
-        text_message("warning: %s %s expires in %" PRId64 " days; renew it",
-                     info.ends_with_ca ? "an intermediate CA in" : "the certificate", path,
-                     expiry_days_left(info.not_after));
+    bool ends = cert_read(path, NULL, &info, unread) &&
+                expiry_days_left(info.not_after) < EXPIRY_WARNING_DAYS;
+    if (ends)
+        problem_set(why, "%s %s expires in %" PRId64 " days",
+                    info.ends_with_ca ? "an intermediate CA in" : "the certificate", path,
+                    expiry_days_left(info.not_after));
     free(path);
+    return ends;
+}
+
+void expiry_warn_of_own(void)
+{
+    struct problem why;
+    if (expiry_of_own(&why))
+        text_message("warning: %s; renew it", why.text);
 }

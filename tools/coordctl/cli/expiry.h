@@ -4,11 +4,15 @@
 
 #include <stdint.h>
 
+#include "tools/common/problem.h"
+
 enum { EXPIRY_WARNING_DAYS = 30 };
 
 /* Whole days until this UNIX time; negative once it has passed. */
 int64_t expiry_days_left(int64_t not_after);
-/* Prints a line on standard error if the certificate in $COORD_TLS or its chain ends soon. */
+/* Whether the certificate in $COORD_TLS or its chain ends soon; `why` then says when. */
+bool expiry_of_own(struct problem *why);
+/* Prints that on standard error. */
 void expiry_warn_of_own(void);
 
 #endif

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "tools/common/json_forms.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
@@ -12,10 +13,6 @@ static const struct option_row option_who = {
     .argument = "WHO",
     .help = "instead of PATH: a name, prefix*, known or anyone",
     .replaces_path = true};
-
-enum { KINDS = COORD_QUOTA_LISTS + 1 };
-static const char *const kind_names[KINDS] = {"nodes",       "bytes", "sessions", "watches", "rate",
-                                              "connections", "waits", "memory",   "lists"};
 
 static const struct unit {
     const char *name;
@@ -80,14 +77,14 @@ static void print_json(const struct arguments *a, const coord_quota_listing *lis
         json_add_text(item, q->who != NULL ? "who" : "path", q->who != NULL ? q->who : q->path);
         cJSON *limits = cJSON_AddObjectToObject(item, "limits");
         cJSON *used = cJSON_AddObjectToObject(item, "used");
-        for (uint32_t kind = 0; kind < KINDS; kind++) {
+        for (uint32_t kind = 0; kind < QUOTA_KINDS_COUNT; kind++) {
             const coord_quota_limit *l = row_of(q, kind);
             if (l == NULL)
                 continue;
             if (l->limit != COORD_QUOTA_NONE)
-                json_add_u64(limits, kind_names[l->kind], l->limit);
+                json_add_u64(limits, quota_kind_word(l->kind), l->limit);
             if (has_usage(a, q))
-                json_add_u64(used, kind_names[l->kind], l->used);
+                json_add_u64(used, quota_kind_word(l->kind), l->used);
         }
         cJSON_AddItemToArray(array, item);
     }
@@ -115,12 +112,12 @@ static void print_table(const struct arguments *a, const coord_quota_listing *li
     else
         table_begin(&t, titles, sizeof titles / sizeof titles[0]);
     for (const coord_quota *q = listing->quotas; q < listing->quotas + listing->count; q++) {
-        for (uint32_t kind = 0; kind < KINDS; kind++) {
+        for (uint32_t kind = 0; kind < QUOTA_KINDS_COUNT; kind++) {
             const coord_quota_limit *l = row_of(q, kind);
             if (l == NULL)
                 continue;
             table_add(&t, "%s", q->who != NULL ? q->who : q->path);
-            table_add(&t, "%s", kind_names[l->kind]);
+            table_add(&t, "%s", quota_kind_word(l->kind));
             table_add_number(&t, l->used, has_usage(a, q));
             add_limit(&t, l, is_size(l->kind) && a->format != OUTPUT_RAW);
         }
@@ -176,9 +173,9 @@ static bool parse_amount(const char *text, bool with_unit, uint64_t *ret)
 static const char *parse_limit(const struct arguments *a, const char *text, uint32_t *given,
                                coord_quota_limit *ret)
 {
-    for (uint32_t kind = 0; kind < KINDS; kind++) {
-        size_t length = strlen(kind_names[kind]);
-        if (!fits_subject(a, kind) || strncmp(text, kind_names[kind], length) != 0 ||
+    for (uint32_t kind = 0; kind < QUOTA_KINDS_COUNT; kind++) {
+        size_t length = strlen(quota_kind_word(kind));
+        if (!fits_subject(a, kind) || strncmp(text, quota_kind_word(kind), length) != 0 ||
             text[length] != '=')
             continue;
         if ((*given >> kind & 1) != 0)
@@ -241,13 +238,13 @@ static bool has_limit(const coord_quota_listing *listing, uint32_t kind)
 /* A cell below feature level 4 refuses the later kinds, so these are named only if they are set. */
 static int quota_remove(struct cell *cell, const struct arguments *a)
 {
-    coord_quota_limit limits[KINDS];
+    coord_quota_limit limits[QUOTA_KINDS_COUNT];
     coord_quota_listing *listing;
     size_t count = 0;
     int code = has_one_subject(a, "quota rm") ? fetch(cell, a, &listing) : EXIT_USAGE;
     if (code != EXIT_DONE)
         return code;
-    for (uint32_t kind = 0; kind < KINDS; kind++) {
+    for (uint32_t kind = 0; kind < QUOTA_KINDS_COUNT; kind++) {
         if (fits_subject(a, kind) && (kind <= COORD_QUOTA_RATE || has_limit(listing, kind)))
             limits[count++] = (coord_quota_limit){.kind = kind, .limit = COORD_QUOTA_NONE};
     }

@@ -1,18 +1,46 @@
 /* topics.c - the files of commands, in the order of the help. */
 #include "tools/coordctl/cli/command.h"
 
-extern const struct topic topic_list, topic_tree, topic_read, topic_write, topic_txn, topic_export,
-    topic_import, topic_diff, topic_edit, topic_copy, topic_search, topic_history, topic_watch,
-    topic_lock, topic_leader, topic_resign, topic_locks, topic_unlock, topic_session_ls,
-    topic_session_kill, topic_status, topic_cells, topic_backup, topic_step_down, topic_member_ls,
-    topic_member_add, topic_level, topic_level_hold, topic_cert, topic_acl, topic_quota;
+/* clang-format off */
+#define TOPICS(X) \
+    X(topic_list) \
+    X(topic_tree) \
+    X(topic_read) \
+    X(topic_write) \
+    X(topic_txn) \
+    X(topic_export) \
+    X(topic_import) \
+    X(topic_diff) \
+    X(topic_edit) \
+    X(topic_copy) \
+    X(topic_search) \
+    X(topic_history) \
+    X(topic_watch) \
+    X(topic_lock) \
+    X(topic_leader) \
+    X(topic_resign) \
+    X(topic_locks) \
+    X(topic_unlock) \
+    X(topic_session_ls) \
+    X(topic_session_kill) \
+    X(topic_status) \
+    X(topic_doctor) \
+    X(topic_top) \
+    X(topic_cells) \
+    X(topic_backup) \
+    X(topic_step_down) \
+    X(topic_member_ls) \
+    X(topic_member_add) \
+    X(topic_level) \
+    X(topic_level_hold) \
+    X(topic_cert) \
+    X(topic_acl) \
+    X(topic_quota)
+/* clang-format on */
 
-const struct topic *const topics[] = {
-    &topic_list,      &topic_tree,       &topic_read,       &topic_write,
-    &topic_txn,       &topic_export,     &topic_import,     &topic_diff,
-    &topic_edit,      &topic_copy,       &topic_search,     &topic_history,
-    &topic_watch,     &topic_lock,       &topic_leader,     &topic_resign,
-    &topic_locks,     &topic_unlock,     &topic_session_ls, &topic_session_kill,
-    &topic_status,    &topic_cells,      &topic_backup,     &topic_step_down,
-    &topic_member_ls, &topic_member_add, &topic_level,      &topic_level_hold,
-    &topic_cert,      &topic_acl,        &topic_quota,      NULL};
+#define DECLARE(name) extern const struct topic name;
+#define ADDRESS(name) &(name),
+
+TOPICS(DECLARE)
+
+const struct topic *const topics[] = {TOPICS(ADDRESS) NULL};

@@ -1,0 +1,159 @@
+/* test_findings.c - the faults that are hard to plant in a real cell, and the rates of `top`. */
+#include <string.h>
+
+#include "tests/support/runner.h"
+#include "tools/common/pulse.h"
+
+enum { COUNT = 3, NOW_MS = 1000 * 1000 * 1000, HOUR_MS = 3600 * 1000 };
+
+struct scene {
+    coord_member members[COUNT];
+    coord_member_info infos[COUNT], *pointers[COUNT];
+    coord_member_list list;
+    coord_status status;
+};
+
+static struct scene now, earlier;
+
+static void make_healthy(struct scene *s)
+{
+    static char none[] = "", role[] = "follower", version[] = "0.3.0";
+    for (uint32_t i = 0; i < COUNT; i++) {
+        s->members[i] = (coord_member){.id = i + 1,
+                                       .pid = 7,
+                                       .address = none,
+                                       .role = role,
+                                       .version = version,
+                                       .unreached = none};
+        s->infos[i] = (coord_member_info){.id = i + 1,
+                                          .role = COORD_ROLE_VOTER,
+                                          .zone = none,
+                                          .backup_error = none,
+                                          .program_level = 4,
+                                          .alive = true,
+                                          .vitals.known = true};
+        s->pointers[i] = &s->infos[i];
+    }
+    s->list = (coord_member_list){.members = s->pointers, .count = COUNT, .level = 4};
+    s->status = (coord_status){.leader = 1,
+                               .members = s->members,
+                               .members_count = COUNT,
+                               .servers_count = COUNT,
+                               .list = &s->list};
+}
+
+/* Such as "lag:2 state!3", where ! is critical. Both scenes are healthy again afterwards. */
+static void expect(const char *expected)
+{
+    char text[256] = "";
+    struct findings f = {0};
+    findings_of_status(&f, &now.status, &earlier.status, NOW_MS);
+    for (size_t i = 0; i < f.count; i++) {
+        snprintf(text + strlen(text), sizeof(text) - strlen(text), "%s%s%c%u", i > 0 ? " " : "",
+                 f.list[i].check, f.list[i].critical ? '!' : ':', f.list[i].member);
+        CU_ASSERT_PTR_NOT_NULL(f.list[i].remedy);
+    }
+    if (strcmp(text, expected) != 0)
+        fprintf(stderr, "  found '%s', expected '%s'\n", text, expected);
+    CU_ASSERT_STRING_EQUAL(text, expected);
+    findings_release(&f);
+    make_healthy(&now);
+    make_healthy(&earlier);
+}
+
+static void test_findings__lag_and_clocks_count_only_if_seen_twice(void)
+{
+    now.infos[1].behind = 5000;
+    now.infos[2].vitals.clock_offset_ms = 3000;
+    expect("");
+    now.infos[1].behind = earlier.infos[1].behind = 5000;
+    now.infos[2].vitals.clock_offset_ms = earlier.infos[2].vitals.clock_offset_ms = -3000;
+    expect("lag:2 clock:3");
+}
+
+static void test_findings__the_callers_clock_is_blamed_if_the_members_agree(void)
+{
+    for (size_t i = 0; i < COUNT; i++)
+        now.infos[i].vitals.clock_offset_ms = earlier.infos[i].vitals.clock_offset_ms = HOUR_MS;
+    expect("clock:0");
+}
+
+static void test_findings__the_older_program_is_named_even_if_it_leads(void)
+{
+    now.infos[0].program_level = 3;
+    expect("version:1");
+    now.members[2].version = (char[]){"0.3.1"};
+    expect("version:3");
+}
+
+static void test_findings__critical_ones_come_first(void)
+{
+    now.status.state_bytes = 95;
+    now.status.state_bytes_max = 100;
+    now.members[2].role = (char[]){"quarantined"};
+    expect("state!3 memory:0");
+    now.members[1].crowded = true;
+    expect("majority!0 state!2");
+}
+
+static void test_findings__a_backup_is_overdue_after_two_intervals(void)
+{
+    for (size_t i = 0; i < COUNT; i++)
+        now.infos[i].backup_every_ms = HOUR_MS;
+    now.infos[0].backup_time_ms = NOW_MS - 2 * HOUR_MS;
+    now.infos[1].backup_time_ms = NOW_MS - 3 * HOUR_MS;
+    expect("backup:2");
+}
+
+static void test_findings__a_large_disk_with_gigabytes_left_is_not_full(void)
+{
+    now.infos[0].vitals.disk_bytes = now.infos[1].vitals.disk_bytes = UINT64_C(1) << 40;
+    now.infos[0].vitals.disk_free_bytes = UINT64_C(20) << 30;
+    now.infos[1].vitals.disk_free_bytes = UINT64_C(2) << 30;
+    expect("disk-space:2");
+}
+
+static void test_findings__a_warning_of_the_library_gets_its_check(void)
+{
+    char link[] = "member 2 runs, but has not answered the leader for 3 s";
+    char lists[] = "the revocation lists of members 1 and 2 differ; copy the newest crl.pem";
+    now.status.warnings = (char *[]){link, lists};
+    now.status.warnings_count = 2;
+    expect("network:2 tls:0");
+}
+
+static void test_findings__rates_and_percentiles_are_those_of_the_interval(void)
+{
+    coord_latency old[] = {{10, 5000}, {400, 1}},
+                  fresh[] = {{10, 5000}, {20, 500}, {30, 490}, {400, 11}, {999, 0}};
+    coord_activity before = {
+        .pid = 1, .time_us = 1000000, .writes = 5001, .latencies = old, .latencies_count = 2};
+    coord_activity after = {.pid = 1,
+                            .time_us = 3000000,
+                            .reads = 8,
+                            .writes = 6001,
+                            .latencies = fresh,
+                            .latencies_count = 5};
+    struct pulse_rates r = pulse_rates_between(&before, &after);
+    CU_ASSERT_TRUE(r.known && r.reads == 4 && r.writes == 500);
+    CU_ASSERT_TRUE(r.p50_us == 20 && r.p99_us == 30 && r.max_us == 400);
+    after.pid = 2;
+    CU_ASSERT_FALSE(pulse_rates_between(&before, &after).known);
+}
+
+int main(int argc, char **argv)
+{
+    static const struct test_case cases[] = {
+        TEST(test_findings__lag_and_clocks_count_only_if_seen_twice),
+        TEST(test_findings__the_callers_clock_is_blamed_if_the_members_agree),
+        TEST(test_findings__the_older_program_is_named_even_if_it_leads),
+        TEST(test_findings__critical_ones_come_first),
+        TEST(test_findings__a_backup_is_overdue_after_two_intervals),
+        TEST(test_findings__a_large_disk_with_gigabytes_left_is_not_full),
+        TEST(test_findings__a_warning_of_the_library_gets_its_check),
+        TEST(test_findings__rates_and_percentiles_are_those_of_the_interval),
+    };
+    make_healthy(&now);
+    make_healthy(&earlier);
+    return run_suite("findings", cases, sizeof(cases) / sizeof(cases[0]), argc, argv);
+}

@@ -1,0 +1,141 @@
+#!/usr/bin/env python3
+"""coordctl doctor names each planted fault, and is silent on a healthy cell."""
+
+import contextlib
+import json
+import os
+import pathlib
+import resource
+import shlex
+import shutil
+import socket
+import unittest
+from unittest import mock
+
+import cell
+import secure
+import small_disk
+
+# The test's own machine may really have these.
+OF_THIS_MACHINE = {"disk-space", "disk-latency"}
+NO_SMALL_DISKS = small_disk.be_apart()
+
+
+class Doctor(unittest.TestCase):
+    def prepare(self, members=1):
+        self.cell = self.enterContext(contextlib.closing(cell.Cell(members)))
+        self.cell.init()
+        return self.cell.servers
+
+    def examine(self, *options):
+        done = self.cell.ctl(*options, "doctor", "--json")
+        return done.returncode, json.loads(done.stdout)["findings"]
+
+    def finds(self, check, member, *options, code=1, also=()):
+        """Waits until doctor reports this, and nothing else."""
+        def look():
+            self.last = self.examine(*options)
+            found = [f for f in self.last[1] if f["check"] == check
+                     or f["check"] not in OF_THIS_MACHINE | set(also)]
+            return self.last[0] == code and [(f["check"], f["member"]) for f in found] == [(check, member)] and found[0]
+        try:
+            return cell.until(look, 20, f"doctor finds {check}")
+        except AssertionError as error:
+            raise AssertionError(f"{error}; it says {self.last}") from None
+
+    def is_healthy(self):
+        cell.until(lambda: {f["check"] for f in self.examine()[1]} <= OF_THIS_MACHINE, 20, "no finding")
+
+    def test_zone_quota_dead_member_lost_majority_and_no_server(self):
+        servers = self.prepare(3)
+        self.cell.start()
+        self.is_healthy()
+
+        self.cell.ok("put", "--parents", "/it's full/a", "x" * 95)
+        self.cell.ok("quota", "set", "/it's full", "bytes=100")
+        remedy = self.finds("quota", 0)["remedy"]
+        self.cell.ok(*shlex.split(remedy.split("coordctl ")[1]))
+        self.is_healthy()
+
+        for member in "12":
+            self.cell.ok("member", "set", member, "--zone", "attic")
+        self.assertIn("2 of 3 voters are in zone attic", self.finds("zone", 0)["cause"])
+        self.cell.ok("member", "set", "2", "--zone", "cellar")
+
+        servers[2].kill()
+        self.assertIn("coordctl member replace 3", self.finds("member", 3, also=["majority"])["remedy"])
+        self.assertRegex(self.cell.ctl("doctor").stdout,
+                         r"critical: majority: .*\n    fix: .*\nwarning: member: member 3 at ")
+        servers[1].kill()
+        self.finds("leader", 0, code=70, also=["member"])
+        servers[0].kill()
+        self.finds("reach", 0, "--deadline", "300ms", code=69)
+
+    def test_a_wrong_clock(self):
+        servers = self.prepare(3)
+        with mock.patch.dict(os.environ, COORD_FAILING_CLOCK="-90",
+                             LD_PRELOAD=os.path.join(cell.HELPERS, "failing-clock.so")):
+            servers[1].start()
+        self.cell.start()
+        self.assertRegex(self.finds("clock", 2)["cause"], r"is (89|90) s behind")
+
+    def test_a_slow_disk(self):
+        server, = self.prepare()
+        fault = pathlib.Path(self.cell.top, "fault")
+        with mock.patch.dict(os.environ, COORD_FAILING_DISK=str(fault),
+                             LD_PRELOAD=os.path.join(cell.HELPERS, "failing-disk.so")):
+            server.start(*cell.STEADY)
+        self.cell.wait_ready()
+        fault.write_text("slow")
+        self.cell.ok(input="put /slow 1\n" * 8)
+        self.assertRegex(self.finds("disk-latency", 1)["cause"], r"takes \d{3,} ms")
+
+    @unittest.skipIf(NO_SMALL_DISKS, NO_SMALL_DISKS)
+    def test_silence_and_then_a_full_disk(self):
+        self.cell = self.enterContext(small_disk.SmallCell(64, members=1))
+        done = self.cell.ctl("doctor")
+        self.assertEqual((done.returncode, done.stdout, done.stderr), (0, "", ""))
+        small_disk.fill_up(self.cell.servers[0])
+        code, (found,) = self.examine()
+        self.assertEqual((code, found["check"], found["severity"]), (1, "disk-space", "critical"))
+
+    def test_few_descriptors(self):
+        server, = self.prepare()
+        self.cell.start()
+        resource.prlimit(server.pid, resource.RLIMIT_NOFILE, (400, 400))
+        self.is_healthy()
+        for _ in range(288 - len(os.listdir(f"/proc/{server.pid}/fd"))):
+            idle = self.enterContext(socket.create_connection(("127.0.0.1", server.port)))
+            idle.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0")
+        self.assertIn("of its 400 file descriptors", self.finds("descriptors", 1)["cause"])
+
+    def test_a_failing_backup(self):
+        server, = self.prepare()
+        folder = pathlib.Path(self.cell.top, "backups")
+        server.start("--backup-dir", str(folder), "--backup-every", "1s")
+        self.cell.wait_ready()
+        cell.until(lambda: any(folder.glob("*.backup")), 20, "the first backup")
+        folder.rename(folder.with_name("moved"))
+        folder.touch()
+        self.cell.ok("put", "/changed", "1")
+        self.assertIn("the last backup of member 1 failed", self.finds("backup", 1)["cause"])
+
+    def test_certificates_and_a_damaged_revocation_list(self):
+        server, = self.prepare()
+        certs = secure.Certs(self.cell.top)
+        alice = "--tls-dir", str(certs.user("alice"))
+        certs.ok("renew", "member-1", "--days", "5")
+        certs.install(1, server.directory)
+        server.start(*secure.REQUIRE)
+        server.wait_started()
+        self.assertIn("cert renew DIR member-1", self.finds("certificate", 1, *alice)["remedy"])
+        certs.ok("renew", "member-1")
+        shutil.rmtree(os.path.join(server.directory, "tls"))
+        certs.install(1, server.directory)
+        self.finds("certificate", 0, "--tls-dir", str(certs.user("bob", "--days", "3")))
+        pathlib.Path(server.directory, "tls/crl.pem").write_text("no list")
+        self.assertIn("crl.pem", self.finds("tls", 1, *alice)["cause"])
+
+
+if __name__ == "__main__":
+    cell.main()

@@ -1,0 +1,121 @@
+#!/usr/bin/env python3
+"""coordctl top: what it shows, to whom, and what it does to a terminal."""
+
+import contextlib
+import fcntl
+import json
+import os
+import pty
+import re
+import select
+import struct
+import termios
+import unittest
+
+import cell
+import secure
+
+CHANGER = os.path.join(cell.HELPERS, "changer")
+ONCE = "top", "-n", "1", "--interval", "200ms"
+
+
+def paths(entries):
+    return [entry["path"] for entry in entries]
+
+
+class Top(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cell = cls.enterClassContext(cell.Cell(1, options=cell.STEADY))
+
+    def frame(self, is_wanted, what):
+        def look():
+            frame = self.cell.json(*ONCE)
+            return is_wanted(frame) and frame
+        return cell.until(look, 20, what)
+
+    def test_a_writer_shows_in_rates_sessions_paths_and_slow_writes(self):
+        self.cell.ok("put", "/hot", "")
+        with cell.Running([CHANGER, "9999999", "10000", "/hot"], env=self.cell.environment()) as writer:
+            frame = self.frame(lambda f: f["rates"]["writes_per_s"] > 5 and f["busiest_paths"], "writes")
+            self.assertEqual(frame["busiest_paths"][0]["path"], "/hot")
+            self.assertEqual(frame["busiest_sessions"][0]["pid"], writer.process.pid)
+            self.assertLess(frame["rates"]["writes_per_s"], 1000)
+            frame = self.frame(lambda f: f["rates"]["write_p50_us"] and "/hot" in paths(f["slowest_writes"]), "latencies")
+        self.assertLessEqual(frame["rates"]["write_p50_us"], frame["rates"]["write_max_us"])
+        times = [w["total_us"] for w in frame["slowest_writes"]]
+        self.assertEqual(times, sorted(times, reverse=True))
+        self.assertLessEqual(len(times), 10)
+
+    def test_the_most_contended_lock_is_first_and_names_who_waits(self):
+        waiters = []
+        for path, count in ("/queue/a", 1), ("/queue/b", 2), ("/queue/c", 0):
+            self.enterContext(self.cell.begin("lock", path)).line()
+            waiters = waiters + [self.enterContext(self.cell.begin("lock", path)) for _ in range(count)]
+        frame = self.frame(lambda f: f["waiters_count"] == 3, "all wait")
+        self.assertEqual(paths(frame["contended_locks"]), ["/queue/b", "/queue/a"])
+        self.assertRegex(self.cell.ok(*ONCE), rf"(?m)^/queue/a +\S+ +1 .*:{waiters[0].process.pid}$")
+        self.assertNotIn("\n/queue/b", self.cell.ok(*ONCE, "/queue/a"))
+
+    def test_it_opens_no_session_and_does_not_count_itself(self):
+        own = self.enterContext(cell.Cell(1, options=cell.STEADY))
+        frame = own.json(*ONCE)
+        self.assertEqual(frame["status"]["members"][0]["sessions_count"], 0)
+        self.assertEqual((frame["rates"]["reads_per_s"], frame["rates"]["writes_per_s"]), (0, 0))
+
+    def test_a_terminal_is_filled_and_restored(self):
+        master, slave = pty.openpty()
+        self.addCleanup(os.close, master)
+        self.addCleanup(os.close, slave)
+        fcntl.ioctl(slave, termios.TIOCSWINSZ, struct.pack("HHHH", 12, 50, 0, 0))
+        modes, said = termios.tcgetattr(slave), bytearray()
+        top = cell.spawn(["setsid", "-c", cell.COORDCTL, "top", "--interval", "100ms"], stdin=slave,
+                         stdout=slave, env={**self.cell.environment(), "TERM": "xterm"})
+        self.addCleanup(top.wait)
+        self.addCleanup(top.kill)
+
+        def shows(text):
+            while select.select([master], [], [], 0)[0]:
+                said.extend(os.read(master, 65536))
+            return text in said
+        cell.until(lambda: shows(b"write latency"), 20, "a frame with rates")
+        os.write(master, b"q")
+        cell.until(lambda: shows(b"\033[?1049l"), 20, "the old screen is back")
+        self.assertEqual(top.wait(cell.deadline(10)), 0)
+        self.assertEqual(termios.tcgetattr(slave), modes)
+        for row, line in re.findall(r"\033\[(\d+)H(?:\033\[7m)?([^\033]*)", said.decode()):
+            self.assertLessEqual(int(row), 12)
+            self.assertLess(len(line), 50)
+
+
+class Rights(unittest.TestCase):
+    def test_access_lists_hide_paths_sessions_and_writes(self):
+        own = self.enterContext(contextlib.closing(cell.Cell(1)))
+        server, certs = own.servers[0], secure.Certs(own.top)
+        own.init()
+        certs.install(1, server.directory)
+        server.start(*secure.REQUIRE, *cell.STEADY)
+        server.wait_started()
+        operator, alice, bob = (("--tls-dir", str(folder)) for folder in
+                                (certs.dir / "member-1", certs.user("alice"), certs.user("bob")))
+        own.ok(*operator, input="acl set / known=write\nacl set /secret alice=write\n")
+
+        def look():
+            """Samples fade within seconds. The operator asks last, so the others were in time."""
+            own.ok(*operator, *ONCE)  # starts the sampling
+            own.ok(*alice, input="put /secret 1\n" * 30)
+            own.ok(*bob, input="put /open 1\n" * 30)
+            frames = [json.loads(own.ok(*who, *ONCE, "--json")) for who in (bob, alice, operator)]
+            return sorted(paths(frames[2]["busiest_paths"])) == ["/open", "/secret"] and frames
+        his, hers, everything = cell.until(look, 60, "the operator sees both paths")
+        self.assertIn("/secret", paths(hers["busiest_paths"]))
+        self.assertEqual(paths(his["busiest_paths"]), ["/open"])
+        sessions = [{s["session"] for s in f["busiest_sessions"]} for f in (his, hers)]
+        self.assertTrue(all(sessions) and sessions[0].isdisjoint(sessions[1]), sessions)
+        self.assertEqual(len(everything["slowest_writes"]), 10)
+        self.assertLessEqual(len(hers["slowest_writes"]) + len(his["slowest_writes"]), 10)
+        self.assertNotIn("secret", json.dumps(his))
+
+
+if __name__ == "__main__":
+    cell.main()

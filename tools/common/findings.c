@@ -1,0 +1,378 @@
+/* findings.c - see findings.h. */
+#include "tools/common/findings.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/common/json_forms.h"
+#include "tools/common/memory.h"
+#include "tools/common/roster.h"
+#include "tools/common/standing.h"
+#include "tools/common/text.h"
+#include "tools/common/units.h"
+
+enum { WARNING = false, CRITICAL = true, BACKUP_SLACK_MS = 60 * 1000 };
+
+struct finding *findings_add(struct findings *f, bool critical, const char *check, uint32_t member,
+                             const char *format, ...)
+{
+    char text[FINDINGS_TEXT_BYTES];
+    va_list list;
+    va_start(list, format);
+    vsnprintf(text, sizeof(text), format, list);
+    va_end(list);
+    f->list = memory_grow(f->list, f->count, sizeof(*f->list));
+    size_t at = f->count++;
+    for (; critical && at > 0 && !f->list[at - 1].critical; at--)
+        f->list[at] = f->list[at - 1];
+    f->list[at] = (struct finding){critical, check, member, memory_join(text, "", ""), NULL};
+    return &f->list[at];
+}
+
+void findings_remedy(struct finding *f, const char *format, ...)
+{
+    char text[FINDINGS_TEXT_BYTES];
+    va_list list;
+    va_start(list, format);
+    vsnprintf(text, sizeof(text), format, list);
+    va_end(list);
+    f->remedy = memory_join(text, "", "");
+}
+
+void findings_add_json(cJSON *object, const struct findings *f)
+{
+    cJSON *array = cJSON_AddArrayToObject(object, "findings");
+    for (size_t i = 0; i < f->count; i++) {
+        cJSON *item = json_append_object(array);
+        json_add_text(item, "severity", f->list[i].critical ? "critical" : "warning");
+        json_add_text(item, "check", f->list[i].check);
+        json_add_u64(item, "member", f->list[i].member);
+        json_add_text(item, "cause", f->list[i].cause);
+        json_add_text(item, "remedy", f->list[i].remedy);
+    }
+}
+
+void findings_release(struct findings *f)
+{
+    for (size_t i = 0; i < f->count; i++) {
+        free(f->list[i].cause);
+        free(f->list[i].remedy);
+    }
+    free(f->list);
+    *f = (struct findings){0};
+}
+
+/* ---- the cell ---- */
+
+static bool is_nearly_used(uint64_t used, uint64_t limit)
+{
+    return (double)used * 100 >= (double)limit * FINDINGS_QUOTA_PERCENT;
+}
+
+static void check_service(struct findings *f, const coord_status *s)
+{
+    char text[STANDING_BYTES];
+    if (!standing_serves(s)) {
+        standing_text(s, text);
+        findings_remedy(findings_add(f, CRITICAL, "leader", 0, "%s", text),
+                        "start the missing members with 'coordd serve --dir DIR', or repair the "
+                        "network; if a majority is lost for good, see 'coordd recover --help'");
+    } else if (s->members_count > 1 && standing_failures_tolerated(s) <= 0) {
+        findings_remedy(findings_add(f, CRITICAL, "majority", 0,
+                                     "one more failure stops the cell of %zu voters",
+                                     s->members_count),
+                        s->members_count == 2
+                            ? "add a third voter: coordctl member add"
+                            : "bring back the members that 'coordctl member ls' shows as silent");
+    }
+    if (s->list->epoch_wait_ms != 0)
+        findings_remedy(findings_add(f, WARNING, "epoch", 0,
+                                     "no client is served for %" PRIu64
+                                     " s, until the leases from before the restore have ended",
+                                     (s->list->epoch_wait_ms + 999) / 1000),
+                        "wait; 'coordctl status' shows the time left");
+    if (s->state_bytes_max != 0 && is_nearly_used(s->state_bytes, s->state_bytes_max))
+        findings_remedy(findings_add(f, s->state_bytes >= s->state_bytes_max, "memory", 0,
+                                     "the state takes %" PRIu64 " of its %" PRIu64
+                                     " MiB; at the limit, writes are refused",
+                                     s->state_bytes >> 20, s->state_bytes_max >> 20),
+                        "delete nodes with 'coordctl rm -r PATH', or restart the members with a "
+                        "larger --state-mib");
+}
+
+static void check_zones(struct findings *f, const coord_member_list *list)
+{
+    size_t count;
+    const char *zone = roster_critical_zone(list, &count);
+    if (zone != NULL)
+        findings_remedy(
+            findings_add(f, WARNING, "zone", 0,
+                         "%zu of %zu voters are in zone %s; losing it leaves no majority", count,
+                         roster_voters_count(list), zone),
+            "move a voter to another zone: coordctl member replace ID --force --zone ZONE");
+}
+
+static const char *version_of(const coord_status *s, uint32_t id)
+{
+    for (size_t i = 0; i < s->servers_count; i++)
+        if (s->members[i].id == id)
+            return s->members[i].version;
+    return "";
+}
+
+static void check_versions(struct findings *f, const coord_status *s)
+{
+    uint32_t newest = roster_level_offered(s->list);
+    const coord_member_info *model = NULL;
+    for (size_t i = 0; i < s->list->count; i++) {
+        const coord_member_info *m = s->list->members[i];
+        if (version_of(s, m->id)[0] != '\0' && m->program_level == newest &&
+            (model == NULL || m->id == s->leader))
+            model = m;
+    }
+    for (size_t i = 0; model != NULL && i < s->list->count; i++) {
+        const coord_member_info *m = s->list->members[i];
+        const char *own = version_of(s, m->id), *other = version_of(s, model->id);
+        if (own[0] != '\0' && (m->program_level != newest || strcmp(own, other) != 0))
+            findings_remedy(
+                findings_add(
+                    f, WARNING, "version", m->id,
+                    "member %u runs %s (feature level %u), but member %u runs %s (level %u)", m->id,
+                    own, m->program_level, model->id, other, newest),
+                "install the same coordd everywhere and restart one member at a time; 'coordctl "
+                "level' shows the progress");
+    }
+}
+
+/* The library's warnings end with their remedy, if they have one. */
+static void check_warning(struct findings *f, const char *text)
+{
+    const char *end = text + strlen(text);
+    bool is_link = strstr(text, "has not answered the leader") != NULL;
+    bool is_address = strstr(text, "earlier epoch") != NULL || strstr(text, " answers at ") != NULL;
+    uint32_t member = strncmp(text, "member ", 7) == 0 ? (uint32_t)strtoul(text + 7, NULL, 10) : 0;
+    for (const char *at = text; (at = strstr(at, "; ")) != NULL; at++)
+        end = at;
+    const char *check = is_link ? "network" : is_address ? "address" : "tls";
+    struct finding *found =
+        findings_add(f, WARNING, check, member, "%.*s", (int)(end - text), text);
+    findings_remedy(
+        found, "%s",
+        *end != '\0' ? end + 2
+        : is_link ? "repair the network between the members; if its address has changed: coordctl "
+                    "member move ID HOST:PORT"
+                  : "correct the files in its tls_dir; 'coordctl cert show DIR' examines them");
+}
+
+/* ---- one member ---- */
+
+static void check_role(struct findings *f, const coord_member *m)
+{
+    if (m->pid == 0)
+        findings_remedy(findings_add(f, WARNING, "member", m->id,
+                                     "member %u at %s does not answer%s%s", m->id, m->address,
+                                     m->unreached[0] != '\0' ? ": " : "", m->unreached),
+                        "start it with 'coordd serve --dir DIR'; if its data is lost: coordctl "
+                        "member replace %u",
+                        m->id);
+    else if (strcmp(m->role, "quarantined") == 0)
+        findings_remedy(
+            findings_add(
+                f, CRITICAL, "state", m->id,
+                "the state of member %u differs from the majority's; it is fetching a snapshot",
+                m->id),
+            "check its memory and disk, and confirm the repair: coordctl hash");
+    else if (m->crowded)
+        findings_remedy(
+            findings_add(f, CRITICAL, "state", m->id,
+                         "member %u has no state, and has reached its unapplied-log limit", m->id),
+            "let it reach a member that has a state; 'coordctl status' shows which run");
+}
+
+static void check_lag(struct findings *f, const coord_member_info *m,
+                      const coord_member_info *earlier)
+{
+    if (m->alive && m->behind > FINDINGS_LAG_SLOTS && earlier->behind > FINDINGS_LAG_SLOTS)
+        findings_remedy(findings_add(f, WARNING, "lag", m->id,
+                                     "member %u is %" PRIu64 " log entries behind%s", m->id,
+                                     m->behind,
+                                     m->transfer_bytes != 0 ? ", and is receiving a snapshot" : ""),
+                        "check its disk and network; if it does not catch up: coordctl member "
+                        "replace %u --force",
+                        m->id);
+}
+
+static void check_machine(struct findings *f, const coord_member_info *m, bool leads)
+{
+    const coord_vitals *v = &m->vitals;
+    bool is_scarce = v->disk_free_bytes >> 30 < FINDINGS_DISK_GIB &&
+                     v->disk_free_bytes < v->disk_bytes / 100 * (100 - FINDINGS_DISK_PERCENT);
+    if (v->disk_full || is_scarce)
+        findings_remedy(
+            findings_add(f, v->disk_full, "disk-space", m->id,
+                         "the disk of member %u is %sfull: %" PRIu64 " of %" PRIu64 " MiB are free",
+                         m->id, v->disk_full ? "" : "nearly ", v->disk_free_bytes >> 20,
+                         v->disk_bytes >> 20),
+            "free space beside its data directory, or delete nodes: coordctl rm -r PATH");
+    if (v->sync_us > FINDINGS_SYNC_US)
+        findings_remedy(
+            findings_add(f, WARNING, "disk-latency", m->id,
+                         "the disk of member %u is slow: a log commit takes %" PRIu64 " ms", m->id,
+                         v->sync_us / 1000),
+            "%sgive it a disk of its own, or a faster one: coordctl member replace %u --force",
+            leads ? "run 'coordctl step-down'; then " : "", m->id);
+    if (v->files_percent >= FINDINGS_FILES_PERCENT)
+        findings_remedy(findings_add(f, WARNING, "descriptors", m->id,
+                                     "member %u uses about %u %% of its %u file descriptors; near "
+                                     "the limit it refuses clients",
+                                     m->id, v->files_percent, v->files_max),
+                        "restart it with a higher LimitNOFILE or 'ulimit -n', or limit the "
+                        "clients: coordctl quota set --who anyone connections=N");
+}
+
+static void check_certificate(struct findings *f, const coord_member_info *m)
+{
+    if (m->has_certificate && m->certificate_days < FINDINGS_CERTIFICATE_DAYS) {
+        struct finding *found =
+            m->certificate_days < 0
+                ? findings_add(f, CRITICAL, "certificate", m->id,
+                               "the certificate of member %u has expired", m->id)
+                : findings_add(f, WARNING, "certificate", m->id,
+                               "the certificate of member %u expires in %d days", m->id,
+                               m->certificate_days);
+        findings_remedy(
+            found, "coordctl cert renew DIR member-%u, and copy that folder to its tls_dir", m->id);
+    }
+    if (m->has_certificate && m->plain_connections > 0)
+        findings_remedy(
+            findings_add(f, WARNING, "tls", m->id,
+                         "member %u has a certificate, but %u of its connections use none", m->id,
+                         m->plain_connections),
+            "set COORD_TLS for all clients, then restart it with 'coordd serve --tls require'");
+}
+
+static void check_backup(struct findings *f, const coord_member_info *m, int64_t now_ms)
+{
+    char age[UNITS_TIME_BYTES], every[UNITS_TIME_BYTES];
+    uint64_t own_now_ms = (uint64_t)now_ms + (uint64_t)m->vitals.clock_offset_ms;
+    uint64_t age_ms = m->backup_time_ms != 0 && own_now_ms > m->backup_time_ms
+                          ? own_now_ms - m->backup_time_ms
+                          : 0;
+    struct finding *found = NULL;
+    units_format_span(age_ms, age);
+    units_format_span(m->backup_every_ms, every);
+    if (m->backup_error[0] != '\0')
+        found = findings_add(f, WARNING, "backup", m->id, "the last backup of member %u failed: %s",
+                             m->id, m->backup_error);
+    else if (m->backup_every_ms != 0 && age_ms > 2 * m->backup_every_ms + BACKUP_SLACK_MS)
+        found = findings_add(f, WARNING, "backup", m->id,
+                             "the newest backup of member %u is %s old, but one is due every %s",
+                             m->id, age, every);
+    if (found != NULL)
+        findings_remedy(found,
+                        "check its backup_dir and its log; until then: coordctl backup FILE");
+}
+
+/* ---- clocks ---- */
+
+static int64_t distance(int64_t a, int64_t b)
+{
+    uint64_t gap = a > b ? (uint64_t)a - (uint64_t)b : (uint64_t)b - (uint64_t)a;
+    return gap > INT64_MAX ? INT64_MAX : (int64_t)gap;
+}
+
+/* The offset that most clocks agree with. This machine's is 0, and wins a tie. */
+static int64_t common_offset(const coord_member_list *list)
+{
+    int64_t best = 0;
+    size_t most = 0;
+    for (size_t i = 0; i <= list->count; i++) {
+        int64_t offset = i == 0 ? 0 : list->members[i - 1]->vitals.clock_offset_ms;
+        size_t agreeing = distance(offset, 0) <= FINDINGS_CLOCK_MS;
+        for (size_t k = 0; k < list->count; k++)
+            agreeing +=
+                list->members[k]->vitals.known &&
+                distance(offset, list->members[k]->vitals.clock_offset_ms) <= FINDINGS_CLOCK_MS;
+        if (agreeing > most) {
+            most = agreeing;
+            best = offset;
+        }
+    }
+    return best;
+}
+
+static void add_clock(struct findings *f, uint32_t member, int64_t offset, int64_t common)
+{
+    char span[UNITS_TIME_BYTES], whose[UNITS_TIME_BYTES] = "this machine";
+    units_format_span((uint64_t)distance(offset, common), span);
+    if (member != 0)
+        snprintf(whose, sizeof(whose), "member %u", member);
+    findings_remedy(findings_add(f, WARNING, "clock", member, "the clock of %s is %s %s the others",
+                                 whose, span, offset > common ? "ahead of" : "behind"),
+                    "synchronise it there: timedatectl set-ntp true");
+}
+
+static void check_clocks(struct findings *f, const coord_member_list *list,
+                         const coord_member_list *earlier)
+{
+    int64_t common = common_offset(list), common_before = common_offset(earlier);
+    if (distance(common, 0) > FINDINGS_CLOCK_MS && distance(common_before, 0) > FINDINGS_CLOCK_MS)
+        add_clock(f, 0, 0, common);
+    for (size_t i = 0; i < list->count; i++) {
+        const coord_member_info *m = list->members[i], *before = roster_find(earlier, m->id);
+        if (m->vitals.known && distance(m->vitals.clock_offset_ms, common) > FINDINGS_CLOCK_MS &&
+            before != NULL && before->vitals.known &&
+            distance(before->vitals.clock_offset_ms, common_before) > FINDINGS_CLOCK_MS)
+            add_clock(f, m->id, m->vitals.clock_offset_ms, common);
+    }
+}
+
+void findings_of_status(struct findings *f, const coord_status *status, const coord_status *earlier,
+                        int64_t now_unix_ms)
+{
+    const coord_member_list *list = status->list;
+    check_service(f, status);
+    for (size_t i = 0; i < status->servers_count; i++)
+        check_role(f, &status->members[i]);
+    check_versions(f, status);
+    for (size_t i = 0; i < list->count; i++) {
+        const coord_member_info *m = list->members[i];
+        const coord_member_info *before =
+            earlier != NULL ? roster_find(earlier->list, m->id) : NULL;
+        if (before != NULL)
+            check_lag(f, m, before);
+        check_machine(f, m, m->id == status->leader && status->members_count > 1);
+        check_certificate(f, m);
+        check_backup(f, m, now_unix_ms);
+    }
+    if (earlier != NULL)
+        check_clocks(f, list, earlier->list);
+    for (size_t i = 0; i < status->warnings_count; i++)
+        check_warning(f, status->warnings[i]);
+    check_zones(f, list);
+}
+
+/* ---- quotas ---- */
+
+void findings_of_quotas(struct findings *f, const coord_quota_listing *listing)
+{
+    for (const coord_quota *q = listing->quotas; q < listing->quotas + listing->count; q++) {
+        const char *subject = q->who != NULL ? q->who : q->path;
+        for (uint32_t kind = 0; kind < QUOTA_KINDS_COUNT; kind++) {
+            const coord_quota_limit *l = coord_quota_limit_of(q, kind);
+            if (l == NULL || l->limit == COORD_QUOTA_NONE || l->used == 0 ||
+                !is_nearly_used(l->used, l->limit))
+                continue;
+            char *word = text_for_shell(subject);
+            findings_remedy(findings_add(f, l->used >= l->limit, "quota", 0,
+                                         "%s uses %" PRIu64 " of its quota %s=%" PRIu64, subject,
+                                         l->used, quota_kind_word(kind), l->limit),
+                            "free some, or raise it: coordctl quota set %s%s %s=%" PRIu64,
+                            q->who != NULL ? "--who " : "", word, quota_kind_word(kind),
+                            2 * l->used);
+            free(word);
+        }
+    }
+}

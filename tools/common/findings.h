@@ -1,0 +1,51 @@
+/* findings.h - judges the health of a cell: what is wrong, and what mends it. Pure. */
+#ifndef COMMON_FINDINGS_H
+#define COMMON_FINDINGS_H
+
+#include "tools/common/json.h"
+
+enum {
+    FINDINGS_LAG_SLOTS = 1000,
+    FINDINGS_SYNC_US = 100 * 1000,
+    FINDINGS_CLOCK_MS = 2000,
+    FINDINGS_DISK_PERCENT = 90, /* in use, with less than FINDINGS_DISK_GIB free */
+    FINDINGS_DISK_GIB = 5,
+    FINDINGS_FILES_PERCENT = 70, /* a low limit refuses clients from 75 % */
+    FINDINGS_QUOTA_PERCENT = 90, /* also of the state's limit */
+    FINDINGS_CERTIFICATE_DAYS = 30,
+    FINDINGS_TEXT_BYTES = 1536, /* a longer text is cut */
+};
+
+struct finding {
+    bool critical;        /* clients are refused already, or the next failure stops the cell */
+    const char *check;    /* constant; scripts rely on it */
+    uint32_t member;      /* 0: the whole cell */
+    char *cause, *remedy; /* owned */
+};
+
+/* Begins as zeros. */
+struct findings {
+    struct finding *list; /* owned; the critical ones first */
+    size_t count;
+};
+
+/* What passes by itself, such as lag or a late answer, counts only if `earlier` shows it too.
+ * `earlier` may be NULL. */
+void findings_of_status(struct findings *f, const coord_status *status, const coord_status *earlier,
+                        int64_t now_unix_ms);
+void findings_of_quotas(struct findings *f, const coord_quota_listing *listing);
+
+/* Each of these two formats is printf's. findings_remedy completes the finding that was returned.
+ */
+__attribute__((format(printf, 5, 6))) struct finding *findings_add(struct findings *f,
+                                                                   bool critical, const char *check,
+                                                                   uint32_t member,
+                                                                   const char *format, ...);
+__attribute__((format(printf, 2, 3))) void findings_remedy(struct finding *f, const char *format,
+                                                           ...);
+
+/* Adds the array "findings". */
+void findings_add_json(cJSON *object, const struct findings *f);
+void findings_release(struct findings *f);
+
+#endif

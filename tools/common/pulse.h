@@ -1,0 +1,54 @@
+/* pulse.h - the cell at one moment, with its rates since the previous one: what `top` and the
+ * console show. Taking it opens no session and writes nothing. */
+#ifndef COMMON_PULSE_H
+#define COMMON_PULSE_H
+
+#include "tools/common/findings.h"
+#include "tools/common/problem.h"
+
+enum {
+    PULSE_LOCKS_MAX = 10000,  /* are examined for waiters; `more_locks` tells of further ones */
+    PULSE_CONTENDED_MAX = 20, /* those with most waiters are kept */
+    PULSE_SESSIONS_MAX = 10,
+    PULSE_PAGES_MAX = 64,
+};
+
+struct pulse_rates {
+    bool known;                      /* false at first, and after a change of leader */
+    double reads, writes;            /* per second */
+    uint64_t p50_us, p99_us, max_us; /* upper bounds for the writes; 0 if there were none */
+};
+
+/* Begins as zeros, apart from the first three fields. All pointers but these are owned. */
+struct pulse {
+    coord_client *client;
+    const char *path; /* of the subtree whose locks are examined */
+    int64_t deadline_ms;
+
+    coord_status *status;     /* NULL: no server answered */
+    coord_activity *activity; /* NULL: no leader answered, or it is too old */
+    struct problem missing;   /* why a part is missing, or "" */
+    struct findings findings;
+    struct pulse_rates rates;
+    /* For each of activity->sessions: its entry, or NULL if it has ended or is hidden. */
+    coord_session_listing *busy[PULSE_SESSIONS_MAX];
+
+    const coord_lock_info *contended[PULSE_CONTENDED_MAX]; /* in `pages`; most waiters first */
+    size_t contended_count, locks_count, waiters_count;
+    bool more_locks;
+    coord_lock_listing *pages[PULSE_PAGES_MAX];
+    size_t pages_count;
+};
+
+void pulse_take(struct pulse *p);
+void pulse_release(struct pulse *p);
+cJSON *pulse_json(const struct pulse *p);
+
+/* The rates between two reports. Pure. */
+struct pulse_rates pulse_rates_between(const coord_activity *before, const coord_activity *now);
+/* Requests per second. */
+double pulse_busy_rate(const coord_activity *a, const coord_busy *busy);
+uint64_t pulse_total_us(const coord_slow_write *w);
+int64_t pulse_unix_ms(void);
+
+#endif

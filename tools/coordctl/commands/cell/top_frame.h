@@ -1,0 +1,12 @@
+/* top_frame.h - one screen of `top`. */
+#ifndef COORDCTL_COMMANDS_CELL_TOP_FRAME_H
+#define COORDCTL_COMMANDS_CELL_TOP_FRAME_H
+
+#include "tools/common/pulse.h"
+
+/* Each list gets at most `rows_max` rows. A line that starts with TOP_HEADING is one; the mark is
+ * not part of it. Users' text is escaped. The caller frees the result. */
+#define TOP_HEADING '\1'
+char *top_frame(const struct pulse *p, size_t rows_max);
+
+#endif
