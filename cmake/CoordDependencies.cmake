@@ -11,6 +11,7 @@ pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET openssl>=3.0) # clients need 
 if(COORD_PROGRAMS)
     pkg_check_modules(SQLITE REQUIRED IMPORTED_TARGET sqlite3>=3.40)
     pkg_check_modules(CJSON REQUIRED IMPORTED_TARGET libcjson>=1.7)
+    pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd>=0.9.74)
     find_path(HISTEDIT_INCLUDE_DIR histedit.h REQUIRED) # the shell loads libedit when it starts
 endif()
 if(COORD_TESTS)

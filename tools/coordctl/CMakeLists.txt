@@ -20,6 +20,77 @@ add_library(coordctl_parts STATIC
     commands/cell/agreement.c
     commands/cell/backup.c
     commands/cell/cells.c
+    commands/cell/console.c
+    commands/cell/doctor.c
+    commands/cell/status.c
+    commands/cell/step_down.c
+    commands/cell/top.c
+    commands/cell/top_frame.c
+    commands/cert.c
+    commands/data/copy.c
+    commands/data/diff.c
+    commands/data/draft.c
+    commands/data/edit.c
+    commands/data/export.c
+    commands/data/fetch.c
+    commands/data/foreign.c
+    commands/data/history.c
+    commands/data/hunks.c
+    commands/data/import.c
+    commands/data/jsonl.c
+    commands/data/nodes.c
+    commands/data/options.c
+    commands/data/search.c
+    commands/lock/force.c
+    commands/lock/hold.c
+    commands/lock/keep.c
+    commands/lock/leader.c
+    commands/lock/lock.c
+    commands/lock/locks.c
+    commands/lock/locks_tree.c
+    commands/lock/options.c
+    commands/member/member.c
+    commands/member/member_show.c
+    commands/member/member_wait.c
+    commands/node/list.c
+    commands/node/options.c
+    commands/node/read.c
+    commands/node/tree.c
+    commands/node/txn.c
+    commands/node/txn_script.c
+    commands/node/write.c
+    commands/quota.c
+    commands/topics.c
+    commands/watch/options.c
+    commands/watch/watch.c
+    commands/watch/watcher.c
+    render/folder.c
+    render/folder_stage.c
+    render/outlet.c
+    render/pidfile.c
+    render/quote.c
+    render/render.c
+    render/schedule.c
+    render/target.c
+    render/template_expand.c
+    render/template_parse.c
+    shell/builtins.c
+    shell/editor.c
+    shell/execute.c
+    shell/held.c
+    shell/history.c
+    shell/jobs.c
+    shell/keys.c
+    shell/link.c
+    shell/others.c
+    shell/process.c
+    shell/screen.c
+    shell/script.c
+    shell/shell.c
+    shell/statement.c
+    shell/streams.c
+    shell/tab.c
+    shell/words.c)
     commands/cell/doctor.c
     commands/cell/status.c
     commands/cell/step_down.c

@@ -309,6 +309,7 @@ class ShellNodes(unittest.TestCase):
         codes = {"leader": 1, "resign": 1, "unlock": 1, "session kill": 1, "check": 2}
         names = [n for n in names if not n.startswith(("member", "level"))]  # see test_members.py
         names.remove("doctor")  # its code depends on the machine; see test_doctor.py
+        names.remove("console")  # it has no end; see test_console.py
         environment = self.cell.environment()
         environment["EDITOR"] = "true"
         environment["PATH"] = cell.BIN + ":" + environment["PATH"]

@@ -58,6 +58,18 @@ class Quotas(manual.Page):
         self.assertNotIn("/shop", own.ok("quota", "ls"))
 
 
+class Watching(manual.Page):
+    PAGE = "operate/monitoring.md"
+
+    def test_top_console_and_doctor(self):
+        own = self.scene(cell.Cell(3))
+        self.follow("Top")
+        self.follow("The web console")
+        own.servers[2].kill()
+        own.ok("put", "/served", "1")
+        self.follow("Doctor")
+
+
 class Backups(manual.Page):
     PAGE = "operate/backup.md"
 

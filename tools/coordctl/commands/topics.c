@@ -26,6 +26,7 @@
     X(topic_status) \
     X(topic_doctor) \
     X(topic_top) \
+    X(topic_console) \
     X(topic_cells) \
     X(topic_backup) \
     X(topic_step_down) \

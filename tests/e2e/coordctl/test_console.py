@@ -1,0 +1,169 @@
+#!/usr/bin/env python3
+"""coordctl console over HTTP: who may ask, and what is answered. test_console_page.py has the page."""
+
+import contextlib
+import http.client
+import json
+import pathlib
+import re
+import signal
+import socket
+import unittest
+import urllib.parse
+
+import cell
+import secure
+
+
+class Console:
+    def __init__(self, test, own, *options):
+        self.running = test.enterContext(own.begin("console", *options))
+        self.address = urllib.parse.urlsplit(self.running.line())
+
+    def request(self, name, method="GET", body=None, headers=None, prefix=None):
+        with contextlib.closing(http.client.HTTPConnection(self.address.netloc, timeout=cell.deadline(30))) as link:
+            link.request(method, (self.address.path if prefix is None else prefix) + name, body, headers or {})
+            answer = link.getresponse()
+            return answer.status, answer.read().decode(), answer.headers
+
+    def api(self, route, body=None, status=200, **query):
+        got, text, headers = self.request(f"api/{route}?{urllib.parse.urlencode(query)}",
+                                          "GET" if body is None else "POST", body)
+        if got != status:
+            raise AssertionError(f"{route} {query}: {got}, not {status}: {text}")
+        return json.loads(text) if headers["Content-Type"] == "application/json" else text
+
+
+class Http(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cell = cls.enterClassContext(cell.Cell(1, options=cell.STEADY))
+
+    def test_it_needs_the_token_its_own_host_and_no_foreign_origin(self):
+        console, other = Console(self, self.cell, "--write"), Console(self, self.cell)
+        port, token = console.address.port, console.address.path
+        self.assertRegex(console.address.geturl(), r"^http://127\.0\.0\.1:\d+/[0-9a-f]{32}/$")
+        for name in "", "app.js", "api/pulse":
+            self.assertEqual(console.request(name, headers={"Host": f"localhost:{port}"})[0], 200)
+            for prefix in "/", other.address.path, token[:-2] + "/", token[:-1] + "0/":
+                self.assertEqual(console.request(name, prefix=prefix)[0], 403, prefix)
+            for host in "", f"shop.example:{port}", f"127.0.0.1.example:{port}", f"127.0.0.1:{port}0":
+                self.assertEqual(console.request(name, headers={"Host": host})[0], 403, host)
+        put = "api/put?path=/origin&generation=0", "POST", b"x"
+        for origin in "null", "http://shop.example", f"http://{other.address.netloc}":
+            self.assertEqual(console.request(*put, {"Origin": origin})[0], 403, origin)
+        self.assertEqual(console.request(put[0])[0], 405)
+        self.assertEqual(console.request(*put, {"Origin": f"http://127.0.0.1:{port}"})[0], 200)
+        self.assertNotIn(token.strip("/"), pathlib.Path(f"/proc/{console.running.process.pid}/cmdline").read_text())
+        with socket.create_server(("127.0.0.2", port)):  # it would be taken if the console had all addresses
+            pass
+
+    def test_the_page_names_only_its_own_files(self):
+        console = Console(self, self.cell)
+        for source in pathlib.Path(cell.ROOT, "tools/console/page").iterdir():
+            status, text, headers = console.request(source.name)
+            self.assertEqual((status, text), (200, source.read_text(encoding="utf-8")))
+            self.assertIn("default-src 'none'", headers["Content-Security-Policy"])
+            self.assertLessEqual(set(re.findall(r"https?://[^\"]+", text)), {"http://www.w3.org/2000/svg"})
+        self.assertEqual(console.request("../CMakeLists.txt")[0], 404)
+
+    def test_it_is_read_only_by_default(self):
+        self.cell.ok("put", "/fixed", "old")
+        console = Console(self, self.cell)
+        generation = console.api("node", path="/fixed")["content_generation"]
+        for route in "put", "delete", "revoke":
+            self.assertIn("read-only", console.api(route, b"new", 403, path="/fixed", generation=generation))
+        self.assertEqual(self.cell.ok("get", "/fixed"), "old\n")
+        self.assertFalse(console.api("pulse")["writable"])
+
+    def test_a_write_replaces_only_what_was_seen(self):
+        console, path = Console(self, self.cell, "--write"), "/w/a +&%#?é"
+        console.api("put", b"one", path=path, generation=0)
+        seen = console.api("node", path=path)["content_generation"]
+        console.api("put", b"\0\xff", path=path, generation=seen)
+        for route, generation in ("put", 0), ("put", seen), ("delete", seen):
+            console.api(route, b"lost", 409, path=path, generation=generation)
+        node = console.api("node", path=path)
+        self.assertEqual(node["content_base64"], "AP8=")
+        generation = node["content_generation"]
+        console.api("delete", b"", 400, path=path + "\0x", generation=generation)
+        console.api("delete", b"", 400, path=path, generation=0)
+        console.api("put", b"x" * (2 ** 20 + 1), 413, path=path, generation=generation)
+        console.api("delete", b"", path=path, generation=generation)
+        self.assertEqual(console.api("node", status=404, path=path)["error"], "NO_NODE")
+        self.assertIn("path", console.api("node", status=400, path="relative")["text"])
+
+    def test_locks_elections_and_sessions(self):
+        console = Console(self, self.cell, "--write")
+        holder = self.enterContext(self.cell.begin("lock", "/held/job"))
+        sequencer = holder.line()
+        self.enterContext(self.cell.begin("elect", "/held/boss", "--value", "b:80")).line()
+        waiter = self.enterContext(self.cell.begin("lock", "/held/job"))
+        lock, = cell.until(lambda: [l for l in console.api("locks", path="/held")["locks"] if l["waiters"]], 20, "it waits")
+        self.assertEqual([c["pid"] for c in lock["holders"] + lock["waiters"]], [holder.process.pid, waiter.process.pid])
+        self.assertEqual(console.api("node", path="/held/job")["locks"][0]["sequencer"], lock["sequencer"])
+        self.assertEqual([(l["path"], l["content"]) for l in console.api("elections", path="/held")["locks"]],
+                         [("/held/boss", "b:80")])
+        self.assertIn(waiter.process.pid, [s["pid"] for s in console.api("sessions")["sessions"]])
+        self.assertIn(lock["sequencer"], sequencer)
+        console.api("revoke", lock["sequencer"].encode())
+        self.assertEqual(holder.wait(), 76)
+        waiter.line()
+        console.api("revoke", lock["sequencer"].encode(), 409)
+
+    def test_children_come_in_pages_and_changes_after_a_revision(self):
+        names = [f"n{i:03}" for i in range(250)]
+        self.cell.ok("import", input="".join(json.dumps({"path": f"/many/{n}", "content": ""}) + "\n" for n in names))
+        console = Console(self, self.cell)
+        first = console.api("children", path="/many")
+        rest = console.api("children", path="/many", after=first["children"][-1]["name"])
+        self.assertEqual([c["name"] for c in first["children"] + rest["children"]], names)
+        self.assertEqual((first["more"], rest["more"]), (True, False))
+        before_n100 = "n10.\U0010ffff"  # as the page's search sends it
+        self.assertEqual(console.api("children", path="/many", after=before_n100)["children"][0]["name"], "n100")
+        revision = console.api("pulse")["pulse"]["status"]["revision"]
+        self.cell.ok(input="put /many/n001 x\nput /elsewhere x\nrm /many/n002\n")
+        changes = console.api("changes", path="/many", after=revision)
+        self.assertEqual([(e["event"], e["path"]) for e in changes["events"]],
+                         [("content", "/many/n001"), ("deleted", "/many/n002")])
+        self.assertEqual(console.api("changes", path="/many", after=changes["revision"])["events"], [])
+
+    def test_after_a_flood_the_newest_changes_are_shown(self):
+        console = Console(self, self.cell)
+        self.cell.ok("import", input="".join(json.dumps({"path": f"/flood/{i}", "content": ""}) + "\n" for i in range(6000)))
+        self.cell.ok("put", "/newest", "")
+        changes = console.api("changes", path="/", after=0)
+        self.assertEqual((changes["events"][-1]["path"], changes["skipped"]), ("/newest", True))
+
+    def test_start_and_end(self):
+        port = cell.free_ports(1)
+        console = Console(self, self.cell, "--port", str(port))
+        done = self.cell.ctl("console", "--port", str(port))
+        self.assertEqual(done.returncode, 1)
+        self.assertIn(f"cannot listen on 127.0.0.1:{port}", done.stderr)
+        console.running.signal(signal.SIGTERM)
+        self.assertEqual(console.running.wait(), 0)
+        self.assertEqual(self.cell.ctl("console", "--endpoints", f"127.0.0.1:{port}", "--deadline", "200ms").returncode, 69)
+        self.assertEqual(self.cell.ctl("console", "--port", "65536").returncode, 2)
+        self.assertNotIn("microhttpd", cell.run(["ldd", cell.COORDCTL]).stdout)
+
+
+class Rights(unittest.TestCase):
+    def test_it_has_the_rights_of_who_started_it(self):
+        own = self.enterContext(contextlib.closing(cell.Cell(1)))
+        server, certs = own.servers[0], secure.Certs(own.top)
+        own.init()
+        certs.install(1, server.directory)
+        server.start(*secure.REQUIRE, *cell.STEADY)
+        server.wait_started()
+        own.ok("--tls-dir", str(certs.dir / "member-1"),
+               input="put /secret 1\nput /open 1\nacl set / known=read\nacl set /secret alice=read\n")
+        console = Console(self, own, "--write", "--tls-dir", str(certs.user("bob")))
+        self.assertEqual([c["name"] for c in console.api("children", path="/")["children"]], ["open"])
+        self.assertEqual(console.api("node", status=403, path="/secret")["error"], "PERMISSION")
+        self.assertNotIn("secret", json.dumps(console.api("changes", path="/", after=0)))
+        self.assertIn("bob", console.api("put", b"x", 403, path="/new", generation=0)["text"])
+
+
+if __name__ == "__main__":
+    cell.main()

@@ -1,0 +1,275 @@
+/* api.c - see api.h. */
+#include "tools/console/api.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/common/json_forms.h"
+#include "tools/common/units.h"
+#include "tools/common/walk.h"
+
+enum {
+    PAGE_COUNT_MAX = 200,          /* children, locks or sessions; `more` tells of further ones */
+    ELECTIONS_PAGE_COUNT_MAX = 50, /* locks; each costs a request */
+    CHANGES_COUNT_MAX = 500,       /* the latest are kept */
+    CHANGES_TRIES_MAX = 10,        /* then an older page is shown */
+    PULSE_FRESH_MS = 700,
+    WRITER_CLOSE_MS = 2000,
+};
+
+static const char *after_of(const struct api_request *q)
+{
+    return q->after[0] != '\0' ? q->after : NULL;
+}
+
+static coord_error refuse(cJSON *out, const char *why)
+{
+    json_add_text(out, "text", why);
+    return COORD_ERR_INVALID;
+}
+
+/* ---- reading ---- */
+
+static coord_error get_pulse(struct api *api, const struct api_request *q, cJSON *out)
+{
+    (void)q;
+    pthread_mutex_lock(&api->mutex);
+    if ((uint64_t)(pulse_unix_ms() - api->pulse_ms) >= PULSE_FRESH_MS) {
+        pulse_take(&api->pulse);
+        api->pulse_ms = pulse_unix_ms();
+    }
+    cJSON_AddItemToObject(out, "pulse", pulse_json(&api->pulse));
+    pthread_mutex_unlock(&api->mutex);
+    json_add_text(out, "root", units_path_inside(api->root));
+    json_add_bool(out, "writable", api->writable);
+    return COORD_OK;
+}
+
+static coord_error get_node(struct api *api, const struct api_request *q, cJSON *out)
+{
+    void *content;
+    size_t length;
+    coord_stat stat;
+    coord_lock_listing *page;
+    coord_error error = coord_get(api->reader, q->path, api->deadline_ms, &content, &length, &stat);
+    if (error != COORD_OK)
+        return error;
+    json_add_content(out, "content", content, length);
+    json_add_stat(out, &stat);
+    coord_free(content);
+    cJSON *locks = cJSON_AddArrayToObject(out, "locks");
+    if (stat.lock_holders_count + stat.lock_waiters_count == 0 && !stat.lock_delayed)
+        return COORD_OK;
+    error = coord_locks(api->reader, q->path, NULL, 1, api->deadline_ms, &page);
+    if (error != COORD_OK)
+        return error;
+    if (page->count > 0 && strcmp(page->locks[0].path, units_path_inside(q->path)) == 0)
+        locks_add_json(locks, &page->locks[0]);
+    coord_lock_listing_free(page);
+    return COORD_OK;
+}
+
+static coord_error get_children(struct api *api, const struct api_request *q, cJSON *out)
+{
+    coord_listing *page;
+    coord_error error =
+        coord_list(api->reader, q->path, after_of(q), PAGE_COUNT_MAX, api->deadline_ms, &page);
+    if (error != COORD_OK)
+        return error;
+    cJSON *array = cJSON_AddArrayToObject(out, "children");
+    for (size_t i = 0; i < page->count; i++) {
+        cJSON *item = json_append_object(array);
+        json_add_text(item, "name", page->entries[i].name);
+        json_add_stat(item, &page->entries[i].stat);
+    }
+    json_add_bool(out, "more", page->more);
+    coord_listing_free(page);
+    return COORD_OK;
+}
+
+static coord_error get_locks(struct api *api, const struct api_request *q, cJSON *out)
+{
+    coord_lock_listing *page;
+    coord_error error =
+        coord_locks(api->reader, q->path, after_of(q), PAGE_COUNT_MAX, api->deadline_ms, &page);
+    if (error != COORD_OK)
+        return error;
+    cJSON *array = cJSON_AddArrayToObject(out, "locks");
+    for (size_t i = 0; i < page->count; i++)
+        locks_add_json(array, &page->locks[i]);
+    json_add_text(out, "next",
+                  page->more && page->count > 0 ? page->locks[page->count - 1].path : "");
+    coord_lock_listing_free(page);
+    return COORD_OK;
+}
+
+/* Adds the lock if it is held as an election. */
+static coord_error add_election(struct api *api, const coord_lock_info *lock, cJSON *array)
+{
+    void *value;
+    size_t length;
+    char *path = walk_address(lock->path);
+    coord_error error = coord_leader(api->reader, path, api->deadline_ms, &value, &length, NULL);
+    free(path);
+    if (error != COORD_OK)
+        return error == COORD_ERR_NOT_HELD || error == COORD_ERR_NO_NODE ? COORD_OK : error;
+    locks_add_json(array, lock);
+    json_add_content(cJSON_GetArrayItem(array, cJSON_GetArraySize(array) - 1), "content", value,
+                     length);
+    coord_free(value);
+    return COORD_OK;
+}
+
+static coord_error get_elections(struct api *api, const struct api_request *q, cJSON *out)
+{
+    coord_lock_listing *page;
+    coord_error error = coord_locks(api->reader, q->path, after_of(q), ELECTIONS_PAGE_COUNT_MAX,
+                                    api->deadline_ms, &page);
+    if (error != COORD_OK)
+        return error;
+    cJSON *array = cJSON_AddArrayToObject(out, "locks");
+    for (size_t i = 0; i < page->count && error == COORD_OK; i++)
+        if (page->locks[i].holders_count == 1 && page->locks[i].holders[0].exclusive)
+            error = add_election(api, &page->locks[i], array);
+    json_add_text(out, "next",
+                  page->more && page->count > 0 ? page->locks[page->count - 1].path : "");
+    coord_lock_listing_free(page);
+    return error;
+}
+
+static coord_error get_sessions(struct api *api, const struct api_request *q, cJSON *out)
+{
+    uint64_t after = 0;
+    coord_session_listing *page;
+    if (after_of(q) != NULL && !units_parse_u64(q->after, &after))
+        return refuse(out, "after: expected the id of a session");
+    coord_error error = coord_sessions(api->reader, after, PAGE_COUNT_MAX, api->deadline_ms, &page);
+    if (error != COORD_OK)
+        return error;
+    cJSON *array = cJSON_AddArrayToObject(out, "sessions");
+    for (size_t i = 0; i < page->count; i++)
+        sessions_add_json(array, &page->sessions[i], false);
+    json_add_bool(out, "more", page->more);
+    coord_session_listing_free(page);
+    return COORD_OK;
+}
+
+/* The history, not a watch: a watch of the whole tree would add work to every write. */
+static coord_error get_changes(struct api *api, const struct api_request *q, cJSON *out)
+{
+    coord_history_page from = {0}, *page;
+    int tries = 0;
+    if (!units_parse_u64(q->after, &from.last_revision))
+        return refuse(out, "after: expected a revision");
+    uint64_t asked = from.last_revision;
+    coord_error error = coord_history(api->reader, q->path, true, &from, api->deadline_ms, &page);
+    /* The newest events matter, so the range is halved until one page holds it. */
+    while (error == COORD_OK && page->more && from.last_revision + 1 < page->revision &&
+           tries++ < CHANGES_TRIES_MAX) {
+        from.last_revision += (page->revision - from.last_revision) / 2;
+        coord_history_page_free(page);
+        error = coord_history(api->reader, q->path, true, &from, api->deadline_ms, &page);
+    }
+    if (error != COORD_OK)
+        return error;
+    cJSON *array = cJSON_AddArrayToObject(out, "events");
+    size_t first = page->count > CHANGES_COUNT_MAX ? page->count - CHANGES_COUNT_MAX : 0;
+    for (const coord_past_event *e = page->events + first; e < page->events + page->count; e++) {
+        if (e->revision <= from.last_revision)
+            continue;
+        cJSON *item = json_append_object(array);
+        json_add_text(item, "event", event_word(e->kind));
+        json_add_text(item, "path", e->path);
+        json_add_u64(item, "revision", e->revision);
+        json_add_u64(item, "time_ms", e->time_ms);
+    }
+    json_add_bool(out, "skipped",
+                  first > 0 || page->more || page->floor > asked || from.last_revision > asked);
+    json_add_u64(out, "revision", page->revision);
+    coord_history_page_free(page);
+    return COORD_OK;
+}
+
+/* ---- writing ---- */
+
+/* A write names the generation that the person saw, so it never replaces what they did not see.
+ * Generation 0 creates the node. */
+static coord_error change(struct api *api, const struct api_request *q, bool deletes, cJSON *out)
+{
+    coord_write_options options = COORD_WRITE_OPTIONS_INIT;
+    coord_session_options patience = COORD_SESSION_OPTIONS_INIT;
+    coord_session *writer;
+    if (!units_parse_u64(q->generation, &options.if_content_generation) ||
+        (deletes && options.if_content_generation == 0))
+        return refuse(out, "generation: expected the content generation of the node");
+    patience.deadline_ms = api->deadline_ms;
+    coord_error error = coord_session_open(api->client, &patience, &writer);
+    if (error != COORD_OK)
+        return error;
+    if (deletes) {
+        error = coord_delete(writer, q->path, &options, api->deadline_ms);
+    } else if (options.if_content_generation != 0) {
+        error =
+            coord_set(writer, q->path, q->body, q->body_length, &options, api->deadline_ms, NULL);
+    } else {
+        options.flags = COORD_PARENTS;
+        error = coord_create(writer, q->path, q->body, q->body_length, &options, api->deadline_ms,
+                             NULL);
+    }
+    if (error != COORD_OK)
+        json_add_text(out, "text", coord_error_detail());
+    (void)coord_session_close(writer, WRITER_CLOSE_MS);
+    return error;
+}
+
+static coord_error post_put(struct api *api, const struct api_request *q, cJSON *out)
+{
+    return change(api, q, false, out);
+}
+
+static coord_error post_delete(struct api *api, const struct api_request *q, cJSON *out)
+{
+    return change(api, q, true, out);
+}
+
+/* The body is the sequencer of the holder that the person saw; a later holder keeps the lock. */
+static coord_error post_revoke(struct api *api, const struct api_request *q, cJSON *out)
+{
+    if (strlen(q->body) != q->body_length)
+        return refuse(out, "the sequencer contains a NUL");
+    return coord_unlock_force_only(api->reader, q->body, api->deadline_ms);
+}
+
+/* ---- routes ---- */
+
+static const struct api_route routes[] = {
+    {"pulse", false, get_pulse},         {"node", false, get_node},
+    {"children", false, get_children},   {"locks", false, get_locks},
+    {"elections", false, get_elections}, {"sessions", false, get_sessions},
+    {"changes", false, get_changes},     {"put", true, post_put},
+    {"delete", true, post_delete},       {"revoke", true, post_revoke},
+};
+
+const struct api_route *api_find(const char *name)
+{
+    for (size_t i = 0; i < sizeof(routes) / sizeof(routes[0]); i++)
+        if (strcmp(routes[i].name, name) == 0)
+            return &routes[i];
+    return NULL;
+}
+
+coord_error api_answer(struct api *api, const struct api_route *route, const struct api_request *q,
+                       cJSON *out)
+{
+    struct api_request inside = *q;
+    char *path = walk_address(q->path);
+    inside.path = path;
+    coord_error error = route->answer(api, &inside, out);
+    free(path);
+    if (error == COORD_OK)
+        return error;
+    json_add_text(out, "error", coord_error_name(error));
+    if (!cJSON_HasObjectItem(out, "text"))
+        json_add_text(out, "text", coord_error_detail());
+    return error;
+}
