@@ -129,7 +129,34 @@ static void test_batch__size_follows_the_speed_of_the_links(void)
     CU_ASSERT_TRUE(burst(&q, 1) <= BATCH_BYTES_FIRST);
 }
 
+static void test_batch__it_finds_the_command_that_reached_the_leader_first(void)
+{
+    static const int64_t held_ns[] = {0, 5, 700, 600, 0};
+    static uint8_t content[300]; /* so that a length takes two bytes */
+    struct batch_queue q;
+    uint32_t ahead;
+
+    batch_queue_init(&q);
+    put.content = (ProtobufCBinaryData){sizeof content, content};
+    for (uint32_t i = 0; i < sizeof held_ns / sizeof *held_ns; i++) {
+        Coord__V1__Command c = command(i + 1);
+
+        q.now_ns = 1000 + 10 * (int64_t)i;
+        q.held_ns = held_ns[i];
+        CU_ASSERT_TRUE(batch_queue_add(&q, &c, 0, &ahead));
+    }
+    put.content = (ProtobufCBinaryData){0};
+    const struct batch *b = batch_queue_first(&q);
+    Coord__V1__Command *oldest = batch_command(b, b->oldest);
+
+    CU_ASSERT_EQUAL(oldest->seq, 3);
+    CU_ASSERT_TRUE(b->oldest_entered_ns == 1020 && b->oldest_held_ns == 700);
+    coord__v1__command__free_unpacked(oldest, NULL);
+    batch_queue_clear(&q);
+}
+
 static const struct test_case cases[] = {
+    TEST(test_batch__it_finds_the_command_that_reached_the_leader_first),
     TEST(test_batch__a_value_decodes_to_what_was_gathered),
     TEST(test_batch__a_full_one_is_closed_and_a_full_queue_refuses),
     TEST(test_batch__sizes_are_what_is_written),
