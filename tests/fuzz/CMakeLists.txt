@@ -39,6 +39,10 @@ add_executable(fuzz-chunks-of EXCLUDE_FROM_ALL chunks_of.c peer_message.c)
 target_link_libraries(fuzz-chunks-of PRIVATE coord_fuzz_cell coord_flags)
 coord_fuzz(client_stream PARTS LIBS coord_fuzz_cell)
 
+# Byzantine agreement: what liars send.
+coord_fuzz(bft_codec PARTS LIBS coord_sim_keys coord_proto)
+coord_fuzz(bft_member PARTS LIBS coord_bft coord_proto)
+
 # The state: commands, and records of a checkpoint.
 add_library(coord_fuzz_records STATIC records.c)
 target_link_libraries(coord_fuzz_records PUBLIC coord_state coord_fuzz_input PRIVATE coord_flags)

@@ -18,10 +18,11 @@ RECORDS_OF = sys.argv[1]
 
 generated = tempfile.TemporaryDirectory(prefix="coord-corpus-")
 subprocess.run(["protoc", "-I", os.path.join(ROOT, "proto"), "--python_out", generated.name,
-                "coord/v1/command.proto", "coord/v1/coord.proto", "coord/v1/replica.proto"],
+                "coord/v1/command.proto", "coord/v1/coord.proto", "coord/v1/replica.proto",
+                "coord/v1/bft.proto"],
                cwd=os.path.join(ROOT, "proto"), check=True)
 sys.path.insert(0, generated.name)
-from coord.v1 import command_pb2 as c, coord_pb2 as m, replica_pb2 as r  # noqa: E402
+from coord.v1 import bft_pb2, command_pb2 as c, coord_pb2 as m, replica_pb2 as r  # noqa: E402
 
 S, X = c.LOCK_SHARED, c.LOCK_EXCLUSIVE
 
@@ -496,6 +497,67 @@ def http2():
     save("http2", "http1", rows((begin, 0), (raw, 0, b"HTTP/1.1 400 Bad Request\r\n")))
 
 
+# ---- Byzantine agreement: bft_codec, bft_member ----
+
+def bft():
+    """Member 2 is the target. A block's hash is the low byte of its time."""
+    p, signed, stored, restart = bft_pb2, bytes(64), (1,), (4,)
+
+    def digest(number):
+        return bytes([number]).ljust(32, b"\0")
+
+    def ref(view, slot, opening=False):
+        return p.Ref(view=view, slot=slot, block=digest(slot), opening=opening)
+
+    def block(at, body=b""):
+        return p.Block(view=at.view, slot=at.slot, opening=at.opening, parent=digest(at.slot - 1),
+                       time_ms=at.slot, signature=signed, body=body)
+
+    def statement(kind, member, at):
+        return p.Statement(kind=kind, member=member, ref=at, signature=signed)
+
+    def certificate(at, voters=0b11011):
+        return p.Certificate(ref=at, voters=voters, signatures=signed * bin(voters).count("1"))
+
+    def change(member, view, high, *tail):
+        return p.Change(member=member, view=view, high=high, tail=tail, signature=signed)
+
+    def said(member, **body):
+        return 0, member, p.Message(**body)
+
+    def by_all(kind, at):
+        return [said(i, statement=statement(kind, i, at)) for i in others] + [stored]
+
+    others, vote, commit = (0, 1, 3, 4), 2, 3
+    genesis, first, second, third = certificate(ref(0, 0, True), 0), ref(1, 1, True), ref(1, 2), ref(1, 3)
+    new_view = p.NewView(changes=[change(i, 1, genesis) for i in others], opening=block(first))
+    opened = [*(said(i, alive=p.Alive(view=1)) for i in others), stored, said(1, new_view=new_view),
+              stored, *by_all(vote, first), *by_all(commit, first)]
+    proposed = [*opened, said(1, propose=block(second, b"a")), stored]
+    fetched = p.Fetched(blocks=[block(third, b"b"), block(second, b"a")], proof=p.Proof(
+        certificate=certificate(third), commits=[statement(commit, i, third) for i in others]))
+    entry = p.Fetched(blocks=fetched.blocks[:1], proof=fetched.proof)
+    record = p.Record(genesis=digest(0), view=1, high=certificate(first), tail=[second],
+                      voted=second, decided=first)
+    stories_of = {
+        "fast": [*proposed, restart, *by_all(vote, second), said(0, fetch=p.Fetch(block=digest(0)))],
+        "lead": [*proposed, (3, 1, b"input"), (2, 40), *(said(i, alive=p.Alive(view=2)) for i in others),
+                 stored, *(said(i, change=change(i, 2, certificate(first), block(second, b"a")))
+                           for i in others),
+                 stored, said(0, certificate=certificate(ref(2, 3, True))), (3, 1, b"body"), (2, 11)],
+        "behind": [*opened, said(0, alive=p.Alive(view=1, decided=3)), (2, 6), (2, 6),
+                   said(0, fetched=fetched), stored, said(3, forward=b"input")],
+        "install": [*proposed, (6, 0, p.Message(record=record)), (5, 0, p.Message(fetched=entry))],
+        "lies": [*proposed, said(1, evidence=p.Evidence(block=block(third, b"!"))), stored, restart,
+                 said(0, evidence=p.Evidence(statements=[
+                     statement(vote, 4, second), statement(vote, 4, ref(1, 2, True))]))],
+    }
+    for name, story in stories_of.items():
+        save("bft_member", name, rows(*story))
+        save("bft_codec", name, rows(*story[len(opened) - 1:], said(1, new_view=new_view)))
+
+
+bft()
 client_stream()
 peer()
 state()

@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "libcoord/base/check.h"
+#include "tests/sim/byzantine/byzantine.h"
 #include "tests/sim/series.h"
-#include "tests/sim/swarm.h"
 
 enum { EXIT_USAGE = 2, SEEDS_MAX = 100000, RUNS_DEFAULT = 100 };
 
@@ -29,6 +29,8 @@ static const char usage[] =
     "  --trace        with --seed: all that happens in it\n"
     "  --seeds FILE   the seeds in FILE, one a line; # begins a comment\n"
     "  --quiet        no progress line\n"
+    "  --byzantine    simulate Byzantine agreement instead of a Paxos cell\n"
+    "  --liars N      with --byzantine: 0 to 3 in every run (default: each run draws 0 to 2)\n"
     "\n"
     "Exit status: 0 all was well; 10 safety, 11 liveness, 12 crash; 2 wrong usage.\n"
     "After a failure the last line is the command that shows it again.\n";
@@ -38,6 +40,9 @@ struct options {
     uint32_t seconds, jobs;
     bool fresh, has_seed, trace, quiet;
     const char *seeds;
+    bool byzantine;
+    int liars; /* -1: drawn */
+    struct simulator simulator;
 };
 
 /* For what a crash has to say in a signal handler. */
@@ -76,7 +81,8 @@ static int parse(int argc, char **argv, struct options *o)
         {"fresh", no_argument, NULL, 'F'},         {"jobs", required_argument, NULL, 'j'},
         {"seed", required_argument, NULL, 's'},    {"trace", no_argument, NULL, 't'},
         {"seeds", required_argument, NULL, 'S'},   {"quiet", no_argument, NULL, 'q'},
-        {"help", no_argument, NULL, 'h'},          {NULL, 0, NULL, 0},
+        {"help", no_argument, NULL, 'h'},          {"byzantine", no_argument, NULL, 'b'},
+        {"liars", required_argument, NULL, 'l'},   {NULL, 0, NULL, 0},
     };
     uint64_t v = 0;
     for (int c; (c = getopt_long(argc, argv, "", known, NULL)) != -1;) {
@@ -115,6 +121,13 @@ static int parse(int argc, char **argv, struct options *o)
         case 'q':
             o->quiet = true;
             break;
+        case 'b':
+            o->byzantine = true;
+            break;
+        case 'l':
+            good = parse_number(optarg, BYZANTINE_LIARS_MAX, &v);
+            o->liars = (int)v;
+            break;
         case 'h':
             fputs(usage, stdout);
             exit(0);
@@ -128,33 +141,33 @@ static int parse(int argc, char **argv, struct options *o)
         return complain("too many arguments");
     if (o->trace && !o->has_seed)
         return complain("--trace needs --seed");
+    if (o->liars >= 0 && !o->byzantine)
+        return complain("--liars needs --byzantine");
+    o->simulator = o->byzantine ? byzantine_simulator(o->liars) : paxos_simulator;
     return 0;
 }
 
 static int run_one(const struct options *o, const char *program)
 {
     struct outcome outcome;
-    struct swarm swarm;
-    swarm_draw(&swarm, o->seed);
     printf("seed %" PRIu64 ", commit %s\n", o->seed, COORD_SIM_COMMIT);
-    swarm_print(&swarm, stdout);
+    o->simulator.describe(&o->simulator, o->seed);
     snprintf(crash_text, sizeof(crash_text),
-             "CRASH failure: the run ended the process\n%s --seed %" PRIu64 " --trace\n", program,
-             o->seed);
+             "CRASH failure: the run ended the process\n%s%s --seed %" PRIu64 " --trace\n", program,
+             o->simulator.flags, o->seed);
     fflush(stdout);
     signal(SIGABRT, on_abort);
     signal(SIGSEGV, on_abort);
-    outcome_of(o->seed, true, o->trace ? stdout : NULL, &outcome);
+    outcome_of(&o->simulator, o->seed, true, o->trace ? stdout : NULL, &outcome);
     if (outcome.verdict != VERDICT_OK) {
         printf("%s failure after %.3f s of virtual time: %s\n", verdict_text(outcome.verdict),
                (double)outcome.virtual_ns / 1e9, outcome.what);
-        printf("%s --seed %" PRIu64 " --trace\n", program, o->seed);
+        printf("%s%s --seed %" PRIu64 " --trace\n", program, o->simulator.flags, o->seed);
         return outcome.verdict;
     }
     printf("ok: %" PRIu64 " calls, %.3f s of virtual time, hash %016" PRIx64 ", trace %016" PRIx64
            "\n",
-           outcome.counts[COUNT_CALLS], (double)outcome.virtual_ns / 1e9, outcome.hash,
-           outcome.trace_hash);
+           outcome.calls, (double)outcome.virtual_ns / 1e9, outcome.hash, outcome.trace_hash);
     return 0;
 }
 
@@ -202,7 +215,7 @@ static int run_kept(const struct options *o, struct series *series)
 
 int main(int argc, char **argv)
 {
-    struct options o = {.runs = RUNS_DEFAULT, .first = 1};
+    struct options o = {.runs = RUNS_DEFAULT, .first = 1, .liars = -1};
     int status = parse(argc, argv, &o);
     if (status != 0)
         return status;
@@ -210,6 +223,7 @@ int main(int argc, char **argv)
         return run_one(&o, argv[0]);
     long processors = sysconf(_SC_NPROCESSORS_ONLN);
     struct series series = {
+        .simulator = &o.simulator,
         .program = argv[0],
         .commit = COORD_SIM_COMMIT,
         .first = o.first,

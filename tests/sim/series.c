@@ -31,48 +31,87 @@ static double seconds_now(void)
     return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
 }
 
-/* ---- one run ---- */
+/* ---- a Paxos cell ---- */
 
-void outcome_of(uint64_t seed, bool twice, FILE *trace, struct outcome *ret)
+static void run_paxos(const struct simulator *self, uint64_t seed, FILE *trace, bool hash_trace,
+                      struct outcome *ret)
 {
     struct sim *s = check_malloc(sizeof(*s));
+    const struct journal *j = &s->journal;
     struct swarm swarm;
+    (void)self;
     swarm_draw(&swarm, seed);
-    memset(ret, 0, sizeof(*ret));
-    ret->twice = twice;
-    for (int run = 0; run < (twice ? 2 : 1); run++) {
-        sim_run(s, seed, &swarm, run == 0 ? trace : NULL, twice);
-        const struct journal *j = &s->journal;
-        if (run == 1 && (j->hash != ret->hash || j->trace_hash != ret->trace_hash ||
-                         j->verdict != ret->verdict)) {
-            ret->verdict = VERDICT_SAFETY;
-            snprintf(ret->what, sizeof(ret->what),
-                     "two runs of this seed differ (%016" PRIx64 " and %016" PRIx64
-                     ", traces %016" PRIx64 " and %016" PRIx64 "): something is not deterministic",
-                     ret->hash, j->hash, ret->trace_hash, j->trace_hash);
-        } else if (run == 0) {
-            ret->seed = seed;
-            ret->verdict = j->verdict;
-            ret->hash = j->hash;
-            ret->trace_hash = j->trace_hash;
-            ret->virtual_ns = s->now_ns;
-            memcpy(ret->counts, j->counts, sizeof(ret->counts));
-            snprintf(ret->what, sizeof(ret->what), "%s", j->what);
-        }
-        sim_release(s);
-    }
+    sim_run(s, seed, &swarm, trace, hash_trace);
+    ret->verdict = j->verdict;
+    ret->hash = j->hash;
+    ret->trace_hash = j->trace_hash;
+    ret->virtual_ns = s->now_ns;
+    ret->calls = j->counts[COUNT_CALLS];
+    memcpy(ret->counts, j->counts, sizeof(ret->counts));
+    snprintf(ret->what, sizeof(ret->what), "%s", j->what);
+    sim_release(s);
     free(s);
 }
 
-void outcome_report(const struct outcome *o, const char *program, const char *commit)
+static void describe_paxos(const struct simulator *self, uint64_t seed)
 {
     struct swarm swarm;
-    swarm_draw(&swarm, o->seed);
-    printf("seed %" PRIu64 ", commit %s\n", o->seed, commit);
+    (void)self;
+    swarm_draw(&swarm, seed);
     swarm_print(&swarm, stdout);
+}
+
+static void summarize_paxos(const uint64_t *counts)
+{
+    bool none = false;
+    for (int i = 0; i < COUNT_KINDS; i++) {
+        if (i == 0 || i == COUNT_FAULTS)
+            printf("%s\n", i == 0 ? "faults injected by kind:" : "what happened:");
+        printf("  %-36s %12" PRIu64 "\n", count_name((enum count)i), counts[i]);
+    }
+    for (int i = 0; i < COUNT_KINDS; i++) {
+        if (counts[i] > 0)
+            continue;
+        printf("%s%s", none ? ", " : "never happened: ", count_name((enum count)i));
+        none = true;
+    }
+    if (none)
+        printf("\n");
+}
+
+const struct simulator paxos_simulator = {"", 0, run_paxos, describe_paxos, summarize_paxos};
+
+/* ---- one run ---- */
+
+void outcome_of(const struct simulator *simulator, uint64_t seed, bool twice, FILE *trace,
+                struct outcome *ret)
+{
+    struct outcome second = {0};
+    memset(ret, 0, sizeof(*ret));
+    ret->seed = seed;
+    ret->twice = twice;
+    simulator->run(simulator, seed, trace, twice, ret);
+    if (!twice)
+        return;
+    simulator->run(simulator, seed, NULL, twice, &second);
+    if (second.hash != ret->hash || second.trace_hash != ret->trace_hash ||
+        second.verdict != ret->verdict) {
+        ret->verdict = VERDICT_SAFETY;
+        snprintf(ret->what, sizeof(ret->what),
+                 "two runs of this seed differ (%016" PRIx64 " and %016" PRIx64
+                 ", traces %016" PRIx64 " and %016" PRIx64 "): something is not deterministic",
+                 ret->hash, second.hash, ret->trace_hash, second.trace_hash);
+    }
+}
+
+/* What broke, in which run, how to see it again: the last line is the command. */
+static void outcome_report(const struct series *series, const struct outcome *o)
+{
+    printf("seed %" PRIu64 ", commit %s\n", o->seed, series->commit);
+    series->simulator->describe(series->simulator, o->seed);
     printf("%s failure after %.3f s of virtual time: %s\n", verdict_text(o->verdict),
            (double)o->virtual_ns / 1e9, o->what);
-    printf("%s --seed %" PRIu64 " --trace\n", program, o->seed);
+    printf("%s%s --seed %" PRIu64 " --trace\n", series->program, series->simulator->flags, o->seed);
     fflush(stdout);
 }
 
@@ -97,7 +136,7 @@ static void work(const struct series *series, uint32_t worker, int pipe_out, dou
     for (uint64_t i = worker; i < series->count; i += series->jobs) {
         if (series->seconds > 0 && seconds_now() > until_s)
             break;
-        outcome_of(seed_at(series, i), i % TWICE_EVERY == 0, NULL, &o);
+        outcome_of(series->simulator, seed_at(series, i), i % TWICE_EVERY == 0, NULL, &o);
         if (write(pipe_out, &o, sizeof(o)) != (ssize_t)sizeof(o) || o.verdict != VERDICT_OK)
             break;
     }
@@ -181,7 +220,7 @@ static void end_workers(struct worker *workers, uint32_t count)
 /* ---- the series ---- */
 
 struct sum {
-    uint64_t runs, virtual_ms, fewest_calls, twice;
+    uint64_t runs, virtual_ms, calls, fewest_calls, twice;
     uint64_t counts[COUNT_KINDS];
     double began_s, shown_s;
     struct outcome failed; /* the first */
@@ -193,8 +232,9 @@ static void add(struct sum *sum, const struct outcome *o)
     sum->runs++;
     sum->virtual_ms += (uint64_t)(o->virtual_ns / NS_PER_MS);
     sum->twice += o->twice;
-    if (sum->runs == 1 || o->counts[COUNT_CALLS] < sum->fewest_calls)
-        sum->fewest_calls = o->counts[COUNT_CALLS];
+    sum->calls += o->calls;
+    if (sum->runs == 1 || o->calls < sum->fewest_calls)
+        sum->fewest_calls = o->calls;
     for (int i = 0; i < COUNT_KINDS; i++)
         sum->counts[i] += o->counts[i];
 }
@@ -210,28 +250,15 @@ static void show_progress(const struct series *series, struct sum *sum, bool las
     fflush(stdout);
 }
 
-static void summarize(const struct sum *sum)
+static void summarize(const struct series *series, const struct sum *sum)
 {
     double took_s = seconds_now() - sum->began_s;
-    bool none = false;
     printf("%" PRIu64 " runs, %.0f s of virtual time, in %.1f s (%.1f runs a second)\n", sum->runs,
            (double)sum->virtual_ms / 1e3, took_s, (double)sum->runs / took_s);
     printf("%" PRIu64 " calls of clients, at least %" PRIu64 " in each run; %" PRIu64
            " runs made twice and compared\n",
-           sum->counts[COUNT_CALLS], sum->fewest_calls, sum->twice);
-    for (int i = 0; i < COUNT_KINDS; i++) {
-        if (i == 0 || i == COUNT_FAULTS)
-            printf("%s\n", i == 0 ? "faults injected by kind:" : "what happened:");
-        printf("  %-36s %12" PRIu64 "\n", count_name((enum count)i), sum->counts[i]);
-    }
-    for (int i = 0; i < COUNT_KINDS; i++) {
-        if (sum->counts[i] > 0)
-            continue;
-        printf("%s%s", none ? ", " : "never happened: ", count_name((enum count)i));
-        none = true;
-    }
-    if (none)
-        printf("\n");
+           sum->calls, sum->fewest_calls, sum->twice);
+    series->simulator->summarize(sum->counts);
 }
 
 /* False when nothing more is to be heard of it. */
@@ -292,9 +319,9 @@ enum verdict series_run(const struct series *asked)
     }
     end_workers(workers, series.jobs);
     show_progress(&series, &sum, true);
-    summarize(&sum);
+    summarize(&series, &sum);
     if (!sum.has_failed)
         return VERDICT_OK;
-    outcome_report(&sum.failed, series.program, series.commit);
+    outcome_report(&series, &sum.failed);
     return sum.failed.verdict;
 }

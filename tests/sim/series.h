@@ -20,17 +20,31 @@ struct outcome {
     uint64_t trace_hash; /* of the trace's text; 0: there was none */
     bool twice;          /* and both were the same */
     int64_t virtual_ns;
+    uint64_t calls; /* of clients */
     uint64_t counts[COUNT_KINDS];
     char what[SERIES_WHAT_BYTES];
 };
 
+/* What a series runs. */
+struct simulator {
+    const char *flags; /* that select it on the command line */
+    int liars;
+    /* *ret starts as zeros. */
+    void (*run)(const struct simulator *self, uint64_t seed, FILE *trace, bool hash_trace,
+                struct outcome *ret);
+    void (*describe)(const struct simulator *self, uint64_t seed); /* prints what the seed draws */
+    void (*summarize)(const uint64_t *counts);
+};
+
+extern const struct simulator paxos_simulator;
+
 /* One run, in this process; twice if asked, for the hashes must be equal, of what
  * happened and of the trace. */
-void outcome_of(uint64_t seed, bool twice, FILE *trace, struct outcome *ret);
-/* What broke, in which run, how to see it again: the last line is the command. */
-void outcome_report(const struct outcome *o, const char *program, const char *commit);
+void outcome_of(const struct simulator *simulator, uint64_t seed, bool twice, FILE *trace,
+                struct outcome *ret);
 
 struct series {
+    const struct simulator *simulator;
     const char *program, *commit;
     const uint64_t *seeds; /* borrowed; NULL: from `first` on */
     uint64_t first, count;

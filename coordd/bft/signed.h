@@ -1,0 +1,179 @@
+/* signed.h - blocks, and what members sign about them.
+ *
+ * Every check here rests on the signed data and the term alone, so all honest members judge alike.
+ * The host passes in hashing and signing as functions. */
+#ifndef COORD_BFT_SIGNED_H
+#define COORD_BFT_SIGNED_H
+
+#include <string.h>
+
+#include "libcoord/base/bytes.h"
+
+enum {
+    BFT_MEMBERS = 5, /* numbered from 0; masks have one bit for each */
+    BFT_ALL = (1 << BFT_MEMBERS) - 1,
+    BFT_QUORUM = 4,   /* two quorums share three members, so one honest one */
+    BFT_TAIL_MAX = 4, /* a member votes at most so many slots past its highest certificate */
+    BFT_BODY_BYTES_MAX = 2 * 1024 * 1024,
+    BFT_HASH_BYTES = 32,
+    BFT_SIGNATURE_BYTES = 64,
+};
+
+/* Views, slots and times are below this, so sums of them do not overflow. */
+#define BFT_NUMBER_MAX (UINT64_C(1) << 62)
+
+struct bft_hash {
+    uint8_t bytes[BFT_HASH_BYTES];
+};
+
+struct bft_signature {
+    uint8_t bytes[BFT_SIGNATURE_BYTES];
+};
+
+struct bft_ref {
+    uint64_t view, slot; /* the rank */
+    bool opening;        /* the first block of its view; it has an empty body */
+    struct bft_hash block;
+};
+
+struct bft_block {
+    struct bft_ref ref; /* ref.block is the hash of all but the signature */
+    struct bft_hash parent, body_hash;
+    uint64_t time_ms; /* may be earlier than the parent's */
+    struct bft_signature signature;
+    struct blob *body; /* a reference of whoever holds the struct; NULL: left out */
+};
+
+/* All four must be deterministic in what they accept, and must not call back into this folder's
+ * step. */
+struct bft_functions {
+    void *context; /* borrowed while the term is in use */
+    void (*hash)(void *context, struct slice text, struct bft_hash *ret); /* collision resistant */
+    void (*sign)(void *context, struct slice text, struct bft_signature *ret);
+    bool (*verify)(void *context, uint32_t member, struct slice text,
+                   const struct bft_signature *signature);
+    /* Judges a body by the block alone, never by the state or a clock: a refusal is evidence
+     * against the leader. Not called for opening blocks. */
+    bool (*valid)(void *context, const struct bft_block *block);
+};
+
+/* What a term starts from. A term lasts while the five keys stay the same. */
+struct bft_origin {
+    uint8_t cell[16];
+    uint64_t epoch, term;
+    uint64_t slot;         /* the last one before the term */
+    struct bft_hash start; /* covers the five keys and the state at `slot` */
+};
+
+struct bft_term {
+    struct bft_functions functions;
+    struct bft_ref genesis; /* the only block of view 0; every signature covers it */
+};
+
+/* Stored, sent and signed. */
+enum bft_statement_kind { BFT_PROPOSE = 1, BFT_VOTE = 2, BFT_COMMIT = 3, BFT_CHANGE = 4 };
+
+struct bft_statement {
+    enum bft_statement_kind kind;
+    uint32_t member;
+    struct bft_ref ref;
+    uint64_t next_view;  /* BFT_CHANGE, else 0 */
+    struct bft_hash end; /* BFT_CHANGE, else zeros */
+    struct bft_signature signature;
+};
+
+/* Four or five votes. The genesis block needs none. */
+struct bft_certificate {
+    struct bft_ref ref;
+    uint32_t voters;
+    struct bft_signature signatures[BFT_MEMBERS];
+};
+
+struct bft_proof {
+    struct bft_certificate certificate;
+    uint32_t commits_count;
+    struct bft_statement commits[BFT_QUORUM];
+};
+
+/* What a member brings into `view`. `high` and `tail` are its line. */
+struct bft_change {
+    uint32_t member;
+    uint64_t view;
+    struct bft_certificate high;
+    uint32_t tail_count;
+    struct bft_block tail[BFT_TAIL_MAX];
+    struct bft_signature signature;
+};
+
+/* An invalid block if block.body is set, else two statements. */
+struct bft_evidence {
+    struct bft_statement first, second;
+    struct bft_block block;
+};
+
+static inline uint32_t bft_leader_of(uint64_t view)
+{
+    return (uint32_t)(view % BFT_MEMBERS);
+}
+
+static inline uint32_t bft_count(uint32_t members)
+{
+    return (members & 1) + (members >> 1 & 1) + (members >> 2 & 1) + (members >> 3 & 1) +
+           (members >> 4 & 1);
+}
+
+static inline bool bft_same_hash(const struct bft_hash *a, const struct bft_hash *b)
+{
+    return memcmp(a->bytes, b->bytes, BFT_HASH_BYTES) == 0;
+}
+
+static inline bool bft_same_ref(const struct bft_ref *a, const struct bft_ref *b)
+{
+    return a->slot == b->slot && a->view == b->view && a->opening == b->opening &&
+           bft_same_hash(&a->block, &b->block);
+}
+
+static inline bool bft_outranks(const struct bft_ref *a, const struct bft_ref *b)
+{
+    return a->view != b->view ? a->view > b->view : a->slot > b->slot;
+}
+
+static inline bool bft_is_child(const struct bft_block *child, const struct bft_ref *parent)
+{
+    return child->ref.slot == parent->slot + 1 && bft_same_hash(&child->parent, &parent->block) &&
+           (child->ref.opening ? child->ref.view > parent->view : child->ref.view == parent->view);
+}
+
+void bft_term_init(struct bft_term *t, const struct bft_functions *functions,
+                   const struct bft_origin *origin);
+
+void bft_statement_sign(const struct bft_term *t, struct bft_statement *s);
+bool bft_statement_verify(const struct bft_term *t, const struct bft_statement *s);
+
+/* Computes ref.block, and body_hash if there is a body. */
+void bft_block_hash(const struct bft_term *t, struct bft_block *block);
+void bft_block_sign(const struct bft_term *t, struct bft_block *block); /* hashes it first */
+struct bft_statement bft_block_statement(const struct bft_block *block);
+bool bft_block_verify(const struct bft_term *t, const struct bft_block *block); /* the signature */
+bool bft_block_is_valid(const struct bft_term *t, const struct bft_block *block); /* the body */
+
+struct bft_statement bft_certificate_vote(const struct bft_certificate *c, uint32_t member);
+bool bft_certificate_verify(const struct bft_term *t, const struct bft_certificate *c);
+
+/* Whether the votes decide their block without COMMITs. */
+bool bft_decides_alone(const struct bft_certificate *c);
+/* A COMMIT also counts for the earlier certified blocks of its view. */
+bool bft_commit_covers(const struct bft_statement *commit, const struct bft_ref *certified);
+bool bft_proof_verify(const struct bft_term *t, const struct bft_proof *p);
+
+struct bft_statement bft_change_statement(const struct bft_change *c);
+void bft_change_sign(const struct bft_term *t, struct bft_change *c);
+/* Checks all signatures, and that the tail continues `high`. Ignores bodies. */
+bool bft_change_verify(const struct bft_term *t, const struct bft_change *c);
+
+/* Whether no honest member signs both. Ignores the signatures. */
+bool bft_contradict(const struct bft_statement *first, const struct bft_statement *second);
+uint32_t bft_evidence_accused(const struct bft_evidence *e);
+bool bft_evidence_verify(const struct bft_term *t, const struct bft_evidence *e);
+
+#endif

@@ -1,0 +1,295 @@
+/* test_views.c - suspicion, timeouts and changes of view. */
+#include "tests/bft/script.h"
+
+static void test_views__one_suspicion_ends_no_view_and_two_do(void)
+{
+    struct world *w = script_open(0, 0);
+
+    step_down(w, M3);
+    world_run(w, 1000);
+    CU_ASSERT_EQUAL(w->view, 1);
+    step_down(w, M4);
+    world_run(w, 20);
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+        CU_ASSERT_EQUAL(status_of(w, m).decided.view, 2);
+    script_end(w);
+}
+
+static void test_views__one_member_in_a_later_view_takes_nobody_along(void)
+{
+    struct world *w = script_open(M3 | M4, 0);
+    struct bft_message m = {.kind = BFT_MESSAGE_ALIVE, .alive.view = 900};
+
+    tell(w, 4, M0, &m);
+    CU_ASSERT_EQUAL(status_of(w, 0).view, 1);
+    m.alive.view = 7;
+    tell(w, 3, M0, &m);
+    CU_ASSERT_EQUAL(status_of(w, 0).view, 7);
+    script_end(w);
+}
+
+static void test_views__a_dead_leader_is_replaced_after_the_timeout(void)
+{
+    struct world *w = script_open(0, 0);
+
+    node_crash(&w->nodes[1]);
+    world_run(w, BFT_TIMEOUT_MS - BFT_ALIVE_MS);
+    CU_ASSERT_EQUAL(w->view, 1);
+    world_run(w, BFT_ALIVE_MS + 20);
+    CU_ASSERT_EQUAL(status_of(w, 0).decided.view, 2);
+    script_end(w);
+}
+
+static void test_views__an_input_that_the_leader_lacks_is_forwarded(void)
+{
+    struct world *w = script_open(0, 0);
+
+    submit(w, M3, 1);
+    world_run(w, BFT_FORWARD_MS - 1);
+    CU_ASSERT_EQUAL(appliers(w, 1), 0);
+    world_run(w, 1000);
+    CU_ASSERT_EQUAL(appliers(w, 1), BFT_ALL);
+    CU_ASSERT_EQUAL(status_of(w, 3).suspicion, BFT_TRUSTS);
+    script_end(w);
+}
+
+static void test_views__a_leader_that_leaves_an_input_out_is_replaced(void)
+{
+    struct world *w = script_open(M1, 0);
+
+    w->plan.lies = 1 << LIE_CENSOR;
+    w->plan.lie_percent = 100;
+    submit(w, BFT_ALL, 1);
+    world_run(w, BFT_TIMEOUT_MS - 1);
+    CU_ASSERT_EQUAL(appliers(w, 1), 0);
+    world_run(w, 30);
+    CU_ASSERT_EQUAL(appliers(w, 1), BFT_ALL);
+    script_end(w);
+}
+
+static void test_views__waiting_inputs_have_a_bound(void)
+{
+    struct world *w = script_open(0, 0);
+    struct blob *input = keys_body(1), *huge = blob_new(BFT_BODY_BYTES_MAX + 1);
+    struct bft *b = w->nodes[0].bft;
+
+    CU_ASSERT_FALSE(bft_await(b, 0, huge, w->now_ns));
+    for (uint64_t key = 0; key < BFT_WAITING_MAX; key++)
+        CU_ASSERT_TRUE_FATAL(bft_await(b, key, input, w->now_ns));
+    CU_ASSERT_FALSE(bft_await(b, BFT_WAITING_MAX, input, w->now_ns));
+    bft_settle(b, 500);
+    CU_ASSERT_TRUE(bft_await(b, BFT_WAITING_MAX, input, w->now_ns));
+    blob_unref(input);
+    blob_unref(huge);
+    script_end(w);
+}
+
+static void test_views__the_timeout_doubles_until_a_view_decides(void)
+{
+    struct world *w = script_begin(0, 0);
+
+    network_block(w, BFT_ALL, BFT_ALL, NEW_VIEWS);
+    world_run(w, (1 + 2 + 4) * BFT_TIMEOUT_MS - 20);
+    CU_ASSERT_EQUAL(w->view, 3);
+    world_run(w, 40);
+    CU_ASSERT_EQUAL(w->view, 4);
+    network_heal(w);
+    world_run(w, 2 * BFT_RESEND_MS);
+    node_crash(&w->nodes[4]);
+    world_run(w, BFT_TIMEOUT_MS + 20);
+    CU_ASSERT_EQUAL(status_of(w, 0).decided.view, 5);
+    script_end(w);
+}
+
+/* Member 0 alone sees the five votes, applies the block and is cut off. */
+static void test_views__a_block_with_five_votes_survives_in_the_tails(void)
+{
+    struct world *w = script_open(0, 0);
+
+    network_block(w, BFT_ALL, BFT_ALL & ~M0, VOTES | COMMITS | RELAYS);
+    submit(w, M1, 1);
+    world_run(w, 20);
+    CU_ASSERT_EQUAL(appliers(w, 1), M0);
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+        node_crash(&w->nodes[m]);
+    network_heal(w);
+    network_block(w, BFT_ALL, BFT_ALL, VOTES);
+    for (uint32_t m = 1; m < BFT_MEMBERS; m++)
+        node_start(&w->nodes[m]);
+    network_heal(w);
+    world_run(w, 50);
+    CU_ASSERT_EQUAL(appliers(w, 1), BFT_ALL);
+    CU_ASSERT_EQUAL(w->outcome->counts[TALLY_TAIL_CHOSEN], 1);
+    script_end(w);
+}
+
+/* All honest members vote for input 1, so the two liars can show five votes at any time. Both bring
+ * a rival block into view 2, and member 0's CHANGE is late. */
+static void test_views__two_liars_cannot_hide_a_block_with_five_votes(void)
+{
+    struct world *w = script_open(M1 | M4, 0);
+    struct bft_message m = {.kind = BFT_MESSAGE_CHANGE,
+                            .change = {.view = 2, .high = w->nodes[0].disk.record.high}};
+
+    network_block(w, BFT_ALL, BFT_ALL, VOTES);
+    submit(w, M1, 1);
+    world_run(w, 10);
+    network_heal(w);
+    network_block(w, M0 | M1 | M4, BFT_ALL, CHANGES);
+    step_down(w, BFT_ALL);
+    m.change.tail[m.change.tail_count++] = block_behind(w, &m.change.high.ref, 1, 7);
+    for (m.change.member = 1; m.change.member < BFT_MEMBERS; m.change.member += 3) {
+        bft_change_sign(&w->keys[m.change.member].term, &m.change);
+        tell(w, m.change.member, M2, &m);
+    }
+    world_run(w, 50);
+    CU_ASSERT_EQUAL(status_of(w, 2).high.view, 1);
+    CU_ASSERT_EQUAL(status_of(w, 3).convicted, M1);
+    network_heal(w);
+    world_run(w, BFT_RESEND_MS);
+    CU_ASSERT_EQUAL(appliers(w, 1), BFT_ALL);
+    bft_message_release(&m);
+    script_end(w);
+}
+
+/* Only member 0 has the certificate of view 1. View 2 opens in the same slot without it, and four
+ * members commit. View 3 hears of both. */
+static void test_views__a_certificate_of_a_later_view_wins(void)
+{
+    struct world *w = script_begin(0, 0);
+
+    network_block(w, BFT_ALL, BFT_ALL & ~M0, VOTES | RELAYS);
+    world_run(w, 20);
+    network_heal(w);
+    network_block(w, BFT_ALL, BFT_ALL, COMMITS | RELAYS);
+    network_block(w, BFT_ALL, M0, VOTES | NEW_VIEWS);
+    network_block(w, M0, BFT_ALL, CHANGES);
+    step_down(w, BFT_ALL);
+    world_run(w, 20);
+    CU_ASSERT_EQUAL(status_of(w, 0).high.view, 1);
+    CU_ASSERT_EQUAL(w->nodes[4].committed.view, 2);
+    network_heal(w);
+    network_block(w, M4, BFT_ALL, CHANGES);
+    step_down(w, BFT_ALL);
+    world_run(w, 200);
+    CU_ASSERT_TRUE(w->applied[1] != NULL && w->applied[1]->block.ref.view == 2);
+    script_end(w);
+}
+
+static void test_views__a_block_ahead_of_time_does_not_hold_up_the_next_view(void)
+{
+    struct world *w = script_open(M1, 0);
+    struct bft_ref opening = status_of(w, 0).high;
+    struct bft_block block = block_behind(w, &opening, 1, 7);
+
+    block.time_ms += BFT_VOTE_AHEAD_MS - 100;
+    bft_block_sign(&w->keys[1].term, &block);
+    tell_block(w, BFT_ALL, &block);
+    node_crash(&w->nodes[1]);
+    submit(w, BFT_ALL, 1);
+    world_run(w, BFT_TIMEOUT_MS + 50);
+    CU_ASSERT_EQUAL(appliers(w, 7) & appliers(w, 1), BFT_ALL & ~M1);
+    blob_unref(block.body);
+    script_end(w);
+}
+
+/* Honest CHANGEs for view 2, whose leader lies. Slot 2 is decided. */
+static struct world *gather_changes(struct bft_message *m)
+{
+    struct world *w = script_open(M2, M2);
+    struct bft_message heard;
+
+    submit(w, BFT_ALL, 1);
+    world_run(w, 20);
+    step_down(w, BFT_ALL);
+    world_run(w, 20);
+    *m = (struct bft_message){.kind = BFT_MESSAGE_NEW_VIEW};
+    for (uint32_t i = 0; i < BFT_MEMBERS; i++)
+        if (w->gang.changes[i] != NULL && world_decode(w, w->gang.changes[i], &heard))
+            m->new_view.changes[m->new_view.changes_count++] = heard.change;
+    CU_ASSERT_EQUAL(m->new_view.changes_count, 4);
+    m->new_view.opening = block_behind(w, &m->new_view.changes[0].high.ref, 2, 0);
+    return w;
+}
+
+static bool gets_a_vote(struct world *w, const struct bft_message *m)
+{
+    tell(w, 2, M0, m);
+    world_run(w, 5);
+    return w->nodes[0].disk.record.voted.view == 2;
+}
+
+static void test_views__an_opening_block_needs_four_changes_and_their_choice(void)
+{
+    struct bft_message m, bad;
+    struct world *w = gather_changes(&m);
+
+    bad = m;
+    bad.new_view.changes_count = 3;
+    CU_ASSERT_FALSE(gets_a_vote(w, &bad));
+    bad = m;
+    bad.new_view.changes[3] = bad.new_view.changes[2];
+    CU_ASSERT_FALSE(gets_a_vote(w, &bad));
+    bad = m;
+    bad.new_view.changes[3].signature.bytes[0] ^= 1;
+    CU_ASSERT_FALSE(gets_a_vote(w, &bad));
+    bad = m;
+    bad.new_view.changes[3].view = 3;
+    bft_change_sign(&w->keys[bad.new_view.changes[3].member].term, &bad.new_view.changes[3]);
+    CU_ASSERT_FALSE(gets_a_vote(w, &bad));
+    bad = m;
+    bad.new_view.opening = block_behind(w, &w->applied[1]->block.ref, 2, 0);
+    CU_ASSERT_FALSE(gets_a_vote(w, &bad));
+    blob_unref(bad.new_view.opening.body);
+    CU_ASSERT_TRUE(gets_a_vote(w, &m));
+    bft_message_release(&m);
+    script_end(w);
+}
+
+static void test_views__a_chosen_tail_must_be_present_valid_and_timely(void)
+{
+    enum { SOUND, NO_BODY, INVALID, TOO_FAR_AHEAD };
+
+    for (int flaw = SOUND; flaw <= TOO_FAR_AHEAD; flaw++) {
+        struct bft_message m;
+        struct world *w = gather_changes(&m);
+        struct bft_change *c = &m.new_view.changes[m.new_view.changes_count++];
+
+        w->plan.liars |= M1; /* the old leader helps */
+        *c = (struct bft_change){.member = 2, .view = 2, .high = m.new_view.changes[0].high};
+        c->tail[c->tail_count++] = block_behind(w, &c->high.ref, 1, flaw == INVALID ? 0 : 7);
+        c->tail[0].time_ms += BFT_TAIL_AHEAD_MS + (flaw == TOO_FAR_AHEAD ? 100 : 0) - 50;
+        bft_block_sign(&w->keys[1].term, &c->tail[0]);
+        bft_change_sign(&w->keys[2].term, c);
+        if (flaw == NO_BODY) {
+            blob_unref(c->tail[0].body);
+            c->tail[0].body = NULL;
+        }
+        blob_unref(m.new_view.opening.body);
+        m.new_view.opening = block_behind(w, &c->tail[0].ref, 2, 0);
+        CU_ASSERT_EQUAL(gets_a_vote(w, &m), flaw == SOUND);
+        bft_message_release(&m);
+        script_end(w);
+    }
+}
+
+int main(int argc, char **argv)
+{
+    static const struct test_case cases[] = {
+        TEST(test_views__one_suspicion_ends_no_view_and_two_do),
+        TEST(test_views__one_member_in_a_later_view_takes_nobody_along),
+        TEST(test_views__a_dead_leader_is_replaced_after_the_timeout),
+        TEST(test_views__an_input_that_the_leader_lacks_is_forwarded),
+        TEST(test_views__a_leader_that_leaves_an_input_out_is_replaced),
+        TEST(test_views__waiting_inputs_have_a_bound),
+        TEST(test_views__the_timeout_doubles_until_a_view_decides),
+        TEST(test_views__a_block_with_five_votes_survives_in_the_tails),
+        TEST(test_views__two_liars_cannot_hide_a_block_with_five_votes),
+        TEST(test_views__a_certificate_of_a_later_view_wins),
+        TEST(test_views__a_block_ahead_of_time_does_not_hold_up_the_next_view),
+        TEST(test_views__an_opening_block_needs_four_changes_and_their_choice),
+        TEST(test_views__a_chosen_tail_must_be_present_valid_and_timely),
+    };
+
+    return run_suite("views", cases, sizeof cases / sizeof cases[0], argc, argv);
+}
