@@ -94,6 +94,8 @@ struct host_counters {
     struct rpc_counters rpc;
     uint64_t events_count; /* that the replica was given since host_load */
     uint64_t load_ms;
+    const struct replica *replica; /* borrowed until the next step */
+    struct journal *journal;       /* likewise */
 };
 struct host_counters host_counters(const struct host *h);
 

@@ -80,5 +80,7 @@ struct host_counters host_counters(const struct host *h)
     c.rpc = rpc_counters(h->driver.rpc);
     c.events_count = h->driver.events_count;
     c.load_ms = h->loaded.took_ms;
+    c.replica = h->loaded.replica;
+    c.journal = h->driver.journal;
     return c;
 }

@@ -92,6 +92,7 @@ static bool commit(struct journal *j, struct effects *batch)
         return false;
     worker_lock(&j->worker);
     j->disk.commit_ns[j->disk.commits_count++ % JOURNAL_COMMITS_KEPT] = took_ns;
+    histogram_add(&j->disk.commit_times, took_ns);
     if (result == STORE_OK)
         j->persisted = last;
     else

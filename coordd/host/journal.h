@@ -18,6 +18,7 @@
 
 #include "coordd/os/worker.h"
 #include "coordd/storage/store.h"
+#include "libcoord/base/histogram.h"
 
 struct journal;
 
@@ -54,6 +55,7 @@ struct journal_disk {
     bool low;
     int64_t commit_ns[JOURNAL_COMMITS_KEPT]; /* a ring of the times that commits took */
     uint64_t commits_count;
+    struct histogram commit_times; /* of all commits */
 };
 void journal_disk(struct journal *j, struct journal_disk *ret);
 

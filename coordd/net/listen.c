@@ -152,7 +152,7 @@ static enum rpc_result add_local(struct listeners *l, const struct address *a, c
     return error == EADDRINUSE ? RPC_ADDRESS_TAKEN : RPC_ADDRESS_FAILED;
 }
 
-enum rpc_result listeners_open(const char *text, struct listeners *ret, char *why)
+static enum rpc_result open_all(const char *text, bool with_local, struct listeners *ret, char *why)
 {
     struct address a;
     struct listeners l = {.count = 0};
@@ -169,13 +169,23 @@ enum rpc_result listeners_open(const char *text, struct listeners *ret, char *wh
     } else {
         result = add_all(&l, text, &a, why);
     }
-    if (result == RPC_OK)
+    if (result == RPC_OK && with_local)
         result = add_local(&l, &a, why);
     if (result == RPC_OK)
         *ret = l;
     else
         listeners_close(&l);
     return result;
+}
+
+enum rpc_result listeners_open(const char *text, struct listeners *ret, char *why)
+{
+    return open_all(text, true, ret, why);
+}
+
+enum rpc_result listeners_open_tcp(const char *text, struct listeners *ret, char *why)
+{
+    return open_all(text, false, ret, why);
 }
 
 void listeners_close(struct listeners *l)

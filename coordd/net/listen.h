@@ -1,5 +1,4 @@
-/* listen.h - the sockets on which a server hears of new connections. Only coordd/rpc
- * includes it. */
+/* listen.h - the sockets on which a server hears of new connections. */
 #ifndef COORD_NET_LISTEN_H
 #define COORD_NET_LISTEN_H
 
@@ -22,6 +21,8 @@ struct listeners {
  * it or, with `why` (RPC_WHY_BYTES), on nothing. [::] and 0.0.0.0 are all addresses of both
  * families. */
 MUST_USE enum rpc_result listeners_open(const char *text, struct listeners *ret, char *why);
+/* The same without the UNIX socket. */
+MUST_USE enum rpc_result listeners_open_tcp(const char *text, struct listeners *ret, char *why);
 void listeners_close(struct listeners *l);
 
 #endif

@@ -204,6 +204,11 @@ enum tls_mode tls_mode(const struct tls *t)
     return t->required ? TLS_REQUIRE : TLS_ALLOW;
 }
 
+int64_t tls_not_after(struct tls *t)
+{
+    return t->not_after;
+}
+
 int32_t tls_days_left(struct tls *t)
 {
     return tls_days_until(t->not_after);

@@ -43,6 +43,7 @@ void tls_report(struct tls *t, struct tls_report *report);
 enum tls_mode tls_mode(const struct tls *t);
 /* Whole days until this member's certificate or one of its CAs expires; negative after that. */
 int32_t tls_days_left(struct tls *t);
+int64_t tls_not_after(struct tls *t); /* the same as Unix time */
 
 struct tls_socket *tls_begin(struct tls *t, int fd, bool accepts);
 /* After the handshake. Returns NULL, or the flaw of the peer's certificate, such as "is revoked".

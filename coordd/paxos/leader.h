@@ -10,6 +10,7 @@
 #define COORD_PAXOS_LEADER_H
 
 #include "coordd/paxos/membership.h"
+#include "libcoord/base/histogram.h"
 
 enum {
     LEADER_ROUNDS = 512,      /* rounds whose sending times are remembered */
@@ -54,6 +55,7 @@ struct leader_peer {
     bool probing;        /* it got on with nothing that was sent: one entry at a time */
     bool low;            /* as it said last: its disk is full */
     uint64_t read_token; /* of a read from the storage under way, 0: none */
+    struct histogram round_trips; /* to the first answer in each round; only shown */
 };
 
 struct leader {

@@ -140,8 +140,9 @@ struct paxos_peer {
     bool alive; /* linked, and answered within two leases */
     bool ready; /* ... has its state, room on disk, and is at most PAXOS_READY_SLOTS behind */
     bool low;
-    int64_t silent_ns; /* in this reign, or since its link went down */
-    uint64_t behind;   /* slots */
+    int64_t silent_ns;                   /* in this reign, or since its link went down */
+    uint64_t behind;                     /* slots */
+    const struct histogram *round_trips; /* borrowed until the next step; or NULL */
 };
 void paxos_peer(const struct paxos *p, uint32_t id, struct paxos_peer *ret);
 /* An established leader may propose a list now: none is under way, and the level allows it. */

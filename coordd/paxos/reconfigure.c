@@ -160,6 +160,7 @@ static void describe_follower(const struct paxos *p, uint32_t place, struct paxo
                  p->now_ns - peer->answered_ns <= ms_to_ns(p->config.lease_ms) * LEADER_DEAF_LEASES;
     ret->silent_ns = p->now_ns - silent_since_ns(p, place);
     ret->low = peer->low;
+    ret->round_trips = &peer->round_trips;
     ret->behind = p->acceptor.chosen > peer->held ? p->acceptor.chosen - peer->held : 0;
     ret->ready = ret->alive && ret->has_state && peer->held >= p->leader.barrier_slot &&
                  ret->behind <= PAXOS_READY_SLOTS && !(peer->low && peer->probing);

@@ -235,6 +235,11 @@ static void tell_role(struct replica *r)
     if (role == r->role_told && leader == r->leader_told)
         return;
     member_admin_leader_changed(r, r->leader_told, leader);
+    r->counts.elections += role == PAXOS_CANDIDATE && r->role_told != role;
+    if (leader != 0 && paxos_ballot(r->paxos) != r->counts.leader_ballot) {
+        r->counts.leader_ballot = paxos_ballot(r->paxos);
+        r->counts.leader_changes++;
+    }
     r->role_told = role;
     r->leader_told = leader;
     replica_note(r, NOTE_ROLE, ballot_plain(paxos_ballot(r->paxos)), status_role_text(role));

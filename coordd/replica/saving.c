@@ -155,6 +155,7 @@ static void install(struct replica *r, uint64_t slot)
     else
         replica_note(r, NOTE_WARNING, slot,
                      "took the state of another member: installed its snapshot of this slot");
+    r->counts.snapshots++;
     divergence_installed(r, slot);
     transfer_end(&r->snapshots);
 }
@@ -230,10 +231,12 @@ void saving_event(struct replica *r, const struct replica_event *e)
     } else if (e->kind == REPLICA_EVENT_CHECKPOINT_READ) {
         transfer_read(s, e);
     } else if (!transfer_saved(s, e->slot)) {
-        if (checkpoint_saved(s, e->slot))
+        if (checkpoint_saved(s, e->slot)) {
+            r->counts.checkpoints++;
             cut(r);
-        else
+        } else {
             divergence_marked(r);
+        }
     }
 }
 

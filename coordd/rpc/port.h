@@ -70,6 +70,8 @@ void port_wake(struct port *port);
 /* Starts writing what is queued: for members and, for one slice, for clients. */
 void port_flush(struct port *port);
 
+/* Those that count towards connections_max. */
+uint32_t port_client_connections(const struct port *port);
 /* Accepted TCP connections without TLS, those of members included. */
 uint32_t port_plain_connections(const struct port *port);
 /* Those of a principal, for transport_status. */

@@ -346,6 +346,11 @@ const struct rpc_addresses *port_addresses(const struct port *port)
     return &port->addresses;
 }
 
+uint32_t port_client_connections(const struct port *port)
+{
+    return port->counts.clients;
+}
+
 uint32_t port_plain_connections(const struct port *port)
 {
     return port->counts.plain;

@@ -191,6 +191,9 @@ void activity_delivered(struct service *sv, const struct batch *b)
 
     a->latencies[bucket_of((uint64_t)(sv->now_ns - b->since_ns) / 1000)] +=
         b->commands_count - held_count;
+    a->latencies_us += ((uint64_t)(sv->now_ns - b->since_ns) * (b->commands_count - held_count) +
+                        (uint64_t)oldest_ns * held_count) /
+                       1000;
     if (held_count != 0)
         a->latencies[bucket_of((uint64_t)oldest_ns / 1000)]++;
     if (oldest_ns > a->slow_bar_ns || sv->now_ns >= a->slow_bar_until_ns)

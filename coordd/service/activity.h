@@ -8,6 +8,7 @@
 
 #include "coord/v1/coord.pb-c.h"
 #include "libcoord/base/bytes.h"
+#include "libcoord/base/histogram.h"
 
 enum {
     ACTIVITY_BUCKETS = 104,   /* four for each power of two; the last takes all from 117 s */
@@ -35,6 +36,11 @@ struct slow_write {
 
 struct activity {
     uint64_t reads, writes;
+    uint64_t watches;             /* at present */
+    uint64_t throttled, no_space; /* requests that were refused before the log */
+    uint64_t throttled_by_quota;  /* among the first */
+    struct histogram read_waits;  /* of the reads that were deferred */
+    uint64_t latencies_us;        /* the sum of the next field's durations */
     uint64_t latencies[ACTIVITY_BUCKETS];
     int64_t applied_ns; /* of the entry that is being delivered */
 

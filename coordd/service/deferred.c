@@ -79,6 +79,7 @@ void deferred_add(struct service *sv, struct client_stream *s, enum deferred_kin
 
     p->wait_slot = wait_slot;
     p->wait_round = wait_round;
+    p->since_ns = sv->now_ns;
     /* Not a message: what it says may be what the blocked write waits for. */
     p->wait_blocked = s->blocked_count > 0 && kind != DEFERRED_MESSAGE ? s->blocked_last : 0;
 }
@@ -210,6 +211,8 @@ static void unpark(struct service *sv, struct client_stream *s, const struct def
     } else {
         q = coord__v1__request__unpack(&allocator, bytes.length, bytes.data);
         CHECK(q != NULL); /* it was packed here */
+        if (q->kind_case == COORD__V1__REQUEST__KIND_READ)
+            histogram_add(&sv->activity.read_waits, sv->now_ns - p->since_ns);
         requests_look_now(sv, s, q);
     }
     arena_reset(&sv->arena);

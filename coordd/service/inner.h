@@ -122,6 +122,7 @@ struct deferred {
     uint64_t
         wait_blocked; /* number of the blocked write that it stands behind; 0: its slot is known */
     uint64_t wait_round; /* of the leader's, to be answered by a quorum; 0: the lease will do */
+    int64_t since_ns;
     size_t length;
     /* A packed Request that is no write, an Answer, or a message: a KeepAliveRequest, or a
      * SessionRequest that attaches or stands behind one that does. */

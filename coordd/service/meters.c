@@ -123,6 +123,7 @@ bool meters_admit(struct service *sv, const struct client_stream *s, char *why, 
     if (full_at_ns > sv->now_ns + SECOND_NS) {
         (void)snprintf(why, why_bytes, "the quota is rate=%" PRIu64 " requests per second",
                        m->rate_max);
+        sv->activity.throttled_by_quota++;
         return false;
     }
     m->full_at_ns = full_at_ns;
@@ -213,6 +214,7 @@ static bool lacks_memory(struct service *sv, struct client_stream *s,
     if (command_allowed_when_full(command) || lets_go(sv, s, command) ||
         may_be_ordered(sv, s, command->seq))
         return false;
+    sv->activity.throttled_by_quota += !acquires;
     streams_answer_status(sv, s, command->seq, false,
                           acquires ? COORD__V1__STATUS__NO_SPACE : COORD__V1__STATUS__THROTTLED,
                           why);

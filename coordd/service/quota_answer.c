@@ -12,12 +12,9 @@ struct row {
     Coord__V1__QuotaLimit limits[QUOTA_KINDS], *pointers[QUOTA_KINDS];
 };
 
-/* `principal`: whose usage is shown for a quota of QUOTA_WHO. A pattern has none. */
-static void add(const struct service *sv, Coord__V1__QuotaListing *listing, const struct quota *q,
-                const char *principal)
+void service_quota_usage(const struct service *sv, const struct quota *q, const char *principal,
+                         uint64_t *ret)
 {
-    struct row *row = check_calloc(1, sizeof *row);
-    Coord__V1__Quota *m = &row->message;
     const struct transport_status *transport = sv->config->transport;
     uint64_t used[QUOTA_KINDS] = {
         [QUOTA_NODES] = q->used[QUOTA_NODES],
@@ -31,6 +28,17 @@ static void add(const struct service *sv, Coord__V1__QuotaListing *listing, cons
     if (transport != NULL && transport->connections_of != NULL)
         used[QUOTA_CONNECTIONS] = transport->connections_of(transport->context, principal);
     meters_read(sv, principal, &used[QUOTA_WATCHES], &used[QUOTA_RATE]);
+    memcpy(ret, used, sizeof used);
+}
+
+static void add(const struct service *sv, Coord__V1__QuotaListing *listing, const struct quota *q,
+                const char *principal)
+{
+    struct row *row = check_calloc(1, sizeof *row);
+    Coord__V1__Quota *m = &row->message;
+    uint64_t used[QUOTA_KINDS];
+
+    service_quota_usage(sv, q, principal, used);
     coord__v1__quota__init(m);
     *(q->scope == QUOTA_PATH ? &m->path : &m->who) = (char *)(uintptr_t)q->text;
     m->limits = row->pointers;

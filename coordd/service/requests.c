@@ -173,6 +173,7 @@ void requests_refuse_session(struct service *sv, struct client_stream *s, enum e
 
     answer.status = (Coord__V1__Status)e;
     answer.message = (char *)(uintptr_t)why;
+    sv->activity.throttled += e == ERR_THROTTLED;
     streams_begun(sv, s, &answer);
     streams_end(sv, s, STREAM_STATUS_OK, "");
 }

@@ -171,6 +171,11 @@ void service_set_state(struct service *sv, const struct state *state);
 /* Fills all fields but checkpoint and copied, which are left 0. */
 void service_view(const struct service *sv, struct service_health health, int64_t now_ns,
                   struct replica_view *ret);
+struct quota;
+/* Fills QUOTA_KINDS values. `principal`: whose usage counts for a quota of QUOTA_WHO. A pattern
+ * has none. */
+void service_quota_usage(const struct service *sv, const struct quota *q, const char *principal,
+                         uint64_t *ret);
 
 /* ---- every step ---- */
 

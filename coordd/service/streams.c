@@ -254,6 +254,8 @@ void streams_answer_status(struct service *sv, struct client_stream *s, uint64_t
      * stream's watches may not have been told of its revision yet. */
     if (status != COORD__V1__STATUS__THROTTLED && status != COORD__V1__STATUS__NO_SPACE)
         answer.revision = state_revision(sv->state);
+    sv->activity.throttled += status == COORD__V1__STATUS__THROTTLED;
+    sv->activity.no_space += status == COORD__V1__STATUS__NO_SPACE;
     streams_answer_message(sv, s, seq, read, &answer);
 }
 

@@ -96,6 +96,7 @@ static void drop(struct service *sv, struct client_stream *s, struct watch *watc
     budget_spend(&sv->budget, WORK_ITEM);
     deferred_review(sv, s);
     avl_remove(&s->watches, &watch->by_id);
+    sv->activity.watches--;
     list_remove(&watch->place);
     free(watch);
     if (sv->meters.active)
@@ -136,6 +137,7 @@ static struct watch *add(struct service *sv, struct client_stream *s, const Coor
     w->watched = watched_of(sv, w, slice_of_string(asked->path));
     list_append(&w->watched->watches, &w->place);
     avl_insert(&s->watches, &w->by_id, &w->id, by_id);
+    sv->activity.watches++;
     meters_add_watch(sv, s);
     return w;
 }

@@ -222,12 +222,17 @@ static const char *check_history(const struct state *s)
 
 static const char *check_locks(const struct state *s, size_t locks_of_nodes)
 {
+    uint64_t holders = 0, waiters = 0;
     HOLDS(s->locks.count == locks_of_nodes, "locks: count");
     for (struct avl_node *a = avl_first(&s->locks); a != NULL; a = avl_next(a)) {
-        const char *broken = check_lock(s, container_of(a, struct lock, by_path));
+        const struct lock *lock = container_of(a, struct lock, by_path);
+        const char *broken = check_lock(s, lock);
         if (broken != NULL)
             return broken;
+        holders += lock->holders_count;
+        waiters += lock->waiters_count;
     }
+    HOLDS(holders == s->holders_count && waiters == s->waiters_count, "locks: claims");
     return NULL;
 }
 

@@ -127,11 +127,13 @@ static void count(struct state *s, struct claim *claim, bool held, int by)
     uint32_t change = (uint32_t)by;
     if (held) {
         claim->lock->holders_count += change;
+        s->holders_count += (uint64_t)by;
         claim->session->locks_count += change;
         if (claim->session->keep != NULL)
             claim->lock->kept_count += change;
     } else {
         claim->lock->waiters_count += change;
+        s->waiters_count += (uint64_t)by;
         claim->session->waits_count += change;
         claim->session->tally->counts[USAGE_WAITS] += (uint64_t)by;
         if (claim->sets_content)

@@ -49,9 +49,10 @@ struct state {
     struct avl sessions; /* of struct session, by id */
     struct avl nonces;   /* the same sessions, by nonce */
     struct kept_spares kept_spares;
-    struct avl locks;         /* of struct lock, by path in the tree's order */
-    struct avl delays;        /* of struct delay, in the same order */
-    uint64_t sharers_waiting; /* the sum over all locks */
+    struct avl locks;                      /* of struct lock, by path in the tree's order */
+    struct avl delays;                     /* of struct delay, in the same order */
+    uint64_t sharers_waiting;              /* the sum over all locks */
+    uint64_t holders_count, waiters_count; /* likewise */
     struct history history;
     struct hand_over *hand_over; /* owned; NULL: none */
     struct acls acls;

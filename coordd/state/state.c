@@ -89,6 +89,11 @@ uint64_t state_nodes_count(const struct state *s)
     return s->nodes_count;
 }
 
+struct state_locks state_locks(const struct state *s)
+{
+    return (struct state_locks){s->holders_count, s->waiters_count, s->delays.count};
+}
+
 uint64_t state_sessions_count(const struct state *s)
 {
     return s->sessions.count;

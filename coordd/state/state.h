@@ -258,6 +258,10 @@ uint64_t state_time_ms(const struct state *s);
 uint64_t state_nodes_count(const struct state *s);
 uint64_t state_sessions_opened(const struct state *s); /* the highest id so far */
 uint64_t state_sessions_count(const struct state *s);
+struct state_locks {
+    uint64_t holders, waiters, delayed; /* of all locks together */
+};
+struct state_locks state_locks(const struct state *s);
 /* What it takes in memory, about; docs/operate/setup.md says what a server needs for that. */
 uint64_t state_bytes(const struct state *s);
 void state_hash(const struct state *s, uint64_t ret[2]);

@@ -1,0 +1,92 @@
+/* figures.c - see figures.h. */
+#include "coordd/replica/figures.h"
+
+#include "coordd/replica/inner.h"
+
+static void copy_members(const struct replica *r, struct replica_figures *f)
+{
+    const struct cell_config *list = replica_members(r);
+    uint32_t servers = cell_servers(list);
+
+    f->epoch = list->epoch;
+    f->level = list->level;
+    for (int i = cell_next_by_id(list, servers, 0); i >= 0;
+         i = cell_next_by_id(list, servers, list->members[i].id)) {
+        const struct cell_member *m = &list->members[i];
+        struct paxos_peer peer;
+
+        paxos_peer(r->paxos, m->id, &peer);
+        f->voters_count += m->role == MEMBER_VOTER;
+        f->voters_alive += m->role == MEMBER_VOTER && peer.alive;
+        if (m->id == r->config.self)
+            continue;
+        struct peer_figures *to = &f->peers[f->peers_count++];
+
+        *to = (struct peer_figures){
+            .id = m->id, .linked = peer.linked, .alive = peer.alive, .behind = peer.behind};
+        if (peer.round_trips != NULL)
+            to->round_trips = *peer.round_trips;
+    }
+}
+
+static void copy_requests(const struct service *sv, struct replica_figures *f)
+{
+    const struct activity *a = &sv->activity;
+
+    f->reads = a->reads;
+    f->writes = a->writes;
+    /* Each of the finer buckets lies within one of ours. */
+    for (uint32_t i = 0; i < ACTIVITY_BUCKETS; i++)
+        f->write_times.counts[histogram_bucket(activity_bucket_us(i) - 1)] += a->latencies[i];
+    f->write_times.sum_us = a->latencies_us;
+    f->read_waits = a->read_waits;
+    f->read_waits.counts[0] += a->reads - histogram_count(&a->read_waits);
+    f->refused_overload = a->throttled - a->throttled_by_quota;
+    f->refused_quota = a->throttled_by_quota;
+    f->refused_space = a->no_space;
+}
+
+/* A limit of 0 forbids something, and is not a quota that fills up. */
+static void copy_quotas(const struct replica *r, struct replica_figures *f)
+{
+    for (uint32_t scope = 0; scope < QUOTA_SCOPES; scope++) {
+        for (const struct quota *q = quota_first(r->state, scope); q != NULL; q = quota_next(q)) {
+            uint64_t used[QUOTA_KINDS];
+
+            service_quota_usage(&r->service, q, scope == QUOTA_WHO ? q->text : "", used);
+            for (uint32_t kind = 0; kind < QUOTA_KINDS; kind++) {
+                if (q->limits[kind] == QUOTA_NONE || q->limits[kind] == 0)
+                    continue;
+                double ratio = (double)used[kind] / (double)q->limits[kind];
+
+                if (ratio > f->quota_ratios[kind])
+                    f->quota_ratios[kind] = ratio;
+            }
+        }
+    }
+}
+
+void replica_figures(const struct replica *r, struct replica_figures *ret)
+{
+    const struct backup_status *backups = r->config.backups;
+
+    *ret = (struct replica_figures){
+        .leads = r->service.leading,
+        .elections = r->counts.elections,
+        .leader_changes = r->counts.leader_changes,
+        .nodes = state_nodes_count(r->state),
+        .sessions = state_sessions_count(r->state),
+        .watches = r->service.activity.watches,
+        .locks = state_locks(r->state),
+        .checkpoints = r->counts.checkpoints,
+        .snapshots = r->counts.snapshots,
+    };
+    copy_members(r, ret);
+    copy_requests(&r->service, ret);
+    copy_quotas(r, ret);
+    if (backups != NULL) {
+        ret->backup_every_ms = backups->every_ms;
+        ret->backup_time_ms = backups->time_ms;
+        ret->backup_failed = backups->error[0] != '\0';
+    }
+}

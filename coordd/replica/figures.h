@@ -1,0 +1,48 @@
+/* figures.h - a copy of a replica's counters and gauges, for metrics.
+ *
+ * Nothing depends on them. Taking the copy visits the members and the quotas, but no session, node,
+ * lock or watch. Counters start at 0 with the replica. Pure. */
+#ifndef COORD_REPLICA_FIGURES_H
+#define COORD_REPLICA_FIGURES_H
+
+#include "coordd/contract/cell_config.h"
+#include "coordd/state/quota.h"
+#include "coordd/state/state.h"
+#include "libcoord/base/histogram.h"
+
+struct replica;
+
+struct peer_figures {
+    uint32_t id;
+    bool linked;
+    /* Only if `leads`. The round trips are those of this term. */
+    bool alive;
+    uint64_t behind;
+    struct histogram round_trips;
+};
+
+struct replica_figures {
+    bool leads;
+    uint64_t epoch, elections, leader_changes;
+    uint32_t level, voters_count;
+    uint32_t voters_alive; /* only if `leads` */
+    struct peer_figures peers[CELL_MEMBERS_MAX];
+    uint32_t peers_count;
+
+    uint64_t reads, writes;
+    struct histogram write_times, read_waits;
+    uint64_t refused_overload, refused_quota, refused_space;
+
+    uint64_t nodes, sessions, watches;
+    struct state_locks locks;
+    double quota_ratios[QUOTA_KINDS]; /* used / limit of the fullest quota of each kind */
+
+    uint64_t checkpoints, snapshots;
+    uint64_t backup_every_ms, backup_time_ms; /* as in struct backup_status */
+    bool backup_failed;
+};
+
+/* Between steps. */
+void replica_figures(const struct replica *r, struct replica_figures *ret);
+
+#endif
