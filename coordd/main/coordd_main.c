@@ -53,6 +53,8 @@ static const char help_serve[] =
     "    --tls-members LIST     with your own CA: 1=DNS-NAME,2=DNS-NAME,...\n"
     "    --local-users 1        under `require`, admit local users as uid:N\n"
     "    --connections N        limit on client connections (default: 20000)\n"
+    "    --metrics-listen HOST:PORT\n"
+    "                           serve /metrics, /healthz and /readyz there by HTTP\n"
     "    --audit admin|all      all: DIR/audit.log also gets every write\n"
     "    --disk-timeout-ms N    exit if a disk operation hangs this long; 0: never\n"
     "                           (default: 30000)\n"

@@ -15,6 +15,7 @@
 #include "coordd/main/process.h"
 #include "coordd/main/slow_rounds.h"
 #include "coordd/main/turns.h"
+#include "coordd/metrics/metrics.h"
 #include "coordd/os/clock.h"
 #include "coordd/os/log.h"
 #include "coordd/os/relay.h"
@@ -33,6 +34,7 @@ struct serve {
     struct turns turns;
     struct slow_rounds slow_rounds;
     struct progress transfer;
+    struct metrics *metrics; /* owned; NULL: off */
 };
 
 /* ---- signals ---- */
@@ -89,7 +91,20 @@ static int64_t run_round(struct serve *s, int64_t until_ns)
     port_poll(p->port, s->turns.is_behind ? 0 : until_ns);
     int64_t now_ns = turns_round(&s->turns, p->count, clock_now_ns(), step_cell, p);
     slow_rounds_count(&s->slow_rounds, port_woke_ns(p->port), now_ns);
+    if (s->metrics != NULL)
+        metrics_count_round(s->metrics, now_ns - port_woke_ns(p->port));
     return now_ns;
+}
+
+static void offer_metrics(struct serve *s)
+{
+    const struct process *p = &s->process;
+    struct metrics_source source = {.port = p->port, .tls = p->tls, .cells_count = p->count};
+    for (uint32_t i = 0; i < p->count; i++) {
+        source.cells[i].host = p->cells[i].host;
+        source.cells[i].name = p->cells[i].name;
+    }
+    metrics_look(s->metrics, &source);
 }
 
 static void run(struct serve *s)
@@ -100,6 +115,8 @@ static void run(struct serve *s)
             show_transfer(s);
         for (uint32_t i = 0; i < p->count; i++)
             host_look(p->cells[i].host);
+        if (s->metrics != NULL)
+            offer_metrics(s);
         int64_t look_at_ns = clock_now_ns() + ms_to_ns(STOP_LOOK_MS);
         while (run_round(s, look_at_ns) < look_at_ns)
             continue;
@@ -182,9 +199,12 @@ int serve_run(const struct serve_config *configs, uint32_t count,
     s.process.cells = check_calloc(count, sizeof *s.process.cells);
     for (uint32_t i = 0; i < count; i++)
         s.process.cells[i].config = &configs[i];
-    int status = process_start(&s.process, storage);
+    int status = metrics_start(configs, &s.metrics); /* probes are answered during a long load */
+    if (status == COORDD_EXIT_OK)
+        status = process_start(&s.process, storage);
     if (status == COORDD_EXIT_OK)
         run(&s);
+    metrics_stop(s.metrics);
     status = take_apart(&s.process, status);
     relay_end();
     return status;

@@ -268,6 +268,15 @@ static enum err take_tls(const char *mode, const char *members, struct tls_confi
     return ERR_INVALID;
 }
 
+static enum err check_listen(const char *key, const char *text, char *why)
+{
+    struct address address;
+    if (text[0] == '\0' || address_parse(text, &address))
+        return ERR_OK;
+    (void)snprintf(why, SETTINGS_WHY_BYTES, "%s: expected host:port, not '%.64s'", key, text);
+    return ERR_INVALID;
+}
+
 static bool is_same_file(const char *a, const char *b)
 {
     struct stat x, y;
@@ -278,8 +287,9 @@ static bool is_same_file(const char *a, const char *b)
 static enum err take_cell_file(struct setting *settings, size_t count, const struct serve_config *c,
                                char *why)
 {
-    static const char *const of_process[] = {
-        "listen", "tls", "tls_dir", "tls_members", "local_users", "connections", "slow_round_ms"};
+    static const char *const of_process[] = {"listen",        "tls",           "tls_dir",
+                                             "tls_members",   "local_users",   "connections",
+                                             "slow_round_ms", "metrics_listen"};
     char path[sizeof c->dir + sizeof "/coordd.conf"];
     struct stat about;
     (void)snprintf(path, sizeof path, "%s/coordd.conf", c->dir);
@@ -329,6 +339,7 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
         {.key = "tls_members", .kind = SETTING_TEXT, .in_file = true, .value = tls_members},
         {"local_users", SETTING_NUMBER, true, &c.tls.local_users, 0, 1},
         {"connections", SETTING_NUMBER, true, &c.connections, 1, CONNECTIONS_MAX},
+        {.key = "metrics_listen", .kind = SETTING_TEXT, .in_file = true, .value = c.metrics_listen},
         {"wal_mib", SETTING_NUMBER, true, &wal_mib, 1, WAL_MIB_MAX},
         {"reserve_mib", SETTING_NUMBER, true, &reserve_mib, 0, RESERVE_MIB_MAX},
         {"state_mib", SETTING_NUMBER, true, &state_mib, 0, STATE_MIB_MAX},
@@ -361,12 +372,9 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
     c.has_cell = cell[0] != '\0';
     if (c.has_cell && !config_parse_cell(cell, c.cell))
         return wrong_cell(why);
-    struct address address;
-    if (c.listen[0] != '\0' && !address_parse(c.listen, &address)) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "listen: expected host:port, not '%.64s'",
-                       c.listen);
+    if (check_listen("listen", c.listen, why) != ERR_OK ||
+        check_listen("metrics_listen", c.metrics_listen, why) != ERR_OK)
         return ERR_INVALID;
-    }
     if (heartbeat_ms != 0 && lease_ms != 0 && heartbeat_ms >= lease_ms) {
         (void)snprintf(why, SETTINGS_WHY_BYTES,
                        "heartbeat_ms: expected less than lease_ms, %" PRIu64 ", not %" PRIu64,

@@ -45,6 +45,7 @@ struct serve_config {
     uint32_t disk_timeout_ms; /* 0: no limit */
     struct backup_config backup;
     struct tls_config tls;
+    char metrics_listen[SETTING_TEXT_BYTES_MAX]; /* empty: off */
     uint64_t connections;
     uint64_t wal_bytes;
     uint64_t reserve_bytes; /* 0: none; RESERVE_BYTES_AUTO */

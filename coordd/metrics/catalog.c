@@ -1,0 +1,169 @@
+/* catalog.c - see catalog.h. */
+#include "coordd/metrics/catalog.h"
+
+#include "coordd/metrics/page.h"
+#include "coordd/metrics/usage.h"
+
+enum { MS_PER_S = 1000 };
+
+static void gauge(struct page *p, const char *name, uint64_t value, const char *help)
+{
+    page_gauge(p, name, (double)value, help);
+}
+
+static void counter(struct page *p, const char *name, uint64_t value, const char *help)
+{
+    page_counter(p, name, (double)value, help);
+}
+
+static void describe_process(struct page *p, const struct sample *s)
+{
+    gauge(page_with(p, "version", COORD_VERSION), "coord_build_info", 1, "The version of coordd.");
+    page_gauge(p, "process_start_time_seconds", (double)s->start_ms / MS_PER_S,
+               "Unix time of the start.");
+    usage_describe(p);
+    gauge(p, "coord_connections", s->connections, "Open connections of clients.");
+    gauge(p, "coord_connections_limit", s->connections_max, "The setting `connections`.");
+    page_histogram(p, "coord_round_duration_seconds", &s->rounds,
+                   "Rounds of the network thread, without its waits for input.");
+    if (s->certificate_end_s != 0)
+        gauge(p, "coord_certificate_expiry_timestamp_seconds", (uint64_t)s->certificate_end_s,
+              "Unix time at which the first certificate of this server's chain expires.");
+}
+
+static void describe_role(struct page *p, const struct cell_sample *c)
+{
+    const struct replica_view *v = &c->host.view;
+    const struct replica_figures *f = &c->figures;
+    gauge(p, "coord_member_id", c->host.self, "The id of this member.");
+    gauge(p, "coord_is_leader", v->serving, "1 if this member leads and serves requests.");
+    gauge(p, "coord_has_leader", v->led, "1 if it leads, or follows a leader with a majority.");
+    gauge(p, "coord_quarantined", v->quarantined, "1 if its state differs from the majority's.");
+    counter(p, "coord_elections_total", f->elections, "Times that this member became a candidate.");
+    counter(p, "coord_leader_changes_total", f->leader_changes,
+            "Leaders' terms that this member has seen begin.");
+    gauge(p, "coord_epoch", f->epoch, "The epoch, which rises with each restore or recovery.");
+    gauge(p, "coord_feature_level", f->level, "The feature level of the cell.");
+    gauge(p, "coord_voters", f->voters_count, "Voters in the member list.");
+    if (f->leads)
+        gauge(p, "coord_voters_alive", f->voters_alive,
+              "Voters that answer this leader, with itself.");
+}
+
+static void describe_peer(struct page *p, const struct peer_figures *peer, bool leads)
+{
+    char id[16];
+    (void)snprintf(id, sizeof id, "%u", peer->id);
+    gauge(page_with(p, "peer", id), "coord_peer_connected", peer->linked,
+          "1 if this member has a link to the peer.");
+    if (!leads)
+        return;
+    gauge(page_with(p, "peer", id), "coord_peer_alive", peer->alive,
+          "1 if the peer has answered this leader within two leases.");
+    gauge(page_with(p, "peer", id), "coord_peer_lag_slots", peer->behind,
+          "Chosen slots that the peer has not confirmed to this leader.");
+    page_histogram(page_with(p, "peer", id), "coord_peer_round_trip_seconds", &peer->round_trips,
+                   "Time from a message of this leader to the peer's answer.");
+}
+
+static void describe_log(struct page *p, const struct cell_sample *c)
+{
+    const struct replica_view *v = &c->host.view;
+    gauge(p, "coord_log_slots", v->last_slot > v->floor ? v->last_slot - v->floor : 0,
+          "Slots that this member keeps in its log.");
+    gauge(p, "coord_log_last_slot", v->last_slot, "The last slot of this member's log.");
+    gauge(p, "coord_log_chosen_slot", v->chosen, "The last slot that it knows to be chosen.");
+    gauge(p, "coord_log_applied_slot", v->applied, "The last slot that it has applied.");
+    page_histogram(p, "coord_fsync_duration_seconds", &c->disk.commit_times,
+                   "Commits of the log, each a write and an fsync.");
+    gauge(p, "coord_checkpoint_slot", v->checkpoint, "The slot of the last saved state.");
+    counter(p, "coord_checkpoints_total", c->figures.checkpoints,
+            "Times that the state was saved.");
+    counter(p, "coord_snapshots_installed_total", c->figures.snapshots,
+            "Snapshots that this member has taken from a peer.");
+    gauge(p, "coord_snapshot_receiving_bytes", v->transfer_bytes,
+          "The part of a snapshot that has arrived; 0 if none is under way.");
+}
+
+static void count_refused(struct page *p, const char *reason, uint64_t count)
+{
+    counter(page_with(p, "reason", reason), "coord_requests_shed_total", count,
+            "Requests that were refused before they reached the log or the state.");
+}
+
+static void describe_requests(struct page *p, const struct cell_sample *c)
+{
+    static const char requests[] = "Reads that were served, and writes that were received.";
+    const struct replica_figures *f = &c->figures;
+    counter(page_with(p, "kind", "read"), "coord_requests_total", f->reads, requests);
+    counter(page_with(p, "kind", "write"), "coord_requests_total", f->writes, requests);
+    page_histogram(p, "coord_write_duration_seconds", &f->write_times,
+                   "Time from a command's arrival at this leader until it is applied.");
+    page_histogram(p, "coord_read_wait_seconds", &f->read_waits,
+                   "Time that a read waited for earlier writes, the lease or a quorum.");
+    count_refused(p, "overload", f->refused_overload);
+    count_refused(p, "quota", f->refused_quota);
+    count_refused(p, "no_space", f->refused_space);
+    gauge(p, "coord_streams", c->host.rpc.streams_count, "Open streams and calls of clients.");
+    counter(p, "coord_streams_refused_total", c->host.rpc.streams_refused,
+            "Streams and calls that were refused.");
+}
+
+static void describe_state(struct page *p, const struct cell_sample *c)
+{
+    const struct replica_figures *f = &c->figures;
+    gauge(p, "coord_sessions", f->sessions, "Sessions, including those of kept locks.");
+    gauge(p, "coord_watches", f->watches, "Watches that this member serves.");
+    gauge(p, "coord_nodes", f->nodes, "Nodes in the tree.");
+    gauge(p, "coord_lock_holders", f->locks.holders, "Holders of all locks.");
+    gauge(p, "coord_lock_waiters", f->locks.waiters, "Waiters for all locks.");
+    gauge(p, "coord_locks_delayed", f->locks.delayed, "Locks in the delay after a holder's death.");
+    gauge(p, "coord_state_bytes", c->host.view.state_bytes, "The size of the state in memory.");
+    if (c->host.view.state_bytes_max != 0)
+        gauge(p, "coord_state_limit_bytes", c->host.view.state_bytes_max,
+              "The size of the state at which writes are refused.");
+    for (enum quota_kind kind = QUOTA_NODES; f->leads && (int)kind < QUOTA_KINDS; kind++)
+        page_gauge(page_with(p, "kind", quota_kind_name(kind)), "coord_quota_usage_ratio",
+                   f->quota_ratios[kind],
+                   "Usage divided by limit, of the fullest quota of a kind.");
+}
+
+static void describe_disk(struct page *p, const struct cell_sample *c)
+{
+    const struct replica_figures *f = &c->figures;
+    gauge(p, "coord_disk_full", c->disk.low, "1 if this member counts its disk as full.");
+    if (c->disk.bytes != 0) {
+        gauge(p, "coord_disk_free_bytes", c->disk.free_bytes, "Free space for the data directory.");
+        gauge(p, "coord_disk_size_bytes", c->disk.bytes, "The size of its file system.");
+    }
+    if (f->backup_every_ms == 0)
+        return;
+    page_gauge(p, "coord_backup_interval_seconds", (double)f->backup_every_ms / MS_PER_S,
+               "The setting `backup_every`.");
+    gauge(p, "coord_backup_failing", f->backup_failed, "1 if the last scheduled backup failed.");
+    if (f->backup_time_ms != 0)
+        page_gauge(p, "coord_backup_last_success_timestamp_seconds",
+                   (double)f->backup_time_ms / MS_PER_S,
+                   "Unix time of the newest scheduled backup.");
+}
+
+void catalog_print(const struct sample *s, FILE *out)
+{
+    struct page p = {0};
+    describe_process(&p, s);
+    for (const struct cell_sample *c = s->cells; c < s->cells + s->cells_count; c++) {
+        p.cell = c->name;
+        gauge(&p, "coord_cell_failed", c->host.fault != 0,
+              "1 if a fault has ended this cell, while the process serves others.");
+        if (!c->host.open)
+            continue;
+        describe_role(&p, c);
+        for (uint32_t i = 0; i < c->figures.peers_count; i++)
+            describe_peer(&p, &c->figures.peers[i], c->figures.leads);
+        describe_log(&p, c);
+        describe_requests(&p, c);
+        describe_state(&p, c);
+        describe_disk(&p, c);
+    }
+    page_finish(&p, out);
+}

@@ -1,0 +1,30 @@
+/* http.h - a small HTTP server for GET and HEAD, with a thread for each connection.
+ *
+ * libmicrohttpd and its TLS library are loaded at the start, so other servers never map them. */
+#ifndef COORD_METRICS_HTTP_H
+#define COORD_METRICS_HTTP_H
+
+#include <stdio.h>
+
+enum {
+    /* For each listening address. Further connections wait, or are closed. */
+    HTTP_CONNECTIONS_MAX = 32,
+    HTTP_PEER_CONNECTIONS_MAX = 8, /* of one IP address, so that it cannot lock out the others */
+    HTTP_IDLE_S = 10,              /* then a connection is closed */
+    HTTP_HEADER_BYTES_MAX = 16 * 1024, /* a larger request is refused */
+};
+
+enum http_status { HTTP_OK = 200, HTTP_NOT_FOUND = 404, HTTP_UNAVAILABLE = 503 };
+
+/* Called in the connection's thread. `cell` is that parameter of the query, or NULL. The body is
+ * plain text. */
+typedef enum http_status http_answer(void *context, const char *path, const char *cell, FILE *body);
+
+struct http;
+
+/* Returns an exit status, and has logged a failure. */
+int http_start(const char *listen, http_answer *answer, void *context, struct http **ret);
+/* Waits for the calls of `answer` that are under way. Accepts NULL. */
+void http_stop(struct http *h);
+
+#endif

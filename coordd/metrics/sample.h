@@ -1,0 +1,25 @@
+/* sample.h - the counters of a process at one moment. Other threads read copies of it. */
+#ifndef COORD_METRICS_SAMPLE_H
+#define COORD_METRICS_SAMPLE_H
+
+#include "coordd/host/host.h"
+#include "coordd/host/journal.h"
+#include "coordd/replica/figures.h"
+
+struct cell_sample {
+    char name[REPLICA_CELL_NAME_BYTES_MAX + 1];
+    struct host_counters host; /* without its pointers; the rest is zero unless it is open */
+    struct replica_figures figures;
+    struct journal_disk disk;
+};
+
+struct sample {
+    int64_t start_ms; /* Unix time */
+    uint64_t connections, connections_max;
+    int64_t certificate_end_s; /* Unix time; 0: no TLS */
+    struct histogram rounds;
+    uint32_t cells_count; /* 0 while the server starts */
+    struct cell_sample cells[];
+};
+
+#endif

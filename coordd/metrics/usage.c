@@ -1,0 +1,58 @@
+/* usage.c - see usage.h. */
+#define _GNU_SOURCE
+#include "coordd/metrics/usage.h"
+
+#include <dirent.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "libcoord/base/units.h"
+
+/* 0 if it is unknown. From Linux 6.2 on, the size of the directory is the count. */
+static uint64_t open_descriptors(void)
+{
+    struct stat about;
+    if (stat("/proc/self/fd", &about) == 0 && about.st_size > 0)
+        return (uint64_t)about.st_size;
+    uint64_t count = 0;
+    DIR *listing = opendir("/proc/self/fd");
+    if (listing == NULL)
+        return 0;
+    for (const struct dirent *entry; (entry = readdir(listing)) != NULL;)
+        count += entry->d_name[0] != '.';
+    (void)closedir(listing);
+    return count;
+}
+
+/* Likewise. */
+static uint64_t resident_bytes(void)
+{
+    char line[128] = "", *second;
+    FILE *file = fopen("/proc/self/statm", "re");
+    if (file == NULL)
+        return 0;
+    bool is_read = fgets(line, sizeof line, file) != NULL;
+    (void)fclose(file);
+    (void)strtoull(line, &second, 10);
+    return is_read ? strtoull(second, NULL, 10) * (uint64_t)sysconf(_SC_PAGESIZE) : 0;
+}
+
+void usage_describe(struct page *p)
+{
+    struct timespec used;
+    struct rlimit limit;
+    uint64_t descriptors = open_descriptors(), bytes = resident_bytes();
+    if (clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used) == 0)
+        page_counter(p, "process_cpu_seconds_total",
+                     (double)used.tv_sec + (double)used.tv_nsec / (double)NS_PER_S,
+                     "User and system CPU time.");
+    if (bytes != 0)
+        page_gauge(p, "process_resident_memory_bytes", (double)bytes, "Resident memory.");
+    if (descriptors != 0)
+        page_gauge(p, "process_open_fds", (double)descriptors, "Open file descriptors.");
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
+        page_gauge(p, "process_max_fds", (double)limit.rlim_cur, "The limit on file descriptors.");
+}

@@ -1,0 +1,158 @@
+# Alert rules for Prometheus (docs/operate/metrics.md). The name of the scrape job must start with
+# "coord". Two cells with the same name need different jobs.
+groups:
+  - name: coord
+    rules:
+      - alert: CoordServerDown
+        expr: up{job=~"coord.*"} == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}."
+          runbook_url: docs/operating.md#a-server-is-down
+
+      - alert: CoordMemberDown
+        expr: max by (job, cell, peer) (coord_peer_alive) == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Member {{ $labels.peer }} of cell {{ $labels.cell }} does not answer the leader."
+          runbook_url: docs/operating.md#a-server-is-down
+
+      - alert: CoordNoFailureTolerated
+        expr: |
+          max by (job, cell) (
+            coord_voters_alive < coord_voters and coord_voters_alive - 1 <= coord_voters / 2)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "One more failure stops cell {{ $labels.cell }}."
+          runbook_url: docs/operating.md#a-server-is-down
+
+      - alert: CoordNoLeader
+        expr: max by (job, cell) (coord_has_leader) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Cell {{ $labels.cell }} has no leader."
+          runbook_url: docs/operating.md#there-is-no-leader
+
+      - alert: CoordCellFailed
+        expr: coord_cell_failed == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "A fault has ended cell {{ $labels.cell }} at {{ $labels.instance }}."
+          runbook_url: docs/operating.md#a-server-does-not-start
+
+      - alert: CoordStateDiffers
+        expr: coord_quarantined == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The state of {{ $labels.instance }} differs from the majority's in cell {{ $labels.cell }}."
+          runbook_url: docs/operating.md#the-states-differ
+
+      - alert: CoordFrequentElections
+        expr: max by (job, cell) (increase(coord_leader_changes_total[15m])) > 8
+        labels: {severity: warning}
+        annotations:
+          summary: "Cell {{ $labels.cell }} keeps changing its leader."
+          runbook_url: docs/operating.md#the-cell-is-slow
+
+      - alert: CoordMemberLags
+        expr: max by (job, cell, peer) (coord_peer_lag_slots and coord_peer_alive == 1) > 1000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Member {{ $labels.peer }} of cell {{ $labels.cell }} does not keep up."
+          runbook_url: docs/operating.md#the-cell-is-slow
+
+      - alert: CoordSlowWrites
+        expr: histogram_quantile(0.99, rate(coord_write_duration_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 1 % of the writes in cell {{ $labels.cell }} take over 250 ms."
+          runbook_url: docs/operating.md#the-cell-is-slow
+
+      - alert: CoordSlowDisk
+        expr: histogram_quantile(0.99, rate(coord_fsync_duration_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 1 % of the fsyncs of {{ $labels.instance }} take over 100 ms."
+          runbook_url: docs/operating.md#the-cell-is-slow
+
+      - alert: CoordOverloaded
+        expr: rate(coord_requests_shed_total{reason="overload"}[2m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cell {{ $labels.cell }} refuses requests because it is overloaded."
+          runbook_url: docs/operating.md#the-cell-is-slow
+
+      - alert: CoordDiskAlmostFull
+        expr: coord_disk_free_bytes / coord_disk_size_bytes < 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has less than 10 % free."
+          runbook_url: docs/operating.md#writes-fail-with-no_space
+
+      - alert: CoordDiskFull
+        expr: coord_disk_full == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full."
+          runbook_url: docs/operating.md#writes-fail-with-no_space
+
+      - alert: CoordStateNearLimit
+        expr: max by (job, cell) (coord_state_bytes / coord_state_limit_bytes) > 0.85
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The state of cell {{ $labels.cell }} uses over 85 % of its memory limit."
+          runbook_url: docs/operating.md#writes-fail-with-no_space
+
+      - alert: CoordQuotaNearlyUsed
+        expr: max by (job, cell, kind) (coord_quota_usage_ratio) > 0.9
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A quota on {{ $labels.kind }} in cell {{ $labels.cell }} is over 90 % used."
+          runbook_url: docs/operating.md#a-quota-is-nearly-used-up
+
+      - alert: CoordConnectionsNearLimit
+        expr: |
+          coord_connections / coord_connections_limit > 0.9
+            or (process_open_fds / process_max_fds > 0.7 and coord_connections)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} will soon refuse connections."
+          runbook_url: docs/operating.md#connections-run-out
+
+      - alert: CoordBackupFailing
+        expr: coord_backup_failing == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write the backups of cell {{ $labels.cell }}."
+          runbook_url: docs/operating.md#backups-fail-or-are-old
+
+      - alert: CoordBackupTooOld
+        expr: |
+          time() - coord_backup_last_success_timestamp_seconds
+            > 2 * coord_backup_interval_seconds + 600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has missed two backups of cell {{ $labels.cell }}."
+          runbook_url: docs/operating.md#backups-fail-or-are-old
+
+      - alert: CoordCertificateExpires
+        expr: coord_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} expires within 30 days."
+          runbook_url: docs/operating.md#a-certificate-expires

@@ -1,0 +1,262 @@
+# promtool test rules alerts_test.yml
+# Each test has a sample every minute, and names all alerts that fire after twenty minutes.
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+tests:
+  - name: a healthy cell just within every threshold is silent
+    interval: 1m
+    input_series:
+      - {series: 'up{job="coord"}', values: 1+0x20}
+      - {series: 'up{job="other"}', values: 0+0x20}
+      - {series: 'coord_peer_alive{peer="2"}', values: 1+0x20}
+      - {series: 'coord_peer_lag_slots{peer="2"}', values: 1000+0x20}
+      - {series: 'coord_voters', values: 5+0x20}
+      - {series: 'coord_voters_alive', values: 4+0x20}
+      - {series: 'coord_voters{cell="one"}', values: 1+0x20}
+      - {series: 'coord_voters_alive{cell="one"}', values: 1+0x20}
+      - {series: 'coord_has_leader{instance="a"}', values: 1+0x20}
+      - {series: 'coord_has_leader{instance="b"}', values: 0+0x20}
+      - {series: 'coord_cell_failed', values: 0+0x20}
+      - {series: 'coord_quarantined', values: 0+0x20}
+      - {series: 'coord_leader_changes_total', values: 0+0x9 5+0x10}
+      - {series: 'coord_write_duration_seconds_bucket{le="0.065536"}', values: 0+100x20}
+      - {series: 'coord_write_duration_seconds_bucket{le="1.048576"}', values: 0+101x20}
+      - {series: 'coord_write_duration_seconds_bucket{le="+Inf"}', values: 0+101x20}
+      - {series: 'coord_fsync_duration_seconds_bucket{le="0.065536"}', values: 0+100x20}
+      - {series: 'coord_fsync_duration_seconds_bucket{le="1.048576"}', values: 0+101x20}
+      - {series: 'coord_fsync_duration_seconds_bucket{le="+Inf"}', values: 0+101x20}
+      - {series: 'coord_requests_shed_total{reason="quota"}', values: 0+9x20}
+      - {series: 'coord_disk_free_bytes', values: 10+0x20}
+      - {series: 'coord_disk_size_bytes', values: 100+0x20}
+      - {series: 'coord_disk_full', values: 0+0x20}
+      - {series: 'coord_state_bytes', values: 85+0x20}
+      - {series: 'coord_state_limit_bytes', values: 100+0x20}
+      - {series: 'coord_quota_usage_ratio', values: 0.9+0x20}
+      - {series: 'coord_connections', values: 90+0x20}
+      - {series: 'coord_connections_limit', values: 100+0x20}
+      - {series: 'process_open_fds{job="other"}', values: 99+0x20}
+      - {series: 'process_max_fds{job="other"}', values: 100+0x20}
+      - {series: 'coord_backup_failing', values: 0+0x20}
+      - {series: 'coord_backup_interval_seconds', values: 60+0x20}
+      - {series: 'coord_backup_last_success_timestamp_seconds', values: 0+60x20}
+      - {series: 'coord_certificate_expiry_timestamp_seconds', values: 2678400+0x20}
+    promql_expr_test:
+      - expr: &firing count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: []
+
+  - name: a restart is silent
+    interval: 1m
+    input_series:
+      - {series: 'up{job="coord"}', values: 1+0x19 0}
+      - {series: 'coord_peer_alive{peer="2"}', values: 1+0x19 0}
+      - {series: 'coord_has_leader', values: 1+0x19 0}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: []
+
+  - name: a server cannot be scraped
+    interval: 1m
+    input_series:
+      - {series: 'up{job="coord"}', values: 0+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordServerDown"}', value: 1}]
+
+  - name: a dead member is reported across a change of leader, and not as lagging
+    interval: 1m
+    input_series:
+      - {series: 'coord_peer_alive{peer="2",instance="a"}', values: 0+0x19 stale}
+      - {series: 'coord_peer_lag_slots{peer="2",instance="a"}', values: 5000+0x20}
+      - {series: 'coord_peer_alive{peer="2",instance="b"}', values: _x20 0}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordMemberDown"}', value: 1}]
+
+  - name: three of five voters are left
+    interval: 1m
+    input_series:
+      - {series: 'coord_voters', values: 5+0x20}
+      - {series: 'coord_voters_alive', values: 3+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordNoFailureTolerated"}', value: 1}]
+
+  - name: three of four voters are left
+    interval: 1m
+    input_series:
+      - {series: 'coord_voters', values: 4+0x20}
+      - {series: 'coord_voters_alive', values: 3+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordNoFailureTolerated"}', value: 1}]
+
+  - name: one of two cells has no leader
+    interval: 1m
+    input_series:
+      - {series: 'coord_has_leader{cell="a"}', values: 1+0x20}
+      - {series: 'coord_has_leader{cell="b"}', values: 0+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordNoLeader"}', value: 1}]
+
+  - name: a cell has failed
+    interval: 1m
+    input_series:
+      - {series: 'coord_cell_failed', values: 1+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordCellFailed"}', value: 1}]
+
+  - name: a member is quarantined
+    interval: 1m
+    input_series:
+      - {series: 'coord_quarantined', values: 0+0x19 1}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordStateDiffers"}', value: 1}]
+
+  - name: the leader changes every minute
+    interval: 1m
+    input_series:
+      - {series: 'coord_leader_changes_total', values: 0+1x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordFrequentElections"}', value: 1}]
+
+  - name: a running member stays behind
+    interval: 1m
+    input_series:
+      - {series: 'coord_peer_alive{peer="2"}', values: 1+0x20}
+      - {series: 'coord_peer_lag_slots{peer="2"}', values: 1001+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordMemberLags"}', value: 1}]
+
+  - name: a tenth of the writes is slow
+    interval: 1m
+    input_series:
+      - {series: 'coord_write_duration_seconds_bucket{le="0.065536"}', values: 0+100x20}
+      - {series: 'coord_write_duration_seconds_bucket{le="1.048576"}', values: 0+110x20}
+      - {series: 'coord_write_duration_seconds_bucket{le="+Inf"}', values: 0+110x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordSlowWrites"}', value: 1}]
+
+  - name: a tenth of the fsyncs is slow
+    interval: 1m
+    input_series:
+      - {series: 'coord_fsync_duration_seconds_bucket{le="0.065536"}', values: 0+100x20}
+      - {series: 'coord_fsync_duration_seconds_bucket{le="1.048576"}', values: 0+110x20}
+      - {series: 'coord_fsync_duration_seconds_bucket{le="+Inf"}', values: 0+110x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordSlowDisk"}', value: 1}]
+
+  - name: requests are shed
+    interval: 1m
+    input_series:
+      - {series: 'coord_requests_shed_total{reason="overload"}', values: 0+9x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordOverloaded"}', value: 1}]
+
+  - name: a disk fills
+    interval: 1m
+    input_series:
+      - {series: 'coord_disk_free_bytes', values: 9+0x20}
+      - {series: 'coord_disk_size_bytes', values: 100+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordDiskAlmostFull"}', value: 1}]
+
+  - name: a disk is full
+    interval: 1m
+    input_series:
+      - {series: 'coord_disk_full', values: 1+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordDiskFull"}', value: 1}]
+
+  - name: the state nears its limit
+    interval: 1m
+    input_series:
+      - {series: 'coord_state_bytes', values: 86+0x20}
+      - {series: 'coord_state_limit_bytes', values: 100+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordStateNearLimit"}', value: 1}]
+
+  - name: a quota fills
+    interval: 1m
+    input_series:
+      - {series: 'coord_quota_usage_ratio{kind="nodes"}', values: 0.95+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordQuotaNearlyUsed"}', value: 1}]
+
+  - name: connections run out
+    interval: 1m
+    input_series:
+      - {series: 'coord_connections', values: 91+0x20}
+      - {series: 'coord_connections_limit', values: 100+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordConnectionsNearLimit"}', value: 1}]
+
+  - name: file descriptors run out
+    interval: 1m
+    input_series:
+      - {series: 'coord_connections', values: 700+0x20}
+      - {series: 'process_open_fds', values: 750+0x20}
+      - {series: 'process_max_fds', values: 1024+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordConnectionsNearLimit"}', value: 1}]
+
+  - name: backups fail
+    interval: 1m
+    input_series:
+      - {series: 'coord_backup_failing', values: 1+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordBackupFailing"}', value: 1}]
+
+  - name: backups have stopped
+    interval: 1m
+    input_series:
+      - {series: 'coord_backup_interval_seconds', values: 60+0x20}
+      - {series: 'coord_backup_last_success_timestamp_seconds', values: 1+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordBackupTooOld"}', value: 1}]
+
+  - name: a certificate has 29 days left
+    interval: 1m
+    input_series:
+      - {series: 'coord_certificate_expiry_timestamp_seconds', values: 2505600+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordCertificateExpires"}', value: 1}]
