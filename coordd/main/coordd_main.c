@@ -55,6 +55,7 @@ static const char help_serve[] =
     "    --connections N        limit on client connections (default: 20000)\n"
     "    --metrics-listen HOST:PORT\n"
     "                           serve /metrics, /healthz and /readyz there by HTTP\n"
+    "    --log-format text|json  the lines on standard error (default: text)\n"
     "    --audit admin|all      all: DIR/audit.log also gets every write\n"
     "    --disk-timeout-ms N    exit if a disk operation hangs this long; 0: never\n"
     "                           (default: 30000)\n"
@@ -150,6 +151,7 @@ static int run_serve(int argc, char **argv, const struct store_options *storage)
     char why[SETTINGS_WHY_BYTES];
     if (config_cells_read(argc, argv, &config, why) != ERR_OK)
         return wrong_usage(why);
+    log_begin(config.cells[0].log_style);
     int status = serve_run(config.cells, config.count, storage);
     config_cells_release(&config);
     return status;
@@ -161,6 +163,7 @@ static int run_join(int argc, char **argv, const struct store_options *storage)
     char why[SETTINGS_WHY_BYTES];
     if (config_join(argc, argv, &config, why) != ERR_OK)
         return wrong_usage(why);
+    log_begin(config.serve.log_style);
     struct serve_config serve;
     int status = join_prepare(&config, storage, &serve);
     return status == COORDD_EXIT_OK && !config.only_prepares ? serve_run(&serve, 1, storage)

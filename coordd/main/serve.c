@@ -111,7 +111,7 @@ static void run(struct serve *s)
 {
     struct process *p = &s->process;
     while (!stop_asked()) {
-        if (p->config->join_address != NULL)
+        if (p->config->join_address != NULL && p->config->log_style == LOG_STYLE_TEXT)
             show_transfer(s);
         for (uint32_t i = 0; i < p->count; i++)
             host_look(p->cells[i].host);

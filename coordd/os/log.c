@@ -6,14 +6,25 @@
 #include <inttypes.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "coordd/os/clock.h"
 #include "coordd/os/scope.h"
+#include "libcoord/base/check.h"
 #include "libcoord/base/text_escape.h"
 #include "libcoord/base/utf8.h"
+
+enum { FIELDS_MAX = 32, PRIORITY_BYTES = 3 };
+
+static const struct {
+    const char *name, *priority;
+} levels[] = {[LOG_LEVEL_ERROR] = {"error", "<3>"},
+              [LOG_LEVEL_WARNING] = {"warning", "<4>"},
+              [LOG_LEVEL_INFO] = {"info", "<6>"}};
 
 /* A line under construction. Once full it takes nothing more. */
 struct line {
@@ -111,15 +122,128 @@ size_t log_format_event(char *out, size_t out_bytes, const char *event,
 size_t log_format(char *out, int64_t wall_ms, enum log_level level, const char *event,
                   const struct log_field *fields, size_t count)
 {
-    static const char *const levels[] = {
-        [LOG_LEVEL_ERROR] = "error ", [LOG_LEVEL_WARNING] = "warning ", [LOG_LEVEL_INFO] = "info "};
     struct line l = {.out = out, .length_max = LOG_LINE_BYTES_MAX - 1 /* the newline */};
     l.length = log_format_time(out, wall_ms);
-    put_string(&l, levels[level]);
+    put_string(&l, levels[level].name);
+    put(&l, " ", 1);
     l.length += log_format_event(out + l.length, l.length_max - l.length, event, fields, count);
     out[l.length++] = '\n';
     out[l.length] = '\0';
     return l.length;
+}
+
+/* ---- JSON ---- */
+
+static bool put_whole(struct line *l, const char *text)
+{
+    bool fits = strlen(text) <= l->length_max - l->length;
+    if (fits)
+        put_string(l, text);
+    return fits;
+}
+
+/* The inside of a string. False: it was cut between two characters. */
+static bool put_json_text(struct line *l, const char *text)
+{
+    while (*text != '\0') {
+        char one[12] = "\\ufffd";
+        uint32_t code;
+        size_t length = utf8_decode(text, strnlen(text, 4), &code);
+        if (length > 0 && (code == '\t' || text_needs_escape(code)))
+            (void)snprintf(one, sizeof one, "\\u%04" PRIx32, code);
+        else if (length > 0)
+            (void)snprintf(one, sizeof one, "%s%.*s", code == '"' || code == '\\' ? "\\" : "",
+                           (int)length, text);
+        if (!put_whole(l, one))
+            return false;
+        text += length > 0 ? length : 1;
+    }
+    return true;
+}
+
+static bool is_key_taken(const struct log_field *fields, size_t index)
+{
+    static const char *const own[] = {"time", "level", "event", "truncated"};
+    bool taken = false;
+    for (size_t i = 0; i < sizeof own / sizeof own[0]; i++)
+        taken |= strcmp(fields[index].key, own[i]) == 0;
+    for (size_t i = 0; i < index; i++)
+        taken |= strcmp(fields[index].key, fields[i].key) == 0;
+    return taken;
+}
+
+/* False: it was cut, or left out. A closing quote may lie one byte beyond length_max. */
+static bool put_json_field(struct line *l, const struct log_field *field, bool renamed)
+{
+    size_t before = l->length;
+    char value[24] = "\"";
+    if (field->text == NULL)
+        (void)snprintf(value, sizeof value, "%" PRIu64, field->number);
+    if (!put_whole(l, renamed ? ",\"field_" : ",\"") || !put_json_text(l, field->key) ||
+        !put_whole(l, "\":") || !put_whole(l, value)) {
+        l->length = before;
+        return false;
+    }
+    if (field->text == NULL)
+        return true;
+    bool is_whole = put_json_text(l, field->text) && l->length < l->length_max;
+    l->out[l->length++] = '"';
+    return is_whole;
+}
+
+size_t log_format_json(char *out, int64_t wall_ms, enum log_level level, const char *event,
+                       const struct log_field *fields, size_t count)
+{
+    static const char cut_end[] = ",\"truncated\":true}\n";
+    struct line l = {.out = out, .length_max = LOG_LINE_BYTES_MAX - sizeof cut_end - 1};
+    char time[LOG_TIME_BYTES];
+    time[log_format_time(time, wall_ms) - 1] = '\0';
+    l.length = (size_t)snprintf(out, l.length_max, "{\"time\":\"%s\",\"level\":\"%s\"", time,
+                                levels[level].name);
+    const struct log_field first = log_text("event", event);
+    bool is_whole = put_json_field(&l, &first, false);
+    for (size_t i = 0; i < count && is_whole; i++)
+        is_whole = put_json_field(&l, &fields[i], is_key_taken(fields, i));
+    l.length_max = LOG_LINE_BYTES_MAX - 1;
+    put_string(&l, is_whole ? "}\n" : cut_end);
+    out[l.length] = '\0';
+    return l.length;
+}
+
+/* ---- writing ---- */
+
+/* Standard error belongs to the process, and so do these. */
+static enum log_style chosen_style;
+static bool has_priorities;
+
+/* A child inherits the variable even if its output goes elsewhere (systemd.exec(5)). */
+static bool is_journal(int fd)
+{
+    const char *named = getenv("JOURNAL_STREAM");
+    struct stat about;
+    char own[48];
+    if (named == NULL || fstat(fd, &about) != 0)
+        return false;
+    (void)snprintf(own, sizeof own, "%ju:%ju", (uintmax_t)about.st_dev, (uintmax_t)about.st_ino);
+    return strcmp(named, own) == 0;
+}
+
+void log_begin(enum log_style style)
+{
+    chosen_style = style;
+    has_priorities = is_journal(STDERR_FILENO);
+}
+
+/* False, with errno, if it was not written. */
+static bool write_line(enum log_level level, const char *event, const struct log_field *fields,
+                       size_t count)
+{
+    char line[PRIORITY_BYTES + LOG_LINE_BYTES_MAX];
+    size_t length = has_priorities ? PRIORITY_BYTES : 0;
+    memcpy(line, levels[level].priority, length);
+    length += (chosen_style == LOG_STYLE_JSON ? log_format_json : log_format)(
+        line + length, clock_wall_ms(), level, event, fields, count);
+    return write(STDERR_FILENO, line, length) >= 0;
 }
 
 /* Lines for which nobody made room. They are counted until one can be told of them. */
@@ -127,31 +251,31 @@ static atomic_uint_least64_t dropped;
 
 static void tell_dropped(void)
 {
-    char line[LOG_LINE_BYTES_MAX];
     uint64_t count = atomic_exchange(&dropped, 0);
     if (count == 0)
         return;
     const struct log_field fields[] = {
         log_number("dropped", count),
         log_text("text", "log lines were dropped because the reader of the log stalled")};
-    size_t length = log_format(line, clock_wall_ms(), LOG_LEVEL_WARNING, "log", fields, 2);
-    if (write(STDERR_FILENO, line, length) < 0)
+    if (!write_line(LOG_LEVEL_WARNING, "log", fields, 2))
         atomic_fetch_add(&dropped, count);
 }
 
 void log_write(enum log_level level, const char *event, const struct log_field *fields,
                size_t count)
 {
-    char line[LOG_LINE_BYTES_MAX], head[LOG_LINE_BYTES_MAX];
+    struct log_field with_cell[1 + FIELDS_MAX];
     const struct scope *scope = scope_current();
     const char *cell = scope == NULL ? NULL : scope->cell;
     if (cell != NULL) {
-        (void)log_format_event(head, sizeof head, event,
-                               (struct log_field[]){log_text("cell", cell)}, 1);
-        event = head;
+        CHECK(count <= FIELDS_MAX);
+        with_cell[0] = log_text("cell", cell);
+        for (size_t i = 0; i < count; i++)
+            with_cell[1 + i] = fields[i];
+        fields = with_cell;
+        count++;
     }
     tell_dropped();
-    size_t length = log_format(line, clock_wall_ms(), level, event, fields, count);
-    if (write(STDERR_FILENO, line, length) < 0 && errno == EAGAIN)
+    if (!write_line(level, event, fields, count) && errno == EAGAIN)
         atomic_fetch_add(&dropped, 1);
 }

@@ -20,6 +20,7 @@ enum {
 };
 
 enum log_level { LOG_LEVEL_ERROR, LOG_LEVEL_WARNING, LOG_LEVEL_INFO };
+enum log_style { LOG_STYLE_TEXT, LOG_STYLE_JSON };
 
 struct log_field {
     const char *key;
@@ -46,6 +47,16 @@ size_t log_format(char *out, int64_t wall_ms, enum log_level level, const char *
 size_t log_format_time(char out[LOG_TIME_BYTES], int64_t wall_ms);
 size_t log_format_event(char *out, size_t out_bytes, const char *event,
                         const struct log_field *fields, size_t count);
+
+/* Like log_format, but one JSON object with the keys time, level and event, and those of the
+ * fields. A key that is taken gets the prefix "field_". Invalid UTF-8 becomes U+FFFD. A line that
+ * is cut is still valid, and ends with "truncated":true. */
+size_t log_format_json(char *out, int64_t wall_ms, enum log_level level, const char *event,
+                       const struct log_field *fields, size_t count);
+
+/* Before the first line, the first thread and relay_begin. If standard error is connected to
+ * journald, each line then starts with its priority (sd-daemon(3)). */
+void log_begin(enum log_style style);
 
 /* The first field is the cell of the thread's scope (scope.h), if that names one. */
 void log_write(enum log_level level, const char *event, const struct log_field *fields,

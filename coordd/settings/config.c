@@ -180,6 +180,15 @@ static enum err take_audit(const char *text, struct serve_config *c, char *why)
     return ERR_INVALID;
 }
 
+static enum err take_log_format(const char *text, struct serve_config *c, char *why)
+{
+    c->log_style = strcmp(text, "json") == 0 ? LOG_STYLE_JSON : LOG_STYLE_TEXT;
+    if (c->log_style == LOG_STYLE_JSON || strcmp(text, "text") == 0)
+        return ERR_OK;
+    (void)snprintf(why, SETTINGS_WHY_BYTES, "log_format: expected text or json, not '%.64s'", text);
+    return ERR_INVALID;
+}
+
 enum err config_init(int argc, char **argv, struct init_config *ret, char *why)
 {
     static const struct init_config empty;
@@ -287,9 +296,9 @@ static bool is_same_file(const char *a, const char *b)
 static enum err take_cell_file(struct setting *settings, size_t count, const struct serve_config *c,
                                char *why)
 {
-    static const char *const of_process[] = {"listen",        "tls",           "tls_dir",
-                                             "tls_members",   "local_users",   "connections",
-                                             "slow_round_ms", "metrics_listen"};
+    static const char *const of_process[] = {
+        "listen",      "tls",           "tls_dir",        "tls_members", "local_users",
+        "connections", "slow_round_ms", "metrics_listen", "log_format"};
     char path[sizeof c->dir + sizeof "/coordd.conf"];
     struct stat about;
     (void)snprintf(path, sizeof path, "%s/coordd.conf", c->dir);
@@ -310,7 +319,7 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
     struct serve_config c = {.connections = CONNECTIONS_DEFAULT, .argc = argc, .argv = argv};
     char tls[SETTING_TEXT_BYTES_MAX] = "off", tls_members[SETTING_TEXT_BYTES_MAX] = "";
     char cell[SETTING_TEXT_BYTES_MAX] = "";
-    char audit[SETTING_TEXT_BYTES_MAX] = "admin";
+    char audit[SETTING_TEXT_BYTES_MAX] = "admin", style[SETTING_TEXT_BYTES_MAX] = "text";
     uint64_t id = 0, lease_ms = 0, heartbeat_ms = 0, rate_ppm = 0, wal_mib = 0, frames = 0;
     uint64_t slots = 0, bytes = 0, keep = 0, trust = 1, reserve_mib = RESERVE_MIB_MAX + 1;
     uint64_t state_mib = STATE_MIB_MAX + 1, compare = 1, disk_ms = DISK_TIMEOUT_MS_DEFAULT;
@@ -340,6 +349,7 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
         {"local_users", SETTING_NUMBER, true, &c.tls.local_users, 0, 1},
         {"connections", SETTING_NUMBER, true, &c.connections, 1, CONNECTIONS_MAX},
         {.key = "metrics_listen", .kind = SETTING_TEXT, .in_file = true, .value = c.metrics_listen},
+        {.key = "log_format", .kind = SETTING_TEXT, .in_file = true, .value = style},
         {"wal_mib", SETTING_NUMBER, true, &wal_mib, 1, WAL_MIB_MAX},
         {"reserve_mib", SETTING_NUMBER, true, &reserve_mib, 0, RESERVE_MIB_MAX},
         {"state_mib", SETTING_NUMBER, true, &state_mib, 0, STATE_MIB_MAX},
@@ -367,6 +377,7 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
     if (c.dir[0] == '\0')
         return missing("--dir", why);
     if (complete_backup(&c.backup, why) != ERR_OK || take_audit(audit, &c, why) != ERR_OK ||
+        take_log_format(style, &c, why) != ERR_OK ||
         take_tls(tls, tls_members, &c.tls, why) != ERR_OK)
         return ERR_INVALID;
     c.has_cell = cell[0] != '\0';

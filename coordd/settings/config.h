@@ -3,6 +3,7 @@
 #define COORD_SETTINGS_CONFIG_H
 
 #include "coordd/net/tls.h"
+#include "coordd/os/log.h"
 #include "coordd/replica/replica.h"
 #include "coordd/settings/settings.h"
 #include "libcoord/base/join_token.h"
@@ -46,6 +47,7 @@ struct serve_config {
     struct backup_config backup;
     struct tls_config tls;
     char metrics_listen[SETTING_TEXT_BYTES_MAX]; /* empty: off */
+    enum log_style log_style;
     uint64_t connections;
     uint64_t wal_bytes;
     uint64_t reserve_bytes; /* 0: none; RESERVE_BYTES_AUTO */

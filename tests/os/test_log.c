@@ -54,12 +54,46 @@ static void test_log__a_long_line_is_cut_and_stays_a_line(void)
     CU_ASSERT_EQUAL(line[length], '\0');
 }
 
+static void test_log__json_has_each_key_once(void)
+{
+    char line[LOG_LINE_BYTES_MAX];
+    const struct log_field fields[] = {log_number("level", 4), log_text("k", "\"\t\xff"),
+                                       log_text("k", "")};
+    (void)log_format_json(line, 7, LOG_LEVEL_WARNING, "e", fields, 3);
+    CU_ASSERT_STRING_EQUAL(line, "{\"time\":\"1970-01-01T00:00:00.007Z\",\"level\":\"warning\","
+                                 "\"event\":\"e\",\"field_level\":4,\"k\":\"\\\"\\u0009\\ufffd\","
+                                 "\"field_k\":\"\"}\n");
+}
+
+/* The limit moves through the escape, the two-byte character, the key and the number. */
+static void test_log__json_stays_valid_wherever_it_is_cut(void)
+{
+    static const char *const ends[] = {
+        "x\\u000a\xc3\xa9\",\"n\":12345}\n", "x\\u000a\xc3\xa9\",\"truncated\":true}\n",
+        "x\\u000a\",\"truncated\":true}\n", "x\",\"truncated\":true}\n"};
+    size_t stage = 0;
+    for (size_t count = 800; count < 1100; count++) {
+        char line[LOG_LINE_BYTES_MAX], value[1200];
+        memset(value, 'x', count);
+        memcpy(value + count, "\n\xc3\xa9", 4);
+        const struct log_field fields[] = {log_text("k", value), log_number("n", 12345)};
+        size_t length = log_format_json(line, 0, LOG_LEVEL_INFO, "e", fields, 2);
+        CU_ASSERT_EQUAL_FATAL(length, strlen(line));
+        if (stage < 3 && strcmp(line + length - strlen(ends[stage]), ends[stage]) != 0)
+            stage++;
+        CU_ASSERT_STRING_EQUAL(line + length - strlen(ends[stage]), ends[stage]);
+    }
+    CU_ASSERT_EQUAL(stage, 3);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_log__a_line_is_time_level_event_and_fields),
         TEST(test_log__values_stay_one_word),
         TEST(test_log__a_long_line_is_cut_and_stays_a_line),
+        TEST(test_log__json_has_each_key_once),
+        TEST(test_log__json_stays_valid_wherever_it_is_cut),
     };
     return run_suite("log", cases, sizeof cases / sizeof cases[0], argc, argv);
 }
