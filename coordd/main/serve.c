@@ -18,6 +18,7 @@
 #include "coordd/metrics/metrics.h"
 #include "coordd/os/clock.h"
 #include "coordd/os/log.h"
+#include "coordd/os/notify.h"
 #include "coordd/os/relay.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
@@ -110,6 +111,7 @@ static void offer_metrics(struct serve *s)
 static void run(struct serve *s)
 {
     struct process *p = &s->process;
+    notify_manager("READY=1");
     while (!stop_asked()) {
         if (p->config->join_address != NULL && p->config->log_style == LOG_STYLE_TEXT)
             show_transfer(s);
@@ -121,6 +123,7 @@ static void run(struct serve *s)
         while (run_round(s, look_at_ns) < look_at_ns)
             continue;
     }
+    notify_manager("STOPPING=1");
     LOG_INFO("stopping", log_number("pid", (uint64_t)getpid()));
     /* A leader says that it leads no longer, and that gets a moment to leave. */
     for (uint32_t i = 0; i < p->count; i++)
