@@ -2,6 +2,7 @@
  *
  * Every caller acquires its paths in bytewise order, so no cycle of waits can form. The locks are
  * withheld until the last one is granted; then they are chained into one coord_lock. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -53,6 +54,13 @@ static coord_error finish(struct call *c, coord_error e)
     return e;
 }
 
+static coord_error name_path(coord_error e, const char *path)
+{
+    char detail[DETAIL_BYTES];
+    (void)snprintf(detail, sizeof detail, "%s", coord_error_detail());
+    return fail(e, "%s (%s)", detail, path);
+}
+
 static call_step granted;
 
 static coord_error acquire_next(struct call *c)
@@ -66,7 +74,7 @@ static coord_error granted(struct call *c, coord_error e)
 {
     struct lock_all *all = c->state;
     if (e != COORD_OK)
-        return e;
+        return all->count > 1 ? name_path(e, all->parts[all->held_count].path) : e;
     all->parts[all->held_count++].lock = by_path_take(c);
     return all->held_count < all->count ? acquire_next(c) : COORD_OK;
 }

@@ -78,7 +78,7 @@ static coord_error acquire(struct cell *cell, struct waiting *w)
     pthread_t thread;
     if (pthread_create(&thread, NULL, wait_in_line, w) != 0)
         return COORD_ERR_INTERNAL;
-    bool silent = isatty(STDERR_FILENO);
+    bool silent = isatty(STDERR_FILENO) && !w->holding->is_recipe;
     while (!atomic_load(&w->done)) {
         int64_t wait_ms = silent ? SILENT_MS : -1;
         int taken = signals_wait(wait_ms);
@@ -283,6 +283,10 @@ int hold_acquire(struct cell *cell, const struct arguments *a, const struct hold
                             option_is_set(a, &option_try) ? 0 : option_ms(a, &option_wait)};
     atomic_init(&w.done, false);
     w.error = acquire(cell, &w);
+    if (holding->is_recipe && (w.error == COORD_ERR_TIMEOUT || w.error == COORD_ERR_LOCK_HELD)) {
+        text_message("%s: not acquired: %s", holding->path, w.detail);
+        return EXIT_NOT_ACQUIRED;
+    }
     if (w.error != COORD_OK)
         return hold_not_acquired(cell, holding->path, w.error, w.detail);
     return EXIT_DONE;

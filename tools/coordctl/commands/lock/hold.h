@@ -20,6 +20,7 @@ struct holding {
     coord_error (*acquire)(void *self, int64_t timeout_ms); /* blocks; in a thread of its own */
     const coord_lock *(*lock)(void *self);
     coord_error (*release)(void *self, int64_t deadline_ms);
+    bool is_recipe; /* the holder of `path` need not be what it waits for */
 };
 
 /* The whole life of it; the session is open, by cell_need_holding_session. Returns the

@@ -20,7 +20,17 @@ static const struct option_row option_renew = {
     .help = "restart the time of a kept lock; give its sequencer\n"
             "in place of PATH"};
 
+static const struct option_row option_limit = {
+    .name = "limit",
+    .own_process = true,
+    .kind = OPTION_NUMBER,
+    .argument = "N",
+    .excludes = "shared",
+    .help = "treat PATH as a semaphore, and take one of N permits"};
+
 struct lock_self {
+    coord_session *session;
+    const struct arguments *arguments;
     coord_node *node;
     coord_lock *lock;
     coord_lock_options options;
@@ -43,6 +53,18 @@ static coord_error lock_acquire(void *self, int64_t timeout_ms)
     return coord_lock_acquire_with(l->node, &l->options, timeout_ms, &l->lock);
 }
 
+static coord_error recipe_acquire(void *self, int64_t timeout_ms)
+{
+    struct lock_self *l = self;
+    const struct arguments *a = l->arguments;
+    uint32_t limit = (uint32_t)option_number(a, &option_limit);
+    if (limit != 0)
+        return coord_semaphore_acquire(l->session, a->operands[0], limit, &l->options, timeout_ms,
+                                       &l->lock);
+    return coord_lock_acquire_all(l->session, (const char *const *)a->operands, a->operands_count,
+                                  &l->options, timeout_ms, &l->lock);
+}
+
 static const coord_lock *lock_held(void *self)
 {
     return ((struct lock_self *)self)->lock;
@@ -61,12 +83,20 @@ static int lock_hold(struct cell *cell, const struct arguments *a)
     int code = cell_need_holding_session(cell, !option_is_set(a, &option_no_witness));
     if (code != EXIT_DONE)
         return code;
-    struct lock_self self = {.options = options_of(a), .deadline_ms = a->deadline_ms};
-    coord_error error =
-        coord_open(cell->session, path, COORD_CREATE | COORD_PARENTS, a->deadline_ms, &self.node);
-    if (error != COORD_OK)
-        return cell_refused(cell, path, error);
-    const struct holding holding = {&self, path, lock_acquire, lock_held, lock_release};
+    struct lock_self self = {.session = cell->session,
+                             .arguments = a,
+                             .options = options_of(a),
+                             .deadline_ms = a->deadline_ms};
+    struct holding holding = {&self, path, lock_acquire, lock_held, lock_release, false};
+    if (a->operands_count > 1 || option_number(a, &option_limit) != 0) {
+        holding.acquire = recipe_acquire;
+        holding.is_recipe = true;
+    } else {
+        coord_error error = coord_open(cell->session, path, COORD_CREATE | COORD_PARENTS,
+                                       a->deadline_ms, &self.node);
+        if (error != COORD_OK)
+            return cell_refused(cell, path, error);
+    }
     code = option_ms(a, &option_keep) == 0 ? hold_run(cell, a, &holding)
                                            : hold_acquire(cell, a, &holding);
     if (option_ms(a, &option_keep) != 0 && code == EXIT_DONE)
@@ -109,12 +139,20 @@ static int lock_elect(struct cell *cell, const struct arguments *a)
                               .path = path,
                               .value = option_text(a, &option_value),
                               .options = options_of(a)};
-    const struct holding holding = {&self, path, elect_acquire, elect_held, elect_release};
+    const struct holding holding = {&self, path, elect_acquire, elect_held, elect_release, false};
     return hold_run(cell, a, &holding);
 }
 
 static const char *check_lock(const struct arguments *a)
 {
+    uint64_t limit = option_number(a, &option_limit);
+    /* Otherwise a command without its -- would be taken for paths. */
+    if (a->operands_count > 1 && a->child == NULL)
+        return "unexpected argument; write the command to run after --";
+    if (limit > COORD_SEMAPHORE_LIMIT_MAX)
+        return "--limit must be at most 1000";
+    if (limit != 0 && (a->operands_count > 1 || option_is_set(a, &option_renew)))
+        return "--limit takes one PATH, and excludes --renew";
     if (option_ms(a, &option_keep) == 0 && !option_is_set(a, &option_renew))
         return option_text(a, &option_note) != NULL ? "--note needs --keep or --renew" : NULL;
     if (a->child != NULL || option_is_set(a, &option_contain))
@@ -160,19 +198,23 @@ static const struct command rows[] = {
          "If coordctl is killed, a witness process tells the cell once CMD is dead. The\n"
          "lock then passes on at once, or after --delay.\n"
          "\n"
+         "With --limit, up to N commands run at once, first come, first served. All must\n"
+         "give the same N. With several paths, CMD runs while all of them are held, and\n"
+         "COORD_LOCK_SEQUENCERS has a line for each. Their order causes no deadlock.\n"
+         "\n"
          "Without CMD, prints the sequencer and holds the lock until INT or TERM.\n"
          "The interactive shell holds it until 'unlock PATH'.\n"
          "\n"
          "With --keep, prints the sequencer and exits. The lock stays until its time is\n"
          "over, or until 'unlock SEQUENCER'. 'lock --renew SEQUENCER' restarts the time.\n",
      .example = "lock --wait 30s /app/backup -- sh -c 'echo alone, by $COORD_LOCK_SEQUENCER'",
-     .form = {.operands = "PATH [-- CMD ARG...]",
+     .form = {.operands = "PATH... [-- CMD ARG...]",
               .operands_min = 1,
-              .operands_max = 1,
+              .operands_max = COORD_LOCK_PATHS_MAX,
               .takes_child = true,
               .options = {&option_shared, &option_delay, &option_try, &option_wait, &option_ttl,
                           &option_contain, &option_no_witness, &option_keep, &option_note,
-                          &option_renew},
+                          &option_renew, &option_limit},
               .check = check_lock},
      .holds = true,
      .shell = SHELL_SESSION,

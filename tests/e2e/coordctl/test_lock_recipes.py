@@ -1,0 +1,77 @@
+#!/usr/bin/env python3
+"""coordctl lock with --limit, and with several paths."""
+
+import unittest
+
+import cell
+import manual
+
+SHOW_AND_STAY = "--", "sh", "-c", 'echo "$COORD_LOCK_SEQUENCERS"; echo $$; exec sleep 600'
+
+
+class Recipes(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cell = cls.enterClassContext(cell.Cell(1))
+
+    def begin(self, *arguments):
+        return self.enterContext(self.cell.begin("lock", *arguments, *SHOW_AND_STAY))
+
+    def refused(self, code, words, *arguments):
+        done = self.cell.ctl("lock", *arguments)
+        self.assertEqual(done.returncode, code, done.stderr)
+        self.assertIn(words, done.stderr)
+
+    def test_a_limit_admits_so_many_commands(self):
+        first, second = (self.begin("--limit", "2", "/reboots") for _ in range(2))
+        self.assertNotEqual(first.line(), second.line())
+        self.refused(75, "all 2 permits are held", "--limit", "2", "--try", "/reboots", "--", "true")
+        self.refused(75, "not acquired", "--limit", "2", "--wait", "100ms", "/reboots", "--", "true")
+        self.refused(2, "holders use the limit 2", "--limit", "3", "/reboots", "--", "true")
+        third = self.begin("--limit", "2", "/reboots")
+        cell.until(lambda: self.cell.lock("/reboots"), 10, "the third waits")
+        self.assertEqual(third.lines(), [])
+        pid = int(first.line(1))
+        self.cell.ok("unlock", "--force", first.line().split(":", 4)[4])
+        third.line()
+        self.assertFalse(cell.is_alive(pid))
+        self.assertEqual(first.wait(), 76)
+        self.assertIsNone(second.process.poll())
+
+    def test_a_permit_can_be_kept(self):
+        sequencer = self.cell.ok("lock", "--limit", "1", "--keep", "1h", "/kept").strip()
+        self.refused(75, "permits are held", "--limit", "1", "--try", "/kept", "--", "true")
+        self.cell.ok("unlock", sequencer)
+        self.cell.ok("lock", "--limit", "1", "--try", "/kept", "--", "true")
+
+    def test_a_command_ends_with_the_loss_of_any_of_its_locks(self):
+        both = self.begin("/two/b", "/two/a")
+        pid = int(both.line(2))
+        self.assertEqual([line.split(":", 4)[4] for line in both.lines()[:2]], ["/two/b", "/two/a"])
+        self.refused(75, "(/two/b)", "--try", "/two/0", "/two/b", "--", "true")
+        self.assertIsNone(self.cell.lock("/two/0"))
+        self.cell.ok("unlock", "--force", "/two/a")
+        self.cell.ok("lock", "/two/a", "--", "true")
+        self.assertFalse(cell.is_alive(pid))
+        self.assertEqual(both.wait(), 76)
+        self.assertEqual(self.cell.json("locks", "/two")["locks"], [])
+
+    def test_wrong_arguments_are_named(self):
+        self.refused(2, "command to run after --", "/job", "/bin/true")
+        self.refused(2, "given twice", "/a", "/a", "--", "true")
+        self.refused(2, "one PATH", "--limit", "2", "/a", "/b", "--", "true")
+        self.refused(2, "at most 1000", "--limit", "4294967297", "/a")
+        self.refused(2, "--shared", "--limit", "2", "--shared", "/a")
+
+
+class Page(manual.Page):
+    PAGE = "use/locks.md"
+
+    def test_its_commands(self):
+        self.scene(cell.Cell(1))
+        self.follow("Semaphores")
+        self.follow("Several locks at once")
+
+
+if __name__ == "__main__":
+    cell.main()
