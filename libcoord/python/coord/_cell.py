@@ -1,0 +1,230 @@
+"""The operations of a cell, for coord.Cell and coord.aio.Cell."""
+
+import os
+import warnings
+from collections.abc import Callable, Sequence
+from typing import Any, Generic, TypeVar
+
+from . import errors
+from ._connection import Connection, Settings, ignore
+from ._feeds import Events, Leaders
+from ._locks import BaseLock, Wish
+from ._native import ffi, lib
+from ._values import (Data, Freshness, Leader, Node, Sequencer, Stat, WriteOptions, bytes_of, c_data,
+                      c_ms, c_number, c_text, children_of, read_options, stat_of, text_of,
+                      write_flags)
+from ._waiting import Signal, mutex
+
+R = TypeVar("R")
+L = TypeVar("L", bound=BaseLock)
+
+
+class BaseCell:
+    def __init__(self, endpoints: str | Sequence[str] | None = None, *, cell: str | None = None,
+                 tls: str | os.PathLike[str] | None = None, server_name: str | None = None,
+                 ttl: float = 12, timeout: float | None = 10, lets_go_late: bool = False,
+                 witness: bool = False) -> None:
+        """
+        endpoints     "host:port" of one or more servers. The default is COORD_ENDPOINTS, and else
+                      the cell of `coordd dev`.
+        cell          its name, on servers that have several; the default is COORD_CELL.
+        tls           the folder with ca.pem, cert.pem and key.pem; the default is COORD_TLS.
+        server_name   the name in the servers' certificates; the default is COORD_SERVER_NAME.
+        ttl           the session's lease in seconds, 2 to 60.
+        timeout       seconds for connecting, and for each call that does not wait for a lock.
+        lets_go_late  a lock that is taken by force passes on only when this program releases it,
+                      or when the lease ends.
+        witness       a small process reports the death of this one, so its locks pass on at once."""
+        self._connection: Connection | None = None
+        self._closed = False
+        if endpoints is None:
+            endpoints = os.environ.get("COORD_ENDPOINTS")
+        elif not isinstance(endpoints, str):
+            endpoints = ",".join(endpoints)
+        self._settings = Settings(endpoints, cell, None if tls is None else os.fspath(tls),
+                                  server_name, ttl, timeout, lets_go_late, witness)
+
+    def __del__(self) -> None:
+        connection = getattr(self, "_connection", None)
+        if connection is not None and not connection.closed:
+            connection.begin_close()
+            warnings.warn("a coord cell was not closed", ResourceWarning, source=self)
+
+    async def _wait(self, signal: Signal, timeout: float | None) -> None:
+        raise NotImplementedError
+
+    def _connected(self) -> Connection:
+        """The child of a fork gets a connection of its own."""
+        with mutex:
+            if self._connection is None or self._connection.inherited:
+                if self._closed:
+                    raise errors.Cancelled("the cell is closed")
+                self._connection = Connection(self._settings)
+            return self._connection
+
+    async def _open(self) -> None:
+        connection = self._connected()
+        try:
+            await connection.wait_for_session(self._wait, self._settings.timeout)
+        except Exception:
+            await self._close()
+            raise
+        except BaseException:
+            connection.begin_close()
+            raise
+
+    async def _close(self) -> None:
+        """Ends the session, which releases its locks and deletes its ephemeral nodes."""
+        self._closed = True
+        if self._connection is not None:
+            await self._connection.close(self._wait)
+
+    @property
+    def name(self) -> str | None:
+        """The name of the cell; None unless a server has answered."""
+        with mutex:
+            name = lib.coord_client_cell(self._connected().client)
+            return text_of(name) if name else None
+
+    @property
+    def session_id(self) -> int | None:
+        """As `coordctl session ls` shows it; None between an expiry and the next session."""
+        with mutex:
+            return int(lib.coord_session_id(self._connected().session)) or None
+
+    async def _call(self, take: Callable[[Any], R], function: Any, *arguments: object) -> R:
+        connection = self._connected()
+        return await connection.call(
+            self._wait, self._settings.timeout,
+            lambda call, ms: function(connection.session, *arguments, ms, lib.on_done, call.context),
+            take)
+
+    # ---- nodes ----
+
+    async def _get(self, path: str, *, freshness: Freshness = "lease") -> Node:
+        """Raises NoNode if the node is missing."""
+        return await self._call(
+            lambda r: Node(bytes_of(r.content, r.length), stat_of(r.stat), r.revision),
+            lib.coord_get_with_async, c_text(path, "path"), read_options(freshness))
+
+    async def _stat(self, path: str, *, freshness: Freshness = "lease") -> Stat:
+        """Raises NoNode if the node is missing."""
+        return await self._call(lambda r: stat_of(r.stat), lib.coord_stat_get_with_async,
+                                c_text(path, "path"), read_options(freshness))
+
+    async def _exists(self, path: str, *, freshness: Freshness = "lease") -> bool:
+        try:
+            await self._stat(path, freshness=freshness)
+        except errors.NoNode:
+            return False
+        return True
+
+    async def _list(self, path: str, *, freshness: Freshness = "lease") -> list[str]:
+        """The sorted names of all children."""
+        def take(r: Any) -> tuple[list[str], bool]:
+            page = r.listing
+            return [text_of(page.entries[i].name) for i in range(page.count)], page.more
+
+        names: list[str] = []
+        more = True
+        while more:
+            page, more = await self._call(take, lib.coord_list_with_async, c_text(path, "path"),
+                                          names[-1].encode() if names else ffi.NULL, 0,
+                                          read_options(freshness))
+            names += page
+        return names
+
+    async def _children(self, path: str) -> dict[str, Node]:
+        """All children with their values, at one revision; at most 10,000 and 2 MiB."""
+        return await self._call(lambda r: children_of(r.children), lib.coord_children_get_async,
+                                c_text(path, "path"))
+
+    async def _set(self, path: str, value: Data, *, create: bool = True, parents: bool = False,
+                   if_generation: int | None = None, if_instance: int | None = None,
+                   if_sequencer: str | None = None) -> Stat:
+        """Replaces the value. A missing node is created, unless a condition names the node."""
+        data = c_data(value)
+        flags = write_flags(create=create and not if_generation and not if_instance, parents=parents)
+        options = WriteOptions(flags, if_generation, if_instance, if_sequencer)
+        return await self._call(lambda r: stat_of(r.stat), lib.coord_set_async,
+                                c_text(path, "path"), data, len(data), options.c)
+
+    async def _create(self, path: str, value: Data = b"", *, parents: bool = False,
+                      ephemeral: bool = False, sequential: bool = False,
+                      if_sequencer: str | None = None) -> str:
+        """Returns the path, to which `sequential` appends a number. An ephemeral node ends with
+        the current session; register() creates it again."""
+        data = c_data(value)
+        options = WriteOptions(write_flags(parents=parents, ephemeral=ephemeral),
+                               if_sequencer=if_sequencer)
+        function = lib.coord_create_sequential_async if sequential else lib.coord_create_async
+        return await self._call(lambda r: text_of(r.path) if r.path else path, function,
+                                c_text(path, "path"), data, len(data), options.c)
+
+    async def _delete(self, path: str, *, if_generation: int | None = None,
+                      if_instance: int | None = None, if_sequencer: str | None = None) -> None:
+        options = WriteOptions(0, if_generation, if_instance, if_sequencer)
+        await self._call(ignore, lib.coord_delete_async, c_text(path, "path"), options.c)
+
+    # ---- the locks of others ----
+
+    async def _check_sequencer(self, sequencer: str) -> None:
+        """Raises StaleSequencer unless its lock is still held."""
+        await self._call(ignore, lib.coord_check_sequencer_async, c_text(sequencer, "sequencer"))
+
+    async def _renew(self, sequencer: str, seconds: float | None = None, note: str = "") -> None:
+        """Moves the end of a kept lock to `seconds` from now; by default, its last duration."""
+        if seconds == 0:
+            raise errors.Invalid("seconds: must be more than 0")
+        await self._call(ignore, lib.coord_kept_renew_async, c_text(sequencer, "sequencer"),
+                         c_ms(seconds or 0, "seconds"), c_text(note, "note"))
+
+    async def _unlock(self, sequencer: str) -> None:
+        """Releases a kept lock."""
+        await self._call(ignore, lib.coord_kept_release_async, c_text(sequencer, "sequencer"))
+
+    async def _leader(self, path: str) -> Leader | None:
+        """The leader of an election, or None."""
+        try:
+            return await self._call(
+                lambda r: Leader(bytes_of(r.content, r.length), Sequencer(text_of(r.sequencer))),
+                lib.coord_leader_async, c_text(path, "path"))
+        except (errors.NoNode, errors.NotHeld):
+            return None
+
+
+class Factories(BaseCell, Generic[L]):
+    """The methods that make a lock of the cell's own kind. They send nothing."""
+
+    _lock_type: type[L]
+
+    def lock(self, path: str, *others: str, shared: bool = False, timeout: float | None = None,
+             delay: float = 0) -> L:
+        """The lock of a path, or those of several paths: all or none, and without deadlock.
+
+        timeout  seconds to wait. Then `with` raises Timeout; with 0 it raises LockHeld.
+        delay    seconds for which the lock stays unavailable if its session expires."""
+        return self._lock_type(self, Wish((path, *others), timeout, delay, shared=shared))
+
+    def semaphore(self, path: str, limit: int, *, timeout: float | None = None,
+                  delay: float = 0) -> L:
+        """One of `limit` permits. All users of the path must give the same limit."""
+        return self._lock_type(self, Wish((path,), timeout, delay, limit=int(limit)))
+
+    def elect(self, path: str, value: Data = b"", *, timeout: float | None = None,
+              delay: float = 0) -> L:
+        """Leadership of an election. The others see `value` while this candidate leads."""
+        return self._lock_type(self, Wish((path,), timeout, delay, value=c_data(value)))
+
+
+def events(path: str, content: bool, children: bool, lock: bool, subtree: bool, values: bool,
+           present: bool, from_revision: int | None) -> Events:
+    what = sum(flag for flag, wanted in (
+        (lib.COORD_WATCH_CONTENT, content), (lib.COORD_WATCH_CHILDREN, children),
+        (lib.COORD_WATCH_LOCK, lock), (lib.COORD_WATCH_SUBTREE, subtree),
+        (lib.COORD_WATCH_VALUE, values and content), (lib.COORD_WATCH_PRESENT, present)) if wanted)
+    return Events(c_text(path, "path"), what, c_number(from_revision, "from_revision"))
+
+
+def leaders(path: str) -> Leaders:
+    return Leaders(c_text(path, "path"))

@@ -1,0 +1,205 @@
+#!/usr/bin/python3
+"""The Python package and its process: signals, the GIL, the garbage collector, exit and fork."""
+
+import signal
+import sys
+import urllib.request
+
+import cell
+import package
+
+
+class Signals(package.WithCell):
+    def test_ctrl_c_ends_every_wait_and_leaves_no_claim(self):
+        program = self.program("""
+            c = coord.connect()
+            with c.lock("/i/held"), c.semaphore("/i/s", 1), c.lock("/i/mine") as mine:
+                for wait in (c.lock("/i/held").acquire, c.lock("/i/a", "/i/held").acquire,
+                             c.elect("/i/held").acquire, c.semaphore("/i/s", 1).acquire,
+                             mine.lost.wait, c.watch("/i/none").get,
+                             lambda: coord.connect(sys.argv[1], timeout=None)):
+                    try:
+                        threading.Timer(0.1, os.kill, (os.getpid(), signal.SIGINT)).start()
+                        wait()
+                    except KeyboardInterrupt:
+                        print("interrupted")
+            print("done")
+            time.sleep(600)""", f"127.0.0.1:{cell.free_ports(1)}")
+        self.assertEqual(program.line(7), "done")
+        self.await_no_claim("/i")
+
+    def test_an_interrupt_at_any_moment_leaves_no_claim(self):
+        program = self.program("""
+            import random
+            random.seed(1)
+            c = coord.connect()
+            def work():
+                while True:
+                    with c.lock("/any"):
+                        pass
+            signal.signal(signal.SIGALRM, signal.default_int_handler)
+            sys.unraisablehook = lambda _: signal.setitimer(signal.ITIMER_REAL, 0.001)  # in a __del__
+            for _ in range(int(sys.argv[1])):
+                try:
+                    signal.setitimer(signal.ITIMER_REAL, random.uniform(0.0002, 0.002))
+                    work()
+                except KeyboardInterrupt:
+                    pass
+                with c.lock("/any", timeout=30):
+                    pass
+            print("done")
+            time.sleep(600)""", str(cell.sized(400, 20000)))
+        self.assertEqual(program.line(0, cell.sized(20, 200)), "done")
+        self.await_no_claim("/any")
+
+    def test_a_signal_handler_may_call_the_cell(self):
+        program = self.program("""
+            c = coord.connect()
+            def handle(*_):
+                c.exists("/")
+                calls.append(1)
+                if len(calls) < 200:
+                    signal.setitimer(signal.ITIMER_REAL, 0.0005)
+            calls = []
+            signal.signal(signal.SIGALRM, handle)
+            handle()
+            while len(calls) < 200:
+                c.exists("/")""")
+        self.ends_well(program)
+
+    def test_the_lease_outlasts_a_held_gil_and_a_blocked_loop(self):
+        program = self.program("""
+            import ctypes
+            async def main():
+                async with coord.aio.connect(ttl=2) as c, c.lock("/busy"), c.watch("/busy-events"):
+                    print("held")
+                    ctypes.PyDLL(None).sleep(4)  # keeps the GIL
+                    await asyncio.sleep(0.01)
+            asyncio.run(main())""")
+        program.line()
+        self.cell.ok("put", "/busy-events", "its callback waits for the GIL")
+        self.ends_well(program)
+
+    def test_a_holder_that_was_paused_knows_at_once(self):
+        program = self.program("""
+            with coord.connect(ttl=2) as c, c.lock("/paused") as lock:
+                sys.setswitchinterval(100)  # no callback runs before the check
+                print("held")
+                os.kill(os.getpid(), signal.SIGSTOP)
+                print(lock.lost.is_set())""")
+        program.line()
+        self.cell.ok("lock", "/paused", "--", "true")
+        program.signal(signal.SIGCONT)
+        self.assertEqual((program.wait(), program.line(1)), (1, "True"))
+        self.assertIn("LockLost", program.complained())
+
+    def test_a_witness_passes_on_the_locks_of_a_killed_process(self):
+        program = self.program("""
+            with coord.connect(ttl=60, witness=True) as c, c.lock("/witnessed"):
+                print("held")
+                time.sleep(600)""")
+        program.line()
+        program.signal(signal.SIGKILL)
+        self.cell.ok("lock", "--wait", "25s", "/witnessed", "--", "true")
+
+
+class Ends(package.WithCell):
+    def test_exit_with_calls_pending_is_quiet_and_ends_the_session(self):
+        program = self.program("""
+            c = coord.connect(ttl=60)
+            c.lock("/x/held").acquire()
+            c.register("/x/node")
+            def forever(work):
+                while True:
+                    work()
+            for work in (c.lock("/x/held").acquire, lambda: c.set("/x/busy", ""),
+                         lambda: list(c.watch("/x/busy")), lambda: coord.connect().close()):
+                threading.Thread(target=forever, args=(work,), daemon=True).start()
+            async def pending():
+                async with coord.aio.connect() as other, other.lock("/x/other"), other.lock("/x/held"):
+                    pass
+            loop = asyncio.new_event_loop()
+            loop.set_exception_handler(lambda *_: None)
+            task = loop.create_task(pending())
+            loop.run_until_complete(asyncio.sleep(0.2))
+            loop.close()""")
+        self.ends_well(program)
+        self.assertEqual(self.cell.json("locks", "/x")["locks"], [])
+        self.assertNotIn("node", self.cell.ok("ls", "/x"))
+
+    def test_closed_and_forgotten_cells_leave_nothing(self):
+        program = self.program("""
+            import gc
+            def resources():
+                gc.collect()
+                return len(os.listdir("/proc/self/fd")), len(os.listdir("/proc/self/task"))
+            before = resources()
+            for i in range(12):
+                c = coord.connect(ttl=60)
+                cycle = [c, c.watch("/g"), c.observe("/g"), c.lock("/g").__enter__()]
+                cycle.append(cycle)
+                if i % 2:
+                    c.close()
+                del c, cycle
+                gc.collect()
+                gc.collect()
+            while resources() != before or coord._connection.connections or coord._connection.receivers:
+                time.sleep(0.01)
+            print("clean")
+            time.sleep(600)""")
+        self.assertEqual((program.line(), program.complained()), ("clean", ""))
+        self.assertEqual(self.cell.json("session", "ls")["sessions"][1:], [])  # but coordctl's own
+
+    def test_a_held_lock_keeps_its_forgotten_cell_open(self):
+        program = self.program("""
+            import gc
+            coord.connect().lock("/forgotten").acquire()
+            gc.collect()
+            with coord.connect() as c:
+                print(c.lock("/forgotten").acquire(timeout=0.2))""")
+        self.assertEqual(self.ends_well(program), ["False"])
+
+
+class Forks(package.WithCell):
+    def test_a_child_has_its_own_session_and_not_its_parents_lock(self):
+        program = self.program("""
+            c = coord.connect()
+            def busy():
+                while True:
+                    c.exists("/")
+            threading.Thread(target=busy, daemon=True).start()
+            parent = c.session_id
+            with c.lock("/fork") as lock, c.register("/fork-node"), c.watch("/fork"):
+                for _ in range(10):
+                    if os.fork() == 0:
+                        assert lock.lost.is_set() and not c.lock("/fork").acquire(blocking=False)
+                        assert c.session_id != parent
+                        sys.exit(0)
+                    assert os.wait()[1] == 0
+                c.check_sequencer(lock.sequencer)
+                assert c.exists("/fork-node")""")
+        self.ends_well(program)
+
+    def test_the_workers_of_gunicorn_use_a_cell_from_before_the_fork(self):
+        with open(self.cell.top + "/app.py", "w", encoding="utf-8") as file:
+            file.write("import coord\n"
+                       "cell = coord.connect(ttl=60)\n"
+                       "def app(environment, start):\n"
+                       "    with cell.lock('/web') as lock:\n"
+                       "        start('200 OK', [])\n"
+                       "        return [str(lock.sequencer.generation).encode()]\n")
+        address = f"127.0.0.1:{cell.free_ports(1)}"
+        server = self.enterContext(cell.Running(
+            [sys.executable, "-m", "gunicorn", "--preload", "--workers", "2", "--max-requests", "2",
+             "--bind", address, "app:app"], cwd=self.cell.top, env=package.environment(self.cell)))
+        cell.until(lambda: "Listening" in server.complained(), 20, "gunicorn listens")
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        generations = [int(direct.open(f"http://{address}/", timeout=60).read()) for _ in range(7)]
+        self.assertEqual(generations, sorted(set(generations)))
+        server.signal(signal.SIGTERM)
+        self.assertEqual(server.wait(), 0)
+        self.assertNotIn("Traceback", server.complained())
+
+
+if __name__ == "__main__":
+    cell.main()

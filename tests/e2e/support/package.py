@@ -1,0 +1,38 @@
+"""Puts the Python package of the build on the path, here and in the programs that a test starts."""
+
+import os
+import sys
+import textwrap
+import unittest
+
+import cell
+
+SITE = os.path.join(os.path.dirname(cell.BIN), "python")
+sys.path.insert(0, SITE)
+
+
+def environment(of: cell.Cell) -> dict[str, str]:
+    return {**of.environment(), "PYTHONPATH": SITE, "COORD_BIN": cell.BIN, "PYTHONUNBUFFERED": "1"}
+
+
+class WithCell(unittest.TestCase):
+    """One server for all tests of a class."""
+
+    cell: "cell.Cell"
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cell = cls.enterClassContext(cell.Cell(1))
+
+    def program(self, text: str, *arguments: str, **options):
+        """A Running that has imported coord."""
+        source = "import asyncio, os, signal, sys, threading, time, coord\n" + textwrap.dedent(text)
+        return self.enterContext(cell.Running([sys.executable, "-c", source, *arguments],
+                                              env=environment(self.cell), **options))
+
+    def ends_well(self, program) -> list[str]:
+        self.assertEqual((program.wait(), program.complained()), (0, ""))
+        return program.lines()
+
+    def await_no_claim(self, path: str) -> None:
+        cell.until(lambda: not self.cell.json("locks", path)["locks"], 10, f"no claim below {path}")
