@@ -18,14 +18,14 @@ def read(path):
     return pathlib.Path(cell.ROOT, path).read_text(encoding="utf-8")
 
 
-def build_example(name, directory):
+def build_example(name, directory, *flags):
     """The example of that name, compiled as a user would."""
     path = os.path.join(directory, name)
     libraries = os.path.join(os.path.dirname(cell.BIN), "lib")
     done = cell.run(["cc", "-Wall", "-Wextra", "-Werror",
                      os.path.join(cell.ROOT, f"docs/examples/{name}.c"), "-o", path,
                      "-I" + os.path.join(cell.ROOT, "libcoord/include"), "-L" + libraries,
-                     "-Wl,-rpath," + libraries, "-lcoord"], 60)
+                     "-Wl,-rpath," + libraries, "-lcoord", *flags], 60)
     assert done.returncode == 0, done.stderr
     return path
 
