@@ -107,7 +107,8 @@ static void refuse_unknown(struct port *port, grpc_call *call, bool by_id)
                      has_unread ? GRPC_STATUS_UNAVAILABLE : GRPC_STATUS_FAILED_PRECONDITION, text);
 }
 
-struct rpc *port_route(struct port *port, grpc_call *call, const grpc_metadata_array *metadata)
+struct rpc *port_route(struct port *port, grpc_call *call, grpc_slice method,
+                       const grpc_metadata_array *metadata)
 {
     const grpc_slice *id = value_of(metadata, "coord-cell");
     const grpc_slice *name = id != NULL ? NULL : value_of(metadata, "coord-cell-name");
@@ -116,6 +117,9 @@ struct rpc *port_route(struct port *port, grpc_call *call, const grpc_metadata_a
         cell = find_by_id(port, *id);
     else if (name != NULL)
         cell = find_by_name(port, *name);
+    if (cell != NULL && id != NULL && rpc_slice_is(*id, cell->id_text) &&
+        unary_answer(cell, call, method))
+        return NULL;
     if (cell == NULL)
         refuse_unknown(port, call, id != NULL);
     else if (cell->rpc == NULL)

@@ -15,6 +15,7 @@
 #include "coordd/net/intake.h"
 #include "coordd/net/resolver.h"
 #include "coordd/rpc/rpc.h"
+#include "coordd/rpc/unary.h"
 #include "libcoord/base/list.h"
 
 enum {
@@ -79,8 +80,11 @@ struct port_cell {
     uint8_t id[REPLICA_CELL_ID_BYTES];
     char id_text[2 * REPLICA_CELL_ID_BYTES + 1];
     char name[REPLICA_CELL_NAME_BYTES_MAX + 1];
-    struct rpc *rpc;         /* borrowed; NULL: calls are refused ... */
-    char why[RPC_WHY_BYTES]; /* ... with this text */
+    struct rpc *rpc;          /* borrowed; NULL: calls are refused ... */
+    char why[RPC_WHY_BYTES];  /* ... with this text */
+    const char *unary_method; /* see unary_serve; NULL: none */
+    unary_handler *unary_handler;
+    void *unary_context;
 };
 
 struct port {
@@ -116,7 +120,7 @@ struct port {
     bool stopping; /* nothing new */
     bool server_down;
     struct rpc_tag down_tag;
-    uint32_t refusals_out;
+    uint32_t calls_out; /* refusals and unary calls */
 
     /* Of all cells, so that they share one budget per round, in the order of arrival. */
     struct stream **streams; /* owned; by the low bits of the id; NULL: free */
@@ -170,8 +174,9 @@ struct rpc {
 /* Ends the text of a refusal by a cell that is down, before the reason. */
 #define CELL_DOWN_TEXT "is down on this server: "
 
-/* cells.c: the rpc that the call is for. NULL: the call was taken over and refused. */
-struct rpc *port_route(struct port *port, grpc_call *call, const grpc_metadata_array *metadata);
+/* cells.c: the rpc that the call is for. NULL: the call was taken over and ended. */
+struct rpc *port_route(struct port *port, grpc_call *call, grpc_slice method,
+                       const grpc_metadata_array *metadata);
 /* How many of `free_count` places a cell that has `own_count` may regard as free. */
 uint32_t port_share(const struct port *port, uint32_t own_count, uint32_t free_count);
 /* Frees the closed rpcs whose calls have ended. */
@@ -215,6 +220,11 @@ bool rpc_self_test(char *why);
 /* refuse.c: takes the call over, answers it with a status and nothing else. */
 void port_refuse_call(struct port *port, grpc_call *call, grpc_status_code status,
                       const char *text);
+/* The same with OK and one message, which is copied. */
+void port_answer_call(struct port *port, grpc_call *call, struct slice message);
+grpc_byte_buffer *rpc_message_of(struct slice bytes); /* a copy */
+/* unary.c: true if it has taken the call over. */
+bool unary_answer(struct port_cell *cell, grpc_call *call, grpc_slice method);
 void rpc_refuse_call(struct rpc *rpc, grpc_call *call, grpc_status_code status, const char *text);
 
 /* greeting.c: false, with the reason, for who says that it wants another cell. */

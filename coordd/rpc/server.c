@@ -128,7 +128,7 @@ static void accept_dispatch(struct accept *a)
     else if (!admission_allows_call(&port->admission, from, authority))
         port_refuse_call(port, a->call, GRPC_STATUS_UNAUTHENTICATED, ADMISSION_WANTS_TLS);
     else
-        rpc = port_route(port, a->call, &a->metadata);
+        rpc = port_route(port, a->call, a->details.method, &a->metadata);
     if (rpc != NULL)
         dispatch_method(a, rpc, from);
     connection_release(from);
@@ -288,7 +288,7 @@ static void server_down(struct rpc_tag *tag, bool ok)
 static bool is_drained(struct port *port)
 {
     port_reap(port);
-    return port->server_down && port->refusals_out == 0 && list_empty(&port->closed);
+    return port->server_down && port->calls_out == 0 && list_empty(&port->closed);
 }
 
 static void drain(struct port *port, int64_t until_ns)
