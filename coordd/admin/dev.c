@@ -28,14 +28,17 @@ enum {
 };
 
 /* The XDG Base Directory Specification says to ignore a relative path. */
-static bool default_dir(char *dir, size_t dir_bytes)
+static bool default_dir(bool memory, char *dir, size_t dir_bytes)
 {
     const char *state = getenv("XDG_STATE_HOME"), *home = getenv("HOME");
+    const char *runtime = getenv("XDG_RUNTIME_DIR"), *name = memory ? "dev-memory" : "dev";
     int length = -1;
+    if (memory && runtime != NULL && runtime[0] == '/')
+        state = runtime; /* usually tmpfs */
     if (state != NULL && state[0] == '/')
-        length = snprintf(dir, dir_bytes, "%s/coord/dev", state);
+        length = snprintf(dir, dir_bytes, "%s/coord/%s", state, name);
     else if (home != NULL && home[0] == '/')
-        length = snprintf(dir, dir_bytes, "%s/.local/state/coord/dev", home);
+        length = snprintf(dir, dir_bytes, "%s/.local/state/coord/%s", home, name);
     if (length < 0 || (size_t)length >= dir_bytes)
         dir[0] = '\0';
     return dir[0] != '\0';
@@ -46,11 +49,12 @@ enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why)
     char dir[SETTING_TEXT_BYTES_MAX] = "", cells[SETTING_TEXT_BYTES_MAX] = "";
     struct dev_names names;
     uint64_t port = 0, members = 0;
-    bool tls = false, has_default = default_dir(dir, sizeof dir);
+    bool tls = false, memory = false;
     const struct setting settings[] = {
         {.key = "dir", .kind = SETTING_PATH, .value = dir},
         {.key = "cells", .kind = SETTING_TEXT, .value = cells},
         {.key = "tls", .kind = SETTING_FLAG, .value = &tls},
+        {.key = "memory", .kind = SETTING_FLAG, .value = &memory},
         {"port", SETTING_NUMBER, false, &port, 1, UINT16_MAX - REPLICA_MEMBERS_MAX},
         {"members", SETTING_NUMBER, false, &members, 1, REPLICA_MEMBERS_MAX},
     };
@@ -58,11 +62,14 @@ enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why)
         settings_take_arguments(settings, sizeof settings / sizeof settings[0], argc, argv, why);
     if (e != ERR_OK)
         return e;
-    if (dir[0] == '\0') {
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "--dir is %s",
-                       has_default
-                           ? "empty"
-                           : "missing, and neither XDG_STATE_HOME nor HOME is an absolute path");
+    if (dir[0] == '\0' && !default_dir(memory, dir, sizeof dir)) {
+        (void)snprintf(why, SETTINGS_WHY_BYTES,
+                       "--dir is missing, and neither XDG_STATE_HOME nor HOME is an absolute path");
+        return ERR_INVALID;
+    }
+    if (memory && members > MEMORY_SEATS_MAX) {
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "--members: a memory cell has at most %d seats",
+                       MEMORY_SEATS_MAX);
         return ERR_INVALID;
     }
     if (strlen(dir) >= sizeof ret->dir) {
@@ -74,6 +81,7 @@ enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why)
     memcpy(ret->cells, cells, sizeof cells);
     memcpy(ret->dir, dir, strlen(dir) + 1);
     ret->tls = tls;
+    ret->memory = memory;
     ret->port = (uint16_t)port;
     ret->members_count = (uint32_t)members;
     return ERR_OK;
@@ -97,6 +105,9 @@ static void say_plan(const struct dev_cell *c)
     if (c->names.count > 0)
         say("\ncells: %s", c->cells);
     say("\ndata: %s", c->dir);
+    if (c->memory)
+        say("\nmemory: founded anew and without data at each start; no wait for earlier leases. To "
+            "reboot a member, kill it, delete its log.db and start it again");
     say("\nlogs: %s/log", c->members[0].dir);
     if (c->members_count > 1)
         say(" to %s/log", c->members[c->members_count - 1].dir);

@@ -22,6 +22,7 @@
 #include "coordd/net/address.h"
 #include "coordd/os/memory.h"
 #include "coordd/os/random.h"
+#include "coordd/storage/memory_mark.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/endpoints.h"
 #include "libcoord/base/units.h"
@@ -114,6 +115,16 @@ static char *data_dir(const struct dev_cell *c, const struct dev_member *m, uint
     return dir;
 }
 
+/* Each cell's id follows from the plan's. */
+static void identify(const struct dev_cell *c, uint32_t cell, struct store_identity *ret)
+{
+    memset(ret, 0, sizeof *ret);
+    for (size_t i = 0; i < sizeof ret->cell; i++)
+        ret->cell[i] = (uint8_t)(c->id[i] + cell * (2 * i + 37));
+    (void)snprintf(ret->cell_name, sizeof ret->cell_name, "%s",
+                   c->names.count > 0 ? c->names.list[cell] : "local");
+}
+
 struct words {
     char *list[DEV_WORDS_MAX + 1]; /* owned; ends with NULL */
     uint32_t count;
@@ -126,6 +137,24 @@ static void add_option(struct words *w, const char *option, const char *value)
     w->list[w->count++] = check_strdup(value);
 }
 
+/* Several cells have their own ids and names in coordd.conf. */
+static void add_memory_options(struct words *w, const struct dev_cell *c, uint32_t seat)
+{
+    char text[MEMORY_SEATS_MAX * sizeof "1=127.0.0.1:65535,"] = "";
+    struct store_identity first;
+    add_option(w, "--memory", "--no-wait");
+    for (uint32_t i = 1; i <= c->members_count; i++)
+        (void)snprintf(text + strlen(text), sizeof text - strlen(text), "%s%u=127.0.0.1:%u",
+                       i == 1 ? "" : ",", i, c->port + i - 1);
+    add_option(w, "--members", text);
+    (void)snprintf(text, sizeof text, "%u", seat);
+    add_option(w, "--seat", text);
+    identify(c, 0, &first);
+    hex_encode(first.cell, sizeof first.cell, text);
+    add_option(w, "--cell", text);
+    add_option(w, "--name", first.cell_name);
+}
+
 static struct words member_words(const struct dev_cell *c, const struct dev_member *m)
 {
     struct words w = {.count = 0};
@@ -136,13 +165,19 @@ static struct words member_words(const struct dev_cell *c, const struct dev_memb
         add_option(&w, "--dir", dir);
         free(dir);
     }
-    add_option(&w, "--reserve-mib", "4"); /* all members are in one file system */
+    if (c->memory)
+        add_memory_options(&w, c, m->id);
+    else
+        add_option(&w, "--reserve-mib", "4"); /* all members are in one file system */
     if (cells_count(c) == 1) /* ... and on one machine; several cells have a low default */
         add_option(&w, "--state-mib", c->state_mib);
     if (c->tls)
         add_option(&w, "--tls", "require");
-    (void)snprintf(tls_dir, sizeof tls_dir, "%s/tls", m->dir);
-    if (c->tls && c->names.count > 0)
+    if (c->memory) /* a reboot may delete the member's directory */
+        (void)snprintf(tls_dir, sizeof tls_dir, "%s/certs/member-%u", c->dir, m->id);
+    else
+        (void)snprintf(tls_dir, sizeof tls_dir, "%s/tls", m->dir);
+    if (c->tls && (c->names.count > 0 || c->memory))
         add_option(&w, "--tls-dir", tls_dir);
     return w;
 }
@@ -168,6 +203,8 @@ static int write_plan(const struct dev_cell *c, const char *path)
                 "# Written by `coordd dev`. The members are in the directories 1, 2, ...\n"
                 "cell = %s\nport = %u\nmembers = %" PRIu32 "\n",
                 cell, c->port, c->members_count) > 0;
+    if (c->memory)
+        written = fputs("memory = 1\n", file) >= 0 && written;
     if (c->cells[0] != '\0')
         written = fprintf(file, "cells = %s\n", c->cells) > 0 && written;
     written = fflush(file) == 0 && written;
@@ -183,7 +220,9 @@ static int read_plan(struct dev_cell *c, const char *path, bool *ret_found)
     char cell[SETTING_TEXT_BYTES_MAX] = "", cells[SETTING_TEXT_BYTES_MAX] = "",
          why[SETTINGS_WHY_BYTES];
     uint64_t port = 0, members = 0;
+    bool memory = false;
     const struct setting settings[] = {
+        {.key = "memory", .kind = SETTING_FLAG, .in_file = true, .value = &memory},
         {.key = "cell", .kind = SETTING_TEXT, .in_file = true, .value = cell},
         {.key = "cells", .kind = SETTING_TEXT, .in_file = true, .value = cells},
         {"port", SETTING_NUMBER, true, &port, 1, UINT16_MAX},
@@ -207,6 +246,11 @@ static int read_plan(struct dev_cell *c, const char *path, bool *ret_found)
     }
     if (!config_parse_cell(cell, c->id))
         return complain(path, "cell: expected 32 hexadecimal digits");
+    if (memory != c->memory) {
+        (void)fprintf(stderr, "coordd dev: %s holds a %s --memory, or use another directory\n",
+                      c->dir, memory ? "memory cell; give" : "cell on disk; leave out");
+        return COORDD_EXIT_MISMATCH;
+    }
     if (strcmp(cells, c->cells) != 0) {
         (void)fprintf(stderr,
                       "coordd dev: %s holds %s%s; leave out --cells, or use another directory\n",
@@ -349,20 +393,21 @@ static int plan(struct dev_cell *c, const char *dir)
     (void)snprintf(path, sizeof path, "%s/cell", c->dir);
     if (access(path, R_OK) != 0 && errno == EACCES)
         return complain_errno(path);
+    random_fill(c->id, sizeof c->id); /* unless the plan has one */
     int status = read_plan(c, path, &found);
     if (status == COORDD_EXIT_OK)
         status = claim(c);
     (void)snprintf(c->state_mib, sizeof c->state_mib, "%" PRIu64,
-                   memory_bytes("") / MIB / 2 / c->members_count);
+                   memory_bytes("") / MIB / (c->memory ? 6 : 2) / c->members_count);
     for (uint32_t i = 0; status == COORDD_EXIT_OK && i < c->members_count; i++)
         status = name_member(c, &c->members[i], i + 1);
-    if (status == COORDD_EXIT_OK && found && c->names.count == 0) /* else each has its own list */
+    if (status == COORDD_EXIT_OK && found && !c->memory &&
+        c->names.count == 0) /* else each has its own list */
         status = follow_member_list(c);
     if (status == COORDD_EXIT_OK)
         status = dev_cell_check_ports(c);
     if (status != COORDD_EXIT_OK || found)
         return status;
-    random_fill(c->id, sizeof c->id);
     return write_plan(c, path);
 }
 
@@ -371,6 +416,7 @@ int dev_cell_plan(struct dev_cell *c, const struct dev_config *config)
     bool made[DEV_PATH_BYTES_MAX] = {false};
     memset(c, 0, sizeof *c);
     c->tls = config->tls;
+    c->memory = config->memory;
     memcpy(c->cells, config->cells, sizeof c->cells);
     c->port = config->port;
     c->members_count = config->members_count;
@@ -418,11 +464,7 @@ int dev_cell_check_ports(const struct dev_cell *c)
 static int initialise(const struct dev_cell *c, uint32_t cell, const struct store_options *storage)
 {
     struct store_identity identity;
-    memset(&identity, 0, sizeof identity);
-    for (size_t i = 0; i < sizeof identity.cell; i++) /* each cell's id follows from the plan's */
-        identity.cell[i] = (uint8_t)(c->id[i] + cell * (2 * i + 37));
-    (void)snprintf(identity.cell_name, sizeof identity.cell_name, "%s",
-                   c->names.count > 0 ? c->names.list[cell] : "local");
+    identify(c, cell, &identity);
     identity.members_count = c->members_count;
     for (uint32_t i = 0; i < c->members_count; i++) {
         identity.members[i].id = c->members[i].id;
@@ -445,11 +487,43 @@ static int initialise(const struct dev_cell *c, uint32_t cell, const struct stor
     return COORDD_EXIT_OK;
 }
 
+static int write_memory_settings(const struct dev_cell *c, uint32_t cell, const char *dir)
+{
+    char path[FILE_NAME_BYTES_MAX + REPLICA_CELL_NAME_BYTES_MAX], id[2 * REPLICA_CELL_ID_BYTES + 1];
+    struct store_identity identity;
+    identify(c, cell, &identity);
+    hex_encode(identity.cell, sizeof identity.cell, id);
+    (void)snprintf(path, sizeof path, "%s/coordd.conf", dir);
+    (void)mkdir(dir, 0700);
+    FILE *file = fopen(path, "we");
+    bool written =
+        file != NULL && fprintf(file, "cell = %s\nname = %s\n", id, identity.cell_name) > 0;
+    return file != NULL && fclose(file) == 0 && written ? COORDD_EXIT_OK : complain_errno(path);
+}
+
+/* The servers found the cell themselves. */
+static int empty_seats(const struct dev_cell *c, uint32_t cell)
+{
+    int status = COORDD_EXIT_OK;
+    for (uint32_t i = 0; i < c->members_count && status == COORDD_EXIT_OK; i++) {
+        char why[SETTINGS_WHY_BYTES] = "", *dir = data_dir(c, &c->members[i], cell);
+        (void)mkdir(c->members[i].dir, 0700); /* for the log, whose opening reports a failure */
+        enum store_result result = memory_mark_clear(dir, why, sizeof why);
+        status = exit_for_store(result);
+        if (result != STORE_OK)
+            (void)complain(store_result_text(result), why);
+        else if (cells_count(c) > 1)
+            status = write_memory_settings(c, cell, dir);
+        free(dir);
+    }
+    return status;
+}
+
 int dev_cell_initialise(const struct dev_cell *c, const struct store_options *storage)
 {
     int status = COORDD_EXIT_OK;
     for (uint32_t i = 0; i < cells_count(c) && status == COORDD_EXIT_OK; i++)
-        status = initialise(c, i, storage);
+        status = c->memory ? empty_seats(c, i) : initialise(c, i, storage);
     return status;
 }
 

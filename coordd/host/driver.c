@@ -32,7 +32,7 @@ void driver_reset(struct driver *d)
     d->positions = NULL;
     d->wake_at_ns = d->founding_said_ns = 0;
     d->events_count = 0;
-    d->led = false;
+    d->led = d->removed = false;
 }
 
 void driver_release(struct driver *d)
@@ -71,8 +71,10 @@ static void halt(struct driver *d, const struct effect *e)
     int none = 0;
     rpc_flush_peers(d->rpc);
     LOG_ERROR(removed ? "removed" : "halt", log_text("text", e->text));
-    d->halted = atomic_compare_exchange_strong(&d->fault, &none,
-                                               removed ? COORDD_EXIT_REMOVED : COORDD_EXIT_HALTED);
+    d->removed = removed && replica_members(d->replica)->memory;
+    if (!d->removed)
+        d->halted = atomic_compare_exchange_strong(
+            &d->fault, &none, removed ? COORDD_EXIT_REMOVED : COORDD_EXIT_HALTED);
 }
 
 static void take_members(struct driver *d)
@@ -206,7 +208,7 @@ static void tell_awaited(struct driver *d, const struct replica_view *view, int6
 void driver_take_event(void *driver, struct replica_event *event)
 {
     struct driver *d = driver;
-    if (d->fault != 0)
+    if (d->fault != 0 || d->removed)
         return;
     d->events_count++;
     if (d->intercept != NULL && d->intercept(d->intercept_context, event))
@@ -220,7 +222,7 @@ void driver_take_event(void *driver, struct replica_event *event)
     replica_step(d->replica, event, &d->effects);
     d->wake_at_ns = d->effects.wake_at_ns;
     send_and_persist(d);
-    for (uint32_t i = 0; i < d->effects.count && !d->halted; i++)
+    for (uint32_t i = 0; i < d->effects.count && !d->halted && !d->removed; i++)
         execute(d, &d->effects.list[i]);
     effects_clear(&d->effects);
     struct replica_view view;

@@ -32,7 +32,8 @@ struct driver {
     /* 0, or the exit status of the cell's fault. Any thread may set it, and then the replica gets
      * no more events. */
     atomic_int fault;
-    bool halted; /* the replica has set it */
+    bool halted;  /* the replica has set it */
+    bool removed; /* from a memory cell: no fault, but the replica gets no more events */
     uint64_t events_count;
     struct effects effects;
     int64_t wake_at_ns;       /* as the last step said */

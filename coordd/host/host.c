@@ -106,6 +106,11 @@ const char *host_address(const struct host *h)
     return self == NULL ? "" : self->address;
 }
 
+bool host_is_removed(const struct host *h)
+{
+    return h->driver.removed;
+}
+
 void host_load_revocations(struct host *h, struct reloader *reloader)
 {
     reloader_load(reloader, &h->revocations);
@@ -243,7 +248,7 @@ int host_open(struct host *h, struct port *port, struct port_cell *cell, struct 
 
 int64_t host_wake_at_ns(const struct host *h)
 {
-    if (h->driver.rpc == NULL)
+    if (h->driver.rpc == NULL || h->driver.removed)
         return NEVER_NS;
     return h->driver.fault != 0 ? 0 : h->driver.wake_at_ns;
 }

@@ -53,6 +53,8 @@ const struct store_identity *host_identity(const struct host *h);
 const struct cell_config *host_members(const struct host *h);
 /* This member's address in the list, or "". */
 const char *host_address(const struct host *h);
+/* A memory cell has removed this member. That is no fault: the host is to be closed. */
+bool host_is_removed(const struct host *h);
 void host_load_revocations(struct host *h, struct reloader *reloader);
 
 /* When host_step is due at the latest. NEVER_NS unless the host is open. */

@@ -12,6 +12,7 @@
 #include "coordd/os/memory.h"
 #include "coordd/os/random.h"
 #include "coordd/storage/access.h"
+#include "coordd/storage/memory_mark.h"
 #include "coordd/storage/reserve.h"
 #include "libcoord/base/units.h"
 
@@ -95,6 +96,24 @@ static bool was_removed(const struct store *store)
     return record.removed;
 }
 
+static int check_kind(const struct serve_config *config, bool is_memory)
+{
+    if (is_memory == (config->memory.seats_count > 0))
+        return COORDD_EXIT_OK;
+    LOG_ERROR("memory", log_text("dir", config->dir),
+              log_text("text", is_memory ? "the directory belongs to a memory cell"
+                                         : "the directory belongs to a cell on disk"),
+              log_text("so", is_memory ? "nothing was changed; serve it with --memory"
+                                       : "nothing was changed; serve it without --memory, or give "
+                                         "the memory cell another directory"));
+    return COORDD_EXIT_MISMATCH;
+}
+
+int load_check_kind(const struct serve_config *config)
+{
+    return check_kind(config, memory_mark_exists(config->dir));
+}
+
 static int check_seat(const struct serve_config *config, const struct store *store)
 {
     char why[SETTINGS_WHY_BYTES];
@@ -102,7 +121,7 @@ static int check_seat(const struct serve_config *config, const struct store *sto
     store_record(store, &record);
     uint32_t seat = cell_seat(&record.list, store_identity(store)->self);
     if (config->seat == 0 || config->seat == seat)
-        return COORDD_EXIT_OK;
+        return check_kind(config, record.list.memory);
     (void)snprintf(why, sizeof why, "%.256s belongs to seat %u, not to seat %u", config->dir, seat,
                    config->seat);
     return fail_store(STORE_MISMATCH, why);
@@ -226,6 +245,8 @@ static uint64_t state_bytes_max(const struct serve_config *set)
     if (set->state_bytes_max != STATE_BYTES_AUTO)
         return set->state_bytes_max;
     uint64_t bytes = memory_for_state("") / (set->neighbours_count + 1);
+    if (set->memory.seats_count > 0)
+        bytes /= 3; /* the files on tmpfs take nearly twice as much again */
     if (set->neighbours_count > 0 && (bytes == 0 || bytes > shared_bytes_max))
         return shared_bytes_max;
     return bytes;
@@ -338,7 +359,9 @@ static int load_positions(struct loading *l)
 
 static int load_all(struct loading *l)
 {
-    int status = open_store(l);
+    int status = load_check_kind(l->config);
+    if (status == COORDD_EXIT_OK)
+        status = open_store(l);
     if (status == COORDD_EXIT_OK)
         status = open_checkpoint(l);
     if (status == COORDD_EXIT_OK)

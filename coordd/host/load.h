@@ -27,6 +27,8 @@ struct loaded {
  * why. */
 int load_directory(const struct serve_config *config, const struct store_options *storage,
                    struct loaded *ret);
+/* The same result; refuses a directory that is marked otherwise than --memory says. */
+int load_check_kind(const struct serve_config *config);
 void loaded_release(struct loaded *l);
 
 #endif

@@ -41,6 +41,11 @@ static const char help_serve[] =
     "    --listen HOST:PORT     listen here (default: this member's own address)\n"
     "    --id N, --cell HEX     refuse a directory of another member or cell\n"
     "    --seat N               refuse a directory of another seat\n"
+    "    --memory               a memory cell, with DIR on tmpfs and no `coordd init`;\n"
+    "                           needs --seat, --cell and --members, and takes --name\n"
+    "    --members LIST         its seats: 1=HOST:PORT,2=HOST:PORT,...\n"
+    "    --name NAME            its name in paths (default: local)\n"
+    "    --wait TIME, --no-wait its wait for old leases at a founding (default: 60s)\n"
     "    --compare-members 0    found the cell even if member lists differ (NAT)\n"
     "    --level-after TIME     raise the feature level this long after all members\n"
     "                           support a higher one, or `never` (default: 1h)\n"
@@ -107,6 +112,8 @@ static const char help_dev[] =
     "    --port PORT            default: 7400, where coordctl looks without endpoints\n"
     "    --members N            number of members (default: 5)\n"
     "    --cells NAME,NAME,...  several cells; each member is one process for all\n"
+    "    --memory               a memory cell, founded anew at each start; put DIR on\n"
+    "                           tmpfs (default: $XDG_RUNTIME_DIR/coord/dev-memory)\n"
     "    --tls                  require TLS; makes DIR/certs and prints a COORD_TLS\n";
 
 static const char help_verify[] =

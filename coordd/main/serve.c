@@ -79,7 +79,10 @@ static void show_transfer(struct serve *s)
 
 static int64_t step_cell(void *context, uint32_t cell, int64_t now_ns)
 {
-    return host_step(((struct process *)context)->cells[cell].host, now_ns);
+    const struct process_cell *c = &((struct process *)context)->cells[cell];
+    if (c->memory != NULL)
+        memory_step(c->memory, now_ns);
+    return host_step(c->host, now_ns);
 }
 
 /* Waits for input until until_ns at most, serves it, and then the hosts' deadlines. Returns the
@@ -88,7 +91,8 @@ static int64_t run_round(struct serve *s, int64_t until_ns)
 {
     struct process *p = &s->process;
     for (uint32_t i = 0; i < p->count; i++)
-        until_ns = ns_min(until_ns, host_wake_at_ns(p->cells[i].host));
+        until_ns = ns_min(ns_min(until_ns, host_wake_at_ns(p->cells[i].host)),
+                          memory_wake_at_ns(p->cells[i].memory));
     port_poll(p->port, s->turns.is_behind ? 0 : until_ns);
     int64_t now_ns = turns_round(&s->turns, p->count, clock_now_ns(), step_cell, p);
     slow_rounds_count(&s->slow_rounds, port_woke_ns(p->port), now_ns);
@@ -148,6 +152,7 @@ static int take_apart(struct process *p, int status)
     bool has_abandoned = false;
     for (uint32_t i = 0; i < p->count && p->cells[i].host != NULL; i++) {
         before[i] = host_fault(p->cells[i].host);
+        memory_stop(p->cells[i].memory);
         host_disconnect(p->cells[i].host, "the server is stopping");
     }
     port_stop(p->port);
@@ -162,8 +167,10 @@ static int take_apart(struct process *p, int status)
         relay_flush();
         _exit(status);
     }
-    for (uint32_t i = 0; i < p->count; i++)
+    for (uint32_t i = 0; i < p->count; i++) {
+        memory_free(p->cells[i].memory);
         host_free(p->cells[i].host);
+    }
     port_free(p->port);
     reloader_free(p->reloader);
     tls_free(p->tls);

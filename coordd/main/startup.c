@@ -86,6 +86,8 @@ static int make_hosts(struct process *p, const struct store_options *storage)
                                                   .context = p});
         if (c->host == NULL)
             return fail("thread", COORDD_EXIT_OTHER, "cannot create a thread");
+        if (c->config->memory.seats_count > 0)
+            c->memory = memory_new(c->host, c->config, storage, p->count > 1 ? c->name : NULL);
     }
     return COORDD_EXIT_OK;
 }
@@ -120,6 +122,11 @@ static int identify(struct process *p, struct process_cell *c, const struct stor
 
 static void peek(struct process_cell *c)
 {
+    if (c->memory != NULL) {
+        c->peeked = memory_identity(c->config);
+        c->status = COORDD_EXIT_OK;
+        return;
+    }
     c->status = host_peek(c->host, &c->peeked) ? COORDD_EXIT_OK : COORDD_EXIT_OTHER;
 }
 
@@ -144,7 +151,7 @@ static bool is_fault(int status)
 
 static void load(struct process_cell *c)
 {
-    c->status = host_load(c->host);
+    c->status = c->memory != NULL ? memory_load(c->memory, &c->is_empty) : host_load(c->host);
     if (c->status != COORDD_EXIT_OK)
         host_close(c->host);
 }
@@ -158,8 +165,10 @@ static int load_all(struct process *p)
         if (host_fault(c->host) != 0)
             continue;
         c->is_loaded = c->status == COORDD_EXIT_OK;
+        if (c->is_loaded && c->is_empty)
+            peek(c);
         if (c->is_loaded)
-            status = identify(p, c, host_identity(c->host));
+            status = identify(p, c, c->is_empty ? &c->peeked : host_identity(c->host));
         else if (p->count > 1 && is_fault(c->status))
             host_fail(c->host, c->status);
         else
@@ -176,22 +185,27 @@ static bool is_same_address(const char *a, const char *b)
     return address_parse(a, &x) && address_parse(b, &y) && address_matches(&x, &y);
 }
 
+static const char *address_of(const struct process_cell *c)
+{
+    const struct memory_config *m = &c->config->memory;
+    return c->is_empty ? m->seats[m->own].address : host_address(c->host);
+}
+
 static int choose_address(struct process *p, const struct process_cell *first)
 {
     const char *given = p->config->join_address;
-    (void)snprintf(p->listed, sizeof p->listed, "%s", host_address(first->host));
+    (void)snprintf(p->listed, sizeof p->listed, "%s", address_of(first));
     if (given != NULL && strcmp(given, p->listed) != 0)
         LOG_WARNING("listen", log_text("listed", p->listed),
                     log_text("text", "--address is ignored, because this member has joined "
                                      "already; change its address with `coordctl member move`"));
     p->listen = p->config->listen[0] != '\0' ? p->config->listen : p->listed;
     for (const struct process_cell *c = first + 1; c < p->cells + p->count; c++) {
-        if (!c->is_loaded || p->listen != p->listed ||
-            is_same_address(host_address(c->host), p->listed))
+        if (!c->is_loaded || p->listen != p->listed || is_same_address(address_of(c), p->listed))
             continue;
         LOG_ERROR(
             "listen", log_text("text", "two cells list this server at different addresses"),
-            log_text(first->name, p->listed), log_text(c->name, host_address(c->host)),
+            log_text(first->name, p->listed), log_text(c->name, address_of(c)),
             log_text("so", "correct one with `coordctl member move`, or choose with --listen"));
         return COORDD_EXIT_USAGE;
     }
@@ -200,7 +214,8 @@ static int choose_address(struct process *p, const struct process_cell *first)
 
 static uint32_t seat_of(const struct process_cell *c)
 {
-    return cell_seat(host_members(c->host), host_identity(c->host)->self);
+    return c->is_empty ? c->config->seat
+                       : cell_seat(host_members(c->host), host_identity(c->host)->self);
 }
 
 /* One certificate names one seat. */
@@ -230,7 +245,7 @@ static int start_tls(struct process *p, const struct process_cell *first)
         return status;
     p->reloader = reloader_new(p->tls, p->config);
     for (const struct process_cell *c = first; c < p->cells + p->count; c++) {
-        if (c->is_loaded)
+        if (c->is_loaded && !c->is_empty)
             host_load_revocations(c->host, p->reloader);
     }
     return reloader_start(p->reloader)
@@ -307,6 +322,8 @@ static int open_port(struct process *p, const struct process_cell *first)
 static int open_cell(struct process *p, struct process_cell *c)
 {
     c->place = port_add_cell(p->port, c->is_known ? c->id : NULL, c->name);
+    if (c->is_loaded && c->memory != NULL)
+        return memory_open(c->memory, p->port, c->place, p->reloader, p->listen);
     if (c->is_loaded)
         return host_open(c->host, p->port, c->place, p->reloader, p->listen);
     const char *reason = host_fault_text(host_fault(c->host));

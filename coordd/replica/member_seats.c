@@ -72,8 +72,8 @@ static enum err check_room(const struct cell_config *list, struct member_edit *e
     if (list->next_id > CELL_ID_MAX)
         return member_conclude(edit, ERR_QUOTA,
                                "the cell has used all member ids up to %d, one for each reboot; a "
-                               "new epoch starts them again: stop one member, run `coordd recover "
-                               "--force` on it, and reboot the others",
+                               "new epoch starts them again: stop all servers, run `coordd recover "
+                               "--force` on one, and empty the others",
                                CELL_ID_MAX);
     if (cell_mask(list, MEMBER_NONE) == 0)
         return member_conclude(edit, ERR_UNAVAILABLE, "the member list is full");

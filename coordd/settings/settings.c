@@ -120,6 +120,14 @@ static enum err take(const struct setting *s, const char *where, const char *key
         memcpy(s->value, value, strlen(value) + 1);
         return ERR_OK;
     }
+    if (s->kind == SETTING_FLAG) {
+        *(bool *)s->value = strcmp(value, "1") == 0;
+        if (*(bool *)s->value || strcmp(value, "0") == 0)
+            return ERR_OK;
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s%s: expected 0 or 1, not '%.64s'", where, key,
+                       value);
+        return ERR_INVALID;
+    }
     uint64_t number;
     if (!units_parse_u64(value, &number) || number < s->low || number > s->high) {
         (void)snprintf(why, SETTINGS_WHY_BYTES,

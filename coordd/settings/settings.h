@@ -24,7 +24,7 @@ enum setting_kind {
     SETTING_NUMBER,   /* uint64_t, decimal, low <= value <= high */
     SETTING_DURATION, /* the same in milliseconds, written like 500ms, 1h30m or 7d */
     SETTING_DELAY,    /* a duration, or `never` for SETTING_NEVER */
-    SETTING_FLAG,     /* bool: an option without a value */
+    SETTING_FLAG,     /* bool: an option without a value; in a file, 0 or 1 */
     SETTING_OPERAND,  /* text: the one argument that is not an option */
 };
 #define SETTING_NEVER UINT64_MAX

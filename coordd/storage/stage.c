@@ -156,6 +156,20 @@ enum store_result stage_replace(const char *directory, stage_fill *fill, void *c
     return r;
 }
 
+enum store_result stage_delete(const char *directory, const char *last, char *why, size_t why_bytes)
+{
+    enum store_result r = STORE_OK;
+
+    for (size_t i = 0; r == STORE_OK && i <= FILES_COUNT; i++) {
+        struct path path = path_in(directory, i < FILES_COUNT ? member_files[i] : last);
+
+        r = unlink(path.text) == 0 || errno == ENOENT
+                ? directory_sync(directory, why, why_bytes)
+                : store_say_errno(why, why_bytes, "delete", path.text);
+    }
+    return r;
+}
+
 enum store_result stage_check_unused(const char *directory, char *why, size_t why_bytes)
 {
     bool used = stage_pending(directory) || has(directory, JOINING_FILE);

@@ -22,6 +22,9 @@ MUST_USE enum store_result stage_create(const char *directory, stage_fill *fill,
 /* Replaces the files of a directory. The caller holds its lock, and has no database of it open. */
 MUST_USE enum store_result stage_replace(const char *directory, stage_fill *fill, void *context,
                                          char *why, size_t why_bytes);
+/* Deletes a member's files, and then the file `last`. The caller holds the lock. */
+MUST_USE enum store_result stage_delete(const char *directory, const char *last, char *why,
+                                        size_t why_bytes);
 /* The number that the next replacement appends to STAGE_KEPT. */
 uint32_t stage_kept_number(const char *directory);
 

@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -43,6 +44,27 @@ void backup_folder_init(struct backup_folder *f, const char *dir, const struct s
                    later);
     (void)snprintf(f->partial, sizeof f->partial, "%s/.%s-m%" PRIu32 "%s.partial", dir, cell, seat,
                    later);
+}
+
+bool backup_name_parse(const char *name, const uint8_t cell[REPLICA_CELL_ID_BYTES],
+                       struct backup_name *ret)
+{
+    char id[2 * REPLICA_CELL_ID_BYTES + 1], middle[sizeof id + 3], *end;
+    uint64_t epoch = CELL_EPOCH_FIRST;
+    struct tm utc = {0};
+
+    hex_encode(cell, REPLICA_CELL_ID_BYTES, id);
+    (void)snprintf(middle, sizeof middle, "-%s-m", id);
+    const char *at = strstr(name, middle);
+    if (at == NULL || strtoul(at + strlen(middle), &end, 10) == 0)
+        return false;
+    if (strncmp(end, "-e", 2) == 0)
+        epoch = strtoull(end + 2, &end, 10);
+    end = strptime(end, "-" SUFFIX_FORMAT, &utc);
+    if (end == NULL || *end != '\0')
+        return false;
+    *ret = (struct backup_name){.epoch = epoch, .time_ms = (uint64_t)timegm(&utc) * 1000};
+    return true;
 }
 
 static void path_of(const struct backup_folder *f, time_t when, char path[BACKUP_PATH_BYTES])

@@ -22,6 +22,13 @@ struct backup_folder {
     char partial[BACKUP_PATH_BYTES]; /* the path under which the next backup is written */
 };
 
+struct backup_name {
+    uint64_t epoch, time_ms;
+};
+/* Whether it is the name of a scheduled backup of this cell, from any seat and epoch. */
+bool backup_name_parse(const char *name, const uint8_t cell[REPLICA_CELL_ID_BYTES],
+                       struct backup_name *ret);
+
 void backup_folder_init(struct backup_folder *f, const char *dir, const struct store_identity *own,
                         uint32_t seat, uint64_t epoch);
 /* Creates the folder, but not its parents: a missing parent is often a missing mount. */

@@ -43,6 +43,14 @@ class Cells(manual.Page):
         for part in own:
             cell.until(lambda: part.listed()[6]["ready"], 20, "the new member has caught up")
 
+    def test_machines_without_disks(self):
+        port = cell.free_ports(3)
+        for index, name in enumerate("abc"):
+            self.names[f"{name}:7400"] = f"127.0.0.1:{port + index}"
+            self.names[f"{name} /run/coord"] = str(self.folder / name)
+        self.endpoints = ",".join(self.names[f"{name}:7400"] for name in "abc")
+        self.follow("Elections on machines without disks")
+
 
 if __name__ == "__main__":
     cell.main()

@@ -1,0 +1,27 @@
+/* directory.h - checks and fills the directory of a memory cell's server. Every call blocks on the
+ * disk. Those that return an int return an exit status, and have logged a failure. */
+#ifndef COORD_MEMORY_DIRECTORY_H
+#define COORD_MEMORY_DIRECTORY_H
+
+#include "coordd/settings/config.h"
+#include "coordd/storage/store.h"
+
+/* The cell's id and name, from the settings. */
+struct store_identity memory_identity(const struct serve_config *config);
+/* Deletes what a member of a memory cell has left, and checks that a new one can be written. */
+int memory_directory_clear(const struct serve_config *config);
+/* Writes the member of `list` that has this incarnation. */
+int memory_directory_rejoin(const struct serve_config *config, const struct store_options *storage,
+                            const struct cell_config *list, uint64_t incarnation);
+
+struct founding {
+    uint64_t backup;              /* the rank that was reported; set to that of the newest backup */
+    bool done;                    /* else the rank has changed, or see `why` */
+    char why[SETTINGS_WHY_BYTES]; /* "", or an obstacle that may pass */
+};
+/* Writes the first voter of a new epoch. */
+int memory_directory_found(const struct serve_config *config, const struct store_options *storage,
+                           struct founding *f);
+void memory_directory_warn_if_on_disk(const struct serve_config *config);
+
+#endif

@@ -1,0 +1,204 @@
+/* pass.c - see pass.h. */
+#include "coordd/memory/pass.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "coord/v1/coord.pb-c.h"
+#include "coord/v1/replica.pb-c.h"
+#include "coordd/os/clock.h"
+#include "libcoord/base/check.h"
+#include "libcoord/base/hash.h"
+
+#define SEAT_METHOD "/coord.v1.Replica/Seat"
+
+_Static_assert((int)SEATS_MAX == (int)MEMORY_SEATS_MAX, "the settings bound the seats");
+
+void pass_init(struct pass *p, const struct serve_config *config, struct port_cell *cell,
+               unary_handler *report, void *context)
+{
+    const struct memory_config *c = &config->memory;
+    *p = (struct pass){
+        .config = config, .cell = cell, .settings = hash_bytes(0, slice_of_string(c->name))};
+    for (uint32_t i = 0; i < c->seats_count; i++) {
+        struct address address;
+        CHECK(address_parse(c->seats[i].address, &address));
+        p->seats[i].resolver = resolver_new(&address);
+        p->settings =
+            hash_bytes(p->settings + c->seats[i].id, slice_of_string(c->seats[i].address));
+    }
+    unary_serve(cell, SEAT_METHOD, report, context);
+}
+
+void pass_release(struct pass *p)
+{
+    if (p->cell != NULL)
+        unary_serve(p->cell, NULL, NULL, NULL);
+    for (struct pass_seat *s = p->seats; s < p->seats + SEATS_MAX; s++) {
+        unary_free(s->call);
+        resolver_free(s->resolver);
+    }
+    *p = (struct pass){0};
+}
+
+static void put_message(const ProtobufCMessage *m, struct buffer *bytes)
+{
+    (void)protobuf_c_message_pack(m, buffer_extend(bytes, protobuf_c_message_get_packed_size(m)));
+}
+
+static void set_why(struct pass_seat *s, const char *text)
+{
+    (void)snprintf(s->why, sizeof s->why, "%s", text);
+}
+
+static void begin_call(struct pass *p, uint32_t index, const char *method, struct slice request)
+{
+    struct pass_seat *s = &p->seats[index];
+    const char *error = resolver_refresh(s->resolver, clock_now_ns());
+    const struct address *address = resolver_next(s->resolver);
+    if (address != NULL)
+        s->call = unary_begin(p->cell, address, p->config->memory.seats[index].id, method, request);
+    else if (error != NULL || s->why[0] == '\0')
+        set_why(s, error != NULL ? error : "its name is being resolved");
+}
+
+static void end_call(struct pass_seat *s, const struct unary_result *result)
+{
+    if (result->answered)
+        resolver_confirm(s->resolver);
+    else /* gRPC wraps the system's reason in three others */
+        set_why(s, strstr(result->why, "Connection refused") ? "nobody listens" : result->why);
+    unary_free(s->call);
+    s->call = NULL;
+}
+
+/* ---- reports ---- */
+
+void pass_put_report(const struct pass *p, const struct seat_report *own, struct buffer *bytes)
+{
+    Coord__V1__SeatReport m = COORD__V1__SEAT_REPORT__INIT;
+    m.phase = own->phase;
+    m.incarnation = own->incarnation;
+    m.settings = p->settings;
+    m.seat = p->config->seat;
+    m.backup = own->backup;
+    m.epoch = own->epoch;
+    m.leads = own->leads;
+    m.wall_ms = (uint64_t)clock_wall_ms();
+    put_message(&m.base, bytes);
+}
+
+static void take_report(struct pass *p, uint32_t index, struct slice bytes)
+{
+    Coord__V1__SeatReport *m = coord__v1__seat_report__unpack(NULL, bytes.length, bytes.data);
+    if (m == NULL || m->phase > SEAT_VOTER || m->incarnation == 0) {
+        set_why(&p->seats[index], "its answer is invalid");
+    } else if (m->seat != p->config->memory.seats[index].id) {
+        set_why(&p->seats[index], "the server at this address has another --seat");
+    } else {
+        p->reports[index] = (struct seat_report){.phase = (enum seat_phase)m->phase,
+                                                 .differs = m->settings != p->settings,
+                                                 .leads = m->leads,
+                                                 .incarnation = m->incarnation,
+                                                 .epoch = m->epoch,
+                                                 .backup = m->backup};
+        p->seats[index].clock_ahead_ms = (int64_t)(m->wall_ms - (uint64_t)clock_wall_ms());
+    }
+    coord__v1__seat_report__free_unpacked(m, NULL);
+}
+
+void pass_begin(struct pass *p)
+{
+    memset(p->reports, 0, sizeof p->reports);
+    for (uint32_t i = 0; i < p->config->memory.seats_count; i++)
+        begin_call(p, i, SEAT_METHOD, slice_of_string(""));
+}
+
+bool pass_poll(struct pass *p)
+{
+    bool complete = true;
+    for (uint32_t i = 0; i < SEATS_MAX; i++) {
+        struct pass_seat *s = &p->seats[i];
+        struct unary_result result;
+        if (s->call != NULL && unary_poll(s->call, &result)) {
+            if (result.answered)
+                take_report(p, i, result.answer);
+            end_call(s, &result);
+        }
+        complete &= s->call == NULL;
+    }
+    return complete;
+}
+
+void pass_describe(const struct pass *p, uint32_t mask, char *text, size_t text_bytes)
+{
+    static const char *const phases[] = {[SEAT_EMPTY] = "is empty",
+                                         [SEAT_CLAIMING] = "is founding the cell",
+                                         [SEAT_LEARNER] = "is a member without a vote",
+                                         [SEAT_VOTER] = "is a member without a leader"};
+    text[0] = '\0';
+    for (uint32_t i = 0; mask >> i != 0; i++) {
+        const struct seat_report *r = &p->reports[i];
+        const struct replica_member *seat = &p->config->memory.seats[i];
+        size_t length = strlen(text);
+        if ((mask >> i & 1) != 0)
+            (void)snprintf(text + length, text_bytes - length, "%sseat %u (%s): %s",
+                           length == 0 ? "" : "; ", seat->id, seat->address,
+                           r->phase == SEAT_SILENT ? p->seats[i].why
+                           : r->differs            ? "has other --members or another --name"
+                           : r->leads              ? "leads"
+                                                   : phases[r->phase]);
+    }
+}
+
+/* ---- rejoining ---- */
+
+void pass_begin_rejoin(struct pass *p, uint32_t leader, uint64_t incarnation)
+{
+    const struct memory_config *c = &p->config->memory;
+    Coord__V1__MemberRejoin rejoin = COORD__V1__MEMBER_REJOIN__INIT;
+    Coord__V1__Admin admin = COORD__V1__ADMIN__INIT;
+    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
+    struct buffer bytes = BUFFER_INIT;
+    rejoin.seat = p->config->seat;
+    rejoin.incarnation = incarnation;
+    rejoin.address = (char *)(uintptr_t)c->seats[c->own].address;
+    rejoin.level = LEVEL_LATEST;
+    admin.op_case = COORD__V1__ADMIN__OP_REJOIN;
+    admin.rejoin = &rejoin;
+    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_ADMIN;
+    request.admin = &admin;
+    put_message(&request.base, &bytes);
+    begin_call(p, leader, "/coord.v1.Coord/Execute", buffer_slice(&bytes));
+    buffer_release(&bytes);
+}
+
+static void take_answer(struct slice bytes, struct rejoin_answer *ret)
+{
+    Coord__V1__Answer *a = coord__v1__answer__unpack(NULL, bytes.length, bytes.data);
+    const char *why = "the leader's answer is invalid";
+    if (a != NULL && a->status != COORD__V1__STATUS__OK) {
+        ret->status = (enum err)a->status;
+        why = ret->status == ERR_NOT_LEADER ? "the leader has changed" : a->message;
+    } else if (a != NULL && a->body_case == COORD__V1__ANSWER__BODY_JOINED &&
+               cell_decode(slice_of(a->joined->list.data, a->joined->list.len), &ret->list)) {
+        ret->status = ERR_OK;
+    }
+    (void)snprintf(ret->why, sizeof ret->why, "%s", why);
+    coord__v1__answer__free_unpacked(a, NULL);
+}
+
+bool pass_poll_rejoin(struct pass *p, uint32_t leader, struct rejoin_answer *ret)
+{
+    struct pass_seat *s = &p->seats[leader];
+    struct unary_result result = {.why = s->why};
+    if (s->call != NULL && !unary_poll(s->call, &result))
+        return false;
+    ret->status = ERR_UNAVAILABLE;
+    (void)snprintf(ret->why, sizeof ret->why, "%s", result.why);
+    if (result.answered)
+        take_answer(result.answer, ret);
+    if (s->call != NULL)
+        end_call(s, &result);
+    return true;
+}

@@ -1,0 +1,191 @@
+#!/usr/bin/env python3
+"""Memory cells under reboots: of a minority, of a majority, and of all machines."""
+
+import glob
+import os
+import unittest
+
+import cell
+from memory_cell import MemoryCell
+
+WRONG_CLOCK = os.path.join(cell.HELPERS, "failing-clock.so")
+
+
+def says(server, words, times=1):
+    cell.until(lambda: server.said().count(words) >= times, cell.READY_S,
+               f"seat {server.id} says '{words}'")
+
+
+def grant(c):
+    return c.ok("lock", "/fenced", "--", "sh", "-c", "echo $COORD_LOCK_SEQUENCER").strip()
+
+
+def token(c):
+    """The fencing token of a new grant."""
+    return int(grant(c).split(":")[3])
+
+
+class Minorities(unittest.TestCase):
+    def survive(self, c, groups):
+        """Reboots one group after the other, under a writer and a lock holder."""
+        with cell.Writer(c, "/load") as writer, \
+                c.begin("lock", "--ttl", "30s", "/held", "--", "sh", "-c", "echo in; exec sleep 300") as holder:
+            holder.line()
+            held, epoch, ids = c.lock("/held")["holders"], c.listing()["epoch"], c.wait_seated()
+            for group in groups:
+                highest, servers = max(ids.values()), group()
+                before, ids = ids, c.reboot(*servers)
+                for server in c.servers:
+                    if server in servers:
+                        self.assertGreater(ids[server.id], highest)
+                    else:
+                        self.assertEqual(ids[server.id], before[server.id])
+                count = len(writer.acknowledged())
+                cell.until(lambda: len(writer.acknowledged()) > count, cell.READY_S, "writes go on")
+            writer.end()
+            self.assertEqual(c.missing("/load", writer.acknowledged()), set())
+            self.assertEqual([(h["session"], h["generation"]) for h in c.lock("/held")["holders"]],
+                             [(h["session"], h["generation"]) for h in held])
+            self.assertIsNone(holder.process.poll())
+            self.assertEqual(c.listing()["epoch"], epoch)
+        c.wait_agree()
+
+    def test_all_machines_reboot_in_turn_under_load_and_nothing_is_lost(self):
+        with MemoryCell(3, tls=True) as c:
+            self.survive(c, [lambda s=s: [s] for s in c.servers * cell.sized(1, 5)])
+
+    def test_two_of_five_reboot_at_once_with_the_leader_among_them(self):
+        def two():
+            leader = c.leading()
+            return [leader, next(s for s in c.servers if s is not leader)]
+        with MemoryCell(5) as c:
+            self.survive(c, [two] * cell.sized(1, 10))
+
+    @cell.full_only
+    def test_a_crash_without_a_reboot_keeps_the_members(self):
+        with MemoryCell(3) as c:
+            c.ok("put", "/kept", "1")
+            c.kill_all()
+            c.start()
+            self.assertEqual(c.wait_seated(), {1: 1, 2: 2, 3: 3})
+            self.assertEqual(c.ok("get", "/kept").strip(), "1")
+
+
+class Majorities(unittest.TestCase):
+    def test_a_survivor_holds_the_founding_up_until_it_is_recovered(self):
+        with MemoryCell(3) as c:
+            one, two, three = c.servers
+            c.ok("put", "/kept", "1")
+            before = token(c)
+            c.wait_agree()
+            c.power_off(one, two)
+            c.boot(one, two)
+            says(one, f"seat 3 ({three.address}): is a member without a leader")
+            says(three, "coordd recover --force")
+            three.stop()
+            says(one, f"seat 3 ({three.address}): nobody listens")
+            self.assertEqual(one.said().count(" founded epoch="), 1)
+
+            done = cell.run([cell.COORDD, "recover", "--force", "--no-wait", "--dir", three.directory])
+            self.assertEqual(done.returncode, 0, done.stderr)
+            c.start()
+            self.assertEqual(c.ok("get", "/kept").strip(), "1")
+            self.assertGreater(token(c), before)
+
+    def test_a_second_survivor_joins_the_recovered_epoch_by_itself(self):
+        with MemoryCell(4) as c:
+            one, two, three, four = c.servers
+            c.ok("put", "/kept", "1")
+            c.wait_agree()
+            c.power_off(one, two)
+            three.stop()
+            done = cell.run([cell.COORDD, "recover", "--force", "--no-wait", "--dir", three.directory])
+            self.assertEqual(done.returncode, 0, done.stderr)
+            c.boot(one, three)
+            says(four, " emptying ")
+            says(four, " joined ", 2)
+            refused = c.ctl("--deadline", "1s", "get", "/kept")
+            self.assertEqual(refused.returncode, 69)
+            self.assertIn("until all its seats have joined", refused.stderr)
+
+            # The founder dies half-way. Its learners must not block the next founding.
+            c.power_off(three)
+            c.start()
+            self.assertEqual(c.ctl("get", "/kept").returncode, 1)
+
+
+class TotalLoss(unittest.TestCase):
+    def test_the_cell_is_founded_again_and_fencing_tokens_rise(self):
+        with MemoryCell(3) as c:
+            c.ok("put", "/lost", "1")
+            tokens = [token(c) for _ in range(3)]
+            sequencer = grant(c)
+            c.options = ("--wait", "2s")
+            c.reboot(*c.servers)
+            self.assertGreater(c.listing()["epoch_wait_ms"], 0)
+            self.assertGreater(token(c), max(tokens))
+            self.assertEqual(c.ctl("get", "/lost").returncode, 1)
+            self.assertIn("earlier epoch", c.ctl("check", sequencer).stderr)
+            for words in ('from="no backup"', 'lost="all earlier nodes', "not_promised="):
+                self.assertIn(words, c.server(1).said())
+
+    def test_the_seat_with_the_newest_intact_backup_founds_the_cell(self):
+        with MemoryCell(3, tls=cell.FULL) as c:
+            folders = {seat: os.path.join(c.top, f"backups-{seat}") for seat in (2, 3)}
+
+            def back_up(seat, value, second):
+                os.makedirs(folders[seat], exist_ok=True)
+                path = f"{folders[seat]}/test-{c.cell_id}-m{seat}-20200101T00000{second}Z.backup"
+                c.ok("put", "/saved", value)
+                c.ok("backup", path)
+                return path
+            back_up(2, "old", 1)
+            back_up(3, "newest", 2)
+            with open(back_up(3, "damaged", 3), "r+b") as file:
+                file.truncate(100)
+            before = token(c)
+            c.own_options = {seat: ("--backup-dir", folder, "--backup-every", "1s")
+                             for seat, folder in folders.items()}
+            c.reboot(*c.servers)
+            self.assertEqual(c.ok("get", "/saved").strip(), "newest")
+            self.assertGreater(token(c), before)
+            self.assertRegex(c.server(3).said(), r"error backup file=\S+000003Z.backup")
+            self.assertRegex(c.server(3).said(), r"founded epoch=\d+ from=\S+000002Z.backup")
+
+            # Scheduled backups of a later epoch and of a later id are found too.
+            c.reboot(c.server(2))
+            c.ok("put", "/saved", "scheduled")
+            revision = c.json("status")["revision"]
+            cell.until(lambda: any(int(line.split("revision=")[1].split()[0]) >= revision
+                                   for line in c.server(2).said().splitlines() if " info backup " in line),
+                       cell.READY_S, "seat 2 has saved the write")
+            self.assertEqual(glob.glob(f"{folders[2]}/*-m4-*"), [])
+            c.reboot(*c.servers)
+            self.assertEqual(c.ok("get", "/saved").strip(), "scheduled")
+
+    def test_a_missing_mount_or_a_wrong_clock_holds_the_founding_up(self):
+        c = MemoryCell(3)
+        self.addCleanup(c.close)
+        one, two, three = c.servers
+        mount = os.path.join(c.top, "mount")
+        c.own_options = {3: ("--backup-dir", f"{mount}/backups")}
+        one.start(*c.arguments(1), program=self.with_clock(c, -3600))
+        c.boot(two, three)
+        says(three, "cannot list the backups")
+        os.mkdir(mount)
+        says(one, "clock is not within 30 s")
+        self.assertNotIn(" founded epoch=", "".join(s.said() for s in c.servers))
+        c.reboot(one)
+
+    def with_clock(self, c, seconds):
+        path = os.path.join(c.top, "coordd-with-a-wrong-clock")
+        with open(path, "w", encoding="utf-8") as script:
+            script.write(f"#!/bin/sh\nASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0 "
+                         f"LD_PRELOAD='{WRONG_CLOCK}' COORD_FAILING_CLOCK={seconds} "
+                         f"exec '{cell.COORDD}' \"$@\"\n")
+        os.chmod(path, 0o755)
+        return path
+
+
+if __name__ == "__main__":
+    cell.main()

@@ -1,0 +1,79 @@
+"""A memory cell of real servers. A Server's `id` is its seat, and a reboot deletes its directory."""
+
+import json
+import os
+import shutil
+from typing import Any
+
+import cell
+import secure
+
+
+class MemoryCell(cell.Cell):
+    def __init__(self, members: int = 3, options: tuple[str, ...] = ("--no-wait",),
+                 tls: bool = False, top: str | None = None) -> None:
+        super().__init__(members, options=options, top=top)
+        seats = ",".join(str(s.id) for s in self.servers)
+        self.certs = secure.Certs(self.top, seats) if tls else None
+        self.own_options: dict[int, tuple[str, ...]] = {}
+
+    def init(self) -> None:
+        """There is no such step."""
+
+    def arguments(self, seat: int) -> tuple[str, ...]:
+        tls = () if self.certs is None else (
+            "--tls", "require", "--tls-dir", str(self.certs.dir / f"member-{seat}"))
+        return ("--memory", "--seat", str(seat), "--cell", self.cell_id, "--name", self.name,
+                "--members", self.members, *tls, *self.options, *self.own_options.get(seat, ()))
+
+    def environment(self) -> dict[str, str]:
+        tls = {} if self.certs is None else {"COORD_TLS": str(self.certs.dir / "member-1")}
+        return {**super().environment(), **tls}
+
+    def boot(self, *servers: cell.Server) -> None:
+        for server in servers:
+            server.start(*self.arguments(server.id))
+
+    def start(self) -> None:
+        self.boot(*(s for s in self.servers if not s.is_running()))
+        self.wait_seated()
+        self.wait_ready()
+
+    def power_off(self, *servers: cell.Server) -> None:
+        for server in servers:
+            server.process.kill()
+        for server in servers:
+            server.kill()
+            if os.path.exists(server.directory):
+                shutil.rmtree(server.directory)
+
+    def reboot(self, *servers: cell.Server) -> dict[int, int]:
+        """Returns when they vote again, with the result of wait_seated."""
+        self.power_off(*servers)
+        self.boot(*servers)
+        return self.wait_seated()
+
+    def listing(self) -> dict[str, Any]:
+        done = self.ctl("--deadline", "2s", "member", "ls", "-o", "json")
+        return json.loads(done.stdout) if done.returncode == 0 else {"members": []}
+
+    def wait_seated(self) -> dict[int, int]:
+        """Until each seat has a voter that answers. Returns their ids by seat."""
+        def look() -> dict[int, int] | None:
+            members = self.listing()["members"]
+            seated = len(members) == len(self.servers) and all(
+                m["role"] == "voter" and m["ready"] and m["stored_level"] for m in members)
+            return {m["seat"]: m["id"] for m in members} if seated else None
+        try:
+            ids: dict[int, int] = cell.until(look, cell.READY_S, "all seats vote")
+        except AssertionError:
+            self.show_logs()
+            raise
+        return ids
+
+    def leading(self) -> cell.Server:
+        def look() -> list[cell.Server]:
+            return [s for s in self.servers for m in self.json("status")["members"]
+                    if m["role"] == "leader" and m["address"] == s.address]
+        found: list[cell.Server] = cell.until(look, cell.READY_S, "a seat leads")
+        return found[0]
