@@ -17,10 +17,14 @@ LEADER_S = 20
 
 
 class Member(cell.Server):
+    id: int  # in a memory cell it changes with each reboot
+
     def __init__(self, server, network, host):
         super().__init__(server.id, server.port, server.directory)
         self.network = network
         self.host = host  # a successor runs on its predecessor's, with another port
+        self.seat = self.id
+        self.own_options = ()
         self.token = None  # of a member that joins
         self.expected_exit = None
         self.small_disk = False
@@ -39,7 +43,7 @@ class Member(cell.Server):
         self.meant_to_run = True
         self.is_paused = False
         self.role = "none"
-        verb = ["join", "--address", self.address, self.token] if self.token else ["serve"]
+        verb = ["join", "--address", self.address, self.token] if self.token else ["serve", *self.own_options]
         with open(self.log, "ab") as log:
             self.process = cell.spawn(
                 self.network.inside(self.host, [program, *verb, "--dir", self.directory, *arguments]),
@@ -85,7 +89,7 @@ class Member(cell.Server):
         if event == "role":
             self.role, self.ballot = rest["role"], int(rest["ballot"])
         elif event == "started":
-            self.role = "none"
+            self.role, self.id = "none", int(rest["member"])
         elif event == "serving":
             self.reigns.add(int(rest["ballot"]))
         elif event == "session" and rest.get("what") == "expired":
@@ -124,7 +128,7 @@ class Member(cell.Server):
 class Members(cell.Cell):
     """Five of them. `small_disks`: members whose directories are small file systems."""
 
-    def __init__(self, network, top, small_disks, options=OPTIONS):
+    def __init__(self, network, top, small_disks, options=OPTIONS, memory=False):
         super().__init__(options=options, top=top)
         self.network = network
         self.control = getattr(network, "count", 0)
@@ -134,6 +138,13 @@ class Members(cell.Cell):
         for server in self.servers:
             if server.id in small_disks:
                 server.mount_small_disk()
+            if memory:
+                server.own_options = ("--memory", "--no-wait", "--seat", str(server.seat), "--cell",
+                                      self.cell_id, "--name", self.name, "--members", self.members)
+
+    def init(self):
+        if not self.servers[0].own_options:
+            super().init()
 
     def ctl(self, *arguments, seconds=cell.CALL_S, **options):
         return cell.run(self.network.inside(self.control, [cell.COORDCTL, *arguments]), seconds,

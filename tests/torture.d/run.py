@@ -11,6 +11,7 @@ import cell
 import faults
 import histories
 import leases
+import reboots
 import replacements
 from clients import CLIENT, Clients
 from holders import Holders
@@ -72,6 +73,7 @@ class Run:
         self.counts = self.report.counts
         self.network = self.cell = self.clients = self.holders = self.probe = None
         self.client_hosts = []
+        self.rebooted = set()  # seats that may not vote again yet
         self.tasks = []  # (when, what)
         self.doing = "starting"
         self.notes = histories.Counts()
@@ -95,7 +97,7 @@ class Run:
             self.network = Namespaces(MEMBERS + CLIENT_HOSTS + 1, self.options.seed)
         self.cannot.append("steps of the clock: it is one for the whole machine")
         self.client_hosts = list(range(MEMBERS + 1, MEMBERS + CLIENT_HOSTS + 1))
-        self.cell = Members(self.network, self.top, small_disks)
+        self.cell = Members(self.network, self.top, small_disks, memory=self.options.memory)
         self.cell.init()
         self.cell.start()
         self.probe = Probe(self.network.inside(self.cell.control, [PROBE, self.cell.endpoints]),
@@ -174,6 +176,8 @@ class Run:
 
     def start(self, *members):
         for member in members:
+            if self.options.memory and member.seat not in self.rebooted and self.random.random() < 0.8:
+                reboots.lose_memory(self, member)
             member.start(*self.cell.options)
         self.say("start", faults.names(members))
 
@@ -205,6 +209,8 @@ class Run:
             return self.random.choice(faults.KILLS if kills >= cuts else faults.CUTS)
         if not deck:
             deck += faults.OTHERS + faults.KILLS[:2] + (faults.CUTS if self.network.can_cut else [])
+            if self.options.memory:
+                deck[:] = [f for f in deck if f is not replacements.replace_a_member] + reboots.FAULTS
             self.random.shuffle(deck)
         return deck.pop()
 
@@ -216,8 +222,9 @@ class Run:
 
     def torture(self):
         # Of each kind that must not be missing one at the beginning; then as it falls.
-        first = [faults.the_leader, faults.stop_the_leader, faults.full_disk,
-                 replacements.replace_a_member]
+        first = [faults.the_leader, faults.stop_the_leader, faults.full_disk]
+        first += ([reboots.all_in_turn, reboots.a_disturbed_reboot] if self.options.memory
+                  else [replacements.replace_a_member])
         if self.network.can_cut:
             first += [leases.an_old_leader_with_clients, leases.clients_that_hear_late,
                       faults.the_leader_from_the_members]
@@ -243,6 +250,7 @@ class Run:
             if fault is not faults.expire_a_client:
                 self._to_a_client()
             fault(self)
+            reboots.wait_seated(self)
         self.doing = "clients end"
         for _, task in self.tasks:
             task()
@@ -316,6 +324,8 @@ class Run:
                 self.judge_all_the_same(why)
             raise
         self.judge(self.clients.histories)
+        if self.options.memory and not reboots.tokens_rise_after_a_total_loss(self):
+            raise Failed(ANOMALY, "ANOMALY epochs: the revision did not rise after a total loss")
 
 
 def sweep(prefix):

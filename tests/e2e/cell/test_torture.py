@@ -48,6 +48,12 @@ class Torture(unittest.TestCase):
         self.assertGreater(facts["kills of the leader"], 0)
         self.assertNotIn("cuts", facts)
 
+    @cell.full_only
+    def test_a_short_run_of_a_memory_cell_finds_nothing_wrong(self):
+        facts = self.check("0.4", "--memory")
+        for name in ("reboots", "reboots of all in turn", "total losses"):
+            self.assertGreater(facts.get(name, 0), 0, name)
+
     def test_what_is_too_little_is_not_fine(self):
         done = self.torture("--minutes", "0.001", "--loopback")
         self.assertEqual(done.returncode, 13, done.stdout + done.stderr)
