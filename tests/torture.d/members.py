@@ -128,6 +128,8 @@ class Member(cell.Server):
 class Members(cell.Cell):
     """Five of them. `small_disks`: members whose directories are small file systems."""
 
+    servers: list[Member]
+
     def __init__(self, network, top, small_disks, options=OPTIONS, memory=False):
         super().__init__(options=options, top=top)
         self.network = network

@@ -67,9 +67,15 @@ class Mistakes(unittest.TestCase):
             self.assertEqual(c.wait_seated(), {1: 1, 2: 2, 3: 3})
             self.assertFalse(os.path.exists(second.directory))
 
-            # It is also the way to replace a machine.
-            c.power_off(c.server(2))
-            self.assertEqual(c.wait_seated(), {1: 1, 2: 4, 3: 3})
+            # It is also the way to replace a machine. If the old one returns, it gives up its data.
+            old = c.server(2)
+            old.pause()
+            cell.until(lambda: c.wait_seated() == {1: 1, 2: 4, 3: 3}, cell.READY_S, "it has the seat")
+            old.resume()
+            cell.until(lambda: "seat 2 is taken: member 4" in old.said(), cell.READY_S,
+                       "the old server is empty")
+            self.assertFalse(os.path.exists(os.path.join(old.directory, "log.db")))
+            self.assertEqual(old.stop(), 0)
             self.assertIn("seats of a memory cell are fixed", c.ctl("member", "add").stderr)
 
     def test_seats_that_disagree_on_the_members_found_nothing(self):
