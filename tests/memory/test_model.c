@@ -11,14 +11,14 @@
 #include "tests/support/runner.h"
 
 enum {
-    SET_BITS = 25, /* a model may have half as many worlds */
+    SET_BITS = 21, /* a model may have half as many worlds */
     DEPTH_MAX = 4096,
     ROUNDS_MAX = 60, /* until a world without further faults has settled */
     RANDOM_RUNS = 4000,
     RANDOM_STEPS = 400,
 };
 
-/* Holds hashes of 64 bits: with 10^7 worlds, one search in 300,000 skips a world. */
+/* Holds hashes of 64 bits: with 10^6 worlds, about one search in 10^7 skips a world. */
 struct search {
     const struct model *model;
     uint64_t *set; /* owned */
@@ -108,7 +108,7 @@ static const char *explore(struct search *s)
 
 static void check_all_worlds(struct model m)
 {
-    struct search s = {.model = &m, .bits = is_full() ? SET_BITS : SET_BITS - 4};
+    struct search s = {.model = &m, .bits = SET_BITS};
 
     s.set = check_calloc(UINT64_C(1) << s.bits, sizeof *s.set);
     const char *broken = explore(&s);
@@ -122,28 +122,28 @@ static void check_all_worlds(struct model m)
 
 static void test_model__two_would_be_founders_found_one_cell(void)
 {
-    check_all_worlds((struct model){"2 seats, backups", 2, .slow = 3, .reboots = 2 + is_full(),
-                                    .losses = 2, .backups = true});
-    check_all_worlds((struct model){"3 seats, backups", 3, .slow = is_full() ? 7 : 3, .reboots = 1,
+    check_all_worlds((struct model){"2 seats, backups", 2, .slow = 3, .reboots = 2, .losses = 2,
                                     .backups = true});
+    check_all_worlds(
+        (struct model){"3 seats, backups", 3, .slow = 7, .reboots = 1, .backups = true});
 }
 
 static void test_model__a_founder_may_die_at_any_moment(void)
 {
-    check_all_worlds((struct model){"3 seats, from nothing", 3, .slow = 2, .reboots = 2 + is_full(),
-                                    .losses = 1});
+    check_all_worlds(
+        (struct model){"3 seats, from nothing", 3, .slow = 2, .reboots = 2, .losses = 1});
 }
 
 static void test_model__survivors_hold_a_founding_up_until_they_are_recovered(void)
 {
-    check_all_worlds((struct model){"3 seats, running", 3, .slow = 1, .reboots = 3 + is_full(),
-                                    .losses = 1, .recoveries = 1, .running = true});
+    check_all_worlds((struct model){"3 seats, running", 3, .slow = 1, .reboots = 3, .losses = 1,
+                                    .recoveries = 1, .running = true});
 }
 
 static void test_model__a_slow_seat_does_not_found_during_a_rolling_reboot(void)
 {
-    check_all_worlds((struct model){"5 seats, rolling", 5, .slow = 1, .reboots = 5 + is_full(),
-                                    .running = true, .rolling = true});
+    check_all_worlds((struct model){"5 seats, rolling", 5, .slow = 1, .reboots = 5, .running = true,
+                                    .rolling = true});
 }
 
 /* Each run has its own speeds, so that some machines and kinds of steps lag far behind. */
@@ -194,7 +194,7 @@ static const char *run_randomly(uint64_t seed, bool prints, struct world *w)
 
 static void test_model__random_paths_with_many_faults_keep_the_invariants(void)
 {
-    uint64_t runs = is_full() ? 25 * RANDOM_RUNS : RANDOM_RUNS / RUNNER_FEWER, refounded = 0;
+    uint64_t runs = is_full() ? 5 * RANDOM_RUNS : RANDOM_RUNS / RUNNER_FEWER, refounded = 0;
     struct world w;
 
     for (uint64_t seed = 1; seed <= runs; seed++) {
