@@ -5,7 +5,7 @@ import threading
 from typing import TYPE_CHECKING, Any
 
 from . import errors
-from ._connection import FOREVER, UINT32_MAX, Call, Connection, ignore
+from ._connection import FOREVER, UINT32_MAX, Call, ignore
 from ._native import ffi, lib
 from ._values import Sequencer, c_ms, c_number, c_text, text_of
 from ._waiting import Signal, Wait, mutex
@@ -15,6 +15,9 @@ if TYPE_CHECKING:
 
 # Further acquires of one cell wait in the client, so that holders can still make calls.
 WAITING_MAX = lib.COORD_ASYNC_MAX - 24
+
+# A function of the library, and its arguments between the session and the timeout.
+Request = tuple[Any, tuple[object, ...]]
 
 _REASONS = {lib.COORD_SESSION_JEOPARDY: "the cell did not renew the lease in time",
             lib.COORD_SESSION_EXPIRED: "the session has expired or was killed",
@@ -31,7 +34,7 @@ class Wish:
     limit: int | None = None  # of a semaphore
     value: bytes | None = None  # of an election
 
-    def start(self, connection: Connection, call: Call[None], ms: int) -> Any:
+    def request(self) -> Request:
         options = ffi.new("coord_lock_options *", lib.coord_lock_options_init)
         options.shared = self.shared
         options.delay_ms = c_ms(self.delay, "delay", UINT32_MAX)
@@ -44,13 +47,14 @@ class Wish:
             what = paths[0], c_number(self.limit, "limit", 32)
         else:
             function, what = lib.coord_lock_acquire_all_async, (paths, len(paths))
-        return function(connection.session, *what, options, ms, lib.on_done, call.context)
+        return function, (*what, options)
 
 
 class Claim:
     """One grant. A loss is permanent, even if the session recovers."""
 
-    def __init__(self, cell: "BaseCell") -> None:
+    def __init__(self, cell: "BaseCell", count: int) -> None:
+        self.count = count  # of paths
         self.cell = cell  # a held lock keeps its cell from being garbage-collected
         self.connection = cell._connected()
         self.lock = self.election = ffi.NULL  # owned; with an election, the lock is borrowed
@@ -59,8 +63,9 @@ class Claim:
         self.reason = ""
         self.in_block = False
 
-    async def acquire(self, wait: Wait, wish: Wish, timeout: float | None) -> None:
+    async def acquire(self, wait: Wait, request: Request, timeout: float | None) -> None:
         connection, counted = self.connection, False
+        function, arguments = request
 
         def start(call: Call[None], ms: int) -> Any:
             nonlocal counted
@@ -68,7 +73,7 @@ class Claim:
                 raise errors.Throttled(f"the limit is {WAITING_MAX} waiting acquires for one cell")
             connection.waiting_count += not counted
             counted = True
-            return wish.start(connection, call, ms)
+            return function(connection.session, *arguments, ms, lib.on_done, call.context)
 
         try:
             await connection.call(wait, timeout, start, self._take)
@@ -80,8 +85,8 @@ class Claim:
     def _take(self, result: Any) -> None:
         self.election = result.election
         self.lock = result.lock or ffi.cast("coord_lock *", lib.coord_election_lock(self.election))
-        while text := lib.coord_lock_sequencer_at(self.lock, len(self.sequencers)):
-            self.sequencers += (Sequencer(text_of(text)),)
+        for index in range(self.count):
+            self.sequencers += (Sequencer(text_of(lib.coord_lock_sequencer_at(self.lock, index))),)
         self.connection.residents.add(self)
         if self.connection.closed:
             self.session_changed(lib.COORD_SESSION_ENDED)
@@ -104,8 +109,10 @@ class Claim:
     def safe_ms(self) -> int:
         """Reads the clock, so a process that wakes up from a pause sees a loss at once."""
         with mutex:
-            ms = 0 if self.lost.is_set else int(lib.coord_lock_safe_ms(self.lock))
-            if ms == 0 and self.lock:
+            if self.lost.is_set or not self.lock:
+                return 0
+            ms: int = lib.coord_lock_safe_ms(self.lock)
+            if ms == 0:
                 if self.connection.inherited:
                     self.lost.wakers.clear()
                     self._lose("it belongs to the parent process")
@@ -152,7 +159,7 @@ class Claim:
     async def keep(self, wait: Wait, seconds: float, note: str) -> Sequencer:
         keep_ms, text = c_ms(seconds, "seconds"), c_text(note, "note")
         ms = c_ms(self.connection.settings.timeout, "timeout")
-        if self.election or len(self.sequencers) > 1:
+        if self.election or self.count > 1:
             raise errors.Invalid("only a single lock or permit can be kept")
         self.check()
 
@@ -210,6 +217,7 @@ class BaseLock:
     def __init__(self, cell: "BaseCell", wish: Wish) -> None:
         self._claims: dict[object, Claim] = {}  # by owner, oldest first
         self._last: Claim | None = None
+        self._request: Request | None = None
         self._cell, self._wish = cell, wish
 
     def __del__(self) -> None:
@@ -252,10 +260,11 @@ class BaseLock:
             if former.in_block or former.safe_ms() > 0:
                 raise errors.Invalid("the lock is not reentrant, and the caller holds it already")
             former.drop()
-        claim = Claim(self._cell)
+        self._request = self._request or self._wish.request()
+        claim = Claim(self._cell, len(self._wish.paths))
         claim.in_block = in_block
         try:
-            await claim.acquire(self._cell._wait, self._wish, timeout)
+            await claim.acquire(self._cell._wait, self._request, timeout)
             self._claims[owner] = self._last = claim
             return claim
         except BaseException:

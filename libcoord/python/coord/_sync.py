@@ -1,6 +1,6 @@
 """The blocking interface. Any thread may use any of these objects."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine
 from typing import Any, ParamSpec, TypeVar
 
 from ._cell import BaseCell, Factories, events, leaders
@@ -107,8 +107,8 @@ class Cell(Factories[Lock]):
 
     _lock_type = Lock
 
-    async def _wait(self, signal: Signal, timeout: float | None) -> None:
-        await wait_in_thread(signal, timeout)
+    def _wait(self, signal: Signal, timeout: float | None) -> Coroutine[Any, Any, None]:
+        return wait_in_thread(signal, timeout)
 
     def __enter__(self) -> "Cell":
         return self

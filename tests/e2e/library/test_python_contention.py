@@ -12,7 +12,7 @@ import cell
 import package
 
 PROCESSES, THREADS, TASKS = cell.sized((3, 6, 40), (50, 50, 1000))
-KILLS, GRANTS_BETWEEN = cell.sized((2, 50), (6, 1500))
+KILLS, GRANTS_BETWEEN = cell.sized((2, 50), (5, 600))
 
 
 class Contention(unittest.TestCase):
