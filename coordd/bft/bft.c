@@ -176,7 +176,7 @@ static void dispatch(struct bft *b, const struct bft_event *e)
         bft_take_entries(b, e);
         break;
     case BFT_EVENT_PROPOSE:
-        bft_propose(b, e->bytes);
+        bft_propose(b, e->bytes, e->time_ms);
         break;
     case BFT_EVENT_STEP_DOWN:
         bft_suspect(b, BFT_ASKED);

@@ -38,8 +38,9 @@ enum bft_event_kind {
 
 struct bft_event {
     enum bft_event_kind kind;
-    int64_t now_ns;  /* monotonic */
-    int64_t wall_ms; /* this member's own clock */
+    int64_t now_ns;   /* monotonic */
+    int64_t wall_ms;  /* this member's own clock */
+    uint64_t time_ms; /* BFT_EVENT_PROPOSE: the block is no older than this */
     uint32_t member;
     struct slice bytes;          /* borrowed for the step */
     const struct slice *entries; /* borrowed for the step; slots rising */

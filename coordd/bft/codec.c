@@ -20,8 +20,7 @@ static void *make_list(struct arena *a, size_t count)
     return arena_take(a, (count + 1) * sizeof(void *));
 }
 
-/* protobuf-c has no const, and only reads the bytes. */
-static ProtobufCBinaryData binary(const void *data, size_t length)
+ProtobufCBinaryData bft_binary(const void *data, size_t length)
 {
     union {
         const void *given;
@@ -38,7 +37,7 @@ static Coord__V1__Bft__Ref *put_ref(struct arena *a, const struct bft_ref *ref)
     p->view = ref->view;
     p->slot = ref->slot;
     p->opening = ref->opening;
-    p->block = binary(&ref->block, BFT_HASH_BYTES);
+    p->block = bft_binary(&ref->block, BFT_HASH_BYTES);
     return p;
 }
 
@@ -49,13 +48,13 @@ static Coord__V1__Bft__Block *put_block(struct arena *a, const struct bft_block 
     p->view = block->ref.view;
     p->slot = block->ref.slot;
     p->opening = block->ref.opening;
-    p->parent = binary(&block->parent, BFT_HASH_BYTES);
+    p->parent = bft_binary(&block->parent, BFT_HASH_BYTES);
     p->time_ms = block->time_ms;
-    p->signature = binary(&block->signature, BFT_SIGNATURE_BYTES);
+    p->signature = bft_binary(&block->signature, BFT_SIGNATURE_BYTES);
     if (block->body != NULL)
-        p->body = binary(block->body->data, block->body->length);
+        p->body = bft_binary(block->body->data, block->body->length);
     else
-        p->body_hash = binary(&block->body_hash, BFT_HASH_BYTES);
+        p->body_hash = bft_binary(&block->body_hash, BFT_HASH_BYTES);
     return p;
 }
 
@@ -78,9 +77,9 @@ static Coord__V1__Bft__Statement *put_statement(struct arena *a, const struct bf
     p->ref = put_ref(a, &s->ref);
     if (s->kind == BFT_CHANGE) {
         p->next_view = s->next_view;
-        p->end = binary(&s->end, BFT_HASH_BYTES);
+        p->end = bft_binary(&s->end, BFT_HASH_BYTES);
     }
-    p->signature = binary(&s->signature, BFT_SIGNATURE_BYTES);
+    p->signature = bft_binary(&s->signature, BFT_SIGNATURE_BYTES);
     return p;
 }
 
@@ -122,7 +121,7 @@ static Coord__V1__Bft__Change *put_change(struct arena *a, const struct bft_chan
     p->high = put_certificate(a, &c->high);
     p->n_tail = c->tail_count;
     p->tail = put_blocks(a, c->tail, c->tail_count);
-    p->signature = binary(&c->signature, BFT_SIGNATURE_BYTES);
+    p->signature = bft_binary(&c->signature, BFT_SIGNATURE_BYTES);
     return p;
 }
 
@@ -143,7 +142,7 @@ static Coord__V1__Bft__Fetch *put_fetch(struct arena *a, const struct bft_fetch 
 
     p->after = f->after;
     p->slot = f->slot;
-    p->block = binary(&f->block, BFT_HASH_BYTES);
+    p->block = bft_binary(&f->block, BFT_HASH_BYTES);
     p->decided = f->decided;
     return p;
 }
@@ -184,7 +183,7 @@ static Coord__V1__Bft__Record *put_record(struct arena *a, const struct bft_reco
 {
     Coord__V1__Bft__Record *p = make(a, &coord__v1__bft__record__descriptor);
 
-    p->genesis = binary(&r->genesis, BFT_HASH_BYTES);
+    p->genesis = bft_binary(&r->genesis, BFT_HASH_BYTES);
     p->view = r->view;
     p->high = put_certificate(a, &r->high);
     p->tail = (Coord__V1__Bft__Ref **)make_list(a, r->tail_count);
@@ -228,7 +227,7 @@ struct blob *bft_encode(struct arena *scratch, const struct bft_message *m)
         p.fetched = put_fetched(scratch, &m->fetched);
         break;
     case BFT_MESSAGE_FORWARD:
-        p.forward = binary(m->forward->data, m->forward->length);
+        p.forward = bft_binary(m->forward->data, m->forward->length);
         break;
     case BFT_MESSAGE_EVIDENCE:
         p.evidence = put_evidence(scratch, &m->evidence);

@@ -106,4 +106,7 @@ bool bft_decode(const struct bft_term *t, struct arena *scratch, struct slice by
 void bft_message_release(struct bft_message *m);
 void bft_change_release(struct bft_change *c);
 
+/* For packing only: protobuf-c has no const. */
+ProtobufCBinaryData bft_binary(const void *data, size_t length);
+
 #endif

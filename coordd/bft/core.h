@@ -143,7 +143,7 @@ void bft_pool_prune(struct bft *b);
 
 /* vote.c */
 bool bft_may_propose(const struct bft *b);
-void bft_propose(struct bft *b, struct slice body);
+void bft_propose(struct bft *b, struct slice body, uint64_t time_ms_min);
 void bft_take_proposal(struct bft *b, const struct bft_block *block);
 void bft_take_vote(struct bft *b, const struct bft_statement *vote);
 void bft_take_certificate(struct bft *b, const struct bft_certificate *verified);

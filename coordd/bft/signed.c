@@ -3,7 +3,7 @@
 
 #include "libcoord/base/check.h"
 
-enum { TEXT_BYTES_MAX = 160, TAG_BLOCK = 16, TAG_GENESIS = 17 }; /* other tags: statement kinds */
+enum { TEXT_BYTES_MAX = 160 };
 
 struct text {
     uint8_t bytes[TEXT_BYTES_MAX];
@@ -34,7 +34,7 @@ static inline void put_u64(struct text *t, uint64_t v)
 static void begin(struct text *t, uint8_t tag)
 {
     t->length = 0;
-    put(t, "coord-bft", 9);
+    put(t, BFT_DOMAIN, sizeof BFT_DOMAIN - 1);
     put_u8(t, tag);
 }
 
@@ -54,7 +54,7 @@ void bft_term_init(struct bft_term *t, const struct bft_functions *functions,
     struct text text;
 
     *t = (struct bft_term){*functions, {.slot = origin->slot, .opening = true}};
-    begin(&text, TAG_GENESIS);
+    begin(&text, BFT_TAG_GENESIS);
     put(&text, origin->cell, sizeof origin->cell);
     put_u64(&text, origin->epoch);
     put_u64(&text, origin->term);
@@ -102,7 +102,7 @@ void bft_block_hash(const struct bft_term *t, struct bft_block *block)
 
     if (block->body != NULL)
         f->hash(f->context, blob_slice(block->body), &block->body_hash);
-    begin_ranked(&text, t, TAG_BLOCK, &block->ref);
+    begin_ranked(&text, t, BFT_TAG_BLOCK, &block->ref);
     put(&text, &block->parent, BFT_HASH_BYTES);
     put_u64(&text, block->time_ms);
     put(&text, &block->body_hash, BFT_HASH_BYTES);

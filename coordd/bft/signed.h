@@ -82,6 +82,10 @@ struct bft_statement {
     struct bft_signature signature;
 };
 
+/* Every signed or hashed text starts with BFT_DOMAIN and a tag: a statement's kind, or these. */
+#define BFT_DOMAIN "coord-bft"
+enum { BFT_TAG_BLOCK = 16, BFT_TAG_GENESIS = 17, BFT_TAG_WITNESS = 18 };
+
 /* Four or five votes. The genesis block needs none. */
 struct bft_certificate {
     struct bft_ref ref;

@@ -31,15 +31,16 @@ bool bft_may_propose(const struct bft *b)
 }
 
 /* The proposal leaves before it is durable. So a leader gives up its view when it restarts. */
-void bft_propose(struct bft *b, struct slice body)
+void bft_propose(struct bft *b, struct slice body, uint64_t time_ms_min)
 {
+    uint64_t wall_ms = bft_wall_ms(b);
     struct bft_message m;
 
     CHECK(bft_may_propose(b) && body.length <= BFT_BODY_BYTES_MAX);
     m.kind = BFT_MESSAGE_PROPOSE;
     m.propose = (struct bft_block){.ref = {.view = b->record.view, .slot = b->proposed.slot + 1},
                                    .parent = b->proposed.block,
-                                   .time_ms = bft_wall_ms(b),
+                                   .time_ms = wall_ms > time_ms_min ? wall_ms : time_ms_min,
                                    .body = blob_copy(body)};
     bft_block_sign(&b->term, &m.propose);
     b->proposed = m.propose.ref;

@@ -1,6 +1,6 @@
 add_library(coord_bft_script STATIC script.c)
 target_link_libraries(coord_bft_script PUBLIC coord_sim_byzantine coord_runner PRIVATE coord_flags)
 
-foreach(module agreement choice codec evidence recovery views)
+foreach(module agreement choice codec evidence inputs recovery views)
     coord_test(test_${module} LIBS coord_bft_script)
 endforeach()

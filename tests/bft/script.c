@@ -3,9 +3,10 @@
 
 #include <stdlib.h>
 
-struct world *script_begin(uint32_t liars, uint32_t absent)
+static struct world *begin(uint32_t liars, uint32_t absent, bool witnessed)
 {
     struct plan plan = {.weather = WEATHER_ROUGH,
+                        .witnessed = witnessed,
                         .liars = liars,
                         .absent = absent,
                         .batch_max = 1,
@@ -14,6 +15,19 @@ struct world *script_begin(uint32_t liars, uint32_t absent)
                         .keep_slots = SLOTS_MAX};
 
     return world_new(&plan, 1, NULL, check_calloc(1, sizeof(struct outcome)));
+}
+
+struct world *script_begin(uint32_t liars, uint32_t absent)
+{
+    return begin(liars, absent, false);
+}
+
+struct world *script_open_witnessed(uint32_t liars)
+{
+    struct world *w = begin(liars, 0, true);
+
+    world_run(w, 20);
+    return w;
 }
 
 struct world *script_open(uint32_t liars, uint32_t absent)

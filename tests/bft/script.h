@@ -17,12 +17,14 @@ enum { /* masks of message kinds */
        CHANGES = 1 << BFT_MESSAGE_CHANGE,
        NEW_VIEWS = 1 << BFT_MESSAGE_NEW_VIEW,
        RELAYS = 1 << BFT_MESSAGE_CERTIFICATE | 1 << BFT_MESSAGE_FETCHED,
-       EVERYTHING = (2 << KIND_COMMIT) - 1,
+       EVERYTHING = (2 << KIND_INPUTS) - 1,
 };
 
 struct world *script_begin(uint32_t liars, uint32_t absent);
 /* The same, and runs until view 1 is open. */
 struct world *script_open(uint32_t liars, uint32_t absent);
+/* The same, with inputs that need witnesses. */
+struct world *script_open_witnessed(uint32_t liars);
 /* Asserts that no checker has failed, and frees the world. */
 void script_end(struct world *w);
 

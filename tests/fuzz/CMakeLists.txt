@@ -41,6 +41,7 @@ coord_fuzz(client_stream PARTS LIBS coord_fuzz_cell)
 
 # Byzantine agreement: what liars send.
 coord_fuzz(bft_codec PARTS LIBS coord_sim_keys coord_proto)
+coord_fuzz(bft_inputs PARTS LIBS coord_bft_replica coord_proto)
 coord_fuzz(bft_member PARTS LIBS coord_bft coord_proto)
 
 # The state: commands, and records of a checkpoint.

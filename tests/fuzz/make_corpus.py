@@ -556,6 +556,16 @@ def bft():
         save("bft_member", name, rows(*story))
         save("bft_codec", name, rows(*story[len(opened) - 1:], said(1, new_view=new_view)))
 
+    def vouched(member, *inputs):
+        """For bft_inputs, where an input's hash is its first byte."""
+        witness = p.Witness(member=member, applied=1, wall_ms=5, signature=signed,
+                            hashes=b"".join(digest(text[0]) for text in inputs))
+        return 0, member, p.Inputs(inputs=inputs, witnesses=[witness])
+
+    save("bft_inputs", "witnessed", rows(
+        (1, 0, b"\1a"), (1, 0, b"\5b"), vouched(0, b"\1a", b"\5b"), vouched(1, b"\1a", b"\2c", b"\5b"),
+        (2, 6), (3, 1), vouched(3, b"\2c"), vouched(4, b"\2c"), (2, 200)))
+
 
 bft()
 client_stream()

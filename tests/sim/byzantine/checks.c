@@ -204,7 +204,7 @@ void check_applied(struct node *n, const struct bft_effect *e)
 {
     struct world *w = n->world;
     struct known *k = known_find(w, &e->ref.block);
-    struct bft_block block = {.ref = e->ref, .body = e->bytes};
+    struct bft_block block = {.ref = e->ref, .time_ms = e->time_ms, .body = e->bytes};
 
     world_trace(w, "%u applies " RANK, n->member, RANK_OF(e->ref));
     tally(w, TALLY_APPLIED);

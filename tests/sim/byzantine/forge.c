@@ -85,6 +85,8 @@ static struct bft_block child_of(struct world *w, const struct bft_ref *parent, 
 
     if (often(&w->random, 20) && liar_tells(w, LIE_INVALID_BLOCK))
         block.body = keys_body(0);
+    else if (w->plan.witnessed && !block.ref.opening)
+        block.body = often(&w->random, 50) ? witnessed_forge(w) : blob_new(0);
     else
         block.body = block.ref.opening ? blob_new(0) : keys_body(NOISE + ++w->gang.noise);
     CHECK(has(w->plan.liars, bft_leader_of(view)));
@@ -224,6 +226,12 @@ void forge_something(struct world *w)
 {
     const struct known *k = some_block(w);
 
+    if (w->plan.witnessed && often(&w->random, 20) && liar_tells(w, LIE_INVALID_BLOCK)) {
+        struct blob *bytes = witnessed_forge(w);
+
+        liar_transmit(w, forge_liar(w), NULL, forge_audience(w), KIND_INPUTS, bytes);
+        blob_unref(bytes);
+    }
     if (k == NULL)
         return;
     switch (between(&w->random, 0, 3)) {

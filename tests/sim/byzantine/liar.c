@@ -13,7 +13,7 @@ void liar_change_mood(struct world *w)
 {
     static const uint32_t delays_ms[] = {BFT_FORWARD_MS - 1, BFT_RESEND_MS - 1, BFT_TIMEOUT_MS - 40,
                                          BFT_TIMEOUT_MS - 10, BFT_TIMEOUT_MS - 1};
-    static const int64_t clocks_ms[] = {-3600000, 9900, 9900, 14900, 19900, 21000, 3600000};
+    static const int64_t clocks_ms[] = {-3600000, 4900, 9900, 9900, 14900, 19900, 21000, 3600000};
     struct gang *g = &w->gang;
     struct prng *r = &w->random;
     bool silent = liar_tells(w, LIE_SILENCE);
@@ -33,8 +33,8 @@ void liar_change_mood(struct world *w)
 
 /* ---- sending ---- */
 
-static void transmit(struct world *w, uint32_t liar, const struct node *sender, uint32_t members,
-                     uint32_t kind, struct blob *bytes)
+void liar_transmit(struct world *w, uint32_t liar, const struct node *sender, uint32_t members,
+                   uint32_t kind, struct blob *bytes)
 {
     for (uint32_t m = 0; m < BFT_MEMBERS; m++)
         if (has(w->gang.muted[m], kind) && !has(w->plan.liars, m))
@@ -47,7 +47,7 @@ void liar_say(struct world *w, uint32_t liar, uint32_t members, const struct bft
 {
     struct blob *bytes = bft_encode(&w->scratch, m);
 
-    transmit(w, liar, NULL, members, network_kind(m), bytes);
+    liar_transmit(w, liar, NULL, members, network_kind(m), bytes);
     blob_unref(bytes);
 }
 
@@ -60,7 +60,7 @@ static void garble(struct node *n, uint32_t members, const struct blob *bytes)
         bad->data[prng_below(r, bad->length)] ^= (uint8_t)(1u << between(r, 0, 7));
     if (often(r, 20))
         bad->length = prng_below(r, bad->length);
-    transmit(n->world, n->member, n, members, 0, bad);
+    liar_transmit(n->world, n->member, n, members, 0, bad);
     blob_unref(bad);
 }
 
@@ -80,7 +80,7 @@ static uint32_t equivocate(struct node *n, uint32_t members, struct bft_message 
         block->parent = parent->other;
     } else if (liar_tells(w, LIE_INVALID_BLOCK)) {
         blob_unref(block->body);
-        block->body = keys_body(0);
+        block->body = w->plan.witnessed ? witnessed_forge(w) : keys_body(0);
     } else if (w->gang.clock_ms == 0 && !liar_tells(w, LIE_TWO_BLOCKS)) {
         return members;
     }
@@ -165,7 +165,7 @@ void liar_send(struct node *n, uint32_t members, struct blob *bytes, struct bft_
     if (falsify(n, m))
         liar_say(w, n->member, members, m);
     else
-        transmit(w, n->member, n, members, network_kind(m), bytes);
+        liar_transmit(w, n->member, n, members, network_kind(m), bytes);
 }
 
 /* ---- listening ---- */
@@ -173,7 +173,7 @@ void liar_send(struct node *n, uint32_t members, struct blob *bytes, struct bft_
 static void replay(struct world *w, const struct blob *latest, struct blob *old)
 {
     if (old != NULL && old != latest && often(&w->random, 20) && liar_tells(w, LIE_REPLAY))
-        transmit(w, forge_liar(w), NULL, forge_audience(w), 0, old);
+        liar_transmit(w, forge_liar(w), NULL, forge_audience(w), 0, old);
 }
 
 void liar_overhear(struct node *sender, struct blob *bytes, const struct bft_message *m)
@@ -200,6 +200,8 @@ void liar_release(struct world *w)
 {
     for (uint32_t i = 0; i < HEARD_MAX; i++)
         blob_unref(w->gang.heard[i]);
-    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
         blob_unref(w->gang.changes[m]);
+        blob_unref(w->gang.vouched[m]);
+    }
 }

@@ -15,7 +15,7 @@ static void deliver(void *object, const struct queue_item *item)
 {
     static const char *const names[] = {"garbage",  "ALIVE",   "PROPOSE", "VOTE",    "CERTIFICATE",
                                         "CHANGE",   "NEWVIEW", "FETCH",   "FETCHED", "FORWARD",
-                                        "EVIDENCE", "RECORD",  "COMMIT"};
+                                        "EVIDENCE", "RECORD",  "COMMIT",  "WITNESS"};
     struct node *n = object;
     struct world *w = n->world;
 

@@ -8,11 +8,13 @@ static uint64_t bit_of(uint64_t value)
     return value >= 1 && value <= INPUTS_MAX ? UINT64_C(1) << (value - 1) : 0;
 }
 
-static uint64_t inputs_of(const struct blob *body)
+static uint64_t inputs_of(struct node *n, const struct blob *body, uint64_t time_ms)
 {
     struct reader r = reader_of(blob_slice(body));
     uint64_t inputs = 0;
 
+    if (n->inputs != NULL)
+        return witnessed_apply(n, body, time_ms);
     while (r.left >= 8)
         inputs |= bit_of(reader_u64(&r));
     return inputs;
@@ -237,14 +239,17 @@ static void execute(struct node *n, const struct bft_effect *e)
     case BFT_EFFECT_APPLY:
         if (!n->lies)
             check_applied(n, e);
-        set_applied(n, e->ref.slot, inputs_of(e->bytes));
+        set_applied(n, e->ref.slot, inputs_of(n, e->bytes, e->time_ms));
         break;
     case BFT_EFFECT_READ:
         later(n, disk_us(n->world), on_read, e->first_slot << 3 | e->member, e->last_slot);
         break;
     case BFT_EFFECT_FORWARDED:
         input = reader_of(blob_slice(e->bytes));
-        await(n, reader_u64(&input));
+        if (n->inputs != NULL)
+            inputs_take(n->inputs, e->member, blob_slice(e->bytes), n->world->now_ns);
+        else
+            await(n, reader_u64(&input));
         break;
     }
 }
@@ -267,9 +272,17 @@ static bool step_once(struct node *n, struct bft_event *event)
 
     event->now_ns = w->now_ns;
     event->wall_ms = world_wall_ms(w) + n->skew_ms;
+    if (n->inputs != NULL && event->kind == BFT_EVENT_MESSAGE && event->bytes.length > 0 &&
+        event->bytes.data[0] >> 3 > BFT_MESSAGE_RECORD) {
+        inputs_take(n->inputs, event->member, event->bytes, w->now_ns);
+        event->kind = BFT_EVENT_TIME;
+    }
     bft_step(n->bft, event, &w->effects);
     for (size_t i = 0; i < w->effects.count; i++)
         execute(n, &w->effects.list[i]);
+    if (n->inputs != NULL)
+        w->effects.wake_at_ns =
+            ns_min(w->effects.wake_at_ns, inputs_step(n->inputs, n->applied_slot, w->now_ns));
     if (w->effects.wake_at_ns < n->wake_ns) {
         CHECK(w->effects.wake_at_ns > w->now_ns || event->kind != BFT_EVENT_TIME);
         n->wake_ns = ns_max(w->effects.wake_at_ns, w->now_ns);
@@ -305,6 +318,14 @@ void node_step(struct node *n, struct bft_event event)
 {
     bool may_propose = n->bft != NULL && step_once(n, &event);
 
+    for (struct blob *body; may_propose && n->inputs != NULL &&
+                            (body = inputs_compose(n->inputs, &event.time_ms)) != NULL;) {
+        event.kind = BFT_EVENT_PROPOSE;
+        event.bytes =
+            slice_of(body->data, n->lies && liar_tells(n->world, LIE_CENSOR) ? 0 : body->length);
+        may_propose = step_once(n, &event);
+        blob_unref(body);
+    }
     while (may_propose && (n->pending & ~n->proposed) != 0) {
         struct buffer body = BUFFER_INIT;
 
@@ -318,7 +339,10 @@ void node_step(struct node *n, struct bft_event event)
 void node_submit(struct node *n, uint64_t value)
 {
     if (n->bft != NULL && (bit_of(value) & ~n->applied & ~n->pending) != 0) {
-        await(n, value);
+        if (n->inputs != NULL)
+            witnessed_receive(n, value);
+        else
+            await(n, value);
         node_step(n, (struct bft_event){.kind = BFT_EVENT_TIME});
     }
 }
@@ -334,7 +358,7 @@ static void replay(struct node *n)
     n->applied = d->saved_inputs;
     while (n->applied_slot < d->record.decided.slot) {
         CHECK(world_decode(n->world, d->log[++n->applied_slot], &m));
-        n->applied |= inputs_of(m.fetched.blocks[0].body);
+        n->applied |= inputs_of(n, m.fetched.blocks[0].body, m.fetched.blocks[0].time_ms);
         bft_message_release(&m);
     }
 }
@@ -360,6 +384,8 @@ void node_start(struct node *n)
         world_fail(n->world, VERDICT_SAFETY, "member %u cannot start: %s", n->member, why);
         return;
     }
+    if (n->world->plan.witnessed)
+        witnessed_start(n);
     n->wake_ns = NEVER_NS;
     n->pending = n->proposed = 0;
     replay(n);
@@ -382,7 +408,9 @@ void node_crash(struct node *n)
     else if (n->disk.write_count > 0)
         tally(w, TALLY_LOST_WRITE);
     forget_write(&n->disk);
+    inputs_free(n->inputs);
     bft_free(n->bft);
+    n->inputs = NULL;
     n->bft = NULL;
     n->life++;
 }
@@ -391,6 +419,7 @@ void node_release(struct node *n)
 {
     struct disk *d = &n->disk;
 
+    inputs_free(n->inputs);
     bft_free(n->bft);
     forget_write(d);
     blob_unref(d->record_bytes);

@@ -39,6 +39,8 @@ static const char *const names[TALLY_KINDS] = {
     [TALLY_FETCHED] = "FETCH answered",
     [TALLY_INSTALLED] = "state installed",
     [TALLY_CONVICTED] = "liar convicted",
+    [TALLY_WITNESSED] = "runs whose inputs need witnesses",
+    [TALLY_FORGED_INPUT] = "input forged",
 };
 
 /* ---- the plan ---- */
@@ -66,6 +68,7 @@ static void draw_plan(struct plan *p, struct prng *r, int liars)
     p->delay_us_max = spread(r, 500, 10000);
     if (p->weather == WEATHER_TIMED)
         return;
+    p->witnessed = often(r, 30);
     p->disk_us_max = spread(r, 500, 8000);
     p->skew_ms = maybe(r, 50, 100, 2000);
     if (p->weather == WEATHER_CALM)
@@ -87,6 +90,8 @@ static void describe(const struct simulator *self, uint64_t seed)
     draw_plan(&p, &random, self->liars);
     printf("%s; %u inputs in %u ms; delays up to %u us, writes up to %u us\n", weathers[p.weather],
            p.inputs_count, p.load_ms, p.delay_us_max, p.disk_us_max);
+    if (p.witnessed)
+        puts("inputs need witnesses");
     for (uint32_t m = 0; m < BFT_MEMBERS; m++)
         if (has(p.liars | p.absent, m))
             printf("member %u %s\n", m, has(p.liars, m) ? "lies" : "is absent");
@@ -111,6 +116,9 @@ static void on_input(void *object, const struct queue_item *item)
 
     (void)item;
     w->submitted_ns[w->inputs_count++] = w->now_ns;
+    if (w->plan.witnessed && w->plan.weather == WEATHER_CALM &&
+        witnessed_needs_four(w->inputs_count))
+        left_out = BFT_MEMBERS;
     for (uint32_t i = 0; i < w->nodes_count; i++)
         if (w->nodes[i].member != left_out)
             node_submit(&w->nodes[i], w->inputs_count);
@@ -219,6 +227,8 @@ static void on_watch(void *object, const struct queue_item *item)
 static void begin(struct world *w)
 {
     tally(w, TALLY_RUNS + bft_count(w->plan.liars));
+    if (w->plan.witnessed)
+        tally(w, TALLY_WITNESSED);
     again(w, between(&w->random, 0, 100), on_input);
     again(w, WATCH_MS, on_watch);
     if (w->plan.liars != 0)

@@ -32,6 +32,8 @@ struct world *world_new(const struct plan *plan, uint64_t seed, FILE *trace,
     arena_init(&w->scratch, BFT_ARENA_BYTES_MAX);
     for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
         keys_init(&w->keys[m], m);
+        if (plan->witnessed)
+            w->keys[m].term.functions.valid = witnessed_is_valid;
         add_node(w, m, false);
     }
     for (uint32_t m = 0; m < BFT_MEMBERS; m++)

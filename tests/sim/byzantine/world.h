@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 
+#include "coordd/bft_replica/inputs.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 #include "tests/sim/byzantine/byzantine.h"
@@ -19,6 +20,8 @@ enum {
     KNOWN_MAX = 2048,
     HEARD_MAX = 64,
     KIND_COMMIT = BFT_MESSAGE_RECORD + 1, /* the network tells COMMITs from VOTEs */
+    KIND_INPUTS,
+    CLOCK_LAG_MS_MAX = 2000, /* a late ALIVE holds back the wall time so much */
 };
 
 /* Also the first counters. */
@@ -57,6 +60,8 @@ enum tally {
     TALLY_FETCHED,
     TALLY_INSTALLED,
     TALLY_CONVICTED,
+    TALLY_WITNESSED,
+    TALLY_FORGED_INPUT,
     TALLY_TWO_DELAYS,
     TALLY_THREE_DELAYS,
     TALLY_KINDS,
@@ -70,6 +75,7 @@ enum weather {
 
 struct plan {
     enum weather weather;
+    bool witnessed;         /* inputs need witnesses */
     uint32_t liars, absent; /* masks of members; the absent one never starts */
     uint32_t lies;          /* a mask of enum lie */
     uint32_t lie_percent;
@@ -99,9 +105,10 @@ struct disk {
 struct node {
     struct world *world;
     uint32_t member;
-    bool lies, twin; /* the twin is the liar's second process */
-    struct bft *bft; /* owned; NULL: down */
-    uint64_t life;   /* queued work of an earlier life is void */
+    bool lies, twin;       /* the twin is the liar's second process */
+    struct bft *bft;       /* owned; NULL: down */
+    struct inputs *inputs; /* owned; only in witnessed runs */
+    uint64_t life;         /* queued work of an earlier life is void */
     int64_t wake_ns, skew_ms;
     struct disk disk;
     uint64_t applied_slot, view;
@@ -132,6 +139,7 @@ struct gang {
     int64_t clock_ms;                  /* added to the times that they send */
     struct blob *heard[HEARD_MAX];     /* owned; for replays */
     struct blob *changes[BFT_MEMBERS]; /* owned; each honest member's last */
+    struct blob *vouched[BFT_MEMBERS]; /* owned; each honest member's last WITNESS */
     struct variant variants[BFT_WINDOW];
     uint64_t noise;
 };
@@ -156,7 +164,8 @@ struct world {
 
     uint32_t inputs_count; /* submitted so far */
     int64_t submitted_ns[INPUTS_MAX];
-    uint64_t view; /* the highest of an honest member */
+    uint32_t receivers[INPUTS_MAX]; /* masks of the members that got it from its client */
+    uint64_t view;                  /* the highest of an honest member */
     struct known *applied[SLOTS_MAX];
     uint32_t known_count;
     struct known *known; /* owned: KNOWN_MAX */
@@ -212,11 +221,23 @@ void check_progress(struct world *w);
 
 /* liar.c */
 bool liar_tells(struct world *w, enum lie lie); /* draws, and counts */
+void liar_transmit(struct world *w, uint32_t liar, const struct node *sender, uint32_t members,
+                   uint32_t kind, struct blob *bytes);
 void liar_say(struct world *w, uint32_t liar, uint32_t members, const struct bft_message *m);
 void liar_send(struct node *n, uint32_t members, struct blob *bytes, struct bft_message *m);
 void liar_overhear(struct node *sender, struct blob *bytes, const struct bft_message *m);
 void liar_change_mood(struct world *w);
 void liar_release(struct world *w);
+
+/* witnessed.c */
+bool witnessed_classify(struct slice input, struct input_class *ret);
+bool witnessed_needs_four(uint64_t value);
+bool witnessed_is_valid(void *context, const struct bft_block *block);
+void witnessed_start(struct node *n);
+void witnessed_receive(struct node *n, uint64_t value);
+/* Returns the node's applied inputs after this body. */
+uint64_t witnessed_apply(struct node *n, const struct blob *body, uint64_t time_ms);
+struct blob *witnessed_forge(struct world *w);
 
 /* forge.c */
 uint32_t forge_liar(struct world *w);

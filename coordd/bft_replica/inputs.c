@@ -1,0 +1,578 @@
+/* inputs.c - see inputs.h. */
+#include "coordd/bft_replica/inputs.h"
+
+#include <stdlib.h>
+
+#include "libcoord/base/avl.h"
+#include "libcoord/base/check.h"
+#include "libcoord/base/list.h"
+#include "libcoord/base/units.h"
+
+enum {
+    TICK_MS = 25,
+    /* The leader is timed only by WITNESSes that it accepts although its wall time differs. */
+    TIMED_AHEAD_MS = 2000,
+    INPUT_FRAME_BYTES = 8,
+};
+
+/* A verified WITNESS, shared by the inputs that it names. */
+struct testimony {
+    uint32_t references;
+    struct witness witness;
+    uint8_t hashes[];
+};
+
+struct hold {
+    struct list in_member; /* the oldest first; points to itself if there is no hold */
+    struct entry *entry;
+    int64_t since_ns;
+};
+
+struct entry {
+    struct bft_hash hash;
+    struct avl_node by_hash, by_number; /* by_number: while `proposed` */
+    struct list in_ready;
+    struct blob *bytes; /* owned; NULL: only its hash is known */
+    struct input_class class;
+    struct testimony *testimonies[BFT_MEMBERS]; /* references, or NULL */
+    struct hold holds[BFT_MEMBERS];
+    int64_t relay_at_ns;
+    uint64_t key; /* for bft_await; 0: not awaited */
+    bool proposed;
+};
+
+struct holdings {
+    struct list list;
+    size_t count, bytes;
+};
+
+/* A body under construction. It borrows from the entries. */
+struct draft {
+    struct body body;
+    size_t bytes;
+    struct slice inputs[BODY_INPUTS_MAX];
+    struct witness witnesses[BODY_WITNESSES_MAX];
+};
+
+struct inputs {
+    const struct bft_term *term;
+    struct bft *bft;
+    struct inputs_host host;
+    uint32_t self;
+    int64_t now_ns, tick_at_ns;
+    uint64_t applied, last_key;
+    struct avl entries;
+    struct list ready; /* with bytes and enough witnesses, in the order in which they got them */
+    struct holdings held[BFT_MEMBERS];
+    bool to_await, to_compose; /* something has changed since the last search of `ready` */
+    uint64_t view;             /* of `proposed` */
+    struct avl proposed;
+    struct bft_hash batch[WITNESS_HASHES_MAX]; /* for the next own WITNESS; rising */
+    uint32_t batch_count;
+    struct draft draft;
+};
+
+/* ---- entries ---- */
+
+static int by_hash(const void *key, const struct avl_node *node)
+{
+    return memcmp(key, (const char *)node - offsetof(struct entry, by_hash), BFT_HASH_BYTES);
+}
+
+static int by_number(const void *key, const struct avl_node *node)
+{
+    const struct input_class *a = key;
+    const struct entry *e = (const void *)((const char *)node - offsetof(struct entry, by_number));
+
+    if (a->stream != e->class.stream)
+        return a->stream < e->class.stream ? -1 : 1;
+    return (a->number > e->class.number) - (a->number < e->class.number);
+}
+
+static struct entry *find(const struct inputs *p, const void *hash)
+{
+    struct avl_node *node = avl_find(&p->entries, hash, by_hash);
+
+    return container_of_or_null(node, struct entry, by_hash);
+}
+
+static struct entry *find_or_add(struct inputs *p, const void *hash)
+{
+    struct entry *e = find(p, hash);
+
+    if (e != NULL)
+        return e;
+    e = check_calloc(1, sizeof *e);
+    memcpy(&e->hash, hash, BFT_HASH_BYTES);
+    list_init(&e->in_ready);
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
+        list_init(&e->holds[m].in_member);
+        e->holds[m].entry = e;
+    }
+    (void)avl_insert(&p->entries, &e->by_hash, hash, by_hash);
+    return e;
+}
+
+static bool is_held(const struct entry *e, uint32_t member)
+{
+    return !list_empty(&e->holds[member].in_member);
+}
+
+static size_t length_of(const struct entry *e)
+{
+    return e->bytes != NULL ? e->bytes->length : 0;
+}
+
+static void unhold(struct inputs *p, struct entry *e, uint32_t member)
+{
+    if (is_held(e, member)) {
+        list_remove(&e->holds[member].in_member);
+        p->held[member].count--;
+        p->held[member].bytes -= length_of(e);
+    }
+}
+
+static void hold(struct inputs *p, struct entry *e, uint32_t member)
+{
+    unhold(p, e, member);
+    list_append(&p->held[member].list, &e->holds[member].in_member);
+    e->holds[member].since_ns = p->now_ns;
+    p->held[member].count++;
+    p->held[member].bytes += length_of(e);
+}
+
+static void testimony_unref(struct testimony *t)
+{
+    if (t != NULL && --t->references == 0)
+        free(t);
+}
+
+static void drop(struct inputs *p, struct entry *e)
+{
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
+        unhold(p, e, m);
+        testimony_unref(e->testimonies[m]);
+    }
+    if (e->key != 0)
+        bft_settle(p->bft, e->key);
+    if (e->proposed)
+        avl_remove(&p->proposed, &e->by_number);
+    avl_remove(&p->entries, &e->by_hash);
+    list_remove(&e->in_ready);
+    blob_unref(e->bytes);
+    free(e);
+}
+
+static void let_go(struct inputs *p, struct entry *e, uint32_t member)
+{
+    unhold(p, e, member);
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+        if (is_held(e, m))
+            return;
+    drop(p, e);
+}
+
+static bool is_spent(const struct inputs *p, const struct input_class *class)
+{
+    return class->number < p->host.next(p->host.context, class->stream);
+}
+
+/* The members whose WITNESS counts for the input, and is no later than this time. */
+static uint32_t witnesses_of(const struct entry *e, uint64_t until_ms)
+{
+    uint32_t members = 0;
+
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+        if (e->testimonies[m] != NULL && e->testimonies[m]->witness.wall_ms <= until_ms)
+            members |= 1u << m;
+    return members & e->class.among;
+}
+
+static void judge(struct inputs *p, struct entry *e)
+{
+    if (e->bytes != NULL && list_empty(&e->in_ready) &&
+        bft_count(witnesses_of(e, UINT64_MAX)) >= e->class.witnesses) {
+        list_append(&p->ready, &e->in_ready);
+        p->to_await = p->to_compose = true;
+    }
+}
+
+static void fill(struct inputs *p, struct entry *e, struct slice input,
+                 const struct input_class *class)
+{
+    if (e->bytes != NULL)
+        return;
+    e->bytes = blob_copy(input);
+    e->class = *class;
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+        p->held[m].bytes += is_held(e, m) ? input.length : 0;
+    judge(p, e);
+}
+
+/* ---- witnesses ---- */
+
+static bool is_news(const struct entry *e, const struct witness *w)
+{
+    return e == NULL || e->testimonies[w->member] == NULL ||
+           e->testimonies[w->member]->witness.applied < w->applied;
+}
+
+static bool has_news(const struct inputs *p, const struct witness *w)
+{
+    for (size_t at = 0; at < w->hashes.length; at += BFT_HASH_BYTES)
+        if (is_news(find(p, w->hashes.data + at), w))
+            return true;
+    return false;
+}
+
+/* `w` is verified, or changes no testimony. */
+static void file_witness(struct inputs *p, uint32_t from, const struct witness *w)
+{
+    struct testimony *t = check_malloc(sizeof *t + w->hashes.length);
+
+    t->references = 1;
+    t->witness = *w;
+    t->witness.hashes.data = memcpy(t->hashes, w->hashes.data, w->hashes.length);
+    for (size_t at = 0; at < w->hashes.length; at += BFT_HASH_BYTES) {
+        struct entry *e =
+            from == p->self ? find(p, t->hashes + at) : find_or_add(p, t->hashes + at);
+
+        if (from != p->self)
+            hold(p, e, from);
+        if (e == NULL || !is_news(e, w))
+            continue;
+        testimony_unref(e->testimonies[w->member]);
+        e->testimonies[w->member] = t;
+        t->references++;
+        judge(p, e);
+    }
+    testimony_unref(t);
+}
+
+/* ---- drafts ---- */
+
+static void draft_begin(struct draft *d)
+{
+    d->body = (struct body){.inputs = d->inputs, .witnesses = d->witnesses};
+    d->bytes = 0;
+}
+
+static bool draft_has_room(const struct draft *d, const struct entry *e)
+{
+    return d->body.inputs_count < BODY_INPUTS_MAX &&
+           d->body.witnesses_count + BFT_MEMBERS <= BODY_WITNESSES_MAX &&
+           d->bytes + e->bytes->length + INPUT_FRAME_BYTES +
+                   (size_t)BFT_MEMBERS * WITNESS_BYTES_MAX <=
+               BFT_BODY_BYTES_MAX;
+}
+
+/* Adds the input, and as many WITNESSes of `members` as it needs. */
+static void draft_add(struct draft *d, const struct entry *e, uint32_t members)
+{
+    uint32_t needed = e->class.witnesses;
+
+    d->inputs[d->body.inputs_count++] = blob_slice(e->bytes);
+    d->bytes += e->bytes->length + INPUT_FRAME_BYTES;
+    for (uint32_t m = 0; m < BFT_MEMBERS && needed > 0; m++) {
+        uint32_t at = 0;
+
+        if ((members >> m & 1) == 0)
+            continue;
+        needed--;
+        while (at < d->body.witnesses_count &&
+               d->witnesses[at].hashes.data != e->testimonies[m]->hashes)
+            at++;
+        if (at == d->body.witnesses_count) {
+            d->witnesses[d->body.witnesses_count++] = e->testimonies[m]->witness;
+            d->bytes += WITNESS_BYTES_MAX;
+        }
+    }
+}
+
+/* ---- vouching ---- */
+
+static void batch_add(struct inputs *p, const struct bft_hash *hash)
+{
+    uint32_t at = 0;
+
+    while (at < p->batch_count && memcmp(&p->batch[at], hash, BFT_HASH_BYTES) < 0)
+        at++;
+    if (at < p->batch_count && bft_same_hash(&p->batch[at], hash))
+        return;
+    memmove(&p->batch[at + 1], &p->batch[at], (p->batch_count++ - at) * sizeof *hash);
+    p->batch[at] = *hash;
+}
+
+/* Signs the batch, and sends it with the inputs of the draft. */
+static void vouch(struct inputs *p, uint32_t members)
+{
+    struct witness *w = &p->draft.witnesses[p->draft.body.witnesses_count++];
+
+    *w = (struct witness){.member = p->self,
+                          .applied = p->applied,
+                          .wall_ms = bft_wall_ms(p->bft),
+                          .hashes = slice_of(p->batch, p->batch_count * sizeof *p->batch)};
+    witness_sign(p->term, w);
+    members &= ~(1u << p->self);
+    if (members != 0) {
+        struct blob *bytes = body_encode(&p->draft.body);
+
+        p->host.send(p->host.context, members, bytes);
+        blob_unref(bytes);
+    }
+    file_witness(p, p->self, w);
+    p->batch_count = 0;
+}
+
+static void tell_leader(struct inputs *p)
+{
+    if (p->batch_count > 0) {
+        draft_begin(&p->draft);
+        vouch(p, 1u << bft_leader_of(bft_status(p->bft).view));
+    }
+}
+
+/* One message in a tick. What was sent goes to the end of the list, so all get their turn. */
+static void relay(struct inputs *p)
+{
+    struct list *head = &p->held[p->self].list, *at = head->next;
+
+    draft_begin(&p->draft);
+    for (size_t left = p->held[p->self].count; left > 0; left--) {
+        struct entry *e = container_of(at, struct hold, in_member)->entry;
+
+        at = at->next;
+        if (p->now_ns < e->relay_at_ns)
+            continue;
+        if (p->batch_count == WITNESS_HASHES_MAX || !draft_has_room(&p->draft, e))
+            break;
+        e->relay_at_ns = p->now_ns + ms_to_ns(BFT_RESEND_MS);
+        list_remove(&e->holds[p->self].in_member);
+        list_append(head, &e->holds[p->self].in_member);
+        batch_add(p, &e->hash);
+        draft_add(&p->draft, e, 0);
+    }
+    if (p->batch_count > 0)
+        vouch(p, BFT_ALL);
+}
+
+/* ---- what arrives ---- */
+
+enum inputs_answer inputs_receive(struct inputs *p, struct slice input, int64_t now_ns)
+{
+    const struct holdings *own = &p->held[p->self];
+    struct input_class class;
+    struct bft_hash hash;
+    struct entry *e;
+
+    p->now_ns = now_ns;
+    if (input.length > INPUT_BYTES_MAX || !p->host.classify(input, &class))
+        return INPUTS_MALFORMED;
+    if (is_spent(p, &class))
+        return INPUTS_TAKEN;
+    input_hash(p->term, input, &hash);
+    if ((e = find(p, &hash)) != NULL && is_held(e, p->self)) {
+        e->holds[p->self].since_ns = now_ns;
+        return INPUTS_TAKEN;
+    }
+    if (own->count == INPUTS_HELD_MAX || own->bytes + input.length > INPUTS_HELD_BYTES_MAX)
+        return INPUTS_FULL;
+    e = find_or_add(p, &hash);
+    hold(p, e, p->self);
+    fill(p, e, input, &class);
+    e->relay_at_ns = now_ns + ms_to_ns(BFT_FORWARD_MS);
+    batch_add(p, &hash);
+    if (p->batch_count == WITNESS_HASHES_MAX)
+        tell_leader(p);
+    return INPUTS_TAKEN;
+}
+
+/* Bytes count against every member that holds the input. */
+static void enforce_bounds(struct inputs *p)
+{
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
+        const struct holdings *h = &p->held[m];
+
+        while (m != p->self && (h->count > INPUTS_HELD_MAX || h->bytes > INPUTS_HELD_BYTES_MAX))
+            let_go(p, container_of(list_first(&h->list), struct hold, in_member)->entry, m);
+    }
+}
+
+void inputs_take(struct inputs *p, uint32_t from, struct slice bytes, int64_t now_ns)
+{
+    struct body b;
+
+    CHECK(from < BFT_MEMBERS && from != p->self);
+    p->now_ns = now_ns;
+    if (!body_decode(bytes, &b))
+        return;
+    for (uint32_t i = 0; i < b.witnesses_count; i++) {
+        const struct witness *w = &b.witnesses[i];
+
+        if (w->wall_ms <= bft_wall_ms(p->bft) + WITNESS_AHEAD_MS &&
+            (!has_news(p, w) || witness_verify(p->term, w)))
+            file_witness(p, from, w);
+        enforce_bounds(p);
+    }
+    for (uint32_t i = 0; i < b.inputs_count; i++) {
+        struct input_class class;
+        struct bft_hash hash;
+        struct entry *e;
+
+        input_hash(p->term, b.inputs[i], &hash);
+        if ((e = find(p, &hash)) == NULL || !p->host.classify(b.inputs[i], &class))
+            continue;
+        if (is_spent(p, &class))
+            drop(p, e);
+        else
+            fill(p, e, b.inputs[i], &class);
+    }
+    enforce_bounds(p);
+    body_release(&b);
+}
+
+/* ---- the step ---- */
+
+static void expire(struct inputs *p)
+{
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
+        int64_t before_ns = p->now_ns - ms_to_ns(m == p->self ? INPUTS_OWN_MS : INPUTS_PEER_MS);
+
+        for (struct list *at = p->held[m].list.next; at != &p->held[m].list;) {
+            struct hold *h = container_of(at, struct hold, in_member);
+
+            at = at->next;
+            if (h->since_ns < before_ns ||
+                (h->entry->bytes != NULL && is_spent(p, &h->entry->class)))
+                let_go(p, h->entry, m);
+        }
+    }
+}
+
+/* What bft forwards to the leader is a body with this one input. */
+static void await(struct inputs *p, struct entry *e)
+{
+    uint32_t members = witnesses_of(e, bft_wall_ms(p->bft) + TIMED_AHEAD_MS);
+    struct blob *bytes;
+
+    if (bft_count(members) < e->class.witnesses)
+        return;
+    draft_begin(&p->draft);
+    draft_add(&p->draft, e, members);
+    bytes = body_encode(&p->draft.body);
+    if (bft_await(p->bft, p->last_key + 1, bytes, p->now_ns))
+        e->key = ++p->last_key;
+    blob_unref(bytes);
+}
+
+static void search_ready(struct inputs *p)
+{
+    uint32_t due = 0;
+
+    for (struct list *at = p->ready.next; at != &p->ready;) {
+        struct entry *e = container_of(at, struct entry, in_ready);
+        uint64_t next = p->host.next(p->host.context, e->class.stream);
+
+        at = at->next;
+        if (e->class.number < next)
+            drop(p, e);
+        else if (e->class.number == next && due++ < BFT_WAITING_MAX && e->key == 0)
+            await(p, e);
+    }
+    p->to_await = false;
+}
+
+int64_t inputs_step(struct inputs *p, uint64_t applied, int64_t now_ns)
+{
+    p->now_ns = now_ns;
+    if (applied != p->applied)
+        p->to_await = p->to_compose = true;
+    p->applied = applied;
+    tell_leader(p);
+    if (now_ns >= p->tick_at_ns) {
+        p->tick_at_ns = now_ns + ms_to_ns(TICK_MS);
+        p->to_await = true;
+        expire(p);
+        relay(p);
+    }
+    if (p->to_await)
+        search_ready(p);
+    return p->entries.count > 0 ? p->tick_at_ns : NEVER_NS;
+}
+
+/* ---- blocks ---- */
+
+/* An input may follow its predecessor into the log without waiting for it to be applied. */
+static bool is_next(const struct inputs *p, const struct entry *e)
+{
+    uint64_t next = p->host.next(p->host.context, e->class.stream);
+    struct input_class before = {.stream = e->class.stream, .number = e->class.number - 1};
+
+    return e->class.number == next ||
+           (e->class.number > next && avl_find(&p->proposed, &before, by_number) != NULL);
+}
+
+struct blob *inputs_compose(struct inputs *p, uint64_t *ret_time_ms)
+{
+    struct draft *d = &p->draft;
+    uint64_t view = bft_status(p->bft).view, time_ms = 0;
+    bool new_view = view != p->view;
+
+    if (!p->to_compose && !new_view)
+        return NULL;
+    p->view = view;
+    for (struct avl_node *n; new_view && (n = avl_first(&p->proposed)) != NULL;) {
+        container_of(n, struct entry, by_number)->proposed = false;
+        avl_remove(&p->proposed, n);
+    }
+    draft_begin(d);
+    for (struct list *at = p->ready.next; at != &p->ready; at = at->next) {
+        struct entry *e = container_of(at, struct entry, in_ready);
+
+        if (e->proposed || !is_next(p, e))
+            continue;
+        if (!draft_has_room(d, e))
+            break;
+        /* Of two inputs with one number, the first is proposed. */
+        e->proposed = avl_insert(&p->proposed, &e->by_number, &e->class, by_number) == NULL;
+        if (e->proposed)
+            draft_add(d, e, witnesses_of(e, UINT64_MAX));
+    }
+    p->to_compose = d->body.inputs_count > 0;
+    if (!p->to_compose)
+        return NULL;
+    for (uint32_t i = 0; i < d->body.witnesses_count; i++)
+        time_ms = d->witnesses[i].wall_ms > time_ms ? d->witnesses[i].wall_ms : time_ms;
+    *ret_time_ms = time_ms;
+    return body_encode(&d->body);
+}
+
+/* ---- life ---- */
+
+struct inputs *inputs_new(const struct bft_term *term, uint32_t self, struct bft *bft,
+                          const struct inputs_host *host)
+{
+    struct inputs *p = check_calloc(1, sizeof *p);
+
+    p->term = term;
+    p->self = self;
+    p->bft = bft;
+    p->host = *host;
+    p->tick_at_ns = INT64_MIN;
+    list_init(&p->ready);
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+        list_init(&p->held[m].list);
+    return p;
+}
+
+void inputs_free(struct inputs *p)
+{
+    for (struct avl_node *n; p != NULL && (n = avl_first(&p->entries)) != NULL;)
+        drop(p, container_of(n, struct entry, by_hash));
+    free(p);
+}
+
+size_t inputs_count(const struct inputs *p)
+{
+    return p->entries.count;
+}

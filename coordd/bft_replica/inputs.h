@@ -1,0 +1,57 @@
+/* inputs.h - collects witnesses for the inputs that wait at one member, and builds blocks of them.
+ *
+ * A member tells the leader which inputs it has received. If one is not applied after 50 ms, it
+ * sends the input and a new WITNESS to all. An input that has its witnesses, and whose turn it is,
+ * is passed to bft_await.
+ *
+ * An input stays while some member holds it, by having sent it or a WITNESS for it. Each member's
+ * holdings have their own bound, so a liar displaces only its own.
+ *
+ * Pure. One struct serves one term. */
+#ifndef COORD_BFT_REPLICA_INPUTS_H
+#define COORD_BFT_REPLICA_INPUTS_H
+
+#include "coordd/bft/bft.h"
+#include "coordd/bft_replica/body.h"
+
+enum {
+    /* Of each member. A peer then loses its oldest holding, and inputs_receive refuses. */
+    INPUTS_HELD_MAX = 4096,
+    INPUTS_HELD_BYTES_MAX = 64 * 1024 * 1024,
+    INPUTS_OWN_MS = 10000,   /* an input is dropped then, unless its client has repeated it */
+    INPUTS_PEER_MS = 1000,   /* the same for a peer's holding */
+    WITNESS_AHEAD_MS = 5000, /* a WITNESS further ahead of wall time is ignored */
+};
+
+struct inputs_host {
+    void *context; /* borrowed */
+    input_classify *classify;
+    /* From the applied state: the number of the stream's next input. Lower ones are spent. */
+    uint64_t (*next)(void *context, uint64_t stream);
+    /* The bytes are borrowed, and are for inputs_take at these members. */
+    void (*send)(void *context, uint32_t members, struct blob *bytes);
+};
+
+struct inputs;
+
+/* `term` and `bft` are borrowed until inputs_free. Call all functions between bft's steps. */
+struct inputs *inputs_new(const struct bft_term *term, uint32_t self, struct bft *bft,
+                          const struct inputs_host *host);
+void inputs_free(struct inputs *p);
+
+enum inputs_answer { INPUTS_TAKEN, INPUTS_MALFORMED, INPUTS_FULL };
+
+/* From a client, or made by this member. The member will vouch for it. */
+enum inputs_answer inputs_receive(struct inputs *p, struct slice input, int64_t now_ns);
+/* What a peer's inputs_host.send sent, or the bytes of BFT_EFFECT_FORWARDED. */
+void inputs_take(struct inputs *p, uint32_t from, struct slice bytes, int64_t now_ns);
+/* After the calls above, after applying, and at the time that it returns. A step of bft that
+ * follows within 50 ms sees the new waiting inputs in time. */
+int64_t inputs_step(struct inputs *p, uint64_t applied, int64_t now_ns);
+
+/* While bft may propose: the next body, or NULL. *ret_time_ms goes into BFT_EVENT_PROPOSE. */
+struct blob *inputs_compose(struct inputs *p, uint64_t *ret_time_ms);
+
+size_t inputs_count(const struct inputs *p);
+
+#endif

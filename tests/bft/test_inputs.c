@@ -1,0 +1,214 @@
+/* test_inputs.c - inputs need witnesses. Inputs 1 and 9 are the first two of one stream; input 8
+ * needs four witnesses. */
+#include "tests/bft/script.h"
+
+/* A body with one input, and a WITNESS of each of `members`. */
+static struct blob *vouched(const struct keys *keys, uint32_t members, uint64_t value,
+                            uint64_t wall_ms)
+{
+    struct blob *input = keys_body(value), *bytes;
+    struct slice inputs[] = {blob_slice(input)};
+    struct witness witnesses[BFT_MEMBERS];
+    struct body b = {.inputs_count = 1, .inputs = inputs, .witnesses = witnesses};
+    struct bft_hash hash;
+
+    input_hash(&keys[0].term, inputs[0], &hash);
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
+        if (!has(members, m))
+            continue;
+        witnesses[b.witnesses_count] = (struct witness){
+            .member = m, .wall_ms = wall_ms, .hashes = slice_of(&hash, sizeof hash)};
+        witness_sign(&keys[m].term, &witnesses[b.witnesses_count++]);
+    }
+    bytes = body_encode(&b);
+    blob_unref(input);
+    return bytes;
+}
+
+static bool is_valid(struct world *w, struct blob *body, uint64_t time_ms)
+{
+    struct bft_block block = {.body = body, .time_ms = time_ms};
+    bool valid = body_is_valid(&w->keys[0].term, witnessed_classify, &block);
+
+    blob_unref(body);
+    return valid;
+}
+
+static void hand(struct world *w, uint32_t from, uint32_t members, struct blob *bytes)
+{
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+        if (has(members, m) && m != from)
+            inputs_take(w->nodes[m].inputs, from, blob_slice(bytes), w->now_ns);
+    blob_unref(bytes);
+}
+
+static void test_inputs__a_block_needs_enough_witnesses_and_is_no_older_than_they(void)
+{
+    struct world *w = script_open_witnessed(0);
+
+    CU_ASSERT_TRUE(is_valid(w, vouched(w->keys, M0 | M2 | M4, 1, 50), 50));
+    CU_ASSERT_FALSE(is_valid(w, vouched(w->keys, M0 | M2 | M4, 1, 50), 49));
+    CU_ASSERT_FALSE(is_valid(w, vouched(w->keys, M0 | M2, 1, 50), 50));
+    CU_ASSERT_FALSE(is_valid(w, vouched(w->keys, M0 | M2 | M4, 8, 50), 50));
+    CU_ASSERT_TRUE(is_valid(w, vouched(w->keys, BFT_ALL & ~M1, 8, 50), 50));
+    CU_ASSERT_FALSE(is_valid(w, vouched(w->keys, BFT_ALL, 0, 50), 50));
+    script_end(w);
+}
+
+static void test_inputs__a_witness_of_an_earlier_term_counts_for_nothing(void)
+{
+    struct world *w = script_open_witnessed(0);
+    struct keys old[BFT_MEMBERS];
+
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
+        keys_init(&old[m], m);
+        keys_begin_term(&old[m], &(struct bft_origin){.epoch = 1, .term = 0});
+    }
+    CU_ASSERT_FALSE(is_valid(w, vouched(old, BFT_ALL, 1, 50), 50));
+    script_end(w);
+}
+
+static void test_inputs__two_receivers_are_too_few_and_depose_nobody(void)
+{
+    struct world *w = script_open_witnessed(0);
+
+    submit(w, M2 | M3, 1);
+    world_run(w, 1000);
+    CU_ASSERT_EQUAL(appliers(w, 1), 0);
+    submit(w, M4, 1); /* the leader never gets it from the client */
+    world_run(w, 100);
+    CU_ASSERT_EQUAL(appliers(w, 1), BFT_ALL);
+    CU_ASSERT_EQUAL(w->view, 1);
+    script_end(w);
+}
+
+static void test_inputs__an_input_waits_for_its_turn_without_timing_the_leader(void)
+{
+    struct world *w = script_open_witnessed(0);
+
+    submit(w, BFT_ALL, 9);
+    world_run(w, 1000);
+    CU_ASSERT_EQUAL(w->nodes[0].applied_slot, 1);
+    submit(w, BFT_ALL, 1);
+    world_run(w, 10);
+    CU_ASSERT_EQUAL(appliers(w, 9), BFT_ALL);
+    CU_ASSERT_EQUAL(w->view, 1);
+    world_run(w, INPUTS_PEER_MS + 100);
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+        CU_ASSERT_EQUAL(inputs_count(w->nodes[m].inputs), 0);
+    script_end(w);
+}
+
+static void test_inputs__a_leader_that_leaves_out_a_witnessed_input_is_replaced(void)
+{
+    struct world *w = script_open_witnessed(M1);
+
+    w->plan.lies = 1 << LIE_CENSOR;
+    w->plan.lie_percent = 100;
+    submit(w, BFT_ALL, 1);
+    world_run(w, BFT_FORWARD_MS + BFT_TIMEOUT_MS + 60);
+    CU_ASSERT_EQUAL(appliers(w, 1), BFT_ALL);
+    script_end(w);
+}
+
+static void test_inputs__a_witness_from_the_future_raises_the_block_time_or_is_ignored(void)
+{
+    struct world *w = script_open_witnessed(M4);
+    uint64_t wall_ms = (uint64_t)world_wall_ms(w);
+
+    submit(w, M1 | M2, 1);
+    hand(w, 4, BFT_ALL, vouched(w->keys, M4, 1, wall_ms + WITNESS_AHEAD_MS + 100));
+    world_run(w, 40);
+    CU_ASSERT_EQUAL(appliers(w, 1), 0);
+    hand(w, 4, BFT_ALL, vouched(w->keys, M4, 1, wall_ms + WITNESS_AHEAD_MS - 100));
+    world_run(w, 40);
+    CU_ASSERT_EQUAL_FATAL(appliers(w, 1), BFT_ALL);
+    CU_ASSERT_EQUAL(w->applied[2]->block.time_ms, wall_ms + WITNESS_AHEAD_MS - 100);
+    script_end(w);
+}
+
+static void test_inputs__a_flood_of_witnesses_displaces_only_the_liars_own(void)
+{
+    struct world *w = script_open_witnessed(M4);
+
+    hand(w, 4, M1, vouched(w->keys, M4, 1, 0)); /* the liar names it first */
+    submit(w, M0, 1);
+    world_run(w, 5);
+    for (uint64_t value = NOISE; value < NOISE + INPUTS_HELD_MAX + 100; value++)
+        hand(w, 4, M1, vouched(w->keys, M4, value, 0));
+    CU_ASSERT_EQUAL(inputs_count(w->nodes[1].inputs), INPUTS_HELD_MAX + 1);
+    submit(w, M1, 1);
+    world_run(w, 10);
+    CU_ASSERT_EQUAL(appliers(w, 1), BFT_ALL);
+    script_end(w);
+}
+
+static bool any_bytes(struct slice input, struct input_class *ret)
+{
+    struct reader r = reader_of(input);
+
+    *ret = (struct input_class){3, BFT_ALL, reader_u64(&r), 0};
+    return !r.failed;
+}
+
+static uint64_t first(void *context, uint64_t stream)
+{
+    (void)context;
+    (void)stream;
+    return 0;
+}
+
+static void count_sent(void *context, uint32_t members, struct blob *bytes)
+{
+    struct body b;
+
+    (void)members;
+    CU_ASSERT_TRUE_FATAL(body_decode(blob_slice(bytes), &b));
+    *(size_t *)context += b.inputs_count;
+    body_release(&b);
+}
+
+static void test_inputs__own_inputs_have_bounds_and_are_relayed_in_turns(void)
+{
+    static const size_t lengths[] = {8, INPUT_BYTES_MAX};
+    static const size_t limits[] = {INPUTS_HELD_MAX, INPUTS_HELD_BYTES_MAX / INPUT_BYTES_MAX};
+    static const size_t per_tick[] = {WITNESS_HASHES_MAX, 1};
+    struct world *w = script_open(0, 0);
+    struct blob *input = blob_new(INPUT_BYTES_MAX + 1);
+
+    memset(input->data, 0, input->length);
+    for (int i = 0; i < 2; i++) {
+        size_t relayed = 0, taken = 0;
+        struct inputs *p =
+            inputs_new(&w->keys[0].term, 0, w->nodes[0].bft,
+                       &(struct inputs_host){&relayed, any_bytes, first, count_sent});
+
+        CU_ASSERT_EQUAL(inputs_receive(p, blob_slice(input), 0), INPUTS_MALFORMED);
+        do
+            memcpy(input->data, &taken, sizeof taken);
+        while (inputs_receive(p, slice_of(input->data, lengths[i]), 0) == INPUTS_TAKEN && ++taken);
+        CU_ASSERT_EQUAL(taken, limits[i]);
+        (void)inputs_step(p, 0, ms_to_ns(BFT_FORWARD_MS));
+        CU_ASSERT_EQUAL(relayed, per_tick[i]);
+        CU_ASSERT_EQUAL(inputs_step(p, 0, ms_to_ns(INPUTS_OWN_MS + 1)), NEVER_NS);
+        inputs_free(p);
+    }
+    blob_unref(input);
+    script_end(w);
+}
+
+int main(int argc, char **argv)
+{
+    static const struct test_case cases[] = {
+        TEST(test_inputs__a_block_needs_enough_witnesses_and_is_no_older_than_they),
+        TEST(test_inputs__a_witness_of_an_earlier_term_counts_for_nothing),
+        TEST(test_inputs__two_receivers_are_too_few_and_depose_nobody),
+        TEST(test_inputs__an_input_waits_for_its_turn_without_timing_the_leader),
+        TEST(test_inputs__a_leader_that_leaves_out_a_witnessed_input_is_replaced),
+        TEST(test_inputs__a_witness_from_the_future_raises_the_block_time_or_is_ignored),
+        TEST(test_inputs__a_flood_of_witnesses_displaces_only_the_liars_own),
+        TEST(test_inputs__own_inputs_have_bounds_and_are_relayed_in_turns),
+    };
+
+    return run_suite("inputs", cases, sizeof cases / sizeof cases[0], argc, argv);
+}

@@ -1,0 +1,106 @@
+/* bft_inputs.c - inputs and WITNESSes from clients and liars, into one member.
+ *
+ * An input's hash is its first byte, which also gives its stream and number. A signature is genuine
+ * if its first byte is 0. */
+#include "coord/v1/bft.pb-c.h"
+#include "coordd/bft_replica/inputs.h"
+#include "libcoord/base/units.h"
+#include "tests/fuzz/fuzz.h"
+
+enum op { OP_PEER, OP_CLIENT, OP_TIME, OP_APPLY, OP_KINDS };
+enum { SELF = 2, STREAMS = 4 };
+
+const ProtobufCMessageDescriptor *fuzz_type(uint8_t op)
+{
+    return op % OP_KINDS == OP_PEER ? &coord__v1__bft__inputs__descriptor : NULL;
+}
+
+static void hash(void *context, struct slice text, struct bft_hash *ret)
+{
+    (void)context;
+    *ret = (struct bft_hash){{text.length > 0 ? text.data[0] : 0}};
+}
+
+static void sign(void *context, struct slice text, struct bft_signature *ret)
+{
+    (void)context;
+    (void)text;
+    *ret = (struct bft_signature){0};
+}
+
+static bool verify(void *context, uint32_t member, struct slice text, const struct bft_signature *s)
+{
+    (void)context;
+    (void)text;
+    return member < BFT_MEMBERS && s->bytes[0] == 0;
+}
+
+static bool classify(struct slice input, struct input_class *ret)
+{
+    uint8_t first = input.length > 0 ? input.data[0] : 0;
+
+    *ret = (struct input_class){3 + (first >> 7), BFT_ALL, first % STREAMS, first % 64 / STREAMS};
+    return first != 0;
+}
+
+static uint64_t next(void *context, uint64_t stream)
+{
+    return ((const uint64_t *)context)[stream];
+}
+
+static void send(void *context, uint32_t members, struct blob *bytes)
+{
+    struct body b;
+
+    (void)context;
+    DEMAND(members != 0 && (members >> SELF & 1) == 0 && body_decode(blob_slice(bytes), &b));
+    body_release(&b);
+}
+
+static void play(const struct bft_term *t, struct inputs *p, const struct fuzz_part *part,
+                 int64_t now_ns)
+{
+    struct bft_block block = {.time_ms = part->arg, .body = blob_copy(part->bytes)};
+
+    (void)body_is_valid(t, classify, &block);
+    if (part->op % OP_KINDS == OP_PEER && part->arg % BFT_MEMBERS != SELF)
+        inputs_take(p, part->arg % BFT_MEMBERS, blob_slice(block.body), now_ns);
+    else if (part->op % OP_KINDS == OP_CLIENT)
+        (void)inputs_receive(p, blob_slice(block.body), now_ns);
+    blob_unref(block.body);
+    while ((block.body = inputs_compose(p, &block.time_ms)) != NULL) {
+        DEMAND(block.time_ms <= WITNESS_AHEAD_MS && body_is_valid(t, classify, &block));
+        blob_unref(block.body);
+    }
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct slice rest = slice_of(data, size);
+    uint64_t nexts[STREAMS] = {0}, applied = 0;
+    int64_t now_ns = 0;
+    struct fuzz_part part;
+    struct bft_term term;
+    struct inputs *p;
+    struct bft *b;
+    const char *why;
+
+    bft_term_init(&term, &(struct bft_functions){NULL, hash, sign, verify, NULL},
+                  &(struct bft_origin){0});
+    DEMAND(bft_new(&term, SELF, &(struct bft_stored){0}, &b, &why) == ERR_OK);
+    p = inputs_new(&term, SELF, b, &(struct inputs_host){nexts, classify, next, send});
+    while (fuzz_next(&rest, &part)) {
+        if (part.op % OP_KINDS == OP_TIME)
+            now_ns += ms_to_ns((int64_t)part.arg * 10);
+        if (part.op % OP_KINDS == OP_APPLY) {
+            nexts[part.arg % STREAMS]++;
+            applied++;
+        }
+        play(&term, p, &part, now_ns);
+        DEMAND(inputs_step(p, applied, now_ns) > now_ns);
+    }
+    DEMAND(inputs_step(p, applied, now_ns + ms_to_ns(INPUTS_OWN_MS + 1)) == NEVER_NS);
+    inputs_free(p);
+    bft_free(b);
+    return 0;
+}
