@@ -190,6 +190,9 @@ static void use_sessions(const struct opened *o)
     coord_status *status = NULL;
     coord_session_listing *sessions = NULL;
     NOTHING(coord_client_fd(o->loop) == -1);
+    DONE(coord_client_cell(o->client));
+    REFUSED(coord_cells(o->client, DEADLINE_MS, &(coord_cell_listing *){NULL}));
+    REFUSED(coord_cells_async(o->client, DEADLINE_MS, on_done, NULL));
     DONE(coord_client_dispatch(o->loop));
     REFUSED(coord_session_open(o->client, NULL, &s));
     REFUSED(coord_sessionless_open(o->client, &s));
@@ -325,8 +328,8 @@ static bool is_free_of_clients(const char *function)
         "coord_member_list_free",     "coord_children_free",
         "coord_client_open",          "coord_client_open_loop",
         "coord_guardian_main",        "coord_lock_info_kept",
-        "coord_activity_free",        "coord_acl_listing_free",
-        "coord_quota_limit_of",
+        "coord_cell_listing_free",    "coord_activity_free",
+        "coord_acl_listing_free",     "coord_quota_limit_of",
     };
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (strcmp(names[i], function) == 0)
