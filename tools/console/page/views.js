@@ -72,7 +72,7 @@ function member(pulse, m) {
     h("div.head", h("h2", `Member ${m.id}`), pill(tone ?? "info", m.role)),
     h("div.dim.name", visible(m.address), m.zone ? ` · ${visible(m.zone)}` : null),
     m.pid === null ? h("p.bad-text", m.unreached) : facts([
-      ["Lag", machine.behind === undefined ? "–" : machine.behind ? `${number(machine.behind)} entries` : "in sync"],
+      ["Lag", machine.behind === undefined ? "–" : machine.behind ? plural(machine.behind, "slot") : "in sync"],
       ["Commit", machine.sync_us ? micros(machine.sync_us) : "–"],
       ["Disk free", machine.disk_bytes ? bytes(machine.disk_free_bytes) : "–"]]));
 }
