@@ -96,6 +96,12 @@ bool reserve_is_whole(struct reserve *r)
     return !r->low;
 }
 
+void reserve_space(struct reserve *r, uint64_t *ret_free_bytes, uint64_t *ret_bytes)
+{
+    *ret_free_bytes = reserve_room(r);
+    *ret_bytes = RESERVE_ROOM_MAX;
+}
+
 uint64_t reserve_room(struct reserve *r)
 {
     return r->low ? 0 : RESERVE_ROOM_MAX;

@@ -392,7 +392,8 @@ static void test_every_form__ends_while_the_cell_is_silent(void)
 
 static void test_every_form__ends_before_the_cell_is_found(void)
 {
-    const coord_client_options no_wait = {sizeof no_wait, MS, COORD_CLIENT_NO_WAIT, NULL, NULL};
+    const coord_client_options no_wait = {sizeof no_wait, MS,   COORD_CLIENT_NO_WAIT,
+                                          NULL,           NULL, NULL};
     char absent[128];
     (void)snprintf(absent, sizeof absent, "unix:%s/absent", cell.directory);
     s = NULL;

@@ -110,7 +110,7 @@ static int sync_after_hang(int fd, const char *function)
 {
     while (wants(fd, "hang"))
         usleep(HANG_POLL_US);
-    if (wants("slow"))
+    if (wants(fd, "slow"))
         usleep(SLOW_US);
     int (*real)(int) = (int (*)(int))dlsym(RTLD_NEXT, function);
     return real(fd);
