@@ -49,6 +49,7 @@ struct replica_config {
     uint32_t prepare_quorum; /* 0: majority */
     uint32_t accept_quorum;  /* 0: majority; the two must intersect */
     uint32_t lease_ms;       /* leader's lease, 0: REPLICA_LEASE_MS_DEFAULT */
+    uint32_t firm_ms;        /* of a grant, at least, outlast a broken link; 0: default */
     uint32_t heartbeat_ms;   /* 0: a seventh of the lease */
     bool aligns_heartbeats;  /* with those of other cells in the process */
     uint32_t rate_ppm;       /* bound on the drift of any two clocks' rates; 0: default */

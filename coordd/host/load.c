@@ -261,6 +261,7 @@ static int make_replica(struct loading *l)
         .incarnation = own->incarnation,
         .members_count = own->members_count,
         .lease_ms = set->lease_ms,
+        .firm_ms = set->firm_ms,
         .heartbeat_ms = set->heartbeat_ms,
         .aligns_heartbeats = set->neighbours_count > 0,
         .rate_ppm = set->rate_ppm,

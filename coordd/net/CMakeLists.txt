@@ -1,7 +1,7 @@
 # The connections of a process: listening sockets, admission and TLS. Knows no cell.
 add_library(coord_net STATIC
     address.c admission.c callers.c connection.c door.c handshakes.c intake.c listen.c now.c
-    rejection.c resolver.c tls.c tls_files.c tls_list.c tls_lists.c tls_names.c tls_report.c
+    rejection.c resolver.c teardown.c tls.c tls_files.c tls_list.c tls_lists.c tls_names.c tls_report.c
     tls_socket.c)
 target_link_libraries(coord_net
     PUBLIC coord_base coord_contract coord_os PkgConfig::OPENSSL

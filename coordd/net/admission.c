@@ -25,12 +25,17 @@ struct zones {
     int64_t all_end, members_end;
 };
 
-static struct zones zones(void)
+int admission_descriptors_end(void)
 {
     struct rlimit limit;
     if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur > CONNECTION_DESCRIPTORS_MAX)
         limit.rlim_cur = CONNECTION_DESCRIPTORS_MAX;
-    int64_t end = (int64_t)limit.rlim_cur, kept = end / KEPT_ONE_IN;
+    return (int)limit.rlim_cur;
+}
+
+static struct zones zones(void)
+{
+    int64_t end = admission_descriptors_end(), kept = end / KEPT_ONE_IN;
     if (kept > ADMISSION_KEPT_FILES)
         kept = ADMISSION_KEPT_FILES;
     return (struct zones){end - kept, end - kept / 2};

@@ -34,6 +34,8 @@ struct admission {
 /* Which connections may use a descriptor. */
 enum zone { ZONE_ALL, ZONE_MEMBERS, ZONE_NONE };
 enum zone admission_zone(int fd);
+/* Every descriptor of a connection is below it. */
+int admission_descriptors_end(void);
 
 struct verdict {
     enum { VERDICT_ADMITTED, VERDICT_UNAUTHENTICATED, VERDICT_FULL, VERDICT_NO_FILES } kind;

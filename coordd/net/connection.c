@@ -13,6 +13,7 @@
 
 #include "coordd/net/intake.h"
 #include "coordd/net/libc.h"
+#include "coordd/net/teardown.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/tally.h"
 
@@ -201,5 +202,6 @@ INTERPOSED int close(int fd)
     if (connection_find(fd) != NULL)
         connection_remove(fd);
     intake_forget(fd);
+    teardown_forget(fd);
     return original(&cache, "close").close(fd);
 }

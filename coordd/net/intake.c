@@ -9,6 +9,7 @@
 #include "coordd/net/connection.h"
 #include "coordd/net/libc.h"
 #include "coordd/net/net.h"
+#include "coordd/net/teardown.h"
 #include "libcoord/base/units.h"
 
 static _Thread_local struct intake *current; /* borrowed */
@@ -59,6 +60,7 @@ static bool registration_of(int fd, struct epoll_event *ret)
 void intake_prefer(int fd)
 {
     struct epoll_event event;
+    teardown_first(fd);
     if (registration_of(fd, &event) && control(members_set, EPOLL_CTL_ADD, fd, &event) == 0)
         client_events[fd] = 0;
 }
@@ -95,6 +97,8 @@ INTERPOSED int epoll_ctl(int set, int operation, int fd, struct epoll_event *eve
     } else {
         intake_forget(fd);
         (void)control(members_set, operation, fd, event); /* else it is read in its turn */
+        if (operation == EPOLL_CTL_ADD)
+            teardown_first(fd);
     }
     return 0;
 }

@@ -6,6 +6,7 @@ add_library(coord_paxos STATIC
     hello.c
     leader.c
     learner.c
+    lease.c
     log_tail.c
     membership.c
     message.c

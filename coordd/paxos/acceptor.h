@@ -6,8 +6,8 @@
  *   A2  held: every slot to here is known chosen, or accepted in `promised`.
  *   A3  what leaves this replica says no more than what is durable:
  *       acceptor_promise_durable, acceptor_held_durable.
- *   A4  no promise to another while a lease is out, nor before the restart wait
- *       is over.
+ *   A4  no promise to another while a grant lasts, nor before the restart wait
+ *       is over. A broken link shortens a grant to its firm part (lease.h).
  *
  * Writes get durable in the order in which they were handed out; `pending` are
  * those of which the storage has not yet spoken. */
@@ -31,6 +31,7 @@ struct acceptor {
     uint64_t chosen;                  /* the learner's, for A2 and for the rows' hint */
     uint32_t longest_lease_ms;        /* ever granted or asked for */
     int64_t grant_until_ns;           /* to the leader of `promised` */
+    int64_t firm_until_ns;            /* ... and so long even if the link to it breaks */
     int64_t wait_until_ns;            /* after a restart */
     struct acceptor_pending *pending; /* owned; sequences rising */
     uint32_t pending_count, pending_capacity;

@@ -94,7 +94,7 @@ struct paxos {
     uint64_t barrier;     /* the highest ballot that a barrier up to there names (leader.c) */
     uint64_t round;       /* highest of the leader's, to be given back */
     bool round_healthy;   /* whether that round may be granted */
-    uint32_t round_lease_ms;
+    uint32_t round_lease_ms, round_firm_ms;
     struct paxos_announcement announcement;
     uint32_t up_mask;                       /* links */
     int64_t now_ns;                         /* of the step under way */

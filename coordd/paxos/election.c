@@ -9,8 +9,8 @@
  * bid at a time. A busy member that has not read a rival's Prepare yet finds no
  * quorum for its bid, and so does not depose that rival with a higher ballot.
  *
- * A link that goes down may make a replica ask earlier; it never shortens what
- * it granted. */
+ * A link that goes down may make a replica ask earlier; it never shortens the
+ * firm part of what it granted. */
 #include "coordd/paxos/core.h"
 
 bool election_happy(const struct paxos *p)
@@ -18,7 +18,7 @@ bool election_happy(const struct paxos *p)
     const struct election *e = &p->election;
 
     if (p->role == PAXOS_LEADER)
-        return paxos_lease_valid(p, p->now_ns) || p->now_ns < e->happy_until_ns;
+        return paxos_in_contact(p, p->now_ns) || p->now_ns < e->happy_until_ns;
     return p->now_ns < e->happy_until_ns || (e->yielding && p->now_ns < e->pause_until_ns);
 }
 

@@ -66,8 +66,6 @@ static void send_promise(struct paxos *p, uint32_t to, struct paxos_effects *out
 /* Does this ballot have to wait? Says no to its sender if so. */
 static bool refuses(struct paxos *p, uint32_t from, uint64_t ballot, struct paxos_effects *out)
 {
-    int64_t lease_until = paxos_lease_until(p);
-
     if (ballot < p->acceptor.promised) {
         /* Our own ballot, which nobody was asked to promise before it is durable, is no
          * reason for a leader to go: with a disk that stands still it never will be. */
@@ -78,7 +76,8 @@ static bool refuses(struct paxos *p, uint32_t from, uint64_t ballot, struct paxo
     }
     if (ballot == p->acceptor.promised)
         return false;
-    if (!acceptor_free(&p->acceptor, p->now_ns) || p->now_ns < lease_until || p->acceptor.full) {
+    if (!acceptor_free(&p->acceptor, p->now_ns) || paxos_in_contact(p, p->now_ns) ||
+        p->acceptor.full) {
         /* Somebody stands, or leads already. Whether we may is to be asked anew: the answers
          * that we have are older, and standing on them would depose it. */
         p->election.probing = false;
@@ -138,8 +137,18 @@ void follower_on_prepare(struct paxos *p, uint32_t from, const struct message *m
 
 /* ---- phase 2b ---- */
 
-/* Grant what may be granted, and tell the leader how far we hold. The lease we
- * give runs from now; the leader counts it from before it asked. */
+/* It runs from now; the leader counts it from before it asked. The link may be broken already, if
+ * the answer has waited for the disk. */
+static void grant(struct paxos *p, bool linked)
+{
+    struct acceptor *a = &p->acceptor;
+    uint32_t bound_ms = linked ? p->round_lease_ms : p->round_firm_ms;
+
+    a->firm_until_ns = ns_max(a->firm_until_ns, p->now_ns + ms_to_ns(p->round_firm_ms));
+    a->grant_until_ns = ns_max(a->grant_until_ns, p->now_ns + ms_to_ns(bound_ms));
+}
+
+/* Grant what may be granted, and tell the leader how far we hold. */
 static void send_accepted(struct paxos *p, bool gap, struct paxos_effects *out)
 {
     int leader = membership_index(&p->membership, ballot_member(p->acceptor.promised));
@@ -159,8 +168,7 @@ static void send_accepted(struct paxos *p, bool gap, struct paxos_effects *out)
     m->granted = p->round_healthy && !p->stopped && p->now_ns >= p->acceptor.wait_until_ns &&
                  acceptor_lease_durable(&p->acceptor, p->round_lease_ms);
     if (m->granted)
-        p->acceptor.grant_until_ns =
-            ns_max(p->acceptor.grant_until_ns, p->now_ns + ms_to_ns(p->round_lease_ms));
+        grant(p, (p->up_mask >> leader & 1) != 0);
 }
 
 /* There is no room for the slot behind `held`: on disk; or among what cannot be applied, if
@@ -230,6 +238,7 @@ void follower_on_accept(struct paxos *p, uint32_t from, const struct message *m,
         p->round = m->round;
         p->round_healthy = m->healthy;
         p->round_lease_ms = m->lease_ms;
+        p->round_firm_ms = m->firm_ms != 0 ? m->firm_ms : m->lease_ms;
     }
     if (!p->acceptor.full)
         acceptor_remember_lease(&p->acceptor, m->lease_ms, out);
@@ -274,7 +283,7 @@ void follower_on_relinquish(struct paxos *p, uint32_t from, const struct message
     if (p->role != PAXOS_FOLLOWER || m->ballot != p->acceptor.promised ||
         ballot_member(m->ballot) != p->membership.ids[from])
         return;
-    p->acceptor.grant_until_ns = 0;
+    p->acceptor.grant_until_ns = p->acceptor.firm_until_ns = 0;
     p->election.happy_until_ns = 0;
     p->round_healthy = false;
     if (m->chosen != 0) { /* a change of voters: the heir stands when it has applied it */

@@ -11,35 +11,17 @@ static int64_t lease_ns(const struct paxos *p)
     return ms_to_ns(p->config.lease_ms);
 }
 
-/* ---- the lease ---- */
+/* ---- health ---- */
 
-static int64_t since_of_quorum(const struct paxos *p, bool granted)
+/* The sending time of the latest round that a quorum answered. */
+static int64_t answered_since(const struct paxos *p)
 {
     int64_t each[PAXOS_MEMBERS_MAX];
 
     for (uint32_t i = 0; i < p->membership.places; i++)
-        each[i] = granted ? p->leader.peers[i].granted_ns : p->leader.peers[i].answered_ns;
+        each[i] = p->leader.peers[i].answered_ns;
     each[p->membership.self] = INT64_MAX;
     return quorum_accepted_since(&p->membership.quorums, each);
-}
-
-int64_t paxos_lease_until(const struct paxos *p)
-{
-    int64_t since;
-
-    if (p->role != PAXOS_LEADER)
-        return 0;
-    since = p->leader.granted_ns;
-    if (since == INT64_MAX)
-        return NEVER_NS; /* a cell of one */
-    if (since == LEADER_LONG_AGO_NS)
-        return 0;
-    return since + lease_ns(p) - lease_ns(p) / 1000000 * 2 * p->config.rate_ppm;
-}
-
-bool paxos_lease_valid(const struct paxos *p, int64_t now_ns)
-{
-    return p->role == PAXOS_LEADER && now_ns < paxos_lease_until(p);
 }
 
 /* What followers need to hear to be content: a quorum answers, and things get
@@ -50,8 +32,7 @@ static bool healthy(const struct paxos *p)
 
     if (p->stopped || p->now_ns - l->progress_ns > lease_ns(p) * LEADER_STALL_LEASES / 2)
         return false;
-    return p->now_ns - l->began_ns < lease_ns(p) ||
-           p->now_ns - since_of_quorum(p, false) < lease_ns(p);
+    return p->now_ns - l->began_ns < lease_ns(p) || p->now_ns - answered_since(p) < lease_ns(p);
 }
 
 /* ---- proposing ---- */
@@ -164,6 +145,7 @@ void leader_clear_place(struct paxos *p, uint32_t place, uint64_t held)
 
     *peer = (struct leader_peer){.next = held + 1, .anchor = held};
     peer->answered_ns = peer->granted_ns = peer->cut_told_ns = LEADER_LONG_AGO_NS;
+    peer->firm_until_ns = LEADER_LONG_AGO_NS;
     peer->progress_ns = peer->listed_ns = p->now_ns;
     reset_window(peer);
 }
@@ -197,7 +179,7 @@ void leader_begin(struct paxos *p, struct paxos_effects *out)
 
         leader_clear_place(p, i, known);
     }
-    l->granted_ns = since_of_quorum(p, true);
+    lease_begin(p);
     propose_found(p, &list, out);
     l->barrier_slot = l->next_slot;
     if (l->next_slot <= l->last_slot)
@@ -274,6 +256,7 @@ static uint64_t new_round(struct paxos *p)
         p->now_ns - l->round_sent_ns[l->round % LEADER_ROUNDS] >= ms_to_ns(LEADER_ROUND_MIN_MS)) {
         l->round++;
         l->round_sent_ns[l->round % LEADER_ROUNDS] = p->now_ns;
+        l->round_firm_ms[l->round % LEADER_ROUNDS] = lease_firm_ms(p);
         l->fresh_round = false;
     }
     return l->round;
@@ -291,6 +274,9 @@ static struct message *start_accept(struct paxos *p, uint32_t to_mask, uint64_t 
     m->round = new_round(p);
     m->healthy = healthy(p);
     m->lease_ms = p->config.lease_ms;
+    m->firm_ms = p->leader.round_firm_ms[m->round % LEADER_ROUNDS];
+    if (m->firm_ms == m->lease_ms)
+        m->firm_ms = 0;
     return m;
 }
 
@@ -481,10 +467,12 @@ void leader_flush(struct paxos *p, struct paxos_effects *out)
         while ((mask = send_entries(p, i, out)) != 0)
             told |= mask;
     }
-    if (heartbeat || (told == membership_others(&p->membership) && told != 0))
-        l->heartbeat_at_ns = next_heartbeat_ns(p);
     if (heartbeat)
         send_heartbeats(p, told, out);
+    if (heartbeat || (told == membership_others(&p->membership) && told != 0)) {
+        l->heartbeat_at_ns = next_heartbeat_ns(p);
+        lease_asked(p);
+    }
 }
 
 /* ---- counting ---- */
@@ -578,7 +566,7 @@ void leader_on_accepted(struct paxos *p, uint32_t from, const struct message *m,
         peer->fastest_ns = ns_min(peer->fastest_ns, p->now_ns - sent_ns);
         peer->answered_round = m->round > peer->answered_round ? m->round : peer->answered_round;
         if (m->granted)
-            peer->granted_ns = ns_max(peer->granted_ns, sent_ns);
+            lease_granted(p, from, m->round);
     }
     if (m->held < l->next_slot && (m->held > peer->held || m->held >= peer->next)) {
         /* The second also without the first: what it held once, lost, and got back
@@ -592,8 +580,6 @@ void leader_on_accepted(struct paxos *p, uint32_t from, const struct message *m,
         peer->stalest_ns = 0;
         l->dirty = true;
     }
-    if (peer->granted_ns > l->granted_ns)
-        l->granted_ns = since_of_quorum(p, true);
     rollback_on_accepted(p, from, m);
     if (m->gap)
         on_gap(p, peer, m->held, m->round);
@@ -650,7 +636,7 @@ void leader_on_link(struct paxos *p, uint32_t from, bool up, struct paxos_effect
 void leader_tick(struct paxos *p, struct paxos_effects *out)
 {
     struct leader *l = &p->leader;
-    int64_t heard_ns = ns_max(since_of_quorum(p, false), l->began_ns);
+    int64_t heard_ns = ns_max(answered_since(p), l->began_ns);
     bool idle = l->next_slot == p->acceptor.chosen + 1;
 
     if (idle)
@@ -680,7 +666,7 @@ void leader_tick(struct paxos *p, struct paxos_effects *out)
     }
 }
 
-/* ---- rounds, for reads by quorum ---- */
+/* ---- rounds, for reads by quorum and for the lease ---- */
 
 void leader_begin_round(struct paxos *p)
 {

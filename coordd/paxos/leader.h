@@ -1,14 +1,16 @@
-/* leader.h - phase 2: proposing, counting, and the lease.
+/* leader.h - phase 2: proposing and counting. lease.h has the lease.
  *
  * Invariants:
  *   L1  a slot counts as chosen by what an accept quorum holds durably in this
  *       ballot; a value of an older ballot counts only through this one.
- *   L2  the lease counts from before the round was sent that a quorum granted,
- *       shortened by the rate margin; it is void once a higher ballot is promised.
+ *   L2  the lease counts from before the round was sent that a quorum granted, for
+ *       that round's firm part, shortened by the rate margin; it is void once a
+ *       higher ballot is promised.
  *   L3  nothing is served before the barrier of this ballot is applied. */
 #ifndef COORD_PAXOS_LEADER_H
 #define COORD_PAXOS_LEADER_H
 
+#include "coordd/paxos/lease.h"
 #include "coordd/paxos/membership.h"
 #include "libcoord/base/histogram.h"
 
@@ -44,17 +46,18 @@ struct leader_peer {
     int64_t stalest_ns;                  /* the highest age of answered_ns since held last rose */
     bool granting;                       /* its last answer granted the lease */
     uint64_t answered_round;
-    int64_t listed_ns;   /* since when this leader has had it as a peer */
-    int64_t answered_ns; /* sending time of the latest round it answered */
-    int64_t granted_ns;  /* ... and granted the lease for */
-    uint64_t gap_held;   /* what it said when it last reported a gap, */
-    uint64_t gap_round;  /* and the round in which it was sent what closes that */
-    int64_t cut_told_ns; /* when it was last told that what it lacks was cut */
-    int64_t progress_ns; /* when held last rose, or nothing was outstanding */
-    int64_t arrived_ns;  /* when it first answered what left after that: links keep the order */
-    bool probing;        /* it got on with nothing that was sent: one entry at a time */
-    bool low;            /* as it said last: its disk is full */
-    uint64_t read_token; /* of a read from the storage under way, 0: none */
+    int64_t listed_ns;     /* since when this leader has had it as a peer */
+    int64_t answered_ns;   /* sending time of the latest round it answered */
+    int64_t granted_ns;    /* ... and granted the lease for */
+    int64_t firm_until_ns; /* the firm part of its grants lasts until then, by our clock */
+    uint64_t gap_held;     /* what it said when it last reported a gap, */
+    uint64_t gap_round;    /* and the round in which it was sent what closes that */
+    int64_t cut_told_ns;   /* when it was last told that what it lacks was cut */
+    int64_t progress_ns;   /* when held last rose, or nothing was outstanding */
+    int64_t arrived_ns;    /* when it first answered what left after that: links keep the order */
+    bool probing;          /* it got on with nothing that was sent: one entry at a time */
+    bool low;              /* as it said last: its disk is full */
+    uint64_t read_token;   /* of a read from the storage under way, 0: none */
     struct histogram round_trips; /* to the first answer in each round; only shown */
 };
 
@@ -68,12 +71,13 @@ struct leader {
     bool established;     /* the barrier is applied */
     bool opening;         /* an entry of the founding is proposed, not applied */
     int64_t began_ns;
-    int64_t granted_ns;  /* sending time of the latest round that a quorum granted */
+    struct leader_lease lease;
     int64_t progress_ns; /* when something was last chosen, or nothing was outstanding */
     int64_t heartbeat_at_ns;
     uint64_t round;   /* the latest */
     bool fresh_round; /* the next message begins one, however short the last */
     int64_t round_sent_ns[LEADER_ROUNDS];
+    uint32_t round_firm_ms[LEADER_ROUNDS];
     bool dirty; /* something is to be sent in this step */
     struct leader_peer peers[PAXOS_MEMBERS_MAX];
 };

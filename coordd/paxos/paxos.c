@@ -142,6 +142,8 @@ void set_link(struct paxos *p, uint32_t place, bool up, struct paxos_effects *ou
         p->up_mask &= ~(1u << place);
     if (id == ballot_member(p->acceptor.promised))
         p->promise_again_ns = 0; /* what was under way is lost */
+    if (!up && id == ballot_member(p->acceptor.promised))
+        p->acceptor.grant_until_ns = ns_min(p->acceptor.grant_until_ns, p->acceptor.firm_until_ns);
     p->fetched_again_ns[place] = 0;
     if (!up && p->role == PAXOS_FOLLOWER && p->leader_id == id)
         p->election.happy_until_ns = ns_min(p->election.happy_until_ns, p->now_ns);

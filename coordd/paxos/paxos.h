@@ -25,6 +25,7 @@ enum {
     PAXOS_WINDOW = 4, /* slots proposed and not yet chosen */
     PAXOS_RATE_PPM_DEFAULT = 5000,
     PAXOS_LEASE_MS_DEFAULT = 350,
+    PAXOS_FIRM_MS_DEFAULT = 15,
     PAXOS_READY_SLOTS = 1000, /* a member that is further behind is not made a voter */
 };
 
@@ -36,6 +37,7 @@ struct paxos_config {
     uint64_t incarnation;
     uint32_t prepare_quorum, accept_quorum;    /* 0: majority */
     uint32_t lease_ms, heartbeat_ms, rate_ppm; /* 0: default */
+    uint32_t firm_ms;                          /* a grant's least firm part; 0: default */
     bool aligns_heartbeats;                    /* sends them at the multiples of heartbeat_ms */
     uint32_t log_keep_entries;                 /* applied ones kept in memory; 0: default */
     uint32_t log_unapplied_entries;            /* taken without a state to apply them to, at most;
@@ -181,13 +183,18 @@ struct paxos_announcement paxos_announcement(const struct paxos *p);
 /* To which slot a leader counts another member to hold what it proposed; 0 if this one
  * does not lead. */
 uint64_t paxos_counted(const struct paxos *p, uint32_t member);
-/* Nothing that it granted, or believes itself, keeps it from promising another ballot. */
+/* It would promise another ballot, at least if its link to the leader broke now. */
 bool paxos_may_promise(const struct paxos *p, int64_t now_ns);
 /* Leads, and its barrier is applied. */
 bool paxos_established(const struct paxos *p);
 /* ... and its lease is valid: what is applied is the present. */
 bool paxos_lease_valid(const struct paxos *p, int64_t now_ns);
 int64_t paxos_lease_until(const struct paxos *p); /* 0: no lease */
+/* A quorum has granted within lease_ms. No answer about the state may rest on that. */
+bool paxos_in_contact(const struct paxos *p, int64_t now_ns);
+/* From then on less than half of the lease is left, and no recent round is on its way. */
+int64_t paxos_lease_round_at(const struct paxos *p);
+int64_t paxos_heartbeat_at(const struct paxos *p); /* a leader's next round to all, at the latest */
 /* The latest round sent to the followers; whether a quorum, answering in this
  * ballot, answered that one or a later one. Then nobody led a higher ballot when it
  * was sent. */

@@ -74,7 +74,7 @@ void reconfigure_applied(struct paxos *p, struct paxos_effects *out)
 
     membership_derive(m);
     if (entered) {
-        p->acceptor.grant_until_ns = 0; /* M4 */
+        p->acceptor.grant_until_ns = p->acceptor.firm_until_ns = 0; /* M4 */
         p->round_healthy = false;
     }
     if (entered || (p->role != PAXOS_FOLLOWER && !membership_votes(m, m->self)))

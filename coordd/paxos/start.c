@@ -22,6 +22,8 @@ static const char *config_defaults(struct paxos_config *c)
         c->level = LEVEL_FIRST;
     if (c->lease_ms == 0)
         c->lease_ms = PAXOS_LEASE_MS_DEFAULT;
+    if (c->firm_ms == 0)
+        c->firm_ms = PAXOS_FIRM_MS_DEFAULT;
     if (c->heartbeat_ms == 0)
         c->heartbeat_ms = c->lease_ms / 7 + 1;
     if (c->log_keep_entries == 0)

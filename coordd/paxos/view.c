@@ -72,8 +72,10 @@ uint64_t paxos_counted(const struct paxos *p, uint32_t member)
 
 bool paxos_may_promise(const struct paxos *p, int64_t now_ns)
 {
-    return !learner_is_mute(p) && acceptor_free(&p->acceptor, now_ns) &&
-           now_ns >= paxos_lease_until(p);
+    const struct acceptor *a = &p->acceptor;
+
+    return !learner_is_mute(p) && now_ns >= a->wait_until_ns &&
+           now_ns >= ns_min(a->grant_until_ns, a->firm_until_ns) && !paxos_in_contact(p, now_ns);
 }
 
 bool paxos_established(const struct paxos *p)

@@ -23,7 +23,7 @@ static void begin_by_itself(struct replica *r)
 
 void hand_over_tick(struct replica *r)
 {
-    if (!r->service.handing_over && paxos_should_yield(r->paxos) && status_lease_valid(&r->service))
+    if (!r->service.handing_over && paxos_should_yield(r->paxos) && status_in_contact(&r->service))
         begin_by_itself(r);
     if (r->service.handing_over)
         service_queue_hand_over(&r->service);

@@ -333,6 +333,8 @@ void member_admin_tick(struct replica *r)
     if (a->phase == ADMIN_PROPOSED && paxos_applied(r->paxos) >= a->slot)
         list_applied(r);
     /* Without the lease, a refusal could rest on an outdated list. */
+    if (r->service.admin.count != 0)
+        service_want_lease(&r->service);
     if (a->phase != ADMIN_IDLE || r->service.handing_over || !status_lease_valid(&r->service))
         return;
     take_survey(r, &s);

@@ -82,6 +82,7 @@ static void put_accept(struct packed *p, const struct message *m)
     p->accept.round = m->round;
     p->accept.healthy = m->healthy;
     p->accept.lease_ms = m->lease_ms;
+    p->accept.firm_ms = m->firm_ms;
     put_entries(p, m, false);
     p->accept.entries = p->pointers;
     p->accept.n_entries = m->entries_count;
@@ -342,6 +343,7 @@ static bool take_with_entries(struct message *m, const Coord__V1__Message *p)
     m->round = p->accept->round;
     m->healthy = p->accept->healthy;
     m->lease_ms = p->accept->lease_ms;
+    m->firm_ms = p->accept->firm_ms;
     if (!take_entries(m, p->accept->entries, p->accept->n_entries))
         return false;
     return m->entries_count == 0 || m->entries[0].slot == m->previous_slot + 1;
@@ -365,7 +367,7 @@ static bool in_range(const struct message *m, uint32_t level)
             (entry->kind == ENTRY_LEADER_START && entry->value->length != sizeof(uint64_t)))
             return false;
     }
-    return m->lease_ms <= PEER_LEASE_MS_MAX;
+    return m->lease_ms <= PEER_LEASE_MS_MAX && m->firm_ms <= m->lease_ms;
 }
 
 static bool take_transferred(struct message *m, const Coord__V1__Transferred *t)

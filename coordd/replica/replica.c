@@ -21,6 +21,7 @@ enum err replica_new(const struct replica_config *config, const struct replica_d
                               .prepare_quorum = config->prepare_quorum,
                               .accept_quorum = config->accept_quorum,
                               .lease_ms = config->lease_ms,
+                              .firm_ms = config->firm_ms,
                               .heartbeat_ms = config->heartbeat_ms,
                               .aligns_heartbeats = config->aligns_heartbeats,
                               .rate_ppm = config->rate_ppm,
@@ -391,6 +392,8 @@ static void serve_step(struct replica *r, bool all_is_read)
     if (service_take_round(&r->service))
         service_round_begun(&r->service, begin_round(r));
     service_answer_due(&r->service, health_of(r));
+    if (service_take_lease_round(&r->service))
+        (void)begin_round(r);
     hand_over_finish(r);
 }
 

@@ -252,6 +252,8 @@ enum rpc_result port_new(const struct port_options *options, struct port **ret, 
     struct args args;
     rpc_args_server(&args);
     port->queue = grpc_completion_queue_create_for_next(NULL);
+    /* A poll shows the intake which set gRPC uses, before the first link is dialled. */
+    CHECK(rpc_next_completion(port, 0) == NULL);
     port->server = grpc_server_create(&args.args, NULL);
     grpc_server_register_completion_queue(port->server, port->queue, NULL);
     open_wake_call(port);

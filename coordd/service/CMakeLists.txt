@@ -21,6 +21,7 @@ add_library(coord_service STATIC
     meters.c
     quota_answer.c
     redirects.c
+    renewals.c
     requests.c
     service.c
     status.c

@@ -284,9 +284,12 @@ static void begin_caching(struct service *sv, struct cacher *c)
  * done. And who trusts no clock grants no lease that relies on one. */
 static void renew(struct service *sv, struct client_stream *s, struct cacher *c, uint64_t stamp)
 {
-    if (!status_lease_valid(sv) || sv->config->distrusts_clocks || c->unknown ||
-        !list_empty(&c->doomed))
+    if (sv->config->distrusts_clocks || c->unknown || !list_empty(&c->doomed))
         return;
+    if (!status_lease_valid(sv)) {
+        renewals_cache_later(sv, s, stamp);
+        return;
+    }
     begin_caching(sv, c);
     renew_until(sv, c);
     streams_cache_lease(sv, s, stamp, CACHE_LEASE_MS);

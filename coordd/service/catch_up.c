@@ -257,8 +257,10 @@ void catch_up_due(struct service *sv, struct client_stream *s)
 {
     /* What shows the present waits until it is known again. Without trust in clocks a
      * round has confirmed it after the watch was asked for. */
-    if (s->due_count > 0 && !sv->config->distrusts_clocks && !status_lease_valid(sv))
+    if (s->due_count > 0 && !sv->config->distrusts_clocks && !status_lease_valid(sv)) {
+        service_want_lease(sv);
         return;
+    }
     if (!budget_left(&sv->budget))
         return;
     if (!s->lagging)
@@ -292,11 +294,15 @@ void catch_up_tick(struct service *sv)
 {
     if (sv->now_ns >= sv->progress_at_ns) {
         sv->progress_at_ns = sv->now_ns + ms_to_ns(PROGRESS_MS);
-        if (!sweep_is_on(&sv->marks) && status_lease_valid(sv))
+        if (!sweep_is_on(&sv->marks))
             streams_begin_sweep(sv, &sv->marks);
     }
-    if (sweep_is_on(&sv->marks) && !service_delivers(sv) && status_lease_valid(sv)) {
-        budget_next_turn(&sv->budget);
-        (void)streams_sweep(sv, &sv->marks, mark);
+    if (!sweep_is_on(&sv->marks) || service_delivers(sv))
+        return;
+    if (!status_lease_valid(sv)) {
+        renewals_want_lease(sv);
+        return;
     }
+    budget_next_turn(&sv->budget);
+    (void)streams_sweep(sv, &sv->marks, mark);
 }

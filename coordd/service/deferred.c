@@ -20,16 +20,20 @@ bool deferred_may(const struct client_stream *s, size_t length)
     return may(s, length, 1);
 }
 
-bool deferred_may_request(const struct service *sv, const struct client_stream *s, size_t length)
+static bool all_have_room(const struct service *sv, size_t length)
 {
-    return deferred_may(s, length) &&
-           sv->deferred_bytes + sizeof(struct deferred) + length <= DEFERRED_BYTES_MAX;
+    return sv->deferred_bytes + sizeof(struct deferred) + length <= DEFERRED_BYTES_MAX;
 }
 
-bool deferred_may_message(const struct client_stream *s, size_t length)
+bool deferred_may_request(const struct service *sv, const struct client_stream *s, size_t length)
+{
+    return deferred_may(s, length) && all_have_room(sv, length);
+}
+
+bool deferred_may_message(const struct service *sv, const struct client_stream *s, size_t length)
 {
     return s->messages_deferred < STREAM_DEFERRED_MAX &&
-           s->messages_bytes + length <= STREAM_ATTACH_BYTES_MAX;
+           s->messages_bytes + length <= STREAM_ATTACH_BYTES_MAX && all_have_room(sv, length);
 }
 
 static size_t *bytes_of(struct client_stream *s, enum deferred_kind kind)
@@ -179,6 +183,14 @@ void service_round_begun(struct service *sv, uint64_t round)
     sv->round_asked = round;
 }
 
+bool service_take_lease_round(struct service *sv)
+{
+    if (!sv->lease_wanted)
+        return false;
+    sv->lease_wanted = !status_lease_valid(sv);
+    return sv->now_ns >= status_lease_round_at(sv);
+}
+
 /* ---- serving ---- */
 
 /* A reader for whom much waits already is asked to read first. */
@@ -207,7 +219,7 @@ static void unpark(struct service *sv, struct client_stream *s, const struct def
     if (s->kind == REPLICA_STREAM_KEEPALIVE) {
         incoming_beats(sv, s, bytes, true);
     } else if (p->kind == DEFERRED_MESSAGE) {
-        incoming_session(sv, s, bytes, p->wait_round);
+        incoming_session(sv, s, bytes, p);
     } else {
         q = coord__v1__request__unpack(&allocator, bytes.length, bytes.data);
         CHECK(q != NULL); /* it was packed here */
@@ -247,6 +259,18 @@ void deferred_release_answers(struct service *sv, struct client_stream *s)
     }
 }
 
+/* The lease may have lapsed while it waited for something else. */
+static void want_lease_for(struct service *sv, const struct client_stream *s,
+                           const struct deferred *p)
+{
+    if (p->wait_round != 0 || p->wait_blocked != 0 || s->lagging)
+        return;
+    if (s->kind == REPLICA_STREAM_KEEPALIVE)
+        renewals_want_lease(sv);
+    else if (status_applied(sv) >= p->wait_slot)
+        service_want_lease(sv);
+}
+
 static void unpark_stream(struct service *sv, struct client_stream *s)
 {
     struct list *at;
@@ -260,8 +284,10 @@ static void unpark_stream(struct service *sv, struct client_stream *s)
 
         if (p->kind != DEFERRED_ANSWER &&
             (p->wait_blocked != 0 || !deferred_ready(sv, s, p->wait_slot, p->wait_round) ||
-             comes_too_late(sv, s, p)))
+             comes_too_late(sv, s, p))) {
+            want_lease_for(sv, s, p);
             break;
+        }
         take(sv, s, p); /* first: what is in it may have to wait again, and needs the room */
         if (p->kind == DEFERRED_ANSWER)
             streams_answer(sv, s, p->seq, p->read, slice_of(p->bytes, p->length));

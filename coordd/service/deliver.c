@@ -18,7 +18,8 @@ static void opened(struct service *sv, struct client_stream *s, struct slice enc
     if (answer->status == COORD__V1__STATUS__OK) {
         CHECK(answer->body_case == COORD__V1__ANSWER__BODY_OPENED);
         l = leases_find(sv, answer->opened->session);
-        if (l == NULL || l->expiring || !status_lease_valid(sv)) {
+        /* It needs no lease: a quorum accepted the entry after the request had arrived. */
+        if (l == NULL || l->expiring || !status_in_contact(sv)) {
             streams_redirect(sv, s); /* it comes again, with the same nonce */
             goto out;
         }

@@ -120,18 +120,23 @@ static void throttle(struct service *sv, struct client_stream *s,
     }
 }
 
-/* Who is not to trust its clock may not say of a session that it lives, or does not,
- * before a round has come back; what follows on the stream waits behind that. */
+/* To say that a session lives, or does not, takes the lease, or a round if clocks are not trusted.
+ * What follows on the stream waits behind that. A leader that is not in contact redirects. */
 static bool attach_waits(struct service *sv, struct client_stream *s,
                          const Coord__V1__SessionRequest *m, struct slice bytes)
 {
     bool attaches = m->begin_case == COORD__V1__SESSION_REQUEST__BEGIN_ATTACH;
+    bool by_round = sv->config->distrusts_clocks;
 
-    if (!sv->config->distrusts_clocks || (!attaches && s->messages_deferred == 0))
+    if (!attaches && s->messages_deferred == 0)
+        return false;
+    if (!by_round)
+        service_want_lease(sv);
+    if (attaches && !by_round && (status_lease_valid(sv) || !status_in_contact(sv)))
         return false;
     s->begun = true;
-    if (deferred_may_message(s, bytes.length))
-        deferred_add(sv, s, DEFERRED_MESSAGE, 0, deferred_want_round(sv), bytes);
+    if (deferred_may_message(sv, s, bytes.length))
+        deferred_add(sv, s, DEFERRED_MESSAGE, 0, by_round ? deferred_want_round(sv) : 0, bytes);
     else if (s->session != 0)
         throttle(sv, s, m);
     else
@@ -139,83 +144,46 @@ static bool attach_waits(struct service *sv, struct client_stream *s,
     return true;
 }
 
-/* What was taken by force stops the answers that renew, so that the holder's
- * belief runs out even if it does not listen. */
-static Coord__V1__Status renew(struct service *sv, struct lease *l)
-{
-    switch (state_session_hold(sv->state, l->session)) {
-    case STATE_HOLD_NONE:
-        leases_renew(sv, l);
-        return COORD__V1__STATUS__OK;
-    case STATE_HOLD_REVOKED:
-        return COORD__V1__STATUS__NOT_HELD;
-    case STATE_HOLD_KILLED:
-        break;
-    }
-    return COORD__V1__STATUS__CANCELLED;
-}
-
-/* Whether a KeepAlive may be answered at once, without asking others who leads. */
-static bool leads_for_certain(const struct service *sv)
-{
-    return !sv->config->distrusts_clocks && status_lease_valid(sv);
-}
-
-/* On whatever stream it came. The caller is certain that we lead. */
-static void answer_beat(struct service *sv, struct client_stream *s, const Coord__V1__Beat *beat)
-{
-    struct lease *l = leases_find(sv, beat->session);
-    Coord__V1__BeatAnswer answer = COORD__V1__BEAT_ANSWER__INIT;
-
-    if (l != NULL && l->expiring)
-        return; /* whether it lives is being decided */
-    answer.session = beat->session;
-    answer.stamp = beat->stamp;
-    if (l == NULL || !state_session_authentic(sv->state, beat->session,
-                                              slice_of(beat->secret.data, beat->secret.len)))
-        answer.status = COORD__V1__STATUS__EXPIRED;
-    else
-        answer.status = renew(sv, l);
-    streams_beat_answer(sv, s, &answer);
-}
-
-/* They wait for nothing here: one that is not answered comes again on a KeepAlive stream. */
 static void session_beats(struct service *sv, struct client_stream *s,
                           const Coord__V1__SessionRequest *m)
 {
     if (m->n_beats > KEEPALIVE_BEATS_MAX)
         streams_end(sv, s, STREAM_STATUS_INVALID_ARGUMENT, too_many_beats);
-    if (!leads_for_certain(sv))
-        return;
     for (size_t i = 0; i < m->n_beats && !s->closing; i++) {
         if (m->beats[i]->session == s->session)
-            answer_beat(sv, s, m->beats[i]);
+            renewals_beat(sv, s, m->beats[i]);
         else
             streams_end(sv, s, STREAM_STATUS_INVALID_ARGUMENT,
                         "beats: must belong to the session of this stream");
     }
 }
 
-void incoming_session(struct service *sv, struct client_stream *s, struct slice bytes,
-                      uint64_t round)
+/* Of a message that has just come. False: it waits, or its stream has ended. */
+static bool is_served_now(struct service *sv, struct client_stream *s,
+                          const Coord__V1__SessionRequest *m, struct slice bytes)
 {
-    Coord__V1__SessionRequest *m = unpack(sv, s, &coord__v1__session_request__descriptor, bytes);
-    bool begins;
+    bool begins = m->begin_case != COORD__V1__SESSION_REQUEST__BEGIN__NOT_SET;
+    bool held = redirects_holds(sv, s);
 
-    if (m == NULL)
-        return;
-    if (!sv->leading) {
-        if (!redirects_take(sv, s))
-            streams_redirect(sv, s);
-        return;
-    }
-    begins = m->begin_case != COORD__V1__SESSION_REQUEST__BEGIN__NOT_SET;
-    if (round == 0 && begins == s->begun) {
+    if (!held && !sv->leading)
+        streams_redirect(sv, s);
+    else if (begins == s->begun)
         streams_end(sv, s, STREAM_STATUS_INVALID_ARGUMENT,
                     "begin: the first message, and no other, must contain open or attach");
-        return;
-    }
-    if (round == 0 && attach_waits(sv, s, m, bytes))
+    else if (held)
+        redirects_keep(sv, s, bytes);
+    else
+        return !attach_waits(sv, s, m, bytes);
+    return false;
+}
+
+void incoming_session(struct service *sv, struct client_stream *s, struct slice bytes,
+                      const struct deferred *waited)
+{
+    Coord__V1__SessionRequest *m = unpack(sv, s, &coord__v1__session_request__descriptor, bytes);
+    uint64_t round = waited == NULL ? 0 : waited->wait_round;
+
+    if (m == NULL || (waited == NULL && !is_served_now(sv, s, m, bytes)))
         return;
     s->begun = true;
     if (m->begin_case == COORD__V1__SESSION_REQUEST__BEGIN_OPEN)
@@ -248,14 +216,16 @@ void incoming_beats(struct service *sv, struct client_stream *s, struct slice by
         streams_end(sv, s, STREAM_STATUS_INVALID_ARGUMENT, too_many_beats);
         return;
     }
-    if (!confirmed && !leads_for_certain(sv)) {
+    if (!confirmed && !renewals_may_answer(sv)) {
+        if (!sv->config->distrusts_clocks)
+            renewals_want_lease(sv);
         if (deferred_may(s, bytes.length))
             deferred_add(sv, s, DEFERRED_REQUEST, 0,
                          sv->config->distrusts_clocks ? deferred_want_round(sv) : 0, bytes);
         return; /* one that is dropped is asked again */
     }
     for (size_t i = 0; i < m->n_beats; i++)
-        answer_beat(sv, s, m->beats[i]);
+        renewals_answer(sv, s, m->beats[i]);
 }
 
 static void execute_message(struct service *sv, struct client_stream *s, struct slice bytes)
@@ -274,7 +244,7 @@ static void renew_unattached(struct service *sv, const Coord__V1__Attach *asked)
     struct lease *l = leases_find(sv, asked->session);
 
     if (l != NULL && !l->expiring && state_session_authentic(sv->state, asked->session, secret))
-        (void)renew(sv, l);
+        (void)renewals_renew(sv, l);
 }
 
 static void note_dropped_releases(struct service *sv, uint64_t session,
@@ -321,7 +291,7 @@ void incoming_message(struct service *sv, const struct replica_event *e)
     if (sv->handing_over && s->kind != REPLICA_STREAM_EXECUTE)
         message_while_handing_over(sv, s, e->bytes);
     else if (s->kind == REPLICA_STREAM_SESSION)
-        incoming_session(sv, s, e->bytes, 0);
+        incoming_session(sv, s, e->bytes, NULL);
     else if (s->kind == REPLICA_STREAM_KEEPALIVE)
         incoming_beats(sv, s, e->bytes, false);
     else if (s->begun)

@@ -17,6 +17,7 @@
  *   incoming.c  what clients send
  *   requests.c  writes into batches, reads from the state
  *   deferred.c  what has to wait before it is served
+ *   renewals.c  KeepAlives and cache leases, which may have to wait for the leader's lease
  *   caches.c    what clients keep of their answers: a header of its own
  *   blocked.c   writes that wait until nobody keeps what they change
  *   force.c     locks that are taken from one grant and no other
@@ -55,6 +56,7 @@ enum {
     STREAM_STEP_BYTES_MAX = 8 * 1024 * 1024,
     KEEPALIVE_BEATS_MAX = 8192,  /* in one message; more end the stream */
     REDIRECT_WAIT_MS = 250,      /* less than the library waits for an answer */
+    RENEWAL_WAIT_MS = 60,        /* for a heartbeat; if that is later, a round is begun */
     PROGRESS_MS = 5000,          /* between two marks to a stream with watches */
     CATCH_UP_EVENTS_MAX = 20000, /* of the history, looked at for a stream; else RESYNC */
     CATCH_UP_LOOKS_MAX = 200000, /* at watches for all these events; likewise */
@@ -66,6 +68,15 @@ enum {
     PIPELINE_BYTES_MIN = 128 * 1024,
     LEASE_SLACK_MS = 250, /* by which expiry is later than the lease */
     LEASE_STALL_MS = 200, /* longer between two steps: we stalled, not the clients */
+};
+
+/* What a session's stream has asked to renew while the leader had no lease. A later request
+ * replaces an earlier one. */
+struct renewal {
+    struct list place; /* in service.renewals */
+    bool has_beat, is_authentic;
+    uint64_t beat_stamp;
+    uint64_t cache_stamp; /* 0: none */
 };
 
 /* One stream of a client. */
@@ -84,6 +95,8 @@ struct client_stream {
     uint64_t settled_slot; /* what the session sent on another stream is not behind it */
     struct list redirects; /* in service.redirects while it waits for a leader */
     int64_t redirect_until_ns;
+    bool lacks_messages; /* not all that it said there was kept */
+    struct renewal renewal;
     int64_t resumes_until_ns; /* see METERS_RESUME_MS */
     struct list waiting;      /* in service.waiting while something is deferred or due */
     struct list deferred;     /* of struct deferred, in the order in which they came */
@@ -211,8 +224,11 @@ bool force_enter(struct service *sv, struct client_stream *s, uint64_t seq,
                  const Coord__V1__Command *command, uint64_t origin);
 
 /* redirects.c */
-/* What a client's stream says to one that does not lead: false if it is to be redirected. */
-bool redirects_take(struct service *sv, struct client_stream *s);
+/* Whether the stream waits until a leader is known; it may begin to if this member does not lead.
+ */
+bool redirects_holds(struct service *sv, struct client_stream *s);
+/* Keeps a message of such a stream, for the case that this member becomes the leader. */
+void redirects_keep(struct service *sv, struct client_stream *s, struct slice bytes);
 void redirects_tick(struct service *sv);
 int64_t redirects_wake_at(const struct service *sv);
 
@@ -293,18 +309,33 @@ uint64_t requests_queue(struct service *sv, const Coord__V1__Command *command, u
 
 /* incoming.c */
 void incoming_message(struct service *sv, const struct replica_event *e);
-/* `round`: the answered one for which it has waited, 0: it has just come. */
+/* `waited`: its place among what was deferred; NULL: it has just come. */
 void incoming_session(struct service *sv, struct client_stream *s, struct slice bytes,
-                      uint64_t round);
+                      const struct deferred *waited);
 /* `confirmed`: it has waited for what it had to wait for. */
 void incoming_beats(struct service *sv, struct client_stream *s, struct slice bytes,
                     bool confirmed);
+
+/* renewals.c */
+/* Restarts the session's timer, unless force has stopped that; returns the answer for its client.
+ */
+Coord__V1__Status renewals_renew(struct service *sv, struct lease *l);
+/* Whether a KeepAlive may be answered at once, without asking others who leads. */
+bool renewals_may_answer(const struct service *sv);
+/* The caller is certain that this member leads. */
+void renewals_answer(struct service *sv, struct client_stream *s, const Coord__V1__Beat *beat);
+/* Of the stream's own session: answered now, or under the next lease. */
+void renewals_beat(struct service *sv, struct client_stream *s, const Coord__V1__Beat *beat);
+void renewals_cache_later(struct service *sv, struct client_stream *s, uint64_t stamp);
+/* A KeepAlive waits for the lease. */
+void renewals_want_lease(struct service *sv);
+void renewals_serve(struct service *sv);
 
 /* deferred.c */
 bool deferred_may(const struct client_stream *s, size_t length);
 /* The same, and whether all streams together leave room for it: of what may be refused. */
 bool deferred_may_request(const struct service *sv, const struct client_stream *s, size_t length);
-bool deferred_may_message(const struct client_stream *s, size_t length);
+bool deferred_may_message(const struct service *sv, const struct client_stream *s, size_t length);
 void deferred_add(struct service *sv, struct client_stream *s, enum deferred_kind kind,
                   uint64_t wait_slot, uint64_t wait_round, struct slice bytes);
 /* The stream may have something to be served, or nothing any more. */

@@ -2,8 +2,8 @@
  *
  * Sent away at once they would ask one member after the other, with pauses that grow, and
  * hear of the next leader a while after everybody else. So they wait here until this member
- * knows one, but not as long as they are patient. Their first message is dropped: whoever is
- * redirected says all of it again. */
+ * knows one, but not as long as they are patient. If this member becomes the leader, it serves the
+ * messages that it has kept. Whoever is redirected says all of it again. */
 #include "coordd/service/inner.h"
 #include "libcoord/base/units.h"
 
@@ -15,15 +15,27 @@ static bool knows_leader(const struct service *sv)
     return leader != status_self(sv) && status_linked(sv, leader);
 }
 
-bool redirects_take(struct service *sv, struct client_stream *s)
+bool redirects_holds(struct service *sv, struct client_stream *s)
 {
     if (!list_empty(&s->redirects))
         return true; /* it says more */
-    if (s->kind != REPLICA_STREAM_SESSION || s->begun || knows_leader(sv))
+    if (sv->leading || s->begun || knows_leader(sv))
         return false;
     s->redirect_until_ns = sv->now_ns + ms_to_ns(REDIRECT_WAIT_MS);
     list_append(&sv->redirects, &s->redirects);
     return true;
+}
+
+/* They wait for the lease among what is deferred, which only a leader serves. Without trust in
+ * clocks they would need a round of that leader. */
+void redirects_keep(struct service *sv, struct client_stream *s, struct slice bytes)
+{
+    s->begun = true;
+    s->lacks_messages |= sv->config->distrusts_clocks || !deferred_may_message(sv, s, bytes.length);
+    if (s->lacks_messages)
+        deferred_drop_all(sv, s);
+    else
+        deferred_add(sv, s, DEFERRED_MESSAGE, 0, 0, bytes);
 }
 
 void redirects_tick(struct service *sv)
@@ -33,6 +45,10 @@ void redirects_tick(struct service *sv)
     while ((first = list_first(&sv->redirects)) != NULL) {
         struct client_stream *s = container_of(first, struct client_stream, redirects);
 
+        if (sv->leading && !s->lacks_messages) {
+            list_remove(first);
+            continue;
+        }
         if (!sv->leading && !knows_leader(sv) && s->redirect_until_ns > sv->now_ns)
             return;
         if (!budget_left(&sv->budget))

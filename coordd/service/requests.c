@@ -341,6 +341,8 @@ void requests_look(struct service *sv, struct client_stream *s, const Coord__V1_
         freshness = COORD__V1__FRESHNESS__QUORUM;
     if (freshness == COORD__V1__FRESHNESS__QUORUM)
         wait_round = round != 0 ? round : deferred_want_round(sv);
+    else
+        service_want_lease(sv);
     if (wait_round == round && s->deferred_count == s->messages_deferred && s->blocked_count == 0 &&
         deferred_ready(sv, s, slot_to_show(sv, s), wait_round)) {
         requests_look_now(sv, s, q);

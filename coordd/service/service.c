@@ -21,6 +21,7 @@ void service_init(struct service *sv, const struct replica_config *config,
     list_init(&sv->waiting);
     list_init(&sv->waiting_todo);
     list_init(&sv->redirects);
+    list_init(&sv->renewals);
     list_init(&sv->blocking);
     list_init(&sv->blocked_own);
     list_init(&sv->blocking_todo);
@@ -123,6 +124,9 @@ void service_end_step(struct service *sv)
     if (sv->leading && !sv->handing_over && timers_have_room(sv))
         out->wake_at_ns = ns_min(ns_min(out->wake_at_ns, sv->keeps.due_ns),
                                  ns_min(leases_wake_at(sv), delays_wake_at(sv)));
+    /* The round under way may wait for the followers' disks, or be lost. */
+    if (sv->leading && sv->lease_wanted)
+        out->wake_at_ns = ns_min(out->wake_at_ns, status_lease_round_at(sv));
     out->wake_at_ns = ns_min(out->wake_at_ns, caches_wake_at(sv));
     out->wake_at_ns = ns_min(out->wake_at_ns, redirects_wake_at(sv));
     out->wake_at_ns = ns_min(out->wake_at_ns, batch_queue_patient_until_ns(&sv->queue));
@@ -213,6 +217,7 @@ struct blob *service_take_batch(struct service *sv, int64_t wall_ms)
 void service_answer_due(struct service *sv, struct service_health health)
 {
     sv->health = health;
+    renewals_serve(sv); /* first: a client caches an answer only if it has its cache lease */
     deferred_serve(sv);
     catch_up_tick(sv);
 }

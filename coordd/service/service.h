@@ -111,6 +111,7 @@ struct service {
     struct list waiting;      /* of struct client_stream */
     struct list waiting_todo; /* those that are to be looked at */
     struct list redirects;    /* likewise, in the order in which they came */
+    struct list renewals;     /* likewise: their KeepAlive or cache lease waits for the lease */
     struct deferred_look looked;
     size_t deferred_bytes; /* of all that is deferred, and what it takes to keep it */
     struct caches caches;
@@ -149,6 +150,7 @@ struct service {
     uint64_t round_asked;      /* for reads by quorum: under way, 0: none */
     bool round_wanted;         /* and another one after it */
     bool round_answered;       /* since what is deferred was looked at */
+    bool lease_wanted;         /* since the last step that ended under the lease */
 
     struct keep_timer keeps;
     const int64_t *wall_ms; /* borrowed from the replica: the Unix time of the step */
@@ -213,6 +215,13 @@ void service_deliver_more(struct service *sv);
 /* If true, the caller must begin a quorum round now and call service_round_begun. */
 bool service_take_round(struct service *sv);
 void service_round_begun(struct service *sv, uint64_t round);
+/* A request uses the lease, or waits for it. */
+static inline void service_want_lease(struct service *sv)
+{
+    sv->lease_wanted = true;
+}
+/* After service_answer_due. True: a round is to renew the lease now. */
+bool service_take_lease_round(struct service *sv);
 /* Serves the deferred requests that are ready, and sends progress marks. */
 void service_answer_due(struct service *sv, struct service_health health);
 /* Stops taking requests. `successor` 0: any member; `stream` 0: no client asked. */

@@ -39,7 +39,7 @@ void service_view(const struct service *sv, struct service_health health, int64_
     ret->state_bytes = state_bytes(sv->state);
     ret->state_bytes_max = paxos_state_bytes_max(sv->paxos);
     state_hash(sv->state, ret->state_hash);
-    ret->serving = sv->leading && paxos_lease_valid(sv->paxos, now_ns);
+    ret->serving = sv->leading && paxos_in_contact(sv->paxos, now_ns);
     ret->lease_until_ns = paxos_lease_until(sv->paxos);
     ret->cell_open = paxos_open(sv->paxos);
     ret->led = ret->serving || (ret->cell_open && paxos_follows(sv->paxos, now_ns));

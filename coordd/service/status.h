@@ -60,6 +60,21 @@ static inline bool status_lease_valid(const struct service *sv)
     return sv->leading && paxos_lease_valid(sv->paxos, sv->now_ns);
 }
 
+static inline bool status_in_contact(const struct service *sv)
+{
+    return sv->leading && paxos_in_contact(sv->paxos, sv->now_ns);
+}
+
+static inline int64_t status_lease_round_at(const struct service *sv)
+{
+    return paxos_lease_round_at(sv->paxos);
+}
+
+static inline int64_t status_heartbeat_at(const struct service *sv)
+{
+    return paxos_heartbeat_at(sv->paxos);
+}
+
 static inline int64_t status_lease_ns(const struct service *sv)
 {
     return ms_to_ns(sv->config->lease_ms == 0 ? PAXOS_LEASE_MS_DEFAULT : sv->config->lease_ms);

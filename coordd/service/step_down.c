@@ -20,7 +20,7 @@ void step_down_asked(struct service *sv, struct client_stream *s, const Coord__V
                               "to: is not a member of the cell");
         return;
     }
-    if (asked->to == status_self(sv) && status_lease_valid(sv)) {
+    if (asked->to == status_self(sv) && status_in_contact(sv)) {
         /* Perhaps it was handed over to this one, and the answer to that was lost. */
         streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__OK, "");
         return;
@@ -30,7 +30,7 @@ void step_down_asked(struct service *sv, struct client_stream *s, const Coord__V
                               "to: is not a voter, so it cannot lead");
         return;
     }
-    if (!status_lease_valid(sv) || mask_count(cell_mask(status_members(sv), MEMBER_VOTER)) == 1) {
+    if (!status_in_contact(sv) || mask_count(cell_mask(status_members(sv), MEMBER_VOTER)) == 1) {
         streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__UNAVAILABLE,
                               "no other member can take over the leadership");
         return;

@@ -323,7 +323,7 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
     uint64_t id = 0, lease_ms = 0, heartbeat_ms = 0, rate_ppm = 0, wal_mib = 0, frames = 0;
     uint64_t slots = 0, bytes = 0, keep = 0, trust = 1, reserve_mib = RESERVE_MIB_MAX + 1;
     uint64_t state_mib = STATE_MIB_MAX + 1, compare = 1, disk_ms = DISK_TIMEOUT_MS_DEFAULT;
-    uint64_t slow_ms = UINT64_MAX, seat = 0;
+    uint64_t slow_ms = UINT64_MAX, firm_ms = 0, seat = 0;
     struct setting settings[SETTINGS_MAX] = {
         {.key = "dir", .kind = SETTING_PATH, .value = c.dir},
         {.key = "config", .kind = SETTING_PATH, .value = c.file},
@@ -333,6 +333,7 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
         {"id", SETTING_NUMBER, true, &id, 1, MEMBER_ID_MAX},
         {"seat", SETTING_NUMBER, true, &seat, 1, MEMBER_ID_MAX},
         {"lease_ms", SETTING_NUMBER, true, &lease_ms, 20, LEASE_MS_MAX},
+        {"firm_ms", SETTING_NUMBER, true, &firm_ms, 1, LEASE_MS_MAX},
         {"heartbeat_ms", SETTING_NUMBER, true, &heartbeat_ms, 1, HEARTBEAT_MS_MAX},
         {"rate_ppm", SETTING_NUMBER, true, &rate_ppm, 1, RATE_PPM_MAX},
         {"trust_clocks", SETTING_NUMBER, true, &trust, 0, 1},
@@ -402,6 +403,7 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
     if (c.level_hold)
         c.level_after_ms = 0;
     c.lease_ms = (uint32_t)lease_ms;
+    c.firm_ms = (uint32_t)firm_ms;
     c.heartbeat_ms = (uint32_t)heartbeat_ms;
     c.rate_ppm = (uint32_t)rate_ppm;
     c.distrusts_clocks = trust == 0;

@@ -39,7 +39,7 @@ struct serve_config {
     uint8_t cell[REPLICA_CELL_ID_BYTES];
     uint32_t id;   /* and of this member */
     uint32_t seat; /* and of this seat; a new member takes it */
-    uint32_t lease_ms, heartbeat_ms, rate_ppm;
+    uint32_t lease_ms, firm_ms, heartbeat_ms, rate_ppm;
     bool distrusts_clocks;
     bool audits_writes;
     bool compares_members;    /* until the cell is founded */

@@ -215,6 +215,7 @@ void scenario_write_of_one(struct cell *c, struct trace *t)
  * lower number; it must not be deposed when this one is free to stand. */
 void scenario_straggler(struct cell *c, struct trace *t)
 {
+    c->config.firm_ms = LEASE_MS; /* the whole grant, so that the grants differ by much */
     int leader = started(c), last = other_than(leader, CELL_MEMBERS - 1);
 
     hearers = 1u << last;

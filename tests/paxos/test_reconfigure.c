@@ -128,6 +128,8 @@ static void test_reconfigure__the_lease_ends_in_the_step_that_chooses(void)
     struct paxos_effects out;
 
     begin();
+    for (int t = 0; t < 100 && !paxos_lease_valid(core(0), c->now_ns + 10 * NS_PER_MS); t++)
+        cluster_run(c, 1);
     lose(1u << MESSAGE_ACCEPTED);
     change(0, NEWCOMERS);
     cluster_run(c, 5);

@@ -6,7 +6,7 @@
 #include "tests/replica/cell.h"
 #include "tests/support/runner.h"
 
-enum { LEASE_MS = 1000, BEAT_MS = 1900, STAMP = 1234, NO_ANSWER = -1 };
+enum { LEASE_MS = 1000, BEAT_MS = 1800, STAMP = 1234, NO_ANSWER = -1 };
 
 static const int OK = COORD__V1__STATUS__OK, EXPIRED = COORD__V1__STATUS__EXPIRED;
 
@@ -35,6 +35,7 @@ static int beat(struct cell *c, const struct cell_session *s, const struct cell_
     m.beats = beats;
     m.n_beats = 1;
     cell_send(c, s->stream, &m.base);
+    cell_run(c, CELL_BEAT_MS);
     reply = cell_replies(c, s->stream);
     for (size_t i = 0; i < reply->n_items; i++) {
         const Coord__V1__Item *item = reply->items[i];
@@ -99,7 +100,7 @@ static void test_beats__a_leader_without_its_lease_answers_none(void)
     CU_ASSERT_FALSE(view.serving);
     CU_ASSERT_EQUAL(beat(c, &s, &s), NO_ANSWER);
     cell_run(c, LEASE_MS);
-    CU_ASSERT_EQUAL(beat(c, &s, &s), NO_ANSWER); /* nor later: it did not wait */
+    CU_ASSERT_EQUAL(beat(c, &s, &s), NO_ANSWER); /* nor later */
     cell_free(c);
 }
 

@@ -124,7 +124,7 @@ static void beat(struct cell *c, int leader, struct cell_session *s)
 {
     int status = -1;
 
-    CU_ASSERT_EQUAL(cell_beat(c, leader, s, 1, &status), 1);
+    CU_ASSERT_EQUAL(cell_beat(c, leader, s, CELL_BEAT_MS, &status), 1);
     CU_ASSERT_EQUAL(status, COORD__V1__STATUS__OK);
 }
 
@@ -228,7 +228,7 @@ static void beat_revoked(struct cell *c, int leader, struct cell_session *s)
 {
     int status = -1;
 
-    CU_ASSERT_EQUAL(cell_beat(c, leader, s, 1, &status), 1);
+    CU_ASSERT_EQUAL(cell_beat(c, leader, s, CELL_BEAT_MS, &status), 1);
     CU_ASSERT_EQUAL(status, COORD__V1__STATUS__NOT_HELD);
 }
 

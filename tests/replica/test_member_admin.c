@@ -63,7 +63,7 @@ static void test_admin__a_lost_member_is_replaced_and_sessions_learn_the_address
     admin_join(c, 4);
     CU_ASSERT_EQUAL(addresses_told(c, &s), 4);
     for (int t = 0; t < 1000; t += 500) {
-        CU_ASSERT(cell_beat(c, cell_leader(c), &s, 0, &beat) == 1 && beat == OK);
+        CU_ASSERT(cell_beat(c, cell_leader(c), &s, CELL_BEAT_MS, &beat) == 1 && beat == OK);
         cell_run(c, 500);
     }
     CU_ASSERT_EQUAL(status(c)->configuration, 1); /* it has not waited for the dead member */
@@ -71,6 +71,7 @@ static void test_admin__a_lost_member_is_replaced_and_sessions_learn_the_address
     CU_ASSERT(state_handed_over(replica_state(c->members[0].replica)));
     CU_ASSERT(status(c)->configuration == 1 && status(c)->ballot < 1u << 24);
     cell_send_attach(c, cell_leader(c), &s);
+    cell_run(c, CELL_BEAT_MS);
     CU_ASSERT_EQUAL(addresses_told(c, &s), 3);
     cell_crash(c, 0);
     CU_ASSERT_STRING_EQUAL(cell_get(c, cell_leader(c), "/a", 100), "first");
@@ -263,8 +264,10 @@ static void test_admin__a_list_takes_its_turn_between_queued_writes(void)
 static void test_admin__waiting_requests_are_bounded_and_end_with_the_leadership(void)
 {
     struct cell *c = led_by_the_first(LEVEL_LATEST);
-    uint64_t first = c->last_stream + 1;
+    uint64_t first;
 
+    (void)cell_get(c, 0, "/a", CELL_BEAT_MS); /* under the lease the first is taken at once */
+    first = c->last_stream + 1;
     for (uint64_t i = 0; i <= ADMIN_WAITING_MAX; i++)
         admin_send(c, 0, AUTO(100000 + i));
     CU_ASSERT_EQUAL(cell_put_answer(c, c->last_stream), COORD__V1__STATUS__THROTTLED);

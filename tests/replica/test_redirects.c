@@ -3,9 +3,10 @@
 #include <string.h>
 
 #include "tests/replica/cell.h"
+#include "tests/replica/message.h"
 #include "tests/support/runner.h"
 
-enum { DOWN_MS = 5, TOLD_MS = 20, WAITS_MS = 150 };
+enum { DOWN_MS = 2, TOLD_MS = 20, WAITS_MS = 150 };
 
 /* The address that the stream was redirected to, "-" if it was not. */
 static void expect_redirected(struct cell *c, uint64_t stream, const char *address)
@@ -28,18 +29,18 @@ static uint64_t come(struct cell *c, int i, const struct cell_session *s)
     return again.stream;
 }
 
-static void test_redirects__who_waits_is_told_of_the_next_leader_at_once(void)
+static void test_redirects__who_waits_is_served_by_the_next_leader_or_sent_to_it(void)
 {
     struct cell *c = cell_new();
     uint64_t streams[CELL_MEMBERS] = {0};
     struct cell_session s;
+    Coord__V1__SessionReply *reply;
     int dead, next;
 
     cell_start_all(c);
     dead = cell_leader(c);
     s = cell_session(c, dead, 1);
     cell_crash(c, dead);
-    cell_run(c, WAITS_MS); /* the lease runs out in the end of what they wait */
     for (int i = 0; i < CELL_MEMBERS; i++)
         streams[i] = i == dead ? 0 : come(c, i, &s);
     cell_run(c, DOWN_MS);
@@ -48,8 +49,12 @@ static void test_redirects__who_waits_is_told_of_the_next_leader_at_once(void)
     next = cell_leader(c);
     cell_run(c, TOLD_MS);
     for (int i = 0; i < CELL_MEMBERS; i++)
-        if (i != dead)
-            expect_redirected(c, streams[i], i == next ? "" : c->config.members[next].address);
+        if (i != dead && i != next)
+            expect_redirected(c, streams[i], c->config.members[next].address);
+    reply = cell_replies(c, streams[next]);
+    CU_ASSERT_EQUAL(message_begun(reply, &s.session, s.secret), COORD__V1__STATUS__OK);
+    CU_ASSERT_FALSE(c->streams[streams[next]].closed);
+    coord__v1__session_reply__free_unpacked(reply, NULL);
     cell_free(c);
 }
 
@@ -79,7 +84,7 @@ static void test_redirects__nobody_waits_longer_than_he_is_patient(void)
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
-        TEST(test_redirects__who_waits_is_told_of_the_next_leader_at_once),
+        TEST(test_redirects__who_waits_is_served_by_the_next_leader_or_sent_to_it),
         TEST(test_redirects__nobody_waits_longer_than_he_is_patient),
     };
     return run_suite("redirects", cases, sizeof cases / sizeof cases[0], argc, argv);

@@ -24,6 +24,7 @@ struct channel {
     uint64_t session;            /* that the server was heard to speak of on it */
     struct pipe up, down;        /* to the server, to the host */
     bool server_has, host_has;   /* the end knows it, and it has not ended there */
+    bool attaches;               /* its client had a session when it dialled */
     bool arrived;                /* its opening reached the server */
     bool heard;                  /* ... and the host knows */
     bool lags;                   /* the server was told that too much waits */

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "coordd/paxos/paxos.h"
+#include "coordd/replica/inner.h"
 #include "tests/sim/sim.h"
 
 /* Whoever is down waits when it comes back. */
@@ -55,4 +56,20 @@ void check_lease(struct sim *s, const struct server *n)
                          ") both have the leader's lease",
                          n->id, n->view.ballot, other->id, other->view.ballot);
     }
+}
+
+/* The lease may begin and end within the step that ends a term. And an answer that was decided
+ * under the lease may have waited for the rest of a revision. */
+bool check_lease_excuses(const struct server *n, int64_t local_ns)
+{
+    const struct service *sv = &n->replica->service;
+    return paxos_lease_until(replica_paxos(n->replica)) > local_ns || n->config.distrusts_clocks ||
+           !sv->leading || !list_empty(&sv->torn) || !list_empty(&sv->whole);
+}
+
+void check_lease_held(struct sim *s, const struct server *n, const char *answer)
+{
+    if (n->lacks_lease)
+        journal_fail(&s->journal, VERDICT_SAFETY, "member %" PRIu32 " sends %s without its lease",
+                     n->id, answer);
 }

@@ -5,9 +5,16 @@
 #ifndef TESTS_SIM_CHECK_LEASE_H
 #define TESTS_SIM_CHECK_LEASE_H
 
+#include <stdbool.h>
+#include <stdint.h>
+
 struct sim;
 struct server;
 
 void check_lease(struct sim *s, const struct server *n);
+/* Before and after a step: whether that step may send answers that need the lease. */
+bool check_lease_excuses(const struct server *n, int64_t local_ns);
+/* The server sends such an answer. */
+void check_lease_held(struct sim *s, const struct server *n, const char *answer);
 
 #endif

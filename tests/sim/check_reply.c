@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "coord/v1/coord.pb-c.h"
+#include "tests/sim/check_lease.h"
 #include "tests/sim/scratch.h"
 #include "tests/sim/sim.h"
 
@@ -129,6 +130,7 @@ static void check_beat(struct sim *s, const struct server *n, const Coord__V1__B
 {
     const struct model_session *known = model_session(&s->model, a->session);
     bool over = known == NULL || (known->expired && s->swarm.wild_clocks == 0 && !n->is_late);
+    check_lease_held(s, n, "the answer to a KeepAlive");
     if (a->status == COORD__V1__STATUS__OK)
         check_keeper(s, n);
     if (a->status == COORD__V1__STATUS__OK && over)
@@ -141,6 +143,25 @@ static void check_beat(struct sim *s, const struct server *n, const Coord__V1__B
                      a->session);
 }
 
+/* An answer does not say how fresh its read was to be, so reads are judged in the runs that have
+ * only one kind. */
+static void check_needs_lease(struct sim *s, const struct server *n, const struct channel *c,
+                              const Coord__V1__Item *item)
+{
+    bool only_lease_reads = s->swarm.quorum_ppm == 0 && s->swarm.stale_ppm == 0;
+    if (item->kind_case == COORD__V1__ITEM__KIND_CACHE_LEASE)
+        check_lease_held(s, n, "a cache lease");
+    else if (item->kind_case == COORD__V1__ITEM__KIND_BEGUN && c->attaches)
+        check_lease_held(s, n, "the answer to an Attach");
+    else if (item->kind_case == COORD__V1__ITEM__KIND_EVENT &&
+             item->event->kind == COORD__V1__EVENT__KIND__PROGRESS)
+        check_lease_held(s, n, "a progress mark");
+    else if (item->kind_case == COORD__V1__ITEM__KIND_ANSWERED && item->answered->read &&
+             only_lease_reads && item->answered->answer != NULL &&
+             item->answered->answer->status == COORD__V1__STATUS__OK)
+        check_lease_held(s, n, "the answer to a read or watch");
+}
+
 static void check_session_reply(struct sim *s, const struct server *n, struct channel *c,
                                 const Coord__V1__SessionReply *reply)
 {
@@ -150,6 +171,7 @@ static void check_session_reply(struct sim *s, const struct server *n, struct ch
     for (size_t i = 0; i < reply->n_items; i++) {
         const Coord__V1__Item *item = reply->items[i];
         trace_item(s, n, c, item);
+        check_needs_lease(s, n, c, item);
         switch (item->kind_case) {
         case COORD__V1__ITEM__KIND_ANSWERED:
             if (!item->answered->read && item->answered->answer != NULL)

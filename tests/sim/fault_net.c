@@ -74,6 +74,15 @@ static uint64_t some_hosts(struct sim *s)
     return mask;
 }
 
+/* To the others it looks as if the group had died. A leader in it notices nothing for a while. */
+static void reset_links_to(struct sim *s, uint64_t group)
+{
+    for (uint32_t inside = 0; inside < s->servers_count; inside++)
+        for (uint32_t outside = 0; outside < s->servers_count; outside++)
+            if ((group >> inside & 1) != 0 && (group >> outside & 1) == 0)
+                link_reset(s, outside, inside);
+}
+
 void fault_cut(struct sim *s)
 {
     uint64_t group;
@@ -88,6 +97,8 @@ void fault_cut(struct sim *s)
         far = some_hosts(s) & ~near;
     }
     cut_for_a_while(s, group | near, (all_servers(s) & ~group) | far);
+    if (fault_chance(s, s->swarm.reset_ppm))
+        reset_links_to(s, group);
 }
 
 void fault_cut_clients(struct sim *s)

@@ -45,6 +45,7 @@ static const char *const count_names[COUNT_KINDS] = {
     [COUNT_PARTITIONS] = "partitions",
     [COUNT_ONE_WAY_PARTITIONS] = "one-way partitions",
     [COUNT_FLAPS] = "flaps",
+    [COUNT_RESETS] = "links reset at one end",
     [COUNT_REPLICA_PAUSES] = "replica pauses",
     [COUNT_CLIENT_PAUSES] = "client pauses",
     [COUNT_CLIENT_CRASHES] = "client crashes",

@@ -168,6 +168,15 @@ void link_break(struct sim *s, uint32_t one, uint32_t other)
     dial_later(s, low, high);
 }
 
+void link_reset(struct sim *s, uint32_t told, uint32_t other)
+{
+    if (!s->links.pair[low_of(told, other)][high_of(told, other)].up)
+        return;
+    s->journal.counts[COUNT_RESETS]++;
+    link_break(s, told, other);
+    sim_after(s, net_delay_ns(&s->net), on_tell_down, s, told, other, s->servers[told].life, NULL);
+}
+
 /* a: low, b: high, c: the link's number */
 static void on_silence(void *object, const struct queue_item *item)
 {

@@ -39,6 +39,8 @@ void link_review_all(struct sim *s);
 void link_set_port(struct sim *s, uint32_t server, uint32_t peer, uint32_t port);
 /* Breaks, and comes again by itself. */
 void link_break(struct sim *s, uint32_t one, uint32_t other);
+/* The same, and `told` hears of it at once, as from a firewall that rejects. */
+void link_reset(struct sim *s, uint32_t told, uint32_t other);
 /* An in-order send; nothing happens when the link is down. */
 void link_send(struct sim *s, uint32_t from, uint32_t to, struct blob *bytes);
 

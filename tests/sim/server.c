@@ -51,6 +51,7 @@ void server_init(struct sim *s, uint32_t index)
     c->incarnation = prng_next(&s->fault_random) | 1;
     c->level_after_ms = s->swarm.level_after_ms;
     c->lease_ms = s->swarm.lease_ms;
+    c->firm_ms = (s->swarm.whole_grants_mask >> index & 1) != 0 ? UINT32_MAX : s->swarm.firm_ms;
     c->rate_ppm = s->swarm.rate_ppm;
     c->log_keep_entries = s->swarm.log_keep_entries;
     c->log_unapplied_entries = s->swarm.log_unapplied_entries;
@@ -307,7 +308,9 @@ void server_step(struct server *n, const struct server_input *input)
         disk_accept_again(&n->disk);
     if (input->kind == REPLICA_EVENT_STREAM_LAGS || input->kind == REPLICA_EVENT_STREAM_DRAINED)
         channel_server_knows_lag(s, input->stream, input->kind == REPLICA_EVENT_STREAM_LAGS);
+    bool excused = check_lease_excuses(n, event.now_ns);
     replica_step(n->replica, &event, &n->effects);
+    n->lacks_lease = !excused && !check_lease_excuses(n, event.now_ns);
     n->busy_until_ns =
         ns_max(n->busy_until_ns, s->now_ns) + (int64_t)(n->effects.work * s->swarm.work_ns);
     truth_applied(&s->truth, n->id, paxos_applied(replica_paxos(n->replica)));

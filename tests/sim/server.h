@@ -84,6 +84,7 @@ struct server {
     int64_t disk_spoke_ns; /* when its log last said something, or was owed nothing */
     bool is_sick;          /* from healing on it is one of those that fail */
     bool was_serving, was_lost;
+    bool lacks_lease;   /* all that its last step sends to clients was decided without the lease */
     bool flipped;       /* its state may be wrong: what it is, is not judged */
     bool marks, caught; /* the state that it saves, or has saved, says so: it is quarantined */
     uint64_t wrong_from, wrong_to;     /* its states behind these slots may be: [from, to); it

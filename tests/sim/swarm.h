@@ -12,6 +12,8 @@
 struct swarm {
     /* the cell */
     uint32_t members, lease_ms, rate_ppm, log_keep_entries;
+    uint32_t firm_ms,
+        whole_grants_mask; /* by server: it asks for grants that are firm throughout */
     uint32_t checkpoint_slots, checkpoint_step_bytes, log_keep_slots, transfer_bytes;
     uint32_t log_unapplied_entries, promise_entries, pipeline_commands;
     uint32_t compare_ms;
@@ -44,6 +46,7 @@ struct swarm {
     uint32_t late_ppm, late_ms;                 /* of messages of sessions */
     uint32_t lag_bytes, slow_every_ms, slow_ms; /* clients that read slowly */
     uint32_t cut_every_ms, cut_ms, one_way_ppm, isolate_ppm, client_cut_every_ms;
+    uint32_t reset_ppm; /* of partitions: only the other side sees its links break, at once */
     uint32_t flap_every_ms, flap_times, flap_ms;
     /* disks */
     uint32_t commit_us, commit_spread_us, stall_every_ms, stall_ms, full_every_ms, full_ms;

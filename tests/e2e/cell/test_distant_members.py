@@ -10,12 +10,12 @@ import cell
 ROUND_TRIP_S = 0.56
 
 
-async def forward(reader, writer):
+async def forward(reader, writer, delay_s=lambda: ROUND_TRIP_S / 2):
     later = asyncio.get_running_loop().call_later
     with contextlib.suppress(OSError):
         while data := await reader.read(65536):
-            later(ROUND_TRIP_S / 2, writer.write, data)
-    later(ROUND_TRIP_S / 2, writer.close)
+            later(delay_s(), writer.write, data)
+    later(delay_s(), writer.close)
 
 
 class DistantMembers(unittest.IsolatedAsyncioTestCase):

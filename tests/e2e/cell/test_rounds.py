@@ -7,7 +7,7 @@ import unittest
 import cell
 import wire
 
-LEASE = ("--lease-ms", "20000")
+LEASE = ("--lease-ms", "20000", "--firm-ms", "20000")
 
 
 def begin(cell_, leader):

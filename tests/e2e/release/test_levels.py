@@ -87,6 +87,24 @@ class Levels:
         for server in (first, second, third):
             self.assertNotRegex(server.said(), "quarantine|link-refused|link-rejected")
 
+    def test_a_mixed_cell_fails_over_from_either_program(self):
+        first, second, third = self.found(3)
+        self.restart(first)
+        self.restart(second)
+        with self.cell.begin("lock", "/held") as holder, cell.Writer(self.cell, "/w") as writer:
+            sequencer = holder.line()
+            for leader, program in ((first, cell.COORDD), (third, self.OLD.coordd)):
+                self.lead(leader)
+                leader.kill()
+                self.cell.ok("put", "/after", str(leader.id))
+                self.assertEqual(self.cell.ok("get", "/after").strip(), str(leader.id))
+                leader.start(program=program)
+                self.cell.wait_ready()
+            writer.end()
+            self.assertEqual(self.cell.missing("/w", writer.acknowledged()), set())
+            self.cell.ok("check", sequencer)
+        self.cell.wait_agree()
+
     def test_the_level_rises_by_itself_after_the_last_upgrade(self):
         for server in self.found(3):
             self.assertTrue(self.shows(level=self.OLD.level))

@@ -1,0 +1,104 @@
+/* lease.c - see lease.h. */
+#include "coordd/paxos/lease.h"
+
+#include "coordd/paxos/core.h"
+
+enum { TRIP_SAMPLES = 4 }; /* that the smoothed round trip is mostly made of */
+
+/* The part of a follower's time that has certainly not passed when ours has. */
+static int64_t certain_ns(const struct paxos *p, uint32_t ms)
+{
+    return ms_to_ns(ms) - (int64_t)ms * 2 * p->config.rate_ppm;
+}
+
+static void count_grants(struct paxos *p)
+{
+    struct leader *l = &p->leader;
+    int64_t granted[PAXOS_MEMBERS_MAX], firm[PAXOS_MEMBERS_MAX];
+
+    for (uint32_t i = 0; i < p->membership.places; i++) {
+        granted[i] = l->peers[i].granted_ns;
+        firm[i] = l->peers[i].firm_until_ns;
+    }
+    granted[p->membership.self] = firm[p->membership.self] = NEVER_NS;
+    l->lease.granted_ns = quorum_accepted_since(&p->membership.quorums, granted);
+    l->lease.until_ns = quorum_accepted_since(&p->membership.quorums, firm);
+}
+
+void lease_begin(struct paxos *p)
+{
+    count_grants(p);
+}
+
+uint32_t lease_firm_ms(const struct paxos *p)
+{
+    int64_t trips_ms = p->leader.lease.trip_ns * LEASE_FIRM_TRIPS / NS_PER_MS;
+
+    return (uint32_t)ns_min(ns_max(trips_ms, p->config.firm_ms), p->config.lease_ms);
+}
+
+void lease_asked(struct paxos *p)
+{
+    struct leader *l = &p->leader;
+    int64_t half_ns = ms_to_ns(l->round_firm_ms[l->round % LEADER_ROUNDS]) / 2;
+
+    l->lease.renew_ns = p->now_ns + ns_max(half_ns, ms_to_ns(LEADER_ROUND_MIN_MS));
+}
+
+/* A grant that arrives with less than half of its firm part is of little use. The next round then
+ * allows for that trip at once, or readers would wait for several rounds. */
+static void measure(struct paxos *p, int64_t trip_ns)
+{
+    struct leader_lease *lease = &p->leader.lease;
+
+    if (lease->trip_ns == 0 || trip_ns > ms_to_ns(lease_firm_ms(p)) / 2)
+        lease->trip_ns = trip_ns;
+    else
+        lease->trip_ns += (trip_ns - lease->trip_ns) / TRIP_SAMPLES;
+}
+
+void lease_granted(struct paxos *p, uint32_t place, uint64_t round)
+{
+    struct leader *l = &p->leader;
+    struct leader_peer *peer = &l->peers[place];
+    int64_t sent_ns = l->round_sent_ns[round % LEADER_ROUNDS], before_ns = l->lease.granted_ns;
+    int64_t firm_until_ns = sent_ns + certain_ns(p, l->round_firm_ms[round % LEADER_ROUNDS]);
+
+    peer->granted_ns = ns_max(peer->granted_ns, sent_ns);
+    peer->firm_until_ns = ns_max(peer->firm_until_ns, firm_until_ns);
+    if (peer->granted_ns <= before_ns && peer->firm_until_ns <= l->lease.until_ns)
+        return;
+    count_grants(p);
+    if (l->lease.granted_ns > before_ns)
+        measure(p, p->now_ns - sent_ns);
+}
+
+int64_t paxos_lease_until(const struct paxos *p)
+{
+    return p->role == PAXOS_LEADER ? ns_max(p->leader.lease.until_ns, 0) : 0;
+}
+
+bool paxos_lease_valid(const struct paxos *p, int64_t now_ns)
+{
+    return p->role == PAXOS_LEADER && now_ns < p->leader.lease.until_ns;
+}
+
+bool paxos_in_contact(const struct paxos *p, int64_t now_ns)
+{
+    return p->role == PAXOS_LEADER &&
+           now_ns - certain_ns(p, p->config.lease_ms) < p->leader.lease.granted_ns;
+}
+
+int64_t paxos_lease_round_at(const struct paxos *p)
+{
+    const struct leader_lease *lease = &p->leader.lease;
+
+    if (p->role != PAXOS_LEADER)
+        return NEVER_NS;
+    return ns_max(lease->renew_ns, lease->until_ns - ms_to_ns(lease_firm_ms(p)) / 2);
+}
+
+int64_t paxos_heartbeat_at(const struct paxos *p)
+{
+    return p->leader.heartbeat_at_ns;
+}
