@@ -27,18 +27,20 @@ enum {
     LOG_TAIL_BYTES = 1024,
 };
 
-/* The XDG Base Directory Specification says to ignore a relative path. */
-static bool default_dir(bool memory, char *dir, size_t dir_bytes)
+/* Each kind has its own, so that they can be tried one after the other.
+ * The XDG Base Directory Specification says to ignore a relative path. */
+static bool default_dir(bool memory, bool several, char *dir, size_t dir_bytes)
 {
     const char *state = getenv("XDG_STATE_HOME"), *home = getenv("HOME");
     const char *runtime = getenv("XDG_RUNTIME_DIR"), *name = memory ? "dev-memory" : "dev";
+    const char *suffix = several ? "-cells" : "";
     int length = -1;
     if (memory && runtime != NULL && runtime[0] == '/')
         state = runtime; /* usually tmpfs */
     if (state != NULL && state[0] == '/')
-        length = snprintf(dir, dir_bytes, "%s/coord/%s", state, name);
+        length = snprintf(dir, dir_bytes, "%s/coord/%s%s", state, name, suffix);
     else if (home != NULL && home[0] == '/')
-        length = snprintf(dir, dir_bytes, "%s/.local/state/coord/%s", home, name);
+        length = snprintf(dir, dir_bytes, "%s/.local/state/coord/%s%s", home, name, suffix);
     if (length < 0 || (size_t)length >= dir_bytes)
         dir[0] = '\0';
     return dir[0] != '\0';
@@ -62,7 +64,7 @@ enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why)
         settings_take_arguments(settings, sizeof settings / sizeof settings[0], argc, argv, why);
     if (e != ERR_OK)
         return e;
-    if (dir[0] == '\0' && !default_dir(memory, dir, sizeof dir)) {
+    if (dir[0] == '\0' && !default_dir(memory, cells[0] != '\0', dir, sizeof dir)) {
         (void)snprintf(why, SETTINGS_WHY_BYTES,
                        "--dir is missing, and neither XDG_STATE_HOME nor HOME is an absolute path");
         return ERR_INVALID;
@@ -232,6 +234,12 @@ static int wait_signal(int wait_ms)
     return signal_number < 0 ? 0 : signal_number;
 }
 
+/* Ctrl-C reaches the members too, so one that has ended by then did not die. */
+static bool asks_to_stop(int signal_number)
+{
+    return signal_number != 0 && signal_number != SIGCHLD;
+}
+
 static void stop_all(struct dev_cell *c)
 {
     int64_t end_ns = clock_now_ns() + ms_to_ns(STOP_MS_MAX);
@@ -284,9 +292,11 @@ static int wait_ready(struct dev_cell *c, bool *ret_stop)
     int64_t end_ns = clock_now_ns() + ms_to_ns(READY_MS_MAX);
     for (uint32_t served_count = 0; !all_cells_serve(c, &served_count);) {
         int signal_number = wait_signal(PROBE_PAUSE_MS);
+        *ret_stop = asks_to_stop(signal_number);
+        if (*ret_stop)
+            return COORDD_EXIT_OK;
         int status = reap(c, true);
-        *ret_stop = signal_number != 0 && signal_number != SIGCHLD;
-        if (*ret_stop || status != COORDD_EXIT_OK)
+        if (status != COORDD_EXIT_OK)
             return status;
         if (!majority_may_run(c)) {
             (void)fprintf(stderr, "coordd dev: fewer than a majority of the members are running\n");
@@ -303,12 +313,8 @@ static int wait_ready(struct dev_cell *c, bool *ret_stop)
 
 static void supervise(struct dev_cell *c)
 {
-    for (;;) {
-        int signal_number = wait_signal(-1);
+    while (!asks_to_stop(wait_signal(-1)))
         (void)reap(c, true);
-        if (signal_number != 0 && signal_number != SIGCHLD)
-            return;
-    }
 }
 
 int dev_run(const struct dev_config *config, const struct store_options *storage)

@@ -252,9 +252,11 @@ static int read_plan(struct dev_cell *c, const char *path, bool *ret_found)
         return COORDD_EXIT_MISMATCH;
     }
     if (strcmp(cells, c->cells) != 0) {
-        (void)fprintf(stderr,
-                      "coordd dev: %s holds %s%s; leave out --cells, or use another directory\n",
-                      c->dir, cells[0] != '\0' ? "the cells " : "one cell", cells);
+        (void)fprintf(
+            stderr,
+            "coordd dev: %s holds %s%s; %s%s, delete that directory, or give another --dir\n",
+            c->dir, cells[0] != '\0' ? "the cells " : "one cell", cells,
+            cells[0] != '\0' ? "give --cells " : "leave out --cells", cells);
         return COORDD_EXIT_MISMATCH;
     }
     if (port != c->port || members != c->members_count) {

@@ -112,6 +112,7 @@ static const char help_dev[] =
     "    --port PORT            default: 7400, where coordctl looks without endpoints\n"
     "    --members N            number of members (default: 5)\n"
     "    --cells NAME,NAME,...  several cells; each member is one process for all\n"
+    "                           (the default DIR then ends in -cells)\n"
     "    --memory               a memory cell, founded anew at each start; put DIR on\n"
     "                           tmpfs (default: $XDG_RUNTIME_DIR/coord/dev-memory)\n"
     "    --tls                  require TLS; makes DIR/certs and prints a COORD_TLS\n";

@@ -16,6 +16,11 @@ import cell
 UNSHARE = ["unshare", "--map-root-user", "--net"]
 
 
+def listens(port):
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
 class FirstMinute(unittest.TestCase):
     def setUp(self):
         self.assertIn("COORD_TEST_UNSHARED", os.environ)
@@ -54,8 +59,30 @@ class FirstMinute(unittest.TestCase):
         first = cell.until(lambda: json.loads(self.ctl("status", "--json").stdout)["members"][0]["pid"],
                            20, "member 1 answers")
         os.kill(first, signal.SIGKILL)
-        cell.until(lambda: not cell.is_alive(first), 10, "member 1 is gone")
-        self.assertEqual(self.ctl("--deadline", "30s", "get", "/first").stdout, "1\n")
+        cell.until(lambda: not cell.is_alive(first) and not listens(7400), 10, "member 1 is gone")
+        done = self.ctl("--deadline", "30s", "get", "/first")
+        self.assertEqual(done.stdout, "1\n", done.stderr)
+
+    def test_each_kind_of_cell_starts_after_the_others(self):
+        for options, folder in (((), "dev"), (("--cells", "a,b"), "dev-cells"), (("--memory",), "dev-memory"),
+                                (("--memory", "--cells", "a,b"), "dev-memory-cells")):
+            running = self.dev("--members", "1", *options)
+            self.assertIn(f"data: {self.home}/.local/state/coord/{folder}", running.lines())
+            running.signal(signal.SIGTERM)
+            self.assertEqual(running.wait(), 0)
+        other = cell.run([cell.COORDD, "dev", "--cells", "a,c"], env=self.env)
+        self.assertIn("give --cells a,b, delete that directory, or give another --dir", other.stderr)
+
+    def test_a_member_that_ends_with_the_same_signal_is_not_reported_dead(self):
+        running = self.dev("--members", "1")
+        member = json.loads(self.ctl("status", "--json").stdout)["members"][0]["pid"]
+        running.signal(signal.SIGSTOP)
+        running.signal(signal.SIGTERM)
+        os.kill(member, signal.SIGTERM)
+        cell.until(lambda: not cell.is_alive(member), 10, "the member has ended")
+        running.signal(signal.SIGCONT)
+        self.assertEqual(running.wait(), 0)
+        self.assertEqual([line for line in running.lines() if "died" in line], [])
 
     def test_xdg_state_home_is_used_if_it_is_absolute(self):
         self.env["XDG_STATE_HOME"] = str(self.home / "state")
