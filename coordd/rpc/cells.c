@@ -122,6 +122,8 @@ struct rpc *port_route(struct port *port, grpc_call *call, grpc_slice method,
         return NULL;
     if (cell == NULL)
         refuse_unknown(port, call, id != NULL);
+    else if (cell->rpc == NULL && cell->has_id && id != NULL && !rpc_slice_is(*id, cell->id_text))
+        port_refuse_call(port, call, GRPC_STATUS_UNAVAILABLE, "the server has another --cell");
     else if (cell->rpc == NULL)
         port_refuse_call(port, call, GRPC_STATUS_UNAVAILABLE, cell->why);
     return cell == NULL ? NULL : cell->rpc;

@@ -53,6 +53,14 @@ class Mistakes(unittest.TestCase):
             self.refuses(disk.server(1), memory.arguments(1), 15, "belongs to a cell on disk")
             self.assertTrue(os.path.exists(os.path.join(disk.server(1).directory, "state.db")))
 
+    def test_seats_with_different_cell_ids_say_so(self):
+        c = MemoryCell(2)
+        self.addCleanup(c.close)
+        c.server(1).start(*c.arguments(1))
+        c.server(2).start(*(word.replace(c.cell_id, "f" * 32) for word in c.arguments(2)))
+        cell.until(lambda: "has another --cell" in c.ctl("--deadline", "500ms", "status").stderr,
+                   cell.READY_S, "the cause is named")
+
     def test_a_seat_that_is_taken_is_refused(self):
         with MemoryCell(3) as c:
             second = c.machine()
