@@ -86,6 +86,26 @@ static void test_findings__the_older_program_is_named_even_if_it_leads(void)
     expect("version:3");
 }
 
+static void test_findings__a_memory_cell_gets_remedies_that_it_accepts(void)
+{
+    struct findings f = {0};
+    now.list.memory = true;
+    now.members[2].pid = 0;
+    now.infos[1].seat = 7;
+    now.infos[1].behind = earlier.infos[1].behind = 5000;
+    now.infos[1].vitals.sync_us = 2 * FINDINGS_SYNC_US;
+    now.infos[1].has_certificate = true;
+    findings_of_status(&f, &now.status, &earlier.status, NOW_MS);
+    for (size_t i = 0; i < f.count; i++) {
+        CU_ASSERT_PTR_NULL(strstr(f.list[i].remedy, "member replace"));
+        if (f.list[i].member == 2)
+            CU_ASSERT(strstr(f.list[i].remedy, "--seat 7") != NULL ||
+                      strstr(f.list[i].remedy, "member-7") != NULL);
+    }
+    findings_release(&f);
+    expect("member:3 lag:2 disk-latency:2 certificate:2");
+}
+
 static void test_findings__critical_ones_come_first(void)
 {
     now.status.state_bytes = 95;
@@ -147,6 +167,7 @@ int main(int argc, char **argv)
         TEST(test_findings__lag_and_clocks_count_only_if_seen_twice),
         TEST(test_findings__the_callers_clock_is_blamed_if_the_members_agree),
         TEST(test_findings__the_older_program_is_named_even_if_it_leads),
+        TEST(test_findings__a_memory_cell_gets_remedies_that_it_accepts),
         TEST(test_findings__critical_ones_come_first),
         TEST(test_findings__a_backup_is_overdue_after_two_intervals),
         TEST(test_findings__a_large_disk_with_gigabytes_left_is_not_full),

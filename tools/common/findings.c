@@ -13,7 +13,7 @@
 #include "tools/common/text.h"
 #include "tools/common/units.h"
 
-enum { WARNING = false, CRITICAL = true, BACKUP_SLACK_MS = 60 * 1000 };
+enum { WARNING = false, CRITICAL = true, BACKUP_SLACK_MS = 60 * 1000, REPLACEMENT_BYTES = 64 };
 
 struct finding *findings_add(struct findings *f, bool critical, const char *check, uint32_t member,
                              const char *format, ...)
@@ -76,22 +76,29 @@ static void check_service(struct findings *f, const coord_status *s)
     char text[STANDING_BYTES];
     if (!standing_serves(s)) {
         standing_text(s, text);
-        findings_remedy(findings_add(f, CRITICAL, "leader", 0, "%s", text),
-                        "start the missing members with 'coordd serve --dir DIR', or repair the "
-                        "network; if a majority is lost for good, see 'coordd recover --help'");
+        findings_remedy(
+            findings_add(f, CRITICAL, "leader", 0, "%s", text),
+            s->list->memory
+                ? "start the missing servers, or repair the network; if a majority has rebooted, "
+                  "stop a survivor, run 'coordd recover --force --dir DIR' and start it again"
+                : "start the missing members with 'coordd serve --dir DIR', or repair the "
+                  "network; if a majority is lost for good, see 'coordd recover --help'");
     } else if (s->members_count > 1 && standing_failures_tolerated(s) <= 0) {
         findings_remedy(findings_add(f, CRITICAL, "majority", 0,
                                      "one more failure stops the cell of %zu voters",
                                      s->members_count),
-                        s->members_count == 2
-                            ? "add a third voter: coordctl member add"
-                            : "bring back the members that 'coordctl member ls' shows as silent");
+                        s->members_count != 2
+                            ? "bring back the members that 'coordctl member ls' shows as silent"
+                        : s->list->memory ? "run three seats; to add one, reboot all with a longer "
+                                            "--members, which founds the cell anew"
+                                          : "add a third voter: coordctl member add");
     }
     if (s->list->epoch_wait_ms != 0)
         findings_remedy(findings_add(f, WARNING, "epoch", 0,
                                      "no client is served for %" PRIu64
-                                     " s, until the leases from before the restore have ended",
-                                     (s->list->epoch_wait_ms + 999) / 1000),
+                                     " s, until the leases from before the %s have ended",
+                                     (s->list->epoch_wait_ms + 999) / 1000,
+                                     s->list->memory ? "founding" : "restore"),
                         "wait; 'coordctl status' shows the time left");
     if (s->state_bytes_max != 0 && is_nearly_used(s->state_bytes, s->state_bytes_max))
         findings_remedy(findings_add(f, s->state_bytes >= s->state_bytes_max, "memory", 0,
@@ -111,7 +118,10 @@ static void check_zones(struct findings *f, const coord_member_list *list)
             findings_add(f, WARNING, "zone", 0,
                          "%zu of %zu voters are in zone %s; losing it leaves no majority", count,
                          roster_voters_count(list), zone),
-            "move a voter to another zone: coordctl member replace ID --force --zone ZONE");
+            list->memory
+                ? "start a seat on a machine in another zone, then: coordctl member set ID --zone "
+                  "ZONE"
+                : "move a voter to another zone: coordctl member replace ID --force --zone ZONE");
 }
 
 static const char *version_of(const coord_status *s, uint32_t id)
@@ -168,15 +178,30 @@ static void check_warning(struct findings *f, const char *text)
 
 /* ---- one member ---- */
 
-static void check_role(struct findings *f, const coord_member *m)
+/* The command that gives a member's place to another machine. A memory cell has none. */
+static const char *replacement(const coord_member_list *list, uint32_t id, const char *option,
+                               char ret[REPLACEMENT_BYTES])
 {
+    const coord_member_info *m = roster_find(list, id);
+    if (list->memory && m != NULL)
+        snprintf(ret, REPLACEMENT_BYTES, "stop it, and start another machine with --seat %u",
+                 m->seat);
+    else
+        snprintf(ret, REPLACEMENT_BYTES, "coordctl member replace %u%s", id, option);
+    return ret;
+}
+
+static void check_role(struct findings *f, const coord_member_list *list, const coord_member *m)
+{
+    char how[REPLACEMENT_BYTES];
     if (m->pid == 0)
-        findings_remedy(findings_add(f, WARNING, "member", m->id,
-                                     "member %u at %s does not answer%s%s", m->id, m->address,
-                                     m->unreached[0] != '\0' ? ": " : "", m->unreached),
-                        "start it with 'coordd serve --dir DIR'; if its data is lost: coordctl "
-                        "member replace %u",
-                        m->id);
+        findings_remedy(
+            findings_add(f, WARNING, "member", m->id, "member %u at %s does not answer%s%s", m->id,
+                         m->address, m->unreached[0] != '\0' ? ": " : "", m->unreached),
+            list->memory
+                ? "start it with its usual 'coordd serve --memory'; if the machine is faulty: %s"
+                : "start it with 'coordd serve --dir DIR'; if its data is lost: %s",
+            replacement(list, m->id, "", how));
     else if (strcmp(m->role, "quarantined") == 0)
         findings_remedy(
             findings_add(
@@ -191,21 +216,23 @@ static void check_role(struct findings *f, const coord_member *m)
             "let it reach a member that has a state; 'coordctl status' shows which run");
 }
 
-static void check_lag(struct findings *f, const coord_member_info *m,
+static void check_lag(struct findings *f, const coord_member_list *list, const coord_member_info *m,
                       const coord_member_info *earlier)
 {
+    char how[REPLACEMENT_BYTES];
     if (m->alive && m->behind > FINDINGS_LAG_SLOTS && earlier->behind > FINDINGS_LAG_SLOTS)
         findings_remedy(findings_add(f, WARNING, "lag", m->id,
                                      "member %u is %" PRIu64 " log entries behind%s", m->id,
                                      m->behind,
                                      m->transfer_bytes != 0 ? ", and is receiving a snapshot" : ""),
-                        "check its disk and network; if it does not catch up: coordctl member "
-                        "replace %u --force",
-                        m->id);
+                        "check its disk and network; if it does not catch up: %s",
+                        replacement(list, m->id, " --force", how));
 }
 
-static void check_machine(struct findings *f, const coord_member_info *m, bool leads)
+static void check_machine(struct findings *f, const coord_member_list *list,
+                          const coord_member_info *m, bool leads)
 {
+    char how[REPLACEMENT_BYTES];
     const coord_vitals *v = &m->vitals;
     bool is_scarce = v->disk_free_bytes >> 30 < FINDINGS_DISK_GIB &&
                      v->disk_free_bytes < v->disk_bytes / 100 * (100 - FINDINGS_DISK_PERCENT);
@@ -217,12 +244,13 @@ static void check_machine(struct findings *f, const coord_member_info *m, bool l
                          v->disk_bytes >> 20),
             "free space beside its data directory, or delete nodes: coordctl rm -r PATH");
     if (v->sync_us > FINDINGS_SYNC_US)
-        findings_remedy(
-            findings_add(f, WARNING, "disk-latency", m->id,
-                         "the disk of member %u is slow: a log commit takes %" PRIu64 " ms", m->id,
-                         v->sync_us / 1000),
-            "%sgive it a disk of its own, or a faster one: coordctl member replace %u --force",
-            leads ? "run 'coordctl step-down'; then " : "", m->id);
+        findings_remedy(findings_add(f, WARNING, "disk-latency", m->id,
+                                     "the disk of member %u is slow: a log commit takes %" PRIu64
+                                     " ms",
+                                     m->id, v->sync_us / 1000),
+                        "%sgive it a disk of its own, or a faster one: %s",
+                        leads ? "run 'coordctl step-down'; then " : "",
+                        replacement(list, m->id, " --force", how));
     if (v->files_percent >= FINDINGS_FILES_PERCENT)
         findings_remedy(findings_add(f, WARNING, "descriptors", m->id,
                                      "member %u uses about %u %% of its %u file descriptors; near "
@@ -242,8 +270,9 @@ static void check_certificate(struct findings *f, const coord_member_info *m)
                 : findings_add(f, WARNING, "certificate", m->id,
                                "the certificate of member %u expires in %d days", m->id,
                                m->certificate_days);
-        findings_remedy(
-            found, "coordctl cert renew DIR member-%u, and copy that folder to its tls_dir", m->id);
+        findings_remedy(found,
+                        "coordctl cert renew DIR member-%u, and copy that folder to its tls_dir",
+                        m->seat);
     }
     if (m->has_certificate && m->plain_connections > 0)
         findings_remedy(
@@ -335,15 +364,15 @@ void findings_of_status(struct findings *f, const coord_status *status, const co
     const coord_member_list *list = status->list;
     check_service(f, status);
     for (size_t i = 0; i < status->servers_count; i++)
-        check_role(f, &status->members[i]);
+        check_role(f, list, &status->members[i]);
     check_versions(f, status);
     for (size_t i = 0; i < list->count; i++) {
         const coord_member_info *m = list->members[i];
         const coord_member_info *before =
             earlier != NULL ? roster_find(earlier->list, m->id) : NULL;
         if (before != NULL)
-            check_lag(f, m, before);
-        check_machine(f, m, m->id == status->leader && status->members_count > 1);
+            check_lag(f, list, m, before);
+        check_machine(f, list, m, m->id == status->leader && status->members_count > 1);
         check_certificate(f, m);
         check_backup(f, m, now_unix_ms);
     }
@@ -352,6 +381,41 @@ void findings_of_status(struct findings *f, const coord_status *status, const co
     for (size_t i = 0; i < status->warnings_count; i++)
         check_warning(f, status->warnings[i]);
     check_zones(f, list);
+}
+
+/* ---- several cells ---- */
+
+static bool is_first_of_server(const coord_cell_listing *l, size_t row)
+{
+    return row == 0 || strcmp(l->cells[row - 1]->address, l->cells[row]->address) != 0;
+}
+
+/* Whether the server whose rows begin at `first` has the cell, but not as its first. */
+static bool serves_later(const coord_cell_listing *l, size_t first, const char *id)
+{
+    for (size_t i = first + 1; i < l->count && !is_first_of_server(l, i); i++)
+        if (id[0] != '\0' && strcmp(l->cells[i]->id, id) == 0)
+            return true;
+    return false;
+}
+
+/* Servers with different sets of cells may have to differ in the first, so only a swap counts. */
+void findings_of_cells(struct findings *f, const coord_cell_listing *l)
+{
+    for (size_t i = 0; i < l->count; i++) {
+        for (size_t k = i + 1; is_first_of_server(l, i) && k < l->count; k++) {
+            const coord_cell_info *a = l->cells[i], *b = l->cells[k];
+            if (!is_first_of_server(l, k) || !serves_later(l, i, b->id) ||
+                !serves_later(l, k, a->id))
+                continue;
+            findings_remedy(
+                findings_add(f, WARNING, "cells", 0,
+                             "a client that names no cell reaches %s through %s, but %s through %s",
+                             a->name, a->address, b->name, b->address),
+                "restart one of them, so that all have the same first --dir");
+            return;
+        }
+    }
 }
 
 /* ---- quotas ---- */

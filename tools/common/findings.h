@@ -33,6 +33,7 @@ struct findings {
  * `earlier` may be NULL. */
 void findings_of_status(struct findings *f, const coord_status *status, const coord_status *earlier,
                         int64_t now_unix_ms);
+void findings_of_cells(struct findings *f, const coord_cell_listing *listing);
 void findings_of_quotas(struct findings *f, const coord_quota_listing *listing);
 
 /* Each of these two formats is printf's. findings_remedy completes the finding that was returned.

@@ -51,10 +51,10 @@ static void kept_json(cJSON *holders, const coord_lock_info *lock)
     }
 }
 
-void locks_add_json(cJSON *array, const coord_lock_info *lock)
+void locks_add_json(cJSON *array, const char *path, const coord_lock_info *lock)
 {
     cJSON *object = cJSON_CreateObject();
-    json_add_text(object, "path", lock->path);
+    json_add_text(object, "path", path);
     json_add_text(object, "sequencer", lock->sequencer);
     json_add_u64(object, "delay_left_ms", lock->delay_left_ms);
     locks_claims_json(object, "holders", lock->holders, lock->holders_count);

@@ -10,7 +10,7 @@ enum { QUOTA_KINDS_COUNT = COORD_QUOTA_LISTS + 1 };
 const char *quota_kind_word(uint32_t kind);
 /* "exclusive" or "shared". */
 const char *mode_word(const coord_claim *c);
-void locks_add_json(cJSON *array, const coord_lock_info *lock);
+void locks_add_json(cJSON *array, const char *path, const coord_lock_info *lock);
 /* An array of that name, of holders or waiters. */
 void locks_claims_json(cJSON *object, const char *name, const coord_claim *claims, size_t count);
 /* own: it is the session through which we ask. */

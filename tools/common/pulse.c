@@ -237,7 +237,7 @@ cJSON *pulse_json(const struct pulse *p)
     json_add_bool(object, "more_locks", p->more_locks);
     array = cJSON_AddArrayToObject(object, "contended_locks");
     for (size_t i = 0; i < p->contended_count; i++)
-        locks_add_json(array, p->contended[i]);
+        locks_add_json(array, p->contended[i]->path, p->contended[i]);
     add_activity(object, p);
     return object;
 }

@@ -64,7 +64,7 @@ static coord_error get_node(struct api *api, const struct api_request *q, cJSON 
     if (error != COORD_OK)
         return error;
     if (page->count > 0 && strcmp(page->locks[0].path, units_path_inside(q->path)) == 0)
-        locks_add_json(locks, &page->locks[0]);
+        locks_add_json(locks, page->locks[0].path, &page->locks[0]);
     coord_lock_listing_free(page);
     return COORD_OK;
 }
@@ -96,7 +96,7 @@ static coord_error get_locks(struct api *api, const struct api_request *q, cJSON
         return error;
     cJSON *array = cJSON_AddArrayToObject(out, "locks");
     for (size_t i = 0; i < page->count; i++)
-        locks_add_json(array, &page->locks[i]);
+        locks_add_json(array, page->locks[i].path, &page->locks[i]);
     json_add_text(out, "next",
                   page->more && page->count > 0 ? page->locks[page->count - 1].path : "");
     coord_lock_listing_free(page);
@@ -113,7 +113,7 @@ static coord_error add_election(struct api *api, const coord_lock_info *lock, cJ
     free(path);
     if (error != COORD_OK)
         return error == COORD_ERR_NOT_HELD || error == COORD_ERR_NO_NODE ? COORD_OK : error;
-    locks_add_json(array, lock);
+    locks_add_json(array, lock->path, lock);
     json_add_content(cJSON_GetArrayItem(array, cJSON_GetArraySize(array) - 1), "content", value,
                      length);
     coord_free(value);

@@ -93,6 +93,9 @@ static int run(const struct command *c, struct arguments *a)
         setenv("COORD_CELL", cell.name, 1) != 0) /* for the commands that we run */
         abort();
     int code = c->run(&cell, a);
+    if (code != EXIT_DONE && path != NULL &&
+        (strcmp(path, "/ls") == 0 || strcmp(path, "/ls/") == 0))
+        text_message("a path names its cell as /ls/NAME/...; 'coordctl cell ls' lists the names");
     if (!output_flush() && code == EXIT_DONE) {
         text_message("standard output cannot be written");
         code = EXIT_REFUSED;

@@ -7,10 +7,12 @@
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "tools/common/memory.h"
 #include "tools/common/standing.h"
 #include "tools/common/text.h"
 #include "tools/common/unreadable.h"
@@ -26,6 +28,9 @@ enum { LOOK_MS_MAX = 500, DETAIL_BYTES = 256 };
 
 /* While connections are refused: a status request waits for no server to start. */
 enum { CONNECT_MS_MAX = 2000 };
+
+/* To learn the name of the servers' first cell, which may be down. */
+enum { FIRST_CELL_MS_MAX = 2000 };
 
 /* So long nothing is said to a person who waits for the cell. */
 enum { SILENT_S = 2 };
@@ -46,6 +51,34 @@ void cell_choose(struct cell *cell, const char *path)
         snprintf(cell->name, sizeof(cell->name), "%s", cell->default_name);
 }
 
+bool cell_is_default(struct cell *cell)
+{
+    if (strcmp(cell->name, cell->default_name) == 0 || cell->default_name[0] != '\0')
+        return strcmp(cell->name, cell->default_name) == 0;
+    if (cell->plain == PLAIN_UNKNOWN) {
+        coord_client_options options = COORD_CLIENT_OPTIONS_INIT;
+        coord_client *first = NULL;
+        options.connect_timeout_ms = FIRST_CELL_MS_MAX;
+        options.cell = "";
+        bool same = coord_client_open(cell->endpoints, &options, &first) == COORD_OK &&
+                    strcmp(coord_client_cell(first), cell->name) == 0;
+        cell->plain = same ? PLAIN_HERE : PLAIN_ELSEWHERE;
+        coord_client_close(first);
+    }
+    return cell->plain == PLAIN_HERE;
+}
+
+const char *cell_spell(struct cell *cell, const char *path)
+{
+    if (cell_is_default(cell))
+        return path;
+    free(cell->spelled);
+    char *prefix = memory_join("/ls/", cell->name, "");
+    cell->spelled = memory_join(prefix, strcmp(path, "/") == 0 ? "" : path, "");
+    free(prefix);
+    return cell->spelled;
+}
+
 void cell_end_session(struct cell *cell)
 {
     if (cell->session != NULL) {
@@ -59,6 +92,8 @@ void cell_end_session(struct cell *cell)
 
 void cell_release(struct cell *cell)
 {
+    free(cell->spelled);
+    cell->spelled = NULL;
     cell_end_session(cell);
     coord_client_close(cell->client);
     cell->client = NULL;

@@ -18,6 +18,8 @@ struct cell {
     coord_session *session; /* owned; NULL until needed */
     bool in_shell;          /* the session outlives the command */
     bool witnessed;         /* the session is to have a witness, if the system allows it */
+    enum { PLAIN_UNKNOWN, PLAIN_HERE, PLAIN_ELSEWHERE } plain; /* see cell_is_default */
+    char *spelled; /* owned; the last result of cell_spell */
     /* Set by the library's thread, which then wakes signals_wait. */
     atomic_bool session_lost;
     atomic_bool lock_taken; /* by force; we have one lock at most */
@@ -26,6 +28,11 @@ struct cell {
 void cell_init(struct cell *cell, const struct arguments *a);
 /* Before it connects: makes it the cell that the path names, or the default one. */
 void cell_choose(struct cell *cell, const char *path);
+/* Whether plain paths lead to this connected cell. The first call may ask a server. */
+bool cell_is_default(struct cell *cell);
+/* Spells a path that the cell has sent so that the next command finds the same node: with /ls/NAME
+ * unless this is the default cell. The result is valid until the next call. */
+const char *cell_spell(struct cell *cell, const char *path);
 /* Opens a session in `cell`, and sets *ret to the cell of `path`: `cell` itself, or `other`, with a
  * session as well. The caller releases `other` in any case. */
 int cell_need_second(struct cell *cell, const char *path, struct cell *other, struct cell **ret);

@@ -37,7 +37,7 @@ static cJSON *json_of_list(const char *path, const coord_acl_entry *entries, siz
     return object;
 }
 
-static void print_json(const char *path, const coord_acl_listing *l)
+static void print_json(struct cell *cell, const char *path, const coord_acl_listing *l)
 {
     cJSON *object = cJSON_CreateObject();
     json_add_text(object, "path", path);
@@ -50,7 +50,8 @@ static void print_json(const char *path, const coord_acl_listing *l)
         json_add_text(object, "by_entry", l->by_entry);
     cJSON *array = cJSON_AddArrayToObject(object, "lists");
     for (const coord_acl *list = l->lists; list < l->lists + l->count; list++) {
-        cJSON *item = json_of_list(list->path, list->entries, list->entries_count);
+        cJSON *item =
+            json_of_list(cell_spell(cell, list->path), list->entries, list->entries_count);
         json_add_u64(item, "revision", list->revision);
         cJSON_AddItemToArray(array, item);
     }
@@ -58,7 +59,7 @@ static void print_json(const char *path, const coord_acl_listing *l)
     json_finish(object, false, stdout);
 }
 
-static void print_lists(const coord_acl_listing *l, bool with_titles)
+static void print_lists(struct cell *cell, const coord_acl_listing *l, bool with_titles)
 {
     static const char *const titles[] = {"LIST", "ENTRY"};
     struct table t;
@@ -68,7 +69,7 @@ static void print_lists(const coord_acl_listing *l, bool with_titles)
         table_init(&t, 2);
     for (const coord_acl *list = l->lists; list < l->lists + l->count; list++) {
         for (size_t i = 0; i < list->entries_count; i++) {
-            table_add(&t, "%s", list->path);
+            table_add(&t, "%s", cell_spell(cell, list->path));
             table_add(&t, "%s=%s", list->entries[i].who, right_name(list->entries[i].right));
         }
     }
@@ -90,11 +91,12 @@ static void print_right(const coord_acl_listing *l)
                   l->by_list);
 }
 
-static void print_text(const struct arguments *a, const coord_acl_listing *l, bool subtree)
+static void print_text(struct cell *cell, const struct arguments *a, const coord_acl_listing *l,
+                       bool subtree)
 {
     bool for_person = a->format != OUTPUT_RAW;
     if (a->operands_count < 2)
-        print_lists(l, for_person);
+        print_lists(cell, l, for_person);
     else if (!for_person)
         text_line("%s", right_name(l->right));
     if (for_person && !subtree)
@@ -116,9 +118,9 @@ static int show(struct cell *cell, const struct arguments *a, bool subtree)
     if (error != COORD_OK)
         return cell_refused(cell, path, error);
     if (a->format == OUTPUT_JSON)
-        print_json(path, l);
+        print_json(cell, path, l);
     else
-        print_text(a, l, subtree);
+        print_text(cell, a, l, subtree);
     coord_acl_listing_free(l);
     return EXIT_DONE;
 }

@@ -69,12 +69,14 @@ static const coord_quota_limit *row_of(const coord_quota *q, uint32_t kind)
     return l != NULL && kind == COORD_QUOTA_LISTS && l->limit == COORD_QUOTA_NONE ? NULL : l;
 }
 
-static void print_json(const struct arguments *a, const coord_quota_listing *listing)
+static void print_json(struct cell *cell, const struct arguments *a,
+                       const coord_quota_listing *listing)
 {
     cJSON *object = cJSON_CreateObject(), *array = cJSON_AddArrayToObject(object, "quotas");
     for (const coord_quota *q = listing->quotas; q < listing->quotas + listing->count; q++) {
         cJSON *item = cJSON_CreateObject();
-        json_add_text(item, q->who != NULL ? "who" : "path", q->who != NULL ? q->who : q->path);
+        json_add_text(item, q->who != NULL ? "who" : "path",
+                      q->who != NULL ? q->who : cell_spell(cell, q->path));
         cJSON *limits = cJSON_AddObjectToObject(item, "limits");
         cJSON *used = cJSON_AddObjectToObject(item, "used");
         for (uint32_t kind = 0; kind < QUOTA_KINDS_COUNT; kind++) {
@@ -103,7 +105,8 @@ static void add_limit(struct table *t, const coord_quota_limit *l, bool with_uni
         table_add(t, "%" PRIu64 "%s", l->limit / unit->bytes, unit->name);
 }
 
-static void print_table(const struct arguments *a, const coord_quota_listing *listing)
+static void print_table(struct cell *cell, const struct arguments *a,
+                        const coord_quota_listing *listing)
 {
     static const char *const titles[] = {"QUOTA", "RESOURCE", "USED", "LIMIT"};
     struct table t;
@@ -116,7 +119,7 @@ static void print_table(const struct arguments *a, const coord_quota_listing *li
             const coord_quota_limit *l = row_of(q, kind);
             if (l == NULL)
                 continue;
-            table_add(&t, "%s", q->who != NULL ? q->who : q->path);
+            table_add(&t, "%s", q->who != NULL ? q->who : cell_spell(cell, q->path));
             table_add(&t, "%s", quota_kind_word(l->kind));
             table_add_number(&t, l->used, has_usage(a, q));
             add_limit(&t, l, is_size(l->kind) && a->format != OUTPUT_RAW);
@@ -144,9 +147,9 @@ static int quota_list(struct cell *cell, const struct arguments *a)
     if (code != EXIT_DONE)
         return code;
     if (a->format == OUTPUT_JSON)
-        print_json(a, listing);
+        print_json(cell, a, listing);
     else if (listing->count > 0)
-        print_table(a, listing);
+        print_table(cell, a, listing);
     else if (a->format == OUTPUT_TABLE)
         text_line("no quota");
     coord_quota_listing_free(listing);

@@ -14,6 +14,7 @@
 #include "tools/common/mirror.h"
 #include "tools/common/stream.h"
 #include "tools/common/text.h"
+#include "tools/common/units.h"
 #include "tools/common/unreadable.h"
 #include "tools/common/walk.h"
 #include "tools/coordctl/cli/output.h"
@@ -60,6 +61,22 @@ static void print_result(const struct render *r, const char *event)
     (void)output_flush(); /* a full log does not stop the updates */
 }
 
+/* The sources ignore the cell in a path, so such a tag would get the node of this cell. */
+static bool tags_stay_in_cell(const struct render *r, struct problem *why)
+{
+    const char *own = coord_client_cell(r->cell->client);
+    char name[UNITS_CELL_NAME_BYTES];
+    for (size_t i = 0; i < r->template.count; i++) {
+        const struct tag *t = &r->template.tags[i];
+        if (t->kind != TAG_TEXT && units_path_cell(t->text, name) != NULL && strcmp(name, own) != 0)
+            return problem_set(why,
+                               "line %zu: %s is not in the cell %s; a template reads one cell, "
+                               "which --cell chooses",
+                               t->line, t->text, own);
+    }
+    return true;
+}
+
 static int read_nodes(struct render *r, struct problem *why)
 {
     signals_end_with(r->options->once ? EXIT_REFUSED : EXIT_DONE);
@@ -69,7 +86,8 @@ static int read_nodes(struct render *r, struct problem *why)
     }
     coord_error error = cell_try_session(r->cell);
     if (error == COORD_OK)
-        error = mirror_update(&r->mirror, r->cell->session, why);
+        error = tags_stay_in_cell(r, why) ? mirror_update(&r->mirror, r->cell->session, why)
+                                          : COORD_ERR_INVALID;
     else
         problem_set(why, "%s (%s)", coord_error_text(error), coord_error_detail());
     signals_end_no_more();

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "tools/common/findings.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
@@ -89,6 +90,11 @@ static void print_table(const coord_cell_listing *l)
             text_line("%s is down at %s: %s", row->id[0] != '\0' ? row->name : "a cell",
                       row->address, row->reason);
     }
+    struct findings f = {0};
+    findings_of_cells(&f, l);
+    for (size_t i = 0; i < f.count; i++)
+        text_message("warning: %s; %s", f.list[i].cause, f.list[i].remedy);
+    findings_release(&f);
 }
 
 static void print_names(const coord_cell_listing *l)

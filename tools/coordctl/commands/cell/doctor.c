@@ -13,6 +13,9 @@
 /* Between the two looks: members examine their disks, and an election ends. */
 enum { SECOND_LOOK_MS = 300 };
 
+/* A silent server is reported already, so the list of cells does not wait long for it. */
+enum { CELLS_MS_MAX = 1000 };
+
 /* Opens no session, so it also works when the cell refuses writes. */
 static void check_quotas(struct cell *cell, struct findings *f)
 {
@@ -31,6 +34,16 @@ static void check_quotas(struct cell *cell, struct findings *f)
     }
 }
 
+static void check_cells(struct cell *cell, struct findings *f)
+{
+    coord_cell_listing *listing = NULL;
+    if (coord_cells(cell->client,
+                    cell->deadline_ms < CELLS_MS_MAX ? cell->deadline_ms : CELLS_MS_MAX,
+                    &listing) == COORD_OK)
+        findings_of_cells(f, listing);
+    coord_cell_listing_free(listing);
+}
+
 static int examine(struct cell *cell, struct findings *f)
 {
     coord_status *earlier = NULL, *status = NULL;
@@ -46,6 +59,7 @@ static int examine(struct cell *cell, struct findings *f)
             "check the endpoints and COORD_TLS, or start the members: coordd serve --dir DIR");
     if (code == EXIT_DONE) {
         findings_of_status(f, status, earlier, pulse_unix_ms());
+        check_cells(cell, f);
         if (!standing_serves(status))
             code = EXIT_NOT_SERVING;
         else if (status->list->epoch_wait_ms == 0)

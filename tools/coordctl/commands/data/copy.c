@@ -181,9 +181,9 @@ static int explain(const struct copy *c, const struct cell *cell, size_t failed,
 
 static int report(const struct copy *c, uint64_t revision)
 {
-    bool crosses = c->target != c->cell;
-    const char *from = crosses ? c->a->operands[0] : c->from,
-               *to = crosses ? c->a->operands[1] : c->to;
+    bool as_given = c->target != c->cell || !cell_is_default(c->cell);
+    const char *from = as_given ? c->a->operands[0] : c->from,
+               *to = as_given ? c->a->operands[1] : c->to;
     if (c->a->format != OUTPUT_JSON) {
         text_line("%s -> %s  %zu node%s  revision %" PRIu64, from, to, c->nodes.count,
                   c->nodes.count == 1 ? "" : "s", revision);

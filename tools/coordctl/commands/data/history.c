@@ -57,10 +57,10 @@ static coord_error read_pages(struct cell *cell, const struct arguments *a, cons
             e->floor = page->floor;
         if (e->revision == 0) {
             e->revision = page->revision;
-            add_remembered(e, units_path_inside(a->operands[0]), stat);
+            add_remembered(e, cell_spell(cell, units_path_inside(a->operands[0])), stat);
         }
         for (size_t i = 0; i < page->count && page->events[i].revision <= e->revision; i++)
-            add(e, page->events[i], page->events[i].path);
+            add(e, page->events[i], cell_spell(cell, page->events[i].path));
         last = *page;
         coord_history_page_free(page);
     }

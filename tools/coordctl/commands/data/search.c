@@ -104,6 +104,7 @@ static int find(struct cell *cell, const struct arguments *a, cJSON *results,
         memcpy(&stat, n.items[i].value, sizeof(stat));
         if (!is_wanted(a, path, &stat, (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000))
             continue;
+        path = cell_spell(cell, path);
         if (a->format == OUTPUT_JSON) {
             cJSON *entry = json_append_object(results);
             json_add_text(entry, "path", path);
@@ -168,8 +169,8 @@ static void print_match(const struct arguments *a, const char *path, size_t numb
 }
 
 /* Cuts the value into lines, which end at LF, CRLF or NUL. */
-static bool grep_node(const struct arguments *a, const regex_t *regex, struct item *node,
-                      cJSON *results)
+static bool grep_node(struct cell *cell, const struct arguments *a, const regex_t *regex,
+                      struct item *node, cJSON *results)
 {
     bool found = false,
          shows_lines = !option_is_set(a, &option_paths) && units_is_text(node->value, node->length);
@@ -179,7 +180,8 @@ static bool grep_node(const struct arguments *a, const regex_t *regex, struct it
         at += length + 1;
         line[length - (length > 0 && line[length - 1] == '\r')] = '\0';
         if (regexec(regex, line, 0, NULL, 0) == 0) {
-            print_match(a, node->path, number, shows_lines ? line : NULL, results);
+            print_match(a, cell_spell(cell, node->path), number, shows_lines ? line : NULL,
+                        results);
             found = true;
         }
     }
@@ -197,7 +199,7 @@ static int grep(struct cell *cell, const struct arguments *a, cJSON *results,
     int code = fetch_nodes(
         cell, (struct source){a->operands_count > 1 ? a->operands[1] : "/", true}, &n, unreadable);
     for (size_t i = 0; code == EXIT_DONE && i < n.count; i++)
-        found |= grep_node(a, &regex, &n.items[i], results);
+        found |= grep_node(cell, a, &regex, &n.items[i], results);
     nodes_release(&n);
     regfree(&regex);
     return code == EXIT_DONE && !found ? NO_MATCH : code;

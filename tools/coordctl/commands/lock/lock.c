@@ -2,6 +2,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "tools/common/text.h"
 #include "tools/common/units.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/commands/lock/hold.h"
@@ -75,6 +76,18 @@ static coord_error lock_release(void *self, int64_t deadline_ms)
     return coord_unlock(((struct lock_self *)self)->lock, deadline_ms);
 }
 
+/* The first path has chosen the cell. Returns a path of another one, or NULL. */
+static const char *path_elsewhere(struct cell *cell, const struct arguments *a)
+{
+    char name[UNITS_CELL_NAME_BYTES];
+    for (uint32_t i = 1; i < a->operands_count; i++)
+        if (units_path_cell(a->operands[i], name) != NULL
+                ? strcmp(name, coord_client_cell(cell->client)) != 0
+                : !cell_is_default(cell))
+            return a->operands[i];
+    return NULL;
+}
+
 static int lock_hold(struct cell *cell, const struct arguments *a)
 {
     const char *path = a->operands[0];
@@ -83,6 +96,13 @@ static int lock_hold(struct cell *cell, const struct arguments *a)
     int code = cell_need_holding_session(cell, !option_is_set(a, &option_no_witness));
     if (code != EXIT_DONE)
         return code;
+    const char *other = path_elsewhere(cell, a);
+    if (other != NULL) {
+        text_message(
+            "lock: %s and %s are in different cells; run one 'coordctl lock' under the other", path,
+            other);
+        return EXIT_USAGE;
+    }
     struct lock_self self = {.session = cell->session,
                              .arguments = a,
                              .options = options_of(a),

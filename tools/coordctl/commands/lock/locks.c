@@ -36,7 +36,8 @@ static void add_lease(struct table *t, uint64_t ms)
     table_add(t, "%s", text);
 }
 
-static void claims_table(struct table *t, const coord_lock_info *lock, bool holding)
+static void claims_table(struct table *t, const char *path, const coord_lock_info *lock,
+                         bool holding)
 {
     const coord_claim *claims = holding ? lock->holders : lock->waiters;
     size_t count = holding ? lock->holders_count : lock->waiters_count;
@@ -44,7 +45,7 @@ static void claims_table(struct table *t, const coord_lock_info *lock, bool hold
         const coord_claim *c = &claims[i];
         char since[UNITS_TIME_BYTES];
         units_format_time(c->since_ms, since);
-        table_add(t, "%s", lock->path);
+        table_add(t, "%s", path);
         table_add(t, "%s", holding ? "holds" : "waits");
         table_add(t, "%s", mode_word(c));
         table_add(t, "%s", since);
@@ -62,24 +63,24 @@ static void claims_table(struct table *t, const coord_lock_info *lock, bool hold
 }
 
 /* Nobody has it, and yet it is not to be had. */
-static void delay_table(struct table *t, const coord_lock_info *lock)
+static void delay_table(struct table *t, const char *path, const coord_lock_info *lock)
 {
     enum { EMPTY_COUNT = 7 };
     if (lock->delay_left_ms == 0)
         return;
-    table_add(t, "%s", lock->path);
+    table_add(t, "%s", path);
     table_add(t, "delayed");
     for (int i = 0; i < EMPTY_COUNT; i++)
         table_add(t, "-");
     table_add(t, "for %" PRIu64 "ms", lock->delay_left_ms);
 }
 
-static void add_lock(struct table *t, cJSON *array, const coord_lock_info *lock)
+static void add_lock(struct table *t, cJSON *array, const char *path, const coord_lock_info *lock)
 {
-    claims_table(t, lock, true);
-    delay_table(t, lock);
-    claims_table(t, lock, false);
-    locks_add_json(array, lock);
+    claims_table(t, path, lock, true);
+    delay_table(t, path, lock);
+    claims_table(t, path, lock, false);
+    locks_add_json(array, path, lock);
 }
 
 static int locks_show(struct cell *cell, const struct arguments *a)
@@ -104,7 +105,7 @@ static int locks_show(struct cell *cell, const struct arguments *a)
             break;
         }
         for (size_t i = 0; i < page->count; i++)
-            add_lock(&t, array, &page->locks[i]);
+            add_lock(&t, array, cell_spell(cell, page->locks[i].path), &page->locks[i]);
         if (page->claims_omitted > 0)
             text_message("%s: the listing omits %" PRIu64 " of the holders and waiters", path,
                          page->claims_omitted);

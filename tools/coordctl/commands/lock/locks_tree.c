@@ -91,10 +91,11 @@ static void link_nested(struct waits *w)
 
 /* ---- output ---- */
 
-static const char *name_of(const struct waits *w, size_t vertex, char name[NAME_BYTES])
+static const char *name_of(struct cell *cell, const struct waits *w, size_t vertex,
+                           char name[NAME_BYTES])
 {
     if (vertex < w->locks_count)
-        return w->locks[vertex].path;
+        return cell_spell(cell, w->locks[vertex].path);
     const coord_claim *s = &w->sessions[vertex - w->locks_count];
     snprintf(name, NAME_BYTES, "session %" PRIu64 " (%s, pid %" PRIu32 ")", s->session, s->host,
              s->pid);
@@ -112,7 +113,8 @@ static const char *branch(bool is_last)
 }
 
 /* `index` counts the holders and then the waiters. */
-static void print_claim(const struct waits *w, const coord_lock_info *l, size_t index)
+static void print_claim(struct cell *cell, const struct waits *w, const coord_lock_info *l,
+                        size_t index)
 {
     bool holds = index < l->holders_count,
          is_last = index + 1 == l->holders_count + l->waiters_count;
@@ -124,7 +126,7 @@ static void print_claim(const struct waits *w, const coord_lock_info *l, size_t 
     const char *indent = is_last ? "    " : "│   ";
     units_format_time(c->since_ms, since);
     text_line("%s %s  %s, %s, since %s%s", branch(is_last), holds ? "holds" : "waits",
-              name_of(w, at, name), c->exclusive ? "exclusive" : "shared", since,
+              name_of(cell, w, at, name), c->exclusive ? "exclusive" : "shared", since,
               c->revoking ? ", revoking" : "");
     if (kept != NULL) {
         units_format_time(kept->until_ms, until);
@@ -133,28 +135,30 @@ static void print_claim(const struct waits *w, const coord_lock_info *l, size_t 
     }
     for (size_t i = 0; holds && i < v->edges_count && i < WAITS_SHOWN_MAX; i++)
         text_line("%s%s %s %s", indent, branch(i + 1 == v->edges_count),
-                  verb_of(w, at, v->edges[i]), name_of(w, v->edges[i], name));
+                  verb_of(w, at, v->edges[i]), name_of(cell, w, v->edges[i], name));
     if (holds && v->edges_count > WAITS_SHOWN_MAX)
         text_line("%s%s and %zu more", indent, branch(true), v->edges_count - WAITS_SHOWN_MAX);
 }
 
-static void print_lock(const struct waits *w, size_t at)
+static void print_lock(struct cell *cell, const struct waits *w, size_t at)
 {
     const coord_lock_info *l = &w->locks[at];
-    text_line("%s%s%s", l->path, l->delay_left_ms > 0 ? "  (delayed)" : "",
+    text_line("%s%s%s", cell_spell(cell, l->path), l->delay_left_ms > 0 ? "  (delayed)" : "",
               waits_is_deadlocked(w, at) ? "  (deadlock)" : "");
     for (size_t i = 0; i < l->holders_count + l->waiters_count; i++)
-        print_claim(w, l, i);
+        print_claim(cell, w, l, i);
 }
 
-static void add_deadlock(const struct waits *w, const size_t *vertices, size_t count, cJSON *object)
+static void add_deadlock(struct cell *cell, const struct waits *w, const size_t *vertices,
+                         size_t count, cJSON *object)
 {
     cJSON *locks = cJSON_AddArrayToObject(object, "locks");
     cJSON *sessions = cJSON_AddArrayToObject(object, "sessions");
     for (size_t i = 0; i < count; i++) {
         char id[sizeof("18446744073709551615")];
         if (vertices[i] < w->locks_count) {
-            cJSON_AddItemToArray(locks, cJSON_CreateString(w->locks[vertices[i]].path));
+            cJSON_AddItemToArray(locks,
+                                 cJSON_CreateString(cell_spell(cell, w->locks[vertices[i]].path)));
             continue;
         }
         snprintf(id, sizeof(id), "%" PRIu64, w->sessions[vertices[i] - w->locks_count].session);
@@ -163,7 +167,8 @@ static void add_deadlock(const struct waits *w, const size_t *vertices, size_t c
 }
 
 /* Follows the edges of one deadlock from `first`. It is printed if `list` is NULL. */
-static void show_deadlock(const struct waits *w, size_t first, bool *seen, cJSON *list)
+static void show_deadlock(struct cell *cell, const struct waits *w, size_t first, bool *seen,
+                          cJSON *list)
 {
     char from[NAME_BYTES], to[NAME_BYTES];
     const struct vertex *all = w->graph.vertices;
@@ -178,8 +183,8 @@ static void show_deadlock(const struct waits *w, size_t first, bool *seen, cJSON
             if (all[next].component != all[first].component)
                 continue;
             if (list == NULL)
-                text_line("  %s %s %s", name_of(w, at, from), verb_of(w, at, next),
-                          name_of(w, next, to));
+                text_line("  %s %s %s", name_of(cell, w, at, from), verb_of(w, at, next),
+                          name_of(cell, w, next, to));
             if (!seen[next]) {
                 seen[next] = true;
                 queue = memory_grow(queue, count, sizeof(*queue));
@@ -188,11 +193,11 @@ static void show_deadlock(const struct waits *w, size_t first, bool *seen, cJSON
         }
     }
     if (list != NULL)
-        add_deadlock(w, queue, count, json_append_object(list));
+        add_deadlock(cell, w, queue, count, json_append_object(list));
     free(queue);
 }
 
-static void show(const struct waits *w, const char *path, bool as_json)
+static void show(struct cell *cell, const struct waits *w, const char *path, bool as_json)
 {
     const char *top = units_path_inside(path);
     bool *seen =
@@ -205,13 +210,13 @@ static void show(const struct waits *w, const char *path, bool as_json)
         if (!nodes_within(w->locks[i].path, top))
             continue;
         if (as_json)
-            locks_add_json(locks, &w->locks[i]);
+            locks_add_json(locks, cell_spell(cell, w->locks[i].path), &w->locks[i]);
         else
-            print_lock(w, i);
+            print_lock(cell, w, i);
     }
     for (size_t i = 0; i < w->locks_count; i++)
         if (!seen[i] && waits_is_deadlocked(w, i) && nodes_within(w->locks[i].path, top))
-            show_deadlock(w, i, seen, as_json ? deadlocks : NULL);
+            show_deadlock(cell, w, i, seen, as_json ? deadlocks : NULL);
     if (as_json)
         json_finish(object, false, stdout);
     else
@@ -235,7 +240,7 @@ int locks_tree(struct cell *cell, const struct arguments *a)
         waits_init(&w, l.locks, l.count);
         link_nested(&w);
         waits_find_deadlocks(&w);
-        show(&w, path, a->format == OUTPUT_JSON);
+        show(cell, &w, path, a->format == OUTPUT_JSON);
         waits_release(&w);
     } else {
         code = cell_refused(cell, path, error);

@@ -88,7 +88,8 @@ static uint32_t checks_count(const struct txn_script *s)
     return count;
 }
 
-static void report_json(const struct txn_script *s, const coord_txn_result *result)
+static void report_json(struct cell *cell, const struct txn_script *s,
+                        const coord_txn_result *result)
 {
     cJSON *object = cJSON_CreateObject(), *nodes = cJSON_CreateArray();
     json_add_u64(object, "revision", result->revision);
@@ -96,7 +97,7 @@ static void report_json(const struct txn_script *s, const coord_txn_result *resu
         const coord_txn_node *n = &result->nodes[i];
         const struct txn_part *p = part_at(s, checks_count(s) + (uint32_t)i + 1);
         cJSON *node = cJSON_CreateObject();
-        json_add_text(node, "path", n->path);
+        json_add_text(node, "path", cell_spell(cell, n->path));
         json_add_u64(node, "line", p != NULL ? p->line : 0);
         json_add_text(node, "change", p != NULL ? txn_verb_words(p->verb) : "");
         if (n->stat.size != 0)
@@ -107,20 +108,21 @@ static void report_json(const struct txn_script *s, const coord_txn_result *resu
     json_finish(object, false, stdout);
 }
 
-static void report(const struct arguments *a, const struct txn_script *s,
+static void report(struct cell *cell, const struct arguments *a, const struct txn_script *s,
                    const coord_txn_result *result)
 {
     if (a->format == OUTPUT_JSON) {
-        report_json(s, result);
+        report_json(cell, s, result);
         return;
     }
     printf("%s%" PRIu64 "\n", a->format == OUTPUT_RAW ? "" : "revision  ", result->revision);
     for (size_t i = 0; i < result->count && a->format == OUTPUT_TABLE; i++) {
         const coord_txn_node *n = &result->nodes[i];
         if (n->stat.size != 0)
-            text_line("%s  generation %" PRIu64, n->path, n->stat.content_generation);
+            text_line("%s  generation %" PRIu64, cell_spell(cell, n->path),
+                      n->stat.content_generation);
         else
-            text_line("%s  deleted", n->path);
+            text_line("%s  deleted", cell_spell(cell, n->path));
     }
 }
 
@@ -142,7 +144,7 @@ static int commit(struct cell *cell, const struct arguments *a, const struct txn
     else if (error != COORD_OK)
         code = cell_refused(cell, option_text(a, &option_file), error);
     else if (result != NULL) /* which it always is then */
-        report(a, s, result);
+        report(cell, a, s, result);
     coord_txn_result_free(result);
     return code;
 }

@@ -207,7 +207,7 @@ static int node_create(struct cell *cell, const struct arguments *a)
         coord_stat stat;
         char *made;
         coord_error error = create(cell, a, content, length, &stat, &made);
-        const char *path = made != NULL ? made : a->operands[0];
+        const char *path = made != NULL ? cell_spell(cell, made) : a->operands[0];
         if (error == COORD_OK)
             report(a, path, &stat);
         code = error == COORD_OK ? EXIT_DONE : refused(cell, a, path, length, error);

@@ -51,6 +51,7 @@ struct queue {
 struct watcher {
     bool resynced;             /* an access list may have changed since the last check */
     const struct arguments *a; /* borrowed */
+    struct cell *cell;         /* borrowed */
     coord_watch *watch;        /* owned */
     struct queue queue;
     uint64_t shown; /* the revision of the present state */
@@ -233,10 +234,14 @@ int watcher_print(struct watcher *w)
     for (size_t left = watcher_pending(w);
          left > 0 && code == EXIT_DONE && !w->told && queue_take(&w->queue, &r); left--) {
         w->resynced |= r.kind == COORD_EVENT_RESYNC;
-        if (is_in_there(w->a, &r, w->shown))
+        if (is_in_there(w->a, &r, w->shown)) {
             record_release(&r);
-        else
-            code = handle(w->a, &r, &w->told);
+            continue;
+        }
+        char *inside = r.path;
+        r.path = memory_join(cell_spell(w->cell, inside), "", "");
+        free(inside);
+        code = handle(w->a, &r, &w->told);
     }
     return code;
 }
@@ -326,6 +331,7 @@ int watcher_open(struct cell *cell, const struct arguments *a, struct watcher **
     size_t capacity = cell->in_shell ? SHELL_QUEUE_COUNT_MAX : QUEUE_COUNT_MAX;
     struct watcher *w = memory_resize(NULL, 1, sizeof(*w));
     *w = (struct watcher){.a = a,
+                          .cell = cell,
                           .queue = {.records = memory_resize(NULL, capacity, sizeof(struct record)),
                                     .capacity = capacity,
                                     .never_waits = cell->in_shell,
