@@ -252,6 +252,16 @@ static uint64_t state_bytes_max(const struct serve_config *set)
     return bytes;
 }
 
+/* On tmpfs the reserve costs memory, so it is small. Without one, a full cell could not delete. */
+static uint64_t reserve_bytes(const struct serve_config *set)
+{
+    bool in_memory = set->memory.seats_count > 0;
+    if (set->reserve_bytes != RESERVE_BYTES_AUTO || (set->neighbours_count == 0 && !in_memory))
+        return set->reserve_bytes;
+    uint64_t bytes = reserve_divided_bytes(set->dir, set->neighbours_count + 1);
+    return in_memory && bytes > RESERVE_BYTES_DIVIDED_MIN ? RESERVE_BYTES_DIVIDED_MIN : bytes;
+}
+
 static int make_replica(struct loading *l)
 {
     const struct store_identity *own = store_identity(l->to->store);
@@ -383,9 +393,7 @@ int load_directory(const struct serve_config *config, const struct store_options
         l.options = *storage;
     if (config->wal_bytes != 0)
         l.options.wal_bytes = config->wal_bytes;
-    l.options.reserve_bytes = config->reserve_bytes;
-    if (config->reserve_bytes == RESERVE_BYTES_AUTO && config->neighbours_count > 0)
-        l.options.reserve_bytes = reserve_divided_bytes(config->dir, config->neighbours_count + 1);
+    l.options.reserve_bytes = reserve_bytes(config);
     if (config->checkpoint_frames != 0)
         l.options.checkpoint_frames = config->checkpoint_frames;
     int status = load_all(&l);

@@ -6,7 +6,6 @@
 
 #include "coordd/settings/config.h"
 #include "coordd/state/state.h"
-#include "coordd/storage/reserve.h"
 #include "libcoord/base/units.h"
 
 void config_memory_rows(struct memory_settings *given, struct setting rows[MEMORY_SETTINGS_COUNT])
@@ -82,7 +81,5 @@ enum err config_memory_take(const struct memory_settings *given, bool shared,
     /* Files on tmpfs are memory too. */
     if (c->wal_bytes == 0)
         c->wal_bytes = MIB;
-    if (c->reserve_bytes == RESERVE_BYTES_AUTO)
-        c->reserve_bytes = 0;
     return ERR_OK;
 }

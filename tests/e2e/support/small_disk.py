@@ -22,6 +22,17 @@ def be_apart():
     return done.stderr.strip() if done.returncode != 0 else None
 
 
+def mount(directory: str, size_mib: int) -> None:
+    done = cell.run(["mount", "-t", "tmpfs", "-o", f"size={size_mib}m", "tmpfs", directory])
+    if done.returncode != 0:
+        raise AssertionError(done.stderr)
+
+
+def unmount(directory: str) -> None:
+    if os.path.ismount(directory):
+        subprocess.run(["umount", "-l", directory], check=True)
+
+
 class SmallCell(cell.Cell):
     def __init__(self, size_mib, **more):
         self.size_mib = size_mib
@@ -30,17 +41,13 @@ class SmallCell(cell.Cell):
     def init(self):
         for server in self.servers:
             os.mkdir(server.directory)
-            done = cell.run(["mount", "-t", "tmpfs", "-o", f"size={self.size_mib}m", "tmpfs",
-                             server.directory])
-            if done.returncode != 0:
-                raise AssertionError(done.stderr)
+            mount(server.directory, self.size_mib)
         super().init()
 
     def close(self):
         for server in self.servers:
             server.kill()
-            if os.path.ismount(server.directory):
-                subprocess.run(["umount", "-l", server.directory], check=True)
+            unmount(server.directory)
         super().close()
 
 
