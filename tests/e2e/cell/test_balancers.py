@@ -12,6 +12,7 @@ import socket
 import subprocess
 
 import cell
+import machines
 import secure
 
 OUTSIDER = os.path.join(cell.HELPERS, "outsider")
@@ -172,6 +173,22 @@ class Balancers(cell.unittest.TestCase):
         check = configuration("haproxy, TLS").replace("/etc/haproxy", str(user))
         checked = configuration("haproxy, TCP").replace("    server a", check + "    server a")
         self.begin(own, (Haproxy, "haproxy", checked), (Nginx, "nginx", configuration("nginx, TCP")))
+        self.cell.ok("step-down")
+        self.pass_locks_on("a hand-over")
+
+    def test_each_cell_of_a_process_is_found_at_its_own_leader(self):
+        own = self.enterContext(machines.Machines(("shop", "search"), 3, ("--wal-mib", "1", *cell.STEADY)))
+        if own["search"].leader().id == own["shop"].leader().id:
+            own["search"].ok("step-down")
+        tcp = configuration("haproxy, TCP")
+        named = re.sub(r".*send-binary 000047.*\n.*\n", configuration("haproxy, several cells"), tcp)
+        self.cell = own["search"]
+        self.all = [self.enterContext(Haproxy(self.cell, name, text))
+                    for name, text in (("haproxy", named), ("haproxy, round robin", unchecked(tcp)))]
+        for balancer in self.all:
+            balancer.start()
+            balancer.connect("refuse", 2)
+            balancer.jeopardies()
         self.cell.ok("step-down")
         self.pass_locks_on("a hand-over")
 
