@@ -101,6 +101,19 @@ static bool is_refused(const struct discovery *d, uint32_t refusals_count)
     return refused;
 }
 
+/* A list that is too long is cut between two names. */
+static void describe_unknown(const char *wanted, const char *names, char ret[DETAIL_BYTES])
+{
+    static const char more[] = ", and more; see 'coordctl cell ls'";
+    size_t at = DETAIL_BYTES - sizeof more;
+    if (snprintf(ret, DETAIL_BYTES, "unknown cell \"%s\": the servers have %s", wanted, names) <
+        DETAIL_BYTES)
+        return;
+    while (at > 0 && ret[at] != ',')
+        at--;
+    memcpy(ret + (at > 0 ? at : DETAIL_BYTES - sizeof more), more, sizeof more);
+}
+
 static void retry_or_fail(struct discovery *d)
 {
     struct coord_client *c = d->client;
@@ -110,9 +123,7 @@ static void retry_or_fail(struct discovery *d)
     pthread_mutex_lock(&c->mutex);
     c->is_unknown = is_unknown;
     if (d->found.unknown_count > c->given_count / 2)
-        (void)snprintf(c->undiscovered, DETAIL_BYTES,
-                       "unknown cell \"%.40s\": the servers have %.180s", c->wanted_name,
-                       d->found.cells);
+        describe_unknown(c->wanted_name, d->found.cells, c->undiscovered);
     else if (d->found.refusals_count > 0)
         memcpy(c->undiscovered, c->tls_refusal, DETAIL_BYTES);
     else if (d->found.why[0] != '\0')

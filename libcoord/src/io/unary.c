@@ -52,17 +52,30 @@ struct unary {
     struct leg legs[SERVERS_MAX];
 };
 
-const Coord__V1__ExecuteRequest *unary_status_request(void)
+static const Coord__V1__ExecuteRequest *status_request(bool for_any_cell)
 {
     static Coord__V1__GetStatus status = COORD__V1__GET_STATUS__INIT;
     static Coord__V1__Read read = {.base = PROTOBUF_C_MESSAGE_INIT(&coord__v1__read__descriptor),
                                    .op_case = COORD__V1__READ__OP_STATUS,
                                    .status = &status};
-    static const Coord__V1__ExecuteRequest request = {
-        .base = PROTOBUF_C_MESSAGE_INIT(&coord__v1__execute_request__descriptor),
-        .request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ,
-        .read = &read};
-    return &request;
+#define REQUEST                                                                   \
+    {                                                                             \
+        .base = PROTOBUF_C_MESSAGE_INIT(&coord__v1__execute_request__descriptor), \
+        .request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ, .read = &read   \
+    }
+    static const Coord__V1__ExecuteRequest requests[2] = {REQUEST, REQUEST};
+#undef REQUEST
+    return &requests[for_any_cell];
+}
+
+const Coord__V1__ExecuteRequest *unary_status_request(void)
+{
+    return status_request(false);
+}
+
+const Coord__V1__ExecuteRequest *unary_any_status_request(void)
+{
+    return status_request(true);
 }
 
 Coord__V1__Answer *unary_answer(struct unary_reply *reply)
@@ -381,7 +394,8 @@ static struct unary *begin(struct unary *u, struct coord_client *client,
     timer_init(&u->timer, &client->engine->poller.timers, on_timer, NULL);
     CHECK(pthread_mutex_init(&u->mutex, NULL) == 0);
     if (request != NULL) {
-        u->for_any_cell = request->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_CELLS;
+        u->for_any_cell = request->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_CELLS ||
+                          request == unary_any_status_request();
         size_t length = coord__v1__execute_request__get_packed_size(request);
         coord__v1__execute_request__pack(request, buffer_extend(&u->request, length));
     }

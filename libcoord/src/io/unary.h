@@ -21,6 +21,8 @@ Coord__V1__Answer *unary_answer(struct unary_reply *reply);
 int64_t unary_wait_ms(int64_t deadline_ns, int64_t most_ms);
 /* Asks a member for its status; a constant. */
 const Coord__V1__ExecuteRequest *unary_status_request(void);
+/* The same, but its call names no cell, so that a server of any cell answers. */
+const Coord__V1__ExecuteRequest *unary_any_status_request(void);
 
 /* The next server is asked when the previous one has failed, or is silent for a moment. Servers
  * that failed recently are asked last. */

@@ -81,7 +81,7 @@ static coord_error ask(struct call *c)
     request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_CELLS;
     request.cells = &cells;
     call_then(c, asked);
-    return call_ask_all(c, of_old ? unary_status_request() : &request, addresses, count,
+    return call_ask_all(c, of_old ? unary_any_status_request() : &request, addresses, count,
                         unary_wait_ms(c->deadline_ns, census->wait_ms));
 }
 
