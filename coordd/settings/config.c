@@ -522,7 +522,8 @@ enum err config_reread_tls_members(const struct serve_config *config, struct tls
     struct join_config c;
     enum err e = config->join_address != NULL
                      ? config_join(config->argc, config->argv, &c, why)
-                     : config_serve(config->argc, config->argv, &c.serve, why);
+                     : parse_serve(config->argc, config->argv, NULL, 0,
+                                   config->neighbours_count > 0, &c.serve, why);
     if (e == ERR_OK)
         *ret = c.serve.tls.members;
     return e;
