@@ -252,6 +252,10 @@ static void advise(const struct new_epoch *n)
             "copy "
             "the files of CERTS/member-%u to %s.",
             n->identity.self, n->identity.self, tls_dir);
+    if (n->seat == 0 && n->record.list.level >= LEVEL_BOUNDS)
+        say("To keep the machine's certificate instead, as a process with several cells must, run "
+            "`coordd recover --force --dir %s --seat N` with its number.",
+            dir);
     if (n->config->clone[0] != '\0')
         say("Give a clone its own CA, with `coordctl cert new`: a member's certificate is an "
             "operator's in every cell that trusts its CA.");

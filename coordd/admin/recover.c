@@ -126,7 +126,8 @@ static int force(struct recovery *r)
     const struct cell_member *self = cell_find(&r->record.list, own->self);
     if (c->address[0] == '\0' && self == NULL)
         return say_error(COORDD_EXIT_USAGE, "--address is missing: a removed member has none");
-    n->seat = (uint32_t)c->seat;
+    /* A seat that was chosen stays; a mere id does not become one. */
+    n->seat = c->seat != 0 || self == NULL ? (uint32_t)c->seat : self->seat;
     if (r->record.list.memory && !keep_seats(n, &r->record.list, self))
         return say_error(COORDD_EXIT_USAGE, "--seat: a member of a memory cell keeps its seat");
     memcpy(n->identity.cell, own->cell, sizeof own->cell);

@@ -229,7 +229,9 @@ static int check_seats(const struct process *p, const struct process_cell *first
             log_text("text",
                      "two cells give this server different seats, but it has one certificate"),
             log_number(first->name, seat_of(first)), log_number(c->name, seat_of(c)),
-            log_text("so", "serve them in different processes"));
+            log_text("so",
+                     "give a restored or recovered cell the others' seat with `coordd recover "
+                     "--force --seat N --dir DIR`, or serve them in different processes"));
         return COORDD_EXIT_USAGE;
     }
     return COORDD_EXIT_OK;
