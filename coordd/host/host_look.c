@@ -77,6 +77,10 @@ struct host_counters host_counters(const struct host *h)
     c.open = true;
     c.self = h->driver.self;
     replica_view(h->loaded.replica, clock_now_ns(), &c.view);
+    const struct cell_config *list = host_members(h);
+    const struct cell_member *self = cell_find(list, c.self);
+    c.awaits_vote = list->memory && (self == NULL || self->role != MEMBER_VOTER ||
+                                     c.view.applied < list->voters_slot);
     c.rpc = rpc_counters(h->driver.rpc);
     c.events_count = h->driver.events_count;
     c.load_ms = h->loaded.took_ms;

@@ -107,6 +107,8 @@ static const char *objection(const struct host_counters *c, bool of_readiness)
 {
     if (c->fault != 0)
         return host_fault_text(c->fault);
+    if (of_readiness && c->awaits_vote) /* the next reboot could take the majority */
+        return "it does not vote yet";
     if (!of_readiness || c->view.led)
         return NULL;
     if (!c->open)
