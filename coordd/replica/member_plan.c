@@ -5,12 +5,13 @@
 
 /* ---- changes that affect no vote ---- */
 
+/* A late request of an earlier boot adds such a successor, and so does a second server that asks
+ * for the seat while its member is silent for a moment. */
 static bool is_needless(const struct member_survey *s, const struct cell_member *m)
 {
     int holder = cell_place(s->list, m->replaces);
 
-    return holder >= 0 && member_in(s->ready, holder) &&
-           !member_in(s->alive, cell_place(s->list, m->id));
+    return s->list->memory && holder >= 0 && member_in(s->alive, holder);
 }
 
 /* Why the member leaves the list now, or NULL. */
@@ -20,7 +21,7 @@ static const char *reason_to_drop(const struct member_survey *s, const struct ce
 
     if (m->role == MEMBER_LEAVING)
         return "the new voters have taken over";
-    if (s->list->memory) /* a late request of an earlier boot can add such a successor */
+    if (s->list->memory)
         return is_needless(s, m) ? "the member in its seat still answers" : NULL;
     if (m->role == MEMBER_INVITED && s->wall_ms >= m->invited_until_ms)
         return "its invitation has expired";
@@ -65,7 +66,7 @@ static bool plan_replacement(const struct member_survey *s, struct member_edit *
     for (int in = 0; in < CELL_MEMBERS_MAX; in++) {
         int out = cell_place(s->list, members[in].replaces);
 
-        if (out < 0 || members[out].role != MEMBER_VOTER ||
+        if (out < 0 || members[out].role != MEMBER_VOTER || is_needless(s, &members[in]) ||
             !can_take_over(s, swapped(s->list, out, in)))
             continue;
         members[out].role = MEMBER_LEAVING;

@@ -376,6 +376,23 @@ static void test_policy__a_rebooted_machine_is_a_new_member_in_its_seat(void)
     CU_ASSERT(refuses(REJOIN(2, 12, "h2:1"), ERR_QUOTA, "used all member ids up to 65535"));
 }
 
+static void test_policy__a_member_that_answers_again_keeps_its_seat(void)
+{
+    for (uint32_t is_ready = 0; is_ready < 2; is_ready++) {
+        begin(3, 0);
+        list.memory = true;
+        list.level = LEVEL_BOUNDS;
+        down(3, 0);
+        CU_ASSERT(takes(REJOIN(3, 9, "elsewhere:1")));
+        up(4);
+        survey.alive |= 1u << 2;
+        survey.ready |= is_ready << 2;
+        CU_ASSERT(member_plan_voters(&survey, &edit) == PLAN_NOTHING); /* during a hand-over */
+        CU_ASSERT(step() == PLAN_LIST && step() == PLAN_NOTHING);
+        CU_ASSERT(have_role(MEMBER_VOTER, "1,2,3") && cell_find(&list, 4) == NULL);
+    }
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -392,6 +409,7 @@ int main(int argc, char **argv)
         TEST(test_policy__random_requests_keep_the_voters_odd_and_ready),
         TEST(test_policy__only_a_successor_shares_a_seat),
         TEST(test_policy__a_rebooted_machine_is_a_new_member_in_its_seat),
+        TEST(test_policy__a_member_that_answers_again_keeps_its_seat),
     };
 
     return run_suite("member_policy", cases, sizeof cases / sizeof cases[0], argc, argv);
