@@ -55,6 +55,7 @@ const struct cell_config *host_members(const struct host *h);
 const char *host_address(const struct host *h);
 /* A memory cell has removed this member. That is no fault: the host is to be closed. */
 bool host_is_removed(const struct host *h);
+/* Only before reloader_start. Later, host_step passes the lists to the reloader's thread. */
 void host_load_revocations(struct host *h, struct reloader *reloader);
 
 /* When host_step is due at the latest. NEVER_NS unless the host is open. */

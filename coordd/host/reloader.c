@@ -288,6 +288,7 @@ struct reloader *reloader_new(struct tls *tls, const struct serve_config *config
 
 void reloader_load(struct reloader *r, struct reloader_cell *cell)
 {
+    CHECK(!r->started); /* from then on the lists are the thread's */
     pass_lists(r, cell);
     take_cell_lists(r);
 }

@@ -355,11 +355,8 @@ static void take_answer(struct memory *m)
 static void end_task(struct memory *m)
 {
     CHECK(pthread_join(m->thread, NULL) == 0);
-    if (m->status == COORDD_EXIT_OK && m->is_loaded) {
-        if (m->reloader != NULL)
-            host_load_revocations(m->host, m->reloader);
+    if (m->status == COORDD_EXIT_OK && m->is_loaded)
         m->status = become_member(m);
-    }
     if (m->status != COORDD_EXIT_OK) {
         end(m, m->status);
     } else if (m->task == clear) {
