@@ -25,11 +25,14 @@ struct candidates {
     size_t count;
 };
 
+/* The latest epoch first. Within it the seats follow one another, each with its newest first. */
 static int newest_first(const void *a, const void *b)
 {
     const struct backup_name *x = a, *y = b;
     if (x->epoch != y->epoch)
         return x->epoch > y->epoch ? -1 : 1;
+    if (x->seat != y->seat)
+        return x->seat < y->seat ? -1 : 1;
     return (x->time_ms < y->time_ms) - (x->time_ms > y->time_ms);
 }
 
@@ -78,13 +81,16 @@ static bool load(const struct serve_config *config, const char *name, struct new
     return false;
 }
 
-/* A name with a time in the future comes from a wrong clock, and does not end the search. */
+/* Seats may share the folder, and their clocks differ, so revisions decide between the seats'
+ * newest. A name with a time in the future comes from a wrong clock, and hides no other. */
 static void choose(const struct serve_config *config, const struct candidates *all,
                    struct newest_backup *best)
 {
-    for (const struct candidate *c = all->list; c < all->list + all->count; c++) {
+    struct backup_name found = {0};
+    for (const struct candidate *c = all->list;
+         c < all->list + all->count && c->parts.epoch >= found.epoch; c++) {
         struct newest_backup next;
-        if (!load(config, c->name, &next))
+        if (c->parts.seat == found.seat || !load(config, c->name, &next))
             continue;
         if (newest_backup_rank(&next) > newest_backup_rank(best)) {
             newest_backup_release(best);
@@ -93,7 +99,7 @@ static void choose(const struct serve_config *config, const struct candidates *a
             newest_backup_release(&next);
         }
         if (c->parts.time_ms <= (uint64_t)clock_wall_ms())
-            return;
+            found = c->parts;
     }
 }
 

@@ -56,14 +56,16 @@ bool backup_name_parse(const char *name, const uint8_t cell[REPLICA_CELL_ID_BYTE
     hex_encode(cell, REPLICA_CELL_ID_BYTES, id);
     (void)snprintf(middle, sizeof middle, "-%s-m", id);
     const char *at = strstr(name, middle);
-    if (at == NULL || strtoul(at + strlen(middle), &end, 10) == 0)
+    uint64_t seat = at == NULL ? 0 : strtoull(at + strlen(middle), &end, 10);
+    if (seat == 0)
         return false;
     if (strncmp(end, "-e", 2) == 0)
         epoch = strtoull(end + 2, &end, 10);
     end = strptime(end, "-" SUFFIX_FORMAT, &utc);
     if (end == NULL || *end != '\0')
         return false;
-    *ret = (struct backup_name){.epoch = epoch, .time_ms = (uint64_t)timegm(&utc) * 1000};
+    *ret = (struct backup_name){
+        .seat = seat, .epoch = epoch, .time_ms = (uint64_t)timegm(&utc) * 1000};
     return true;
 }
 

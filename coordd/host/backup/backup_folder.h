@@ -23,7 +23,7 @@ struct backup_folder {
 };
 
 struct backup_name {
-    uint64_t epoch, time_ms;
+    uint64_t seat, epoch, time_ms;
 };
 /* Whether it is the name of a scheduled backup of this cell, from any seat and epoch. */
 bool backup_name_parse(const char *name, const uint8_t cell[REPLICA_CELL_ID_BYTES],

@@ -163,6 +163,17 @@ class TotalLoss(unittest.TestCase):
             c.reboot(*c.servers)
             self.assertEqual(c.ok("get", "/saved").strip(), "scheduled")
 
+    def test_in_a_shared_folder_the_clock_of_a_seat_does_not_choose_the_backup(self):
+        with MemoryCell(1) as c:
+            folder = os.path.join(c.top, "shared")
+            os.mkdir(folder)
+            for value, seat, second in (("old", 1, 30), ("newest", 2, 20)):
+                c.ok("put", "/saved", value)
+                c.ok("backup", f"{folder}/test-{c.cell_id}-m{seat}-20200101T0000{second}Z.backup")
+            c.own_options = {1: ("--backup-dir", folder)}
+            c.reboot(*c.servers)
+            self.assertEqual(c.ok("get", "/saved").strip(), "newest")
+
     def test_a_missing_mount_or_a_wrong_clock_holds_the_founding_up(self):
         c = MemoryCell(3)
         self.addCleanup(c.close)
