@@ -88,6 +88,8 @@ enum err dev_names_parse(const char *text, struct dev_names *ret, char *why)
             wrong = strcmp(ret->list[i], name) == 0 ? "a name is given twice" : wrong;
         if (name[0] == '\0')
             wrong = "a name is empty";
+        else if (wrong == NULL && ret->count > 0 && strcmp(name, "local") == 0)
+            wrong = "the cell named local must be the first";
         else if (ret->count == CONFIG_CELLS_MAX)
             wrong = "a process serves at most 32 cells";
         if (wrong != NULL) {

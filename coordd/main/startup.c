@@ -92,7 +92,8 @@ static int make_hosts(struct process *p, const struct store_options *storage)
     return COORDD_EXIT_OK;
 }
 
-/* Returns an exit status: two cells of a process differ in name and in id. */
+/* Returns an exit status: two cells of a process differ in name and in id. Clients say `local` for
+ * the first cell, so no other may have that name. */
 static int identify(struct process *p, struct process_cell *c, const struct store_identity *own)
 {
     c->self = own->self;
@@ -110,6 +111,13 @@ static int identify(struct process *p, struct process_cell *c, const struct stor
                   log_text("name", own->cell_name), log_text("dir", other->config->dir),
                   log_text("other_dir", c->config->dir),
                   log_text("so", "give each cell its own --name and --cell in `coordd init`"));
+        return COORDD_EXIT_USAGE;
+    }
+    if (c != p->cells && strcmp(own->cell_name, "local") == 0) {
+        LOG_ERROR("cells",
+                  log_text("text", "the cell named local must be the first, because /ls/local "
+                                   "means the first cell"),
+                  log_text("dir", c->config->dir), log_text("so", "give this --dir first"));
         return COORDD_EXIT_USAGE;
     }
     c->is_known = true;

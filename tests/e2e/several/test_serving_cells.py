@@ -38,7 +38,9 @@ class Serving(unittest.TestCase):
             self.assertIn(text, done.stderr)
 
         same_name, same_id = other("name", "1" * 32, "a"), other("id", own["a"].cell_id, "c")
+        local = other("local", "3" * 32, "local")
         before = contents(own.top)
+        refused(2, "the cell named local must be the first", a.directory, local)
         refused(2, "two directories hold cells with the same name", a.directory, b.directory, same_name)
         refused(2, "two directories hold cells with the same name", a.directory, a.directory)
         refused(2, "two directories hold cells with the same id", a.directory, same_id)
