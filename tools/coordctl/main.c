@@ -76,6 +76,31 @@ static void warn_of_strays(int argc, char **argv)
     }
 }
 
+/* False also if the servers' first cell does not answer soon. */
+static bool is_first_cell(const struct cell *cell)
+{
+    enum { WAIT_MS = 1000 };
+    coord_client_options options = COORD_CLIENT_OPTIONS_INIT;
+    coord_client *client = NULL;
+    options.cell = "";
+    options.connect_timeout_ms = cell->deadline_ms < WAIT_MS ? cell->deadline_ms : WAIT_MS;
+    bool is_first = coord_client_open(cell->endpoints, &options, &client) == COORD_OK &&
+                    strcmp(coord_client_cell(client), cell->name) == 0;
+    coord_client_close(client);
+    return is_first;
+}
+
+/* For the commands that we run. One that was written before COORD_CELL existed may use other
+ * servers, which would refuse the name. So it is not set without need. */
+static void export_cell(const struct cell *cell, const struct arguments *a)
+{
+    bool runs_command = a->child != NULL || a->runs_command;
+    if (cell->name[0] == '\0' || (runs_command && a->cell == NULL && is_first_cell(cell)))
+        return;
+    if (setenv("COORD_CELL", cell->name, 1) != 0)
+        abort();
+}
+
 static int run(const struct command *c, struct arguments *a)
 {
     if (!c->is_local && locate_cell(c, a) != EXIT_DONE)
@@ -89,9 +114,7 @@ static int run(const struct command *c, struct arguments *a)
     const char *path = arguments_path(a, &c->form);
     if (path != NULL)
         cell_choose(&cell, path);
-    if (cell.name[0] != '\0' &&
-        setenv("COORD_CELL", cell.name, 1) != 0) /* for the commands that we run */
-        abort();
+    export_cell(&cell, a);
     int code = c->run(&cell, a);
     if (code != EXIT_DONE && path != NULL &&
         (strcmp(path, "/ls") == 0 || strcmp(path, "/ls/") == 0))

@@ -63,6 +63,12 @@ class Reaching(unittest.TestCase):
             self.assertEqual(self.ctl("lock", "--try", "/ls/blue/job", "--", "true").returncode, 75)
             self.assertEqual(self.ok("lock", "--try", "/ls/green/job", "--", cell.COORDCTL, "get", "/who"), "green\n")
 
+    def test_a_command_under_a_lock_of_the_first_cell_reaches_other_servers(self):
+        with cell.Cell(1, name="elsewhere") as other:
+            self.assertEqual(self.ok("lock", "/ls/red/outer", "--", cell.COORDCTL, "--endpoints", other.endpoints,
+                                     "get", "/ready"), "1\n")
+        self.assertEqual(self.ok("--cell", "blue", "lock", "/ls/red/outer", "--", cell.COORDCTL, "get", "/who"), "red\n")
+
     def test_the_witness_reports_to_the_cell_of_the_lock(self):
         with self.all.first.begin("lock", "--ttl", "60s", "/ls/green/watched") as holder:
             holder.line()
