@@ -245,6 +245,7 @@ enum join_outcome probe_join(const char *address, const struct join_request *req
     exchange(address, &x);
     if (x.wrong_cell) { /* the server's first cell then refuses the token, and says why */
         x.cell_id = NULL;
+        x.connected = false;
         exchange(address, &x);
     }
     enum join_outcome outcome = judge_join(&x, answer);
