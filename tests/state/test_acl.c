@@ -203,7 +203,7 @@ static void test_acl__every_command_needs_exactly_its_right(void)
         NEEDS(SET_QUOTA, ACL_ADMIN, quota("", "bob"));
     }
     enum { LEADER, CLIENT };
-#define ROW(op, field, sender) CU_ASSERT((sender & ~(tried >> COORD__V1__COMMAND__OP_##op)) == 0);
+#define ROW(op, field, sender) CU_ASSERT(((sender) & ~(tried >> COORD__V1__COMMAND__OP_##op)) == 0);
     COMMAND_TABLE(ROW)
 }
 
