@@ -51,12 +51,14 @@ class Outcome:
 def count_rounds(outcome: Outcome, before: str, during: str) -> None:
     """Adds one server's log. A round counts as the leader's if the server led since the line
     before it."""
-    roles = re.findall(r" role role=(\w+)", before)
+    roles = re.findall(r" role role=(\w+)", before.rpartition(" info started ")[2])
     leads = led = roles[-1:] == ["leader"]
     for line in during.splitlines():
         if role := re.search(r" role role=(\w+)", line):
             leads = role[1] == "leader"
             led |= leads
+        elif " info started " in line:
+            leads = led = False  # a killed leader returns as a follower, and catches up
         elif slow := re.search(r" slow-round ms=(\d+) cpu_ms=(\d+)", line):
             if led:
                 outcome.leader_ms = max(outcome.leader_ms, int(slow[1]))
