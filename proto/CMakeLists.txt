@@ -1,7 +1,7 @@
 # The wire and log format: C code is generated into <build>/proto, and included
 # as "coord/v1/<name>.pb-c.h" (and grpc/health/v1 likewise).
 set(protos coord/v1/command.proto coord/v1/coord.proto coord/v1/replica.proto
-    coord/v1/bft.proto grpc/health/v1/health.proto)
+    coord/v1/bft.proto coord/v1/zookeeper.proto grpc/health/v1/health.proto)
 set(generated)
 foreach(proto ${protos})
     string(REGEX REPLACE "\\.proto$" ".pb-c" stem ${proto})

@@ -60,6 +60,7 @@ enum replica_stream_kind {
     REPLICA_STREAM_SESSION,   /* SessionRequest in, SessionReply out */
     REPLICA_STREAM_KEEPALIVE, /* KeepAliveRequest in, KeepAliveReply out */
     REPLICA_STREAM_EXECUTE,   /* one ExecuteRequest in, one Answer out, then it ends */
+    REPLICA_STREAM_ZOOKEEPER, /* ZooKeeperRequest in, ZooKeeperReply out (zookeeper.proto) */
 };
 
 struct replica_event {

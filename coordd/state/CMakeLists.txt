@@ -17,6 +17,7 @@ add_library(coord_state STATIC
     commands/revocation.c
     commands/session.c
     commands/transaction.c
+    commands/zookeeper.c
     epoch.c
     hand_over.c
     history.c

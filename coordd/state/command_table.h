@@ -13,30 +13,34 @@
 
 /* The choice of Command.op, its member of the union, and its sender. CLIENT: it is also a choice
  * of Write.op. LEADER: only a leader proposes it. */
-#define COMMAND_TABLE(ROW)                        \
-    ROW(CREATE, create, CLIENT)                   \
-    ROW(PUT, put, CLIENT)                         \
-    ROW(DELETE, delete_, CLIENT)                  \
-    ROW(TRANSACTION, transaction, CLIENT)         \
-    ROW(ACQUIRE, acquire, CLIENT)                 \
-    ROW(RELEASE, release, CLIENT)                 \
-    ROW(CANCEL, cancel, CLIENT)                   \
-    ROW(END_SESSION, end_session, CLIENT)         \
-    ROW(FORCE_UNLOCK, force_unlock, CLIENT)       \
-    ROW(KILL_SESSION, kill_session, CLIENT)       \
-    ROW(SET_ACL, set_acl, CLIENT)                 \
-    ROW(SET_QUOTA, set_quota, CLIENT)             \
-    ROW(KEEP, keep, CLIENT)                       \
-    ROW(RELEASE_KEPT, release_kept, CLIENT)       \
-    ROW(KEEP_CLOCK, keep_clock, LEADER)           \
-    ROW(EXPIRE_KEPT, expire_kept, LEADER)         \
-    ROW(ADD_REVOCATIONS, add_revocations, LEADER) \
-    ROW(OPEN_SESSION, open_session, LEADER)       \
-    ROW(EXPIRE_SESSION, expire_session, LEADER)   \
-    ROW(END_LOCK_DELAY, end_lock_delay, LEADER)   \
-    ROW(HAND_OVER, hand_over, LEADER)             \
-    ROW(COMPARE_STATES, compare_states, LEADER)   \
-    ROW(BEGIN_CACHING, begin_caching, LEADER)     \
+#define COMMAND_TABLE(ROW)                          \
+    ROW(CREATE, create, CLIENT)                     \
+    ROW(PUT, put, CLIENT)                           \
+    ROW(DELETE, delete_, CLIENT)                    \
+    ROW(TRANSACTION, transaction, CLIENT)           \
+    ROW(ACQUIRE, acquire, CLIENT)                   \
+    ROW(RELEASE, release, CLIENT)                   \
+    ROW(CANCEL, cancel, CLIENT)                     \
+    ROW(END_SESSION, end_session, CLIENT)           \
+    ROW(FORCE_UNLOCK, force_unlock, CLIENT)         \
+    ROW(KILL_SESSION, kill_session, CLIENT)         \
+    ROW(SET_ACL, set_acl, CLIENT)                   \
+    ROW(SET_QUOTA, set_quota, CLIENT)               \
+    ROW(KEEP, keep, CLIENT)                         \
+    ROW(RELEASE_KEPT, release_kept, CLIENT)         \
+    ROW(ZOOKEEPER_INIT, zookeeper_init, CLIENT)     \
+    ROW(ZOOKEEPER_IMPORT, zookeeper_import, CLIENT) \
+    ROW(ZOOKEEPER_WRITE, zookeeper_write, LEADER)   \
+    ROW(ZOOKEEPER_REAP, zookeeper_reap, LEADER)     \
+    ROW(KEEP_CLOCK, keep_clock, LEADER)             \
+    ROW(EXPIRE_KEPT, expire_kept, LEADER)           \
+    ROW(ADD_REVOCATIONS, add_revocations, LEADER)   \
+    ROW(OPEN_SESSION, open_session, LEADER)         \
+    ROW(EXPIRE_SESSION, expire_session, LEADER)     \
+    ROW(END_LOCK_DELAY, end_lock_delay, LEADER)     \
+    ROW(HAND_OVER, hand_over, LEADER)               \
+    ROW(COMPARE_STATES, compare_states, LEADER)     \
+    ROW(BEGIN_CACHING, begin_caching, LEADER)       \
     ROW(DROP_WITNESS, drop_witness, LEADER)
 
 struct command_traits {
