@@ -17,7 +17,7 @@ static bool provide(struct cert_store *s, const char *name)
     char folder[PATH_MAX];
     const struct cert_entry *old = cert_store_find(s, name);
     return (old != NULL && old->info.not_after > time(NULL)) ||
-           cert_store_issue(s, name, 0, folder);
+           cert_store_issue(s, name, &(struct cert_order){0}, folder);
 }
 
 static bool link_to(struct cert_store *s, const char *target, const char *dir, const char *name)

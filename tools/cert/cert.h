@@ -18,12 +18,18 @@ enum {
     CERT_DAYS = 400,
     CERT_DAY_SECONDS = 86400,
     CERT_BACKDATE_SECONDS = 3600,
+    CERT_BYZANTINE_MEMBERS = 5,
+    CERT_KEY_BYTES = 65, /* an uncompressed point of P-256 */
 };
 
 struct cert_spec {
     /* Not 0: a member's certificate. It is for servers too, and has the DNS names coord-member and
      * coord-member-N; the latter is also its CN. */
     uint32_t member;
+    /* The member has the name coord-byzantine instead of coord-member. A client that would take one
+     * server's word thus refuses it. */
+    bool byzantine;
+    bool is_operator;        /* a user with the DNS name coord-operator */
     const char *common_name; /* NULL: none */
     const char *dns[CERT_ALT_NAMES_MAX], *uris[CERT_ALT_NAMES_MAX];
     bool server;        /* serverAuth besides clientAuth */
@@ -48,12 +54,19 @@ struct cert_info {
     char name[CERT_NAME_BYTES_MAX + 1]; /* the first URI, else the CN; any bytes */
     uint32_t member;                    /* N of the DNS name coord-member-N; or 0 */
     bool is_ca, revoked;
+    bool byzantine, is_operator;   /* as in cert_spec */
     int64_t not_before, not_after; /* the end is the earliest in the file */
     bool ends_with_ca;             /* that of an appended CA */
 };
 /* `crl_file` may be NULL or not exist. */
 bool cert_read(const char *cert_file, const char *crl_file, struct cert_info *ret,
                char why[CERT_WHY_BYTES]);
+
+/* The public key of the certificate in `cert_file`. It must be of P-256. */
+bool cert_read_key(const char *cert_file, uint8_t ret[CERT_KEY_BYTES], char why[CERT_WHY_BYTES]);
+/* A members.pem pins the keys of a Byzantine cell: five public keys, that of member 1 first. */
+bool cert_read_members(const char *file, uint8_t ret[CERT_BYZANTINE_MEMBERS][CERT_KEY_BYTES],
+                       char why[CERT_WHY_BYTES]);
 
 /* N if `name` is `prefix` and the number N; else 0. */
 uint32_t cert_member_number(const char *name, const char *prefix);

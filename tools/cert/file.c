@@ -59,18 +59,24 @@ bool cert_make_folder(const char *folder, char why[CERT_WHY_BYTES])
     return true;
 }
 
+FILE *pem_open(const char *path, char why[CERT_WHY_BYTES])
+{
+    struct stat about;
+    bool special = stat(path, &about) == 0 && !S_ISREG(about.st_mode);
+    FILE *file = special ? NULL : fopen(path, "re");
+    if (file == NULL)
+        cert_explain(why, "cannot read %s: %s", path,
+                     special ? "not a regular file" : strerror(errno));
+    return file;
+}
+
 void *pem_read(const char *path, enum pem_kind kind, char why[CERT_WHY_BYTES])
 {
     static const char *const nouns[] = {"certificate", "unencrypted key", "revocation list"};
     char no_password[] = "";
-    struct stat about;
-    bool special = stat(path, &about) == 0 && !S_ISREG(about.st_mode);
-    FILE *file = special ? NULL : fopen(path, "re");
-    if (file == NULL) {
-        cert_explain(why, "cannot read %s: %s", path,
-                     special ? "not a regular file" : strerror(errno));
+    FILE *file = pem_open(path, why);
+    if (file == NULL)
         return NULL;
-    }
     void *object;
     if (kind == PEM_KIND_KEY) {
         (void)setvbuf(file, NULL, _IONBF, 0);
@@ -90,6 +96,13 @@ void *pem_read(const char *path, enum pem_kind kind, char why[CERT_WHY_BYTES])
 static bool encode(FILE *file, const struct pem_file *f)
 {
     (void)setvbuf(file, NULL, _IONBF, 0);
+    if (f->kind == PEM_KIND_MEMBERS) {
+        EVP_PKEY *const *keys = f->object;
+        bool ok = true;
+        for (int i = 0; ok && i < CERT_BYZANTINE_MEMBERS; i++)
+            ok = crypto.PEM_write_PUBKEY(file, keys[i]);
+        return ok;
+    }
     if (f->kind == PEM_KIND_KEY)
         return crypto.PEM_write_PrivateKey(file, f->object, NULL, NULL, 0, NULL, NULL);
     return f->kind == PEM_KIND_CERT ? crypto.PEM_write_X509(file, f->object)

@@ -7,7 +7,9 @@
 
 #include "tools/cert/crypto.h"
 
-enum pem_kind { PEM_KIND_CERT, PEM_KIND_KEY, PEM_KIND_CRL };
+/* The object of PEM_KIND_MEMBERS is an array of five EVP_PKEY pointers. pem_read does not take it.
+ */
+enum pem_kind { PEM_KIND_CERT, PEM_KIND_KEY, PEM_KIND_CRL, PEM_KIND_MEMBERS };
 
 __attribute__((format(printf, 2, 3))) void cert_explain(char why[CERT_WHY_BYTES],
                                                         const char *format, ...);
@@ -18,6 +20,8 @@ bool cert_path(char ret[PATH_MAX], const char *folder, const char *name, char wh
 bool cert_make_folder(const char *folder, char why[CERT_WHY_BYTES]);
 bool cert_is_absent(const char *path);
 
+/* For reading; or NULL. */
+FILE *pem_open(const char *path, char why[CERT_WHY_BYTES]);
 /* Returns an X509, EVP_PKEY or X509_CRL, which the caller frees; or NULL. */
 void *pem_read(const char *path, enum pem_kind kind, char why[CERT_WHY_BYTES]);
 

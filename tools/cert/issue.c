@@ -54,7 +54,10 @@ static bool add_names(X509 *cert, const struct cert_spec *spec)
     bool ok = names != NULL && add_subject(cert, NID_organizationName, "Coord") &&
               add_subject(cert, NID_commonName, spec->member != 0 ? member : spec->common_name);
     if (ok && spec->member != 0)
-        ok = push_name(names, GEN_DNS, "coord-member") && push_name(names, GEN_DNS, member);
+        ok = push_name(names, GEN_DNS, spec->byzantine ? "coord-byzantine" : "coord-member") &&
+             push_name(names, GEN_DNS, member);
+    if (ok && spec->is_operator)
+        ok = push_name(names, GEN_DNS, "coord-operator");
     for (int i = 0; ok && i < CERT_ALT_NAMES_MAX; i++)
         ok = push_name(names, GEN_DNS, spec->dns[i]) && push_name(names, GEN_URI, spec->uris[i]);
     if (ok && crypto.OPENSSL_sk_num((OPENSSL_STACK *)names) > 0)

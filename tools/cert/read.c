@@ -30,10 +30,13 @@ static void read_names(const X509 *cert, struct cert_info *info)
         char dns[CERT_NAME_BYTES_MAX + 1];
         if (name->type == GEN_URI && info->name[0] == '\0')
             copy_text(info->name, name->d.uniformResourceIdentifier);
-        if (name->type == GEN_DNS && info->member == 0) {
-            copy_text(dns, name->d.dNSName);
+        if (name->type != GEN_DNS)
+            continue;
+        copy_text(dns, name->d.dNSName);
+        if (info->member == 0)
             info->member = cert_member_number(dns, "coord-member-");
-        }
+        info->byzantine |= strcmp(dns, "coord-byzantine") == 0;
+        info->is_operator |= strcmp(dns, "coord-operator") == 0;
     }
     crypto.GENERAL_NAMES_free(names);
     const X509_NAME *subject = crypto.X509_get_subject_name(cert);

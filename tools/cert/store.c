@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <fts.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -30,6 +31,7 @@ static void add_entry(struct cert_store *s, const char *folder)
     struct cert_entry e = {.folder = allocated(strdup(folder))};
     if (!cert_read(path, s->crl, &e.info, why))
         e.damage = allocated(strdup(why));
+    s->byzantine |= e.info.byzantine;
     s->entries = allocated(reallocarray(s->entries, s->count + 1, sizeof e));
     s->entries[s->count++] = e;
 }
@@ -37,6 +39,14 @@ static void add_entry(struct cert_store *s, const char *folder)
 static int by_name(const FTSENT **a, const FTSENT **b)
 {
     return strverscmp((*a)->fts_name, (*b)->fts_name);
+}
+
+static bool is_pinned(const struct cert_store *s)
+{
+    char path[PATH_MAX], why[CERT_WHY_BYTES];
+    struct stat about;
+    return cert_path(path, s->dir, "members.pem", why) && stat(path, &about) == 0 &&
+           S_ISREG(about.st_mode);
 }
 
 bool cert_store_open(struct cert_store *s, const char *dir, bool create)
@@ -54,6 +64,7 @@ bool cert_store_open(struct cert_store *s, const char *dir, bool create)
         if (at->fts_info == FTS_D)
             add_entry(s, at->fts_path);
     (void)fts_close(walk);
+    s->byzantine |= is_pinned(s);
     return true;
 }
 
@@ -149,7 +160,10 @@ static bool is_free(const struct cert_store *s, const char *folder)
         if (strcmp(taken, s->dir) != 0 && (is_within(taken, folder) || is_within(folder, taken)))
             return false;
     }
-    return !is_within(folder, s->crl);
+    char pins[PATH_MAX], why[CERT_WHY_BYTES];
+    return !is_within(folder, s->crl) &&
+           !(s->byzantine && cert_path(pins, s->dir, "members.pem", why) &&
+             is_within(folder, pins));
 }
 
 /* DIR/NAME if possible; else the name in one piece, with a number if that is taken too. */
@@ -183,7 +197,23 @@ static bool issue_ca(struct cert_store *s, const struct cert_entry *old, struct 
     return cert_issue(NULL, s->ca, &spec, s->why);
 }
 
-bool cert_store_issue(struct cert_store *s, const char *name, uint32_t days,
+/* A member's key signs its votes, so a new one replaces the member. */
+static bool fit_byzantine(struct cert_store *s, const char *name, const struct cert_entry *old,
+                          bool new_key, struct cert_spec *spec)
+{
+    if (spec->member > CERT_BYZANTINE_MEMBERS)
+        return cert_fail(s->why, "a Byzantine cell has the members 1 to 5, and no %s", name);
+    if (old == NULL && !new_key && is_pinned(s))
+        return cert_fail(s->why,
+                         "%s has no folder %s with the member's key: copy it back, or make a key "
+                         "for a new machine with 'coordctl cert renew --new-key'",
+                         s->dir, name);
+    spec->byzantine = true;
+    spec->keep_key = old != NULL && !new_key;
+    return true;
+}
+
+bool cert_store_issue(struct cert_store *s, const char *name, const struct cert_order *order,
                       char ret_folder[PATH_MAX])
 {
     const struct cert_entry *ca = cert_store_find(s, "ca"), *old = cert_store_find(s, name);
@@ -191,8 +221,11 @@ bool cert_store_issue(struct cert_store *s, const char *name, uint32_t days,
     int64_t usual_days = is_ca ? CERT_CA_DAYS : CERT_DAYS;
     struct cert_spec spec = {
         .member = cert_member_number(name, "member-"),
-        .not_after = time(NULL) + (days != 0 ? days : usual_days) * CERT_DAY_SECONDS,
+        .is_operator = order->is_operator || (old != NULL && old->info.is_operator),
+        .not_after = time(NULL) + (order->days != 0 ? order->days : usual_days) * CERT_DAY_SECONDS,
     };
+    if (s->byzantine && spec.member != 0 && !fit_byzantine(s, name, old, order->new_key, &spec))
+        return false;
     if (ca != NULL && ca->damage != NULL)
         return cert_fail(s->why, "%s", ca->damage);
     if (old != NULL)

@@ -1,5 +1,6 @@
 /* store.h - the directory of `coordctl cert`: ca/, member-N/, a folder for each user, and crl.pem.
- * The members' folders get copies of crl.pem. Errors are as in cert.h. */
+ * The members' folders get copies of crl.pem, and in a Byzantine cell of members.pem. Errors are as
+ * in cert.h. */
 #ifndef TOOLS_CERT_STORE_H
 #define TOOLS_CERT_STORE_H
 
@@ -20,6 +21,7 @@ struct cert_store {
     int lock;                   /* owned; commands on one directory run one at a time */
     struct cert_entry *entries; /* owned; the folders at or below `dir` when it was opened */
     size_t count;
+    bool byzantine; /* the members' kind; the maker of a new directory sets it */
     char why[CERT_WHY_BYTES];
 };
 
@@ -31,9 +33,18 @@ void cert_store_close(struct cert_store *s);
 const char *cert_check_user_name(const char *name);
 /* A name is "ca", "member-N" or a user's. NULL if it has no folder. */
 const struct cert_entry *cert_store_find(const struct cert_store *s, const char *name);
-/* Makes or replaces the certificate of a name; `days` 0 is the default. The CA keeps its key. */
-bool cert_store_issue(struct cert_store *s, const char *name, uint32_t days,
+
+struct cert_order {
+    uint32_t days;    /* 0: the default */
+    bool new_key;     /* for a member of a Byzantine cell, which otherwise keeps its key */
+    bool is_operator; /* an operator whose folder exists stays one without this */
+};
+/* Makes or replaces the certificate of a name. The CA keeps its key. */
+bool cert_store_issue(struct cert_store *s, const char *name, const struct cert_order *order,
                       char ret_folder[PATH_MAX]);
+/* Writes members.pem into the directory and into each member's folder. A member whose folder was
+ * moved away keeps the key that the old file names. */
+bool cert_store_pin(struct cert_store *s);
 /* Counts the certificates ever issued for a name, and revokes them if asked. */
 bool cert_store_issued(struct cert_store *s, const char *name, bool revoke, uint32_t *ret_count);
 

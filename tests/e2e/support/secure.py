@@ -23,8 +23,9 @@ class Certs:
     """A directory of `coordctl cert`."""
 
     def __init__(self, top: str, members: str = "1") -> None:
+        """`members` is a list of ids, or "byzantine"."""
         self.dir = pathlib.Path(tempfile.mkdtemp(dir=top)) / "certs"
-        self.ok("new", "--members", members)
+        self.ok("new", *(["--byzantine"] if members == "byzantine" else ["--members", members]))
 
     def run(self, command: str, *arguments: str) -> tuple[int, str]:
         done = cell.run([cell.COORDCTL, "cert", command, str(self.dir), *arguments])

@@ -23,8 +23,20 @@ static const struct option_row option_days = {
     .kind = OPTION_NUMBER,
     .argument = "N",
     .help = "days of validity (default 400), at most the CA's"};
+static const struct option_row option_byzantine = {
+    .name = "byzantine", .kind = OPTION_SWITCH, .help = "for a Byzantine cell: members 1 to 5"};
+static const struct option_row option_operator = {
+    .name = "operator", .kind = OPTION_SWITCH, .help = "an operator of a Byzantine cell"};
+static const struct option_row option_new_key = {
+    .name = "new-key",
+    .kind = OPTION_SWITCH,
+    .help = "for the machine that replaces a member of a Byzantine cell"};
 
-enum { DAYS_MAX = CERT_CA_DAYS, MEMBER_NAME_BYTES = 24 };
+enum {
+    DAYS_MAX = CERT_CA_DAYS,
+    MEMBER_NAME_BYTES = 24,
+    OPERATOR_NAME_BYTES_MAX = CERT_NAME_BYTES_MAX - (sizeof "operator:" - 1),
+};
 
 #define complain(code, ...) (text_message(__VA_ARGS__), (code))
 
@@ -61,7 +73,10 @@ static int issue(struct job *j, const char *name, uint64_t days)
 {
     char folder[PATH_MAX], text[PATH_MAX + 32];
     struct cert_info info;
-    if (!cert_store_issue(&j->store, name, (uint32_t)days, folder))
+    const struct cert_order order = {.days = (uint32_t)days,
+                                     .new_key = option_is_set(j->a, &option_new_key),
+                                     .is_operator = option_is_set(j->a, &option_operator)};
+    if (!cert_store_issue(&j->store, name, &order, folder))
         return complain(EXIT_REFUSED, "%s", j->store.why);
     snprintf(text, sizeof text, "%s/cert.pem", folder);
     if (!cert_read(text, NULL, &info, j->store.why))
@@ -94,14 +109,23 @@ static int issue_members(struct job *j, const struct member_ids *members)
     return code;
 }
 
+static int pin_members(struct job *j)
+{
+    return cert_store_pin(&j->store) ? EXIT_DONE : complain(EXIT_REFUSED, "%s", j->store.why);
+}
+
 static int make_all(struct job *j)
 {
-    if (j->store.count > 0)
+    static const struct member_ids five = {.list = {1, 2, 3, 4, 5}, .count = 5};
+    if (j->store.count > 0 || j->store.byzantine)
         return complain(EXIT_REFUSED,
                         "%s already holds certificates; 'coordctl cert member' adds a member",
                         j->store.dir);
+    bool byzantine = j->store.byzantine = option_is_set(j->a, &option_byzantine);
     int code = issue(j, "ca", 0);
-    return code == EXIT_DONE ? issue_members(j, option_ids(j->a, &option_members)) : code;
+    if (code == EXIT_DONE)
+        code = issue_members(j, byzantine ? &five : option_ids(j->a, &option_members));
+    return code == EXIT_DONE && byzantine ? pin_members(j) : code;
 }
 
 static int make_member(struct job *j)
@@ -109,6 +133,9 @@ static int make_member(struct job *j)
     struct member_ids members = {0};
     if (!units_parse_ids(j->name, &members))
         return complain(EXIT_USAGE, "'%.64s' is not a list of distinct member ids", j->name);
+    if (j->store.byzantine)
+        return complain(EXIT_REFUSED, "a Byzantine cell keeps the members 1 to 5; 'coordctl cert "
+                                      "renew --new-key' makes the key for a new machine");
     return issue_members(j, &members);
 }
 
@@ -119,8 +146,16 @@ static int make_user(struct job *j)
     if (wrong == NULL && strcmp(escaped, j->name) != 0)
         wrong = "has a control character or invalid UTF-8";
     free(escaped);
+    bool is_operator = option_is_set(j->a, &option_operator);
+    if (wrong == NULL && is_operator && strlen(j->name) > OPERATOR_NAME_BYTES_MAX)
+        wrong = "is too long: the limit for an operator is 246 bytes";
     if (wrong != NULL)
         return complain(EXIT_USAGE, "the name '%.64s' %s", j->name, wrong);
+    if (is_operator && !j->store.byzantine)
+        return complain(EXIT_REFUSED,
+                        "--operator: %s is not of a Byzantine cell; in other cells a member's "
+                        "folder is the operator's",
+                        j->store.dir);
     return issue_first(j, j->name);
 }
 
@@ -140,10 +175,20 @@ static int renew(struct job *j)
 {
     uint32_t count;
     bool is_ca = strcmp(j->name, "ca") == 0 && cert_store_find(&j->store, "ca") != NULL;
+    bool new_key = option_is_set(j->a, &option_new_key);
+    if (new_key && (!j->store.byzantine || cert_member_number(j->name, "member-") == 0))
+        return complain(EXIT_REFUSED, "--new-key is for a member of a Byzantine cell; the CA keeps "
+                                      "its key, and all others get a new one anyway");
     int code = is_ca ? EXIT_DONE : visit_issued(j, false, &count);
+    const struct cert_entry *old = cert_store_find(&j->store, j->name); /* as before the renewal */
+    if (code == EXIT_DONE && old != NULL && old->info.byzantine && old->info.revoked && !new_key)
+        return complain(EXIT_REFUSED,
+                        "%s was revoked, and a renewal would admit its key again; use --new-key",
+                        j->name);
     if (code == EXIT_DONE)
         code = issue(j, j->name, option_number(j->a, &option_days));
-    const struct cert_entry *old = cert_store_find(&j->store, j->name); /* as before the renewal */
+    if (code == EXIT_DONE && new_key)
+        return pin_members(j);
     if (code == EXIT_DONE && old != NULL && old->info.revoked)
         text_message("warning: %s was revoked, and the new certificate admits that name again",
                      j->name);
@@ -236,7 +281,11 @@ static int run(struct cell *cell, const struct arguments *a, int (*work)(struct 
 
 static int certs_new(struct cell *cell, const struct arguments *a)
 {
-    if (option_ids(a, &option_members)->count == 0)
+    bool has_members = option_ids(a, &option_members)->count > 0;
+    if (has_members && option_is_set(a, &option_byzantine))
+        return complain(EXIT_USAGE,
+                        "cert new: a Byzantine cell has the members 1 to 5; omit --members");
+    if (!has_members && !option_is_set(a, &option_byzantine))
         return complain(EXIT_USAGE, "cert new: --members is missing");
     return run(cell, a, make_all);
 }
@@ -274,7 +323,7 @@ static const struct command rows[] = {
      .form = {.operands = "DIR",
               .operands_min = 1,
               .operands_max = 1,
-              .options = {&option_members, &option_days}},
+              .options = {&option_members, &option_byzantine, &option_days}},
      .is_local = true,
      .run = certs_new},
     {.name = "cert user",
@@ -282,8 +331,10 @@ static const struct command rows[] = {
      .details = "NAME is the principal in access lists: alice, shop/web, or a URI such as\n"
                 "spiffe://example.org/web. Prints the folder to put in COORD_TLS.\n",
      .example = "cert user certs alice",
-     .form =
-         {.operands = "DIR NAME", .operands_min = 2, .operands_max = 2, .options = {&option_days}},
+     .form = {.operands = "DIR NAME",
+              .operands_min = 2,
+              .operands_max = 2,
+              .options = {&option_operator, &option_days}},
      .is_local = true,
      .run = certs_user},
     {.name = "cert member",
@@ -298,10 +349,12 @@ static const struct command rows[] = {
      .summary = "replace a certificate: same name, new key",
      .details = "NAME is a user's, member-N, or ca; the CA keeps its key. The old certificate\n"
                 "stays valid until it expires or is revoked. Renewing a revoked name admits it\n"
-                "again, with a warning.\n",
+                "again, with a warning. A member of a Byzantine cell keeps its key.\n",
      .example = "cert renew certs member-1",
-     .form =
-         {.operands = "DIR NAME", .operands_min = 2, .operands_max = 2, .options = {&option_days}},
+     .form = {.operands = "DIR NAME",
+              .operands_min = 2,
+              .operands_max = 2,
+              .options = {&option_new_key, &option_days}},
      .is_local = true,
      .run = certs_renew},
     {.name = "cert revoke",

@@ -1,0 +1,113 @@
+/* members.c - the public keys of a Byzantine cell's members, and members.pem, which pins them. */
+#define _GNU_SOURCE
+#include <openssl/core_names.h>
+
+#include "tools/cert/file.h"
+#include "tools/cert/store.h"
+
+enum { MEMBERS = CERT_BYZANTINE_MEMBERS };
+
+static void free_keys(EVP_PKEY *keys[MEMBERS])
+{
+    for (int i = 0; i < MEMBERS; i++)
+        crypto.EVP_PKEY_free(keys[i]);
+    crypto.ERR_clear_error();
+}
+
+static bool point_of(const EVP_PKEY *key, const char *file, uint8_t ret[CERT_KEY_BYTES],
+                     char why[CERT_WHY_BYTES])
+{
+    char group[32] = "";
+    size_t length = 0;
+    bool ok = key != NULL && crypto.EVP_PKEY_get_group_name(key, group, sizeof group, NULL) &&
+              strcmp(group, SN_X9_62_prime256v1) == 0 &&
+              crypto.EVP_PKEY_get_octet_string_param(key, OSSL_PKEY_PARAM_ENCODED_PUBLIC_KEY, ret,
+                                                     CERT_KEY_BYTES, &length) &&
+              length == CERT_KEY_BYTES;
+    return ok || cert_fail(why, "%s has a key that is not of the curve P-256", file);
+}
+
+static EVP_PKEY *key_of(const char *cert_file, char why[CERT_WHY_BYTES])
+{
+    X509 *cert = pem_read(cert_file, PEM_KIND_CERT, why);
+    EVP_PKEY *key = cert == NULL ? NULL : crypto.X509_get_pubkey(cert);
+    if (cert != NULL && key == NULL)
+        cert_explain(why, "%s has no readable public key", cert_file);
+    crypto.X509_free(cert);
+    return key;
+}
+
+bool cert_read_key(const char *cert_file, uint8_t ret[CERT_KEY_BYTES], char why[CERT_WHY_BYTES])
+{
+    if (!crypto_load(why))
+        return false;
+    EVP_PKEY *key = key_of(cert_file, why);
+    bool ok = key != NULL && point_of(key, cert_file, ret, why);
+    crypto.EVP_PKEY_free(key);
+    crypto.ERR_clear_error();
+    return ok;
+}
+
+/* free_keys follows in any case. */
+static bool read_keys(const char *path, EVP_PKEY *keys[MEMBERS], char why[CERT_WHY_BYTES])
+{
+    char no_password[] = "";
+    FILE *file = pem_open(path, why);
+    if (file == NULL)
+        return false;
+    int count = 0;
+    while (count < MEMBERS &&
+           (keys[count] = crypto.PEM_read_PUBKEY(file, NULL, NULL, no_password)) != NULL)
+        count++;
+    EVP_PKEY *surplus = crypto.PEM_read_PUBKEY(file, NULL, NULL, no_password);
+    bool ok = count == MEMBERS && surplus == NULL;
+    crypto.EVP_PKEY_free(surplus);
+    (void)fclose(file);
+    return ok || cert_fail(why, "%s must hold exactly five public keys in PEM format", path);
+}
+
+bool cert_read_members(const char *file, uint8_t ret[CERT_BYZANTINE_MEMBERS][CERT_KEY_BYTES],
+                       char why[CERT_WHY_BYTES])
+{
+    EVP_PKEY *keys[MEMBERS] = {0};
+    uint8_t points[MEMBERS][CERT_KEY_BYTES];
+    if (!crypto_load(why))
+        return false;
+    bool ok = read_keys(file, keys, why);
+    for (int i = 0; ok && i < MEMBERS; i++) {
+        ok = point_of(keys[i], file, points[i], why);
+        for (int other = 0; ok && other < i; other++)
+            if (memcmp(points[other], points[i], CERT_KEY_BYTES) == 0)
+                ok = cert_fail(why, "%s gives members %d and %d one key", file, other + 1, i + 1);
+    }
+    free_keys(keys);
+    if (ok)
+        memcpy(ret, points, sizeof points);
+    return ok;
+}
+
+bool cert_store_pin(struct cert_store *s)
+{
+    EVP_PKEY *keys[MEMBERS] = {0};
+    struct pem_file files[1 + MEMBERS] = {0};
+    size_t count = 1;
+    bool ok = cert_path(files[0].path, s->dir, "members.pem", s->why);
+    bool has_old = ok && read_keys(files[0].path, keys, s->why);
+    for (int i = 0; ok && i < MEMBERS; i++) {
+        char name[24], folder[PATH_MAX], cert[PATH_MAX];
+        (void)snprintf(name, sizeof name, "member-%d", i + 1);
+        ok = cert_path(folder, s->dir, name, s->why) && cert_path(cert, folder, "cert.pem", s->why);
+        if (!ok || (has_old && cert_is_absent(cert)))
+            continue;
+        crypto.EVP_PKEY_free(keys[i]);
+        keys[i] = key_of(cert, s->why);
+        ok = keys[i] != NULL && cert_path(files[count++].path, folder, "members.pem", s->why);
+    }
+    for (size_t i = 0; i < count; i++) {
+        files[i].kind = PEM_KIND_MEMBERS;
+        files[i].object = keys;
+    }
+    ok = ok && pem_write(files, count, s->why);
+    free_keys(keys);
+    return ok;
+}
