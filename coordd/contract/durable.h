@@ -7,6 +7,12 @@
 
 #include "libcoord/base/bytes.h"
 
+/* Of an EFFECT_PERSIST_ITEM. */
+struct stored_item {
+    uint64_t key;
+    struct blob *bytes; /* a reference of whoever holds the struct */
+};
+
 /* What the directory holds besides the log. */
 struct replica_durable {
     uint64_t promised;         /* also the highest ballot ever used */
@@ -17,6 +23,8 @@ struct replica_durable {
                                   state of another reaches last_slot */
     uint64_t floor;            /* of EFFECT_PERSIST_FLOOR: the log begins behind it; 0: at slot 1 */
     struct slice record;       /* of the last EFFECT_PERSIST_RECORD, or empty; borrowed */
+    const struct stored_item *items; /* borrowed for the call; keys rising */
+    size_t items_count;
 };
 
 #endif

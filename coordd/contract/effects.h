@@ -47,6 +47,8 @@ enum effect_kind {
                                no program may open the directory any more */
     EFFECT_MEMBERS,         /* replica_members() has changed */
     EFFECT_AUDIT,           /* .bytes, .number: an entry and its class (audit_entry.h) */
+    EFFECT_PERSIST_ITEM,    /* only of a Byzantine cell. .number: a key below 2^63; .bytes replace
+                               its item, NULL deletes it */
 };
 
 enum {

@@ -103,6 +103,7 @@ static void execute(struct driver *d, const struct effect *e)
     case EFFECT_PERSIST_LEASE:
     case EFFECT_PERSIST_FLOOR:
     case EFFECT_PERSIST_RECORD:
+    case EFFECT_PERSIST_ITEM:
         break; /* handed to the log thread already, all of the step together */
     case EFFECT_SEND_PEER:
         break; /* sent already */

@@ -25,6 +25,7 @@
 
 enum {
     STORE_APPLICATION_ID = 0x436f7264, /* "Cord" */
+    STORE_BYZANTINE_ID = 0x436f727a,   /* "Corz": no release without such cells opens it */
     STORE_VERSION = 1,
     STORE_PAGE_BYTES = 4096,
     STORE_WHY_BYTES = 512,
@@ -50,6 +51,7 @@ struct database_kind {
     const char *vfs;      /* NULL: SQLite's default */
     const char *settings; /* PRAGMAs of its own, "" if none */
     uint32_t application_id;
+    uint32_t other_id;    /* also opened; 0: none */
     uint32_t version;     /* user_version of a new file */
     uint32_t version_max; /* a later one is not touched; 0: `version` */
     uint32_t cache_kib;   /* SQLite's page cache; more is spilled to the -wal */
@@ -138,6 +140,7 @@ enum store_number {
 struct store {
     struct database database;
     sqlite3_stmt *put_entry, *put_number, *read, *measure, *trim; /* owned */
+    sqlite3_stmt *put_item, *drop_item;                           /* owned; NULL in a Paxos cell */
     int lock;                                                     /* file descriptor */
     struct reserve *reserve;                                      /* owned; NULL: none */
     struct store_identity identity;
@@ -192,6 +195,15 @@ int record_put(sqlite3 *db, uint32_t level, struct slice bytes);
 int record_load(struct store *s, bool *sound);
 /* Copies it into the struct. */
 void record_keep(struct store *s, uint32_t level, struct slice bytes);
+
+/* ---- items.c: SQLite result codes ---- */
+
+#define ITEMS_SCHEMA \
+    "CREATE TABLE item (key INTEGER PRIMARY KEY, checksum INTEGER NOT NULL, value BLOB NOT NULL);"
+int items_prepare(struct store *s);
+/* Both inside a transaction. The first also marks a new log.db as Byzantine. */
+int items_create(sqlite3 *db);
+int items_put(struct store *s, uint64_t key, const struct blob *bytes);
 
 /* ---- joining.c ---- */
 

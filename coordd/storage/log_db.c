@@ -25,13 +25,15 @@ int log_prepare(struct store *s)
                       " WHERE slot > ? AND slot <= ? ORDER BY slot LIMIT ?"},
         {&s->trim, "DELETE FROM log WHERE slot > ? AND slot <= ?"},
     };
+    int rc = database_prepare(&s->database, all, sizeof all / sizeof all[0]);
 
-    return database_prepare(&s->database, all, sizeof all / sizeof all[0]);
+    return rc == SQLITE_OK && s->identity.byzantine ? items_prepare(s) : rc;
 }
 
 void log_drop_statements(struct store *s)
 {
-    sqlite3_stmt **const all[] = {&s->put_entry, &s->put_number, &s->read, &s->measure, &s->trim};
+    sqlite3_stmt **const all[] = {&s->put_entry, &s->put_number, &s->read,     &s->measure,
+                                  &s->trim,      &s->put_item,   &s->drop_item};
 
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
         sqlite3_finalize(*all[i]);
@@ -201,6 +203,8 @@ static int put_effect(struct store *s, const struct effect *effect, struct pendi
         return put_entry(s, &effect->entry, pending);
     case EFFECT_PERSIST_FLOOR:
         return put_floor(s, effect->last_slot, pending);
+    case EFFECT_PERSIST_ITEM:
+        return items_put(s, effect->number, effect->bytes);
     default:
         return SQLITE_OK;
     }

@@ -41,10 +41,10 @@ static enum store_result check_header(struct database *d, sqlite3_file *file, co
                   path);
         return STORE_FOREIGN;
     }
-    if (header_number(header + HEADER_APPLICATION_ID) != d->kind->application_id) {
+    uint32_t id = header_number(header + HEADER_APPLICATION_ID);
+    if (id != d->kind->application_id && (id != d->kind->other_id || id == 0)) {
         store_say(d->why, sizeof d->why,
-                  "%s is an SQLite database of another program (application_id %u)", path,
-                  header_number(header + HEADER_APPLICATION_ID));
+                  "%s is an SQLite database of another program (application_id %u)", path, id);
         return STORE_FOREIGN;
     }
     uint32_t version = header_number(header + HEADER_VERSION);

@@ -211,9 +211,10 @@ static enum store_result take_stock(struct store *s, const char *directory,
         r = schema_load_numbers(s);
     if (r != STORE_OK)
         return r;
-    if (store_is_alone(s)) {
-        store_say(d->why, sizeof d->why, "%s is damaged, and the cell has no other member",
-                  d->kind->file);
+    if (store_is_alone(s) || s->identity.byzantine) {
+        store_say(d->why, sizeof d->why, "%s is damaged, and %s", d->kind->file,
+                  s->identity.byzantine ? "a member of a Byzantine cell must not forget its votes"
+                                        : "the cell has no other member");
         return STORE_CORRUPT;
     }
     rc = log_prepare(s);

@@ -49,7 +49,7 @@ static sqlite3_int64 identity_checksum(const struct store_identity *identity)
         buffer_put_u32(&b, identity->members[i].id);
         buffer_put_slice(&b, slice_of_string(identity->members[i].address));
     }
-    sum = hash_bytes(0, buffer_slice(&b));
+    sum = hash_bytes(identity->byzantine, buffer_slice(&b));
     buffer_release(&b);
     return (sqlite3_int64)sum;
 }
@@ -103,6 +103,8 @@ static int create_tables(sqlite3 *db, const struct store_identity *identity)
 {
     int rc = database_execute(db, SCHEMA);
 
+    if (rc == SQLITE_OK && identity->byzantine)
+        rc = items_create(db);
     if (rc == SQLITE_OK)
         rc = create_identity(db, identity);
     return rc == SQLITE_OK ? create_members(db, identity) : rc;
@@ -313,8 +315,12 @@ enum store_result schema_load_numbers(struct store *s)
 {
     bool sound = true;
     sqlite3_int64 checksum = 0;
+    int64_t id = 0;
     int rc = load_identity(s, &sound, &checksum);
 
+    if (rc == SQLITE_OK)
+        rc = database_ask_number(s->database.db, "PRAGMA application_id", &id);
+    s->identity.byzantine = id == STORE_BYZANTINE_ID;
     if (rc == SQLITE_OK)
         rc = load_members(s, &sound);
     if (rc != SQLITE_OK)
@@ -342,8 +348,9 @@ enum store_result schema_load_numbers(struct store *s)
 /* The text of the tables, as it was given. */
 static int check_tables(struct store *s, bool *sound)
 {
-    char expected[sizeof SCHEMA + sizeof RECORD_SCHEMA];
-    snprintf(expected, sizeof expected, "%s%s", SCHEMA, s->level == 0 ? "" : RECORD_SCHEMA);
+    char expected[sizeof SCHEMA + sizeof ITEMS_SCHEMA + sizeof RECORD_SCHEMA];
+    snprintf(expected, sizeof expected, "%s%s%s", SCHEMA, s->identity.byzantine ? ITEMS_SCHEMA : "",
+             s->level == 0 ? "" : RECORD_SCHEMA);
     struct slice rest = slice_of_string(expected);
     sqlite3_stmt *row;
     int rc = sqlite3_prepare_v2(s->database.db, "SELECT sql FROM sqlite_schema ORDER BY rowid", -1,

@@ -45,6 +45,7 @@ const struct database_kind log_database = {
     .file = "log.db",
     .settings = "PRAGMA locking_mode=EXCLUSIVE",
     .application_id = STORE_APPLICATION_ID,
+    .other_id = STORE_BYZANTINE_ID,
     .version = STORE_VERSION,
     .version_max = LEVEL_LATEST,
     .cache_kib = 1024,

@@ -38,6 +38,7 @@ struct store_identity {
     uint64_t incarnation;
     struct replica_member members[REPLICA_MEMBERS_MAX];
     uint32_t members_count;
+    bool byzantine;
 };
 
 struct store_options {
@@ -92,7 +93,7 @@ void store_close(struct store *s); /* accepts NULL */
  * the same identity, member record, promise, lease and use, and without a log; store_durable says
  * log_damaged, until the floor is at or above last_slot. Until then an older one keeps that
  * name, and what is damaged next is deleted: it never had a log.
- * STORE_CORRUPT: more is damaged, or may be; nothing was changed. */
+ * STORE_CORRUPT: more is damaged, or may be, or the cell is Byzantine; nothing was changed. */
 #define STORE_LOG_DAMAGED "log.db.damaged"
 MUST_USE enum store_result store_repair(const char *directory, const struct store_options *options,
                                         char *why, size_t why_bytes);
@@ -121,11 +122,19 @@ typedef bool store_take_entry(void *context, const struct log_entry *entry);
 MUST_USE enum store_result store_read(struct store *s, uint64_t first, uint64_t last,
                                       uint64_t bytes_max, store_take_entry *take, void *context);
 
+struct store_items {
+    struct stored_item *list; /* owned; keys rising */
+    size_t count;
+};
+/* All items, with their checksums compared. A Paxos cell has none. */
+MUST_USE enum store_result store_read_items(struct store *s, struct store_items *ret);
+void store_items_release(struct store_items *items);
+
 static inline bool store_persists(enum effect_kind kind)
 {
     return kind == EFFECT_PERSIST_PROMISE || kind == EFFECT_PERSIST_ENTRY ||
            kind == EFFECT_PERSIST_LEASE || kind == EFFECT_PERSIST_FLOOR ||
-           kind == EFFECT_PERSIST_RECORD;
+           kind == EFFECT_PERSIST_RECORD || kind == EFFECT_PERSIST_ITEM;
 }
 
 /* One transaction with all persist effects of the list (other kinds are

@@ -141,6 +141,7 @@ static void carry_out(struct cell *c, const struct effects *out, struct owed *ow
         case EFFECT_PERSIST_ENTRY:
         case EFFECT_PERSIST_FLOOR:
         case EFFECT_PERSIST_RECORD:
+        case EFFECT_PERSIST_ITEM:
             persist(c, e);
             break;
         case EFFECT_CHECKPOINT_BEGIN:

@@ -142,6 +142,7 @@ static void execute(struct server *n, const struct effect *e)
     case EFFECT_PERSIST_LEASE:
     case EFFECT_PERSIST_FLOOR:
     case EFFECT_PERSIST_RECORD:
+    case EFFECT_PERSIST_ITEM:
         break; /* handed over together, before the first effect */
     case EFFECT_SEND_PEER:
         journal_mix(&s->journal, 4, (uint64_t)n->id << 32 | e->peer);
