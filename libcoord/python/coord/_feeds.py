@@ -145,8 +145,9 @@ class BaseFeed(Generic[T]):
         self._cell, self._source = cell, source
 
     def __del__(self) -> None:
-        if self._queue is not None and not self._closed:
-            self._queue.drop()
+        queue = getattr(self, "_queue", None)  # an interrupt can end __init__
+        if queue is not None and not self._closed:
+            queue.drop()
 
     def _is_due(self) -> bool:
         queue = self._queue

@@ -221,7 +221,7 @@ class BaseLock:
         self._cell, self._wish = cell, wish
 
     def __del__(self) -> None:
-        for claim in self._claims.values():
+        for claim in getattr(self, "_claims", {}).values():  # an interrupt can end __init__
             if claim.in_block:  # an interrupt came between the block and its __exit__
                 claim.drop()
 
@@ -273,16 +273,28 @@ class BaseLock:
 
     def _leave(self, ends_block: bool) -> Claim:
         """The caller's claim, or else the oldest: another thread or task may release a lock."""
-        with mutex:
-            owner = self._owner()
-            if owner not in self._claims:
-                owner = next(iter(self._claims), None)
-            if owner is None:
-                raise errors.NotHeld("the lock is not held")
-            claim = self._claims[owner]
-            if ends_block or not claim.in_block:
-                del self._claims[owner]
-            return claim
+        claim = None
+        try:
+            with mutex:
+                owner = self._owner()
+                if owner not in self._claims:
+                    owner = next(iter(self._claims), None)
+                if owner is None:
+                    raise errors.NotHeld("the lock is not held")
+                claim = self._claims[owner]
+                if ends_block or not claim.in_block:
+                    del self._claims[owner]
+                return claim
+        except BaseException:  # an interrupt, after which nobody knows the claim
+            if claim is not None:
+                claim.drop()
+            raise
+
+    def _abandon(self, unless: Claim | None = None) -> None:
+        """Releases the caller's claim in the background."""
+        owner = self._owner()
+        if self._claims.get(owner, unless) is not unless:
+            self._claims.pop(owner).drop()
 
     async def _exit(self, claim: Claim, raised: BaseException | None) -> None:
         if isinstance(raised, GeneratorExit):  # it may not wait
@@ -306,7 +318,11 @@ class BaseLock:
 
     async def _release(self) -> None:
         """Raises LockLost if the lock was lost while it was held."""
-        await self._leave(ends_block=False).release(self._cell._wait)
+        claim = self._leave(ends_block=False)
+        try:
+            await claim.release(self._cell._wait)
+        finally:
+            claim.drop()
 
     async def _keep(self, seconds: float, note: str = "") -> Sequencer:
         """Hands the lock to the cell, which holds it for `seconds`, also after this process ends.

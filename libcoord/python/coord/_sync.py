@@ -29,7 +29,6 @@ class Lock(BaseLock):
     """A lock, several locks, a permit or a leadership. Leaving its block raises LockLost if it was
     lost meanwhile."""
 
-    acquire = blocking(BaseLock._acquire)
     release = blocking(BaseLock._release)
     keep = blocking(BaseLock._keep)
 
@@ -37,22 +36,34 @@ class Lock(BaseLock):
     def lost(self) -> Lost:
         return Lost(self._claim())
 
-    def __enter__(self) -> "Lock":
+    def _take(self, operation: Callable[P, Coroutine[Any, Any, T]], /,
+              *arguments: P.args, **options: P.kwargs) -> T:
+        former = self._claims.get(self._owner())
         try:
-            run(self._enter(self._wish.timeout, in_block=True))
-            return self
-        except KeyboardInterrupt:  # it may have come just after the grant
-            claim = self._claims.pop(self._owner(), None)
-            if claim is not None:
-                claim.drop()
+            return run(operation(*arguments, **options))
+        except BaseException:  # an interrupt may have come just after the grant
+            self._abandon(unless=former)
             raise
 
+    def acquire(self, blocking: bool = True, timeout: float | None = None) -> bool:
+        """Returns False if the lock was not granted in time. The default is the lock's timeout."""
+        return self._take(self._acquire, blocking, timeout)
+
+    def __enter__(self) -> "Lock":
+        self._take(self._enter, self._wish.timeout, in_block=True)
+        return self
+
     def __exit__(self, kind: object, raised: BaseException | None, traceback: object) -> None:
-        claim = self._leave(ends_block=True)
+        claim = None
         try:
+            claim = self._leave(ends_block=True)
             run(self._exit(claim, raised))
-        finally:
-            claim.drop()
+        except BaseException:
+            if claim is None:
+                self._abandon()
+            else:
+                claim.drop()
+            raise
 
 
 class Feed(BaseFeed[T]):

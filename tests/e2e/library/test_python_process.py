@@ -29,27 +29,63 @@ class Signals(package.WithCell):
         self.await_no_claim("/i")
 
     def test_an_interrupt_at_any_moment_leaves_no_claim(self):
+        """CPython runs signal handlers where a function begins and where a C function has returned.
+        A profile function raises at each of these points in turn."""
         program = self.program("""
-            import random
-            random.seed(1)
+            import itertools, warnings
+            warnings.filterwarnings("ignore", "coroutine .* was never awaited")
+            sys.unraisablehook = lambda error: (error.exc_type is KeyboardInterrupt  # in a __del__
+                                                or sys.__unraisablehook__(error))
             c = coord.connect()
-            def work():
-                while True:
-                    with c.lock("/any"):
-                        pass
-            signal.signal(signal.SIGALRM, signal.default_int_handler)
-            sys.unraisablehook = lambda _: signal.setitimer(signal.ITIMER_REAL, 0.001)  # in a __del__
-            for _ in range(int(sys.argv[1])):
+            reused = c.lock("/any")
+
+            def interrupted(work, point):
+                def profile(frame, event, _):
+                    nonlocal point
+                    if event in ("call", "c_return") and "coord" in frame.f_globals["__name__"]:
+                        # No Python code can catch an interrupt before the first line of __exit__.
+                        if work is not with_reused or frame.f_code.co_name != "__exit__":
+                            point -= 1
+                            if point < 0:
+                                raise KeyboardInterrupt
                 try:
-                    signal.setitimer(signal.ITIMER_REAL, random.uniform(0.0002, 0.002))
+                    sys.setprofile(profile)
                     work()
                 except KeyboardInterrupt:
                     pass
-                with c.lock("/any", timeout=30):
+                sys.setprofile(None)
+                return point < 0
+
+            def with_new():
+                with c.lock("/any"):
                     pass
+
+            def with_reused():
+                with reused:
+                    pass
+
+            def acquire_and_release():
+                reused.acquire()
+                try:
+                    reused.release()
+                except KeyboardInterrupt:
+                    if reused.safe_for:  # the release had not begun
+                        reused.release()
+
+            def watch():
+                c.watch("/any").close()
+
+            for work in with_new, with_reused, acquire_and_release, watch:
+                for point in itertools.count():
+                    more = interrupted(work, point)
+                    assert reused.acquire(timeout=30), (work, point)
+                    reused.release()
+                    if not more:
+                        break
+                assert point > 20, work
             print("done")
-            time.sleep(600)""", str(cell.sized(400, 20000)))
-        self.assertEqual(program.line(0, cell.sized(20, 200)), "done")
+            time.sleep(600)""")
+        self.assertEqual((program.line(0, 120), program.complained()), ("done", ""))
         self.await_no_claim("/any")
 
     def test_a_signal_handler_may_call_the_cell(self):
