@@ -176,8 +176,9 @@ struct coord_watch {
     struct avl_node by_id; /* in session->watches */
     uint64_t id;
     char *path;
-    coord_watch_callback *callback;
+    coord_watch_callback *callback; /* NULL: an event only sets `changed` */
     void *context;
+    bool changed;            /* session.mutex */
     bool in_full;            /* whatever is dropped is told as a RESYNC */
     uint32_t what;           /* COORD_WATCH_CONTENT and so on */
     struct present *present; /* owned; with COORD_WATCH_PRESENT */

@@ -116,6 +116,49 @@ static void test_recipes__simultaneous_tries_get_all_free_permits(void)
     close_all(client, session);
 }
 
+static void test_recipes__a_try_is_refused_while_the_queue_stands_still(void)
+{
+    open_both();
+    coord_node *node = open_node(session, "/still");
+    coord_lock *gate = NULL, *none = NULL;
+    OK(coord_lock_acquire(node, MS, &gate));
+    CU_ASSERT_EQUAL(coord_semaphore_acquire(session, "/still", 2, NULL, 0, &none),
+                    COORD_ERR_LOCK_HELD);
+    CU_ASSERT_PTR_NOT_NULL(strstr(coord_error_detail(), "the lock of /still"));
+    await_claims("/still", 1);
+    OK(coord_unlock(gate, MS));
+    coord_node_close(node);
+    close_all(client, session);
+}
+
+static void *wait_for_a_permit(void *context)
+{
+    coord_lock *lock = NULL;
+    return coord_semaphore_acquire(context, "/busy", 1, NULL, MS, &lock) == COORD_OK ? lock : NULL;
+}
+
+/* A callback may wait for a mutex that the blocked caller holds. */
+static void test_recipes__a_blocking_waiter_does_not_depend_on_callbacks(void)
+{
+    open_both();
+    coord_client *busy = open_client(&cell);
+    coord_session *waiter = open_session(busy);
+    coord_lock *held = permit("/busy", 1);
+    pthread_t thread;
+    void *granted = NULL;
+    callbacks_pause(waiter);
+    CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, wait_for_a_permit, waiter), 0);
+    await_claims("/busy", 2);
+    sleep_ms(SHORT_MS); /* it passes without this too, but then the waiter may need no event */
+    OK(coord_unlock(held, MS));
+    pthread_join(thread, &granted);
+    callbacks_resume();
+    CU_ASSERT_PTR_NOT_NULL(granted);
+    OK(coord_unlock(granted, MS));
+    close_all(busy, waiter);
+    close_all(client, session);
+}
+
 static void test_recipes__another_limit_is_refused_while_a_permit_is_held(void)
 {
     open_both();
@@ -252,6 +295,38 @@ static void test_recipes__callers_with_opposite_orders_do_not_deadlock(void)
     close_all(client, session);
 }
 
+static atomic_int sets_granted, sets_refused;
+
+static void release_at_once(void *context, const coord_result *result)
+{
+    (void)context;
+    if (result->error == COORD_OK)
+        sets_granted += coord_unlock_async(result->lock, MS, NULL, NULL) == COORD_OK;
+    else
+        sets_refused += result->error == COORD_ERR_QUOTA;
+}
+
+/* The first set needs a place for its second acquire, and the others wait in all places. */
+static void test_recipes__sets_that_fill_a_session_do_not_deadlock(void)
+{
+    open_both();
+    const char *paths[] = {"/full/a", "/full/b"};
+    coord_session *full = open_session(client);
+    coord_lock *first = NULL;
+    OK(coord_lock_acquire_all(session, paths, 2, NULL, MS, &first));
+    for (int i = 0; i < COORD_ASYNC_MAX; i++)
+        OK(coord_lock_acquire_all_async(full, paths, 2, NULL, COORD_FOREVER, release_at_once,
+                                        NULL));
+    await_claims("/full", 2 + COORD_ASYNC_MAX - 1);
+    OK(coord_unlock(first, MS));
+    for (int64_t end_ms = now_ms() + MS; sets_granted == 0 && now_ms() < end_ms;)
+        sleep_ms(2);
+    CU_ASSERT(sets_granted > 0);
+    CU_ASSERT(sets_refused <= 1);
+    OK(coord_session_close(full, MS));
+    close_all(client, session);
+}
+
 #define INVALID(call, word) \
     CU_ASSERT((call) == COORD_ERR_INVALID && strstr(coord_error_detail(), word) != NULL)
 
@@ -284,11 +359,14 @@ int main(int argc, char **argv)
         TEST(test_recipes__a_semaphore_has_its_limit_and_a_sequencer_for_each_holder),
         TEST(test_recipes__permits_go_to_the_waiters_in_their_order),
         TEST(test_recipes__simultaneous_tries_get_all_free_permits),
+        TEST(test_recipes__a_try_is_refused_while_the_queue_stands_still),
+        TEST(test_recipes__a_blocking_waiter_does_not_depend_on_callbacks),
         TEST(test_recipes__another_limit_is_refused_while_a_permit_is_held),
         TEST(test_recipes__the_permit_of_a_killed_session_passes_on_after_its_delay),
         TEST(test_recipes__several_locks_are_acquired_all_or_none),
         TEST(test_recipes__the_loss_of_one_lock_is_the_loss_of_all),
         TEST(test_recipes__callers_with_opposite_orders_do_not_deadlock),
+        TEST(test_recipes__sets_that_fill_a_session_do_not_deadlock),
         TEST(test_recipes__bad_arguments_are_named),
     };
     if (!cell_start(&cell))

@@ -80,6 +80,7 @@ struct call {
     struct sessionless *sessionless; /* likewise */
     uint32_t flags, tries;
     bool in_order;       /* as in struct client_event */
+    bool holds_another;  /* as in struct client_event */
     bool takes_refusals; /* `take` also sees an answer that is not OK */
     bool reports_later;  /* an immediate error also goes to `done` */
 

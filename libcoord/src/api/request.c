@@ -150,8 +150,10 @@ static coord_error submit(struct call *c, struct client_event *event, call_take 
 
 coord_error call_write(struct call *c, const Coord__V1__Write *write, call_take *take)
 {
-    struct client_event event = {
-        .kind = CLIENT_EVENT_SUBMIT_WRITE, .write = write, .in_order = c->in_order};
+    struct client_event event = {.kind = CLIENT_EVENT_SUBMIT_WRITE,
+                                 .write = write,
+                                 .in_order = c->in_order,
+                                 .holds_another = c->holds_another};
     return submit(c, &event, take);
 }
 

@@ -66,6 +66,7 @@ static call_step granted;
 static coord_error acquire_next(struct call *c)
 {
     const struct lock_all *all = c->state;
+    c->holds_another = all->held_count > 0;
     call_then(c, granted);
     return by_path_acquire(c, all->parts[all->held_count].path);
 }

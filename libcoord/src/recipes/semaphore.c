@@ -20,20 +20,20 @@
 #define PREFIX "permit-"
 
 /* A try waits for the gate, whose holder may be about to take another permit. After this time,
- * doubled for each attempt, it checks again whether one is free. */
-enum { TRY_GATE_MS = 100 };
+ * doubled for each attempt, it checks again whether one is free. It gives up if no permit was taken
+ * during a wait of TRY_GATE_STILL_MS or more. */
+enum { TRY_GATE_MS = 100, TRY_GATE_STILL_MS = 1600 };
 enum { NAME_BYTES = 256, PERMIT_PATH_BYTES = 1024 + NAME_BYTES };
 
 struct semaphore {
     struct lock_wish wish; /* of the acquire in progress */
     struct lock_wish asked;
     uint32_t limit;
-    int64_t deadline_ns; /* of the whole call */
-    int64_t try_gate_ms;
+    int64_t deadline_ns;       /* of the whole call */
+    int64_t try_gate_ms;       /* of a try's last wait for the gate; 0: there was none */
+    uint32_t try_free_count;   /* of permits, before that wait */
     struct coord_lock *gate;   /* owned; NULL until it is granted */
     struct coord_watch *watch; /* owned; NULL until the call has to wait for a permit */
-    struct coord_session *session;
-    bool changed; /* session.mutex: a lock has changed since the last survey began */
 
     /* Of the last survey. */
     bool taken[COORD_SEMAPHORE_LIMIT_MAX];
@@ -118,7 +118,8 @@ static coord_error survey(struct call *c, call_step *next)
 {
     struct semaphore *s = c->state;
     pthread_mutex_lock(&c->session->mutex);
-    s->changed = false;
+    if (s->watch != NULL)
+        s->watch->changed = false;
     pthread_mutex_unlock(&c->session->mutex);
     (void)memset(s->taken, 0, sizeof s->taken);
     (void)snprintf(s->after, sizeof s->after, PREFIX);
@@ -135,6 +136,14 @@ static uint32_t first_free(const struct semaphore *s)
     return 0;
 }
 
+static uint32_t count_free(const struct semaphore *s)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < s->limit; i++)
+        count += !s->taken[i];
+    return count;
+}
+
 static coord_error all_are_held(const struct semaphore *s, coord_error e)
 {
     return fail(e, "all %u permits are held", s->limit);
@@ -144,17 +153,6 @@ static coord_error all_are_held(const struct semaphore *s, coord_error e)
 
 static call_step choose_permit;
 
-static void on_event(void *context, const coord_event *event)
-{
-    struct semaphore *s = context;
-    (void)event;
-    pthread_mutex_lock(&s->session->mutex);
-    s->changed = true;
-    if (!s->session->closed)
-        session_look(s->session);
-    pthread_mutex_unlock(&s->session->mutex);
-}
-
 static coord_error has_changed(const struct call *c)
 {
     const struct semaphore *s = c->state;
@@ -162,7 +160,7 @@ static coord_error has_changed(const struct call *c)
         return COORD_ERR_EXPIRED;
     if (s->gate->lost)
         return COORD_ERR_NOT_HELD;
-    return s->changed ? COORD_OK : CALL_PENDING;
+    return s->watch->changed ? COORD_OK : CALL_PENDING;
 }
 
 static coord_error survey_again(struct call *c, coord_error e)
@@ -178,7 +176,8 @@ static coord_error await_change(struct call *c)
     call_then(c, survey_again);
     if (s->watch != NULL)
         return call_until(c, has_changed);
-    s->watch = watch_new(c, COORD_WATCH_LOCK | COORD_WATCH_SUBTREE, on_event, s);
+    /* It has no callback, so a blocking call does not wait behind those of the application. */
+    s->watch = watch_new(c, COORD_WATCH_LOCK | COORD_WATCH_SUBTREE, NULL, NULL);
     return watch_register(c, s->watch, 0);
 }
 
@@ -227,10 +226,16 @@ static coord_error join_queue(struct call *c, coord_error e)
     if (e != COORD_OK)
         return e;
     if (!s->asked.wait) {
-        if (first_free(s) == 0)
+        uint32_t free_count = count_free(s);
+        if (free_count == 0)
             return all_are_held(s, COORD_ERR_LOCK_HELD);
+        if (s->try_gate_ms >= TRY_GATE_STILL_MS && free_count >= s->try_free_count)
+            return fail(COORD_ERR_LOCK_HELD,
+                        "a permit is free, but the lock of %.200s, which is the queue, stays held",
+                        c->path);
+        s->try_free_count = free_count;
+        s->try_gate_ms = ns_max(2 * s->try_gate_ms, TRY_GATE_MS);
         c->deadline_ns = ns_min(s->deadline_ns, deadline_of(s->try_gate_ms));
-        s->try_gate_ms *= 2;
     }
     s->wish = (struct lock_wish){.wait = true, .withheld = true};
     call_then(c, gate_granted);
@@ -272,8 +277,6 @@ static coord_error acquire(struct call *c, coord_session *session, const char *p
     s->asked = wish;
     s->limit = limit;
     s->deadline_ns = c->deadline_ns;
-    s->try_gate_ms = TRY_GATE_MS;
-    s->session = session;
     call_then(c, finish);
     return survey(c, join_queue);
 }

@@ -145,6 +145,9 @@ struct client_event {
     /* Of a write whose caller goes on at once: what it submits later must not take effect
      * before. So it is not sent again when the cell refuses it for overload. */
     bool in_order;
+    /* Of a waiting acquire whose call holds a lock already. It does not wait in the client behind
+     * other waiters, because they may be waiting for that lock. */
+    bool holds_another;
     bool always;                   /* of a read: it is taken however many there are */
     const Coord__V1__Write *write; /* borrowed; packed by the step */
     const Coord__V1__Read *read;

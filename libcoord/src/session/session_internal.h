@@ -86,6 +86,7 @@ struct client_call {
     bool bounced;                /* is being retried, so later calls may have overtaken it */
     bool lacks_space;            /* is being retried after NO_SPACE, which may last */
     bool in_order;               /* as in the event */
+    bool holds_another;          /* as in the event */
     uint8_t retries;             /* after a refusal, under its number */
     bool prompt;                 /* counted in prompt_count */
     enum err status;             /* once answered */

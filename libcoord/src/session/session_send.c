@@ -121,14 +121,15 @@ static void send_writes(struct client_session *s)
 /* Acquires that wait in line can fill the window for ever, and may wait for a lock of this very
  * session. So can resent writes that wait for space, which a delete of this session may free.
  * Then the other writes use the reserve, one at a time and in order. Further
- * waiters take all of it but the one slot that this needs. */
+ * waiters take all of it but the one slot that this needs. One that holds another lock cannot keep
+ * that slot: it would exceed the session's limit of locks, and is refused. */
 static void send_past_waiters(struct client_session *s)
 {
     if (list_empty(&s->queue) || client_is_held(s) || !has_slot(s) || !only_waiters_are_sent(s))
         return;
     for (struct list *at = s->queue.next; at != &s->queue; at = at->next) {
         struct client_call *c = container_of(at, struct client_call, link);
-        if (!c->waits) {
+        if (!c->waits || c->holds_another) {
             send_new(s, c);
             return;
         }
