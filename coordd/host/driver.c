@@ -18,15 +18,15 @@ enum {
     FOUNDING_TEXT_BYTES = 512, /* what is longer is cut */
 };
 
-void driver_init(struct driver *d, struct replica *replica)
+void driver_init(struct driver *d, struct engine *engine)
 {
-    *d = (struct driver){.replica = replica, .wake_at_ns = 0};
+    *d = (struct driver){.engine = engine, .wake_at_ns = 0};
     effects_init(&d->effects);
 }
 
 void driver_reset(struct driver *d)
 {
-    d->replica = NULL;
+    d->engine = NULL;
     d->journal = NULL;
     d->saver = NULL;
     d->positions = NULL;
@@ -71,7 +71,7 @@ static void halt(struct driver *d, const struct effect *e)
     int none = 0;
     rpc_flush_peers(d->rpc);
     LOG_ERROR(removed ? "removed" : "halt", log_text("text", e->text));
-    d->removed = removed && replica_members(d->replica)->memory;
+    d->removed = removed && engine_members(d->engine)->memory;
     if (!d->removed)
         d->halted = atomic_compare_exchange_strong(
             &d->fault, &none, removed ? COORDD_EXIT_REMOVED : COORDD_EXIT_HALTED);
@@ -84,7 +84,7 @@ static void take_members(struct driver *d)
                                         [MEMBER_LEARNER] = "learner",
                                         [MEMBER_VOTER] = "voter",
                                         [MEMBER_LEAVING] = "leaving"};
-    const struct cell_config *list = replica_members(d->replica);
+    const struct cell_config *list = engine_members(d->engine);
     const struct cell_member *self = cell_find(list, d->self);
     rpc_set_members(d->rpc, list);
     d->alone = mask_count(cell_servers(list)) == 1;
@@ -183,7 +183,7 @@ static void tell_health(struct driver *d, const struct replica_view *view)
 
 static const char *address_of(const struct driver *d, uint32_t id)
 {
-    const struct cell_member *m = cell_find(replica_members(d->replica), id);
+    const struct cell_member *m = cell_find(engine_members(d->engine), id);
     return m == NULL ? "" : m->address;
 }
 
@@ -220,14 +220,14 @@ void driver_take_event(void *driver, struct replica_event *event)
         random_fill(event->random, sizeof event->random);
     event->now_ns = clock_now_ns();
     event->wall_ms = clock_wall_ms();
-    replica_step(d->replica, event, &d->effects);
+    d->engine->step(d->engine, event, &d->effects);
     d->wake_at_ns = d->effects.wake_at_ns;
     send_and_persist(d);
     for (uint32_t i = 0; i < d->effects.count && !d->halted && !d->removed; i++)
         execute(d, &d->effects.list[i]);
     effects_clear(&d->effects);
     struct replica_view view;
-    replica_view(d->replica, event->now_ns, &view);
+    engine_view(d->engine, event->now_ns, &view);
     if (view.cell_open)
         rpc_set_founded(d->rpc);
     tell_health(d, &view);

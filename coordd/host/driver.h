@@ -12,14 +12,14 @@
 #include <stdatomic.h>
 
 #include "coordd/host/audit.h"
+#include "coordd/host/engine.h"
 #include "coordd/host/journal.h"
 #include "coordd/host/positions.h"
 #include "coordd/host/saver.h"
-#include "coordd/replica/replica.h"
 #include "coordd/rpc/rpc.h"
 
 struct driver {
-    struct replica *replica;     /* borrowed */
+    struct engine *engine;       /* borrowed */
     struct rpc *rpc;             /* borrowed; set after driver_init, before driver_begin */
     struct port *port;           /* borrowed; likewise */
     struct audit *audit;         /* borrowed; likewise */
@@ -43,7 +43,7 @@ struct driver {
     int64_t founding_said_ns; /* since when, or when last, members were awaited; 0: none are */
 };
 
-void driver_init(struct driver *d, struct replica *replica);
+void driver_init(struct driver *d, struct engine *engine);
 /* Forgets the replica and its threads, but not a fault. */
 void driver_reset(struct driver *d);
 void driver_release(struct driver *d);

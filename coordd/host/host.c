@@ -80,9 +80,9 @@ static struct audit *replace_audit(struct host *h, struct audit *audit)
 int host_load(struct host *h)
 {
     struct scope *outer = scope_enter(&h->scope);
-    int status = load_directory(h->config, h->options.storage, &h->loaded);
+    int status = load_directory(h->config, h->options.parts, &h->loaded);
     if (status == COORDD_EXIT_OK) {
-        h->revocations = (struct reloader_cell){.replica = h->loaded.replica};
+        h->revocations = (struct reloader_cell){.engine = h->loaded.engine};
         (void)replace_audit(h, audit_open(h->config->dir));
         status = h->audit != NULL ? status : fail_for_thread();
     }
@@ -97,7 +97,7 @@ const struct store_identity *host_identity(const struct host *h)
 
 const struct cell_config *host_members(const struct host *h)
 {
-    return replica_members(h->loaded.replica);
+    return engine_members(h->loaded.engine);
 }
 
 const char *host_address(const struct host *h)
@@ -175,7 +175,7 @@ static void join_port(struct host *h)
 {
     const struct store_identity *own = host_identity(h);
     struct driver *d = &h->driver;
-    d->replica = h->loaded.replica;
+    d->engine = h->loaded.engine;
     d->positions = h->loaded.positions;
     d->self = own->self;
     d->alone = mask_count(cell_servers(host_members(h))) == 1;

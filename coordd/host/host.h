@@ -14,6 +14,7 @@
 #ifndef COORD_HOST_HOST_H
 #define COORD_HOST_HOST_H
 
+#include "coordd/host/load.h"
 #include "coordd/host/reloader.h"
 #include "coordd/rpc/rpc.h"
 #include "coordd/settings/config.h"
@@ -24,7 +25,7 @@ struct host;
 /* All pointers are borrowed until host_free. */
 struct host_options {
     const struct serve_config *config;
-    const struct store_options *storage; /* what tests do differently; may be NULL */
+    const struct host_parts *parts;
     /* From any thread, at most once: the cell has ended with this exit status. */
     void (*ended)(void *context, int status);
     /* Answers a request that is for the process. May be NULL; false: the request is the cell's. */
@@ -98,8 +99,8 @@ struct host_counters {
     struct rpc_counters rpc;
     uint64_t events_count; /* that the replica was given since host_load */
     uint64_t load_ms;
-    const struct replica *replica; /* borrowed until the next step */
-    struct journal *journal;       /* likewise */
+    const struct engine *engine; /* borrowed until the next step */
+    struct journal *journal;     /* likewise */
 };
 struct host_counters host_counters(const struct host *h);
 

@@ -11,14 +11,15 @@
 /* The listening sockets do not follow `coordctl member move`. */
 static void notice_move(struct host *h)
 {
-    const struct cell_member *self = cell_find(replica_members(h->loaded.replica), h->driver.self);
+    const struct cell_member *self = cell_find(host_members(h), h->driver.self);
     if (self == NULL || strcmp(self->address, h->listed) == 0)
         return;
     if (h->listed[0] == '\0')
         (void)snprintf(h->listed_at_start, sizeof h->listed_at_start, "%s", self->address);
     bool displaced = strcmp(self->address, h->listed_at_start) != 0 &&
                      strcmp(self->address, h->config->listen) != 0;
-    member_admin_set_displaced(h->loaded.replica, displaced);
+    if (h->loaded.engine->paxos != NULL)
+        member_admin_set_displaced(h->loaded.engine->paxos, displaced);
     if (displaced)
         LOG_WARNING("listen", log_text("listed", self->address),
                     log_text("bound", port_addresses(h->driver.port)->bound),
@@ -36,13 +37,13 @@ static void report_transport(struct host *h)
     h->transport.machine_context = h->driver.journal;
     if (h->reloader != NULL)
         reloader_look(h->reloader, &h->revocations, &h->transport);
-    replica_report_transport(h->loaded.replica, &h->transport);
+    h->loaded.engine->report_transport(h->loaded.engine, &h->transport);
 }
 
 /* A restored member is easily started without the settings of the old ones. */
 static void warn_if_exposed(struct host *h)
 {
-    bool exposed = h->config->tls.mode != TLS_REQUIRE && acl_any(replica_state(h->loaded.replica));
+    bool exposed = h->config->tls.mode != TLS_REQUIRE && acl_any(engine_state(h->loaded.engine));
     if (exposed && !h->exposed)
         LOG_WARNING("tls",
                     log_text("text", "the state has access lists, but this member accepts "
@@ -60,7 +61,7 @@ void host_look(struct host *h)
     warn_if_exposed(h);
     notice_move(h);
     report_transport(h);
-    connection_quotas_update(h->connection_quotas, replica_state(h->loaded.replica));
+    connection_quotas_update(h->connection_quotas, engine_state(h->loaded.engine));
     (void)scope_enter(outer);
 }
 
@@ -76,7 +77,7 @@ struct host_counters host_counters(const struct host *h)
         return c;
     c.open = true;
     c.self = h->driver.self;
-    replica_view(h->loaded.replica, clock_now_ns(), &c.view);
+    engine_view(h->loaded.engine, clock_now_ns(), &c.view);
     const struct cell_config *list = host_members(h);
     const struct cell_member *self = cell_find(list, c.self);
     c.awaits_vote = list->memory && (self == NULL || self->role != MEMBER_VOTER ||
@@ -84,7 +85,7 @@ struct host_counters host_counters(const struct host *h)
     c.rpc = rpc_counters(h->driver.rpc);
     c.events_count = h->driver.events_count;
     c.load_ms = h->loaded.took_ms;
-    c.replica = h->loaded.replica;
+    c.engine = h->loaded.engine;
     c.journal = h->driver.journal;
     return c;
 }

@@ -19,6 +19,7 @@
 struct loading {
     struct loaded *to;
     const struct serve_config *config;
+    const struct host_parts *parts;
     struct store_options options;
     struct replica_durable durable;
     enum err error; /* of the replica's */
@@ -161,7 +162,7 @@ static bool load_entry(void *context, const struct log_entry *entry)
     struct loading *l = context;
     if (entry->slot <= l->have)
         return true;
-    l->error = replica_load_entry(l->to->replica, entry);
+    l->error = l->to->engine->load_entry(l->to->engine, entry);
     l->slot = entry->slot;
     l->to->entries++;
     l->to->founded |= entry->kind == ENTRY_FOUND;
@@ -291,17 +292,23 @@ static int make_replica(struct loading *l)
     memcpy(config.cell_name, own->cell_name, sizeof config.cell_name);
     memcpy(config.members, own->members, sizeof config.members);
     random_fill(&config.seed, sizeof config.seed);
-    const char *why = "";
-    if (replica_new(&config, &l->durable, &l->to->replica, &why) == ERR_OK)
-        return COORDD_EXIT_OK;
-    LOG_ERROR("configuration", log_text("text", why));
-    return COORDD_EXIT_USAGE;
+    struct store_items items;
+    enum store_result result = store_read_items(l->to->store, &items);
+    if (result != STORE_OK)
+        return fail_log(l, result, store_why(l->to->store));
+    struct replica_durable durable = l->durable;
+    durable.items = items.list;
+    durable.items_count = items.count;
+    engine_new *make = own->byzantine ? l->parts->byzantine : l->parts->paxos;
+    int status = make(&(struct engine_start){set, &config, &durable}, &l->to->engine);
+    store_items_release(&items);
+    return status;
 }
 
 static bool load_record(void *context, struct slice key, struct slice value)
 {
     struct loading *l = context;
-    l->error = replica_load_record(l->to->replica, key, value);
+    l->error = l->to->engine->load_record(l->to->engine, key, value);
     l->to->records++;
     return l->error == ERR_OK;
 }
@@ -310,11 +317,10 @@ static bool load_record(void *context, struct slice key, struct slice value)
 static enum store_result load_state(struct loading *l, const char **ret_why)
 {
     struct checkpoint *c = l->to->checkpoint;
-    struct replica *replica = l->to->replica;
+    struct engine *engine = l->to->engine;
     if (checkpoint_slot(c) == 0)
         return STORE_OK;
-    if (replica_load_checkpoint(replica, checkpoint_slot(c), checkpoint_about(c), ret_why) !=
-        ERR_OK)
+    if (engine->load_checkpoint(engine, checkpoint_slot(c), checkpoint_about(c), ret_why) != ERR_OK)
         return STORE_CORRUPT;
     enum store_result result = checkpoint_load(c, load_record, l);
     *ret_why = checkpoint_why(c);
@@ -324,7 +330,7 @@ static enum store_result load_state(struct loading *l, const char **ret_why)
     if (l->error != ERR_OK)
         return STORE_CORRUPT;
     *ret_why = "the checkpoint is incomplete";
-    return replica_load_checkpoint_end(replica) == ERR_OK ? STORE_OK : STORE_CORRUPT;
+    return engine->load_checkpoint_end(engine) == ERR_OK ? STORE_OK : STORE_CORRUPT;
 }
 
 /* A replica with the state; without any if what is there is damaged. */
@@ -342,8 +348,8 @@ static int load_checkpoint(struct loading *l)
     status = set_aside(l, store_result_text(result), why);
     checkpoint_close(l->to->checkpoint);
     l->to->checkpoint = NULL;
-    replica_free(l->to->replica);
-    l->to->replica = NULL;
+    l->to->engine->free(l->to->engine);
+    l->to->engine = NULL;
     l->to->records = 0;
     l->error = ERR_OK;
     if (status == COORDD_EXIT_OK)
@@ -358,10 +364,12 @@ static int load_positions(struct loading *l)
     char why[SETTINGS_WHY_BYTES] = "";
     struct buffer table = BUFFER_INIT;
     bool copied = false;
+    if (l->to->engine->load_positions == NULL)
+        return COORDD_EXIT_OK;
     enum store_result result =
         positions_open(l->config->dir, store_identity(l->to->store)->incarnation, &table, &copied,
                        &l->to->positions, why, sizeof why);
-    replica_load_positions(l->to->replica, buffer_slice(&table), copied);
+    l->to->engine->load_positions(l->to->engine, buffer_slice(&table), copied);
     buffer_release(&table);
     return result == STORE_OK ? COORDD_EXIT_OK : fail_store(result, why);
 }
@@ -384,13 +392,13 @@ static int load_all(struct loading *l)
     return status;
 }
 
-int load_directory(const struct serve_config *config, const struct store_options *storage,
+int load_directory(const struct serve_config *config, const struct host_parts *parts,
                    struct loaded *ret)
 {
-    struct loading l = {.to = ret, .config = config};
+    struct loading l = {.to = ret, .config = config, .parts = parts};
     int64_t begin_ns = clock_now_ns();
-    if (storage != NULL)
-        l.options = *storage;
+    if (parts->storage != NULL)
+        l.options = *parts->storage;
     if (config->wal_bytes != 0)
         l.options.wal_bytes = config->wal_bytes;
     l.options.reserve_bytes = reserve_bytes(config);
@@ -409,7 +417,7 @@ int load_directory(const struct serve_config *config, const struct store_options
     enum store_result result = store_mark_used(ret->store);
     if (result != STORE_OK)
         return fail_store(result, store_why(ret->store));
-    replica_loaded(ret->replica, clock_now_ns());
+    ret->engine->loaded(ret->engine, clock_now_ns());
     ret->took_ms = (uint64_t)((clock_now_ns() - begin_ns) / NS_PER_MS);
     return COORDD_EXIT_OK;
 }
@@ -417,7 +425,8 @@ int load_directory(const struct serve_config *config, const struct store_options
 void loaded_release(struct loaded *l)
 {
     positions_close(l->positions);
-    replica_free(l->replica);
+    if (l->engine != NULL)
+        l->engine->free(l->engine);
     checkpoint_close(l->checkpoint);
     store_close(l->store);
     *l = (struct loaded){0};

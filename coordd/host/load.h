@@ -7,8 +7,8 @@
 #ifndef COORD_HOST_LOAD_H
 #define COORD_HOST_LOAD_H
 
+#include "coordd/host/engine.h"
 #include "coordd/host/positions.h"
-#include "coordd/settings/config.h"
 #include "coordd/storage/checkpoint.h"
 #include "coordd/storage/store.h"
 
@@ -16,16 +16,22 @@
 struct loaded {
     struct store *store;
     struct checkpoint *checkpoint;
-    struct replica *replica;
+    struct engine *engine;
     struct positions *positions;
     uint64_t records, entries; /* that were loaded */
     uint64_t took_ms;
     bool founded; /* the directory holds the founding entry, or may once have held it */
 };
 
+/* What a program puts under and behind its hosts. Tests pass in their own. */
+struct host_parts {
+    const struct store_options *storage; /* may be NULL */
+    engine_new *paxos, *byzantine;
+};
+
 /* COORDD_EXIT_OK, or what the process should exit with: the log file has been told
  * why. */
-int load_directory(const struct serve_config *config, const struct store_options *storage,
+int load_directory(const struct serve_config *config, const struct host_parts *parts,
                    struct loaded *ret);
 /* The same result; refuses a directory that is marked otherwise than --memory says. */
 int load_check_kind(const struct serve_config *config);

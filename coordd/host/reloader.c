@@ -205,7 +205,7 @@ static void *run(void *reloader)
 
 static void pass_lists(struct reloader *r, struct reloader_cell *cell)
 {
-    const struct revocations *known = replica_revocations(cell->replica);
+    const struct revocations *known = cell->engine->revocations(cell->engine);
     const struct revocation *next = revocations_after(known, cell->passed);
     if (next == NULL)
         return;
@@ -228,7 +228,7 @@ static bool offer_lists(struct reloader *r, struct reloader_cell *cell)
     (void)pthread_mutex_unlock(&r->mutex);
     bool any = entries.length > 0, fits = true;
     for (struct reader in = reader_of(buffer_slice(&entries)); in.left > 0;)
-        fits &= replica_add_revocations(cell->replica, reader_slice(&in));
+        fits &= cell->engine->add_revocations(cell->engine, reader_slice(&in));
     buffer_release(&entries);
     if (any && cell->lacks_room == fits) {
         cell->lacks_room = !fits;
@@ -247,7 +247,7 @@ bool reloader_round(struct reloader *r, struct reloader_cell *cell)
 static void warn_of_unlisted(struct reloader *r, const struct reloader_cell *cell,
                              struct tls_report *report)
 {
-    const struct cell_config *list = replica_members(cell->replica);
+    const struct cell_config *list = engine_members(cell->engine);
     for (int i = 0; i < CELL_MEMBERS_MAX; i++) {
         const struct cell_member *m = &list->members[i];
         if (m->role != MEMBER_NONE && !tls_knows_member(r->tls, member_seat(m)))

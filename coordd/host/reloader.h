@@ -6,15 +6,15 @@
 #ifndef COORD_HOST_RELOADER_H
 #define COORD_HOST_RELOADER_H
 
-#include "coordd/settings/config.h"
+#include "coordd/host/engine.h"
 
 struct reloader;
 
-/* What the reloader knows of one cell; all but `replica` begins as zero. */
+/* What the reloader knows of one cell; all but `engine` begins as zero. */
 struct reloader_cell {
-    struct replica *replica; /* borrowed */
-    uint64_t passed;         /* the last change of the replica's lists that the thread was given */
-    uint64_t offered;        /* the version of the lists in force that the replica was given */
+    struct engine *engine; /* borrowed */
+    uint64_t passed;       /* the last change of the replica's lists that the thread was given */
+    uint64_t offered;      /* the version of the lists in force that the replica was given */
     bool lacks_room;
 };
 

@@ -135,37 +135,37 @@ static int wrong_usage(const char *why)
     return COORDD_EXIT_USAGE;
 }
 
-static int run_init(int argc, char **argv, const struct store_options *storage)
+static int run_init(int argc, char **argv, const struct host_parts *parts)
 {
     struct init_config config;
     char why[SETTINGS_WHY_BYTES];
     if (config_init(argc, argv, &config, why) != ERR_OK)
         return wrong_usage(why);
-    return init_run(&config, storage);
+    return init_run(&config, parts->storage);
 }
 
-static int run_set_addresses(int argc, char **argv, const struct store_options *storage)
+static int run_set_addresses(int argc, char **argv, const struct host_parts *parts)
 {
     struct init_config config;
     char why[SETTINGS_WHY_BYTES];
     if (config_set_addresses(argc, argv, &config, why) != ERR_OK)
         return wrong_usage(why);
-    return set_addresses_run(&config, storage);
+    return set_addresses_run(&config, parts->storage);
 }
 
-static int run_serve(int argc, char **argv, const struct store_options *storage)
+static int run_serve(int argc, char **argv, const struct host_parts *parts)
 {
     struct config_cells config;
     char why[SETTINGS_WHY_BYTES];
     if (config_cells_read(argc, argv, &config, why) != ERR_OK)
         return wrong_usage(why);
     log_begin(config.cells[0].log_style);
-    int status = serve_run(config.cells, config.count, storage);
+    int status = serve_run(config.cells, config.count, parts);
     config_cells_release(&config);
     return status;
 }
 
-static int run_join(int argc, char **argv, const struct store_options *storage)
+static int run_join(int argc, char **argv, const struct host_parts *parts)
 {
     struct join_config config;
     char why[SETTINGS_WHY_BYTES];
@@ -173,43 +173,42 @@ static int run_join(int argc, char **argv, const struct store_options *storage)
         return wrong_usage(why);
     log_begin(config.serve.log_style);
     struct serve_config serve;
-    int status = join_prepare(&config, storage, &serve);
-    return status == COORDD_EXIT_OK && !config.only_prepares ? serve_run(&serve, 1, storage)
-                                                             : status;
+    int status = join_prepare(&config, parts->storage, &serve);
+    return status == COORDD_EXIT_OK && !config.only_prepares ? serve_run(&serve, 1, parts) : status;
 }
 
-static int run_restore(int argc, char **argv, const struct store_options *storage)
+static int run_restore(int argc, char **argv, const struct host_parts *parts)
 {
     struct epoch_config config;
     char why[SETTINGS_WHY_BYTES];
     if (config_restore(argc, argv, &config, why) != ERR_OK)
         return wrong_usage(why);
-    return restore_run(&config, storage);
+    return restore_run(&config, parts->storage);
 }
 
-static int run_recover(int argc, char **argv, const struct store_options *storage)
+static int run_recover(int argc, char **argv, const struct host_parts *parts)
 {
     struct epoch_config config;
     char why[SETTINGS_WHY_BYTES];
     if (config_recover(argc, argv, &config, why) != ERR_OK)
         return wrong_usage(why);
-    return recover_run(&config, storage);
+    return recover_run(&config, parts->storage);
 }
 
-static int run_dev(int argc, char **argv, const struct store_options *storage)
+static int run_dev(int argc, char **argv, const struct host_parts *parts)
 {
     struct dev_config config;
     char why[SETTINGS_WHY_BYTES];
     if (dev_configure(argc, argv, &config, why) != ERR_OK)
         return wrong_usage(why);
-    return dev_run(&config, storage);
+    return dev_run(&config, parts->storage);
 }
 
-static int run_verify(int argc, char **argv, const struct store_options *storage)
+static int run_verify(int argc, char **argv, const struct host_parts *parts)
 {
     int status = COORDD_EXIT_OK;
     bool valid = argc > 0;
-    (void)storage;
+    (void)parts;
     if (argc == 2 && strcmp(argv[0], "--dir") == 0)
         return verify_run(argv[1], false);
     for (int i = 0; i < argc; i++)
@@ -226,7 +225,7 @@ static int run_verify(int argc, char **argv, const struct store_options *storage
 
 static const struct subcommand {
     const char *name, *help;
-    int (*run)(int argc, char **argv, const struct store_options *storage);
+    int (*run)(int argc, char **argv, const struct host_parts *parts);
 } subcommands[] = {
     {"init", help_init, run_init},
     {"serve", help_serve, run_serve},
@@ -288,7 +287,12 @@ static void open_standard_descriptors(void)
         (void)close(fd);
 }
 
-int coordd_main(int argc, char **argv, const struct store_options *storage)
+struct host_parts coordd_parts(void)
+{
+    return (struct host_parts){.paxos = engine_new_paxos};
+}
+
+int coordd_main(int argc, char **argv, const struct host_parts *parts)
 {
     open_standard_descriptors();
     security_forbid_core_files();
@@ -305,7 +309,7 @@ int coordd_main(int argc, char **argv, const struct store_options *storage)
         return COORDD_EXIT_OK;
     }
     if (command != NULL)
-        return command->run(argc - 2, argv + 2, storage);
+        return command->run(argc - 2, argv + 2, parts);
     if (strcmp(argv[1], "version") != 0 && strcmp(argv[1], "--version") != 0)
         return unknown_command(argv[1]);
     if (argc > 2) {

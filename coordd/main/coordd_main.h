@@ -1,12 +1,13 @@
-/* coordd_main.h - the whole program, for main.c and for test programs that put
- * something else under SQLite. */
+/* coordd_main.h - the whole program, for main.c and for test programs that replace
+ * one of its parts. */
 #ifndef COORD_MAIN_COORDD_MAIN_H
 #define COORD_MAIN_COORDD_MAIN_H
 
-#include "coordd/storage/store.h"
+#include "coordd/host/load.h"
 
-/* Returns the exit status. `storage` may be NULL; shipped programs have no way
- * to set anything dangerous in it. */
-int coordd_main(int argc, char **argv, const struct store_options *storage);
+/* The parts that are shipped. No option or setting changes them. */
+struct host_parts coordd_parts(void);
+/* Returns the exit status. */
+int coordd_main(int argc, char **argv, const struct host_parts *parts);
 
 #endif

@@ -3,5 +3,6 @@
 
 int main(int argc, char **argv)
 {
-    return coordd_main(argc, argv, NULL);
+    const struct host_parts parts = coordd_parts();
+    return coordd_main(argc, argv, &parts);
 }

@@ -39,7 +39,7 @@ struct process {
 
 /* Loads the cells, opens the port, and opens the hosts. Returns an exit status, and has logged a
  * failure. The caller takes the process apart in any case. */
-int process_start(struct process *p, const struct store_options *storage);
+int process_start(struct process *p, const struct host_parts *parts);
 
 /* Runs `task` for each cell without a fault, and waits until each is done or has one. Several cells
  * get a thread each, so that a hung disk holds up only its own. */

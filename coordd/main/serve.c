@@ -188,8 +188,7 @@ static void raise_file_limit(void)
     }
 }
 
-int serve_run(const struct serve_config *configs, uint32_t count,
-              const struct store_options *storage)
+int serve_run(const struct serve_config *configs, uint32_t count, const struct host_parts *parts)
 {
     struct serve s = {.process = {.config = configs, .count = count},
                       .slow_rounds.limit_ns = ms_to_ns(configs->slow_round_ms)};
@@ -211,7 +210,7 @@ int serve_run(const struct serve_config *configs, uint32_t count,
         s.process.cells[i].config = &configs[i];
     int status = metrics_start(configs, &s.metrics); /* probes are answered during a long load */
     if (status == COORDD_EXIT_OK)
-        status = process_start(&s.process, storage);
+        status = process_start(&s.process, parts);
     if (status == COORDD_EXIT_OK)
         run(&s);
     metrics_stop(s.metrics);

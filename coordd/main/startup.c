@@ -75,19 +75,20 @@ static void cell_ended(void *context, int status)
     _exit(status);
 }
 
-static int make_hosts(struct process *p, const struct store_options *storage)
+static int make_hosts(struct process *p, const struct host_parts *parts)
 {
     p->running_count = p->count;
     for (struct process_cell *c = p->cells; c < p->cells + p->count; c++) {
         c->host = host_new(&(struct host_options){.config = c->config,
-                                                  .storage = storage,
+                                                  .parts = parts,
                                                   .ended = cell_ended,
                                                   .intercept = cell_listing_intercept,
                                                   .context = p});
         if (c->host == NULL)
             return fail("thread", COORDD_EXIT_OTHER, "cannot create a thread");
         if (c->config->memory.seats_count > 0)
-            c->memory = memory_new(c->host, c->config, storage, p->count > 1 ? c->name : NULL);
+            c->memory =
+                memory_new(c->host, c->config, parts->storage, p->count > 1 ? c->name : NULL);
     }
     return COORDD_EXIT_OK;
 }
@@ -343,9 +344,9 @@ static int open_cell(struct process *p, struct process_cell *c)
     return COORDD_EXIT_OK;
 }
 
-int process_start(struct process *p, const struct store_options *storage)
+int process_start(struct process *p, const struct host_parts *parts)
 {
-    int status = make_hosts(p, storage);
+    int status = make_hosts(p, parts);
     if (status == COORDD_EXIT_OK && p->count > 1)
         status = peek_all(p);
     if (status == COORDD_EXIT_OK)

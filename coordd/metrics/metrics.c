@@ -50,11 +50,11 @@ static void sample_cell(const struct host *host, struct cell_sample *to)
 {
     to->host = host_counters(host);
     if (to->host.open) {
-        replica_figures(to->host.replica, &to->figures);
+        to->host.engine->figures(to->host.engine, &to->figures);
         if (to->host.journal != NULL)
             journal_disk(to->host.journal, &to->disk);
     }
-    to->host.replica = NULL;
+    to->host.engine = NULL;
     to->host.journal = NULL;
 }
 

@@ -31,7 +31,7 @@ static enum replica_event_kind stepped;
 static unsigned steps;
 static uint8_t stepped_random[16];
 
-void replica_step(struct replica *r, const struct replica_event *event, struct effects *out)
+static void step(struct engine *r, const struct replica_event *event, struct effects *out)
 {
     (void)r;
     steps++;
@@ -49,7 +49,7 @@ void replica_step(struct replica *r, const struct replica_event *event, struct e
 
 static bool view_led;
 
-void replica_view(const struct replica *r, int64_t now_ns, struct replica_view *ret)
+static void view(const struct engine *r, int64_t now_ns, struct replica_view *ret)
 {
     (void)r;
     CU_ASSERT_EQUAL(now_ns, stepped_ns);
@@ -100,7 +100,7 @@ void rpc_set_leading(struct rpc *rpc, bool leading)
     (void)leading;
 }
 
-const struct cell_config *replica_members(const struct replica *r)
+static const struct cell_config *list_members(const struct engine *r)
 {
     static const struct cell_config list;
     (void)r;
@@ -179,7 +179,8 @@ static void open_driver(void)
     steps = 0;
     asked_wake_ns = NEVER_NS;
     view_led = false;
-    driver_init(&driver, NULL);
+    static struct engine engine = {.step = step, .view = view, .members = list_members};
+    driver_init(&driver, &engine);
 }
 
 static struct effect *ask(enum effect_kind kind)

@@ -20,7 +20,8 @@ enum { STORY_BYTES = 1024, PATH_BYTES = 512, PAGE_BYTES = 4096 };
 
 /* ---- the replica: tells what it was given ---- */
 
-struct replica {
+struct teller {
+    struct engine engine;
     char story[STORY_BYTES];
 };
 
@@ -28,8 +29,9 @@ static unsigned replicas; /* that live */
 static bool refuse_about, refuse_record, refuse_end;
 static struct replica_config last_config;
 
-__attribute__((format(printf, 2, 3))) static void tell(struct replica *r, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void tell(struct engine *e, const char *format, ...)
 {
+    struct teller *r = (struct teller *)e;
     size_t length = strlen(r->story);
     va_list arguments;
     va_start(arguments, format);
@@ -37,26 +39,14 @@ __attribute__((format(printf, 2, 3))) static void tell(struct replica *r, const 
     va_end(arguments);
 }
 
-enum err replica_new(const struct replica_config *config, const struct replica_durable *durable,
-                     struct replica **ret, const char **ret_why)
+static void free_teller(struct engine *r)
 {
-    (void)ret_why;
-    replicas++;
-    last_config = *config;
-    *ret = check_calloc(1, sizeof **ret);
-    tell(*ret, "new %d-%d%s", (int)durable->floor, (int)durable->last_slot,
-         durable->log_damaged ? " without a log" : "");
-    return ERR_OK;
-}
-
-void replica_free(struct replica *r)
-{
-    replicas -= r != NULL;
+    replicas--;
     free(r);
 }
 
-enum err replica_load_checkpoint(struct replica *r, uint64_t slot, struct slice about,
-                                 const char **ret_why)
+static enum err load_checkpoint(struct engine *r, uint64_t slot, struct slice about,
+                                const char **ret_why)
 {
     CU_ASSERT_TRUE(slice_equal(about, slice_of_string("about")));
     *ret_why = "no about";
@@ -64,35 +54,53 @@ enum err replica_load_checkpoint(struct replica *r, uint64_t slot, struct slice 
     return refuse_about ? ERR_INVALID : ERR_OK;
 }
 
-enum err replica_load_record(struct replica *r, struct slice key, struct slice value)
+static enum err load_record(struct engine *r, struct slice key, struct slice value)
 {
     tell(r, " %.*s=%.*s", (int)key.length, (const char *)key.data, (int)value.length,
          (const char *)value.data);
     return refuse_record ? ERR_INVALID : ERR_OK;
 }
 
-enum err replica_load_checkpoint_end(struct replica *r)
+static enum err load_checkpoint_end(struct engine *r)
 {
     tell(r, " end");
     return refuse_end ? ERR_INVALID : ERR_OK;
 }
 
-enum err replica_load_entry(struct replica *r, const struct log_entry *entry)
+static enum err load_entry(struct engine *r, const struct log_entry *entry)
 {
     tell(r, " %d", (int)entry->slot);
     return ERR_OK;
 }
 
-void replica_load_positions(struct replica *r, struct slice bytes, bool copied)
+static void load_positions(struct engine *r, struct slice bytes, bool copied)
 {
     (void)r;
     CU_ASSERT(bytes.length == 0 && !copied); /* no replica here has saved a table */
 }
 
-void replica_loaded(struct replica *r, int64_t now_ns)
+static void loaded(struct engine *r, int64_t now_ns)
 {
     CU_ASSERT_TRUE(now_ns > 0);
     tell(r, " loaded");
+}
+
+static int new_teller(const struct engine_start *start, struct engine **ret)
+{
+    const struct replica_durable *durable = start->durable;
+    replicas++;
+    last_config = *start->config;
+    *ret = check_calloc(1, sizeof(struct teller));
+    **ret = (struct engine){.free = free_teller,
+                            .load_checkpoint = load_checkpoint,
+                            .load_record = load_record,
+                            .load_checkpoint_end = load_checkpoint_end,
+                            .load_entry = load_entry,
+                            .load_positions = load_positions,
+                            .loaded = loaded};
+    tell(*ret, "new %d-%d%s", (int)durable->floor, (int)durable->last_slot,
+         durable->log_damaged ? " without a log" : "");
+    return COORDD_EXIT_OK;
 }
 
 /* ---- the directory ---- */
@@ -201,7 +209,7 @@ static int load(struct fixture *f)
 {
     int kept = dup(STDERR_FILENO);
     say_nothing();
-    int status = load_directory(&f->config, NULL, &f->loaded);
+    int status = load_directory(&f->config, &(struct host_parts){.paxos = new_teller}, &f->loaded);
     CHECK(dup2(kept, STDERR_FILENO) >= 0);
     (void)close(kept);
     return status;
@@ -227,7 +235,7 @@ static void fixture_remove(struct fixture *f)
 static void expect(struct fixture *f, const char *story)
 {
     CU_ASSERT_EQUAL_FATAL(load(f), COORDD_EXIT_OK);
-    CU_ASSERT_STRING_EQUAL(f->loaded.replica->story, story);
+    CU_ASSERT_STRING_EQUAL(((struct teller *)f->loaded.engine)->story, story);
 }
 
 static void test_load__without_a_checkpoint_the_log_is_all(void)

@@ -217,7 +217,7 @@ static void send_answer(const struct backup_download *d, uint64_t stream, struct
 /* A backup holds every node and every session's secret. Each piece is judged. */
 static bool denies(const struct backup_download *d, uint64_t stream, const char *principal)
 {
-    const struct state *state = replica_state(d->feed.host->driver->replica);
+    const struct state *state = engine_state(d->feed.host->driver->engine);
     struct acl_verdict v = acl_judge(state, principal, slice_of_string("/"));
     char why[ACL_WHY_BYTES];
 

@@ -32,7 +32,7 @@ const char *backup_host_refusal(const struct backup_host *host)
 {
     struct replica_view view;
 
-    replica_view(host->driver->replica, clock_now_ns(), &view);
+    engine_view(host->driver->engine, clock_now_ns(), &view);
     if (view.quarantined)
         return QUARANTINED;
     return view.lost ? "the member is waiting for a snapshot" : NULL;
@@ -129,13 +129,13 @@ static void ask_for_checkpoint(struct backup_feed *f, uint64_t slot)
     struct driver *d = f->host->driver;
 
     f->info = (struct backup_info){.member = own->self,
-                                   .epoch = replica_members(d->replica)->epoch,
+                                   .epoch = engine_members(d->engine)->epoch,
                                    .slot = slot,
                                    .time_ms = (uint64_t)clock_wall_ms()};
     f->last = false;
     memcpy(f->info.cell, own->cell, sizeof f->info.cell);
     (void)snprintf(f->info.name, sizeof f->info.name, "%s", own->cell_name);
-    replica_want_checkpoint(d->replica);
+    d->engine->want_checkpoint(d->engine);
     d->wake_at_ns = 0;
     enter(f, FEED_SAVING);
 }
@@ -149,7 +149,7 @@ static const char *advance(struct backup_feed *f)
 
     if (refusal != NULL)
         return refusal;
-    replica_view(f->host->driver->replica, now_ns, &view);
+    engine_view(f->host->driver->engine, now_ns, &view);
     if (f->phase == FEED_CATCHING_UP)
         fix_current_slot(f, &view);
     if (f->phase == FEED_CATCHING_UP && has_caught_up(f, &view))
@@ -183,7 +183,7 @@ static const char *eviction(const struct backup_feed *f)
 {
     struct replica_view view;
 
-    replica_view(f->host->driver->replica, clock_now_ns(), &view);
+    engine_view(f->host->driver->engine, clock_now_ns(), &view);
     if (f->last || view.checkpoint <= f->info.slot)
         return NULL;
     if (saver_is_held_up(f->host->driver->saver))
@@ -226,7 +226,7 @@ static const char *keep_chunk(struct backup_feed *f, const struct replica_event 
     f->info.about = buffer_slice(&f->about);
     f->info.slot = event->slot;
     /* The level may have risen since the checkpoint was requested. */
-    f->info.level = replica_members(f->host->driver->replica)->level;
+    f->info.level = engine_members(f->host->driver->engine)->level;
     f->last = event->last;
     f->fed_bytes += event->bytes.length;
     f->phase = FEED_HAS_CHUNK;

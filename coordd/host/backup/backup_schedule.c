@@ -103,7 +103,7 @@ struct backup_schedule *backup_schedule_new(struct backup_host *host,
                                             const struct backup_config *config)
 {
     struct backup_schedule *s = check_calloc(1, sizeof *s);
-    const struct cell_config *list = replica_members(host->driver->replica);
+    const struct cell_config *list = engine_members(host->driver->engine);
 
     s->feed.host = host;
     s->config = config;

@@ -22,5 +22,7 @@ int main(int argc, char **argv)
         .vfs = vfs,
         .synchronous_off = getenv("COORD_POWERCUT_SYNCHRONOUS_OFF") != NULL,
     };
-    return coordd_main(argc, argv, &storage);
+    struct host_parts parts = coordd_parts();
+    parts.storage = &storage;
+    return coordd_main(argc, argv, &parts);
 }

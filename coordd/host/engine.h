@@ -1,0 +1,62 @@
+/* engine.h - the replica that a host runs: that of Paxos, or that of a Byzantine cell.
+ *
+ * Each function is the one of coordd/replica/replica.h with the same name. */
+#ifndef COORD_HOST_ENGINE_H
+#define COORD_HOST_ENGINE_H
+
+#include "coordd/replica/figures.h"
+#include "coordd/settings/config.h"
+
+struct engine {
+    struct replica *paxos; /* owned; NULL in a Byzantine cell */
+
+    void (*free)(struct engine *e);
+    enum err (*load_checkpoint)(struct engine *e, uint64_t slot, struct slice about,
+                                const char **ret_why);
+    enum err (*load_record)(struct engine *e, struct slice key, struct slice value);
+    enum err (*load_checkpoint_end)(struct engine *e);
+    enum err (*load_entry)(struct engine *e, const struct log_entry *entry);
+    void (*load_positions)(struct engine *e, struct slice bytes, bool copied); /* may be NULL */
+    void (*loaded)(struct engine *e, int64_t now_ns);
+
+    void (*step)(struct engine *e, const struct replica_event *event, struct effects *out);
+    void (*want_checkpoint)(struct engine *e);
+    void (*report_backups)(struct engine *e, const struct backup_status *status);
+    void (*report_transport)(struct engine *e, const struct transport_status *status);
+    bool (*add_revocations)(struct engine *e, struct slice entry);
+    const struct revocations *(*revocations)(struct engine *e);
+
+    void (*view)(const struct engine *e, int64_t now_ns, struct replica_view *ret);
+    void (*figures)(const struct engine *e, struct replica_figures *ret);
+    const struct state *(*state)(const struct engine *e);
+    const struct cell_config *(*members)(const struct engine *e);
+};
+
+static inline void engine_view(const struct engine *e, int64_t now_ns, struct replica_view *ret)
+{
+    e->view(e, now_ns, ret);
+}
+
+static inline const struct state *engine_state(const struct engine *e)
+{
+    return e->state(e);
+}
+
+static inline const struct cell_config *engine_members(const struct engine *e)
+{
+    return e->members(e);
+}
+
+/* All borrowed for the call. */
+struct engine_start {
+    const struct serve_config *settings;
+    const struct replica_config *config;
+    const struct replica_durable *durable;
+};
+
+/* Returns an exit status, and has logged a failure. */
+typedef int engine_new(const struct engine_start *start, struct engine **ret);
+
+engine_new engine_new_paxos;
+
+#endif
