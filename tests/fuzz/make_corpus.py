@@ -567,6 +567,20 @@ def bft():
         (2, 6), (3, 1), vouched(3, b"\2c"), vouched(4, b"\2c"), (2, 200)))
 
 
+# ---- a client of a Byzantine cell: jury ----
+
+def jury():
+    lie, echo, honest, request, lose, wait, beat = range(7)
+    agreed = (honest, 0), (honest, 1), (honest, 2), (echo, 0)
+    begun = (request, 0, m.SessionRequest(attach=m.Attach(session=1))), *agreed
+    read = request, 0, session(1, m.Read(get=m.Get(path="/a")))
+    false = m.SessionReply(reports=[m.Report(slot=1, number=1, reply=b"x"),
+                                    m.Report(slot=1, direct=1, reply=b"y", last=True)])
+    save("jury", "lies", rows(*begun, read, (lie, 0, false), (lie, 131, false), (echo, 2), *agreed))
+    save("jury", "stall", rows(*begun, read, *agreed, read, (wait, 30), (beat, 0, b"x"), (lose, 1)))
+
+
+jury()
 bft()
 client_stream()
 peer()

@@ -1,0 +1,75 @@
+/* jury.h - turns the streams to the five servers of a Byzantine cell into one link, which the
+ * session core (session.h) takes for one server. README.md has the rules.
+ *
+ * The core sees nothing that fewer than four members said in the same bytes. Two of any four are
+ * honest.
+ *
+ * Pure. One jury serves one session. The core gets one endpoint of any name, and LINK_UP without
+ * `alone` and `proxied`. Its effects map to calls:
+ *
+ *   CONNECT      jury_open, and a new stream to each address
+ *   DISCONNECT   jury_close
+ *   SEND         jury_request
+ *   KEEPALIVE    goes to each address unchanged; the answers go to jury_beat
+ *
+ * Only jury_next and jury_outgoing give results. After any call, repeat both until they return
+ * false. All functions may be called while a result is being carried out. */
+#ifndef LIBCOORD_JURY_H
+#define LIBCOORD_JURY_H
+
+#include "libcoord/base/bytes.h"
+#include "libcoord/base/err.h"
+
+enum {
+    JURY_MEMBERS = 5,
+    JURY_QUORUM = 4,
+    JURY_TAG_BYTES = 16,
+    JURY_STREAMS_MAX = 32,                   /* several addresses may lead to one member */
+    JURY_HELD_BYTES_MAX = 16 * 1024 * 1024,  /* of one member; beyond, its stream is dropped */
+    JURY_CALL_BYTES_MAX = 1900 * 1024 - 128, /* the caller refuses a larger call */
+    JURY_JOINED_BYTES_MAX = 1024 * 1024,     /* requests that wait are joined up to this */
+    JURY_UNCONFIRMED_MAX = 4,                /* messages; later requests wait */
+    JURY_STALL_MS = 1000,
+    JURY_STALL_MS_MAX = 8000,
+    JURY_CALM_MS = 60000, /* without a stall, after which the timeout halves */
+};
+
+struct jury;
+struct jury *jury_new(uint32_t round_trip_ms);
+void jury_free(struct jury *j);
+
+/* Ends the present link and begins one with the streams 0 to streams_count - 1. `tag` is random. */
+void jury_open(struct jury *j, const uint8_t tag[JURY_TAG_BYTES], uint32_t streams_count);
+/* Send what jury_outgoing has first: it may be the end of the session. */
+void jury_close(struct jury *j);
+/* A SessionRequest of the core. */
+void jury_request(struct jury *j, struct slice bytes);
+/* A message on a stream of the present link. `member` is the number in the server's certificate. */
+void jury_hear(struct jury *j, uint32_t stream, uint32_t member, struct slice bytes);
+/* That stream has ended. It is not opened again within the link. */
+void jury_lose(struct jury *j, uint32_t stream);
+
+/* A BeatAnswer for this session, on any stream. If it returns a stamp other than 0, the core gets a
+ * KEEPALIVE event with that stamp and the same status. */
+uint64_t jury_beat(struct jury *j, uint32_t member, enum err status, uint64_t stamp);
+
+struct jury_result {
+    enum {
+        JURY_REPLY, /* .bytes: a MESSAGE event for the core */
+        JURY_DROP,  /* .stream: close it */
+        JURY_DOWN,  /* .why: close all streams, and give the core LINK_DOWN */
+    } kind;
+    struct slice bytes; /* borrowed until the next jury_next */
+    uint32_t stream;
+    const char *why; /* a constant */
+};
+bool jury_next(struct jury *j, int64_t now_ns, struct jury_result *ret);
+/* A SessionRequest for all streams, borrowed until the next jury_outgoing. */
+bool jury_outgoing(struct jury *j, int64_t now_ns, struct slice *ret);
+
+/* When jury_time is due; or NEVER_NS. */
+int64_t jury_wake_at(const struct jury *j);
+/* Judges whether the link has stalled. What has arrived must have been heard before. */
+void jury_time(struct jury *j, int64_t now_ns);
+
+#endif
