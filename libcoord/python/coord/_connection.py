@@ -17,6 +17,7 @@ from collections.abc import Callable
 from typing import Any, Generic, Protocol, TypeVar
 
 from . import errors
+from ._admission import Admission
 from ._native import ffi, lib
 from ._values import c_ms, c_text
 from ._waiting import Signal, Wait, mutex, run, wait_in_thread, without_mutex
@@ -137,7 +138,7 @@ class Connection:
         self.residents: set[Resident] = set()
         self.handles: dict[int, tuple[Any, Any]] = {}  # of watches: their function to close, and them
         self.dropped: list[int] = []  # of these, the ones that were garbage-collected
-        self.waiting_count = 0  # of acquires
+        self.admission = Admission()
         self._closer_waits = False
         if _exiting and threading.current_thread() is not threading.main_thread():
             raise SystemExit

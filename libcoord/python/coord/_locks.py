@@ -2,9 +2,11 @@
 
 import dataclasses
 import threading
+import time
 from typing import TYPE_CHECKING, Any
 
 from . import errors
+from ._admission import Ticket
 from ._connection import FOREVER, UINT32_MAX, Call, ignore
 from ._native import ffi, lib
 from ._values import Sequencer, c_ms, c_number, c_text, text_of
@@ -12,9 +14,6 @@ from ._waiting import Signal, Wait, mutex
 
 if TYPE_CHECKING:
     from ._cell import BaseCell
-
-# Further acquires of one cell wait in the client, so that holders can still make calls.
-WAITING_MAX = lib.COORD_ASYNC_MAX - 24
 
 # A function of the library, and its arguments between the session and the timeout.
 Request = tuple[Any, tuple[object, ...]]
@@ -53,10 +52,11 @@ class Wish:
 class Claim:
     """One grant. A loss is permanent, even if the session recovers."""
 
-    def __init__(self, cell: "BaseCell", count: int) -> None:
-        self.count = count  # of paths
+    def __init__(self, cell: "BaseCell", wish: Wish, owner: object) -> None:
+        self.wish, self.count = wish, len(wish.paths)
         self.cell = cell  # a held lock keeps its cell from being garbage-collected
         self.connection = cell._connected()
+        self.ticket = Ticket(self.connection.admission, owner)
         self.lock = self.election = ffi.NULL  # owned; with an election, the lock is borrowed
         self.sequencers: tuple[Sequencer, ...] = ()
         self.lost = Signal()
@@ -64,23 +64,28 @@ class Claim:
         self.in_block = False
 
     async def acquire(self, wait: Wait, request: Request, timeout: float | None) -> None:
-        connection, counted = self.connection, False
+        connection, wish = self.connection, self.wish
         function, arguments = request
-
-        def start(call: Call[None], ms: int) -> Any:
-            nonlocal counted
-            if not counted and connection.waiting_count >= WAITING_MAX:
-                raise errors.Throttled(f"the limit is {WAITING_MAX} waiting acquires for one cell")
-            connection.waiting_count += not counted
-            counted = True
-            return function(connection.session, *arguments, ms, lib.on_done, call.context)
-
-        try:
-            await connection.call(wait, timeout, start, self._take)
-        finally:
-            connection.waiting_count -= counted
+        if c_ms(timeout, "timeout") != 0:  # a try does not wait, not even here
+            # A semaphore's queue is a lock too.
+            self.ticket.join((wish.paths, wish.shared), self.count + (wish.limit is not None))
+            if not self.ticket.is_set:
+                timeout = await self._await_turn(wait, timeout)
+        await connection.call(
+            wait, timeout,
+            lambda call, ms: function(connection.session, *arguments, ms, lib.on_done, call.context),
+            self._take)
         if connection.closed:
             raise connection.closed_error()
+
+    async def _await_turn(self, wait: Wait, timeout: float | None) -> float | None:
+        """Returns the time that is left."""
+        began = time.monotonic()
+        await wait(self.ticket, timeout)
+        if not self.ticket.is_set:
+            raise errors.Timeout("the lock was not granted before the timeout; this cell holds or "
+                                 f"waits for {self.connection.admission.load} locks")
+        return None if timeout is None else max(timeout - (time.monotonic() - began), 0.001)
 
     def _take(self, result: Any) -> None:
         self.election = result.election
@@ -88,6 +93,7 @@ class Claim:
         for index in range(self.count):
             self.sequencers += (Sequencer(text_of(lib.coord_lock_sequencer_at(self.lock, index))),)
         self.connection.residents.add(self)
+        self.ticket.hold(self.count)
         if self.connection.closed:
             self.session_changed(lib.COORD_SESSION_ENDED)
 
@@ -95,6 +101,7 @@ class Claim:
         if not self.lost.is_set:
             self.reason = reason
             self.lost.set()
+            self.ticket.leave()  # its holder need not release it
 
     def session_changed(self, state: int) -> None:
         if state in _REASONS and self.lock:
@@ -132,6 +139,7 @@ class Claim:
         with mutex:
             if self.lock:
                 self._unlock(FOREVER, ffi.NULL, ffi.NULL)
+            self.ticket.leave()
             self.connection.residents.discard(self)
 
     def check(self) -> None:
@@ -261,7 +269,7 @@ class BaseLock:
                 raise errors.Invalid("the lock is not reentrant, and the caller holds it already")
             former.drop()
         self._request = self._request or self._wish.request()
-        claim = Claim(self._cell, len(self._wish.paths))
+        claim = Claim(self._cell, self._wish, owner)
         claim.in_block = in_block
         try:
             await claim.acquire(self._cell._wait, self._request, timeout)
