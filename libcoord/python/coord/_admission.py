@@ -14,8 +14,8 @@ from ._native import lib
 from ._waiting import Signal, mutex
 
 # Bounds of the locks that are held or asked for.
-CROWD_MAX = lib.COORD_ASYNC_MAX // 2  # above it, only one acquire of each line is at the cell
-LOAD_MAX = lib.COORD_ASYNC_MAX - 16  # above it, only holders ask; the cell refuses what is too much
+CROWD_MAX: int = lib.COORD_ASYNC_MAX // 2  # above it, only one acquire of each line is at the cell
+LOAD_MAX: int = lib.COORD_ASYNC_MAX - 16  # above it, only holders ask; the cell refuses what is too much
 
 _Key = tuple[Hashable, bool]  # what is wanted, and whether the callers hold a lock already
 
