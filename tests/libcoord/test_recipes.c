@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "libcoord/base/prng.h"
+#include "libcoord/src/ops/ops.h"
 #include "tests/libcoord/clients.h"
 #include "tests/libcoord/future.h"
 #include "tests/support/runner.h"
@@ -327,6 +328,35 @@ static void test_recipes__sets_that_fill_a_session_do_not_deadlock(void)
     close_all(client, session);
 }
 
+static atomic_bool loses_next_creation;
+
+__typeof__(op_create) __real_op_create, __wrap_op_create;
+
+/* A leader answers so to a repeated write that was throttled first, and that a later one passed. */
+coord_error __wrap_op_create(struct call *c, struct slice content, const coord_write_options *o)
+{
+    return atomic_exchange(&loses_next_creation, false) ? COORD_ERR_MAYBE_APPLIED
+                                                        : __real_op_create(c, content, o);
+}
+
+static void test_recipes__an_unconfirmed_creation_is_no_timeout(void)
+{
+    open_both();
+    const char *path = "/unconfirmed/lock";
+    coord_lock *lock = NULL;
+    coord_election *election = NULL;
+    loses_next_creation = true;
+    CU_ASSERT_EQUAL(coord_lock_acquire_all(session, &path, 1, NULL, COORD_FOREVER, &lock),
+                    COORD_OK);
+    CU_ASSERT_FALSE(atomic_exchange(&loses_next_creation, true));
+    CU_ASSERT_EQUAL(coord_campaign(session, "/unconfirmed/led", "", 0, COORD_FOREVER, &election),
+                    COORD_OK);
+    CU_ASSERT_FALSE(loses_next_creation);
+    OK(coord_unlock(lock, MS));
+    OK(coord_resign(election, MS));
+    close_all(client, session);
+}
+
 #define INVALID(call, word) \
     CU_ASSERT((call) == COORD_ERR_INVALID && strstr(coord_error_detail(), word) != NULL)
 
@@ -367,6 +397,7 @@ int main(int argc, char **argv)
         TEST(test_recipes__the_loss_of_one_lock_is_the_loss_of_all),
         TEST(test_recipes__callers_with_opposite_orders_do_not_deadlock),
         TEST(test_recipes__sets_that_fill_a_session_do_not_deadlock),
+        TEST(test_recipes__an_unconfirmed_creation_is_no_timeout),
         TEST(test_recipes__bad_arguments_are_named),
     };
     if (!cell_start(&cell))

@@ -32,12 +32,8 @@ static coord_error ask(struct call *c)
 
 static coord_error created(struct call *c, coord_error e)
 {
-    /* The node may have been created, but its lock was certainly not requested. */
-    if (e == COORD_ERR_MAYBE_APPLIED) {
-        e = call_is_cancelled(c) ? COORD_ERR_CANCELLED : COORD_ERR_TIMEOUT;
-        return fail(e, "the call ended while the node was being created");
-    }
-    return e == COORD_OK || e == COORD_ERR_NODE_EXISTS ? ask(c) : e;
+    /* If a cancel or the deadline left the creation open, the next request is refused for that. */
+    return e == COORD_OK || e == COORD_ERR_NODE_EXISTS || e == COORD_ERR_MAYBE_APPLIED ? ask(c) : e;
 }
 
 static coord_error create_if_missing(struct call *c, coord_error e)

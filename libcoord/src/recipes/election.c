@@ -31,10 +31,10 @@ static coord_error elected(struct call *c, coord_error e)
 static coord_error opened(struct call *c, coord_error e)
 {
     const struct campaign *campaign = c->state;
-    /* The node may have been created, but the lock was certainly not requested. */
+    /* If a cancel or the deadline left the creation open, the next request is refused for that. */
     if (e == COORD_ERR_MAYBE_APPLIED) {
-        e = call_is_cancelled(c) ? COORD_ERR_CANCELLED : COORD_ERR_TIMEOUT;
-        return fail(e, "the campaign ended while its node was being created");
+        call_then(c, opened);
+        return op_open(c, COORD_CREATE | COORD_PARENTS);
     }
     if (e != COORD_OK)
         return e;
