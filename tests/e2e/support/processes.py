@@ -137,11 +137,14 @@ class Running:
         self.err = tempfile.NamedTemporaryFile(prefix="coord-err-")
         options.setdefault("stdin", subprocess.DEVNULL)
         self.process = spawn(arguments, stdout=self.out, stderr=self.err, **options)
+        self.was_killed = False
 
     def __enter__(self):
         return self
 
     def __exit__(self, *_):
+        if self.was_killed:  # it may still be dying, and the test may count on its witness
+            self.process.wait()
         kill_with_witnesses(self.process)
         if self.process.stdin is not None:
             with contextlib.suppress(OSError):
@@ -180,6 +183,7 @@ class Running:
             pause(self.process.pid)
         else:
             self.process.send_signal(number)
+            self.was_killed |= number == signal.SIGKILL
 
     def wait(self, seconds=15):
         return self.process.wait(deadline(seconds))
