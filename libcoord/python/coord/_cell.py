@@ -99,6 +99,17 @@ class BaseCell:
             lambda call, ms: function(connection.session, *arguments, ms, lib.on_done, call.context),
             take)
 
+    async def _cell_names(self) -> list[str]:
+        """The sorted names of all cells that this cell's servers serve."""
+        def take(r: Any) -> list[str]:
+            return sorted({text_of(r.cells.cells[i].name) for i in range(r.cells.count)} - {""})
+
+        connection = self._connected()
+        return await connection.call(
+            self._wait, self._settings.timeout,
+            lambda call, ms: lib.coord_cells_async(connection.client, ms, lib.on_done, call.context),
+            take)
+
     # ---- nodes ----
 
     async def _get(self, path: str, *, freshness: Freshness = "lease") -> Node:

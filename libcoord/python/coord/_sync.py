@@ -128,6 +128,7 @@ class Cell(Factories[Lock]):
         self.close()
 
     close = blocking(BaseCell._close)
+    cell_names = blocking(BaseCell._cell_names)
     get = blocking(BaseCell._get)
     stat = blocking(BaseCell._stat)
     exists = blocking(BaseCell._exists)

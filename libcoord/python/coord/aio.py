@@ -179,6 +179,7 @@ class Cell(Factories[Lock], _Opens):
             await self.close()
 
     close = BaseCell._close
+    cell_names = BaseCell._cell_names
     get = BaseCell._get
     stat = BaseCell._stat
     exists = BaseCell._exists

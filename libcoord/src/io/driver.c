@@ -286,8 +286,10 @@ static void step(struct coord_session *s, struct client_event *event)
         s->throttled = check_strdup(s->out.throttled);
         s->throttled_ns = event->now_ns;
     }
-    if (s->out.members != NULL)
+    if (s->out.members != NULL) {
         client_learn_list(s->client, s->out.members);
+        witness_update_endpoints(s->witness, s->client);
+    }
     if (s->out.named_leader != NULL)
         unreached_note_leader(s->client, s->out.named_leader);
     if (s->out.named_leader != NULL && s->stream != NULL)

@@ -3,6 +3,7 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
@@ -27,6 +28,7 @@ struct witness {
     unsigned process; /* engine_forks_count where it was started */
     int pipe[2];      /* the reading end stays open, so that a write never raises SIGPIPE */
     int child;        /* a pidfd, because the application may reap it; -1 once it is dismissed */
+    bool is_briefed;
 };
 
 /* ---- starting ---- */
@@ -115,7 +117,7 @@ coord_error witness_start(struct witness **ret)
     if (descriptor_pipe(ends) != 0)
         return fail(COORD_ERR_UNSUPPORTED, "cannot start " WITNESS_PROGRAM ": %s", strerror(errno));
     struct witness *w = check_malloc(sizeof *w);
-    *w = (struct witness){atomic_load(&engine_forks_count), {ends[0], ends[1]}, -1};
+    *w = (struct witness){atomic_load(&engine_forks_count), {ends[0], ends[1]}, -1, false};
     int error = start(w);
     if (error != 0) {
         witness_free(w);
@@ -217,4 +219,17 @@ void witness_brief(struct witness *w, struct coord_session *s)
     tell(w, &brief, sizeof brief);
     tell(w, text.data, text.length);
     buffer_release(&text);
+    w->is_briefed = true;
+}
+
+void witness_update_endpoints(struct witness *w, struct coord_client *client)
+{
+    if (w == NULL || w->child < 0 || !w->is_briefed)
+        return;
+    struct buffer note = BUFFER_INIT;
+    buffer_put_u8(&note, WITNESS_ENDPOINTS);
+    put_endpoints(&note, client);
+    if (note.length <= PIPE_BUF) /* else a guardian's note could land inside it */
+        tell(w, note.data, note.length);
+    buffer_release(&note);
 }

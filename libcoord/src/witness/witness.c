@@ -24,6 +24,9 @@ struct watcher {
     char text[WITNESS_TEXT_BYTES_MAX + 4]; /* ends with four NULs, whatever was read */
     int64_t commands_count;                /* that may be alive */
     bool pipe_is_closed;
+    char endpoints[PIPE_BUF + 1]; /* of the last note, or "" */
+    size_t endpoints_length;
+    bool reads_endpoints;
 };
 
 /* ---- waiting ---- */
@@ -51,13 +54,27 @@ static bool read_brief(struct watcher *w)
            read_exactly(w, w->text, w->brief.text_bytes);
 }
 
+static void take_byte(struct watcher *w, char byte)
+{
+    if (w->reads_endpoints) {
+        if (w->endpoints_length < PIPE_BUF)
+            w->endpoints[w->endpoints_length++] = byte;
+        w->reads_endpoints = byte != '\0';
+    } else if (byte == WITNESS_ENDPOINTS) {
+        w->reads_endpoints = true;
+        w->endpoints_length = 0;
+    } else {
+        w->commands_count += byte == WITNESS_COMMAND_DEAD ? -1 : 1;
+    }
+}
+
 static void read_notes(struct watcher *w)
 {
     char notes[NOTES_BYTES];
     ssize_t got;
     while ((got = read(w->pipe, notes, sizeof notes)) > 0)
         for (ssize_t i = 0; i < got; i++)
-            w->commands_count += notes[i] == WITNESS_COMMAND_DEAD ? -1 : 1;
+            take_byte(w, notes[i]);
     w->pipe_is_closed = got == 0 || errno != EAGAIN;
 }
 
@@ -112,7 +129,8 @@ static void report(struct watcher *w)
     if (options.tls_dir[0] != '\0')
         options.server_name = server_name;
     options.cell = server_name + strlen(server_name) + 1;
-    if (coord_client_open(w->text, &options, &client) != COORD_OK ||
+    const char *endpoints = w->endpoints[0] != '\0' ? w->endpoints : w->text;
+    if (coord_client_open(endpoints, &options, &client) != COORD_OK ||
         memcmp(client->cell, w->brief.cell, sizeof client->cell) != 0)
         return;
     for (int pause_ms = PAUSE_MS_MIN; (left_ms = (until_ns - now_ns()) / NS_PER_MS) > 0 &&

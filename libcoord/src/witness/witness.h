@@ -3,9 +3,9 @@
  *   PROGRAM --coord-witness PIPE HOLDER
  *
  * PIPE and HOLDER are file descriptors; HOLDER is a pidfd. The pipe carries one struct
- * witness_brief with its text, and then one byte whenever a command starts or is dead. The witness
- * reports only when the kernel says that the whole holder has ended, and every command that started
- * is dead. A closed pipe proves neither. */
+ * witness_brief with its text, and then a note whenever a command starts or is dead, or the cell's
+ * members change. The witness reports only when the kernel says that the whole holder has ended,
+ * and every command that started is dead. A closed pipe proves neither. */
 #ifndef LIBCOORD_WITNESS_H
 #define LIBCOORD_WITNESS_H
 
@@ -20,8 +20,13 @@ enum {
 };
 
 /* The holder writes STARTS before it spawns a guardian. DEAD comes from the guardian, or from the
- * holder if the guardian ended without reporting its command's exit. */
-enum witness_note { WITNESS_COMMAND_STARTS = '+', WITNESS_COMMAND_DEAD = '-' };
+ * holder if the guardian ended without reporting its command's exit. After ENDPOINTS, the same
+ * atomic write has a string with a NUL, which replaces the endpoints of the brief. */
+enum witness_note {
+    WITNESS_COMMAND_STARTS = '+',
+    WITNESS_COMMAND_DEAD = '-',
+    WITNESS_ENDPOINTS = '@',
+};
 
 /* Four strings follow, each with a NUL: the endpoints, the TLS folder, the server name and the
  * cell's name. */
@@ -41,6 +46,7 @@ coord_error witness_start(struct witness **ret);
 
 /* These accept NULL, and need session.mutex. If a write fails, they dismiss the witness. */
 void witness_brief(struct witness *w, struct coord_session *s);
+void witness_update_endpoints(struct witness *w, struct coord_client *client);
 void witness_note(struct witness *w, enum witness_note note);
 /* Kills and reaps the process. */
 void witness_dismiss(struct witness *w);

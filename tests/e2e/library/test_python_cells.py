@@ -1,0 +1,68 @@
+#!/usr/bin/python3
+"""The Python package and its witness with TLS, named cells and replaced members.
+
+Leases are far longer than the tests wait, so only a witness can end a session in time."""
+
+import contextlib
+import json
+import os
+import signal
+import subprocess
+import sys
+import unittest
+
+import cell
+import machines
+import package
+import secure
+
+import coord
+
+HOLDER = """
+import json, sys, coord
+own = coord.connect(witness=True, ttl=60, timeout=60, **json.loads(sys.argv[1]))
+own.lock("/held").acquire()
+print(own.name)
+for _ in sys.stdin:
+    print(own.exists("/held"))
+"""
+
+
+class OtherCells(unittest.TestCase):
+    def hold(self, environment_of, **options):
+        return self.enterContext(cell.Running([sys.executable, "-c", HOLDER, json.dumps(options)],
+                                              stdin=subprocess.PIPE, env=package.environment(environment_of)))
+
+    def assert_gives_way(self, holder, own):
+        holder.signal(signal.SIGKILL)
+        own.ok("lock", "--wait", "20s", "/held", "--", "true")
+
+    def test_arguments_choose_the_cell_and_the_certificate(self):
+        own = self.enterContext(contextlib.closing(machines.Machines("ba", 1, ("--wal-mib", "1"))))
+        own.init()
+        certs = secure.Certs(own.top)
+        operator, alice = str(certs.dir / "member-1"), str(certs.user("alice"))
+        own.options += (*secure.REQUIRE, "--tls-dir", operator)
+        for part in own:
+            part.more_environment = {"COORD_TLS": operator}
+        own.start()
+        holder = self.hold(own["b"], cell="a", tls=alice)
+        self.assertEqual(holder.line(), "a")
+        self.assert_gives_way(holder, own["a"])
+        with coord.connect(own.first.endpoints, tls=alice) as first:
+            self.assertEqual((first.name, first.cell_names()), ("b", ["a", "b"]))
+
+    def test_the_witness_follows_the_cell_to_other_machines(self):
+        own = self.enterContext(cell.Cell(1))
+        first, = own.servers
+        holder = self.hold(own)
+        holder.line()
+        own.replace(first)
+        first.kill()
+        os.write(holder.process.stdin.fileno(), b"\n")
+        self.assertEqual(holder.line(1, 30), "True")
+        self.assert_gives_way(holder, own)
+
+
+if __name__ == "__main__":
+    cell.main()
