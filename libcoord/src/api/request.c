@@ -1,5 +1,6 @@
 /* request.c - sends a call's request through the session, and explains the outcome. */
 #include <stdio.h>
+#include <string.h>
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/api/call.h"
@@ -12,13 +13,23 @@ _Static_assert((int)COORD_OK == (int)ERR_OK && (int)COORD_ERR_INVALID == (int)ER
 
 static const char incomplete[] = "the server's answer is incomplete";
 
+/* This library gives each request a kind, so a server that finds none does not know it. */
+static const char *message_of(const Coord__V1__Answer *a)
+{
+    const char *colon = strchr(a->message, ':');
+    return client_status_of(a) == ERR_INVALID && colon != NULL &&
+                   strcmp(colon, ": has no kind") == 0
+               ? "the server runs an older release, which does not know this request"
+               : a->message;
+}
+
 static const char *detail_of(const struct client_effect *e)
 {
     if (e->status == ERR_EXPIRED)
         return e->maybe_applied ? "the session expired; the call may have been applied"
                                 : "the session expired; the call was not applied";
     if (e->answer != NULL && e->answer->message[0] != '\0')
-        return e->answer->message;
+        return message_of(e->answer);
     return err_text(e->status);
 }
 
@@ -75,7 +86,7 @@ coord_error call_take_answer(struct call *c, const Coord__V1__Answer *answer, ca
     coord_error e = (coord_error)client_status_of(answer);
     c->result.revision = answer->revision;
     if (e != COORD_OK)
-        return fail(e, "%s", answer->message);
+        return fail(e, "%s", message_of(answer));
     return take == NULL || take(c, answer) ? COORD_OK : call_odd_answer();
 }
 

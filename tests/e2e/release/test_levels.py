@@ -155,6 +155,10 @@ class From01(Levels, unittest.TestCase):
         if self.cell.leader().id != 3:
             self.refused("member 3 runs an older program", "quota", "set", "/", "nodes=9")
 
+    def test_a_request_that_it_does_not_know_is_explained(self):
+        self.found(1)
+        self.refused("runs an older release", "lock", "--keep", "1m", "/kept")
+
     def test_a_new_cell_starts_at_the_latest_level_unless_told_never(self):
         self.found(1, cell.COORDD)
         self.assertTrue(self.shows(level=cell.LEVEL))
