@@ -1,5 +1,6 @@
 # What coordctl and the console share. It uses only <coord/coord.h> and libcoord/base.
 add_library(coord_common STATIC
+    claims.c
     disk.c
     findings.c
     graph.c

@@ -67,17 +67,17 @@ static bool succeeds(struct pulse *p, coord_error error)
     return error == COORD_OK;
 }
 
-static void note_lock(struct pulse *p, const coord_lock_info *lock)
+static void note_lock(struct pulse *p, struct claims lock)
 {
     p->locks_count++;
-    p->waiters_count += lock->waiters_count;
-    if (lock->waiters_count == 0 ||
+    p->waiters_count += lock.waiters_count;
+    if (lock.waiters_count == 0 ||
         (p->contended_count == PULSE_CONTENDED_MAX &&
-         lock->waiters_count <= p->contended[PULSE_CONTENDED_MAX - 1]->waiters_count))
+         lock.waiters_count <= p->contended[PULSE_CONTENDED_MAX - 1].waiters_count))
         return;
     p->contended_count += p->contended_count < PULSE_CONTENDED_MAX;
     size_t at = p->contended_count - 1;
-    for (; at > 0 && p->contended[at - 1]->waiters_count < lock->waiters_count; at--)
+    for (; at > 0 && p->contended[at - 1].waiters_count < lock.waiters_count; at--)
         p->contended[at] = p->contended[at - 1];
     p->contended[at] = lock;
 }
@@ -91,7 +91,7 @@ static void take_locks(struct pulse *p, coord_session *reader)
             return;
         p->pages[p->pages_count++] = page;
         for (size_t i = 0; i < page->count; i++)
-            note_lock(p, &page->locks[i]);
+            note_lock(p, claims_count(reader, &page->locks[i], p->deadline_ms));
         p->more_locks = page->more && page->count > 0;
         after = p->more_locks ? page->locks[page->count - 1].path : NULL;
     } while (p->more_locks && p->locks_count < PULSE_LOCKS_MAX && p->pages_count < PULSE_PAGES_MAX);
@@ -237,7 +237,7 @@ cJSON *pulse_json(const struct pulse *p)
     json_add_bool(object, "more_locks", p->more_locks);
     array = cJSON_AddArrayToObject(object, "contended_locks");
     for (size_t i = 0; i < p->contended_count; i++)
-        locks_add_json(array, p->contended[i]->path, p->contended[i]);
+        claims_add_json(array, p->contended[i]);
     add_activity(object, p);
     return object;
 }

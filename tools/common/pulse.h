@@ -3,6 +3,7 @@
 #ifndef COMMON_PULSE_H
 #define COMMON_PULSE_H
 
+#include "tools/common/claims.h"
 #include "tools/common/findings.h"
 #include "tools/common/problem.h"
 
@@ -33,7 +34,7 @@ struct pulse {
     /* For each of activity->sessions: its entry, or NULL if it has ended or is hidden. */
     coord_session_listing *busy[PULSE_SESSIONS_MAX];
 
-    const coord_lock_info *contended[PULSE_CONTENDED_MAX]; /* in `pages`; most waiters first */
+    struct claims contended[PULSE_CONTENDED_MAX]; /* in `pages`; most waiters first */
     size_t contended_count, locks_count, waiters_count;
     bool more_locks;
     coord_lock_listing *pages[PULSE_PAGES_MAX];

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tools/common/claims.h"
 #include "tools/common/json_forms.h"
 #include "tools/common/units.h"
 #include "tools/common/walk.h"
@@ -29,6 +30,11 @@ static coord_error refuse(cJSON *out, const char *why)
 }
 
 /* ---- reading ---- */
+
+static cJSON *add_lock(struct api *api, const coord_lock_info *lock, cJSON *array)
+{
+    return claims_add_json(array, claims_count(api->reader, lock, api->deadline_ms));
+}
 
 static coord_error get_pulse(struct api *api, const struct api_request *q, cJSON *out)
 {
@@ -64,7 +70,7 @@ static coord_error get_node(struct api *api, const struct api_request *q, cJSON 
     if (error != COORD_OK)
         return error;
     if (page->count > 0 && strcmp(page->locks[0].path, units_path_inside(q->path)) == 0)
-        locks_add_json(locks, page->locks[0].path, &page->locks[0]);
+        add_lock(api, &page->locks[0], locks);
     coord_lock_listing_free(page);
     return COORD_OK;
 }
@@ -96,7 +102,7 @@ static coord_error get_locks(struct api *api, const struct api_request *q, cJSON
         return error;
     cJSON *array = cJSON_AddArrayToObject(out, "locks");
     for (size_t i = 0; i < page->count; i++)
-        locks_add_json(array, page->locks[i].path, &page->locks[i]);
+        add_lock(api, &page->locks[i], array);
     json_add_text(out, "next",
                   page->more && page->count > 0 ? page->locks[page->count - 1].path : "");
     coord_lock_listing_free(page);
@@ -113,9 +119,7 @@ static coord_error add_election(struct api *api, const coord_lock_info *lock, cJ
     free(path);
     if (error != COORD_OK)
         return error == COORD_ERR_NOT_HELD || error == COORD_ERR_NO_NODE ? COORD_OK : error;
-    locks_add_json(array, lock->path, lock);
-    json_add_content(cJSON_GetArrayItem(array, cJSON_GetArraySize(array) - 1), "content", value,
-                     length);
+    json_add_content(add_lock(api, lock, array), "content", value, length);
     coord_free(value);
     return COORD_OK;
 }

@@ -4,10 +4,12 @@
 import contextlib
 import http.client
 import json
+import os
 import pathlib
 import re
 import signal
 import socket
+import subprocess
 import unittest
 import urllib.parse
 
@@ -38,6 +40,21 @@ class Http(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.cell = cls.enterClassContext(cell.Cell(1, options=cell.STEADY))
+
+    def test_it_and_top_count_the_waiters_that_a_listing_leaves_out(self):
+        own = self.enterContext(cell.Cell(1, options=cell.STEADY))
+        own.ok("put", "/crowd", "")
+        self.enterContext(cell.Running([os.path.join(cell.HELPERS, "crowd"), "waiters", "1", "5", "1000", "60000"],
+                                       stdin=subprocess.PIPE, env=own.environment())).line(0, 60)
+        console = Console(self, own)
+        cell.until(lambda: console.api("node", path="/crowd/lock")["lock_waiters_count"] == 4999, 60, "all wait")
+        pulse = console.api("pulse")["pulse"]
+        self.assertEqual(pulse["waiters_count"], 4999)
+        for lock, in (pulse["contended_locks"], console.api("locks", path="/")["locks"],
+                      console.api("node", path="/crowd/lock")["locks"]):
+            self.assertEqual((lock["holders_count"], lock["waiters_count"]), (1, 4999))
+        self.assertRegex(own.ok("top", "-n", "1", "--interval", "100ms"),
+                         r"(?s)waiting 4999\n.*/crowd/lock +\S+ +4999 .* \+4996\n")
 
     def test_it_needs_the_token_its_own_host_and_no_foreign_origin(self):
         console, other = Console(self, self.cell, "--write"), Console(self, self.cell)

@@ -35,12 +35,12 @@ function content(node) {
 
 // ---- locks ----
 
-function claims(list, holds, now, verb) {
+function claims(list, count, holds, now, verb) {
   const shown = list.slice(0, CLAIMS_SHOWN_MAX).map((c, i) => h(holds ? "li.holder" : "li.waiter",
     holds ? null : `${i + 1}. `, c.kept ? `kept by ${visible(c.principal)}` : process(c),
     h("small", `${verb}${c.mode === "shared" ? " shared" : ""} for ${span(now - c.since_ms)} · session ${c.session}`,
       c.revoking && " · revoking", c.kept && ` · until ${time(c.until_ms)} ${visible(c.note)}`)));
-  return [shown, list.length > shown.length && h("li", `and ${number(list.length - shown.length)} more`)];
+  return [shown, count > shown.length && h("li", `and ${number(count - shown.length)} more`)];
 }
 
 function lock(state, l, isElection) {
@@ -48,10 +48,11 @@ function lock(state, l, isElection) {
   return h("div.lock",
     h("div.head", pathLink(l.path),
       l.delay_left_ms > 0 && pill("warn", `delayed for ${span(l.delay_left_ms)}`),
-      l.waiters.length > 0 && pill("warn", isElection ? plural(l.waiters.length, "candidate") : `${number(l.waiters.length)} waiting`),
+      l.waiters_count > 0 && pill("warn", isElection ? plural(l.waiters_count, "candidate") : `${number(l.waiters_count)} waiting`),
       state.writable && isExclusive && action("Revoke", { route: "revoke", path: l.path, sequencer: l.sequencer })),
     isElection && content(l),
-    h("ul.queue", claims(l.holders, true, now, isElection ? "leads" : "holds"), claims(l.waiters, false, now, "waits")));
+    h("ul.queue", claims(l.holders, l.holders_count, true, now, isElection ? "leads" : "holds"),
+      claims(l.waiters, l.waiters_count, false, now, "waits")));
 }
 
 const lockList = (view, title, none) => async (state, get) => {

@@ -106,14 +106,16 @@ static void put_members(const coord_status *s, FILE *out)
     finish(&t, out);
 }
 
-static void add_claims(struct table *t, const coord_claim *claims, size_t count, size_t shown_max)
+static void add_claims(struct table *t, const coord_claim *claims, size_t count, size_t total,
+                       size_t shown_max)
 {
     char text[CLAIMS_BYTES] = "";
-    for (size_t i = 0, length = 0; i < count && i < shown_max; i++, length = strlen(text))
+    size_t shown = count < shown_max ? count : shown_max;
+    for (size_t i = 0, length = 0; i < shown; i++, length = strlen(text))
         snprintf(text + length, sizeof(text) - length, "%s%.64s:%" PRIu32, i > 0 ? " " : "",
                  claims[i].host, claims[i].pid);
-    if (count > shown_max)
-        table_add(t, "%s +%zu", text, count - shown_max);
+    if (total > shown)
+        table_add(t, "%s +%zu", text, total - shown);
     else
         table_add(t, "%s", count > 0 ? text : "-");
 }
@@ -124,12 +126,13 @@ static void put_locks(const struct pulse *p, size_t rows_max, FILE *out)
     uint64_t now_ms = (uint64_t)pulse_unix_ms();
     BEGIN(&t, "CONTENDED LOCK", "HOLDER", "WAITERS", "LONGEST", "NEXT");
     for (size_t i = 0; i < p->contended_count && i < rows_max; i++) {
-        const coord_lock_info *l = p->contended[i];
+        const struct claims *all = &p->contended[i];
+        const coord_lock_info *l = all->lock;
         table_add(&t, "%s", l->path);
-        add_claims(&t, l->holders, l->holders_count, 1);
-        table_add_number(&t, l->waiters_count, true);
+        add_claims(&t, l->holders, l->holders_count, all->holders_count, 1);
+        table_add_number(&t, all->waiters_count, true);
         add_age(&t, now_ms > l->waiters[0].since_ms ? now_ms - l->waiters[0].since_ms : 0);
-        add_claims(&t, l->waiters, l->waiters_count, WAITERS_SHOWN_MAX);
+        add_claims(&t, l->waiters, l->waiters_count, all->waiters_count, WAITERS_SHOWN_MAX);
     }
     finish(&t, out);
 }
