@@ -11,6 +11,15 @@ groups:
           summary: "Prometheus cannot scrape {{ $labels.instance }}."
           runbook_url: docs/operating.md#a-server-is-down
 
+      # No server is left to report that there is no leader.
+      - alert: CoordAllServersDown
+        expr: max by (job) (up{job=~"coord.*"}) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus cannot scrape any server of the job {{ $labels.job }}."
+          runbook_url: docs/operating.md#no-server-answers
+
       - alert: CoordMemberDown
         expr: max by (job, cell, peer) (coord_peer_alive) == 0
         for: 1m
@@ -30,7 +39,7 @@ groups:
           runbook_url: docs/operating.md#a-server-is-down
 
       - alert: CoordNoLeader
-        expr: max by (job, cell) (coord_has_leader) == 0
+        expr: max by (job, cell) (coord_has_leader or 0 * (coord_cell_failed == 1)) == 0
         for: 30s
         labels: {severity: critical}
         annotations:

@@ -59,11 +59,33 @@ tests:
   - name: a server cannot be scraped
     interval: 1m
     input_series:
-      - {series: 'up{job="coord"}', values: 0+0x20}
+      - {series: 'up{job="coord",instance="a"}', values: 0+0x20}
+      - {series: 'up{job="coord",instance="b"}', values: 1+0x20}
     promql_expr_test:
       - expr: *firing
         eval_time: 20m
         exp_samples: [{labels: '{alertname="CoordServerDown"}', value: 1}]
+
+  - name: the loss of all servers of a job is critical
+    interval: 1m
+    input_series:
+      - {series: 'up{job="coord",instance="a"}', values: 0+0x20}
+      - {series: 'up{job="coord",instance="b"}', values: 0+0x20}
+      - {series: 'up{job="coord-other",instance="c"}', values: 1+0x20}
+    promql_expr_test:
+      - expr: &critical count by (alertname) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordAllServersDown"}', value: 1}]
+
+  - name: a cell that has failed at every running server is critical
+    interval: 1m
+    input_series:
+      - {series: 'coord_cell_failed{cell="a",instance="a"}', values: 1+0x20}
+      - {series: 'coord_cell_failed{cell="a",instance="b"}', values: 1+0x20}
+    promql_expr_test:
+      - expr: *critical
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordNoLeader"}', value: 1}]
 
   - name: a dead member is reported across a change of leader, and not as lagging
     interval: 1m
@@ -109,7 +131,8 @@ tests:
   - name: a cell has failed
     interval: 1m
     input_series:
-      - {series: 'coord_cell_failed', values: 1+0x20}
+      - {series: 'coord_cell_failed{instance="a"}', values: 1+0x20}
+      - {series: 'coord_has_leader{instance="b"}', values: 1+0x20}
     promql_expr_test:
       - expr: *firing
         eval_time: 20m
