@@ -81,7 +81,7 @@ static void check_service(struct findings *f, const coord_status *s)
             s->list->memory
                 ? "start the missing servers, or repair the network; if a majority has rebooted, "
                   "stop a survivor, run 'coordd recover --force --dir DIR' and start it again"
-                : "start the missing members with 'coordd serve --dir DIR', or repair the "
+                : "start the missing members with " FINDINGS_START ", or repair the "
                   "network; if a majority is lost for good, see 'coordd recover --help'");
     } else if (s->members_count > 1 && standing_failures_tolerated(s) <= 0) {
         findings_remedy(findings_add(f, CRITICAL, "majority", 0,
@@ -200,7 +200,7 @@ static void check_role(struct findings *f, const coord_member_list *list, const 
                          m->address, m->unreached[0] != '\0' ? ": " : "", m->unreached),
             list->memory
                 ? "start it with its usual 'coordd serve --memory'; if the machine is faulty: %s"
-                : "start it with 'coordd serve --dir DIR'; if its data is lost: %s",
+                : "start it with " FINDINGS_START "; if its data is lost: %s",
             replacement(list, m->id, "", how));
     else if (strcmp(m->role, "quarantined") == 0)
         findings_remedy(
@@ -279,7 +279,8 @@ static void check_certificate(struct findings *f, const coord_member_info *m)
             findings_add(f, WARNING, "tls", m->id,
                          "member %u has a certificate, but %u of its connections use none", m->id,
                          m->plain_connections),
-            "set COORD_TLS for all clients, then restart it with 'coordd serve --tls require'");
+            "set COORD_TLS for all clients, then restart it with 'tls = require' in its "
+            "settings, or with 'coordd serve --tls require'");
 }
 
 static void check_backup(struct findings *f, const coord_member_info *m, int64_t now_ms)

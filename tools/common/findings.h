@@ -16,6 +16,9 @@ enum {
     FINDINGS_TEXT_BYTES = 1536, /* a longer text is cut */
 };
 
+/* A bare `coordd serve` would lack the settings of a packaged server, such as TLS. */
+#define FINDINGS_START "'systemctl restart coordd' or the usual 'coordd serve'"
+
 struct finding {
     bool critical;        /* clients are refused already, or the next failure stops the cell */
     const char *check;    /* constant; scripts rely on it */

@@ -63,13 +63,14 @@ class Doctor(unittest.TestCase):
         self.cell.ok("member", "set", "2", "--zone", "cellar")
 
         servers[2].kill()
-        self.assertIn("coordctl member replace 3", self.finds("member", 3, also=["majority"])["remedy"])
+        self.assertRegex(self.finds("member", 3, also=["majority"])["remedy"],
+                         "systemctl restart coordd.*coordctl member replace 3")
         self.assertRegex(self.cell.ctl("doctor").stdout,
                          r"critical: majority: .*\n    fix: .*\nwarning: member: member 3 at ")
         servers[1].kill()
         self.finds("leader", 0, code=70, also=["member"])
         servers[0].kill()
-        self.finds("reach", 0, "--deadline", "300ms", code=69)
+        self.assertIn("refused", self.finds("reach", 0, "--deadline", "1s", code=69)["cause"])
 
     def test_a_wrong_clock(self):
         servers = self.prepare(3)

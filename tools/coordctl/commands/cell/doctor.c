@@ -55,8 +55,9 @@ static int examine(struct cell *cell, struct findings *f)
     }
     if (code == EXIT_UNREACHABLE)
         findings_remedy(
-            findings_add(f, true, "reach", 0, "no server answers at %s", cell->endpoints),
-            "check the endpoints and COORD_TLS, or start the members: coordd serve --dir DIR");
+            findings_add(f, true, "reach", 0, "no server answers at %s: %s", cell->endpoints,
+                         coord_error_detail()),
+            "check the endpoints and COORD_TLS, or start the members with " FINDINGS_START);
     if (code == EXIT_DONE) {
         findings_of_status(f, status, earlier, pulse_unix_ms());
         check_cells(cell, f);
