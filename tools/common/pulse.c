@@ -118,6 +118,20 @@ static void take_sessions(struct pulse *p, coord_session *reader, struct pulse *
     }
 }
 
+bool pulse_accepts(coord_client *client, const char *path, struct problem *why)
+{
+    coord_session *reader;
+    coord_lock_listing *page = NULL;
+    if (coord_sessionless_open(client, &reader) != COORD_OK)
+        return true;
+    coord_error error = coord_locks(reader, path, NULL, 1, 0, &page);
+    if (error == COORD_ERR_INVALID)
+        problem_set(why, "%s: %s (%s)", path, coord_error_text(error), coord_error_detail());
+    coord_lock_listing_free(page);
+    (void)coord_session_close(reader, 0);
+    return error != COORD_ERR_INVALID;
+}
+
 void pulse_take(struct pulse *p)
 {
     struct pulse old = *p;

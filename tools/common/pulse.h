@@ -41,6 +41,8 @@ struct pulse {
     size_t pages_count;
 };
 
+/* Whether the path is well-formed. It does not wait for the cell. */
+bool pulse_accepts(coord_client *client, const char *path, struct problem *why);
 void pulse_take(struct pulse *p);
 void pulse_release(struct pulse *p);
 cJSON *pulse_json(const struct pulse *p);

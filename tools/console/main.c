@@ -48,6 +48,10 @@ static int serve(struct api *api, uint16_t port, bool as_json)
 {
     struct http http = {.api = api, .port = port};
     struct problem why;
+    if (!pulse_accepts(api->client, api->root, &why)) {
+        text_message("%s", why.text);
+        return EXIT_USAGE;
+    }
     sigset_t ending = ending_signals();
     signal(SIGPIPE, SIG_IGN);
     pthread_sigmask(SIG_BLOCK, &ending, NULL);

@@ -63,6 +63,13 @@ class Top(unittest.TestCase):
         self.assertEqual(frame["status"]["members"][0]["sessions_count"], 0)
         self.assertEqual((frame["rates"]["reads_per_s"], frame["rates"]["writes_per_s"]), (0, 0))
 
+    def test_top_and_the_console_refuse_a_malformed_path(self):
+        for command in ONCE, ["console"]:
+            for path in "relative", "/trailing/":
+                done = self.cell.ctl(*command, path)
+                self.assertEqual((done.returncode, done.stdout), (2, ""), done.stderr)
+                self.assertIn(path, done.stderr)
+
     def test_a_terminal_is_filled_and_restored(self):
         master, slave = pty.openpty()
         self.addCleanup(os.close, master)

@@ -23,8 +23,6 @@ static const struct option_row option_write = {
 
 static const char *check_console(const struct arguments *a)
 {
-    if (a->operands_count > 0 && a->operands[0][0] != '/')
-        return "PATH must start with /";
     return option_number(a, &option_port) > UINT16_MAX ? "--port is above 65535" : NULL;
 }
 

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "libcoord/base/utf8.h"
+#include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/cli/signals.h"
@@ -178,6 +179,11 @@ static int top(struct cell *cell, const struct arguments *a)
                   .deadline_ms = a->deadline_ms < REQUEST_MS_MAX ? a->deadline_ms : REQUEST_MS_MAX},
         .fills_screen =
             count == 0 && a->format == OUTPUT_TABLE && isatty(STDOUT_FILENO) && !screen_is_dumb()};
+    struct problem why;
+    if (!pulse_accepts(cell->client, t.pulse.path, &why)) {
+        text_message("%s", why.text);
+        return EXIT_USAGE;
+    }
     pulse_take(&t.pulse);
     if (t.fills_screen)
         enter_screen(&t);
