@@ -1,6 +1,10 @@
 #!/usr/bin/env python3
 """coordctl lock with --limit, and with several paths."""
 
+import os
+import pty
+import re
+import select
 import unittest
 
 import cell
@@ -54,9 +58,51 @@ class Recipes(unittest.TestCase):
         self.cell.ok("lock", "/two/a", "--", "true")
         self.assertFalse(cell.is_alive(pid))
         self.assertEqual(both.wait(), 76)
+        self.assertIn("/two/b, /two/a: lost", both.complained())
         self.assertEqual(self.cell.json("locks", "/two")["locks"], [])
 
+    def test_a_refusal_names_the_lock_in_the_way_and_its_holder(self):
+        for holder, asked, path in (
+                (["/way/b"], ["/way/a", "/way/b"], "/way/b"),
+                (["--limit", "1", "/full"], ["--limit", "1", "/full"], "/full/permit-1-of-1"),
+                (["/closed"], ["--limit", "1", "/closed"], "/closed")):
+            running = self.begin(*holder)
+            running.line()
+
+            def is_named():  # coordctl gives up on the name if the cell is slow
+                done = self.cell.ctl("lock", "--wait", "100ms", *asked, "--", "true")
+                self.assertEqual(done.returncode, 75)
+                return re.match(rf"coordctl: {path}: not acquired.*held by .*pid {running.process.pid}\b", done.stderr)
+            cell.until(is_named, 10, f"the holder of {path} is named")
+
+    def test_a_terminal_is_told_whom_a_recipe_waits_for(self):
+        holder = self.begin("--limit", "1", "/told")
+        holder.line()
+        master, slave = pty.openpty()
+        self.addCleanup(os.close, master)
+        self.addCleanup(os.close, slave)
+        for asked in ["--limit", "1", "/told"], ["/before", "/told/permit-1-of-1"]:
+            waiter = cell.spawn([cell.COORDCTL, "lock", *asked, "--", "true"], stderr=slave,
+                                env=self.cell.environment())
+            self.addCleanup(waiter.wait)
+            self.addCleanup(waiter.terminate)
+        said = bytearray()
+
+        def both_are_told():
+            while select.select([master], [], [], 0)[0]:
+                said.extend(os.read(master, 4096))
+            return said.count(f"pid {holder.process.pid})".encode()) == 2
+        cell.until(both_are_told, 20, "both name the holder")
+
+    def test_forcing_a_semaphore_points_to_its_permit(self):
+        self.begin("--limit", "2", "/forced").line()
+        done = self.cell.ctl("unlock", "--force", "/forced")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("/forced/permit-1-of-2", done.stderr)
+
     def test_wrong_arguments_are_named(self):
+        self.refused(2, "--keep and --renew take one", "--keep", "1m", "/a", "/b")
+        self.refused(2, "several paths need a command", "/a", "/b")
         self.refused(2, "command to run after --", "/job", "/bin/true")
         self.refused(2, "given twice", "/a", "/a", "--", "true")
         self.refused(2, "one PATH", "--limit", "2", "/a", "/b", "--", "true")

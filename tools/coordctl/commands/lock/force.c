@@ -139,7 +139,17 @@ static int refuse_free(struct cell *cell, const char *path)
     coord_error error = coord_stat_get(cell->session, path, cell->deadline_ms, &stat);
     if (error != COORD_OK)
         return cell_refused(cell, path, error);
-    return cell_refused_with(cell, path, COORD_ERR_NOT_HELD, "nobody holds the lock");
+    /* The holders of a semaphore hold the locks of its children. */
+    coord_lock_listing *below = NULL;
+    error = coord_locks(cell->session, path, units_path_inside(path), 1, cell->deadline_ms, &below);
+    bool points = error == COORD_OK && below->count > 0;
+    char *why = memory_join("nobody holds the lock",
+                            points ? "; 'locks' shows others below it, such as " : "",
+                            points ? below->locks[0].path : "");
+    int code = cell_refused_with(cell, path, COORD_ERR_NOT_HELD, why);
+    free(why);
+    coord_lock_listing_free(below);
+    return code;
 }
 
 static int refuse_other(struct cell *cell, const char *path)

@@ -71,6 +71,12 @@ void hold_say_who_holds(const struct cell *cell, const char *path)
     coord_lock_listing_free(listing);
 }
 
+/* To be freed. */
+static char *obstacle_of(const struct holding *h, int64_t deadline_ms)
+{
+    return h->obstacle != NULL ? h->obstacle(h->self, deadline_ms) : memory_join(h->path, "", "");
+}
+
 /* COORD_ERR_CANCELLED if we were told to end meanwhile; also if it was granted all the
  * same, for what is told once must not be forgotten. */
 static coord_error acquire(struct cell *cell, struct waiting *w)
@@ -78,13 +84,16 @@ static coord_error acquire(struct cell *cell, struct waiting *w)
     pthread_t thread;
     if (pthread_create(&thread, NULL, wait_in_line, w) != 0)
         return COORD_ERR_INTERNAL;
-    bool silent = isatty(STDERR_FILENO) && !w->holding->is_recipe;
+    bool silent = isatty(STDERR_FILENO);
     while (!atomic_load(&w->done)) {
         int64_t wait_ms = silent ? SILENT_MS : -1;
         int taken = signals_wait(wait_ms);
         w->told = signals_is_end(taken) || w->told;
-        if (silent && taken == 0 && !w->told && !atomic_load(&w->done))
-            hold_say_who_holds(cell, w->holding->path);
+        if (silent && taken == 0 && !w->told && !atomic_load(&w->done)) {
+            char *path = obstacle_of(w->holding, LOOK_MS_MAX);
+            hold_say_who_holds(cell, path);
+            free(path);
+        }
         silent = silent && taken != 0;
         if (w->told)
             coord_session_interrupt(cell->session);
@@ -283,9 +292,12 @@ int hold_acquire(struct cell *cell, const struct arguments *a, const struct hold
                             option_is_set(a, &option_try) ? 0 : option_ms(a, &option_wait)};
     atomic_init(&w.done, false);
     w.error = acquire(cell, &w);
-    if (holding->is_recipe && (w.error == COORD_ERR_TIMEOUT || w.error == COORD_ERR_LOCK_HELD)) {
-        text_message("%s: not acquired: %s", holding->path, w.detail);
-        return EXIT_NOT_ACQUIRED;
+    if (holding->obstacle != NULL &&
+        (w.error == COORD_ERR_TIMEOUT || w.error == COORD_ERR_LOCK_HELD)) {
+        char *path = obstacle_of(holding, REFUSAL_LOOK_MS_MAX);
+        int code = refuse_naming_holder(cell, path, "not acquired: ", w.detail);
+        free(path);
+        return code;
     }
     if (w.error != COORD_OK)
         return hold_not_acquired(cell, holding->path, w.error, w.detail);

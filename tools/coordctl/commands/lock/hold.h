@@ -16,11 +16,12 @@
 /* A lock or a leadership. `self` is passed to each. */
 struct holding {
     void *self;
-    const char *path;
+    const char *path; /* for messages; of several locks, a list */
     coord_error (*acquire)(void *self, int64_t timeout_ms); /* blocks; in a thread of its own */
     const coord_lock *(*lock)(void *self);
     coord_error (*release)(void *self, int64_t deadline_ms);
-    bool is_recipe; /* the holder of `path` need not be what it waits for */
+    /* The path of the lock that it waits for, to be freed. NULL: that is always `path`. */
+    char *(*obstacle)(void *self, int64_t deadline_ms);
 };
 
 /* The whole life of it; the session is open, by cell_need_holding_session. Returns the

@@ -1,10 +1,13 @@
 /* lock.c - lock and elect: two things to hold. */
 #include <stddef.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "tools/common/memory.h"
 #include "tools/common/text.h"
 #include "tools/common/units.h"
 #include "tools/coordctl/cli/command.h"
+#include "tools/coordctl/cli/signals.h"
 #include "tools/coordctl/commands/lock/hold.h"
 #include "tools/coordctl/commands/lock/keep.h"
 #include "tools/coordctl/commands/lock/options.h"
@@ -66,6 +69,62 @@ static coord_error recipe_acquire(void *self, int64_t timeout_ms)
                                   &l->options, timeout_ms, &l->lock);
 }
 
+/* A permit if all are held, and else the semaphore's queue. */
+static char *semaphore_obstacle(void *self, int64_t deadline_ms)
+{
+    const struct lock_self *l = self;
+    const char *path = l->arguments->operands[0], *inside = units_path_inside(path);
+    uint32_t limit = (uint32_t)option_number(l->arguments, &option_limit);
+    coord_lock_listing *page = NULL;
+    if (coord_locks(l->session, path, inside, limit, deadline_ms, &page) == COORD_OK &&
+        page->count > 0 && (page->count == limit || page->more))
+        path = page->locks[0].path;
+    char *copy = memory_join(path, "", "");
+    coord_lock_listing_free(page);
+    return copy;
+}
+
+static bool is_in_the_way(const struct lock_self *l, const char *path, int64_t deadline_ms)
+{
+    coord_lock_listing *page;
+    if (coord_locks(l->session, path, NULL, 1, deadline_ms, &page) != COORD_OK)
+        return false;
+    const coord_lock_info *lock = page->locks;
+    bool found = page->count > 0 && strcmp(lock->path, units_path_inside(path)) == 0 &&
+                 (lock->holders_count == 0 ||
+                  (lock->holders[0].session != coord_session_id(l->session) &&
+                   (!l->options.shared || lock->holders[0].exclusive || lock->waiters_count > 0)));
+    coord_lock_listing_free(page);
+    return found;
+}
+
+/* The locks are acquired in bytewise order, so it is the lowest path that others block. */
+static char *several_obstacle(void *self, int64_t deadline_ms)
+{
+    const struct lock_self *l = self;
+    const struct arguments *a = l->arguments;
+    const char *lowest = NULL;
+    int64_t end_ms = signals_now_ms() + deadline_ms, left_ms;
+    for (uint32_t i = 0; i < a->operands_count && (left_ms = end_ms - signals_now_ms()) > 0; i++)
+        if ((lowest == NULL ||
+             strcmp(units_path_inside(a->operands[i]), units_path_inside(lowest)) < 0) &&
+            is_in_the_way(l, a->operands[i], left_ms))
+            lowest = a->operands[i];
+    return memory_join(lowest != NULL ? lowest : a->operands[0], "", "");
+}
+
+/* To be freed. */
+static char *list_of_paths(const struct arguments *a)
+{
+    char *list = memory_join(a->operands[0], "", "");
+    for (uint32_t i = 1; i < a->operands_count; i++) {
+        char *longer = memory_join(list, ", ", a->operands[i]);
+        free(list);
+        list = longer;
+    }
+    return list;
+}
+
 static const coord_lock *lock_held(void *self)
 {
     return ((struct lock_self *)self)->lock;
@@ -107,21 +166,24 @@ static int lock_hold(struct cell *cell, const struct arguments *a)
                              .arguments = a,
                              .options = options_of(a),
                              .deadline_ms = a->deadline_ms};
-    struct holding holding = {&self, path, lock_acquire, lock_held, lock_release, false};
+    struct holding holding = {&self, path, lock_acquire, lock_held, lock_release, NULL};
     if (a->operands_count > 1 || option_number(a, &option_limit) != 0) {
         holding.acquire = recipe_acquire;
-        holding.is_recipe = true;
+        holding.obstacle = a->operands_count > 1 ? several_obstacle : semaphore_obstacle;
     } else {
         coord_error error = coord_open(cell->session, path, COORD_CREATE | COORD_PARENTS,
                                        a->deadline_ms, &self.node);
         if (error != COORD_OK)
             return cell_refused(cell, path, error);
     }
+    char *paths = list_of_paths(a);
+    holding.path = paths;
     code = option_ms(a, &option_keep) == 0 ? hold_run(cell, a, &holding)
                                            : hold_acquire(cell, a, &holding);
     if (option_ms(a, &option_keep) != 0 && code == EXIT_DONE)
         code = keep_lock(cell, a, self.lock);
     coord_node_close(self.node);
+    free(paths);
     return code;
 }
 
@@ -159,16 +221,20 @@ static int lock_elect(struct cell *cell, const struct arguments *a)
                               .path = path,
                               .value = option_text(a, &option_value),
                               .options = options_of(a)};
-    const struct holding holding = {&self, path, elect_acquire, elect_held, elect_release, false};
+    const struct holding holding = {&self, path, elect_acquire, elect_held, elect_release, NULL};
     return hold_run(cell, a, &holding);
 }
 
 static const char *check_lock(const struct arguments *a)
 {
     uint64_t limit = option_number(a, &option_limit);
+    if (a->operands_count > 1 &&
+        (option_ms(a, &option_keep) != 0 || option_is_set(a, &option_renew)))
+        return "unexpected argument; --keep and --renew take one PATH or sequencer";
     /* Otherwise a command without its -- would be taken for paths. */
     if (a->operands_count > 1 && a->child == NULL)
-        return "unexpected argument; write the command to run after --";
+        return "unexpected argument; write the command to run after -- (several paths need a "
+               "command)";
     if (limit > COORD_SEMAPHORE_LIMIT_MAX)
         return "--limit must be at most 1000";
     if (limit != 0 && (a->operands_count > 1 || option_is_set(a, &option_renew)))
