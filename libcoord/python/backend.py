@@ -103,7 +103,11 @@ def build_wheel(wheel_directory: str, config_settings: Settings = None,
     name = f"{NAME}-{TAG}.whl"
     with tempfile.TemporaryDirectory(prefix="coord-wheel-") as fresh:
         folder = pathlib.Path((config_settings or {}).get("build", fresh))
-        _build(folder)
+        try:
+            _build(folder)
+        except (OSError, subprocess.CalledProcessError) as error:
+            sys.exit(f"coord: the build failed: {error}. It needs a C compiler, CMake and some "
+                     "libraries; `tools/dev/install-deps build` in a clone installs them.")
         _write_wheel(folder / "python", pathlib.Path(wheel_directory, name))
     return name
 

@@ -3,7 +3,7 @@
 import os
 import warnings
 from collections.abc import Callable, Sequence
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic, NoReturn, TypeVar
 
 from . import errors
 from ._connection import Connection, Settings, ignore
@@ -50,6 +50,9 @@ class BaseCell:
             connection.begin_close()
             warnings.warn("a coord cell was not closed", ResourceWarning, source=self)
 
+    def __reduce__(self) -> NoReturn:
+        raise TypeError("a Cell cannot be copied or sent to another process; connect there")
+
     async def _wait(self, signal: Signal, timeout: float | None) -> None:
         raise NotImplementedError
 
@@ -92,12 +95,18 @@ class BaseCell:
         with mutex:
             return int(lib.coord_session_id(self._connected().session)) or None
 
-    async def _call(self, take: Callable[[Any], R], function: Any, *arguments: object) -> R:
+    async def _call(self, take: Callable[[Any], R], function: Any, subject: bytes,
+                    *arguments: object) -> R:
         connection = self._connected()
-        return await connection.call(
-            self._wait, self._settings.timeout,
-            lambda call, ms: function(connection.session, *arguments, ms, lib.on_done, call.context),
-            take)
+        try:
+            return await connection.call(
+                self._wait, self._settings.timeout,
+                lambda call, ms: function(connection.session, subject, *arguments, ms, lib.on_done,
+                                          call.context),
+                take)
+        except errors.Error as error:
+            errors.name_subject(error, subject)
+            raise
 
     async def _cell_names(self) -> list[str]:
         """The sorted names of all cells that this cell's servers serve."""
@@ -220,7 +229,9 @@ class Factories(BaseCell, Generic[L]):
     def semaphore(self, path: str, limit: int, *, timeout: float | None = None,
                   delay: float = 0) -> L:
         """One of `limit` permits. All users of the path must give the same limit."""
-        return self._lock_type(self, Wish((path,), timeout, delay, limit=int(limit)))
+        if limit is None:  # a Wish would take it for a lock
+            raise TypeError("limit: must be int, not None")
+        return self._lock_type(self, Wish((path,), timeout, delay, limit=limit))
 
     def elect(self, path: str, value: Data = b"", *, timeout: float | None = None,
               delay: float = 0) -> L:
@@ -230,6 +241,8 @@ class Factories(BaseCell, Generic[L]):
 
 def events(path: str, content: bool, children: bool, lock: bool, subtree: bool, values: bool,
            present: bool, from_revision: int | None) -> Events:
+    if not (content or children or lock):
+        raise errors.Invalid("a watch needs content, children or lock")
     what = sum(flag for flag, wanted in (
         (lib.COORD_WATCH_CONTENT, content), (lib.COORD_WATCH_CHILDREN, children),
         (lib.COORD_WATCH_LOCK, lock), (lib.COORD_WATCH_SUBTREE, subtree),

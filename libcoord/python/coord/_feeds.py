@@ -85,6 +85,8 @@ def on_leader(context: Any, leader: Any) -> None:
 
 
 class Source(Generic[T]):
+    path: bytes
+
     def start(self, session: Any, ms: int, context: Any, again: bool) -> Any:
         raise NotImplementedError
 
@@ -189,6 +191,9 @@ class BaseFeed(Generic[T]):
         try:
             await connection.call(self._cell._wait, connection.settings.timeout, start, take)
             self._queue = queue
+        except errors.Error as error:
+            errors.name_subject(error, self._source.path)
+            raise
         finally:
             unused = old if self._queue is queue else queue
             if unused is not None:

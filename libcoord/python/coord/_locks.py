@@ -237,10 +237,18 @@ class BaseLock:
         return threading.current_thread()
 
     def _claim(self) -> Claim:
-        claim = self._claims.get(self._owner(), self._last)
-        if claim is None:
+        """The caller's claim, or else the one that it works for."""
+        return self._claims.get(self._owner()) or self._helped_claim()
+
+    def _helped_claim(self) -> Claim:
+        """It does not guess: the claim of another holder would hide a loss."""
+        claims = list(self._claims.values())
+        if len(claims) > 1:
+            raise errors.Invalid("several threads or tasks have acquired this Lock, and the caller "
+                                 "is none of them; let the holder pass on its `sequencer` and `lost`")
+        if self._last is None:
             raise errors.NotHeld("the lock has not been acquired")
-        return claim
+        return claims[0] if claims else self._last
 
     @property
     def sequencer(self) -> Sequencer:
@@ -266,7 +274,8 @@ class BaseLock:
         former = self._claims.get(owner)
         if former is not None and not former.connection.inherited:
             if former.in_block or former.safe_ms() > 0:
-                raise errors.Invalid("the lock is not reentrant, and the caller holds it already")
+                raise errors.Invalid("the lock is not reentrant, and the caller holds it already"
+                                     + "; call semaphore() for each permit" * bool(self._wish.limit))
             former.drop()
         self._request = self._request or self._wish.request()
         claim = Claim(self._cell, self._wish, owner)
@@ -275,20 +284,24 @@ class BaseLock:
             await claim.acquire(self._cell._wait, self._request, timeout)
             self._claims[owner] = self._last = claim
             return claim
-        except BaseException:
+        except BaseException as error:
             claim.drop()
+            errors.name_subject(error, ", ".join(self._wish.paths))
             raise
 
     def _leave(self, ends_block: bool) -> Claim:
-        """The caller's claim, or else the oldest: another thread or task may release a lock."""
+        """The caller's claim, or else the oldest of that kind: another thread or task may release
+        what acquire() took, or end a block, but it may not release the lock under a block."""
         claim = None
         try:
             with mutex:
                 owner = self._owner()
                 if owner not in self._claims:
-                    owner = next(iter(self._claims), None)
+                    owner = next((other for other, held in tuple(self._claims.items())
+                                  if held.in_block == ends_block), None)
                 if owner is None:
-                    raise errors.NotHeld("the lock is not held")
+                    raise errors.NotHeld("the lock is held by the block of another thread or task"
+                                         if self._claims else "the lock is not held")
                 claim = self._claims[owner]
                 if ends_block or not claim.in_block:
                     del self._claims[owner]
@@ -319,7 +332,7 @@ class BaseLock:
         """Returns False if the lock was not granted in time. The default is the lock's timeout."""
         timeout = 0 if not blocking else self._wish.timeout if timeout is None else timeout
         try:
-            await self._enter(timeout, in_block=False)
+            await self._enter(None if timeout == -1 else timeout, in_block=False)  # as threading.Lock
         except (errors.Timeout, errors.LockHeld):
             return False
         return True
@@ -335,6 +348,9 @@ class BaseLock:
     async def _keep(self, seconds: float, note: str = "") -> Sequencer:
         """Hands the lock to the cell, which holds it for `seconds`, also after this process ends.
         Pass the result to Cell.renew() and Cell.unlock()."""
-        sequencer = await self._claim().keep(self._cell._wait, seconds, note)
-        self._leave(ends_block=False)
+        claim = self._claim()
+        sequencer = await claim.keep(self._cell._wait, seconds, note)
+        for owner, held in tuple(self._claims.items()):
+            if held is claim and not claim.in_block:
+                self._claims.pop(owner, None)
         return sequencer

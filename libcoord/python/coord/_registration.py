@@ -72,6 +72,7 @@ class Keeping:
                 self.proceed()
                 return
             if not isinstance(call.error, (errors.Throttled, errors.Expired)):
+                errors.name_subject(call.error, self.path)
                 self.error = call.error
                 self.settled.set()
             retry = threading.Timer(RETRY_S, self.proceed)

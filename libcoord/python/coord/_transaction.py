@@ -6,7 +6,7 @@ from ._connection import Call
 from ._native import ffi, lib
 from ._values import (Change, Data, WriteOptions, c_data, c_number, c_text, stat_of, text_of,
                       write_flags)
-from .errors import from_code
+from .errors import Error, from_code, name_subject
 
 if TYPE_CHECKING:
     from ._cell import BaseCell
@@ -24,7 +24,7 @@ class BaseTransaction:
 
     def __init__(self, cell: "BaseCell") -> None:
         self._cell = cell
-        self._parts: list[tuple[Any, tuple[object, ...], WriteOptions | None]] = []
+        self._parts: list[tuple[Any, tuple[Any, ...], WriteOptions | None]] = []
         self.changes: list[Change] = []  # of the last commit
 
     def _add(self: Self, function: Any, *arguments: object, options: WriteOptions | None = None) -> Self:
@@ -81,6 +81,12 @@ class BaseTransaction:
             finally:
                 lib.coord_txn_free(txn[0])
 
-        self.changes = await connection.call(self._cell._wait, connection.settings.timeout, start,
-                                             _changes_of)
+        try:
+            self.changes = await connection.call(self._cell._wait, connection.settings.timeout,
+                                                 start, _changes_of)
+        except Error as error:
+            checks_first = sorted(self._parts, key=lambda part: part[2] is not None)
+            if error.part is not None and error.part <= len(checks_first):
+                name_subject(error, checks_first[error.part - 1][1][0])
+            raise
         return self.changes

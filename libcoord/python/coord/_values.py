@@ -130,9 +130,12 @@ def c_data(value: Data) -> bytes:
 
 
 def c_ms(seconds: float | None, name: str, ms_max: int = _MS_MAX) -> int:
-    """None is COORD_FOREVER. A larger value than `ms_max` does not fit, and becomes that."""
-    if seconds is None:
+    """None is COORD_FOREVER, unless there is an `ms_max`. A larger value than that does not fit,
+    and becomes it."""
+    if seconds is None and ms_max == _MS_MAX:
         return -1
+    if seconds is None or not hasattr(seconds, "__float__"):
+        raise TypeError(f"{name}: must be a number of seconds, not {type(seconds).__name__}")
     if not seconds >= 0:
         raise Invalid(f"{name}: must be 0 or more seconds")
     return math.ceil(min(seconds * 1000, ms_max))
@@ -140,6 +143,8 @@ def c_ms(seconds: float | None, name: str, ms_max: int = _MS_MAX) -> int:
 
 def c_number(number: int | None, name: str, bits: int = 64) -> int:
     """None is the library's 0, so 0 itself is refused: it would turn a condition off."""
+    if number is not None and not hasattr(number, "__index__"):
+        raise TypeError(f"{name}: must be int, not {type(number).__name__}")
     if number is not None and not 0 < number < 2**bits:
         raise Invalid(f"{name}: {number} is out of range")
     return number or 0

@@ -8,6 +8,7 @@ the lease, so a blocked event loop does not lose it."""
 
 import asyncio
 import contextlib
+import contextvars
 from collections.abc import Callable, Generator
 from typing import Any, TypeVar
 
@@ -23,6 +24,10 @@ __all__ = ["Cell", "Feed", "Lock", "Lost", "Registration", "Transaction", "conne
 
 T = TypeVar("T")
 Self = TypeVar("Self", bound="_Opens")
+
+# The blocks around the caller, innermost last. A task or to_thread call inherits those of its start.
+_entered: contextvars.ContextVar[tuple[tuple["Lock", Claim], ...]] = contextvars.ContextVar(
+    "coord_entered", default=())
 
 
 def _in_loop(function: Callable[[], None]) -> Callable[[], None]:
@@ -92,6 +97,12 @@ class Lock(BaseLock):
         except RuntimeError:  # a thread that works for the task, or a finalizer
             return super()._owner()
 
+    def _helped_claim(self) -> Claim:
+        for lock, claim in reversed(_entered.get()):
+            if lock is self:
+                return claim
+        return super()._helped_claim()
+
     @property
     def lost(self) -> Lost:
         return Lost(self._claim())
@@ -99,10 +110,12 @@ class Lock(BaseLock):
     async def __aenter__(self) -> "Lock":
         claim = await self._enter(self._wish.timeout, in_block=True)
         self._blocks[claim] = _Block(claim)
+        _entered.set((*_entered.get(), (self, claim)))
         return self
 
     async def __aexit__(self, kind: object, raised: BaseException | None, traceback: object) -> None:
         claim = self._leave(ends_block=True)
+        _entered.set(tuple(entry for entry in _entered.get() if entry[1] is not claim))
         block = self._blocks.pop(claim, None)
         if block is not None and block.leave() and isinstance(raised, asyncio.CancelledError):
             raised = None

@@ -137,6 +137,13 @@ class LockLost(NotHeld):
 _BY_CODE = {kind.code: kind for kind in Error.__subclasses__()}
 
 
+def name_subject(error: BaseException, subject: str | bytes) -> None:
+    """Starts the message of an Error with the path or sequencer that the call was about."""
+    if isinstance(error, Error):
+        text = subject if isinstance(subject, str) else subject.decode(errors="replace")
+        error.args = (f"{text}: {str(error).removeprefix('path: ')}",)
+
+
 def from_code(code: int, detail: object = None) -> Error:
     """Without a `detail`, takes that of this thread's last call of the library."""
     text = ffi.string(lib.coord_error_detail() if detail is None else detail)

@@ -57,6 +57,12 @@ class Python(manual.Page):
         self.succeeds("venv/bin/pip", "install", "--no-index", "git+file://" + cell.ROOT)
         self.works_installed()
 
+    def test_a_build_without_its_tools_says_what_to_install(self):
+        done = cell.run(["env", f"PATH={self.folder}", f"PYTHONPATH={cell.ROOT}/libcoord/python", sys.executable,
+                         "-B", "-c", "import backend; backend.build_wheel('.')"], cwd=self.folder)
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(done.stderr, "^coord: .*cmake.*install-deps build")
+
     def test_the_source_archive_can_be_configured(self):
         name = self.succeeds(sys.executable, "-B", "-c", "import backend; print(backend.build_sdist('.'))",
                              PYTHONPATH=cell.ROOT + "/libcoord/python").strip()

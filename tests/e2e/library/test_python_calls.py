@@ -3,6 +3,7 @@
 
 import asyncio
 import concurrent.futures
+import datetime
 import os
 import pickle
 import re
@@ -86,6 +87,28 @@ class Nodes(Connected):
         self.assertRaises(coord.TooLarge, c.set, "/a", bytes(2**21))
         self.assertFalse(c.exists("/a"))
 
+    def test_arguments_of_a_wrong_type_are_named(self):
+        c = self.c
+        for words, call in (
+                ("ttl", lambda: self.connect(ttl=None)), ("delay", c.lock("/a", delay=None).acquire),
+                ("timeout", c.lock("/a", timeout=datetime.timedelta(1)).acquire),
+                ("limit", c.semaphore("/a", 2.5).acquire), ("connect", lambda: pickle.dumps(c))):
+            self.assertRaisesRegex(TypeError, words, call)
+        self.assertRaisesRegex(coord.Invalid, "content, children or lock", c.watch, "/a", content=False)
+
+    def test_an_error_names_its_path(self):
+        c = self.c
+        c.set("/taken", "")
+        with c.lock("/taken"):
+            for path, call in (
+                    ("/no/node", lambda: c.get("/no/node")), ("/no/node", lambda: c.set("/no/node", "")),
+                    ("/taken", lambda: c.create("/taken")), ("/taken", lambda: c.register("/taken")),
+                    ("/taken", c.lock("/taken", timeout=0).__enter__),
+                    ("/taken", c.lock("/taken", timeout=0.01).__enter__),
+                    ("job", c.lock("job").acquire), ("job", lambda: c.watch("job")),
+                    ("/no/node", c.transaction().delete("/no/node").check_exists("/taken").commit)):
+                self.assertRaisesRegex(coord.Error, f"^{path}: ", call)
+
     def test_each_error_of_the_library_has_its_class(self):
         with open(os.path.join(cell.ROOT, "libcoord/include/coord/coord.h"), encoding="utf-8") as file:
             codes = sorted(map(int, re.findall(r"COORD_ERR_\w+ = (\d+)", file.read())))
@@ -122,6 +145,25 @@ class Locks(Connected):
                 return lock.sequencer
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
             self.assertEqual(len(set(pool.map(work, range(20)))), 20)
+
+    def test_a_helper_thread_never_gets_the_token_of_another_holder(self):
+        permits = self.c.semaphore("/helped", 2)
+        other, helper = (self.enterContext(concurrent.futures.ThreadPoolExecutor(1)) for _ in range(2))
+        with permits:
+            other.submit(permits.acquire).result()
+            self.assertRaisesRegex(coord.Invalid, "several", helper.submit(lambda: permits.sequencer).result)
+            other.submit(permits.release).result()
+            self.assertEqual(helper.submit(lambda: permits.sequencer).result(), permits.sequencer)
+
+    def test_another_thread_releases_an_acquire_but_not_a_block(self):
+        lock = self.c.lock("/handed")
+        other = self.enterContext(concurrent.futures.ThreadPoolExecutor(1))
+        with lock:
+            self.assertRaisesRegex(coord.NotHeld, "block", other.submit(lock.release).result)
+            self.c.check_sequencer(lock.sequencer)
+        self.assertTrue(lock.acquire(True, -1))
+        other.submit(lock.release).result()
+        self.await_no_claim("/handed")
 
     def test_the_recipes(self):
         with self.c.semaphore("/sem", 2) as a, self.c.semaphore("/sem", 2) as b:
@@ -264,6 +306,30 @@ class Asyncio(package.WithCell):
                     await asyncio.Future()
             self.assertEqual(asyncio.current_task().cancelling(), 0)
             self.assertTrue(await c.lock("/aio-inner").acquire(blocking=False))
+        self.play(scene)
+
+    def test_the_helpers_of_a_block_see_its_own_grant(self):
+        async def job(permits, all_inside):
+            async with permits:
+                await all_inside.wait()
+                self.assertEqual(await asyncio.to_thread(lambda: permits.sequencer), permits.sequencer)
+
+        async def helper(lock, replaced):
+            await replaced.wait()
+            return lock.lost.is_set()
+
+        async def scene(c):
+            permits, all_inside = c.semaphore("/aio-helped", 3), asyncio.Barrier(3)
+            await asyncio.gather(*(job(permits, all_inside) for _ in range(3)))
+            lock, replaced = c.lock("/aio-outlived"), asyncio.Event()
+            with self.assertRaises(coord.LockLost):
+                async with lock:
+                    outliving = asyncio.create_task(helper(lock, replaced))
+                    self.cell.ok("unlock", "--force", "/aio-outlived")
+                    await asyncio.Future()
+            async with lock:
+                replaced.set()
+                self.assertTrue(await outliving)
         self.play(scene)
 
     def test_a_cancelled_task_leaves_no_claim(self):
