@@ -1,7 +1,8 @@
 """Deposits an amount under a lock. PostgreSQL refuses a holder that has been replaced.
 
-    fence_postgres.py DSN AMOUNT
+    python3 fence_postgres.py DSN AMOUNT
 
+It needs psycopg2 (Debian: python3-psycopg2). A DSN is for example `dbname=test`.
 Between its read and its write, it waits for a line of input: pause it there."""
 
 import sys

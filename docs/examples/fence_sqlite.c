@@ -1,6 +1,7 @@
 /* Deposits an amount under a lock. SQLite refuses a holder that has been replaced.
  *
- *   fence_sqlite DATABASE AMOUNT
+ *   cc fence_sqlite.c -o fence_sqlite $(pkg-config --cflags --libs coord sqlite3)
+ *   ./fence_sqlite DATABASE AMOUNT
  *
  * Between its read and its write, it waits for a line of input: pause it there. */
 #include <coord/coord.h>
