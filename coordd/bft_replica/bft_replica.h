@@ -88,7 +88,7 @@ void bft_replica_report_backups(struct bft_replica *r, const struct backup_statu
 void bft_replica_report_transport(struct bft_replica *r, const struct transport_status *status);
 
 struct revocations;
-/* The list reaches the other servers only when three have added it. */
+/* The list stays on this server: a liar must not revoke certificates at the others. */
 bool bft_replica_add_revocations(struct bft_replica *r, struct slice entry);
 const struct revocations *bft_replica_revocations(struct bft_replica *r);
 

@@ -32,7 +32,8 @@ struct entry {
     struct bft_hash hash;
     struct avl_node by_hash, by_number; /* by_number: while `proposed` */
     struct list in_ready;
-    struct blob *bytes; /* owned; NULL: only its hash is known */
+    struct avl_node by_turn; /* likewise in `ready` */
+    struct blob *bytes;      /* owned; NULL: only its hash is known */
     struct input_class class;
     struct testimony *testimonies[BFT_MEMBERS]; /* references, or NULL */
     struct hold holds[BFT_MEMBERS];
@@ -63,6 +64,7 @@ struct inputs {
     uint64_t applied, last_key;
     struct avl entries;
     struct list ready; /* with bytes and enough witnesses, in the order in which they got them */
+    struct avl turns;  /* the same, by stream, number and hash */
     struct holdings held[BFT_MEMBERS];
     bool to_await, to_compose; /* something has changed since the last search of `ready` */
     uint64_t view;             /* of `proposed` */
@@ -87,6 +89,15 @@ static int by_number(const void *key, const struct avl_node *node)
     if (a->stream != e->class.stream)
         return a->stream < e->class.stream ? -1 : 1;
     return (a->number > e->class.number) - (a->number < e->class.number);
+}
+
+static int by_turn(const void *key, const struct avl_node *node)
+{
+    const struct entry *a = key;
+    const struct entry *b = (const void *)((const char *)node - offsetof(struct entry, by_turn));
+    int order = by_number(&a->class, &b->by_number);
+
+    return order != 0 ? order : memcmp(&a->hash, &b->hash, BFT_HASH_BYTES);
 }
 
 static struct entry *find(const struct inputs *p, const void *hash)
@@ -158,6 +169,8 @@ static void drop(struct inputs *p, struct entry *e)
     if (e->proposed)
         avl_remove(&p->proposed, &e->by_number);
     avl_remove(&p->entries, &e->by_hash);
+    if (!list_empty(&e->in_ready))
+        avl_remove(&p->turns, &e->by_turn);
     list_remove(&e->in_ready);
     blob_unref(e->bytes);
     free(e);
@@ -172,29 +185,38 @@ static void let_go(struct inputs *p, struct entry *e, uint32_t member)
     drop(p, e);
 }
 
-static bool is_spent(const struct inputs *p, const struct input_class *class)
+static bool is_spent(const struct inputs *p, struct slice input, const struct input_class *class)
 {
-    return class->number < p->host.next(p->host.context, class->stream);
+    return class->number < p->host.turn(p->host.context, input, class).next;
+}
+
+static struct input_turn turn_of(const struct inputs *p, const struct entry *e)
+{
+    return p->host.turn(p->host.context, blob_slice(e->bytes), &e->class);
 }
 
 /* The members whose WITNESS counts for the input, and is no later than this time. */
-static uint32_t witnesses_of(const struct entry *e, uint64_t until_ms)
+static uint32_t witnesses_of(const struct entry *e, uint64_t applied_min, uint64_t until_ms)
 {
     uint32_t members = 0;
 
     for (uint32_t m = 0; m < BFT_MEMBERS; m++)
-        if (e->testimonies[m] != NULL && e->testimonies[m]->witness.wall_ms <= until_ms)
+        if (e->testimonies[m] != NULL && e->testimonies[m]->witness.wall_ms <= until_ms &&
+            e->testimonies[m]->witness.applied >= applied_min)
             members |= 1u << m;
     return members & e->class.among;
 }
 
 static void judge(struct inputs *p, struct entry *e)
 {
-    if (e->bytes != NULL && list_empty(&e->in_ready) &&
-        bft_count(witnesses_of(e, UINT64_MAX)) >= e->class.witnesses) {
+    if (e->bytes == NULL || bft_count(witnesses_of(e, 0, UINT64_MAX)) < e->class.witnesses)
+        return;
+    if (list_empty(&e->in_ready)) {
         list_append(&p->ready, &e->in_ready);
-        p->to_await = p->to_compose = true;
+        (void)avl_insert(&p->turns, &e->by_turn, e, by_turn);
     }
+    if (!e->proposed)
+        p->to_await = p->to_compose = true;
 }
 
 static void fill(struct inputs *p, struct entry *e, struct slice input,
@@ -358,7 +380,8 @@ static void relay(struct inputs *p)
 
 /* ---- what arrives ---- */
 
-enum inputs_answer inputs_receive(struct inputs *p, struct slice input, int64_t now_ns)
+static enum inputs_answer receive(struct inputs *p, struct slice input, size_t alone_max,
+                                  int64_t now_ns)
 {
     const struct holdings *own = &p->held[p->self];
     struct input_class class;
@@ -368,14 +391,15 @@ enum inputs_answer inputs_receive(struct inputs *p, struct slice input, int64_t 
     p->now_ns = now_ns;
     if (input.length > INPUT_BYTES_MAX || !p->host.classify(input, &class))
         return INPUTS_MALFORMED;
-    if (is_spent(p, &class))
+    if (is_spent(p, input, &class))
         return INPUTS_TAKEN;
     input_hash(p->term, input, &hash);
     if ((e = find(p, &hash)) != NULL && is_held(e, p->self)) {
         e->holds[p->self].since_ns = now_ns;
         return INPUTS_TAKEN;
     }
-    if (own->count == INPUTS_HELD_MAX || own->bytes + input.length > INPUTS_HELD_BYTES_MAX)
+    if (own->count >= (e == NULL ? alone_max : INPUTS_HELD_MAX) ||
+        own->bytes + input.length > INPUTS_HELD_BYTES_MAX)
         return INPUTS_FULL;
     e = find_or_add(p, &hash);
     hold(p, e, p->self);
@@ -385,6 +409,40 @@ enum inputs_answer inputs_receive(struct inputs *p, struct slice input, int64_t 
     if (p->batch_count == WITNESS_HASHES_MAX)
         tell_leader(p);
     return INPUTS_TAKEN;
+}
+
+enum inputs_answer inputs_receive(struct inputs *p, struct slice input, int64_t now_ns)
+{
+    return receive(p, input, INPUTS_HELD_MAX, now_ns);
+}
+
+enum inputs_answer inputs_offer(struct inputs *p, struct slice input, int64_t now_ns)
+{
+    return receive(p, input, INPUTS_OFFERED_MAX, now_ns);
+}
+
+void inputs_withdraw(struct inputs *p, uint64_t stream)
+{
+    for (struct list *at = p->held[p->self].list.next; at != &p->held[p->self].list;) {
+        struct entry *e = container_of(at, struct hold, in_member)->entry;
+
+        at = at->next;
+        if (e->class.stream == stream)
+            let_go(p, e, p->self);
+    }
+}
+
+void inputs_applied(struct inputs *p, const struct bft_hash *input, bool skipped)
+{
+    struct entry *e = find(p, input);
+
+    p->to_await |= p->entries.count > (e != NULL && !skipped);
+    if (e != NULL && !skipped) {
+        drop(p, e);
+    } else if (e != NULL && e->proposed) {
+        avl_remove(&p->proposed, &e->by_number);
+        e->proposed = false;
+    }
 }
 
 /* Bytes count against every member that holds the input. */
@@ -422,7 +480,7 @@ void inputs_take(struct inputs *p, uint32_t from, struct slice bytes, int64_t no
         input_hash(p->term, b.inputs[i], &hash);
         if ((e = find(p, &hash)) == NULL || !p->host.classify(b.inputs[i], &class))
             continue;
-        if (is_spent(p, &class))
+        if (is_spent(p, b.inputs[i], &class))
             drop(p, e);
         else
             fill(p, e, b.inputs[i], &class);
@@ -443,19 +501,24 @@ static void expire(struct inputs *p)
 
             at = at->next;
             if (h->since_ns < before_ns ||
-                (h->entry->bytes != NULL && is_spent(p, &h->entry->class)))
+                (h->entry->bytes != NULL &&
+                 is_spent(p, blob_slice(h->entry->bytes), &h->entry->class)))
                 let_go(p, h->entry, m);
         }
     }
 }
 
 /* What bft forwards to the leader is a body with this one input. */
-static void await(struct inputs *p, struct entry *e)
+static void await(struct inputs *p, struct entry *e, uint64_t applied_min, uint64_t wall_ms)
 {
-    uint32_t members = witnesses_of(e, bft_wall_ms(p->bft) + TIMED_AHEAD_MS);
+    uint32_t members = witnesses_of(e, applied_min, wall_ms + TIMED_AHEAD_MS);
     struct blob *bytes;
 
-    if (bft_count(members) < e->class.witnesses)
+    if (e->key != 0 && bft_count(witnesses_of(e, applied_min, UINT64_MAX)) < e->class.witnesses) {
+        bft_settle(p->bft, e->key); /* its WITNESSes have become too old */
+        e->key = 0;
+    }
+    if (e->key != 0 || bft_count(members) < e->class.witnesses)
         return;
     draft_begin(&p->draft);
     draft_add(&p->draft, e, members);
@@ -467,17 +530,18 @@ static void await(struct inputs *p, struct entry *e)
 
 static void search_ready(struct inputs *p)
 {
+    uint64_t wall_ms = bft_wall_ms(p->bft);
     uint32_t due = 0;
 
     for (struct list *at = p->ready.next; at != &p->ready;) {
         struct entry *e = container_of(at, struct entry, in_ready);
-        uint64_t next = p->host.next(p->host.context, e->class.stream);
+        struct input_turn turn = turn_of(p, e);
 
         at = at->next;
-        if (e->class.number < next)
+        if (e->class.number < turn.next)
             drop(p, e);
-        else if (e->class.number == next && due++ < BFT_WAITING_MAX && e->key == 0)
-            await(p, e);
+        else if (e->class.number == turn.next && due++ < BFT_WAITING_MAX)
+            await(p, e, turn.applied_min, wall_ms);
     }
     p->to_await = false;
 }
@@ -503,13 +567,40 @@ int64_t inputs_step(struct inputs *p, uint64_t applied, int64_t now_ns)
 /* ---- blocks ---- */
 
 /* An input may follow its predecessor into the log without waiting for it to be applied. */
-static bool is_next(const struct inputs *p, const struct entry *e)
+static bool is_next(const struct inputs *p, const struct entry *e, uint64_t next)
 {
-    uint64_t next = p->host.next(p->host.context, e->class.stream);
     struct input_class before = {.stream = e->class.stream, .number = e->class.number - 1};
 
     return e->class.number == next ||
            (e->class.number > next && avl_find(&p->proposed, &before, by_number) != NULL);
+}
+
+/* Adds the input to the draft if it is next, and then those behind it in its stream: they may have
+ * become ready in any order. False: the draft is full. */
+static bool add_stream(struct inputs *p, struct entry *first)
+{
+    uint64_t number = first->class.number;
+
+    for (struct avl_node *at = &first->by_turn; at != NULL; at = avl_next(at)) {
+        struct entry *e = container_of(at, struct entry, by_turn);
+        struct input_turn turn;
+        uint32_t members;
+
+        if (e->proposed || e->class.stream != first->class.stream || e->class.number > number)
+            break;
+        turn = turn_of(p, e);
+        members = witnesses_of(e, turn.applied_min, UINT64_MAX);
+        if (!is_next(p, e, turn.next) || bft_count(members) < e->class.witnesses)
+            break;
+        if (!draft_has_room(&p->draft, e))
+            return false;
+        /* Of two inputs with one number, the first is proposed. */
+        e->proposed = avl_insert(&p->proposed, &e->by_number, &e->class, by_number) == NULL;
+        if (e->proposed)
+            draft_add(&p->draft, e, members);
+        number = e->class.number + 1;
+    }
+    return true;
 }
 
 struct blob *inputs_compose(struct inputs *p, uint64_t *ret_time_ms)
@@ -526,18 +617,9 @@ struct blob *inputs_compose(struct inputs *p, uint64_t *ret_time_ms)
         avl_remove(&p->proposed, n);
     }
     draft_begin(d);
-    for (struct list *at = p->ready.next; at != &p->ready; at = at->next) {
-        struct entry *e = container_of(at, struct entry, in_ready);
-
-        if (e->proposed || !is_next(p, e))
-            continue;
-        if (!draft_has_room(d, e))
+    for (struct list *at = p->ready.next; at != &p->ready; at = at->next)
+        if (!add_stream(p, container_of(at, struct entry, in_ready)))
             break;
-        /* Of two inputs with one number, the first is proposed. */
-        e->proposed = avl_insert(&p->proposed, &e->by_number, &e->class, by_number) == NULL;
-        if (e->proposed)
-            draft_add(d, e, witnesses_of(e, UINT64_MAX));
-    }
     p->to_compose = d->body.inputs_count > 0;
     if (!p->to_compose)
         return NULL;
@@ -570,6 +652,11 @@ void inputs_free(struct inputs *p)
     for (struct avl_node *n; p != NULL && (n = avl_first(&p->entries)) != NULL;)
         drop(p, container_of(n, struct entry, by_hash));
     free(p);
+}
+
+bool inputs_have_news(const struct inputs *p)
+{
+    return p->batch_count > 0 || p->to_await;
 }
 
 size_t inputs_count(const struct inputs *p)

@@ -18,16 +18,22 @@ enum {
     /* Of each member. A peer then loses its oldest holding, and inputs_receive refuses. */
     INPUTS_HELD_MAX = 4096,
     INPUTS_HELD_BYTES_MAX = 64 * 1024 * 1024,
-    INPUTS_OWN_MS = 10000,   /* an input is dropped then, unless its client has repeated it */
-    INPUTS_PEER_MS = 1000,   /* the same for a peer's holding */
-    WITNESS_AHEAD_MS = 5000, /* a WITNESS further ahead of wall time is ignored */
+    INPUTS_OWN_MS = 10000,    /* an input is dropped then, unless its client has repeated it */
+    INPUTS_PEER_MS = 1000,    /* the same for a peer's holding */
+    INPUTS_OFFERED_MAX = 512, /* see inputs_offer */
+    WITNESS_AHEAD_MS = 5000,  /* a WITNESS further ahead of wall time is ignored */
+};
+
+/* What the applied state says of an input. */
+struct input_turn {
+    uint64_t next;        /* the number of its stream's next input; lower ones are spent */
+    uint64_t applied_min; /* only WITNESSes that had applied this slot count */
 };
 
 struct inputs_host {
     void *context; /* borrowed */
     input_classify *classify;
-    /* From the applied state: the number of the stream's next input. Lower ones are spent. */
-    uint64_t (*next)(void *context, uint64_t stream);
+    struct input_turn (*turn)(void *context, struct slice input, const struct input_class *class);
     /* The bytes are borrowed, and are for inputs_take at these members. */
     void (*send)(void *context, uint32_t members, struct blob *bytes);
 };
@@ -41,8 +47,15 @@ void inputs_free(struct inputs *p);
 
 enum inputs_answer { INPUTS_TAKEN, INPUTS_MALFORMED, INPUTS_FULL };
 
-/* From a client, or made by this member. The member will vouch for it. */
+/* From a client. The member will vouch for it. */
 enum inputs_answer inputs_receive(struct inputs *p, struct slice input, int64_t now_ns);
+/* The same for an input that the member makes, and repeats while it is due. Past INPUTS_OFFERED_MAX
+ * holdings it is taken only if a peer holds it too, so that all work on the same ones. */
+enum inputs_answer inputs_offer(struct inputs *p, struct slice input, int64_t now_ns);
+/* The member stops vouching for the inputs of this stream. */
+void inputs_withdraw(struct inputs *p, uint64_t stream);
+/* The input was in an applied block. If that skipped it, it may be proposed again. */
+void inputs_applied(struct inputs *p, const struct bft_hash *input, bool skipped);
 /* What a peer's inputs_host.send sent, or the bytes of BFT_EFFECT_FORWARDED. */
 void inputs_take(struct inputs *p, uint32_t from, struct slice bytes, int64_t now_ns);
 /* After the calls above, after applying, and at the time that it returns. A step of bft that
@@ -52,6 +65,8 @@ int64_t inputs_step(struct inputs *p, uint64_t applied, int64_t now_ns);
 /* While bft may propose: the next body, or NULL. *ret_time_ms goes into BFT_EVENT_PROPOSE. */
 struct blob *inputs_compose(struct inputs *p, uint64_t *ret_time_ms);
 
+/* Whether inputs_step has a WITNESS to send, or an input has become ready. */
+bool inputs_have_news(const struct inputs *p);
 size_t inputs_count(const struct inputs *p);
 
 #endif

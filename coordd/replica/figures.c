@@ -47,13 +47,13 @@ static void copy_requests(const struct service *sv, struct replica_figures *f)
 }
 
 /* A limit of 0 forbids something, and is not a quota that fills up. */
-static void copy_quotas(const struct replica *r, struct replica_figures *f)
+static void copy_quotas(const struct service *sv, struct replica_figures *f)
 {
     for (uint32_t scope = 0; scope < QUOTA_SCOPES; scope++) {
-        for (const struct quota *q = quota_first(r->state, scope); q != NULL; q = quota_next(q)) {
+        for (const struct quota *q = quota_first(sv->state, scope); q != NULL; q = quota_next(q)) {
             uint64_t used[QUOTA_KINDS];
 
-            service_quota_usage(&r->service, q, scope == QUOTA_WHO ? q->text : "", used);
+            service_quota_usage(sv, q, scope == QUOTA_WHO ? q->text : "", used);
             for (uint32_t kind = 0; kind < QUOTA_KINDS; kind++) {
                 if (q->limits[kind] == QUOTA_NONE || q->limits[kind] == 0)
                     continue;
@@ -66,27 +66,32 @@ static void copy_quotas(const struct replica *r, struct replica_figures *f)
     }
 }
 
-void replica_figures(const struct replica *r, struct replica_figures *ret)
+void figures_of_service(const struct service *sv, struct replica_figures *ret)
 {
-    const struct backup_status *backups = r->config.backups;
+    const struct backup_status *backups = sv->config->backups;
 
     *ret = (struct replica_figures){
-        .leads = r->service.leading,
-        .elections = r->counts.elections,
-        .leader_changes = r->counts.leader_changes,
-        .nodes = state_nodes_count(r->state),
-        .sessions = state_sessions_count(r->state),
-        .watches = r->service.activity.watches,
-        .locks = state_locks(r->state),
-        .checkpoints = r->counts.checkpoints,
-        .snapshots = r->counts.snapshots,
+        .nodes = state_nodes_count(sv->state),
+        .sessions = state_sessions_count(sv->state),
+        .watches = sv->activity.watches,
+        .locks = state_locks(sv->state),
     };
-    copy_members(r, ret);
-    copy_requests(&r->service, ret);
-    copy_quotas(r, ret);
+    copy_requests(sv, ret);
+    copy_quotas(sv, ret);
     if (backups != NULL) {
         ret->backup_every_ms = backups->every_ms;
         ret->backup_time_ms = backups->time_ms;
         ret->backup_failed = backups->error[0] != '\0';
     }
+}
+
+void replica_figures(const struct replica *r, struct replica_figures *ret)
+{
+    figures_of_service(&r->service, ret);
+    ret->leads = r->service.leading;
+    ret->elections = r->counts.elections;
+    ret->leader_changes = r->counts.leader_changes;
+    ret->checkpoints = r->counts.checkpoints;
+    ret->snapshots = r->counts.snapshots;
+    copy_members(r, ret);
 }

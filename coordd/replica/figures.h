@@ -11,6 +11,7 @@
 #include "libcoord/base/histogram.h"
 
 struct replica;
+struct service;
 
 struct peer_figures {
     uint32_t id;
@@ -44,5 +45,7 @@ struct replica_figures {
 
 /* Between steps. */
 void replica_figures(const struct replica *r, struct replica_figures *ret);
+/* The figures of clients, the state and backups. All others are set to 0. */
+void figures_of_service(const struct service *sv, struct replica_figures *ret);
 
 #endif

@@ -18,6 +18,7 @@ add_library(coord_service STATIC
     keeps.c
     leases.c
     level.c
+    link.c
     meters.c
     quota_answer.c
     redirects.c

@@ -171,6 +171,8 @@ static bool enter_own(struct service *sv, const Coord__V1__Command *command)
 
 bool blocked_own(struct service *sv, const Coord__V1__Command *command)
 {
+    if (sv->link_host != NULL)
+        return link_timer_is_over(sv, command);
     if (caches_let(sv, command))
         return enter_own(sv, command);
     sv->blocked_count++;

@@ -155,7 +155,10 @@ uint64_t delays_left_ms(void *service, struct slice path)
 {
     const struct service *sv = service;
     const struct delay *d = find(sv, path);
+    struct state_delay delay;
 
+    if (sv->link_host != NULL) /* all servers must show the same */
+        return state_delay_at(sv->state, path, &delay) ? delay.delay_ms : 0;
     if (d == NULL || d->deadline_ns <= leases_clock_ns(sv))
         return 0;
     return (uint64_t)((d->deadline_ns - leases_clock_ns(sv)) / NS_PER_MS);

@@ -245,7 +245,7 @@ void service_applied(struct service *sv, uint64_t slot, const struct state_outpu
     }
     for (uint32_t i = 0; i < said->audits_count; i++)
         meters_change |= changes_meters(&said->audits[i]);
-    if (meters_change) {
+    if (meters_change && sv->link_host == NULL) {
         budget_spend(&sv->budget, sv->streams.count * WORK_LOOK);
         meters_begin(sv);
     }

@@ -23,6 +23,7 @@
  *   force.c     locks that are taken from one grant and no other
  *   deliver.c   what an entry had to say, to those who wait for it
  *   leases.c    sessions' timers at the leader
+ *   link.c      the service of a Byzantine cell: a header of its own
  *   witness.c   sessions whose process is reported dead
  *   watches.c   who is to be told of what, and telling it
  *   catch_up.c  watches that come back, and slow readers
@@ -189,6 +190,7 @@ struct lease {
     bool expiring;         /* its Expire is proposed: no KeepAlive is answered any more */
     bool extended;         /* by leases_on_release, since the last renewal */
     bool drops_witness;    /* its DropWitness is proposed */
+    bool refuses;          /* link.c: no Beat is answered OK until the next renewal */
     uint64_t stream;       /* attached, 0: none */
     uint32_t watches_most; /* that it had at a time under this leader */
 };
@@ -399,6 +401,12 @@ uint64_t leases_left_ms(void *service, uint64_t session);
 void leases_expire(struct service *sv, struct lease *l); /* proposes that */
 void leases_expire_later(struct service *sv, uint64_t session);
 int64_t leases_wake_at(const struct service *sv);
+
+/* link.c */
+/* In place of blocked_own; false: the timer is to be repeated. */
+bool link_timer_is_over(struct service *sv, const Coord__V1__Command *command);
+/* What a listing shows as left of a lease or a kept lock. */
+uint64_t link_lease_ms(const struct service *sv, uint64_t session);
 
 /* witness.c */
 void witness_reports(struct service *sv, struct client_stream *s,

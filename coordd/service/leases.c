@@ -204,6 +204,8 @@ uint64_t leases_left_ms(void *service, uint64_t session)
     const struct service *sv = service;
     const struct lease *l = leases_find(sv, session);
 
+    if (sv->link_host != NULL)
+        return link_lease_ms(sv, session);
     if (l == NULL)
         return keeps_left_ms(sv, session);
     if (l->expiring || l->deadline_ns <= leases_clock_ns(sv))

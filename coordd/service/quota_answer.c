@@ -25,7 +25,7 @@ void service_quota_usage(const struct service *sv, const struct quota *q, const 
         [QUOTA_MEMORY] = quota_usage_of(sv->state, principal, USAGE_MEMORY),
     };
 
-    if (transport != NULL && transport->connections_of != NULL)
+    if (transport != NULL && transport->connections_of != NULL && sv->link_host == NULL)
         used[QUOTA_CONNECTIONS] = transport->connections_of(transport->context, principal);
     meters_read(sv, principal, &used[QUOTA_WATCHES], &used[QUOTA_RATE]);
     memcpy(ret, used, sizeof used);

@@ -386,6 +386,11 @@ void requests_execute(struct service *sv, struct client_stream *s,
     } else if (m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST__NOT_SET ||
                m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_ADMIN) {
         streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__INVALID, "request: has no kind");
+    } else if (m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_EVIDENCE ||
+               m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_ROOT ||
+               m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_REPLACE_KEY) {
+        streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__UNSUPPORTED,
+                              "request: only a Byzantine cell answers it");
     } else if (!sv->leading || sv->handing_over) {
         streams_redirect(sv, s);
     } else if (m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN) {

@@ -78,6 +78,7 @@ struct delivery {
     uint64_t torn_revision; /* it is told in part: the streams that have some of it wait; 0: none */
 };
 
+struct link_host;
 struct paxos;
 
 /* The result of comparing the members' states; used only in status answers. */
@@ -90,7 +91,8 @@ struct service {
     /* Borrowed from the replica. */
     const struct replica_config *config;
     const struct state *state;
-    const struct paxos *paxos; /* read only by status.h and status.c */
+    const struct paxos *paxos;         /* read only by status.h and status.c */
+    const struct link_host *link_host; /* in its place in a Byzantine cell (link.h), else NULL */
     struct service_health health;
 
     struct arena arena;

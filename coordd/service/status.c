@@ -10,6 +10,20 @@ const char *status_address_of(const struct service *sv, uint32_t member)
     return m == NULL ? "" : m->address;
 }
 
+void status_peer(const struct service *sv, uint32_t member, struct paxos_peer *ret)
+{
+    if (sv->link_host == NULL) {
+        paxos_peer(sv->paxos, member, ret);
+        return;
+    }
+    bool linked = (sv->link_host->linked >> cell_place(status_members(sv), member) & 1) != 0;
+
+    *ret = (struct paxos_peer){.linked = linked,
+                               .alive = linked,
+                               .ready = linked,
+                               .level = linked ? status_members(sv)->level : 0};
+}
+
 const char *status_role_text(enum paxos_role role)
 {
     static const char *const text[] = {"waiting", "follower", "candidate", "leader"};
@@ -20,6 +34,10 @@ const char *status_role_text(enum paxos_role role)
 void service_view(const struct service *sv, struct service_health health, int64_t now_ns,
                   struct replica_view *ret)
 {
+    if (sv->link_host != NULL) {
+        sv->link_host->view(sv->link_host->context, ret);
+        return;
+    }
     memset(ret, 0, sizeof *ret);
     ret->quarantined = health.quarantined;
     ret->compared = health.compared;

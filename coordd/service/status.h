@@ -1,10 +1,12 @@
 /* status.h - the read-only status of the replica: the service's only access to the member list
- * and to consensus. Values are read when needed, so a step copies nothing and none is stale. */
+ * and to consensus. Values are read when needed, so a step copies nothing and none is stale.
+ *
+ * In a Byzantine cell the service calls only the functions that mention link_host. */
 #ifndef COORD_SERVICE_STATUS_H
 #define COORD_SERVICE_STATUS_H
 
 #include "coordd/paxos/paxos.h"
-#include "coordd/service/service.h"
+#include "coordd/service/link.h"
 #include "libcoord/base/units.h"
 
 /* ---- members ---- */
@@ -16,7 +18,7 @@ static inline uint32_t status_self(const struct service *sv)
 
 static inline const struct cell_config *status_members(const struct service *sv)
 {
-    return paxos_members(sv->paxos);
+    return sv->link_host != NULL ? &sv->link_host->members : paxos_members(sv->paxos);
 }
 
 static inline bool status_linked(const struct service *sv, uint32_t member)
@@ -24,19 +26,17 @@ static inline bool status_linked(const struct service *sv, uint32_t member)
     return paxos_linked(sv->paxos, member);
 }
 
-static inline void status_peer(const struct service *sv, uint32_t member, struct paxos_peer *ret)
-{
-    paxos_peer(sv->paxos, member, ret);
-}
+/* Also from link_host. */
+void status_peer(const struct service *sv, uint32_t member, struct paxos_peer *ret);
 
 static inline uint32_t status_level_stored(const struct service *sv)
 {
-    return paxos_level_stored(sv->paxos);
+    return sv->link_host != NULL ? sv->link_host->members.level : paxos_level_stored(sv->paxos);
 }
 
 static inline bool status_level_on_hold(const struct service *sv)
 {
-    return paxos_level_on_hold(sv->paxos);
+    return sv->link_host == NULL && paxos_level_on_hold(sv->paxos);
 }
 
 static inline struct wall_range status_walls(const struct service *sv)
@@ -57,7 +57,7 @@ const char *status_address_of(const struct service *sv, uint32_t member);
 
 static inline bool status_lease_valid(const struct service *sv)
 {
-    return sv->leading && paxos_lease_valid(sv->paxos, sv->now_ns);
+    return sv->leading && (sv->link_host != NULL || paxos_lease_valid(sv->paxos, sv->now_ns));
 }
 
 static inline bool status_in_contact(const struct service *sv)
@@ -82,7 +82,7 @@ static inline int64_t status_lease_ns(const struct service *sv)
 
 static inline bool status_follows(const struct service *sv)
 {
-    return paxos_follows(sv->paxos, sv->now_ns);
+    return sv->link_host != NULL || paxos_follows(sv->paxos, sv->now_ns);
 }
 
 static inline uint32_t status_leader(const struct service *sv)

@@ -37,7 +37,8 @@ void status_tell_members(struct service *sv, struct client_stream *s)
     struct addresses addresses;
 
     /* The first list only raises the level. */
-    if ((list->version <= 1 && list->epoch == CELL_EPOCH_FIRST) || s->session == 0)
+    if ((list->version <= 1 && list->epoch == CELL_EPOCH_FIRST) || s->session == 0 ||
+        sv->link_host != NULL)
         return;
     coord__v1__member_list__init(&message);
     message.epoch = list->epoch;
@@ -203,6 +204,8 @@ static void send_status(struct service *sv, struct client_stream *s, uint64_t se
         describe_transport(sv->config->transport, &member, warnings);
     if (sv->config->transport != NULL && sv->config->transport->machine != NULL)
         describe_machine(sv, member.vitals = &vitals);
+    if (sv->link_host != NULL)
+        member.byzantine = sv->link_host->status(sv->link_host->context);
     member.activity = activity;
     member.awaited = view.awaited;
     member.n_awaited = view.awaited_count;

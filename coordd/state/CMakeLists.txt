@@ -27,6 +27,7 @@ add_library(coord_state STATIC
     ledger.c
     ledger_order.c
     limits.c
+    links.c
     load.c
     lock.c
     node.c

@@ -115,6 +115,7 @@ struct epoch_losses state_begin_epoch(struct state *s, const struct epoch_terms 
         losses.ephemerals_count += session->ephemerals.count;
         end_session(s, session);
     }
+    links_forget_all(s);
     history_restart(s);
     hand_over_drop(s);
     if (terms->wait_ms > 0)

@@ -12,6 +12,8 @@ enum {
     KEY_BYTES = 1 + 8,
     EVENT_BYTES = 1 + 4, /* of the value, besides the path */
     BEGINS = 0x80,       /* added to the kind of a revision's first event */
+    NOT_ELECTED = 0x40,
+    WAS_FREE = 0x20,
     /* A piece that changes is hashed anew with its batch. So one that was there before grows
      * no longer than this: four fit into a page of the database. */
     PIECE_BYTES_GROWN_MAX = 960,
@@ -37,7 +39,7 @@ void history_begin_batch(struct state *s)
 
 void history_end_batch(struct state *s)
 {
-    if (s->revision > s->history.batch_after)
+    if (s->revision > s->history.batch_after && !is_byzantine(s))
         timeline_add(&s->history.times, s->history.batch_after, s->time_ms);
 }
 
@@ -107,12 +109,15 @@ static uint32_t first_event(const struct past *past, uint32_t nth)
     return low;
 }
 
-void past_put_value(const struct past *past, struct buffer *value)
+void past_put_value(const struct past *past, bool with_flags, struct buffer *value)
 {
     for (uint32_t i = 0; i < past->events_count; i++) {
         const struct past_event *e = &past->events[i];
         bool begins = i == 0 || e->nth != past->events[i - 1].nth;
-        buffer_put_u8(value, begins ? e->kind | BEGINS : e->kind);
+        uint8_t kind = begins ? e->kind | BEGINS : e->kind;
+        if (with_flags)
+            kind |= (e->not_elected ? NOT_ELECTED : 0) | (e->was_free ? WAS_FREE : 0);
+        buffer_put_u8(value, kind);
         buffer_put_slice(value, event_path(past, e));
     }
 }
@@ -213,12 +218,16 @@ static bool take_event(struct reader *r, struct past *past)
     uint8_t kind = reader_u8(r);
     struct slice path = reader_slice(r);
     bool begins = (kind & BEGINS) != 0;
-    kind &= (uint8_t)~BEGINS;
+    uint8_t flags = kind & (NOT_ELECTED | WAS_FREE);
+    kind &= (uint8_t) ~(BEGINS | flags);
     if (r->failed || kind < STATE_EVENT_CREATED ||
         (kind > STATE_EVENT_LOCK_FREE && kind != STATE_EVENT_ACL) ||
         path_check(path, &limits_hard, &why) != ERR_OK || (past->events_count == 0 && !begins))
         return false;
     put_event(past, begins ? past->revisions_count : past->revisions_count - 1, kind, path);
+    /* In a Paxos cell the record then lacks its canonical encoding, which state_check finds. */
+    past->events[past->events_count - 1].not_elected = (flags & NOT_ELECTED) != 0;
+    past->events[past->events_count - 1].was_free = (flags & WAS_FREE) != 0;
     return true;
 }
 

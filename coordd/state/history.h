@@ -23,7 +23,7 @@ struct past_event {
     uint32_t last_write; /* place of the last CONTENT or DELETED up to here, or 0; not saved */
     uint16_t length;
     uint8_t kind; /* enum state_event_kind */
-    /* In memory only: the record and its hash are those of 0.1.0. */
+    /* Stored only by a Byzantine cell. Else the record and its hash are those of 0.1.0. */
     bool not_elected : 1;
     bool was_free : 1;
 };
@@ -57,7 +57,7 @@ void history_add(struct state *s, const struct state_event *events, uint32_t cou
 void history_restart(struct state *s);
 /* The nth piece, from 0: the oldest. */
 struct past *history_piece(const struct history *h, uint32_t nth);
-void past_put_value(const struct past *past, struct buffer *value);
+void past_put_value(const struct past *past, bool with_flags, struct buffer *value);
 
 /* For loading: the piece behind the last one, or any if it is the first. NULL if the
  * value is not that of such a record. */

@@ -366,6 +366,8 @@ const char *state_check(const struct state *s)
     if (broken == NULL)
         broken = keep_check(s);
     if (broken == NULL)
+        broken = links_check(s);
+    if (broken == NULL)
         broken = check_history(s);
     if (broken == NULL && s->hand_over != NULL && !hand_over_is_sound(s->hand_over))
         broken = "hand-over: order";

@@ -272,6 +272,8 @@ static struct record *load(struct state *s, struct slice key, struct slice value
         return keep_load_clock(s, after_kind(key), value);
     case RECORD_REVOCATION:
         return revocation_load(s, after_kind(key), value);
+    case RECORD_LINK:
+        return links_load(s, after_kind(key), value);
     default:
         return NULL;
     }

@@ -7,6 +7,7 @@
 #include "coordd/state/keep.h"
 #include "coordd/state/ledger.h"
 #include "coordd/state/limits.h"
+#include "coordd/state/links.h"
 #include "coordd/state/quota.h"
 #include "coordd/state/record.h"
 #include "coordd/state/revocations.h"
@@ -58,6 +59,7 @@ struct state {
     struct acls acls;
     struct quotas quotas;
     struct keeps keeps;
+    struct links links;
     struct revocations revocations;
 
     uint64_t *work; /* borrowed, or &own_work: see state_count_work */
@@ -68,6 +70,11 @@ struct state {
     struct arena arena;     /* the batch at hand, and what its output points to */
     struct buffer last_key; /* while loading */
 };
+
+static inline bool is_byzantine(const struct state *s)
+{
+    return s->links.term.length != 0;
+}
 
 static inline bool has_acls(const struct state *s)
 {

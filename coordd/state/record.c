@@ -67,6 +67,7 @@ uint64_t record_bytes(const struct record *r)
     case RECORD_ACL:        /* likewise */
     case RECORD_QUOTA:      /* likewise */
     case RECORD_REVOCATION: /* likewise */
+    case RECORD_LINK:       /* smaller than its session, or bounded */
     case RECORD_HAND_OVER:
     case RECORD_CLOCK:
         return 0;
@@ -117,6 +118,9 @@ void record_put_key(const struct state *s, const struct record *r, struct buffer
         return;
     case RECORD_REVOCATION:
         revocation_put_key(container_of(r, struct revocation, record), key);
+        return;
+    case RECORD_LINK:
+        links_put_key(s, r, key);
         return;
     case RECORD_QUOTA:
         quota_put_key(container_of(r, struct quota, record), key);
@@ -234,7 +238,7 @@ void record_put_value(const struct state *s, const struct record *r, struct buff
         return;
     }
     case RECORD_PAST:
-        past_put_value(container_of(r, struct past, record), value);
+        past_put_value(container_of(r, struct past, record), is_byzantine(s), value);
         return;
     case RECORD_HAND_OVER:
         hand_over_put_value(container_of(r, struct hand_over, record), value);
@@ -244,6 +248,9 @@ void record_put_value(const struct state *s, const struct record *r, struct buff
         return;
     case RECORD_REVOCATION:
         revocation_put_value(container_of(r, struct revocation, record), value);
+        return;
+    case RECORD_LINK:
+        links_put_value(s, r, value);
         return;
     case RECORD_QUOTA:
         quota_put_value(container_of(r, struct quota, record), value);

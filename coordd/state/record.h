@@ -18,6 +18,7 @@
  *   QUOTA     path, or 0x02 and a pattern             the limits
  *   CLOCK     -                                       the clock of kept locks
  *   REVOCATION  series                                a revocation list (revocations.h)
+ *   LINK      -, or session                           of a Byzantine cell (links.h)
  *
  * Numbers in keys are 64 bits big-endian, so that they sort; in values they are
  * little-endian of fixed width. Paths: see path.h. A node's content has a record
@@ -47,6 +48,7 @@ enum record_kind {
     RECORD_QUOTA = 11,
     RECORD_CLOCK = 12,
     RECORD_REVOCATION = 13,
+    RECORD_LINK = 15,
 };
 enum { RECORD_FORMAT = 1 }; /* stands in the META record */
 /* The flags of a SESSION record. The last needs feature level 4. */

@@ -72,6 +72,7 @@ static void walk(const struct state *s, visit *see, void *context)
         see(context, &s->keeps.record);
     for (uint32_t i = 0; i < s->revocations.count; i++)
         see(context, &s->revocations.list[i]->record);
+    links_walk(s, see, context);
 }
 
 void state_records(const struct state *s, state_record *take, void *context)

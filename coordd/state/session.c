@@ -177,7 +177,7 @@ static void kept_leaves(struct state *s, struct kept *oldest)
     uint32_t lower = 0;
     for (struct avl_node *a = avl_first(&session->kept); a != &oldest->by_seq; a = avl_next(a))
         lower++;
-    if (lower == 0) {
+    if (lower == 0 || is_byzantine(s)) {
         kept_drop(s, oldest);
         return;
     }

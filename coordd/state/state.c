@@ -25,6 +25,7 @@ struct state *state_new(const uint8_t cell[STATE_CELL_ID_BYTES])
     struct state *s = check_calloc(1, sizeof *s);
     record_init(&s->record, RECORD_META);
     record_init(&s->keeps.record, RECORD_CLOCK);
+    record_init(&s->links.record, RECORD_LINK);
     memcpy(s->cell, cell, sizeof s->cell);
     s->feature_level = STATE_FEATURE_LEVEL;
     s->revision = FIRST_REVISION;
@@ -50,6 +51,7 @@ void state_free(struct state *s)
     if (s == NULL)
         return;
     acl_free_all(s);
+    links_free_all(s);
     quota_free_all(s);
     revocations_release(&s->revocations);
     lock_free_all(s);

@@ -151,11 +151,12 @@ static bool any_bytes(struct slice input, struct input_class *ret)
     return !r.failed;
 }
 
-static uint64_t first(void *context, uint64_t stream)
+static struct input_turn first(void *context, struct slice input, const struct input_class *class)
 {
     (void)context;
-    (void)stream;
-    return 0;
+    (void)input;
+    (void)class;
+    return (struct input_turn){0};
 }
 
 static void count_sent(void *context, uint32_t members, struct blob *bytes)

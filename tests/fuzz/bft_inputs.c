@@ -43,9 +43,10 @@ static bool classify(struct slice input, struct input_class *ret)
     return first != 0;
 }
 
-static uint64_t next(void *context, uint64_t stream)
+static struct input_turn turn(void *context, struct slice input, const struct input_class *class)
 {
-    return ((const uint64_t *)context)[stream];
+    (void)input;
+    return (struct input_turn){.next = ((const uint64_t *)context)[class->stream]};
 }
 
 static void send(void *context, uint32_t members, struct blob *bytes)
@@ -88,7 +89,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     bft_term_init(&term, &(struct bft_functions){NULL, hash, sign, verify, NULL},
                   &(struct bft_origin){0});
     DEMAND(bft_new(&term, SELF, &(struct bft_stored){0}, &b, &why) == ERR_OK);
-    p = inputs_new(&term, SELF, b, &(struct inputs_host){nexts, classify, next, send});
+    p = inputs_new(&term, SELF, b, &(struct inputs_host){nexts, classify, turn, send});
     while (fuzz_next(&rest, &part)) {
         if (part.op % OP_KINDS == OP_TIME)
             now_ns += ms_to_ns((int64_t)part.arg * 10);

@@ -40,9 +40,11 @@ static uint64_t next_of(uint64_t applied, uint64_t stream)
     return number;
 }
 
-static uint64_t next(void *context, uint64_t stream)
+static struct input_turn turn(void *context, struct slice input, const struct input_class *class)
 {
-    return next_of(((const struct node *)context)->applied, stream);
+    (void)input;
+    return (struct input_turn){.next =
+                                   next_of(((const struct node *)context)->applied, class->stream)};
 }
 
 static void send(void *context, uint32_t members, struct blob *bytes)
@@ -65,7 +67,7 @@ static void send(void *context, uint32_t members, struct blob *bytes)
 void witnessed_start(struct node *n)
 {
     n->inputs = inputs_new(&n->world->keys[n->member].term, n->member, n->bft,
-                           &(struct inputs_host){n, witnessed_classify, next, send});
+                           &(struct inputs_host){n, witnessed_classify, turn, send});
 }
 
 void witnessed_receive(struct node *n, uint64_t value)

@@ -1,0 +1,184 @@
+/* input.c - see input.h. */
+#include "coordd/bft_replica/input.h"
+
+#include "coordd/state/epoch.h"
+#include "coordd/state/keep.h"
+#include "coordd/state/path.h"
+#include "coordd/state/text.h"
+#include "libcoord/base/hash.h"
+
+#define SPENT UINT64_MAX
+
+/* ---- the layout ---- */
+
+static bool is_from_client(enum input_kind kind)
+{
+    return kind == INPUT_OPEN || kind == INPUT_ATTACH || kind == INPUT_MESSAGE;
+}
+
+void input_encode(const struct input *in, struct buffer *bytes)
+{
+    buffer_put_u8(bytes, (uint8_t)in->kind);
+    if (is_from_client(in->kind)) {
+        buffer_put(bytes, in->tag, sizeof in->tag);
+        buffer_put_slice(bytes, in->principal);
+    }
+    switch (in->kind) {
+    case INPUT_OPEN:
+        buffer_put(bytes, in->nonce, sizeof in->nonce);
+        break;
+    case INPUT_ATTACH:
+        buffer_put_u64(bytes, in->session);
+        break;
+    case INPUT_MESSAGE:
+        buffer_put_u64(bytes, in->session);
+        buffer_put_u64(bytes, in->link);
+        buffer_put_u64(bytes, in->number);
+        break;
+    case INPUT_LEASE_OVER:
+    case INPUT_KEPT_OVER:
+        buffer_put_u64(bytes, in->session);
+        buffer_put_u64(bytes, in->kind == INPUT_LEASE_OVER ? in->renewal : in->ends_ms);
+        break;
+    case INPUT_DELAY_OVER:
+        buffer_put_u64(bytes, in->instance);
+        buffer_put_u64(bytes, in->generation);
+        buffer_put(bytes, in->path.data, in->path.length);
+        break;
+    }
+    if (is_from_client(in->kind))
+        buffer_put(bytes, in->request.data, in->request.length);
+}
+
+static void take_bytes(struct reader *r, uint8_t *to, size_t length)
+{
+    struct slice bytes = reader_bytes(r, length);
+
+    if (!r->failed)
+        memcpy(to, bytes.data, length);
+}
+
+/* False if a field is invalid; the reader tells whether one was missing. */
+static bool take_fields(struct reader *r, struct input *in)
+{
+    const char *why;
+
+    switch (in->kind) {
+    case INPUT_OPEN:
+        take_bytes(r, in->nonce, sizeof in->nonce);
+        return true;
+    case INPUT_ATTACH:
+        in->session = reader_u64(r);
+        return true;
+    case INPUT_MESSAGE:
+        in->session = reader_u64(r);
+        in->link = reader_u64(r);
+        in->number = reader_u64(r);
+        return in->number > 0 && in->number < BFT_NUMBER_MAX;
+    case INPUT_LEASE_OVER:
+    case INPUT_KEPT_OVER:
+        in->session = reader_u64(r);
+        *(in->kind == INPUT_LEASE_OVER ? &in->renewal : &in->ends_ms) = reader_u64(r);
+        return true;
+    case INPUT_DELAY_OVER:
+        in->instance = reader_u64(r);
+        in->generation = reader_u64(r);
+        in->path = reader_bytes(r, r->left);
+        return !r->failed && path_check(in->path, &limits_hard, &why) == ERR_OK;
+    }
+    return false;
+}
+
+bool input_decode(struct slice bytes, struct input *ret)
+{
+    struct reader r = reader_of(bytes);
+    struct input in = {.kind = (enum input_kind)reader_u8(&r)};
+
+    if (is_from_client(in.kind)) {
+        take_bytes(&r, in.tag, sizeof in.tag);
+        in.principal = reader_slice(&r);
+    }
+    if (!take_fields(&r, &in))
+        return false;
+    if (is_from_client(in.kind))
+        in.request = reader_bytes(&r, r.left);
+    if (!reader_done(&r) || in.request.length > INPUT_REQUEST_BYTES_MAX ||
+        in.principal.length > INPUT_PRINCIPAL_BYTES_MAX || !text_is_utf8(in.principal))
+        return false;
+    *ret = in;
+    return true;
+}
+
+/* ---- classes ---- */
+
+/* Inputs whose streams collide only wait for each other. */
+uint64_t input_stream_of(const uint8_t tag[LINK_TAG_BYTES])
+{
+    return hash_bytes(0, slice_of(tag, LINK_TAG_BYTES));
+}
+
+bool input_class_of(struct slice input, struct input_class *ret)
+{
+    struct input in;
+
+    if (!input_decode(input, &in))
+        return false;
+    if (is_from_client(in.kind))
+        *ret =
+            (struct input_class){INPUT_WITNESSES_MIN, BFT_ALL, input_stream_of(in.tag), in.number};
+    else
+        *ret = (struct input_class){INPUT_OVER_WITNESSES, BFT_ALL, hash_bytes(1, input), 0};
+    return true;
+}
+
+/* ---- turns ---- */
+
+/* Against replays, the witnesses must have seen the session's latest link. */
+static struct input_turn turn_to_begin(const struct state *s, const struct state_link *latest)
+{
+    uint64_t id = latest != NULL ? latest->id : state_links_floor(s);
+
+    return (struct input_turn){.applied_min = id / BODY_INPUTS_MAX};
+}
+
+static uint64_t next_message(const struct state *s, uint64_t applied, const struct input *in)
+{
+    const struct state_link *l = state_link(s, in->session);
+
+    if (l == NULL || l->id != in->link)
+        return in->link / BODY_INPUTS_MAX > applied ? 0 : SPENT;
+    if (l->ended || memcmp(l->tag, in->tag, sizeof l->tag) != 0 ||
+        !slice_equal(in->principal, slice_of_string(state_session_principal(s, in->session))))
+        return SPENT;
+    return l->number + 1;
+}
+
+static bool is_due(const struct state *s, const struct input *in)
+{
+    const struct state_link *l = state_link(s, in->session);
+    const struct keep_end *kept = state_keep_of(s, in->session);
+    struct state_delay delay;
+
+    if (in->kind == INPUT_DELAY_OVER)
+        return state_delay_at(s, in->path, &delay) && delay.instance == in->instance &&
+               delay.generation == in->generation;
+    if (in->kind == INPUT_KEPT_OVER)
+        return kept != NULL && kept->ends_ms == in->ends_ms;
+    if (l == NULL)
+        return in->session != 0 && in->session == state_epoch_wait(s);
+    return !l->ended && l->renewal == in->renewal;
+}
+
+struct input_turn input_turn_of(const struct state *s, uint64_t applied, const struct input *in)
+{
+    switch (in->kind) {
+    case INPUT_OPEN:
+        return turn_to_begin(s, state_link_of_nonce(s, in->nonce));
+    case INPUT_ATTACH:
+        return turn_to_begin(s, state_link(s, in->session));
+    case INPUT_MESSAGE:
+        return (struct input_turn){.next = next_message(s, applied, in)};
+    default:
+        return (struct input_turn){.next = is_due(s, in) ? 0 : SPENT};
+    }
+}

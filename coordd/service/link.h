@@ -1,0 +1,73 @@
+/* link.h - the service in a Byzantine cell (coordd/bft_replica/README.md).
+ *
+ * Every server runs it as a leader that is never deposed. Its session streams are the links, and
+ * one block is one step. The replica applies each command itself and calls service_applied, so
+ * nothing is queued or deferred.
+ *
+ * What a link is sent depends on the log alone. A server may lack a link that others have: the
+ * functions then send nothing, and return the same. */
+#ifndef COORD_SERVICE_LINK_H
+#define COORD_SERVICE_LINK_H
+
+#include "coordd/service/service.h"
+
+/* Set in the id of a link's stream, and in no id of the transport. */
+#define LINK_STREAM (UINT64_C(1) << 63)
+
+/* The replica, as the service sees it in place of consensus (status.h). */
+struct link_host {
+    struct cell_config members;
+    uint32_t linked; /* a mask by place */
+    void *context;   /* borrowed */
+    void (*view)(void *context, struct replica_view *ret);
+    /* The result is borrowed until the next call. */
+    Coord__V1__ByzantineStatus *(*status)(void *context);
+    /* The timer behind an ExpireSession or EndLockDelay has run out. This is repeated every
+     * 250 ms until the timer restarts or the state has dropped its subject. */
+    void (*over)(void *context, const Coord__V1__Command *command);
+};
+
+/* After service_init without consensus, in the first step. Starts every timer at its full length.
+ * No Beat of a present session is answered OK until its next renewal: this server may have said
+ * that its lease is over. */
+void link_serve(struct service *sv);
+/* After service_init. `host` is borrowed. */
+void link_init(struct service *sv, const struct link_host *host);
+
+/* ---- within a block; `id` has LINK_STREAM ---- */
+
+void link_open(struct service *sv, uint64_t id, const char *principal);
+/* Answers the Open or Attach with an error, and ends the link. */
+void link_refuse(struct service *sv, uint64_t id, enum err e, const char *why);
+/* Answers it with the session, and ends that session's earlier link. */
+void link_attach(struct service *sv, uint64_t id, uint64_t session, struct slice secret);
+/* Ends the link because its client broke the protocol. */
+void link_fail(struct service *sv, uint64_t id, const char *why);
+/* Completes *command, which has its session and principal. False: the write is refused and
+ * answered. */
+bool link_write(struct service *sv, uint64_t id, const Coord__V1__SessionRequest *m,
+                const Coord__V1__Request *q, Coord__V1__Command *command);
+/* A read, Watch or Unwatch. */
+void link_look(struct service *sv, uint64_t id, const Coord__V1__Request *q);
+/* After each message of the link: answers the watches that came back. */
+void link_settle(struct service *sv, uint64_t id);
+/* Brings every watch up to date, if need be with a RESYNC. */
+void link_end_block(struct service *sv, bool with_progress_marks);
+
+/* ---- between blocks ---- */
+
+/* False: no answer is to be sent. */
+bool link_beat(struct service *sv, const char *principal, const Coord__V1__Beat *beat,
+               Coord__V1__Status *ret);
+/* Why no client is served now, or NULL. Borrowed until the next call of the service. */
+const char *link_unavailable(struct service *sv);
+
+/* These answer the request of an open REPLICA_STREAM_EXECUTE. */
+void link_execute_read(struct service *sv, uint64_t stream, Coord__V1__Read *read);
+void link_execute_refuse(struct service *sv, uint64_t stream, enum err e, const char *why);
+void link_execute_answer(struct service *sv, uint64_t stream, const Coord__V1__Answer *answer);
+void link_execute_status(struct service *sv, uint64_t stream);
+/* True: the principal lacks the right to step down, and the request is answered. */
+bool link_execute_denies_step_down(struct service *sv, uint64_t stream, uint32_t to);
+
+#endif
