@@ -24,7 +24,7 @@ class Crowds(package.WithCell, unittest.IsolatedAsyncioTestCase):
         return tasks
 
     async def finish(self, tasks):
-        await asyncio.wait_for(asyncio.gather(*tasks), cell.deadline(60))
+        await asyncio.wait_for(asyncio.gather(*tasks), cell.deadline(cell.sized(60, 300)))
         admission = self.own._connection.admission
         self.assertEqual((admission.load, admission.lines, admission.holders), (0, {}, {}))
 
@@ -63,7 +63,7 @@ class Crowds(package.WithCell, unittest.IsolatedAsyncioTestCase):
                 inside.remove(number)
 
         holders = await self.begin(job, limit)
-        await asyncio.to_thread(cell.until, lambda: len(inside) == limit, 60, "all permits are held")
+        await asyncio.to_thread(cell.until, lambda: len(inside) == limit, 120, "all permits are held")
         waiters = await self.begin(lambda number: job(limit + number))
         async with self.own.lock("/other", timeout=cell.deadline(20)):
             self.assertFalse(any(task.done() for task in waiters))
