@@ -78,6 +78,25 @@ static void test_findings__the_callers_clock_is_blamed_if_the_members_agree(void
     expect("clock:0");
 }
 
+static void test_findings__a_member_that_the_leader_hears_is_not_called_dead(void)
+{
+    now.members[2].pid = earlier.members[2].pid = 0;
+    now.members[2].role = (char[]){"unreachable"};
+    struct scene firewalled = now;
+    now.list.from_leader = true;
+    expect("reach:3");
+
+    now = firewalled;
+    now.list.from_leader = true;
+    expect("majority!0 member:3"); /* it may have died just now */
+
+    now = firewalled;
+    now.list.from_leader = true;
+    earlier.members[2].pid = 0;
+    now.infos[2].silent_ms = 300;
+    expect("majority!0 member:3");
+}
+
 static void test_findings__the_older_program_is_named_even_if_it_leads(void)
 {
     now.infos[0].program_level = 3;
@@ -166,6 +185,7 @@ int main(int argc, char **argv)
     static const struct test_case cases[] = {
         TEST(test_findings__lag_and_clocks_count_only_if_seen_twice),
         TEST(test_findings__the_callers_clock_is_blamed_if_the_members_agree),
+        TEST(test_findings__a_member_that_the_leader_hears_is_not_called_dead),
         TEST(test_findings__the_older_program_is_named_even_if_it_leads),
         TEST(test_findings__a_memory_cell_gets_remedies_that_it_accepts),
         TEST(test_findings__critical_ones_come_first),

@@ -14,6 +14,7 @@
 #include "tools/common/units.h"
 
 enum { WARNING = false, CRITICAL = true, BACKUP_SLACK_MS = 60 * 1000, REPLACEMENT_BYTES = 64 };
+enum { HEARD_MS_MAX = 250 }; /* less than the time between the doctor's two looks */
 
 struct finding *findings_add(struct findings *f, bool critical, const char *check, uint32_t member,
                              const char *format, ...)
@@ -71,7 +72,29 @@ static bool is_nearly_used(uint64_t used, uint64_t limit)
     return (double)used * 100 >= (double)limit * FINDINGS_QUOTA_PERCENT;
 }
 
-static void check_service(struct findings *f, const coord_status *s)
+/* Whether it answered in neither look, but has answered the leader between them. */
+static bool is_out_of_sight(const coord_status *s, const coord_status *earlier,
+                            const coord_member *m)
+{
+    const coord_member_info *listed = roster_find(s->list, m->id);
+    if (m->pid != 0 || earlier == NULL || listed == NULL || !s->list->from_leader ||
+        !listed->alive || listed->silent_ms > HEARD_MS_MAX)
+        return false;
+    for (size_t i = 0; i < earlier->servers_count; i++)
+        if (earlier->members[i].id == m->id)
+            return earlier->members[i].pid == 0;
+    return false;
+}
+
+static int failures_tolerated(const coord_status *s, const coord_status *earlier)
+{
+    int count = standing_failures_tolerated(s);
+    for (size_t i = 0; i < s->members_count; i++)
+        count += is_out_of_sight(s, earlier, &s->members[i]);
+    return count;
+}
+
+static void check_service(struct findings *f, const coord_status *s, const coord_status *earlier)
 {
     char text[STANDING_BYTES];
     if (!standing_serves(s)) {
@@ -83,7 +106,7 @@ static void check_service(struct findings *f, const coord_status *s)
                   "stop a survivor, run 'coordd recover --force --dir DIR' and start it again"
                 : "start the missing members with " FINDINGS_START ", or repair the "
                   "network; if a majority is lost for good, see 'coordd recover --help'");
-    } else if (s->members_count > 1 && standing_failures_tolerated(s) <= 0) {
+    } else if (s->members_count > 1 && failures_tolerated(s, earlier) <= 0) {
         findings_remedy(findings_add(f, CRITICAL, "majority", 0,
                                      "one more failure stops the cell of %zu voters",
                                      s->members_count),
@@ -191,10 +214,19 @@ static const char *replacement(const coord_member_list *list, uint32_t id, const
     return ret;
 }
 
-static void check_role(struct findings *f, const coord_member_list *list, const coord_member *m)
+static void check_role(struct findings *f, const coord_status *s, const coord_status *earlier,
+                       const coord_member *m)
 {
+    const coord_member_list *list = s->list;
     char how[REPLACEMENT_BYTES];
-    if (m->pid == 0)
+    if (is_out_of_sight(s, earlier, m))
+        findings_remedy(
+            findings_add(f, WARNING, "reach", m->id,
+                         "member %u at %s answers the leader, but not this machine%s%s", m->id,
+                         m->address, m->unreached[0] != '\0' ? ": " : "", m->unreached),
+            "repair the network from here, or run 'coordctl doctor' where the members' own "
+            "addresses can be reached");
+    else if (m->pid == 0)
         findings_remedy(
             findings_add(f, WARNING, "member", m->id, "member %u at %s does not answer%s%s", m->id,
                          m->address, m->unreached[0] != '\0' ? ": " : "", m->unreached),
@@ -363,9 +395,9 @@ void findings_of_status(struct findings *f, const coord_status *status, const co
                         int64_t now_unix_ms)
 {
     const coord_member_list *list = status->list;
-    check_service(f, status);
+    check_service(f, status, earlier);
     for (size_t i = 0; i < status->servers_count; i++)
-        check_role(f, list, &status->members[i]);
+        check_role(f, status, earlier, &status->members[i]);
     check_versions(f, status);
     for (size_t i = 0; i < list->count; i++) {
         const coord_member_info *m = list->members[i];

@@ -87,6 +87,13 @@ class Levels:
         for server in (first, second, third):
             self.assertNotRegex(server.said(), "quarantine|link-refused|link-rejected")
 
+    def test_the_doctor_and_top_say_what_it_does_not_report(self):
+        self.found(1)
+        done = self.cell.ctl("doctor")
+        self.assertEqual((done.returncode, done.stdout), (0, ""))
+        self.assertIn("member 1 runs an older release", done.stderr)
+        self.assertIn("reports no activity", self.cell.ok("top", "-n", "1", "--interval", "100ms"))
+
     def test_a_mixed_cell_fails_over_from_either_program(self):
         first, second, third = self.found(3)
         self.restart(first)

@@ -3,6 +3,7 @@
 
 #include "tools/common/findings.h"
 #include "tools/common/pulse.h"
+#include "tools/common/roster.h"
 #include "tools/common/standing.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
@@ -44,6 +45,18 @@ static void check_cells(struct cell *cell, struct findings *f)
     coord_cell_listing_free(listing);
 }
 
+/* No finding, since nothing is known to be wrong. */
+static void name_the_unexamined(const coord_status *s)
+{
+    for (const coord_member *m = s->members; m < s->members + s->servers_count; m++) {
+        const coord_member_info *listed = roster_find(s->list, m->id);
+        if (m->pid != 0 && listed != NULL && !listed->vitals.known)
+            text_message("doctor: member %u runs an older release, so its disk, clock and file "
+                         "descriptors are not examined",
+                         m->id);
+    }
+}
+
 static int examine(struct cell *cell, struct findings *f)
 {
     coord_status *earlier = NULL, *status = NULL;
@@ -60,6 +73,7 @@ static int examine(struct cell *cell, struct findings *f)
             "check the endpoints and COORD_TLS, or start the members with " FINDINGS_START);
     if (code == EXIT_DONE) {
         findings_of_status(f, status, earlier, pulse_unix_ms());
+        name_the_unexamined(status);
         check_cells(cell, f);
         if (!standing_serves(status))
             code = EXIT_NOT_SERVING;
