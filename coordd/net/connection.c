@@ -170,15 +170,32 @@ INTERPOSED ssize_t recvmsg(int fd, struct msghdr *message, int flags)
     return original(&cache, "recvmsg").recvmsg(fd, message, flags);
 }
 
-INTERPOSED ssize_t sendmsg(int fd, const struct msghdr *message, int flags)
+struct sending {
+    int fd, flags;
+    struct tls_socket *socket; /* or NULL */
+};
+
+static ssize_t send_now(void *context, const struct msghdr *message)
 {
     static void *_Atomic cache;
+    const struct sending *s = context;
+    if (s->socket != NULL)
+        return tls_socket_send(s->socket, message);
+    return original(&cache, "sendmsg").sendmsg(s->fd, message, s->flags);
+}
+
+INTERPOSED ssize_t sendmsg(int fd, const struct msghdr *message, int flags)
+{
     const struct connection *c = connection_find(fd);
-    if (c != NULL && !c->was_written)
+    struct sending s = {fd, flags, c != NULL ? c->socket : NULL};
+    if (c == NULL)
+        return send_now(&s, message);
+    if (!c->was_written)
         own(c)->was_written = true;
-    if (c != NULL && c->socket != NULL)
-        return tls_socket_send(c->socket, message);
-    return original(&cache, "sendmsg").sendmsg(fd, message, flags);
+    /* A link combines its updates with messages by itself (rpc/link.c). */
+    if (!intake_is_client(fd) && c->window_updates.length == 0)
+        return send_now(&s, message);
+    return window_updates_send(&own(c)->window_updates, message, send_now, &s);
 }
 
 /* Under another name in C, where glibc declares the address as a union. */

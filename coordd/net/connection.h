@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "coordd/net/tls_socket.h"
+#include "coordd/net/window_updates.h"
 #include "libcoord/base/avl.h"
 
 /* A socket with a higher number cannot be added. */
@@ -37,6 +38,7 @@ struct connection {
     uint64_t serial;
     atomic_uint holders;
     atomic_bool was_read, was_written, closed;
+    struct window_updates window_updates;
 };
 
 /* The entry lives until `fd` is closed and nobody holds it. */

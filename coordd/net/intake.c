@@ -65,6 +65,12 @@ void intake_prefer(int fd)
         client_events[fd] = 0;
 }
 
+bool intake_is_client(int fd)
+{
+    struct epoll_event event;
+    return registration_of(fd, &event);
+}
+
 bool intake_may_read(int fd)
 {
     struct epoll_event event;

@@ -1,0 +1,32 @@
+/* window_updates.h - lets gRPC's small window updates to a client wait for the next write.
+ *
+ * After each request gRPC returns the few bytes of window that it took, in a write of its own. That
+ * costs both sides a system call and wakes the client for nothing. gRPC keeps a window above 32 KiB
+ * while it reads, so the client does not miss the few KiB that wait here. */
+#ifndef COORD_NET_WINDOW_UPDATES_H
+#define COORD_NET_WINDOW_UPDATES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/socket.h>
+
+enum {
+    WINDOW_UPDATE_BYTES = 13,       /* of a frame: RFC 9113, section 6.9 */
+    WINDOW_UPDATES_MAX = 8,         /* that wait; the next write takes them along */
+    WINDOW_UPDATE_SMALL_MAX = 1024, /* a larger increment does not wait */
+};
+
+/* Of one connection; all zeros at first. */
+struct window_updates {
+    uint8_t bytes[WINDOW_UPDATES_MAX * WINDOW_UPDATE_BYTES];
+    uint8_t length;
+    bool at_frame; /* the next write certainly begins with a frame */
+};
+
+typedef ssize_t window_updates_sender(void *context, const struct msghdr *message);
+
+/* Behaves as sendmsg, for one writer at a time. */
+ssize_t window_updates_send(struct window_updates *w, const struct msghdr *message,
+                            window_updates_sender *send, void *context);
+
+#endif
