@@ -11,14 +11,18 @@ enum {
     PEER_KEEPALIVE_MS = 500,
     PEER_KEEPALIVE_TIMEOUT_MS = RPC_PEER_TIMEOUT_MS,
     /* Clients notice a dead server themselves; this only frees what a client
-     * that vanished has left here. */
-    CLIENT_KEEPALIVE_MS = 10000,
+     * that vanished has left here. It is longer than the client's pause before a PING. */
+    CLIENT_KEEPALIVE_MS = 30000,
     CLIENT_KEEPALIVE_TIMEOUT_MS = 10000,
     PING_INTERVAL_MS_MIN = 100, /* clients may ask as often as this */
     /* Connecting takes two round trips: TCP, then the settings of HTTP/2. */
     CONNECT_TIMEOUT_MS = 2 * PEER_KEEPALIVE_TIMEOUT_MS,
     /* Streams of one connection: the sessions of one process share one. */
     CONNECTION_STREAMS_MAX = 32768,
+    /* The least read buffer; it grows with the traffic. An idle connection keeps one, but a
+     * message that crosses its end costs a second read and a window update. */
+    READ_BUFFER_BYTES = 1024,
+    PEER_READ_BUFFER_BYTES = 8192,
     IDENTITY_ONLY = 1, /* bit set of compression algorithms: none */
 };
 
@@ -64,6 +68,8 @@ static const struct setting server_settings[] = {
     {"grpc.enable_deadline_checking", 0},
     {"grpc.per_message_decompression", 0},
     {"grpc.experimental.tcp_tx_zerocopy_max_simultaneous_sends", 1},
+    {"grpc.experimental.tcp_read_chunk_size", READ_BUFFER_BYTES},
+    {"grpc.experimental.tcp_min_read_chunk_size", READ_BUFFER_BYTES},
     /* The rest is for versions after 1.51, which would otherwise refuse calls that wait for their
      * turn, and allow fewer streams to a client that has cancelled many. */
     {"grpc.server.max_pending_requests", RPC_STREAMS_MAX},
@@ -80,6 +86,7 @@ static const struct setting peer_settings[] = {
     {"grpc.min_reconnect_backoff_ms", CONNECT_TIMEOUT_MS},
     {"grpc.initial_reconnect_backoff_ms", CONNECT_TIMEOUT_MS},
     {"grpc.use_local_subchannel_pool", 1},
+    {"grpc.experimental.tcp_min_read_chunk_size", PEER_READ_BUFFER_BYTES},
     /* A proxy variable in the environment would hijack even loopback. */
     {"grpc.enable_http_proxy", 0},
     {"grpc.enable_retries", 0},

@@ -44,7 +44,7 @@ static void link_receive(struct link *l)
     link_start(l, &op, 1, &l->on_message);
 }
 
-/* Where core's buffer for reading ends, each 8 KiB or so, a small message comes in two. */
+/* Where core's buffer for reading ends, after 1 to 8 KiB, a small message comes in two. */
 static void link_note_room(struct link *l, grpc_byte_buffer *received)
 {
     size_t received_bytes = grpc_byte_buffer_length(received);
