@@ -57,7 +57,7 @@ static const char help_serve[] =
     "    --tls-dir DIR          ca.pem, cert.pem, key.pem, crl.pem (default: DIR/tls)\n"
     "    --tls-members LIST     with your own CA: 1=DNS-NAME,2=DNS-NAME,...\n"
     "    --local-users 1        under `require`, admit local users as uid:N\n"
-    "    --connections N        limit on client connections (default: 20000)\n"
+    "    --connections N        limit on client connections (default: by memory)\n"
     "    --metrics-listen HOST:PORT\n"
     "                           serve /metrics, /healthz and /readyz there by HTTP\n"
     "    --log-format text|json  the lines on standard error (default: text)\n"

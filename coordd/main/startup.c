@@ -19,6 +19,7 @@
 #include "coordd/main/process.h"
 #include "coordd/net/address.h"
 #include "coordd/os/log.h"
+#include "coordd/os/memory.h"
 #include "coordd/os/relay.h"
 #include "coordd/os/thread.h"
 #include "coordd/settings/config_cells.h"
@@ -317,7 +318,8 @@ static int open_port(struct process *p, const struct process_cell *first)
         .cells_count = p->count,
         .tls = p->tls,
         .local_users = p->config->tls.local_users != 0,
-        .connections_max = (uint32_t)p->config->connections,
+        .connections_max = p->config->connections != 0 ? (uint32_t)p->config->connections
+                                                       : memory_for_connections(""),
         .connection_quota = connection_quota,
         .take_refusal = take_refusal,
         .take_warning = take_warning,

@@ -66,6 +66,7 @@ void metrics_look(struct metrics *m, const struct metrics_source *source)
         return;
     struct sample *s = m->sample;
     s->connections = port_client_connections(source->port);
+    s->connections_max = port_client_connections_max(source->port);
     s->certificate_end_s = source->tls == NULL ? 0 : tls_not_after(source->tls);
     s->rounds = m->rounds;
     s->cells_count = source->cells_count;
@@ -175,7 +176,6 @@ int metrics_start(const struct serve_config *config, struct metrics **ret)
     CHECK(pthread_mutex_init(&m->mutex, NULL) == 0);
     m->sample = check_calloc(1, sample_bytes(config->neighbours_count + 1));
     m->sample->start_ms = clock_wall_ms();
-    m->sample->connections_max = config->connections;
     int status = http_start(config->metrics_listen, answer, m, &m->http);
     if (status == COORDD_EXIT_OK)
         *ret = m;

@@ -111,3 +111,12 @@ uint64_t memory_for_state(const char *root)
 {
     return memory_bytes(root) / 3;
 }
+
+/* As many TLS connections with a session as fit into a quarter. The most is enough for each session
+ * of a cell to have its own. */
+uint32_t memory_for_connections(const char *root)
+{
+    enum { CONNECTION_BYTES = 48 * 1024, CONNECTIONS_MIN = 20000, CONNECTIONS_MAX = 120000 };
+    uint64_t fit = memory_bytes(root) / 4 / CONNECTION_BYTES;
+    return fit < CONNECTIONS_MIN ? CONNECTIONS_MIN : (uint32_t)least(fit, CONNECTIONS_MAX);
+}

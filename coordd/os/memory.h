@@ -10,5 +10,7 @@
 uint64_t memory_bytes(const char *root);
 /* The default limit of the state's size, in bytes. 0: not known. */
 uint64_t memory_for_state(const char *root);
+/* The default limit on connections of clients. */
+uint32_t memory_for_connections(const char *root);
 
 #endif

@@ -353,6 +353,11 @@ uint32_t port_client_connections(const struct port *port)
     return port->counts.clients;
 }
 
+uint32_t port_client_connections_max(const struct port *port)
+{
+    return port->admission.connections_max;
+}
+
 uint32_t port_plain_connections(const struct port *port)
 {
     return port->counts.plain;

@@ -28,7 +28,6 @@ enum {
     BACKUP_KEEP_MAX = 10000,
     JOIN_TIMEOUT_MS_DEFAULT = 60 * 1000,
     DAY_MS = 24 * 3600 * 1000,
-    CONNECTIONS_DEFAULT = 20000,
     CONNECTIONS_MAX = 250000,
     WAL_MIB_MAX = 1024,
     RESERVE_MIB_MAX = 4096,
@@ -316,7 +315,7 @@ static enum err take_cell_file(struct setting *settings, size_t count, const str
 static enum err parse_serve(int argc, char **argv, const struct setting *more, size_t more_count,
                             bool shared, struct serve_config *ret, char *why)
 {
-    struct serve_config c = {.connections = CONNECTIONS_DEFAULT, .argc = argc, .argv = argv};
+    struct serve_config c = {.argc = argc, .argv = argv};
     char tls[SETTING_TEXT_BYTES_MAX] = "off", tls_members[SETTING_TEXT_BYTES_MAX] = "";
     char cell[SETTING_TEXT_BYTES_MAX] = "";
     char audit[SETTING_TEXT_BYTES_MAX] = "admin", style[SETTING_TEXT_BYTES_MAX] = "text";

@@ -50,7 +50,7 @@ struct serve_config {
     struct tls_config tls;
     char metrics_listen[SETTING_TEXT_BYTES_MAX]; /* empty: off */
     enum log_style log_style;
-    uint64_t connections;
+    uint64_t connections; /* 0: from the machine's memory */
     uint64_t wal_bytes;
     uint64_t reserve_bytes; /* 0: none; RESERVE_BYTES_AUTO */
     uint32_t checkpoint_frames;

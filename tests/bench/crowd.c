@@ -3,8 +3,8 @@
  *     crowd KIND CONNECTIONS SESSIONS EACH LEASE_MS
  *
  * Each session makes EACH things below /crowd, and the program prints "ready". For each line of
- * its input every session then reads once, and it prints how many were served and how many have
- * expired. COORD_ENDPOINTS names the cell. */
+ * its input every session then reads once, and it prints how many were served and how many were
+ * in jeopardy since the last line. COORD_ENDPOINTS names the cell. */
 #define _GNU_SOURCE
 #include <coord/acl.h>
 #include <coord/coord.h>
@@ -26,7 +26,7 @@ static struct {
     coord_session_options options;
     coord_client **clients;
     coord_session **sessions;
-    atomic_long next, served, expired;
+    atomic_long next, served, jeopardy;
 } crowd = {.options = COORD_SESSION_OPTIONS_INIT};
 
 static void must(coord_error error, const char *what)
@@ -60,6 +60,13 @@ static void ignore_event(void *context, const coord_event *event)
 {
     (void)context;
     (void)event;
+}
+
+static void count_jeopardy(void *context, coord_session *session, coord_session_state state)
+{
+    (void)context;
+    (void)session;
+    crowd.jeopardy += state == COORD_SESSION_JEOPARDY;
 }
 
 /* ---- the kinds ---- */
@@ -197,7 +204,6 @@ static void read_once(long number)
     coord_stat stat;
     coord_error error = coord_stat_get(crowd.sessions[number], "/", DEADLINE_MS, &stat);
     crowd.served += error == COORD_OK;
-    crowd.expired += error == COORD_ERR_EXPIRED;
 }
 
 /* A copy is kept only while it is read. */
@@ -220,6 +226,7 @@ static bool parse(int argc, char **argv)
     crowd.each = strtol(argv[4], NULL, 10);
     crowd.options.ttl_ms = (uint32_t)strtol(argv[5], NULL, 10);
     crowd.options.deadline_ms = DEADLINE_MS;
+    crowd.options.callback = count_jeopardy;
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         crowd.make = kinds[i].make;
         if (strcmp(argv[1], kinds[i].name) == 0)
@@ -248,11 +255,11 @@ int main(int argc, char **argv)
         abort();
     (void)puts("ready");
     for (char line[PATH_BYTES]; fgets(line, sizeof line, stdin) != NULL;) {
-        crowd.served = crowd.expired = 0;
+        crowd.served = 0;
         if (crowd.make == make_copy)
             run_all(make_one, crowd.sessions_count * crowd.each);
         run_all(read_once, crowd.sessions_count);
-        (void)printf("%ld %ld\n", (long)crowd.served, (long)crowd.expired);
+        (void)printf("%ld %ld\n", (long)crowd.served, atomic_exchange(&crowd.jeopardy, 0));
     }
     _exit(0); /* as a client that dies */
 }

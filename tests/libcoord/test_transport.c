@@ -242,7 +242,7 @@ static void test_transport__a_silent_connection_is_pinged(void)
     for (int i = 0; i < 2; i++) {
         peer_frame(&peer, PING, 0, 0, BYTES("12345678")); /* its ACK shows that all was read */
         peer_expect(&peer, PING);
-        pass(10000);
+        pass(25000);
         peer_expect(&peer, PING);
         if (i == 0)
             peer_frame(&peer, PING, ACK, 0, slice_of(peer.payload, peer.length));

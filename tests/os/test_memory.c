@@ -87,12 +87,24 @@ static void test_memory__a_state_at_the_default_limit_leaves_room_for_a_snapshot
     end();
 }
 
+static void test_memory__the_default_of_connections_grows_with_it_within_bounds(void)
+{
+    begin();
+    CU_ASSERT_EQUAL(memory_for_connections(top), 20000);
+    put("/proc/meminfo", "MemTotal: 9600000 kB\n");
+    CU_ASSERT_EQUAL(memory_for_connections(top), 50000);
+    put("/proc/meminfo", "MemTotal: 96000000 kB\n");
+    CU_ASSERT_EQUAL(memory_for_connections(top), 120000);
+    end();
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_memory__it_is_the_machines_where_no_group_sets_less),
         TEST(test_memory__a_group_or_one_above_it_sets_less),
         TEST(test_memory__a_state_at_the_default_limit_leaves_room_for_a_snapshot),
+        TEST(test_memory__the_default_of_connections_grows_with_it_within_bounds),
     };
     return run_suite("memory", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

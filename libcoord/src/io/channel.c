@@ -20,7 +20,9 @@
 
 enum {
     HANDSHAKE_TIMEOUT_MS = 4000, /* for the server's SETTINGS */
-    PING_AFTER_MS = 10000,       /* of silence; sessions notice sooner, by their KeepAlives */
+    /* Of silence. Sessions notice sooner, by their KeepAlives: the longest lease has one every
+     * 20 s, so a connection with a session needs no PING. */
+    PING_AFTER_MS = 25000,
     PING_TIMEOUT_MS = 2000,
     WRITE_BYTES = 112 * 1024, /* of one write, give or take a frame */
     BURST_NS = 20000,         /* messages that follow each other so closely are sent together */

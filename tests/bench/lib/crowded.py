@@ -46,6 +46,7 @@ class Outcome:
     follower_cpu_ms: int = 0
     seconds: float = 0
     lost: int = 0  # sessions that expired or were not served
+    jeopardy: int = 0  # times that a session's lease ran out at its client
 
 
 def count_rounds(outcome: Outcome, before: str, during: str) -> None:
@@ -104,22 +105,24 @@ class Crowded(contextlib.ExitStack):
     def ok(self, *arguments: str) -> str:
         return str(self.cell.ok("--deadline", f"{PATIENCE_S}s", *arguments, seconds=PATIENCE_S))
 
-    def unserved(self) -> int:
-        """Every session of the crowd reads once."""
+    def ask(self) -> tuple[int, int]:
+        """Every session of the crowd reads once. Returns how many were not served, and how many
+        were in jeopardy since the last call."""
         if self.crowd is None:
-            return 0
+            return 0, 0
         self.asked += 1
         self.crowd.process.stdin.write(b"\n")
         self.crowd.process.stdin.flush()
-        served = int(self.crowd.line(self.asked, PATIENCE_S).split()[0])
-        return self.dimension.sessions - served
+        served, jeopardy = map(int, self.crowd.line(self.asked, PATIENCE_S).split())
+        return self.dimension.sessions - served, jeopardy
 
     def play(self, event: "Event") -> Outcome:
         before = [server.said() for server in self.cell.servers]
         began = time.monotonic()
         outcome = Outcome(elections=-event.elections)
         event.play(self)
-        outcome.lost = self.unserved() + (self.bystander.process.poll() is not None)
+        outcome.lost, outcome.jeopardy = self.ask()
+        outcome.lost += self.bystander.process.poll() is not None
         outcome.seconds = time.monotonic() - began
         self.cell.start()
         self.cell.wait_agree(PATIENCE_S)
