@@ -155,19 +155,28 @@ void connections_detach(struct connection_counts *counts)
 
 /* ---- the functions that replace libc's ---- */
 
-INTERPOSED ssize_t recvmsg(int fd, struct msghdr *message, int flags)
+static ssize_t receive_plain(int fd, struct msghdr *message, int flags)
 {
     static void *_Atomic cache;
+    return original(&cache, "recvmsg").recvmsg(fd, message, flags);
+}
+
+INTERPOSED ssize_t recvmsg(int fd, struct msghdr *message, int flags)
+{
     const struct connection *c = connection_find(fd);
     if (c != NULL && !c->was_read)
         own(c)->was_read = true;
-    if (c != NULL && c->socket != NULL && (flags & MSG_ERRQUEUE) == 0)
-        return tls_socket_receive(c->socket, message);
-    if (c != NULL && (flags & MSG_ERRQUEUE) == 0 && !intake_may_read(fd)) {
+    if (c == NULL || (flags & MSG_ERRQUEUE) != 0)
+        return receive_plain(fd, message, flags);
+    if (c->socket == NULL && !intake_may_read(fd)) {
         errno = EAGAIN;
         return -1;
     }
-    return original(&cache, "recvmsg").recvmsg(fd, message, flags);
+    ssize_t got = c->socket != NULL ? tls_socket_receive(c->socket, message)
+                                    : receive_plain(fd, message, flags);
+    if (got > 0 && (size_t)got >= message->msg_iov[0].iov_len)
+        own(c)->full_reads++;
+    return got;
 }
 
 struct sending {

@@ -44,11 +44,15 @@ static void link_receive(struct link *l)
     link_start(l, &op, 1, &l->on_message);
 }
 
-/* Where core's buffer for reading ends, after 1 to 8 KiB, a small message comes in two. */
+/* Where core's buffer for reading ends, after 1 to 8 KiB, a small message comes in two. Its
+ * slices do not show that if only its header came first. */
 static void link_note_room(struct link *l, grpc_byte_buffer *received)
 {
     size_t received_bytes = grpc_byte_buffer_length(received);
-    if (received_bytes > LINK_SMALL_BYTES || received->data.raw.slice_buffer.count > 1)
+    uint32_t full_reads = l->from != NULL ? l->from->full_reads : 0;
+    bool split = received->data.raw.slice_buffer.count > 1 || full_reads != l->full_reads;
+    l->full_reads = full_reads;
+    if (received_bytes > LINK_SMALL_BYTES || split)
         l->room_bytes = received_bytes < LINK_ROOM_BYTES_MAX ? received_bytes : LINK_ROOM_BYTES_MAX;
     else
         l->room_bytes -= received_bytes < l->room_bytes ? received_bytes : l->room_bytes;
@@ -112,6 +116,7 @@ void link_free_if_done(struct link *l)
     grpc_call_unref(l->call);
     if (l->channel != NULL)
         grpc_channel_destroy(l->channel);
+    connection_release(l->from);
     l->rpc->calls_out--;
     free(l);
 }

@@ -6,10 +6,11 @@
 #include "coordd/rpc/internal.h"
 
 struct link {
-    struct rpc *rpc;       /* borrowed */
-    struct peer *peer;     /* borrowed */
-    grpc_channel *channel; /* owned; NULL if the peer dialled */
-    grpc_call *call;       /* owned */
+    struct rpc *rpc;               /* borrowed */
+    struct peer *peer;             /* borrowed */
+    grpc_channel *channel;         /* owned; NULL if the peer dialled */
+    grpc_call *call;               /* owned */
+    const struct connection *from; /* held; NULL if we dialled */
     struct rpc_tag on_start, on_message, on_written, on_end;
     uint32_t tags_out;
     uint32_t seat; /* that a caller has named; 0 if we dialled */
@@ -35,6 +36,7 @@ struct link {
     bool buffered;       /* what was written last has not left */
     int64_t written_ns;  /* when it was handed to core */
     uint64_t room_bytes; /* that the peer may have left of what core once announced */
+    uint32_t full_reads; /* of `from`, at the last message */
     struct list unread;  /* in port->links_unread, or alone */
     int64_t read_at_ns;  /* while it is there: when a receive must be posted */
     struct list unsure;  /* in port->links_unsure, or alone */

@@ -10,6 +10,7 @@ coord_test(test_tls LIBS coord_rpc_bench)
 coord_test(test_stream LIBS coord_rpc_bench)
 coord_test(test_slow_readers LIBS coord_rpc_bench)
 coord_test(test_links LIBS coord_rpc_bench)
+coord_carry_grpc(rpc-test_links) # with the small read buffers of coordd
 coord_test(test_members_first LIBS coord_rpc_bench)
 coord_test(test_server LIBS coord_rpc_bench)
 coord_test(test_health LIBS coord_rpc_bench)

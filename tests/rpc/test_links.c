@@ -181,8 +181,8 @@ static unsigned count_late(unsigned exchanges)
 }
 
 /* Where core's buffer for reading ends a message comes in two pieces, and core announces more
- * room than that needs: it then has nothing to announce with the next one. That happens each
- * hundredth time. It cannot be seen if only the first bytes came apart. A busy machine adds late
+ * room than that needs: it then has nothing to announce with the next one. The dialler cannot
+ * see that if only the first bytes came apart. A busy machine adds late
  * messages to some series, and that fault to all, so the best series counts. */
 static void test_links__short_messages_to_and_fro_are_not_kept_back(void)
 {
