@@ -21,6 +21,7 @@ struct coord_session {
     /* Of coord_sessionless_open: it takes all requests, and `pure` is never stepped. Constant. */
     coord_error (*bypass)(struct call *c, const struct client_event *event);
     struct client_effects out;
+    struct panel *panel; /* owned; in a Byzantine cell, where `stream` and `conn` stay NULL */
     struct stream *stream;
     struct conn *conn; /* of `stream`, or of the one that is to be made when it is our turn */
     bool located;      /* `pure` knows where the servers are */
@@ -75,6 +76,8 @@ struct coord_session *session_ref(struct coord_session *s);
 void session_unref(struct coord_session *s);
 /* All with session.mutex held. */
 void session_step(struct coord_session *s, struct client_event *event);
+/* The steps that the link has pending. dispatch_wake follows. */
+void session_settle(struct coord_session *s);
 /* A step without an event, which ends the waits for conditions and sets the timer. */
 void session_look(struct coord_session *s);
 /* Leaves the servers without a word; calls that wait end. False: it was done before. */
@@ -86,13 +89,14 @@ bool survivor_take(struct coord_session *s);
 /* For conn.c. */
 extern const struct stream_calls session_stream_calls;
 void session_keepalive(struct coord_client *c, const Coord__V1__KeepAliveReply *reply,
-                       struct conn *from);
+                       struct conn *from, uint32_t member);
 
 static inline bool session_is_usable(const struct coord_session *s)
 {
     return s != NULL && !client_is_inherited(s->client);
 }
 
+void random_fill(void *out, size_t length);
 int64_t deadline_of(int64_t timeout_ms); /* from now; COORD_FOREVER: NEVER_NS */
 
 /* For fields of messages, and for results that are const only to the application. */

@@ -10,6 +10,7 @@ add_library(coord_common STATIC
     mirror.c
     problem.c
     pulse.c
+    reader.c
     rights.c
     roster.c
     standing.c

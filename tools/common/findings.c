@@ -101,20 +101,24 @@ static void check_service(struct findings *f, const coord_status *s, const coord
         standing_text(s, text);
         findings_remedy(
             findings_add(f, CRITICAL, "leader", 0, "%s", text),
-            s->list->memory
+            s->list->byzantine
+                ? "start the missing members with 'coordd serve --dir DIR', or repair the "
+                  "network; if two are lost for good, restore a backup"
+            : s->list->memory
                 ? "start the missing servers, or repair the network; if a majority has rebooted, "
                   "stop a survivor, run 'coordd recover --force --dir DIR' and start it again"
                 : "start the missing members with " FINDINGS_START ", or repair the "
                   "network; if a majority is lost for good, see 'coordd recover --help'");
     } else if (s->members_count > 1 && failures_tolerated(s, earlier) <= 0) {
-        findings_remedy(findings_add(f, CRITICAL, "majority", 0,
-                                     "one more failure stops the cell of %zu voters",
-                                     s->members_count),
-                        s->members_count != 2
-                            ? "bring back the members that 'coordctl member ls' shows as silent"
-                        : s->list->memory ? "run three seats; to add one, reboot all with a longer "
-                                            "--members, which founds the cell anew"
-                                          : "add a third voter: coordctl member add");
+        findings_remedy(
+            findings_add(f, CRITICAL, "majority", 0,
+                         "one more failure stops the cell of %zu voters", s->members_count),
+            s->list->byzantine ? "bring back the silent member, or replace the one that lied"
+            : s->members_count != 2
+                ? "bring back the members that 'coordctl member ls' shows as silent"
+            : s->list->memory ? "run three seats; to add one, reboot all with a longer "
+                                "--members, which founds the cell anew"
+                              : "add a third voter: coordctl member add");
     }
     if (s->list->epoch_wait_ms != 0)
         findings_remedy(findings_add(f, WARNING, "epoch", 0,
@@ -184,7 +188,7 @@ static void check_warning(struct findings *f, const char *text)
 {
     const char *end = text + strlen(text);
     bool is_link = strstr(text, "has not answered the leader") != NULL;
-    bool is_address = strstr(text, "earlier epoch") != NULL || strstr(text, " answers at ") != NULL;
+    bool is_address = strstr(text, " epoch") != NULL || strstr(text, " answers at ") != NULL;
     uint32_t member = strncmp(text, "member ", 7) == 0 ? (uint32_t)strtoul(text + 7, NULL, 10) : 0;
     for (const char *at = text; (at = strstr(at, "; ")) != NULL; at++)
         end = at;
@@ -209,6 +213,8 @@ static const char *replacement(const coord_member_list *list, uint32_t id, const
     if (list->memory && m != NULL)
         snprintf(ret, REPLACEMENT_BYTES, "stop it, and start another machine with --seat %u",
                  m->seat);
+    else if (list->byzantine)
+        snprintf(ret, REPLACEMENT_BYTES, "give member %u a new machine and key", id);
     else
         snprintf(ret, REPLACEMENT_BYTES, "coordctl member replace %u%s", id, option);
     return ret;
@@ -246,6 +252,17 @@ static void check_role(struct findings *f, const coord_status *s, const coord_st
             findings_add(f, CRITICAL, "state", m->id,
                          "member %u has no state, and has reached its unapplied-log limit", m->id),
             "let it reach a member that has a state; 'coordctl status' shows which run");
+}
+
+static void check_honesty(struct findings *f, const coord_member_list *list,
+                          const coord_member_info *m)
+{
+    char how[REPLACEMENT_BYTES];
+    if (m->lied)
+        findings_remedy(findings_add(f, CRITICAL, "liar", m->id,
+                                     "member %u has lied, and three members hold the proof", m->id),
+                        "take its machine off the network; then: %s",
+                        replacement(list, m->id, "", how));
 }
 
 static void check_lag(struct findings *f, const coord_member_list *list, const coord_member_info *m,
@@ -406,6 +423,7 @@ void findings_of_status(struct findings *f, const coord_status *status, const co
         if (before != NULL)
             check_lag(f, list, m, before);
         check_machine(f, list, m, m->id == status->leader && status->members_count > 1);
+        check_honesty(f, list, m);
         check_certificate(f, m);
         check_backup(f, m, now_unix_ms);
     }

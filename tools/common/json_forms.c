@@ -82,12 +82,24 @@ void sessions_add_json(cJSON *array, const coord_session_info *s, bool own)
     cJSON_AddItemToArray(array, object);
 }
 
+static void add_byzantine(cJSON *object, const coord_member_list *list)
+{
+    json_add_u64(object, "term", list->term);
+    json_add_u64(object, "view", list->view);
+    cJSON *liars = cJSON_AddArrayToObject(object, "lied");
+    for (size_t i = 0; i < list->count; i++)
+        if (list->members[i]->lied)
+            cJSON_AddItemToArray(liars, cJSON_CreateNumber(list->members[i]->id));
+}
+
 void json_add_cell(cJSON *object, const coord_member_list *list)
 {
     size_t count;
     json_add_u64(object, "epoch", list->epoch);
     json_add_u64(object, "epoch_wait_ms", list->epoch_wait_ms);
     json_add_bool(object, "memory", list->memory);
+    if (list->byzantine)
+        add_byzantine(cJSON_AddObjectToObject(object, "byzantine"), list);
     json_add_u64(object, "configuration", list->configuration);
     json_add_u64(object, "list_version", list->version);
     json_add_u64(object, "voters_count", roster_voters_count(list));

@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "tools/common/json_forms.h"
+#include "tools/common/reader.h"
 #include "tools/common/standing.h"
 
 int64_t pulse_unix_ms(void)
@@ -123,7 +124,7 @@ bool pulse_accepts(coord_client *client, const char *path, struct problem *why)
     coord_session *reader;
     coord_lock_listing *page = NULL;
     if (coord_sessionless_open(client, &reader) != COORD_OK)
-        return true;
+        return true; /* then each pulse names the error */
     coord_error error = coord_locks(reader, path, NULL, 1, 0, &page);
     if (error == COORD_ERR_INVALID)
         problem_set(why, "%s: %s (%s)", path, coord_error_text(error), coord_error_detail());
@@ -140,12 +141,13 @@ void pulse_take(struct pulse *p)
     if (succeeds(p, coord_status_get(p->client, p->deadline_ms, &p->status)))
         findings_of_status(&p->findings, p->status, old.status, pulse_unix_ms());
     if (p->status != NULL && standing_serves(p->status) &&
-        succeeds(p, coord_sessionless_open(p->client, &reader))) {
-        if (succeeds(p, coord_activity_get(p->client, p->deadline_ms, &p->activity)))
+        succeeds(p, reader_open(p->client, p->deadline_ms, &reader))) {
+        if (!p->status->list->byzantine &&
+            succeeds(p, coord_activity_get(p->client, p->deadline_ms, &p->activity)))
             take_sessions(p, reader, &old);
         p->rates = pulse_rates_between(old.activity, p->activity);
         take_locks(p, reader);
-        (void)coord_session_close(reader, 0);
+        (void)coord_session_close(reader, p->deadline_ms);
     }
     pulse_release(&old);
 }

@@ -84,6 +84,8 @@ void roster_note(const coord_status *status, const coord_member_info *m,
         add(text, ", ", "seat %" PRIu32, m->seat);
     if (m->id == status->leader || m->id == status->unreachable_leader)
         add(text, ", ", "leads");
+    if (m->lied)
+        add(text, ", ", "lied");
     if (m->replaces != 0)
         add(text, ", ", "replaces %" PRIu32, m->replaces);
     else if (m->pending != COORD_PENDING_NONE)

@@ -6,10 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-bool standing_serves(const coord_status *status)
-{
-    return status->leader != 0 && status->awaited_count == 0;
-}
+#include "tools/common/roster.h"
 
 __attribute__((format(printf, 2, 3))) static void add(char *text, const char *format, ...)
 {
@@ -33,12 +30,30 @@ static size_t reached_count(const coord_status *status)
     return count;
 }
 
+size_t standing_quorum(const coord_status *status)
+{
+    return status->list->byzantine ? 4 : status->members_count / 2 + 1;
+}
+
+bool standing_serves(const coord_status *status)
+{
+    return status->leader != 0 && status->awaited_count == 0 &&
+           (!status->list->byzantine || reached_count(status) >= standing_quorum(status));
+}
+
+static bool has_lied(const coord_status *status, const coord_member *m)
+{
+    const coord_member_info *listed = roster_find(status->list, m->id);
+    return listed != NULL && listed->lied;
+}
+
 int standing_failures_tolerated(const coord_status *status)
 {
     int working = -(int)status->cut_off_count;
     for (size_t i = 0; i < status->members_count; i++)
-        working += is_reached(&status->members[i]) && !status->members[i].crowded;
-    return working - (int)(status->members_count / 2 + 1);
+        working += is_reached(&status->members[i]) && !status->members[i].crowded &&
+                   !has_lied(status, &status->members[i]);
+    return working - (int)standing_quorum(status);
 }
 
 /* The members with the same reason as the one at `first`; nothing if that is another's turn. */
@@ -90,7 +105,9 @@ void standing_text(const coord_status *status, char text[STANDING_BYTES])
     text[0] = '\0';
     if (reached < status->members_count)
         add_unreached(status, reached, text);
-    if (status->awaited_count > 0)
+    if (status->list->byzantine && reached < standing_quorum(status))
+        add(text, "%zu answered, and a Byzantine cell needs %zu", reached, standing_quorum(status));
+    else if (status->awaited_count > 0)
         add_awaited(status, text);
     else if (status->leader != 0)
         add(text, "member %" PRIu32 " (%s) leads", status->leader,

@@ -17,6 +17,8 @@ void standing_text(const coord_status *status, char text[STANDING_BYTES]);
 /* How many more members can fail before the majority is lost, counting only those that answer
  * and accept log entries. Negative if these are no majority. */
 int standing_failures_tolerated(const coord_status *status);
+/* So many voters must work. */
+size_t standing_quorum(const coord_status *status);
 
 /* Of those that take nothing new for want of a state; "" if there is none. */
 void standing_crowded(const coord_status *status, char text[STANDING_BYTES]);

@@ -6,6 +6,7 @@
 
 #include "tools/common/claims.h"
 #include "tools/common/json_forms.h"
+#include "tools/common/reader.h"
 #include "tools/common/units.h"
 #include "tools/common/walk.h"
 
@@ -31,9 +32,10 @@ static coord_error refuse(cJSON *out, const char *why)
 
 /* ---- reading ---- */
 
-static cJSON *add_lock(struct api *api, const coord_lock_info *lock, cJSON *array)
+static cJSON *add_lock(struct api *api, const struct api_request *q, const coord_lock_info *lock,
+                       cJSON *array)
 {
-    return claims_add_json(array, claims_count(api->reader, lock, api->deadline_ms));
+    return claims_add_json(array, claims_count(q->reader, lock, api->deadline_ms));
 }
 
 static coord_error get_pulse(struct api *api, const struct api_request *q, cJSON *out)
@@ -57,7 +59,7 @@ static coord_error get_node(struct api *api, const struct api_request *q, cJSON 
     size_t length;
     coord_stat stat;
     coord_lock_listing *page;
-    coord_error error = coord_get(api->reader, q->path, api->deadline_ms, &content, &length, &stat);
+    coord_error error = coord_get(q->reader, q->path, api->deadline_ms, &content, &length, &stat);
     if (error != COORD_OK)
         return error;
     json_add_content(out, "content", content, length);
@@ -66,11 +68,11 @@ static coord_error get_node(struct api *api, const struct api_request *q, cJSON 
     cJSON *locks = cJSON_AddArrayToObject(out, "locks");
     if (stat.lock_holders_count + stat.lock_waiters_count == 0 && !stat.lock_delayed)
         return COORD_OK;
-    error = coord_locks(api->reader, q->path, NULL, 1, api->deadline_ms, &page);
+    error = coord_locks(q->reader, q->path, NULL, 1, api->deadline_ms, &page);
     if (error != COORD_OK)
         return error;
     if (page->count > 0 && strcmp(page->locks[0].path, units_path_inside(q->path)) == 0)
-        add_lock(api, &page->locks[0], locks);
+        add_lock(api, q, &page->locks[0], locks);
     coord_lock_listing_free(page);
     return COORD_OK;
 }
@@ -79,7 +81,7 @@ static coord_error get_children(struct api *api, const struct api_request *q, cJ
 {
     coord_listing *page;
     coord_error error =
-        coord_list(api->reader, q->path, after_of(q), PAGE_COUNT_MAX, api->deadline_ms, &page);
+        coord_list(q->reader, q->path, after_of(q), PAGE_COUNT_MAX, api->deadline_ms, &page);
     if (error != COORD_OK)
         return error;
     cJSON *array = cJSON_AddArrayToObject(out, "children");
@@ -97,12 +99,12 @@ static coord_error get_locks(struct api *api, const struct api_request *q, cJSON
 {
     coord_lock_listing *page;
     coord_error error =
-        coord_locks(api->reader, q->path, after_of(q), PAGE_COUNT_MAX, api->deadline_ms, &page);
+        coord_locks(q->reader, q->path, after_of(q), PAGE_COUNT_MAX, api->deadline_ms, &page);
     if (error != COORD_OK)
         return error;
     cJSON *array = cJSON_AddArrayToObject(out, "locks");
     for (size_t i = 0; i < page->count; i++)
-        add_lock(api, &page->locks[i], array);
+        add_lock(api, q, &page->locks[i], array);
     json_add_text(out, "next",
                   page->more && page->count > 0 ? page->locks[page->count - 1].path : "");
     coord_lock_listing_free(page);
@@ -110,16 +112,17 @@ static coord_error get_locks(struct api *api, const struct api_request *q, cJSON
 }
 
 /* Adds the lock if it is held as an election. */
-static coord_error add_election(struct api *api, const coord_lock_info *lock, cJSON *array)
+static coord_error add_election(struct api *api, const struct api_request *q,
+                                const coord_lock_info *lock, cJSON *array)
 {
     void *value;
     size_t length;
     char *path = walk_address(lock->path);
-    coord_error error = coord_leader(api->reader, path, api->deadline_ms, &value, &length, NULL);
+    coord_error error = coord_leader(q->reader, path, api->deadline_ms, &value, &length, NULL);
     free(path);
     if (error != COORD_OK)
         return error == COORD_ERR_NOT_HELD || error == COORD_ERR_NO_NODE ? COORD_OK : error;
-    json_add_content(add_lock(api, lock, array), "content", value, length);
+    json_add_content(add_lock(api, q, lock, array), "content", value, length);
     coord_free(value);
     return COORD_OK;
 }
@@ -127,14 +130,14 @@ static coord_error add_election(struct api *api, const coord_lock_info *lock, cJ
 static coord_error get_elections(struct api *api, const struct api_request *q, cJSON *out)
 {
     coord_lock_listing *page;
-    coord_error error = coord_locks(api->reader, q->path, after_of(q), ELECTIONS_PAGE_COUNT_MAX,
+    coord_error error = coord_locks(q->reader, q->path, after_of(q), ELECTIONS_PAGE_COUNT_MAX,
                                     api->deadline_ms, &page);
     if (error != COORD_OK)
         return error;
     cJSON *array = cJSON_AddArrayToObject(out, "locks");
     for (size_t i = 0; i < page->count && error == COORD_OK; i++)
         if (page->locks[i].holders_count == 1 && page->locks[i].holders[0].exclusive)
-            error = add_election(api, &page->locks[i], array);
+            error = add_election(api, q, &page->locks[i], array);
     json_add_text(out, "next",
                   page->more && page->count > 0 ? page->locks[page->count - 1].path : "");
     coord_lock_listing_free(page);
@@ -147,7 +150,7 @@ static coord_error get_sessions(struct api *api, const struct api_request *q, cJ
     coord_session_listing *page;
     if (after_of(q) != NULL && !units_parse_u64(q->after, &after))
         return refuse(out, "after: expected the id of a session");
-    coord_error error = coord_sessions(api->reader, after, PAGE_COUNT_MAX, api->deadline_ms, &page);
+    coord_error error = coord_sessions(q->reader, after, PAGE_COUNT_MAX, api->deadline_ms, &page);
     if (error != COORD_OK)
         return error;
     cJSON *array = cJSON_AddArrayToObject(out, "sessions");
@@ -166,13 +169,13 @@ static coord_error get_changes(struct api *api, const struct api_request *q, cJS
     if (!units_parse_u64(q->after, &from.last_revision))
         return refuse(out, "after: expected a revision");
     uint64_t asked = from.last_revision;
-    coord_error error = coord_history(api->reader, q->path, true, &from, api->deadline_ms, &page);
+    coord_error error = coord_history(q->reader, q->path, true, &from, api->deadline_ms, &page);
     /* The newest events matter, so the range is halved until one page holds it. */
     while (error == COORD_OK && page->more && from.last_revision + 1 < page->revision &&
            tries++ < CHANGES_TRIES_MAX) {
         from.last_revision += (page->revision - from.last_revision) / 2;
         coord_history_page_free(page);
-        error = coord_history(api->reader, q->path, true, &from, api->deadline_ms, &page);
+        error = coord_history(q->reader, q->path, true, &from, api->deadline_ms, &page);
     }
     if (error != COORD_OK)
         return error;
@@ -241,7 +244,7 @@ static coord_error post_revoke(struct api *api, const struct api_request *q, cJS
 {
     if (strlen(q->body) != q->body_length)
         return refuse(out, "the sequencer contains a NUL");
-    return coord_unlock_force_only(api->reader, q->body, api->deadline_ms);
+    return coord_unlock_force_only(q->reader, q->body, api->deadline_ms);
 }
 
 /* ---- routes ---- */
@@ -262,18 +265,29 @@ const struct api_route *api_find(const char *name)
     return NULL;
 }
 
+static void add_error(cJSON *out, coord_error error)
+{
+    json_add_text(out, "error", coord_error_name(error));
+    if (!cJSON_HasObjectItem(out, "text"))
+        json_add_text(out, "text", coord_error_detail());
+}
+
 coord_error api_answer(struct api *api, const struct api_route *route, const struct api_request *q,
                        cJSON *out)
 {
     struct api_request inside = *q;
     char *path = walk_address(q->path);
     inside.path = path;
-    coord_error error = route->answer(api, &inside, out);
-    free(path);
+    coord_session *own = NULL;
+    coord_error error = COORD_OK;
+    if (api->reader == NULL && route->answer != get_pulse)
+        error = reader_open(api->client, api->deadline_ms, &own);
+    inside.reader = own != NULL ? own : api->reader;
     if (error == COORD_OK)
-        return error;
-    json_add_text(out, "error", coord_error_name(error));
-    if (!cJSON_HasObjectItem(out, "text"))
-        json_add_text(out, "text", coord_error_detail());
+        error = route->answer(api, &inside, out);
+    if (error != COORD_OK)
+        add_error(out, error);
+    (void)coord_session_close(own, api->deadline_ms);
+    free(path);
     return error;
 }

@@ -1,7 +1,8 @@
 /* api.h - answers the page's requests with JSON, as an ordinary client. It knows no HTTP.
  *
- * Reading opens neither a session nor a watch, and each answer is one bounded page. So the console
- * costs the cell nothing while no page asks, and little however large or busy the cell is. */
+ * Reading opens no watch, and in a Paxos cell no session. Each answer is one bounded page. So the
+ * console costs the cell nothing while no page asks, and little however large or busy the cell is.
+ */
 #ifndef CONSOLE_API_H
 #define CONSOLE_API_H
 
@@ -10,9 +11,11 @@
 #include "tools/common/pulse.h"
 
 struct api {
-    coord_client *client;  /* borrowed */
-    coord_session *reader; /* borrowed; from coord_sessionless_open */
-    const char *root;      /* borrowed; the subtree that the page shows */
+    coord_client *client; /* borrowed */
+    /* Borrowed; from coord_sessionless_open. NULL in a Byzantine cell: each request opens a
+     * session. */
+    coord_session *reader;
+    const char *root; /* borrowed; the subtree that the page shows */
     int64_t deadline_ms;
     bool writable;
 
@@ -26,6 +29,7 @@ struct api_request {
     const char *path, *after, *generation;
     const char *body;
     size_t body_length;
+    coord_session *reader; /* set by api_answer */
 };
 
 struct api_route {

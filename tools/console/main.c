@@ -82,8 +82,8 @@ int main(int argc, char **argv)
     coord_client_options options = COORD_CLIENT_OPTIONS_INIT;
     options.connect_timeout_ms = api.deadline_ms;
     coord_error error = coord_client_open(NULL, &options, &api.client);
-    if (error == COORD_OK)
-        error = coord_sessionless_open(api.client, &api.reader);
+    if (error == COORD_OK && coord_sessionless_open(api.client, &api.reader) != COORD_OK)
+        api.reader = NULL;
     if (error != COORD_OK) {
         text_message("console: %s (%s)", coord_error_text(error), coord_error_detail());
         coord_client_close(api.client);

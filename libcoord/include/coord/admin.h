@@ -64,6 +64,7 @@ typedef struct coord_member_info {
     char revocations_hash[17];
     uint32_t seat; /* the number of its machine, which its certificate names; by default its id */
     coord_vitals vitals; /* only from coord_status_get */
+    bool lied;           /* in a Byzantine cell: three members hold a proof that it has lied */
 } coord_member_info;
 typedef struct coord_member_list {
     coord_member_info **members; /* by id */
@@ -81,6 +82,10 @@ typedef struct coord_member_list {
     char *token;            /* after an invitation: the argument of `coordd join`; else NULL */
     uint64_t epoch_wait_ms; /* after a restore or recovery: time until clients are served */
     bool memory;            /* a memory cell: a rebooted machine is a new member in its seat */
+    /* A Byzantine cell. Three members agree on what the list and the status say of the cell. Its
+     * term rises with each replaced member, and within a term its view with each leader. */
+    bool byzantine;
+    uint64_t term, view;
 } coord_member_list;
 
 typedef struct coord_member {

@@ -66,7 +66,10 @@ COORD_API const coord_quota_limit *coord_quota_limit_of(const coord_quota *quota
  * It serves reads and listings, coord_kept_renew, coord_kept_release, coord_session_kill,
  * coord_unlock_force and coord_quota_set. Other writes and watches return COORD_ERR_UNSUPPORTED.
  * Asynchronous calls keep no order, and a write whose answer is lost returns
- * COORD_ERR_MAYBE_APPLIED. Its id is 0, and its state COORD_SESSION_ENDED. */
+ * COORD_ERR_MAYBE_APPLIED. Its id is 0, and its state COORD_SESSION_ENDED.
+ *
+ * A Byzantine cell serves only sessions: this function or the calls return COORD_ERR_UNSUPPORTED.
+ */
 COORD_API COORD_MUST_USE coord_error coord_sessionless_open(coord_client *client,
                                                             coord_session **ret_session);
 

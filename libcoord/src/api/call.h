@@ -195,6 +195,8 @@ coord_error call_ask_first(struct call *c, const Coord__V1__ExecuteRequest *requ
                            const struct unary_search *search);
 /* The answer of the i-th address, or NULL and the reason. */
 const Coord__V1__Answer *call_reply(const struct call *c, size_t i, const char **ret_why);
+/* After call_ask_all: the member of a Byzantine cell that gave the i-th answer, or 0. */
+uint32_t call_reply_member(const struct call *c, size_t i);
 /* The address that answered call_ask_first; valid until the client closes. */
 const char *call_replier(const struct call *c);
 coord_error call_pause(struct call *c, int64_t pause_ms);

@@ -118,6 +118,11 @@ const Coord__V1__Answer *call_reply(const struct call *c, size_t i, const char *
     return x->count > 0 ? x->answers[i] : x->found.answer;
 }
 
+uint32_t call_reply_member(const struct call *c, size_t i)
+{
+    return c->exchange->replies[i].member;
+}
+
 const char *call_replier(const struct call *c)
 {
     return c->exchange->found.address;

@@ -44,6 +44,7 @@ struct channel {
     struct dial *dial;  /* owned, while it connects */
     struct wire wire;
     struct h2 h2;
+    uint32_t member;       /* as in struct tls; constant once a byte has arrived */
     struct buffer out;     /* frames that the socket has not taken */
     int64_t heard_ns;      /* of the last read, or of the connect */
     int64_t pinged_ns;     /* 0: no PING since then */
@@ -206,6 +207,11 @@ static const char *take_input(struct channel *c, uint32_t events)
 {
     struct slice bytes = slice_of(NULL, 0);
     const char *failure = wire_read(&c->wire, events, &bytes);
+    if (bytes.length > 0 && !c->h2.heard) {
+        c->member = c->wire.tls != NULL ? c->wire.tls->member : 0;
+        if (!client_admit_kind(c->server->client, c->member != 0))
+            return "of the endpoints, some are of a Byzantine cell and some are not";
+    }
     if (bytes.length > 0) {
         h2_input(&c->h2, bytes);
         if (c->h2.ready)
@@ -393,6 +399,19 @@ void stream_send(struct stream *s, struct slice bytes)
         flush_now_or_soon(c);
     }
     pthread_mutex_unlock(&c->mutex);
+}
+
+size_t stream_unsent_bytes(struct stream *s)
+{
+    pthread_mutex_lock(&s->channel->mutex);
+    size_t bytes = s->why == NULL ? h2_unsent_bytes(&s->call) : 0;
+    pthread_mutex_unlock(&s->channel->mutex);
+    return bytes;
+}
+
+uint32_t stream_member(const struct stream *s)
+{
+    return s->channel->member;
 }
 
 bool stream_has_server(struct stream *s)

@@ -42,6 +42,9 @@ struct stream_calls {
 struct stream *stream_open(struct channel *c, const struct stream_calls *calls, void *owner,
                            struct buffer metadata);
 void stream_send(struct stream *s, struct slice bytes);
+size_t stream_unsent_bytes(struct stream *s);
+/* N if the certificate is of member N of a Byzantine cell; else 0. Only once a message has come. */
+uint32_t stream_member(const struct stream *s);
 /* Whether its channel has ever been ready. */
 bool stream_has_server(struct stream *s);
 /* The reason for an owner that stops waiting now; a constant. */

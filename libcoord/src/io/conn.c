@@ -19,6 +19,9 @@ enum { REFUSAL_KEPT_MS = 1000 };
 /* A proxy's channel that missed the leader is replaced at this age: early if there is no other way
  * to the leader. One on which sessions begin as well is kept: its streams are balanced. */
 enum { MISLED_KEPT_MS = 1000, MISLED_KEPT_MS_MIN = 10, LED_KEPT_MS = 500 };
+/* Of a Byzantine server's KeepAlive stream: larger messages are ignored, and so is a larger queue.
+ * A stream that has ended is not opened again for a moment. */
+enum { MEMBER_BEATS_BYTES_MAX = 2 * 1024 * 1024, MEMBER_PAUSE_MS = 100 };
 
 struct conn *conn_get(struct coord_client *client, const char *text)
 {
@@ -272,12 +275,14 @@ static void keepalive_message(void *owner, struct stream *stream, struct slice b
         c->keepalive_heard_ns = now_ns();
     }
     pthread_mutex_unlock(&c->mutex);
+    if (stream_member(stream) != 0 && bytes.length > MEMBER_BEATS_BYTES_MAX)
+        return;
     /* An answer is good whichever stream it comes on: it bears its stamp. */
     Coord__V1__KeepAliveReply *reply =
         coord__v1__keep_alive_reply__unpack(NULL, bytes.length, bytes.data);
     if (reply == NULL)
         return;
-    session_keepalive(c->client, reply, c);
+    session_keepalive(c->client, reply, c, stream_member(stream));
     coord__v1__keep_alive_reply__free_unpacked(reply, NULL);
 }
 
@@ -287,8 +292,10 @@ static void keepalive_end(void *owner, struct stream *stream, enum h2_outcome ou
     (void)outcome, (void)why; /* sessions notice by themselves that their beats are not answered */
     struct conn *c = owner;
     pthread_mutex_lock(&c->mutex);
-    if (c->keepalive == stream)
+    if (c->keepalive == stream) {
         drop_keepalive(c);
+        c->keepalive_ended_ns = now_ns();
+    }
     pthread_mutex_unlock(&c->mutex);
 }
 
@@ -307,6 +314,17 @@ void conn_beat(struct conn *c, struct slice beat)
     }
     stream_send(c->keepalive, beat);
     pthread_mutex_unlock(&c->mutex);
+}
+
+void conn_beat_member(struct conn *c, struct slice beat)
+{
+    pthread_mutex_lock(&c->mutex);
+    bool takes = c->keepalive != NULL
+                     ? stream_unsent_bytes(c->keepalive) <= MEMBER_BEATS_BYTES_MAX
+                     : now_ns() - c->keepalive_ended_ns >= ms_to_ns(MEMBER_PAUSE_MS);
+    pthread_mutex_unlock(&c->mutex);
+    if (takes)
+        conn_beat(c, beat);
 }
 
 /* ---- the end ---- */

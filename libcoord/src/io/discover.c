@@ -1,11 +1,14 @@
 /* discover.c - a new client finds its cell: it asks its endpoints for their status until one
- * names the cell and its members. Until then the client's sessions and calls wait. */
+ * names the cell and its members. Until then the client's sessions and calls wait.
+ *
+ * If the certificates are of a Byzantine cell, that answer only starts a roll call. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/io/lookup.h"
+#include "libcoord/src/io/roll_call.h"
 #include "libcoord/src/io/unreached.h"
 
 enum {
@@ -22,6 +25,7 @@ struct discovery {
     struct unary_search search;
     struct unary_found found, again;
     int64_t start_ns, asked_ns;
+    bool knows_cell, measures;
 };
 
 static const char *is_no_member(const Coord__V1__Answer *a)
@@ -34,11 +38,18 @@ static const char *is_no_member(const Coord__V1__Answer *a)
 
 /* Each later call names the cell, so that a server of another cell that has taken over an address
  * refuses it. */
-static void learn(struct coord_client *c, const Coord__V1__MemberStatus *from, const char *address)
+static void learn_cell(struct discovery *d, const Coord__V1__MemberStatus *from)
 {
+    struct coord_client *c = d->client;
+    d->knows_cell = true;
     hex_encode(from->cell.data, CELL_ID_BYTES, c->cell);
     client_metadata_set(c, "coord-cell", c->cell);
     (void)snprintf(c->cell_name, sizeof c->cell_name, "%s", from->cell_name);
+}
+
+static void learn_members(struct coord_client *c, const Coord__V1__MemberStatus *from,
+                          const char *address)
+{
     client_learn_status(c, from);
     const char *leader = NULL;
     for (size_t i = 0; i < from->n_members; i++) {
@@ -58,10 +69,12 @@ static void learn(struct coord_client *c, const Coord__V1__MemberStatus *from, c
 static void finish(struct discovery *d)
 {
     struct coord_client *c = d->client;
-    if (d->found.answer != NULL)
-        learn(c, d->found.answer->member, d->found.address);
+    if (d->found.answer != NULL) {
+        learn_cell(d, d->found.answer->member);
+        learn_members(c, d->found.answer->member, d->found.address);
+    }
     pthread_mutex_lock(&c->mutex);
-    atomic_store(&c->discovery, d->found.answer != NULL ? DISCOVERY_FOUND : DISCOVERY_FAILED);
+    atomic_store(&c->discovery, d->knows_cell ? DISCOVERY_FOUND : DISCOVERY_FAILED);
     unary_wake_all(c);
     for (struct list *at = c->sessions.next; at != &c->sessions; at = at->next)
         session_wake_at(container_of(at, struct coord_session, place), 0);
@@ -140,11 +153,46 @@ static void retry_or_fail(struct discovery *d)
     unary_release(unary_pause_begin(c, now + pause_ns, begin_round, d));
 }
 
+static roll_call_done on_roll_call;
+
+static void call_roll(struct discovery *d)
+{
+    d->asked_ns = now_ns();
+    roll_call_begin(d->client, unary_wait_ms(d->search.deadline_ns, d->search.patience_ms),
+                    on_roll_call, d);
+}
+
+static void on_roll_call(void *context, const Coord__V1__MemberStatus *cell, const char *why)
+{
+    struct discovery *d = context;
+    struct coord_client *c = d->client;
+    int64_t took_ms = (now_ns() - d->asked_ns) / NS_PER_MS;
+    if (d->measures) {
+        if (cell != NULL && took_ms <= ASK_WAIT_MS)
+            c->round_trip_ms = (uint32_t)took_ms;
+        finish(d);
+    } else if (cell == NULL || cell->cell.len != CELL_ID_BYTES) {
+        (void)snprintf(d->found.why, sizeof d->found.why, "%s", why);
+        retry_or_fail(d);
+    } else {
+        learn_cell(d, cell);
+        d->measures = took_ms >= DISTANT_MS;
+        if (d->measures)
+            call_roll(d);
+        else
+            finish(d);
+    }
+}
+
 static void on_round(void *context)
 {
     struct discovery *d = context;
     if (d->found.answer == NULL) {
         retry_or_fail(d);
+    } else if (client_is_byzantine(d->client)) {
+        coord__v1__answer__free_unpacked(d->found.answer, NULL);
+        d->found = (struct unary_found){.answer = NULL};
+        call_roll(d);
     } else if (now_ns() - d->start_ns < ms_to_ns(DISTANT_MS)) {
         finish(d);
     } else { /* the first answer included the time to connect */

@@ -9,6 +9,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/inner.h"
+#include "libcoord/src/io/panel.h"
 #include "libcoord/src/io/unreached.h"
 #include "libcoord/src/witness/witness.h"
 
@@ -26,6 +27,7 @@ void session_unref(struct coord_session *s)
     CHECK(s->stream == NULL && list_empty(&s->calls.waiters) && list_empty(&s->orphans));
     client_effects_release(&s->out);
     client_session_free(s->pure);
+    panel_free(s->panel);
     free(s->throttled);
     witness_free(s->witness);
     pthread_mutex_destroy(&s->mutex);
@@ -70,6 +72,8 @@ static void drop(struct coord_session *s)
 
 static void leave(struct coord_session *s)
 {
+    if (s->panel != NULL)
+        panel_leave(s->panel);
     drop(s);
     turn_over(s);
 }
@@ -205,6 +209,8 @@ static void orphan_free(struct orphan *o)
 
 static void carry_out(struct coord_session *s, struct client_effect *e)
 {
+    if (s->panel != NULL && panel_obey(s->panel, e))
+        return;
     if (e->silent_since_ns != 0 && s->stream != NULL)
         conn_doubt(s->conn, s->channel, e->silent_since_ns);
     switch (e->kind) {
@@ -248,13 +254,19 @@ static void locate(struct coord_session *s)
     pthread_mutex_lock(&c->mutex);
     for (uint32_t i = 0; i < c->endpoints->count; i++)
         endpoints[i] = c->endpoints->list[i];
-    const struct client_session_config config = {
+    struct client_session_config config = {
         .round_trip_ms = c->round_trip_ms,
         .endpoints = endpoints,
         .endpoints_count = c->endpoints->count,
         .learned_count = c->endpoints->count - c->given_count,
         .leader = c->leader != NULL ? c->leader->text : NULL,
     };
+    if (client_is_byzantine(c)) {
+        s->panel = panel_new(s);
+        endpoints[0] = PANEL_ENDPOINT;
+        config.endpoints_count = 1;
+        config.learned_count = 0;
+    }
     client_session_locate(s->pure, &config);
     pthread_mutex_unlock(&c->mutex);
     s->located = true;
@@ -277,8 +289,8 @@ static void step(struct coord_session *s, struct client_event *event)
     event->epoch = atomic_load(&s->client->epoch);
     client_session_step(s->pure, event, &s->out);
     if (s->out.epoch != 0)
-        client_learn_epoch(s->client, s->out.epoch);
-    if (s->out.outdated)
+        client_raise_epoch(s->client, s->out.epoch);
+    if (s->out.outdated && s->conn != NULL)
         unreached_note_outdated(s->conn, s->why);
     publish_id(s);
     if (s->out.throttled != NULL) {
@@ -302,12 +314,10 @@ static void step(struct coord_session *s, struct client_event *event)
     }
 }
 
-/* Whoever calls it sees to it that callbacks run. */
-static void step_quietly(struct coord_session *s, struct client_event *event)
+void session_settle(struct coord_session *s)
 {
-    if (s->closed || s->bypass != NULL)
-        return;
-    step(s, event);
+    for (struct client_event event; s->panel != NULL && panel_next(s->panel, &event);)
+        step(s, &event);
     while (s->link_made || s->link_failed) {
         struct client_event link = {
             .kind = s->link_made ? CLIENT_EVENT_LINK_UP : CLIENT_EVENT_LINK_DOWN,
@@ -319,10 +329,21 @@ static void step_quietly(struct coord_session *s, struct client_event *event)
         step(s, &link);
     }
     int64_t wake_ns = ns_min(s->out.wake_at_ns, calls_stepped(&s->calls));
+    if (s->panel != NULL)
+        wake_ns = ns_min(wake_ns, panel_wake_at(s->panel));
     session_wake_at(s, s->begins ? ns_min(wake_ns, s->connect_until_ns) : wake_ns);
     commands_stepped(s);
     for (struct orphan *o; (o = take_orphan(s)) != NULL; orphan_free(o))
         lock_let_go(s, o->path, o->handle); /* a step of its own */
+}
+
+/* Whoever calls it sees to it that callbacks run. */
+static void step_quietly(struct coord_session *s, struct client_event *event)
+{
+    if (s->closed || s->bypass != NULL)
+        return;
+    step(s, event);
+    session_settle(s);
 }
 
 void session_step(struct coord_session *s, struct client_event *event)
@@ -349,7 +370,9 @@ static void on_timer(struct timer *timer)
 {
     struct coord_session *s = container_of(timer, struct coord_session, timer);
     pthread_mutex_lock(&s->mutex);
-    if (s->stream == NULL && s->conn != NULL && !s->closed) {
+    if (s->panel != NULL) {
+        panel_tick(s->panel);
+    } else if (s->stream == NULL && s->conn != NULL && !s->closed) {
         make_stream(s); /* it may be our turn */
     } else if (s->begins && s->connect_until_ns <= now_ns()) {
         s->connect_until_ns = NEVER_NS;
@@ -458,7 +481,7 @@ static void redirect_all(struct coord_client *c, const char *address, struct con
 }
 
 void session_keepalive(struct coord_client *c, const Coord__V1__KeepAliveReply *reply,
-                       struct conn *from)
+                       struct conn *from, uint32_t member)
 {
     for (size_t i = 0; i < reply->n_answers; i++) {
         const Coord__V1__BeatAnswer *a = reply->answers[i];
@@ -472,11 +495,12 @@ void session_keepalive(struct coord_client *c, const Coord__V1__KeepAliveReply *
         };
         pthread_mutex_lock(&s->mutex);
         drop_obsolete_timer(s);
-        session_step(s, &event);
+        if (member == 0 || (s->panel != NULL && panel_beat(s->panel, member, &event)))
+            session_step(s, &event);
         pthread_mutex_unlock(&s->mutex);
         session_unref(s);
     }
-    if (reply->redirect != NULL)
+    if (reply->redirect != NULL && member == 0)
         redirect_all(c, reply->redirect->address, from);
 }
 

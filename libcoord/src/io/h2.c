@@ -116,6 +116,14 @@ void h2_send(struct h2 *h, struct h2_call *call, struct slice message)
     call->deferred = false;
 }
 
+size_t h2_unsent_bytes(const struct h2_call *call)
+{
+    size_t bytes = 0;
+    for (const struct list *at = call->queue.next; at != &call->queue; at = at->next)
+        bytes += container_of(at, const struct outgoing, link)->bytes.length;
+    return bytes - call->sent_bytes;
+}
+
 static ssize_t provide(nghttp2_session *session, int32_t id, uint8_t *out, size_t room,
                        uint32_t *flags, nghttp2_data_source *source, void *context)
 {

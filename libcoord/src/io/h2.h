@@ -60,6 +60,7 @@ void h2_release(struct h2 *h, const char *why);
 
 void h2_begin(struct h2 *h, struct h2_call *call);
 void h2_send(struct h2 *h, struct h2_call *call, struct slice message);
+size_t h2_unsent_bytes(const struct h2_call *call);
 void h2_cancel(struct h2 *h, struct h2_call *call);
 void h2_ping(struct h2 *h);
 

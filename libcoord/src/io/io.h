@@ -176,7 +176,8 @@ struct conn {
     int64_t channel_since_ns;
     int64_t led_ns;             /* when a session last began on `channel`; 0: none has */
     int64_t keepalive_heard_ns; /* when `keepalive` was opened, or last had a message */
-    uint32_t streams_max;       /* of a proxy: its limit for one channel; 0: not known */
+    int64_t keepalive_ended_ns;
+    uint32_t streams_max; /* of a proxy: its limit for one channel; 0: not known */
     atomic_bool is_proxy;
     bool misled;                /* of a proxy: `channel` ended at a server that does not lead */
     bool doubted;               /* `channel` may be dead: whoever needs one next gets another */
@@ -211,6 +212,8 @@ void conn_failed(struct conn *c);
 /* A moment ago, and nothing came from it since: others are asked first. */
 bool conn_failed_lately(const struct conn *c);
 void conn_beat(struct conn *c, struct slice beat);
+/* To a member of a Byzantine cell. The Beat is dropped if that has just failed, or reads none. */
+void conn_beat_member(struct conn *c, struct slice beat);
 /* There the next session asks first. Closes those that nobody uses. */
 void conn_leads(struct conn *c);
 /* No longer, it seems. */
@@ -243,6 +246,8 @@ void discover_explain(struct coord_client *c, char ret[DETAIL_BYTES]);
 
 /* ---- client (client.c) ---- */
 
+enum cell_kind { CELL_KIND_UNKNOWN, CELL_KIND_PAXOS, CELL_KIND_BYZANTINE };
+
 /* Counted by the application and by each session: handles may outlive it, if
  * only to be freed. */
 struct coord_client {
@@ -263,6 +268,8 @@ struct coord_client {
     atomic_bool closing;
     atomic_uint interrupters_count; /* in coord_session_interrupt, which uses the engine */
     _Atomic enum discovery_state discovery;
+    _Atomic enum cell_kind kind;               /* set once, before the first answer of any server */
+    atomic_int_least64_t refresh_ns;           /* roll_call.c: none begins before */
     char undiscovered[DETAIL_BYTES];           /* why the last round failed */
     char wanted_name[CELL_NAME_BYTES_MAX + 1]; /* constant; "": any cell */
     bool is_unknown; /* discovery failed, as most servers lack that cell */
@@ -304,6 +311,10 @@ static inline bool client_has_cell(const struct coord_client *c)
 {
     return atomic_load(&c->discovery) == DISCOVERY_FOUND;
 }
+static inline bool client_is_byzantine(const struct coord_client *c)
+{
+    return atomic_load(&c->kind) == CELL_KIND_BYZANTINE;
+}
 /* Another process opened it, of which this one came. */
 static inline bool client_is_inherited(const struct coord_client *c)
 {
@@ -314,11 +325,15 @@ static inline int64_t client_patience_ms(const struct coord_client *c)
 {
     return STATUS_WAIT_MS + 3 * (int64_t)c->round_trip_ms;
 }
-/* learn.c: a later member list replaces the learned endpoints, never the given ones. */
+/* learn.c. The first server's certificate fixes the kind. False for a server of the other. */
+bool client_admit_kind(struct coord_client *c, bool byzantine);
+/* The next three take one server's word, so they do nothing in a Byzantine cell. A later member
+ * list replaces the learned endpoints, never the given ones. */
 void client_learn_list(struct coord_client *c, const Coord__V1__MemberList *list);
 void client_learn_status(struct coord_client *c, const Coord__V1__MemberStatus *from);
-/* A higher epoch expires the sessions of earlier ones, and their servers are no longer used. */
 void client_learn_epoch(struct coord_client *c, uint64_t epoch);
+/* A higher epoch expires the sessions of earlier ones, and their servers are no longer used. */
+void client_raise_epoch(struct coord_client *c, uint64_t epoch);
 /* Whether an answer is from an earlier epoch than the client has seen. A server of 0.1.0 does not
  * refuse such a client. */
 bool client_is_past(struct coord_client *c, const Coord__V1__Answer *a);

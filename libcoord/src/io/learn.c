@@ -11,11 +11,25 @@ struct learned {
 /* Skips an invalid address, such as the empty one of an invited member. */
 static void add(struct coord_client *c, struct learned *l, uint32_t id, const char *address)
 {
-    if (l->count < LEARNED_MAX && (l->conns[l->count] = conn_get(c, address)) != NULL)
+    if (l->count < LEARNED_MAX && !client_is_byzantine(c) &&
+        (l->conns[l->count] = conn_get(c, address)) != NULL)
         l->ids[l->count++] = id;
 }
 
+bool client_admit_kind(struct coord_client *c, bool byzantine)
+{
+    enum cell_kind known = CELL_KIND_UNKNOWN,
+                   kind = byzantine ? CELL_KIND_BYZANTINE : CELL_KIND_PAXOS;
+    return atomic_compare_exchange_strong(&c->kind, &known, kind) || known == kind;
+}
+
 void client_learn_epoch(struct coord_client *c, uint64_t epoch)
+{
+    if (!client_is_byzantine(c))
+        client_raise_epoch(c, epoch);
+}
+
+void client_raise_epoch(struct coord_client *c, uint64_t epoch)
 {
     pthread_mutex_lock(&c->mutex);
     if (epoch > 1 && epoch > atomic_load(&c->epoch)) {

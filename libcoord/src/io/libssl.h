@@ -25,7 +25,8 @@
     X(X509_STORE_CTX_set_error) X(X509_STORE_add_cert) X(X509_STORE_add_crl) \
     X(X509_STORE_set_flags) X(X509_check_private_key) X(X509_free) \
     X(EVP_PKEY_get0_type_name) X(EVP_PKEY_get_group_name) X(OPENSSL_sk_pop) \
-    X(X509_verify_cert_error_string) X(d2i_AutoPrivateKey) X(SSL_clear_options)
+    X(X509_verify_cert_error_string) X(d2i_AutoPrivateKey) X(SSL_clear_options) \
+    X(SSL_add1_host) X(SSL_get0_peer_certificate) X(X509_check_host)
 /* clang-format on */
 
 extern struct libssl {

@@ -6,6 +6,9 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/io/libssl.h"
+#include "libcoord/src/session/jury/jury.h"
+
+#define BYZANTINE_NAME "coord-byzantine"
 
 #define set_failure(t, ...) ((void)snprintf((t)->failure, DETAIL_BYTES, __VA_ARGS__))
 
@@ -94,6 +97,34 @@ static void collect_output(struct tls *t)
               (int)length);
 }
 
+static bool has_name(X509 *cert, const char *name)
+{
+    return libssl.X509_check_host(
+               cert, name, 0, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_WILDCARDS,
+               NULL) == 1;
+}
+
+/* False if a Byzantine server's certificate does not name exactly one member. */
+static bool identify(struct tls *t)
+{
+    X509 *cert = libssl.SSL_get0_peer_certificate(t->ssl);
+    char name[] = "coord-member-N";
+    uint32_t count = 0;
+    if (cert == NULL || !has_name(cert, BYZANTINE_NAME))
+        return true;
+    for (uint32_t member = 1; member <= JURY_MEMBERS; member++) {
+        name[sizeof name - 2] = (char)('0' + member);
+        if (has_name(cert, name)) {
+            t->member = member;
+            count++;
+        }
+    }
+    t->rejected = count != 1;
+    if (t->rejected)
+        set_failure(t, "the server's certificate must name one of the members 1 to 5");
+    return !t->rejected;
+}
+
 static void advance_handshake(struct tls *t)
 {
     if (libssl_is_exiting()) {
@@ -102,8 +133,8 @@ static void advance_handshake(struct tls *t)
     }
     libssl.ERR_clear_error();
     int result = libssl.SSL_do_handshake(t->ssl);
-    t->established = result == 1;
-    if (!t->established)
+    t->established = result == 1 && identify(t);
+    if (result != 1)
         note_result(t, result);
     if (t->established || t->failure[0] != '\0')
         libssl.SSL_certs_clear(t->ssl); /* erases the key */
@@ -145,7 +176,9 @@ static bool configure(struct tls *t)
     return libssl.SSL_ctrl(t->ssl, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_3_VERSION, NULL) &&
            libssl.SSL_ctrl(t->ssl, SSL_CTRL_SET_MAX_PROTO_VERSION, 0, NULL) &&
            libssl.SSL_set_alpn_protos(t->ssl, alpn, sizeof alpn) == 0 &&
-           t->server_name[0] != '\0' && libssl.SSL_set1_host(t->ssl, t->server_name);
+           t->server_name[0] != '\0' && libssl.SSL_set1_host(t->ssl, t->server_name) &&
+           (strcmp(t->server_name, "coord-member") != 0 ||
+            libssl.SSL_add1_host(t->ssl, BYZANTINE_NAME));
 }
 
 struct tls *tls_new(struct tls_folder *folder, const char *endpoint)

@@ -14,6 +14,7 @@ struct tls {
     char *server_name;          /* owned */
     struct buffer sealed;       /* for the owner to send and remove */
     bool established;           /* the handshake is over */
+    uint32_t member;            /* then: N if the server is member N of a Byzantine cell; else 0 */
     bool rejected;              /* it failed, and another attempt would fail in the same way */
     char failure[DETAIL_BYTES]; /* "" while it works */
 };

@@ -16,6 +16,9 @@ enum {
     SERVERS_MAX = CLIENT_SESSION_ADDRESSES_MAX,
     NEXT_MS = 500, /* a search waits so long for one server before it also asks the next */
     SENDS_MAX = 3, /* of a request that the server refuses unseen */
+    /* From a Byzantine server. A hostile message grows sixty times when it is unpacked. */
+    MEMBER_ANSWER_BYTES_MAX = 4 * 1024 * 1024,
+    MEMBER_STATUS_BYTES_MAX = 64 * 1024,
 };
 
 /* The call to one server. */
@@ -25,7 +28,7 @@ struct leg {
     uint32_t channel;      /* of `conn` */
     struct stream *stream; /* owned; NULL unless it is under way */
     int64_t deadline_ns;
-    uint32_t sends_count;
+    uint32_t sends_count, member;
     bool has_answer;
     struct buffer answer;
 };
@@ -37,6 +40,8 @@ struct unary {
     struct timer timer;
     atomic_bool cancelled;
     unary_done *done;
+    unary_suffices *suffices; /* may be NULL */
+    size_t member_bytes_max;
     void *context;
     struct buffer request;
     bool for_any_cell;
@@ -190,7 +195,10 @@ static void leg_end(struct leg *l, const char *failure)
         reply->answered = failure == NULL;
         if (reply->answered) {
             reply->answer = l->answer;
+            reply->member = l->member;
             l->answer = (struct buffer)BUFFER_INIT;
+            if (u->suffices != NULL && u->suffices(u->context, (size_t)(l - u->legs)))
+                atomic_store(&u->cancelled, true);
         }
     } else if (failure == NULL) {
         judge(l);
@@ -325,14 +333,17 @@ static void on_message(void *owner, struct stream *stream, struct slice bytes)
     struct leg *l = owner;
     struct unary *u = l->unary;
     pthread_mutex_lock(&u->mutex);
-    if (l->stream == stream && l->has_answer) {
-        leg_end(l, "the server sent more than one answer");
+    bool too_large = stream_member(stream) != 0 && bytes.length > u->member_bytes_max;
+    if (l->stream == stream && (l->has_answer || too_large)) {
+        leg_end(l, too_large ? "the server's answer is too large"
+                             : "the server sent more than one answer");
         advance_or_finish(u);
         return;
     }
     if (l->stream == stream) {
         buffer_put(&l->answer, bytes.data, bytes.length);
         l->has_answer = true;
+        l->member = stream_member(stream);
     }
     pthread_mutex_unlock(&u->mutex);
 }
@@ -396,6 +407,8 @@ static struct unary *begin(struct unary *u, struct coord_client *client,
     if (request != NULL) {
         u->for_any_cell = request->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_CELLS ||
                           request == unary_any_status_request();
+        u->member_bytes_max =
+            request == unary_status_request() ? MEMBER_STATUS_BYTES_MAX : MEMBER_ANSWER_BYTES_MAX;
         size_t length = coord__v1__execute_request__get_packed_size(request);
         coord__v1__execute_request__pack(request, buffer_extend(&u->request, length));
     }
@@ -413,8 +426,18 @@ struct unary *unary_all_begin(struct coord_client *client, const Coord__V1__Exec
                               struct unary_reply *replies, size_t count, int64_t timeout_ms,
                               unary_done *done, void *context)
 {
+    return unary_until_begin(client, request, replies, count, timeout_ms, NULL, done, context);
+}
+
+struct unary *unary_until_begin(struct coord_client *client,
+                                const Coord__V1__ExecuteRequest *request,
+                                struct unary_reply *replies, size_t count, int64_t timeout_ms,
+                                unary_suffices *suffices, unary_done *done, void *context)
+{
     struct unary *u = check_calloc(1, sizeof *u);
     CHECK(count <= SERVERS_MAX);
+    u->suffices = suffices;
+    u->search.finds_cell = suffices != NULL;
     u->replies = replies;
     u->search.patience_ms = timeout_ms > 0 ? timeout_ms : 0;
     u->search.deadline_ns = deadline_of(u->search.patience_ms);

@@ -13,6 +13,7 @@ struct unary_reply {
     const char *address;  /* in */
     struct buffer answer; /* out: a packed Answer; empty if there was none */
     bool answered;
+    uint32_t member; /* then: as from stream_member */
     char why[DETAIL_BYTES];
 };
 /* Unpacks the answer and releases the reply's buffer. To be freed; NULL if there was none. */
@@ -53,6 +54,13 @@ typedef void unary_done(void *context);
 struct unary *unary_all_begin(struct coord_client *client, const Coord__V1__ExecuteRequest *request,
                               struct unary_reply *replies, size_t count, int64_t timeout_ms,
                               unary_done *done, void *context);
+/* Like unary_all_begin, but it does not wait for the cell to be found. It calls `suffices` under
+ * unary.mutex for each answer, with the reply's index, and ends when that returns true. */
+typedef bool unary_suffices(void *context, size_t index);
+struct unary *unary_until_begin(struct coord_client *client,
+                                const Coord__V1__ExecuteRequest *request,
+                                struct unary_reply *replies, size_t count, int64_t timeout_ms,
+                                unary_suffices *suffices, unary_done *done, void *context);
 struct unary *unary_first_begin(struct coord_client *client,
                                 const Coord__V1__ExecuteRequest *request,
                                 const struct unary_search *search, struct unary_found *ret,

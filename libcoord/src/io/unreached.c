@@ -57,7 +57,7 @@ void unreached_note_outdated(struct conn *c, char ret[DETAIL_BYTES])
     unreached_note_failure(c, ret);
 }
 
-void unreached_last_failure(struct conn *c, char ret[DETAIL_BYTES])
+void unreached_last_failure(const struct conn *c, char ret[DETAIL_BYTES])
 {
     (void)snprintf(ret, DETAIL_BYTES, "no answer in time");
     if (c == NULL)
@@ -91,7 +91,9 @@ void unreached_explain(struct coord_client *client, const char *last_failure,
                        member, c->text,
                        is_recent(c->failure_ns) ? c->failure : "no answer in time");
     } else {
-        (void)snprintf(ret, DETAIL_BYTES, "no leader answered in time%s%.200s",
+        (void)snprintf(ret, DETAIL_BYTES, "%s in time%s%.200s",
+                       client_is_byzantine(client) ? "the Byzantine cell did not answer"
+                                                   : "no leader answered",
                        last_failure[0] != '\0' ? ": " : "", last_failure);
     }
     pthread_mutex_unlock(&client->mutex);

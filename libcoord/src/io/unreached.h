@@ -14,7 +14,7 @@ void unreached_note_refusal(struct conn *c, const char *why);
 /* The server answered from an earlier epoch, as only one of 0.1.0 does. Also returns the reason. */
 void unreached_note_outdated(struct conn *c, char ret[DETAIL_BYTES]);
 /* Writes why this server failed last. Accepts NULL. */
-void unreached_last_failure(struct conn *c, char ret[DETAIL_BYTES]);
+void unreached_last_failure(const struct conn *c, char ret[DETAIL_BYTES]);
 /* Writes why no leader answered; `last_failure` may be "". */
 void unreached_explain(struct coord_client *client, const char *last_failure,
                        char ret[DETAIL_BYTES]);

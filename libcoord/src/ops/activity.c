@@ -64,9 +64,18 @@ static const char *refuses(const Coord__V1__Answer *a)
                : why;
 }
 
+static coord_error check_kind(const coord_client *client)
+{
+    return client_is_byzantine(client)
+               ? fail(COORD_ERR_UNSUPPORTED, "a Byzantine cell reports no activity")
+               : COORD_OK;
+}
+
 static coord_error answered(struct call *c, coord_error e)
 {
     const char *why;
+    if (e == COORD_OK)
+        e = check_kind(c->client);
     if (e != COORD_OK)
         return e;
     const Coord__V1__Answer *a = call_reply(c, 0, &why);
@@ -82,6 +91,8 @@ static coord_error answered(struct call *c, coord_error e)
 static coord_error ask(struct call *c, coord_client *client, int64_t deadline_ms)
 {
     coord_error e = call_begin_client(c, client, deadline_ms);
+    if (e == COORD_OK)
+        e = check_kind(client);
     if (e != COORD_OK)
         return e;
     struct question *q = call_state(c, sizeof *q);

@@ -106,6 +106,8 @@ static coord_error asked(struct call *c, coord_error e)
             (void)address_list_add(&census->old, address);
     }
     *first += count;
+    if (!of_old && client_is_byzantine(c->client)) /* it follows no single server's addresses */
+        census->asked.count = census->first;
     return ask(c);
 }
 

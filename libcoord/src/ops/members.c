@@ -8,6 +8,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/base/join_token.h"
+#include "libcoord/src/ops/byzantine.h"
 #include "libcoord/src/ops/member_list.h"
 #include "libcoord/src/ops/ops.h"
 
@@ -230,6 +231,15 @@ static bool leader_is_older(const Coord__V1__MemberStatus *leader)
     return false;
 }
 
+static coord_error ask_byzantine(struct call *c)
+{
+    const struct inquiry *q = c->state;
+    if (!q->changes)
+        return byzantine_members(c);
+    return fail(COORD_ERR_UNSUPPORTED,
+                "a Byzantine cell keeps its five members, their roles and its feature level");
+}
+
 static coord_error probed(struct call *c, coord_error e)
 {
     struct inquiry *q = c->state;
@@ -238,7 +248,9 @@ static coord_error probed(struct call *c, coord_error e)
         return give_up(c, e);
     const Coord__V1__Answer *a = call_reply(c, 0, &why);
     if (!client_has_cell(c->client) || (a == NULL && unary_wait_ms(c->deadline_ns, 1) <= 0))
-        return try_again(c, why);                        /* nothing can be sent */
+        return try_again(c, why); /* nothing can be sent */
+    if (client_is_byzantine(c->client))
+        return ask_byzantine(c);
     if (q->admin.op_case != COORD__V1__ADMIN__OP_HOLD) { /* any member takes a hold */
         if (a == NULL)
             return try_again(c, why);
@@ -266,6 +278,8 @@ static coord_error probe(struct call *c, coord_error e)
 {
     if (e == COORD_OK && unary_wait_ms(c->deadline_ns, 1) <= 0)
         e = COORD_ERR_TIMEOUT;
+    if (e == COORD_OK && client_has_cell(c->client) && client_is_byzantine(c->client))
+        return ask_byzantine(c);
     return e != COORD_OK ? give_up(c, e)
                          : ask(c, unary_status_request(), member_is_no_leader, probed);
 }

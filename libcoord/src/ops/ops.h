@@ -36,6 +36,8 @@ coord_error read_options_check(const coord_read_options *o, coord_freshness *ret
 coord_error op_cached(struct call *c, call_take *take);
 /* sessionless.c: a coord_session.bypass. */
 coord_error op_sessionless(struct call *c, const struct client_event *event);
+/* COORD_ERR_UNSUPPORTED in a Byzantine cell. */
+coord_error op_check_leader_is_trusted(const struct coord_client *client);
 /* Sends the request to the leader. Unless it `writes`, it is sent again if no answer comes. */
 coord_error op_ask_leader(struct call *c, const Coord__V1__ExecuteRequest *request, bool writes);
 /* stale.c: asks any server. Uses c->state. */
@@ -47,7 +49,6 @@ coord_error op_open(struct call *c, uint32_t flags);
 /* children.c */
 coord_error op_children(struct call *c);
 /* session.c */
-void random_fill(void *out, size_t length); /* from the kernel */
 coord_error session_options_check(const coord_session_options *o);
 /* Ends and frees c->session. */
 coord_error op_session_close(struct call *c);

@@ -233,6 +233,8 @@ static coord_error opened(struct call *c, coord_error e)
 {
     struct coord_session *s = c->session;
     pthread_mutex_lock(&s->mutex);
+    if (s->panel != NULL) /* such a cell takes no report of a death */
+        witness_dismiss(s->witness);
     if (e == COORD_OK)
         witness_brief(s->witness, s);
     else
@@ -252,7 +254,7 @@ static coord_error begin(struct call *c, coord_client *client, const coord_sessi
     if (e == COORD_OK)
         e = call_begin_client(c, client, options->deadline_ms);
     struct witness *witness = NULL;
-    if (e == COORD_OK && has_witness(options, origin))
+    if (e == COORD_OK && has_witness(options, origin) && !client_is_byzantine(client))
         e = witness_start(&witness);
     if (e != COORD_OK)
         return e;
@@ -319,6 +321,8 @@ coord_error coord_sessionless_open(coord_client *client, coord_session **ret_ses
     if (client == NULL || ret_session == NULL)
         return fail_null(client == NULL ? "client" : "ret_session");
     coord_error e = check_call(client, 0);
+    if (e == COORD_OK)
+        e = op_check_leader_is_trusted(client);
     if (e != COORD_OK)
         return e;
     struct coord_session *s = session_new(client, session_options_or_default(NULL), &new_session);

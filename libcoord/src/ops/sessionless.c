@@ -30,6 +30,13 @@ static coord_error ask(struct call *c, const Coord__V1__ExecuteRequest *request,
     return call_ask_first(c, request, &search);
 }
 
+coord_error op_check_leader_is_trusted(const struct coord_client *client)
+{
+    if (client_is_byzantine(client))
+        return fail(COORD_ERR_UNSUPPORTED, "a Byzantine cell serves no request without a session");
+    return COORD_OK;
+}
+
 static coord_error try_again(struct call *c, coord_error failure, const char *why)
 {
     struct sessionless *q = c->sessionless;
@@ -68,6 +75,8 @@ static coord_error probed(struct call *c, coord_error e)
 {
     const struct sessionless *q = c->sessionless;
     const char *why;
+    if (e == COORD_OK)
+        e = op_check_leader_is_trusted(c->client);
     if (e != COORD_OK)
         return e;
     if (call_reply(c, 0, &why) == NULL || unary_wait_ms(c->deadline_ns, 1) <= 0)

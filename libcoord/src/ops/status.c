@@ -14,18 +14,14 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/epoch.h"
 #include "libcoord/src/io/reason.h"
+#include "libcoord/src/ops/byzantine.h"
 #include "libcoord/src/ops/member_list.h"
-#include "libcoord/src/ops/ops.h"
+#include "libcoord/src/ops/survey.h"
 
 enum {
     ROUNDS = 3,
     CUT_OFF_MS = 2000, /* a new leader needs a moment to hear from all members */
     WARNING_BYTES = 1024,
-};
-
-/* Orders leaders: a deposed one may not know yet. */
-struct rank {
-    uint64_t epoch, configuration, ballot;
 };
 
 /* Raises the rank to that of a member. False if the member's is lower. */
@@ -39,22 +35,6 @@ static bool rank_raise(struct rank *r, const Coord__V1__MemberStatus *m)
         *r = own;
     return !is_lower;
 }
-
-struct survey {
-    struct address_list asked;
-    uint32_t first;                                       /* in `asked`, of the current round */
-    int64_t wait_ms;                                      /* for a round */
-    coord_status *status;                                 /* borrowed from the result */
-    char why[CLIENT_SESSION_ADDRESSES_MAX][DETAIL_BYTES]; /* of each asked; "" if it answered */
-    struct {
-        uint32_t id;
-        uint64_t epoch;
-    } answers[CLIENT_SESSION_ADDRESSES_MAX]; /* of each asked; zero if it did not answer */
-    int64_t asked_wall_ms;                   /* when the current round began */
-    bool awaited_by_leader;
-    uint32_t named_leader; /* by the member with the highest rank */
-    struct rank named_rank, leader_rank;
-};
 
 static coord_member *member_of(coord_status *s, uint32_t id)
 {
@@ -212,7 +192,7 @@ static void sort_voters_first(coord_status *s)
           by_id);
 }
 
-__attribute__((format(printf, 2, 3))) static void warn(coord_status *s, const char *format, ...)
+void survey_warn(coord_status *s, const char *format, ...)
 {
     char text[WARNING_BYTES];
     va_list arguments;
@@ -230,8 +210,8 @@ static void warn_if_misplaced(coord_status *s, uint32_t id, const char *address)
         return;
     for (size_t i = 0; i < s->list->count; i++)
         if (strcmp(s->list->members[i]->address, address) == 0)
-            warn(s, "member %u answers at %s, the address of member %u; start it at %s", id,
-                 address, s->list->members[i]->id, own->address);
+            survey_warn(s, "member %u answers at %s, the address of member %u; start it at %s", id,
+                        address, s->list->members[i]->id, own->address);
 }
 
 static void warn_of_addresses(const struct survey *survey)
@@ -241,8 +221,8 @@ static void warn_of_addresses(const struct survey *survey)
         if (survey->answers[i].epoch == s->list->epoch)
             warn_if_misplaced(s, survey->answers[i].id, survey->asked.list[i]);
         else if (survey->answers[i].id != 0 || strstr(survey->why[i], EPOCH_OUTDATED) != NULL)
-            warn(s, "%s still runs in an earlier epoch and may serve other clients; stop it",
-                 survey->asked.list[i]);
+            survey_warn(s, "%s still runs in an earlier epoch and may serve other clients; stop it",
+                        survey->asked.list[i]);
     }
 }
 
@@ -253,8 +233,8 @@ static void warn_of_cut_off_members(coord_status *s)
         const coord_member_info *listed = member_list_find(s->list, m->id);
         if (m->pid == 0 || listed == NULL || listed->alive || listed->silent_ms < CUT_OFF_MS)
             continue;
-        warn(s, "member %u runs, but has not answered the leader for %" PRIu64 " s", m->id,
-             listed->silent_ms / 1000);
+        survey_warn(s, "member %u runs, but has not answered the leader for %" PRIu64 " s", m->id,
+                    listed->silent_ms / 1000);
         s->cut_off_count += i < s->members_count && !m->crowded;
     }
 }
@@ -273,16 +253,17 @@ static void warn_of_revocations(coord_status *s)
     for (size_t i = 0; model != NULL && i < s->list->count; i++) {
         const coord_member_info *m = s->list->members[i];
         if (m->revocations_hash[0] == '\0' && m->has_certificate && model->revoked_count > 0)
-            warn(s,
-                 "member %u runs an older program, which gets no revocation list from the cell; "
-                 "make sure that it has crl.pem",
-                 m->id);
+            survey_warn(
+                s,
+                "member %u runs an older program, which gets no revocation list from the cell; "
+                "make sure that it has crl.pem",
+                m->id);
         else if (m->revocations_hash[0] != '\0' &&
                  strcmp(m->revocations_hash, model->revocations_hash) != 0)
-            warn(s,
-                 "the revocation lists of members %u and %u differ (%" PRIu64 " and %" PRIu64
-                 " entries); if this lasts, copy the newest crl.pem to both",
-                 m->id, model->id, m->revoked_count, model->revoked_count);
+            survey_warn(s,
+                        "the revocation lists of members %u and %u differ (%" PRIu64 " and %" PRIu64
+                        " entries); if this lasts, copy the newest crl.pem to both",
+                        m->id, model->id, m->revoked_count, model->revoked_count);
     }
 }
 
@@ -321,6 +302,13 @@ static void conclude(struct survey *survey)
     warn_of_revocations(s);
 }
 
+void survey_round_begins(struct survey *survey)
+{
+    struct timespec now;
+    CHECK(clock_gettime(CLOCK_REALTIME, &now) == 0);
+    survey->asked_wall_ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
 static call_step asked;
 
 static coord_error ask(struct call *c)
@@ -328,9 +316,7 @@ static coord_error ask(struct call *c)
     struct survey *survey = c->state;
     const char *addresses[CLIENT_SESSION_ADDRESSES_MAX];
     size_t count = 0;
-    struct timespec now;
-    CHECK(clock_gettime(CLOCK_REALTIME, &now) == 0);
-    survey->asked_wall_ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+    survey_round_begins(survey);
     for (uint32_t i = survey->first; i < survey->asked.count; i++)
         addresses[count++] = survey->asked.list[i];
     call_then(c, asked);
@@ -338,7 +324,7 @@ static coord_error ask(struct call *c)
 }
 
 /* Only the highest epoch counts: the same id can mean different servers in two epochs. */
-static void note_answer(struct survey *survey, uint32_t index, const Coord__V1__MemberStatus *from)
+void survey_note(struct survey *survey, uint32_t index, const Coord__V1__MemberStatus *from)
 {
     coord_status *s = survey->status;
     uint64_t epoch = member_epoch(from);
@@ -353,7 +339,7 @@ static void note_answer(struct survey *survey, uint32_t index, const Coord__V1__
     }
     bool is_new = member_of(s, from->id)->role == NULL; /* it may have two addresses */
     for (size_t i = 0; is_new && i < from->n_tls_warnings; i++)
-        warn(s, "member %u: %s", from->id, from->tls_warnings[i]);
+        survey_warn(s, "member %u: %s", from->id, from->tls_warnings[i]);
     note_member(survey, from);
 }
 
@@ -364,7 +350,7 @@ static void note_replies(const struct call *c, struct survey *survey)
         const Coord__V1__Answer *a = call_reply(c, i - survey->first, &why);
         if (a != NULL && a->body_case == COORD__V1__ANSWER__BODY_MEMBER) {
             client_learn_status(c->client, a->member);
-            note_answer(survey, i, a->member);
+            survey_note(survey, i, a->member);
         } else {
             (void)snprintf(survey->why[i], sizeof survey->why[i], "%s", why);
         }
@@ -384,6 +370,13 @@ static coord_error asked(struct call *c, coord_error e)
             (void)address_list_add(&survey->asked, status->members[i].address);
     if (++c->tries < ROUNDS && survey->first < survey->asked.count)
         return ask(c);
+    return survey_end(c);
+}
+
+coord_error survey_end(struct call *c)
+{
+    struct survey *survey = c->state;
+    const coord_status *status = survey->status;
     conclude(survey);
     c->result.revision = status->revision;
     if (status->members_count > 0)
@@ -394,9 +387,11 @@ static coord_error asked(struct call *c, coord_error e)
     return fail(COORD_ERR_UNAVAILABLE, "%s", why);
 }
 
-static coord_error begin_survey(struct call *c, int64_t deadline_ms)
+void survey_begin(struct call *c, int64_t deadline_ms)
 {
     coord_client *client = c->client;
+    free(c->state);
+    c->state = NULL;
     struct survey *survey = call_state(c, sizeof *survey);
     survey->wait_ms = client_patience_ms(client);
     if (deadline_ms != COORD_FOREVER && deadline_ms < survey->wait_ms)
@@ -404,6 +399,13 @@ static coord_error begin_survey(struct call *c, int64_t deadline_ms)
     client_endpoints(client, &survey->asked);
     survey->status = check_calloc(1, sizeof *survey->status);
     c->result.status = survey->status;
+}
+
+static coord_error begin_survey(struct call *c, int64_t deadline_ms)
+{
+    if (client_is_byzantine(c->client))
+        return byzantine_status(c, deadline_ms);
+    survey_begin(c, deadline_ms);
     return ask(c);
 }
 

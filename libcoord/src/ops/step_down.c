@@ -7,7 +7,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/io/unreached.h"
-#include "libcoord/src/ops/ops.h"
+#include "libcoord/src/ops/byzantine.h"
 
 enum {
     LEADER_WAIT_MS = 3000, /* for one server */
@@ -103,6 +103,8 @@ static coord_error probed(struct call *c, coord_error e)
     struct hand_over *h = c->state;
     if (e != COORD_OK)
         return give_up(c, e);
+    if (client_is_byzantine(c->client))
+        return byzantine_step_down(c, h->to);
     const Coord__V1__Answer *a = reply(c);
     const char *next = "";
     if (a != NULL && client_is_past(c->client, a)) {
@@ -135,6 +137,8 @@ static coord_error step_down(struct call *c, coord_client *client, uint32_t to, 
     coord_error e = call_begin_client(c, client, deadline_ms);
     if (e != COORD_OK)
         return e;
+    if (client_is_byzantine(client))
+        return byzantine_step_down(c, to);
     struct hand_over *h = call_state(c, sizeof *h);
     struct address_list endpoints;
     client_endpoints(client, &endpoints);

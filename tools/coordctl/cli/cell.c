@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "tools/common/memory.h"
+#include "tools/common/reader.h"
 #include "tools/common/standing.h"
 #include "tools/common/text.h"
 #include "tools/common/unreadable.h"
@@ -344,7 +345,7 @@ static int need_session(struct cell *cell, enum need need, int told_to_end)
     bool begun = patience_begins(&patience, cell);
     coord_error error = open_session(cell, need == NEED_HOLDING_SESSION);
     if (error == COORD_ERR_QUOTA && need == NEED_SESSION_OR_NONE)
-        error = coord_sessionless_open(cell->client, &cell->session);
+        error = reader_open(cell->client, cell->deadline_ms, &cell->session);
     int code = error == COORD_OK ? EXIT_DONE : cell_refused(cell, "", error);
     if (begun)
         patience_ends(&patience);

@@ -15,6 +15,7 @@
 
 enum { STALL_ROUND_TRIPS = 4 };
 
+static const char stalled[] = "no four servers gave the same answer";
 static const enum err beat_statuses[] = {ERR_OK, ERR_NOT_HELD, ERR_EXPIRED, ERR_CANCELLED};
 enum { BEAT_STATUSES = sizeof beat_statuses / sizeof beat_statuses[0] };
 
@@ -143,16 +144,15 @@ void jury_lose(struct jury *j, uint32_t stream)
 
 /* ---- Beats ---- */
 
-/* The latest stamp that four members have reached. */
-static uint64_t quorum_stamp(const uint64_t stamps[JURY_MEMBERS])
+uint64_t jury_reached(const uint64_t values[JURY_MEMBERS], int count)
 {
     uint64_t best = 0;
     for (int i = 0; i < JURY_MEMBERS; i++) {
         int reached = 0;
         for (int other = 0; other < JURY_MEMBERS; other++)
-            reached += stamps[other] >= stamps[i];
-        if (reached >= JURY_QUORUM && stamps[i] > best)
-            best = stamps[i];
+            reached += values[other] >= values[i];
+        if (reached >= count && values[i] > best)
+            best = values[i];
     }
     return best;
 }
@@ -163,9 +163,9 @@ uint64_t jury_beat(struct jury *j, uint32_t member, enum err status, uint64_t st
         uint64_t *stamps = j->stamps[i];
         if (beat_statuses[i] != status || stamp <= stamps[member - 1])
             continue;
-        uint64_t before = quorum_stamp(stamps);
+        uint64_t before = jury_reached(stamps, JURY_QUORUM);
         stamps[member - 1] = stamp;
-        uint64_t after = quorum_stamp(stamps);
+        uint64_t after = jury_reached(stamps, JURY_QUORUM);
         return after > before ? after : 0;
     }
     return 0;
@@ -285,8 +285,8 @@ static struct slice judge(struct jury *j, int64_t now_ns)
             continue;
         }
         if (c.equal + count_undecided(l) < JURY_QUORUM)
-            l->over = c.equal < c.given ? "no four servers of the Byzantine cell agree"
-                                        : "fewer than four servers of the Byzantine cell answer";
+            l->over =
+                c.equal < c.given ? "no four servers agree" : "fewer than four servers answer";
         note_waiting(l, c.given, now_ns);
         break;
     }
@@ -313,7 +313,7 @@ bool jury_next(struct jury *j, int64_t now_ns, struct jury_result *ret)
     }
     if (l->over == NULL)
         return false;
-    *ret = (struct jury_result){.kind = JURY_DOWN, .why = l->over};
+    *ret = (struct jury_result){.kind = JURY_DOWN, .why = l->over, .stalled = l->over == stalled};
     jury_close(j);
     return true;
 }
@@ -333,7 +333,7 @@ int64_t jury_wake_at(const struct jury *j)
 void jury_time(struct jury *j, int64_t now_ns)
 {
     if (jury_wake_at(j) <= now_ns) {
-        j->link.over = "no four servers of the Byzantine cell gave the same answer in time";
+        j->link.over = stalled;
         j->stall_ms = (uint32_t)ns_min(2 * (int64_t)j->stall_ms, JURY_STALL_MS_MAX);
         j->calm_since_ns = now_ns;
     } else if (j->stall_ms > JURY_STALL_MS && now_ns - j->calm_since_ns >= ms_to_ns(JURY_CALM_MS)) {

@@ -62,6 +62,7 @@ struct jury_result {
     struct slice bytes; /* borrowed until the next jury_next */
     uint32_t stream;
     const char *why; /* a constant */
+    bool stalled;    /* the reason is the timeout */
 };
 bool jury_next(struct jury *j, int64_t now_ns, struct jury_result *ret);
 /* A SessionRequest for all streams, borrowed until the next jury_outgoing. */
@@ -71,5 +72,8 @@ bool jury_outgoing(struct jury *j, int64_t now_ns, struct slice *ret);
 int64_t jury_wake_at(const struct jury *j);
 /* Judges whether the link has stalled. What has arrived must have been heard before. */
 void jury_time(struct jury *j, int64_t now_ns);
+
+/* The highest value that `count` members have reached. */
+uint64_t jury_reached(const uint64_t values[JURY_MEMBERS], int count);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "tools/common/findings.h"
 #include "tools/common/pulse.h"
+#include "tools/common/reader.h"
 #include "tools/common/roster.h"
 #include "tools/common/standing.h"
 #include "tools/common/text.h"
@@ -17,11 +18,11 @@ enum { SECOND_LOOK_MS = 300 };
 /* A silent server is reported already, so the list of cells does not wait long for it. */
 enum { CELLS_MS_MAX = 1000 };
 
-/* Opens no session, so it also works when the cell refuses writes. */
+/* In a Paxos cell it opens no session, so it also works when the cell refuses writes. */
 static void check_quotas(struct cell *cell, struct findings *f)
 {
     coord_quota_listing *listing;
-    coord_error error = coord_sessionless_open(cell->client, &cell->session);
+    coord_error error = reader_open(cell->client, cell->deadline_ms, &cell->session);
     if (error == COORD_OK)
         error = coord_quotas(cell->session, NULL, NULL, cell->deadline_ms, &listing);
     if (error == COORD_OK) {

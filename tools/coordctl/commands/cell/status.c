@@ -81,11 +81,13 @@ static void members_table(const coord_status *status)
         table_add_number(&t, numbers[0], numbers[0] != 0);
         table_add(&t, "%s", m->address);
         bool has_hidden_role = i >= status->members_count && strcmp(m->role, "learner") != 0;
-        table_add(&t, "%s%s", m->role, has_hidden_role ? ",learner" : "");
+        const coord_member_info *listed = roster_find(status->list, m->id);
+        table_add(&t, "%s%s%s", m->role, has_hidden_role ? ",learner" : "",
+                  listed != NULL && listed->lied ? ",lied" : "");
         for (size_t n = 1; n < sizeof(numbers) / sizeof(numbers[0]); n++)
             table_add_number(&t, numbers[n], m->pid != 0);
         if (tls)
-            add_tls_cells(&t, roster_find(status->list, m->id));
+            add_tls_cells(&t, listed);
     }
     table_print(&t, stdout);
     table_release(&t);
@@ -123,6 +125,15 @@ static void pending_lines(const coord_status *status)
     }
 }
 
+static void byzantine_lines(const coord_member_list *list)
+{
+    printf("kind      byzantine (term %" PRIu64 ", view %" PRIu64 ")\n", list->term, list->view);
+    for (size_t i = 0; i < list->count; i++)
+        if (list->members[i]->lied)
+            printf("lied      member %" PRIu32 "; three members hold the proof\n",
+                   list->members[i]->id);
+}
+
 static void status_table(const coord_status *status)
 {
     char crowded[STANDING_BYTES], level[ROSTER_TEXT_BYTES];
@@ -134,9 +145,13 @@ static void status_table(const coord_status *status)
     if (status->list->epoch_wait_ms != 0)
         printf("waiting   %" PRIu64 " s for the leases of the earlier epoch; no client is served\n",
                (status->list->epoch_wait_ms + 999) / 1000);
-    printf("level     %s\n", level);
-    printf("voters    %zu (configuration %" PRIu32 ")\n", status->members_count,
-           status->list->configuration);
+    if (status->list->byzantine) {
+        byzantine_lines(status->list);
+    } else {
+        printf("level     %s\n", level);
+        printf("voters    %zu (configuration %" PRIu32 ")\n", status->members_count,
+               status->list->configuration);
+    }
     pending_lines(status);
     backup_lines(status->list);
     revocations_line(status);
@@ -158,7 +173,7 @@ static void status_table(const coord_status *status)
         standing_failures_tolerated(status) == 0)
         printf(
             "\nwarning: only %zu of %zu members are available; one more failure stops the cell\n",
-            status->members_count / 2 + 1, status->members_count);
+            standing_quorum(status), status->members_count);
     for (size_t i = 0; i < status->warnings_count; i++)
         text_line("warning: %s", status->warnings[i]);
     warn_of_certificates(status->list);

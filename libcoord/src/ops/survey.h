@@ -1,0 +1,37 @@
+/* survey.h - builds a coord_status from the servers' answers (status.c). */
+#ifndef LIBCOORD_OPS_SURVEY_H
+#define LIBCOORD_OPS_SURVEY_H
+
+#include "libcoord/src/ops/ops.h"
+
+/* Orders leaders: a deposed one may not know yet. */
+struct rank {
+    uint64_t epoch, configuration, ballot;
+};
+
+struct survey {
+    struct address_list asked;
+    uint32_t first;                                       /* in `asked`, of the current round */
+    int64_t wait_ms;                                      /* for a round */
+    coord_status *status;                                 /* borrowed from the result */
+    char why[CLIENT_SESSION_ADDRESSES_MAX][DETAIL_BYTES]; /* of each asked; "" if it answered */
+    struct {
+        uint32_t id;
+        uint64_t epoch;
+    } answers[CLIENT_SESSION_ADDRESSES_MAX]; /* of each asked; zero if it did not answer */
+    int64_t asked_wall_ms;                   /* when the current round began */
+    bool awaited_by_leader;
+    uint32_t named_leader; /* by the member with the highest rank */
+    struct rank named_rank, leader_rank;
+};
+
+/* Replaces c->state by a survey of the client's endpoints, and sets c->result.status. */
+void survey_begin(struct call *c, int64_t deadline_ms);
+void survey_round_begins(struct survey *survey);
+/* The answer from asked.list[index]. */
+void survey_note(struct survey *survey, uint32_t index, const Coord__V1__MemberStatus *from);
+/* COORD_ERR_UNAVAILABLE if nobody has answered. */
+coord_error survey_end(struct call *c);
+__attribute__((format(printf, 2, 3))) void survey_warn(coord_status *s, const char *format, ...);
+
+#endif

@@ -1,0 +1,87 @@
+/* test_testimony.c - what a client takes from the status answers of a Byzantine cell. */
+#include "libcoord/src/session/jury/testimony.h"
+#include "tests/support/runner.h"
+
+struct word {
+    Coord__V1__Answer answer;
+    Coord__V1__MemberStatus status;
+    Coord__V1__ByzantineStatus byzantine;
+    Coord__V1__MemberInfo second, *list[1];
+    uint32_t lied[3];
+};
+
+static char true_text[] = "true", false_text[] = "false";
+
+/* A liar names other values for everything, and accuses member 1 three times. */
+static const Coord__V1__Answer *word(struct word *w, bool lies)
+{
+    char *text = lies ? false_text : true_text;
+    *w = (struct word){COORD__V1__ANSWER__INIT,
+                       COORD__V1__MEMBER_STATUS__INIT,
+                       COORD__V1__BYZANTINE_STATUS__INIT,
+                       COORD__V1__MEMBER_INFO__INIT,
+                       {&w->second},
+                       {lies ? 1 : 5, 1, 1}};
+    w->answer.body_case = COORD__V1__ANSWER__BODY_MEMBER;
+    w->answer.member = &w->status;
+    w->status.cell_name = true_text;
+    w->status.epoch = w->status.revision = w->status.leader = lies ? 5 : 2;
+    w->status.byzantine = &w->byzantine;
+    w->byzantine.lied = w->lied;
+    w->byzantine.n_lied = lies ? 3 : 1;
+    w->second.id = 2;
+    w->second.address = text;
+    w->status.list = w->list;
+    w->status.n_list = 1;
+    return &w->answer;
+}
+
+static uint64_t revision_of(const Coord__V1__MemberStatus *m)
+{
+    return m->revision;
+}
+
+static void test_testimony__two_liars_decide_nothing_however_often_they_answer(void)
+{
+    struct word lie, truth;
+    struct testimony t = {0};
+    for (uint32_t member = 4; member < 12; member++)
+        CU_ASSERT(testimony_add(&t, 4 + member % 2, word(&lie, true)));
+    CU_ASSERT_FALSE(testimony_add(&t, 0, &lie.answer));
+    CU_ASSERT_FALSE(testimony_add(&t, 6, &lie.answer));
+    for (uint32_t member = 1; member <= 3; member++) {
+        CU_ASSERT_PTR_NULL(testimony_cell(&t));
+        CU_ASSERT_PTR_NULL(testimony_address(&t, 2));
+        CU_ASSERT_EQUAL(testimony_leader(&t), 0);
+        CU_ASSERT_FALSE(testimony_convicts(&t, 1) || testimony_convicts(&t, 5));
+        CU_ASSERT(testimony_reached(&t, revision_of) <= 2);
+        CU_ASSERT(testimony_add(&t, member, word(&truth, false)));
+    }
+    CU_ASSERT_PTR_EQUAL(testimony_cell(&t), &truth.status);
+    CU_ASSERT_PTR_EQUAL(testimony_address(&t, 2), true_text);
+    CU_ASSERT_EQUAL(testimony_leader(&t), 2);
+    CU_ASSERT(testimony_convicts(&t, 5) && !testimony_convicts(&t, 1));
+    CU_ASSERT_EQUAL(testimony_reached(&t, revision_of), 2);
+}
+
+static void test_testimony__id_and_name_count_like_the_epoch(void)
+{
+    struct word truth, other_name, other_id;
+    struct testimony t = {0};
+    (void)testimony_add(&t, 1, word(&truth, false));
+    (void)testimony_add(&t, 2, &truth.answer);
+    (void)testimony_add(&t, 3, word(&other_name, false));
+    (void)testimony_add(&t, 4, word(&other_id, false));
+    other_name.status.cell_name = false_text;
+    other_id.status.cell = (ProtobufCBinaryData){1, (uint8_t *)false_text};
+    CU_ASSERT_PTR_NULL(testimony_cell(&t));
+}
+
+int main(int argc, char **argv)
+{
+    static const struct test_case cases[] = {
+        TEST(test_testimony__two_liars_decide_nothing_however_often_they_answer),
+        TEST(test_testimony__id_and_name_count_like_the_epoch),
+    };
+    return run_suite("testimony", cases, sizeof cases / sizeof cases[0], argc, argv);
+}
