@@ -84,9 +84,11 @@ static int find_and_spawn(int pipe, int holder, pid_t *ret)
     const char *named = secure_getenv("COORD_WITNESS_PROGRAM");
     if (named != NULL && named[0] != '\0')
         return spawn(named, pipe, holder, ret);
-    int error = spawn_near_library(".", pipe, holder, ret);
-    if (error == ENOENT)
-        error = spawn_near_library("../bin", pipe, holder, ret);
+    /* A Debian package of a library may have no file whose path lacks the ABI's version. */
+    static const char *const folders[] = {".", "libcoord0", "../bin"};
+    int error = ENOENT;
+    for (size_t i = 0; error == ENOENT && i < sizeof folders / sizeof folders[0]; i++)
+        error = spawn_near_library(folders[i], pipe, holder, ret);
     return error == ENOENT ? spawn(WITNESS_PROGRAM, pipe, holder, ret) : error;
 }
 

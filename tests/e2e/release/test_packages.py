@@ -108,7 +108,7 @@ class Packages(manual.Page):
 
     def check_the_libraries(self):
         self.admin.run("apt-get install -y --no-install-recommends ./libcoord*.deb ./python3-coord_*.deb")
-        self.admin.run("test -x /usr/bin/coord-witness -a -e /usr/share/man/man3/coord_session_open.3.gz")
+        self.admin.run("test -x /usr/lib/*/libcoord0/coord-witness -a -e /usr/share/man/man3/coord_session_open.3.gz")
         (library,) = self.admin.path("/usr/lib").glob("*/libcoord.so")
         must(["cc", "-I", self.admin.path("/usr/include/coord/.."), self.admin.path(
             "/usr/share/doc/libcoord-dev/examples/lock.c"), library, "-o", self.admin.path("/srv/lock")])
