@@ -20,6 +20,9 @@ endif()
 set(CMAKE_C_FLAGS_DEBUG "-O0 -g3")
 # No NDEBUG: what is checked in a test is checked in production.
 set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 -g")
+if(COORD_SANITIZE) # reports need only lines, and the build takes longer than the tests
+    set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O1 -g1")
+endif()
 # What ships is optimised as a whole, which saves a quarter of a request's instructions.
 # Its objects hold ordinary code as well: tests link that, for 200 of them would take
 # minutes otherwise.

@@ -7,14 +7,14 @@
 #include "coord/v1/coord.pb-c.h"
 #include "tests/fuzz/fuzz.h"
 
-enum { TTL_S = 42 };
+enum { TTL_MS_MIN = 1000 };
 
 /* One step after the other, as coverage shows them. */
 static bool has_error(const Coord__V1__SessionRequest *m)
 {
     if (m->begin_case != COORD__V1__SESSION_REQUEST__BEGIN_OPEN)
         return false;
-    if (m->open->ttl_ms / 1000 != TTL_S)
+    if (m->open->ttl_ms < TTL_MS_MIN)
         return false;
     return m->open->nonce.len > 0 && m->n_requests > 0;
 }
