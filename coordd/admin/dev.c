@@ -29,11 +29,10 @@ enum {
 
 /* Each kind has its own, so that they can be tried one after the other.
  * The XDG Base Directory Specification says to ignore a relative path. */
-static bool default_dir(bool memory, bool several, char *dir, size_t dir_bytes)
+static bool default_dir(bool memory, const char *suffix, char *dir, size_t dir_bytes)
 {
     const char *state = getenv("XDG_STATE_HOME"), *home = getenv("HOME");
     const char *runtime = getenv("XDG_RUNTIME_DIR"), *name = memory ? "dev-memory" : "dev";
-    const char *suffix = several ? "-cells" : "";
     int length = -1;
     if (memory && runtime != NULL && runtime[0] == '/')
         state = runtime; /* usually tmpfs */
@@ -51,12 +50,13 @@ enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why)
     char dir[SETTING_TEXT_BYTES_MAX] = "", cells[SETTING_TEXT_BYTES_MAX] = "";
     struct dev_names names;
     uint64_t port = 0, members = 0;
-    bool tls = false, memory = false;
+    bool tls = false, memory = false, byzantine = false;
     const struct setting settings[] = {
         {.key = "dir", .kind = SETTING_PATH, .value = dir},
         {.key = "cells", .kind = SETTING_TEXT, .value = cells},
         {.key = "tls", .kind = SETTING_FLAG, .value = &tls},
         {.key = "memory", .kind = SETTING_FLAG, .value = &memory},
+        {.key = "byzantine", .kind = SETTING_FLAG, .value = &byzantine},
         {"port", SETTING_NUMBER, false, &port, 1, UINT16_MAX - REPLICA_MEMBERS_MAX},
         {"members", SETTING_NUMBER, false, &members, 1, REPLICA_MEMBERS_MAX},
     };
@@ -64,7 +64,17 @@ enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why)
         settings_take_arguments(settings, sizeof settings / sizeof settings[0], argc, argv, why);
     if (e != ERR_OK)
         return e;
-    if (dir[0] == '\0' && !default_dir(memory, cells[0] != '\0', dir, sizeof dir)) {
+    if (byzantine &&
+        (memory || cells[0] != '\0' || (members != 0 && members != BYZANTINE_MEMBERS))) {
+        (void)snprintf(why, SETTINGS_WHY_BYTES,
+                       "%s: a Byzantine cell has five members on disk, and processes of its own",
+                       memory             ? "--memory"
+                       : cells[0] != '\0' ? "--cells"
+                                          : "--members");
+        return ERR_INVALID;
+    }
+    const char *suffix = byzantine ? "-byzantine" : cells[0] != '\0' ? "-cells" : "";
+    if (dir[0] == '\0' && !default_dir(memory, suffix, dir, sizeof dir)) {
         (void)snprintf(why, SETTINGS_WHY_BYTES,
                        "--dir is missing, and neither XDG_STATE_HOME nor HOME is an absolute path");
         return ERR_INVALID;
@@ -82,7 +92,8 @@ enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why)
         return ERR_INVALID;
     memcpy(ret->cells, cells, sizeof cells);
     memcpy(ret->dir, dir, strlen(dir) + 1);
-    ret->tls = tls;
+    ret->tls = tls || byzantine;
+    ret->byzantine = byzantine;
     ret->memory = memory;
     ret->port = (uint16_t)port;
     ret->members_count = (uint32_t)members;
@@ -261,12 +272,17 @@ static bool may_run(const struct dev_member *m)
     return m->pid != 0 || m->external;
 }
 
+static uint32_t quorum(const struct dev_cell *c)
+{
+    return c->byzantine ? BYZANTINE_MEMBERS - 1 : c->members_count / 2 + 1;
+}
+
 static bool majority_may_run(const struct dev_cell *c)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < c->members_count; i++)
         count += may_run(&c->members[i]);
-    return count > c->members_count / 2;
+    return count >= quorum(c);
 }
 
 static bool anybody_serves(const struct dev_cell *c, const char *cell)
@@ -278,9 +294,19 @@ static bool anybody_serves(const struct dev_cell *c, const char *cell)
     return false;
 }
 
+static bool quorum_is_led(const struct dev_cell *c)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < c->members_count; i++)
+        count += may_run(&c->members[i]) && probe_is_led(c->members[i].address, PROBE_MS);
+    return count >= quorum(c);
+}
+
 /* The first *served_count cells have served already. */
 static bool all_cells_serve(const struct dev_cell *c, uint32_t *served_count)
 {
+    if (c->byzantine)
+        return quorum_is_led(c);
     while (*served_count < c->names.count && anybody_serves(c, c->names.list[*served_count]))
         ++*served_count;
     return c->names.count > 0 ? *served_count == c->names.count : anybody_serves(c, NULL);
@@ -299,7 +325,8 @@ static int wait_ready(struct dev_cell *c, bool *ret_stop)
         if (status != COORDD_EXIT_OK)
             return status;
         if (!majority_may_run(c)) {
-            (void)fprintf(stderr, "coordd dev: fewer than a majority of the members are running\n");
+            (void)fprintf(stderr, "coordd dev: fewer than %s of the members are running\n",
+                          c->byzantine ? "four" : "a majority");
             return COORDD_EXIT_OTHER;
         }
         if (clock_now_ns() > end_ns) {

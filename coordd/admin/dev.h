@@ -31,7 +31,7 @@ struct dev_config {
     char dir[DEV_PATH_BYTES_MAX];
     uint16_t port;          /* 0: that of the cell in `dir`, or ENDPOINTS_DEV_PORT */
     uint32_t members_count; /* 0: that of the cell in `dir`, or DEV_MEMBERS_DEFAULT */
-    bool tls, memory;
+    bool tls, memory, byzantine;
     char cells[SETTING_TEXT_BYTES_MAX]; /* names with commas; empty: those in `dir`, or one cell */
 };
 

@@ -207,6 +207,8 @@ static int write_plan(const struct dev_cell *c, const char *path)
                 cell, c->port, c->members_count) > 0;
     if (c->memory)
         written = fputs("memory = 1\n", file) >= 0 && written;
+    if (c->byzantine)
+        written = fputs("byzantine = 1\n", file) >= 0 && written;
     if (c->cells[0] != '\0')
         written = fprintf(file, "cells = %s\n", c->cells) > 0 && written;
     written = fflush(file) == 0 && written;
@@ -222,9 +224,10 @@ static int read_plan(struct dev_cell *c, const char *path, bool *ret_found)
     char cell[SETTING_TEXT_BYTES_MAX] = "", cells[SETTING_TEXT_BYTES_MAX] = "",
          why[SETTINGS_WHY_BYTES];
     uint64_t port = 0, members = 0;
-    bool memory = false;
+    bool memory = false, byzantine = false;
     const struct setting settings[] = {
         {.key = "memory", .kind = SETTING_FLAG, .in_file = true, .value = &memory},
+        {.key = "byzantine", .kind = SETTING_FLAG, .in_file = true, .value = &byzantine},
         {.key = "cell", .kind = SETTING_TEXT, .in_file = true, .value = cell},
         {.key = "cells", .kind = SETTING_TEXT, .in_file = true, .value = cells},
         {"port", SETTING_NUMBER, true, &port, 1, UINT16_MAX},
@@ -248,6 +251,11 @@ static int read_plan(struct dev_cell *c, const char *path, bool *ret_found)
     }
     if (!config_parse_cell(cell, c->id))
         return complain(path, "cell: expected 32 hexadecimal digits");
+    if (byzantine != c->byzantine) {
+        (void)fprintf(stderr, "coordd dev: %s holds a %s --byzantine, or use another directory\n",
+                      c->dir, byzantine ? "Byzantine cell; give" : "Paxos cell; leave out");
+        return COORDD_EXIT_MISMATCH;
+    }
     if (memory != c->memory) {
         (void)fprintf(stderr, "coordd dev: %s holds a %s --memory, or use another directory\n",
                       c->dir, memory ? "memory cell; give" : "cell on disk; leave out");
@@ -421,6 +429,7 @@ int dev_cell_plan(struct dev_cell *c, const struct dev_config *config)
     memset(c, 0, sizeof *c);
     c->tls = config->tls;
     c->memory = config->memory;
+    c->byzantine = config->byzantine;
     memcpy(c->cells, config->cells, sizeof c->cells);
     c->port = config->port;
     c->members_count = config->members_count;
@@ -470,6 +479,7 @@ static int initialise(const struct dev_cell *c, uint32_t cell, const struct stor
     struct store_identity identity;
     identify(c, cell, &identity);
     identity.members_count = c->members_count;
+    identity.byzantine = c->byzantine;
     for (uint32_t i = 0; i < c->members_count; i++) {
         identity.members[i].id = c->members[i].id;
         memcpy(identity.members[i].address, c->members[i].address, REPLICA_ADDRESS_BYTES_MAX + 1);

@@ -38,7 +38,7 @@ struct dev_cell {
     char cells[SETTING_TEXT_BYTES_MAX];
     struct dev_names names;
     uint32_t members_count;
-    bool tls, memory;
+    bool tls, memory, byzantine;
     bool founded;       /* `members` is the stored member list, and nothing is initialised */
     char state_mib[24]; /* of the memory, a part for each member */
     struct dev_member members[REPLICA_MEMBERS_MAX];

@@ -16,8 +16,9 @@ static bool provide(struct cert_store *s, const char *name)
 {
     char folder[PATH_MAX];
     const struct cert_entry *old = cert_store_find(s, name);
+    const struct cert_order order = {.is_operator = s->byzantine && strcmp(name, "dev") == 0};
     return (old != NULL && old->info.not_after > time(NULL)) ||
-           cert_store_issue(s, name, &(struct cert_order){0}, folder);
+           cert_store_issue(s, name, &order, folder);
 }
 
 static bool link_to(struct cert_store *s, const char *target, const char *dir, const char *name)
@@ -44,9 +45,12 @@ int dev_cell_secure(const struct dev_cell *c)
     struct cert_store s;
     (void)snprintf(dir, sizeof dir, "%s/certs", c->dir);
     (void)snprintf(user, sizeof user, "%s/dev", dir);
-    bool ok = cert_store_open(&s, dir, true) && provide(&s, "ca") && provide(&s, "dev");
+    bool ok = cert_store_open(&s, dir, true);
+    s.byzantine = c->byzantine;
+    ok = ok && provide(&s, "ca") && provide(&s, "dev");
     for (uint32_t i = 0; ok && i < c->members_count; i++)
         ok = c->members[i].external || provide_member(&s, &c->members[i]);
+    ok = ok && (!c->byzantine || cert_store_pin(&s));
     if (ok && dev_quote(user, quoted, sizeof quoted))
         (void)printf("export COORD_TLS=%s\n", quoted);
     else

@@ -19,6 +19,7 @@ int init_run(const struct init_config *config, const struct store_options *stora
     identity.incarnation = random_incarnation();
     memcpy(identity.members, config->members, sizeof identity.members);
     identity.members_count = config->members_count;
+    identity.byzantine = config->byzantine;
 
     enum store_result result = store_initialise(config->dir, &identity, storage, why, sizeof why);
     if (result != STORE_OK) {
@@ -28,8 +29,8 @@ int init_run(const struct init_config *config, const struct store_options *stora
     if (!access_restrict(config->dir, why, sizeof why))
         (void)fprintf(stderr, "coordd: warning: %s\n", why);
     hex_encode(config->cell, sizeof config->cell, cell);
-    (void)printf("initialised %s: member %u of cell %s (%s)\n", config->dir, config->id, cell,
-                 config->name);
+    (void)printf("initialised %s: member %u of %scell %s (%s)\n", config->dir, config->id,
+                 config->byzantine ? "Byzantine " : "", cell, config->name);
     return COORDD_EXIT_OK;
 }
 

@@ -166,7 +166,8 @@ int join_prepare(const struct join_config *config, const struct store_options *s
     struct join j = {.config = config};
     struct serve_config serve = config->serve;
     (void)setenv("GRPC_VERBOSITY", "NONE", 0);
-    int status = security_load(&serve, serve.seat != 0 ? serve.seat : config->token.id, &j.tls);
+    int status =
+        security_load(&serve, serve.seat != 0 ? serve.seat : config->token.id, false, &j.tls);
     if (status == COORDD_EXIT_OK)
         status = prepare_directory(&j, storage);
     tls_free(j.tls);

@@ -77,6 +77,10 @@ static enum store_result load(struct recovery *r)
     enum store_result result = inspection_open(c->dir, c->force, &r->old, r->why, sizeof r->why);
     if (result != STORE_OK)
         return result;
+    if (store_identity(r->old.store)->byzantine)
+        return conclude(r, STORE_MISMATCH,
+                        "recover is refused in a Byzantine cell, because one member's data may be "
+                        "a lie; restore a backup");
     store_record(r->old.store, &r->record);
     store_durable(r->old.store, &r->durable);
     result = load_state(r);

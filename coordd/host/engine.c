@@ -38,9 +38,10 @@ static void load_positions(struct engine *e, struct slice bytes, bool copied)
     replica_load_positions(e->paxos, bytes, copied);
 }
 
-static void loaded(struct engine *e, int64_t now_ns)
+static int loaded(struct engine *e, int64_t now_ns)
 {
     replica_loaded(e->paxos, now_ns);
+    return COORDD_EXIT_OK;
 }
 
 static void step(struct engine *e, const struct replica_event *event, struct effects *out)

@@ -1,6 +1,6 @@
 /* engine.h - the replica that a host runs: that of Paxos, or that of a Byzantine cell.
  *
- * Each function is the one of coordd/replica/replica.h with the same name. */
+ * Each function but `refusal` is the one of coordd/replica/replica.h with the same name. */
 #ifndef COORD_HOST_ENGINE_H
 #define COORD_HOST_ENGINE_H
 
@@ -17,8 +17,11 @@ struct engine {
     enum err (*load_checkpoint_end)(struct engine *e);
     enum err (*load_entry)(struct engine *e, const struct log_entry *entry);
     void (*load_positions)(struct engine *e, struct slice bytes, bool copied); /* may be NULL */
-    void (*loaded)(struct engine *e, int64_t now_ns);
+    int (*loaded)(struct engine *e, int64_t now_ns); /* the result is as that of engine_new */
 
+    /* May be NULL. Sees each STREAM_MESSAGE before anybody else. Returns NULL, or why the
+     * principal may not send it. */
+    const char *(*refusal)(const struct replica_event *event);
     void (*step)(struct engine *e, const struct replica_event *event, struct effects *out);
     void (*want_checkpoint)(struct engine *e);
     void (*report_backups)(struct engine *e, const struct backup_status *status);

@@ -129,9 +129,22 @@ bool host_audit_refusal(struct host *h, const char *from, const char *who, const
 
 /* ---- callbacks ---- */
 
+static bool refuses(struct host *h, const struct replica_event *event)
+{
+    const struct engine *engine = h->loaded.engine;
+    const char *why = engine->refusal == NULL ? NULL : engine->refusal(event);
+    if (why == NULL)
+        return false;
+    (void)host_audit_refusal(h, "call", event->principal, why);
+    rpc_close_stream(h->driver.rpc, event->stream, STREAM_STATUS_UNAUTHENTICATED, why);
+    return true;
+}
+
 static void take_event(void *context, struct replica_event *event)
 {
     struct host *h = context;
+    if (event->kind == REPLICA_EVENT_STREAM_MESSAGE && refuses(h, event))
+        return;
     if (event->kind == REPLICA_EVENT_STREAM_MESSAGE && h->options.intercept != NULL &&
         event->stream_kind == REPLICA_STREAM_EXECUTE &&
         h->options.intercept(h->options.context, h->driver.rpc, event))

@@ -417,9 +417,9 @@ int load_directory(const struct serve_config *config, const struct host_parts *p
     enum store_result result = store_mark_used(ret->store);
     if (result != STORE_OK)
         return fail_store(result, store_why(ret->store));
-    ret->engine->loaded(ret->engine, clock_now_ns());
+    status = ret->engine->loaded(ret->engine, clock_now_ns());
     ret->took_ms = (uint64_t)((clock_now_ns() - begin_ns) / NS_PER_MS);
-    return COORDD_EXIT_OK;
+    return status;
 }
 
 void loaded_release(struct loaded *l)

@@ -75,14 +75,14 @@ static void take_cell_lists(struct reloader *r)
     log_cut(tls_settle(r->tls));
 }
 
-/* A pipe cannot be read twice. */
+/* A pipe cannot be read twice. A Byzantine cell has no such setting. */
 static void read_members(struct reloader *r)
 {
     struct tls_members members;
     struct stat about;
     uint64_t version = tls_file_version(0, r->config->file);
-    if (version == r->config_version || stat(r->config->file, &about) != 0 ||
-        !S_ISREG(about.st_mode))
+    if (tls_is_byzantine(r->tls) || version == r->config_version ||
+        stat(r->config->file, &about) != 0 || !S_ISREG(about.st_mode))
         return;
     r->config_version = version;
     r->config_why[0] = '\0';

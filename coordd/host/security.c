@@ -27,19 +27,27 @@ void security_forbid_core_files(void)
     }
 }
 
-int security_load(const struct serve_config *config, uint32_t self, struct tls **ret)
+void security_dir(const struct serve_config *config, char ret[SECURITY_DIR_BYTES])
 {
-    const struct tls_config *c = &config->tls;
-    char why[TLS_WHY_BYTES], dir[sizeof config->dir + sizeof "/tls"];
+    bool is_given = config->tls.dir[0] != '\0';
+    (void)snprintf(ret, SECURITY_DIR_BYTES, "%s%s", is_given ? config->tls.dir : config->dir,
+                   is_given ? "" : "/tls");
+}
+
+int security_load(const struct serve_config *config, uint32_t self, bool byzantine,
+                  struct tls **ret)
+{
+    static const struct tls_config of_byzantine = {.mode = TLS_REQUIRE, .members.byzantine = true};
+    const struct tls_config *c = byzantine ? &of_byzantine : &config->tls;
+    char why[TLS_WHY_BYTES], dir[SECURITY_DIR_BYTES];
     if (c->mode == TLS_OFF && (c->dir[0] != '\0' || c->members.count > 0))
         LOG_WARNING("tls",
                     log_text("text", "tls_dir and tls_members are ignored, because tls is off"));
     if (c->mode == TLS_OFF)
         return COORDD_EXIT_OK;
     (void)prctl(PR_SET_DUMPABLE, 0);
-    (void)snprintf(dir, sizeof dir, "%s/tls", config->dir);
-    *ret =
-        tls_new(c->dir[0] != '\0' ? c->dir : dir, &c->members, self, c->mode == TLS_REQUIRE, why);
+    security_dir(config, dir);
+    *ret = tls_new(dir, &c->members, self, c->mode == TLS_REQUIRE, why);
     if (*ret != NULL)
         return COORDD_EXIT_OK;
     LOG_ERROR("tls", log_text("text", why), log_number("member", self),

@@ -8,7 +8,12 @@
 void security_forbid_core_files(void);
 
 /* Returns an exit status, and logs a failure. *ret is untouched if TLS is off. */
-int security_load(const struct serve_config *config, uint32_t self, struct tls **ret);
+int security_load(const struct serve_config *config, uint32_t self, bool byzantine,
+                  struct tls **ret);
+
+enum { SECURITY_DIR_BYTES = SETTING_TEXT_BYTES_MAX + sizeof "/tls" };
+/* The setting tls_dir, or its default. */
+void security_dir(const struct serve_config *config, char ret[SECURITY_DIR_BYTES]);
 
 /* Logs at most one refusal a minute; the audit log has the others. For any thread. */
 void security_log_refusal(const char *from, const char *who, const char *reason);

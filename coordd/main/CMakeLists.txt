@@ -5,7 +5,7 @@ add_library(coord_main STATIC
 target_compile_definitions(coord_main PRIVATE COORD_VERSION="${PROJECT_VERSION}")
 target_link_libraries(coord_main
     PUBLIC coord_memory
-    PRIVATE coord_metrics coord_flags Threads::Threads)
+    PRIVATE coord_byzantine coord_metrics coord_flags Threads::Threads)
 
 add_executable(coordd main.c)
 target_link_libraries(coordd PRIVATE coord_main coord_flags)

@@ -13,6 +13,7 @@
 #include "coordd/admin/init.h"
 #include "coordd/admin/new_epoch.h"
 #include "coordd/admin/verify.h"
+#include "coordd/byzantine/server.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/host/security.h"
 #include "coordd/main/serve.h"
@@ -31,7 +32,9 @@ static const char help_init[] =
     "    Create the data directory of member N of a new cell. Give every member the\n"
     "    same --cell, --name and --members.\n"
     "    --cell HEX             the cell id: 32 hexadecimal digits\n"
-    "    --name NAME            the cell's name in paths (default: local)\n";
+    "    --name NAME            the cell's name in paths (default: local)\n"
+    "    --byzantine            a cell that bears lying servers, with members 1 to 5\n"
+    "                           and the files of `coordctl cert new --byzantine`\n";
 
 static const char help_serve[] =
     "coordd serve --dir DIR [--dir DIR]...\n"
@@ -115,7 +118,9 @@ static const char help_dev[] =
     "                           (the default DIR then ends in -cells)\n"
     "    --memory               a memory cell, founded anew at each start; put DIR on\n"
     "                           tmpfs (default: $XDG_RUNTIME_DIR/coord/dev-memory)\n"
-    "    --tls                  require TLS; makes DIR/certs and prints a COORD_TLS\n";
+    "    --tls                  require TLS; makes DIR/certs and prints a COORD_TLS\n"
+    "    --byzantine            five members that bear lying ones; implies --tls\n"
+    "                           (the default DIR then ends in -byzantine)\n";
 
 static const char help_verify[] =
     "coordd verify FILE|DIR...\n"
@@ -289,7 +294,7 @@ static void open_standard_descriptors(void)
 
 struct host_parts coordd_parts(void)
 {
-    return (struct host_parts){.paxos = engine_new_paxos};
+    return (struct host_parts){.paxos = engine_new_paxos, .byzantine = byzantine_server_new};
 }
 
 int coordd_main(int argc, char **argv, const struct host_parts *parts)

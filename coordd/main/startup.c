@@ -251,8 +251,9 @@ static int check_seats(const struct process *p, const struct process_cell *first
 static int start_tls(struct process *p, const struct process_cell *first)
 {
     int status = p->config->tls.mode == TLS_OFF ? COORDD_EXIT_OK : check_seats(p, first);
+    bool byzantine = !first->is_empty && host_identity(first->host)->byzantine;
     if (status == COORDD_EXIT_OK)
-        status = security_load(p->config, seat_of(first), &p->tls);
+        status = security_load(p->config, seat_of(first), byzantine, &p->tls);
     if (p->tls == NULL)
         return status;
     p->reloader = reloader_new(p->tls, p->config);

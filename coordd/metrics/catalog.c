@@ -66,6 +66,17 @@ static void describe_peer(struct page *p, const struct peer_figures *peer, bool 
                    "Time from a message of this leader to the peer's answer.");
 }
 
+static void describe_byzantine(struct page *p, const struct replica_figures *f)
+{
+    gauge(p, "coord_byzantine_view", f->view, "The view, which rises with each change of leader.");
+    for (uint32_t i = 0; i < f->voters_count; i++) {
+        char id[16];
+        (void)snprintf(id, sizeof id, "%u", i + 1);
+        gauge(page_with(p, "peer", id), "coord_byzantine_peer_lied", f->liars >> i & 1,
+              "1 if this member holds proof that the peer has lied.");
+    }
+}
+
 static void describe_log(struct page *p, const struct cell_sample *c)
 {
     const struct replica_view *v = &c->host.view;
@@ -160,6 +171,8 @@ void catalog_print(const struct sample *s, FILE *out)
         describe_role(&p, c);
         for (uint32_t i = 0; i < c->figures.peers_count; i++)
             describe_peer(&p, &c->figures.peers[i], c->figures.leads);
+        if (c->figures.byzantine)
+            describe_byzantine(&p, &c->figures);
         describe_log(&p, c);
         describe_requests(&p, c);
         describe_state(&p, c);

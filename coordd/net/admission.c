@@ -142,9 +142,10 @@ struct verdict admission_decide(const struct admission *a, int fd, bool local,
     bool member =
         socket != NULL ? tls_peer_is_member(a->tls, socket, 0) : !local && looks_like_member(fd);
     bool limited = a->counts != NULL && a->connections_max != 0;
+    bool may_lie = tls_is_byzantine(a->tls);
     c.reserved =
         limited && member && a->counts->reserved < ADMISSION_RESERVED_MAX * (1 + a->further_cells);
-    if (member && socket != NULL)
+    if (member && socket != NULL && !may_lie)
         c.has_share = false;
     if (!member && admission_zone(fd) != ZONE_ALL) {
         v.kind = VERDICT_NO_FILES;

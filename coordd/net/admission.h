@@ -1,7 +1,8 @@
 /* admission.h - decides who is at the other end of a connection, and whether it is served.
  *
  * A principal gets only a share (tally.h) of a server's connections and calls. Operators have no
- * share, and nor has `anonymous` at a server without TLS, where it is everybody. */
+ * share, and nor has `anonymous` at a server without TLS, where it is everybody. The members of a
+ * Byzantine cell are no operators. */
 #ifndef COORD_NET_ADMISSION_H
 #define COORD_NET_ADMISSION_H
 

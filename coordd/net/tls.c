@@ -13,7 +13,7 @@
 struct tls {
     char *dir; /* owned */
     uint32_t self;
-    bool required;
+    bool required, byzantine;
     uint64_t version;       /* of the files when they were last read */
     uint64_t lists_version; /* at the last check of the connections */
     /* Why those files are not in use; "" if they are. */
@@ -148,6 +148,7 @@ struct tls *tls_new(const char *dir, const struct tls_members *members, uint32_t
     t->dir = check_strdup(dir);
     t->self = self;
     t->required = required;
+    t->byzantine = members->byzantine;
     t->lists = tls_lists_new();
     CHECK(pthread_mutex_init(&t->mutex, NULL) == 0);
     if (tls_reload_for(t, members).loaded)
@@ -202,6 +203,11 @@ enum tls_mode tls_mode(const struct tls *t)
     if (t == NULL)
         return TLS_OFF;
     return t->required ? TLS_REQUIRE : TLS_ALLOW;
+}
+
+bool tls_is_byzantine(const struct tls *t)
+{
+    return t != NULL && t->byzantine;
 }
 
 int64_t tls_not_after(struct tls *t)

@@ -41,6 +41,8 @@ void tls_report(struct tls *t, struct tls_report *report);
 
 /* TLS_OFF for NULL. */
 enum tls_mode tls_mode(const struct tls *t);
+/* False for NULL. */
+bool tls_is_byzantine(const struct tls *t);
 /* Whole days until this member's certificate or one of its CAs expires; negative after that. */
 int32_t tls_days_left(struct tls *t);
 int64_t tls_not_after(struct tls *t); /* the same as Unix time */

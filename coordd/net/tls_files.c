@@ -187,6 +187,10 @@ static bool check_name(const struct file *f, SSL_CTX *context, const struct tls_
     char name[TLS_NAME_BYTES], text[TLS_NAME_BYTES];
     if (tls_member_of(members, SSL_CTX_get0_certificate(context), self) == self)
         return true;
+    if (tls_names_byzantine(SSL_CTX_get0_certificate(context)) != members->byzantine)
+        return fail(f, "the certificate is for another kind of cell: ",
+                    members->byzantine ? "this one is Byzantine"
+                                       : "this one was initialised without --byzantine");
     bool listed = tls_member_name(members, self, name);
     (void)snprintf(text, sizeof text, "not a certificate of member %u: %s", self,
                    listed ? "it lacks the DNS name " : "tls_members does not list that id");

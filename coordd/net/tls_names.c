@@ -126,8 +126,21 @@ static uint32_t member_named(const struct tls_members *members, const char *dns,
     return *dns == '\0' && (wanted == 0 || id == wanted) ? id : 0;
 }
 
+static bool has_name(const X509 *cert, const char *dns)
+{
+    const unsigned exactly = X509_CHECK_FLAG_NO_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT;
+    return X509_check_host((X509 *)(uintptr_t)cert, dns, 0, exactly, NULL) == 1;
+}
+
+bool tls_names_byzantine(const X509 *cert)
+{
+    return has_name(cert, "coord-byzantine");
+}
+
 uint32_t tls_member_of(const struct tls_members *members, const X509 *cert, uint32_t wanted)
 {
+    if (tls_names_byzantine(cert) != members->byzantine)
+        return 0;
     GENERAL_NAMES *names = X509_get_ext_d2i(cert, NID_subject_alt_name, NULL, NULL);
     uint32_t id = 0;
     for (int i = 0; id == 0 && i < sk_GENERAL_NAME_num(names); i++) {
@@ -178,6 +191,17 @@ static const char *check_user_name(const char *name)
     return NULL;
 }
 
+static const char *name_operator(char name[TLS_NAME_BYTES])
+{
+    static const char prefix[] = "operator:";
+    size_t length = strlen(name);
+    if (length + sizeof prefix > TLS_NAME_BYTES)
+        return "has a name that is too long: the limit for an operator is 246 bytes";
+    memmove(name + strlen(prefix), name, length + 1);
+    memcpy(name, prefix, sizeof prefix - 1);
+    return NULL;
+}
+
 const char *tls_principal_of(const struct tls_members *members, const X509 *cert,
                              char ret[TLS_NAME_BYTES])
 {
@@ -187,5 +211,11 @@ const char *tls_principal_of(const struct tls_members *members, const X509 *cert
         return NULL;
     }
     const char *flaw = copy_user_name(cert, ret);
-    return flaw != NULL ? flaw : check_user_name(ret);
+    if (flaw == NULL)
+        flaw = check_user_name(ret);
+    if (flaw == NULL && tls_names_byzantine(cert))
+        flaw = "belongs to a member of a Byzantine cell, but not to a member of this cell";
+    if (flaw == NULL && members->byzantine && has_name(cert, "coord-operator"))
+        flaw = name_operator(ret);
+    return flaw;
 }

@@ -20,6 +20,8 @@ struct tls_members {
         char name[TLS_NAME_BYTES];
     } list[TLS_MEMBERS_MAX];
     uint32_t count;
+    /* Of a Byzantine cell. Its members, and only they, also have the DNS name coord-byzantine. */
+    bool byzantine;
 };
 
 /* 1=a.example,2=b.example; "" is the empty list. */
@@ -31,7 +33,10 @@ bool tls_member_name(const struct tls_members *members, uint32_t id, char ret[TL
 /* The member whose exact DNS name the certificate has, or 0. Unless `wanted` is 0, only that
  * member counts. */
 uint32_t tls_member_of(const struct tls_members *members, const X509 *cert, uint32_t wanted);
-/* member:N, else the only URI, else the CN. Returns NULL, or a flaw such as "has no name". */
+/* Whether it is that of a member of a Byzantine cell. */
+bool tls_names_byzantine(const X509 *cert);
+/* member:N, else the only URI, else the CN. In a Byzantine cell, the DNS name coord-operator makes
+ * that operator:NAME. Returns NULL, or a flaw such as "has no name". */
 const char *tls_principal_of(const struct tls_members *members, const X509 *cert,
                              char ret[TLS_NAME_BYTES]);
 

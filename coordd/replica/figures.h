@@ -29,6 +29,9 @@ struct replica_figures {
     uint32_t voters_alive; /* only if `leads` */
     struct peer_figures peers[CELL_MEMBERS_MAX];
     uint32_t peers_count;
+    bool byzantine; /* else the next two are 0 */
+    uint64_t view;
+    uint32_t liars; /* bit N - 1: this member has proof that member N has lied */
 
     uint64_t reads, writes;
     struct histogram write_times, read_waits;

@@ -73,7 +73,9 @@ static void link_receive_later(struct link *l, bool answered)
         link_receive_behind(l);
         return;
     }
-    if (!answered || !l->answers || l->room_bytes > 0) {
+    /* In a Byzantine cell the next message seldom waits for an answer. */
+    if (!answered || !l->answers || l->room_bytes > 0 ||
+        tls_is_byzantine(l->rpc->port->admission.tls)) {
         link_receive(l);
         return;
     }

@@ -148,6 +148,10 @@ static bool has_listed_seat(const struct rpc *rpc, uint32_t id, uint32_t seat, c
                             size_t why_bytes)
 {
     const struct cell_member *m = cell_find(&rpc->members, id);
+    if (m == NULL && tls_is_byzantine(rpc->port->admission.tls)) {
+        (void)snprintf(why, why_bytes, "a Byzantine cell has only the members 1 to 5");
+        return false;
+    }
     if (m == NULL || m->role == MEMBER_INVITED || member_seat(m) == seat)
         return true;
     (void)snprintf(why, why_bytes, "wrong seat: member %u has seat %u, but the caller has seat %u",

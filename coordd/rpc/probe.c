@@ -176,6 +176,23 @@ bool probe_serves(const char *address, const char *cell, bool local, uint32_t ti
     return serves;
 }
 
+bool probe_is_led(const char *address, uint32_t timeout_ms)
+{
+    Coord__V1__GetStatus status = COORD__V1__GET_STATUS__INIT;
+    Coord__V1__Read read = COORD__V1__READ__INIT;
+    struct exchange x = {
+        .request = COORD__V1__EXECUTE_REQUEST__INIT, .timeout_ms = timeout_ms, .local = true};
+    read.op_case = COORD__V1__READ__OP_STATUS;
+    read.status = &status;
+    x.request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
+    x.request.read = &read;
+    exchange(address, &x);
+    bool is_led = x.answer != NULL && x.answer->body_case == COORD__V1__ANSWER__BODY_MEMBER &&
+                  strcmp(x.answer->member->role, "waiting") != 0;
+    coord__v1__answer__free_unpacked(x.answer, NULL);
+    return is_led;
+}
+
 static enum join_outcome because(enum join_outcome outcome, const char *text,
                                  struct join_answer *to)
 {

@@ -14,6 +14,10 @@ enum { PROBE_TEXT_BYTES = 512 };
  * `cell` is a name, or NULL for the server's first cell. */
 bool probe_serves(const char *address, const char *cell, bool local, uint32_t timeout_ms);
 
+/* For a Byzantine cell, whose servers answer no such read: does the status on the server's UNIX
+ * socket show an open view? */
+bool probe_is_led(const char *address, uint32_t timeout_ms);
+
 enum join_outcome {
     JOIN_ACCEPTED,
     JOIN_REDIRECTED, /* `text` is the leader's address */

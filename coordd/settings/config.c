@@ -39,6 +39,7 @@ enum {
 static const uint64_t CHECKPOINT_BYTES_MAX = UINT64_C(1) << 40;
 static const uint64_t BACKUP_EVERY_MS_MAX = UINT64_C(365) * DAY_MS;
 static const char default_name[] = "local";
+#define TLS_UNSET "(unset)"
 
 bool config_parse_cell(const char *text, uint8_t ret[REPLICA_CELL_ID_BYTES])
 {
@@ -201,6 +202,7 @@ enum err config_init(int argc, char **argv, struct init_config *ret, char *why)
         {.key = "name", .kind = SETTING_TEXT, .value = name},
         {.key = "members", .kind = SETTING_TEXT, .value = members},
         {.key = "id", .kind = SETTING_NUMBER, .value = &id, .low = 1, .high = MEMBER_ID_MAX},
+        {.key = "byzantine", .kind = SETTING_FLAG, .value = &c.byzantine},
     };
     enum err e =
         settings_take_arguments(settings, sizeof settings / sizeof settings[0], argc, argv, why);
@@ -221,6 +223,12 @@ enum err config_init(int argc, char **argv, struct init_config *ret, char *why)
         e = config_parse_members(members, c.members, &c.members_count, why);
     if (e != ERR_OK)
         return e;
+    if (c.byzantine && (c.members_count != BYZANTINE_MEMBERS ||
+                        c.members[BYZANTINE_MEMBERS - 1].id != BYZANTINE_MEMBERS)) {
+        (void)snprintf(why, SETTINGS_WHY_BYTES,
+                       "--members: a Byzantine cell has five members, with the ids 1 to 5");
+        return ERR_INVALID;
+    }
     c.id = (uint32_t)id;
     if (!is_member(&c, c.id)) {
         (void)snprintf(why, SETTINGS_WHY_BYTES, "--id: %" PRIu32 " is not among --members", c.id);
@@ -265,8 +273,9 @@ static enum err take_tls(const char *mode, const char *members, struct tls_confi
     static const char *const modes[] = {
         [TLS_OFF] = "off", [TLS_ALLOW] = "allow", [TLS_REQUIRE] = "require"};
     _Static_assert((int)TLS_WHY_BYTES <= (int)SETTINGS_WHY_BYTES, "`why` is passed on");
+    c->has_mode = strcmp(mode, TLS_UNSET) != 0;
     for (enum tls_mode m = TLS_OFF; m <= TLS_REQUIRE; m++) {
-        if (strcmp(mode, modes[m]) == 0) {
+        if (!c->has_mode || strcmp(mode, modes[m]) == 0) {
             c->mode = m;
             return tls_members_parse(members, &c->members, why) ? ERR_OK : ERR_INVALID;
         }
@@ -316,7 +325,7 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
                             bool shared, struct serve_config *ret, char *why)
 {
     struct serve_config c = {.argc = argc, .argv = argv};
-    char tls[SETTING_TEXT_BYTES_MAX] = "off", tls_members[SETTING_TEXT_BYTES_MAX] = "";
+    char tls[SETTING_TEXT_BYTES_MAX] = TLS_UNSET, tls_members[SETTING_TEXT_BYTES_MAX] = "";
     char cell[SETTING_TEXT_BYTES_MAX] = "";
     char audit[SETTING_TEXT_BYTES_MAX] = "admin", style[SETTING_TEXT_BYTES_MAX] = "text";
     uint64_t id = 0, lease_ms = 0, heartbeat_ms = 0, rate_ppm = 0, wal_mib = 0, frames = 0;

@@ -9,6 +9,8 @@
 #include "coordd/settings/settings.h"
 #include "libcoord/base/join_token.h"
 
+enum { BYZANTINE_MEMBERS = 5 };
+
 struct init_config {
     char dir[SETTING_TEXT_BYTES_MAX];
     uint8_t cell[REPLICA_CELL_ID_BYTES];
@@ -16,6 +18,7 @@ struct init_config {
     uint32_t id;
     struct replica_member members[REPLICA_MEMBERS_MAX]; /* by rising id */
     uint32_t members_count;
+    bool byzantine;
 };
 
 struct backup_config {
@@ -25,6 +28,7 @@ struct backup_config {
 
 struct tls_config {
     enum tls_mode mode;
+    bool has_mode;                    /* it is not the default */
     char dir[SETTING_TEXT_BYTES_MAX]; /* empty: DIR/tls */
     struct tls_members members;
     uint64_t local_users;

@@ -79,10 +79,11 @@ static void load_positions(struct engine *r, struct slice bytes, bool copied)
     CU_ASSERT(bytes.length == 0 && !copied); /* no replica here has saved a table */
 }
 
-static void loaded(struct engine *r, int64_t now_ns)
+static int loaded(struct engine *r, int64_t now_ns)
 {
     CU_ASSERT_TRUE(now_ns > 0);
     tell(r, " loaded");
+    return COORDD_EXIT_OK;
 }
 
 static int new_teller(const struct engine_start *start, struct engine **ret)

@@ -31,7 +31,8 @@ groups:
       - alert: CoordNoFailureTolerated
         expr: |
           max by (job, cell) (
-            coord_voters_alive < coord_voters and coord_voters_alive - 1 <= coord_voters / 2)
+            coord_voters_alive < coord_voters and coord_voters_alive - 1 <= coord_voters / 2
+              or coord_voters_alive < coord_voters and coord_byzantine_view)
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -59,6 +60,13 @@ groups:
         annotations:
           summary: "The state of {{ $labels.instance }} differs from the majority's in cell {{ $labels.cell }}."
           runbook_url: docs/operating.md#the-states-differ
+
+      - alert: CoordMemberLied
+        expr: count by (job, cell, peer) (count by (job, cell, peer, instance) (coord_byzantine_peer_lied == 1)) >= 3
+        labels: {severity: critical}
+        annotations:
+          summary: "Three members of cell {{ $labels.cell }} hold proof that member {{ $labels.peer }} has lied."
+          runbook_url: docs/operating.md#a-member-has-lied
 
       - alert: CoordFrequentElections
         expr: max by (job, cell) (increase(coord_leader_changes_total[15m])) > 8

@@ -18,6 +18,10 @@ tests:
       - {series: 'coord_has_leader{instance="b"}', values: 0+0x20}
       - {series: 'coord_cell_failed', values: 0+0x20}
       - {series: 'coord_quarantined', values: 0+0x20}
+      - {series: 'coord_byzantine_peer_lied{peer="1",instance="a"}', values: 1+0x20}
+      - {series: 'coord_byzantine_peer_lied{peer="1",instance="a",again="1"}', values: 1+0x20}
+      - {series: 'coord_byzantine_peer_lied{peer="1",instance="b"}', values: 1+0x20}
+      - {series: 'coord_byzantine_peer_lied{peer="1",instance="c"}', values: 0+0x20}
       - {series: 'coord_leader_changes_total', values: 0+0x9 5+0x10}
       - {series: 'coord_write_duration_seconds_bucket{le="0.065536"}', values: 0+100x20}
       - {series: 'coord_write_duration_seconds_bucket{le="1.048576"}', values: 0+101x20}
@@ -97,6 +101,22 @@ tests:
       - expr: *firing
         eval_time: 20m
         exp_samples: [{labels: '{alertname="CoordMemberDown"}', value: 1}]
+
+  - name: a Byzantine cell has a liar, which is down
+    interval: 1m
+    input_series:
+      - {series: 'coord_byzantine_peer_lied{peer="4",instance="a"}', values: 1+0x20}
+      - {series: 'coord_byzantine_peer_lied{peer="4",instance="b"}', values: 1+0x20}
+      - {series: 'coord_byzantine_peer_lied{peer="4",instance="c"}', values: 1+0x20}
+      - {series: 'coord_byzantine_view', values: 7+0x20}
+      - {series: 'coord_voters', values: 5+0x20}
+      - {series: 'coord_voters_alive', values: 4+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="CoordMemberLied"}', value: 1}
+          - {labels: '{alertname="CoordNoFailureTolerated"}', value: 1}
 
   - name: three of five voters are left
     interval: 1m

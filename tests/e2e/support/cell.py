@@ -128,9 +128,9 @@ class Server:
         self.environment = None
         self._log_start = None  # where the last start() began in the log
 
-    def init(self, cell_id, members, name="test"):
+    def init(self, cell_id, members, name="test", *options):
         done = run([COORDD, "init", "--dir", self.directory, "--id", str(self.id), "--cell",
-                    cell_id, "--name", name, "--members", members])
+                    cell_id, "--name", name, "--members", members, *options])
         if done.returncode != 0:
             raise AssertionError("coordd init: " + done.stderr + done.stdout)
 

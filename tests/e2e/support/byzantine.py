@@ -1,0 +1,57 @@
+"""A Byzantine cell of real servers, of which some may lie (tests/liar/README.md)."""
+
+import os
+import re
+from collections.abc import Mapping
+
+import cell
+import secure
+
+LIAR = os.path.join(cell.HELPERS, "coordd-liar")
+CONTEND = os.path.join(cell.HELPERS, "contend")
+FIRST_LEADER = 2  # of view 1
+SMALL = ("--reserve-mib", "1", "--wal-mib", "1")
+
+
+def kinds() -> list[str]:
+    return str(cell.run([LIAR, "kinds"]).stdout).split()
+
+
+class Byzantine(cell.Cell):
+    """`liars` maps member ids to their lies, separated by blanks. Commands run as an operator."""
+
+    def __init__(self, liars: Mapping[int, str] | None = None, options: tuple[str, ...] = (),
+                 program: str = cell.COORDD) -> None:
+        super().__init__(5, program=program, options=SMALL + options)
+        self.liars = dict(liars or {})
+        self.certs = secure.Certs(self.top, "byzantine")
+        self.tls = str(self.certs.user("root", "--operator"))
+
+    def init(self) -> None:
+        for server in self.servers:
+            server.init(self.cell_id, self.members, self.name, "--byzantine")
+            self.certs.install(server.id, server.directory)
+
+    def launch(self, server: cell.Server, *options: str) -> None:
+        lies = [word for kind in self.liars.get(server.id, "").split()
+                for word in ("--liar", f"{server.id}={kind}")]
+        server.start(*self.options, *options, *lies, program=LIAR if lies else self.program)
+
+    def start(self) -> None:
+        for server in self.servers:
+            if not server.is_running():
+                self.launch(server)
+        self.wait_ready()
+
+    def environment(self) -> dict[str, str]:
+        return {**super().environment(), "COORD_TLS": self.tls}
+
+    def told(self, number: int) -> set[str]:
+        """The lies that a member has told so far."""
+        return set(re.findall(r" lie kind=(\S+)", self.server(number).said()))
+
+    def contend(self, count: int, rounds: int) -> None:
+        done = cell.run([CONTEND, str(count), str(rounds)], 600, env=self.environment())
+        if done.returncode != 0 or f"held the lock {count * rounds} times" not in done.stdout:
+            self.show_logs()
+            raise AssertionError(f"contend: {done.returncode}: {done.stdout}{done.stderr}")
