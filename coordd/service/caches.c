@@ -6,6 +6,7 @@
 
 #include "coordd/service/inner.h"
 #include "coordd/state/path.h"
+#include "coordd/state/zookeeper/zookeeper.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
 
@@ -360,7 +361,7 @@ bool caches_keep(struct service *sv, struct client_stream *s, struct slice path,
 
     if (c == NULL || c->unknown || sv->config->distrusts_clocks || !status_lease_valid(sv) ||
         sv->handing_over || !state_session_caches(sv->state, s->session) || !is_at_rest(sv, path) ||
-        (!exists && may_be_sequential(path)))
+        (!exists && may_be_sequential(path)) || zk_covers(sv->state, path))
         return false;
     name = cached_at(sv, path);
     if (name != NULL && (name->doomed || avl_find(&c->copies, &path, by_name) != NULL))
@@ -453,6 +454,8 @@ bool caches_let(struct service *sv, const Coord__V1__Command *command)
     (void)state_write_set(sv->state, command, let, &l);
     if (command->op_case == COORD__V1__COMMAND__OP_SET_ACL)
         let_subtree(&l, slice_of_string(command->set_acl->path));
+    if (command->op_case == COORD__V1__COMMAND__OP_ZOOKEEPER_INIT)
+        let_subtree(&l, slice_of_string(command->zookeeper_init->path));
     return l.clear && !(l.changes && sv->caches.unknown_count > 0);
 }
 

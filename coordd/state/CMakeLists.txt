@@ -17,7 +17,6 @@ add_library(coord_state STATIC
     commands/revocation.c
     commands/session.c
     commands/transaction.c
-    commands/zookeeper.c
     epoch.c
     hand_over.c
     history.c
@@ -51,5 +50,11 @@ add_library(coord_state STATIC
     weight.c
     who.c
     wording.c
-    write_set.c)
+    write_set.c
+    zookeeper/acls.c
+    zookeeper/paths.c
+    zookeeper/queries.c
+    zookeeper/tree.c
+    zookeeper/write.c
+    zookeeper/znode.c)
 target_link_libraries(coord_state PUBLIC coord_proto coord_base PRIVATE coord_flags)

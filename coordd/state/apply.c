@@ -42,6 +42,8 @@ void state_apply(struct state *s, struct slice batch, struct state_output *out)
 {
     out->answers_count = out->events_count = out->sessions_count = out->audits_count = 0;
     out->comparison.asked = false;
+    out->zookeeper.results = NULL;
+    zk_free_unused_acls(s);
     arena_reset(&s->arena);
     ProtobufCAllocator allocator = arena_allocator(&s->arena);
     const Coord__V1__Batch *decoded =

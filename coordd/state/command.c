@@ -27,7 +27,7 @@ static bool admit(struct step *step)
     struct state *s = step->state;
     const Coord__V1__Command *c = step->command;
     struct session *session = sessions_find(s, c->session);
-    if (session == NULL || session->keep != NULL) {
+    if (session == NULL || session->keep != NULL || session->zookeeper) {
         step_answer_unapplied(step, ERR_EXPIRED, "session: ended or expired; not applied");
         return false;
     }

@@ -378,6 +378,8 @@ const char *state_check(const struct state *s)
     if (broken == NULL)
         broken = quota_check_usage(s);
     if (broken == NULL)
+        broken = zk_check_all(s);
+    if (broken == NULL)
         broken = check_ledger(s);
     return broken;
 }

@@ -75,7 +75,8 @@ static struct record *load_session(struct state *s, struct slice key, struct sli
     terms.principal = reader_slice(&r);
     key = after_kind(key);
     terms.keeps = (flags & SESSION_KEEPS) != 0;
-    if (r.failed || flags >= 2 * SESSION_WITNESSED || key.length != 8 ||
+    terms.zookeeper = (flags & SESSION_ZOOKEEPER) != 0;
+    if (r.failed || flags >= 2 * SESSION_ZOOKEEPER || key.length != 8 ||
         !is_text(terms.host, STATE_HOST_BYTES_MAX) ||
         !is_text(terms.principal, STATE_PRINCIPAL_BYTES_MAX))
         return NULL;
@@ -272,6 +273,8 @@ static struct record *load(struct state *s, struct slice key, struct slice value
         return keep_load_clock(s, after_kind(key), value);
     case RECORD_REVOCATION:
         return revocation_load(s, after_kind(key), value);
+    case RECORD_ZNODE:
+        return znode_load(s, find_node(s, after_kind(key)), value);
     case RECORD_LINK:
         return links_load(s, after_kind(key), value);
     default:

@@ -13,6 +13,7 @@
 #include "coordd/state/revocations.h"
 #include "coordd/state/state.h"
 #include "coordd/state/undo.h"
+#include "coordd/state/zookeeper/trees.h"
 #include "libcoord/base/arena.h"
 #include "libcoord/base/avl.h"
 
@@ -61,6 +62,7 @@ struct state {
     struct keeps keeps;
     struct links links;
     struct revocations revocations;
+    struct zk_trees zookeeper;
 
     uint64_t *work; /* borrowed, or &own_work: see state_count_work */
     uint64_t own_work;

@@ -159,6 +159,8 @@ struct node *node_add(struct state *s, struct node *parent, struct slice name,
     if (s->undo.open)
         undo_added(s, node);
     children_changed(s, parent, revision);
+    if (parent->znode != NULL)
+        znode_added(s, node);
     return node;
 }
 
@@ -180,6 +182,8 @@ void node_take_out(struct state *s, struct node *node)
 {
     CHECK(node->parent != NULL && node->children.count == 0 && node->lock == NULL);
     ledger_remove(s, &node->record);
+    if (node->znode != NULL)
+        znode_take_out(s, node);
     seen_drop(s, node);
     if (node->ephemeral != NULL)
         avl_remove(&node->ephemeral->owner->ephemerals, &node->ephemeral->by_instance);
@@ -192,6 +196,8 @@ void node_free(struct node *node)
 {
     free(node->content);
     free(node->ephemeral);
+    if (node->znode != NULL)
+        znode_free(node->znode);
     free(node);
 }
 
@@ -199,6 +205,7 @@ void node_remove(struct state *s, struct node *node, uint64_t revision)
 {
     struct node *parent = node->parent;
     drop_content(s, node);
+    s->zookeeper.removed = node->znode == NULL ? (struct state_event_acls){0} : znode_acls(node);
     node_take_out(s, node);
     if (s->undo.open)
         undo_removed(s, node);
@@ -245,6 +252,8 @@ void node_set_content(struct state *s, struct node *node, struct slice content, 
     }
     node->content_generation = revision;
     changed(s, node);
+    if (node->znode != NULL)
+        znode_content_set(s, node, revision);
 }
 
 void node_lock_changed(struct state *s, struct node *node, uint64_t revision)
@@ -359,11 +368,14 @@ void node_free_all(struct state *s)
 
 struct node_fields node_fields(const struct node *node)
 {
-    return (struct node_fields){.content_generation = node->content_generation,
-                                .lock_generation = node->lock_generation,
-                                .acl_generation = node->acl_generation,
-                                .children_generation = node->children_generation,
-                                .modified_ms = node->modified_ms};
+    struct node_fields fields = {.content_generation = node->content_generation,
+                                 .lock_generation = node->lock_generation,
+                                 .acl_generation = node->acl_generation,
+                                 .children_generation = node->children_generation,
+                                 .modified_ms = node->modified_ms};
+    if (node->znode != NULL)
+        fields.zookeeper = node->znode->fields;
+    return fields;
 }
 
 void node_put_back_fields(struct state *s, struct node *node, const struct node_fields *fields)
@@ -373,6 +385,8 @@ void node_put_back_fields(struct state *s, struct node *node, const struct node_
     node->acl_generation = fields->acl_generation;
     node->children_generation = fields->children_generation;
     node->modified_ms = fields->modified_ms;
+    if (node->znode != NULL)
+        znode_put_fields(s, node, &fields->zookeeper);
     ledger_touch(&s->ledger, &node->record);
 }
 
@@ -391,6 +405,8 @@ void node_put_back(struct state *s, struct node *node)
     CHECK(avl_insert(&node->parent->children, &node->sibling, &name, compare_name) == NULL);
     if (node->ephemeral != NULL)
         CHECK(link_ephemeral(node->ephemeral));
+    if (node->znode != NULL)
+        znode_put_back(s, node);
     s->nodes_count++;
     charge(s, node, QUOTA_NODES, 1);
     ledger_touch(&s->ledger, &node->record);

@@ -42,6 +42,7 @@ struct node {
     struct content *content;     /* owned; NULL: empty */
     struct ephemeral *ephemeral; /* owned; NULL: permanent */
     struct lock *lock;           /* owned by s->locks; NULL: free, and nobody waits */
+    struct znode *znode;         /* owned; NULL outside ZooKeeper trees */
     uint64_t instance;
     uint64_t content_generation, lock_generation, acl_generation, children_generation;
     uint64_t created_ms, modified_ms;
@@ -97,6 +98,7 @@ void node_free_all(struct state *s);
 struct node_fields {
     uint64_t content_generation, lock_generation, acl_generation, children_generation;
     uint64_t modified_ms;
+    struct znode_fields zookeeper;
 };
 struct node_fields node_fields(const struct node *node);
 void node_put_back_fields(struct state *s, struct node *node, const struct node_fields *fields);

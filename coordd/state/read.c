@@ -100,6 +100,8 @@ static enum err read_stat(struct reading *r, const Coord__V1__GetStat *get)
     if (e != ERR_OK)
         return e;
     node_stat(node, get->path, &r->stat);
+    if (node->znode != NULL)
+        r->stat.zookeeper = znode_describe(node->znode, &r->arena);
     r->answer.body_case = COORD__V1__ANSWER__BODY_STAT;
     r->answer.stat = &r->stat;
     return ERR_OK;
@@ -393,6 +395,7 @@ static Coord__V1__SessionInfo *session_info(struct reading *r, const struct sess
     info->lease_left_ms = lease_left_ms(r, session->id);
     info->killed = session->killed;
     info->kept = session->keep != NULL;
+    info->zookeeper = session->zookeeper;
     return info;
 }
 

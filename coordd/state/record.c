@@ -61,6 +61,8 @@ uint64_t record_bytes(const struct record *r)
         return allocated(sizeof(struct kept) +
                          (length < KEPT_USUAL_BYTES ? KEPT_USUAL_BYTES : length));
     }
+    case RECORD_ZNODE:
+        return allocated(znode_bytes(container_of(r, struct znode, record)));
     case RECORD_META:
     case RECORD_DELAY:      /* its lock has claims, or few are left without */
     case RECORD_PAST:       /* bounded, and small beside a limit */
@@ -90,6 +92,9 @@ void record_put_key(const struct state *s, const struct record *r, struct buffer
         return;
     case RECORD_CONTENT:
         put_node_path(key, container_of(r, struct content, record)->node);
+        return;
+    case RECORD_ZNODE:
+        put_node_path(key, container_of(r, struct znode, record)->node);
         return;
     case RECORD_CLAIM: {
         const struct claim *claim = container_of(r, struct claim, record);
@@ -172,6 +177,7 @@ static void put_session(const struct session *session, struct buffer *value)
     buffer_put_u8(value, (uint8_t)((session->killed ? SESSION_KILLED : 0) |
                                    (session->caches ? SESSION_CACHES : 0) |
                                    (session->witnessed ? SESSION_WITNESSED : 0) |
+                                   (session->zookeeper ? SESSION_ZOOKEEPER : 0) |
                                    (session->keep != NULL ? SESSION_KEEPS : 0)));
     buffer_put_slice(value, slice_of_string(session->host));
     buffer_put_slice(value, slice_of_string(session->principal));
@@ -222,6 +228,9 @@ void record_put_value(const struct state *s, const struct record *r, struct buff
         buffer_put(value, content->data, content->length);
         return;
     }
+    case RECORD_ZNODE:
+        znode_put_value(container_of(r, struct znode, record), value);
+        return;
     case RECORD_CLAIM:
         put_claim(container_of(r, struct claim, record), value);
         return;

@@ -18,6 +18,7 @@
  *   QUOTA     path, or 0x02 and a pattern             the limits
  *   CLOCK     -                                       the clock of kept locks
  *   REVOCATION  series                                a revocation list (revocations.h)
+ *   ZNODE     path                                    what a node of a ZooKeeper tree has besides
  *   LINK      -, or session                           of a Byzantine cell (links.h)
  *
  * Numbers in keys are 64 bits big-endian, so that they sort; in values they are
@@ -48,11 +49,18 @@ enum record_kind {
     RECORD_QUOTA = 11,
     RECORD_CLOCK = 12,
     RECORD_REVOCATION = 13,
+    RECORD_ZNODE = 14,
     RECORD_LINK = 15,
 };
 enum { RECORD_FORMAT = 1 }; /* stands in the META record */
-/* The flags of a SESSION record. The last needs feature level 4. */
-enum { SESSION_KILLED = 1, SESSION_CACHES = 2, SESSION_KEEPS = 4, SESSION_WITNESSED = 8 };
+/* The flags of a SESSION record. From SESSION_WITNESSED on they need feature level 4. */
+enum {
+    SESSION_KILLED = 1,
+    SESSION_CACHES = 2,
+    SESSION_KEEPS = 4,
+    SESSION_WITNESSED = 8,
+    SESSION_ZOOKEEPER = 16,
+};
 
 /* Part of the object that the record is of; ledger.h writes all but `kind`. */
 struct record {

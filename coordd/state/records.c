@@ -72,6 +72,10 @@ static void walk(const struct state *s, visit *see, void *context)
         see(context, &s->keeps.record);
     for (uint32_t i = 0; i < s->revocations.count; i++)
         see(context, &s->revocations.list[i]->record);
+    for (const struct node *n = s->root; n != NULL && zk_any(s); n = node_next(n)) {
+        if (n->znode != NULL)
+            see(context, &n->znode->record);
+    }
     links_walk(s, see, context);
 }
 

@@ -73,6 +73,8 @@ struct session *sessions_add(struct state *s, uint64_t id, const struct session_
         keep_attach(s, session);
     else
         CHECK(avl_insert(&s->nonces, &session->by_nonce, session->nonce, compare_nonce) == NULL);
+    session->zookeeper = terms->zookeeper;
+    s->zookeeper.sessions_count += session->zookeeper;
     quota_charge_session(s, session, 1);
     return session;
 }
@@ -201,6 +203,7 @@ void sessions_remove(struct state *s, struct session *session)
         avl_remove(&s->keeps.by_end, &session->keep->by_end);
     else
         avl_remove(&s->nonces, &session->by_nonce);
+    s->zookeeper.sessions_count -= session->zookeeper;
     quota_charge_session(s, session, -1);
     free_session(session);
 }
@@ -348,14 +351,20 @@ bool state_session_has_nonce(const struct state *s, uint64_t session, struct sli
     return found != NULL && found->id == session;
 }
 
-bool state_session_authentic(const struct state *s, uint64_t session, struct slice secret)
+bool session_has_secret(const struct session *session, struct slice secret)
 {
-    const struct session *found = sessions_find(s, session);
-    if (found == NULL || found->keep != NULL || secret.length != sizeof found->secret)
+    if (secret.length != sizeof session->secret)
         return false;
     /* Every byte is looked at: time must not tell how many were right. */
     uint8_t differences = 0;
-    for (size_t i = 0; i < sizeof found->secret; i++)
-        differences |= (uint8_t)(found->secret[i] ^ secret.data[i]);
+    for (size_t i = 0; i < sizeof session->secret; i++)
+        differences |= (uint8_t)(session->secret[i] ^ secret.data[i]);
     return differences == 0;
+}
+
+bool state_session_authentic(const struct state *s, uint64_t session, struct slice secret)
+{
+    const struct session *found = sessions_find(s, session);
+    return found != NULL && found->keep == NULL && !found->zookeeper &&
+           session_has_secret(found, secret);
 }

@@ -48,6 +48,7 @@ struct session {
     bool killed;            /* by force: it holds on only until it or its lease ends */
     bool caches;            /* it may keep answers to its reads: a new leader reckons with that */
     bool witnessed;         /* a witness may report the death of the process that opened it */
+    bool zookeeper;         /* only ZooKeeper's protocol can use it */
     struct avl ephemerals;  /* of struct ephemeral, by instance, then by path */
     char *host, *principal; /* owned, with a NUL */
     struct tally *tally;    /* of its principal; borrowed */
@@ -71,6 +72,7 @@ struct session_terms {
     uint32_t ttl_ms, pid;
     struct slice host, principal;
     bool keeps; /* keep.h */
+    bool zookeeper;
 };
 
 struct session *sessions_find(const struct state *s, uint64_t id);
@@ -84,6 +86,8 @@ void sessions_remove(struct state *s, struct session *session);
 /* Frees every session without a word to the ledger. */
 void sessions_free_all(struct state *s);
 
+/* Compared in constant time. */
+bool session_has_secret(const struct session *session, struct slice secret);
 /* May its KeepAlives be answered? */
 enum state_hold session_hold(const struct session *session);
 

@@ -56,6 +56,7 @@ void state_free(struct state *s)
     revocations_release(&s->revocations);
     lock_free_all(s);
     node_free_all(s);
+    zk_free_unused_acls(s);
     free(s->seen);
     sessions_free_all(s);
     history_free_all(&s->history);

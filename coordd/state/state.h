@@ -106,6 +106,14 @@ enum state_event_kind { /* the numbers of coord.v1.Event.Kind */
                         STATE_EVENT_ACL = 9,
 };
 
+struct zk_acl;
+struct zk_result;
+
+/* In a ZooKeeper tree (zookeeper/zookeeper.h): the ACLs when the event happened. Else NULL. */
+struct state_event_acls {
+    const struct zk_acl *node, *parent;
+};
+
 struct state_event {
     enum state_event_kind kind;
     bool not_elected; /* as in coord.v1.Event */
@@ -114,6 +122,7 @@ struct state_event {
     uint32_t index;    /* among those of its revision, from 0 */
     struct slice path; /* borrowed until the next apply; a NUL stands behind it */
     struct slice stat; /* a packed coord.v1.Stat after the command; empty when deleted */
+    struct state_event_acls zookeeper;
 };
 
 enum state_session_change {
@@ -185,6 +194,12 @@ struct state_output {
     uint32_t audits_count, audits_capacity;
     bool keep_clock_set; /* keep.h; the caller clears it */
     bool audits_writes;  /* set by the caller: report every write that succeeds */
+    struct {
+        const struct zk_result *results; /* the first; ZooKeeperWrite has no other answer */
+        /* May be set by the caller, to read the state that a write finds. */
+        void (*before_write)(void *context, const Coord__V1__ZooKeeperWrite *write);
+        void *context;
+    } zookeeper;
 };
 void state_output_init(struct state_output *o);
 void state_output_release(struct state_output *o);
@@ -276,7 +291,7 @@ struct state_session {
 };
 /* Sessions with a lease, in the order of their ids; false when there is none above `after`. */
 bool state_session_next(const struct state *s, uint64_t after, struct state_session *ret);
-/* True if it exists and the secret is its own (compared in constant time). */
+/* True if it exists, is native, and the secret is its own (compared in constant time). */
 bool state_session_authentic(const struct state *s, uint64_t session, struct slice secret);
 /* Will the command, once applied, leave its session no stored answer but its own? */
 bool state_frees_all_answers(const struct state *s, const Coord__V1__Command *c);

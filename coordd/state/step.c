@@ -51,6 +51,13 @@ uint64_t step_revision(struct step *step)
     return step->state->revision;
 }
 
+void step_take_back(struct step *step, uint32_t events_before)
+{
+    undo_roll_back(step->state);
+    step->out->events_count = events_before;
+    step->changed = false;
+}
+
 /* Room for one more in a list of the output. */
 static void *grow(void *list, uint32_t count, uint32_t *capacity, size_t element_bytes)
 {
@@ -91,6 +98,10 @@ struct slice step_event(struct step *step, enum state_event_kind kind, struct sl
     if (node != NULL) {
         uint8_t stat[STAT_BYTES_MAX];
         event.stat = arena_copy(s, stat, stat_pack(node, path, stat));
+        if (node->znode != NULL)
+            event.zookeeper = znode_acls(node);
+    } else if (kind == STATE_EVENT_DELETED) {
+        event.zookeeper = s->zookeeper.removed;
     }
     out->events = grow(out->events, out->events_count, &out->events_capacity, sizeof *out->events);
     out->events[out->events_count++] = event;

@@ -48,6 +48,8 @@ MUST_USE enum err step_guard(struct step *step, const char *sequencer);
 
 /* The revision of what this command changes. */
 uint64_t step_revision(struct step *step);
+/* Rolls the open undo log back, with the revision and the events since. */
+void step_take_back(struct step *step, uint32_t events_before);
 /* After all changes of this node; node NULL: deleted. Returns its packed Stat, which
  * lives as long as the output. */
 struct slice step_event(struct step *step, enum state_event_kind kind, struct slice path,

@@ -43,7 +43,7 @@ void touch_session(struct touching *t, uint64_t id, bool ends)
 {
     const struct session *session = sessions_find(t->state, id);
     t->complete = false;
-    if (session == NULL)
+    if (session == NULL || session->zookeeper) /* no client caches a node of a tree */
         return;
     touch_claims(t, session);
     if (!ends)

@@ -82,6 +82,8 @@ static enum err command_acquire(struct step *step, const Coord__V1__Acquire *c)
 {
     struct node *node;
     enum err e = step_find(step, c->path, c->instance, &node);
+    if (e == ERR_OK && node->znode != NULL)
+        e = step_refuse(step, ERR_UNSUPPORTED, "path: a node of a ZooKeeper tree cannot be locked");
     if (e == ERR_OK)
         e = judge_acquire(step, c, node);
     if (e != ERR_OK)

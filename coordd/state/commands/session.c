@@ -16,6 +16,7 @@ static struct session *open_new(struct step *step, const Coord__V1__OpenSession 
                                   .secret = c->secret.data,
                                   .ttl_ms = c->ttl_ms,
                                   .pid = c->pid,
+                                  .zookeeper = c->zookeeper,
                                   .host = slice_of_string(c->host),
                                   .principal = slice_of_string(step->command->principal)};
     struct session *session = sessions_add(s, ++s->sessions_opened, &terms);
@@ -39,6 +40,8 @@ static enum err command_open_session(struct step *step, const Coord__V1__OpenSes
         if (quota_judge_session(step) != ERR_OK)
             return ERR_QUOTA;
         session = open_new(step, c);
+    } else if (session->zookeeper != c->zookeeper) {
+        return step_refuse(step, ERR_INVALID, "nonce: belongs to a session of another protocol");
     }
     coord__v1__session_opened__init(&step->opened);
     step->opened.session = session->id;

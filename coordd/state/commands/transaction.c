@@ -86,13 +86,6 @@ void command_transaction_failed(struct step *step, uint32_t part)
     step->done = slice_of(bytes, (size_t)(end - bytes));
 }
 
-static void take_back(struct step *step, uint32_t events_before)
-{
-    undo_roll_back(step->state);
-    step->out->events_count = events_before;
-    step->changed = false;
-}
-
 static enum err command_transaction(struct step *step, const Coord__V1__Transaction *t)
 {
     struct state *s = step->state;
@@ -109,7 +102,7 @@ static enum err command_transaction(struct step *step, const Coord__V1__Transact
         undo_keep(s);
         step->done = pack_done(step, stats, t->n_changes);
     } else {
-        take_back(step, events_before);
+        step_take_back(step, events_before);
         command_transaction_failed(step, part);
     }
     return e;

@@ -1,0 +1,42 @@
+/* inner.h - what the files of this folder share. */
+#ifndef COORD_STATE_ZOOKEEPER_INNER_H
+#define COORD_STATE_ZOOKEEPER_INNER_H
+
+#include "coordd/state/commands/family.h"
+#include "coordd/state/node.h"
+#include "coordd/state/path.h"
+#include "coordd/state/session.h"
+
+enum { ZK_LEVEL = 4 }; /* the feature level of all commands */
+
+/* Nodes with equal ACLs share one. */
+struct zk_acl {
+    struct avl_node by_bytes;
+    struct zk_trees *trees; /* borrowed */
+    uint64_t nodes_count;
+    bool is_listed; /* in trees->unused */
+    struct zk_acl *next_unused;
+    size_t length;
+    uint8_t bytes[]; /* for each entry the permissions, the scheme and the id */
+};
+
+/* acls.c. The first two return NULL for an invalid ACL, else one that lasts for the batch. */
+struct zk_acl *zk_acl_from_bytes(struct state *s, struct slice bytes);
+struct zk_acl *zk_acl_from_entries(struct state *s, Coord__V1__ZooKeeperAcl *const *entries,
+                                   size_t count);
+struct zk_acl *zk_acl_for_anyone(struct state *s, uint32_t perms);
+void zk_acl_hold(struct zk_acl *acl);
+void zk_acl_drop(struct zk_acl *acl);
+
+/* znode.c */
+void znode_attach(struct state *s, struct node *node, const struct znode_fields *fields);
+/* znode_put_fields, with a note in the undo log. */
+void znode_change(struct state *s, struct node *node, const struct znode_fields *fields);
+/* Versions wrap, and skip -1, which matches any in a request. */
+int32_t znode_next_version(int32_t version);
+/* Sets the content, and whether it is null. The version is the caller's to set. */
+void znode_write(struct step *step, struct node *node, ProtobufCBinaryData data, bool is_null,
+                 struct znode_fields fields);
+void znode_delete(struct step *step, struct node *node, struct slice path);
+
+#endif

@@ -1,0 +1,75 @@
+/* trees.h - the part of struct state that belongs to ZooKeeper trees, and the hooks by which the
+ * rest of this folder keeps it up to date. A hook that takes a node needs one with a znode.
+ *
+ * Invariants: a node has a znode exactly if it is a tree's root or its parent has one. Trees do
+ * not nest, and the cell's root is in none. No node of a tree has a lock. A ZooKeeper session holds
+ * no lock, and owns only nodes of trees. An ephemeral node is no container and has no TTL. */
+#ifndef COORD_STATE_ZOOKEEPER_TREES_H
+#define COORD_STATE_ZOOKEEPER_TREES_H
+
+#include "coordd/state/record.h"
+#include "coordd/state/zookeeper/zookeeper.h"
+#include "libcoord/base/avl.h"
+
+struct arena;
+struct node;
+
+struct zk_trees {
+    uint64_t nodes_count, ephemerals_count, sessions_count;
+    struct avl acls;       /* of struct zk_acl, by their bytes */
+    struct zk_acl *unused; /* those among them that may have no node any more */
+    struct avl reapable;   /* of struct znode, by serial */
+    uint64_t last_serial;
+    struct state_event_acls removed; /* of the node that was removed last */
+    struct zk_result *last_result;   /* of the batch at hand */
+};
+
+enum { ZNODE_ROOT = 1, ZNODE_IMPORTING = 2, ZNODE_NULL_DATA = 4, ZNODE_CONTAINER = 8 };
+
+/* The value of a ZNODE record. */
+struct znode_fields {
+    int32_t version, aversion;
+    uint32_t creations; /* of children; the next sequential suffix */
+    uint8_t flags;
+    uint64_t mtime_ms;
+    uint64_t ttl_ms;    /* 0: none */
+    struct zk_acl *acl; /* shared */
+};
+
+struct znode {
+    struct record record;
+    struct node *node;
+    struct znode_fields fields;
+    /* In memory only. */
+    uint64_t descendants_count;
+    uint64_t serial; /* not 0: it is in `reapable` */
+    struct avl_node by_serial;
+};
+
+/* ---- node.c ---- */
+
+/* The node is new, and its parent has a znode. It gets the parent's ACL. */
+void znode_added(struct state *s, struct node *node);
+void znode_content_set(struct state *s, struct node *node, uint64_t revision);
+void znode_take_out(struct state *s, struct node *node);
+void znode_put_back(struct state *s, struct node *node);
+void znode_put_fields(struct state *s, struct node *node, const struct znode_fields *fields);
+void znode_free(struct znode *z);
+struct state_event_acls znode_acls(const struct node *node);
+
+/* ---- records ---- */
+
+void znode_put_value(const struct znode *z, struct buffer *value);
+uint64_t znode_bytes(const struct znode *z);
+/* NULL: there is no node, or the record is invalid. */
+struct record *znode_load(struct state *s, struct node *node, struct slice value);
+/* NULL, or the invariant that is broken. */
+const char *zk_check_all(const struct state *s);
+
+/* ---- others ---- */
+
+/* Events and the undo log borrow ACLs, so these outlive their last node until the next batch. */
+void zk_free_unused_acls(struct state *s);
+Coord__V1__ZooKeeperStat *znode_describe(const struct znode *z, struct arena *arena);
+
+#endif

@@ -1,0 +1,131 @@
+/* zookeeper.h - what the service reads of ZooKeeper trees.
+ *
+ * A tree is a subtree whose nodes have a `struct znode` each: ZooKeeper's versions, counter, ACL
+ * and kind. Its clients see its root as `/`. Paths are the cell's, unless they are called a
+ * client's. Pointers into the state are borrowed until the next apply. */
+#ifndef COORD_STATE_ZOOKEEPER_H
+#define COORD_STATE_ZOOKEEPER_H
+
+#include "coordd/state/state.h"
+
+/* The protocol's error codes. */
+enum zk_error {
+    ZK_OK = 0,
+    ZK_SYSTEM_ERROR = -1,
+    ZK_NOT_REACHED = -2, /* a part of a multi behind the one that failed */
+    ZK_MARSHALLING_ERROR = -5,
+    ZK_UNIMPLEMENTED = -6,
+    ZK_BAD_ARGUMENTS = -8,
+    ZK_NO_NODE = -101,
+    ZK_NO_AUTH = -102,
+    ZK_BAD_VERSION = -103,
+    ZK_NO_CHILDREN_FOR_EPHEMERALS = -108,
+    ZK_NODE_EXISTS = -110,
+    ZK_NOT_EMPTY = -111,
+    ZK_INVALID_ACL = -114,
+    ZK_AUTH_FAILED = -115,
+    ZK_NO_WATCHER = -121,
+};
+
+enum {
+    ZK_EPHEMERALS_MAX = 65536,    /* of a session; beyond it SYSTEMERROR */
+    ZK_ACL_ENTRIES_MAX = 256,     /* of a node; beyond it INVALIDACL */
+    ZK_ACL_BYTES_MAX = 64 * 1024, /* of its schemes and ids together; likewise */
+    ZK_PATH_BYTES = STATE_PATH_BYTES_HARD + 1,
+};
+#define ZK_TTL_MS_MAX ((INT64_C(1) << 40) - 1)
+
+/* ---- paths (paths.c) ---- */
+
+/* Writes the cell's path for a client's, with a NUL. ERR_INVALID or ERR_TOO_LARGE: no node can have
+ * it. */
+MUST_USE enum err zk_path_join(struct slice root, struct slice path, char room[ZK_PATH_BYTES],
+                               struct slice *ret);
+/* The client's path of one at or below the root. */
+struct slice zk_path_of_client(struct slice root, struct slice path);
+/* ZooKeeper forbids more characters than the cell does. */
+bool zk_path_has_legal_characters(struct slice path);
+
+/* ---- ACLs (acls.c) ---- */
+
+enum { ZK_READ = 1, ZK_WRITE = 2, ZK_CREATE = 4, ZK_DELETE = 8, ZK_ADMIN = 16, ZK_ALL = 31 };
+
+struct zk_acl;
+struct zk_acl_entry {
+    uint32_t perms;
+    struct slice scheme, id;
+};
+struct zk_identities {
+    Coord__V1__ZooKeeperId **list;
+    size_t count;
+};
+
+struct reader zk_acl_reader(const struct zk_acl *acl);
+bool zk_acl_next(struct reader *r, struct zk_acl_entry *ret);
+/* Whether the identities have one of the permissions. */
+bool zk_acl_allows(const struct zk_acl *acl, struct zk_identities who, uint32_t perms);
+/* Whether an ACL may have this entry. The scheme `auth` is replaced before. */
+bool zk_acl_entry_is_valid(struct slice scheme, struct slice id);
+/* A digest's user, without the colon and the hash. */
+struct slice zk_digest_user(struct slice id);
+
+/* ---- nodes (queries.c) ---- */
+
+struct zk_stat {
+    uint64_t czxid, mzxid, pzxid, ctime_ms, mtime_ms, owner;
+    int32_t version, cversion, aversion;
+    uint32_t data_bytes, children_count;
+};
+
+struct zk_counts {
+    uint64_t nodes, ephemerals, sessions, reapable;
+};
+
+struct znode;
+
+bool zk_any(const struct state *s);
+struct zk_counts zk_counts(const struct state *s);
+/* Whether a valid path lies in a tree, be there a node or not. */
+bool zk_covers(const struct state *s, struct slice path);
+enum zk_tree { ZK_TREE_NONE, ZK_TREE_IMPORTS, ZK_TREE_SERVES };
+enum zk_tree zk_tree_at(const struct state *s, struct slice root);
+
+const struct znode *zk_find(const struct state *s, struct slice path); /* or NULL */
+struct zk_stat zk_stat_of(const struct znode *z);
+const struct zk_acl *zk_acl_of(const struct znode *z);
+struct slice zk_data_of(const struct znode *z); /* `data` is NULL for null data */
+struct slice zk_name_of(const struct znode *z);
+struct slice zk_path_of(const struct znode *z, char room[ZK_PATH_BYTES]);
+uint64_t zk_descendants_of(const struct znode *z);
+/* These two return the one behind `previous`, or with NULL the first. */
+const struct znode *zk_next_child(const struct znode *z, const struct znode *previous);
+const struct znode *zk_next_ephemeral(const struct state *s, uint64_t session,
+                                      const struct znode *previous);
+/* The container or TTL node behind *cursor, which starts at 0 and is moved on; or NULL. */
+const struct znode *zk_next_reapable(const struct state *s, uint64_t *cursor);
+bool zk_is_due(const struct znode *z, uint64_t time_ms);
+
+/* Whether it is a ZooKeeper session with this password. */
+bool zk_session_authentic(const struct state *s, uint64_t session, struct slice password);
+
+/* ---- what a ZooKeeperWrite did (write.c) ---- */
+
+struct zk_part_result {
+    struct slice path;   /* of a create: the client's */
+    struct zk_stat stat; /* after a create, set or set ACL */
+};
+
+/* The write has no other answer. */
+struct zk_result {
+    const struct zk_result *next; /* in the batch */
+    uint64_t session, number;
+    bool is_void; /* out of order, or its session or tree is gone; nothing below is set */
+    uint32_t events_begin, events_end; /* its own among those of the batch; always set */
+    uint64_t zxid;
+    enum zk_error error;
+    uint32_t failed;              /* the index of the part with that error */
+    const char *limit;            /* of ZK_SYSTEM_ERROR: what it ran into */
+    struct zk_part_result *parts; /* without an error: one for each */
+};
+
+#endif
