@@ -8,6 +8,7 @@
 #include "coordd/replica/inner.h"
 #include "coordd/replica/peer_codec.h"
 #include "coordd/service/status.h"
+#include "coordd/service/zookeeper/zookeeper.h"
 #include "libcoord/base/check.h"
 
 /* ---- life ---- */
@@ -65,6 +66,8 @@ enum err replica_new(const struct replica_config *config, const struct replica_d
     divergence_init(&r->config);
     state_output_init(&r->said);
     r->said.audits_writes = config->audits_writes;
+    r->said.zookeeper.before_write = zookeeper_before_write;
+    r->said.zookeeper.context = &r->service;
     arena_init(&r->arena, ARENA_BYTES_MAX);
     service_init(&r->service, &r->config, r->paxos, r->state, &r->wall_ms);
     state_count_work(r->state, &r->service.budget.work);

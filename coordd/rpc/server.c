@@ -104,6 +104,8 @@ static void dispatch_method(struct accept *a, struct rpc *rpc, const struct conn
         rpc_stream_accept(rpc, a->call, REPLICA_STREAM_KEEPALIVE, from);
     else if (rpc_slice_is(a->details.method, "/coord.v1.Coord/Execute"))
         rpc_stream_accept(rpc, a->call, REPLICA_STREAM_EXECUTE, from);
+    else if (rpc_slice_is(a->details.method, "/coord.v1.Relay/ZooKeeper"))
+        rpc_stream_accept(rpc, a->call, REPLICA_STREAM_ZOOKEEPER, from);
     else if (rpc_slice_is(a->details.method, LINK_METHOD))
         rpc_link_accept(rpc, a->call, &a->metadata, from, false);
     else if (rpc_slice_is(a->details.method, CALL_BACK_METHOD))

@@ -33,6 +33,18 @@ add_library(coord_service STATIC
     watches.c
     wire.c
     witness.c
+    zookeeper/codec.c
+    zookeeper/connections.c
+    zookeeper/queue.c
+    zookeeper/reads.c
+    zookeeper/reap.c
+    zookeeper/relays.c
+    zookeeper/results.c
+    zookeeper/sessions.c
+    zookeeper/watch_requests.c
+    zookeeper/watches.c
+    zookeeper/writes.c
+    zookeeper/zookeeper.c
 )
 target_link_libraries(coord_service
     PUBLIC coord_contract coord_paxos coord_state coord_proto

@@ -5,6 +5,7 @@
 #include "coordd/service/access.h"
 #include "coordd/service/audit.h"
 #include "coordd/service/inner.h"
+#include "coordd/service/zookeeper/zookeeper.h"
 #include "libcoord/base/check.h"
 
 /* The answer to an Open that came on this stream. */
@@ -61,6 +62,8 @@ static void route(struct service *sv, const struct state_answer *answer, const s
         return;
     if (s->kind == REPLICA_STREAM_EXECUTE)
         streams_answer(sv, s, 0, false, answer->encoded);
+    else if (s->kind == REPLICA_STREAM_ZOOKEEPER)
+        zookeeper_session_opened(sv, s, answer->encoded);
     else
         opened(sv, s, answer->encoded);
 }
@@ -73,8 +76,10 @@ static void session_changed(struct service *sv, const struct state_session_note 
 
     switch (note->change) {
     case STATE_SESSION_OPENED:
-    case STATE_SESSION_KILLED: /* its next KeepAlive is answered with it */
     case STATE_SESSION_RESTORED:
+        break;
+    case STATE_SESSION_KILLED: /* its next KeepAlive is answered with it */
+        zookeeper_session_lost(sv, note->session);
         break;
     case STATE_SESSION_REVOKED:
         if (s != NULL && s->revoked_slot != slot) { /* each revoked share has a note */
@@ -85,6 +90,7 @@ static void session_changed(struct service *sv, const struct state_session_note 
         break;
     case STATE_SESSION_EXPIRED:
     case STATE_SESSION_ENDED:
+        zookeeper_session_lost(sv, note->session);
         caches_ended(sv, note->session);
         leases_ended(sv, note->session);
         break;
@@ -211,7 +217,7 @@ static void deliver(struct service *sv)
     struct delivery *d = &sv->delivery;
     struct batch *batch = batch_of(sv);
 
-    if (d->stage == DELIVERY_EVENTS && deliver_events(sv))
+    if (d->stage == DELIVERY_EVENTS && deliver_events(sv) && zookeeper_deliver(sv))
         next_stage(d);
     if (d->stage == DELIVERY_ANSWERS && deliver_answers(sv, batch))
         next_stage(d);

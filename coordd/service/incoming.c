@@ -3,6 +3,7 @@
 
 #include "coordd/service/access.h"
 #include "coordd/service/inner.h"
+#include "coordd/service/zookeeper/zookeeper.h"
 #include "coordd/state/epoch.h"
 #include "coordd/state/scan.h"
 
@@ -82,10 +83,8 @@ static void request(struct service *sv, struct client_stream *s, const Coord__V1
     }
 }
 
-/* NULL, and the stream is ended, if the bytes are no message of this type or
- * have a string that a decoder would misread. In the arena, until it is reset. */
-static void *unpack(struct service *sv, struct client_stream *s,
-                    const ProtobufCMessageDescriptor *type, struct slice bytes)
+void *incoming_unpack(struct service *sv, struct client_stream *s,
+                      const ProtobufCMessageDescriptor *type, struct slice bytes)
 {
     ProtobufCAllocator allocator = arena_allocator(&sv->arena);
     const char *field = "";
@@ -180,7 +179,8 @@ static bool is_served_now(struct service *sv, struct client_stream *s,
 void incoming_session(struct service *sv, struct client_stream *s, struct slice bytes,
                       const struct deferred *waited)
 {
-    Coord__V1__SessionRequest *m = unpack(sv, s, &coord__v1__session_request__descriptor, bytes);
+    Coord__V1__SessionRequest *m =
+        incoming_unpack(sv, s, &coord__v1__session_request__descriptor, bytes);
     uint64_t round = waited == NULL ? 0 : waited->wait_round;
 
     if (m == NULL || (waited == NULL && !is_served_now(sv, s, m, bytes)))
@@ -204,7 +204,7 @@ void incoming_session(struct service *sv, struct client_stream *s, struct slice 
 void incoming_beats(struct service *sv, struct client_stream *s, struct slice bytes, bool confirmed)
 {
     Coord__V1__KeepAliveRequest *m =
-        unpack(sv, s, &coord__v1__keep_alive_request__descriptor, bytes);
+        incoming_unpack(sv, s, &coord__v1__keep_alive_request__descriptor, bytes);
 
     if (m == NULL)
         return;
@@ -230,7 +230,8 @@ void incoming_beats(struct service *sv, struct client_stream *s, struct slice by
 
 static void execute_message(struct service *sv, struct client_stream *s, struct slice bytes)
 {
-    Coord__V1__ExecuteRequest *m = unpack(sv, s, &coord__v1__execute_request__descriptor, bytes);
+    Coord__V1__ExecuteRequest *m =
+        incoming_unpack(sv, s, &coord__v1__execute_request__descriptor, bytes);
 
     s->begun = true;
     if (m != NULL)
@@ -272,7 +273,7 @@ static void message_while_handing_over(struct service *sv, struct client_stream 
         incoming_beats(sv, s, bytes, false);
         return;
     }
-    m = unpack(sv, s, &coord__v1__session_request__descriptor, bytes);
+    m = incoming_unpack(sv, s, &coord__v1__session_request__descriptor, bytes);
     if (m == NULL)
         return;
     note_dropped_releases(sv, s->session, m);
@@ -288,7 +289,9 @@ void incoming_message(struct service *sv, const struct replica_event *e)
 
     if (s == NULL || s->closing)
         return;
-    if (sv->handing_over && s->kind != REPLICA_STREAM_EXECUTE)
+    if (s->kind == REPLICA_STREAM_ZOOKEEPER)
+        zookeeper_message(sv, s, e->bytes);
+    else if (sv->handing_over && s->kind != REPLICA_STREAM_EXECUTE)
         message_while_handing_over(sv, s, e->bytes);
     else if (s->kind == REPLICA_STREAM_SESSION)
         incoming_session(sv, s, e->bytes, NULL);

@@ -28,7 +28,8 @@
  *   watches.c   who is to be told of what, and telling it
  *   catch_up.c  watches that come back, and slow readers
  *   delays.c    locks whose holder died, at the leader
- *   step_down.c the clients' side of a hand-over: the request, leases and delays */
+ *   step_down.c the clients' side of a hand-over: the request, leases and delays
+ *   zookeeper/  ZooKeeper's rules for the streams of relays: a folder of its own */
 #ifndef COORD_SERVICE_INNER_H
 #define COORD_SERVICE_INNER_H
 
@@ -122,6 +123,7 @@ struct client_stream {
     uint64_t told_revision;       /* of the event told last as it happened */
     uint64_t progress;            /* every watch was told all up to this revision */
     struct buffer out;
+    struct zk_relay *zookeeper; /* owned; of a relay's stream, once it has named its tree */
 };
 
 enum deferred_kind { DEFERRED_REQUEST, DEFERRED_WATCH, DEFERRED_ANSWER, DEFERRED_MESSAGE };
@@ -238,6 +240,8 @@ int64_t redirects_wake_at(const struct service *sv);
 void streams_opened(struct service *sv, const struct replica_event *e);
 void streams_closed(struct service *sv, const struct replica_event *e);
 struct client_stream *streams_find(const struct service *sv, uint64_t id);
+/* Something was put into s->out. */
+void streams_touch(struct service *sv, struct client_stream *s);
 /* Bytes for this stream in the step under way. */
 size_t streams_sent(const struct service *sv, const struct client_stream *s);
 void streams_answer(struct service *sv, struct client_stream *s, uint64_t seq, bool read,
@@ -303,6 +307,8 @@ void requests_look_now(struct service *sv, struct client_stream *s, const Coord_
 void requests_expire(struct service *sv, uint64_t session);
 /* Of all that was taken so far. */
 uint64_t requests_last_slot(const struct service *sv);
+/* Whether what makes the state larger is refused now, and `why`. */
+bool requests_cell_is_full(struct service *sv, char *why, size_t why_bytes);
 /* A write that nothing holds back: into the open batch, or refused; false: there is no room. */
 bool requests_enter(struct service *sv, struct client_stream *s, uint64_t seq,
                     const Coord__V1__Command *command, uint64_t origin);
@@ -310,6 +316,10 @@ bool requests_enter(struct service *sv, struct client_stream *s, uint64_t seq,
 uint64_t requests_queue(struct service *sv, const Coord__V1__Command *command, uint64_t origin);
 
 /* incoming.c */
+/* NULL, and the stream is ended, if the bytes are no message of this type or
+ * have a string that a decoder would misread. In the arena, until it is reset. */
+void *incoming_unpack(struct service *sv, struct client_stream *s,
+                      const ProtobufCMessageDescriptor *type, struct slice bytes);
 void incoming_message(struct service *sv, const struct replica_event *e);
 /* `waited`: its place among what was deferred; NULL: it has just come. */
 void incoming_session(struct service *sv, struct client_stream *s, struct slice bytes,

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "coordd/service/inner.h"
+#include "coordd/service/zookeeper/zookeeper.h"
 #include "coordd/state/acl.h"
 #include "coordd/state/quota.h"
 #include "coordd/state/who.h"
@@ -90,9 +91,10 @@ void meters_begin(struct service *sv)
         return;
     for (struct avl_node *at = avl_first(&sv->streams); at != NULL; at = avl_next(at)) {
         const struct client_stream *s = container_of(at, struct client_stream, by_id);
+        size_t count = s->watches.count + zookeeper_watches_count(s);
 
-        if (s->watches.count > 0)
-            meters_count_watch(sv, s, (int)s->watches.count);
+        if (count > 0)
+            meters_count_watch(sv, s, (int)count);
     }
 }
 

@@ -40,13 +40,8 @@ static bool is_state_full(struct service *sv, char *why, size_t why_bytes)
     return full;
 }
 
-/* Refused for want of space, with `why`. Not while it may be on its way already: what the
- * session sent through another stream is in the log, or will be. */
-static bool lacks_space(struct service *sv, const struct client_stream *s,
-                        const Coord__V1__Command *command, char *why, size_t why_bytes)
+bool requests_cell_is_full(struct service *sv, char *why, size_t why_bytes)
 {
-    if (command_allowed_when_full(command) || status_applied(sv) < s->settled_slot)
-        return false;
     if (status_short_of_space(sv)) {
         (void)snprintf(
             why, why_bytes,
@@ -55,6 +50,16 @@ static bool lacks_space(struct service *sv, const struct client_stream *s,
         return true;
     }
     return is_state_full(sv, why, why_bytes);
+}
+
+/* Refused for want of space, with `why`. Not while it may be on its way already: what the
+ * session sent through another stream is in the log, or will be. */
+static bool lacks_space(struct service *sv, const struct client_stream *s,
+                        const Coord__V1__Command *command, char *why, size_t why_bytes)
+{
+    if (command_allowed_when_full(command) || status_applied(sv) < s->settled_slot)
+        return false;
+    return requests_cell_is_full(sv, why, why_bytes);
 }
 
 /* Who goes in line is answered with the grant, which needs a Release that is still to

@@ -2,6 +2,7 @@
 #include "coordd/service/service.h"
 
 #include "coordd/service/inner.h"
+#include "coordd/service/zookeeper/zookeeper.h"
 #include "libcoord/base/check.h"
 
 /* ---- life ---- */
@@ -35,6 +36,7 @@ void service_init(struct service *sv, const struct replica_config *config,
 void service_release(struct service *sv)
 {
     streams_free_all(sv);
+    zookeeper_release(sv);
     term_release(sv);
     activity_release(&sv->activity);
     buffer_release(&sv->scratch);
@@ -95,6 +97,7 @@ void service_stream_event(struct service *sv, const struct replica_event *e,
 void service_flush(struct service *sv)
 {
     budget_next_turn(&sv->budget);
+    zookeeper_flush(sv);
     if (sweep_is_on(&sv->announcement))
         (void)streams_sweep(sv, &sv->announcement, status_tell_members);
     if (sv->term == TERM_ENDS)
@@ -129,6 +132,7 @@ void service_end_step(struct service *sv)
         out->wake_at_ns = ns_min(out->wake_at_ns, status_lease_round_at(sv));
     out->wake_at_ns = ns_min(out->wake_at_ns, caches_wake_at(sv));
     out->wake_at_ns = ns_min(out->wake_at_ns, redirects_wake_at(sv));
+    out->wake_at_ns = ns_min(out->wake_at_ns, zookeeper_wake_at(sv));
     out->wake_at_ns = ns_min(out->wake_at_ns, batch_queue_patient_until_ns(&sv->queue));
     if (budget_end_step(&sv->budget))
         out->wake_at_ns = ns_min(out->wake_at_ns, sv->now_ns);
@@ -151,6 +155,7 @@ void service_queue_due(struct service *sv, bool all_is_read)
     }
     if (sv->blocked_count > 0 && !sv->handing_over)
         blocked_serve(sv);
+    zookeeper_serve(sv);
 }
 
 bool service_queue_own(struct service *sv, const Coord__V1__Command *command)

@@ -161,6 +161,7 @@ struct service {
     int64_t level_rise_at_ns; /* these two are only for status answers */
     uint64_t transfer_bytes;
     struct activity activity;
+    struct zookeeper *zookeeper; /* owned; see zookeeper/zookeeper.h */
 };
 
 /* ---- life ---- */

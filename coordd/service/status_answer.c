@@ -37,8 +37,8 @@ void status_tell_members(struct service *sv, struct client_stream *s)
     struct addresses addresses;
 
     /* The first list only raises the level. */
-    if ((list->version <= 1 && list->epoch == CELL_EPOCH_FIRST) || s->session == 0 ||
-        sv->link_host != NULL)
+    if ((list->version <= 1 && list->epoch == CELL_EPOCH_FIRST) ||
+        (s->session == 0 && s->zookeeper == NULL) || sv->link_host != NULL)
         return;
     coord__v1__member_list__init(&message);
     message.epoch = list->epoch;

@@ -6,6 +6,7 @@
 
 #include "coordd/service/inner.h"
 #include "coordd/service/wire.h"
+#include "coordd/service/zookeeper/zookeeper.h"
 #include "libcoord/base/check.h"
 
 /* Field numbers of proto/coord/v1/coord.proto. */
@@ -81,6 +82,11 @@ static void touched(struct service *sv, struct client_stream *s)
         list_remove(&s->dirty);
         list_append(&sv->dirty, &s->dirty);
     }
+}
+
+void streams_touch(struct service *sv, struct client_stream *s)
+{
+    touched(sv, s);
 }
 
 /* It has a part of a revision. That must not leave alone: a client that comes back after it would
@@ -226,7 +232,10 @@ void streams_member_list(struct service *sv, struct client_stream *s,
 
     if (s->closing || s->overflown)
         return;
-    item_header(s, ITEM_MEMBERS, length);
+    if (s->kind == REPLICA_STREAM_ZOOKEEPER)
+        wire_put_header(&s->out, ZOOKEEPER_REPLY_MEMBERS, length);
+    else
+        item_header(s, ITEM_MEMBERS, length);
     coord__v1__member_list__pack(list, buffer_extend(&s->out, length));
     touched(sv, s);
 }
@@ -372,6 +381,7 @@ void streams_end(struct service *sv, struct client_stream *s, enum stream_status
     if (s->out.length > 0)
         send_out(sv, s);
     s->closing = true;
+    zookeeper_stream_ended(sv, s);
     watches_remove_all(sv, s);
     deferred_drop_all(sv, s);
     blocked_drop_all(sv, s);
@@ -411,6 +421,8 @@ void streams_redirect(struct service *sv, struct client_stream *s)
         session.n_items = 1;
         coord__v1__session_reply__pack(
             &session, buffer_extend(&s->out, coord__v1__session_reply__get_packed_size(&session)));
+    } else if (s->kind == REPLICA_STREAM_ZOOKEEPER) {
+        zookeeper_put_redirect(s, &redirect);
     } else {
         keepalive.redirect = &redirect;
         coord__v1__keep_alive_reply__pack(
@@ -480,6 +492,7 @@ static void free_stream(struct service *sv, struct client_stream *s)
     watches_remove_all(sv, s);
     deferred_drop_all(sv, s);
     blocked_drop_all(sv, s);
+    zookeeper_stream_ended(sv, s);
     list_remove(&s->dirty);
     list_remove(&s->redirects);
     list_remove(&s->renewal.place);

@@ -1,0 +1,389 @@
+/* reads.c - the requests that are answered from the state, and those that are refused. */
+#include <string.h>
+
+#include "coordd/service/audit.h"
+#include "coordd/service/zookeeper/inner.h"
+#include "coordd/state/acl.h"
+#include "coordd/state/path.h"
+
+/* One read on its way. */
+struct reading {
+    struct service *sv;
+    struct zk_connection *c;
+    struct buffer *out;
+    size_t begin; /* of the reply in `out` */
+    uint8_t watch;
+    char room[ZK_PATH_BYTES];
+    struct slice path; /* the cell's; empty if no node can have it */
+    const struct znode *z;
+};
+
+static bool is_too_large(const struct reading *r)
+{
+    return r->out->length - r->begin > ZK_LENGTH_BYTES + ZK_REPLY_BYTES_MAX;
+}
+
+bool zk_lists_allow(const struct service *sv, const struct zk_connection *c, struct slice path)
+{
+    return !acl_any(sv->state) ||
+           acl_allows(sv->state, c->relay->stream->principal, path, ACL_READ);
+}
+
+static void audit_denial(const struct reading *r)
+{
+    const char *principal = r->c->relay->stream->principal;
+    const struct acl *list = acl_judge(r->sv->state, principal, r->path).list;
+
+    audit_denied(r->sv, principal, "zookeeper_read", r->room, list == NULL ? "" : list->text);
+}
+
+static bool has_perms(const struct reading *r, uint32_t perms)
+{
+    const struct zk_acl *acl = zk_acl_of(r->z);
+
+    budget_spend(&r->sv->budget, zk_acl_reader(acl).left * r->c->who.count / WORK_BYTES);
+    return zk_acl_allows(acl, r->c->who, perms);
+}
+
+/* `perms` 0: none is needed. */
+static enum zk_error find(struct reading *r, struct slice path, uint32_t perms)
+{
+    r->path = slice_of(NULL, 0);
+    budget_spend(&r->sv->budget, WORK_ITEM);
+    if (zk_path_join(r->c->relay->root, path, r->room, &r->path) != ERR_OK)
+        return ZK_NO_NODE;
+    if (!zk_lists_allow(r->sv, r->c, r->path)) {
+        audit_denial(r);
+        return ZK_NO_AUTH;
+    }
+    if ((r->z = zk_find(r->sv->state, r->path)) == NULL)
+        return ZK_NO_NODE;
+    return perms == 0 || has_perms(r, perms) ? ZK_OK : ZK_NO_AUTH;
+}
+
+static void put_stat(const struct reading *r)
+{
+    struct zk_stat stat = zk_stat_of(r->z);
+
+    zk_put_stat(r->out, &stat);
+}
+
+/* Returns `e`, unless the watch that is asked for has no room. */
+static enum zk_error promise_watch(struct reading *r, const struct zk_op *op, uint8_t kind,
+                                   enum zk_error e)
+{
+    const char *limit = op->watch ? zk_watch_limit(r->sv, r->c, r->path, false) : NULL;
+
+    if (limit != NULL) {
+        zk_warn(r->sv, r->c, limit);
+        return ZK_SYSTEM_ERROR;
+    }
+    r->watch = op->watch ? kind : 0;
+    return e;
+}
+
+/* ---- one node ---- */
+
+static enum zk_error exists(struct reading *r, const struct zk_op *op)
+{
+    enum zk_error e = find(r, op->path, 0);
+
+    if (r->path.length == 0 && memchr(op->path.data, '\0', op->path.length) != NULL)
+        return ZK_BAD_ARGUMENTS;
+    if (e == ZK_NO_AUTH || r->path.length == 0)
+        return e;
+    if (e == ZK_OK)
+        put_stat(r);
+    return promise_watch(r, op, ZK_WATCH_DATA, e);
+}
+
+static enum zk_error get_data(struct reading *r, const struct zk_op *op)
+{
+    enum zk_error e = find(r, op->path, ZK_READ);
+
+    if (e != ZK_OK)
+        return e;
+    zk_put_bytes(r->out, zk_data_of(r->z));
+    put_stat(r);
+    return promise_watch(r, op, ZK_WATCH_DATA, e);
+}
+
+static bool is_listed(const struct reading *r, const struct znode *z)
+{
+    char room[ZK_PATH_BYTES];
+
+    return !acl_any(r->sv->state) || zk_lists_allow(r->sv, r->c, zk_path_of(z, room));
+}
+
+static enum zk_error get_children(struct reading *r, const struct zk_op *op)
+{
+    enum zk_error e = find(r, op->path, ZK_READ);
+    const struct znode *child = NULL;
+    size_t count_at = r->out->length;
+    int32_t count = 0;
+
+    if (e != ZK_OK)
+        return e;
+    zk_put_int(r->out, 0);
+    while ((child = zk_next_child(r->z, child)) != NULL && !is_too_large(r)) {
+        budget_spend(&r->sv->budget, WORK_LOOK);
+        if (is_listed(r, child)) {
+            zk_put_bytes(r->out, zk_name_of(child));
+            count++;
+        }
+    }
+    zk_set_int(r->out, count_at, count);
+    if (op->opcode == ZK_OP_GET_CHILDREN2)
+        put_stat(r);
+    return promise_watch(r, op, ZK_WATCH_CHILDREN, e);
+}
+
+static enum zk_error get_acl(struct reading *r, const struct zk_op *op)
+{
+    enum zk_error e = find(r, op->path, ZK_READ | ZK_ADMIN);
+    size_t count_at = r->out->length;
+    struct zk_acl_entry entry;
+    int32_t count = 0;
+
+    if (e != ZK_OK)
+        return e;
+    bool masks = !has_perms(r, ZK_ADMIN);
+
+    zk_put_int(r->out, 0);
+    for (struct reader acl = zk_acl_reader(zk_acl_of(r->z)); zk_acl_next(&acl, &entry); count++) {
+        zk_put_int(r->out, (int32_t)entry.perms);
+        zk_put_bytes(r->out, entry.scheme);
+        if (masks && slice_equal(entry.scheme, slice_of_string("digest"))) {
+            struct slice user = zk_digest_user(entry.id);
+
+            zk_put_int(r->out, (int32_t)user.length + 2);
+            buffer_put(r->out, user.data, user.length);
+            buffer_put(r->out, ":x", 2);
+        } else {
+            zk_put_bytes(r->out, entry.id);
+        }
+    }
+    zk_set_int(r->out, count_at, count);
+    put_stat(r);
+    return ZK_OK;
+}
+
+static enum zk_error count_descendants(struct reading *r, const struct zk_op *op)
+{
+    enum zk_error e = find(r, op->path, ZK_READ);
+
+    if (e == ZK_OK)
+        zk_put_int(r->out, (int32_t)zk_descendants_of(r->z));
+    return e;
+}
+
+/* ---- others ---- */
+
+static enum zk_error get_ephemerals(struct reading *r, const struct zk_op *op)
+{
+    struct slice root = r->c->relay->root, prefix = op->path;
+    const struct znode *z = NULL;
+    size_t count_at = r->out->length;
+    int32_t count = 0;
+
+    zk_put_int(r->out, 0);
+    while ((z = zk_next_ephemeral(r->sv->state, r->c->session, z)) != NULL && !is_too_large(r)) {
+        struct slice path = zk_path_of(z, r->room);
+
+        budget_spend(&r->sv->budget, WORK_ITEM);
+        if (!path_within(path, root))
+            continue;
+        path = zk_path_of_client(root, path);
+        if (path.length >= prefix.length && memcmp(path.data, prefix.data, prefix.length) == 0) {
+            zk_put_bytes(r->out, path);
+            count++;
+        }
+    }
+    zk_set_int(r->out, count_at, count);
+    return ZK_OK;
+}
+
+static enum zk_error who_am_i(struct reading *r)
+{
+    const struct zk_identities *who = &r->c->who;
+
+    zk_put_int(r->out, (int32_t)who->count);
+    for (size_t i = 0; i < who->count; i++) {
+        struct slice id = slice_of_string(who->list[i]->id);
+
+        zk_put_bytes(r->out, slice_of_string(who->list[i]->scheme));
+        zk_put_bytes(r->out, strcmp(who->list[i]->scheme, "digest") == 0 ? zk_digest_user(id) : id);
+    }
+    return ZK_OK;
+}
+
+/* Each part has its own outcome, and none sets a watch. */
+static enum zk_error multi_read(struct reading *r, struct reader body)
+{
+    struct zk_op op;
+
+    while (!is_too_large(r) && zk_decode_part(&body, &op)) {
+        size_t before = r->out->length;
+        enum zk_error e;
+
+        if (op.opcode != ZK_OP_GET_DATA && op.opcode != ZK_OP_GET_CHILDREN)
+            return ZK_MARSHALLING_ERROR;
+        op.watch = false;
+        zk_put_part(r->out, op.opcode);
+        e = op.opcode == ZK_OP_GET_DATA ? get_data(r, &op) : get_children(r, &op);
+        if (e != ZK_OK) {
+            r->out->length = before;
+            zk_put_failed_part(r->out, e);
+        }
+    }
+    zk_put_parts_end(r->out);
+    return body.failed ? ZK_MARSHALLING_ERROR : ZK_OK;
+}
+
+static enum zk_error read_path(struct reading *r, const struct zk_op *op)
+{
+    switch (op->opcode) {
+    case ZK_OP_EXISTS:
+        return exists(r, op);
+    case ZK_OP_GET_DATA:
+        return get_data(r, op);
+    case ZK_OP_GET_CHILDREN:
+    case ZK_OP_GET_CHILDREN2:
+        return get_children(r, op);
+    case ZK_OP_GET_ACL:
+        return get_acl(r, op);
+    case ZK_OP_COUNT_DESCENDANTS:
+        return count_descendants(r, op);
+    case ZK_OP_GET_EPHEMERALS:
+        return get_ephemerals(r, op);
+    case ZK_OP_SYNC: /* every read is linearizable */
+        zk_put_bytes(r->out, op->path);
+        return ZK_OK;
+    default:
+        return zk_change_watch(r->sv, r->c, op, r->out);
+    }
+}
+
+static enum zk_error dispatch(struct reading *r, const struct zk_request *q)
+{
+    struct reader body = reader_of(zk_body(q));
+    struct zk_op op;
+
+    if (q->refusal != ZK_OK)
+        return q->refusal;
+    switch (q->opcode) {
+    case ZK_OP_PING:
+        return ZK_OK;
+    case ZK_OP_RECONFIG:
+        return ZK_UNIMPLEMENTED;
+    case ZK_OP_WHO_AM_I:
+        return who_am_i(r);
+    case ZK_OP_MULTI_READ:
+        return multi_read(r, body);
+    default:
+        return zk_decode_op(&body, q->opcode, &op) ? read_path(r, &op) : ZK_MARSHALLING_ERROR;
+    }
+}
+
+void zk_read_into(struct service *sv, struct zk_connection *c, struct zk_request *q,
+                  struct buffer *out)
+{
+    uint64_t zxid = state_revision(sv->state);
+    struct reading r; /* `room` is too large to be cleared for each read */
+    enum zk_error e;
+
+    r.sv = sv;
+    r.c = c;
+    r.out = out;
+    r.begin = zk_begin_reply(out, q->xid, zxid, ZK_OK);
+    r.watch = 0;
+    e = dispatch(&r, q);
+    if (is_too_large(&r)) {
+        zk_warn(sv, c, "the limit is 4 MiB for a reply");
+        e = ZK_MARSHALLING_ERROR;
+        r.watch = 0;
+    }
+    q->watch = r.watch;
+    sv->activity.reads += q->opcode != ZK_OP_PING;
+    if (e != ZK_OK) {
+        budget_spend(&sv->budget, (out->length - r.begin) / WORK_BYTES);
+        out->length = r.begin;
+        (void)zk_begin_reply(out, q->xid, zxid, e);
+    }
+    zk_end_frame(out, r.begin);
+}
+
+static bool path_of(const struct zk_connection *c, const struct zk_request *q,
+                    char room[ZK_PATH_BYTES], struct slice *ret)
+{
+    struct reader body = reader_of(zk_body(q));
+
+    return zk_path_join(c->relay->root, zk_take_bytes(&body), room, ret) == ERR_OK;
+}
+
+void zk_read_set_watch(struct service *sv, struct zk_connection *c, const struct zk_request *q)
+{
+    char room[ZK_PATH_BYTES];
+    struct slice path;
+
+    if (q->watch != 0 && path_of(c, q, room, &path))
+        zk_watch_add(sv, c, path, q->watch);
+}
+
+size_t zk_read_estimate(const struct service *sv, const struct zk_connection *c,
+                        const struct zk_request *q)
+{
+    enum { SMALL_BYTES = 128 };
+    char room[ZK_PATH_BYTES];
+    struct slice path;
+    struct zk_stat stat = {0};
+    const struct znode *z;
+
+    if (q->refusal != ZK_OK || q->opcode == ZK_OP_PING || q->opcode == ZK_OP_EXISTS)
+        return SMALL_BYTES;
+    if (q->opcode == ZK_OP_SYNC)
+        return SMALL_BYTES + q->length;
+    if (q->opcode != ZK_OP_GET_DATA && q->opcode != ZK_OP_GET_CHILDREN &&
+        q->opcode != ZK_OP_GET_CHILDREN2)
+        return 0;
+    if (path_of(c, q, room, &path) && (z = zk_find(sv->state, path)) != NULL)
+        stat = zk_stat_of(z);
+    if (q->opcode == ZK_OP_GET_DATA)
+        return SMALL_BYTES + stat.data_bytes + c->largest_bytes;
+    return SMALL_BYTES + (size_t)stat.children_count * (ZK_LENGTH_BYTES + LIMIT_COMPONENT_BYTES) +
+           c->ordered_bytes;
+}
+
+/* ---- at the head of the queue ---- */
+
+static bool is_served(int32_t opcode)
+{
+    return (opcode >= ZK_OP_CREATE && opcode <= ZK_OP_SYNC) || opcode == ZK_OP_PING ||
+           opcode == ZK_OP_GET_CHILDREN2 ||
+           (opcode >= ZK_OP_MULTI && opcode <= ZK_OP_CREATE_CONTAINER) ||
+           opcode == ZK_OP_CREATE_TTL || opcode == ZK_OP_MULTI_READ ||
+           (opcode >= ZK_OP_GET_EPHEMERALS && opcode <= ZK_OP_WHO_AM_I);
+}
+
+/* A relay passes no `auth` as a frame. */
+static void refuse(struct service *sv, struct zk_connection *c, const struct zk_request *q)
+{
+    bool authenticates = q->opcode == ZK_OP_AUTH || q->opcode == ZK_OP_SASL;
+
+    zk_put_empty_reply(&c->out, q->xid, 0, authenticates ? ZK_AUTH_FAILED : ZK_UNIMPLEMENTED);
+    zk_queue_answered(sv, c);
+    zk_connection_finish(sv, c, authenticates ? "SASL is not served" : "the opcode is unknown");
+}
+
+void zk_answer_read(struct service *sv, struct zk_connection *c, struct zk_request *q)
+{
+    if (q->opcode == ZK_OP_SET_WATCHES || q->opcode == ZK_OP_SET_WATCHES2) {
+        zk_restore_watches(sv, c, q);
+    } else if (!is_served(q->opcode)) {
+        refuse(sv, c, q);
+    } else {
+        zk_read_into(sv, c, q, &c->out);
+        zk_read_set_watch(sv, c, q);
+        zk_queue_answered(sv, c);
+    }
+}

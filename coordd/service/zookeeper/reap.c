@@ -1,0 +1,44 @@
+/* reap.c - the leader proposes to delete the containers and TTL nodes that are due. */
+#include "coordd/service/zookeeper/inner.h"
+
+enum { REAP_EVERY_MS = 60 * 1000 }; /* ZooKeeper's default */
+
+static bool propose(struct service *sv, const struct znode *z)
+{
+    Coord__V1__Command command = COORD__V1__COMMAND__INIT;
+    Coord__V1__ZooKeeperReap reap = COORD__V1__ZOO_KEEPER_REAP__INIT;
+    char path[ZK_PATH_BYTES];
+
+    (void)zk_path_of(z, path);
+    reap.path = path;
+    command.op_case = COORD__V1__COMMAND__OP_ZOOKEEPER_REAP;
+    command.zookeeper_reap = &reap;
+    budget_spend(&sv->budget, WORK_CHANGE);
+    return requests_queue(sv, &command, 0) != 0;
+}
+
+static void rest(struct service *sv, struct zookeeper *zk)
+{
+    zk->reap_ballot = sv->leading_ballot;
+    zk->reap_cursor = 0;
+    zk->reap_at_ns = sv->now_ns + ms_to_ns(REAP_EVERY_MS);
+}
+
+/* What finds the queue full is left for the next time. */
+void zk_reap(struct service *sv)
+{
+    struct zookeeper *zk = sv->zookeeper;
+    uint64_t time_ms = *sv->wall_ms < 0 ? 0 : (uint64_t)*sv->wall_ms;
+
+    if (zk_counts(sv->state).reapable == 0)
+        zk->reap_at_ns = NEVER_NS;
+    else if (zk->reap_at_ns == NEVER_NS || zk->reap_ballot != sv->leading_ballot)
+        rest(sv, zk);
+    while (sv->now_ns >= zk->reap_at_ns && timers_have_room(sv) &&
+           budget_take(&sv->budget, WORK_ITEM)) {
+        const struct znode *z = zk_next_reapable(sv->state, &zk->reap_cursor);
+
+        if (z == NULL || (zk_is_due(z, time_ms) && !propose(sv, z)))
+            rest(sv, zk);
+    }
+}

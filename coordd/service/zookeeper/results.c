@@ -1,0 +1,150 @@
+/* results.c - what an entry did goes to the connections, in the order in which it happened.
+ *
+ * Events and replies are merged: an event precedes any reply that shows its change, and follows the
+ * reply that set its watch. A read that a write has passed (queue.c) is served while the entry is
+ * applied, just before that write. Its reply leaves, and its watch is set, at that place of the
+ * merge. It needs no lease, because a quorum accepted the write after the read had arrived. */
+#include "coordd/service/zookeeper/inner.h"
+#include "coordd/state/path.h"
+
+/* NULL if the write's connection is gone. */
+static struct zk_connection *writer_of(const struct service *sv, uint64_t session, uint64_t number)
+{
+    struct zk_connection *c = zk_connection_of_session(sv, session);
+
+    return c != NULL && number >= c->first_number ? c : NULL;
+}
+
+void zookeeper_before_write(void *service, const Coord__V1__ZooKeeperWrite *write)
+{
+    struct service *sv = service;
+    struct zookeeper *zk = sv->zookeeper;
+    struct zk_connection *c;
+    struct zk_request *r;
+
+    if (zk == NULL || zk->passed_bytes == 0 || !sv->leading || write->ballot != sv->leading_ballot)
+        return;
+    c = writer_of(sv, write->session, write->number);
+    while (c != NULL && c->passed_bytes > 0 && (r = zk_next_request(c, c->reached)) != NULL) {
+        c->reached = r;
+        if (r->number == write->number)
+            return;
+        if (r->kind == ZK_WRITES)
+            continue;
+        zk_read_into(sv, c, r, &r->prepared);
+        zk->prepared_bytes += r->prepared.length;
+        if (zk->prepared_bytes > ZK_PREPARED_BYTES_MAX) {
+            zk_connection_close(sv, c, "the replies to reads among writes are too large");
+            return;
+        }
+    }
+}
+
+static void answer_passed_reads(struct service *sv, struct zk_connection *c)
+{
+    struct zk_request *r;
+
+    while ((r = zk_first_request(c)) != NULL && r->prepared.length > 0) {
+        buffer_put(&c->out, r->prepared.data, r->prepared.length);
+        zk_read_set_watch(sv, c, r);
+        zk_queue_answered(sv, c);
+    }
+}
+
+static void answer_write(struct service *sv, struct zk_connection *c,
+                         const struct zk_result *result)
+{
+    const struct zk_request *r = zk_first_request(c);
+    bool ends_session = r != NULL && r->opcode == ZK_OP_CLOSE_SESSION;
+
+    if (result->is_void || r == NULL || r->number != result->number) {
+        zk_connection_close(sv, c, "a write was not applied: its session or tree is gone");
+        return;
+    }
+    if (result->error == ZK_SYSTEM_ERROR && result->limit[0] != '\0')
+        zk_warn(sv, c, result->limit);
+    zk_put_write_reply(&c->out, r, result);
+    zk_queue_answered(sv, c);
+    if (ends_session)
+        zk_connection_finish(sv, c, "");
+    else if (c->requests_count > 0)
+        zk_connection_wake(sv, c);
+}
+
+/* Connections have been judged by the old access lists, and their watches may be on a lost tree. */
+static bool end_relays(struct service *sv, struct slice path, const char *why)
+{
+    struct zookeeper *zk = sv->zookeeper;
+    struct zk_delivery *d = &zk->delivery;
+
+    for (d->relay = d->relay == NULL ? zk->relays.next : d->relay; d->relay != &zk->relays;) {
+        struct zk_relay *relay = container_of(d->relay, struct zk_relay, place);
+
+        if (!budget_take(&sv->budget, WORK_LOOK))
+            return false;
+        d->relay = d->relay->next;
+        if (relay->begun && (path_within(path, relay->root) || path_within(relay->root, path)))
+            streams_end(sv, relay->stream, STREAM_STATUS_UNAVAILABLE, why);
+    }
+    d->relay = NULL;
+    return true;
+}
+
+static bool tell_event(struct service *sv, const struct state_event *event)
+{
+    if (event->kind == STATE_EVENT_ACL)
+        return end_relays(sv, event->path, "an access list of the tree has changed");
+    if (event->zookeeper.node == NULL)
+        return true;
+    if (event->kind == STATE_EVENT_DELETED && event->zookeeper.parent == NULL)
+        return end_relays(sv, event->path, "the tree was deleted");
+    return zk_watches_tell(sv, event);
+}
+
+static bool tell_events_until(struct service *sv, uint32_t end)
+{
+    struct zk_delivery *d = &sv->zookeeper->delivery;
+
+    for (; d->event < end; d->event++) {
+        if (!tell_event(sv, &sv->delivery.said->events[d->event]))
+            return false;
+    }
+    return true;
+}
+
+/* It may be called again for the same result. */
+static bool deliver_result(struct service *sv, const struct zk_result *result, bool in_contact)
+{
+    struct zk_connection *c;
+
+    if (!tell_events_until(sv, result->events_begin) || !budget_take(&sv->budget, WORK_ITEM))
+        return false;
+    c = writer_of(sv, result->session, result->number);
+    if (c != NULL && !in_contact)
+        zk_connection_close(sv, c, "the leader has lost its quorum");
+    if (c != NULL && sv->zookeeper->delivery.event == result->events_begin)
+        answer_passed_reads(sv, c);
+    if (!tell_events_until(sv, result->events_end))
+        return false;
+    if (c != NULL && c->closed == NULL)
+        answer_write(sv, c, result);
+    return true;
+}
+
+bool zookeeper_deliver(struct service *sv)
+{
+    const struct state_output *said = sv->delivery.said;
+    struct zk_delivery *d;
+
+    if (sv->zookeeper == NULL)
+        return true;
+    d = &sv->zookeeper->delivery;
+    if (d->slot != sv->delivery.slot)
+        *d = (struct zk_delivery){
+            .slot = sv->delivery.slot, .result = said->zookeeper.results, .serial = d->serial};
+    for (bool in_contact = status_in_contact(sv); d->result != NULL; d->result = d->result->next) {
+        if (!deliver_result(sv, d->result, in_contact))
+            return false;
+    }
+    return tell_events_until(sv, said->events_count);
+}
