@@ -101,9 +101,8 @@ static void check_service(struct findings *f, const coord_status *s, const coord
         standing_text(s, text);
         findings_remedy(
             findings_add(f, CRITICAL, "leader", 0, "%s", text),
-            s->list->byzantine
-                ? "start the missing members with 'coordd serve --dir DIR', or repair the "
-                  "network; if two are lost for good, restore a backup"
+            s->list->byzantine ? "start the missing members with " FINDINGS_START ", or repair the "
+                                 "network; if two are lost for good, restore a backup"
             : s->list->memory
                 ? "start the missing servers, or repair the network; if a majority has rebooted, "
                   "stop a survivor, run 'coordd recover --force --dir DIR' and start it again"

@@ -198,7 +198,7 @@ coord_error byzantine_members(struct call *c)
 /* Three servers that suspect the leader end its view. */
 static coord_error suspected(struct call *c, coord_error e)
 {
-    const struct address_list *asked = c->state;
+    const struct address_list *asked = &((const struct survey *)c->state)->asked;
     const Coord__V1__Answer *said[JURY_MEMBERS] = {0};
     char reasons[DETAIL_BYTES] = "";
     if (e != COORD_OK)
@@ -225,19 +225,33 @@ static coord_error suspected(struct call *c, coord_error e)
     return fail(COORD_ERR_MAYBE_APPLIED, "fewer than three servers confirmed: %s", reasons);
 }
 
-coord_error byzantine_step_down(struct call *c, uint32_t to)
+/* The request names the next leader, so a server that gets it late does not depose that one too. */
+static coord_error leader_known(struct call *c, coord_error e)
 {
     Coord__V1__StepDown m = COORD__V1__STEP_DOWN__INIT;
     Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
-    if (to != 0)
+    const struct survey *survey = c->state;
+    const uint32_t leader = survey->named_leader, to = c->flags;
+    coord_status_free(unconst(c->result.status));
+    c->result.status = NULL;
+    c->result.revision = 0;
+    if (e != COORD_OK || (to != 0 && to == leader))
+        return e;
+    if (leader == 0)
+        return fail(COORD_ERR_UNAVAILABLE, "no three servers name the same leader");
+    m.to = leader % JURY_MEMBERS + 1;
+    if (to != 0 && to != m.to)
         return fail(COORD_ERR_UNSUPPORTED,
-                    "the members of a Byzantine cell lead in turn, so none can be chosen");
+                    "the members of a Byzantine cell lead in turn, and member %u is next", m.to);
     request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN;
     request.step_down = &m;
-    free(c->state);
-    c->state = NULL;
-    struct address_list *asked = call_state(c, sizeof *asked);
-    client_endpoints(c->client, asked);
-    return ask_all(c, &request, asked, unary_wait_ms(c->deadline_ns, client_patience_ms(c->client)),
-                   suspected);
+    return ask_all(c, &request, &survey->asked,
+                   unary_wait_ms(c->deadline_ns, client_patience_ms(c->client)), suspected);
+}
+
+coord_error byzantine_step_down(struct call *c, uint32_t to)
+{
+    c->flags = to;
+    call_then(c, leader_known);
+    return byzantine_status(c, ns_max(0, unary_wait_ms(c->deadline_ns, INT64_MAX) / 2));
 }
