@@ -1,0 +1,49 @@
+#!/usr/bin/env python3
+"""Plays the commands of docs/operate/byzantine.md."""
+
+import contextlib
+import os
+import shutil
+
+import cell
+import byzantine
+import manual
+
+
+class Page(manual.Page):
+    PAGE = "operate/byzantine.md"
+
+    def use(self, tls):
+        os.environ["COORD_TLS"] = str(tls)
+        self.addCleanup(os.environ.pop, "COORD_TLS")
+
+    def test_trying_it_out(self):
+        port = cell.free_ports(5)
+        self.names = {str(7400 + i): str(port + i) for i in range(5)}
+        self.follow("Trying it out")
+        self.running[""].process.terminate()
+        self.assertEqual(self.running[""].wait(), 0)
+
+    def test_five_machines_and_a_liar(self):
+        own = self.enterContext(contextlib.closing(byzantine.Byzantine({2: "equivocate"})))
+        own.cell_id = "6ba7b8109dad11d180b400c04fd430c8"
+        self.endpoints = own.endpoints
+        self.names = {f"{name}:7400": server.address for name, server in zip("abcde", own.servers)}
+        self.names["a /var/lib/coord"] = own.servers[0].directory
+        run = self._run
+
+        def start_the_others_too(step):
+            if step.command.startswith("coordd serve"):
+                for server in own.servers[1:]:
+                    server.init(own.cell_id, own.members, "local", "--byzantine")
+                    shutil.copytree(self.folder / f"certs/member-{server.id}", f"{server.directory}/tls")
+                    own.launch(server)
+            return run(step)
+        self._run = start_the_others_too
+        self.follow("On five machines")
+        self.use(self.folder / "certs/alice")
+        self.follow("Who lies")
+
+
+if __name__ == "__main__":
+    cell.main()
