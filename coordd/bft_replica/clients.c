@@ -15,20 +15,20 @@ enum {
 
 static int by_stream(const void *key, const struct avl_node *node)
 {
-    uint64_t a = *(const uint64_t *)key, b = container_of(node, struct client, by_stream)->stream;
+    uint64_t a = *(const uint64_t *)key, b = container_of(node, struct caller, by_stream)->stream;
 
     return (a > b) - (a < b);
 }
 
-static struct client *find(const struct bft_replica *r, uint64_t stream)
+static struct caller *find(const struct bft_replica *r, uint64_t stream)
 {
     struct avl_node *node = avl_find(&r->links.clients, &stream, by_stream);
 
-    return container_of_or_null(node, struct client, by_stream);
+    return container_of_or_null(node, struct caller, by_stream);
 }
 
 /* An abandoned Attach must not take the session from a later one. */
-static void forget(struct bft_replica *r, struct client *c)
+static void forget(struct bft_replica *r, struct caller *c)
 {
     if (c->waiting_count > 0 && r->inputs != NULL)
         inputs_withdraw(r->inputs, input_stream_of(c->tag));
@@ -38,7 +38,7 @@ static void forget(struct bft_replica *r, struct client *c)
     free(c);
 }
 
-void clients_close(struct bft_replica *r, struct client *c, enum stream_status status,
+void clients_close(struct bft_replica *r, struct caller *c, enum stream_status status,
                    const char *why)
 {
     if (r->out != NULL) {
@@ -52,7 +52,7 @@ void clients_close(struct bft_replica *r, struct client *c, enum stream_status s
 }
 
 /* The functions that take a message return false if they have closed its client. */
-static bool refuse(struct bft_replica *r, struct client *c, const char *why)
+static bool refuse(struct bft_replica *r, struct caller *c, const char *why)
 {
     clients_close(r, c, STREAM_STATUS_INVALID_ARGUMENT, why);
     return false;
@@ -60,7 +60,7 @@ static bool refuse(struct bft_replica *r, struct client *c, const char *why)
 
 static void opened(struct bft_replica *r, const struct replica_event *e)
 {
-    struct client *c = check_calloc(1, sizeof *c);
+    struct caller *c = check_calloc(1, sizeof *c);
 
     CHECK((e->stream & LINK_STREAM) == 0);
     c->stream = e->stream;
@@ -71,7 +71,7 @@ static void opened(struct bft_replica *r, const struct replica_event *e)
     CHECK(avl_insert(&r->links.clients, &c->by_stream, &c->stream, by_stream) == NULL);
 }
 
-void clients_send(struct bft_replica *r, const struct client *c, const ProtobufCMessage *m)
+void clients_send(struct bft_replica *r, const struct caller *c, const ProtobufCMessage *m)
 {
     struct effect *e = effects_add(r->out, EFFECT_SEND_STREAM);
 
@@ -82,7 +82,7 @@ void clients_send(struct bft_replica *r, const struct client *c, const ProtobufC
 
 /* ---- Beats ---- */
 
-static bool take_beats(struct bft_replica *r, struct client *c, Coord__V1__Beat **beats,
+static bool take_beats(struct bft_replica *r, struct caller *c, Coord__V1__Beat **beats,
                        size_t count)
 {
     Coord__V1__KeepAliveReply alone = COORD__V1__KEEP_ALIVE_REPLY__INIT;
@@ -120,16 +120,16 @@ static bool take_beats(struct bft_replica *r, struct client *c, Coord__V1__Beat 
 
 /* ---- inputs ---- */
 
-void clients_confirmed(struct client *c)
+void clients_confirmed(struct caller *c)
 {
     if (c->waiting_count > 0)
         c->waiting_bytes -= c->waiting_bytes / c->waiting_count--;
 }
 
-static struct client *fullest(const struct bft_replica *r, struct client *most)
+static struct caller *fullest(const struct bft_replica *r, struct caller *most)
 {
     for (struct avl_node *at = avl_first(&r->links.clients); at != NULL; at = avl_next(at)) {
-        struct client *c = container_of(at, struct client, by_stream);
+        struct caller *c = container_of(at, struct caller, by_stream);
 
         if (c->waiting_bytes > most->waiting_bytes)
             most = c;
@@ -138,7 +138,7 @@ static struct client *fullest(const struct bft_replica *r, struct client *most)
 }
 
 /* The input is in r->scratch. */
-static bool receive(struct bft_replica *r, struct client *c)
+static bool receive(struct bft_replica *r, struct caller *c)
 {
     enum inputs_answer answer;
 
@@ -146,7 +146,7 @@ static bool receive(struct bft_replica *r, struct client *c)
     c->waiting_bytes += r->scratch.length + INPUT_WEIGHT_BYTES;
     while ((answer = inputs_receive(r->inputs, buffer_slice(&r->scratch), r->now_ns)) ==
            INPUTS_FULL) {
-        struct client *victim = fullest(r, c);
+        struct caller *victim = fullest(r, c);
         bool is_own = victim == c;
 
         r->service.activity.throttled++;
@@ -157,7 +157,7 @@ static bool receive(struct bft_replica *r, struct client *c)
     return answer == INPUTS_TAKEN || refuse(r, c, "linked: its number or principal is invalid");
 }
 
-static struct input input_of(const struct client *c, enum input_kind kind,
+static struct input input_of(const struct caller *c, enum input_kind kind,
                              const Coord__V1__LinkMessage *m)
 {
     struct input in = {.kind = kind,
@@ -171,7 +171,7 @@ static struct input input_of(const struct client *c, enum input_kind kind,
     return in;
 }
 
-static bool take_first(struct bft_replica *r, struct client *c, const Coord__V1__LinkMessage *m)
+static bool take_first(struct bft_replica *r, struct caller *c, const Coord__V1__LinkMessage *m)
 {
     const Coord__V1__SessionRequest *q = apply_unpack(r, &coord__v1__session_request__descriptor,
                                                       slice_of(m->request.data, m->request.len));
@@ -196,7 +196,7 @@ static bool take_first(struct bft_replica *r, struct client *c, const Coord__V1_
     return reports_join(r, c, &hash) ? receive(r, c) : find(r, stream) != NULL;
 }
 
-static bool take_later(struct bft_replica *r, struct client *c, const Coord__V1__LinkMessage *m)
+static bool take_later(struct bft_replica *r, struct caller *c, const Coord__V1__LinkMessage *m)
 {
     struct input in = input_of(c, INPUT_MESSAGE, m);
 
@@ -211,7 +211,7 @@ static bool take_later(struct bft_replica *r, struct client *c, const Coord__V1_
 
 /* With more reports than the client has, the answer could overtake an event. With fewer, it could
  * lie behind one. */
-static bool may_read(const struct link *l, const Coord__V1__LinkMessage *m,
+static bool may_read(const struct served_link *l, const Coord__V1__LinkMessage *m,
                      const Coord__V1__SessionRequest *q)
 {
     if (q == NULL || l->session == 0 || l->id != m->link || l->reports_count != m->reports)
@@ -222,7 +222,7 @@ static bool may_read(const struct link *l, const Coord__V1__LinkMessage *m,
     return true;
 }
 
-static bool take_direct(struct bft_replica *r, struct client *c, const Coord__V1__LinkMessage *m)
+static bool take_direct(struct bft_replica *r, struct caller *c, const Coord__V1__LinkMessage *m)
 {
     const Coord__V1__SessionRequest *q = apply_unpack(r, &coord__v1__session_request__descriptor,
                                                       slice_of(m->request.data, m->request.len));
@@ -251,7 +251,7 @@ static bool take_direct(struct bft_replica *r, struct client *c, const Coord__V1
 
 /* ---- messages ---- */
 
-static bool take_linked(struct bft_replica *r, struct client *c, const Coord__V1__LinkMessage *m)
+static bool take_linked(struct bft_replica *r, struct caller *c, const Coord__V1__LinkMessage *m)
 {
     _Static_assert(INPUT_REQUEST_BYTES_MAX == 1900 * 1024, "named in the message");
     if (m->request.len > INPUT_REQUEST_BYTES_MAX)
@@ -261,7 +261,7 @@ static bool take_linked(struct bft_replica *r, struct client *c, const Coord__V1
     return m->direct != 0 ? take_direct(r, c, m) : take_later(r, c, m);
 }
 
-static bool take_session(struct bft_replica *r, struct client *c, struct slice bytes)
+static bool take_session(struct bft_replica *r, struct caller *c, struct slice bytes)
 {
     Coord__V1__SessionRequest *m = apply_unpack(r, &coord__v1__session_request__descriptor, bytes);
 
@@ -277,7 +277,7 @@ static bool take_session(struct bft_replica *r, struct client *c, struct slice b
     return true;
 }
 
-static bool take_keep_alive(struct bft_replica *r, struct client *c, struct slice bytes)
+static bool take_keep_alive(struct bft_replica *r, struct caller *c, struct slice bytes)
 {
     Coord__V1__KeepAliveRequest *m =
         apply_unpack(r, &coord__v1__keep_alive_request__descriptor, bytes);
@@ -286,7 +286,7 @@ static bool take_keep_alive(struct bft_replica *r, struct client *c, struct slic
                      : take_beats(r, c, m->beats, m->n_beats);
 }
 
-static void take(struct bft_replica *r, struct client *c, struct slice bytes)
+static void take(struct bft_replica *r, struct caller *c, struct slice bytes)
 {
     const char *unavailable =
         is_serving(r) ? link_unavailable(&r->service) : "this server has no state";
@@ -308,7 +308,7 @@ static void take(struct bft_replica *r, struct client *c, struct slice bytes)
 
 void clients_event(struct bft_replica *r, const struct replica_event *e)
 {
-    struct client *c = find(r, e->stream);
+    struct caller *c = find(r, e->stream);
 
     if (e->kind == REPLICA_EVENT_STREAM_OPENED)
         opened(r, e);

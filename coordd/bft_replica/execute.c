@@ -2,12 +2,12 @@
  * takes only those for which that is enough. */
 #include "coordd/bft_replica/inner.h"
 
-static void refuse(struct bft_replica *r, const struct client *c, const char *why)
+static void refuse(struct bft_replica *r, const struct caller *c, const char *why)
 {
     link_execute_refuse(&r->service, c->stream, ERR_UNSUPPORTED, why);
 }
 
-static void read_stale(struct bft_replica *r, const struct client *c, Coord__V1__Read *read)
+static void read_stale(struct bft_replica *r, const struct caller *c, Coord__V1__Read *read)
 {
     bool of_status = read->op_case == COORD__V1__READ__OP_STATUS;
 
@@ -20,7 +20,7 @@ static void read_stale(struct bft_replica *r, const struct client *c, Coord__V1_
 }
 
 /* With `to`, a request that comes after the view has changed does nothing. */
-static void step_down(struct bft_replica *r, const struct client *c, uint32_t to)
+static void step_down(struct bft_replica *r, const struct caller *c, uint32_t to)
 {
     uint64_t view = bft_status(r->bft).view;
     bool is_done = to == bft_leader_of(view) + 1;
@@ -35,7 +35,7 @@ static void step_down(struct bft_replica *r, const struct client *c, uint32_t to
     }
 }
 
-static void dispatch(struct bft_replica *r, const struct client *c, Coord__V1__ExecuteRequest *m)
+static void dispatch(struct bft_replica *r, const struct caller *c, Coord__V1__ExecuteRequest *m)
 {
     switch (m->request_case) {
     case COORD__V1__EXECUTE_REQUEST__REQUEST_READ:
@@ -65,7 +65,7 @@ static void dispatch(struct bft_replica *r, const struct client *c, Coord__V1__E
     }
 }
 
-void execute_request(struct bft_replica *r, struct client *c, struct slice bytes)
+void execute_request(struct bft_replica *r, struct caller *c, struct slice bytes)
 {
     Coord__V1__ExecuteRequest *m = apply_unpack(r, &coord__v1__execute_request__descriptor, bytes);
 

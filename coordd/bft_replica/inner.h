@@ -59,26 +59,26 @@ struct storing {
     uint64_t checkpoints_count;
 };
 
-struct link;
+struct served_link;
 
 /* A client's stream. */
-struct client {
+struct caller {
     struct avl_node by_stream;
     uint64_t stream;
     enum replica_stream_kind kind;
     char principal[INPUT_PRINCIPAL_BYTES_MAX + 1];
-    struct link *link; /* from its first message on */
+    struct served_link *link; /* from its first message on */
     uint8_t tag[LINK_TAG_BYTES];
     uint64_t waiting_count, waiting_bytes; /* of its inputs that are not applied */
 };
 
 /* Exists from when its Open or Attach arrives here, or is applied. */
-struct link {
+struct served_link {
     struct avl_node by_input, by_id; /* by_id: once it has begun */
     struct list in_backlogs;         /* while it has no client */
     struct list in_news;
     struct bft_hash input; /* of its Open or Attach */
-    struct client *client; /* NULL: its stream has not arrived */
+    struct caller *client; /* NULL: its stream has not arrived */
     uint64_t id, session;  /* 0: it has not begun, or was refused */
     uint64_t number, reported_number, reports_count;
     struct blob *reply; /* owned; for the next report */
@@ -202,15 +202,15 @@ void serving_tick(struct bft_replica *r, int64_t unread_ns);
 /* clients.c */
 void clients_event(struct bft_replica *r, const struct replica_event *e);
 /* Ends the stream, and frees the client with its link. */
-void clients_close(struct bft_replica *r, struct client *c, enum stream_status status,
+void clients_close(struct bft_replica *r, struct caller *c, enum stream_status status,
                    const char *why);
-void clients_send(struct bft_replica *r, const struct client *c, const ProtobufCMessage *m);
-void clients_confirmed(struct client *c);
+void clients_send(struct bft_replica *r, const struct caller *c, const ProtobufCMessage *m);
+void clients_confirmed(struct caller *c);
 
 /* reports.c */
 /* The client's Open or Attach has arrived. False: the link has begun already, or is another
  * client's, and the client may be closed. */
-bool reports_join(struct bft_replica *r, struct client *c, const struct bft_hash *input);
+bool reports_join(struct bft_replica *r, struct caller *c, const struct bft_hash *input);
 /* The same input is applied. False: this server has its link already. */
 bool reports_begin(struct bft_replica *r, const struct bft_hash *input, uint64_t id);
 /* These four ignore a link that this server lacks. */
@@ -220,10 +220,10 @@ void reports_add(struct bft_replica *r, uint64_t id, struct blob *reply);
 void reports_end(struct bft_replica *r, uint64_t id, const char *why);
 void reports_end_block(struct bft_replica *r);
 void reports_expire(struct bft_replica *r);
-void reports_drop(struct bft_replica *r, struct link *l);
+void reports_drop(struct bft_replica *r, struct served_link *l);
 
 /* execute.c */
-void execute_request(struct bft_replica *r, struct client *c, struct slice bytes);
+void execute_request(struct bft_replica *r, struct caller *c, struct slice bytes);
 
 /* view.c */
 Coord__V1__ByzantineStatus *view_status(void *replica);

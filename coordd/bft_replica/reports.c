@@ -10,30 +10,30 @@
 
 static int by_input(const void *key, const struct avl_node *node)
 {
-    return memcmp(key, &container_of(node, struct link, by_input)->input, BFT_HASH_BYTES);
+    return memcmp(key, &container_of(node, struct served_link, by_input)->input, BFT_HASH_BYTES);
 }
 
 static int by_id(const void *key, const struct avl_node *node)
 {
-    uint64_t a = *(const uint64_t *)key, b = container_of(node, struct link, by_id)->id;
+    uint64_t a = *(const uint64_t *)key, b = container_of(node, struct served_link, by_id)->id;
 
     return (a > b) - (a < b);
 }
 
-static struct link *find(const struct bft_replica *r, uint64_t id)
+static struct served_link *find(const struct bft_replica *r, uint64_t id)
 {
     struct avl_node *node = avl_find(&r->links.by_id, &id, by_id);
 
-    return container_of_or_null(node, struct link, by_id);
+    return container_of_or_null(node, struct served_link, by_id);
 }
 
-static struct link *find_or_add(struct bft_replica *r, const struct bft_hash *input)
+static struct served_link *find_or_add(struct bft_replica *r, const struct bft_hash *input)
 {
     struct avl_node *node = avl_find(&r->links.by_input, input, by_input);
-    struct link *l;
+    struct served_link *l;
 
     if (node != NULL)
-        return container_of(node, struct link, by_input);
+        return container_of(node, struct served_link, by_input);
     l = check_calloc(1, sizeof *l);
     l->input = *input;
     list_init(&l->in_backlogs);
@@ -44,7 +44,7 @@ static struct link *find_or_add(struct bft_replica *r, const struct bft_hash *in
 
 /* ---- backlogs ---- */
 
-static void end_backlog(struct bft_replica *r, struct link *l)
+static void end_backlog(struct bft_replica *r, struct served_link *l)
 {
     r->links.backlogs_count -= !list_empty(&l->in_backlogs);
     r->links.backlogs_bytes -= l->backlog.length;
@@ -52,7 +52,7 @@ static void end_backlog(struct bft_replica *r, struct link *l)
     buffer_release(&l->backlog);
 }
 
-void reports_drop(struct bft_replica *r, struct link *l)
+void reports_drop(struct bft_replica *r, struct served_link *l)
 {
     if (l->id != 0) {
         avl_remove(&r->links.by_id, &l->by_id);
@@ -69,7 +69,7 @@ void reports_drop(struct bft_replica *r, struct link *l)
 void reports_expire(struct bft_replica *r)
 {
     for (struct list *first; (first = list_first(&r->links.backlogs)) != NULL;) {
-        struct link *l = container_of(first, struct link, in_backlogs);
+        struct served_link *l = container_of(first, struct served_link, in_backlogs);
 
         if (r->links.backlogs_count <= BACKLOGS_MAX &&
             r->links.backlogs_bytes <= BACKLOGS_BYTES_MAX &&
@@ -81,9 +81,9 @@ void reports_expire(struct bft_replica *r)
 
 /* ---- beginning ---- */
 
-bool reports_join(struct bft_replica *r, struct client *c, const struct bft_hash *input)
+bool reports_join(struct bft_replica *r, struct caller *c, const struct bft_hash *input)
 {
-    struct link *l = find_or_add(r, input);
+    struct served_link *l = find_or_add(r, input);
     struct effect *e;
 
     if (l->client != NULL) {
@@ -105,7 +105,7 @@ bool reports_join(struct bft_replica *r, struct client *c, const struct bft_hash
 
 bool reports_begin(struct bft_replica *r, const struct bft_hash *input, uint64_t id)
 {
-    struct link *l = find_or_add(r, input);
+    struct served_link *l = find_or_add(r, input);
 
     if (l->id != 0)
         return false;
@@ -123,7 +123,7 @@ bool reports_begin(struct bft_replica *r, const struct bft_hash *input, uint64_t
 
 /* ---- reporting ---- */
 
-static void send(struct bft_replica *r, struct link *l, bool ends_block)
+static void send(struct bft_replica *r, struct served_link *l, bool ends_block)
 {
     Coord__V1__Report report = COORD__V1__REPORT__INIT, *reports[] = {&report};
     Coord__V1__SessionReply m = COORD__V1__SESSION_REPLY__INIT;
@@ -155,9 +155,9 @@ static void send(struct bft_replica *r, struct link *l, bool ends_block)
 }
 
 /* NULL if the link is lacking, or has had its last report. */
-static struct link *with_news(struct bft_replica *r, uint64_t id)
+static struct served_link *with_news(struct bft_replica *r, uint64_t id)
 {
-    struct link *l = find(r, id);
+    struct served_link *l = find(r, id);
 
     if (l == NULL || l->over)
         return NULL;
@@ -168,7 +168,7 @@ static struct link *with_news(struct bft_replica *r, uint64_t id)
 
 void reports_set_session(struct bft_replica *r, uint64_t id, uint64_t session)
 {
-    struct link *l = with_news(r, id);
+    struct served_link *l = with_news(r, id);
 
     if (l != NULL)
         l->session = session;
@@ -176,7 +176,7 @@ void reports_set_session(struct bft_replica *r, uint64_t id, uint64_t session)
 
 void reports_confirm(struct bft_replica *r, uint64_t id, uint64_t number)
 {
-    struct link *l = with_news(r, id);
+    struct served_link *l = with_news(r, id);
 
     if (l != NULL)
         l->number = number;
@@ -186,7 +186,7 @@ void reports_confirm(struct bft_replica *r, uint64_t id, uint64_t number)
 
 void reports_add(struct bft_replica *r, uint64_t id, struct blob *reply)
 {
-    struct link *l = with_news(r, id);
+    struct served_link *l = with_news(r, id);
 
     if (l == NULL)
         return;
@@ -197,7 +197,7 @@ void reports_add(struct bft_replica *r, uint64_t id, struct blob *reply)
 
 void reports_end(struct bft_replica *r, uint64_t id, const char *why)
 {
-    struct link *l = with_news(r, id);
+    struct served_link *l = with_news(r, id);
 
     if (l == NULL)
         return;
@@ -208,7 +208,7 @@ void reports_end(struct bft_replica *r, uint64_t id, const char *why)
 void reports_end_block(struct bft_replica *r)
 {
     for (struct list *first; (first = list_first(&r->links.news)) != NULL;) {
-        struct link *l = container_of(first, struct link, in_news);
+        struct served_link *l = container_of(first, struct served_link, in_news);
 
         list_remove(first);
         send(r, l, true);

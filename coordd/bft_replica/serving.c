@@ -154,10 +154,10 @@ void serving_release(struct bft_replica *r)
     struct avl_node *first;
 
     while ((first = avl_first(&r->links.clients)) != NULL)
-        clients_close(r, container_of(first, struct client, by_stream), STREAM_STATUS_UNAVAILABLE,
+        clients_close(r, container_of(first, struct caller, by_stream), STREAM_STATUS_UNAVAILABLE,
                       "this server has replaced its state");
     while ((first = avl_first(&r->links.by_input)) != NULL)
-        reports_drop(r, container_of(first, struct link, by_input));
+        reports_drop(r, container_of(first, struct served_link, by_input));
     service_release(&r->service);
     effects_release(&r->served);
 }

@@ -31,7 +31,7 @@ struct state_link {
     bool ended; /* the session has */
 };
 
-struct links {
+struct session_links {
     struct record record; /* of the term and the floor; it exists once there is a term */
     struct buffer term;
     uint64_t floor;

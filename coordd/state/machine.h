@@ -60,7 +60,7 @@ struct state {
     struct acls acls;
     struct quotas quotas;
     struct keeps keeps;
-    struct links links;
+    struct session_links links;
     struct revocations revocations;
     struct zk_trees zookeeper;
 

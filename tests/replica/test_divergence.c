@@ -21,7 +21,7 @@ static void flip(struct five *f, uint32_t id)
 /* Another wrong state than that of flip(). */
 static void spoil(struct five *f, uint32_t id)
 {
-    limit_history(f->cell->members[id - 1].replica, LIMIT);
+    limit_history(replica_state(f->cell->members[id - 1].replica), LIMIT);
 }
 
 static struct five *five_with_a_node(void)
@@ -254,7 +254,7 @@ static void test_divergence__a_member_that_missed_the_verdict_stops_too(void)
     five_down(f, away);
     for (uint32_t id = 1; id <= FIVE; id++)
         if (id != away)
-            limit_history(f->cell->members[id - 1].replica, LIMIT + id);
+            limit_history(replica_state(f->cell->members[id - 1].replica), LIMIT + id);
     five_put(f, "two");
     for (int ms = 0; ms < STOPPED_MS && !all_stop_soon(f); ms++)
         five_run(f, 1);

@@ -66,7 +66,8 @@ bool check_end_reached(const struct sim *s, char *why, size_t why_bytes)
             return false;
         }
     }
-    if (is_any_locked(s, why, why_bytes) || !check_members_done(s, why, why_bytes) ||
+    if (is_any_locked(s, why, why_bytes) ||
+        (s->variant == NULL && !check_members_done(s, why, why_bytes)) ||
         !revoker_is_done(s, why, why_bytes))
         return false;
     uint32_t alive = 0;
@@ -82,8 +83,7 @@ static void compare_path(struct sim *s, const struct server *n, uint32_t path)
     const struct model_version *v = model_now(&s->model, path);
     struct buffer bytes = BUFFER_INIT;
     bool alive = v != NULL && v->alive;
-    bool found =
-        state_stat(replica_state(n->replica), slice_of_string(s->model.paths[path].text), &bytes);
+    bool found = state_stat(server_state(n), slice_of_string(s->model.paths[path].text), &bytes);
     Coord__V1__Stat *stat = found ? coord__v1__stat__unpack(NULL, bytes.length, bytes.data) : NULL;
     bool same = found == alive;
     if (same && found)
@@ -102,7 +102,7 @@ static void compare_path(struct sim *s, const struct server *n, uint32_t path)
 
 static void compare_state(struct sim *s, const struct server *n)
 {
-    const struct state *state = replica_state(n->replica);
+    const struct state *state = server_state(n);
     uint64_t nodes = 0, sessions = 0;
     const char *broken = state_check(state);
     if (broken != NULL)

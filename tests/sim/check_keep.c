@@ -9,7 +9,7 @@ enum { KEEPS_ONE_IN = 8 /* runs with an operator */ };
 
 bool keeps_are_drawn(const struct sim *s)
 {
-    return s->seed % KEEPS_ONE_IN == 6 && s->swarm.command_every_ms != 0;
+    return s->seed % KEEPS_ONE_IN == 6 && (s->swarm.command_every_ms != 0 || s->variant != NULL);
 }
 
 int64_t keeps_wall_ms(const struct sim *s, const struct server *n)

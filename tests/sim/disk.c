@@ -18,6 +18,9 @@ static void job_release(struct disk_job *job)
     for (uint32_t i = 0; i < job->entries_count; i++)
         blob_unref(job->entries[i].value);
     free(job->entries);
+    for (uint32_t i = 0; i < job->items_count; i++)
+        blob_unref(job->items[i].bytes);
+    free(job->items);
     blob_unref(job->record);
 }
 
@@ -39,6 +42,9 @@ void disk_release(struct disk *d)
     for (uint64_t i = 0; i < d->rows_count; i++)
         blob_unref(d->rows[i].value);
     free(d->rows);
+    for (size_t i = 0; i < d->durable.items_count; i++)
+        blob_unref(d->items[i].bytes);
+    free(d->items);
     blob_unref(d->record);
     disk_init(d, NULL, NULL);
 }
@@ -66,7 +72,7 @@ static bool persists(const struct effect *e)
 {
     return e->kind == EFFECT_PERSIST_PROMISE || e->kind == EFFECT_PERSIST_ENTRY ||
            e->kind == EFFECT_PERSIST_LEASE || e->kind == EFFECT_PERSIST_FLOOR ||
-           e->kind == EFFECT_PERSIST_RECORD;
+           e->kind == EFFECT_PERSIST_RECORD || e->kind == EFFECT_PERSIST_ITEM;
 }
 
 uint32_t disk_would_write(const struct effect *effects, uint32_t count)
@@ -105,6 +111,11 @@ bool disk_hand_over(struct disk *d, const struct effect *effects, uint32_t count
             blob_unref(job->record);
             job->record = blob_ref(e->bytes);
             job->level = (uint32_t)e->number;
+        }
+        if (e->kind == EFFECT_PERSIST_ITEM) {
+            job->items = check_realloc(job->items, writes * sizeof(job->items[0]));
+            job->items[job->items_count++] =
+                (struct stored_item){e->number, e->bytes != NULL ? blob_ref(e->bytes) : NULL};
         }
         if (e->kind == EFFECT_PERSIST_ENTRY) {
             struct log_entry *entry = &job->entries[job->entries_count++];
@@ -178,6 +189,22 @@ static void write_row(struct disk *d, const struct log_entry *entry)
         d->rotten = 0;
 }
 
+static void write_item(struct disk *d, const struct stored_item *item)
+{
+    size_t at = 0, *count = &d->durable.items_count;
+    d->durable.items = d->items = check_realloc(d->items, (*count + 1) * sizeof(d->items[0]));
+    while (at < *count && d->items[at].key < item->key)
+        at++;
+    if (at < *count && d->items[at].key == item->key) {
+        blob_unref(d->items[at].bytes);
+        memmove(&d->items[at], &d->items[at + 1], (--*count - at) * sizeof(d->items[0]));
+    }
+    if (item->bytes == NULL)
+        return;
+    memmove(&d->items[at + 1], &d->items[at], ((*count)++ - at) * sizeof(d->items[0]));
+    d->items[at] = (struct stored_item){item->key, blob_ref(item->bytes)};
+}
+
 static void make_durable(struct disk *d, const struct disk_job *job)
 {
     if (d->on_write != NULL)
@@ -190,6 +217,8 @@ static void make_durable(struct disk *d, const struct disk_job *job)
         d->durable.longest_lease_ms = job->lease_ms;
     for (uint32_t i = 0; i < job->entries_count; i++)
         write_row(d, &job->entries[i]);
+    for (uint32_t i = 0; i < job->items_count; i++)
+        write_item(d, &job->items[i]);
     if (job->floor > d->durable.floor)
         raise_floor(d, job->floor);
 }

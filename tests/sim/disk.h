@@ -34,6 +34,8 @@ struct disk_job {
     uint32_t level;                         /* of the record */
     struct log_entry *entries;              /* owned, with the references */
     uint32_t entries_count;
+    struct stored_item *items; /* likewise; without bytes: deleted */
+    uint32_t items_count;
     /* A read. */
     uint64_t token, first_slot, last_slot, bytes_max;
 };
@@ -48,8 +50,9 @@ struct disk {
     uint32_t level;         /* no lower program opens this disk; 0 without a record */
     struct log_entry *rows; /* owned; rows[slot - 1]; value NULL: no such row */
     uint64_t rows_count, rows_capacity;
-    uint64_t rotten;       /* the slot of a row that has rotted; 0: none */
-    struct disk_job *jobs; /* owned; in order */
+    struct stored_item *items; /* owned, with the references: those of `durable` */
+    uint64_t rotten;           /* the slot of a row that has rotted; 0: none */
+    struct disk_job *jobs;     /* owned; in order */
     uint32_t jobs_count, jobs_capacity;
     uint32_t committing; /* jobs at the head that are in the transaction under way */
     bool refusing;       /* a write was refused and the replica does not know yet */

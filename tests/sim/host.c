@@ -53,7 +53,11 @@ static void keepalive_answers(struct host *h, uint32_t server, const Coord__V1__
         const Coord__V1__BeatAnswer *a = r->answers[i];
         for (uint32_t k = 0; k < s->swarm.clients; k++) {
             struct client *c = &s->clients[k];
-            if (c->host == h && c->session != NULL && client_session_id(c->session) == a->session)
+            if (c->host != h || c->session == NULL || client_session_id(c->session) != a->session)
+                continue;
+            if (s->variant != NULL)
+                s->variant->client_beat(c, server, (enum err)a->status, a->stamp);
+            else
                 client_step(c, &(struct client_event){.kind = CLIENT_EVENT_KEEPALIVE,
                                                       .status = (enum err)a->status,
                                                       .stamp = a->stamp});
@@ -101,13 +105,18 @@ static void handle(struct host *h, const struct host_input *input)
         keepalive_input(h, input);
         break;
     case REPLICA_STREAM_SESSION:
-        client_channel_input(&s->clients[input->owner], input);
+        if (s->variant != NULL)
+            s->variant->client_input(&s->clients[input->owner], input);
+        else
+            client_channel_input(&s->clients[input->owner], input);
         break;
     case REPLICA_STREAM_EXECUTE:
         if (input->owner == OPERATOR_OWNER)
             operator_input(s, input);
         else
             player_execute_input(&s->clients[input->owner], input);
+        break;
+    case REPLICA_STREAM_ZOOKEEPER:
         break;
     }
 }

@@ -5,9 +5,9 @@
 #include "coordd/state/machine.h"
 #include "coordd/state/node.h"
 
-void limit_history(const struct replica *r, uint32_t bytes)
+void limit_history(const struct state *state, uint32_t bytes)
 {
-    struct state *s = (struct state *)(uintptr_t)replica_state(r);
+    struct state *s = (struct state *)(uintptr_t)state;
     s->limits.history_bytes = bytes;
     ledger_touch(&s->ledger, &s->record);
     ledger_settle(s);

@@ -6,9 +6,10 @@
 #include <stdint.h>
 
 struct replica;
+struct state;
 
 /* Of a replica that was made just now: for all of a cell the same. */
-void limit_history(const struct replica *r, uint32_t bytes);
+void limit_history(const struct state *state, uint32_t bytes);
 
 /* One bit of its applied state is turned, as if a command had been applied wrongly:
  * in a place that no client is shown and no command reads, so that all that is to be

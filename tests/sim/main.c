@@ -29,7 +29,8 @@ static const char usage[] =
     "  --trace        with --seed: all that happens in it\n"
     "  --seeds FILE   the seeds in FILE, one a line; # begins a comment\n"
     "  --quiet        no progress line\n"
-    "  --byzantine    simulate Byzantine agreement instead of a Paxos cell\n"
+    "  --byzantine    simulate liars: agreement alone, and whole cells in some runs\n"
+    "  --cells        with --byzantine: a whole cell in every run\n"
     "  --liars N      with --byzantine: 0 to 3 in every run (default: each run draws 0 to 2)\n"
     "\n"
     "Exit status: 0 all was well; 10 safety, 11 liveness, 12 crash; 2 wrong usage.\n"
@@ -40,7 +41,7 @@ struct options {
     uint32_t seconds, jobs;
     bool fresh, has_seed, trace, quiet;
     const char *seeds;
-    bool byzantine;
+    bool byzantine, cells;
     int liars; /* -1: drawn */
     struct simulator simulator;
 };
@@ -76,13 +77,21 @@ static int complain(const char *what)
 static int parse(int argc, char **argv, struct options *o)
 {
     static const struct option known[] = {
-        {"runs", required_argument, NULL, 'n'},    {"minutes", required_argument, NULL, 'm'},
-        {"seconds", required_argument, NULL, 'e'}, {"first", required_argument, NULL, 'f'},
-        {"fresh", no_argument, NULL, 'F'},         {"jobs", required_argument, NULL, 'j'},
-        {"seed", required_argument, NULL, 's'},    {"trace", no_argument, NULL, 't'},
-        {"seeds", required_argument, NULL, 'S'},   {"quiet", no_argument, NULL, 'q'},
-        {"help", no_argument, NULL, 'h'},          {"byzantine", no_argument, NULL, 'b'},
-        {"liars", required_argument, NULL, 'l'},   {NULL, 0, NULL, 0},
+        {"runs", required_argument, NULL, 'n'},
+        {"minutes", required_argument, NULL, 'm'},
+        {"seconds", required_argument, NULL, 'e'},
+        {"first", required_argument, NULL, 'f'},
+        {"fresh", no_argument, NULL, 'F'},
+        {"jobs", required_argument, NULL, 'j'},
+        {"seed", required_argument, NULL, 's'},
+        {"trace", no_argument, NULL, 't'},
+        {"seeds", required_argument, NULL, 'S'},
+        {"quiet", no_argument, NULL, 'q'},
+        {"help", no_argument, NULL, 'h'},
+        {"byzantine", no_argument, NULL, 'b'},
+        {"liars", required_argument, NULL, 'l'},
+        {"cells", no_argument, NULL, 'c'},
+        {NULL, 0, NULL, 0},
     };
     uint64_t v = 0;
     for (int c; (c = getopt_long(argc, argv, "", known, NULL)) != -1;) {
@@ -124,6 +133,9 @@ static int parse(int argc, char **argv, struct options *o)
         case 'b':
             o->byzantine = true;
             break;
+        case 'c':
+            o->cells = true;
+            break;
         case 'l':
             good = parse_number(optarg, BYZANTINE_LIARS_MAX, &v);
             o->liars = (int)v;
@@ -143,7 +155,9 @@ static int parse(int argc, char **argv, struct options *o)
         return complain("--trace needs --seed");
     if (o->liars >= 0 && !o->byzantine)
         return complain("--liars needs --byzantine");
-    o->simulator = o->byzantine ? byzantine_simulator(o->liars) : paxos_simulator;
+    if (o->cells && !o->byzantine)
+        return complain("--cells needs --byzantine");
+    o->simulator = o->byzantine ? byzantine_simulator(o->liars, o->cells) : paxos_simulator;
     return 0;
 }
 

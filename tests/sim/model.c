@@ -299,6 +299,12 @@ static void apply_batch(struct model *m, const struct log_entry *entry)
     coord__v1__batch__free_unpacked(batch, NULL);
 }
 
+void model_apply(struct model *m, const Coord__V1__Command *c)
+{
+    m->batch_after = m->revision;
+    apply_command(m, c);
+}
+
 void model_follow(struct model *m, const struct truth *t)
 {
     while (m->slot < t->prefix) {

@@ -14,6 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "coord/v1/command.pb-c.h"
 #include "libcoord/base/bytes.h"
 #include "libcoord/base/err.h"
 #include "tests/sim/journal.h"
@@ -132,6 +133,9 @@ void model_init(struct model *m, struct journal *journal, const struct model_lis
 void model_release(struct model *m);
 /* Apply what has been chosen since. */
 void model_follow(struct model *m, const struct truth *t);
+
+/* In its place: applies one command as a batch of its own. */
+void model_apply(struct model *m, const Coord__V1__Command *c);
 
 /* UINT32_MAX if it was never named. */
 uint32_t model_find(const struct model *m, const char *path);

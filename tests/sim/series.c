@@ -79,7 +79,7 @@ static void summarize_paxos(const uint64_t *counts)
         printf("\n");
 }
 
-const struct simulator paxos_simulator = {"", 0, run_paxos, describe_paxos, summarize_paxos};
+const struct simulator paxos_simulator = {"", 0, false, run_paxos, describe_paxos, summarize_paxos};
 
 /* ---- one run ---- */
 

@@ -29,6 +29,7 @@ struct outcome {
 struct simulator {
     const char *flags; /* that select it on the command line */
     int liars;
+    bool only_cells;
     /* *ret starts as zeros. */
     void (*run)(const struct simulator *self, uint64_t seed, FILE *trace, bool hash_trace,
                 struct outcome *ret);

@@ -23,6 +23,10 @@
 static void on_disk_write(void *context, const struct disk *d, const struct disk_job *job)
 {
     struct server *n = context;
+    if (n->sim->variant != NULL) {
+        n->sim->variant->on_write(n, job);
+        return;
+    }
     fault_on_write(n, job);
     check_members_write(n, job);
     truth_writes(&n->sim->truth, n->id, d, job);
@@ -73,10 +77,22 @@ void server_init(struct sim *s, uint32_t index)
     c->version = "sim";
 }
 
+static void free_replica(struct server *n)
+{
+    if (n->other != NULL)
+        n->sim->variant->stop(n);
+    replica_free(n->replica);
+    n->replica = n->other = NULL;
+}
+
+const struct state *server_state(const struct server *n)
+{
+    return n->other != NULL ? n->sim->variant->state(n) : replica_state(n->replica);
+}
+
 void server_release(struct server *n)
 {
-    replica_free(n->replica);
-    n->replica = NULL;
+    free_replica(n);
     server_inbox_drop(n);
     free(n->inbox);
     blob_unref(n->positions);
@@ -89,14 +105,14 @@ void server_release(struct server *n)
 static void on_restart(void *object, const struct queue_item *item)
 {
     struct server *n = object;
-    if (n->life == item->a && n->replica == NULL)
+    if (n->life == item->a && !server_is_up(n))
         server_start(n);
 }
 
 void server_die(struct server *n, enum server_death death, int64_t restart_after_ns)
 {
     struct sim *s = n->sim;
-    if (n->replica == NULL)
+    if (!server_is_up(n))
         return;
     uint32_t unsynced = n->disk.committing;
     uint32_t kept = death == SERVER_POWER_CUT
@@ -108,8 +124,7 @@ void server_die(struct server *n, enum server_death death, int64_t restart_after
     journal_mix(&s->journal, 2, n->id);
     s->journal.counts[COUNT_TORN_WRITES] += kept < unsynced;
     saver_crash(&n->saver, n->saver_busy, &s->disk_random);
-    replica_free(n->replica);
-    n->replica = NULL;
+    free_replica(n);
     server_inbox_drop(n);
     n->saver_busy = false;
     n->paused = n->halting = false;
@@ -146,7 +161,7 @@ static void execute(struct server *n, const struct effect *e)
         break; /* handed over together, before the first effect */
     case EFFECT_SEND_PEER:
         journal_mix(&s->journal, 4, (uint64_t)n->id << 32 | e->peer);
-        if (e->bytes != n->judged_message) /* the same goes to several */
+        if (s->variant == NULL && e->bytes != n->judged_message) /* the same goes to several */
             said_check(&s->truth, n->id, n->life, &n->disk, saver_slot(&n->saver),
                        blob_slice(e->bytes));
         n->judged_message = e->bytes;
@@ -160,7 +175,8 @@ static void execute(struct server *n, const struct effect *e)
         break;
     case EFFECT_SEND_STREAM:
         journal_mix(&s->journal, 5, e->stream);
-        check_reply(s, n, e->stream, blob_slice(e->bytes));
+        if (s->variant == NULL)
+            check_reply(s, n, e->stream, blob_slice(e->bytes));
         channel_send_to_host(s, n->index, e->stream, e->bytes);
         break;
     case EFFECT_CLOSE_STREAM:
@@ -203,7 +219,7 @@ static void execute(struct server *n, const struct effect *e)
 static void on_wake(void *object, const struct queue_item *item)
 {
     struct server *n = object;
-    if (n->life == item->a && n->wake_number == item->b && !n->paused && n->replica != NULL)
+    if (n->life == item->a && n->wake_number == item->b && !n->paused && server_is_up(n))
         server_step(n, &(struct server_input){.kind = REPLICA_EVENT_TIME});
 }
 
@@ -272,6 +288,14 @@ static void look(struct server *n)
     n->was_serving = n->view.serving;
 }
 
+static void step_paxos(struct server *n, const struct replica_event *event)
+{
+    bool excused = check_lease_excuses(n, event->now_ns);
+    replica_step(n->replica, event, &n->effects);
+    n->lacks_lease = !excused && !check_lease_excuses(n, event->now_ns);
+    truth_applied(&n->sim->truth, n->id, paxos_applied(replica_paxos(n->replica)));
+}
+
 void server_step(struct server *n, const struct server_input *input)
 {
     struct sim *s = n->sim;
@@ -309,12 +333,12 @@ void server_step(struct server *n, const struct server_input *input)
         disk_accept_again(&n->disk);
     if (input->kind == REPLICA_EVENT_STREAM_LAGS || input->kind == REPLICA_EVENT_STREAM_DRAINED)
         channel_server_knows_lag(s, input->stream, input->kind == REPLICA_EVENT_STREAM_LAGS);
-    bool excused = check_lease_excuses(n, event.now_ns);
-    replica_step(n->replica, &event, &n->effects);
-    n->lacks_lease = !excused && !check_lease_excuses(n, event.now_ns);
+    if (s->variant != NULL)
+        s->variant->step(n, &event);
+    else
+        step_paxos(n, &event);
     n->busy_until_ns =
         ns_max(n->busy_until_ns, s->now_ns) + (int64_t)(n->effects.work * s->swarm.work_ns);
-    truth_applied(&s->truth, n->id, paxos_applied(replica_paxos(n->replica)));
     judge_refused(n, input->kind);
 
     uint32_t count = n->effects.count;
@@ -346,7 +370,8 @@ void server_finish_step(struct server *n, uint32_t until)
     n->effects_left = false;
     if (until < n->effects.count)
         return;
-    look(n);
+    if (n->sim->variant == NULL)
+        look(n);
     if (n->halting)
         server_halt_removed(n);
     else

@@ -53,6 +53,7 @@ struct server {
     uint32_t peer_ports[NET_REPLICAS_MAX]; /* where its transport dials each server; 0: unlisted */
     struct replica_config config;
     struct replica *replica; /* owned; NULL while down */
+    void *other;             /* in its place, of a variant (variant.h) */
     struct clock clock;
     struct disk disk;
     struct saver saver;
@@ -107,7 +108,7 @@ void server_resume(struct server *n);
 void server_take(struct server *n, const struct server_input *input);
 static inline bool server_is_up(const struct server *n)
 {
-    return n->replica != NULL;
+    return n->replica != NULL || n->other != NULL;
 }
 static inline bool server_is_paused(const struct server *n)
 {
@@ -172,6 +173,7 @@ static inline bool server_knows_lists(const struct server *n)
     return n->config.level >= LEVEL_MEMBERS;
 }
 
+const struct state *server_state(const struct server *n);
 /* Believes, by its own clock, that nobody else leads. */
 bool server_has_lease(const struct server *n);
 

@@ -39,29 +39,21 @@ static bool has_old_rows(const struct server *n)
     return false;
 }
 
-void server_start(struct server *n)
+static bool load_paxos(struct server *n)
 {
     struct sim *s = n->sim;
     const char *why = NULL;
-    CHECK(n->replica == NULL);
-    if (!n->has_directory)
-        return;
-    s->journal.counts[COUNT_REMOVED_STARTS] += truth_is_removed(&s->truth, n->id);
-    n->life++;
-    n->config.seed = prng_next(&s->fault_random);
-    server_find_damage(n);
-    n->disk.durable.last_slot = n->disk.rows_count;
     if (replica_new(&n->config, &n->disk.durable, &n->replica, &why) != ERR_OK) {
         journal_fail(&s->journal, VERDICT_SAFETY, "member %" PRIu32 " cannot be made: %s", n->id,
                      why);
-        return;
+        return false;
     }
     s->journal.counts[COUNT_STARTS_WITH_OLD_ROWS] += has_old_rows(n);
     n->disk.durable.used = 1;
     if (s->swarm.history_bytes != 0 && n->saver.durable == NULL)
-        limit_history(n->replica, s->swarm.history_bytes);
+        limit_history(replica_state(n->replica), s->swarm.history_bytes);
     if (!load_checkpoint(n))
-        return;
+        return false;
     uint64_t base = saver_slot(&n->saver) > n->disk.durable.floor ? saver_slot(&n->saver)
                                                                   : n->disk.durable.floor;
     if (n->disk.durable.log_damaged)
@@ -72,7 +64,7 @@ void server_start(struct server *n)
             journal_fail(&s->journal, VERDICT_SAFETY,
                          "member %" PRIu32 " cannot load slot %" PRIu64 " of its own log", n->id,
                          slot);
-            return;
+            return false;
         }
     }
     journal_trace(&s->journal, "%" PRIu32 " starts, %" PRIu64 " slots, promised %" PRIu64, n->id,
@@ -82,6 +74,22 @@ void server_start(struct server *n)
         replica_load_positions(n->replica, blob_slice(n->positions), false);
     replica_loaded(n->replica, clock_local(&n->clock, s->now_ns));
     server_list_peers(n);
+    return true;
+}
+
+void server_start(struct server *n)
+{
+    struct sim *s = n->sim;
+    CHECK(!server_is_up(n));
+    if (!n->has_directory)
+        return;
+    s->journal.counts[COUNT_REMOVED_STARTS] += truth_is_removed(&s->truth, n->id);
+    n->life++;
+    n->config.seed = prng_next(&s->fault_random);
+    server_find_damage(n);
+    n->disk.durable.last_slot = n->disk.rows_count;
+    if (!(s->variant != NULL ? s->variant->start(n) : load_paxos(n)))
+        return;
     server_take(n, &(struct server_input){.kind = REPLICA_EVENT_TIME});
     n->low_told = false;
     n->room_told = UINT64_MAX;

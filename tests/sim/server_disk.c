@@ -37,7 +37,7 @@ void server_space_changed(struct server *n)
         n->reserve = n->sim->swarm.reserve_commits;
     bool low = n->disk_scarce || n->reserve < n->sim->swarm.reserve_commits;
     uint64_t room = n->disk_scarce || n->disk_full ? n->sim->swarm.room_bytes : UINT64_MAX;
-    if (n->replica == NULL || (low == n->low_told && room == n->room_told))
+    if (!server_is_up(n) || (low == n->low_told && room == n->room_told))
         return;
     n->low_told = low;
     n->room_told = room;
@@ -48,7 +48,7 @@ void server_space_changed(struct server *n)
 static void on_commit(void *object, const struct queue_item *item)
 {
     struct server *n = object;
-    if (n->life != item->a || n->replica == NULL)
+    if (n->life != item->a || !server_is_up(n))
         return;
     if (server_sync_fails(n, SERVER_LOG))
         return; /* whether it is there nobody knows */
@@ -76,7 +76,7 @@ static void on_commit(void *object, const struct queue_item *item)
 static void on_read(void *object, const struct queue_item *item)
 {
     struct server *n = object;
-    if (n->life != item->a || n->replica == NULL)
+    if (n->life != item->a || !server_is_up(n))
         return;
     const struct disk_job job = *disk_read(&n->disk);
     if (disk_reads_rot(&n->disk, job.first_slot, job.last_slot)) {

@@ -57,7 +57,7 @@ static void on_resume(void *object, const struct queue_item *item)
 
 void server_pause(struct server *n, int64_t for_ns)
 {
-    if (n->replica == NULL || n->paused)
+    if (!server_is_up(n) || n->paused)
         return;
     n->paused = true;
     n->sim->unrest_ns = n->sim->now_ns;
@@ -76,9 +76,9 @@ static void take_inbox(struct server *n)
     n->inbox = NULL;
     n->inbox_count = n->inbox_capacity = 0;
     for (uint32_t i = 0; i < count; i++) {
-        if (n->replica != NULL && n->life == life && n->paused)
+        if (server_is_up(n) && n->life == life && n->paused)
             inbox_add(n, &late[i]);
-        else if (n->replica != NULL && n->life == life)
+        else if (server_is_up(n) && n->life == life)
             server_step(n, &late[i]);
         input_release(&late[i]);
     }
@@ -92,14 +92,14 @@ static void on_free(void *object, const struct queue_item *item)
     if (n->life != item->a || n->paused)
         return;
     take_inbox(n);
-    if (n->replica != NULL && !n->paused &&
+    if (server_is_up(n) && !n->paused &&
         n->effects.wake_at_ns <= clock_local(&n->clock, n->sim->now_ns))
         server_step(n, &(struct server_input){.kind = REPLICA_EVENT_TIME});
 }
 
 void server_resume(struct server *n)
 {
-    if (n->replica == NULL || !n->paused)
+    if (!server_is_up(n) || !n->paused)
         return;
     journal_trace(&n->sim->journal, "%" PRIu32 " goes on, %" PRIu32 " events late", n->id,
                   n->inbox_count);
@@ -112,17 +112,17 @@ void server_resume(struct server *n)
     uint32_t life = n->life;
     /* Its timer is late too, before or behind the rest. */
     bool timer_first = prng_chance(&n->sim->fault_random, 1, 2);
-    if (n->replica != NULL && timer_first)
+    if (server_is_up(n) && timer_first)
         server_step(n, &(struct server_input){.kind = REPLICA_EVENT_TIME});
     take_inbox(n);
-    if (n->replica != NULL && n->life == life && !timer_first)
+    if (server_is_up(n) && n->life == life && !timer_first)
         server_step(n, &(struct server_input){.kind = REPLICA_EVENT_TIME});
     link_review(n->sim, n->index);
 }
 
 void server_take(struct server *n, const struct server_input *input)
 {
-    if (n->replica == NULL)
+    if (!server_is_up(n))
         return;
     int64_t busy_ns = n->busy_until_ns - n->sim->now_ns;
     if (!n->paused && n->inbox_count == 0 && busy_ns <= 0) {

@@ -74,7 +74,7 @@ static void on_job(void *object, const struct queue_item *item)
     struct server *n = object;
     const struct saver_job *job = saver_first(&n->saver);
     struct saver_said said;
-    if (n->life != item->a || n->replica == NULL)
+    if (n->life != item->a || !server_is_up(n))
         return;
     bool commits = job->kind == EFFECT_CHECKPOINT_COMMIT;
     if (commits && server_sync_fails(n, SERVER_STATE))

@@ -216,7 +216,7 @@ static void on_tick(void *object, const struct queue_item *item)
     (void)item;
     int64_t passed = s->now_ns - s->phase_began_ns, length = ms_to_ns(s->swarm.fault_ms);
     sim_after(s, ms_to_ns(TICK_MS), on_tick, s, 0, 0, 0, NULL);
-    for (uint32_t i = 0; i < s->servers_count; i++) {
+    for (uint32_t i = 0; s->variant == NULL && i < s->servers_count; i++) {
         const struct server *n = &s->servers[i];
         const char *broken = server_is_up(n) ? paxos_check(replica_paxos(n->replica)) : NULL;
         if (broken != NULL)
@@ -249,16 +249,20 @@ static void on_tick(void *object, const struct queue_item *item)
     }
 }
 
-void sim_run(struct sim *s, uint64_t seed, const struct swarm *swarm, FILE *trace, bool hash_trace)
+void sim_init(struct sim *s, uint64_t seed, const struct swarm *swarm, FILE *trace, bool hash_trace)
 {
-    struct queue_item item;
-    uint64_t events = 0;
     memset(s, 0, sizeof(*s));
     s->seed = seed;
     s->swarm = *swarm;
     journal_init(&s->journal, &s->now_ns, trace);
     s->journal.tells |= hash_trace;
     set_up(s);
+}
+
+void sim_play(struct sim *s)
+{
+    struct queue_item item;
+    uint64_t events = 0;
     while (!s->over && !journal_failed(&s->journal) && queue_take(&s->queue, &item)) {
         s->now_ns = item.at_ns;
         item.run(item.object, &item);
@@ -269,6 +273,12 @@ void sim_run(struct sim *s, uint64_t seed, const struct swarm *swarm, FILE *trac
     if (s->over && !journal_failed(&s->journal))
         recorder_judge(s);
     journal_mix(&s->journal, events, s->model.revision);
+}
+
+void sim_run(struct sim *s, uint64_t seed, const struct swarm *swarm, FILE *trace, bool hash_trace)
+{
+    sim_init(s, seed, swarm, trace, hash_trace);
+    sim_play(s);
 }
 
 void sim_release(struct sim *s)

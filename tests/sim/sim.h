@@ -23,6 +23,7 @@
 #include "tests/sim/server.h"
 #include "tests/sim/swarm.h"
 #include "tests/sim/truth.h"
+#include "tests/sim/variant.h"
 
 enum { NS_PER_US = 1000, PPM = 1000000, SIM_CLIENTS_MAX = 12 };
 
@@ -34,6 +35,7 @@ enum phase {
 
 struct sim {
     uint64_t seed;
+    const struct variant *variant; /* borrowed; NULL: a Paxos cell */
     struct swarm swarm;
     struct journal journal;
     struct queue queue;
@@ -71,6 +73,10 @@ struct sim {
 /* The whole life of a run. The verdict is in ret->journal. `trace` may be NULL; its
  * hash is made if it is there, or if asked for. */
 void sim_run(struct sim *s, uint64_t seed, const struct swarm *swarm, FILE *trace, bool hash_trace);
+/* sim_run in two parts. A variant is set between them. */
+void sim_init(struct sim *s, uint64_t seed, const struct swarm *swarm, FILE *trace,
+              bool hash_trace);
+void sim_play(struct sim *s);
 void sim_release(struct sim *s);
 
 /* Sets up the machine for the next id. */

@@ -1,4 +1,4 @@
-/* byzantine.h - coord-sim --byzantine: five members of coordd/bft among liars. See README.md. */
+/* byzantine.h - coord-sim --byzantine: five members among liars. See README.md. */
 #ifndef TESTS_SIM_BYZANTINE_BYZANTINE_H
 #define TESTS_SIM_BYZANTINE_BYZANTINE_H
 
@@ -7,6 +7,6 @@
 enum { BYZANTINE_LIARS_MAX = 3 };
 
 /* `liars` fixes their number; with -1 each run draws 0, 1 or 2. */
-struct simulator byzantine_simulator(int liars);
+struct simulator byzantine_simulator(int liars, bool only_cells);
 
 #endif

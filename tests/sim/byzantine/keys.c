@@ -2,6 +2,7 @@
 #include "tests/sim/byzantine/keys.h"
 
 #include "libcoord/base/hash.h"
+#include "libcoord/base/prng.h"
 
 static void hash(void *context, struct slice text, struct bft_hash *ret)
 {
@@ -56,6 +57,36 @@ void keys_init(struct keys *k, uint32_t member)
     for (uint32_t m = 0; m < BFT_MEMBERS; m++)
         k->members[m] = m;
     keys_begin_term(k, &(struct bft_origin){.epoch = 1, .term = 1});
+}
+
+static bool verify_by_key(void *context, const struct bft_key *key, struct slice text,
+                          const struct bft_signature *signature)
+{
+    struct reader number = reader_of(slice_of(key->bytes, sizeof key->bytes));
+    struct bft_signature right;
+
+    (void)context;
+    sign_with(reader_u64(&number), text, &right);
+    return memcmp(&right, signature, sizeof right) == 0;
+}
+
+static void expand(void *context, const struct bft_hash *seed, uint8_t *ret, size_t bytes)
+{
+    struct prng stream;
+
+    (void)context;
+    prng_init(&stream, hash_bytes(0, slice_of(seed, sizeof *seed)));
+    prng_fill(&stream, ret, bytes);
+}
+
+struct bft_replica_config keys_replica_config(struct keys *k)
+{
+    struct bft_replica_config c = {.crypto = {k, hash, sign, verify_by_key, expand}};
+
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+        for (uint32_t i = 0; i < 8; i++)
+            c.founders[m].bytes[i] = (uint8_t)(k->members[m] >> (8 * i));
+    return c;
 }
 
 struct blob *keys_body(uint64_t value)

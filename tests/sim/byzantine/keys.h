@@ -5,7 +5,7 @@
 #ifndef TESTS_SIM_BYZANTINE_KEYS_H
 #define TESTS_SIM_BYZANTINE_KEYS_H
 
-#include "coordd/bft/bft.h"
+#include "coordd/bft_replica/bft_replica.h"
 
 struct keys {
     uint64_t own;                  /* the number of the key that signs */
@@ -17,6 +17,9 @@ struct keys {
 void keys_init(struct keys *k, uint32_t member);
 /* With k->own and k->members set. */
 void keys_begin_term(struct keys *k, const struct bft_origin *origin);
+
+/* For a whole replica that signs with k->own. A public key holds its number. */
+struct bft_replica_config keys_replica_config(struct keys *k);
 
 struct blob *keys_body(uint64_t value);
 

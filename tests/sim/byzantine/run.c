@@ -1,5 +1,9 @@
 /* run.c - draws the plan of a run from its seed, and plays it. */
+#include "tests/sim/byzantine/cell/run.h"
 #include "tests/sim/byzantine/world.h"
+
+enum { CELL_ONE_IN = 16 };
+_Static_assert((int)TALLY_KINDS + CELL_TALLIES_MAX <= (int)COUNT_KINDS, "both fit an outcome");
 
 enum { WATCH_MS = 20, RETRY_MS = 300, AFTERMATH_MS = 1000 };
 
@@ -80,12 +84,22 @@ static void draw_plan(struct plan *p, struct prng *r, int liars)
         p->keep_slots = spread(r, 2, 16);
 }
 
+/* A whole cell costs as much as many runs of agreement alone. */
+static bool is_of_cell(const struct simulator *self, uint64_t seed)
+{
+    return self->only_cells || seed % CELL_ONE_IN == 0;
+}
+
 static void describe(const struct simulator *self, uint64_t seed)
 {
     static const char *const weathers[] = {"timed", "calm", "rough"};
     struct prng random;
     struct plan p;
 
+    if (is_of_cell(self, seed)) {
+        cell_describe(seed, self->liars);
+        return;
+    }
     prng_init(&random, seed);
     draw_plan(&p, &random, self->liars);
     printf("%s; %u inputs in %u ms; delays up to %u us, writes up to %u us\n", weathers[p.weather],
@@ -247,7 +261,10 @@ static void run(const struct simulator *self, uint64_t seed, FILE *trace, bool h
     struct plan plan;
     struct world *w;
 
-    (void)hash_trace; /* the hash covers every message */
+    if (is_of_cell(self, seed)) {
+        cell_run(seed, self->liars, trace, hash_trace, ret, ret->counts + TALLY_KINDS);
+        return;
+    }
     prng_init(&random, seed);
     draw_plan(&plan, &random, self->liars);
     w = world_new(&plan, prng_next(&random), trace, ret);
@@ -274,14 +291,17 @@ static void summarize(const uint64_t *counts)
            "  %-36s %12" PRIu64 "\n  %-36s %12" PRIu64 "\n",
            "2 message delays, with all five", counts[TALLY_TWO_DELAYS],
            "3 message delays, with one absent", counts[TALLY_THREE_DELAYS]);
+    cell_summarize(counts + TALLY_KINDS);
 }
 
-struct simulator byzantine_simulator(int liars)
+struct simulator byzantine_simulator(int liars, bool only_cells)
 {
-    static const char *const flags[] = {" --byzantine", " --byzantine --liars 0",
-                                        " --byzantine --liars 1", " --byzantine --liars 2",
-                                        " --byzantine --liars 3"};
+    static char flags[sizeof " --byzantine --cells --liars 0"];
 
     CHECK(liars >= -1 && liars <= BYZANTINE_LIARS_MAX);
-    return (struct simulator){flags[liars + 1], liars, run, describe, summarize};
+    (void)snprintf(flags, sizeof flags, " --byzantine%s", only_cells ? " --cells" : "");
+    if (liars >= 0)
+        (void)snprintf(flags + strlen(flags), sizeof flags - strlen(flags), " --liars %c",
+                       '0' + liars);
+    return (struct simulator){flags, liars, only_cells, run, describe, summarize};
 }

@@ -1,0 +1,7 @@
+add_library(coord_sim_cell STATIC judge.c juror.c liar_client.c liar_peer.c member.c run.c)
+target_link_libraries(coord_sim_cell PUBLIC coord_sim_keys coord_sim PRIVATE coord_flags)
+
+add_test(NAME sim/three-liars-in-a-cell
+    COMMAND coord-sim --byzantine --cells --liars 3 --runs 20 --jobs 1 --quiet)
+set_tests_properties(sim/three-liars-in-a-cell PROPERTIES LABELS unit TIMEOUT 300
+    PASS_REGULAR_EXPRESSION "SAFETY failure")

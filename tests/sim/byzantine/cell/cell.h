@@ -1,0 +1,156 @@
+/* cell.h - what the files of this folder share.
+ *
+ *   run.c          draws a run, and sums it up
+ *   member.c       a server: the real replica, and the checks that honest ones agree
+ *   judge.c        turns decided blocks into the model's commands, by rules of its own
+ *   juror.c        a client's real jury and its five streams
+ *   liar_peer.c    what liars tell other members
+ *   liar_client.c  what liars tell clients */
+#ifndef TESTS_SIM_BYZANTINE_CELL_CELL_H
+#define TESTS_SIM_BYZANTINE_CELL_CELL_H
+
+#include "coordd/bft_replica/input.h"
+#include "libcoord/src/session/jury/jury.h"
+#include "tests/sim/byzantine/keys.h"
+#include "tests/sim/draw.h"
+#include "tests/sim/sim.h"
+
+/* The lies come first. */
+enum cell_tally {
+    CELL_MUTE,   /* towards some members */
+    CELL_SLOW,   /* just below the timeout */
+    CELL_REPLAY, /* a leader proposes old inputs, and new ones out of turn */
+    CELL_FORGE,
+    CELL_OVER_AT_ONCE,
+    CELL_NO_WITNESS,
+    CELL_NO_REPORT,
+    CELL_FALSE_REPORT,
+    CELL_SURPLUS_REPORT,
+    CELL_HANG_UP,
+    CELL_ECHO, /* liars repeat the first honest answer to a direct read */
+    CELL_BEAT_OK,
+    CELL_BEAT_EXPIRED,
+    CELL_NO_BEAT,
+    CELL_LIES,
+    CELL_RUNS = CELL_LIES,
+    CELL_BLOCKS,
+    CELL_SKIPPED,
+    CELL_LINKS,
+    CELL_DIRECT_READS,
+    CELL_OWN_TALLIES,
+};
+
+enum { HEARD_MAX = 64 };
+
+struct heard {
+    struct blob *bodies[HEARD_MAX]; /* owned; or NULL */
+    uint64_t count;
+};
+
+/* Liars collude: they share their mood and all that any member sends. */
+struct gang {
+    uint32_t members;
+    uint32_t repertoire, mood; /* masks of lies */
+    uint32_t victims;          /* members */
+    struct heard relayed, decided;
+};
+
+struct judged_link {
+    uint64_t id, number, renewal;
+    uint8_t tag[LINK_TAG_BYTES], nonce[STATE_NONCE_BYTES];
+};
+
+struct judged_slot {
+    struct bft_hash block;
+    bool has_state;
+    uint64_t state_hash[2];
+};
+
+struct judge {
+    struct judged_link *links; /* owned; by session id */
+    uint64_t links_count;
+    struct judged_slot *slots; /* owned; by slot, up to truth.prefix */
+    uint64_t time_ms;
+};
+
+struct juror {
+    struct jury *jury; /* owned; NULL between two sessions */
+    uint64_t channels[BFT_MEMBERS];
+    bool is_due, comes_up;
+    uint64_t wake_number;
+};
+
+/* What honest members have sent on one stream of a client, by channel id. */
+struct told {
+    uint64_t count;
+};
+
+struct cell {
+    struct sim sim; /* first */
+    struct prng random;
+    uint64_t *tallies;
+    struct keys keys[BFT_MEMBERS];
+    struct arena scratch;
+    int64_t skews_ms[BFT_MEMBERS];
+    struct gang gang;
+    struct judge judge;
+    struct juror jurors[SIM_CLIENTS_MAX];
+    struct told *told; /* owned */
+    uint64_t told_count;
+    struct avl reports; /* of the first honest member that sent each */
+};
+
+static inline struct cell *cell_of(struct sim *s)
+{
+    return (struct cell *)(void *)s;
+}
+
+static inline bool is_liar(const struct cell *c, uint32_t member)
+{
+    return (c->gang.members >> member & 1) != 0;
+}
+
+/* Counts the lie if the liars are in the mood for it. */
+static inline bool tells(struct cell *c, enum cell_tally lie)
+{
+    bool does = (c->gang.mood >> lie & 1) != 0;
+
+    c->tallies[lie] += does;
+    return does;
+}
+
+/* member.c */
+bool member_start(struct server *n);
+void member_stop(struct server *n);
+void member_step(struct server *n, struct replica_event *event);
+const struct state *member_state(const struct server *n);
+void members_release(struct cell *c);
+
+/* judge.c */
+void judge_write(struct server *n, const struct disk_job *job);
+void judge_release(struct judge *j);
+
+/* juror.c */
+void juror_effect(struct client *k, const struct client_effect *e);
+void juror_stepped(struct client *k);
+void juror_input(struct client *k, const struct host_input *input);
+void juror_beat(struct client *k, uint32_t server, enum err status, uint64_t stamp);
+
+/* liar_peer.c */
+void liar_begin(struct cell *c);
+void liar_release(struct gang *g);
+void liar_remember(struct cell *c, struct heard *h, struct slice body);
+/* After a liar's step: it may add a proposal to its effects. */
+void liar_propose(struct server *n);
+/* False: the effect is dropped. */
+bool liar_to_peer(struct server *n, const struct effect *e);
+bool liar_has_forged(const Coord__V1__SessionRequest *m);
+
+/* liar_client.c */
+void liar_hears_client(struct server *n, const struct replica_event *event);
+/* May change the effect. False: it is dropped. */
+bool liar_to_client(struct server *n, struct effect *e);
+/* An honest member has answered a direct read. */
+void liar_echo(struct cell *c, const struct channel *honest, struct blob *bytes);
+
+#endif
