@@ -58,6 +58,7 @@ struct acl_verdict {
     enum acl_right right;
     const struct acl *list;        /* that decides; NULL: an operator, or no list covers the path */
     const struct acl_entry *entry; /* that decides; NULL: the principal is not in the list */
+    bool byzantine;                /* of the cell; only set if no list covers the path */
 };
 
 /* Without a list nothing is judged, except the command that sets the first. */

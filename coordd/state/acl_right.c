@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "coordd/state/links.h"
 #include "coordd/state/machine.h"
 #include "coordd/state/path.h"
 #include "coordd/state/session.h"
@@ -43,7 +44,7 @@ struct acl_verdict acl_judge(const struct state *s, const char *principal, struc
         return (struct acl_verdict){.right = ACL_NAMED_ADMIN};
     const struct acl *list = acl_nearest(s, path);
     if (list == NULL)
-        return (struct acl_verdict){.right = ACL_ADMIN};
+        return (struct acl_verdict){.right = ACL_ADMIN, .byzantine = state_term(s).length > 0};
     struct acl_verdict v = verdict_of(s, list, name);
     while (v.right != ACL_NAMED_ADMIN && (list = list_above(s, list)) != NULL) {
         struct acl_verdict above = verdict_of(s, list, name);
@@ -89,8 +90,8 @@ void acl_explain(struct acl_verdict v, const char *principal, enum acl_right nee
     if (v.list == NULL)
         (void)snprintf(why, ACL_WHY_BYTES,
                        "%s is not an operator, and no list gives it admin here: "
-                       "set COORD_TLS to a member's folder",
-                       principal);
+                       "set COORD_TLS to %s folder",
+                       principal, v.byzantine ? "an operator's" : "a member's");
     else
         (void)snprintf(why, ACL_WHY_BYTES, "%s has %s, this needs %s (list of %s)", principal,
                        acl_right_name(v.right), acl_right_name(needed), v.list->text);

@@ -56,9 +56,16 @@ static bool is_numbered(struct slice principal, const char *kind)
     return at > prefix.length && at == principal.length;
 }
 
-bool who_is_operator(struct slice principal)
+bool who_is_member(struct slice principal)
 {
     return is_numbered(principal, "member:");
+}
+
+/* operator://x is a URI that a user's certificate may have. */
+bool who_is_operator(struct slice principal)
+{
+    return who_is_member(principal) || (starts_with(principal, slice_of_string("operator:")) &&
+                                        !starts_with(principal, slice_of_string("operator://")));
 }
 
 bool who_is_known(struct slice principal)
@@ -69,6 +76,5 @@ bool who_is_known(struct slice principal)
 
 bool who_is_certified_user(struct slice principal)
 {
-    return who_is_known(principal) && !who_is_operator(principal) &&
-           !is_numbered(principal, "uid:");
+    return who_is_known(principal) && !who_is_member(principal) && !is_numbered(principal, "uid:");
 }

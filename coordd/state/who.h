@@ -11,8 +11,9 @@ const char *who_check(struct slice pattern);
 /* 0: no match. Of several matches the highest decides: the name, the longest prefix, `known`,
  * `anyone`. */
 uint32_t who_rank(struct slice pattern, struct slice principal);
-/* member:N, which no list or quota restricts. */
+/* member:N or, only in a Byzantine cell, operator:NAME. No list or quota restricts them. */
 bool who_is_operator(struct slice principal);
+bool who_is_member(struct slice principal);
 /* A certificate or the kernel has named it. */
 bool who_is_known(struct slice principal);
 /* Known, and neither member:N nor uid:N. */

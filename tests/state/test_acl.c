@@ -271,6 +271,8 @@ static void test_acl__operators_and_admins_above_cannot_be_locked_out(void)
     TAKEN(lab_create_parents(as("alice"), 0, "/a/b/c"));
     TAKEN(lab_put(as("member:2"), 0, "/a/b/c", "x"));
     DENIED(lab_put(as("member://2"), 0, "/a/b/c", "x"));
+    TAKEN(lab_put(as("operator:carol"), 0, "/a/b/c", "x"));
+    DENIED(lab_put(as("operator://carol"), 0, "/a/b/c", "x"));
     lab_release(l);
 }
 

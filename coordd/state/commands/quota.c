@@ -20,7 +20,7 @@ static const char *flaw_of(const Coord__V1__Quota *c)
     uint32_t named = 0;
     if ((c->path[0] == '\0') == (c->who[0] == '\0'))
         return "quota: needs either a path or who";
-    if (who_is_operator(name_of(c)) || strcmp(c->who, "member:*") == 0)
+    if (who_is_member(name_of(c)) || strcmp(c->who, "member:*") == 0)
         return "who: quotas do not apply to operators";
     for (size_t i = 0; i < c->n_limits; i++) {
         const Coord__V1__QuotaLimit *l = c->limits[i];
