@@ -138,7 +138,7 @@ void juror_beat(struct client *k, uint32_t server, enum err status, uint64_t sta
 
 /* liar_peer.c */
 void liar_begin(struct cell *c);
-void liar_release(struct gang *g);
+void gang_release(struct gang *g);
 void liar_remember(struct cell *c, struct heard *h, struct slice body);
 /* After a liar's step: it may add a proposal to its effects. */
 void liar_propose(struct server *n);

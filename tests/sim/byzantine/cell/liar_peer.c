@@ -31,7 +31,7 @@ void liar_remember(struct cell *c, struct heard *h, struct slice body)
     h->count++;
 }
 
-void liar_release(struct gang *g)
+void gang_release(struct gang *g)
 {
     for (uint32_t i = 0; i < HEARD_MAX; i++) {
         blob_unref(g->relayed.bodies[i]);

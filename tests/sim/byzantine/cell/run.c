@@ -134,7 +134,7 @@ void cell_run(uint64_t seed, int liars, FILE *trace, bool hash_trace, struct out
         jury_free(c->jurors[i].jury);
     members_release(c);
     judge_release(&c->judge);
-    liar_release(&c->gang);
+    gang_release(&c->gang);
     arena_release(&c->scratch);
     free(c);
 }
