@@ -15,7 +15,7 @@ enum err bft_new(const struct bft_term *term, uint32_t self, const struct bft_st
     CHECK(self < BFT_MEMBERS);
     b->term = *term;
     b->self = b->fetch_from = self;
-    b->view_ns = NEVER_NS;
+    b->view_ns = b->commit_at_ns = NEVER_NS;
     arena_init(&b->scratch, BFT_ARENA_BYTES_MAX);
     if ((why = bft_store_load(b, stored)) != NULL) {
         bft_free(b);
@@ -170,7 +170,6 @@ static void dispatch(struct bft *b, const struct bft_event *e)
     case BFT_EVENT_STORED:
         bft_store_done(b);
         bft_send_durable_votes(b);
-        bft_commit(b);
         break;
     case BFT_EVENT_READ:
         bft_take_entries(b, e);
@@ -195,7 +194,6 @@ static void start(struct bft *b)
     b->resend_at_ns = b->now_ns + ms_to_ns(BFT_RESEND_MS);
     bft_enter_view(b, 1); /* view 0 is only the genesis block */
     bft_send_durable_votes(b);
-    bft_commit(b);
 }
 
 static void resend(struct bft *b)
@@ -223,6 +221,7 @@ void bft_step(struct bft *b, const struct bft_event *event, struct bft_effects *
 
     b->want.slot = 0;
     bft_decide_step(b);
+    bft_commit_step(b);
     bft_view_step(b);
     bft_new_view_step(b);
     bft_vote_step(b);
@@ -238,5 +237,7 @@ void bft_step(struct bft *b, const struct bft_event *event, struct bft_effects *
 
     out->wake_at_ns = ns_min(ns_min(b->alive_at_ns, b->resend_at_ns),
                              ns_min(bft_view_wake_at(b), bft_forward_wake_at(b)));
+    if (b->commit_at_ns > b->now_ns)
+        out->wake_at_ns = ns_min(out->wake_at_ns, b->commit_at_ns);
     b->out = NULL;
 }

@@ -13,6 +13,8 @@
 
 enum {
     BFT_ALIVE_MS = 50,
+    BFT_PATIENCE_MS =
+        5, /* a COMMIT waits so long for the fifth vote, if the last one was in time */
     BFT_RESEND_MS = 100,       /* what is undecided so long is sent again */
     BFT_FORWARD_MS = 50,       /* an input that waits so long goes to the leader */
     BFT_TIMEOUT_MS = 350,      /* doubles with each view that decides nothing ... */

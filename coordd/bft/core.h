@@ -80,6 +80,9 @@ struct bft {
     bool has_target;
     struct bft_proof target; /* of a block that is decided, but whose chain is not whole here */
     bool recount;            /* a certificate or COMMIT has arrived */
+    bool patient;            /* the fifth vote has lately come in time */
+    int64_t certified_ns;    /* when `high` rose */
+    int64_t commit_at_ns;    /* when patience ends; NEVER_NS: `high` is decided or committed */
 
     /* view.c */
     enum bft_suspicion suspicion;
@@ -152,7 +155,7 @@ void bft_send_durable_votes(struct bft *b);
 void bft_vote_resend(struct bft *b);
 
 /* decide.c */
-void bft_commit(struct bft *b); /* whenever a write is durable */
+void bft_commit_step(struct bft *b);
 void bft_take_commit(struct bft *b, const struct bft_statement *commit);
 void bft_take_proof(struct bft *b, const struct bft_proof *verified);
 void bft_decide_step(struct bft *b);

@@ -5,7 +5,7 @@
 /* ---- COMMITs ---- */
 
 /* A COMMIT promises that each later CHANGE of this member has a certificate at least as high. */
-void bft_commit(struct bft *b)
+static void commit(struct bft *b)
 {
     const struct bft_ref *high = &b->durable.high.ref;
     struct bft_statement *own = &b->peers[b->self].commit;
@@ -21,13 +21,43 @@ void bft_commit(struct bft *b)
     b->recount = true;
 }
 
-void bft_take_commit(struct bft *b, const struct bft_statement *commit)
+/* Another member may lack the fifth vote that decided a block here. */
+static bool is_asked(const struct bft *b)
 {
-    struct bft_peer *peer = &b->peers[commit->member];
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+        if (b->peers[m].commit.ref.view == b->record.view &&
+            bft_outranks(&b->peers[m].commit.ref, &b->peers[b->self].commit.ref))
+            return true;
+    return false;
+}
 
-    bft_compare(b, commit, &peer->last_change);
-    if (bft_outranks(&commit->ref, &peer->commit.ref) && bft_statement_verify(&b->term, commit)) {
-        peer->commit = *commit;
+/* While all five vote in time, no COMMIT is signed, and `high` is written with the decision. */
+void bft_commit_step(struct bft *b)
+{
+    const struct bft_ref *high = &b->record.high.ref;
+    bool is_new = high->view == b->record.view && bft_outranks(high, &b->peers[b->self].commit.ref);
+
+    if (!is_new || !bft_outranks(high, &b->record.decided))
+        b->commit_at_ns = NEVER_NS;
+    else if (b->commit_at_ns == NEVER_NS)
+        b->commit_at_ns =
+            b->now_ns + (b->patient && !high->opening ? ms_to_ns(BFT_PATIENCE_MS) : 0);
+    if (!is_new || (b->now_ns < b->commit_at_ns && !is_asked(b)))
+        return;
+    b->patient &= b->now_ns < b->commit_at_ns;
+    b->dirty |= bft_outranks(high, &b->writing.high.ref);
+    commit(b);
+    bft_decide_step(b);
+}
+
+void bft_take_commit(struct bft *b, const struct bft_statement *statement)
+{
+    struct bft_peer *peer = &b->peers[statement->member];
+
+    bft_compare(b, statement, &peer->last_change);
+    if (bft_outranks(&statement->ref, &peer->commit.ref) &&
+        bft_statement_verify(&b->term, statement)) {
+        peer->commit = *statement;
         b->recount = true;
     }
 }
@@ -97,6 +127,7 @@ static void set_decided(struct bft *b, const struct bft_ref *ref)
     b->record.decided = *ref;
     b->dirty = b->recount = true;
     b->has_target = false;
+    b->commit_at_ns = NEVER_NS;
     bft_pool_prune(b);
     bft_view_progress(b);
 }

@@ -142,6 +142,6 @@ const char *bft_store_load(struct bft *b, const struct bft_stored *stored)
         repeat_vote(b, &r->voted);
     b->certificates[r->high.ref.slot % BFT_WINDOW] = r->high;
     b->restarted_in = r->view;
-    b->durable = *r;
+    b->durable = b->writing = *r;
     return NULL;
 }

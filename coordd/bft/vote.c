@@ -73,7 +73,8 @@ static void raise_high(struct bft *b, const struct bft_certificate *c)
     r->tail_count -= passed;
     memmove(r->tail, r->tail + passed, r->tail_count * sizeof *r->tail);
     r->high = *c;
-    b->dirty = true;
+    b->certified_ns = b->now_ns;
+    b->dirty |= c->ref.view != r->view; /* else bft_commit_step or a decision writes it */
     bft_enter_view(b, c->ref.view);
 }
 
@@ -154,6 +155,8 @@ static void count_vote(struct bft *b, const struct bft_statement *vote)
         c.voters |= (uint32_t)bft_same_ref(&b->peers[m].votes[at].ref, &vote->ref) << m;
     if (bft_count(c.voters) < BFT_QUORUM)
         return;
+    if (c.voters == BFT_ALL)
+        b->patient = b->now_ns <= b->certified_ns + ms_to_ns(BFT_PATIENCE_MS);
     c.ref = vote->ref;
     for (uint32_t m = 0; m < BFT_MEMBERS; m++)
         c.signatures[m] = b->peers[m].votes[at].signature;

@@ -21,9 +21,26 @@ static void hash(void *context, struct slice text, struct bft_hash *ret)
 
 static void sign(void *context, struct slice text, struct bft_signature *ret)
 {
-    const struct bft_crypto *c = &((struct bft_replica *)context)->bft_config.crypto;
+    struct bft_replica *r = context;
+    const struct bft_crypto *c = &r->bft_config.crypto;
+    struct own_signature *own = &r->signed_lately[r->signed_count++ % OWN_SIGNATURES_KEPT];
 
     c->sign(c->context, text, ret);
+    own->signature = *ret;
+    hash(r, text, &own->text);
+}
+
+/* Its own WITNESSes come back in blocks, and need no check. */
+static bool has_signed(struct bft_replica *r, struct slice text, const struct bft_signature *s)
+{
+    struct bft_hash of_text;
+
+    hash(r, text, &of_text);
+    for (uint32_t i = 0; i < OWN_SIGNATURES_KEPT; i++)
+        if (bft_same_hash(&r->signed_lately[i].text, &of_text) &&
+            memcmp(&r->signed_lately[i].signature, s, sizeof *s) == 0)
+            return true;
+    return false;
 }
 
 static bool verify(void *context, uint32_t member, struct slice text,
@@ -32,7 +49,8 @@ static bool verify(void *context, uint32_t member, struct slice text,
     struct bft_replica *r = context;
     const struct bft_crypto *c = &r->bft_config.crypto;
 
-    return c->verify(c->context, &r->term.keys[member], text, signature);
+    return (member == r->self && has_signed(r, text, signature)) ||
+           c->verify(c->context, &r->term.keys[member], text, signature);
 }
 
 static bool valid(void *context, const struct bft_block *block)

@@ -50,7 +50,8 @@ bool body_decode(struct slice bytes, struct body *ret);
 void body_release(struct body *b);
 
 /* For bft_functions.valid: every WITNESS is genuine and no later than the block, and every input
- * is well-formed and has its witnesses. So no leader can set the cell's time back for an input. */
+ * is well-formed and has its witnesses. So no leader can set the cell's time back for an input.
+ * The leader's own WITNESS needs no signature, because that of the block covers it. */
 bool body_is_valid(const struct bft_term *t, input_classify *classify,
                    const struct bft_block *block);
 

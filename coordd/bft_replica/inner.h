@@ -25,6 +25,7 @@ enum {
     BACKLOG_MS = 10000,
     BACKLOGS_MAX = 16384,
     BACKLOGS_BYTES_MAX = 64 * 1024 * 1024,
+    OWN_SIGNATURES_KEPT = 32,
 };
 
 /* Keys of stored items. */
@@ -39,6 +40,11 @@ struct term {
     uint64_t number, slot; /* the last slot before it */
     struct bft_hash start;
     struct bft_key keys[BFT_MEMBERS];
+};
+
+struct own_signature {
+    struct bft_hash text;
+    struct bft_signature signature;
 };
 
 struct stored_block {
@@ -113,6 +119,8 @@ struct bft_replica {
 
     struct term term;
     struct bft_term signing;
+    struct own_signature signed_lately[OWN_SIGNATURES_KEPT];
+    uint64_t signed_count;
     struct bft *bft; /* NULL until all is loaded */
     struct bft_effects owed;
     struct inputs *inputs;

@@ -10,14 +10,18 @@
 
 enum {
     TICK_MS = 25,
+    /* Each WITNESS in a block costs every member a check. So the next one waits this long, or
+     * until a block is applied, and names all that has arrived meanwhile. */
+    GATHER_MS = 4,
     /* The leader is timed only by WITNESSes that it accepts although its wall time differs. */
     TIMED_AHEAD_MS = 2000,
     INPUT_FRAME_BYTES = 8,
 };
 
-/* A verified WITNESS, shared by the inputs that it names. */
+/* A verified or own WITNESS, shared by the inputs that it names. */
 struct testimony {
     uint32_t references;
+    bool is_signed; /* else it is the own, and counts only in an own block */
     struct witness witness;
     uint8_t hashes[];
 };
@@ -60,7 +64,7 @@ struct inputs {
     struct bft *bft;
     struct inputs_host host;
     uint32_t self;
-    int64_t now_ns, tick_at_ns;
+    int64_t now_ns, tick_at_ns, vouch_at_ns;
     uint64_t applied, last_key;
     struct avl entries;
     struct list ready; /* with bytes and enough witnesses, in the order in which they got them */
@@ -207,6 +211,21 @@ static uint32_t witnesses_of(const struct entry *e, uint64_t applied_min, uint64
     return members & e->class.among;
 }
 
+static bool leads(const struct inputs *p)
+{
+    return bft_leader_of(bft_status(p->bft).view) == p->self;
+}
+
+/* The same, of the WITNESSes that count in any leader's block. */
+static uint32_t portable_witnesses_of(const struct inputs *p, const struct entry *e,
+                                      uint64_t applied_min, uint64_t until_ms)
+{
+    const struct testimony *own = e->testimonies[p->self];
+
+    return witnesses_of(e, applied_min, until_ms) &
+           ~(own != NULL && !own->is_signed ? 1u << p->self : 0);
+}
+
 static void judge(struct inputs *p, struct entry *e)
 {
     if (e->bytes == NULL || bft_count(witnesses_of(e, 0, UINT64_MAX)) < e->class.witnesses)
@@ -236,23 +255,43 @@ static void fill(struct inputs *p, struct entry *e, struct slice input,
 static bool is_news(const struct entry *e, const struct witness *w)
 {
     return e == NULL || e->testimonies[w->member] == NULL ||
+           !e->testimonies[w->member]->is_signed ||
            e->testimonies[w->member]->witness.applied < w->applied;
 }
 
-static bool has_news(const struct inputs *p, const struct witness *w)
+static bool has_enough(const struct inputs *p, const struct entry *e)
 {
-    for (size_t at = 0; at < w->hashes.length; at += BFT_HASH_BYTES)
-        if (is_news(find(p, w->hashes.data + at), w))
+    uint64_t applied_min, until_ms = bft_wall_ms(p->bft) + TIMED_AHEAD_MS;
+
+    if (e == NULL || list_empty(&e->in_ready))
+        return false;
+    applied_min = turn_of(p, e).applied_min;
+    return bft_count(leads(p) ? witnesses_of(e, applied_min, until_ms)
+                              : portable_witnesses_of(p, e, applied_min, until_ms)) >=
+           e->class.witnesses;
+}
+
+/* Only such a WITNESS is worth the check of its signature. */
+static bool is_needed(const struct inputs *p, const struct witness *w)
+{
+    for (size_t at = 0; at < w->hashes.length; at += BFT_HASH_BYTES) {
+        const struct entry *e = find(p, w->hashes.data + at);
+
+        if (is_news(e, w) && !has_enough(p, e))
             return true;
+    }
     return false;
 }
 
-/* `w` is verified, or changes no testimony. */
-static void file_witness(struct inputs *p, uint32_t from, const struct witness *w)
+/* An unchecked WITNESS only says that its sender holds the inputs. */
+enum proof { UNCHECKED, UNSIGNED, SIGNED };
+
+static void file_witness(struct inputs *p, uint32_t from, const struct witness *w, enum proof proof)
 {
     struct testimony *t = check_malloc(sizeof *t + w->hashes.length);
 
     t->references = 1;
+    t->is_signed = proof == SIGNED;
     t->witness = *w;
     t->witness.hashes.data = memcpy(t->hashes, w->hashes.data, w->hashes.length);
     for (size_t at = 0; at < w->hashes.length; at += BFT_HASH_BYTES) {
@@ -261,7 +300,7 @@ static void file_witness(struct inputs *p, uint32_t from, const struct witness *
 
         if (from != p->self)
             hold(p, e, from);
-        if (e == NULL || !is_news(e, w))
+        if (e == NULL || proof == UNCHECKED || !is_news(e, w))
             continue;
         testimony_unref(e->testimonies[w->member]);
         e->testimonies[w->member] = t;
@@ -288,15 +327,15 @@ static bool draft_has_room(const struct draft *d, const struct entry *e)
                BFT_BODY_BYTES_MAX;
 }
 
-/* Adds the input, and as many WITNESSes of `members` as it needs. */
-static void draft_add(struct draft *d, const struct entry *e, uint32_t members)
+/* Adds the input, and as many WITNESSes of `members` as it needs, beginning with `first`. */
+static void draft_add(struct draft *d, const struct entry *e, uint32_t members, uint32_t first)
 {
     uint32_t needed = e->class.witnesses;
 
     d->inputs[d->body.inputs_count++] = blob_slice(e->bytes);
     d->bytes += e->bytes->length + INPUT_FRAME_BYTES;
-    for (uint32_t m = 0; m < BFT_MEMBERS && needed > 0; m++) {
-        uint32_t at = 0;
+    for (uint32_t i = 0; i < BFT_MEMBERS && needed > 0; i++) {
+        uint32_t m = (first + i) % BFT_MEMBERS, at = 0;
 
         if ((members >> m & 1) == 0)
             continue;
@@ -325,7 +364,7 @@ static void batch_add(struct inputs *p, const struct bft_hash *hash)
     p->batch[at] = *hash;
 }
 
-/* Signs the batch, and sends it with the inputs of the draft. */
+/* Signs the batch, and sends it with the inputs of the draft. The leader signs none for itself. */
 static void vouch(struct inputs *p, uint32_t members)
 {
     struct witness *w = &p->draft.witnesses[p->draft.body.witnesses_count++];
@@ -334,15 +373,17 @@ static void vouch(struct inputs *p, uint32_t members)
                           .applied = p->applied,
                           .wall_ms = bft_wall_ms(p->bft),
                           .hashes = slice_of(p->batch, p->batch_count * sizeof *p->batch)};
-    witness_sign(p->term, w);
     members &= ~(1u << p->self);
     if (members != 0) {
-        struct blob *bytes = body_encode(&p->draft.body);
+        struct blob *bytes;
 
+        witness_sign(p->term, w);
+        bytes = body_encode(&p->draft.body);
+        p->vouch_at_ns = p->now_ns + ms_to_ns(GATHER_MS);
         p->host.send(p->host.context, members, bytes);
         blob_unref(bytes);
     }
-    file_witness(p, p->self, w);
+    file_witness(p, p->self, w, members != 0 ? SIGNED : UNSIGNED);
     p->batch_count = 0;
 }
 
@@ -372,7 +413,7 @@ static void relay(struct inputs *p)
         list_remove(&e->holds[p->self].in_member);
         list_append(head, &e->holds[p->self].in_member);
         batch_add(p, &e->hash);
-        draft_add(&p->draft, e, 0);
+        draft_add(&p->draft, e, 0, p->self);
     }
     if (p->batch_count > 0)
         vouch(p, BFT_ALL);
@@ -467,9 +508,12 @@ void inputs_take(struct inputs *p, uint32_t from, struct slice bytes, int64_t no
     for (uint32_t i = 0; i < b.witnesses_count; i++) {
         const struct witness *w = &b.witnesses[i];
 
-        if (w->wall_ms <= bft_wall_ms(p->bft) + WITNESS_AHEAD_MS &&
-            (!has_news(p, w) || witness_verify(p->term, w)))
-            file_witness(p, from, w);
+        if (w->wall_ms > bft_wall_ms(p->bft) + WITNESS_AHEAD_MS)
+            continue;
+        if (!is_needed(p, w))
+            file_witness(p, from, w, UNCHECKED);
+        else if (witness_verify(p->term, w))
+            file_witness(p, from, w, SIGNED);
         enforce_bounds(p);
     }
     for (uint32_t i = 0; i < b.inputs_count; i++) {
@@ -511,17 +555,18 @@ static void expire(struct inputs *p)
 /* What bft forwards to the leader is a body with this one input. */
 static void await(struct inputs *p, struct entry *e, uint64_t applied_min, uint64_t wall_ms)
 {
-    uint32_t members = witnesses_of(e, applied_min, wall_ms + TIMED_AHEAD_MS);
+    uint32_t members = portable_witnesses_of(p, e, applied_min, wall_ms + TIMED_AHEAD_MS);
     struct blob *bytes;
 
-    if (e->key != 0 && bft_count(witnesses_of(e, applied_min, UINT64_MAX)) < e->class.witnesses) {
+    if (e->key != 0 &&
+        bft_count(portable_witnesses_of(p, e, applied_min, UINT64_MAX)) < e->class.witnesses) {
         bft_settle(p->bft, e->key); /* its WITNESSes have become too old */
         e->key = 0;
     }
     if (e->key != 0 || bft_count(members) < e->class.witnesses)
         return;
     draft_begin(&p->draft);
-    draft_add(&p->draft, e, members);
+    draft_add(&p->draft, e, members, p->self);
     bytes = body_encode(&p->draft.body);
     if (bft_await(p->bft, p->last_key + 1, bytes, p->now_ns))
         e->key = ++p->last_key;
@@ -549,10 +594,13 @@ static void search_ready(struct inputs *p)
 int64_t inputs_step(struct inputs *p, uint64_t applied, int64_t now_ns)
 {
     p->now_ns = now_ns;
-    if (applied != p->applied)
+    if (applied != p->applied) {
         p->to_await = p->to_compose = true;
+        p->vouch_at_ns = now_ns;
+    }
     p->applied = applied;
-    tell_leader(p);
+    if (now_ns >= p->vouch_at_ns || now_ns >= p->tick_at_ns)
+        tell_leader(p);
     if (now_ns >= p->tick_at_ns) {
         p->tick_at_ns = now_ns + ms_to_ns(TICK_MS);
         p->to_await = true;
@@ -561,6 +609,8 @@ int64_t inputs_step(struct inputs *p, uint64_t applied, int64_t now_ns)
     }
     if (p->to_await)
         search_ready(p);
+    if (p->batch_count > 0)
+        return ns_min(p->vouch_at_ns, p->tick_at_ns);
     return p->entries.count > 0 ? p->tick_at_ns : NEVER_NS;
 }
 
@@ -597,7 +647,7 @@ static bool add_stream(struct inputs *p, struct entry *first)
         /* Of two inputs with one number, the first is proposed. */
         e->proposed = avl_insert(&p->proposed, &e->by_number, &e->class, by_number) == NULL;
         if (e->proposed)
-            draft_add(&p->draft, e, members);
+            draft_add(&p->draft, e, members, p->self);
         number = e->class.number + 1;
     }
     return true;
@@ -640,7 +690,7 @@ struct inputs *inputs_new(const struct bft_term *term, uint32_t self, struct bft
     p->self = self;
     p->bft = bft;
     p->host = *host;
-    p->tick_at_ns = INT64_MIN;
+    p->tick_at_ns = p->vouch_at_ns = INT64_MIN;
     list_init(&p->ready);
     for (uint32_t m = 0; m < BFT_MEMBERS; m++)
         list_init(&p->held[m].list);

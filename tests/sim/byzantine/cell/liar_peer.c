@@ -86,7 +86,8 @@ static void add_input(struct cell *c, const struct bft_replica *r, struct scheme
         for (uint32_t k = 0; k < s->sources[i].witnesses_count; k++) {
             const struct witness *w = &s->sources[i].witnesses[k];
 
-            if ((members >> w->member & 1) != 0 || !witness_names(w, hash))
+            if ((members >> w->member & 1) != 0 || !witness_names(w, hash) ||
+                !witness_verify(&r->signing, w))
                 continue;
             members |= 1u << w->member;
             s->witnesses[count++] = *w;
