@@ -149,7 +149,7 @@ static int start_thread(struct coord_command *m)
     pthread_mutex_lock(&m->session->mutex);
     list_append(&m->session->commands, &m->place);
     pthread_mutex_unlock(&m->session->mutex);
-    int error = thread_start(&m->thread, supervise, m);
+    int error = thread_spawn(&m->thread, supervise, m);
     if (error != 0) {
         kill_now(m);
         (void)supervise(m);

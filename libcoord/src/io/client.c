@@ -294,7 +294,7 @@ static void close_from_callback(struct coord_client *c)
         return;
     c->close_wanted = true;
     dispatch_stop(&c->dispatch);
-    while (thread_start(&thread, run_close, c) != 0)
+    while (thread_spawn(&thread, run_close, c) != 0)
         (void)poll(NULL, 0, RETRY_MS);
     CHECK(pthread_detach(thread) == 0);
 }

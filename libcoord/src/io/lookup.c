@@ -150,7 +150,7 @@ void lookup_refresh(struct lookup *l)
 {
     pthread_t thread;
     pthread_mutex_lock(&l->mutex);
-    if (!l->running && l->refresh_ns <= monotonic_ns() && thread_start(&thread, resolve, l) == 0) {
+    if (!l->running && l->refresh_ns <= monotonic_ns() && thread_spawn(&thread, resolve, l) == 0) {
         l->running = true;
         CHECK(pthread_detach(thread) == 0);
     }

@@ -8,7 +8,7 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 
-int thread_start(pthread_t *ret, void *(*run)(void *), void *argument)
+int thread_spawn(pthread_t *ret, void *(*run)(void *), void *argument)
 {
     static const int faults[] = {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT, SIGTRAP};
     sigset_t most, before;

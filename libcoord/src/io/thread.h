@@ -11,7 +11,7 @@
 #define AT_LOAD __attribute__((constructor(101)))
 
 /* Returns 0 or an errno value. The thread leaves signals to the application's threads. */
-int thread_start(pthread_t *ret, void *(*run)(void *), void *argument);
+int thread_spawn(pthread_t *ret, void *(*run)(void *), void *argument);
 /* For cond_wait_until. */
 void cond_init(pthread_cond_t *cond);
 /* `until_ns` is on CLOCK_MONOTONIC. Returns false if it has passed. */

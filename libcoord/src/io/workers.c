@@ -133,7 +133,7 @@ static int add(struct workers *ws)
 {
     struct worker *w = check_calloc(1, sizeof *w);
     w->all = ws;
-    int error = thread_start(&w->thread, work, w);
+    int error = thread_spawn(&w->thread, work, w);
     if (error != 0) {
         free(w);
         return error;
