@@ -160,6 +160,16 @@ static bool read_key(const struct file *f, SSL_CTX *context)
     return fits || fail(f, "the key does not match the certificate in cert.pem", "");
 }
 
+bool tls_files_read(SSL_CTX *context, const char *dir, char *why)
+{
+    struct file ca, cert, key;
+    file_name(&ca, dir, "ca.pem", why);
+    file_name(&cert, dir, "cert.pem", why);
+    file_name(&key, dir, "key.pem", why);
+    return read_blocks(&ca, "certificate", take_ca, context) &&
+           read_blocks(&cert, "certificate", take_own, context) && read_key(&key, context);
+}
+
 /* ---- the context ---- */
 
 static X509_STORE_CTX *begin_check(SSL_CTX *context)
@@ -245,18 +255,15 @@ static SSL_CTX *context_new(void)
 SSL_CTX *tls_files_context(const char *dir, const struct tls_members *members, uint32_t self,
                            char *why)
 {
-    struct file ca, cert, key;
+    struct file cert;
     SSL_CTX *context = context_new();
     if (context == NULL) {
         (void)snprintf(why, TLS_WHY_BYTES, "OpenSSL cannot set up TLS; check its configuration");
         ERR_clear_error();
         return NULL;
     }
-    file_name(&ca, dir, "ca.pem", why);
     file_name(&cert, dir, "cert.pem", why);
-    file_name(&key, dir, "key.pem", why);
-    bool usable = read_blocks(&ca, "certificate", take_ca, context) &&
-                  read_blocks(&cert, "certificate", take_own, context) && read_key(&key, context) &&
+    bool usable = tls_files_read(context, dir, why) &&
                   check_chain(&cert, context, X509_PURPOSE_SSL_CLIENT) &&
                   check_name(&cert, context, members, self) &&
                   check_chain(&cert, context, X509_PURPOSE_SSL_SERVER);
