@@ -21,7 +21,7 @@ set(pages ${PROJECT_BINARY_DIR}/man/man1)
 add_custom_command(OUTPUT ${pages}/coordctl.1
     COMMAND ${CMAKE_COMMAND} -E rm -rf ${pages}
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/generate $<TARGET_FILE_DIR:coordctl> ${pages}
-    DEPENDS coordctl coordd generate page.awk
+    DEPENDS coordctl coordd coord-zookeeper generate page.awk
     VERBATIM)
 add_custom_target(coord_man ALL DEPENDS ${pages}/coordctl.1)
 install(DIRECTORY ${pages} DESTINATION ${CMAKE_INSTALL_MANDIR} OPTIONAL)

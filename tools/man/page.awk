@@ -51,7 +51,7 @@ BEGIN {
 /^$/ { enter(""); next }
 sub(/^[Uu]sage: /, "") { heading("SYNOPSIS"); print "\\fB" escape($0) "\\fR"; next }
 /^[A-Z][a-z ]+:$/ && block == "" { heading(toupper(substr($0, 1, length($0) - 1))); next }
-/^coordd / && ENVIRON["NAME"] == "coordd" { heading("COMMANDS"); print ".SS " escape($0); next }
+$1 == ENVIRON["NAME"] && $1 != "coordctl" && !/^ / { heading("COMMANDS"); print ".SS " escape($0); next }
 sub(/^Exit codes: /, "") { heading("EXIT STATUS") }
 section == "SYNOPSIS" { heading("DESCRIPTION") }
 

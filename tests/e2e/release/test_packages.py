@@ -17,7 +17,7 @@ import containers
 import manual
 from containers import Container, must
 
-PACKAGES = ["coordctl", "coordd", "libcoord-dev", "libcoord0", "python3-coord"]
+PACKAGES = ["coord-zookeeper", "coordctl", "coordd", "libcoord-dev", "libcoord0", "python3-coord"]
 DATA = "find /var/lib/coord /var/backups/coord -type f -printf '%u %m ' -exec sha256sum {} ';' | sort"
 
 
@@ -48,7 +48,7 @@ class Packages(manual.Page):
         self.admin = self.enterContext(Container(root, 6))
         self.servers = {number: self.enterContext(Container(root, number, self.admin)) for number in range(1, 6)}
         for part in (self.set_up_the_cell, self.check_the_unit, self.check_the_libraries, self.check_monitoring,
-                     self.upgrade, self.remove_and_purge, self.lose_a_machine):
+                     self.check_the_relay, self.upgrade, self.remove_and_purge, self.lose_a_machine):
             print(part.__name__)
             try:
                 part()
@@ -133,6 +133,22 @@ class Packages(manual.Page):
         for number in self.servers:
             page = self.admin.on_network("curl", "-sf", f"http://10.0.0.{number}:7480/metrics")
             must(["promtool", "check", "metrics"], input=page)
+
+    def check_the_relay(self):
+        self.admin.run(f"""{self.exports}
+            apt-get install -y ./coord-zookeeper_*.deb
+            coord-zookeeper init /zk
+            cp -rL "$COORD_TLS" /etc/coord/zookeeper-tls
+            chown -R coord-zookeeper /etc/coord/zookeeper-tls
+            sed -i "s/^endpoints.*/endpoints = a.example:7400/; s/^#tls/tls/; s/^#metrics/metrics/" /etc/coord/zookeeper.conf
+            systemctl enable --now coord-zookeeper
+            systemd-analyze verify --man=no coord-zookeeper.service
+            systemd-analyze security --threshold=20 coord-zookeeper.service""")
+        self.admin.on_network("curl", "-sf", "--retry", "30", "--retry-delay", "1", "http://127.0.0.1:7481/readyz")
+        must(["promtool", "check", "metrics"], input=self.admin.on_network("curl", "-sf", "http://127.0.0.1:7481/metrics"))
+        pid = self.admin.run("systemctl show -P MainPID coord-zookeeper").strip()
+        self.assertEqual(self.admin.run(f"stat -c %U /proc/{pid}"), "coord-zookeeper\n")
+        self.admin.run(f"apt-get purge -y coord-zookeeper; test ! -e /proc/{pid}")
 
     def upgrade(self):
         """To the same files with a higher version and a changed settings file."""

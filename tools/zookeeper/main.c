@@ -1,0 +1,122 @@
+/* main.c - coord-zookeeper's commands and their help. README.md has the map of this folder. */
+#define _GNU_SOURCE
+#include <coord/coord.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "tools/zookeeper/options.h"
+
+static const char help_serve[] =
+    "coord-zookeeper serve [--listen ADDRESS] [--root PATH]\n"
+    "    Relay ZooKeeper's clients to the cell's leader until SIGTERM or Ctrl-C.\n"
+    "    --listen ADDRESS       HOST:PORT for clients (default: 127.0.0.1:2181)\n"
+    "    --root PATH            the tree that clients see as / (default: /zk)\n"
+    "    --init                 first make the tree, unless it exists\n"
+    "    --config FILE          settings as `key = value`; options take precedence\n"
+    "    --connections N        limit on clients' connections (default: 10000)\n"
+    "    --super-digest ID      USER:HASH of the user who passes every ACL\n"
+    "    --client-tls DIR       accept only TLS, with ca.pem, cert.pem, key.pem and\n"
+    "                           optionally crl.pem from DIR\n"
+    "    --client-auth need|want|none\n"
+    "                           whether clients need a certificate (default: need)\n"
+    "    --metrics-listen ADDRESS\n"
+    "                           serve /metrics, /healthz and /readyz by HTTP\n"
+    "    --log-format text|json\n"
+    "                           of the lines on standard error (default: text)\n";
+
+#define HELP_DEADLINE "    --deadline DURATION    for each answer (default: 10s)\n"
+
+static const char help_init[] =
+    "coord-zookeeper init PATH\n"
+    "    Make PATH an empty ZooKeeper tree. A tree that exists is left as it is.\n" HELP_DEADLINE;
+
+static const char help_import[] =
+    "coord-zookeeper import HOST:PORT PATH\n"
+    "    Copy the permanent nodes of a running ZooKeeper into the new tree PATH, with\n"
+    "    their ACLs, versions and sequence counters. Stop all its writers first.\n"
+    "    --digest-file FILE     lines of USER:PASSWORD to authenticate with\n"
+    "    --source-tls DIR       use TLS, with ca.pem, cert.pem and key.pem from "
+    "DIR\n" HELP_DEADLINE;
+
+static const char help_cell[] =
+    "Common options:\n"
+    "    --endpoints LIST       servers of the cell (default: $COORD_ENDPOINTS)\n"
+    "    --cell NAME            one of the servers' cells (default: $COORD_CELL)\n"
+    "    --tls DIR              certificate folder for the cell (default: $COORD_TLS)\n"
+    "    --server-name NAME     in the servers' certificates (default:\n"
+    "                           $COORD_SERVER_NAME, or coord-member)\n";
+
+static const struct {
+    const char *name, *help;
+    int (*run)(const struct options *o);
+} commands[COMMANDS_COUNT] = {
+    [COMMAND_SERVE] = {"serve", help_serve, serve_run},
+    [COMMAND_INIT] = {"init", help_init, init_run},
+    [COMMAND_IMPORT] = {"import", help_import, import_run},
+};
+
+/* COMMANDS_COUNT if there is none. */
+static enum command find_command(const char *name)
+{
+    enum command c = 0;
+    while (c < COMMANDS_COUNT && strcmp(commands[c].name, name) != 0)
+        c++;
+    return c;
+}
+
+static void print_help(enum command one, FILE *out)
+{
+    if (one != COMMANDS_COUNT) {
+        (void)fprintf(out, "usage: %s\n%s", commands[one].help, help_cell);
+        return;
+    }
+    (void)fputs("usage: coord-zookeeper COMMAND [OPTION VALUE]...\n\n", out);
+    for (enum command c = 0; c < COMMANDS_COUNT; c++)
+        (void)fprintf(out, "%s\n", commands[c].help);
+    (void)fprintf(out, "coord-zookeeper version\ncoord-zookeeper help [COMMAND]\n\n%s", help_cell);
+}
+
+static bool is_help_option(const char *word)
+{
+    return strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0;
+}
+
+static int wrong_usage(const char *why)
+{
+    (void)complain(EXIT_USAGE, "%s", why);
+    (void)fputs("Run `coord-zookeeper help` for usage.\n", stderr);
+    return EXIT_USAGE;
+}
+
+int main(int argc, char **argv)
+{
+    static struct options options; /* large */
+    char why[SETTINGS_WHY_BYTES];
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) /* no socket may get these numbers */
+        if (fcntl(fd, F_GETFD) < 0 && open("/dev/null", O_RDWR) < 0)
+            return EXIT_REFUSED;
+    (void)signal(SIGPIPE, SIG_IGN);
+    if (argc < 2) {
+        print_help(COMMANDS_COUNT, stderr);
+        return EXIT_USAGE;
+    }
+    enum command command = find_command(argv[1]);
+    if (strcmp(argv[1], "help") == 0 || (argc <= 3 && is_help_option(argv[argc - 1]))) {
+        print_help(command != COMMANDS_COUNT ? command : find_command(argv[argc - 1]), stdout);
+        return 0;
+    }
+    if (argc == 2 && (strcmp(argv[1], "version") == 0 || strcmp(argv[1], "--version") == 0)) {
+        (void)printf("coord-zookeeper %s\n", coord_version());
+        return 0;
+    }
+    if (command == COMMANDS_COUNT) {
+        (void)snprintf(why, sizeof why, "unknown command '%.64s'", argv[1]);
+        return wrong_usage(why);
+    }
+    if (!options_read(command, argc - 2, argv + 2, &options, why))
+        return wrong_usage(why);
+    return commands[command].run(&options);
+}

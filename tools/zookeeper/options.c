@@ -1,0 +1,138 @@
+/* options.c - see options.h. */
+#define _GNU_SOURCE
+#include "tools/zookeeper/options.h"
+
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "coordd/contract/address.h"
+#include "coordd/os/text.h"
+#include "libcoord/base/check.h"
+#include "tools/zookeeper/auth.h"
+
+enum {
+    CONNECTIONS_DEFAULT = 10000,
+    CONNECTIONS_MAX = 1000000,
+    DEADLINE_MS_DEFAULT = 10000,
+    DEADLINE_MS_MAX = 24 * 60 * 60 * 1000,
+};
+
+int complain(int status, const char *format, ...)
+{
+    char *line;
+    va_list arguments;
+    va_start(arguments, format);
+    CHECK(vasprintf(&line, format, arguments) >= 0);
+    va_end(arguments);
+    (void)fputs("coord-zookeeper: ", stderr);
+    text_print(stderr, line);
+    (void)fputc('\n', stderr);
+    free(line);
+    return status;
+}
+
+static size_t list_settings(enum command command, struct options *o, struct setting *ret)
+{
+    enum { SERVE = 1 << COMMAND_SERVE, INIT = 1 << COMMAND_INIT, IMPORT = 1 << COMMAND_IMPORT };
+    const struct {
+        unsigned commands;
+        struct setting setting;
+    } all[] = {
+        {SERVE | INIT | IMPORT, {"endpoints", SETTING_TEXT, true, o->endpoints, 0, 0}},
+        {SERVE | INIT | IMPORT, {"cell", SETTING_TEXT, true, o->cell, 0, 0}},
+        {SERVE | INIT | IMPORT, {"tls", SETTING_PATH, true, o->tls, 0, 0}},
+        {SERVE | INIT | IMPORT, {"server_name", SETTING_TEXT, true, o->server_name, 0, 0}},
+        {SERVE, {"config", SETTING_PATH, false, o->config, 0, 0}},
+        {SERVE, {"root", SETTING_TEXT, true, o->root, 0, 0}},
+        {SERVE, {"init", SETTING_FLAG, true, &o->init, 0, 0}},
+        {SERVE, {"listen", SETTING_TEXT, true, o->listen, 0, 0}},
+        {SERVE, {"connections", SETTING_NUMBER, true, &o->connections, 1, CONNECTIONS_MAX}},
+        {SERVE, {"super_digest", SETTING_TEXT, true, o->super_digest, 0, 0}},
+        {SERVE, {"client_tls", SETTING_PATH, true, o->client_tls, 0, 0}},
+        {SERVE, {"client_auth", SETTING_TEXT, true, o->client_auth, 0, 0}},
+        {SERVE, {"metrics_listen", SETTING_TEXT, true, o->metrics_listen, 0, 0}},
+        {SERVE, {"log_format", SETTING_TEXT, true, o->log_format, 0, 0}},
+        {INIT | IMPORT, {"deadline", SETTING_DURATION, false, &o->deadline_ms, 1, DEADLINE_MS_MAX}},
+        {IMPORT, {"digest_file", SETTING_PATH, false, o->digest_file, 0, 0}},
+        {IMPORT, {"source_tls", SETTING_PATH, false, o->source_tls, 0, 0}},
+        {IMPORT, {"HOST:PORT", SETTING_OPERAND, false, o->source, 0, 0}},
+        {INIT | IMPORT, {"PATH", SETTING_OPERAND, false, o->root, 0, 0}},
+    };
+    size_t count = 0;
+    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
+        if ((all[i].commands >> command & 1) != 0)
+            ret[count++] = all[i].setting;
+    return count;
+}
+
+static bool is_address(const char *text)
+{
+    struct address parsed;
+    return address_parse(text, &parsed) && !address_is_mistyped(&parsed);
+}
+
+static bool is(const char *text, const char *word)
+{
+    return strcmp(text, word) == 0;
+}
+
+/* The cell checks the names in it. */
+static bool is_root(const char *path)
+{
+    return path[0] == '/' && path[strlen(path) - 1] != '/' && strstr(path, "//") == NULL &&
+           strncmp(path, "/ls/", strlen("/ls/")) != 0;
+}
+
+static const char *flaw_of_serve(const struct options *o)
+{
+    if (!is_address(o->listen))
+        return "--listen: expected HOST:PORT, such as 127.0.0.1:2181";
+    if (o->metrics_listen[0] != '\0' && !is_address(o->metrics_listen))
+        return "--metrics-listen: expected HOST:PORT";
+    if (!is(o->log_format, "text") && !is(o->log_format, "json"))
+        return "--log-format: expected text or json";
+    if (o->super_digest[0] != '\0' && !auth_is_digest(o->super_digest))
+        return "--super-digest: expected USER:HASH, where HASH is the SHA-1 of USER:PASSWORD in "
+               "base64";
+    if (o->client_auth[0] == '\0')
+        return NULL;
+    if (!is(o->client_auth, "need") && !is(o->client_auth, "want") && !is(o->client_auth, "none"))
+        return "--client-auth: expected need, want or none";
+    return o->client_tls[0] == '\0' ? "--client-auth needs --client-tls" : NULL;
+}
+
+static const char *flaw_of(enum command command, const struct options *o)
+{
+    const char *variable = getenv("COORD_ENDPOINTS");
+    if (command == COMMAND_IMPORT && !is_address(o->source))
+        return "expected the ZooKeeper server as HOST:PORT, and then the path of the new tree";
+    if (!is_root(o->root))
+        return "expected the tree as a path inside the cell and below its root, such as /zk";
+    if (o->endpoints[0] == '\0' && (variable == NULL || variable[0] == '\0'))
+        return "no endpoints: give --endpoints, or set COORD_ENDPOINTS";
+    return command == COMMAND_SERVE ? flaw_of_serve(o) : NULL;
+}
+
+bool options_read(enum command command, int argc, char **argv, struct options *ret, char *why)
+{
+    struct setting settings[SETTINGS_MAX];
+    *ret = (struct options){.listen = "127.0.0.1:2181",
+                            .log_format = "text",
+                            .connections = CONNECTIONS_DEFAULT,
+                            .deadline_ms = DEADLINE_MS_DEFAULT};
+    if (command == COMMAND_SERVE)
+        memcpy(ret->root, "/zk", sizeof "/zk");
+    size_t count = list_settings(command, ret, settings);
+    if (settings_take_arguments(settings, count, argc, argv, why) != ERR_OK)
+        return false;
+    /* The command line wins, so it is read again. */
+    if (ret->config[0] != '\0' &&
+        (settings_take_file(settings, count, ret->config, why) != ERR_OK ||
+         settings_take_arguments(settings, count, argc, argv, why) != ERR_OK))
+        return false;
+    const char *flaw = flaw_of(command, ret);
+    if (flaw != NULL)
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s", flaw);
+    return flaw == NULL;
+}

@@ -1,0 +1,36 @@
+/* options.h - the options of coord-zookeeper's commands, and how the program ends. */
+#ifndef ZOOKEEPER_OPTIONS_H
+#define ZOOKEEPER_OPTIONS_H
+
+#include "coordd/settings/settings.h"
+
+/* coordd and coordctl use the same numbers, and so does `serve` for a port that it cannot have. */
+enum { EXIT_REFUSED = 1, EXIT_USAGE = 2, EXIT_TLS = 21, EXIT_UNREACHABLE = 69 };
+
+enum command { COMMAND_SERVE, COMMAND_INIT, COMMAND_IMPORT, COMMANDS_COUNT };
+
+typedef char option_text[SETTING_TEXT_BYTES_MAX]; /* "": not given */
+
+struct options {
+    option_text endpoints, cell, tls, server_name, root;
+    uint64_t deadline_ms;
+    /* serve */
+    option_text config, listen, metrics_listen, log_format, super_digest, client_tls, client_auth;
+    uint64_t connections;
+    bool init;
+    /* import */
+    option_text source, digest_file, source_tls;
+};
+
+/* False, with `why` (SETTINGS_WHY_BYTES), for a usage error. */
+bool options_read(enum command command, int argc, char **argv, struct options *ret, char *why);
+
+/* Prints one escaped line on standard error, after the program's name. Returns `status`. */
+__attribute__((format(printf, 2, 3))) int complain(int status, const char *format, ...);
+
+/* Each returns the exit status. */
+int serve_run(const struct options *o);
+int init_run(const struct options *o);
+int import_run(const struct options *o);
+
+#endif
