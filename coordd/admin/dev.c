@@ -49,7 +49,7 @@ enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why)
 {
     char dir[SETTING_TEXT_BYTES_MAX] = "", cells[SETTING_TEXT_BYTES_MAX] = "";
     struct dev_names names;
-    uint64_t port = 0, members = 0;
+    uint64_t port = 0, members = 0, zookeeper = 0;
     bool tls = false, memory = false, byzantine = false;
     const struct setting settings[] = {
         {.key = "dir", .kind = SETTING_PATH, .value = dir},
@@ -59,6 +59,7 @@ enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why)
         {.key = "byzantine", .kind = SETTING_FLAG, .value = &byzantine},
         {"port", SETTING_NUMBER, false, &port, 1, UINT16_MAX - REPLICA_MEMBERS_MAX},
         {"members", SETTING_NUMBER, false, &members, 1, REPLICA_MEMBERS_MAX},
+        {"zookeeper", SETTING_NUMBER, false, &zookeeper, 1, UINT16_MAX},
     };
     enum err e =
         settings_take_arguments(settings, sizeof settings / sizeof settings[0], argc, argv, why);
@@ -71,6 +72,11 @@ enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why)
                        memory             ? "--memory"
                        : cells[0] != '\0' ? "--cells"
                                           : "--members");
+        return ERR_INVALID;
+    }
+    if (byzantine && zookeeper != 0) {
+        (void)snprintf(why, SETTINGS_WHY_BYTES,
+                       "--zookeeper: a Byzantine cell does not serve ZooKeeper's protocol");
         return ERR_INVALID;
     }
     const char *suffix = byzantine ? "-byzantine" : cells[0] != '\0' ? "-cells" : "";
@@ -96,6 +102,7 @@ enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why)
     ret->byzantine = byzantine;
     ret->memory = memory;
     ret->port = (uint16_t)port;
+    ret->zookeeper_port = (uint16_t)zookeeper;
     ret->members_count = (uint32_t)members;
     return ERR_OK;
 }
@@ -124,16 +131,18 @@ static void say_plan(const struct dev_cell *c)
     say("\nlogs: %s/log", c->members[0].dir);
     if (c->members_count > 1)
         say(" to %s/log", c->members[c->members_count - 1].dir);
+    if (c->zookeeper_port != 0)
+        say("\nzookeeper: 127.0.0.1:%u, tree /zk, log %s/zookeeper/log", c->zookeeper_port, c->dir);
     say("\n");
-    for (uint32_t i = 0; i < c->members_count; i++) {
+    for (uint32_t i = 0; i < c->processes_count; i++) {
         const struct dev_member *m = &c->members[i];
         if (m->external)
             say("member %" PRIu32 " at %s has no data in %s: start it yourself, or run `coordctl "
                 "member replace %" PRIu32 "`\n",
                 m->id, m->address, m->dir, m->id);
         else
-            say("member %" PRIu32 " at %s, pid %d, start it again: %s\n", m->id, m->address,
-                (int)m->pid, m->command);
+            say("%s at %s, pid %d, start it again: %s\n", m->name, m->address, (int)m->pid,
+                m->command);
     }
 }
 
@@ -142,7 +151,7 @@ static void say_plan(const struct dev_cell *c)
 static uint32_t running_count(const struct dev_cell *c)
 {
     uint32_t count = 0;
-    for (uint32_t i = 0; i < c->members_count; i++)
+    for (uint32_t i = 0; i < c->processes_count; i++)
         count += c->members[i].pid != 0;
     return count;
 }
@@ -164,7 +173,7 @@ static void show_last_line(const struct dev_member *m)
     tail[length] = '\0';
     const char *newline = strrchr(tail, '\n');
     if (length > 0)
-        (void)fprintf(stderr, "coordd dev: member %" PRIu32 ": %s\n", m->id,
+        (void)fprintf(stderr, "coordd dev: %s: %s\n", m->name,
                       newline == NULL ? tail : newline + 1);
 }
 
@@ -175,7 +184,7 @@ static void report_death(const struct dev_member *m, int status)
         say("member %" PRIu32 " (pid %d) was removed from the cell\n", m->id, (int)m->pid);
         return;
     }
-    say("member %" PRIu32 " (pid %d) died: %s %d; start it again: %s\n", m->id, (int)m->pid,
+    say("%s (pid %d) died: %s %d; start it again: %s\n", m->name, (int)m->pid,
         killed ? "signal" : "exit status", killed ? WTERMSIG(status) : WEXITSTATUS(status),
         m->command);
     if (!killed && WEXITSTATUS(status) != COORDD_EXIT_OK)
@@ -189,7 +198,7 @@ static int reap(struct dev_cell *c, bool report)
     int result = COORDD_EXIT_OK, status;
     pid_t pid;
     while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
-        for (uint32_t i = 0; i < c->members_count; i++) {
+        for (uint32_t i = 0; i < c->processes_count; i++) {
             struct dev_member *m = &c->members[i];
             if (m->pid != pid)
                 continue;
@@ -206,7 +215,7 @@ static int reap(struct dev_cell *c, bool report)
 
 static void signal_all(const struct dev_cell *c, int signal_number)
 {
-    for (uint32_t i = 0; i < c->members_count; i++) {
+    for (uint32_t i = 0; i < c->processes_count; i++) {
         if (c->members[i].pid != 0)
             (void)kill(c->members[i].pid, signal_number);
     }
@@ -312,11 +321,17 @@ static bool all_cells_serve(const struct dev_cell *c, uint32_t *served_count)
     return c->names.count > 0 ? *served_count == c->names.count : anybody_serves(c, NULL);
 }
 
+static bool all_serve(const struct dev_cell *c, uint32_t *served_count)
+{
+    return all_cells_serve(c, served_count) &&
+           (c->zookeeper_port == 0 || dev_relay_serves(c, PROBE_MS));
+}
+
 /* *ret_stop: a signal asked for the end. */
 static int wait_ready(struct dev_cell *c, bool *ret_stop)
 {
     int64_t end_ns = clock_now_ns() + ms_to_ns(READY_MS_MAX);
-    for (uint32_t served_count = 0; !all_cells_serve(c, &served_count);) {
+    for (uint32_t served_count = 0; !all_serve(c, &served_count);) {
         int signal_number = wait_signal(PROBE_PAUSE_MS);
         *ret_stop = asks_to_stop(signal_number);
         if (*ret_stop)
@@ -324,6 +339,8 @@ static int wait_ready(struct dev_cell *c, bool *ret_stop)
         int status = reap(c, true);
         if (status != COORDD_EXIT_OK)
             return status;
+        if (c->zookeeper_port != 0 && c->members[c->members_count].pid == 0)
+            return COORDD_EXIT_OTHER;
         if (!majority_may_run(c)) {
             (void)fprintf(stderr, "coordd dev: fewer than %s of the members are running\n",
                           c->byzantine ? "four" : "a majority");
@@ -349,6 +366,10 @@ int dev_run(const struct dev_config *config, const struct store_options *storage
     static struct dev_cell c; /* large */
     bool stop = false;
     (void)setenv("GRPC_VERBOSITY", "NONE", 0);
+    /* The relay is a client, and these may be meant for another cell. */
+    (void)unsetenv("COORD_CELL");
+    (void)unsetenv("COORD_TLS");
+    (void)unsetenv("COORD_SERVER_NAME");
     (void)signal(SIGCHLD, SIG_DFL); /* if it is ignored nobody hears how a member ended */
     sigset_t signals = all_signals();
     (void)sigprocmask(SIG_BLOCK, &signals, NULL);
@@ -363,7 +384,7 @@ int dev_run(const struct dev_config *config, const struct store_options *storage
     if (status == COORDD_EXIT_OK && c.tls)
         status = dev_cell_secure(&c);
     /* All processes are started before gRPC is touched here: it must not be forked. */
-    for (uint32_t i = 0; status == COORDD_EXIT_OK && i < c.members_count; i++)
+    for (uint32_t i = 0; status == COORDD_EXIT_OK && i < c.processes_count; i++)
         if (!c.members[i].external)
             status = dev_cell_start(&c, &c.members[i]);
     if (status == COORDD_EXIT_OK) {

@@ -14,6 +14,7 @@
  * started again: trying out what happens then is what the command is for.
  *
  * With --cells each member is one process for all of them, with its data in DIR/<id>/cell-<name>.
+ * With --zookeeper one more process is `coord-zookeeper serve`, which logs to DIR/zookeeper/log.
  */
 #ifndef COORD_ADMIN_DEV_H
 #define COORD_ADMIN_DEV_H
@@ -29,8 +30,9 @@ enum {
 
 struct dev_config {
     char dir[DEV_PATH_BYTES_MAX];
-    uint16_t port;          /* 0: that of the cell in `dir`, or ENDPOINTS_DEV_PORT */
-    uint32_t members_count; /* 0: that of the cell in `dir`, or DEV_MEMBERS_DEFAULT */
+    uint16_t port;           /* 0: that of the cell in `dir`, or ENDPOINTS_DEV_PORT */
+    uint32_t members_count;  /* 0: that of the cell in `dir`, or DEV_MEMBERS_DEFAULT */
+    uint16_t zookeeper_port; /* 0: no relay for ZooKeeper's clients */
     bool tls, memory, byzantine;
     char cells[SETTING_TEXT_BYTES_MAX]; /* names with commas; empty: those in `dir`, or one cell */
 };

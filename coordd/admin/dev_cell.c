@@ -157,10 +157,33 @@ static void add_memory_options(struct words *w, const struct dev_cell *c, uint32
     add_option(w, "--name", first.cell_name);
 }
 
+/* The relay is installed beside this program. */
+static struct words relay_words(const struct dev_cell *c, const struct dev_member *relay)
+{
+    struct words w = {.count = 0};
+    char text[FILE_NAME_BYTES_MAX + REPLICA_MEMBERS_MAX * sizeof relay->address];
+    (void)snprintf(text, sizeof text, "%.*s/coord-zookeeper",
+                   (int)(strrchr(c->executable, '/') - c->executable), c->executable);
+    add_option(&w, text, "serve");
+    add_option(&w, "--listen", relay->address);
+    text[0] = '\0';
+    for (uint32_t i = 0; i < c->members_count; i++)
+        (void)snprintf(text + strlen(text), sizeof text - strlen(text), "%s%s", i == 0 ? "" : ",",
+                       c->members[i].address);
+    add_option(&w, "--endpoints", text);
+    (void)snprintf(text, sizeof text, "%s/certs/dev", c->dir);
+    if (c->tls)
+        add_option(&w, "--tls", text);
+    w.list[w.count++] = check_strdup("--init");
+    return w;
+}
+
 static struct words member_words(const struct dev_cell *c, const struct dev_member *m)
 {
     struct words w = {.count = 0};
     char tls_dir[FILE_NAME_BYTES_MAX];
+    if (m->id == 0)
+        return relay_words(c, m);
     add_option(&w, c->executable, "serve");
     for (uint32_t i = 0; i < cells_count(c); i++) {
         char *dir = data_dir(c, m, i);
@@ -279,11 +302,8 @@ static int read_plan(struct dev_cell *c, const char *path, bool *ret_found)
     return COORDD_EXIT_OK;
 }
 
-static int name_member(const struct dev_cell *c, struct dev_member *m, uint32_t id)
+static int write_command(const struct dev_cell *c, struct dev_member *m)
 {
-    m->id = id;
-    (void)snprintf(m->address, sizeof m->address, "127.0.0.1:%" PRIu32, c->port + id - 1);
-    (void)snprintf(m->dir, sizeof m->dir, "%s/%" PRIu32, c->dir, id);
     struct words w = member_words(c, m);
     size_t length = 0;
     bool fits = true;
@@ -295,6 +315,35 @@ static int name_member(const struct dev_cell *c, struct dev_member *m, uint32_t 
     }
     words_release(&w);
     return fits ? COORDD_EXIT_OK : complain(c->dir, "the name is too long");
+}
+
+static int name_member(const struct dev_cell *c, struct dev_member *m, uint32_t id)
+{
+    m->id = id;
+    (void)snprintf(m->name, sizeof m->name, "member %" PRIu32, id);
+    (void)snprintf(m->address, sizeof m->address, "127.0.0.1:%" PRIu32, c->port + id - 1);
+    (void)snprintf(m->dir, sizeof m->dir, "%s/%" PRIu32, c->dir, id);
+    return write_command(c, m);
+}
+
+static int add_relay(struct dev_cell *c)
+{
+    struct dev_member *m = memset(&c->members[c->processes_count++], 0, sizeof *m);
+    (void)snprintf(m->name, sizeof m->name, "ZooKeeper relay");
+    (void)snprintf(m->address, sizeof m->address, "127.0.0.1:%u", c->zookeeper_port);
+    (void)snprintf(m->dir, sizeof m->dir, "%s/zookeeper", c->dir);
+    for (uint32_t i = 0; i < c->members_count; i++) {
+        if (strcmp(c->members[i].address, m->address) == 0) {
+            (void)complain("--zookeeper", "a member has this port; choose another, such as 2181");
+            return COORDD_EXIT_USAGE;
+        }
+    }
+    struct words w = relay_words(c, m);
+    int status = access(w.list[0], X_OK) == 0
+                     ? write_command(c, m)
+                     : complain(w.list[0], "--zookeeper needs this program; install it");
+    words_release(&w);
+    return status;
 }
 
 /* ---- members that changed since the founding ---- */
@@ -416,6 +465,9 @@ static int plan(struct dev_cell *c, const char *dir)
     if (status == COORDD_EXIT_OK && found && !c->memory &&
         c->names.count == 0) /* else each has its own list */
         status = follow_member_list(c);
+    c->processes_count = c->members_count;
+    if (status == COORDD_EXIT_OK && c->zookeeper_port != 0)
+        status = add_relay(c);
     if (status == COORDD_EXIT_OK)
         status = dev_cell_check_ports(c);
     if (status != COORDD_EXIT_OK || found)
@@ -432,6 +484,7 @@ int dev_cell_plan(struct dev_cell *c, const struct dev_config *config)
     c->byzantine = config->byzantine;
     memcpy(c->cells, config->cells, sizeof c->cells);
     c->port = config->port;
+    c->zookeeper_port = config->zookeeper_port;
     c->members_count = config->members_count;
     ssize_t length = readlink("/proc/self/exe", c->executable, sizeof c->executable - 1);
     if (length < 0)
@@ -447,7 +500,7 @@ int dev_cell_plan(struct dev_cell *c, const struct dev_config *config)
 
 int dev_cell_check_ports(const struct dev_cell *c)
 {
-    for (uint32_t i = 0; i < c->members_count; i++) {
+    for (uint32_t i = 0; i < c->processes_count; i++) {
         struct address address;
         struct sockaddr_in at = {.sin_family = AF_INET};
         if (c->members[i].external || !address_parse(c->members[i].address, &address) ||
@@ -461,11 +514,13 @@ int dev_cell_check_ports(const struct dev_cell *c)
         int failure = bind(fd, (struct sockaddr *)&at, sizeof at) == 0 ? 0 : errno;
         (void)close(fd);
         if (failure == EADDRINUSE) {
-            (void)fprintf(
-                stderr,
-                "coordd dev: port %" PRIu32 " is taken by another process; stop it, or %s\n",
-                (uint32_t)address.port,
-                c->founded ? "start a new cell with --dir and --port" : "choose another --port");
+            (void)fprintf(stderr,
+                          "coordd dev: port %" PRIu32
+                          " is taken by another process; stop it, or %s\n",
+                          (uint32_t)address.port,
+                          c->members[i].id == 0 ? "give --zookeeper another port"
+                          : c->founded          ? "start a new cell with --dir and --port"
+                                                : "choose another --port");
             return COORDD_EXIT_PORT_TAKEN;
         }
         if (failure != 0)
@@ -564,6 +619,8 @@ int dev_cell_start(struct dev_cell *c, struct dev_member *m)
 {
     char path[FILE_NAME_BYTES_MAX];
     (void)snprintf(path, sizeof path, "%s/log", m->dir);
+    if (m->id == 0) /* opening the log reports a failure */
+        (void)mkdir(m->dir, 0700);
     int log = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (log < 0)
         return complain_errno(path);
@@ -581,4 +638,23 @@ int dev_cell_start(struct dev_cell *c, struct dev_member *m)
         return complain_errno("fork");
     }
     return COORDD_EXIT_OK;
+}
+
+bool dev_relay_serves(const struct dev_cell *c, int wait_ms)
+{
+    const struct timeval wait = {.tv_sec = wait_ms / 1000, .tv_usec = wait_ms % 1000 * 1000L};
+    const struct sockaddr_in to = {.sin_family = AF_INET,
+                                   .sin_port = htons(c->zookeeper_port),
+                                   .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    char answer[sizeof "null"] = "";
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0)
+        return false;
+    bool answered = setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof wait) == 0 &&
+                    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &wait, sizeof wait) == 0 &&
+                    connect(fd, (const struct sockaddr *)&to, sizeof to) == 0 &&
+                    send(fd, "isro", 4, MSG_NOSIGNAL) == 4 &&
+                    recv(fd, answer, sizeof answer - 1, 0) > 0;
+    (void)close(fd);
+    return answered && strcmp(answer, "rw") == 0;
 }

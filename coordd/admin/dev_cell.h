@@ -21,8 +21,10 @@ struct dev_names {
 };
 MUST_USE enum err dev_names_parse(const char *text, struct dev_names *ret, char *why);
 
+/* A member, or the relay for ZooKeeper's clients. */
 struct dev_member {
-    uint32_t id;
+    uint32_t id;   /* 0: the relay */
+    char name[24]; /* in messages */
     char address[REPLICA_ADDRESS_BYTES_MAX + 1];
     char dir[DEV_PATH_BYTES_MAX + 16];
     char command[DEV_COMMAND_BYTES]; /* starts it again, for a shell */
@@ -37,11 +39,13 @@ struct dev_cell {
     uint8_t id[REPLICA_CELL_ID_BYTES];
     char cells[SETTING_TEXT_BYTES_MAX];
     struct dev_names names;
+    uint16_t zookeeper_port;
     uint32_t members_count;
+    uint32_t processes_count; /* in `members`: the relay follows them */
     bool tls, memory, byzantine;
     bool founded;       /* `members` is the stored member list, and nothing is initialised */
     char state_mib[24]; /* of the memory, a part for each member */
-    struct dev_member members[REPLICA_MEMBERS_MAX];
+    struct dev_member members[REPLICA_MEMBERS_MAX + 1];
 };
 
 /* All of these return an exit status and have said what was wrong. */
@@ -53,5 +57,8 @@ int dev_cell_initialise(const struct dev_cell *c, const struct store_options *st
 /* Makes the certificates that are missing or expired, and prints the first user's COORD_TLS. */
 int dev_cell_secure(const struct dev_cell *c);
 int dev_cell_start(struct dev_cell *c, struct dev_member *m);
+
+/* Whether the relay has found the leader, and its tree. Waits at most `wait_ms` for each step. */
+bool dev_relay_serves(const struct dev_cell *c, int wait_ms);
 
 #endif

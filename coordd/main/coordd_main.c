@@ -120,7 +120,9 @@ static const char help_dev[] =
     "                           tmpfs (default: $XDG_RUNTIME_DIR/coord/dev-memory)\n"
     "    --tls                  require TLS; makes DIR/certs and prints a COORD_TLS\n"
     "    --byzantine            five members that bear lying ones; implies --tls\n"
-    "                           (the default DIR then ends in -byzantine)\n";
+    "                           (the default DIR then ends in -byzantine)\n"
+    "    --zookeeper PORT       also serve ZooKeeper's clients on 127.0.0.1:PORT, from\n"
+    "                           the tree /zk (needs the program coord-zookeeper)\n";
 
 static const char help_verify[] =
     "coordd verify FILE|DIR...\n"
