@@ -1,0 +1,71 @@
+#!/usr/bin/env python3
+"""Sessions of ZooKeeper's clients outlive relays and leaders."""
+
+import contextlib
+import time
+import unittest
+
+import cell
+import jute
+import relays
+from jute import Client, number, sized
+
+
+class Failover(unittest.TestCase):
+    def setUp(self):
+        self.cell = self.enterContext(cell.Cell(3))
+        self.relay, self.other = self.enterContext(relays.serving(self.cell, 2))
+        self.client = self.enterContext(Client(self.relay.port))
+        self.resumed(lambda client: "mine" in client.children("/") or client.create("/mine", flags=jute.EPHEMERAL))
+
+    def resumed(self, action, to=None):
+        """The result of the action in the same session. A busy machine may cause further elections."""
+        def attempt():
+            with contextlib.suppress(ConnectionError):
+                session, self.client = self.client.session, self.enterContext(
+                    Client((to or self.relay).port, resumes=self.client))
+                self.assertEqual(self.client.session, session)
+                return [action(self.client)]
+        return cell.until(attempt, 20, "the session is served")[0]
+
+    def check_session(self, to=None):
+        self.assertEqual(self.resumed(lambda client: client.get("/mine")[1].owner, to), self.client.session)
+
+    def test_a_killed_leader_ends_connections_and_no_write_is_replayed_or_skipped(self):
+        leader = self.cell.leader()
+        self.check_session()
+        with contextlib.suppress(ConnectionError):
+            self.client.socket.sendall(b"".join(
+                self.client.request(jute.SET, sized("/mine") + sized(str(i)) + number(-1)) for i in range(1, 1001)))
+        leader.kill()
+        answered = len(self.client.rest())
+        data, stat = self.resumed(lambda client: client.get("/mine"))
+        self.assertEqual(int(data or 0), stat.version)
+        self.assertGreaterEqual(stat.version, answered)
+        self.assertEqual(stat.owner, self.client.session)
+        self.assertIn("leader_lost", self.relay.said())
+
+        leader = self.cell.leader()
+        next(s for s in self.cell.servers if s.is_running() and s is not leader).kill()
+        self.assertEqual(self.client.rest(), [])
+        cell.until(lambda: not self.relay.serves(), 10, "the relay has no leader")
+        self.cell.start()
+        self.check_session()
+
+    def test_a_silent_leader_is_left_and_a_killed_relay_loses_nothing(self):
+        leader = self.cell.leader()
+        self.check_session()
+        leader.pause()
+        began = time.monotonic()
+        self.assertEqual(self.client.rest(), [])
+        self.check_session()
+        cell.check_speed("seconds to leave a silent leader", time.monotonic() - began, 2)
+        leader.resume()
+
+        self.relay.kill()
+        self.assertEqual(self.client.rest(), [])
+        self.check_session(self.other)
+
+
+if __name__ == "__main__":
+    cell.main()
