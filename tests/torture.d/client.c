@@ -95,8 +95,10 @@ int main(int argc, char **argv)
         return usage();
     run.folder = argv[3];
     for (int i = 6; i < argc; i++)
-        if (!add_workers(argv[i], (uint32_t)strtoul(argv[4], NULL, 10),
-                         strtoull(argv[5], NULL, 10)))
+        if (strcmp(argv[i], "no-stale-reads") == 0) /* they are one server's word */
+            run.avoids_stale_reads = true;
+        else if (!add_workers(argv[i], (uint32_t)strtoul(argv[4], NULL, 10),
+                              strtoull(argv[5], NULL, 10)))
             return usage();
     if (!history_open(argv[2]))
         return 1;

@@ -13,6 +13,9 @@ import cell
 
 CLIENT = os.path.join(cell.HELPERS, "torture-client")
 WORKERS = ("registers=4", "readers=1", "locks=4", "keepers=5", "elections=2", "watches=2")
+# A Byzantine cell is slower, and its stale reads may be lies.
+BYZANTINE_WORKERS = ("registers=1", "readers=1", "locks=2", "keepers=2", "elections=1", "watches=2",
+                     "no-stale-reads")
 NUMBERS_EACH = 64  # of the history, for each process
 END_S = 60  # for a client to end what it has begun
 
@@ -53,12 +56,13 @@ class Client:
 
 
 class Clients:
-    def __init__(self, network, endpoints, hosts, top, seed):
+    def __init__(self, network, endpoints, hosts, top, seed, workers=WORKERS):
         self.network = network
         self.endpoints = endpoints
         self.hosts = hosts
         self.top = os.path.join(top, "histories")
         self.seed = seed
+        self.workers = workers
         self.chapter = 0
         self.running = []
         self.histories = []  # of the chapters that are over
@@ -71,7 +75,7 @@ class Clients:
         history = os.path.join(self.top, f"{self.chapter:03}-{self.started:04}")
         client = Client(host, history)
         arguments = [CLIENT, self.endpoints, history, f"/t{self.chapter}",
-                     str(self.started * NUMBERS_EACH), str(self.seed), *WORKERS]
+                     str(self.started * NUMBERS_EACH), str(self.seed), *self.workers]
         client.start(self.network.inside(host, arguments))
         self.last.append(history)
         return client

@@ -50,9 +50,12 @@ def summary(run):
         print(f"  not done here: {what}")
     needed = {name: 1 for name in ("calls", "beliefs in locks", "events of watches",
                                    "expiries of sessions", "hand-offs of locks", "leader changes",
-                                   "stops", "checks of progress",
-                                   "hand-offs by a witness")}
-    needed["reboots" if run.options.memory else "members replaced"] = 1
+                                   "stops", "checks of progress")}
+    if run.options.byzantine:
+        needed["lies told"] = 1
+    else:
+        needed["hand-offs by a witness"] = 1
+        needed["reboots" if run.options.memory else "members replaced"] = 1
     needed["kills of the leader"] = run.options.needed
     if run.network.can_cut:
         needed["cuts"] = run.options.needed

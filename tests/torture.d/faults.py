@@ -409,7 +409,7 @@ def kill_a_holder(run, _client=None):
     host = run.holders.kill_the_holder()
     if host is not None:
         run.count("kills of holders")
-        run.say("kill", f"the coordctl at {host} that holds a lock; its witness reports that")
+        run.say("kill", f"the coordctl at {host} that holds a lock")
     return host is not None
 
 

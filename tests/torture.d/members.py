@@ -5,7 +5,9 @@ import os
 import re
 import shutil
 
+import byzantine
 import cell
+import secure
 from network import Loopback, NotPermitted, command
 
 PORT = 7400
@@ -25,6 +27,8 @@ class Member(cell.Server):
         self.host = host  # a successor runs on its predecessor's, with another port
         self.seat = self.id
         self.own_options = ()
+        self.lies = []  # that it tells from its next start on
+        self.lies_told = 0
         self.token = None  # of a member that joins
         self.expected_exit = None
         self.small_disk = False
@@ -44,6 +48,8 @@ class Member(cell.Server):
         self.is_paused = False
         self.role = "none"
         verb = ["join", "--address", self.address, self.token] if self.token else ["serve", *self.own_options]
+        for kind in self.lies:
+            program, verb = byzantine.LIAR, [*verb, "--liar", f"{self.id}={kind}"]
         with open(self.log, "ab") as log:
             self.process = cell.spawn(
                 self.network.inside(self.host, [program, *verb, "--dir", self.directory, *arguments]),
@@ -90,6 +96,8 @@ class Member(cell.Server):
             self.role, self.ballot = rest["role"], int(rest["ballot"])
         elif event == "started":
             self.role, self.id = "none", int(rest["member"])
+        elif event == "lie":
+            self.lies_told += 1
         elif event == "serving":
             self.reigns.add(int(rest["ballot"]))
         elif event == "session" and rest.get("what") == "expired":
@@ -204,4 +212,25 @@ class Members(cell.Cell):
                                 ignore=shutil.ignore_patterns(BALLAST))
 
 
-__all__ = ["Members", "Member", "NotPermitted"]
+class ByzantineMembers(Members):
+    """`liars`: the two members that lie at times. All clients are one operator."""
+
+    def __init__(self, network, top, small_disks, random):
+        super().__init__(network, top, small_disks)
+        self.liars = random.sample(self.servers, 2)
+        self.certs = secure.Certs(top, "byzantine")
+        os.environ["COORD_TLS"] = str(self.certs.user("torture", "--operator"))
+
+    def init(self):
+        for server in self.servers:
+            server.init(self.cell_id, self.members, self.name, "--byzantine")
+            self.certs.install(server.id, server.directory)
+
+    def listen(self):
+        super().listen()
+        for server in self.servers:
+            if server.role == "leader":  # `ballot` is its view
+                server.reigns.add(server.ballot)
+
+
+__all__ = ["ByzantineMembers", "Members", "Member", "NotPermitted"]

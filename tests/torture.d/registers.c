@@ -36,7 +36,9 @@ static void learn(struct known *k, const coord_stat *stat)
 static coord_freshness some_freshness(struct worker *w)
 {
     uint32_t drawn = worker_below(w, 100);
-    return drawn < 70 ? COORD_LEASE : drawn < 90 ? COORD_QUORUM : COORD_STALE;
+    return drawn < 70                                 ? COORD_LEASE
+           : drawn < 90 || w->run->avoids_stale_reads ? COORD_QUORUM
+                                                      : COORD_STALE;
 }
 
 static void do_read(struct worker *w, const char *path, bool content, struct known *k)

@@ -11,11 +11,12 @@ import cell
 import faults
 import histories
 import leases
+import liars
 import reboots
 import replacements
-from clients import CLIENT, Clients
+from clients import BYZANTINE_WORKERS, CLIENT, WORKERS, Clients
 from holders import Holders
-from members import Members
+from members import ByzantineMembers, Members
 from network import Loopback, Namespaces, NotPermitted, apart_in_mounts
 from report import Report
 
@@ -24,6 +25,7 @@ MEMBERS = 5
 CLIENT_HOSTS = 3
 SMALL_DISKS = (2, 4, 5)
 BOUND_S = 20  # for progress, once a majority is sound
+STALL_S = 1  # in place of a check of progress that the cell need not pass
 SETTLE_S = 90  # for all five to have the same state, at the end
 JUDGE_S = 900
 PER_MINUTE = 4  # kills of the leader, and cuts, that there must be
@@ -74,6 +76,7 @@ class Run:
         self.network = self.cell = self.clients = self.holders = self.probe = None
         self.client_hosts = []
         self.rebooted = set()  # seats that may not vote again yet
+        self.may_stall = False  # a Byzantine cell with more than one member out
         self.tasks = []  # (when, what)
         self.doing = "starting"
         self.notes = histories.Counts()
@@ -97,13 +100,16 @@ class Run:
             self.network = Namespaces(MEMBERS + CLIENT_HOSTS + 1, self.options.seed)
         self.cannot.append("steps of the clock: it is one for the whole machine")
         self.client_hosts = list(range(MEMBERS + 1, MEMBERS + CLIENT_HOSTS + 1))
-        self.cell = Members(self.network, self.top, small_disks, memory=self.options.memory)
+        if self.options.byzantine:
+            self.cell = ByzantineMembers(self.network, self.top, small_disks, self.random)
+        else:
+            self.cell = Members(self.network, self.top, small_disks, memory=self.options.memory)
         self.cell.init()
         self.cell.start()
         self.probe = Probe(self.network.inside(self.cell.control, [PROBE, self.cell.endpoints]),
                            self.top)
         self.clients = Clients(self.network, self.cell.endpoints, self.client_hosts, self.top,
-                               self.options.seed)
+                               self.options.seed, BYZANTINE_WORKERS if self.options.byzantine else WORKERS)
         self.progress("at first")
         self.holders = Holders(self.network.inside, self.cell.endpoints, self.client_hosts,
                                self.top)
@@ -182,6 +188,9 @@ class Run:
         self.say("start", faults.names(members))
 
     def progress(self, when):
+        if self.may_stall:
+            self.hold(STALL_S)
+            return
         answer = self.probe.ask(BOUND_S, self.pump)
         if answer[:1] != ["ok"]:
             raise Failed(NO_PROGRESS, f"nothing got on within {BOUND_S} s {when}: "
@@ -206,11 +215,14 @@ class Run:
         kills = self._needed("kills of the leader")
         cuts = self._needed("cuts") if self.network.can_cut else 0
         if max(kills, cuts) > 0:
-            return self.random.choice(faults.KILLS if kills >= cuts else faults.CUTS)
+            due = faults.KILLS if kills >= cuts else faults.CUTS
+            return self.random.choice(liars.fitting(due) if self.options.byzantine else due)
         if not deck:
             deck += faults.OTHERS + faults.KILLS[:2] + (faults.CUTS if self.network.can_cut else [])
             if self.options.memory:
                 deck[:] = [f for f in deck if f is not replacements.replace_a_member] + reboots.FAULTS
+            if self.options.byzantine:
+                deck[:] = liars.fitting([f for f in deck if f.__module__ == faults.__name__]) + liars.FAULTS
             self.random.shuffle(deck)
         return deck.pop()
 
@@ -224,11 +236,14 @@ class Run:
         # Of each kind that must not be missing one at the beginning; then as it falls.
         first = [faults.the_leader, faults.stop_the_leader, faults.full_disk]
         first += ([reboots.all_in_turn, reboots.a_disturbed_reboot] if self.options.memory
+                  else [liars.two_liars, liars.a_liar_and_a_fault, liars.a_liar] if self.options.byzantine
                   else [replacements.replace_a_member])
+        if self.network.can_cut and not self.options.byzantine:
+            first += [leases.an_old_leader_with_clients, leases.clients_that_hear_late]
         if self.network.can_cut:
-            first += [leases.an_old_leader_with_clients, leases.clients_that_hear_late,
-                      faults.the_leader_from_the_members]
-        first += [faults.kill_holders, faults.expire_a_client]
+            first += [faults.the_leader_from_the_members]
+        first += [] if self.options.byzantine else [faults.kill_holders]
+        first += [faults.expire_a_client]
         deck = []
         self.began = time.monotonic()
         self.end = self.began + self.options.minutes * 60

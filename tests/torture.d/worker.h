@@ -28,6 +28,7 @@ struct run {
     const char *folder; /* all they touch is in there */
     coord_client *client;
     int file; /* the history */
+    bool avoids_stale_reads;
     atomic_bool stops;
 };
 

@@ -54,6 +54,12 @@ class Torture(unittest.TestCase):
         for name in ("reboots", "reboots of all in turn", "total losses"):
             self.assertGreater(facts.get(name, 0), 0, name)
 
+    @cell.full_only
+    def test_a_short_run_of_a_byzantine_cell_finds_nothing_wrong(self):
+        facts = self.check("0.4", "--byzantine")
+        for name in ("lies told", "times with two liars"):
+            self.assertGreater(facts.get(name, 0), 0, name)
+
     def test_what_is_too_little_is_not_fine(self):
         done = self.torture("--minutes", "0.001", "--loopback")
         self.assertEqual(done.returncode, 13, done.stdout + done.stderr)
