@@ -265,6 +265,29 @@ static void test_jury__the_stall_timeout_doubles_across_links_and_halves_in_calm
     expect_stall_after(JURY_STALL_MS_MAX / 2);
 }
 
+static void test_jury__a_link_that_lost_a_member_long_ago_is_given_up_early(void)
+{
+    start();
+    expect_stall_after(JURY_STALL_MS);
+    for (int64_t since_ms = JURY_STALL_MS; since_ms >= JURY_STALL_MS - 1; since_ms--) {
+        begin_link();
+        lose(0);
+        pass(since_ms);
+        request(WRITE);
+        expect("send1");
+        int64_t timeout_ms = since_ms == JURY_STALL_MS ? JURY_STALL_MS : 2 * JURY_STALL_MS;
+        CU_ASSERT_EQUAL(jury_wake_at(jury), now + ms_to_ns(timeout_ms));
+        pass(timeout_ms);
+        expect("down");
+    }
+    open_link(5); /* a member that was down from the start does not count */
+    lose(0);
+    say("2345", "begun");
+    pass(JURY_STALL_MS);
+    request(WRITE);
+    CU_ASSERT_EQUAL(jury_wake_at(jury), now + ms_to_ns(4 * JURY_STALL_MS));
+}
+
 static void test_jury__two_members_ahead_start_the_timer_but_one_does_not(void)
 {
     start();
@@ -371,6 +394,7 @@ int main(int argc, char **argv)
         TEST(test_jury__a_malformed_message_or_a_flood_costs_the_stream),
         TEST(test_jury__requests_behind_the_window_are_joined),
         TEST(test_jury__the_stall_timeout_doubles_across_links_and_halves_in_calm),
+        TEST(test_jury__a_link_that_lost_a_member_long_ago_is_given_up_early),
         TEST(test_jury__two_members_ahead_start_the_timer_but_one_does_not),
         TEST(test_jury__four_equal_answers_end_a_direct_read_and_requests_wait_for_it),
         TEST(test_jury__reads_go_through_the_log_unless_the_first_four_agree),

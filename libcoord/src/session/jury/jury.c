@@ -39,6 +39,7 @@ struct link {
     struct buffer request;          /* direct reads, until they are answered or go to the log */
     uint64_t direct;                /* their id while they bypass it; else 0 */
     int64_t waits_since_ns;         /* NEVER_NS: nothing is awaited */
+    int64_t broken_since_ns;        /* when a stream that had spoken ended; or NEVER_NS */
 };
 
 struct jury {
@@ -78,7 +79,7 @@ void jury_close(struct jury *j)
     }
     fifo_release(&l->waiting);
     buffer_release(&l->request);
-    *l = (struct link){.waits_since_ns = NEVER_NS};
+    *l = (struct link){.waits_since_ns = NEVER_NS, .broken_since_ns = NEVER_NS};
 }
 
 void jury_open(struct jury *j, const uint8_t tag[JURY_TAG_BYTES], uint32_t streams_count)
@@ -299,6 +300,8 @@ bool jury_next(struct jury *j, int64_t now_ns, struct jury_result *ret)
     fifo_recycle(&j->agreed);
     if (!l->stands)
         return false;
+    if ((l->spoken & ~l->open) != 0)
+        l->broken_since_ns = ns_min(l->broken_since_ns, now_ns);
     if (l->to_drop != 0) {
         *ret = (struct jury_result){.kind = JURY_DROP};
         while ((l->to_drop >> ret->stream & 1) == 0)
@@ -320,12 +323,20 @@ bool jury_next(struct jury *j, int64_t now_ns, struct jury_result *ret)
 
 /* ---- stalls ---- */
 
+/* The link lost a member some time before it began to wait. That member has probably restarted, and
+ * would serve a new link. What is sent again on a new link gets the full timeout. */
+static bool is_worn(const struct link *l)
+{
+    return l->broken_since_ns <= l->waits_since_ns - ms_to_ns(JURY_STALL_MS);
+}
+
 int64_t jury_wake_at(const struct jury *j)
 {
     if (j->link.waits_since_ns == NEVER_NS || j->link.over != NULL)
         return NEVER_NS;
+    int64_t stall_ms = is_worn(&j->link) ? JURY_STALL_MS : j->stall_ms;
     return j->link.waits_since_ns +
-           ms_to_ns(j->stall_ms + STALL_ROUND_TRIPS * (int64_t)j->round_trip_ms);
+           ms_to_ns(stall_ms + STALL_ROUND_TRIPS * (int64_t)j->round_trip_ms);
 }
 
 /* The timeout outlives the link. Else a liar could make each link depend on a slow member for
@@ -334,6 +345,8 @@ void jury_time(struct jury *j, int64_t now_ns)
 {
     if (jury_wake_at(j) <= now_ns) {
         j->link.over = stalled;
+        if (is_worn(&j->link))
+            return;
         j->stall_ms = (uint32_t)ns_min(2 * (int64_t)j->stall_ms, JURY_STALL_MS_MAX);
         j->calm_since_ns = now_ns;
     } else if (j->stall_ms > JURY_STALL_MS && now_ns - j->calm_since_ns >= ms_to_ns(JURY_CALM_MS)) {
