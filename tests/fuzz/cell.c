@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "coord/v1/coord.pb-c.h"
+#include "coord/v1/zookeeper.pb-c.h"
 #include "coordd/paxos/paxos.h"
 #include "coordd/replica/peer_codec.h"
 #include "coordd/state/state.h"
@@ -28,6 +28,8 @@ static const ProtobufCMessageDescriptor *type_of(enum replica_stream_kind kind)
         return &coord__v1__session_reply__descriptor;
     case REPLICA_STREAM_KEEPALIVE:
         return &coord__v1__keep_alive_reply__descriptor;
+    case REPLICA_STREAM_ZOOKEEPER:
+        return &coord__v1__zoo_keeper_reply__descriptor;
     case REPLICA_STREAM_EXECUTE:
         break;
     }

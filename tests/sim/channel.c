@@ -92,7 +92,8 @@ static void review_lag(struct sim *s, struct channel *c);
  * with another when the rest arrives. */
 static int64_t lateness_ns(struct sim *s, const struct channel *c)
 {
-    if (s->swarm.late_ppm == 0 || s->net.calm || c->kind != REPLICA_STREAM_SESSION ||
+    if (s->swarm.late_ppm == 0 || s->net.calm ||
+        (c->kind != REPLICA_STREAM_SESSION && c->kind != REPLICA_STREAM_ZOOKEEPER) ||
         !prng_chance(&s->channel_random, s->swarm.late_ppm, PPM))
         return 0;
     s->journal.counts[COUNT_LATE_MESSAGES]++;

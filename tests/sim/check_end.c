@@ -9,6 +9,7 @@
 #include "tests/sim/check_members.h"
 #include "tests/sim/check_read.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/zookeeper/zookeeper.h"
 
 static bool client_is_done(const struct sim *s, const struct client *c, char *why, size_t why_bytes)
 {
@@ -70,6 +71,8 @@ bool check_end_reached(const struct sim *s, char *why, size_t why_bytes)
         (s->variant == NULL && !check_members_done(s, why, why_bytes)) ||
         !revoker_is_done(s, why, why_bytes))
         return false;
+    if (s->zookeeper != NULL)
+        return zookeeper_is_done(s, why, why_bytes);
     uint32_t alive = 0;
     for (uint32_t i = 0; i < s->model.sessions_count; i++)
         alive += s->model.sessions[i].alive;

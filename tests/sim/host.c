@@ -9,6 +9,7 @@
 #include "libcoord/base/check.h"
 #include "tests/sim/scratch.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/zookeeper/zookeeper.h"
 
 void host_init(struct sim *s, uint32_t index)
 {
@@ -113,10 +114,11 @@ static void handle(struct host *h, const struct host_input *input)
     case REPLICA_STREAM_EXECUTE:
         if (input->owner == OPERATOR_OWNER)
             operator_input(s, input);
-        else
+        else if (input->owner != ZOOKEEPER_OWNER)
             player_execute_input(&s->clients[input->owner], input);
         break;
     case REPLICA_STREAM_ZOOKEEPER:
+        zookeeper_input(h, input);
         break;
     }
 }

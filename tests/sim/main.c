@@ -29,6 +29,7 @@ static const char usage[] =
     "  --trace        with --seed: all that happens in it\n"
     "  --seeds FILE   the seeds in FILE, one a line; # begins a comment\n"
     "  --quiet        no progress line\n"
+    "  --zookeeper    ZooKeeper clients and relays in place of the native clients\n"
     "  --byzantine    simulate liars: agreement alone, and whole cells in some runs\n"
     "  --cells        with --byzantine: a whole cell in every run\n"
     "  --liars N      with --byzantine: 0 to 3 in every run (default: each run draws 0 to 2)\n"
@@ -41,7 +42,7 @@ struct options {
     uint32_t seconds, jobs;
     bool fresh, has_seed, trace, quiet;
     const char *seeds;
-    bool byzantine, cells;
+    bool byzantine, cells, zookeeper;
     int liars; /* -1: drawn */
     struct simulator simulator;
 };
@@ -77,21 +78,14 @@ static int complain(const char *what)
 static int parse(int argc, char **argv, struct options *o)
 {
     static const struct option known[] = {
-        {"runs", required_argument, NULL, 'n'},
-        {"minutes", required_argument, NULL, 'm'},
-        {"seconds", required_argument, NULL, 'e'},
-        {"first", required_argument, NULL, 'f'},
-        {"fresh", no_argument, NULL, 'F'},
-        {"jobs", required_argument, NULL, 'j'},
-        {"seed", required_argument, NULL, 's'},
-        {"trace", no_argument, NULL, 't'},
-        {"seeds", required_argument, NULL, 'S'},
-        {"quiet", no_argument, NULL, 'q'},
-        {"help", no_argument, NULL, 'h'},
-        {"byzantine", no_argument, NULL, 'b'},
-        {"liars", required_argument, NULL, 'l'},
-        {"cells", no_argument, NULL, 'c'},
-        {NULL, 0, NULL, 0},
+        {"runs", required_argument, NULL, 'n'},    {"minutes", required_argument, NULL, 'm'},
+        {"seconds", required_argument, NULL, 'e'}, {"first", required_argument, NULL, 'f'},
+        {"fresh", no_argument, NULL, 'F'},         {"jobs", required_argument, NULL, 'j'},
+        {"seed", required_argument, NULL, 's'},    {"trace", no_argument, NULL, 't'},
+        {"seeds", required_argument, NULL, 'S'},   {"quiet", no_argument, NULL, 'q'},
+        {"help", no_argument, NULL, 'h'},          {"byzantine", no_argument, NULL, 'b'},
+        {"liars", required_argument, NULL, 'l'},   {"cells", no_argument, NULL, 'c'},
+        {"zookeeper", no_argument, NULL, 'z'},     {NULL, 0, NULL, 0},
     };
     uint64_t v = 0;
     for (int c; (c = getopt_long(argc, argv, "", known, NULL)) != -1;) {
@@ -136,6 +130,9 @@ static int parse(int argc, char **argv, struct options *o)
         case 'c':
             o->cells = true;
             break;
+        case 'z':
+            o->zookeeper = true;
+            break;
         case 'l':
             good = parse_number(optarg, BYZANTINE_LIARS_MAX, &v);
             o->liars = (int)v;
@@ -157,7 +154,11 @@ static int parse(int argc, char **argv, struct options *o)
         return complain("--liars needs --byzantine");
     if (o->cells && !o->byzantine)
         return complain("--cells needs --byzantine");
-    o->simulator = o->byzantine ? byzantine_simulator(o->liars, o->cells) : paxos_simulator;
+    if (o->zookeeper && o->byzantine)
+        return complain("a Byzantine cell does not serve ZooKeeper's protocol");
+    o->simulator = o->byzantine   ? byzantine_simulator(o->liars, o->cells)
+                   : o->zookeeper ? zookeeper_simulator
+                                  : paxos_simulator;
     return 0;
 }
 

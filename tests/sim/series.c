@@ -14,6 +14,7 @@
 
 #include "libcoord/base/check.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/zookeeper/zookeeper.h"
 
 enum {
     JOBS_MAX = 64,
@@ -33,14 +34,20 @@ static double seconds_now(void)
 
 /* ---- a Paxos cell ---- */
 
+static void draw_swarm(const struct simulator *self, uint64_t seed, struct swarm *ret)
+{
+    swarm_draw(ret, seed);
+    if (self->summarize == zookeeper_summarize)
+        zookeeper_adapt_swarm(ret, seed);
+}
+
 static void run_paxos(const struct simulator *self, uint64_t seed, FILE *trace, bool hash_trace,
                       struct outcome *ret)
 {
     struct sim *s = check_malloc(sizeof(*s));
     const struct journal *j = &s->journal;
     struct swarm swarm;
-    (void)self;
-    swarm_draw(&swarm, seed);
+    draw_swarm(self, seed, &swarm);
     sim_run(s, seed, &swarm, trace, hash_trace);
     ret->verdict = j->verdict;
     ret->hash = j->hash;
@@ -56,8 +63,7 @@ static void run_paxos(const struct simulator *self, uint64_t seed, FILE *trace, 
 static void describe_paxos(const struct simulator *self, uint64_t seed)
 {
     struct swarm swarm;
-    (void)self;
-    swarm_draw(&swarm, seed);
+    draw_swarm(self, seed, &swarm);
     swarm_print(&swarm, stdout);
 }
 
@@ -80,6 +86,8 @@ static void summarize_paxos(const uint64_t *counts)
 }
 
 const struct simulator paxos_simulator = {"", 0, false, run_paxos, describe_paxos, summarize_paxos};
+const struct simulator zookeeper_simulator = {
+    " --zookeeper", 0, false, run_paxos, describe_paxos, zookeeper_summarize};
 
 /* ---- one run ---- */
 

@@ -37,7 +37,7 @@ struct simulator {
     void (*summarize)(const uint64_t *counts);
 };
 
-extern const struct simulator paxos_simulator;
+extern const struct simulator paxos_simulator, zookeeper_simulator;
 
 /* One run, in this process; twice if asked, for the hashes must be equal, of what
  * happened and of the trace. */

@@ -17,6 +17,7 @@
 #include "tests/sim/said.h"
 #include "tests/sim/server_step.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/zookeeper/zookeeper.h"
 
 /* ---- birth and death ---- */
 
@@ -35,7 +36,10 @@ static void on_disk_write(void *context, const struct disk *d, const struct disk
                      "member %" PRIu32 " cuts its log at slot %" PRIu64
                      ", but its checkpoint is of slot %" PRIu64,
                      n->id, job->floor, saver_slot(&n->saver));
-    model_follow(&n->sim->model, &n->sim->truth);
+    if (n->sim->zookeeper != NULL)
+        zookeeper_follow(n->sim);
+    else
+        model_follow(&n->sim->model, &n->sim->truth);
 }
 
 void server_init(struct sim *s, uint32_t index)

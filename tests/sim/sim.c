@@ -13,6 +13,7 @@
 #include "tests/sim/check_stall.h"
 #include "tests/sim/fault.h"
 #include "tests/sim/recorder.h"
+#include "tests/sim/zookeeper/zookeeper.h"
 
 enum {
     TICK_MS = 50,
@@ -121,6 +122,8 @@ static void set_up(struct sim *s)
     }
     for (uint32_t i = 0; i < s->swarm.clients; i++)
         client_init(s, i);
+    if (s->swarm.zookeeper_clients != 0)
+        zookeeper_begin(s, stream_seed(s->seed, "zookeeper"));
     sim_after(s, ms_to_ns(TICK_MS), on_tick, s, 0, 0, 0, NULL);
 }
 
@@ -206,7 +209,10 @@ static void look_for_the_end(struct sim *s)
     }
     if (s->now_ns - s->quiet_since_ns < ms_to_ns(QUIET_MS))
         return;
-    check_end(s);
+    if (s->zookeeper != NULL)
+        zookeeper_check_end(s);
+    else
+        check_end(s);
     s->over = true;
 }
 
@@ -227,7 +233,8 @@ static void on_tick(void *object, const struct queue_item *item)
         operator_tick(s);
     switch (s->phase) {
     case PHASE_FOUNDING:
-        if (s->swarm.faults_from_start || s->truth.open)
+        if (s->zookeeper != NULL ? zookeeper_has_tree(s)
+                                 : s->swarm.faults_from_start || s->truth.open)
             begin_faults(s);
         else if (passed > ms_to_ns(FOUNDING_MS_MAX) && !s->net.calm)
             found_calmly(s);
@@ -290,6 +297,8 @@ void sim_release(struct sim *s)
         host_release(&s->hosts[i]);
     for (uint32_t i = 0; i < s->servers_count; i++)
         server_release(&s->servers[i]);
+    if (s->zookeeper != NULL)
+        zookeeper_end(s);
     channels_release(&s->channels);
     recorder_end(s);
     model_release(&s->model);

@@ -59,6 +59,7 @@ struct sim {
     uint32_t servers_count;                  /* the highest id that has had a directory */
     struct operator_state operations;
     struct revoker revoker;
+    struct zk_world *zookeeper; /* owned; NULL: the clients are native */
     struct host hosts[NET_HOSTS_MAX];
     struct client clients[SIM_CLIENTS_MAX];
     uint64_t acknowledged_revision; /* highest that any client was shown */

@@ -22,6 +22,7 @@ struct swarm {
     /* the run */
     uint32_t calls, fault_ms, faults_from_start, dead_at_end;
     /* clients */
+    uint32_t zookeeper_clients; /* in place of the native ones */
     uint32_t hosts, clients, ttl_min_ms, ttl_max_ms, grace_ms, think_ms, outstanding;
     uint32_t deadline_ms, hold_ms, lock_delay_ms, lock_paths, data_paths;
     uint32_t history_bytes;          /* kept for watches that come back; 0: all */

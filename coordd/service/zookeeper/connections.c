@@ -168,8 +168,7 @@ void zk_connections_free_dying(struct service *sv)
 {
     struct list *first;
 
-    while ((first = list_first(&sv->zookeeper->dying)) != NULL &&
-           budget_take(&sv->budget, WORK_ITEM)) {
+    while ((first = list_first(&sv->zookeeper->dying)) != NULL && budget_left(&sv->budget)) {
         struct zk_connection *c = container_of(first, struct zk_connection, turn);
 
         if (!zk_watches_free(sv, c))
@@ -177,5 +176,6 @@ void zk_connections_free_dying(struct service *sv)
         list_remove(first);
         zk_identities_release(c);
         free(c);
+        budget_spend(&sv->budget, WORK_ITEM);
     }
 }

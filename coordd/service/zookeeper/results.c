@@ -117,7 +117,7 @@ static bool deliver_result(struct service *sv, const struct zk_result *result, b
 {
     struct zk_connection *c;
 
-    if (!tell_events_until(sv, result->events_begin) || !budget_take(&sv->budget, WORK_ITEM))
+    if (!tell_events_until(sv, result->events_begin) || !budget_left(&sv->budget))
         return false;
     c = writer_of(sv, result->session, result->number);
     if (c != NULL && !in_contact)
@@ -128,6 +128,7 @@ static bool deliver_result(struct service *sv, const struct zk_result *result, b
         return false;
     if (c != NULL && c->closed == NULL)
         answer_write(sv, c, result);
+    budget_spend(&sv->budget, WORK_ITEM);
     return true;
 }
 

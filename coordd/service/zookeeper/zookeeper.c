@@ -101,9 +101,10 @@ void zookeeper_serve(struct service *sv)
         list_remove(at);
         zk_relay_serve(sv, container_of(at, struct zk_relay, waiting));
     }
-    while ((at = list_first(&zk->ready)) != NULL && budget_take(&sv->budget, WORK_LOOK)) {
+    while ((at = list_first(&zk->ready)) != NULL && budget_left(&sv->budget)) {
         list_remove(at);
         zk_queue_advance(sv, container_of(at, struct zk_connection, turn));
+        budget_spend(&sv->budget, WORK_LOOK);
     }
     budget_next_turn(&sv->budget);
     zk_reap(sv);
