@@ -77,7 +77,9 @@ static void on_found(void *context)
     s->unary = NULL;
     s->next_ns =
         now + ns_min(ns_max(age_ns / PAUSE_PART, ms_to_ns(PAUSE_MS_MIN)), ms_to_ns(PAUSE_MS_MAX));
-    if (s->found.answer != NULL && !r->stops) {
+    if (client_is_byzantine(r->client)) { /* any liar may claim to lead */
+        leader_explain(r, "a Byzantine cell does not serve ZooKeeper's protocol");
+    } else if (s->found.answer != NULL && !r->stops) {
         follow(r, s->found.address, s->found.answer->member->id);
     } else if (age_ns >= ms_to_ns(EXPLAIN_AFTER_MS) && !r->stops) {
         char why[DETAIL_BYTES];

@@ -210,8 +210,7 @@ static void give_up(struct panel *p, const struct jury_result *down)
                        failure);
     }
     hang_up(p, down->stalled ? now_ns() - ms_to_ns(JURY_STALL_MS) : 0);
-    if (s->client->given_count < JURY_MEMBERS)
-        roll_call_refresh(s->client);
+    roll_call_refresh(s->client);
     turn_over(s);
 }
 

@@ -145,6 +145,8 @@ static coord_error surveyed(struct call *c, coord_error e)
         uint32_t id = call_reply_member(c, i);
         if (testimony_add(&t, id, call_reply(c, i, &why)))
             reached_at[id - 1] = survey->asked.list[i];
+        else if (why[0] == '\0')
+            why = "the server sent an invalid answer";
         (void)snprintf(survey->why[i], sizeof survey->why[i], "%s", why);
     }
     if (c->tries++ == 0 && ask_more(survey, &t))

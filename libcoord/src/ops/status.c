@@ -337,6 +337,9 @@ void survey_note(struct survey *survey, uint32_t index, const Coord__V1__MemberS
         survey->awaited_by_leader = false;
         survey->named_leader = 0;
     }
+    if (s->list == NULL && from->byzantine != NULL && !survey->counts_voices)
+        survey_warn(s, "this is a Byzantine cell, and without a certificate each line is one "
+                       "server's word; set COORD_TLS, and name all five endpoints");
     bool is_new = member_of(s, from->id)->role == NULL; /* it may have two addresses */
     for (size_t i = 0; is_new && i < from->n_tls_warnings; i++)
         survey_warn(s, "member %u: %s", from->id, from->tls_warnings[i]);
@@ -396,6 +399,7 @@ void survey_begin(struct call *c, int64_t deadline_ms)
     survey->wait_ms = client_patience_ms(client);
     if (deadline_ms != COORD_FOREVER && deadline_ms < survey->wait_ms)
         survey->wait_ms = deadline_ms;
+    survey->counts_voices = client_is_byzantine(client);
     client_endpoints(client, &survey->asked);
     survey->status = check_calloc(1, sizeof *survey->status);
     c->result.status = survey->status;

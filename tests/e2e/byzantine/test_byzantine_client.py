@@ -3,6 +3,7 @@
 reports. Member 1 is the first endpoint, and its status is false."""
 
 import json
+import os
 import sys
 import unittest
 import urllib.request
@@ -66,6 +67,19 @@ class BesideAFalseStatus(unittest.TestCase):
         local = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         with local.open(address + "api/node?path=/shown", timeout=cell.deadline(60)) as answer:
             self.assertEqual(json.load(answer)["lock_holders_count"], 1)
+
+    def test_a_status_without_a_certificate_warns_that_it_counts_no_voices(self):
+        plain = {name: value for name, value in self.cell.environment().items() if name != "COORD_TLS"}
+        done = cell.run([cell.COORDCTL, "--endpoints", f"unix-abstract:coord-127.0.0.1-{self.cell.server(2).port}",
+                         "status"], env=plain)
+        self.assertIn("each line is one server's word", done.stdout, done.stderr)
+
+    def test_a_zookeeper_relay_does_not_follow_the_liar(self):
+        relay = self.enterContext(cell.Running(
+            [os.path.join(cell.BIN, "coord-zookeeper"), "serve", "--root", "/zk", "--listen",
+             f"127.0.0.1:{cell.free_ports(1)}"], env=self.cell.environment()))
+        cell.until(lambda: "Byzantine" in relay.complained(), 60, "it says why it does not serve")
+        self.assertNotIn(" leader member=", relay.complained())
 
     def test_a_request_above_the_limit_is_refused_and_the_session_goes_on(self):
         program = """if True:
