@@ -57,6 +57,8 @@ struct bft_status bft_status(const struct bft *b)
                                .may_propose = bft_may_propose(b),
                                .high = b->record.high.ref,
                                .decided = b->record.decided,
+                               .logged = b->durable.decided.slot,
+                               .ahead = bft_ahead(b),
                                .convicted = b->convicted};
 }
 
@@ -224,7 +226,8 @@ void bft_step(struct bft *b, const struct bft_event *event, struct bft_effects *
     bft_commit_step(b);
     bft_view_step(b);
     bft_new_view_step(b);
-    bft_vote_step(b);
+    if (!event->abstains)
+        bft_vote_step(b);
     bft_fetch_step(b);
     bft_forward_step(b);
     if (b->now_ns >= b->resend_at_ns)

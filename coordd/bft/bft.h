@@ -34,8 +34,8 @@ enum bft_event_kind {
     BFT_EVENT_READ,      /* .member, .entries: answers BFT_EFFECT_READ; none if the log is cut */
     BFT_EVENT_PROPOSE,   /* .bytes: a valid body; only if bft_status says may_propose */
     BFT_EVENT_STEP_DOWN, /* suspect the leader */
-    BFT_EVENT_INSTALL,   /* .bytes: the log entry of a slot whose state the host has verified and
-                            installed. Nothing up to that slot is applied any more. */
+    BFT_EVENT_INSTALL,   /* .bytes: a log entry whose block the host knows to be decided. Nothing up
+                            to its slot is applied any more: the host gets that state elsewhere. */
 };
 
 struct bft_event {
@@ -43,6 +43,7 @@ struct bft_event {
     int64_t now_ns;   /* monotonic */
     int64_t wall_ms;  /* this member's own clock */
     uint64_t time_ms; /* BFT_EVENT_PROPOSE: the block is no older than this */
+    bool abstains;    /* it casts no vote in this step */
     uint32_t member;
     struct slice bytes;          /* borrowed for the step */
     const struct slice *entries; /* borrowed for the step; slots rising */
@@ -115,6 +116,8 @@ struct bft_status {
     enum bft_suspicion suspicion;
     bool may_propose;
     struct bft_ref high, decided; /* perhaps not durable yet */
+    uint64_t logged;              /* the last slot that is decided and durable */
+    uint32_t ahead;               /* a mask: these members say that they have decided more */
     uint32_t convicted;           /* a mask: there is evidence against these members */
 };
 

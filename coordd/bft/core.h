@@ -179,6 +179,7 @@ void bft_take_new_view(struct bft *b, const struct bft_new_view *v);
 void bft_new_view_step(struct bft *b);
 
 /* fetch.c */
+uint32_t bft_ahead(const struct bft *b); /* a mask of members */
 void bft_take_fetch(struct bft *b, uint32_t from, const struct bft_fetch *f);
 void bft_take_entries(struct bft *b, const struct bft_event *e);
 void bft_take_fetched(struct bft *b, const struct bft_fetched *f);

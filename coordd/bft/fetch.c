@@ -15,6 +15,15 @@ static bool is_ahead(const struct bft *b, uint32_t member)
     return b->peers[member].decided_before > b->record.decided.slot;
 }
 
+uint32_t bft_ahead(const struct bft *b)
+{
+    uint32_t members = 0;
+
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+        members |= (uint32_t)is_ahead(b, m) << m;
+    return members;
+}
+
 void bft_fetch_step(struct bft *b)
 {
     struct bft_message m;

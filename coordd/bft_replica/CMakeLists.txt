@@ -2,14 +2,19 @@ add_library(coord_bft_replica STATIC
     agreement.c
     apply.c
     body.c
+    catch_up.c
+    catch_up_codec.c
     clients.c
     execute.c
+    fetching.c
     input.c
     inputs.c
     loading.c
     replica.c
     reports.c
+    roots.c
     serving.c
+    skipping.c
     storing.c
     view.c
 )

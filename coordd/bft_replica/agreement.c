@@ -6,7 +6,6 @@
 #include "libcoord/base/check.h"
 
 enum {
-    TOKEN_MEMBER_BITS = 3,
     LOG_READ_BYTES = BFT_FETCH_BLOCKS_MAX * (BFT_BODY_BYTES_MAX + 4096), /* never reached */
 };
 
@@ -65,8 +64,7 @@ void agreement_functions(struct bft_replica *r, struct bft_functions *ret)
 
 /* ---- frames ---- */
 
-void frame_send(struct bft_replica *r, uint32_t members, enum bft_frame_kind kind,
-                struct slice body)
+struct blob *frame_new(const struct bft_replica *r, enum bft_frame_kind kind, struct slice body)
 {
     struct blob *frame = blob_new(BFT_FRAME_HEADER_BYTES + body.length);
 
@@ -74,6 +72,14 @@ void frame_send(struct bft_replica *r, uint32_t members, enum bft_frame_kind kin
     memcpy(frame->data + 1, &r->signing.genesis.block, BFT_FRAME_HEADER_BYTES - 1);
     if (body.length > 0)
         memcpy(frame->data + BFT_FRAME_HEADER_BYTES, body.data, body.length);
+    return frame;
+}
+
+void frame_send(struct bft_replica *r, uint32_t members, enum bft_frame_kind kind,
+                struct slice body)
+{
+    struct blob *frame = frame_new(r, kind, body);
+
     for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
         if ((members >> m & 1) != 0 && m != r->self) {
             struct effect *e = effects_add(r->out, EFFECT_SEND_PEER);
@@ -101,6 +107,8 @@ void agreement_frame(struct bft_replica *r, uint32_t member, struct slice frame)
     } else if (kind == BFT_FRAME_AGREEMENT) {
         agreement_step(
             r, (struct bft_event){.kind = BFT_EVENT_MESSAGE, .member = member, .bytes = body});
+    } else if (kind == BFT_FRAME_CATCH_UP) {
+        catch_up_frame(r, member, body);
     } else if (kind == BFT_FRAME_INPUTS && !r->lost) {
         inputs_take(r->inputs, member, body, r->now_ns);
     }
@@ -150,7 +158,7 @@ static void read_log(struct bft_replica *r, const struct bft_effect *wanted)
 {
     struct effect *e = effects_add(r->out, EFFECT_READ_LOG);
 
-    e->token = wanted->first_slot << TOKEN_MEMBER_BITS | wanted->member;
+    e->token = wanted->first_slot << TOKEN_KIND_BITS | wanted->member;
     e->first_slot = wanted->first_slot;
     e->last_slot = wanted->last_slot;
     e->bytes_max = LOG_READ_BYTES;
@@ -160,11 +168,11 @@ void agreement_log_read(struct bft_replica *r, const struct replica_event *e)
 {
     struct slice entries[BFT_FETCH_BLOCKS_MAX];
     struct bft_event read = {.kind = BFT_EVENT_READ,
-                             .member = (uint32_t)(e->token & ((1u << TOKEN_MEMBER_BITS) - 1)),
+                             .member = (uint32_t)(e->token & ((1u << TOKEN_KIND_BITS) - 1)),
                              .entries = entries};
 
     CHECK(e->entries_count <= BFT_FETCH_BLOCKS_MAX);
-    if (e->entries_count > 0 && e->entries[0].slot == e->token >> TOKEN_MEMBER_BITS)
+    if (e->entries_count > 0 && e->entries[0].slot == e->token >> TOKEN_KIND_BITS)
         for (; read.entries_count < e->entries_count; read.entries_count++)
             entries[read.entries_count] = blob_slice(e->entries[read.entries_count].value);
     agreement_step(r, read);
@@ -183,7 +191,9 @@ static void execute(struct bft_replica *r, const struct bft_effect *e)
         storing_take(r, e);
         break;
     case BFT_EFFECT_APPLY:
-        if (!r->lost)
+        if (r->lost)
+            catch_up_decided(r, e);
+        else
             apply_block(r, e->ref.slot, e->time_ms, e->bytes);
         break;
     case BFT_EFFECT_READ:
@@ -200,6 +210,7 @@ void agreement_step(struct bft_replica *r, struct bft_event event)
 {
     event.now_ns = r->now_ns;
     event.wall_ms = r->wall_ms;
+    event.abstains = catch_up_needs_state(r);
     bft_step(r->bft, &event, &r->owed);
     for (size_t i = 0; i < r->owed.count; i++)
         execute(r, &r->owed.list[i]);

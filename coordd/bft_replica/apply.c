@@ -295,9 +295,26 @@ void apply_block(struct bft_replica *r, uint64_t slot, uint64_t time_ms, struct 
             inputs_applied(r->inputs, &hash, skipped);
     }
     body_release(&b);
+    roots_remember(r);
     if (is_serving(r)) {
         link_end_block(&r->service, marks);
         serving_leave(r);
         reports_end_block(r);
     }
+}
+
+bool apply_entry(struct bft_replica *r, const struct log_entry *entry)
+{
+    struct bft_message m;
+    bool good;
+
+    if (entry->slot != r->applied + 1 ||
+        !bft_decode(&r->signing, &r->arena, blob_slice(entry->value), &m))
+        return false;
+    good = m.kind == BFT_MESSAGE_FETCHED && m.fetched.blocks_count == 1 &&
+           m.fetched.blocks[0].ref.slot == entry->slot;
+    if (good)
+        apply_block(r, entry->slot, m.fetched.blocks[0].time_ms, m.fetched.blocks[0].body);
+    bft_message_release(&m);
+    return good;
 }

@@ -35,6 +35,7 @@ enum {
 enum bft_frame_kind {
     BFT_FRAME_AGREEMENT = 1, /* coordd/bft/codec.h */
     BFT_FRAME_INPUTS = 2,    /* body.h */
+    BFT_FRAME_CATCH_UP = 3,  /* catch_up_codec.h */
 };
 
 struct bft_key {

@@ -4,6 +4,7 @@
  *   loading.c    the start: term, checkpoint, log and items
  *   agreement.c  connects coordd/bft and inputs.h with the peers
  *   storing.c    writes, checkpoints and cutting the log
+ *   catch_up.h   roots and state transfer, in four files
  *   apply.c      decided blocks become commands
  *   serving.c    the steps of the service, and the timers' inputs
  *   clients.c    what comes in on clients' streams
@@ -14,6 +15,7 @@
 #define COORD_BFT_REPLICA_INNER_H
 
 #include "coordd/bft_replica/bft_replica.h"
+#include "coordd/bft_replica/catch_up.h"
 #include "coordd/bft_replica/input.h"
 #include "coordd/service/link.h"
 #include "coordd/snapshot/snapshots.h"
@@ -140,6 +142,7 @@ struct bft_replica {
     struct storing storing;
     struct snapshots snapshots;
     struct budget checkpoint_budget;
+    struct catch_up catch_up;
 
     struct link_host host;
     struct service service;
@@ -174,6 +177,7 @@ void agreement_log_read(struct bft_replica *r, const struct replica_event *e);
 /* When all that has arrived is read: sends WITNESSes and proposes. */
 void agreement_end_round(struct bft_replica *r);
 int64_t agreement_wake_at(const struct bft_replica *r, bool round_has_ended);
+struct blob *frame_new(const struct bft_replica *r, enum bft_frame_kind kind, struct slice body);
 void frame_send(struct bft_replica *r, uint32_t members, enum bft_frame_kind kind,
                 struct slice body);
 
@@ -184,12 +188,15 @@ void storing_remember_block(struct bft_replica *r, uint64_t key, const struct bf
 /* Joins the next write. Takes a reference of its own; NULL deletes the item. */
 void storing_item(struct bft_replica *r, uint64_t key, struct blob *bytes);
 void storing_take(struct bft_replica *r, const struct bft_effect *e); /* BFT_EFFECT_STORE_* */
+void storing_cut(struct bft_replica *r, uint64_t floor); /* unless the log begins later */
 void storing_event(struct bft_replica *r, const struct replica_event *e);
 void storing_step(struct bft_replica *r);
 int64_t storing_wake_at(const struct bft_replica *r);
 
 /* apply.c */
 void apply_block(struct bft_replica *r, uint64_t slot, uint64_t time_ms, struct blob *body);
+/* False: it is damaged, or not the next. */
+bool apply_entry(struct bft_replica *r, const struct log_entry *entry);
 /* In r->arena; NULL if the bytes are malformed, or have a string that is not text. */
 void *apply_unpack(struct bft_replica *r, const ProtobufCMessageDescriptor *type,
                    struct slice bytes);

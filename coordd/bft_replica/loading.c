@@ -122,6 +122,7 @@ enum err bft_replica_new(const struct replica_config *config,
         r->items[r->items_count++] =
             (struct stored_item){durable->items[i].key, blob_ref(durable->items[i].bytes)};
     storing_init(r, durable);
+    catch_up_init(r);
     serving_init(r);
     *ret = r;
     return ERR_OK;
@@ -141,6 +142,7 @@ void bft_replica_free(struct bft_replica *r)
         return;
     serving_release(r);
     agreement_end(r);
+    catch_up_release(r);
     storing_release(r);
     forget_items(r);
     revocations_release(&r->revocations);
@@ -176,6 +178,7 @@ enum err bft_replica_load_checkpoint_end(struct bft_replica *r)
         return ERR_INVALID;
     checkpoint_loaded(&r->snapshots, &r->loading);
     r->applied = r->loading.slot;
+    roots_remember(r);
     return ERR_OK;
 }
 
@@ -183,21 +186,8 @@ enum err bft_replica_load_checkpoint_end(struct bft_replica *r)
 
 enum err bft_replica_load_entry(struct bft_replica *r, const struct log_entry *entry)
 {
-    struct bft_message m;
-    bool good;
-
     found_unless_loaded(r);
-    if (r->applied < r->storing.floor)
-        return ERR_OK;
-    if (entry->slot != r->applied + 1 ||
-        !bft_decode(&r->signing, &r->arena, blob_slice(entry->value), &m))
-        return ERR_INVALID;
-    good = m.kind == BFT_MESSAGE_FETCHED && m.fetched.blocks_count == 1 &&
-           m.fetched.blocks[0].ref.slot == entry->slot;
-    if (good)
-        apply_block(r, entry->slot, m.fetched.blocks[0].time_ms, m.fetched.blocks[0].body);
-    bft_message_release(&m);
-    return good ? ERR_OK : ERR_INVALID;
+    return r->applied < r->storing.floor || apply_entry(r, entry) ? ERR_OK : ERR_INVALID;
 }
 
 /* ---- the items ---- */
@@ -233,7 +223,8 @@ void bft_replica_loaded(struct bft_replica *r, int64_t now_ns)
     r->halt = agreement_begin(r, &stored);
     if (r->halt == NULL && r->applied > bft_status(r->bft).decided.slot)
         r->halt = "the record of votes is older than the state: this member may vote twice";
-    r->lost = r->halt != NULL || r->applied < bft_status(r->bft).decided.slot;
+    r->lost = r->halt != NULL || r->applied < r->storing.floor ||
+              r->applied < bft_status(r->bft).decided.slot;
     free(items);
     forget_items(r);
 }

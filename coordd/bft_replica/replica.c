@@ -12,6 +12,7 @@ static void on_link(struct bft_replica *r, const struct replica_event *e)
 
     r->host.linked = e->link == REPLICA_LINK_UP ? r->host.linked | bit : r->host.linked & ~bit;
     r->strangers &= ~bit;
+    transfer_link(&r->snapshots, e->peer);
 }
 
 static void dispatch(struct bft_replica *r, const struct replica_event *e)
@@ -32,7 +33,8 @@ static void dispatch(struct bft_replica *r, const struct replica_event *e)
             agreement_frame(r, e->peer - 1, e->bytes);
         break;
     case REPLICA_EVENT_LOG_READ:
-        agreement_log_read(r, e);
+        if (!catch_up_log_read(r, e))
+            agreement_log_read(r, e);
         break;
     case REPLICA_EVENT_PERSISTED:
     case REPLICA_EVENT_PERSIST_FULL:
@@ -41,7 +43,8 @@ static void dispatch(struct bft_replica *r, const struct replica_event *e)
     case REPLICA_EVENT_CHECKPOINTED:
     case REPLICA_EVENT_CHECKPOINT_LOST:
     case REPLICA_EVENT_CHECKPOINT_READ:
-        storing_event(r, e);
+        if (!fetching_event(r, e))
+            storing_event(r, e);
         break;
     case REPLICA_EVENT_STREAM_MESSAGE:
         /* It reads the clock: a WITNESS must not be older than its input. */
@@ -77,6 +80,7 @@ void bft_replica_step(struct bft_replica *r, const struct replica_event *event, 
     if (!is_serving(r) && !r->lost)
         serving_begin(r);
     dispatch(r, event);
+    catch_up_step(r);
     if (event->kind != REPLICA_EVENT_PERSIST_FULL)
         storing_step(r);
     view_tell_changes(r);

@@ -136,12 +136,18 @@ static struct blob *about_now(const struct bft_replica *r)
     return checkpoint_write_about(&about);
 }
 
-static void cut(struct bft_replica *r)
+void storing_cut(struct bft_replica *r, uint64_t floor)
+{
+    if (floor > r->storing.floor)
+        r->storing.floor = effects_add(&r->storing.next, EFFECT_PERSIST_FLOOR)->last_slot = floor;
+}
+
+static void cut_behind(struct bft_replica *r, uint64_t checkpoint)
 {
     uint64_t floor = checkpoint_log_floor(&r->snapshots);
 
-    if (floor > r->storing.floor)
-        r->storing.floor = effects_add(&r->storing.next, EFFECT_PERSIST_FLOOR)->last_slot = floor;
+    if (checkpoint > LOG_KEPT_MIN)
+        storing_cut(r, floor < checkpoint - LOG_KEPT_MIN ? floor : checkpoint - LOG_KEPT_MIN);
 }
 
 /* ---- both ---- */
@@ -162,7 +168,7 @@ void storing_event(struct bft_replica *r, const struct replica_event *e)
         checkpoint_lost(&r->snapshots);
     } else if (e->kind == REPLICA_EVENT_CHECKPOINTED && checkpoint_saved(&r->snapshots, e->slot)) {
         s->checkpoints_count++;
-        cut(r);
+        cut_behind(r, e->slot);
     }
 }
 

@@ -51,6 +51,7 @@ void bft_replica_figures(const struct bft_replica *r, struct replica_figures *re
     ret->elections = s.view;
     ret->leader_changes = r->views_count;
     ret->checkpoints = r->storing.checkpoints_count;
+    ret->snapshots = r->catch_up.fetching.installed_count;
     ret->voters_count = BFT_MEMBERS;
     ret->voters_alive = bft_count(r->host.linked);
     for (uint32_t m = 0; m < BFT_MEMBERS; m++) {

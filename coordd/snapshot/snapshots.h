@@ -17,7 +17,8 @@ struct snapshots {
     const struct replica_config *config;
     struct budget *budget;
     transfer_encoder *encode;
-    struct state *state; /* transfer_install replaces it */
+    bool distrusts_peers; /* one may ask for a chunk for ever, to keep a checkpoint open */
+    struct state *state;  /* transfer_install replaces it */
 
     struct effects *out; /* the replica sets both at the start of each step */
     int64_t now_ns;

@@ -85,8 +85,7 @@ static uint32_t member_after(const struct snapshots *s, const struct transfer_vi
     return 0;
 }
 
-/* Whatever came of it so far does not count. */
-static void give_up(struct snapshots *s, const struct transfer_view *v, const char *why)
+void transfer_give_up(struct snapshots *s, const struct transfer_view *v, const char *why)
 {
     struct transfer_in *in = &s->transfers.in;
     bool begun = in->next_chunk > 0;
@@ -125,7 +124,7 @@ static void ask_again(struct snapshots *s, const struct transfer_view *v)
     struct transfer_in *in = &s->transfers.in;
 
     if (++in->repeats > (in->next_chunk == 0 ? REPEATS_MAX_FIRST : REPEATS_MAX)) {
-        give_up(s, v, "this peer does not answer the request for a snapshot");
+        transfer_give_up(s, v, "this peer does not answer the request for a snapshot");
         return;
     }
     if (!is_among(v, v->linked, in->source))
@@ -176,7 +175,7 @@ static void refused(struct snapshots *s, const struct transfer_view *v)
     bool joining = v->applied == 0 && cell_find(v->members, s->config->self)->joined_slot != 0;
 
     if (!joining || in->next_chunk > 0 || ++in->refusals > JOIN_REFUSALS_MAX) {
-        give_up(s, v, "this peer has no usable snapshot");
+        transfer_give_up(s, v, "this peer has no usable snapshot");
         return;
     }
     in->phase = TRANSFER_NONE;
@@ -199,7 +198,7 @@ static void take_chunk(struct snapshots *s, const struct transfer_view *v,
     in->next_chunk++;
     in->repeats = 0;
     if (m->slot != in->slot || !load(in, blob_slice(m->records))) {
-        give_up(s, v, "this peer sent a malformed snapshot");
+        transfer_give_up(s, v, "this peer sent a malformed snapshot");
         return;
     }
     e = effects_add(s->out, EFFECT_CHECKPOINT_PUT);
@@ -212,7 +211,7 @@ static void take_chunk(struct snapshots *s, const struct transfer_view *v,
         return;
     }
     if (!is_whole(s)) {
-        give_up(s, v, "this peer sent a snapshot that fails verification");
+        transfer_give_up(s, v, "this peer sent a snapshot that fails verification");
         return;
     }
     checkpoint_complete(s, in->slot, checkpoint_about_copy(s, buffer_slice(&in->about)));
@@ -357,7 +356,8 @@ static void asked(struct snapshots *s, const struct transfer_view *v, uint32_t f
         return; /* it asks again, or asks another */
     if (t->peer != 0 && t->number == m->number && m->chunk + 1 == t->next_chunk && !t->reading &&
         t->last != NULL) {
-        t->until_ns = s->now_ns + ms_to_ns(HOLD_MS);
+        if (!s->distrusts_peers || ++t->repeats <= REPEATS_MAX)
+            t->until_ns = s->now_ns + ms_to_ns(HOLD_MS);
         if (s->now_ns >= t->again_ns) {
             struct effect *e = effects_add(s->out, EFFECT_SEND_PEER);
 
@@ -398,6 +398,7 @@ void transfer_read(struct snapshots *s, const struct replica_event *e)
         t->slot = e->slot;
         t->done = e->last;
         t->next_chunk++;
+        t->repeats = 0;
         blob_unref(t->last);
         t->last = blob_ref(say(s, t->peer, &m));
         sent(s, t);
@@ -423,7 +424,8 @@ void transfer_link(struct snapshots *s, uint32_t peer)
 void transfer_withdraw(struct snapshots *s, const struct transfer_view *v)
 {
     if (s->transfers.in.phase == TRANSFER_ASKING)
-        give_up(s, v, "snapshot transfer from this peer abandoned: a newer snapshot is needed");
+        transfer_give_up(s, v,
+                         "snapshot transfer from this peer abandoned: a newer snapshot is needed");
     for (uint32_t i = 0; i < CHECKPOINT_READERS_MAX; i++)
         if (s->transfers.out[i].peer != 0)
             end(s, &s->transfers.out[i]);
@@ -444,15 +446,20 @@ uint64_t transfer_holds(const struct snapshots *s)
 
 /* ---- both ---- */
 
-void transfer_receive(struct snapshots *s, const struct transfer_view *v, uint32_t from,
-                      const struct transfer_message *m)
+bool transfer_awaits(const struct snapshots *s, uint32_t from, const struct transfer_message *m)
 {
     const struct transfer_in *in = &s->transfers.in;
 
+    return in->phase == TRANSFER_ASKING && from == in->source && m->number == in->number &&
+           m->chunk == in->next_chunk && !in->owed;
+}
+
+void transfer_receive(struct snapshots *s, const struct transfer_view *v, uint32_t from,
+                      const struct transfer_message *m)
+{
     if (!m->answer)
         asked(s, v, from, m);
-    else if (in->phase == TRANSFER_ASKING && from == in->source && m->number == in->number &&
-             m->chunk == in->next_chunk && !in->owed)
+    else if (transfer_awaits(s, from, m))
         take_chunk(s, v, m);
 }
 

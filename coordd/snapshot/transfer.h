@@ -70,6 +70,7 @@ struct transfer_out {
     uint32_t peer; /* member id; 0: free */
     uint64_t number, token;
     uint32_t next_chunk;
+    uint32_t repeats; /* of the request for the last chunk */
     bool reading;
     bool done;         /* the last chunk was sent */
     uint64_t slot;     /* of the checkpoint; 0: not known yet */
@@ -87,6 +88,10 @@ struct transfers {
 void transfer_release(struct snapshots *s);
 void transfer_receive(struct snapshots *s, const struct transfer_view *v, uint32_t from,
                       const struct transfer_message *m);
+/* Whether transfer_receive would take this answer. */
+bool transfer_awaits(const struct snapshots *s, uint32_t from, const struct transfer_message *m);
+/* TRANSFER_ASKING: drops what has arrived, and turns to the next member. `why` is for the log. */
+void transfer_give_up(struct snapshots *s, const struct transfer_view *v, const char *why);
 void transfer_read(struct snapshots *s, const struct replica_event *e);
 /* A link was made, or broke: what was on its way there is lost. */
 void transfer_link(struct snapshots *s, uint32_t peer);

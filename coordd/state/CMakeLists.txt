@@ -37,6 +37,7 @@ add_library(coord_state STATIC
     record.c
     records.c
     revocations.c
+    root.c
     scan.c
     seen.c
     sequencer.c

@@ -64,6 +64,7 @@ void ledger_forget_removed(struct ledger *l)
 void ledger_release(struct ledger *l)
 {
     ledger_forget_removed(l);
+    root_free(l->root);
     free(l->touched.list);
     free(l->lasting.list);
     free(l->fleeting.list);
@@ -187,6 +188,8 @@ void ledger_remove(struct state *s, struct record *r)
 {
     struct ledger *l = &s->ledger;
     ledger_count_out(l, r);
+    if (l->root != NULL)
+        root_removed(l->root, r);
     if (r->touched != 0)
         untouch(l, r);
     if (r->handed)
@@ -254,6 +257,8 @@ static void settle(struct state *s, struct record *r)
     hash_scratch(l, r->hash);
     count_in(l, r);
     make_dirty(l, r);
+    if (l->root != NULL)
+        root_changed(l->root, r);
 }
 
 void ledger_settle(struct state *s)

@@ -18,6 +18,7 @@
 #define COORD_STATE_LEDGER_H
 
 #include "coordd/state/record.h"
+#include "coordd/state/root.h"
 #include "libcoord/base/avl.h"
 
 struct ledger_list {
@@ -51,6 +52,7 @@ struct ledger {
     struct ledger_list handed;
     struct avl handed_removed; /* of struct ledger_removed, by key */
     struct buffer scratch;     /* for encodings */
+    struct root_keeper *root;  /* owned; NULL in a Paxos cell */
 };
 
 void ledger_init(struct ledger *l);

@@ -82,6 +82,10 @@ void record_put_value(const struct state *s, const struct record *r, struct buff
 /* What the object takes in memory, about. Whatever changes that calls ledger_count_out before. */
 uint64_t record_bytes(const struct record *r);
 
+/* Every record, in the order of the keys. */
+void records_walk(const struct state *s, void (*see)(void *context, const struct record *r),
+                  void *context);
+
 /* Numbers in keys. */
 void record_put_number(struct buffer *key, uint64_t number);
 uint64_t record_number(struct slice eight_bytes);

@@ -32,8 +32,7 @@ static void walk_claims(const struct list *head, visit *see, void *context)
         see(context, &container_of(at, struct claim, place)->record);
 }
 
-/* Every record, in the order of the keys. */
-static void walk(const struct state *s, visit *see, void *context)
+void records_walk(const struct state *s, visit *see, void *context)
 {
     see(context, &s->record);
     for (const struct session *n = sessions_above(s, 0); n != NULL; n = sessions_above(s, n->id))
@@ -82,7 +81,7 @@ static void walk(const struct state *s, visit *see, void *context)
 void state_records(const struct state *s, state_record *take, void *context)
 {
     struct encoder e = {.state = s, .take = take, .context = context};
-    walk(s, put, &e);
+    records_walk(s, put, &e);
     buffer_release(&e.key);
     buffer_release(&e.value);
 }
@@ -95,7 +94,7 @@ static void unclean(void *state, const struct record *r)
 void state_unclean(struct state *s)
 {
     ledger_forget_removed(&s->ledger);
-    walk(s, unclean, s);
+    records_walk(s, unclean, s);
 }
 
 void state_dirty_records(const struct state *s, state_record *take, void *context)

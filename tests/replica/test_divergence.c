@@ -15,7 +15,7 @@ enum { SENT_MS = 35 * 1000 };
 
 static void flip(struct five *f, uint32_t id)
 {
-    CU_ASSERT_TRUE(limit_flip(f->cell->members[id - 1].replica));
+    CU_ASSERT_TRUE(limit_flip(replica_state(f->cell->members[id - 1].replica)));
 }
 
 /* Another wrong state than that of flip(). */

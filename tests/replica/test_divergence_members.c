@@ -24,7 +24,7 @@ static void expect_repair(struct cell *c, uint32_t listed, uint32_t wrong)
 {
     for (int i = 0; i < CELL_MEMBERS; i++)
         if (member_in(wrong, i))
-            CU_ASSERT(limit_flip(c->members[i].replica));
+            CU_ASSERT(limit_flip(replica_state(c->members[i].replica)));
     cell_put(c, cell_leader(c), "/a", "second");
     cell_run(c, COMPARED_MS);
     for (int i = 0; i < CELL_MEMBERS; i++) {

@@ -15,7 +15,7 @@ static void test_quarantined__it_answers_nothing_after_a_start_either(void)
     five_run(f, COMPARED_MS);
     wrong = five_leader(f) % FIVE + 1;
     f->lost = MESSAGE_TRANSFERRED;
-    CU_ASSERT_TRUE(limit_flip(f->cell->members[wrong - 1].replica));
+    CU_ASSERT_TRUE(limit_flip(replica_state(f->cell->members[wrong - 1].replica)));
     for (int i = 0; i < 20; i++) /* it saves its state meanwhile */
         five_put(f, "two");
     for (int ms = 0; ms < COMPARED_MS && !five_view(f, wrong).quarantined; ms++)

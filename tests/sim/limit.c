@@ -1,7 +1,6 @@
 /* limit.c - see limit.h. Alone in knowing the inside of the state. */
 #include "tests/sim/limit.h"
 
-#include "coordd/replica/replica.h"
 #include "coordd/state/machine.h"
 #include "coordd/state/node.h"
 
@@ -13,13 +12,18 @@ void limit_history(const struct state *state, uint32_t bytes)
     ledger_settle(s);
 }
 
-bool limit_flip(const struct replica *r)
+bool limit_flip(const struct state *state)
 {
-    struct state *s = (struct state *)(uintptr_t)replica_state(r);
+    struct state *s = (struct state *)(uintptr_t)state;
     if (s->root->modified_ms == 0)
         return false; /* that would be no state at all */
     s->root->created_ms ^= 1;
     ledger_touch(&s->ledger, &s->root->record);
     ledger_settle(s);
     return true;
+}
+
+bool limit_is_flipped(const struct state *state)
+{
+    return state->root->created_ms != 0;
 }

@@ -5,7 +5,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct replica;
 struct state;
 
 /* Of a replica that was made just now: for all of a cell the same. */
@@ -15,6 +14,7 @@ void limit_history(const struct state *state, uint32_t bytes);
  * in a place that no client is shown and no command reads, so that all that is to be
  * seen of it is that this state is another than it should be. False if there is no such
  * place yet. */
-bool limit_flip(const struct replica *r);
+bool limit_flip(const struct state *state);
+bool limit_is_flipped(const struct state *state);
 
 #endif

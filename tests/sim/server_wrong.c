@@ -12,7 +12,7 @@ void server_flip(struct server *n)
 {
     struct sim *s = n->sim;
     if (!server_is_up(n) || n->view.lost || n->view.applied == 0 || !server_may_lose(n) ||
-        s->journal.counts[COUNT_STATES_FLIPPED] > 0 || !limit_flip(n->replica))
+        s->journal.counts[COUNT_STATES_FLIPPED] > 0 || !limit_flip(server_state(n)))
         return;
     journal_trace(&s->journal, "%" PRIu32 " has a wrong bit in its state of slot %" PRIu64, n->id,
                   n->view.applied);
@@ -58,7 +58,7 @@ void server_judge_state(struct server *n, bool was_quarantined)
 void server_commits_state(struct server *n)
 {
     struct replica_view now;
-    if (!n->flipped)
+    if (!n->flipped || n->replica == NULL)
         return;
     replica_view(n->replica, clock_local(&n->clock, n->sim->now_ns), &now);
     n->marks = now.quarantined;

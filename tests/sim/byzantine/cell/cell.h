@@ -5,11 +5,14 @@
  *   judge.c        turns decided blocks into the model's commands, by rules of its own
  *   juror.c        a client's real jury and its five streams
  *   liar_peer.c    what liars tell other members
+ *   liar_state.c   ... about roots, logs and states
+ *   catching_up.c  lost checkpoints, and the checks of roots and transfers
  *   liar_client.c  what liars tell clients */
 #ifndef TESTS_SIM_BYZANTINE_CELL_CELL_H
 #define TESTS_SIM_BYZANTINE_CELL_CELL_H
 
 #include "coordd/bft_replica/input.h"
+#include "libcoord/base/lthash.h"
 #include "libcoord/src/session/jury/jury.h"
 #include "tests/sim/byzantine/keys.h"
 #include "tests/sim/draw.h"
@@ -31,12 +34,18 @@ enum cell_tally {
     CELL_BEAT_OK,
     CELL_BEAT_EXPIRED,
     CELL_NO_BEAT,
+    CELL_FALSE_ROOT,
+    CELL_FALSE_STATE, /* with its checksum, and the liars confirm its root */
+    CELL_FALSE_TIP,
+    CELL_FLOOD, /* a transfer has records without end */
+    CELL_DRIP,  /* ... or empty chunks, each just in time */
     CELL_LIES,
     CELL_RUNS = CELL_LIES,
     CELL_BLOCKS,
     CELL_SKIPPED,
     CELL_LINKS,
     CELL_DIRECT_READS,
+    CELL_SKIPS,
     CELL_OWN_TALLIES,
 };
 
@@ -47,12 +56,22 @@ struct heard {
     uint64_t count;
 };
 
+/* A transfer that a liar never finishes. */
+struct endless {
+    uint64_t number, slot;
+    uint32_t last_chunk; /* of the true ones */
+    bool floods;
+};
+
 /* Liars collude: they share their mood and all that any member sends. */
 struct gang {
     uint32_t members;
     uint32_t repertoire, mood; /* masks of lies */
     uint32_t victims;          /* members */
     struct heard relayed, decided;
+    uint64_t false_slot; /* of the last false state */
+    struct lthash_digest false_root;
+    struct endless endless[BFT_MEMBERS]; /* by its receiver */
 };
 
 struct judged_link {
@@ -97,6 +116,7 @@ struct cell {
     struct juror jurors[SIM_CLIENTS_MAX];
     struct told *told; /* owned */
     uint64_t told_count;
+    uint64_t installed_counts[BFT_MEMBERS], state_bytes_max;
     struct avl reports; /* of the first honest member that sent each */
 };
 
@@ -144,7 +164,17 @@ void liar_remember(struct cell *c, struct heard *h, struct slice body);
 void liar_propose(struct server *n);
 /* False: the effect is dropped. */
 bool liar_to_peer(struct server *n, const struct effect *e);
+/* Takes the reference over. */
+void liar_send_later(struct server *n, uint32_t peer, int64_t after_ms, struct blob *frame);
 bool liar_has_forged(const Coord__V1__SessionRequest *m);
+
+/* liar_state.c */
+void liar_hears_peer(struct server *n, const struct replica_event *event);
+void liar_of_state(struct server *n, struct effect *e); /* may change an EFFECT_SEND_PEER */
+
+/* catching_up.c */
+void catching_up_begin(struct cell *c);
+void catching_up_check(struct cell *c, struct server *n); /* after each step of an honest member */
 
 /* liar_client.c */
 void liar_hears_client(struct server *n, const struct replica_event *event);

@@ -251,6 +251,11 @@ static void on_delayed(void *object, const struct queue_item *item)
     link_send(object, (uint32_t)item->a, (uint32_t)item->b, item->bytes);
 }
 
+void liar_send_later(struct server *n, uint32_t peer, int64_t after_ms, struct blob *frame)
+{
+    sim_after(n->sim, ms_to_ns(after_ms), on_delayed, n->sim, n->index, peer - 1, 0, frame);
+}
+
 bool liar_to_peer(struct server *n, const struct effect *e)
 {
     struct cell *c = cell_of(n->sim);
@@ -261,8 +266,7 @@ bool liar_to_peer(struct server *n, const struct effect *e)
         return false;
     if (!to_victim || !tells(c, CELL_SLOW))
         return true;
-    sim_after(n->sim, ms_to_ns(SLOW_MS), on_delayed, n->sim, n->index, e->peer - 1, 0,
-              blob_ref(e->bytes));
+    liar_send_later(n, e->peer, SLOW_MS, blob_ref(e->bytes));
     return false;
 }
 
@@ -275,7 +279,8 @@ static void on_mood(void *object, const struct queue_item *item)
     struct cell *c = object;
     struct gang *g = &c->gang;
     uint32_t harmless = 1u << CELL_REPLAY | 1u << CELL_FORGE | 1u << CELL_OVER_AT_ONCE |
-                        1u << CELL_ECHO | 1u << CELL_BEAT_OK;
+                        1u << CELL_ECHO | 1u << CELL_BEAT_OK | 1u << CELL_FALSE_STATE |
+                        1u << CELL_FALSE_TIP;
 
     (void)item;
     sim_after(&c->sim, sim_around_ms(&c->random, MOOD_MS), on_mood, c, 0, 0, 0, NULL);

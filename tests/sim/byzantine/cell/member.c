@@ -53,6 +53,7 @@ bool member_start(struct server *n)
         journal_fail(&n->sim->journal, VERDICT_SAFETY, "member %u cannot load its disk", n->id);
         return false;
     }
+    n->flipped = n->flipped && limit_is_flipped(bft_replica_state(r));
     journal_trace(&n->sim->journal, "%u starts, %" PRIu64 " slots", n->id, n->disk.rows_count);
     bft_replica_loaded(r, clock_local(&n->clock, n->sim->now_ns));
     return true;
@@ -83,7 +84,7 @@ static void check_state(struct cell *c, const struct server *n)
 {
     struct judged_slot *slot;
 
-    if (n->view.applied == 0 || n->view.lost)
+    if (n->view.applied == 0 || n->view.lost || n->flipped)
         return;
     if (n->view.applied > c->sim.truth.prefix) {
         journal_fail(&c->sim.journal, VERDICT_SAFETY,
@@ -172,14 +173,14 @@ static bool review(struct cell *c, struct server *n, struct effect *e)
 {
     bool lies = is_liar(c, n->index);
 
-    if (e->kind == EFFECT_PERSIST_FLOOR)
-        e->last_slot = 0; /* nobody can fetch a state, so the disks keep their logs */
+    if (e->kind == EFFECT_SEND_PEER && lies)
+        liar_of_state(n, e);
     if (e->kind == EFFECT_SEND_PEER && c->gang.members != 0 && !lies &&
         e->bytes->data[0] == BFT_FRAME_INPUTS && is_liar(c, e->peer - 1))
         liar_remember(c, &c->gang.relayed,
                       slice_of(e->bytes->data + BFT_FRAME_HEADER_BYTES,
                                e->bytes->length - BFT_FRAME_HEADER_BYTES));
-    if (e->kind == EFFECT_SEND_STREAM && !lies)
+    if (e->kind == EFFECT_SEND_STREAM && !lies && !n->flipped)
         check_sent(c, n, e);
     if (e->kind == EFFECT_SEND_STREAM && lies)
         return liar_to_client(n, e);
@@ -194,6 +195,8 @@ void member_step(struct server *n, struct replica_event *event)
     event->wall_ms = INT64_C(1700000000000) + c->sim.now_ns / NS_PER_MS + c->skews_ms[n->index];
     if (is_liar(c, n->index) && event->kind == REPLICA_EVENT_STREAM_MESSAGE)
         liar_hears_client(n, event);
+    if (is_liar(c, n->index) && event->kind == REPLICA_EVENT_PEER_MESSAGE)
+        liar_hears_peer(n, event);
     bft_replica_step(n->other, event, &n->effects);
     if (is_liar(c, n->index) && event->kind == REPLICA_EVENT_TIME)
         liar_propose(n);
@@ -205,8 +208,10 @@ void member_step(struct server *n, struct replica_event *event)
     }
     n->effects.count = kept;
     bft_replica_view(n->other, event->now_ns, &n->view);
-    if (!is_liar(c, n->index))
+    if (!is_liar(c, n->index)) {
+        catching_up_check(c, n);
         check_state(c, n);
+    }
     n->view.serving = n->view.leader == n->id; /* faults aim at it */
     if (bft_count(c->gang.members) < 3 &&
         (bft_replica_agreement(n->other).convicted & ~c->gang.members) != 0)

@@ -25,9 +25,15 @@ static const char *const names[CELL_OWN_TALLIES] = {
     [CELL_BEAT_OK] = "Beats answered OK",
     [CELL_BEAT_EXPIRED] = "Beats answered EXPIRED",
     [CELL_NO_BEAT] = "answers to Beats withheld",
+    [CELL_FALSE_ROOT] = "false roots",
+    [CELL_FALSE_STATE] = "false states",
+    [CELL_FALSE_TIP] = "false last entries",
+    [CELL_FLOOD] = "transfers without end",
+    [CELL_DRIP] = "transfers that stall",
     [CELL_RUNS] = "runs",
     [CELL_BLOCKS] = "blocks decided",
     [CELL_SKIPPED] = "inputs skipped",
+    [CELL_SKIPS] = "members that skipped ahead",
     [CELL_LINKS] = "links begun",
     [CELL_DIRECT_READS] = "direct reads answered",
 };
@@ -37,7 +43,8 @@ static const enum count shown[] = {
     COUNT_CRASHES,          COUNT_PARTITIONS,          COUNT_DISK_FULL,      COUNT_CHECKPOINTS,
     COUNT_TAKE_OVERS,       COUNT_WRITES_ACKNOWLEDGED, COUNT_READS_ANSWERED, COUNT_WATCH_EVENTS,
     COUNT_GRANTS,           COUNT_LOCK_DELAYS,         COUNT_LOCKS_KEPT,     COUNT_LOCKS_FORCED,
-    COUNT_SESSIONS_EXPIRED, COUNT_JEOPARDIES_SURVIVED};
+    COUNT_SESSIONS_EXPIRED, COUNT_JEOPARDIES_SURVIVED, COUNT_STATES_LOST,    COUNT_STATES_FLIPPED,
+    COUNT_TRANSFERS};
 enum { SHOWN_COUNT = sizeof shown / sizeof shown[0] };
 _Static_assert(CELL_OWN_TALLIES + (int)SHOWN_COUNT <= (int)CELL_TALLIES_MAX, "they fit");
 
@@ -60,7 +67,12 @@ static void adapt(struct swarm *w, struct prng *p, uint32_t liars)
     w->think_ms = spread(p, 40, 400);
     w->command_every_ms = w->program_every_ms = w->outage_every_ms = w->set_list_ppm = 0;
     w->weight_execute = w->alone_ppm = w->distrusts_clocks = w->work_ns = w->burst = 0;
-    w->flip_every_ms = w->rot_every_ms = w->lose_state_ppm = w->damage_log_ppm = 0;
+    w->rot_every_ms = w->lose_state_ppm = w->damage_log_ppm = 0;
+    /* A member with a wrong bit counts as a liar. */
+    w->flip_every_ms =
+        liars == 0 && w->dead_at_end == 0 && often(p, 40) ? between(p, 500, 3000) : 0;
+    if (often(p, 50))
+        w->log_keep_slots = spread(p, 3, 20);
     w->wild_clocks = w->leap_every_ms = w->wall_jump_every_ms = 0;
     w->width_bytes_ms = w->client_width_bytes_ms = 0;
     at_most(&w->clock_ppm, w->rate_ppm / 2);
@@ -118,6 +130,7 @@ void cell_run(uint64_t seed, int liars, FILE *trace, bool hash_trace, struct out
         c->skews_ms[m] = keeps_are_drawn(&c->sim) ? 0 : between(&c->random, 0, SKEW_MS_MAX);
     }
     liar_begin(c);
+    catching_up_begin(c);
     sim_play(&c->sim);
 
     ret->verdict = j->verdict;
