@@ -125,9 +125,11 @@ static bool is_sent_unchanged(struct liar *l, uint32_t peer, const struct blob *
     struct slice body = slice_of(frame->data + sizeof l->header, frame->length - sizeof l->header);
     if (l->twin != NULL && liar_rank(l, peer) % 2 == 1)
         return false; /* the twin speaks to that one */
-    if (frame->data[0] > BFT_FRAME_INPUTS)
+    if (frame->data[0] > BFT_FRAME_CATCH_UP)
         return true;
     memcpy(l->header, frame->data, sizeof l->header);
+    if (frame->data[0] == BFT_FRAME_CATCH_UP)
+        return liar_of_state(l, peer, body);
     return frame->data[0] == BFT_FRAME_AGREEMENT ? liar_agree(l, peer, body) : liar_witness(l);
 }
 

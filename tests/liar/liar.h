@@ -28,6 +28,8 @@
     X(LIE_MISSING_REPORT, "missing-report")       \
     X(LIE_SURPLUS_REPORT, "surplus-report")       \
     X(LIE_BEATS_ONLY, "beats-only")               \
+    X(LIE_FALSE_ROOT, "false-root")               \
+    X(LIE_FALSE_STATE, "false-state")             \
     X(LIE_FALSE_STATUS, "false-status")
 
 enum lie {
@@ -101,6 +103,7 @@ void liar_send_stream(struct liar *l, uint64_t stream, struct blob *bytes);
 
 /* Each gets what the honest replica sends, and returns whether that is to leave unchanged. */
 bool liar_agree(struct liar *l, uint32_t peer, struct slice body);
+bool liar_of_state(struct liar *l, uint32_t peer, struct slice body);
 bool liar_witness(struct liar *l);
 bool liar_reply(struct liar *l, uint64_t stream, struct blob *bytes);
 
@@ -113,6 +116,8 @@ void twin_step(struct liar *l);
 struct blob *liar_forged_body(struct liar *l);
 /* A client has shown that this session lives. */
 void liar_end_lease(struct liar *l, uint64_t session);
+/* Changes each node's content in place, in a chunk that the caller owns. False: there is none. */
+bool liar_changes_contents(struct slice records);
 bool liar_has_over(struct slice body);
 
 #endif

@@ -280,7 +280,7 @@ static void on_mood(void *object, const struct queue_item *item)
     struct gang *g = &c->gang;
     uint32_t harmless = 1u << CELL_REPLAY | 1u << CELL_FORGE | 1u << CELL_OVER_AT_ONCE |
                         1u << CELL_ECHO | 1u << CELL_BEAT_OK | 1u << CELL_FALSE_STATE |
-                        1u << CELL_FALSE_TIP;
+                        1u << CELL_FALSE_TIP | 1u << CELL_FLOOD;
 
     (void)item;
     sim_after(&c->sim, sim_around_ms(&c->random, MOOD_MS), on_mood, c, 0, 0, 0, NULL);

@@ -1,0 +1,71 @@
+#!/usr/bin/env python3
+"""A member of a Byzantine cell gets the state of the others, beside one that lies about it."""
+
+import glob
+import os
+import unittest
+
+import cell
+import byzantine
+
+SHORT_LOG = ("--checkpoint-slots", "8", "--log-keep-slots", "1")
+BEYOND_THE_LOG = 60  # writes; a server keeps 32 slots before its checkpoint
+CAUGHT_UP = "has caught up at this slot"
+
+
+class Transfers(unittest.TestCase):
+    """Member 3 asks member 4 first."""
+
+    def setUp(self):
+        self.cell = self.enterContext(byzantine.Byzantine({4: "false-state false-root"}, SHORT_LOG))
+        self.away = self.cell.server(3)
+
+    def come_back(self):
+        before = self.away.said().count(CAUGHT_UP)
+        self.cell.launch(self.away)
+        cell.until(lambda: self.away.said().count(CAUGHT_UP) > before, 120, "member 3 catches up")
+        self.cell.wait_agree(60)
+
+    def check_that_it_serves(self, written):
+        """Without member 5, each answer needs the report of member 3."""
+        self.cell.server(5).stop()
+        self.cell.ok("--deadline", "60s", "put", "/after", "x")
+        self.assertEqual(self.cell.missing("/w", written), set())
+
+    def test_a_member_that_was_away_for_longer_than_the_log_refuses_a_false_state_and_catches_up(self):
+        holder = self.enterContext(self.cell.begin("lock", "--ttl", "60s", "/held"))
+        sequencer = holder.line(seconds=60)
+        for _ in range(10):  # the liar's link or checkpoint may come too late for it to be asked
+            self.away.kill()
+            written = self.cell.write("/w", BEYOND_THE_LOG)
+            self.come_back()
+            if "false-state" in self.cell.told(4):
+                break
+        self.assertIn("have cut the log that this one lacks", self.away.said())
+        self.assertIn("differs from the root of three members", self.away.said())
+        self.assertIn("false-root", self.cell.told(4))
+        for server in self.cell.servers:
+            self.assertNotIn("differs from that of three members", server.said())
+
+        self.away.kill()
+        self.cell.launch(self.away)
+        self.cell.wait_agree(60)
+        self.check_that_it_serves(written)
+        self.cell.ok("check", sequencer)
+
+    @unittest.skipUnless(os.environ.get("COORD_TEST_FULL"), "the simulator loses checkpoints too")
+    def test_a_member_that_has_lost_its_checkpoint_gets_a_state_under_load(self):
+        written = self.cell.write("/w", BEYOND_THE_LOG)
+        self.away.stop()
+        for path in glob.glob(os.path.join(self.away.directory, "state.db*")):
+            os.remove(path)
+        with cell.Writer(self.cell, "/load") as writer:
+            self.cell.launch(self.away)
+            cell.until(lambda: CAUGHT_UP in self.away.said(), 120, "member 3 catches up")
+            writer.end()
+        self.cell.wait_agree(60)
+        self.check_that_it_serves(written)
+
+
+if __name__ == "__main__":
+    cell.main()
