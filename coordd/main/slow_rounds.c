@@ -1,29 +1,19 @@
 /* slow_rounds.c - see slow_rounds.h. */
-#define _GNU_SOURCE
 #include "coordd/main/slow_rounds.h"
 
-#include <time.h>
-
+#include "coordd/os/clock.h"
 #include "coordd/os/log.h"
-#include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 
 /* Reading the CPU clock is a system call. So short rounds share a reading, and a round's CPU time
  * is too high by at most this. */
 enum { SAMPLE_MS = 1 };
 
-static int64_t cpu_ns(void)
-{
-    struct timespec used;
-    CHECK(clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used) == 0);
-    return (int64_t)used.tv_sec * NS_PER_S + used.tv_nsec;
-}
-
 void slow_rounds_count(struct slow_rounds *s, int64_t began_ns, int64_t now_ns)
 {
     if (s->limit_ns == 0 || now_ns - s->sampled_ns < ms_to_ns(SAMPLE_MS))
         return;
-    int64_t used_ns = cpu_ns();
+    int64_t used_ns = clock_thread_ns();
     if (s->sampled_ns != 0) /* the thread has also loaded the state */
         s->longest_cpu_ns = ns_max(s->longest_cpu_ns, used_ns - s->sampled_cpu_ns);
     s->longest_ns = ns_max(s->longest_ns, now_ns - began_ns);

@@ -20,3 +20,10 @@ int64_t clock_wall_ms(void)
     CHECK(clock_gettime(CLOCK_REALTIME, &now) == 0);
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / NS_PER_MS;
 }
+
+int64_t clock_thread_ns(void)
+{
+    struct timespec used;
+    CHECK(clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used) == 0);
+    return (int64_t)used.tv_sec * NS_PER_S + used.tv_nsec;
+}

@@ -160,6 +160,7 @@ struct rpc *rpc_new(struct port_cell *cell, const struct rpc_options *options)
     rpc->self = options->self;
     rpc->incarnation = options->incarnation;
     rpc->founding = options->founding;
+    rpc->paces_peers = tls_is_byzantine(cell->port->admission.tls);
     rpc->take_event = options->take_event;
     rpc->take_note = options->take_note;
     rpc->take_refusal = options->take_refusal;

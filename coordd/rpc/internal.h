@@ -53,8 +53,9 @@ struct peer {
     enum replica_link told;    /* what the replica believes */
     int64_t due_ns;            /* when to dial, or to close a guest's link; or NEVER_NS */
     uint32_t backoff_ms;
-    struct tls_dial *dial;           /* owned; only while there is no link */
-    struct address dialled;          /* by the last attempt */
+    int64_t paid_ns;        /* if it is paced: when it has paid for the CPU time of its messages */
+    struct tls_dial *dial;  /* owned; only while there is no link */
+    struct address dialled; /* by the last attempt */
     char noted[RPC_LINK_NOTE_BYTES]; /* last trouble told, so that it is told once */
 };
 
@@ -135,6 +136,7 @@ struct port {
     uint32_t health_calls_count;
     struct list links_dirty;
     struct list links_unread; /* no receive is posted; oldest first */
+    struct list links_paused; /* likewise, because their peers have cost too much; in no order */
     struct list links_unsure; /* what was sent last may not have left; oldest first */
     struct blob *shared_blob; /* owned reference: the last one sent to a peer ... */
     grpc_slice shared_slice;  /* ... and gRPC's copy of it */
@@ -150,6 +152,7 @@ struct rpc {
     uint64_t incarnation;
     struct cell_config members;
     bool founding;
+    bool paces_peers;      /* see link.c */
     const char *cell_name; /* borrowed from `place` */
     rpc_take_event *take_event;
     rpc_take_note *take_note;

@@ -12,11 +12,16 @@
  * If core finds no reason to announce anything, the message stays in the buffer. When that
  * is to be expected it is sent the usual way; and in any case something that may not wait
  * is sent LINK_HURRY_MS later at the latest, if need be a message without bytes, which the
- * peer ignores. */
+ * peer ignores.
+ *
+ * A Byzantine cell does none of this, because its next message seldom waits for an answer. Its
+ * peers are paced instead: one that floods a server with signatures gets half of the thread's time.
+ * Its messages wait at the sender, and none is lost. */
 #include "coordd/rpc/link.h"
 
 #include <stdlib.h>
 
+#include "coordd/os/clock.h"
 #include "libcoord/base/avl.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
@@ -29,6 +34,8 @@ enum {
     LINK_CERTAIN_MS = 5,           /* of these, what is sent anyway may not wait any more */
     LINK_SMALL_BYTES = 1024,       /* mostly comes in one piece, for which core announces no room */
     LINK_ROOM_BYTES_MAX = 1 << 20, /* that core announces for one message */
+    LINK_PACE = 2,                 /* a paced peer gets one in so many parts of the time, */
+    LINK_CREDIT_MS = 40,           /* and may be so far ahead of that */
 };
 
 void link_start(struct link *l, const grpc_op *ops, size_t count, struct rpc_tag *tag)
@@ -73,14 +80,24 @@ static void link_receive_later(struct link *l, bool answered)
         link_receive_behind(l);
         return;
     }
-    /* In a Byzantine cell the next message seldom waits for an answer. */
-    if (!answered || !l->answers || l->room_bytes > 0 ||
-        tls_is_byzantine(l->rpc->port->admission.tls)) {
+    if (!answered || !l->answers || l->room_bytes > 0) {
         link_receive(l);
         return;
     }
     l->read_at_ns = rpc_now_ns() + ms_to_ns(LINK_UNREAD_MS);
     list_append(&l->rpc->port->links_unread, &l->unread);
+}
+
+/* CPU time is counted, so that a busy machine pauses no honest peer. The debt outlives the link. */
+static void link_receive_paced(struct link *l, int64_t cost_ns)
+{
+    int64_t now_ns = rpc_now_ns();
+    l->peer->paid_ns = ns_max(l->peer->paid_ns, now_ns - cost_ns) + LINK_PACE * cost_ns;
+    l->read_at_ns = l->peer->paid_ns - ms_to_ns(LINK_CREDIT_MS);
+    if (l->read_at_ns <= now_ns)
+        link_receive(l);
+    else
+        list_append(&l->rpc->port->links_paused, &l->paused);
 }
 
 static void link_drop_queue(struct link *l)
@@ -111,6 +128,7 @@ void link_free_if_done(struct link *l)
     free(l->queue);
     list_remove(&l->dirty);
     list_remove(&l->unread);
+    list_remove(&l->paused);
     list_remove(&l->unsure);
     grpc_metadata_array_destroy(&l->metadata);
     grpc_metadata_array_destroy(&l->trailing);
@@ -201,12 +219,14 @@ static void link_on_message(struct rpc_tag *tag, bool ok)
     l->tags_out--;
     l->incoming = NULL; /* before the next receive, which may be there at once */
     struct slice bytes;
+    bool is_paced = l->rpc->paces_peers;
+    int64_t began_ns = is_paced ? clock_thread_ns() : 0;
     bool good = ok && message != NULL && !l->broken && !l->ended &&
                 rpc_message_bytes(l->rpc, message, &bytes);
     if (message != NULL)
         link_note_room(l, message);
     /* First: what comes of it may leave before rpc_emit returns, and the receive with it. */
-    if (good)
+    if (good && !is_paced)
         link_receive_later(l, bytes.length > 0);
     if (good && bytes.length > 0 && l->peer->link == l) {
         struct replica_event event = {
@@ -218,6 +238,8 @@ static void link_on_message(struct rpc_tag *tag, bool ok)
         rpc_emit(l->rpc, &event);
     }
     grpc_byte_buffer_destroy(message);
+    if (good && is_paced)
+        link_receive_paced(l, clock_thread_ns() - began_ns);
     if (!good)
         link_break(l); /* also when the peer half-closed: it will not speak again */
     link_free_if_done(l);
@@ -235,6 +257,7 @@ struct link *link_new(struct peer *p)
     l->on_written.done = link_on_written;
     list_init(&l->dirty);
     list_init(&l->unread);
+    list_init(&l->paused);
     list_init(&l->unsure);
     p->rpc->calls_out++;
     return l;
@@ -271,9 +294,22 @@ void link_send(struct link *l, grpc_slice bytes)
     }
 }
 
+static void resume_due(struct port *port, int64_t now_ns)
+{
+    for (struct list *at = port->links_paused.next; at != &port->links_paused;) {
+        struct link *l = container_of(at, struct link, paused);
+        at = at->next;
+        if (l->read_at_ns <= now_ns) {
+            list_remove(&l->paused);
+            link_receive(l);
+        }
+    }
+}
+
 void rpc_links_hurry_due(struct port *port, int64_t now_ns)
 {
     struct list *first;
+    resume_due(port, now_ns);
     while ((first = list_first(&port->links_unread)) != NULL) {
         struct link *l = container_of(first, struct link, unread);
         if (l->read_at_ns > now_ns)
@@ -303,6 +339,8 @@ int64_t link_wake_at_ns(const struct port *port)
         at_ns = container_of(unread, struct link, unread)->read_at_ns;
     if (unsure != NULL)
         at_ns = ns_min(at_ns, container_of(unsure, struct link, unsure)->hurry_at_ns);
+    for (struct list *at = port->links_paused.next; at != &port->links_paused; at = at->next)
+        at_ns = ns_min(at_ns, container_of(at, struct link, paused)->read_at_ns);
     return at_ns;
 }
 

@@ -39,6 +39,7 @@ struct link {
     uint32_t full_reads; /* of `from`, at the last message */
     struct list unread;  /* in port->links_unread, or alone */
     int64_t read_at_ns;  /* while it is there: when a receive must be posted */
+    struct list paused;  /* in port->links_paused until read_at_ns, or alone */
     struct list unsure;  /* in port->links_unsure, or alone */
     int64_t hurry_at_ns; /* while it is there: when something must leave for certain */
 };

@@ -2,7 +2,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "coordd/state/links.h"
 #include "coordd/state/machine.h"
 #include "coordd/state/path.h"
 #include "coordd/state/session.h"
@@ -44,7 +43,7 @@ struct acl_verdict acl_judge(const struct state *s, const char *principal, struc
         return (struct acl_verdict){.right = ACL_NAMED_ADMIN};
     const struct acl *list = acl_nearest(s, path);
     if (list == NULL)
-        return (struct acl_verdict){.right = ACL_ADMIN, .byzantine = state_term(s).length > 0};
+        return (struct acl_verdict){.right = ACL_ADMIN, .byzantine = is_byzantine(s)};
     struct acl_verdict v = verdict_of(s, list, name);
     while (v.right != ACL_NAMED_ADMIN && (list = list_above(s, list)) != NULL) {
         struct acl_verdict above = verdict_of(s, list, name);

@@ -143,7 +143,7 @@ static bool send_reports(struct liar *l, struct liar_stream *s, struct blob *byt
         return false;
     }
     blob_unref(before);
-    if (liar_tells(l, LIE_BEATS_ONLY) ||
+    if (liar_tells(l, LIE_BEATS_ONLY) || liar_has(l, LIE_FLOOD) ||
         (s->replies_count % 2 == 0 && liar_tells(l, LIE_MISSING_REPORT)))
         return false;
     if (liar_tells(l, LIE_SURPLUS_REPORT))

@@ -4,7 +4,7 @@
 #include "libcoord/base/units.h"
 #include "tests/liar/liar.h"
 
-enum { FORGE_EVERY_MS = 100, FORGED_TTL_MS = 2000 };
+enum { FORGE_EVERY_MS = 100, FORGED_TTL_MS = 2000, FLOOD_MESSAGES = 8 };
 
 /* A body with the input, and with WITNESSes that the liar has signed. */
 static struct blob *witnessed(struct liar *l, const struct input *in)
@@ -73,6 +73,22 @@ static void tell_all(struct liar *l, struct blob *body)
     blob_unref(body);
 }
 
+/* As many WITNESSes as fit, each of which costs a check: the signature is that of another text. */
+static struct blob *flood(struct liar *l)
+{
+    static struct witness witnesses[BODY_WITNESSES_MAX];
+    static struct bft_hash hashes[BODY_WITNESSES_MAX];
+    struct witness w = {.member = l->self, .hashes = slice_of(hashes, sizeof *hashes)};
+    witness_sign(bft_replica_term(l->replica), &w);
+    prng_fill(&l->random, hashes, sizeof hashes);
+    for (uint32_t i = 0; i < BODY_WITNESSES_MAX; i++) {
+        w.hashes = slice_of(&hashes[i], sizeof *hashes);
+        witnesses[i] = w;
+    }
+    return body_encode(
+        &(struct body){.witnesses_count = BODY_WITNESSES_MAX, .witnesses = witnesses});
+}
+
 void liar_forge(struct liar *l)
 {
     if (l->event->now_ns < l->forge_at_ns || l->header[0] == 0)
@@ -80,6 +96,9 @@ void liar_forge(struct liar *l)
     l->forge_at_ns = l->event->now_ns + ms_to_ns(FORGE_EVERY_MS);
     if (liar_tells(l, LIE_FORGED_INPUT))
         tell_all(l, liar_forged_body(l));
+    /* To one peer, which the clients need while the liar sends no report. */
+    for (int i = 0; i < FLOOD_MESSAGES && liar_tells(l, LIE_FLOOD); i++)
+        liar_send_frame(l, (l->self + 2) % BFT_MEMBERS + 1, BFT_FRAME_INPUTS, flood(l));
 }
 
 void liar_end_lease(struct liar *l, uint64_t session)

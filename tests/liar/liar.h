@@ -20,6 +20,7 @@
     X(LIE_DELAY, "delay")                         \
     X(LIE_REPLAY, "replay")                       \
     X(LIE_GARBAGE, "garbage")                     \
+    X(LIE_FLOOD, "flood")                         \
     X(LIE_FORGED_INPUT, "forged-input")           \
     X(LIE_OVER_AT_ONCE, "over-at-once")           \
     X(LIE_OVER_NEVER, "over-never")               \

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "coordd/os/clock.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 #include "tests/support/ports.h"
@@ -38,7 +39,11 @@ static void on_event(void *context, struct replica_event *event)
     };
     if (event->principal != NULL)
         (void)snprintf(s->principal, sizeof s->principal, "%s", event->principal);
-    if (event->kind == REPLICA_EVENT_PEER_MESSAGE && s->answers) {
+    if (event->kind == REPLICA_EVENT_PEER_MESSAGE && s->peer_cpu_ms > 0) {
+        for (int64_t end_ns = clock_thread_ns() + s->peer_cpu_ms * 1000000L;
+             clock_thread_ns() < end_ns;)
+            continue;
+    } else if (event->kind == REPLICA_EVENT_PEER_MESSAGE && s->answers) {
         struct blob *answer = blob_copy(slice_of_string("answer"));
         rpc_send_peer(s->rpc, event->peer, answer);
         rpc_flush_peers(s->rpc);

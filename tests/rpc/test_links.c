@@ -526,6 +526,32 @@ static void test_links__another_epoch_is_refused(void)
     close_both(f);
 }
 
+enum { FLOOD_COUNT = 6, FLOOD_CPU_MS = 60 };
+
+static bool has_flood(void *context)
+{
+    return peer_messages(&((struct fixture *)context)->one) == FLOOD_COUNT;
+}
+
+static void test_links__a_paced_peer_gets_half_of_the_time_and_loses_nothing(void)
+{
+    struct fixture *f = fixture_open();
+    add_server(f, &f->one, 1, CELL);
+    add_server(f, &f->two, 2, CELL);
+    f->one.rpc->paces_peers = true;
+    f->one.peer_cpu_ms = FLOOD_CPU_MS;
+    CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, both_up, f));
+    int64_t began_ns = rpc_now_ns();
+    for (int i = 0; i < FLOOD_COUNT; i++)
+        send_to(&f->two, 1, "flood");
+    CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, has_flood, f));
+    /* No pause follows the last one, and the peer has a little credit. */
+    CU_ASSERT_TRUE((rpc_now_ns() - began_ns) / 1000000 >= 2 * (FLOOD_COUNT - 1) * FLOOD_CPU_MS);
+    CU_ASSERT_TRUE(both_up(f));
+    server_close(&f->one);
+    server_close(&f->two);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -544,6 +570,7 @@ int main(int argc, char **argv)
         TEST(test_links__a_moved_member_calls_back_and_is_then_dialled_at_its_new_address),
         TEST(test_links__a_moved_member_calls_back_from_its_old_address),
         TEST(test_links__another_epoch_is_refused),
+        TEST(test_links__a_paced_peer_gets_half_of_the_time_and_loses_nothing),
     };
     return run_suite("links", cases, sizeof cases / sizeof cases[0], argc, argv);
 }
