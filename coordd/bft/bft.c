@@ -200,7 +200,7 @@ static void start(struct bft *b)
 
 static void resend(struct bft *b)
 {
-    b->resend_at_ns = b->now_ns + ms_to_ns(BFT_RESEND_MS);
+    b->resend_at_ns = b->now_ns + ms_to_ns((int64_t)BFT_RESEND_MS << b->slack);
     bft_send_change(b);
     if (b->new_view != NULL)
         bft_send_bytes(b, bft_others(b), b->new_view);

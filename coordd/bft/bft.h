@@ -15,10 +15,15 @@ enum {
     BFT_ALIVE_MS = 50,
     BFT_PATIENCE_MS =
         5, /* a COMMIT waits so long for the fifth vote, if the last one was in time */
-    BFT_RESEND_MS = 100,       /* what is undecided so long is sent again */
-    BFT_FORWARD_MS = 50,       /* an input that waits so long goes to the leader */
-    BFT_TIMEOUT_MS = 350,      /* doubles with each view that decides nothing ... */
-    BFT_DOUBLINGS_MAX = 6,     /* ... at most so often */
+    BFT_RESEND_MS = 100,     /* what is undecided so long is sent again */
+    BFT_FORWARD_MS = 50,     /* an input that waits so long goes to the leader */
+    BFT_REPEAT_MS_MAX = 800, /* the pause between two sendings of an input doubles up to this */
+    BFT_TIMEOUT_MS = 350,    /* doubles with each view that decides nothing ... */
+    BFT_DOUBLINGS_MAX = 6,   /* ... at most so often */
+    /* An open view that times out sooner doubles the timeout for good, at most BFT_SLACK_MAX
+     * times. A view that lasts so long takes one such doubling back. */
+    BFT_CALM_MS = 10000,
+    BFT_SLACK_MAX = 3,
     BFT_VOTE_AHEAD_MS = 10000, /* nobody votes for a block that is further ahead of wall time */
     BFT_TAIL_AHEAD_MS = 20000, /* ... or accepts a NEWVIEW with such a tail */
     BFT_WINDOW = 16,           /* past so many undecided slots, only an opening block gets votes */

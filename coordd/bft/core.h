@@ -45,6 +45,7 @@ struct bft_input {
     uint64_t key;
     int64_t since_ns;
     struct blob *bytes; /* owned */
+    int64_t forward_at_ns, pause_ms;
 };
 
 enum bft_chain { BFT_CHAIN_WHOLE, BFT_CHAIN_LACKING, BFT_CHAIN_FOREIGN };
@@ -86,7 +87,8 @@ struct bft {
 
     /* view.c */
     enum bft_suspicion suspicion;
-    uint32_t doublings;
+    uint32_t doublings, slack;
+    int64_t calm_ns;      /* since when `slack` and the view are the same */
     int64_t view_ns;      /* since when four are in the view; NEVER_NS: they are not */
     uint64_t opened_view; /* the last in which it saw a decision */
     int64_t opened_ns;    /* of that view's first decision */
@@ -198,6 +200,7 @@ void bft_evidence_resend(struct bft *b);
 
 /* waiting.c */
 void bft_forward_step(struct bft *b);
+void bft_forward_anew(struct bft *b); /* to a new leader */
 int64_t bft_forward_wake_at(const struct bft *b);
 
 #endif

@@ -90,12 +90,22 @@ bool bft_is_undecided(const struct bft *b)
            bft_outranks(&r->voted, &r->decided) || bft_outranks(&b->proposed, &r->decided);
 }
 
+/* On overloaded machines every leader would decide a little and then be deposed. */
+static bool was_too_hasty(const struct bft *b)
+{
+    return b->opened_view == b->record.view && b->now_ns < b->opened_ns + ms_to_ns(BFT_CALM_MS) &&
+           (b->suspicion == BFT_SILENT || b->suspicion == BFT_STALLED ||
+            b->suspicion == BFT_IGNORED);
+}
+
 void bft_enter_view(struct bft *b, uint64_t view)
 {
     if (view <= b->record.view || view >= BFT_NUMBER_MAX)
         return;
     if (b->record.decided.view < b->record.view && b->doublings < BFT_DOUBLINGS_MAX)
         b->doublings++;
+    b->slack += b->slack < BFT_SLACK_MAX && was_too_hasty(b);
+    b->calm_ns = b->now_ns;
     b->record.view = view;
     b->dirty = true;
     b->suspicion = BFT_TRUSTS;
@@ -112,7 +122,8 @@ void bft_view_progress(struct bft *b)
     b->resend_at_ns = b->now_ns + ms_to_ns(BFT_RESEND_MS);
     if (b->record.decided.view == b->record.view && b->opened_view != b->record.view) {
         b->opened_view = b->record.view;
-        b->opened_ns = b->forward_at_ns = b->now_ns;
+        b->opened_ns = b->now_ns;
+        bft_forward_anew(b);
         b->doublings = 0;
     }
 }
@@ -149,7 +160,8 @@ static int64_t deadline(const struct bft *b, enum bft_suspicion *ret_why)
     }
     if (since == NEVER_NS)
         return NEVER_NS;
-    return ns_max(since, b->view_ns) + ms_to_ns((int64_t)BFT_TIMEOUT_MS << b->doublings);
+    return ns_max(since, b->view_ns) +
+           ms_to_ns((int64_t)BFT_TIMEOUT_MS << ns_min(b->doublings + b->slack, BFT_DOUBLINGS_MAX));
 }
 
 int64_t bft_view_wake_at(const struct bft *b)
@@ -204,6 +216,10 @@ void bft_view_step(struct bft *b)
 {
     uint32_t suspecting = survey(b);
 
+    if (b->slack > 0 && b->now_ns >= b->calm_ns + ms_to_ns(BFT_CALM_MS)) {
+        b->slack--;
+        b->calm_ns = b->now_ns;
+    }
     if (suspecting != 0) {
         follow(b);
         suspecting = survey(b);

@@ -6,9 +6,13 @@
 
 bool bft_await(struct bft *b, uint64_t key, struct blob *input, int64_t now_ns)
 {
+    int64_t forward_at_ns = now_ns + ms_to_ns(BFT_FORWARD_MS);
+
     if (b->inputs_count == BFT_WAITING_MAX || input->length > BFT_BODY_BYTES_MAX)
         return false;
-    b->inputs[b->inputs_count++] = (struct bft_input){key, now_ns, blob_ref(input)};
+    b->inputs[b->inputs_count++] =
+        (struct bft_input){key, now_ns, blob_ref(input), forward_at_ns, BFT_RESEND_MS};
+    b->forward_at_ns = ns_min(b->forward_at_ns, forward_at_ns);
     return true;
 }
 
@@ -25,12 +29,20 @@ void bft_settle(struct bft *b, uint64_t key)
 
 int64_t bft_forward_wake_at(const struct bft *b)
 {
-    if (b->inputs_count == 0 || bft_leader(b) == b->self)
-        return NEVER_NS;
-    return ns_max(b->forward_at_ns, b->inputs[0].since_ns + ms_to_ns(BFT_FORWARD_MS));
+    return b->inputs_count == 0 || bft_leader(b) == b->self ? NEVER_NS : b->forward_at_ns;
 }
 
-/* One round forwards the oldest inputs, up to the size of a body. */
+void bft_forward_anew(struct bft *b)
+{
+    b->forward_at_ns = b->now_ns;
+    for (uint32_t i = 0; i < b->inputs_count; i++) {
+        b->inputs[i].forward_at_ns = b->now_ns + ms_to_ns(BFT_FORWARD_MS);
+        b->inputs[i].pause_ms = BFT_RESEND_MS;
+    }
+}
+
+/* One round forwards the oldest inputs that are due, up to the size of a body. The pauses grow, so
+ * that a backlog does not bury a leader that is merely slow. */
 void bft_forward_step(struct bft *b)
 {
     size_t bytes = 0;
@@ -38,14 +50,17 @@ void bft_forward_step(struct bft *b)
 
     if (b->now_ns < bft_forward_wake_at(b))
         return;
-    b->forward_at_ns = b->now_ns + ms_to_ns(BFT_RESEND_MS);
+    b->forward_at_ns = NEVER_NS;
     m.kind = BFT_MESSAGE_FORWARD;
-    for (uint32_t i = 0; i < b->inputs_count; i++) {
-        m.forward = b->inputs[i].bytes;
-        bytes += m.forward->length;
-        if (bytes > BFT_BODY_BYTES_MAX ||
-            b->now_ns < b->inputs[i].since_ns + ms_to_ns(BFT_FORWARD_MS))
-            return;
-        bft_send(b, 1u << bft_leader(b), &m);
+    for (struct bft_input *in = b->inputs; in < b->inputs + b->inputs_count; in++) {
+        if (b->now_ns >= in->forward_at_ns && (bytes += in->bytes->length) <= BFT_BODY_BYTES_MAX) {
+            m.forward = in->bytes;
+            bft_send(b, 1u << bft_leader(b), &m);
+            in->forward_at_ns = b->now_ns + ms_to_ns(in->pause_ms);
+            in->pause_ms = ns_min(2 * in->pause_ms, BFT_REPEAT_MS_MAX);
+        }
+        b->forward_at_ns = ns_min(b->forward_at_ns, in->forward_at_ns);
     }
+    if (bytes > BFT_BODY_BYTES_MAX)
+        b->forward_at_ns = b->now_ns + ms_to_ns(BFT_FORWARD_MS);
 }

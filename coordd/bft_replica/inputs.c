@@ -41,7 +41,7 @@ struct entry {
     struct input_class class;
     struct testimony *testimonies[BFT_MEMBERS]; /* references, or NULL */
     struct hold holds[BFT_MEMBERS];
-    int64_t relay_at_ns;
+    int64_t relay_at_ns, relay_pause_ms;
     uint64_t key; /* for bft_await; 0: not awaited */
     bool proposed;
 };
@@ -409,7 +409,8 @@ static void relay(struct inputs *p)
             continue;
         if (p->batch_count == WITNESS_HASHES_MAX || !draft_has_room(&p->draft, e))
             break;
-        e->relay_at_ns = p->now_ns + ms_to_ns(BFT_RESEND_MS);
+        e->relay_at_ns = p->now_ns + ms_to_ns(e->relay_pause_ms);
+        e->relay_pause_ms = ns_min(2 * e->relay_pause_ms, BFT_REPEAT_MS_MAX);
         list_remove(&e->holds[p->self].in_member);
         list_append(head, &e->holds[p->self].in_member);
         batch_add(p, &e->hash);
@@ -446,6 +447,7 @@ static enum inputs_answer receive(struct inputs *p, struct slice input, size_t a
     hold(p, e, p->self);
     fill(p, e, input, &class);
     e->relay_at_ns = now_ns + ms_to_ns(BFT_FORWARD_MS);
+    e->relay_pause_ms = BFT_RESEND_MS;
     batch_add(p, &hash);
     if (p->batch_count == WITNESS_HASHES_MAX)
         tell_leader(p);
@@ -514,6 +516,8 @@ void inputs_take(struct inputs *p, uint32_t from, struct slice bytes, int64_t no
             file_witness(p, from, w, UNCHECKED);
         else if (witness_verify(p->term, w))
             file_witness(p, from, w, SIGNED);
+        else
+            break; /* no honest member sends a false one, and each costs a check */
         enforce_bounds(p);
     }
     for (uint32_t i = 0; i < b.inputs_count; i++) {

@@ -19,7 +19,7 @@ enum {
     INPUTS_HELD_MAX = 4096,
     INPUTS_HELD_BYTES_MAX = 64 * 1024 * 1024,
     INPUTS_OWN_MS = 10000,    /* an input is dropped then, unless its client has repeated it */
-    INPUTS_PEER_MS = 1000,    /* the same for a peer's holding */
+    INPUTS_PEER_MS = 3000,    /* the same for a peer's holding */
     INPUTS_OFFERED_MAX = 512, /* see inputs_offer */
     WITNESS_AHEAD_MS = 5000,  /* a WITNESS further ahead of wall time is ignored */
 };

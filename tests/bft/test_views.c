@@ -273,6 +273,28 @@ static void test_views__a_chosen_tail_must_be_present_valid_and_timely(void)
     }
 }
 
+/* Each view opens at once, and then its proposals take longer than the first timeout. */
+static void test_views__a_cell_that_is_too_slow_for_the_timeout_lengthens_it_for_a_while(void)
+{
+    struct world *w = script_open(0, 0);
+    uint64_t view;
+
+    for (uint64_t value = 1; value <= 6; value++) {
+        network_block(w, BFT_ALL, BFT_ALL, PROPOSALS);
+        submit(w, BFT_ALL, value);
+        world_run(w, BFT_TIMEOUT_MS + BFT_RESEND_MS);
+        network_heal(w);
+        world_run(w, 2 * BFT_RESEND_MS);
+        CU_ASSERT_EQUAL(appliers(w, value), BFT_ALL);
+    }
+    CU_ASSERT_EQUAL(view = w->view, 2);
+    world_run(w, BFT_CALM_MS);
+    node_crash(&w->nodes[bft_leader_of(view)]);
+    world_run(w, BFT_TIMEOUT_MS + 20);
+    CU_ASSERT_EQUAL(status_of(w, 0).decided.view, view + 1);
+    script_end(w);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -289,6 +311,7 @@ int main(int argc, char **argv)
         TEST(test_views__a_block_ahead_of_time_does_not_hold_up_the_next_view),
         TEST(test_views__an_opening_block_needs_four_changes_and_their_choice),
         TEST(test_views__a_chosen_tail_must_be_present_valid_and_timely),
+        TEST(test_views__a_cell_that_is_too_slow_for_the_timeout_lengthens_it_for_a_while),
     };
 
     return run_suite("views", cases, sizeof cases / sizeof cases[0], argc, argv);
