@@ -4,3 +4,10 @@ target_link_libraries(coord_bft_script PUBLIC coord_sim_byzantine coord_runner P
 foreach(module agreement choice codec evidence inputs recovery views)
     coord_test(test_${module} LIBS coord_bft_script)
 endforeach()
+
+add_library(coord_bft_caller STATIC caller.c)
+target_link_libraries(coord_bft_caller PUBLIC coord_sim_solo coord_runner PRIVATE coord_flags)
+
+foreach(module links timers)
+    coord_test(test_${module} LIBS coord_bft_caller)
+endforeach()

@@ -219,6 +219,23 @@ static void test_agreement__a_proof_needs_commits_of_four_members_that_cover_its
     script_end(w);
 }
 
+static void test_agreement__a_commit_is_sent_only_when_the_fifth_vote_is_late(void)
+{
+    struct world *w = script_open(0, 0);
+
+    submit(w, M1, 1);
+    world_run(w, 20);
+    submit(w, M1, 2);
+    world_run(w, 20);
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+        CU_ASSERT_TRUE(w->nodes[m].applied_slot == 3 && w->nodes[m].committed.slot < 3);
+    network_block(w, M4, M0 | M1, VOTES); /* the other three decide, and must help these two */
+    submit(w, M1, 3);
+    world_run(w, 20 + BFT_PATIENCE_MS);
+    CU_ASSERT_EQUAL(appliers(w, 3), BFT_ALL);
+    script_end(w);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -235,6 +252,7 @@ int main(int argc, char **argv)
         TEST(test_agreement__two_false_clocks_do_not_move_the_wall_time),
         TEST(test_agreement__signatures_of_another_term_count_for_nothing),
         TEST(test_agreement__a_proof_needs_commits_of_four_members_that_cover_its_block),
+        TEST(test_agreement__a_commit_is_sent_only_when_the_fifth_vote_is_late),
     };
 
     return run_suite("agreement", cases, sizeof cases / sizeof cases[0], argc, argv);

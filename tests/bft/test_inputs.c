@@ -198,6 +198,39 @@ static void test_inputs__own_inputs_have_bounds_and_are_relayed_in_turns(void)
     script_end(w);
 }
 
+static void test_inputs__only_the_leaders_own_witness_needs_no_signature(void)
+{
+    struct world *w = script_open_witnessed(0);
+    struct blob *genuine = vouched(w->keys, M0 | M1 | M2, 1, 50);
+    struct bft_block block = {.time_ms = 50};
+    struct body b;
+
+    CU_ASSERT_TRUE_FATAL(body_decode(blob_slice(genuine), &b));
+    b.witnesses[1].signature = (struct bft_signature){0};
+    block.body = body_encode(&b);
+    for (block.ref.view = 1; block.ref.view <= BFT_MEMBERS; block.ref.view++)
+        CU_ASSERT_EQUAL(body_is_valid(&w->keys[0].term, witnessed_classify, &block),
+                        block.ref.view == 1);
+    body_release(&b);
+    blob_unref(block.body);
+    blob_unref(genuine);
+    script_end(w);
+}
+
+static void test_inputs__a_stream_fills_one_block_in_whatever_order_it_became_ready(void)
+{
+    struct world *w = script_open_witnessed(0);
+
+    for (uint64_t value = 57; value >= 9; value -= 8)
+        submit(w, BFT_ALL, value);
+    world_run(w, 20);
+    submit(w, BFT_ALL, 1);
+    world_run(w, 20);
+    CU_ASSERT_EQUAL(appliers(w, 57), BFT_ALL);
+    CU_ASSERT_EQUAL(w->nodes[0].applied_slot, 2);
+    script_end(w);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -209,6 +242,8 @@ int main(int argc, char **argv)
         TEST(test_inputs__a_witness_from_the_future_raises_the_block_time_or_is_ignored),
         TEST(test_inputs__a_flood_of_witnesses_displaces_only_the_liars_own),
         TEST(test_inputs__own_inputs_have_bounds_and_are_relayed_in_turns),
+        TEST(test_inputs__only_the_leaders_own_witness_needs_no_signature),
+        TEST(test_inputs__a_stream_fills_one_block_in_whatever_order_it_became_ready),
     };
 
     return run_suite("inputs", cases, sizeof cases / sizeof cases[0], argc, argv);

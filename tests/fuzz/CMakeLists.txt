@@ -43,6 +43,7 @@ coord_fuzz(client_stream PARTS LIBS coord_fuzz_cell)
 coord_fuzz(bft_codec PARTS LIBS coord_sim_keys coord_proto)
 coord_fuzz(bft_inputs PARTS LIBS coord_bft_replica coord_proto)
 coord_fuzz(bft_member PARTS LIBS coord_bft coord_proto)
+coord_fuzz(bft_replica PARTS LIBS coord_sim_solo)
 
 # The state: commands, and records of a checkpoint.
 add_library(coord_fuzz_records STATIC records.c)

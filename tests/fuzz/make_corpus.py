@@ -567,6 +567,32 @@ def bft():
         (2, 6), (3, 1), vouched(3, b"\2c"), vouched(4, b"\2c"), (2, 200)))
 
 
+def bft_replica():
+    stream, request, decided, beats, execute, frame, wait, restart = range(8)
+    nonce = bytes(16)
+    opening = m.SessionRequest(open=m.Open(nonce=nonce, ttl_ms=2000))
+    locking = session(1, write(put=c.Put(path="/a", create=True)), m.Watch(id=1, path="/a", lock=True),
+                      write(acquire=acquire("/a", lock_delay_ms=100)), m.Read(locks=m.ListLocks(path="/")))
+    attaching = m.SessionRequest(attach=m.Attach(session=1, secret=nonce))
+    attaching.requests.add(watch=m.Watch(id=1, path="/a", lock=True, known_revision=1), seq=1)
+    first = m.LinkMessage(tag=b"\1" + bytes(15), request=opening.SerializeToString())
+    later = m.LinkMessage(session=1, link=2048, number=1, request=locking.SerializeToString())
+    direct = m.LinkMessage(session=1, link=2048, direct=1, reports=2,
+                           request=session(9, m.Read(get=m.Get(path="/a"))).SerializeToString())
+    linked = [(stream, 0, m.SessionRequest(linked=[message])) for message in (first, later, direct)]
+    held = linked[0], (request, 0, opening), linked[1], (request, 1, locking), linked[2]
+    save("bft_replica", "links", rows(
+        *held, (beats, 0, m.KeepAliveRequest(beats=[m.Beat(session=1, secret=nonce)])), (restart, 1),
+        (request, 129, attaching), (request, 1, session(5, write(transaction=transaction()))),
+        (execute, 0, m.ExecuteRequest(read=m.Read(status=m.GetStatus(activity=True)))),
+        (execute, 0, m.ExecuteRequest(step_down=m.StepDown(to=3)))))
+    save("bft_replica", "timers", rows(
+        *held, (wait, 250), (decided, 0, struct.pack("<BQQ", 4, 1, 2048)), (wait, 20),
+        (decided, 0, struct.pack("<BQQ", 6, 2, 4) + b"/a"), (decided, 0, struct.pack("<BQQ", 5, 2, 9)),
+        (frame, 8 + 2, bft_pb2.Message(alive=bft_pb2.Alive(view=1, decided=9))),
+        (frame, 16 + 3, bft_pb2.Inputs(inputs=[b"\4" + bytes(16)]))))
+
+
 # ---- a client of a Byzantine cell: jury ----
 
 def jury():
@@ -582,6 +608,7 @@ def jury():
 
 jury()
 bft()
+bft_replica()
 client_stream()
 peer()
 state()
