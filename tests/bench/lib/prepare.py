@@ -22,17 +22,17 @@ def _install(what):
     run([os.path.join(ROOT, "tools/dev/install-deps"), what], INSTALL_S)
 
 
-def ours(folder):
+def ours(folder, names=OURS):
     """Our programs, in the folder where they are built; elsewhere they must be there."""
-    missing = [name for name in OURS if not os.access(os.path.join(folder, name), os.X_OK)]
+    missing = [name for name in names if not os.access(os.path.join(folder, name), os.X_OK)]
     if not missing:
         return
     if folder != RELEASE:
         raise RuntimeError(f"{folder} has no {' and no '.join(missing)}")
-    say("building the servers and coord-bench")
+    say("building " + ", ".join(names))
     _install("build")
     run(["cmake", "--preset", "release"], BUILD_S, cwd=ROOT)
-    run(["cmake", "--build", "--preset", "release", "--target", *OURS], BUILD_S, cwd=ROOT)
+    run(["cmake", "--build", "--preset", "release", "--target", *names], BUILD_S, cwd=ROOT)
 
 
 def _sources(name):

@@ -8,7 +8,7 @@
 
 #include "tests/bench/peers/common/peer.h"
 
-enum { READY_MAX = 256, NUDGE_MS = 20 };
+enum { READY_MAX = 256, NUDGE_MS = 20, ALTERNATING_INFLIGHT = 100 };
 
 struct plan {
     enum operation what;
@@ -16,6 +16,7 @@ struct plan {
     void (*name)(struct call *call); /* chooses its path */
     double seconds;                  /* used if count is 0 */
     uint32_t count, pause_ms;
+    bool alternates; /* every second call is a write */
 };
 
 static struct {
@@ -58,6 +59,7 @@ static void begin(struct call *call)
     if (flow.plan.count > 0 ? flow.begun == flow.plan.count : call->began_ns > flow.until_ns)
         return;
     flow.plan.name(call);
+    call->what = flow.plan.alternates && flow.begun % 2 == 1 ? WRITE : flow.plan.what;
     flow.begun++;
     flow.running++;
     call->progress = 0;
@@ -102,7 +104,7 @@ static void drive(struct plan plan)
         if (epoll_ctl(poller, EPOLL_CTL_ADD, link_fd(link), &event) != 0)
             die("cannot poll a connection");
         for (uint32_t i = link; i < plan.inflight; i += plan.clients) {
-            calls[i] = (struct call){.what = plan.what, .link = link, .random = i + 1};
+            calls[i] = (struct call){.link = link, .random = i + 1};
             begin(&calls[i]);
         }
         link_flush(link);
@@ -138,6 +140,13 @@ void many(enum operation what, uint32_t clients, uint32_t inflight)
 {
     open_with_keys(clients);
     measure((struct plan){what, clients, inflight, any_key, .seconds = options.seconds});
+}
+
+void alternating(void)
+{
+    open_with_keys(1);
+    measure((struct plan){READ_STALE, 1, ALTERNATING_INFLIGHT, any_key, .seconds = options.seconds,
+                          .alternates = true});
 }
 
 void one_by_one(enum operation what, uint32_t count, uint32_t pause_ms)

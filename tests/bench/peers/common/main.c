@@ -44,6 +44,8 @@ static bool run(const char *name)
         }
     if (strcmp(name, "rss-100k") == 0)
         make_nodes(count_or(NODES_100K));
+    else if (strcmp(name, "mixed-throughput") == 0)
+        alternating();
     else if (strcmp(name, "rss") == 0)
         servers_report_rss();
     else
@@ -62,6 +64,9 @@ static void take(int option, const char *name)
         break;
     case 'a':
         peer.placement = option_word(name, optarg);
+        break;
+    case 'L':
+        peer.cell_leader = (uint32_t)option_number(name, optarg, SERVERS_MAX);
         break;
     case 'w':
         options.warmup_s = option_number(name, optarg, 3600);
@@ -98,19 +103,13 @@ static void take(int option, const char *name)
 int main(int argc, char **argv)
 {
     static const struct option known[] = {
-        {"endpoints", required_argument, NULL, 'e'},
-        {"pids", required_argument, NULL, 'p'},
-        {"placement", required_argument, NULL, 'a'},
-        {"warmup", required_argument, NULL, 'w'},
-        {"seconds", required_argument, NULL, 's'},
-        {"count", required_argument, NULL, 'c'},
-        {"clients", required_argument, NULL, 'l'},
-        {"inflight", required_argument, NULL, 'i'},
-        {"details", no_argument, NULL, 'd'},
-        {"restart", required_argument, NULL, 'r'},
-        {"medium", required_argument, NULL, 'm'},
-        {"rep", required_argument, NULL, 'n'},
-        {NULL, 0, NULL, 0},
+        {"endpoints", required_argument, NULL, 'e'}, {"pids", required_argument, NULL, 'p'},
+        {"placement", required_argument, NULL, 'a'}, {"cell-leader", required_argument, NULL, 'L'},
+        {"warmup", required_argument, NULL, 'w'},    {"seconds", required_argument, NULL, 's'},
+        {"count", required_argument, NULL, 'c'},     {"clients", required_argument, NULL, 'l'},
+        {"inflight", required_argument, NULL, 'i'},  {"details", no_argument, NULL, 'd'},
+        {"restart", required_argument, NULL, 'r'},   {"medium", required_argument, NULL, 'm'},
+        {"rep", required_argument, NULL, 'n'},       {NULL, 0, NULL, 0},
     };
     int option, index = 0;
     while ((option = getopt_long(argc, argv, "", known, &index)) != -1)
@@ -119,7 +118,7 @@ int main(int argc, char **argv)
         fprintf(stderr,
                 "Usage: %s --endpoints LIST --pids DIR [OPTION...] WORKLOAD\n"
                 "The other options are those of coord-bench, and --placement leader, follower or "
-                "spread.\n",
+                "spread.\nWith --cell-leader N, the endpoints are relays of a cell that N leads.\n",
                 argv[0]);
         return 2;
     }

@@ -18,6 +18,9 @@ enum {
 
 struct peer_options {
     const char *pids, *placement;
+    /* Not 0: the endpoints are the relays of a cell that this server leads. Their pid files
+     * follow those of the servers. */
+    uint32_t cell_leader;
 };
 extern struct peer_options peer;
 
@@ -49,6 +52,7 @@ void flow_answered(struct call *call);
 void warm_up(void);
 void one_by_one(enum operation what, uint32_t count, uint32_t pause_ms);
 void many(enum operation what, uint32_t clients, uint32_t inflight);
+void alternating(void); /* stale reads and writes in turn, on one connection */
 void make_nodes(uint32_t count);
 
 /* ---- supplied by each service ---- */

@@ -33,8 +33,9 @@ int server_pid(uint32_t number)
 
 double servers_cpu_s(void)
 {
+    uint32_t processes = (peer.cell_leader != 0 ? 2 : 1) * servers_count();
     double total = 0;
-    for (uint32_t i = 1; i <= servers_count(); i++)
+    for (uint32_t i = 1; i <= processes; i++)
         total += process_cpu_s(server_pid(i));
     return total;
 }
@@ -82,6 +83,8 @@ int server_dial(uint32_t number)
 
 uint32_t server_leading(void)
 {
+    if (peer.cell_leader != 0)
+        return peer.cell_leader;
     for (uint32_t waited_ms = 0; waited_ms < PATIENCE_MS; waited_ms += AGAIN_MS) {
         for (uint32_t i = 1; i <= servers_count(); i++)
             if (server_leads(i))

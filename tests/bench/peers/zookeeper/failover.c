@@ -45,7 +45,7 @@ static uint64_t kill_leader(struct conn *c, const char *path)
 {
     uint32_t leader = server_leading();
     int pid = server_pid(leader);
-    process_named(pid, "java");
+    process_named(pid, peer.cell_leader != 0 ? "coordd" : "java");
     timeline_start();
     write_on(c, path);
     uint64_t began = clock_ns();
