@@ -8,6 +8,7 @@ import sys
 
 import cell
 import run as runs
+import zookeeper_run
 
 NAMES = ("coordd", "coordctl")
 
@@ -97,7 +98,7 @@ def torture(options, top, prefix):
         print(f"torture: not built: {', '.join(absent)}", file=sys.stderr)
         return runs.USAGE
     print(f"torture: {options.minutes:g} minutes, seed {options.seed}, in {top}", flush=True)
-    run = runs.Run(options, top)
+    run = (zookeeper_run.Run if options.zookeeper else runs.Run)(options, top)
     keep = options.keep
     try:
         status, verdict = attempt(run)
