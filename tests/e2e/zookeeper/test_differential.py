@@ -1,0 +1,101 @@
+#!/usr/bin/env python3
+"""A cell answers random requests exactly as Debian's ZooKeeper does (transcript.py).
+
+`tests/run all` compares 100,000 requests with a running ZooKeeper; COORD_TEST_SEED moves the seeds.
+The default tier needs no Java: it compares the first seeds with digests of ZooKeeper's answers.
+After a change to the generator, the full test prints the new digests."""
+
+import hashlib
+import os
+import unittest
+
+import cell
+import jute
+import random_requests as ops
+import relays
+import transcript
+from random_requests import request
+
+REQUESTS = 1000  # of each seed
+SEEDS = 100
+RECORDED = ["20120fce94c6aa2b", "e6afaada9dd28663", "6abd3da4fa9ed981", "fcb3880b12f0990e", "9cf0f4c7ede63efa"]
+
+
+def digest(lines):
+    return hashlib.sha256("\n".join(lines).encode()).hexdigest()[:16]
+
+
+def outside_the_folders(port):
+    """The root, /zookeeper, and large contents."""
+    script = transcript.Transcript(port)
+    session = script.open()
+    everybody = list(jute.OPEN)
+    script.exchange(session, [
+        request(jute.CREATE, "/first", bytes(1_000_000), everybody, 0), request(jute.EXISTS, "/first", False),
+        request(ops.ADD_WATCH, "/", ops.RECURSIVE), request(jute.CREATE, "/", b"", everybody, 0),
+        request(jute.CREATE, "/zookeeper", b"", everybody, 0), request(jute.DELETE, "/first", 0),
+        *(request(jute.DELETE, path, -1) for path in ("/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config")),
+        *(request(jute.CHILDREN, path, False) for path in ("/", "/zookeeper", "/zookeeper/quota")),
+        request(ops.DESCENDANTS, "/"), request(ops.DESCENDANTS, "/zookeeper"),
+        request(jute.CREATE, "/", b"", everybody, jute.SEQUENTIAL | jute.EPHEMERAL)])
+    script.end(session, [])
+    return script.lines()
+
+
+class Reaping:
+    """Containers and TTL nodes, of which some must go and some must stay."""
+
+    def __init__(self, port):
+        self.script = transcript.Transcript(port)
+        self.session = self.script.open()
+
+        def create(op, name, flags):
+            return request(op, "/reaped" + name, b"", list(jute.OPEN), flags)
+        self.script.exchange(self.session, [create(jute.CREATE, "", 0), ops.multi(jute.MULTI, [
+            *(create(ops.CREATE_CONTAINER, name, ops.CONTAINER) for name in ("/unused", "/emptied", "/full")),
+            *(ops.with_ttl(create(ops.CREATE_TTL, name, ops.TTL), ttl_ms)
+              for name, ttl_ms in (("/brief", 1), ("/parent", 1), ("/lasting", ops.DAY_MS))),
+            *(create(jute.CREATE, name + "/child", 0) for name in ("/emptied", "/full", "/parent")),
+            request(jute.DELETE, "/reaped/emptied/child", -1)]), request(ops.ADD_WATCH, "/reaped", ops.RECURSIVE)])
+
+    def left(self):
+        return self.session.client.children("/reaped")
+
+
+class Differential(unittest.TestCase):
+    def setUp(self):
+        own = self.enterContext(cell.Cell(cell.sized(1, 3), options=cell.STEADY))
+        self.port = self.enterContext(relays.serving(own))[0].port
+
+    def test_the_first_seeds_get_the_answers_that_zookeeper_gave(self):
+        for seed, recorded in enumerate(RECORDED):
+            self.assertEqual(digest(transcript.of_seed(self.port, seed, REQUESTS)), recorded,
+                             f"seed {seed}; COORD_TEST_FULL=1 shows the difference")
+
+    @cell.full_only
+    def test_a_running_zookeeper_gives_the_same_answers(self):
+        reference = self.enterContext(relays.real_zookeeper("forceSync=no"))
+        first = int(os.environ.get("COORD_TEST_SEED", 0))
+        found = {"root": transcript.difference(outside_the_folders(reference), outside_the_folders(self.port))}
+        digests = []
+        for seed in range(first, first + SEEDS):
+            theirs = transcript.of_seed(reference, seed, REQUESTS)
+            digests.append(digest(theirs))
+            found[f"seed {seed}"] = transcript.difference(theirs, transcript.of_seed(self.port, seed, REQUESTS))
+        if any(found.values()):
+            self.fail("\n\n".join([f"{name}, {text}" for name, text in found.items() if text][:5]))
+        if first == 0:
+            self.assertEqual(digests[:len(RECORDED)], RECORDED)
+
+    @cell.full_only
+    def test_both_delete_the_same_containers_and_ttl_nodes(self):
+        both = [Reaping(port) for port in (self.enterContext(relays.real_zookeeper()), self.port)]
+        cell.until(lambda: [each.left() for each in both] == 2 * [["full", "lasting", "parent", "unused"]], 70,
+                   "both have looked for nodes to delete")
+        for each in both:
+            self.assertEqual(sorted(each.session.client.events), [(2, "/reaped/brief"), (2, "/reaped/emptied")])
+            each.session.client.close()
+
+
+if __name__ == "__main__":
+    cell.main()
