@@ -106,8 +106,8 @@ static void restore(struct service *sv, struct zk_connection *c, enum list_kind 
     if (zk_path_join(c->relay->root, asked, room, &path) != ERR_OK)
         return;
     z = zk_find(sv->state, path);
-    if ((event = missed(list, z, zxid)) != 0)
-        zk_send_event(sv, c, (enum zk_event_type)event, path, z == NULL ? NULL : zk_acl_of(z));
+    if ((event = missed(list, z, zxid)) != 0) /* it needs no right, like the Stat that tells it */
+        zk_send_event(sv, c, (enum zk_event_type)event, path, NULL);
     else if ((limit = zk_watch_limit(sv, c, path, true)) != NULL)
         zk_connection_close(sv, c, limit);
     else

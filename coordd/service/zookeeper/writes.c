@@ -304,8 +304,8 @@ static void put_results(struct buffer *out, struct reader body, const struct zk_
                                                           : ZK_NOT_REACHED);
             continue;
         }
-        if (is_create(op.opcode) && op.opcode != ZK_OP_CREATE)
-            op.opcode = ZK_OP_CREATE2;
+        if (is_create(op.opcode)) /* the mode decides whether there is a Stat, not the opcode */
+            op.opcode = op.number < MODE_CONTAINER ? ZK_OP_CREATE : ZK_OP_CREATE2;
         zk_put_part(out, op.opcode);
         put_result(out, op.opcode, &result->parts[i]);
     }

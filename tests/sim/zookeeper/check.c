@@ -123,9 +123,10 @@ static enum zk_error put_outcome(const struct zk_call *call, const struct zk_out
             frames_put(out, is_multi ? "ibii" : "", -1, false, error, error);
             continue;
         }
-        frames_put(out, is_multi ? "ibi" : "", part->opcode, false, 0);
+        bool is_plain = is_multi && part->opcode == ZK_OP_CREATE2; /* answered without a Stat */
+        frames_put(out, is_multi ? "ibi" : "", is_plain ? ZK_OP_CREATE : part->opcode, false, 0);
         frames_put(out, part->opcode == ZK_OP_CREATE2 ? "s" : "", zk_paths[part->path]);
-        if (part->data != 0)
+        if (part->data != 0 && !is_plain)
             put_stat(out, &o->stats[i]);
     }
     frames_put(out, is_multi ? "e" : "");

@@ -91,8 +91,8 @@ static void check_restored(struct zk_client *c, uint64_t revision)
     struct zk_event e;
     for (struct reader told = reader_of(buffer_slice(&c->events)); next_event(&told, &e);) {
         c->sim->journal.counts[COUNT_CATCH_UPS]++;
-        if (is_hidden(c, e.path) ? e.type != ZK_DELETED
-                                 : !is_watched(c->due, e) || !has_cause(c, e.path, revision))
+        /* A hidden event has used up a watch that the client still holds and restores. */
+        if (!is_watched(c->due, e) || !(is_hidden(c, e.path) || has_cause(c, e.path, revision)))
             zk_fail(c, "event %d of %s has no cause after a restore", e.type, zk_paths[e.path]);
     }
     for (int path = 0; path < ZK_PATHS; path++) {
