@@ -265,13 +265,13 @@ static void greet(struct connection *c)
         security_is_revoked(r->security, c->socket.ssl)) {
         connection_close(c, CAUSE_TLS, "the certificate is revoked");
     } else if (c->in.length >= WORD_BYTES && word_is(c->in.data)) {
-        struct uplink *u = word_needs_figures(c->in.data) ? uplink_find(r, false) : NULL;
+        struct uplink *u = word_needs_figures(c->in.data) ? uplink_any(r) : NULL;
         if (u == NULL) {
             answer_word(c);
             return;
         }
         c->probe = uplink_probe(u);
-        enter(c, PHASE_ASKING, &r->asking, HELD_MS);
+        enter(c, PHASE_ASKING, &r->asking, LINGER_MS);
     } else if (frame_at(c, 0) > 0) {
         c->subject = r->security != NULL ? security_subject(c->socket.ssl) : NULL;
         enter(c, PHASE_HELD, &r->held, HELD_MS);
@@ -321,7 +321,7 @@ void connections_take_figures(struct relay *r)
 {
     for (struct list *at; (at = list_first(&r->asking)) != NULL;) {
         struct connection *c = container_of(at, struct connection, queue);
-        if (c->probe > r->figures.probe)
+        if (c->probe > r->figures.probe && uplink_any(r) != NULL)
             return;
         answer_word(c);
     }
@@ -400,8 +400,7 @@ void connections_settle(struct relay *r)
     struct list *at;
     while ((at = list_first(&r->due)) != NULL)
         settle(container_of(at, struct connection, due));
-    for (struct uplink *u;
-         (at = list_first(&r->held)) != NULL && (u = uplink_find(r, true)) != NULL;) {
+    for (struct uplink *u; (at = list_first(&r->held)) != NULL && (u = uplink_vacant(r)) != NULL;) {
         struct connection *c = container_of(at, struct connection, queue);
         pass_handshake(c, u);
         settle(c);

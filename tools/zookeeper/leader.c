@@ -50,7 +50,7 @@ static struct census take_census(const struct relay *r)
 
 static bool lacks_uplink(const struct relay *r)
 {
-    return uplink_find(r, !list_empty(&r->held)) == NULL;
+    return (list_empty(&r->held) ? uplink_any(r) : uplink_vacant(r)) == NULL;
 }
 
 /* An uplink that is heard keeps its connections: a deposed leader ends it itself. */
@@ -106,7 +106,7 @@ void leader_settle(struct relay *r)
 {
     struct search *s = &r->search;
     struct census all = take_census(r);
-    r->counters.has_leader = uplink_find(r, false) != NULL;
+    r->counters.has_leader = uplink_any(r) != NULL;
     if (!all.suspect && !lacks_uplink(r)) {
         s->since_ns = s->next_ns = 0;
         return;

@@ -135,7 +135,7 @@ void connection_close(struct connection *c, enum cause cause, const char *why);
 /* Closes without writing. */
 void connection_cut(struct connection *c, enum cause cause, const char *why);
 void connection_take(struct connection *c, const Coord__V1__ZooKeeperDown *item);
-/* Answers the four-letter words that have waited for relay.figures. */
+/* Answers the four-letter words whose figures have come, or never will. */
 void connections_take_figures(struct relay *r);
 void connections_settle(struct relay *r);
 /* Once a second: says how many warnings were left out. */
@@ -146,8 +146,10 @@ void connections_end_warnings(struct relay *r);
 void uplink_open(struct relay *r, struct conn *server, uint32_t member);
 /* Closes its connections. */
 void uplink_drop(struct uplink *u, const char *why);
-/* One that has begun and is not suspect, or NULL. */
-struct uplink *uplink_find(const struct relay *r, bool with_room);
+/* One that has begun, or NULL. The relay counts as serving while there is one. */
+struct uplink *uplink_any(const struct relay *r);
+/* One that also has room and is not suspect, or NULL. */
+struct uplink *uplink_vacant(const struct relay *r);
 void uplink_add(struct uplink *u, struct connection *c);
 /* `tells`: the leader does not know of it yet. */
 void uplink_remove(struct connection *c, bool tells);

@@ -26,15 +26,25 @@ static int by_number(const void *key, const struct avl_node *node)
     return a < b ? -1 : a > b;
 }
 
-struct uplink *uplink_find(const struct relay *r, bool with_room)
+static struct uplink *find(const struct relay *r, bool vacant)
 {
     for (struct list *at = r->uplinks.next; at != &r->uplinks; at = at->next) {
         struct uplink *u = container_of(at, struct uplink, link);
-        if (u->begun && !u->is_suspect &&
-            (!with_room || u->connections.count < UPLINK_CONNECTIONS_MAX))
+        if (u->begun &&
+            (!vacant || (!u->is_suspect && u->connections.count < UPLINK_CONNECTIONS_MAX)))
             return u;
     }
     return NULL;
+}
+
+struct uplink *uplink_any(const struct relay *r)
+{
+    return find(r, false);
+}
+
+struct uplink *uplink_vacant(const struct relay *r)
+{
+    return find(r, true);
 }
 
 /* ---- to the leader ---- */
@@ -121,6 +131,7 @@ void uplink_drop(struct uplink *u, const char *why)
     stream_drop(u->stream);
     u->stream = NULL;
     conn_leave(u->server);
+    connections_take_figures(r);
 }
 
 static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, const char *why)
@@ -148,7 +159,7 @@ static void take_begun(struct uplink *u, const Coord__V1__Answer *answer)
         uplink_drop(u, answer->message[0] != '\0' ? answer->message : "the leader refuses");
         return;
     }
-    if (uplink_find(r, false) == NULL)
+    if (uplink_any(r) == NULL)
         LOG_INFO("leader", log_number("member", u->member), log_text("address", u->server->text));
     u->begun = true;
     r->search.logged[0] = '\0';
@@ -206,8 +217,7 @@ static void on_timer(struct timer *timer)
     struct uplink *u = container_of(timer, struct uplink, timer);
     int64_t now = now_ns(), trips_ms = 3 * (int64_t)u->relay->client->round_trip_ms;
     bool is_idle = u->connections.count == 0;
-    if (u->begun && is_idle && uplink_find(u->relay, true) != u &&
-        uplink_find(u->relay, true) != NULL) {
+    if (u->begun && is_idle && uplink_vacant(u->relay) != u && uplink_vacant(u->relay) != NULL) {
         uplink_drop(u, ""); /* another one has room */
         return;
     }

@@ -112,7 +112,7 @@ static void say_ruok(const struct relay *r, FILE *out)
 
 static void say_isro(const struct relay *r, FILE *out)
 {
-    (void)fputs(uplink_find(r, false) != NULL ? "rw" : "null", out);
+    (void)fputs(uplink_any(r) != NULL ? "rw" : "null", out);
 }
 
 static const struct word {
@@ -156,7 +156,7 @@ void word_answer(const struct relay *r, const uint8_t *word, struct buffer *out)
     if (w == NULL)
         (void)fprintf(stream, "%.4s is not served; try ruok, isro, envi, srvr, stat or mntr.\n",
                       (const char *)word);
-    else if (w->needs_figures && uplink_find(r, false) == NULL)
+    else if (w->needs_figures && uplink_any(r) == NULL)
         (void)fputs("This relay is not currently serving requests\n", stream);
     else
         w->say(r, stream);

@@ -10,6 +10,7 @@ import random
 import re
 import socket
 import threading
+import time
 import unittest
 import urllib.error
 import urllib.request
@@ -155,6 +156,32 @@ class Words(Case):
         self.assertEqual([name for name in names if f"`{name}`" not in page], [])
 
 
+class SlowLeader(Case):
+    def test_a_short_silence_ends_no_connection(self):
+        client, asker, before = self.client(), self.wire(), metric("streams_lost_total")
+        own.servers[0].pause()
+        try:
+            client.socket.sendall(client.request(jute.EXISTS, sized("/") + b"\0"))
+            asker.socket.sendall(b"srvr")
+            time.sleep(0.8)  # the leader becomes suspect
+        finally:
+            own.servers[0].resume()
+        self.assertEqual(client.reply().error, 0)
+        self.assertIn(b"Mode: standalone", asker.input.read())
+        self.assertEqual(metric("streams_lost_total"), before)
+
+    @cell.full_only
+    def test_a_long_silence_ends_the_connections_and_not_the_sessions(self):
+        client = self.client()
+        own.servers[0].pause()
+        try:
+            self.assertEqual(client.rest(), [])
+            self.assertEqual(relay.word("isro"), "null")
+        finally:
+            own.servers[0].resume()
+        self.assertEqual(self.client(resumes=client).session, client.session)
+
+
 class Auth(Case):
     def test_a_digest_opens_its_nodes_and_no_password_reaches_the_cell(self):
         owner, other, root = self.client(), self.client(), self.client()
@@ -212,6 +239,7 @@ class BadClients(Case):
             replies = list(map(jute.Reply, client.rest()))
             self.assertEqual([reply.error for reply in replies], [0, *errors], bad)
             self.assertEqual(bystander.get(replies[0].text())[1].owner, client.session)
+            self.client(resumes=client).call(jute.CLOSE)
         self.logs("a frame of 1048576 bytes; the limit is 1048575")
         cell.until(lambda: metric('closed_total{cause="bad_input"}') == before + 3, 5, "they are counted")
 
@@ -240,13 +268,15 @@ class BadClients(Case):
         self.assertEqual(client.reply().buffer(), data)
 
     def test_requests_behind_the_handshake_and_before_a_hang_up_run(self):
-        wire, watcher = self.wire(), self.client()
-        wire.socket.sendall(jute.handshake() + b"".join(
-            sized(number(xid, jute.CREATE) + sized(path) + sized(b"") + jute.acl_of(jute.OPEN) + number(flags))
-            for xid, path, flags in ((1, "/brief", jute.EPHEMERAL), (2, "/lasting", 0))) + sized(number(3, jute.CLOSE)))
-        wire.end_output()
-        self.assertEqual([jute.Reply(frame).xid for frame in wire.rest()[1:]], [1, 2, 3])
-        self.assertEqual({"brief", "lasting"} & set(watcher.children("/")), {"lasting"})
+        def converse():  # a relay hangs up while its leader is silent
+            wire = self.wire()
+            wire.socket.sendall(jute.handshake() + b"".join(
+                sized(number(xid, jute.CREATE) + sized(path) + sized(b"") + jute.acl_of(jute.OPEN) + number(flags))
+                for xid, path, flags in ((1, "/brief", jute.EPHEMERAL), (2, "/lasting", 0))) + sized(number(3, jute.CLOSE)))
+            wire.end_output()
+            return wire.rest()
+        self.assertEqual([jute.Reply(frame).xid for frame in cell.until(converse, 10, "an answer")[1:]], [1, 2, 3])
+        self.assertEqual({"brief", "lasting"} & set(self.client().children("/")), {"lasting"})
 
     def test_one_that_never_reads_is_bounded_and_delays_nobody(self):
         deaf, other, count = self.client(), self.client(), 3000
@@ -259,7 +289,7 @@ class BadClients(Case):
         for version in range(1, 101):
             self.assertEqual(other.set("/page", bytes(16 * 1024)).version, version)
         self.assertLess(metric("requests_total") - before, count)
-        self.assertLessEqual(metric("requests_unanswered"), 1024)
+        cell.until(lambda: metric("requests_unanswered") == 1024, 10, "its window is still full")
         self.assertEqual([(reply.xid, reply.error) for reply in (deaf.reply() for _ in range(count))],
                          [(xid, 0) for xid in range(1, count + 1)])
         sender.join()

@@ -32,8 +32,8 @@ class Failover(unittest.TestCase):
         self.assertEqual(self.resumed(lambda client: client.get("/mine")[1].owner, to), self.client.session)
 
     def test_a_killed_leader_ends_connections_and_no_write_is_replayed_or_skipped(self):
-        leader = self.cell.leader()
         self.check_session()
+        leader = self.cell.leader()
         with contextlib.suppress(ConnectionError):
             self.client.socket.sendall(b"".join(
                 self.client.request(jute.SET, sized("/mine") + sized(str(i)) + number(-1)) for i in range(1, 1001)))
@@ -43,7 +43,7 @@ class Failover(unittest.TestCase):
         self.assertEqual(int(data or 0), stat.version)
         self.assertGreaterEqual(stat.version, answered)
         self.assertEqual(stat.owner, self.client.session)
-        self.assertIn("leader_lost", self.relay.said())
+        cell.until(lambda: "leader_lost" in self.relay.said(), 5, "the relay logs the loss")
 
         leader = self.cell.leader()
         next(s for s in self.cell.servers if s.is_running() and s is not leader).kill()
@@ -53,8 +53,8 @@ class Failover(unittest.TestCase):
         self.check_session()
 
     def test_a_silent_leader_is_left_and_a_killed_relay_loses_nothing(self):
-        leader = self.cell.leader()
         self.check_session()
+        leader = self.cell.leader()
         leader.pause()
         began = time.monotonic()
         self.assertEqual(self.client.rest(), [])

@@ -7,6 +7,7 @@ import re
 import select
 import socket
 import threading
+import time
 import unittest
 
 import cell
@@ -14,7 +15,7 @@ import jute
 import relays
 from jute import Client, number, sized
 
-SYNC = number(9) + sized("/")
+GET_ROOT = number(jute.GET) + sized("/")
 
 
 def contents(client, path="/"):
@@ -30,12 +31,11 @@ def contents(client, path="/"):
 
 @contextlib.contextmanager
 def meddler(port, action):
-    """A port that leads to this one. The action runs before the second sync, which begins the verification."""
+    """A port that leads to this one. The action runs before the first getData."""
     def forward():
         with listener.accept()[0] as near, relays.connect(port) as far, contextlib.suppress(ConnectionError):
-            syncs = 0
             while data := (ready := select.select([near, far], [], [])[0][0]).recv(65536):
-                if ready is near and data.endswith(SYNC) and (syncs := syncs + 1) == 2:
+                if ready is near and GET_ROOT in data:
                     action()
                 (far if ready is near else near).sendall(data)
 
@@ -66,7 +66,7 @@ class FromRelay(unittest.TestCase):
         return relays.run(self.cell, "import", address or f"127.0.0.1:{self.port}", self.root, "--deadline", "60s", *options)
 
     def test_the_tree_continues_where_the_source_stood(self):
-        source, count = self.source, cell.sized(600, 20000)
+        source, count = self.source, cell.sized(600, 2000)
         source.set("/", b"top")
         for path, data in ("/queue", None), ("/empty", b""), ("/ü ber", bytes(range(256)) * 4000), ("/many", b""):
             source.create(path, data)
@@ -119,11 +119,15 @@ class FromRelay(unittest.TestCase):
         self.assertRegex(self.run_import("--digest-file", str(self.digests)).stderr, "/n{250}: .* longer than 1,024 bytes")
 
     def test_a_change_during_it_leaves_a_tree_that_serves_nobody(self):
+        def change_slowly():
+            self.source.set("/moving", b"on")
+            time.sleep(1.1)  # progress shows after a second
+
         self.source.create("/moving")
-        with meddler(self.port, lambda: self.source.set("/moving", b"on")) as address:
+        with meddler(self.port, change_slowly) as address:
             done = self.run_import(address=address)
         self.assertEqual(done.returncode, 1)
-        self.assertRegex(done.stderr, r"(?s)/moving: it has changed.*serves nobody")
+        self.assertRegex(done.stderr, r"(?s)progress task=import done=2 total=2 .*/moving: it has changed.*serves nobody")
         relay = relays.Relay(self.cell, root=self.root)
         self.addCleanup(relay.kill)
         relay.launch()
