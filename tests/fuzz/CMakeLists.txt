@@ -38,6 +38,8 @@ coord_fuzz(peer_message PARTS LIBS coord_fuzz_cell)
 add_executable(fuzz-chunks-of EXCLUDE_FROM_ALL chunks_of.c peer_message.c)
 target_link_libraries(fuzz-chunks-of PRIVATE coord_fuzz_cell coord_flags)
 coord_fuzz(client_stream PARTS LIBS coord_fuzz_cell)
+coord_fuzz(zookeeper_stream PARTS SOURCES ${PROJECT_SOURCE_DIR}/tests/sim/zookeeper/frames.c
+    LIBS coord_fuzz_cell)
 
 # Byzantine agreement: what liars send.
 coord_fuzz(bft_codec PARTS LIBS coord_sim_keys coord_proto)

@@ -91,7 +91,7 @@ static void write_effect(struct cell *c, const struct effect *e)
         c->durable.longest_lease_ms = e->lease_ms;
     else if (e->kind == EFFECT_PERSIST_FLOOR)
         raise_floor(c, e->last_slot);
-    else
+    else if (e->kind == EFFECT_PERSIST_ENTRY)
         write_entry(c, &e->entry);
 }
 
@@ -312,9 +312,15 @@ static bool serves(const struct cell *c)
 
 void cell_init(struct cell *c, uint32_t members_count)
 {
+    cell_init_at(c, members_count, 0);
+}
+
+void cell_init_at(struct cell *c, uint32_t members_count, uint32_t level)
+{
     memset(c, 0, sizeof *c);
     effects_init(&c->waiting);
     peer_config(&c->config, members_count);
+    c->config.level = level;
     c->config.checkpoint_slots = CHECKPOINT_SLOTS;
     c->config.log_keep_slots = KEEP_SLOTS;
     c->config.checkpoint_step_bytes = STEP_BYTES;

@@ -41,6 +41,8 @@ extern void (*cell_overhears)(struct slice envelope);
 
 /* Of a cell of one it runs until that serves. */
 void cell_init(struct cell *c, uint32_t members_count);
+/* With a program of this feature level. It cannot be restarted. */
+void cell_init_at(struct cell *c, uint32_t members_count, uint32_t level);
 void cell_release(struct cell *c);
 void cell_step(struct cell *c, struct replica_event event);
 /* Time passes, with TIME whenever it was asked for, at most `steps` times. */

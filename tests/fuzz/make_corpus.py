@@ -19,10 +19,11 @@ RECORDS_OF = sys.argv[1]
 generated = tempfile.TemporaryDirectory(prefix="coord-corpus-")
 subprocess.run(["protoc", "-I", os.path.join(ROOT, "proto"), "--python_out", generated.name,
                 "coord/v1/command.proto", "coord/v1/coord.proto", "coord/v1/replica.proto",
-                "coord/v1/bft.proto"],
+                "coord/v1/bft.proto", "coord/v1/zookeeper.proto"],
                cwd=os.path.join(ROOT, "proto"), check=True)
 sys.path.insert(0, generated.name)
 from coord.v1 import bft_pb2, command_pb2 as c, coord_pb2 as m, replica_pb2 as r  # noqa: E402
+from coord.v1 import zookeeper_pb2  # noqa: E402
 
 S, X = c.LOCK_SHARED, c.LOCK_EXCLUSIVE
 
@@ -606,10 +607,55 @@ def jury():
     save("jury", "stall", rows(*begun, read, *agreed, read, (wait, 30), (beat, 0, b"x"), (lose, 1)))
 
 
+# ---- ZooKeeper's frames: zookeeper_stream ----
+
+def jute(*fields):
+    """An int has four bytes, a str its length before it, and bytes stay as they are."""
+    return b"".join(struct.pack(">i", f) if isinstance(f, int) else
+                    struct.pack(">i", len(f)) + f.encode() if isinstance(f, str) else f
+                    for f in fields)
+
+
+def zookeeper_stream():
+    frame, handshake, raw, items, execute, wait, stick, unstick, lags, drained = range(10)
+    yes, anyone, end = b"\1", (1, 31, "world", "anyone"), (-1, b"\1", -1)
+
+    def ask(opcode, *fields, on=0):
+        return frame, on, jute(1, opcode, *fields)
+
+    def seed(name, *parts):
+        save("zookeeper_stream", name, rows(*parts))
+
+    make = ask(1, "/a", "data", *anyone, 0)
+    seed("nodes", make, ask(15, "/a/", -1, *anyone, 3), ask(5, "/a", "new", 0), ask(4, "/a", yes),
+         ask(12, "/a", yes), ask(104, "/"), ask(103, "/a"), ask(9, "/"), ask(2, "/a", -1), ask(-11))
+    seed("multi", ask(14, 1, b"\0", -1, "/m", "", *anyone, 2, 5, b"\0", -1, "/", "x", -1,
+                      13, b"\0", -1, "/", 1, 2, b"\0", -1, "/m0000000000", 0, *end),
+         ask(22, 4, b"\0", -1, "/", yes, 8, b"\0", -1, "/", yes, *end))
+    auth = zookeeper_pb2.ZooKeeperAuth(identities=[c.ZooKeeperId(scheme="digest", id="u:h")])
+    seed("acls", make, (items, 0, zookeeper_pb2.ZooKeeperRequest(
+        items=[zookeeper_pb2.ZooKeeperUp(connection=1, auth=auth, credit=9)], probe=1)),
+         ask(7, "/a", 3, 31, "auth", "", 1, "ip", "10.0.0.0/8", 2, "x509", "CN=a", -1),
+         ask(6, "/a", on=1), ask(107), ask(102, ""))
+    seed("watches", ask(3, "/a", yes, on=1), ask(106, "/", 1, on=1), ask(106, "/a", 0, on=2),
+         (stick, 0), make, ask(4, "/a", yes), ask(5, "/a", "", -1), (lags, 0), (unstick, 0),
+         (drained, 0), ask(17, "/a", 3, on=2), ask(18, "/a", 3, on=2),
+         (execute, 0, m.ExecuteRequest(write=write(delete=c.Delete(path="/zk/a")))))
+    seed("restore", make, (handshake, 1, jute(0, 0, 0, 2000, 0, 1, 16, b"\1" * 16, b"\0")),
+         ask(105, 0, 2, 1, "/a", 1, "/b", 1, "/", 1, "/a", 1, "/", on=1), (raw, 1, jute(8, 1, 11)))
+    seed("reap", ask(19, "/c", "", *anyone, 4), ask(21, "/t", "", *anyone, 6, 0, 5),
+         ask(1, "/c/e", "", *anyone, 1), (wait, 255), (wait, 255))
+    node = c.ZooKeeperNode(path="/n", acl=[c.ZooKeeperAcl(perms=1, scheme="world", id="anyone")])
+    seed("import", *[(execute, 0, m.ExecuteRequest(write=w)) for w in (
+        write(zookeeper_init=c.ZooKeeperInit(path="/in", importing=True)),
+        write(zookeeper_import=c.ZooKeeperImport(root="/in", above_zxid=99, nodes=[node], done=True)))])
+
+
 jury()
 bft()
 bft_replica()
 client_stream()
+zookeeper_stream()
 peer()
 state()
 replies()

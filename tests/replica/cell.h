@@ -63,6 +63,7 @@ struct cell {
     void *listener;
     struct cell_stream streams[CELL_STREAMS_MAX]; /* by id */
     uint64_t last_stream;
+    const char *principal; /* of new streams; NULL: an ordinary user */
 };
 
 struct cell *cell_new(void); /* nothing runs yet */

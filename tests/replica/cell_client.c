@@ -16,7 +16,7 @@ uint64_t cell_open(struct cell *c, int i, enum replica_stream_kind kind)
 
     e.stream = ++c->last_stream;
     CHECK(e.stream < CELL_STREAMS_MAX);
-    e.principal = "tester";
+    e.principal = c->principal != NULL ? c->principal : "tester";
     memset(e.random, (int)e.stream, sizeof e.random);
     c->streams[e.stream].member = i;
     cell_step(c, i, &e);
