@@ -74,7 +74,8 @@ struct bft_effect {
     uint32_t member, members;
     struct bft_ref ref;
     uint64_t time_ms, first_slot, last_slot;
-    struct blob *bytes; /* a reference that the list owns */
+    struct blob *bytes;      /* a reference that the list owns */
+    const struct blob *body; /* of STORE_ENTRY's block; borrowed until the next step */
 };
 
 /* Starts as zeros. A step clears it first. */
@@ -115,6 +116,17 @@ void bft_step(struct bft *b, const struct bft_event *event, struct bft_effects *
 bool bft_await(struct bft *b, uint64_t key, struct blob *input, int64_t now_ns);
 /* Between steps. The input is applied, or needs no decision any more. */
 void bft_settle(struct bft *b, uint64_t key);
+
+/* ---- for a host that serves the log of a term that has ended ---- */
+
+/* Which entries answer a FETCH, given f->after < decided. Returns whether it goes backwards. */
+bool bft_fetch_range(const struct bft_fetch *f, uint64_t decided, uint64_t *ret_first,
+                     uint64_t *ret_last);
+/* The message for these entries, slots rising; or NULL. Resets `scratch`. */
+struct blob *bft_fetch_answer(const struct bft_term *t, struct arena *scratch,
+                              const struct slice *entries, uint32_t count, bool backwards);
+
+/* ---- status ---- */
 
 struct bft_status {
     uint64_t view;

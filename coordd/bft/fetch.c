@@ -98,6 +98,18 @@ static void begin_answer(struct bft_message *m)
     m->fetched.has_proof = false;
 }
 
+bool bft_fetch_range(const struct bft_fetch *f, uint64_t decided, uint64_t *ret_first,
+                     uint64_t *ret_last)
+{
+    bool backwards = f->decided && f->slot > f->after && f->slot <= decided;
+    uint64_t first = f->after + 1, last = backwards ? f->slot : decided;
+    bool fits = last - first < BFT_FETCH_BLOCKS_MAX;
+
+    *ret_first = fits || !backwards ? first : last - (BFT_FETCH_BLOCKS_MAX - 1);
+    *ret_last = fits || backwards ? last : first + (BFT_FETCH_BLOCKS_MAX - 1);
+    return backwards;
+}
+
 static void read_log(struct bft *b, uint32_t from, const struct bft_fetch *f)
 {
     struct bft_peer *peer = &b->peers[from];
@@ -107,17 +119,9 @@ static void read_log(struct bft *b, uint32_t from, const struct bft_fetch *f)
     if (peer->reading || decided <= f->after || f->after < b->term.genesis.slot)
         return;
     peer->reading = true;
-    peer->read_backwards = f->decided && f->slot > f->after && f->slot <= decided;
     e = bft_emit(b, BFT_EFFECT_READ);
     e->member = from;
-    e->first_slot = f->after + 1;
-    e->last_slot = peer->read_backwards ? f->slot : decided;
-    if (e->last_slot - e->first_slot < BFT_FETCH_BLOCKS_MAX)
-        return;
-    if (peer->read_backwards)
-        e->first_slot = e->last_slot - (BFT_FETCH_BLOCKS_MAX - 1);
-    else
-        e->last_slot = e->first_slot + (BFT_FETCH_BLOCKS_MAX - 1);
+    peer->read_backwards = bft_fetch_range(f, decided, &e->first_slot, &e->last_slot);
 }
 
 void bft_take_fetch(struct bft *b, uint32_t from, const struct bft_fetch *f)
@@ -151,23 +155,36 @@ static bool add_entry(struct bft_fetched *answer, const struct bft_fetched *entr
     return true;
 }
 
-void bft_take_entries(struct bft *b, const struct bft_event *e)
+struct blob *bft_fetch_answer(const struct bft_term *t, struct arena *scratch,
+                              const struct slice *entries, uint32_t count, bool backwards)
 {
     struct bft_message m, entry;
+    struct blob *answer = NULL;
     bool more = true;
 
-    CHECK(e->member < BFT_MEMBERS && b->peers[e->member].reading);
-    b->peers[e->member].reading = false;
     begin_answer(&m);
-    for (uint32_t i = e->entries_count; more && i-- > 0;) {
-        if (!bft_decode(&b->term, &b->scratch, e->entries[i], &entry))
+    for (uint32_t i = count; more && i-- > 0;) {
+        if (!bft_decode(t, scratch, entries[i], &entry))
             break;
         more = entry.kind == BFT_MESSAGE_FETCHED && entry.fetched.blocks_count == 1 &&
-               entry.fetched.has_proof &&
-               add_entry(&m.fetched, &entry.fetched, b->peers[e->member].read_backwards);
+               entry.fetched.has_proof && add_entry(&m.fetched, &entry.fetched, backwards);
         bft_message_release(&entry);
     }
     if (m.fetched.blocks_count > 0 || m.fetched.has_proof)
-        bft_send(b, 1u << e->member, &m);
+        answer = bft_encode(scratch, &m);
     bft_message_release(&m);
+    return answer;
+}
+
+void bft_take_entries(struct bft *b, const struct bft_event *e)
+{
+    struct blob *answer;
+
+    CHECK(e->member < BFT_MEMBERS && b->peers[e->member].reading);
+    b->peers[e->member].reading = false;
+    answer = bft_fetch_answer(&b->term, &b->scratch, e->entries, e->entries_count,
+                              b->peers[e->member].read_backwards);
+    if (answer != NULL)
+        bft_send_bytes(b, 1u << e->member, answer);
+    blob_unref(answer);
 }

@@ -24,7 +24,8 @@ void bft_store_step(struct bft *b)
     if (!b->dirty || b->writes != b->writes_done)
         return;
     for (uint32_t i = 0; i < b->decisions_count; i++)
-        put(b, BFT_EFFECT_STORE_ENTRY, &b->decisions[i].ref, blob_ref(b->decisions[i].entry));
+        put(b, BFT_EFFECT_STORE_ENTRY, &b->decisions[i].ref, blob_ref(b->decisions[i].entry))
+            ->body = b->decisions[i].body;
     m.kind = BFT_MESSAGE_PROPOSE;
     for (uint32_t i = 0; i < b->pool_count; i++) {
         if (b->pool[i].stored)

@@ -5,10 +5,6 @@
 #include "coordd/bft_replica/inner.h"
 #include "libcoord/base/check.h"
 
-enum {
-    LOG_READ_BYTES = BFT_FETCH_BLOCKS_MAX * (BFT_BODY_BYTES_MAX + 4096), /* never reached */
-};
-
 /* ---- signatures ---- */
 
 static void hash(void *context, struct slice text, struct bft_hash *ret)
@@ -97,12 +93,18 @@ void agreement_frame(struct bft_replica *r, uint32_t member, struct slice frame)
     uint8_t kind = reader_u8(&in);
     struct slice term = reader_bytes(&in, BFT_FRAME_HEADER_BYTES - 1);
     struct slice body = reader_bytes(&in, in.left);
+    const struct hello *hello = &r->succession.hellos[member];
 
-    if (in.failed || memcmp(term.data, &r->signing.genesis.block, term.length) != 0) {
+    if (kind == BFT_FRAME_HELLO) {
+        hello_take(r, member, body);
+    } else if (in.failed || hello->is_impostor || ending_frame(r, member, kind, term, body)) {
+        return;
+    } else if (memcmp(term.data, &r->signing.genesis.block, term.length) != 0) {
+        if (hello->term != r->term.number)
+            return; /* one of the two is catching up */
         if ((r->strangers >> member & 1) == 0)
             effects_note(r->out, NOTE_PEER, member + 1,
-                         "this peer has other keys, or another epoch or term; its messages are "
-                         "ignored");
+                         "this peer has other keys or another epoch; its messages are ignored");
         r->strangers |= 1u << member;
     } else if (kind == BFT_FRAME_AGREEMENT) {
         agreement_step(
@@ -152,6 +154,20 @@ void agreement_end(struct bft_replica *r)
     r->bft = NULL;
 }
 
+void agreement_restart(struct bft_replica *r)
+{
+    struct inputs *inputs = r->inputs;
+    struct bft *bft = r->bft;
+
+    CHECK(agreement_begin(r, &(struct bft_stored){0}) == NULL);
+    r->view_told = r->suspected_told = r->convicted_told = 0;
+    agreement_step(r, (struct bft_event){.kind = BFT_EVENT_TIME});
+    if (succession_has_seat(r))
+        inputs_take_over(r->inputs, inputs, r->now_ns);
+    inputs_free(inputs);
+    bft_free(bft);
+}
+
 /* ---- steps ---- */
 
 static void read_log(struct bft_replica *r, const struct bft_effect *wanted)
@@ -172,6 +188,8 @@ void agreement_log_read(struct bft_replica *r, const struct replica_event *e)
                              .entries = entries};
 
     CHECK(e->entries_count <= BFT_FETCH_BLOCKS_MAX);
+    if (e->token >> TOKEN_KIND_BITS <= r->term.slot)
+        return; /* an earlier term has asked */
     if (e->entries_count > 0 && e->entries[0].slot == e->token >> TOKEN_KIND_BITS)
         for (; read.entries_count < e->entries_count; read.entries_count++)
             entries[read.entries_count] = blob_slice(e->entries[read.entries_count].value);
@@ -208,12 +226,17 @@ static void execute(struct bft_replica *r, const struct bft_effect *e)
 
 void agreement_step(struct bft_replica *r, struct bft_event event)
 {
+    if (!succession_has_seat(r)) {
+        r->owed.wake_at_ns = r->now_ns + ms_to_ns(BFT_ALIVE_MS);
+        return;
+    }
     event.now_ns = r->now_ns;
     event.wall_ms = r->wall_ms;
     event.abstains = catch_up_needs_state(r);
     bft_step(r->bft, &event, &r->owed);
     for (size_t i = 0; i < r->owed.count; i++)
-        execute(r, &r->owed.list[i]);
+        if (!ending_takes(r, &r->owed.list[i]))
+            execute(r, &r->owed.list[i]);
 }
 
 void agreement_end_round(struct bft_replica *r)

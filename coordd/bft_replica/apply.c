@@ -268,7 +268,7 @@ static bool run_input(struct bft_replica *r, const struct body *b, uint32_t inde
         return false;
     if (in.kind <= INPUT_MESSAGE)
         run_client(r, &in, hash, index);
-    else
+    else if (in.kind != INPUT_REPLACE) /* that takes effect behind its block */
         run_over(r, &in);
     return true;
 }
@@ -294,6 +294,8 @@ void apply_block(struct bft_replica *r, uint64_t slot, uint64_t time_ms, struct 
         if (r->inputs != NULL)
             inputs_applied(r->inputs, &hash, skipped);
     }
+    if (succession_apply(r, &b))
+        ending_keep_root(r);
     body_release(&b);
     roots_remember(r);
     if (is_serving(r)) {

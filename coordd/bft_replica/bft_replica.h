@@ -36,6 +36,8 @@ enum bft_frame_kind {
     BFT_FRAME_AGREEMENT = 1, /* coordd/bft/codec.h */
     BFT_FRAME_INPUTS = 2,    /* body.h */
     BFT_FRAME_CATCH_UP = 3,  /* catch_up_codec.h */
+    BFT_FRAME_HELLO = 9,     /* hello.c */
+    BFT_FRAME_ENDING = 10,   /* as AGREEMENT, and to be passed on; ending.c */
 };
 
 struct bft_key {
@@ -60,7 +62,9 @@ struct bft_replica_config {
 
 struct bft_replica;
 
-/* config->members must be the five founders. durable->items are copied. */
+/* config->members must be the five members. durable->items are copied. A machine that replaces
+ * another has a `joined_slot` in the list of durable->record, and its own key among the founders.
+ */
 MUST_USE enum err bft_replica_new(const struct replica_config *config,
                                   const struct bft_replica_config *bft_config,
                                   const struct replica_durable *durable, struct bft_replica **ret,
@@ -98,6 +102,8 @@ struct state;
 const struct state *bft_replica_state(const struct bft_replica *r);
 const struct cell_config *bft_replica_members(const struct bft_replica *r);
 const struct bft_key *bft_replica_keys(const struct bft_replica *r); /* five, of the present term */
+/* The host must link only with the owners of these five keys. They change with EFFECT_MEMBERS. */
+const struct bft_key *bft_replica_peers(const struct bft_replica *r);
 const struct bft_term *bft_replica_term(const struct bft_replica *r);
 struct bft_status bft_replica_agreement(const struct bft_replica *r); /* members count from 0 */
 

@@ -44,6 +44,9 @@ static void dispatch(struct bft_replica *r, const struct caller *c, Coord__V1__E
     case COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN:
         step_down(r, c, m->step_down->to);
         break;
+    case COORD__V1__EXECUTE_REQUEST__REQUEST_REPLACE_KEY:
+        replace_request(r, c->stream, c->principal, m->replace_key);
+        break;
     case COORD__V1__EXECUTE_REQUEST__REQUEST_WRITE:
         refuse(r, c, "a Byzantine cell takes writes only in a session");
         break;

@@ -56,11 +56,15 @@ static struct transfer_view view_of(const struct bft_replica *r)
 
 /* ---- attempts ---- */
 
-/* Of a recent slot, even peers that have restarted know the root. */
+/* Of a recent slot, even peers that have restarted know the root. But a replaced machine has only
+ * the state at the end of its term, so every second attempt accepts that. */
 static void need_recent(struct bft_replica *r)
 {
     uint64_t logged = bft_status(r->bft).logged;
 
+    if (r->succession.peers.number != r->term.number &&
+        r->catch_up.fetching.needs > r->storing.floor)
+        logged = 0;
     r->catch_up.fetching.needs = logged > r->storing.floor ? logged : r->storing.floor;
     r->catch_up.fetching.unconfirmed = 0;
 }

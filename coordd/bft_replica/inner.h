@@ -5,6 +5,7 @@
  *   agreement.c  connects coordd/bft and inputs.h with the peers
  *   storing.c    writes, checkpoints and cutting the log
  *   catch_up.h   roots and state transfer, in four files
+ *   succession.h terms, and replacing a machine, in four files
  *   apply.c      decided blocks become commands
  *   serving.c    the steps of the service, and the timers' inputs
  *   clients.c    what comes in on clients' streams
@@ -17,6 +18,7 @@
 #include "coordd/bft_replica/bft_replica.h"
 #include "coordd/bft_replica/catch_up.h"
 #include "coordd/bft_replica/input.h"
+#include "coordd/bft_replica/succession.h"
 #include "coordd/service/link.h"
 #include "coordd/snapshot/snapshots.h"
 #include "coordd/state/revocations.h"
@@ -28,6 +30,7 @@ enum {
     BACKLOGS_MAX = 16384,
     BACKLOGS_BYTES_MAX = 64 * 1024 * 1024,
     OWN_SIGNATURES_KEPT = 32,
+    LOG_READ_BYTES = BFT_FETCH_BLOCKS_MAX * (BFT_BODY_BYTES_MAX + 4096), /* never reached */
 };
 
 /* Keys of stored items. */
@@ -35,13 +38,6 @@ enum {
     ITEM_RECORD = 1,
     ITEM_EVIDENCE = 16, /* plus the member */
     ITEM_BLOCKS = 1024, /* and above: undecided blocks */
-};
-
-/* The term, as the state has it. */
-struct term {
-    uint64_t number, slot; /* the last slot before it */
-    struct bft_hash start;
-    struct bft_key keys[BFT_MEMBERS];
 };
 
 struct own_signature {
@@ -143,6 +139,7 @@ struct bft_replica {
     struct snapshots snapshots;
     struct budget checkpoint_budget;
     struct catch_up catch_up;
+    struct succession succession;
 
     struct link_host host;
     struct service service;
@@ -161,16 +158,13 @@ static inline bool is_serving(const struct bft_replica *r)
     return r->service.leading;
 }
 
-/* loading.c */
-/* Sets `term` and `signing` from the state. False: its term is missing or malformed. */
-bool term_adopt(struct bft_replica *r);
-void term_encode(const struct term *term, struct buffer *bytes);
-
 /* agreement.c */
 void agreement_functions(struct bft_replica *r, struct bft_functions *ret);
 /* NULL, or why it cannot start. */
 const char *agreement_begin(struct bft_replica *r, const struct bft_stored *stored);
 void agreement_end(struct bft_replica *r);
+/* For a new r->term. The server witnesses its waiting inputs again. */
+void agreement_restart(struct bft_replica *r);
 void agreement_step(struct bft_replica *r, struct bft_event event);
 void agreement_frame(struct bft_replica *r, uint32_t member, struct slice frame);
 void agreement_log_read(struct bft_replica *r, const struct replica_event *e);
@@ -189,6 +183,7 @@ void storing_remember_block(struct bft_replica *r, uint64_t key, const struct bf
 void storing_item(struct bft_replica *r, uint64_t key, struct blob *bytes);
 void storing_take(struct bft_replica *r, const struct bft_effect *e); /* BFT_EFFECT_STORE_* */
 void storing_cut(struct bft_replica *r, uint64_t floor); /* unless the log begins later */
+void storing_forget_votes(struct bft_replica *r);        /* with their blocks and the evidence */
 void storing_event(struct bft_replica *r, const struct replica_event *e);
 void storing_step(struct bft_replica *r);
 int64_t storing_wake_at(const struct bft_replica *r);

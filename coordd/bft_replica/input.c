@@ -1,6 +1,7 @@
 /* input.c - see input.h. */
 #include "coordd/bft_replica/input.h"
 
+#include "coordd/bft_replica/term.h"
 #include "coordd/state/epoch.h"
 #include "coordd/state/keep.h"
 #include "coordd/state/path.h"
@@ -45,6 +46,13 @@ void input_encode(const struct input *in, struct buffer *bytes)
         buffer_put_u64(bytes, in->generation);
         buffer_put(bytes, in->path.data, in->path.length);
         break;
+    case INPUT_REPLACE:
+        buffer_put_u64(bytes, in->term);
+        buffer_put_u8(bytes, (uint8_t)in->member);
+        buffer_put_u64(bytes, in->incarnation);
+        buffer_put(bytes, in->key.data, in->key.length);
+        buffer_put(bytes, in->address.data, in->address.length);
+        break;
     }
     if (is_from_client(in->kind))
         buffer_put(bytes, in->request.data, in->request.length);
@@ -85,6 +93,14 @@ static bool take_fields(struct reader *r, struct input *in)
         in->generation = reader_u64(r);
         in->path = reader_bytes(r, r->left);
         return !r->failed && path_check(in->path, &limits_hard, &why) == ERR_OK;
+    case INPUT_REPLACE:
+        in->term = reader_u64(r);
+        in->member = reader_u8(r);
+        in->incarnation = reader_u64(r);
+        in->key = reader_bytes(r, BFT_KEY_BYTES);
+        in->address = reader_bytes(r, r->left);
+        return in->member < BFT_MEMBERS && in->incarnation != 0 &&
+               term_check_address(in->address) == NULL;
     }
     return false;
 }
@@ -126,6 +142,9 @@ bool input_class_of(struct slice input, struct input_class *ret)
     if (is_from_client(in.kind))
         *ret =
             (struct input_class){INPUT_WITNESSES_MIN, BFT_ALL, input_stream_of(in.tag), in.number};
+    else if (in.kind == INPUT_REPLACE) /* so no member is ever two terms behind */
+        *ret = (struct input_class){BFT_MEMBERS - 1, BFT_ALL & ~(1u << in.member),
+                                    hash_bytes(1, input), 0};
     else
         *ret = (struct input_class){INPUT_OVER_WITNESSES, BFT_ALL, hash_bytes(1, input), 0};
     return true;
@@ -158,7 +177,10 @@ static bool is_due(const struct state *s, const struct input *in)
     const struct state_link *l = state_link(s, in->session);
     const struct keep_end *kept = state_keep_of(s, in->session);
     struct state_delay delay;
+    struct term term;
 
+    if (in->kind == INPUT_REPLACE)
+        return term_decode(state_term(s), &term) && term_refusal(&term, in) == NULL;
     if (in->kind == INPUT_DELAY_OVER)
         return state_delay_at(s, in->path, &delay) && delay.instance == in->instance &&
                delay.generation == in->generation;

@@ -7,9 +7,10 @@
  *   LEASE_OVER    session, renewal
  *   KEPT_OVER     session, ends_ms
  *   DELAY_OVER    instance, generation, path
+ *   REPLACE       term, member (1; from 0), incarnation, key (65), address
  *
- * Numbers have 8 bytes, little-endian. The principal has its length in front; a request or path is
- * the rest. A request is a SessionRequest, as its client packed it. Pure. */
+ * Numbers have 8 bytes, little-endian. The principal has its length in front; a request, path or
+ * address is the rest. A request is a SessionRequest, as its client packed it. Pure. */
 #ifndef COORD_BFT_REPLICA_INPUT_H
 #define COORD_BFT_REPLICA_INPUT_H
 
@@ -32,6 +33,7 @@ enum input_kind {
     INPUT_LEASE_OVER = 4,
     INPUT_KEPT_OVER = 5,
     INPUT_DELAY_OVER = 6,
+    INPUT_REPLACE = 7,
 };
 
 /* The slices are borrowed. */
@@ -41,12 +43,20 @@ struct input {
     struct slice principal;
     uint64_t session, link, number;
     uint64_t renewal, ends_ms, instance, generation;
-    struct slice request, path;
+    uint64_t term, incarnation;
+    uint32_t member;
+    struct slice request, path, key, address;
 };
 
 void input_encode(const struct input *in, struct buffer *bytes);
 /* Does not look into the request. */
 bool input_decode(struct slice bytes, struct input *ret);
+
+/* By the kind alone. */
+static inline bool input_replaces(struct slice bytes)
+{
+    return bytes.length > 0 && bytes.data[0] == INPUT_REPLACE;
+}
 
 /* A link is named by the place of its Open or Attach in the log. */
 static inline uint64_t input_link_id(uint64_t slot, uint32_t index)

@@ -464,6 +464,15 @@ enum inputs_answer inputs_offer(struct inputs *p, struct slice input, int64_t no
     return receive(p, input, INPUTS_OFFERED_MAX, now_ns);
 }
 
+void inputs_take_over(struct inputs *p, const struct inputs *old, int64_t now_ns)
+{
+    const struct list *head = &old->held[old->self].list;
+
+    for (const struct list *at = head->next; at != head; at = at->next)
+        (void)inputs_receive(p, blob_slice(container_of(at, struct hold, in_member)->entry->bytes),
+                             now_ns);
+}
+
 void inputs_withdraw(struct inputs *p, uint64_t stream)
 {
     for (struct list *at = p->held[p->self].list.next; at != &p->held[p->self].list;) {

@@ -52,6 +52,8 @@ enum inputs_answer inputs_receive(struct inputs *p, struct slice input, int64_t 
 /* The same for an input that the member makes, and repeats while it is due. Past INPUTS_OFFERED_MAX
  * holdings it is taken only if a peer holds it too, so that all work on the same ones. */
 enum inputs_answer inputs_offer(struct inputs *p, struct slice input, int64_t now_ns);
+/* Receives what the member vouches for in `old`, which is of the term before. */
+void inputs_take_over(struct inputs *p, const struct inputs *old, int64_t now_ns);
 /* The member stops vouching for the inputs of this stream. */
 void inputs_withdraw(struct inputs *p, uint64_t stream);
 /* The input was in an applied block. If that skipped it, it may be proposed again. */

@@ -6,32 +6,14 @@
 
 /* ---- terms ---- */
 
-void term_encode(const struct term *term, struct buffer *bytes)
+/* Enough to decode the log; succession_loaded sets the term of the votes. */
+static bool adopt_term(struct bft_replica *r)
 {
-    buffer_put_u64(bytes, term->number);
-    buffer_put_u64(bytes, term->slot);
-    buffer_put(bytes, &term->start, sizeof term->start);
-    buffer_put(bytes, term->keys, sizeof term->keys);
-}
+    struct term term;
 
-bool term_adopt(struct bft_replica *r)
-{
-    struct reader in = reader_of(state_term(r->state));
-    struct bft_origin origin = {.epoch = r->host.members.epoch, .term = reader_u64(&in)};
-    struct bft_functions functions;
-    struct slice start, keys;
-
-    origin.slot = reader_u64(&in);
-    start = reader_bytes(&in, sizeof r->term.start);
-    keys = reader_bytes(&in, sizeof r->term.keys);
-    if (!reader_done(&in))
+    if (!term_decode(state_term(r->state), &term))
         return false;
-    memcpy(origin.cell, r->config.cell, sizeof origin.cell);
-    memcpy(&origin.start, start.data, start.length);
-    r->term = (struct term){origin.term, origin.slot, origin.start, {{{0}}}};
-    memcpy(r->term.keys, keys.data, keys.length);
-    agreement_functions(r, &functions);
-    bft_term_init(&r->signing, &functions, &origin);
+    term_signing(r, &term, &r->signing);
     return true;
 }
 
@@ -48,7 +30,7 @@ static void found_unless_loaded(struct bft_replica *r)
     buffer_clear(&r->scratch);
     term_encode(&first, &r->scratch);
     state_set_term(r->state, buffer_slice(&r->scratch));
-    CHECK(term_adopt(r));
+    CHECK(adopt_term(r));
 }
 
 /* ---- life ---- */
@@ -78,8 +60,12 @@ static void list_members(struct bft_replica *r, const struct replica_durable *du
 
     *list = (struct cell_config){
         .epoch = CELL_EPOCH_FIRST, .level = LEVEL_BOUNDS, .next_id = BFT_MEMBERS + 1};
-    if (member_record_decode(durable->record, &record) && record.list.version != 0)
+    if (member_record_decode(durable->record, &record) && record.list.version != 0) {
+        const struct cell_member *self = cell_find(&record.list, r->config.self);
+
         list->epoch = record.list.epoch;
+        r->succession.joins = self != NULL && self->joined_slot != 0;
+    }
     for (uint32_t i = 0; i < BFT_MEMBERS; i++) {
         const struct replica_member *given = &r->config.members[i];
         struct cell_member *m = &list->members[given->id - 1];
@@ -122,6 +108,7 @@ enum err bft_replica_new(const struct replica_config *config,
         r->items[r->items_count++] =
             (struct stored_item){durable->items[i].key, blob_ref(durable->items[i].bytes)};
     storing_init(r, durable);
+    succession_init(r);
     catch_up_init(r);
     serving_init(r);
     *ret = r;
@@ -143,6 +130,7 @@ void bft_replica_free(struct bft_replica *r)
     serving_release(r);
     agreement_end(r);
     catch_up_release(r);
+    succession_release(r);
     storing_release(r);
     forget_items(r);
     revocations_release(&r->revocations);
@@ -174,7 +162,7 @@ enum err bft_replica_load_record(struct bft_replica *r, struct slice key, struct
 enum err bft_replica_load_checkpoint_end(struct bft_replica *r)
 {
     if (state_loaded(r->state) != ERR_OK ||
-        !checkpoint_is_of(&r->snapshots, &r->loading, r->state) || !term_adopt(r))
+        !checkpoint_is_of(&r->snapshots, &r->loading, r->state) || !adopt_term(r))
         return ERR_INVALID;
     checkpoint_loaded(&r->snapshots, &r->loading);
     r->applied = r->loading.slot;
@@ -209,6 +197,7 @@ void bft_replica_loaded(struct bft_replica *r, int64_t now_ns)
     struct bft_stored stored = {.items = items};
 
     found_unless_loaded(r);
+    succession_loaded(r);
     r->now_ns = now_ns;
     for (size_t i = 0; i < r->items_count; i++) {
         const struct stored_item *item = &r->items[i];
@@ -220,10 +209,11 @@ void bft_replica_loaded(struct bft_replica *r, int64_t now_ns)
         if (item->key >= ITEM_BLOCKS)
             remember_block(r, item);
     }
-    r->halt = agreement_begin(r, &stored);
+    if (r->halt == NULL)
+        r->halt = agreement_begin(r, &stored);
     if (r->halt == NULL && r->applied > bft_status(r->bft).decided.slot)
         r->halt = "the record of votes is older than the state: this member may vote twice";
-    r->lost = r->halt != NULL || r->applied < r->storing.floor ||
+    r->lost = r->halt != NULL || r->term.number == 0 || r->applied < r->storing.floor ||
               r->applied < bft_status(r->bft).decided.slot;
     free(items);
     forget_items(r);

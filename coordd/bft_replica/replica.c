@@ -12,6 +12,7 @@ static void on_link(struct bft_replica *r, const struct replica_event *e)
 
     r->host.linked = e->link == REPLICA_LINK_UP ? r->host.linked | bit : r->host.linked & ~bit;
     r->strangers &= ~bit;
+    hello_send(r, r->host.linked & bit);
     transfer_link(&r->snapshots, e->peer);
 }
 
@@ -33,7 +34,7 @@ static void dispatch(struct bft_replica *r, const struct replica_event *e)
             agreement_frame(r, e->peer - 1, e->bytes);
         break;
     case REPLICA_EVENT_LOG_READ:
-        if (!catch_up_log_read(r, e))
+        if (!catch_up_log_read(r, e) && !ending_log_read(r, e))
             agreement_log_read(r, e);
         break;
     case REPLICA_EVENT_PERSISTED:
@@ -77,9 +78,10 @@ void bft_replica_step(struct bft_replica *r, const struct replica_event *event, 
     r->now_ns = r->snapshots.now_ns = ns_max(r->now_ns, event->now_ns);
     r->wall_ms = event->wall_ms;
     budget_begin_step(&r->checkpoint_budget, ends_round);
-    if (!is_serving(r) && !r->lost)
+    if (!is_serving(r) && !r->lost && succession_has_seat(r))
         serving_begin(r);
     dispatch(r, event);
+    succession_step(r);
     catch_up_step(r);
     if (event->kind != REPLICA_EVENT_PERSIST_FULL)
         storing_step(r);
@@ -132,6 +134,11 @@ const struct cell_config *bft_replica_members(const struct bft_replica *r)
 const struct bft_key *bft_replica_keys(const struct bft_replica *r)
 {
     return r->term.keys;
+}
+
+const struct bft_key *bft_replica_peers(const struct bft_replica *r)
+{
+    return r->succession.peers.keys;
 }
 
 const struct bft_term *bft_replica_term(const struct bft_replica *r)

@@ -61,6 +61,15 @@ static void drop_obsolete_blocks(struct bft_replica *r, const struct bft_ref *de
     s->blocks_count = kept;
 }
 
+void storing_forget_votes(struct bft_replica *r)
+{
+    drop_obsolete_blocks(r, &(struct bft_ref){.slot = UINT64_MAX});
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+        storing_item(r, ITEM_EVIDENCE + m, NULL);
+    storing_item(r, ITEM_RECORD, NULL);
+    r->storing.next_agrees = r->storing.writing_agrees = false;
+}
+
 void storing_take(struct bft_replica *r, const struct bft_effect *e)
 {
     struct storing *s = &r->storing;

@@ -11,3 +11,5 @@ target_link_libraries(coord_bft_caller PUBLIC coord_sim_solo coord_runner PRIVAT
 foreach(module links timers)
     coord_test(test_${module} LIBS coord_bft_caller)
 endforeach()
+
+coord_test(test_succession LIBS coord_sim_machines)

@@ -46,6 +46,7 @@ coord_fuzz(bft_codec PARTS LIBS coord_sim_keys coord_proto)
 coord_fuzz(bft_inputs PARTS LIBS coord_bft_replica coord_proto)
 coord_fuzz(bft_member PARTS LIBS coord_bft coord_proto)
 coord_fuzz(bft_replica PARTS LIBS coord_sim_solo)
+coord_fuzz(bft_succession PARTS LIBS coord_sim_machines coord_proto)
 
 # The state: commands, and records of a checkpoint.
 add_library(coord_fuzz_records STATIC records.c)

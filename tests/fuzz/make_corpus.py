@@ -567,6 +567,16 @@ def bft():
         (1, 0, b"\1a"), (1, 0, b"\5b"), vouched(0, b"\1a", b"\5b"), vouched(1, b"\1a", b"\2c", b"\5b"),
         (2, 6), (3, 1), vouched(3, b"\2c"), vouched(4, b"\2c"), (2, 200)))
 
+    key, address = b"\4\6" + bytes(63), b"sim:7"
+    term = struct.pack("<QQ", 3, 9) + bytes(32) + 5 * (key + struct.pack("<QI", 7, 5) + address)
+    hello = struct.pack("<Q", 1) + key + struct.pack("<Q", 2) + term
+    save("bft_succession", "terms", rows(
+        (0, 4, hello), (0, 20, hello), (0, 0, hello), (4, 0, term),
+        (4, 0, struct.pack("<BQBQ", 7, 2, 4, 7) + key + address),
+        (1, 0, p.Message(alive=p.Alive(view=1))), (1, 0, p.Message(fetch=p.Fetch())), (5, 20),
+        (1, 18, p.Message(fetch=p.Fetch(after=1))), (2, 0, p.Message(alive=p.Alive(view=1))), (5, 250),
+        (3, 0, m.ReplaceKey(member=5, term=2, key=key, address=address, incarnation=7)), (5, 250)))
+
 
 def bft_replica():
     stream, request, decided, beats, execute, frame, wait, restart = range(8)

@@ -5,6 +5,9 @@ target_link_libraries(coord_sim_keys PUBLIC coord_bft_replica PRIVATE coord_flag
 add_library(coord_sim_solo STATIC solo.c ../disk.c ../saver.c)
 target_link_libraries(coord_sim_solo PUBLIC coord_sim_keys PRIVATE coord_flags)
 
+add_library(coord_sim_machines STATIC machines.c)
+target_link_libraries(coord_sim_machines PUBLIC coord_sim_solo PRIVATE coord_flags)
+
 add_subdirectory(cell)
 
 add_library(coord_sim_byzantine STATIC checks.c forge.c liar.c network.c node.c run.c witnessed.c world.c)
