@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "coordd/admin/init.h"
+#include "coordd/admin/join_byzantine.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/host/security.h"
 #include "coordd/os/clock.h"
@@ -148,7 +149,8 @@ static int prepare_directory(struct join *j, const struct store_options *storage
     if (result == STORE_CORRUPT)
         return COORDD_EXIT_OK; /* it may need its WAL; loading it checks the cell and the id */
     if (result != STORE_OK)
-        return join_cell(j, storage);
+        return tls_is_byzantine(j->tls) ? join_byzantine(c, j->tls, storage)
+                                        : join_cell(j, storage);
     if (own.self == c->token.id && epoch == c->token.epoch &&
         memcmp(own.cell, c->token.cell, sizeof own.cell) == 0)
         return COORDD_EXIT_OK;
@@ -166,8 +168,8 @@ int join_prepare(const struct join_config *config, const struct store_options *s
     struct join j = {.config = config};
     struct serve_config serve = config->serve;
     (void)setenv("GRPC_VERBOSITY", "NONE", 0);
-    int status =
-        security_load(&serve, serve.seat != 0 ? serve.seat : config->token.id, false, &j.tls);
+    int status = security_load(&serve, serve.seat != 0 ? serve.seat : config->token.id,
+                               join_is_byzantine(config), &j.tls);
     if (status == COORDD_EXIT_OK)
         status = prepare_directory(&j, storage);
     tls_free(j.tls);

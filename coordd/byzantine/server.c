@@ -50,7 +50,7 @@ static int loaded(struct engine *e, int64_t now_ns)
 {
     const struct byzantine_server *s = byzantine_server_of(e);
     bft_replica_loaded(s->replica, now_ns);
-    if (memcmp(keys_own(s->keys), &bft_replica_keys(s->replica)[s->self - 1], BFT_KEY_BYTES) == 0)
+    if (memcmp(keys_own(s->keys), &bft_replica_peers(s->replica)[s->self - 1], BFT_KEY_BYTES) == 0)
         return COORDD_EXIT_OK;
     LOG_ERROR("tls", log_text("text", "key.pem is not the key that the cell has for this member"),
               log_number("member", s->self),
@@ -112,6 +112,11 @@ static const struct cell_config *members(const struct engine *e)
     return bft_replica_members(replica_of(e));
 }
 
+static const uint8_t *key_of(const struct engine *e, uint32_t id)
+{
+    return bft_replica_peers(replica_of(e))[id - 1].bytes;
+}
+
 static const struct engine functions = {
     .free = free_server,
     .load_checkpoint = load_checkpoint,
@@ -130,6 +135,7 @@ static const struct engine functions = {
     .figures = figures,
     .state = state,
     .members = members,
+    .key_of = key_of,
 };
 
 int byzantine_server_new(const struct engine_start *start, struct engine **ret)

@@ -77,6 +77,12 @@ static void halt(struct driver *d, const struct effect *e)
             &d->fault, &none, removed ? COORDD_EXIT_REMOVED : COORDD_EXIT_HALTED);
 }
 
+static void pin_keys(struct driver *d)
+{
+    for (uint32_t id = 1; d->engine->key_of != NULL && id <= RPC_PINS_COUNT; id++)
+        rpc_pin_key(d->rpc, id, d->engine->key_of(d->engine, id));
+}
+
 static void take_members(struct driver *d)
 {
     static const char *const roles[] = {[MEMBER_NONE] = "removed",
@@ -87,6 +93,7 @@ static void take_members(struct driver *d)
     const struct cell_config *list = engine_members(d->engine);
     const struct cell_member *self = cell_find(list, d->self);
     rpc_set_members(d->rpc, list);
+    pin_keys(d);
     d->alone = mask_count(cell_servers(list)) == 1;
     LOG_INFO("members", log_number("version", list->version),
              log_number("configuration", list->configuration), log_number("epoch", list->epoch),
@@ -255,6 +262,7 @@ void driver_take_note(void *driver, enum rpc_note note, uint32_t peer, const cha
 
 void driver_begin(struct driver *d)
 {
+    pin_keys(d);
     struct replica_event event = {.kind = REPLICA_EVENT_TIME};
     driver_take_event(d, &event);
 }

@@ -33,6 +33,8 @@ struct engine {
     void (*figures)(const struct engine *e, struct replica_figures *ret);
     const struct state *(*state)(const struct engine *e);
     const struct cell_config *(*members)(const struct engine *e);
+    /* May be NULL. The key that a link to this member needs; it changes with EFFECT_MEMBERS. */
+    const uint8_t *(*key_of)(const struct engine *e, uint32_t id);
 };
 
 static inline void engine_view(const struct engine *e, int64_t now_ns, struct replica_view *ret)

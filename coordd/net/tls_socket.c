@@ -163,6 +163,15 @@ const char *tls_socket_failure(const struct tls_socket *s)
     return s->failure;
 }
 
+void tls_socket_peer_key(const struct tls_socket *s, uint8_t ret[TLS_KEY_BYTES])
+{
+    const ASN1_BIT_STRING *point =
+        X509_get0_pubkey_bitstr(SSL_get0_peer_certificate(tls_socket_ssl(s)));
+    memset(ret, 0, TLS_KEY_BYTES);
+    if (point != NULL && ASN1_STRING_length(point) == TLS_KEY_BYTES)
+        memcpy(ret, ASN1_STRING_get0_data(point), TLS_KEY_BYTES);
+}
+
 const SSL *tls_socket_ssl(const struct tls_socket *s)
 {
     return s->ssl;

@@ -5,10 +5,12 @@
 
 #include <openssl/types.h>
 #include <stdbool.h>
+#include <stdint.h>
 #include <sys/socket.h>
 
 enum {
     TLS_RECORD_BYTES_MAX = 16384,
+    TLS_KEY_BYTES = 65, /* an uncompressed point of P-256 */
     /* A peer that sends this much in a row without application data is disconnected. */
     TLS_OVERHEAD_BYTES_MAX = 256 * 1024,
     /* So is one that changes its key more often: each change costs the reading thread time. */
@@ -29,6 +31,9 @@ enum tls_step tls_socket_handshake(struct tls_socket *s);
 const char *tls_socket_failure(const struct tls_socket *s);
 /* For the peer's certificates, which do not change after the handshake. */
 const SSL *tls_socket_ssl(const struct tls_socket *s);
+
+/* The point in the peer's certificate; zeros if its key has another form. */
+void tls_socket_peer_key(const struct tls_socket *s, uint8_t ret[TLS_KEY_BYTES]);
 
 /* Call it until it fails with EAGAIN or reports 0 in TCP_CM_INQ. */
 ssize_t tls_socket_receive(struct tls_socket *s, struct msghdr *message);

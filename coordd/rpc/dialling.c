@@ -206,6 +206,10 @@ bool peer_continue_dial(struct peer *p)
     struct tls_dial_result r = tls_dial_end(p->dial);
     bool may_be_plain = tls_mode(p->rpc->port->admission.tls) == TLS_ALLOW;
     p->dial = NULL;
+    if (r.outcome == TLS_DIAL_CONNECTED && !pins_allow(p->rpc, p->id, r.key, r.why, sizeof r.why)) {
+        grpc_channel_destroy(r.channel);
+        r.outcome = TLS_DIAL_UNTRUSTED;
+    }
     /* A peer that is just stopping also fails one handshake. */
     bool lacks_tls =
         r.outcome == TLS_DIAL_NO_TLS && !may_be_plain && p->backoff_ms == REDIAL_MS_MAX;

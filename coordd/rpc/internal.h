@@ -169,6 +169,7 @@ struct rpc {
     uint32_t health_calls_count;
     struct avl calls_by_principal; /* admission_begin_call */
 
+    uint8_t pins[RPC_PINS_COUNT][TLS_KEY_BYTES];
     struct peer peers[RPC_PEERS_MAX];
     uint32_t peers_count;
     struct logged_refusal refusals[REPLICA_MEMBERS_MAX]; /* the oldest is replaced */

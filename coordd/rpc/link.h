@@ -64,6 +64,10 @@ bool peer_is_displaced(const struct rpc *rpc, uint32_t id);
 /* Sets the time of the first attempt to dial. */
 void peer_schedule(struct peer *p);
 
+/* pins.c; `why` is for both sides. */
+bool pins_allow(const struct rpc *rpc, uint32_t id, const uint8_t key[TLS_KEY_BYTES], char *why,
+                size_t why_bytes);
+
 /* links.c: tell the replica. */
 void peer_tell(struct peer *p, enum replica_link now);
 void peer_up(struct link *l);

@@ -165,8 +165,12 @@ static bool authenticate_call(struct rpc *rpc, grpc_call *call, const grpc_metad
 {
     char why[RPC_LINK_NOTE_BYTES];
     uint32_t seat = greeting_seat(metadata);
+    uint8_t key[TLS_KEY_BYTES] = {0};
+    if (from->socket != NULL)
+        tls_socket_peer_key(from->socket, key);
     if (admission_allows_link(&rpc->port->admission, from, seat, why, sizeof why) &&
-        has_listed_seat(rpc, greeting_member(metadata), seat, why, sizeof why))
+        has_listed_seat(rpc, greeting_member(metadata), seat, why, sizeof why) &&
+        pins_allow(rpc, seat, key, why, sizeof why))
         return true;
     if (is_new_refusal(rpc, why))
         rpc_tell(rpc, RPC_NOTE_LINK_REFUSED, 0, why);

@@ -20,6 +20,7 @@ struct exchange {
     uint32_t timeout_ms;
     bool local;
     struct tls *tls;           /* borrowed; may be NULL */
+    uint32_t member;           /* whose certificate must answer; 0: any member's */
     Coord__V1__Answer *answer; /* owned; NULL: see `error` */
     bool connected, unauthenticated, wrong_cell;
     char error[PROBE_TEXT_BYTES];
@@ -96,7 +97,8 @@ static grpc_channel *open_channel(const struct address *address, struct exchange
 {
     char target[ADDRESS_TARGET_BYTES_MAX];
     if (x->tls != NULL) {
-        struct tls_dial_result r = tls_dial_end(tls_dial_begin(x->tls, address, 0, NULL, NULL));
+        struct tls_dial_result r =
+            tls_dial_end(tls_dial_begin(x->tls, address, x->member, NULL, NULL));
         (void)snprintf(x->error, sizeof x->error, "%s", r.why);
         x->unauthenticated = r.outcome == TLS_DIAL_UNTRUSTED;
         if (r.outcome != TLS_DIAL_NO_TLS || tls_mode(x->tls) == TLS_REQUIRE)
@@ -176,19 +178,45 @@ bool probe_serves(const char *address, const char *cell, bool local, uint32_t ti
     return serves;
 }
 
-bool probe_is_led(const char *address, uint32_t timeout_ms)
+/* NULL unless a status is the answer. */
+static const Coord__V1__MemberStatus *ask_status(const char *address, struct exchange *x)
 {
     Coord__V1__GetStatus status = COORD__V1__GET_STATUS__INIT;
     Coord__V1__Read read = COORD__V1__READ__INIT;
-    struct exchange x = {
-        .request = COORD__V1__EXECUTE_REQUEST__INIT, .timeout_ms = timeout_ms, .local = true};
     read.op_case = COORD__V1__READ__OP_STATUS;
     read.status = &status;
-    x.request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
-    x.request.read = &read;
-    exchange(address, &x);
-    bool is_led = x.answer != NULL && x.answer->body_case == COORD__V1__ANSWER__BODY_MEMBER &&
-                  strcmp(x.answer->member->role, "waiting") != 0;
+    coord__v1__execute_request__init(&x->request);
+    x->request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
+    x->request.read = &read;
+    exchange(address, x);
+    x->request.read = NULL;
+    return x->answer != NULL && x->answer->body_case == COORD__V1__ANSWER__BODY_MEMBER
+               ? x->answer->member
+               : NULL;
+}
+
+bool probe_name(const struct join_token *token, uint32_t id, struct tls *tls, uint32_t timeout_ms,
+                char ret[REPLICA_CELL_NAME_BYTES_MAX + 1], char why[PROBE_TEXT_BYTES])
+{
+    char cell[2 * sizeof token->cell + 1];
+    struct exchange x = {.cell_id = cell, .timeout_ms = timeout_ms, .tls = tls, .member = id};
+    hex_encode(token->cell, sizeof token->cell, cell);
+    const Coord__V1__MemberStatus *m = ask_status(token->addresses[id - 1], &x);
+    bool fits = m != NULL && m->epoch == token->epoch && m->cell_name[0] != '\0';
+    if (fits)
+        (void)snprintf(ret, REPLICA_CELL_NAME_BYTES_MAX + 1, "%s", m->cell_name);
+    else
+        (void)snprintf(why, PROBE_TEXT_BYTES, "%.200s: %.300s", token->addresses[id - 1],
+                       m != NULL ? "it is in another epoch than the token" : x.error);
+    coord__v1__answer__free_unpacked(x.answer, NULL);
+    return fits;
+}
+
+bool probe_is_led(const char *address, uint32_t timeout_ms)
+{
+    struct exchange x = {.timeout_ms = timeout_ms, .local = true};
+    const Coord__V1__MemberStatus *m = ask_status(address, &x);
+    bool is_led = m != NULL && strcmp(m->role, "waiting") != 0;
     coord__v1__answer__free_unpacked(x.answer, NULL);
     return is_led;
 }

@@ -18,6 +18,11 @@ bool probe_serves(const char *address, const char *cell, bool local, uint32_t ti
  * socket show an open view? */
 bool probe_is_led(const char *address, uint32_t timeout_ms);
 
+/* For a Byzantine cell, whose token has the address of each member: the name that member `id` gives
+ * the token's cell and epoch. */
+bool probe_name(const struct join_token *token, uint32_t id, struct tls *tls, uint32_t timeout_ms,
+                char ret[REPLICA_CELL_NAME_BYTES_MAX + 1], char why[PROBE_TEXT_BYTES]);
+
 enum join_outcome {
     JOIN_ACCEPTED,
     JOIN_REDIRECTED, /* `text` is the leader's address */

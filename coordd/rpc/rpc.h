@@ -20,6 +20,7 @@
 
 #include "coordd/contract/effects.h"
 #include "coordd/contract/member.h"
+#include "coordd/net/tls_socket.h"
 #include "coordd/rpc/port.h"
 
 enum {
@@ -109,6 +110,11 @@ void rpc_set_leading(struct rpc *rpc, bool leading);
 /* Adds, drops and re-addresses links. Makes no callback, and may be called from one. If a guest
  * becomes a member its link stays, and the next port_poll reports LINK_UP again. */
 void rpc_set_members(struct rpc *rpc, const struct cell_config *members);
+
+enum { RPC_PINS_COUNT = 5 };
+/* Only in a Byzantine cell, which links with nobody before: member `id` must have this key. Breaks
+ * a link that has another. Makes no callback. */
+void rpc_pin_key(struct rpc *rpc, uint32_t id, const uint8_t key[TLS_KEY_BYTES]);
 
 /* The cell is founded: member lists are no longer compared. */
 void rpc_set_founded(struct rpc *rpc);

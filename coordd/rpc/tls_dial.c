@@ -148,10 +148,11 @@ bool tls_dial_is_done(const struct tls_dial *d)
     return d->done;
 }
 
-static grpc_channel *hand_to_grpc(struct tls_dial *d)
+static grpc_channel *hand_to_grpc(struct tls_dial *d, uint8_t key[TLS_KEY_BYTES])
 {
     const struct connection c = {
         .kind = CONNECTION_TLS, .principal = "", .socket = d->socket, .verifier = d->tls};
+    tls_socket_peer_key(d->socket, key);
     connection_add(d->fd, &c);
     tls_recheck_peer(d->tls, d->socket);
     grpc_channel *channel = rpc_socket_channel(d->fd);
@@ -166,7 +167,7 @@ static struct tls_dial_result finish(struct tls_dial *d, bool wanted)
         CHECK(pthread_join(d->thread, NULL) == 0);
     struct tls_dial_result result = d->result;
     if (wanted && result.outcome == TLS_DIAL_CONNECTED)
-        result.channel = hand_to_grpc(d);
+        result.channel = hand_to_grpc(d, result.key);
     tls_socket_free(d->socket);
     if (d->fd >= 0)
         (void)close(d->fd);

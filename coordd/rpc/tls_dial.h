@@ -7,6 +7,7 @@
 
 #include "coordd/net/address.h"
 #include "coordd/net/tls.h"
+#include "coordd/net/tls_socket.h"
 
 enum { TLS_DIAL_CONNECT_MS = 1500, TLS_DIAL_HANDSHAKE_MS = 3000 };
 
@@ -19,7 +20,8 @@ enum tls_dial_outcome {
 
 struct tls_dial_result {
     enum tls_dial_outcome outcome;
-    grpc_channel *channel; /* owned; NULL unless connected */
+    grpc_channel *channel;      /* owned; NULL unless connected */
+    uint8_t key[TLS_KEY_BYTES]; /* of the peer, if connected */
     char why[TLS_WHY_BYTES];
 };
 
