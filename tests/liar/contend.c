@@ -2,9 +2,10 @@
  *
  *   contend COUNT ROUNDS
  *
- * Each contender takes /contended/lock ROUNDS times. Inside, it reads /contended/counter and writes
- * the next number. The exit status is 0 only if never two were inside, every read gave the last
- * write, every sequencer was new, and the watcher was told of each write once and in order. */
+ * Each contender takes /contended/lock ROUNDS times; with 0, until standard input ends. Inside, it
+ * reads /contended/counter and writes the next number. The exit status is 0 only if never two were
+ * inside, every read gave the last write, every sequencer was new, and the watcher was told of each
+ * write once and in order. */
 #define _GNU_SOURCE
 #include <coord/coord.h>
 #include <pthread.h>
@@ -20,7 +21,7 @@
 enum { CALL_MS = 120000, TTL_MS = 60000, COUNT_MAX = 200, WRITES_MAX = 100000 };
 
 static coord_client *client;
-static unsigned long rounds;
+static atomic_ulong rounds;
 static pthread_barrier_t start;
 static atomic_uint inside, written_count, told_count;
 static uint64_t written[WRITES_MAX], told[WRITES_MAX]; /* revisions */
@@ -134,9 +135,16 @@ int main(int argc, char **argv)
     (void)put(watcher, 0);
     check("watch", coord_watch_open(watcher, COUNTER, COORD_WATCH_CONTENT | COORD_WATCH_VALUE,
                                     on_event, NULL, CALL_MS, NULL, &watch));
+    bool endless = rounds == 0;
+    if (endless)
+        rounds = WRITES_MAX / count - 1;
     require(pthread_barrier_init(&start, NULL, (unsigned)count) == 0, "no barrier");
     for (unsigned long i = 0; i < count; i++)
         require(pthread_create(&threads[i], NULL, contend, NULL) == 0, "no thread");
+    while (endless && getchar() != EOF)
+        continue;
+    if (endless)
+        rounds = 0;
     for (unsigned long i = 0; i < count; i++)
         (void)pthread_join(threads[i], NULL);
     /* The event of one more write shows that no other is on its way. */

@@ -13,7 +13,7 @@
 #include "tools/common/text.h"
 #include "tools/common/units.h"
 
-enum { WARNING = false, CRITICAL = true, BACKUP_SLACK_MS = 60 * 1000, REPLACEMENT_BYTES = 64 };
+enum { WARNING = false, CRITICAL = true, BACKUP_SLACK_MS = 60 * 1000, REPLACEMENT_BYTES = 80 };
 enum { HEARD_MS_MAX = 250 }; /* less than the time between the doctor's two looks */
 
 struct finding *findings_add(struct findings *f, bool critical, const char *check, uint32_t member,
@@ -213,7 +213,8 @@ static const char *replacement(const coord_member_list *list, uint32_t id, const
         snprintf(ret, REPLACEMENT_BYTES, "stop it, and start another machine with --seat %u",
                  m->seat);
     else if (list->byzantine)
-        snprintf(ret, REPLACEMENT_BYTES, "give member %u a new machine and key", id);
+        snprintf(ret, REPLACEMENT_BYTES,
+                 "coordctl member replace %u --cert FILE --address HOST:PORT", id);
     else
         snprintf(ret, REPLACEMENT_BYTES, "coordctl member replace %u%s", id, option);
     return ret;

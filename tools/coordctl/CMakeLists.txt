@@ -50,6 +50,7 @@ add_library(coordctl_parts STATIC
     commands/lock/locks_tree.c
     commands/lock/options.c
     commands/member/member.c
+    commands/member/member_key.c
     commands/member/member_show.c
     commands/member/member_wait.c
     commands/node/list.c

@@ -283,7 +283,7 @@ COORD_API COORD_MUST_USE coord_error coord_step_down(coord_client *client, uint3
 /* The changes of `coordctl member` and `coordctl level`, with the fields that each one reads. */
 typedef enum coord_member_change_kind {
     COORD_MEMBER_ADD = 1, /* zone */
-    COORD_MEMBER_REPLACE, /* one id; spare or zone; force */
+    COORD_MEMBER_REPLACE, /* one id; spare or zone; force. In a Byzantine cell: address, key */
     COORD_MEMBER_PROMOTE, /* ids, even */
     COORD_MEMBER_DEMOTE,  /* ids, even */
     COORD_MEMBER_REMOVE,  /* ids, even */
@@ -304,14 +304,19 @@ typedef struct coord_member_change {
     uint32_t spare;    /* the successor; 0: invite a new machine */
     uint32_t priority; /* read if has_priority is set */
     bool has_priority;
-    bool even;         /* allow an even number of voters */
-    bool force;        /* replace a member that still answers */
-    uint64_t after_ms; /* a spare replaces a voter that is silent for this long; 0: never */
+    bool even;          /* allow an even number of voters */
+    bool force;         /* replace a member that still answers */
+    uint64_t after_ms;  /* a spare replaces a voter that is silent for this long; 0: never */
+    const uint8_t *key; /* of the new machine: an uncompressed P-256 point of 65 bytes */
 } coord_member_change;
 /* Returns the leader's list as soon as the cell has stored the request. Votes change later, when
  * the members are ready: poll coord_members_get. A refusal changes nothing: COORD_ERR_INVALID,
  * NO_NODE (unknown id), QUOTA, UNAVAILABLE (too few members are ready) or UNSUPPORTED (the feature
- * level is too low). After COORD_ERR_MAYBE_APPLIED, read the list. */
+ * level is too low). After COORD_ERR_MAYBE_APPLIED, read the list.
+ *
+ * In a Byzantine cell, repeat COORD_MEMBER_REPLACE until the list has no token and all five members
+ * are `ready`. While it has a token, no new machine waits at the address and nothing has changed.
+ */
 COORD_API COORD_MUST_USE coord_error coord_members_change(coord_client *client,
                                                           const coord_member_change *change,
                                                           int64_t deadline_ms,

@@ -14,8 +14,8 @@ enum { OWN_WARNINGS_MAX = 8 }; /* of one member; the rest is left out */
 
 typedef Coord__V1__MemberStatus status;
 
-static coord_error ask_all(struct call *c, const Coord__V1__ExecuteRequest *request,
-                           const struct address_list *list, int64_t wait_ms, call_step *next)
+coord_error byzantine_ask_all(struct call *c, const Coord__V1__ExecuteRequest *request,
+                              const struct address_list *list, int64_t wait_ms, call_step *next)
 {
     const char *addresses[CLIENT_SESSION_ADDRESSES_MAX];
     for (uint32_t i = 0; i < list->count; i++)
@@ -119,7 +119,7 @@ static coord_error survey_all(struct call *c)
 {
     struct survey *survey = c->state;
     survey_round_begins(survey);
-    return ask_all(c, unary_status_request(), &survey->asked, survey->wait_ms, surveyed);
+    return byzantine_ask_all(c, unary_status_request(), &survey->asked, survey->wait_ms, surveyed);
 }
 
 /* True if three name an address of a missing member that was not asked. */
@@ -197,32 +197,44 @@ coord_error byzantine_members(struct call *c)
 
 /* ---- step-down ---- */
 
-/* Three servers that suspect the leader end its view. */
-static coord_error suspected(struct call *c, coord_error e)
+const Coord__V1__Answer *byzantine_verdict(const struct call *c, uint32_t asked_count)
 {
-    const struct address_list *asked = &((const struct survey *)c->state)->asked;
     const Coord__V1__Answer *said[JURY_MEMBERS] = {0};
-    char reasons[DETAIL_BYTES] = "";
-    if (e != COORD_OK)
-        return fail(COORD_ERR_MAYBE_APPLIED, "cancelled");
-    for (uint32_t i = 0; i < asked->count; i++) {
+    for (uint32_t i = 0; i < asked_count; i++) {
         const char *why;
         const Coord__V1__Answer *a = call_reply(c, i, &why);
         if (a != NULL && call_reply_member(c, i) != 0)
             said[call_reply_member(c, i) - 1] = a;
-        if (a == NULL || client_status_of(a) != ERR_OK)
-            reason_add(reasons, asked->list[i], a != NULL ? a->message : why);
     }
     for (int i = 0; i < JURY_MEMBERS; i++) {
         int equal = 0;
         for (int k = 0; said[i] != NULL && k < JURY_MEMBERS; k++)
             equal += said[k] != NULL && said[k]->status == said[i]->status &&
                      strcmp(said[k]->message, said[i]->message) == 0;
-        if (equal >= TESTIMONY_QUORUM) {
-            e = call_take_answer(c, said[i], NULL);
-            c->result.revision = 0;
-            return e;
-        }
+        if (equal >= TESTIMONY_QUORUM)
+            return said[i];
+    }
+    return NULL;
+}
+
+/* Three servers that suspect the leader end its view. */
+static coord_error suspected(struct call *c, coord_error e)
+{
+    const struct address_list *asked = c->state;
+    char reasons[DETAIL_BYTES] = "";
+    if (e != COORD_OK)
+        return fail(COORD_ERR_MAYBE_APPLIED, "cancelled");
+    const Coord__V1__Answer *verdict = byzantine_verdict(c, asked->count);
+    if (verdict != NULL) {
+        e = call_take_answer(c, verdict, NULL);
+        c->result.revision = 0;
+        return e;
+    }
+    for (uint32_t i = 0; i < asked->count; i++) {
+        const char *why;
+        const Coord__V1__Answer *a = call_reply(c, i, &why);
+        if (a == NULL || client_status_of(a) != ERR_OK)
+            reason_add(reasons, asked->list[i], a != NULL ? a->message : why);
     }
     return fail(COORD_ERR_MAYBE_APPLIED, "fewer than three servers confirmed: %s", reasons);
 }
@@ -247,8 +259,9 @@ static coord_error leader_known(struct call *c, coord_error e)
                     "the members of a Byzantine cell lead in turn, and member %u is next", m.to);
     request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN;
     request.step_down = &m;
-    return ask_all(c, &request, &survey->asked,
-                   unary_wait_ms(c->deadline_ns, client_patience_ms(c->client)), suspected);
+    return byzantine_ask_all(c, &request, &survey->asked,
+                             unary_wait_ms(c->deadline_ns, client_patience_ms(c->client)),
+                             suspected);
 }
 
 coord_error byzantine_step_down(struct call *c, uint32_t to)

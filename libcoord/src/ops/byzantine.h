@@ -12,4 +12,15 @@ coord_error byzantine_status(struct call *c, int64_t wait_ms);
 coord_error byzantine_members(struct call *c);
 coord_error byzantine_step_down(struct call *c, uint32_t to);
 
+enum { BYZANTINE_KEY_BYTES = 65 };
+/* replace_key.c; as coord_members_change describes it. The arguments may lie in c->state. */
+coord_error byzantine_replace(struct call *c, uint32_t id, const uint8_t *key, const char *address);
+
+/* ---- parts of such calls ---- */
+
+coord_error byzantine_ask_all(struct call *c, const Coord__V1__ExecuteRequest *request,
+                              const struct address_list *list, int64_t wait_ms, call_step *next);
+/* Afterwards: an answer whose status and message three members share, or NULL. */
+const Coord__V1__Answer *byzantine_verdict(const struct call *c, uint32_t asked_count);
+
 #endif

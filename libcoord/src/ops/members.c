@@ -15,7 +15,8 @@
 enum { PAUSE_MS = 50, IDS_MAX = 16, TEXT_BYTES = 256 };
 
 struct inquiry {
-    bool changes, sent, retried;
+    bool changes, sent, retried, has_key;
+    uint8_t key[BYZANTINE_KEY_BYTES];
     char why[DETAIL_BYTES];
     /* The request, and everything that it points to. */
     Coord__V1__Admin admin;
@@ -37,6 +38,17 @@ struct inquiry {
 
 /* ---- the request ---- */
 
+/* Programs of release 0.2.0 have the struct without `key`. */
+static coord_error copy(const coord_member_change *given, coord_member_change *ret)
+{
+    if (given == NULL)
+        return fail_null("change");
+    if (given->size != sizeof *given && given->size != offsetof(coord_member_change, key))
+        return fail(COORD_ERR_INVALID, "change: size: is not sizeof(coord_member_change)");
+    memcpy(ret, given, given->size);
+    return COORD_OK;
+}
+
 static coord_error check(const coord_member_change *r)
 {
     static const struct {
@@ -47,10 +59,6 @@ static coord_error check(const coord_member_change *r)
         [COORD_MEMBER_MOVE] = {1, 1},         [COORD_MEMBER_CANCEL] = {1, 1},
         [COORD_MEMBER_SET] = {1, 1},          [COORD_LEVEL_RAISE] = {0, IDS_MAX},
     };
-    if (r == NULL)
-        return fail_null("change");
-    if (r->size != sizeof *r)
-        return fail(COORD_ERR_INVALID, "change: size: is not sizeof(coord_member_change)");
     if (r->kind < COORD_MEMBER_ADD || r->kind > COORD_LEVEL_RAISE)
         return fail(COORD_ERR_INVALID, "change: kind: is unknown");
     if (r->ids_count < ids[r->kind].min || r->ids_count > ids[r->kind].max)
@@ -59,7 +67,9 @@ static coord_error check(const coord_member_change *r)
                     r->ids_count == 0 ? ids[r->kind].min : ids[r->kind].max, r->ids_count);
     if (r->ids_count > 0 && r->ids == NULL)
         return fail_null("change: ids");
-    if (r->kind == COORD_MEMBER_MOVE && r->address == NULL)
+    if (r->key != NULL && r->kind != COORD_MEMBER_REPLACE)
+        return fail(COORD_ERR_INVALID, "change: key: this kind takes none");
+    if ((r->kind == COORD_MEMBER_MOVE || r->key != NULL) && r->address == NULL)
         return fail_null("change: address");
     if (r->address != NULL && strlen(r->address) >= TEXT_BYTES)
         return fail(COORD_ERR_INVALID, "change: address: is too long");
@@ -85,6 +95,9 @@ static void encode(struct inquiry *q, const coord_member_change *r)
         q->ids[i] = r->ids[i];
     (void)snprintf(q->zone, sizeof q->zone, "%s", r->zone != NULL ? r->zone : "");
     (void)snprintf(q->address, sizeof q->address, "%s", r->address != NULL ? r->address : "");
+    q->has_key = r->key != NULL;
+    if (q->has_key)
+        memcpy(q->key, r->key, sizeof q->key);
     coord__v1__admin__init(&q->admin);
     switch (r->kind) {
     case COORD_MEMBER_ADD:
@@ -236,6 +249,12 @@ static coord_error ask_byzantine(struct call *c)
     const struct inquiry *q = c->state;
     if (!q->changes)
         return byzantine_members(c);
+    if (q->has_key)
+        return byzantine_replace(c, q->ids[0], q->key, q->address);
+    if (q->admin.op_case == COORD__V1__ADMIN__OP_REPLACE)
+        return fail(COORD_ERR_UNSUPPORTED,
+                    "a Byzantine cell needs the new machine's key and "
+                    "address; `coordctl member replace` takes --cert and --address");
     return fail(COORD_ERR_UNSUPPORTED,
                 "a Byzantine cell keeps its five members, their roles and its feature level");
 }
@@ -251,6 +270,8 @@ static coord_error probed(struct call *c, coord_error e)
         return try_again(c, why); /* nothing can be sent */
     if (client_is_byzantine(c->client))
         return ask_byzantine(c);
+    if (q->has_key)
+        return fail(COORD_ERR_UNSUPPORTED, "only a Byzantine cell takes the new machine's key");
     if (q->admin.op_case != COORD__V1__ADMIN__OP_HOLD) { /* any member takes a hold */
         if (a == NULL)
             return try_again(c, why);
@@ -298,15 +319,18 @@ static coord_error get(struct call *c, coord_client *client, int64_t deadline_ms
 static coord_error submit(struct call *c, coord_client *client, const coord_member_change *change,
                           int64_t deadline_ms)
 {
+    coord_member_change whole = {0};
     coord_error e = call_begin_client(c, client, deadline_ms);
     if (e == COORD_OK)
-        e = check(change);
+        e = copy(change, &whole);
+    if (e == COORD_OK)
+        e = check(&whole);
     if (e != COORD_OK)
         return e;
     struct inquiry *q = call_state(c, sizeof *q);
     q->changes = true;
     random_fill(q->secret, sizeof q->secret);
-    encode(q, change);
+    encode(q, &whole);
     return probe(c, COORD_OK);
 }
 

@@ -43,6 +43,9 @@ class Page(manual.Page):
         self.follow("On five machines")
         self.use(self.folder / "certs/alice")
         self.follow("Who lies")
+        new = own.machine()
+        self.names.update({"f:7400": new.address, "f /var/lib/coord": new.directory})
+        self.follow("Replacing a machine")
 
 
 if __name__ == "__main__":

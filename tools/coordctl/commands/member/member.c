@@ -7,6 +7,7 @@
 #include "tools/common/text.h"
 #include "tools/common/units.h"
 #include "tools/coordctl/cli/command.h"
+#include "tools/coordctl/commands/member/member_key.h"
 #include "tools/coordctl/commands/member/member_show.h"
 #include "tools/coordctl/commands/member/member_wait.h"
 
@@ -16,6 +17,16 @@ static const struct option_row option_with = {.name = "with",
                                               .help = "use this spare instead of a new machine"};
 static const struct option_row option_force = {
     .name = "force", .kind = OPTION_SWITCH, .help = "replace the member although it still answers"};
+static const struct option_row option_cert = {.name = "cert",
+                                              .kind = OPTION_TEXT,
+                                              .argument = "FILE",
+                                              .help =
+                                                  "Byzantine cell: the new machine's certificate"};
+static const struct option_row option_address = {.name = "address",
+                                                 .kind = OPTION_TEXT,
+                                                 .argument = "HOST:PORT",
+                                                 .help =
+                                                     "Byzantine cell: the new machine's address"};
 static const struct option_row option_zone = {.name = "zone",
                                               .kind = OPTION_TEXT,
                                               .argument = "ZONE",
@@ -262,7 +273,8 @@ static int refuse(const char *name, const char *text, const char *why)
 static int run(struct cell *cell, const struct arguments *a, const char *name,
                coord_member_change_kind kind)
 {
-    const char *address = kind == COORD_MEMBER_MOVE ? a->operands[1] : NULL;
+    const char *address =
+        kind == COORD_MEMBER_MOVE ? a->operands[1] : option_text(a, &option_address);
     struct member_ids ids = *option_ids(a, &option_without), spare = {0};
     uint64_t priority = 0;
     for (uint32_t i = 0; i < (address != NULL ? 1 : a->operands_count); i++)
@@ -277,6 +289,14 @@ static int run(struct cell *cell, const struct arguments *a, const char *name,
                       " is not a priority from 0 to 4294967295");
     if (address != NULL && (units_check_endpoints(address) != NULL || strpbrk(address, ", \t\n")))
         return refuse(name, address, " is not an address of the form HOST:PORT");
+    if (option_text(a, &option_cert) != NULL)
+        return member_replace_key(
+            cell, &(struct key_change){.id = ids.list[0],
+                                       .cert_file = option_text(a, &option_cert),
+                                       .address = address,
+                                       .format = a->format,
+                                       .wait_ms = option_ms(a, &option_wait),
+                                       .waits = !option_is_set(a, &option_no_wait)});
     struct change c = {
         .name = name,
         .request = {.size = sizeof(c.request),
@@ -356,6 +376,11 @@ static const char *check_replace(const struct arguments *a)
 {
     if (option_text(a, &option_with) != NULL && option_text(a, &option_zone) != NULL)
         return "--with and --zone exclude each other: a spare keeps its zone";
+    if ((option_text(a, &option_cert) != NULL) != (option_text(a, &option_address) != NULL))
+        return "--cert and --address need each other";
+    if (option_text(a, &option_cert) != NULL &&
+        (option_text(a, &option_with) != NULL || option_text(a, &option_zone) != NULL))
+        return "a Byzantine cell has no spares or zones; leave out --with and --zone";
     return NULL;
 }
 
@@ -387,12 +412,15 @@ static const struct command member_add_rows[] = {
      .details = "Prints the 'coordd join' command for the new machine, and waits until that has\n"
                 "caught up and votes in place of ID. ID is then removed for good. With -o raw,\n"
                 "prints only the token, and waits for a new machine only with --wait. The change\n"
-                "continues if the wait is interrupted.\n",
+                "continues if the wait is interrupted.\n"
+                "In a Byzantine cell the new machine keeps the ID and needs a new key. The\n"
+                "command must run until it has ended, or be run again.\n",
      .example = "member replace 3",
      .form = {.operands = "ID",
               .operands_min = 1,
               .operands_max = 1,
-              .options = {&option_with, &option_force, &option_zone, &option_no_wait, &option_wait},
+              .options = {&option_with, &option_force, &option_zone, &option_cert, &option_address,
+                          &option_no_wait, &option_wait},
               .check = check_replace},
      .run = member_replace},
     {.name = "member promote",
