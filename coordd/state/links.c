@@ -85,6 +85,10 @@ static void changed(struct state *s, struct record *r)
 void state_set_term(struct state *s, struct slice term)
 {
     CHECK(term.length > 0 && term.length <= TERM_BYTES_MAX);
+    if (!is_byzantine(s)) { /* room for the answers that would be late (session.h) */
+        s->limits.session_window *= 2;
+        ledger_touch(&s->ledger, &s->record);
+    }
     buffer_clear(&s->links.term);
     buffer_put(&s->links.term, term.data, term.length);
     changed(s, &s->links.record);

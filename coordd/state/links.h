@@ -2,8 +2,8 @@
  * (coordd/bft_replica/README.md).
  *
  * Such a state keeps nothing outside its records, because servers that loaded it at different
- * times must give equal answers: no late answers, no timeline, and every flag of a past event is
- * stored.
+ * times must give equal answers: a longer window in place of late answers, no timeline, and every
+ * flag of a past event is stored.
  *
  * The functions that change the state are called between two state_apply.
  *

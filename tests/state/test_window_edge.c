@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "coordd/state/links.h"
 #include "libcoord/base/prng.h"
 #include "tests/state/lab.h"
 #include "tests/support/runner.h"
@@ -21,13 +22,15 @@ static const char *lock_path(int i)
     return path;
 }
 
-static void test_window__what_was_not_heard_is_kept_over_two_lost_links(void)
+static void lose_two_links(bool byzantine)
 {
     struct lab l;
     struct slice answer;
     uint64_t heard, forgotten = 0;
 
     lab_init(&l);
+    if (byzantine)
+        state_set_term(l.state, slice_of_string("term"));
     uint64_t holder = lab_open(&l, 1), s = lab_open(&l, 2);
     for (int i = 0; i <= LINES; i++) {
         CU_ASSERT_EQUAL(lab_create(&l, 0, lock_path(i), ""), ERR_OK);
@@ -204,10 +207,21 @@ static void test_window__however_often_the_link_is_lost_nothing_unheard_is_forgo
     }
 }
 
+static void test_window__what_was_not_heard_is_kept_over_two_lost_links(void)
+{
+    lose_two_links(false);
+}
+
+static void test_window__a_byzantine_cell_keeps_it_in_its_records(void)
+{
+    lose_two_links(true);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_window__what_was_not_heard_is_kept_over_two_lost_links),
+        TEST(test_window__a_byzantine_cell_keeps_it_in_its_records),
         TEST(test_window__what_left_it_is_in_no_record),
         TEST(test_window__however_often_the_link_is_lost_nothing_unheard_is_forgotten),
     };
