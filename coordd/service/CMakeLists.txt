@@ -33,6 +33,7 @@ add_library(coord_service STATIC
     watches.c
     wire.c
     witness.c
+    zookeeper/audit.c
     zookeeper/codec.c
     zookeeper/connections.c
     zookeeper/queue.c

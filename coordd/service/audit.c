@@ -5,6 +5,7 @@
 
 #include "coordd/contract/audit_entry.h"
 #include "coordd/service/wire.h"
+#include "coordd/service/zookeeper/zookeeper.h"
 #include "coordd/state/acl.h"
 #include "coordd/state/command_table.h"
 #include "coordd/state/quota.h"
@@ -106,6 +107,8 @@ void audit_applied(struct service *sv, const struct state_audit *applied)
         audit_denied(sv, c->principal, op.name, applied->path, applied->list);
     } else if (applied->kind == STATE_AUDIT_ADMIN) {
         report_action(sv, applied, op);
+    } else if (c->op_case == COORD__V1__COMMAND__OP_ZOOKEEPER_WRITE) {
+        zookeeper_audit_write(sv, applied);
     } else if (c->op_case != COORD__V1__COMMAND__OP_TRANSACTION) {
         report_write(sv, applied, op);
     } else {

@@ -309,6 +309,7 @@ struct slice node_path(const struct node *node, char *out)
 
 void node_stat(const struct node *node, const char *path, Coord__V1__Stat *stat)
 {
+    static const Coord__V1__ZooKeeperStat in_a_tree = COORD__V1__ZOO_KEEPER_STAT__INIT;
     coord__v1__stat__init(stat);
     stat->path = (char *)path;
     stat->instance = node->instance;
@@ -323,6 +324,8 @@ void node_stat(const struct node *node, const char *path, Coord__V1__Stat *stat)
     stat->content_checksum = node_content_checksum(node);
     stat->children_count = (uint32_t)node->children.count;
     stat->owner_session = node->ephemeral == NULL ? 0 : node->ephemeral->owner->id;
+    if (node->znode != NULL)
+        stat->zookeeper = (Coord__V1__ZooKeeperStat *)&in_a_tree;
     if (node->lock != NULL) {
         stat->lock_mode = lock_mode(node->lock);
         stat->lock_holders_count = node->lock->holders_count;

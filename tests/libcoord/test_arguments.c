@@ -265,6 +265,8 @@ static void test_arguments__of_changing_members(void)
     coord_member_change change = {.size = 1};
     REFUSED(coord_activity_get(NULL, DEADLINE_MS, &(coord_activity *){NULL}), "client");
     REFUSED(coord_activity_get(client, DEADLINE_MS, NULL), "ret_activity");
+    REFUSED(coord_znode_get(NULL, "/", NULL, DEADLINE_MS, &(coord_znode *){NULL}), "session");
+    REFUSED(coord_znode_get(NULL, "/", NULL, DEADLINE_MS, NULL), "ret_znode");
     REFUSED(coord_members_get(NULL, DEADLINE_MS, &list), "client");
     REFUSED(coord_members_get(client, DEADLINE_MS, NULL), "ret_list");
     REFUSED(coord_members_change(client, NULL, DEADLINE_MS, &list), "change");

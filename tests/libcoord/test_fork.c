@@ -199,6 +199,7 @@ static void use_sessions(const struct opened *o)
     REFUSED(coord_session_attach(o->client, NULL, 1, secret, &s));
     REFUSED(coord_session_kill(o->session, 1, DEADLINE_MS));
     REFUSED(coord_history(o->session, "/", true, NULL, 1, &(coord_history_page *){NULL}));
+    REFUSED(coord_znode_get(o->session, "/", NULL, 1, &(coord_znode *){NULL}));
     REFUSED(coord_acl_set(o->session, "/", NULL, 0, 0, DEADLINE_MS));
     REFUSED(coord_acl_get(o->session, "/", NULL, DEADLINE_MS, &(coord_acl_listing *){NULL}));
     REFUSED(coord_acls(o->session, "/", DEADLINE_MS, &(coord_acl_listing *){NULL}));
@@ -248,6 +249,7 @@ static void use_async_forms(const struct opened *o)
     REFUSED(coord_list_stale_async(o->client, "/fork", NULL, 0, 1, on_done, NULL));
     REFUSED(coord_locks_async(o->session, "/fork", NULL, 0, 1, on_done, NULL));
     REFUSED(coord_history_async(o->session, "/", true, NULL, 1, on_done, NULL));
+    REFUSED(coord_znode_get_async(o->session, "/", NULL, 1, on_done, NULL));
     REFUSED(
         coord_quota_set_async(o->session, "/", NULL, &(coord_quota_limit){0}, 1, 1, on_done, NULL));
     REFUSED(coord_acl_set_async(o->session, "/", NULL, 0, 0, 1, on_done, NULL));
@@ -330,6 +332,7 @@ static bool is_free_of_clients(const char *function)
         "coord_guardian_main",        "coord_lock_info_kept",
         "coord_cell_listing_free",    "coord_activity_free",
         "coord_acl_listing_free",     "coord_quota_limit_of",
+        "coord_znode_free",
     };
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (strcmp(names[i], function) == 0)

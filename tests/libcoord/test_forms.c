@@ -25,6 +25,8 @@ static void test_forms__nodes_are_written_and_read(void)
     OK(AWAIT(&g, coord_create_sequential_async, s, "/n/q", "", 0, NULL, MS));
     OK(AWAIT(&f, coord_stat_get_async, s, "/n", MS));
     CU_ASSERT_EQUAL(f.result.stat.children_count, 1);
+    CU_ASSERT_FALSE(f.result.stat.zookeeper);
+    CU_ASSERT_EQUAL(AWAIT(&f, coord_znode_get_async, s, "/n", NULL, MS), COORD_ERR_UNSUPPORTED);
     OK(AWAIT(&f, coord_list_async, s, "/n", NULL, 0, MS));
     CU_ASSERT_EQUAL(f.count, 1);
     OK(AWAIT(&f, coord_children_get_async, s, "/n", MS));

@@ -276,6 +276,41 @@ static void test_zookeeper__a_reply_above_four_mib_is_refused(void)
     relayed_free(r);
 }
 
+static void ask_many(struct relayed *r, int opcode, const struct buffer *part, int count)
+{
+    struct buffer parts = BUFFER_INIT;
+
+    for (int i = 0; i < count; i++)
+        buffer_put(&parts, part->data, part->length);
+    relayed_ask(r, 1, opcode, "re", buffer_slice(&parts));
+    buffer_release(&parts);
+}
+
+static void test_zookeeper__a_multi_that_would_hold_up_the_leader_is_refused(void)
+{
+    struct relayed *r = relayed_new(1);
+    struct buffer check = BUFFER_INIT, get = BUFFER_INIT;
+    char *id = check_calloc(1, 60000 + 1);
+
+    memset(id, 'x', 60000);
+    id[1] = ':';
+    relayed_ask(r, 1, ZK_OP_CREATE, "ssiississi", "/a", "", 2, ZK_ALL, "digest", id, ZK_READ,
+                "world", "anyone", 0);
+    HEARS(r, 1, "/a");
+    frames_put(&check, "hsi", ZK_OP_CHECK, "/a", -1);
+    frames_put(&get, "hsb", ZK_OP_GET_DATA, "/a", false);
+    ask_many(r, ZK_OP_MULTI, &check, 500);
+    CU_ASSERT_PTR_NULL(strstr(relayed_heard(r, 1), "-1"));
+    ask_many(r, ZK_OP_MULTI, &check, 600);
+    CU_ASSERT_PTR_NOT_NULL(strstr(relayed_heard(r, 1), "-1, -2"));
+    ask_many(r, ZK_OP_MULTI_READ, &get, 1200);
+    HEARS(r, 1, "-1");
+    buffer_release(&check);
+    buffer_release(&get);
+    free(id);
+    relayed_free(r);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -289,6 +324,7 @@ int main(int argc, char **argv)
         TEST(test_zookeeper__the_cells_quotas_apply),
         TEST(test_zookeeper__the_cells_access_lists_apply_and_a_change_ends_the_stream),
         TEST(test_zookeeper__a_reply_above_four_mib_is_refused),
+        TEST(test_zookeeper__a_multi_that_would_hold_up_the_leader_is_refused),
     };
     return run_suite("zookeeper nodes", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

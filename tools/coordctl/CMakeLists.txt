@@ -56,6 +56,7 @@ add_library(coordctl_parts STATIC
     commands/node/list.c
     commands/node/options.c
     commands/node/read.c
+    commands/node/znode.c
     commands/node/tree.c
     commands/node/txn.c
     commands/node/txn_script.c

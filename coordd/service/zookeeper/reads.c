@@ -6,6 +6,8 @@
 #include "coordd/state/acl.h"
 #include "coordd/state/path.h"
 
+enum { MULTI_READ_WORK_MAX = 20 * WORK_TURN }; /* it cannot stop for a round */
+
 /* One read on its way. */
 struct reading {
     struct service *sv;
@@ -220,6 +222,7 @@ static enum zk_error who_am_i(struct reading *r)
 /* Each part has its own outcome, and none sets a watch. */
 static enum zk_error multi_read(struct reading *r, struct reader body)
 {
+    uint64_t work_before = r->sv->budget.work;
     struct zk_op op;
 
     while (!is_too_large(r) && zk_decode_part(&body, &op)) {
@@ -228,6 +231,10 @@ static enum zk_error multi_read(struct reading *r, struct reader body)
 
         if (op.opcode != ZK_OP_GET_DATA && op.opcode != ZK_OP_GET_CHILDREN)
             return ZK_MARSHALLING_ERROR;
+        if (r->sv->budget.work - work_before > MULTI_READ_WORK_MAX) {
+            zk_warn(r->sv, r->c, "a multiRead takes too long: it has too many parts");
+            return ZK_SYSTEM_ERROR;
+        }
         op.watch = false;
         zk_put_part(r->out, op.opcode);
         e = op.opcode == ZK_OP_GET_DATA ? get_data(r, &op) : get_children(r, &op);

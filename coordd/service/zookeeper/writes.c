@@ -104,20 +104,33 @@ static bool add_own_entries(struct building *b, part_message *part, uint32_t per
     return any;
 }
 
+static bool is_among(uint32_t perms, const uint32_t *list, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (list[i] == perms)
+            return true;
+    }
+    return false;
+}
+
 static enum zk_error build_acl(struct building *b, part_message *part, const struct zk_op *op)
 {
     acl_message *entries[ZK_ACL_ENTRIES_MAX];
+    uint32_t own[ZK_ACL_ENTRIES_MAX];
     struct reader r = op->acl;
-    size_t text_bytes = 0;
+    size_t text_bytes = 0, own_count = 0;
     bool valid = op->acl_count > 0 && op->acl_count <= ZK_ACL_ENTRIES_MAX;
 
     part->acl = entries;
     for (uint32_t i = 0; valid && i < op->acl_count; i++) {
         struct zk_acl_entry e = zk_take_acl_entry(&r);
 
-        valid = slice_equal(e.scheme, slice_of_string("auth"))
-                    ? add_own_entries(b, part, e.perms, &text_bytes)
-                    : add_entry(b, part, e, &text_bytes);
+        if (!slice_equal(e.scheme, slice_of_string("auth"))) {
+            valid = add_entry(b, part, e, &text_bytes);
+        } else if (!is_among(e.perms, own, own_count)) { /* a repeat would add only work */
+            own[own_count++] = e.perms;
+            valid = add_own_entries(b, part, e.perms, &text_bytes);
+        }
     }
     part->acl = arena_take(&b->sv->arena, part->n_acl * sizeof(acl_message *));
     memcpy(part->acl, entries, part->n_acl * sizeof(acl_message *));

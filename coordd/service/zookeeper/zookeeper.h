@@ -28,6 +28,7 @@ size_t zookeeper_watches_count(const struct client_stream *s);
 void zookeeper_before_write(void *service, const Coord__V1__ZooKeeperWrite *write);
 /* Sends the events and results of sv->delivery. False: the budget did not suffice. */
 bool zookeeper_deliver(struct service *sv);
+void zookeeper_audit_write(struct service *sv, const struct state_audit *applied);
 /* It has ended, or is being ended by force. */
 void zookeeper_session_lost(struct service *sv, uint64_t session);
 

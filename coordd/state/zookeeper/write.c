@@ -10,13 +10,18 @@
 
 #include "coordd/state/zookeeper/inner.h"
 
-enum { SUFFIX_BYTES_MAX = 11 }; /* ten digits, and a sign after the counter has wrapped */
+enum {
+    SUFFIX_BYTES_MAX = 11, /* ten digits, and a sign after the counter has wrapped */
+    /* Of the ACLs that a request's parts ask, once for each identity; beyond it SYSTEMERROR. */
+    JUDGED_BYTES_MAX = 32 * 1024 * 1024,
+};
 
 struct writing {
     struct step *step;
     struct session *session;
     struct slice root;
     struct zk_identities who;
+    uint64_t *judged_bytes;
 };
 
 /* A client's path, and what it is in the cell. */
@@ -46,6 +51,7 @@ static bool lists_deny(const struct writing *w, struct slice path, enum acl_righ
 
 static bool may(const struct writing *w, const struct node *node, uint32_t perms)
 {
+    *w->judged_bytes += node->znode->fields.acl->length * w->who.count;
     return zk_acl_allows(node->znode->fields.acl, w->who, perms);
 }
 
@@ -220,6 +226,10 @@ static enum zk_error apply_part(const struct writing *w, const Coord__V1__ZooKee
                                 struct zk_part_result *result)
 {
     struct place p;
+    if (*w->judged_bytes > JUDGED_BYTES_MAX) {
+        w->step->why = "the limit is 32 MiB of ACLs times identities for a multi";
+        return ZK_SYSTEM_ERROR;
+    }
     switch (c->kind) {
     case COORD__V1__ZOO_KEEPER_PART__KIND__CHECK:
         return find(w, c, ZK_READ, &p);
@@ -286,8 +296,12 @@ static enum err command_write(struct step *step, const Coord__V1__ZooKeeperWrite
 {
     struct state *s = step->state;
     const struct state_output *out = step->out;
-    const struct writing w = {
-        step, admit(s, c), slice_of_string(c->root), {c->identities, c->n_identities}};
+    uint64_t judged_bytes = 0;
+    const struct writing w = {step,
+                              admit(s, c),
+                              slice_of_string(c->root),
+                              {c->identities, c->n_identities},
+                              &judged_bytes};
     struct zk_result *result = add_result(step, c);
     step->answered = true;
     result->is_void =
@@ -326,7 +340,7 @@ static uint64_t weigh_write(const struct weighing *w, const Coord__V1__ZooKeeper
 {
     if (c->close)
         return weight_of_session(w->state, c->session);
-    return c->n_parts > 1 ? 2 * c->n_parts : 0;
+    return c->n_parts > 1 ? (2 + c->n_identities / 4) * c->n_parts : 0;
 }
 
 /* No client caches a node of a tree, so the write set is empty. The rights are judged part by

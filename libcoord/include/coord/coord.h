@@ -357,6 +357,7 @@ typedef struct coord_stat {
     bool lock_exclusive, lock_shared;
     uint32_t lock_holders_count, lock_waiters_count;
     bool lock_delayed; /* unavailable for the lock delay of an expired session */
+    bool zookeeper;    /* in a ZooKeeper tree; see coord_znode_get() */
 } coord_stat;
 
 enum {
@@ -938,6 +939,7 @@ typedef struct coord_result {
     const struct coord_acl_listing *acls;
     const struct coord_cell_listing *cells;
     const struct coord_activity *activity;
+    const struct coord_znode *znode;
 } coord_result;
 
 /* May start other asynchronous calls. Must not block. */
@@ -1141,5 +1143,6 @@ COORD_API const char *coord_version(void);
 #include <coord/keep.h>
 #include <coord/quota.h>
 #include <coord/recipes.h>
+#include <coord/zookeeper.h>
 
 #endif

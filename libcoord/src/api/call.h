@@ -38,6 +38,7 @@ struct call_returns {
     coord_listing **listing;
     coord_children **children;
     coord_history_page **history;
+    coord_znode **znode;
     coord_lock_listing **locks;
     coord_session_listing **sessions;
     coord_status **status;

@@ -14,6 +14,7 @@ void result_clear(coord_result *r)
     FREE(coord_listing_free, listing);
     FREE(coord_children_free, children);
     FREE(coord_history_page_free, history);
+    FREE(coord_znode_free, znode);
     FREE(coord_lock_listing_free, locks);
     FREE(coord_session_listing_free, sessions);
     FREE(coord_status_free, status);
@@ -55,6 +56,7 @@ void result_return(coord_result *r, const struct call_returns *ret)
     MOVE(listing);
     MOVE(children);
     MOVE(history);
+    MOVE(znode);
     MOVE(locks);
     MOVE(sessions);
     MOVE(status);

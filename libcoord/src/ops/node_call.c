@@ -26,6 +26,7 @@ void stat_take(coord_stat *ret, const Coord__V1__Stat *stat)
         .lock_holders_count = stat->lock_holders_count,
         .lock_waiters_count = stat->lock_waiters_count,
         .lock_delayed = stat->lock_delayed,
+        .zookeeper = stat->zookeeper != NULL,
     };
 }
 

@@ -27,6 +27,9 @@ void frames_put_list(struct buffer *out, const char *format, va_list arguments)
             put_bytes(out, text == NULL ? slice_of(NULL, 0) : slice_of_string(text));
         } else if (*format == 'd') {
             put_bytes(out, va_arg(arguments, struct slice));
+        } else if (*format == 'r') {
+            struct slice raw = va_arg(arguments, struct slice);
+            buffer_put(out, raw.data, raw.length);
         } else if (*format == 'h') {
             frames_put(out, "ibi", va_arg(arguments, int), false, -1);
         } else if (*format == 'e') {

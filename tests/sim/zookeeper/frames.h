@@ -11,7 +11,8 @@
  *
  *   i  an int          s  a string, or NULL        h  the header of a part, with this opcode
  *   l  a uint64_t      d  a struct slice           e  the end of a multi; no argument
- *   b  a bool          o  the ACL that allows anyone all; no argument */
+ *   b  a bool          o  the ACL that allows anyone all; no argument
+ *   r  a struct slice, without its length */
 void frames_put(struct buffer *out, const char *format, ...);
 void frames_put_list(struct buffer *out, const char *format, va_list arguments);
 /* The same as a whole frame, with its length. */

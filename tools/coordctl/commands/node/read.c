@@ -11,6 +11,7 @@
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/commands/node/options.h"
+#include "tools/coordctl/commands/node/znode.h"
 
 /* What --stale and --quorum are about. */
 struct reading {
@@ -97,19 +98,44 @@ static void print_stat(const char *path, const coord_stat *stat)
     printf("modified             %s\n", modified);
 }
 
+/* Replaces the stat, so that all is of one revision. */
+static int read_znode(struct cell *cell, const struct arguments *a, struct reading *r,
+                      coord_znode **ret)
+{
+    coord_read_options options = COORD_READ_OPTIONS_INIT;
+    options.freshness = option_is_set(a, &option_quorum) ? COORD_QUORUM : COORD_LEASE;
+    coord_error error =
+        coord_znode_get(cell->session, a->operands[0], &options, a->deadline_ms, ret);
+    if (error != COORD_OK)
+        return cell_refused(cell, a->operands[0], error);
+    r->stat = (*ret)->stat;
+    r->revision = (*ret)->revision;
+    return EXIT_DONE;
+}
+
 static int node_stat(struct cell *cell, const struct arguments *a)
 {
     struct reading r;
     int code = read_node(cell, a, &r);
     if (code != EXIT_DONE)
         return code;
+    coord_free(r.content);
+    coord_znode *znode = NULL;
+    if (r.stat.zookeeper && !option_is_set(a, &option_stale) &&
+        (code = read_znode(cell, a, &r, &znode)) != EXIT_DONE)
+        return code;
     if (a->format == OUTPUT_JSON) {
-        json_finish(reading_json(a, &r, false), false, stdout);
+        cJSON *object = reading_json(a, &r, false);
+        if (znode != NULL)
+            znode_add_json(object, znode);
+        json_finish(object, false, stdout);
     } else {
         print_stat(a->operands[0], &r.stat);
+        if (znode != NULL)
+            znode_print(znode);
         say_revision(a, r.revision);
     }
-    coord_free(r.content);
+    coord_znode_free(znode);
     return EXIT_DONE;
 }
 

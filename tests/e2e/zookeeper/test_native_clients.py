@@ -1,0 +1,55 @@
+#!/usr/bin/env python3
+"""Coord's own clients in a ZooKeeper tree."""
+
+import pathlib
+import re
+import unittest
+
+import cell
+import jute
+import relays
+
+own = cell.Cell(1, options=(*cell.STEADY, "--audit", "all"))
+relay = relays.Relay(own, "--init")
+
+
+def setUpModule():
+    unittest.enterModuleContext(own)
+    unittest.enterModuleContext(relay)
+
+
+class Native(unittest.TestCase):
+    def setUp(self):
+        self.client = self.enterContext(jute.Client(relay.port))
+
+    def test_stat_shows_the_version_and_the_acl_without_its_hash(self):
+        self.client.auth("digest", "ann:secret")
+        self.client.create("/private", b"a", [(jute.ALL, "auth", ""), (1, "ip", "10.0.0.0/8")])
+        self.client.set("/private", b"b")
+        own.ok("put", "/zk/private", "c")
+        self.assertEqual(self.client.get("/private")[0], b"c")
+        shown = own.json("stat", "/zk/private")["zookeeper"]
+        self.assertEqual(shown["version"], 2)
+        self.assertEqual(shown["acl"], [{"scheme": "digest", "id": "ann:x", "perms": "cdrwa"},
+                                        {"scheme": "ip", "id": "10.0.0.0/8", "perms": "r"}])
+        self.assertRegex(own.ok("stat", "--quorum", "/zk/private"),
+                         r"zookeeper version +2 .*\nzookeeper acl +digest:ann:x:cdrwa\n")
+        self.assertNotIn("zookeeper", own.json("stat", "--stale", "/zk/private"))
+        self.assertNotIn("zookeeper", own.json("stat", "/"))
+
+    def test_a_lock_is_refused(self):
+        self.client.create("/lock")
+        done = own.ctl("lock", "/zk/lock", "--", "true")
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn("ZooKeeper", done.stderr)
+
+    def test_the_audit_log_names_a_write_without_its_data(self):
+        log = pathlib.Path(own.servers[0].directory, "audit.log")
+        self.client.create("/audited", b"confidential")
+        entry = rf"write who=\S+ op=zookeeper_create tree=/zk path=/audited session={self.client.session} revision=\d+"
+        cell.until(lambda: log.is_file() and re.search(entry, log.read_text()), 30, "the write is logged")
+        self.assertNotIn("confidential", log.read_text())
+
+
+if __name__ == "__main__":
+    cell.main()
