@@ -29,8 +29,9 @@ def names(reader: Reader) -> list[str]:
 
 
 def acl(reader: Reader) -> list:
-    """In its order, except for the entries that one entry of the scheme `auth` may have become."""
+    """An entry of the scheme `auth` becomes digests in any order, and in ZooKeeper may repeat one."""
     entries = [(reader.take("i")[0], reader.text(), reader.text()) for _ in range(reader.take("i")[0])]
+    entries = [entry for i, entry in enumerate(entries) if entry[1] != "digest" or entry not in entries[:i]]
     return sorted(entries) if sum(scheme == "digest" for _, scheme, _ in entries) > 1 else entries
 
 
