@@ -107,6 +107,12 @@ static const struct cell_config *list_members(const struct engine *r)
     return &list;
 }
 
+void rpc_pin_key(struct rpc *rpc, uint32_t id, const uint8_t key[TLS_KEY_BYTES])
+{
+    (void)rpc, (void)id, (void)key;
+    tell("key");
+}
+
 void rpc_set_members(struct rpc *rpc, const struct cell_config *members)
 {
     (void)rpc;
