@@ -21,7 +21,7 @@ class Checks(unittest.TestCase):
 
     def anomalies(self, *lines):
         self.path.write_text("".join(line + "\n" for line in lines))
-        return Trace(self.path).anomalies()
+        return Trace(str(self.path)).anomalies()
 
     def test_a_read_may_miss_only_a_write_that_had_not_ended(self):
         self.assertEqual(self.anomalies("made 1 3 7", "saw 2 4 6"), [])
@@ -43,11 +43,11 @@ class Checks(unittest.TestCase):
         relay = self.enterContext(relays.serving(own))[0]
         self.enterContext(cell.Running([sys.executable, "-B", CLIENT, self.path, "c", "1", str(relay.port)],
                                        env={**os.environ, "PYTHONPATH": cell.HERE}))
-        cell.until(lambda: Trace(self.path).counts["bursts"] > 30, 10, "all workers write")
-        self.assertEqual(Trace(self.path).anomalies(), [])
+        cell.until(lambda: Trace(str(self.path)).counts["bursts"] > 30, 10, "all workers write")
+        self.assertEqual(Trace(str(self.path)).anomalies(), [])
 
         def found(text):
-            return any(text in anomaly for anomaly in Trace(self.path).anomalies())
+            return any(text in anomaly for anomaly in Trace(str(self.path)).anomalies())
         own.ok("put", "/zk/c-0", "0")
         cell.until(lambda: found("c-0: "), 10, "the lost write is noticed")
         own.ok("put", "/zk/c-1", own.ok("get", "/zk/c-1").strip())

@@ -15,7 +15,7 @@ from jute import Client
 
 
 class ZooKeeper(manual.Page):
-    PAGE = "use/zookeeper.md"
+    PAGE: str = "use/zookeeper.md"
 
     def test_try_it(self):
         first = cell.free_ports(6)
