@@ -4,6 +4,7 @@ target_link_libraries(coord_rpc_bench
     PUBLIC coord_rpc coord_base coord_cert coord_grpc
     PRIVATE coord_flags coord_runner)
 
+coord_test(test_byzantine_names LIBS coord_rpc_bench)
 coord_test(test_cells LIBS coord_rpc_bench)
 coord_test(test_door LIBS coord_rpc_bench)
 coord_test(test_tls LIBS coord_rpc_bench)
