@@ -57,6 +57,19 @@ void disk_set_record(struct disk *d, struct blob *record, uint32_t level)
     d->level = level;
 }
 
+void disk_mark_joining(struct disk *d, uint32_t id, uint64_t incarnation)
+{
+    struct member_record record = {
+        .level = LEVEL_BOUNDS,
+        .list = {
+            .epoch = CELL_EPOCH_FIRST, .version = 1, .level = LEVEL_BOUNDS, .next_id = id + 1}};
+    record.list.members[0] = (struct cell_member){
+        .id = id, .role = MEMBER_VOTER, .incarnation = incarnation, .joined_slot = 1};
+    struct blob *bytes = member_record_encode(&record);
+    disk_set_record(d, bytes, LEVEL_BOUNDS);
+    blob_unref(bytes);
+}
+
 static struct disk_job *add_job(struct disk *d)
 {
     if (d->jobs_count == d->jobs_capacity) {

@@ -64,6 +64,8 @@ void disk_init(struct disk *d, disk_writes *on_write, void *context);
 void disk_release(struct disk *d);
 /* Makes a member record durable at once. */
 void disk_set_record(struct disk *d, struct blob *record, uint32_t level);
+/* What `coordd join` stores for a new machine of a Byzantine cell. */
+void disk_mark_joining(struct disk *d, uint32_t id, uint64_t incarnation);
 
 uint32_t disk_would_write(const struct effect *effects, uint32_t count); /* how many of them */
 /* The persist effects of one step, all with one sequence; others are skipped.

@@ -283,20 +283,10 @@ void machine_crash(struct fleet *f, struct machine *m)
 
 static void make_directory(struct fleet *f, struct machine *m)
 {
-    struct member_record record = {
-        .level = LEVEL_BOUNDS,
-        .list = {.epoch = 1, .version = 1, .level = LEVEL_BOUNDS, .next_id = BFT_MEMBERS + 1}};
-    struct blob *bytes;
-
     m->incarnation = prng_below(&f->random, UINT32_MAX) + 1;
     disk_init(&m->disk, NULL, NULL);
-    if (m->index < BFT_MEMBERS)
-        return;
-    record.list.members[0] = (struct cell_member){
-        .id = m->seat + 1, .role = MEMBER_VOTER, .incarnation = m->incarnation, .joined_slot = 1};
-    bytes = member_record_encode(&record);
-    disk_set_record(&m->disk, bytes, LEVEL_BOUNDS);
-    blob_unref(bytes);
+    if (m->index >= BFT_MEMBERS)
+        disk_mark_joining(&m->disk, m->seat + 1, m->incarnation);
 }
 
 void machine_wipe(struct fleet *f, struct machine *m)

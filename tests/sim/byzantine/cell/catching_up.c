@@ -7,7 +7,7 @@
 enum { LOSS_EVERY_MS = 2000, RESTART_MS = 100, ARRIVED_BYTES_SPARE = 16 * 1024 };
 
 /* A root needs three members that have it and tell it. */
-static bool can_spare_a_state(const struct cell *c)
+bool catching_up_can_spare(const struct cell *c)
 {
     for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
         const struct server *n = &c->sim.servers[m];
@@ -16,7 +16,7 @@ static bool can_spare_a_state(const struct cell *c)
             n->disk.rows_count + BFT_TAIL_MAX < c->sim.truth.prefix)
             return false;
     }
-    return true;
+    return c->replacing.term == 0;
 }
 
 static void on_loss(void *object, const struct queue_item *item)
@@ -28,7 +28,7 @@ static void on_loss(void *object, const struct queue_item *item)
     if (c->sim.phase == PHASE_HEALED)
         return;
     sim_after(&c->sim, sim_around_ms(&c->random, LOSS_EVERY_MS), on_loss, c, 0, 0, 0, NULL);
-    if (!server_is_up(n) || n->disk.durable.floor == 0 || !can_spare_a_state(c))
+    if (!server_is_up(n) || n->disk.durable.floor == 0 || !catching_up_can_spare(c))
         return;
     server_die(n, SERVER_CRASH, sim_around_ms(&c->random, RESTART_MS));
     server_lose_state(n, "the file is gone");
@@ -55,6 +55,7 @@ void catching_up_check(struct cell *c, struct server *n)
     if (r->catch_up.is_useless && !n->flipped)
         journal_fail(j, VERDICT_SAFETY, "member %u gives up a state that is right", n->id);
     if (decided.view > 0 && decided.slot <= c->sim.truth.prefix &&
+        !replacing_voids(c, n, decided.slot) &&
         !bft_same_hash(&decided.block, &c->judge.slots[decided.slot].block))
         journal_fail(j, VERDICT_SAFETY, "member %u goes on from a false block in slot %" PRIu64,
                      n->id, decided.slot);

@@ -7,6 +7,7 @@
  *   liar_peer.c    what liars tell other members
  *   liar_state.c   ... about roots, logs and states
  *   catching_up.c  lost checkpoints, and the checks of roots and transfers
+ *   replacing.c    an operator replaces machines
  *   liar_client.c  what liars tell clients */
 #ifndef TESTS_SIM_BYZANTINE_CELL_CELL_H
 #define TESTS_SIM_BYZANTINE_CELL_CELL_H
@@ -46,6 +47,8 @@ enum cell_tally {
     CELL_LINKS,
     CELL_DIRECT_READS,
     CELL_SKIPS,
+    CELL_REPLACED,
+    CELL_LIARS_REPLACED,
     CELL_OWN_TALLIES,
 };
 
@@ -92,6 +95,18 @@ struct judge {
     uint64_t time_ms;
 };
 
+#define OPERATOR_STREAM (UINT64_C(1) << 40) /* and above: no channel, and no answer is read */
+enum { TERMS_MAX = 8 };                     /* then the operator stops */
+
+struct replacing {
+    uint64_t term; /* that the operator is ending; 0: none */
+    uint32_t member;
+    uint64_t streams_count;
+    uint64_t ends[TERMS_MAX], ends_count; /* the last slots, as the judge finds them */
+    struct bft_term terms[TERMS_MAX];     /* as the first honest member has begun them */
+    uint64_t terms_count;
+};
+
 struct juror {
     struct jury *jury; /* owned; NULL between two sessions */
     uint64_t channels[BFT_MEMBERS];
@@ -113,6 +128,7 @@ struct cell {
     int64_t skews_ms[BFT_MEMBERS];
     struct gang gang;
     struct judge judge;
+    struct replacing replacing;
     struct juror jurors[SIM_CLIENTS_MAX];
     struct told *told; /* owned */
     uint64_t told_count;
@@ -174,7 +190,18 @@ void liar_of_state(struct server *n, struct effect *e); /* may change an EFFECT_
 
 /* catching_up.c */
 void catching_up_begin(struct cell *c);
+bool catching_up_can_spare(const struct cell *c);         /* one member's state */
 void catching_up_check(struct cell *c, struct server *n); /* after each step of an honest member */
+
+/* replacing.c */
+void replacing_begin(struct cell *c);
+void replacing_see(struct cell *c,
+                   const struct server *n); /* after each step of an honest member */
+bool replacing_judge(struct cell *c, const struct input *in); /* whether it ends the term */
+/* NULL: no honest member has begun it. */
+const struct bft_term *replacing_term_of(struct cell *c, uint64_t slot);
+/* Whether the slot lies behind the end of the server's term. */
+bool replacing_voids(const struct cell *c, const struct server *n, uint64_t slot);
 
 /* liar_client.c */
 void liar_hears_client(struct server *n, const struct replica_event *event);

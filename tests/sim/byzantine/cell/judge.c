@@ -216,7 +216,10 @@ static void decide(struct cell *c, const struct bft_term *term, const struct bft
         bool counts;
 
         CHECK(input_decode(d.body.inputs[d.index], &d.in));
-        counts = d.in.kind <= INPUT_MESSAGE ? apply_client(c, &d) : apply_over(c, &d.in);
+        if (d.in.kind == INPUT_REPLACE)
+            counts = replacing_judge(c, &d.in);
+        else
+            counts = d.in.kind <= INPUT_MESSAGE ? apply_client(c, &d) : apply_over(c, &d.in);
         c->tallies[CELL_SKIPPED] += !counts;
         journal_trace(&c->sim.journal,
                       "slot %" PRIu64 " of view %" PRIu64 ": input of kind %d, session %" PRIu64
@@ -230,13 +233,18 @@ static void decide(struct cell *c, const struct bft_term *term, const struct bft
 void judge_write(struct server *n, const struct disk_job *job)
 {
     struct cell *c = cell_of(n->sim);
-    const struct bft_term *term = bft_replica_term(n->other);
     struct bft_message m;
 
     for (uint32_t i = 0; i < job->entries_count && !is_liar(c, n->index); i++) {
         const struct bft_block *block = &m.fetched.blocks[0];
         uint64_t slot = job->entries[i].slot;
+        const struct bft_term *term = replacing_term_of(c, slot);
 
+        if (term == NULL) {
+            journal_fail(&c->sim.journal, VERDICT_SAFETY,
+                         "member %u logs slot %" PRIu64 " behind the end of its term", n->id, slot);
+            return;
+        }
         CHECK(bft_decode(term, &c->scratch, blob_slice(job->entries[i].value), &m));
         CHECK(slot == block->ref.slot && slot <= c->sim.truth.prefix + 1);
         if (slot > c->sim.truth.prefix)

@@ -95,7 +95,7 @@ static void add_input(struct cell *c, const struct bft_replica *r, struct scheme
         }
     }
     CHECK(input_class_of(input, &class));
-    if (bft_count(members) < class.witnesses)
+    if (bft_count(members & class.among) < class.witnesses)
         return;
     s->inputs[s->body.inputs_count++] = input;
     s->body.witnesses_count = count;
@@ -201,6 +201,19 @@ static void forge(struct cell *c, const struct server *n, const struct state_lin
     spread_input(c, n, &in);
 }
 
+static void forge_replacement(struct cell *c, const struct server *n)
+{
+    static const struct bft_key key = {{4, 0xff}};
+
+    spread_input(c, n,
+                 &(struct input){.kind = INPUT_REPLACE,
+                                 .term = ((const struct bft_replica *)n->other)->term.number,
+                                 .member = between(&c->random, 0, BFT_MEMBERS - 1),
+                                 .incarnation = 1,
+                                 .key = slice_of(&key, sizeof key),
+                                 .address = slice_of_string("sim:99")});
+}
+
 static void say_all_is_over(struct cell *c, const struct server *n)
 {
     const struct state *state = member_state(n);
@@ -239,6 +252,8 @@ static void on_scheme(void *object, const struct queue_item *item)
                    c->sim.clients[between(&c->random, 0, c->sim.swarm.clients - 1)].id);
     if (l != NULL && !l->ended && tells(c, CELL_FORGE))
         forge(c, n, l);
+    if (tells(c, CELL_FORGE))
+        forge_replacement(c, n);
     if (tells(c, CELL_OVER_AT_ONCE))
         say_all_is_over(c, n);
 }

@@ -173,6 +173,8 @@ static bool review(struct cell *c, struct server *n, struct effect *e)
 {
     bool lies = is_liar(c, n->index);
 
+    if (e->kind == EFFECT_MEMBERS || e->stream >= OPERATOR_STREAM)
+        return false; /* a new machine has the address of the old one */
     if (e->kind == EFFECT_SEND_PEER && lies)
         liar_of_state(n, e);
     if (e->kind == EFFECT_SEND_PEER && c->gang.members != 0 && !lies &&
@@ -193,7 +195,8 @@ void member_step(struct server *n, struct replica_event *event)
     uint32_t kept = 0;
 
     event->wall_ms = INT64_C(1700000000000) + c->sim.now_ns / NS_PER_MS + c->skews_ms[n->index];
-    if (is_liar(c, n->index) && event->kind == REPLICA_EVENT_STREAM_MESSAGE)
+    if (is_liar(c, n->index) && event->kind == REPLICA_EVENT_STREAM_MESSAGE &&
+        event->stream < OPERATOR_STREAM)
         liar_hears_client(n, event);
     if (is_liar(c, n->index) && event->kind == REPLICA_EVENT_PEER_MESSAGE)
         liar_hears_peer(n, event);
@@ -209,6 +212,7 @@ void member_step(struct server *n, struct replica_event *event)
     n->effects.count = kept;
     bft_replica_view(n->other, event->now_ns, &n->view);
     if (!is_liar(c, n->index)) {
+        replacing_see(c, n);
         catching_up_check(c, n);
         check_state(c, n);
     }

@@ -34,6 +34,8 @@ static const char *const names[CELL_OWN_TALLIES] = {
     [CELL_BLOCKS] = "blocks decided",
     [CELL_SKIPPED] = "inputs skipped",
     [CELL_SKIPS] = "members that skipped ahead",
+    [CELL_REPLACED] = "machines replaced",
+    [CELL_LIARS_REPLACED] = "liars among them",
     [CELL_LINKS] = "links begun",
     [CELL_DIRECT_READS] = "direct reads answered",
 };
@@ -131,6 +133,7 @@ void cell_run(uint64_t seed, int liars, FILE *trace, bool hash_trace, struct out
     }
     liar_begin(c);
     catching_up_begin(c);
+    replacing_begin(c);
     sim_play(&c->sim);
 
     ret->verdict = j->verdict;

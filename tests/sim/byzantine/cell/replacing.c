@@ -1,0 +1,162 @@
+/* replacing.c - an operator replaces machines while the clients work.
+ *
+ * The old machine runs until the honest stayers have the state of the next term. Its successor then
+ * takes its place in the network, with an empty disk, and is honest. ../machines.h has both at
+ * once. */
+#include <inttypes.h>
+
+#include "coordd/bft_replica/inner.h"
+#include "libcoord/base/check.h"
+#include "tests/sim/byzantine/cell/cell.h"
+
+enum { ROUND_MS = 200, BEGINS_PERCENT = 15, KEY_FORM = 4 /* its first byte */ };
+
+/* ---- terms ---- */
+
+static uint64_t key_for(uint64_t term)
+{
+    return KEY_FORM | term << 8;
+}
+
+static uint64_t incarnation_for(uint64_t term)
+{
+    return 1000 + term;
+}
+
+const struct bft_term *replacing_term_of(struct cell *c, uint64_t slot)
+{
+    const struct replacing *p = &c->replacing;
+    uint64_t ended = 0;
+
+    while (ended < p->ends_count && p->ends[ended] < slot)
+        ended++;
+    return ended < p->terms_count ? &p->terms[ended] : NULL;
+}
+
+bool replacing_voids(const struct cell *c, const struct server *n, uint64_t slot)
+{
+    uint64_t term = ((const struct bft_replica *)n->other)->term.number;
+
+    return term >= 1 && term <= c->replacing.ends_count && slot > c->replacing.ends[term - 1];
+}
+
+void replacing_see(struct cell *c, const struct server *n)
+{
+    const struct bft_replica *r = n->other;
+    struct replacing *p = &c->replacing;
+
+    if (r->term.number > p->ends_count + 1 ||
+        (r->term.number > 1 && r->term.slot != p->ends[r->term.number - 2]))
+        journal_fail(&c->sim.journal, VERDICT_SAFETY, "member %u is in a term that the log lacks",
+                     n->id);
+    else if (r->term.number == p->terms_count + 1)
+        p->terms[p->terms_count++] =
+            (struct bft_term){c->keys[0].term.functions, r->signing.genesis};
+}
+
+bool replacing_judge(struct cell *c, const struct input *in)
+{
+    struct replacing *p = &c->replacing;
+
+    if (in->term != p->ends_count + 1)
+        return false;
+    if (p->term != in->term || in->member != p->member ||
+        in->incarnation != incarnation_for(in->term + 1)) {
+        journal_fail(&c->sim.journal, VERDICT_SAFETY, "a term ends without the operator");
+        return false;
+    }
+    p->ends[p->ends_count++] = c->sim.truth.prefix;
+    return true;
+}
+
+/* ---- the operator ---- */
+
+static void ask_all(struct cell *c)
+{
+    struct replacing *p = &c->replacing;
+    struct keys keys = {.members = {key_for(p->term + 1)}};
+    struct bft_replica_config config = keys_replica_config(&keys);
+    Coord__V1__ReplaceKey m = COORD__V1__REPLACE_KEY__INIT;
+    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
+    struct server_input in = {.stream_kind = REPLICA_STREAM_EXECUTE, .principal = "operator:root"};
+    struct blob *bytes;
+
+    m.member = p->member + 1;
+    m.term = p->term;
+    m.key = bft_binary(&config.founders[0], BFT_KEY_BYTES);
+    m.address = c->sim.servers[0].config.members[p->member].address;
+    m.incarnation = incarnation_for(p->term + 1);
+    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_REPLACE_KEY;
+    request.replace_key = &m;
+    bytes = blob_new(coord__v1__execute_request__get_packed_size(&request));
+    (void)coord__v1__execute_request__pack(&request, bytes->data);
+    for (struct server *n = c->sim.servers; n < c->sim.servers + BFT_MEMBERS; n++) {
+        in.stream = OPERATOR_STREAM + ++p->streams_count;
+        in.kind = REPLICA_EVENT_STREAM_OPENED;
+        in.bytes = NULL;
+        server_take(n, &in);
+        in.kind = REPLICA_EVENT_STREAM_MESSAGE;
+        in.bytes = bytes;
+        server_take(n, &in);
+    }
+    blob_unref(bytes);
+}
+
+static bool stayers_are_ready(const struct cell *c)
+{
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
+        const struct bft_replica *r = c->sim.servers[m].other;
+
+        if (m != c->replacing.member && !is_liar(c, m) &&
+            (r == NULL || r->succession.peers.number <= c->replacing.term))
+            return false;
+    }
+    return true;
+}
+
+static void exchange(struct cell *c, struct server *n)
+{
+    struct replacing *p = &c->replacing;
+    const struct disk old = n->disk;
+
+    journal_trace(&c->sim.journal, "%u gets its new machine", n->id);
+    server_die(n, SERVER_CRASH, -1);
+    disk_release(&n->disk);
+    disk_init(&n->disk, old.on_write, old.context);
+    saver_lose(&n->saver);
+    n->config.incarnation = incarnation_for(p->term + 1);
+    disk_mark_joining(&n->disk, n->id, n->config.incarnation);
+    c->keys[n->index].own = c->keys[n->index].members[n->index] = key_for(p->term + 1);
+    c->tallies[CELL_REPLACED]++;
+    c->tallies[CELL_LIARS_REPLACED] += is_liar(c, n->index);
+    c->gang.members &= ~(1u << n->index);
+    p->term = 0;
+    server_start(n);
+}
+
+static void on_round(void *object, const struct queue_item *item)
+{
+    struct cell *c = object;
+    struct replacing *p = &c->replacing;
+    struct server *old = &c->sim.servers[p->member];
+
+    (void)item;
+    sim_after(&c->sim, sim_around_ms(&c->random, ROUND_MS), on_round, c, 0, 0, 0, NULL);
+    if (p->term == 0 && c->sim.phase == PHASE_FAULTS && p->ends_count + 1 < TERMS_MAX &&
+        catching_up_can_spare(c) && often(&c->random, BEGINS_PERCENT)) {
+        p->term = p->ends_count + 1;
+        p->member = between(&c->random, 0, BFT_MEMBERS - 1);
+    } else if (p->term > p->ends_count && c->sim.phase == PHASE_FAULTS) {
+        ask_all(c);
+    } else if (p->term != 0 && p->term == p->ends_count && server_is_up(old) &&
+               stayers_are_ready(c)) {
+        exchange(c, old);
+    }
+}
+
+/* A dead member, or one with a wrong state, would be a second fault. */
+void replacing_begin(struct cell *c)
+{
+    if (c->sim.swarm.dead_at_end == 0 && c->sim.swarm.flip_every_ms == 0 && often(&c->random, 50))
+        sim_after(&c->sim, 0, on_round, c, 0, 0, 0, NULL);
+}
