@@ -30,7 +30,6 @@ static uint64_t term_of(const struct fleet *f, uint32_t machine)
     return f->machines[machine].replica->term.number;
 }
 
-/* Long enough for every log to be cut. */
 static void work(struct fleet *f)
 {
     for (int i = 0; i < 5 * MACHINES_CUT_SLOTS; i++) {
@@ -245,10 +244,10 @@ static struct fleet *leave_slow_behind(fleet_tamper *at_the_end)
     struct fleet *f = fleet_new(1);
 
     f->tamper = slow_is_deaf;
-    work(f);
+    while (f->machines[OLD].disk.durable.floor <= f->machines[SLOW].disk.rows_count)
+        work(f);
     f->tamper = at_the_end;
     fleet_replace(f, fleet_join(f, OLD), EVERYBODY);
-    forget_the_end(f);
     return f;
 }
 
@@ -256,7 +255,21 @@ static void test_succession__the_old_machine_and_two_kept_roots_give_a_slow_memb
 {
     struct fleet *f = leave_slow_behind(slow_is_deaf);
 
+    forget_the_end(f);
     fall_silent(f);
+    f->tamper = NULL;
+    expect_service(f);
+    end(f);
+}
+
+static void test_succession__the_old_machine_gives_the_third_root_while_the_new_one_has_none(void)
+{
+    struct fleet *f = leave_slow_behind(slow_is_deaf);
+
+    f->machines[NEW].is_isolated = true;
+    AWAIT(f, term_of(f, A) == 2 && term_of(f, B) == 2);
+    fall_silent(f);
+    f->machines[NEW].is_isolated = false;
     f->tamper = NULL;
     expect_service(f);
     end(f);
@@ -273,6 +286,7 @@ static void test_succession__a_slow_member_passes_the_proof_on_to_the_old_machin
 {
     struct fleet *f = leave_slow_behind(old_sees_no_decision);
 
+    forget_the_end(f);
     CU_ASSERT_EQUAL(term_of(f, OLD), 1);
     fall_silent(f);
     f->tamper = NULL;
@@ -295,6 +309,7 @@ static void test_succession__a_member_that_has_skipped_past_the_end_turns_to_the
 {
     struct fleet *f = leave_slow_behind(slow_is_deaf);
 
+    forget_the_end(f);
     f->tamper = slow_gets_no_state;
     AWAIT(f, machine_is_ready(f, &f->machines[NEW]) &&
                  f->machines[SLOW].disk.durable.floor > f->term.slot);
@@ -500,6 +515,7 @@ int main(int argc, char **argv)
         TEST(test_succession__the_end_needs_all_four_stayers_as_witnesses),
         TEST(test_succession__two_members_with_cut_logs_prove_the_end_to_a_slow_one),
         TEST(test_succession__the_old_machine_and_two_kept_roots_give_a_slow_member_its_state),
+        TEST(test_succession__the_old_machine_gives_the_third_root_while_the_new_one_has_none),
         TEST(test_succession__a_slow_member_passes_the_proof_on_to_the_old_machine),
         TEST(test_succession__a_member_that_has_skipped_past_the_end_turns_to_the_new_machine),
         TEST(test_succession__a_second_directory_of_one_key_has_no_vote_and_stops),
