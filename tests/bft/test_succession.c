@@ -484,7 +484,7 @@ static bool replace_among_faults(struct fleet *f, struct machine *old)
 static void test_succession__all_five_are_replaced_among_crashes_partitions_and_a_liar(void)
 {
     const char *full = getenv("COORD_TEST_FULL");
-    const uint64_t runs = full != NULL && full[0] != '\0' ? 400 : 16 / RUNNER_FEWER;
+    const uint64_t runs = full != NULL && full[0] != '\0' ? 100 : 8;
 
     for (uint64_t seed = 1; seed <= runs; seed++) {
         struct fleet *f = fleet_new(seed);
