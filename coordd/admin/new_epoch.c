@@ -119,8 +119,9 @@ int new_epoch_announce(const struct new_epoch *n, const char *lost_writes)
 {
     const struct state *state = n->salvage.state;
     bool clone = n->config->clone[0] != '\0';
-    say("This machine's clock shows %s.", say_time(n->time_s * MS_PER_SECOND).text);
-    if (n->record.list.epoch > n->time_s)
+    if (!n->identity.byzantine)
+        say("This machine's clock shows %s.", say_time(n->time_s * MS_PER_SECOND).text);
+    if (!n->identity.byzantine && n->record.list.epoch > n->time_s)
         say("An earlier clock may have been ahead, so the epoch leaps to %s.",
             say_time(n->record.list.epoch * MS_PER_SECOND).text);
     say("Promised:");
@@ -141,7 +142,8 @@ int new_epoch_announce(const struct new_epoch *n, const char *lost_writes)
         say("  - the sequencers of kept locks (%" PRIu64 "); these locks stay, and get new ones",
             n->losses.kept_count);
     say("  - the event history: resumed watches get RESYNC");
-    say("  - redundancy, until other members have joined with empty directories");
+    if (!n->identity.byzantine)
+        say("  - redundancy, until other members have joined with empty directories");
     if (!clone) {
         say("Not promised:");
         say("  - earlier servers that still run keep serving their clients: stop them first");
@@ -273,6 +275,11 @@ int new_epoch_report(const struct new_epoch *n, enum store_result result, const 
     if (!access_restrict(dir, warning, sizeof warning))
         (void)say_error(COORDD_EXIT_OK, "warning: %s", warning);
     hex_encode(n->identity.cell, sizeof n->identity.cell, cell);
+    if (n->identity.byzantine) {
+        say("Done: member %u of Byzantine cell %s (%s), epoch %" PRIu64 ".", n->identity.self, cell,
+            n->identity.cell_name, n->record.list.epoch);
+        return COORDD_EXIT_OK;
+    }
     say("Done: member %u at %s is the only voter of cell %s (%s), epoch %" PRIu64 ".",
         n->identity.self, n->record.list.members[0].address, cell, n->identity.cell_name,
         n->record.list.epoch);

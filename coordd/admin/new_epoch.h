@@ -30,6 +30,8 @@ struct new_epoch {
 
 /* Chooses the epoch, and transforms the state in memory. An error is in `why`, not printed. */
 int new_epoch_plan(struct new_epoch *n, const char *address);
+struct backup_info;
+void new_epoch_name_backup(const struct epoch_config *c, const struct backup_info *info);
 /* Prints the promises and the losses; `lost_writes` is the first of the losses. */
 int new_epoch_announce(const struct new_epoch *n, const char *lost_writes);
 /* The context is the struct new_epoch. */

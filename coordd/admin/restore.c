@@ -9,6 +9,7 @@
 #include "coordd/host/exit_codes.h"
 #include "coordd/os/random.h"
 #include "coordd/os/say.h"
+#include "coordd/state/links.h"
 
 static int check_backup(const struct epoch_config *c, const struct backup_info *info)
 {
@@ -22,10 +23,19 @@ static int check_backup(const struct epoch_config *c, const struct backup_info *
                      info->epoch);
 }
 
+void new_epoch_name_backup(const struct epoch_config *c, const struct backup_info *info)
+{
+    char cell[2 * REPLICA_CELL_ID_BYTES + 1];
+    hex_encode(info->cell, sizeof info->cell, cell);
+    say("%s cell %s (%s) from epoch %" PRIu64 ", revision %" PRIu64 " of %s.",
+        c->clone[0] != '\0' ? "Cloning" : "Restoring", cell, info->name, info->epoch,
+        info->revision, say_time(info->time_ms).text);
+}
+
 static int restore(struct new_epoch *n, const struct backup_info *info)
 {
     const struct epoch_config *c = n->config;
-    char why[SETTINGS_WHY_BYTES] = "", cell[2 * REPLICA_CELL_ID_BYTES + 1];
+    char why[SETTINGS_WHY_BYTES] = "";
     bool clone = c->clone[0] != '\0';
     (void)snprintf(n->identity.cell_name, sizeof n->identity.cell_name, "%.*s",
                    REPLICA_CELL_NAME_BYTES_MAX, clone ? c->clone : info->name);
@@ -42,10 +52,7 @@ static int restore(struct new_epoch *n, const struct backup_info *info)
     if (status != COORDD_EXIT_OK)
         return say_error(status, "%s", n->why);
 
-    hex_encode(info->cell, sizeof info->cell, cell);
-    say("%s cell %s (%s) from epoch %" PRIu64 ", revision %" PRIu64 " of %s.",
-        clone ? "Cloning" : "Restoring", cell, info->name, info->epoch, info->revision,
-        say_time(info->time_ms).text);
+    new_epoch_name_backup(c, info);
     status = new_epoch_announce(n, "all writes after the backup, although they were acknowledged");
     if (status != COORDD_EXIT_OK)
         return status;
@@ -65,8 +72,14 @@ int restore_run(const struct epoch_config *config, const struct store_options *s
     if (status != COORDD_EXIT_OK)
         return status;
     const char *unusable = salvage_init(&n.salvage, state, backup_file_info(file)->about);
-    status = unusable != NULL ? say_error(COORDD_EXIT_CORRUPT, "%s: %s", config->file, unusable)
-                              : restore(&n, backup_file_info(file));
+    if (state_term(state).length > 0)
+        status = say_error(COORDD_EXIT_MISMATCH,
+                           "%s is a backup of a Byzantine cell; restore it with --byzantine",
+                           config->file);
+    else if (unusable != NULL)
+        status = say_error(COORDD_EXIT_CORRUPT, "%s: %s", config->file, unusable);
+    else
+        status = restore(&n, backup_file_info(file));
     salvage_release(&n.salvage);
     backup_file_close(file);
     return status;

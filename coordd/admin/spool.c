@@ -13,6 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "libcoord/base/plain_backup.h"
+
 static const int endings[] = {SIGINT, SIGTERM, SIGHUP};
 enum { ENDINGS_COUNT = sizeof endings / sizeof endings[0], PIECE_BYTES = 64 << 10 };
 
@@ -24,7 +26,7 @@ static void on_ending(int number)
     (void)raise(number);
 }
 
-/* Other data than a database is cut after its first bytes: they suffice for the refusal. */
+/* Other data than a backup is cut after its first bytes: they suffice for the refusal. */
 static bool copy(int from, int to)
 {
     static const char magic[] = "SQLite format 3";
@@ -37,7 +39,8 @@ static bool copy(int from, int to)
         for (ssize_t done = 0, wrote; done < got; done += wrote)
             if ((wrote = write(to, piece + done, (size_t)(got - done))) < 0)
                 return false;
-        if (is_first && (size_t)got >= sizeof magic && memcmp(piece, magic, sizeof magic) != 0)
+        if (is_first && (size_t)got >= sizeof magic && memcmp(piece, magic, sizeof magic) != 0 &&
+            memcmp(piece, PLAIN_BACKUP_MAGIC, sizeof magic) != 0)
             return true;
     }
 }

@@ -79,8 +79,10 @@ static enum store_result check_backup(struct verifier *v, struct backup_file *fi
     v->state = state_new(info->cell);
     v->records_total = info->records_count;
     enum store_result r = backup_file_read(file, load_record, v, v->why, sizeof v->why);
-    if (r == STORE_OK)
+    if (r == STORE_OK && !info->is_plain)
         r = check_state(v, info->slot, info->about);
+    else if (r == STORE_OK && (v->invalid || state_loaded(v->state) != ERR_OK))
+        r = conclude(v, STORE_CORRUPT, "a record of the state is invalid or missing");
     if (r == STORE_OK &&
         (v->records_count != info->records_count || state_revision(v->state) != info->revision))
         return conclude(v, STORE_CORRUPT, "the table `backup` does not match the records");

@@ -35,6 +35,50 @@ static void step_down(struct bft_replica *r, const struct caller *c, uint32_t to
     }
 }
 
+/* Its bytes are the hash, and the size of the records (8, little-endian). */
+static void give_root(struct bft_replica *r, const struct caller *c, uint64_t slot)
+{
+    const struct lthash_digest *known = roots_at(r, slot != 0 ? slot : r->applied);
+    Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
+    Coord__V1__Root root = COORD__V1__ROOT__INIT;
+
+    if (known == NULL) {
+        link_execute_refuse(&r->service, c->stream,
+                            slot > r->applied ? ERR_UNAVAILABLE : ERR_NO_NODE,
+                            "slot: this server does not know its root");
+        return;
+    }
+    buffer_clear(&r->scratch);
+    buffer_put(&r->scratch, known->hash, sizeof known->hash);
+    buffer_put_u64(&r->scratch, known->bytes);
+    root.slot = slot != 0 ? slot : r->applied;
+    root.root = bft_binary(r->scratch.data, r->scratch.length);
+    answer.body_case = COORD__V1__ANSWER__BODY_ROOT;
+    answer.root = &root;
+    link_execute_answer(&r->service, c->stream, &answer);
+}
+
+static void give_evidence(struct bft_replica *r, const struct caller *c, uint32_t member)
+{
+    const struct blob *evidence = bft_evidence_against(r->bft, member - 1);
+    Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
+    Coord__V1__Lie lie = COORD__V1__LIE__INIT;
+
+    if (evidence == NULL) {
+        link_execute_refuse(&r->service, c->stream, ERR_NO_NODE,
+                            "member: this server has no proof against it");
+        return;
+    }
+    lie.member = member;
+    lie.term = r->term.number;
+    lie.evidence = bft_binary(evidence->data, evidence->length);
+    lie.genesis = bft_binary(&r->signing.genesis.block, BFT_HASH_BYTES);
+    lie.key = bft_binary(&r->term.keys[member - 1], BFT_KEY_BYTES);
+    answer.body_case = COORD__V1__ANSWER__BODY_LIE;
+    answer.lie = &lie;
+    link_execute_answer(&r->service, c->stream, &answer);
+}
+
 static void dispatch(struct bft_replica *r, const struct caller *c, Coord__V1__ExecuteRequest *m)
 {
     switch (m->request_case) {
@@ -46,6 +90,12 @@ static void dispatch(struct bft_replica *r, const struct caller *c, Coord__V1__E
         break;
     case COORD__V1__EXECUTE_REQUEST__REQUEST_REPLACE_KEY:
         replace_request(r, c->stream, c->principal, m->replace_key);
+        break;
+    case COORD__V1__EXECUTE_REQUEST__REQUEST_ROOT:
+        give_root(r, c, m->root->slot);
+        break;
+    case COORD__V1__EXECUTE_REQUEST__REQUEST_EVIDENCE:
+        give_evidence(r, c, m->evidence->member);
         break;
     case COORD__V1__EXECUTE_REQUEST__REQUEST_WRITE:
         refuse(r, c, "a Byzantine cell takes writes only in a session");

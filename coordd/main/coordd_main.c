@@ -13,6 +13,7 @@
 #include "coordd/admin/init.h"
 #include "coordd/admin/new_epoch.h"
 #include "coordd/admin/verify.h"
+#include "coordd/byzantine/restore.h"
 #include "coordd/byzantine/server.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/host/security.h"
@@ -99,7 +100,12 @@ static const char help_restore[] =
     "    --first                the cell was not restored or recovered since the backup\n"
     "    --after EPOCH          it was, and this is its last epoch\n"
     "    --clone NAME           create a separate cell with a new id\n"
-    "    Further options:\n" EPOCH_OPTIONS;
+    "    Further options:\n" EPOCH_OPTIONS
+    "    --byzantine            create one member of a Byzantine cell. Takes --id and\n"
+    "                           --members as init does, in place of --address, --first,\n"
+    "                           --after and --seat. Give all five the same FILE and:\n"
+    "    --epoch SECONDS        a Unix time after the old servers have stopped\n"
+    "    --keys FILE            members.pem (default: that in DIR/tls)\n";
 
 static const char help_recover[] =
     "coordd recover --look|--force --dir DIR\n"
@@ -184,10 +190,22 @@ static int run_join(int argc, char **argv, const struct host_parts *parts)
     return status == COORDD_EXIT_OK && !config.only_prepares ? serve_run(&serve, 1, parts) : status;
 }
 
+static int run_byzantine_restore(int argc, char **argv, const struct host_parts *parts)
+{
+    struct byzantine_restore config;
+    char why[SETTINGS_WHY_BYTES];
+    if (byzantine_restore_parse(argc, argv, &config, why) != ERR_OK)
+        return wrong_usage(why);
+    return byzantine_restore_run(&config, parts->storage);
+}
+
 static int run_restore(int argc, char **argv, const struct host_parts *parts)
 {
     struct epoch_config config;
     char why[SETTINGS_WHY_BYTES];
+    for (int i = 0; i < argc; i++)
+        if (strcmp(argv[i], "--byzantine") == 0)
+            return run_byzantine_restore(argc, argv, parts);
     if (config_restore(argc, argv, &config, why) != ERR_OK)
         return wrong_usage(why);
     return restore_run(&config, parts->storage);

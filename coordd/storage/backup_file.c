@@ -12,11 +12,13 @@
 #include "coordd/storage/backup_internal.h"
 #include "coordd/storage/sqlite_header.h"
 #include "libcoord/base/check.h"
+#include "libcoord/base/plain_backup.h"
 
 enum { READ_BYTES = 64 * SEAL_PAGE_BYTES };
 
 struct backup_file {
-    sqlite3 *db; /* owned */
+    sqlite3 *db; /* owned; NULL if the file is plain */
+    int plain_fd;
     struct backup_info info;
     struct buffer about;
     bool has_info;
@@ -54,7 +56,7 @@ static enum store_result damaged(const char *text, char *why, size_t why_bytes)
     return STORE_CORRUPT;
 }
 
-static enum store_result check_bytes(int fd, char *why, size_t why_bytes)
+static enum store_result check_bytes(int fd, bool *ret_is_plain, char *why, size_t why_bytes)
 {
     uint8_t header[HEADER_BYTES] = {0};
     struct stat found;
@@ -66,10 +68,11 @@ static enum store_result check_bytes(int fd, char *why, size_t why_bytes)
         return damaged("the file is empty", why, why_bytes);
     if (pread(fd, header, sizeof header, 0) < 0)
         return store_say_errno(why, why_bytes, "read", "the file");
-    if (header_number(header + HEADER_APPLICATION_ID) != BACKUP_APPLICATION_ID)
+    bool is_plain = memcmp(header, PLAIN_BACKUP_MAGIC, sizeof PLAIN_BACKUP_MAGIC) == 0;
+    if (!is_plain && header_number(header + HEADER_APPLICATION_ID) != BACKUP_APPLICATION_ID)
         return damaged("not a Coord backup, or its header is damaged", why, why_bytes);
     uint64_t expected = (uint64_t)header_number(header + HEADER_PAGES) * SEAL_PAGE_BYTES;
-    if ((uint64_t)found.st_size < expected) {
+    if (!is_plain && (uint64_t)found.st_size < expected) {
         store_say(why, why_bytes, "the backup is cut off: it has %" PRIu64 " of %" PRIu64 " bytes",
                   (uint64_t)found.st_size, expected);
         return STORE_CORRUPT;
@@ -79,7 +82,8 @@ static enum store_result check_bytes(int fd, char *why, size_t why_bytes)
     if (!seal_matches(&seal))
         return damaged("the backup is damaged or was modified: its checksum is wrong", why,
                        why_bytes);
-    if (header_number(header + HEADER_VERSION) == BACKUP_FORMAT)
+    *ret_is_plain = is_plain;
+    if (is_plain || header_number(header + HEADER_VERSION) == BACKUP_FORMAT)
         return STORE_OK;
     store_say(why, why_bytes, "the backup has format %u; this version reads only format %d",
               header_number(header + HEADER_VERSION), BACKUP_FORMAT);
@@ -122,6 +126,21 @@ static enum store_result unreadable(int rc, const char *table, char *why, size_t
     return rc == SQLITE_IOERR || rc == SQLITE_CANTOPEN ? STORE_FAILED : STORE_CORRUPT;
 }
 
+/* Takes the descriptor over. */
+static enum store_result open_plain(int fd, struct backup_file **ret, char *why, size_t why_bytes)
+{
+    struct backup_file *f = check_calloc(1, sizeof *f);
+    enum store_result r = backup_plain_read(fd, NULL, NULL, &f->info, why, why_bytes);
+
+    f->plain_fd = fd;
+    f->info.is_plain = true;
+    if (r == STORE_OK)
+        *ret = f;
+    else
+        backup_file_close(f);
+    return r;
+}
+
 enum store_result backup_file_open(const char *path, struct backup_file **ret, char *why,
                                    size_t why_bytes)
 {
@@ -129,7 +148,10 @@ enum store_result backup_file_open(const char *path, struct backup_file **ret, c
 
     if (fd < 0)
         return store_say_errno(why, why_bytes, "open", "the file");
-    enum store_result r = check_bytes(fd, why, why_bytes);
+    bool is_plain = false;
+    enum store_result r = check_bytes(fd, &is_plain, why, why_bytes);
+    if (is_plain)
+        return open_plain(fd, ret, why, why_bytes);
     close(fd);
     if (r != STORE_OK)
         return r;
@@ -152,6 +174,8 @@ void backup_file_close(struct backup_file *f)
 {
     if (f == NULL)
         return;
+    if (f->info.is_plain)
+        close(f->plain_fd);
     CHECK(sqlite3_close(f->db) == SQLITE_OK);
     buffer_release(&f->about);
     free(f);
@@ -165,6 +189,8 @@ const struct backup_info *backup_file_info(const struct backup_file *f)
 enum store_result backup_file_read(struct backup_file *f, checkpoint_take_record *take,
                                    void *context, char *why, size_t why_bytes)
 {
+    if (f->info.is_plain)
+        return backup_plain_read(f->plain_fd, take, context, NULL, why, why_bytes);
     sqlite3_stmt *row;
     bool intact = true;
     int rc = sqlite3_prepare_v2(f->db, RECORDS_IN_ORDER, -1, &row, NULL);

@@ -1,5 +1,6 @@
-/* backup_file.h - reads a backup: one SQLite file with all records of the state at
- * one slot (docs/internals/storage-format.md). Every call blocks on the disk. */
+/* backup_file.h - reads a backup: one SQLite file, or a plain one of a Byzantine cell, with all
+ * records of the state at one slot (docs/internals/storage-format.md). Every call blocks on the
+ * disk. */
 #ifndef COORD_STORAGE_BACKUP_FILE_H
 #define COORD_STORAGE_BACKUP_FILE_H
 
@@ -16,6 +17,7 @@ struct backup_info {
     uint64_t epoch, slot, revision;
     uint64_t time_ms; /* Unix time of the snapshot, by that member's clock */
     uint64_t records_count;
+    bool is_plain;      /* downloaded from a Byzantine cell; `about` is empty */
     struct slice about; /* checkpoint_about.h; borrowed until the file is closed */
 };
 

@@ -13,5 +13,8 @@ enum { BACKUP_APPLICATION_ID = 0x436f7262 /* "Corb" */, BACKUP_FORMAT = 1 };
 int backup_connect(const char *path, int flags, sqlite3 **ret);
 /* Reads the whole file. False, and errno, if that fails. */
 bool backup_compute_seal(int fd, struct seal *ret);
+/* Reads the whole file, unless `take` stops. `take` and `ret_info` may be NULL. */
+enum store_result backup_plain_read(int fd, checkpoint_take_record *take, void *context,
+                                    struct backup_info *ret_info, char *why, size_t why_bytes);
 
 #endif

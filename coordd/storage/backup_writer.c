@@ -12,6 +12,7 @@
 #include "coordd/contract/chunk.h"
 #include "coordd/storage/backup_internal.h"
 #include "libcoord/base/check.h"
+#include "libcoord/base/plain_backup.h"
 
 /* One large fsync at the end would delay the log's fsyncs on the same disk. */
 enum { SYNC_EVERY_BYTES = 8 * 1024 * 1024 };
@@ -35,6 +36,7 @@ static const char SCHEMA[] =
 struct backup_writer {
     const char *path; /* borrowed */
     int fd;
+    off_t plain_bytes; /* of a plain file so far; 0: it is a database */
     sqlite3 *db;       /* owned */
     sqlite3_stmt *put; /* owned */
     uint64_t records_count, unsynced_bytes;
@@ -75,16 +77,27 @@ static int create_tables(struct backup_writer *w)
     return rc;
 }
 
-struct backup_writer *backup_writer_new(const char *path, char *why)
+static struct backup_writer *create(const char *path, bool is_plain, char *why)
 {
     struct backup_writer *w = check_calloc(1, sizeof *w);
 
     w->path = path;
     w->fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (w->fd < 0 ? system_failed(w, why) : succeeded(w, create_tables(w), why))
+    w->plain_bytes = is_plain ? PLAIN_BACKUP_HEADER_BYTES : 0;
+    if (w->fd < 0 ? system_failed(w, why) : is_plain || succeeded(w, create_tables(w), why))
         return w;
     backup_writer_free(w);
     return NULL;
+}
+
+struct backup_writer *backup_writer_new(const char *path, char *why)
+{
+    return create(path, false, why);
+}
+
+struct backup_writer *backup_writer_new_plain(const char *path, char *why)
+{
+    return create(path, true, why);
 }
 
 void backup_writer_free(struct backup_writer *w)
@@ -103,16 +116,31 @@ static void bind_slice(sqlite3_stmt *statement, int index, struct slice s)
     sqlite3_bind_blob(statement, index, checkpoint_blob(s), (int)s.length, SQLITE_STATIC);
 }
 
+static bool write_at(const struct backup_writer *w, struct slice bytes, off_t at, char *why)
+{
+    for (ssize_t done = 0, wrote; (size_t)done < bytes.length; done += wrote)
+        if ((wrote = pwrite(w->fd, bytes.data + done, bytes.length - (size_t)done, at + done)) < 0)
+            return system_failed(w, why);
+    return true;
+}
+
 bool backup_writer_put(struct backup_writer *w, struct slice chunk, char *why)
 {
     struct reader r = reader_of(chunk);
 
     for (struct chunk_record record; chunk_next(&r, &record); w->records_count++) {
+        if (w->plain_bytes > 0)
+            continue;
         bind_slice(w->put, 1, record.key);
         bind_slice(w->put, 2, record.value);
         sqlite3_bind_int64(w->put, 3, record_checksum(record.key, record.value));
         if (!succeeded(w, database_run(w->put), why))
             return false;
+    }
+    if (w->plain_bytes > 0) {
+        if (!write_at(w, chunk, w->plain_bytes, why))
+            return false;
+        w->plain_bytes += (off_t)chunk.length;
     }
     w->unsynced_bytes += chunk.length;
     if (w->unsynced_bytes < SYNC_EVERY_BYTES)
@@ -152,6 +180,18 @@ static int put_info(sqlite3 *db, const struct backup_info *info)
     return rc;
 }
 
+static bool put_header(const struct backup_writer *w, const struct backup_info *info, char *why)
+{
+    struct plain_backup_header h = {PLAIN_BACKUP_FORMAT, info->member, info->epoch, info->slot, ""};
+    struct buffer bytes = BUFFER_INIT;
+
+    memcpy(h.name, info->name, sizeof h.name);
+    plain_backup_put_header(&h, &bytes);
+    bool written = write_at(w, buffer_slice(&bytes), 0, why);
+    buffer_release(&bytes);
+    return written;
+}
+
 static bool put_seal(int fd)
 {
     struct buffer bytes = BUFFER_INIT;
@@ -168,8 +208,9 @@ static bool put_seal(int fd)
 bool backup_writer_finish(struct backup_writer *w, struct backup_info *info, char *why)
 {
     info->records_count = w->records_count;
-    if (!succeeded(w, put_info(w->db, info), why) ||
-        !succeeded(w, database_execute(w->db, "COMMIT"), why))
+    if (w->plain_bytes > 0 ? !put_header(w, info, why)
+                           : !succeeded(w, put_info(w->db, info), why) ||
+                                 !succeeded(w, database_execute(w->db, "COMMIT"), why))
         return false;
     return (put_seal(w->fd) && fsync(w->fd) == 0) || system_failed(w, why);
 }

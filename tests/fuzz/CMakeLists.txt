@@ -43,6 +43,7 @@ coord_fuzz(zookeeper_stream PARTS SOURCES ${PROJECT_SOURCE_DIR}/tests/sim/zookee
 
 # Byzantine agreement: what liars send.
 coord_fuzz(bft_codec PARTS LIBS coord_sim_keys coord_proto)
+coord_fuzz(bft_hearsay PARTS LIBS coord_bft_replica coord_session)
 coord_fuzz(bft_inputs PARTS LIBS coord_bft_replica coord_proto)
 coord_fuzz(bft_member PARTS LIBS coord_bft coord_proto)
 coord_fuzz(bft_replica PARTS LIBS coord_sim_solo)

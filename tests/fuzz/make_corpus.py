@@ -604,6 +604,25 @@ def bft_replica():
         (frame, 16 + 3, bft_pb2.Inputs(inputs=[b"\4" + bytes(16)]))))
 
 
+def bft_hearsay():
+    def sized(data):
+        return struct.pack("<I", len(data)) + data
+
+    def signed(kind, block, **more):
+        return bft_pb2.Statement(kind=kind, ref=bft_pb2.Ref(view=5, slot=9 - kind, block=block * 32),
+                                 signature=b"\x80" + bytes(63), **more)
+
+    def proof(**evidence):
+        return 2, 0, bft_pb2.Message(evidence=bft_pb2.Evidence(**evidence))
+    records = b"".join(b"\1" + sized(key) + sized(bytes(40)) for key in (b"\1", b"\3"))
+    save("bft_hearsay", "all", rows(
+        *((0, 0, struct.pack("<BQQIB", kind, 1, 2, 0, 1) + sized(b"") + sized(bytes(32))) for kind in (2, 6)),
+        (1, 0, records), (1, 20, b"\2"),
+        proof(statements=[signed(2, b"a"), signed(2, b"b")]),
+        proof(statements=[signed(3, b"a"), signed(4, b"b", next_view=6, end=bytes(32))]),
+        proof(block=bft_pb2.Block(view=5, slot=1, parent=bytes(32), signature=bytes(64), body=b"x"))))
+
+
 # ---- a client of a Byzantine cell: jury ----
 
 def jury():
@@ -664,6 +683,7 @@ def zookeeper_stream():
 jury()
 bft()
 bft_replica()
+bft_hearsay()
 client_stream()
 zookeeper_stream()
 peer()

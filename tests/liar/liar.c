@@ -142,6 +142,7 @@ static void pass_on(struct liar *l, struct effect *e)
         if (liar_reply(l, e->stream, e->bytes))
             liar_send_stream(l, e->stream, blob_ref(e->bytes));
     } else {
+        liar_saves(l, e);
         *effects_add(l->out, e->kind) = *e;
         *e = (struct effect){.kind = EFFECT_NOTE}; /* its references have moved */
     }

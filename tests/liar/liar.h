@@ -31,6 +31,7 @@
     X(LIE_BEATS_ONLY, "beats-only")               \
     X(LIE_FALSE_ROOT, "false-root")               \
     X(LIE_FALSE_STATE, "false-state")             \
+    X(LIE_FALSE_BACKUP, "false-backup")           \
     X(LIE_FALSE_STATUS, "false-status")
 
 enum lie {
@@ -117,8 +118,8 @@ void twin_step(struct liar *l);
 struct blob *liar_forged_body(struct liar *l);
 /* A client has shown that this session lives. */
 void liar_end_lease(struct liar *l, uint64_t session);
-/* Changes each node's content in place, in a chunk that the caller owns. False: there is none. */
-bool liar_changes_contents(struct slice records);
+/* May change an EFFECT_CHECKPOINT_PUT or EFFECT_CHECKPOINT_COMMIT. */
+void liar_saves(struct liar *l, struct effect *e);
 bool liar_has_over(struct slice body);
 
 #endif

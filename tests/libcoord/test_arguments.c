@@ -263,6 +263,9 @@ static void test_arguments__of_changing_members(void)
     static const uint32_t ids[] = {1, 2};
     coord_member_list *list = NULL;
     coord_member_change change = {.size = 1};
+    REFUSED(coord_evidence_get(NULL, 1, DEADLINE_MS, &(coord_evidence *){NULL}), "client");
+    REFUSED(coord_evidence_get(client, 6, DEADLINE_MS, &(coord_evidence *){NULL}), "member");
+    REFUSED(coord_evidence_get(client, 1, DEADLINE_MS, NULL), "ret_evidence");
     REFUSED(coord_activity_get(NULL, DEADLINE_MS, &(coord_activity *){NULL}), "client");
     REFUSED(coord_activity_get(client, DEADLINE_MS, NULL), "ret_activity");
     REFUSED(coord_znode_get(NULL, "/", NULL, DEADLINE_MS, &(coord_znode *){NULL}), "session");

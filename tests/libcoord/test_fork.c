@@ -210,6 +210,8 @@ static void use_sessions(const struct opened *o)
     REFUSED(coord_status_get(o->client, DEADLINE_MS, &status));
     coord_member_list *members = NULL;
     const coord_member_change change = {.size = sizeof change};
+    REFUSED(coord_evidence_get(o->client, 1, DEADLINE_MS, &(coord_evidence *){NULL}));
+    REFUSED(coord_evidence_get_async(o->client, 1, DEADLINE_MS, on_done, NULL));
     REFUSED(coord_activity_get(o->client, DEADLINE_MS, &(coord_activity *){NULL}));
     REFUSED(coord_activity_get_async(o->client, DEADLINE_MS, on_done, NULL));
     REFUSED(coord_members_get(o->client, DEADLINE_MS, &members));
@@ -331,8 +333,8 @@ static bool is_free_of_clients(const char *function)
         "coord_client_open",          "coord_client_open_loop",
         "coord_guardian_main",        "coord_lock_info_kept",
         "coord_cell_listing_free",    "coord_activity_free",
-        "coord_acl_listing_free",     "coord_quota_limit_of",
-        "coord_znode_free",
+        "coord_evidence_free",        "coord_acl_listing_free",
+        "coord_quota_limit_of",       "coord_znode_free",
     };
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (strcmp(names[i], function) == 0)

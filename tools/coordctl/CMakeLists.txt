@@ -22,6 +22,7 @@ add_library(coordctl_parts STATIC
     commands/cell/cells.c
     commands/cell/console.c
     commands/cell/doctor.c
+    commands/cell/evidence.c
     commands/cell/status.c
     commands/cell/step_down.c
     commands/cell/top.c

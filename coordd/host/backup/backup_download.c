@@ -268,6 +268,7 @@ struct backup_download *backup_download_new(struct backup_host *host)
     struct backup_download *d = check_calloc(1, sizeof *d);
 
     d->feed.host = host;
+    d->feed.is_plain = host->identity->byzantine;
     d->fd = -1;
     (void)snprintf(d->path, sizeof d->path, "%s/backup.partial", host->dir);
     (void)unlink(d->path);

@@ -47,6 +47,7 @@ enum feed_phase {
 };
 
 struct backup_feed {
+    bool is_plain; /* its files are for a client of a Byzantine cell, which checks them */
     struct backup_host *host; /* borrowed */
     uint64_t token;           /* of the open reader, or 0; the network thread's */
     struct worker worker;     /* the backup thread; its mutex guards all below */

@@ -102,7 +102,8 @@ bool backup_make(struct backup_feed *f, const char *path, struct backup_minimum 
                  struct backup_info *info, char *why)
 {
     (void)unlink(path);
-    struct backup_writer *w = backup_writer_new(path, why);
+    struct backup_writer *w =
+        (f->is_plain ? backup_writer_new_plain : backup_writer_new)(path, why);
     struct reserve *reserve = share_a_disk(path, f->host->dir) ? f->host->reserve : NULL;
     bool written = w != NULL && copy_records(f, w, reserve, minimum, why);
 
@@ -110,7 +111,7 @@ bool backup_make(struct backup_feed *f, const char *path, struct backup_minimum 
     backup_feed_end(f);
     *info = f->info;
     info->about = slice_of(NULL, 0);
-    if (written && read_back(f, path, why))
+    if (written && (f->is_plain || read_back(f, path, why)))
         return true;
     (void)unlink(path);
     return false;

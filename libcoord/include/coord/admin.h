@@ -326,6 +326,36 @@ COORD_API COORD_MUST_USE coord_error coord_members_get(coord_client *client, int
                                                        coord_member_list **ret_list);
 COORD_API void coord_member_list_free(coord_member_list *list);
 
+/* ---- proofs of lies ---- */
+
+/* What a member has signed. The arrays are hexadecimal strings. */
+typedef struct coord_statement {
+    const char *kind; /* "PROPOSE", "VOTE", "COMMIT" or "CHANGE" */
+    uint64_t view, slot;
+    uint64_t next_view; /* of a CHANGE */
+    char block[65];
+    char text[265];      /* the signed bytes */
+    char signature[145]; /* ECDSA with SHA-256, in DER */
+} coord_statement;
+typedef struct coord_evidence {
+    uint32_t member;
+    uint32_t holders_count; /* members that gave a proof */
+    uint64_t term;
+    const char *summary;     /* what the member did */
+    char key[183];           /* its SubjectPublicKeyInfo in DER, as a hexadecimal string */
+    size_t statements_count; /* 2 contradict each other; 1 proposes an invalid block */
+    coord_statement statements[2];
+} coord_evidence;
+/* Gets the proof that a member of a Byzantine cell has lied, and checks its signatures. An invalid
+ * block counts only if three members hold a proof. Free the result with coord_evidence_free.
+ * Returns COORD_ERR_NO_NODE if there is no valid proof in the present term, COORD_ERR_UNAVAILABLE
+ * if fewer than three members answer, or COORD_ERR_UNSUPPORTED in another kind of cell. */
+COORD_API COORD_MUST_USE coord_error coord_evidence_get(coord_client *client, uint32_t member,
+                                                        int64_t deadline_ms,
+                                                        coord_evidence **ret_evidence);
+/* Frees the result of coord_evidence_get. Accepts NULL. */
+COORD_API void coord_evidence_free(coord_evidence *evidence);
+
 /* ---- backup ---- */
 
 typedef struct coord_backup_info {
@@ -348,7 +378,8 @@ typedef bool coord_backup_callback(void *context, const coord_backup_piece *piec
 /* Downloads a backup file, from a follower if possible, and checks its checksum. It contains every
  * write that was acknowledged before the call. With @stale it needs no leader, and contains what
  * the most advanced reachable member has. @deadline_ms limits the wait for a leader and for each
- * answer, not the whole download.
+ * answer, not the whole download. In a Byzantine cell the file is good only if the call succeeds:
+ * its records then have the root that three members gave.
  * Returns COORD_ERR_TIMEOUT without a leader, COORD_ERR_UNAVAILABLE if every member has failed,
  * COORD_ERR_UNSUPPORTED if all are too old, or COORD_ERR_CANCELLED. */
 COORD_API COORD_MUST_USE coord_error coord_backup(coord_client *client, bool stale,
@@ -400,6 +431,10 @@ COORD_API COORD_MUST_USE coord_error coord_members_change_async(coord_client *cl
                                                                 int64_t deadline_ms,
                                                                 coord_done_callback *done,
                                                                 void *context);
+COORD_API COORD_MUST_USE coord_error coord_evidence_get_async(coord_client *client, uint32_t member,
+                                                              int64_t deadline_ms,
+                                                              coord_done_callback *done,
+                                                              void *context);
 COORD_API COORD_MUST_USE coord_error coord_backup_async(coord_client *client, bool stale,
                                                         coord_backup_callback *callback,
                                                         void *callback_context, int64_t deadline_ms,

@@ -940,6 +940,7 @@ typedef struct coord_result {
     const struct coord_cell_listing *cells;
     const struct coord_activity *activity;
     const struct coord_znode *znode;
+    const struct coord_evidence *evidence;
 } coord_result;
 
 /* May start other asynchronous calls. Must not block. */

@@ -44,6 +44,7 @@ struct call_returns {
     coord_status **status;
     coord_cell_listing **cells;
     coord_activity **activity;
+    coord_evidence **evidence;
     coord_member_list **members;
     coord_acl_listing **acls;
     coord_quota_listing **quotas;

@@ -20,6 +20,7 @@ void result_clear(coord_result *r)
     FREE(coord_status_free, status);
     FREE(coord_cell_listing_free, cells);
     FREE(coord_activity_free, activity);
+    FREE(coord_evidence_free, evidence);
     FREE(coord_member_list_free, members);
     FREE(coord_acl_listing_free, acls);
     FREE(coord_quota_listing_free, quotas);
@@ -62,6 +63,7 @@ void result_return(coord_result *r, const struct call_returns *ret)
     MOVE(status);
     MOVE(cells);
     MOVE(activity);
+    MOVE(evidence);
     MOVE(members);
     MOVE(acls);
     MOVE(quotas);

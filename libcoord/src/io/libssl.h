@@ -26,7 +26,10 @@
     X(X509_STORE_set_flags) X(X509_check_private_key) X(X509_free) \
     X(EVP_PKEY_get0_type_name) X(EVP_PKEY_get_group_name) X(OPENSSL_sk_pop) \
     X(X509_verify_cert_error_string) X(d2i_AutoPrivateKey) X(SSL_clear_options) \
-    X(SSL_add1_host) X(SSL_get0_peer_certificate) X(X509_check_host)
+    X(SSL_add1_host) X(SSL_get0_peer_certificate) X(X509_check_host) \
+    X(EVP_Digest) X(EVP_sha256) X(EVP_aes_256_ctr) X(EVP_CIPHER_CTX_new) X(EVP_CIPHER_CTX_free) \
+    X(EVP_EncryptInit_ex) X(EVP_EncryptUpdate) X(EVP_MD_CTX_new) X(EVP_MD_CTX_free) \
+    X(EVP_DigestVerifyInit) X(EVP_DigestVerify) X(d2i_PUBKEY)
 /* clang-format on */
 
 extern struct libssl {

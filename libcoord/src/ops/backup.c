@@ -9,44 +9,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "libcoord/base/seal.h"
 #include "libcoord/src/io/reason.h"
-#include "libcoord/src/ops/ops.h"
+#include "libcoord/src/ops/download.h"
 
 enum {
     POLL_MS = 25,
-    RETRY_MS = 200,
     CLOSE_MS = 1000,
     ANSWER_MS = 60 * 1000, /* without a deadline, a member that is silent this long has failed */
     CATCH_UP_MS = 5000,    /* a member that lags this long has failed */
     SURVEY_ROUNDS = 2,
-};
-
-struct backup_source {
-    const char *address; /* borrowed from download.addresses */
-    uint32_t id;
-    uint64_t ballot, applied;
-    bool leads, follows, failed;
-};
-
-struct download {
-    coord_backup_callback *callback;
-    void *context;
-    int64_t wait_ms; /* for one answer */
-    bool stale;
-    bool epoch_waits; /* the leader serves no client yet */
-    Coord__V1__BackupRequest request;
-    struct address_list addresses;
-    struct backup_source sources[CLIENT_SESSION_ADDRESSES_MAX];
-    uint32_t sources_count;
-    uint64_t epoch;               /* of the sources; 0: the first */
-    uint32_t asked_count, rounds; /* of the survey */
-    uint32_t current;             /* index of the source in use */
-    uint32_t failed_count, old_count;
-    int64_t lags_until_ns; /* the source in use must catch up by then */
-    struct seal seal;      /* of the file so far */
-    enum err outcome;      /* with the current source */
-    char why[DETAIL_BYTES];
 };
 
 static call_step begin_survey, try_source, ask_position, ask_piece;
@@ -66,7 +37,7 @@ static coord_error cancelled(void)
     return fail(COORD_ERR_CANCELLED, "the callback cancelled the backup");
 }
 
-static coord_error retry(struct call *c, call_step *next, int64_t pause_ms)
+coord_error download_retry(struct call *c, call_step *next, int64_t pause_ms)
 {
     const struct download *d = c->state;
     if (!d->callback(d->context, &(coord_backup_piece){0}))
@@ -97,12 +68,12 @@ static int followers_first(const void *a, const void *b)
     return x->follows != y->follows ? y->follows - x->follows : newest_first(a, b);
 }
 
-static int64_t survey_wait_ms(const struct call *c)
+int64_t download_survey_wait_ms(const struct call *c)
 {
     return ns_min(((const struct download *)c->state)->wait_ms, client_patience_ms(c->client));
 }
 
-static coord_error begin_download(struct call *c)
+coord_error download_begin(struct call *c)
 {
     struct download *d = c->state;
     qsort(d->sources, d->sources_count, sizeof *d->sources,
@@ -139,7 +110,7 @@ static coord_error leader_told_slot(struct call *c, coord_error e)
         return ask_leader(c);
     }
     d->request.min_slot = m->applied;
-    return begin_download(c);
+    return download_begin(c);
 }
 
 static coord_error leader_answered(struct call *c, coord_error e)
@@ -155,7 +126,7 @@ static coord_error leader_answered(struct call *c, coord_error e)
         return ask_leader(c);
     }
     d->request.min_revision = a->revision;
-    return ask(c, unary_status_request(), survey_wait_ms(c), leader_told_slot);
+    return ask(c, unary_status_request(), download_survey_wait_ms(c), leader_told_slot);
 }
 
 static coord_error ask_leader(struct call *c)
@@ -164,7 +135,7 @@ static coord_error ask_leader(struct call *c)
     while (d->current < d->sources_count && !d->sources[d->current].leads)
         d->current++;
     if (d->current == d->sources_count && now_ns() < c->deadline_ns)
-        return retry(c, begin_survey, RETRY_MS);
+        return download_retry(c, begin_survey, DOWNLOAD_RETRY_MS);
     if (d->sources_count == 0)
         return fail(COORD_ERR_TIMEOUT, "no server answered");
     if (d->current == d->sources_count && d->epoch_waits)
@@ -183,7 +154,7 @@ static coord_error ask_leader(struct call *c)
     read.stat = &stat;
     request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
     request.read = &read;
-    return ask(c, &request, survey_wait_ms(c), leader_answered);
+    return ask(c, &request, download_survey_wait_ms(c), leader_answered);
 }
 
 /* Servers from before a restore may still run. False if this status is from one of them. */
@@ -228,7 +199,7 @@ static coord_error surveyed(struct call *c, coord_error e)
             (void)address_list_add(&d->addresses, m->members[i]->address);
     if (++d->rounds < SURVEY_ROUNDS && d->asked_count < d->addresses.count)
         return survey(c);
-    return d->stale && d->sources_count > 0 ? begin_download(c) : ask_leader(c);
+    return d->stale && d->sources_count > 0 ? download_begin(c) : ask_leader(c);
 }
 
 static coord_error survey(struct call *c)
@@ -239,7 +210,7 @@ static coord_error survey(struct call *c)
     for (uint32_t i = d->asked_count; i < d->addresses.count; i++)
         addresses[count++] = d->addresses.list[i];
     call_then(c, surveyed);
-    return call_ask_all(c, unary_status_request(), addresses, count, survey_wait_ms(c));
+    return call_ask_all(c, unary_status_request(), addresses, count, download_survey_wait_ms(c));
 }
 
 static coord_error begin_survey(struct call *c, coord_error e)
@@ -274,7 +245,8 @@ static coord_error source_ended(struct call *c, coord_error e)
     do
         d->current = (d->current + 1) % d->sources_count;
     while (d->sources[d->current].failed);
-    return d->outcome == ERR_THROTTLED ? retry(c, try_source, RETRY_MS) : try_source(c, COORD_OK);
+    return d->outcome == ERR_THROTTLED ? download_retry(c, try_source, DOWNLOAD_RETRY_MS)
+                                       : try_source(c, COORD_OK);
 }
 
 static coord_error send_request(struct call *c, bool close, call_step *next)
@@ -317,6 +289,21 @@ static bool deliver(struct download *d, const Coord__V1__BackupPiece *p)
     return d->callback(d->context, &piece);
 }
 
+coord_error download_fail_source(struct call *c, const char *why)
+{
+    return end_source(c, ERR_UNAVAILABLE, why);
+}
+
+coord_error download_go_on(struct call *c)
+{
+    const struct download *d = c->state;
+    if (d->seal.bytes < d->file_bytes)
+        return ask_piece(c, COORD_OK);
+    if (!seal_matches(&d->seal))
+        return end_source(c, ERR_UNAVAILABLE, "the downloaded file has a wrong checksum");
+    return end_source(c, ERR_OK, NULL);
+}
+
 static coord_error take_piece(struct call *c, coord_error e)
 {
     struct download *d = c->state;
@@ -331,23 +318,23 @@ static coord_error take_piece(struct call *c, coord_error e)
     if (status == ERR_PERMISSION &&
         (d->sources[d->current].leads || d->failed_count + 1 == d->sources_count))
         return fail(COORD_ERR_PERMISSION, "permission denied: %s", a->message);
-    if (status == ERR_THROTTLED)
+    if (status == ERR_THROTTLED && (d->check == NULL || !download_check_has_waited(d->check)))
         return end_source(c, ERR_THROTTLED, NULL);
     if (status == ERR_INVALID || status == ERR_UNSUPPORTED)
         return end_source(c, ERR_UNSUPPORTED, NULL);
     if (status != ERR_OK || a->body_case != COORD__V1__ANSWER__BODY_BACKUP)
         return end_source(c, ERR_UNAVAILABLE, a->message);
-    if (!deliver(d, a->backup))
+    Coord__V1__BackupPiece piece = *a->backup;
+    if (d->check != NULL && (why = download_check_piece(d, &piece)) != NULL)
+        return end_source(c, ERR_UNAVAILABLE, why);
+    if (!deliver(d, &piece))
         return end_source(c, ERR_CANCELLED, NULL);
-    if (a->backup->data.len == 0) {
+    if (piece.data.len == 0) {
         call_then(c, ask_piece);
         return call_pause(c, POLL_MS);
     }
-    if (d->seal.bytes < a->backup->file_bytes)
-        return ask_piece(c, COORD_OK);
-    if (!seal_matches(&d->seal))
-        return end_source(c, ERR_UNAVAILABLE, "the downloaded file has a wrong checksum");
-    return end_source(c, ERR_OK, NULL);
+    d->file_bytes = piece.file_bytes;
+    return d->check != NULL ? download_check_root(c) : download_go_on(c);
 }
 
 static coord_error ask_piece(struct call *c, coord_error e)
@@ -369,7 +356,7 @@ static coord_error take_position(struct call *c, coord_error e)
         return ask_piece(c, COORD_OK);
     if (now_ns() >= d->lags_until_ns)
         return end_source(c, ERR_UNAVAILABLE, "the member has not caught up with the leader");
-    return retry(c, ask_position, POLL_MS);
+    return download_retry(c, ask_position, POLL_MS);
 }
 
 static coord_error ask_position(struct call *c, coord_error e)
@@ -383,7 +370,9 @@ static coord_error try_source(struct call *c, coord_error e)
     struct download *d = c->state;
     d->seal = (struct seal){0};
     d->lags_until_ns = now_ns() + ms_to_ns(CATCH_UP_MS);
-    return d->stale ? ask_piece(c, e) : ask_position(c, e);
+    if (d->check != NULL)
+        download_check_restart(d->check);
+    return d->stale || d->check != NULL ? ask_piece(c, e) : ask_position(c, e);
 }
 
 static coord_error backup(struct call *c, coord_client *client, bool stale,
@@ -401,7 +390,7 @@ static coord_error backup(struct call *c, coord_client *client, bool stale,
     d->stale = stale;
     coord__v1__backup_request__init(&d->request);
     d->request.id = ((uint64_t)getpid() << 40 ^ (uint64_t)now_ns()) | 1;
-    return begin_survey(c, COORD_OK);
+    return client_is_byzantine(client) ? download_check_begin(c) : begin_survey(c, COORD_OK);
 }
 
 coord_error coord_backup(coord_client *client, bool stale, coord_backup_callback *callback,

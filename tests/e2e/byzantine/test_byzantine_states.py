@@ -53,7 +53,7 @@ class Transfers(unittest.TestCase):
         self.check_that_it_serves(written)
         self.cell.ok("check", sequencer)
 
-    @unittest.skipUnless(os.environ.get("COORD_TEST_FULL"), "the simulator loses checkpoints too")
+    @cell.full_only
     def test_a_member_that_has_lost_its_checkpoint_gets_a_state_under_load(self):
         written = self.cell.write("/w", BEYOND_THE_LOG)
         self.away.stop()

@@ -29,6 +29,7 @@
     X(topic_console) \
     X(topic_cells) \
     X(topic_backup) \
+    X(topic_evidence) \
     X(topic_step_down) \
     X(topic_member_ls) \
     X(topic_member_add) \

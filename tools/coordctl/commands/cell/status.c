@@ -130,8 +130,9 @@ static void byzantine_lines(const coord_member_list *list)
     printf("kind      byzantine (term %" PRIu64 ", view %" PRIu64 ")\n", list->term, list->view);
     for (size_t i = 0; i < list->count; i++)
         if (list->members[i]->lied)
-            printf("lied      member %" PRIu32 "; three members hold the proof\n",
-                   list->members[i]->id);
+            printf("lied      member %" PRIu32 "; three members hold the proof\n"
+                   "proof     coordctl evidence %" PRIu32 "\n",
+                   list->members[i]->id, list->members[i]->id);
 }
 
 static void status_table(const coord_status *status)

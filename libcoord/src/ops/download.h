@@ -1,0 +1,55 @@
+/* download.h - the state of coord_backup, which backup.c and backup_byzantine.c share. */
+#ifndef LIBCOORD_OPS_DOWNLOAD_H
+#define LIBCOORD_OPS_DOWNLOAD_H
+
+#include "libcoord/base/seal.h"
+#include "libcoord/src/ops/ops.h"
+
+enum { DOWNLOAD_RETRY_MS = 200 };
+
+struct backup_source {
+    const char *address; /* borrowed from download.addresses */
+    uint32_t id;
+    uint64_t ballot, applied;
+    bool leads, follows, failed;
+};
+
+struct download {
+    coord_backup_callback *callback;
+    void *context;
+    int64_t wait_ms; /* for one answer */
+    bool stale;
+    bool epoch_waits; /* the leader serves no client yet */
+    Coord__V1__BackupRequest request;
+    struct address_list addresses;
+    struct backup_source sources[CLIENT_SESSION_ADDRESSES_MAX];
+    uint32_t sources_count;
+    uint64_t epoch;               /* of the sources; 0: the first */
+    uint32_t asked_count, rounds; /* of the survey */
+    uint32_t current;             /* index of the source in use */
+    uint32_t failed_count, old_count;
+    int64_t lags_until_ns;        /* the source in use must catch up by then */
+    struct seal seal;             /* of the file so far */
+    uint64_t file_bytes;          /* as the source says */
+    struct download_check *check; /* owned; only in a Byzantine cell */
+    enum err outcome;             /* with the current source */
+    char why[DETAIL_BYTES];
+};
+
+/* backup.c */
+int64_t download_survey_wait_ms(const struct call *c);
+coord_error download_retry(struct call *c, call_step *next, int64_t pause_ms);
+coord_error download_begin(struct call *c); /* once `sources` are known */
+coord_error download_go_on(struct call *c); /* behind a piece */
+coord_error download_fail_source(struct call *c, const char *why);
+
+/* backup_byzantine.c */
+coord_error download_check_begin(struct call *c);      /* in place of the survey */
+void download_check_restart(struct download_check *k); /* for each source */
+/* From then on, a source that says it is busy has failed. */
+bool download_check_has_waited(const struct download_check *k);
+/* NULL, or why the source has failed. Replaces what the piece says of the file. */
+const char *download_check_piece(struct download *d, Coord__V1__BackupPiece *p);
+coord_error download_check_root(struct call *c); /* in place of download_go_on */
+
+#endif
