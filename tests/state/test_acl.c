@@ -152,6 +152,26 @@ static int keep(const char *keeper)
     return status;
 }
 
+static int make_tree(void)
+{
+    Coord__V1__ZooKeeperInit init = COORD__V1__ZOO_KEEPER_INIT__INIT;
+    init.path = (char *)"/zk";
+    init.importing = true;
+    return run(0, COORD__V1__COMMAND__OP_ZOOKEEPER_INIT, &init);
+}
+
+/* The operator begins an import, and Alice ends it. */
+static int end_import(void)
+{
+    Coord__V1__ZooKeeperImport import = COORD__V1__ZOO_KEEPER_IMPORT__INIT;
+    import.root = (char *)"/zk";
+    import.done = true;
+    as(OPERATOR);
+    TAKEN(make_tree());
+    as("alice");
+    return run(0, COORD__V1__COMMAND__OP_ZOOKEEPER_IMPORT, &import);
+}
+
 static void judge(const char *call, uint32_t right, uint32_t needed, int status)
 {
     bool denied = right < needed;
@@ -201,6 +221,8 @@ static void test_acl__every_command_needs_exactly_its_right(void)
         NEEDS(SET_ACL, ACL_ADMIN, set_if("/", NULL, 0));
         NEEDS(SET_QUOTA, ACL_ADMIN, quota("/free", ""));
         NEEDS(SET_QUOTA, ACL_ADMIN, quota("", "bob"));
+        NEEDS(ZOOKEEPER_INIT, ACL_ADMIN, make_tree());
+        NEEDS(ZOOKEEPER_IMPORT, ACL_ADMIN, end_import());
     }
     enum { LEADER, CLIENT };
 #define ROW(op, field, sender) CU_ASSERT(((sender) & ~(tried >> COORD__V1__COMMAND__OP_##op)) == 0);
