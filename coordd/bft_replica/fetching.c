@@ -254,7 +254,7 @@ void fetching_step(struct bft_replica *r)
     struct fetching *f = &r->catch_up.fetching;
 
     transfer_expire(&r->snapshots);
-    if (!catch_up_needs_state(r))
+    if (!catch_up_needs_state(r) || r->storing.is_term_unwritten)
         return;
     if (f->needs == 0) /* it has started without a state */
         need_recent(r);

@@ -54,6 +54,7 @@ struct stored_block {
 struct storing {
     struct effects next, writing;
     bool next_agrees, writing_agrees; /* it has a write of coordd/bft */
+    bool is_term_unwritten;           /* a state fetched now could be ahead of the stored term */
     uint64_t sequence;
     int64_t retry_at_ns; /* of `writing`, which found no space; else NEVER_NS */
     uint64_t floor;

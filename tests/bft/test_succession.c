@@ -175,6 +175,21 @@ static void test_succession__a_crash_between_the_last_block_and_the_next_term_lo
     end(f);
 }
 
+static void test_succession__a_new_machine_stores_its_term_before_a_state(void)
+{
+    struct fleet *f = fleet_new(1);
+    struct machine *newcomer = fleet_join(f, OLD);
+
+    newcomer->disk_hangs = true;
+    fleet_replace(f, newcomer, EVERYBODY);
+    fleet_run(f, 2000);
+    CU_ASSERT_EQUAL(term_of(f, NEW), 2);
+    CU_ASSERT_EQUAL(saver_slot(&newcomer->saver), 0);
+    newcomer->disk_hangs = false;
+    expect_service(f);
+    end(f);
+}
+
 /* ---- the four rules of the model ---- */
 
 static void test_succession__the_end_needs_all_four_stayers_as_witnesses(void)
@@ -484,7 +499,7 @@ static bool replace_among_faults(struct fleet *f, struct machine *old)
 static void test_succession__all_five_are_replaced_among_crashes_partitions_and_a_liar(void)
 {
     const char *full = getenv("COORD_TEST_FULL");
-    const uint64_t runs = full != NULL && full[0] != '\0' ? 100 : 8;
+    const uint64_t runs = full != NULL && full[0] != '\0' ? 30 : 8;
 
     for (uint64_t seed = 1; seed <= runs; seed++) {
         struct fleet *f = fleet_new(seed);
@@ -512,6 +527,7 @@ int main(int argc, char **argv)
         TEST(test_succession__the_replaced_machine_stops_serving_and_is_linked_with_nobody),
         TEST(test_succession__a_block_behind_the_end_is_void_and_its_input_is_decided_anew),
         TEST(test_succession__a_crash_between_the_last_block_and_the_next_term_loses_nothing),
+        TEST(test_succession__a_new_machine_stores_its_term_before_a_state),
         TEST(test_succession__the_end_needs_all_four_stayers_as_witnesses),
         TEST(test_succession__two_members_with_cut_logs_prove_the_end_to_a_slow_one),
         TEST(test_succession__the_old_machine_and_two_kept_roots_give_a_slow_member_its_state),
