@@ -56,8 +56,8 @@ static void run(struct bft_replica *r, const Coord__V1__Command *command)
         if (note->change == STATE_SESSION_ENDED || note->change == STATE_SESSION_EXPIRED)
             state_link_end(r->state, note->session);
     }
-    if (is_serving(r))
-        service_applied(&r->service, r->applied, &r->said);
+    if (is_serving(r)) /* for the service, each command is an entry with a slot of its own */
+        service_applied(&r->service, ++r->commands_count, &r->said);
 }
 
 static void set_time(struct bft_replica *r, uint64_t time_ms)

@@ -124,11 +124,11 @@ struct bft_replica {
     struct bft_effects owed;
     struct inputs *inputs;
     int64_t inputs_wake_at_ns;
-    uint32_t strangers; /* peers that were reported for frames of another term */
+    uint32_t strangers; /* peers that were reported since their link was made */
 
     struct state *state;
     struct state_output said;
-    uint64_t applied;
+    uint64_t applied, commands_count;
     bool lost; /* the log does not continue the state, so nothing is applied */
     struct arena arena;
     struct buffer scratch;
@@ -239,5 +239,7 @@ void execute_request(struct bft_replica *r, struct caller *c, struct slice bytes
 /* view.c */
 Coord__V1__ByzantineStatus *view_status(void *replica);
 void view_tell_changes(struct bft_replica *r);
+/* Once for each link, so that a liar cannot fill the log. */
+void view_tell_of_peer(struct bft_replica *r, uint32_t member, const char *text);
 
 #endif

@@ -312,6 +312,35 @@ static void test_links__when_too_many_inputs_wait_the_fullest_stream_is_closed(v
     solo_free(s);
 }
 
+static void test_links__each_revocation_in_one_block_is_reported(void)
+{
+    struct solo *s = solo_new();
+    struct caller c = caller_open(s, "user:a", 1), other = caller_open(s, "user:b", 2);
+    Coord__V1__ForceUnlock force = COORD__V1__FORCE_UNLOCK__INIT;
+    Coord__V1__Request forces[2];
+    Coord__V1__SessionReply *m;
+    struct input in;
+    uint32_t handles = 0;
+
+    for (uint32_t i = 0; i < 2; i++) {
+        Coord__V1__Request lock = lock_of(s, i == 0 ? "/a" : "/b", 0);
+
+        force.path = lock.write->acquire->path;
+        forces[i] = WRITE_OF(s, FORCE_UNLOCK, force);
+        lock.write->acquire->handle = i + 1;
+        (void)caller_write(&c, put_of(s, force.path, TEXT("1")));
+        CU_ASSERT_EQUAL(caller_write(&c, lock), COORD__V1__STATUS__OK);
+    }
+    in = caller_asking(&other, forces, 2);
+    decide(s, &in);
+    m = caller_hear(&c);
+    for (size_t i = 0; i < m->n_items; i++)
+        if (m->items[i]->event->kind == COORD__V1__EVENT__KIND__REVOKED)
+            handles |= 1u << m->items[i]->event->handle;
+    CU_ASSERT_EQUAL(handles, 1u << 1 | 1u << 2);
+    solo_free(s);
+}
+
 static void test_links__a_malformed_message_ends_its_link_and_not_the_session(void)
 {
     struct solo *s = solo_new();
@@ -410,6 +439,7 @@ int main(int argc, char **argv)
         TEST(test_links__a_direct_read_is_answered_only_behind_the_reports_that_its_client_has),
         TEST(test_links__large_answers_are_throttled_and_only_the_last_report_confirms),
         TEST(test_links__when_too_many_inputs_wait_the_fullest_stream_is_closed),
+        TEST(test_links__each_revocation_in_one_block_is_reported),
         TEST(test_links__a_malformed_message_ends_its_link_and_not_the_session),
         TEST(test_links__what_needs_trust_in_one_server_is_refused_by_name),
         TEST(test_links__an_input_that_waits_is_sent_again_ever_less_often),
