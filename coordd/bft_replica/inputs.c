@@ -35,6 +35,7 @@ struct hold {
 struct entry {
     struct bft_hash hash;
     struct avl_node by_hash, by_number; /* by_number: while `proposed` */
+    struct avl_node by_offer;           /* while `offered` */
     struct list in_ready;
     struct avl_node by_turn; /* likewise in `ready` */
     struct blob *bytes;      /* owned; NULL: only its hash is known */
@@ -44,6 +45,7 @@ struct entry {
     int64_t relay_at_ns, relay_pause_ms;
     uint64_t key; /* for bft_await; 0: not awaited */
     bool proposed;
+    bool offered; /* the own holding is of inputs_offer */
 };
 
 struct holdings {
@@ -70,6 +72,7 @@ struct inputs {
     struct list ready; /* with bytes and enough witnesses, in the order in which they got them */
     struct avl turns;  /* the same, by stream, number and hash */
     struct holdings held[BFT_MEMBERS];
+    struct avl offers;         /* by hash */
     bool to_await, to_compose; /* something has changed since the last search of `ready` */
     uint64_t view;             /* of `proposed` */
     struct avl proposed;
@@ -83,6 +86,11 @@ struct inputs {
 static int by_hash(const void *key, const struct avl_node *node)
 {
     return memcmp(key, (const char *)node - offsetof(struct entry, by_hash), BFT_HASH_BYTES);
+}
+
+static int by_offer(const void *key, const struct avl_node *node)
+{
+    return memcmp(key, (const char *)node - offsetof(struct entry, by_offer), BFT_HASH_BYTES);
 }
 
 static int by_number(const void *key, const struct avl_node *node)
@@ -144,6 +152,10 @@ static void unhold(struct inputs *p, struct entry *e, uint32_t member)
         list_remove(&e->holds[member].in_member);
         p->held[member].count--;
         p->held[member].bytes -= length_of(e);
+    }
+    if (member == p->self && e->offered) {
+        avl_remove(&p->offers, &e->by_offer);
+        e->offered = false;
     }
 }
 
@@ -422,10 +434,27 @@ static void relay(struct inputs *p)
 
 /* ---- what arrives ---- */
 
-static enum inputs_answer receive(struct inputs *p, struct slice input, size_t alone_max,
-                                  int64_t now_ns)
+static bool has_room_for_client(const struct inputs *p, size_t length)
 {
     const struct holdings *own = &p->held[p->self];
+
+    return own->count - p->offers.count < INPUTS_HELD_MAX &&
+           own->bytes + length <= INPUTS_HELD_BYTES_MAX;
+}
+
+static bool make_room_for_offer(struct inputs *p, const struct bft_hash *hash, bool is_backed)
+{
+    if (p->offers.count < (is_backed ? INPUTS_BACKED_MAX : INPUTS_OFFERED_MAX))
+        return true;
+    if (by_offer(hash, avl_last(&p->offers)) > 0)
+        return false;
+    let_go(p, container_of(avl_last(&p->offers), struct entry, by_offer), p->self);
+    return true;
+}
+
+static enum inputs_answer receive(struct inputs *p, struct slice input, bool offered,
+                                  int64_t now_ns)
+{
     struct input_class class;
     struct bft_hash hash;
     struct entry *e;
@@ -440,11 +469,11 @@ static enum inputs_answer receive(struct inputs *p, struct slice input, size_t a
         e->holds[p->self].since_ns = now_ns;
         return INPUTS_TAKEN;
     }
-    if (own->count >= (e == NULL ? alone_max : INPUTS_HELD_MAX) ||
-        own->bytes + input.length > INPUTS_HELD_BYTES_MAX)
+    if (offered ? !make_room_for_offer(p, &hash, e != NULL) : !has_room_for_client(p, input.length))
         return INPUTS_FULL;
     e = find_or_add(p, &hash);
     hold(p, e, p->self);
+    e->offered = offered && avl_insert(&p->offers, &e->by_offer, &hash, by_offer) == NULL;
     fill(p, e, input, &class);
     e->relay_at_ns = now_ns + ms_to_ns(BFT_FORWARD_MS);
     e->relay_pause_ms = BFT_RESEND_MS;
@@ -456,21 +485,23 @@ static enum inputs_answer receive(struct inputs *p, struct slice input, size_t a
 
 enum inputs_answer inputs_receive(struct inputs *p, struct slice input, int64_t now_ns)
 {
-    return receive(p, input, INPUTS_HELD_MAX, now_ns);
+    return receive(p, input, false, now_ns);
 }
 
 enum inputs_answer inputs_offer(struct inputs *p, struct slice input, int64_t now_ns)
 {
-    return receive(p, input, INPUTS_OFFERED_MAX, now_ns);
+    return receive(p, input, true, now_ns);
 }
 
 void inputs_take_over(struct inputs *p, const struct inputs *old, int64_t now_ns)
 {
     const struct list *head = &old->held[old->self].list;
 
-    for (const struct list *at = head->next; at != head; at = at->next)
-        (void)inputs_receive(p, blob_slice(container_of(at, struct hold, in_member)->entry->bytes),
-                             now_ns);
+    for (const struct list *at = head->next; at != head; at = at->next) {
+        const struct entry *e = container_of(at, struct hold, in_member)->entry;
+
+        (void)receive(p, blob_slice(e->bytes), e->offered, now_ns);
+    }
 }
 
 void inputs_withdraw(struct inputs *p, uint64_t stream)

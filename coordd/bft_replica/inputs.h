@@ -21,7 +21,8 @@ enum {
     INPUTS_OWN_MS = 10000,    /* an input is dropped then, unless its client has repeated it */
     INPUTS_PEER_MS = 3000,    /* the same for a peer's holding */
     INPUTS_OFFERED_MAX = 512, /* see inputs_offer */
-    WITNESS_AHEAD_MS = 5000,  /* a WITNESS further ahead of wall time is ignored */
+    INPUTS_BACKED_MAX = (BFT_MEMBERS - 1) * INPUTS_OFFERED_MAX,
+    WITNESS_AHEAD_MS = 5000, /* a WITNESS further ahead of wall time is ignored */
 };
 
 /* What the applied state says of an input. */
@@ -49,8 +50,10 @@ enum inputs_answer { INPUTS_TAKEN, INPUTS_MALFORMED, INPUTS_FULL };
 
 /* From a client. The member will vouch for it. */
 enum inputs_answer inputs_receive(struct inputs *p, struct slice input, int64_t now_ns);
-/* The same for an input that the member makes, and repeats while it is due. Past INPUTS_OFFERED_MAX
- * holdings it is taken only if a peer holds it too, so that all work on the same ones. */
+/* The same for a short input that the member makes, and repeats while it is due. Offers and
+ * clients' inputs do not take each other's places. The bound is INPUTS_OFFERED_MAX, or
+ * INPUTS_BACKED_MAX for an offer that a peer holds too. There a lower hash displaces the highest.
+ * So all work on the same ones, whatever a liar says that it holds. */
 enum inputs_answer inputs_offer(struct inputs *p, struct slice input, int64_t now_ns);
 /* Receives what the member vouches for in `old`, which is of the term before. */
 void inputs_take_over(struct inputs *p, const struct inputs *old, int64_t now_ns);

@@ -198,6 +198,67 @@ static void test_inputs__own_inputs_have_bounds_and_are_relayed_in_turns(void)
     script_end(w);
 }
 
+enum { DUE = 2 * INPUTS_HELD_MAX };
+
+static void note_relayed(void *context, uint32_t members, struct blob *bytes)
+{
+    struct body b;
+
+    (void)members;
+    CU_ASSERT_TRUE_FATAL(body_decode(blob_slice(bytes), &b));
+    for (uint32_t i = 0; i < b.inputs_count; i++) {
+        uint64_t value;
+
+        memcpy(&value, b.inputs[i].data, sizeof value);
+        ((bool *)context)[value] = true;
+    }
+    body_release(&b);
+}
+
+/* Member 4 says that it holds the input. */
+static void claim(struct world *w, struct inputs *p, struct slice input)
+{
+    struct bft_hash hash;
+    struct witness witness = {.member = 4, .hashes = slice_of(&hash, sizeof hash)};
+    struct blob *bytes;
+
+    input_hash(&w->keys[4].term, input, &hash);
+    witness_sign(&w->keys[4].term, &witness);
+    bytes = body_encode(&(struct body){.witnesses_count = 1, .witnesses = &witness});
+    inputs_take(p, 4, blob_slice(bytes), 0);
+    blob_unref(bytes);
+}
+
+/* The timers of two members fire in opposite orders, and the liar backs each in its own half. */
+static void test_inputs__a_liar_cannot_keep_the_offers_of_two_members_apart(void)
+{
+    static bool relayed[2][DUE];
+    struct world *w = script_open(0, 0);
+    uint32_t common = 0;
+
+    for (uint32_t m = 0; m < 2; m++) {
+        struct inputs *p =
+            inputs_new(&w->keys[m].term, m, w->nodes[m].bft,
+                       &(struct inputs_host){relayed[m], any_bytes, first, note_relayed});
+
+        for (uint64_t i = 0; i < DUE; i++) {
+            uint64_t value = m == 0 ? i : DUE - 1 - i;
+
+            if (i < DUE / 2)
+                claim(w, p, slice_of(&value, sizeof value));
+            (void)inputs_offer(p, slice_of(&value, sizeof value), 0);
+        }
+        for (int64_t ms = 0; ms < 2000; ms += 25)
+            (void)inputs_step(p, 0, ms_to_ns(ms));
+        CU_ASSERT_EQUAL(inputs_receive(p, slice_of_string("a client's"), 0), INPUTS_TAKEN);
+        inputs_free(p);
+    }
+    for (uint32_t i = 0; i < DUE; i++)
+        common += relayed[0][i] && relayed[1][i];
+    CU_ASSERT_TRUE(common >= INPUTS_OFFERED_MAX);
+    script_end(w);
+}
+
 static void test_inputs__only_the_leaders_own_witness_needs_no_signature(void)
 {
     struct world *w = script_open_witnessed(0);
@@ -242,6 +303,7 @@ int main(int argc, char **argv)
         TEST(test_inputs__a_witness_from_the_future_raises_the_block_time_or_is_ignored),
         TEST(test_inputs__a_flood_of_witnesses_displaces_only_the_liars_own),
         TEST(test_inputs__own_inputs_have_bounds_and_are_relayed_in_turns),
+        TEST(test_inputs__a_liar_cannot_keep_the_offers_of_two_members_apart),
         TEST(test_inputs__only_the_leaders_own_witness_needs_no_signature),
         TEST(test_inputs__a_stream_fills_one_block_in_whatever_order_it_became_ready),
     };

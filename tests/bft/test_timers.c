@@ -112,6 +112,22 @@ static void test_timers__a_restarted_server_gives_no_ok_for_an_earlier_renewal(v
     }
 }
 
+static void test_timers__waiting_messages_of_clients_do_not_keep_a_dead_session_alive(void)
+{
+    struct solo *s = solo_new();
+    struct caller hog = caller_open(s, "user:a", 1);
+    Coord__V1__Request get = get_of(s, "/");
+
+    solo_pass(s, TTL_MS);
+    for (uint32_t i = 0; i < INPUTS_HELD_MAX; i++) {
+        struct input in = caller_asking(&hog, &get, 1);
+
+        caller_send(&hog, &in);
+    }
+    CU_ASSERT_TRUE(witnesses(s, INPUT_LEASE_OVER, TTL_MS));
+    solo_free(s);
+}
+
 static void test_timers__a_server_that_is_behind_calls_no_new_session_expired(void)
 {
     struct solo *s = solo_new();
@@ -173,6 +189,7 @@ int main(int argc, char **argv)
         TEST(test_timers__an_over_needs_four_witnesses),
         TEST(test_timers__no_link_renews_a_session_whose_lock_is_revoked),
         TEST(test_timers__a_restarted_server_gives_no_ok_for_an_earlier_renewal),
+        TEST(test_timers__waiting_messages_of_clients_do_not_keep_a_dead_session_alive),
         TEST(test_timers__a_server_that_is_behind_calls_no_new_session_expired),
         TEST(test_timers__a_lock_delay_is_witnessed_as_over_after_its_full_length),
         TEST(test_timers__a_kept_lock_counts_from_the_time_of_its_block),
