@@ -100,12 +100,9 @@ void agreement_frame(struct bft_replica *r, uint32_t member, struct slice frame)
     } else if (in.failed || hello->is_impostor || ending_frame(r, member, kind, term, body)) {
         return;
     } else if (memcmp(term.data, &r->signing.genesis.block, term.length) != 0) {
-        if (hello->term != r->term.number)
-            return; /* one of the two is catching up */
-        if ((r->strangers >> member & 1) == 0)
-            effects_note(r->out, NOTE_PEER, member + 1,
-                         "this peer has other keys or another epoch; its messages are ignored");
-        r->strangers |= 1u << member;
+        if (hello->term == r->term.number) /* else one of the two is catching up */
+            view_tell_of_peer(
+                r, member, "this peer has other keys or another epoch; its messages are ignored");
     } else if (kind == BFT_FRAME_AGREEMENT) {
         agreement_step(
             r, (struct bft_event){.kind = BFT_EVENT_MESSAGE, .member = member, .bytes = body});

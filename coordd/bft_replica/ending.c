@@ -240,10 +240,27 @@ static void take_message(struct bft_replica *r, uint32_t member, struct slice bo
 }
 
 /* The replaced machine may lack only the proof, and no member of the next term links with it. A
- * member that is too far behind to use the proof needs that machine's root, so it passes it on. */
+ * member that is too far behind to use the proof needs that machine's root, so it passes it on.
+ *
+ * The receivers take an unsigned message for this server's word. So only a checked proof leaves. */
 static void relay(struct bft_replica *r, uint32_t member, struct slice body)
 {
-    frame_send(r, BFT_ALL & ~(1u << member), BFT_FRAME_AGREEMENT, body);
+    struct bft_message m;
+
+    if (!bft_decode(&r->signing, &r->arena, body, &m))
+        return;
+    if (m.kind == BFT_MESSAGE_FETCHED && m.fetched.has_proof &&
+        m.fetched.proof.certificate.ref.slot > bft_status(r->bft).decided.slot &&
+        bft_proof_verify(&r->signing, &m.fetched.proof)) {
+        struct blob *proof = bft_encode(
+            &r->arena,
+            &(struct bft_message){.kind = BFT_MESSAGE_FETCHED,
+                                  .fetched = {.has_proof = true, .proof = m.fetched.proof}});
+
+        frame_send(r, BFT_ALL & ~(1u << member), BFT_FRAME_AGREEMENT, blob_slice(proof));
+        blob_unref(proof);
+    }
+    bft_message_release(&m);
     agreement_step(r,
                    (struct bft_event){.kind = BFT_EVENT_MESSAGE, .member = member, .bytes = body});
 }

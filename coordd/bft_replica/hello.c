@@ -49,17 +49,19 @@ static void judge_directory(struct bft_replica *r, uint32_t member, uint64_t inc
 {
     struct succession *s = &r->succession;
     uint64_t *bound = &s->peers.incarnations[member];
-    bool was_impostor = s->hellos[member].is_impostor;
+    struct hello *h = &s->hellos[member];
 
-    if (*bound == 0 && term->number != 0 && bft_same_hash(&term->start, &s->peers.start)) {
+    if (*bound == 0 && incarnation != 0 && term->number != 0 &&
+        bft_same_hash(&term->start, &s->peers.start)) {
         *bound = incarnation;
         term_store(r, ITEM_PEERS, &s->peers);
     }
-    s->hellos[member].is_impostor = *bound != 0 && *bound != incarnation;
-    if (s->hellos[member].is_impostor && !was_impostor)
-        effects_note(r->out, NOTE_PEER, member + 1,
-                     "this peer has the member's key, but another data directory; its messages are "
-                     "ignored");
+    h->is_impostor = *bound != 0 && *bound != incarnation;
+    if (h->is_impostor)
+        view_tell_of_peer(
+            r, member,
+            "this peer has the member's key, but another data directory; its messages are "
+            "ignored");
 }
 
 static void judge_own_directory(struct bft_replica *r, uint32_t member, struct slice key,

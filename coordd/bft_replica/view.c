@@ -115,3 +115,10 @@ void view_tell_changes(struct bft_replica *r)
             effects_note(r->out, NOTE_PEER, m + 1, "has lied, and this server holds the proof");
     r->convicted_told = s.convicted;
 }
+
+void view_tell_of_peer(struct bft_replica *r, uint32_t member, const char *text)
+{
+    if ((r->strangers >> member & 1) == 0)
+        effects_note(r->out, NOTE_PEER, member + 1, text);
+    r->strangers |= 1u << member;
+}

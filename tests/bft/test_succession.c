@@ -407,6 +407,94 @@ static void test_succession__two_liars_neither_invent_a_term_nor_stop_a_member(v
     end(f);
 }
 
+/* Returns how many bytes the receiver has sent at once because of it. */
+static size_t tell_of_an_end(struct fleet *f, uint32_t to, const struct bft_message *m)
+{
+    struct blob *body = bft_encode(&f->scratch, m);
+    struct blob *frame = frame_new(f->machines[LIAR].replica, BFT_FRAME_ENDING, blob_slice(body));
+    size_t before = f->letters_count, bytes = 0;
+
+    machine_hear(f, &f->machines[to], LIAR, frame);
+    for (size_t i = before; i < f->letters_count; i++)
+        bytes += f->letters[i].frame->length;
+    blob_unref(frame);
+    blob_unref(body);
+    return bytes;
+}
+
+static void test_succession__a_liar_cannot_speak_in_the_name_of_who_passes_an_end_on(void)
+{
+    struct fleet *f = fleet_new(1);
+    const struct bft *a = f->machines[A].replica->bft;
+    const uint64_t day_ms = 86400000, wall_ms = bft_wall_ms(a);
+    const struct bft_message m = {
+        .kind = BFT_MESSAGE_ALIVE,
+        .alive = {.view = BFT_NUMBER_MAX - 1, .wall_ms = wall_ms + day_ms}};
+
+    f->machines[LIAR].lies = true;
+    for (uint32_t to = A; to < LIAR; to++)
+        (void)tell_of_an_end(f, to, &m);
+    fleet_run(f, MACHINES_TICK_MS);
+    CU_ASSERT_TRUE(bft_wall_ms(a) < wall_ms + day_ms); /* else every kept lock would end */
+    CU_ASSERT_EQUAL(bft_status(a).view, 1);
+    expect_service(f);
+    end(f);
+}
+
+static void test_succession__only_a_new_and_genuine_proof_is_passed_on_and_no_block(void)
+{
+    enum { PROOFS_BYTES_MAX = 8192 };
+    struct fleet *f = fleet_new(1);
+    const struct machine *liar = &f->machines[LIAR];
+    struct bft_message m;
+    uint8_t *signature = m.fetched.proof.certificate.signatures[0].bytes;
+
+    f->tamper = slow_is_deaf;
+    work(f);
+    CU_ASSERT_TRUE_FATAL(bft_decode(&liar->replica->signing, &f->scratch,
+                                    blob_slice(disk_row(&liar->disk, liar->disk.rows_count)->value),
+                                    &m));
+    blob_unref(m.fetched.blocks[0].body);
+    m.fetched.blocks[0].body = blob_new(BFT_BODY_BYTES_MAX);
+    memset(m.fetched.blocks[0].body->data, 0, BFT_BODY_BYTES_MAX);
+    fleet_run(f, 100);
+    CU_ASSERT_EQUAL(tell_of_an_end(f, A, &m), 0);
+    signature[0] ^= 1;
+    CU_ASSERT_EQUAL(tell_of_an_end(f, SLOW, &m), 0);
+    signature[0] ^= 1;
+    const size_t bytes = tell_of_an_end(f, SLOW, &m);
+
+    CU_ASSERT_TRUE(bytes > 0 && bytes < PROOFS_BYTES_MAX);
+    bft_message_release(&m);
+    end(f);
+}
+
+static void test_succession__hellos_make_a_member_neither_write_nor_log_again_and_again(void)
+{
+    struct fleet *f = fleet_new(1);
+    struct machine *a = &f->machines[A];
+    uint32_t writes = 0, notes = 0;
+
+    f->machines[LIAR].lies = f->machines[LIAR].is_isolated = true;
+    fleet_run(f, 1000);
+    a->replica->succession.peers.incarnations[LIAR] = 0; /* as before they first met */
+    for (uint64_t i = 0; i < 40; i++) {
+        struct blob *frame = false_hello(&f->machines[LIAR], a);
+
+        memset(frame->data + BFT_FRAME_HEADER_BYTES, i < 20 ? 0 : 1 + (int)(i % 2), 8);
+        machine_hear(f, a, LIAR, frame);
+        for (uint32_t k = 0; k < a->effects.count; k++) {
+            writes += a->effects.list[k].kind == EFFECT_PERSIST_ITEM;
+            notes += a->effects.list[k].kind == EFFECT_NOTE;
+        }
+        blob_unref(frame);
+        fleet_run(f, 4 * MACHINES_TICK_MS);
+    }
+    CU_ASSERT_EQUAL(writes, 1);
+    CU_ASSERT_EQUAL(notes, 1);
+    end(f);
+}
+
 static void test_succession__only_an_operators_sound_request_is_witnessed(void)
 {
     static const char *const addresses[] = {"", "sim", "0.0.0.0:7400", "a..b:1", "sim:1"};
@@ -537,6 +625,9 @@ int main(int argc, char **argv)
         TEST(test_succession__a_second_directory_of_one_key_has_no_vote_and_stops),
         TEST(test_succession__two_members_ignore_a_second_directory_that_does_not_stop),
         TEST(test_succession__two_liars_neither_invent_a_term_nor_stop_a_member),
+        TEST(test_succession__a_liar_cannot_speak_in_the_name_of_who_passes_an_end_on),
+        TEST(test_succession__only_a_new_and_genuine_proof_is_passed_on_and_no_block),
+        TEST(test_succession__hellos_make_a_member_neither_write_nor_log_again_and_again),
         TEST(test_succession__only_an_operators_sound_request_is_witnessed),
         TEST(test_succession__all_five_are_replaced_among_crashes_partitions_and_a_liar),
     };
