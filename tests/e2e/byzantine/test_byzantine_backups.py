@@ -64,8 +64,8 @@ class Backups(unittest.TestCase):
         content = pathlib.Path(self.file).read_bytes()
         self.assertEqual(self.result["bytes"], len(content))
         self.assertIn(b"the truth", content)
-        for name, options in (self.file, {}), ("-", {"input": content, "text": False}):
-            done = cell.run([cell.COORDD, "verify", name], **options)
+        for done in (cell.run([cell.COORDD, "verify", self.file]),
+                     cell.run([cell.COORDD, "verify", "-"], input=content, text=False)):
             self.assertEqual(done.returncode, 0, done.stderr)
             self.assertIn(f"{self.result['records']} records, whole", str(done.stdout))
 
