@@ -372,6 +372,7 @@ static void asked(struct snapshots *s, const struct transfer_view *v, uint32_t f
             end(s, t);
         t->peer = from;
         t->number = m->number;
+        t->begun_ns = s->now_ns;
         t->token = ++s->transfers.last_token;
     }
     if (t->peer == 0 || t->number != m->number || m->chunk != t->next_chunk || t->reading ||
@@ -473,12 +474,19 @@ void transfer_fetch(struct snapshots *s, const struct transfer_view *v)
         ask_again(s, v);
 }
 
+/* A liar can draw a transfer out for days, and the log and the -wal grow meanwhile. */
+static bool fills_the_disk(const struct snapshots *s, const struct transfer_out *t)
+{
+    return s->distrusts_peers && s->checkpoint.low && t->slot < s->checkpoint.slot &&
+           s->now_ns - t->begun_ns >= ms_to_ns(HOLD_MS);
+}
+
 void transfer_expire(struct snapshots *s)
 {
     for (uint32_t i = 0; i < CHECKPOINT_READERS_MAX; i++) {
         struct transfer_out *t = &s->transfers.out[i];
 
-        if (t->peer != 0 && s->now_ns >= t->until_ns)
+        if (t->peer != 0 && (s->now_ns >= t->until_ns || fills_the_disk(s, t)))
             end(s, t);
     }
 }

@@ -77,6 +77,7 @@ struct transfer_out {
     struct blob *last; /* the message sent last, to be sent again */
     int64_t again_ns;  /* ... but not before: it may be on its way */
     int64_t until_ns;  /* not asked for that long: given up */
+    int64_t begun_ns;
 };
 
 struct transfers {

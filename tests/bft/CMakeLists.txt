@@ -13,3 +13,4 @@ foreach(module links timers)
 endforeach()
 
 coord_test(test_succession LIBS coord_sim_machines)
+coord_test(test_transfers LIBS coord_sim_machines)
