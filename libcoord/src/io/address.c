@@ -149,7 +149,7 @@ const char *address_list_parse(const char *text, struct address_list *ret)
         memcpy(one, text, length);
         one[length] = '\0';
         if (!address_parse_endpoint(one, &ignored))
-            return "each must be host:port, such as a.example:7400, without a scheme";
+            return "one is not host:port";
         if (!address_list_add(&list, one) || list.count > CLIENT_SESSION_ENDPOINTS_MAX)
             return "too many endpoints; the limit is 16";
     }
