@@ -30,7 +30,8 @@ static coord_status cell_of(coord_member members[5], size_t gone, bool silent)
                             : is_silent ? "silent"
                                         : "");
     }
-    return (coord_status){.members = members, .members_count = 5};
+    static coord_member_list list;
+    return (coord_status){.members = members, .members_count = 5, .list = &list};
 }
 
 static void says(const coord_status *status, const char *wanted)

@@ -86,7 +86,7 @@ class Completion(unittest.TestCase):
         cell.run([f"{cell.ROOT}/tools/man/generate", cell.BIN, self.top], 120, check=True)
         commands = [line for topic in self.cell.ok("--help").split(" commands:\n")[1:]
                     for line in topic.split("\n\n")[0].splitlines()]
-        self.assertEqual(len(os.listdir(self.top)), len(commands) + 2)
+        self.assertEqual(len(os.listdir(self.top)), len(commands) + 3)  # and the three programs
         for page in ("coordd", "coordctl", "coordctl-watch", "coordctl-txn", "coordctl-member-add"):
             program, *words = page.split("-")
             shown = cell.run(["groff", "-man", "-ww", "-Tutf8", "-P-cbou", self.top / f"{page}.1"])

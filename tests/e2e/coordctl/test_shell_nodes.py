@@ -305,8 +305,8 @@ class ShellNodes(unittest.TestCase):
         names = re.findall(r"(?m)^  ([a-z-]+(?: [a-z]+)?)  +\S", overview)
         first = ["put", "mkdir", "create", "txn"]  # they make what the others are about
         names = first + [n for n in names if n not in first + ["rm"]] + ["rm"]
-        # Nobody leads, holds or is to be killed; and no lock set the variable.
-        codes = {"leader": 1, "resign": 1, "unlock": 1, "session kill": 1, "check": 2}
+        # Nobody leads, holds or is to be killed, or has lied; and no lock set the variable.
+        codes = {"leader": 1, "resign": 1, "unlock": 1, "session kill": 1, "evidence": 1, "check": 2}
         names = [n for n in names if not n.startswith(("member", "level"))]  # see test_members.py
         names.remove("doctor")  # its code depends on the machine; see test_doctor.py
         names.remove("console")  # it has no end; see test_console.py
