@@ -19,18 +19,19 @@ if(NOT CMAKE_BUILD_TYPE AND PROJECT_IS_TOP_LEVEL)
 endif()
 set(CMAKE_C_FLAGS_DEBUG "-O0 -g3")
 # No NDEBUG: what is checked in a test is checked in production.
-set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 -g")
-if(COORD_SANITIZE) # reports need only lines, and the build takes longer than the tests
-    set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O1 -g1")
+set(COORD_DEBUG_INFO -g CACHE STRING "-g1 has only functions and lines, and builds faster")
+set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 ${COORD_DEBUG_INFO}")
+if(COORD_SANITIZE) # the build takes longer than the tests
+    set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O1 ${COORD_DEBUG_INFO}")
 endif()
 # What ships is optimised as a whole, which saves a quarter of a request's instructions.
-# Its objects hold ordinary code as well: tests link that, for 200 of them would take
-# minutes otherwise.
+# Its objects hold ordinary code as well. Tests link that, for 200 of them would take minutes
+# otherwise, and so do programs whose time is spent elsewhere.
 option(COORD_LTO "Optimise what ships as a whole; off: links take seconds less" ON)
 if(COORD_LTO AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND NOT COORD_SANITIZE)
-    set(COORD_SHIPPED_FLAGS "-O3 -g -flto=auto -ffat-lto-objects")
-    set(COORD_TESTS_LINK -fno-lto)
-    set(COORD_SHIPPED_LINK -flto=auto) # for a program below tests/ that counts or runs what ships
+    set(COORD_SHIPPED_FLAGS "-O3 ${COORD_DEBUG_INFO} -flto=auto -ffat-lto-objects")
+    set(COORD_PLAIN_LINK -fno-lto)
+    set(COORD_SHIPPED_LINK -flto=auto) # for a program below tests/ that counts what ships
 else()
     set(COORD_SHIPPED_FLAGS ${CMAKE_C_FLAGS_RELWITHDEBINFO})
 endif()

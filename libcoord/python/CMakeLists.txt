@@ -24,6 +24,7 @@ set_target_properties(coord_python PROPERTIES
     PREFIX "" OUTPUT_NAME _native SUFFIX .abi3.so LIBRARY_OUTPUT_DIRECTORY ${site}/coord)
 target_include_directories(coord_python SYSTEM PRIVATE ${python_include})
 target_link_libraries(coord_python PRIVATE coord)
+target_link_options(coord_python PRIVATE ${COORD_PLAIN_LINK})
 # Another libcoord in the process stays separate.
 target_link_options(coord_python PRIVATE -Wl,--exclude-libs,ALL -Wl,-z,relro,-z,now,-z,nodelete)
 # The library looks for the witness beside itself.

@@ -15,4 +15,5 @@ file(CONFIGURE OUTPUT page.c @ONLY CONTENT
 
 add_executable(coord-console api.c http.c main.c ${CMAKE_CURRENT_BINARY_DIR}/page.c)
 target_link_libraries(coord-console PRIVATE coord_common coord_flags PkgConfig::MICROHTTPD)
+target_link_options(coord-console PRIVATE ${COORD_PLAIN_LINK})
 install(TARGETS coord-console RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

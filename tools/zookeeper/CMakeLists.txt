@@ -12,6 +12,7 @@ add_executable(coord-zookeeper
 target_include_directories(coord-zookeeper SYSTEM PRIVATE ${MICROHTTPD_INCLUDE_DIRS})
 target_link_libraries(coord-zookeeper PRIVATE
     coord coord_os coord_encoding coord_progress coord_flags PkgConfig::OPENSSL ${CMAKE_DL_LIBS})
+target_link_options(coord-zookeeper PRIVATE ${COORD_PLAIN_LINK})
 install(TARGETS coord-zookeeper RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(FILES coord-zookeeper.service DESTINATION lib/systemd/system)
 install(FILES completion.bash RENAME coord-zookeeper
