@@ -118,8 +118,9 @@ static const char *unsupported(const Coord__V1__Command *c)
         const Coord__V1__QuotaLimit *l = c->set_quota->limits[i];
 
         if (l->limit != QUOTA_NONE && (l->kind == COORD__V1__QUOTA_LIMIT__KIND__RATE ||
-                                       l->kind == COORD__V1__QUOTA_LIMIT__KIND__WATCHES))
-            return "a Byzantine cell has no quotas on rate and watches";
+                                       l->kind == COORD__V1__QUOTA_LIMIT__KIND__WATCHES ||
+                                       l->kind == COORD__V1__QUOTA_LIMIT__KIND__MEMORY))
+            return "a Byzantine cell has no quotas on rate, watches and memory";
     }
     return NULL;
 }

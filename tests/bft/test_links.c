@@ -404,6 +404,9 @@ static void test_links__what_needs_trust_in_one_server_is_refused_by_name(void)
             is_refused_by_name(
                 caller_ask(&c, WRITE_OF(s, SET_QUOTA, quota))->items[0]->answered->answer),
             limit.kind != COORD__V1__QUOTA_LIMIT__KIND__SESSIONS);
+    limit.kind = COORD__V1__QUOTA_LIMIT__KIND__MEMORY;
+    CU_ASSERT_TRUE(is_refused_by_name(
+        caller_ask(&c, WRITE_OF(s, SET_QUOTA, quota))->items[0]->answered->answer));
     solo_free(s);
 }
 
