@@ -76,11 +76,9 @@ static void put_event(struct past *past, uint32_t nth, uint8_t kind, struct slic
         past->events = check_realloc(past->events, past->events_capacity * sizeof past->events[0]);
     }
     uint32_t at = past->events_count++;
-    bool writes = kind == STATE_EVENT_CONTENT || kind == STATE_EVENT_DELETED;
     past->events[at] = (struct past_event){
         .nth = nth,
         .offset = (uint32_t)past->paths.length,
-        .last_write = writes || at == 0 ? at : past->events[at - 1].last_write,
         .length = (uint16_t)path.length,
         .kind = kind,
     };
@@ -312,17 +310,46 @@ bool state_history_next(const struct state *s, uint64_t revision, uint32_t index
     return false;
 }
 
+struct written {
+    struct avl_node by_path;
+    struct slice path;
+};
+
+static int by_path(const void *key, const struct avl_node *node)
+{
+    return slice_compare(*(const struct slice *)key,
+                         container_of(node, struct written, by_path)->path);
+}
+
+/* All events of a revision at once. It may have tens of thousands, and each watch asks of each. */
+static void judge_revision(const struct state *s, const struct past *past, uint32_t first,
+                           uint32_t end)
+{
+    struct written *room = check_malloc((end - first) * sizeof *room);
+    struct avl later = {0};
+    for (uint32_t i = end; i-- > first;) {
+        struct past_event *e = &past->events[i];
+        struct written *w = &room[i - first];
+        bool writes = e->kind == STATE_EVENT_CONTENT || e->kind == STATE_EVENT_DELETED;
+        w->path = event_path(past, e);
+        e->is_judged = true;
+        e->is_superseded = (writes ? avl_insert(&later, &w->by_path, &w->path, by_path)
+                                   : avl_find(&later, &w->path, by_path)) != NULL;
+    }
+    *s->work += end - first + 2 * later.count;
+    free(room);
+}
+
 bool state_history_superseded(const struct state *s, uint64_t revision, uint32_t index)
 {
     if (revision <= s->history.floor)
         return false;
     const struct past *past = find(&s->history, revision);
-    uint32_t nth = (uint32_t)(revision - past->first), at = first_event(past, nth) + index;
-    /* Only writes are visited: a transaction may also create thousands of parents. */
-    for (uint32_t i = past->events[first_event(past, nth + 1) - 1].last_write; i > at;
-         i = past->events[i - 1].last_write) {
-        if (slice_equal(event_path(past, &past->events[i]), event_path(past, &past->events[at])))
-            return true;
-    }
-    return false;
+    uint32_t nth = (uint32_t)(revision - past->first);
+    uint32_t first = first_event(past, nth), end = first_event(past, nth + 1);
+    if (first + index + 1 >= end)
+        return false;
+    if (!past->events[first].is_judged)
+        judge_revision(s, past, first, end);
+    return past->events[first + index].is_superseded;
 }

@@ -18,14 +18,16 @@
 struct state_event;
 
 struct past_event {
-    uint32_t nth;        /* its revision, counted from the piece's first */
-    uint32_t offset;     /* of the path, in `paths` */
-    uint32_t last_write; /* place of the last CONTENT or DELETED up to here, or 0; not saved */
+    uint32_t nth;    /* its revision, counted from the piece's first */
+    uint32_t offset; /* of the path, in `paths` */
     uint16_t length;
     uint8_t kind; /* enum state_event_kind */
     /* Stored only by a Byzantine cell. Else the record and its hash are those of 0.1.0. */
     bool not_elected : 1;
     bool was_free : 1;
+    /* Not saved: state_history_superseded keeps its answers here. */
+    bool is_judged : 1;
+    bool is_superseded : 1;
 };
 
 struct past {
