@@ -250,14 +250,12 @@ bool meters_throttle_read(struct service *sv, struct client_stream *s, const Coo
 
 /* ---- watches ---- */
 
-/* Could the session have had one more watch than this stream has? Watches are not replicated, so
- * the leader knows that only of the sessions that it has opened. */
-static bool may_have_had(const struct service *sv, const struct client_stream *s)
+/* Watches are not replicated, so the leader knows this only of the sessions that it has opened. */
+bool meters_may_have_had_more(const struct service *sv, uint64_t session, size_t watches_count)
 {
-    const struct lease *l = leases_find(sv, s->session);
+    const struct lease *l = leases_find(sv, session);
 
-    return s->session < sv->meters.first_own_session ||
-           (l != NULL && s->watches.count < l->watches_most);
+    return session < sv->meters.first_own_session || (l != NULL && watches_count < l->watches_most);
 }
 
 bool meters_refuse_watch(struct service *sv, struct client_stream *s, uint64_t seq,
@@ -267,8 +265,8 @@ bool meters_refuse_watch(struct service *sv, struct client_stream *s, uint64_t s
     bool established = watch->resumed && s->resumes_until_ns != 0; /* however late it comes */
     char why[WHY_BYTES];
 
-    if (m->watches < m->watches_max ||
-        ((established || resumes(sv, s, watch)) && may_have_had(sv, s)))
+    if (m->watches < m->watches_max || ((established || resumes(sv, s, watch)) &&
+                                        meters_may_have_had_more(sv, s->session, s->watches.count)))
         return false;
     (void)snprintf(why, sizeof why, "the quota of %s is watches=%" PRIu64 " (%" PRIu64 " used)",
                    s->principal, m->watches_max, m->watches);
@@ -276,12 +274,17 @@ bool meters_refuse_watch(struct service *sv, struct client_stream *s, uint64_t s
     return true;
 }
 
+void meters_note_watches(struct service *sv, uint64_t session, size_t watches_count)
+{
+    struct lease *l = leases_find(sv, session);
+
+    if (l != NULL && l->watches_most < watches_count)
+        l->watches_most = (uint32_t)watches_count;
+}
+
 void meters_add_watch(struct service *sv, const struct client_stream *s)
 {
-    struct lease *l = leases_find(sv, s->session);
-
-    if (l != NULL && l->watches_most < s->watches.count)
-        l->watches_most = (uint32_t)s->watches.count;
+    meters_note_watches(sv, s->session, s->watches.count);
     if (sv->meters.active)
         meters_count_watch(sv, s, 1);
 }

@@ -34,6 +34,9 @@ bool meters_refuse_write(struct service *sv, struct client_stream *s,
                          const Coord__V1__Command *command);
 /* The stream has got one more. */
 void meters_add_watch(struct service *sv, const struct client_stream *s);
+/* The session has so many at a time. */
+void meters_note_watches(struct service *sv, uint64_t session, size_t watches_count);
+bool meters_may_have_had_more(const struct service *sv, uint64_t session, size_t watches_count);
 
 /* ---- only while `active` ---- */
 

@@ -122,6 +122,55 @@ static void test_zookeeper__a_leader_without_its_lease_answers_nothing(void)
     relayed_free(r);
 }
 
+static void test_zookeeper__an_expiring_session_gets_no_reply_before_its_connection_closes(void)
+{
+    struct relayed *r = relayed_new(1);
+
+    relayed_connect(r, 2, 0, TIMEOUT_MS);
+    relayed_connect(r, 3, 0, TIMEOUT_MS);
+    HEARS(r, 2, "timeout 2000");
+    HEARS(r, 3, "timeout 2000");
+    r->cell->members[0].disk_stuck = true; /* the expiry is decided, and not applied */
+    relayed_run(r, TIMEOUT_MS + 500);
+    EXISTS(r, 2, "/", false);
+    relayed_ask(r, 2, 77, "");
+    relayed_ask(r, 3, ZK_OP_PING, "");
+    relayed_auth(r, 3, NULL, NULL);
+    HEARS(r, 2, "closed");
+    HEARS(r, 3, "closed");
+    r->cell->members[0].disk_stuck = false;
+    relayed_free(r);
+}
+
+static void tell_stream(struct relayed *r, enum replica_event_kind kind)
+{
+    struct replica_event e = {.kind = kind, .stream = r->stream};
+
+    cell_step(r->cell, r->cell->streams[r->stream].member, &e);
+}
+
+static void test_zookeeper__a_handshake_answered_during_a_hand_over_has_renewed_its_session(void)
+{
+    struct relayed *r = relayed_new(3);
+    int old = cell_leader(r->cell), next = (old + 1) % 3;
+    uint64_t session;
+
+    relayed_connect(r, 2, 0, TIMEOUT_MS);
+    HEARS(r, 2, "timeout 2000");
+    session = r->connections[2].session;
+    relayed_run(r, TIMEOUT_MS - 300);
+    tell_stream(r, REPLICA_EVENT_STREAM_LAGS);
+    relayed_connect(r, 3, 2, TIMEOUT_MS);
+    HEARS(r, 3, "");
+    cell_ask_hand_over(r->cell, old, next);
+    tell_stream(r, REPLICA_EVENT_STREAM_DRAINED);
+    HEARS(r, 3, "timeout 2000");
+    CU_ASSERT_EQUAL(cell_leader(r->cell), next);
+    relayed_run(r, TIMEOUT_MS - 500);
+    CU_ASSERT(state_session_exists(relayed_state(r), session));
+    relayed_free(r);
+}
+
 static int begun_at(struct relayed *r, const char *root)
 {
     relayed_dial(r, 0, root);
@@ -233,6 +282,8 @@ int main(int argc, char **argv)
         TEST(test_zookeeper__a_wrong_password_or_the_other_protocol_gets_no_session),
         TEST(test_zookeeper__a_killed_session_is_called_expired_only_when_its_nodes_are_gone),
         TEST(test_zookeeper__a_leader_without_its_lease_answers_nothing),
+        TEST(test_zookeeper__an_expiring_session_gets_no_reply_before_its_connection_closes),
+        TEST(test_zookeeper__a_handshake_answered_during_a_hand_over_has_renewed_its_session),
         TEST(test_zookeeper__a_stream_needs_a_tree_that_serves_and_ends_with_it),
         TEST(test_zookeeper__a_cell_below_level_four_has_no_trees),
         TEST(test_zookeeper__no_native_client_caches_a_path_of_a_tree),

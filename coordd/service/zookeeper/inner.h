@@ -25,7 +25,8 @@ enum {
     /* Replies that are expected of reads which writes have passed. Beyond it a write waits. */
     ZK_PASSED_BYTES_MAX = 1024 * 1024,
     ZK_ALL_PASSED_BYTES_MAX = 8 * 1024 * 1024,
-    ZK_PREPARED_BYTES_MAX = 32 * 1024 * 1024, /* what they really come to, in one entry */
+    /* What they really come to, in one entry. Beyond it a read that has grown is not served. */
+    ZK_PREPARED_BYTES_MAX = 32 * 1024 * 1024,
 };
 
 /* The kinds of watches that a connection has on a path. */
@@ -89,6 +90,7 @@ struct zk_connection {
     struct zk_identities who; /* owned; the first is its address */
     size_t who_bytes;
     bool has_handshake, is_opening, announces_session;
+    bool has_had_turn;  /* at its principal's rate, in this zk_queue_advance */
     const char *closed; /* a constant that says why; NULL: it is open */
 
     struct list requests;                                    /* unanswered, in order */
@@ -131,7 +133,8 @@ struct zookeeper {
     struct list ready, waiting, dying;
     struct avl sessions; /* of connections, by session */
     uint64_t connections_count;
-    size_t held_bytes, passed_bytes, prepared_bytes;
+    size_t held_bytes, passed_bytes;
+    size_t prepared_bytes; /* built for the entry that is being applied */
 
     /* What those that wait are waiting for, as it was when they were last looked at. */
     uint64_t applied, round;
@@ -222,9 +225,10 @@ void zk_answer_read(struct service *sv, struct zk_connection *c, struct zk_reque
 /* About the size of its reply after the connection's writes. 0: no write may pass it. */
 size_t zk_read_estimate(const struct service *sv, const struct zk_connection *c,
                         const struct zk_request *r);
-/* For a read with an estimate: its reply by the state as it is, and later the watch that it set. */
-void zk_read_into(struct service *sv, struct zk_connection *c, struct zk_request *r,
-                  struct buffer *out);
+/* For a read with an estimate: its reply by the state as it is, and later the watch that it set.
+ * Returns the bytes that were built, which an error may have replaced. */
+size_t zk_read_into(struct service *sv, struct zk_connection *c, struct zk_request *r,
+                    struct buffer *out);
 void zk_read_set_watch(struct service *sv, struct zk_connection *c, const struct zk_request *r);
 /* Whether the cell's access lists let the relay's principal read the path. */
 bool zk_lists_allow(const struct service *sv, const struct zk_connection *c, struct slice path);
@@ -238,7 +242,9 @@ void zk_put_write_reply(struct buffer *out, const struct zk_request *r,
 
 /* watches.c */
 uint8_t zk_watch_kinds(const struct zk_connection *c, struct slice path);
-/* NULL, or the limit that forbids it. `is_restored`: the principal's quota does not. */
+bool zk_watches_have_quota(const struct service *sv, const struct zk_connection *c);
+/* NULL, or the limit that forbids it. `is_restored`: the principal's quota does not, if the session
+ * may have had the watch. */
 const char *zk_watch_limit(struct service *sv, const struct zk_connection *c, struct slice path,
                            bool is_restored);
 void zk_watch_add(struct service *sv, struct zk_connection *c, struct slice path, uint8_t kinds);

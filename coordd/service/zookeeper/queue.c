@@ -113,7 +113,6 @@ static void free_request(struct service *sv, struct zk_connection *c, struct zk_
     c->requests_bytes -= r->frame_bytes;
     c->passed_bytes -= r->passed_bytes;
     zk->passed_bytes -= r->passed_bytes;
-    zk->prepared_bytes -= r->prepared.length;
     zk->held_bytes -= sizeof *r + r->length;
     list_remove(&r->place);
     buffer_release(&r->prepared);
@@ -146,31 +145,44 @@ enum halt {
     GOES_ON,
     HALT_QUIET, /* a request, a result or credit wakes it */
     HALT_WAITS, /* for something that all share: zookeeper.c looks again */
-    HALT_BUDGET,
+    HALT_TURN,  /* the other connections come first */
 };
 
-static bool rate_admits(struct service *sv, const struct zk_connection *c, struct zk_request *r)
+/* A principal above its rate keeps its sessions. */
+static bool is_free_of_rate(const struct zk_request *r)
+{
+    struct zk_handshake asked;
+
+    if (r->kind == ZK_HANDSHAKE)
+        return zk_decode_handshake(zk_body(r), &asked) && asked.session != 0;
+    return r->opcode == ZK_OP_PING || r->opcode == ZK_OP_CLOSE_SESSION;
+}
+
+/* All clients of a relay share its principal's rate, so they get one request each in turn. */
+static enum halt meter(struct service *sv, struct zk_connection *c, struct zk_request *r)
 {
     char why[80];
 
-    if (!sv->meters.active || r->is_metered || r->opcode == ZK_OP_PING ||
-        r->opcode == ZK_OP_CLOSE_SESSION)
-        return true;
-    r->is_metered = meters_admit(sv, c->relay->stream, why, sizeof why);
-    if (!r->is_metered)
-        sv->zookeeper->retry_at_ns =
-            ns_min(sv->zookeeper->retry_at_ns, sv->now_ns + ms_to_ns(RATE_RETRY_MS));
-    return r->is_metered;
+    if (!sv->meters.active || r->is_metered || is_free_of_rate(r))
+        return GOES_ON;
+    if (c->has_had_turn)
+        return HALT_TURN;
+    if (meters_admit(sv, c->relay->stream, why, sizeof why)) {
+        r->is_metered = c->has_had_turn = true;
+        return GOES_ON;
+    }
+    sv->zookeeper->retry_at_ns =
+        ns_min(sv->zookeeper->retry_at_ns, sv->now_ns + ms_to_ns(RATE_RETRY_MS));
+    return HALT_WAITS;
 }
 
-static enum halt may_go_on(struct service *sv, const struct zk_connection *c, struct zk_request *r)
+static enum halt may_go_on(struct service *sv, struct zk_connection *c, struct zk_request *r)
 {
     if (r == NULL || c->uncredited_bytes + c->out.length >= ZK_UNCREDITED_BYTES_WAIT)
         return HALT_QUIET;
     if (!budget_left(&sv->budget))
-        return HALT_BUDGET;
-    return c->relay->unsent_bytes >= ZK_UNSENT_BYTES_WAIT || !rate_admits(sv, c, r) ? HALT_WAITS
-                                                                                    : GOES_ON;
+        return HALT_TURN;
+    return c->relay->unsent_bytes >= ZK_UNSENT_BYTES_WAIT ? HALT_WAITS : meter(sv, c, r);
 }
 
 static enum halt answer_first(struct service *sv, struct zk_connection *c)
@@ -256,13 +268,14 @@ void zk_queue_advance(struct service *sv, struct zk_connection *c)
 
     if (!c->relay->begun)
         return;
+    c->has_had_turn = false;
     while (reads == GOES_ON && c->closed == NULL)
         reads = answer_first(sv, c);
     while (writes == GOES_ON && c->closed == NULL)
         writes = order_next(sv, c);
     if (c->closed != NULL || !list_empty(&c->turn))
         return;
-    if (reads == HALT_BUDGET || writes == HALT_BUDGET)
+    if (reads == HALT_TURN || writes == HALT_TURN)
         zk_connection_wake(sv, c);
     else if (reads == HALT_WAITS || writes == HALT_WAITS)
         list_append(&sv->zookeeper->waiting, &c->turn);

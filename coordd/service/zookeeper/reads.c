@@ -5,6 +5,7 @@
 #include "coordd/service/zookeeper/inner.h"
 #include "coordd/state/acl.h"
 #include "coordd/state/path.h"
+#include "libcoord/base/check.h"
 
 enum { MULTI_READ_WORK_MAX = 20 * WORK_TURN }; /* it cannot stop for a round */
 
@@ -193,7 +194,7 @@ static enum zk_error get_ephemerals(struct reading *r, const struct zk_op *op)
         struct slice path = zk_path_of(z, r->room);
 
         budget_spend(&r->sv->budget, WORK_ITEM);
-        if (!path_within(path, root))
+        if (!path_within(path, root) || !zk_lists_allow(r->sv, r->c, path))
             continue;
         path = zk_path_of_client(root, path);
         if (path.length >= prefix.length && memcmp(path.data, prefix.data, prefix.length) == 0) {
@@ -292,12 +293,25 @@ static enum zk_error dispatch(struct reading *r, const struct zk_request *q)
     }
 }
 
-void zk_read_into(struct service *sv, struct zk_connection *c, struct zk_request *q,
-                  struct buffer *out)
+/* The bounds on output count its length, so a discarded reply must not leave its memory behind. */
+static void discard_from(struct buffer *out, size_t begin)
+{
+    enum { HARMLESS_BYTES = 1024 };
+
+    if (out->length - begin > HARMLESS_BYTES) {
+        out->capacity = begin + HARMLESS_BYTES;
+        out->data = check_realloc(out->data, out->capacity);
+    }
+    out->length = begin;
+}
+
+size_t zk_read_into(struct service *sv, struct zk_connection *c, struct zk_request *q,
+                    struct buffer *out)
 {
     uint64_t zxid = state_revision(sv->state);
     struct reading r; /* `room` is too large to be cleared for each read */
     enum zk_error e;
+    size_t built_bytes;
 
     r.sv = sv;
     r.c = c;
@@ -312,12 +326,14 @@ void zk_read_into(struct service *sv, struct zk_connection *c, struct zk_request
     }
     q->watch = r.watch;
     sv->activity.reads += q->opcode != ZK_OP_PING;
+    built_bytes = out->length - r.begin;
     if (e != ZK_OK) {
-        budget_spend(&sv->budget, (out->length - r.begin) / WORK_BYTES);
-        out->length = r.begin;
+        budget_spend(&sv->budget, built_bytes / WORK_BYTES);
+        discard_from(out, r.begin);
         (void)zk_begin_reply(out, q->xid, zxid, e);
     }
     zk_end_frame(out, r.begin);
+    return built_bytes;
 }
 
 static bool path_of(const struct zk_connection *c, const struct zk_request *q,
@@ -337,6 +353,14 @@ void zk_read_set_watch(struct service *sv, struct zk_connection *c, const struct
         zk_watch_add(sv, c, path, q->watch);
 }
 
+static bool asks_for_watch(const struct zk_request *q)
+{
+    struct reader body = reader_of(zk_body(q));
+    struct zk_op op;
+
+    return zk_decode_op(&body, q->opcode, &op) && op.watch;
+}
+
 size_t zk_read_estimate(const struct service *sv, const struct zk_connection *c,
                         const struct zk_request *q)
 {
@@ -346,6 +370,9 @@ size_t zk_read_estimate(const struct service *sv, const struct zk_connection *c,
     struct zk_stat stat = {0};
     const struct znode *z;
 
+    /* A passed read counts for the quota only when it is delivered, after the next was judged. */
+    if (zk_watches_have_quota(sv, c) && asks_for_watch(q))
+        return 0;
     if (q->refusal != ZK_OK || q->opcode == ZK_OP_PING || q->opcode == ZK_OP_EXISTS)
         return SMALL_BYTES;
     if (q->opcode == ZK_OP_SYNC)
@@ -389,7 +416,7 @@ void zk_answer_read(struct service *sv, struct zk_connection *c, struct zk_reque
     } else if (!is_served(q->opcode)) {
         refuse(sv, c, q);
     } else {
-        zk_read_into(sv, c, q, &c->out);
+        (void)zk_read_into(sv, c, q, &c->out);
         zk_read_set_watch(sv, c, q);
         zk_queue_answered(sv, c);
     }

@@ -3,8 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "coordd/service/audit.h"
 #include "coordd/service/wire.h"
 #include "coordd/service/zookeeper/inner.h"
+#include "coordd/state/acl.h"
 #include "coordd/state/path.h"
 #include "libcoord/base/check.h"
 
@@ -95,6 +97,23 @@ size_t zookeeper_watches_count(const struct client_stream *s)
     return s->zookeeper == NULL ? 0 : s->zookeeper->watches_count;
 }
 
+/* A principal that may read no part of the tree does not learn whether there is one. */
+static bool lists_refuse(struct service *sv, const struct zk_relay *relay)
+{
+    struct client_stream *s = relay->stream;
+    char why[ACL_WHY_BYTES];
+    struct acl_verdict v;
+
+    if (!acl_any(sv->state) || acl_reads_within(sv->state, s->principal, relay->root))
+        return false;
+    v = acl_judge(sv->state, s->principal, relay->root);
+    acl_explain(v, s->principal, ACL_READ, why);
+    audit_denied(sv, s->principal, "zookeeper_relay", relay->text,
+                 v.list == NULL ? "" : v.list->text);
+    answer_root(sv, s, ERR_PERMISSION, why);
+    return true;
+}
+
 /* False: the stream has ended. */
 static bool begin(struct service *sv, struct zk_relay *relay)
 {
@@ -102,7 +121,7 @@ static bool begin(struct service *sv, struct zk_relay *relay)
     enum zk_tree tree = zk_tree_at(sv->state, relay->root);
     char why[200];
 
-    if (epoch_wait_refuses(sv, s))
+    if (epoch_wait_refuses(sv, s) || lists_refuse(sv, relay))
         return false;
     if (level_check(sv, LEVEL_BOUNDS, why, sizeof why) != ERR_OK)
         answer_root(sv, s, ERR_UNSUPPORTED, why);
@@ -192,8 +211,9 @@ static void take_item(struct service *sv, struct zk_connection *c,
     if (item->auth != NULL && c->closed == NULL)
         zk_queue_auth(sv, c, item->auth);
     /* Every request counts, because a busy client sends no pings. */
-    if ((item->frames.len > 0 || item->auth != NULL) && c->session != 0 && c->closed == NULL)
-        (void)zk_session_renew(sv, c);
+    if ((item->frames.len > 0 || item->auth != NULL) && c->session != 0 && c->closed == NULL &&
+        !zk_session_renew(sv, c))
+        zk_connection_close(sv, c, "the session is ending");
     c->uncredited_bytes -= item->credit < c->uncredited_bytes ? item->credit : c->uncredited_bytes;
     if (item->close)
         zk_connection_drop(sv, c);

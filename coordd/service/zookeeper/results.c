@@ -31,12 +31,12 @@ void zookeeper_before_write(void *service, const Coord__V1__ZooKeeperWrite *writ
             return;
         if (r->kind == ZK_WRITES)
             continue;
-        zk_read_into(sv, c, r, &r->prepared);
-        zk->prepared_bytes += r->prepared.length;
-        if (zk->prepared_bytes > ZK_PREPARED_BYTES_MAX) {
+        if (zk->prepared_bytes > ZK_PREPARED_BYTES_MAX &&
+            zk_read_estimate(sv, c, r) > r->passed_bytes) {
             zk_connection_close(sv, c, "the replies to reads among writes are too large");
             return;
         }
+        zk->prepared_bytes += zk_read_into(sv, c, r, &r->prepared);
     }
 }
 
@@ -139,6 +139,7 @@ bool zookeeper_deliver(struct service *sv)
 
     if (sv->zookeeper == NULL)
         return true;
+    sv->zookeeper->prepared_bytes = 0;
     d = &sv->zookeeper->delivery;
     if (d->slot != sv->delivery.slot)
         *d = (struct zk_delivery){

@@ -33,6 +33,10 @@ static void establish(struct service *sv, struct zk_connection *c, const struct 
                       struct zk_handshake answer)
 {
     zk_connection_bind(sv, c, l->session);
+    if (!zk_session_renew(sv, c)) { /* now: a hand-over may begin before the answer leaves */
+        zk_connection_close(sv, c, "the session is ending");
+        return;
+    }
     c->timeout_ms = l->ttl_ms;
     c->first_number = leases_last_seq(sv, l) + 1;
     c->attached_slot = l->last_slot;

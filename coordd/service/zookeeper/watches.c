@@ -69,13 +69,25 @@ static void count_for_principal(struct service *sv, struct zk_relay *relay, int 
         meters_count_watch(sv, relay->stream, by);
 }
 
-static bool is_at_quota(const struct service *sv, const char *principal)
+static uint64_t quota_of(const struct service *sv, const struct zk_connection *c)
 {
-    const struct quota *q = quota_of_principal(sv->state, slice_of_string(principal));
+    const struct quota *q =
+        quota_of_principal(sv->state, slice_of_string(c->relay->stream->principal));
+
+    return q == NULL ? QUOTA_NONE : q->limits[QUOTA_WATCHES];
+}
+
+bool zk_watches_have_quota(const struct service *sv, const struct zk_connection *c)
+{
+    return sv->meters.active && quota_of(sv, c) != QUOTA_NONE;
+}
+
+static bool is_at_quota(const struct service *sv, const struct zk_connection *c)
+{
     uint64_t watches, rate;
 
-    meters_read(sv, principal, &watches, &rate);
-    return q != NULL && watches >= q->limits[QUOTA_WATCHES];
+    meters_read(sv, c->relay->stream->principal, &watches, &rate);
+    return watches >= quota_of(sv, c);
 }
 
 const char *zk_watch_limit(struct service *sv, const struct zk_connection *c, struct slice path,
@@ -87,7 +99,8 @@ const char *zk_watch_limit(struct service *sv, const struct zk_connection *c, st
     _Static_assert(ZK_WATCHES_MAX == 1000000 && ZK_WATCHES_BYTES_MAX == 256 << 20, "named below");
     if (zk->watches_count >= ZK_WATCHES_MAX || zk->watches_bytes >= ZK_WATCHES_BYTES_MAX)
         limit = "the limit is 1000000 watches with 256 MiB of paths";
-    else if (sv->meters.active && !is_restored && is_at_quota(sv, c->relay->stream->principal))
+    else if (sv->meters.active && is_at_quota(sv, c) &&
+             !(is_restored && meters_may_have_had_more(sv, c->session, c->watches.count)))
         limit = "the relay's principal has used up its quota of watches";
     return limit != NULL && find_watch(c, path) == NULL ? limit : NULL;
 }
@@ -147,6 +160,7 @@ void zk_watch_add(struct service *sv, struct zk_connection *c, struct slice path
         avl_insert(&c->watches, &w->by_path, &path, watch_by_path);
         sv->zookeeper->watches_count++;
         count_for_principal(sv, c->relay, 1);
+        meters_note_watches(sv, c->session, c->watches.count);
     }
     set_kinds(sv, w, w->kinds | kinds);
 }

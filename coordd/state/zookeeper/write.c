@@ -14,6 +14,7 @@ enum {
     SUFFIX_BYTES_MAX = 11, /* ten digits, and a sign after the counter has wrapped */
     /* Of the ACLs that a request's parts ask, once for each identity; beyond it SYSTEMERROR. */
     JUDGED_BYTES_MAX = 32 * 1024 * 1024,
+    IDENTITIES_FREE = 4, /* a write with so many weighs no more than any command */
 };
 
 struct writing {
@@ -340,7 +341,10 @@ static uint64_t weigh_write(const struct weighing *w, const Coord__V1__ZooKeeper
 {
     if (c->close)
         return weight_of_session(w->state, c->session);
-    return c->n_parts > 1 ? (2 + c->n_identities / 4) * c->n_parts : 0;
+    /* Each identity meets each entry of an ACL. In a multi, JUDGED_BYTES_MAX bounds that too. */
+    if (c->n_parts > 1)
+        return (2 + c->n_identities / 4) * c->n_parts;
+    return c->n_identities > IDENTITIES_FREE ? c->n_identities : 0;
 }
 
 /* No client caches a node of a tree, so the write set is empty. The rights are judged part by
