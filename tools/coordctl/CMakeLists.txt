@@ -56,6 +56,7 @@ add_library(coordctl_parts STATIC
     commands/member/member_wait.c
     commands/node/list.c
     commands/node/options.c
+    commands/node/prune.c
     commands/node/read.c
     commands/node/znode.c
     commands/node/tree.c

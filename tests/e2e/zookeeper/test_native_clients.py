@@ -43,6 +43,28 @@ class Native(unittest.TestCase):
         self.assertNotEqual(done.returncode, 0)
         self.assertIn("ZooKeeper", done.stderr)
 
+    def test_rm_deletes_many_nodes_of_a_tree_in_few_writes_and_nothing_else(self):
+        paths = ["/large", "/larger", *(f"/large/{i}" for i in range(1100)),
+                 *(f"/large/{i}/{rest}" for i in range(50) for rest in ("a", "a/b"))]
+        self.client.call(jute.MULTI, b"".join(
+            jute.number(jute.CREATE) + b"\0" + jute.number(-1) + jute.sized(path) + jute.sized(b"")
+            + jute.acl_of(jute.OPEN) + jute.number(0) for path in paths) + jute.number(-1) + b"\1" + jute.number(-1))
+        before = self.client.get("/large")[1].czxid
+        own.ok("rm", "-r", "/zk/large")
+        self.assertEqual([name for name in self.client.children("/") if name.startswith("large")], ["larger"])
+        self.assertEqual(self.client.get("/")[1].pzxid - before, 10 + 1)  # 128 in a transaction, and the top
+
+    def test_rm_of_a_trees_parent_goes_on_until_a_locked_node(self):
+        relays.init(own, "/both/a")
+        own.ok("put", "/both/a/node", "1")
+        own.ok("put", "/both/0", "1")
+        with own.begin("lock", "--ttl", "60s", "/both/0") as holder:
+            holder.line()
+            done = own.ctl("rm", "-r", "/both")
+            self.assertEqual(done.returncode, 1)
+            self.assertIn("/both/0", done.stderr)
+            self.assertEqual(own.ok("ls", "/both").split(), ["0"])
+
     def test_the_audit_log_names_a_write_without_its_data(self):
         log = pathlib.Path(own.servers[0].directory, "audit.log")
         self.client.create("/audited", b"confidential")

@@ -11,6 +11,7 @@
 #include "tools/coordctl/cli/input.h"
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/cli/signals.h"
+#include "tools/coordctl/commands/node/prune.h"
 
 static const struct option_row option_remove_all = {.name = "recursive",
                                                     .letter = 'r',
@@ -261,14 +262,17 @@ static void push(struct removal *r, char *path)
     r->paths[r->count++] = path;
 }
 
-static coord_error push_children(struct removal *r, const char *path)
+/* Or deletes some of them at once, and sets *pruned. */
+static coord_error push_children(struct removal *r, const char *path, bool *pruned)
 {
     /* One page at a time: when these are gone the node is met again. */
     coord_listing *page;
     coord_error error = coord_list(r->cell->session, path, NULL, 0, r->a->deadline_ms, &page);
     if (error != COORD_OK) /* if it has just been deleted, the next attempt finds that out */
         return error == COORD_ERR_NO_NODE ? COORD_OK : error;
-    for (size_t i = 0; i < page->count; i++)
+    *pruned = page->count > 0 && page->entries[0].stat.zookeeper &&
+              prune_tree(r->cell->session, path, r->a->deadline_ms);
+    for (size_t i = 0; i < page->count && !*pruned; i++)
         push(r, memory_join(path, strcmp(path, "/") == 0 ? "" : "/", page->entries[i].name));
     coord_listing_free(page);
     return COORD_OK;
@@ -279,19 +283,20 @@ static int remove_all(struct removal *r)
     int empty_listings = 0;
     while (r->count > 0) {
         size_t top = r->count - 1;
-        bool is_first = top == 0;
+        bool is_first = top == 0, pruned = false;
         char *path = r->paths[top];
         coord_write_options options = COORD_WRITE_OPTIONS_INIT;
         options.if_content_generation = is_first ? option_number(r->a, &option_if_gen) : 0;
         coord_error error = coord_delete(r->cell->session, path, &options, r->a->deadline_ms);
         if (error == COORD_ERR_NOT_EMPTY && option_is_set(r->a, &option_remove_all)) {
-            error = push_children(r, path);
+            error = push_children(r, path, &pruned);
         } else if (error == COORD_OK || (error == COORD_ERR_NO_NODE && !is_first)) {
             error = COORD_OK; /* below the first, it may have been somebody else's doing */
             r->count--;
             free(path);
         }
-        empty_listings = error == COORD_OK && r->count == top + 1 ? empty_listings + 1 : 0;
+        empty_listings =
+            error == COORD_OK && r->count == top + 1 && !pruned ? empty_listings + 1 : 0;
         if (empty_listings == EMPTY_LISTINGS_MAX)
             return cell_refused_with(r->cell, r->paths[top], COORD_ERR_NOT_EMPTY,
                                      "the node has children that you may not read");
