@@ -84,8 +84,12 @@ def state_of(pid):
 
 
 def is_alive(pid):
-    """Running, not only waiting to be reaped."""
-    return state_of(pid) not in ("Z", "X", "gone")
+    """Running, not only waiting to be reaped. Its files stay open until its last thread ends."""
+    try:
+        threads = os.listdir(f"/proc/{pid}/task")
+    except OSError:
+        return False
+    return any(state_of(thread) not in ("Z", "X", "gone") for thread in threads)
 
 
 def pause(pid):
