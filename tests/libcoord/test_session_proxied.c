@@ -57,12 +57,27 @@ static void test_session_proxied__a_redirect_on_the_other_stream_only_repeats_th
     bench_release(b);
 }
 
+static void test_session_proxied__a_stopped_server_costs_each_try_the_same_time(void)
+{
+    open_and_miss_a_beat();
+    for (int tries = 0; tries < 5; tries++) {
+        bench_clear(b);
+        for (int ms = 0; b->connects_count == 0; ms += 50) {
+            CU_ASSERT_FATAL(ms < 2 * CLIENT_SESSION_BEGIN_TIMEOUT_MS);
+            bench_wait_ms(b, 50);
+        }
+        bench_up(b);
+    }
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_session_proxied__a_deaf_stream_is_left_although_the_lease_is_renewed),
         TEST(test_session_proxied__a_stream_that_answers_echoes_is_kept),
         TEST(test_session_proxied__a_redirect_on_the_other_stream_only_repeats_the_keepalive),
+        TEST(test_session_proxied__a_stopped_server_costs_each_try_the_same_time),
     };
     return run_suite("session_proxied", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

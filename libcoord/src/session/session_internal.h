@@ -173,6 +173,7 @@ struct client_session {
     uint32_t tried_count;     /* endpoints since the last pause or attachment */
     uint32_t redirects_count; /* in a row */
     uint32_t backoff_ms, begin_timeout_ms, round_trip_ms;
+    uint32_t unlucky_count; /* silent beginnings through a proxy, with this begin_timeout_ms */
 
     int64_t beat_at_ns;       /* the next KeepAlive */
     int64_t beat_since_ns;    /* first one that is unanswered on this link; 0: none */

@@ -293,7 +293,7 @@ void client_link_attached(struct client_session *s)
     s->turn = s->current;
     s->pauses_count = s->listed_credit = 0;
     note_answer(s);
-    s->tried_count = 0;
+    s->tried_count = s->unlucky_count = 0;
     s->redirects_count = 0;
     s->backoff_ms = 2 * CLIENT_SESSION_BACKOFF_MIN_MS;
     s->begin_timeout_ms = client_link_patience_ms(s, CLIENT_SESSION_BEGIN_TIMEOUT_MS,
@@ -387,10 +387,18 @@ static void excuse(struct client_session *s, int64_t late_ns)
     s->excused_until_ns = s->now_ns + ns_min(late_ns, beat_timeout_ns(s));
 }
 
+/* A proxy may have chosen a stopped server. Longer waits would leave few tries within the lease. */
+static bool may_be_bad_luck(struct client_session *s)
+{
+    enum { TRIES = 5 };
+    s->unlucky_count = s->proxied ? (s->unlucky_count + 1) % TRIES : 0;
+    return s->unlucky_count != 0;
+}
+
 static void silent(struct client_session *s)
 {
     int64_t since_ns = s->link == CLIENT_LINK_ATTACHED ? s->beat_since_ns : s->link_since_ns;
-    if (s->link != CLIENT_LINK_ATTACHED &&
+    if (s->link != CLIENT_LINK_ATTACHED && !may_be_bad_luck(s) &&
         s->begin_timeout_ms < CLIENT_SESSION_BEGIN_TIMEOUT_MAX_MS)
         s->begin_timeout_ms *= 2;
     client_link_lost(s, s->proxied ? CLIENT_SESSION_REFUSED_MS
