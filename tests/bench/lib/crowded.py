@@ -89,7 +89,9 @@ class Crowded(contextlib.ExitStack):
             self.ok("acl", "set", "/", "known=write")
             self.ok("acl", "set", "/crowd/secret", "known=none")
             stack.enter_context(self._start(Dimension("", "copies", 1, 1, 1))).line(seconds=30)
-            self.bystander = stack.enter_context(self.cell.begin("lock", "/bystander"))
+            # It reconnects among the crowd, so the rule for the crowd's lease holds for it too.
+            lease = f"{max(12, self.dimension.lease_s)}s"
+            self.bystander = stack.enter_context(self.cell.begin("lock", "--ttl", lease, "/bystander"))
             self.bystander.line()
             self.push(stack.pop_all())
         return self
