@@ -5,6 +5,7 @@ add_library(coord_bft_replica STATIC
     catch_up.c
     catch_up_codec.c
     clients.c
+    composing.c
     ending.c
     execute.c
     fetching.c
@@ -12,6 +13,7 @@ add_library(coord_bft_replica STATIC
     input.c
     inputs.c
     loading.c
+    pool.c
     replace.c
     replica.c
     reports.c
@@ -22,5 +24,6 @@ add_library(coord_bft_replica STATIC
     succession.c
     term.c
     view.c
+    witnessing.c
 )
 target_link_libraries(coord_bft_replica PUBLIC coord_bft coord_replica PRIVATE coord_flags)
