@@ -1,8 +1,11 @@
-/* test_transfers.c - what a liar can cost the member that it asks for a state. */
+/* test_transfers.c - what a liar can do as the source of a state, or by asking for one. */
+#include "coordd/contract/chunk.h"
+#include "coordd/state/ledger.h"
 #include "tests/sim/byzantine/machines.h"
 #include "tests/support/runner.h"
 
-enum { SOURCE = 0, LIAR = 4 };
+enum { SOURCE = 0, LATE = 3, LIAR = 4 };
+enum { TICKETS_AT = 56 }; /* in the value of the META record */
 
 /* Long enough for every log to be cut. */
 static void work(struct fleet *f)
@@ -47,10 +50,78 @@ static void test_transfers__one_that_crawls_holds_the_log_only_while_the_disk_ha
     CU_ASSERT_PTR_NULL(fleet_free(f));
 }
 
+/* The state gets one more ticket, and the checksum that fits. Only its root betrays it. */
+static struct blob *falsify(const struct machine *liar, struct catch_up_message m)
+{
+    static uint64_t true_sum[2], false_sum[2]; /* of META, which is in the first chunk */
+    struct blob *records = blob_copy(m.bytes), *written, *frame;
+    struct reader in = reader_of(blob_slice(records));
+    struct buffer body = BUFFER_INIT;
+    struct checkpoint_about about;
+    struct chunk_record meta;
+
+    if (m.chunk == 0 && chunk_next(&in, &meta)) {
+        true_sum[0] = true_sum[1] = false_sum[0] = false_sum[1] = 0;
+        ledger_hash(true_sum, meta.key, meta.value);
+        records->data[meta.value.data - records->data + TICKETS_AT]++;
+        ledger_hash(false_sum, meta.key, meta.value);
+    }
+    CU_ASSERT_TRUE_FATAL(checkpoint_read_about(m.about, &about));
+    for (int lane = 0; lane < 2; lane++)
+        about.hash[lane] += false_sum[lane] - true_sum[lane];
+    written = checkpoint_write_about(&about);
+    m.about = blob_slice(written);
+    m.bytes = blob_slice(records);
+    catch_up_encode(&m, &body);
+    frame = frame_new(liar->replica, BFT_FRAME_CATCH_UP, buffer_slice(&body));
+    buffer_release(&body);
+    blob_unref(written);
+    blob_unref(records);
+    return frame;
+}
+
+/* No honest member's state arrives before the liar has sent all of its own. */
+static struct blob *liar_first(struct fleet *f, const struct machine *from,
+                               const struct machine *to, struct blob *frame)
+{
+    struct catch_up_message m;
+
+    (void)to;
+    if (frame->data[0] != BFT_FRAME_CATCH_UP ||
+        !catch_up_decode(
+            slice_of(frame->data + BFT_FRAME_HEADER_BYTES, frame->length - BFT_FRAME_HEADER_BYTES),
+            &m) ||
+        m.kind != CATCH_UP_CHUNK || m.slot == 0)
+        return frame;
+    if (!from->lies)
+        return NULL;
+    if (m.done)
+        f->tamper = NULL;
+    return falsify(from, m);
+}
+
+static void test_transfers__a_state_without_the_root_of_three_is_not_installed(void)
+{
+    struct fleet *f = fleet_new(1);
+    struct machine *late = &f->machines[LATE];
+
+    machine_crash(f, late);
+    work(f);
+    f->machines[LIAR].lies = true;
+    f->tamper = liar_first;
+    machine_start(f, late);
+    for (int ms = 0; ms < 60000 && late->replica->catch_up.fetching.installed_count == 0; ms += 100)
+        fleet_run(f, 100);
+    fleet_run(f, 100);
+    CU_ASSERT_TRUE(f->tamper == NULL && machine_is_ready(f, late));
+    CU_ASSERT_PTR_NULL(fleet_free(f));
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_transfers__one_that_crawls_holds_the_log_only_while_the_disk_has_room),
+        TEST(test_transfers__a_state_without_the_root_of_three_is_not_installed),
     };
 
     return run_suite("transfers", cases, sizeof cases / sizeof cases[0], argc, argv);
