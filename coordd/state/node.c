@@ -100,6 +100,8 @@ static int compare_instance(const void *key, const struct avl_node *a)
     const struct node *left = key, *right = container_of(a, struct ephemeral, by_instance)->node;
     if (left->instance != right->instance)
         return compare_numbers(left->instance, right->instance);
+    if (left->parent == right->parent)
+        return slice_compare(node_name(left), node_name(right));
     char left_path[STATE_PATH_BYTES_HARD + 1], right_path[STATE_PATH_BYTES_HARD + 1];
     return path_compare(node_path(left, left_path), node_path(right, right_path));
 }

@@ -50,6 +50,7 @@ struct session {
     bool witnessed;         /* a witness may report the death of the process that opened it */
     bool zookeeper;         /* only ZooKeeper's protocol can use it */
     struct avl ephemerals;  /* of struct ephemeral, by instance, then by path */
+    uint64_t znodes_weight; /* zk_path_weight of those among them that are in trees */
     char *host, *principal; /* owned, with a NUL */
     struct tally *tally;    /* of its principal; borrowed */
     struct keep *keep;      /* owned; not NULL: it has no client, and is not linked by nonce */

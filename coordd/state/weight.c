@@ -7,7 +7,10 @@
 #include "coordd/state/node.h"
 #include "coordd/state/session.h"
 
-enum { ANSWERS_PER_RECORD = 4 }; /* stored answers are cheap to drop */
+enum {
+    ANSWERS_PER_RECORD = 4,         /* stored answers are cheap to drop */
+    ZNODES_WEIGHT_PER_RECORD = 256, /* long paths are not */
+};
 
 static const struct lock *lock_at(const struct state *s, const char *path)
 {
@@ -33,7 +36,8 @@ uint64_t weight_of_session(const struct state *s, uint64_t id)
         return 1;
     const struct avl *claims = &session->claims_by_seq;
     uint64_t weight = 1 + 2 * (session->ephemerals.count + session->locks_count) +
-                      session->waits_count + session->kept.count / ANSWERS_PER_RECORD;
+                      session->waits_count + session->kept.count / ANSWERS_PER_RECORD +
+                      session->znodes_weight / ZNODES_WEIGHT_PER_RECORD;
     if (s->sharers_waiting == 0)
         return weight;
     *s->work += claims->count;

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "coordd/service/budget.h"
 #include "tests/replica/relayed.h"
 
 enum { EPHEMERAL = 1, SEQUENTIAL = 2, TIMEOUT_MS = 2000 };
@@ -162,7 +163,7 @@ static void note_work(void *listener, int i, const struct replica_event *e,
  * outgrown the largest reply. */
 static void test_zookeeper__reads_between_writes_that_grow_do_not_hold_up_the_leader(void)
 {
-    enum { MULTIS = 6, CREATES = 3000, NAME_BYTES = 240, READS = 10, REPLY_WORK = 80 * 1000 };
+    enum { MULTIS = 8, CREATES = 2250, NAME_BYTES = 240, READS = 10, REPLY_WORK = 80 * 1000 };
     struct relayed *r = relayed_new(1);
     struct buffer parts = BUFFER_INIT;
     char path[NAME_BYTES + sizeof "/d/"] = "/d/";
@@ -198,13 +199,13 @@ static void test_zookeeper__reads_between_writes_that_grow_do_not_hold_up_the_le
     relayed_free(r);
 }
 
-static uint64_t entries_of_sets(struct relayed *r, int count)
+static uint64_t entries_of_sets(struct relayed *r, const char *path, int count)
 {
     struct replica_view before, after;
 
     cell_view(r->cell, 0, &before);
     for (int i = 0; i < count; i++)
-        SET(r, 1, "/", "");
+        SET(r, 1, path, "");
     CU_ASSERT_PTR_NULL(strstr(relayed_heard(r, 1), "closed"));
     cell_view(r->cell, 0, &after);
     return after.last_slot - before.last_slot;
@@ -216,7 +217,7 @@ static void test_zookeeper__an_entry_holds_few_writes_with_many_identities(void)
     enum { IDENTITIES = 63, SETS = 600 };
     struct relayed *r = relayed_new(1);
 
-    CU_ASSERT(entries_of_sets(r, SETS) <= 2);
+    CU_ASSERT(entries_of_sets(r, "/", SETS) <= 2);
     for (int i = 0; i < IDENTITIES; i++) {
         char id[16];
 
@@ -224,8 +225,108 @@ static void test_zookeeper__an_entry_holds_few_writes_with_many_identities(void)
         relayed_auth(r, 1, "digest", id);
     }
     for (int i = 0; i < 4; i++) /* the first entries of a term are small anyway */
-        (void)entries_of_sets(r, SETS);
-    CU_ASSERT(entries_of_sets(r, SETS) >= 10);
+        (void)entries_of_sets(r, "/", SETS);
+    CU_ASSERT(entries_of_sets(r, "/", SETS) >= 10);
+    relayed_free(r);
+}
+
+/* Makes a directory of so many levels below /zk, and returns its path. Each level has 16 bytes. */
+static const char *deep_directory(struct relayed *r, int levels)
+{
+    static char path[ZK_PATH_BYTES];
+
+    for (int i = 0; i < levels; i++) {
+        (void)snprintf(path + 16 * i, 17, "/%015d", 0);
+        CREATE(r, 1, path, "", 0);
+    }
+    (void)relayed_heard(r, 1);
+    return path;
+}
+
+/* The reply to a multi of so many equal parts, which it frees. */
+static const char *repeated(struct relayed *r, int opcode, struct buffer *part, int count)
+{
+    struct buffer parts = BUFFER_INIT;
+
+    for (int i = 0; i < count; i++)
+        buffer_put(&parts, part->data, part->length);
+    relayed_ask(r, 1, opcode, "re", buffer_slice(&parts));
+    buffer_release(&parts);
+    buffer_release(part);
+    return relayed_heard(r, 1);
+}
+
+static bool takes_checks(struct relayed *r, const char *path, int count)
+{
+    struct buffer part = BUFFER_INIT;
+
+    frames_put(&part, "hsi", ZK_OP_CHECK, path, -1);
+    const char *reply = repeated(r, ZK_OP_MULTI, &part, count);
+    bool passed = strncmp(reply, "{ok, ok", 7) == 0;
+
+    CU_ASSERT(passed || strncmp(reply, "{-1, -2, -2", 11) == 0);
+    return passed;
+}
+
+static void test_zookeeper__a_multi_above_1000_parts_is_limited_by_the_weight_of_its_paths(void)
+{
+    enum { WEIGHT = 64 + 2 * 16 + sizeof "/zk/zookeeper" - 1, FITTING = (1 << 20) / WEIGHT };
+    struct relayed *r = relayed_new(1);
+    const char *deep = deep_directory(r, 60);
+
+    CU_ASSERT(takes_checks(r, "/zookeeper", FITTING));
+    CU_ASSERT_FALSE(takes_checks(r, "/zookeeper", FITTING + 1));
+    CU_ASSERT(takes_checks(r, deep, 1000));
+    CU_ASSERT_FALSE(takes_checks(r, deep, 1001));
+    relayed_free(r);
+}
+
+static void
+test_zookeeper__a_sessions_ephemeral_nodes_are_limited_by_the_weight_of_their_paths(void)
+{
+    enum { WEIGHT = 64 + 62 * 16 + 3 + 60 * 16 + 11, FITTING = (4 << 20) / WEIGHT, PARTS = 500 };
+    struct relayed *r = relayed_new(1);
+    struct buffer part = BUFFER_INIT;
+    char prefix[ZK_PATH_BYTES], first[ZK_PATH_BYTES + 10];
+
+    (void)snprintf(prefix, sizeof prefix, "%.1000s/", deep_directory(r, 60));
+    (void)snprintf(first, sizeof first, "%s%010d", prefix, 0);
+    for (int left = FITTING; left > 0; left -= PARTS) {
+        frames_put(&part, "hssoi", ZK_OP_CREATE, prefix, "", EPHEMERAL | SEQUENTIAL);
+        (void)repeated(r, ZK_OP_MULTI, &part, left < PARTS ? left : PARTS);
+    }
+    CU_ASSERT_EQUAL(zk_counts(relayed_state(r)).ephemerals, FITTING);
+    CREATE(r, 1, prefix, "", EPHEMERAL | SEQUENTIAL);
+    DELETE(r, 1, first);
+    CREATE(r, 1, prefix, "", EPHEMERAL | SEQUENTIAL);
+    HEARS(r, 1, "-1; ok; #971");
+    relayed_free(r);
+}
+
+static void test_zookeeper__an_entry_holds_few_writes_with_deep_paths(void)
+{
+    enum { SETS = 400 };
+    struct relayed *r = relayed_new(1);
+    const char *deep = deep_directory(r, 60);
+
+    for (int i = 0; i < 4; i++) /* the first entries of a term are small anyway */
+        (void)entries_of_sets(r, deep, SETS);
+    CU_ASSERT(entries_of_sets(r, deep, SETS) >= 8);
+    relayed_free(r);
+}
+
+static void test_zookeeper__a_multi_read_ends_after_a_few_turns(void)
+{
+    struct relayed *r = relayed_new(1);
+    struct buffer part = BUFFER_INIT;
+
+    frames_put(&part, "hssoi", ZK_OP_CREATE, "/", "", SEQUENTIAL);
+    (void)repeated(r, ZK_OP_MULTI, &part, 100);
+    frames_put(&part, "hsb", ZK_OP_GET_CHILDREN, "/", false);
+    most_work = 0;
+    r->cell->listen = note_work;
+    CU_ASSERT(relayed_same(repeated(r, ZK_OP_MULTI_READ, &part, 2800), "-1"));
+    CU_ASSERT(most_work < 7 * WORK_TURN);
     relayed_free(r);
 }
 
@@ -300,6 +401,10 @@ int main(int argc, char **argv)
         TEST(test_zookeeper__reads_between_writes_that_grow_do_not_hold_up_the_leader),
         TEST(test_zookeeper__an_entry_holds_few_writes_with_many_identities),
         TEST(test_zookeeper__native_watches_with_values_add_little_to_a_large_multi),
+        TEST(test_zookeeper__a_multi_above_1000_parts_is_limited_by_the_weight_of_its_paths),
+        TEST(test_zookeeper__a_sessions_ephemeral_nodes_are_limited_by_the_weight_of_their_paths),
+        TEST(test_zookeeper__an_entry_holds_few_writes_with_deep_paths),
+        TEST(test_zookeeper__a_multi_read_ends_after_a_few_turns),
     };
     return run_suite("zookeeper limits", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -231,7 +231,7 @@ size_t zk_read_into(struct service *sv, struct zk_connection *c, struct zk_reque
                     struct buffer *out);
 void zk_read_set_watch(struct service *sv, struct zk_connection *c, const struct zk_request *r);
 /* Whether the cell's access lists let the relay's principal read the path. */
-bool zk_lists_allow(const struct service *sv, const struct zk_connection *c, struct slice path);
+bool zk_lists_allow(struct service *sv, const struct zk_connection *c, struct slice path);
 
 /* writes.c */
 bool zk_is_write(int32_t opcode);

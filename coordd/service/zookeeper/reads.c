@@ -7,7 +7,11 @@
 #include "coordd/state/path.h"
 #include "libcoord/base/check.h"
 
-enum { MULTI_READ_WORK_MAX = 20 * WORK_TURN }; /* it cannot stop for a round */
+enum {
+    READ_WORK_MAX = 5 * WORK_TURN, /* a read cannot stop for a round; beyond it SYSTEMERROR */
+    PATH_BYTES_PER_WORK = 16,      /* to check a path */
+    PATH_WEIGHT_PER_WORK = 16,     /* to find its access lists */
+};
 
 /* One read on its way. */
 struct reading {
@@ -15,6 +19,7 @@ struct reading {
     struct zk_connection *c;
     struct buffer *out;
     size_t begin; /* of the reply in `out` */
+    uint64_t work_before;
     uint8_t watch;
     char room[ZK_PATH_BYTES];
     struct slice path; /* the cell's; empty if no node can have it */
@@ -26,10 +31,20 @@ static bool is_too_large(const struct reading *r)
     return r->out->length - r->begin > ZK_LENGTH_BYTES + ZK_REPLY_BYTES_MAX;
 }
 
-bool zk_lists_allow(const struct service *sv, const struct zk_connection *c, struct slice path)
+static bool takes_too_long(const struct reading *r)
 {
-    return !acl_any(sv->state) ||
-           acl_allows(sv->state, c->relay->stream->principal, path, ACL_READ);
+    if (r->sv->budget.work - r->work_before <= READ_WORK_MAX)
+        return false;
+    zk_warn(r->sv, r->c, "a read takes too long: it has too many parts, or meets too many lists");
+    return true;
+}
+
+bool zk_lists_allow(struct service *sv, const struct zk_connection *c, struct slice path)
+{
+    if (!acl_any(sv->state))
+        return true;
+    budget_spend(&sv->budget, zk_path_weight(slice_of(NULL, 0), path) / PATH_WEIGHT_PER_WORK);
+    return acl_allows(sv->state, c->relay->stream->principal, path, ACL_READ);
 }
 
 static void audit_denial(const struct reading *r)
@@ -52,7 +67,7 @@ static bool has_perms(const struct reading *r, uint32_t perms)
 static enum zk_error find(struct reading *r, struct slice path, uint32_t perms)
 {
     r->path = slice_of(NULL, 0);
-    budget_spend(&r->sv->budget, WORK_ITEM);
+    budget_spend(&r->sv->budget, WORK_ITEM + path.length / PATH_BYTES_PER_WORK);
     if (zk_path_join(r->c->relay->root, path, r->room, &r->path) != ERR_OK)
         return ZK_NO_NODE;
     if (!zk_lists_allow(r->sv, r->c, r->path)) {
@@ -111,11 +126,29 @@ static enum zk_error get_data(struct reading *r, const struct zk_op *op)
     return promise_watch(r, op, ZK_WATCH_DATA, e);
 }
 
-static bool is_listed(const struct reading *r, const struct znode *z)
+/* The next access list below the path that is read. NULL: the first. */
+static const struct acl *next_list_below(const struct reading *r, const struct acl *list)
 {
-    char room[ZK_PATH_BYTES];
+    do
+        list = acl_within(r->sv->state, r->path, list);
+    while (list != NULL && list->path.length == r->path.length);
+    return list;
+}
 
-    return !acl_any(r->sv->state) || zk_lists_allow(r->sv, r->c, zk_path_of(z, room));
+/* Only a list of its own hides a child of a readable node. Lists and children have the same order,
+ * so *list moves along. */
+static bool is_listed(const struct reading *r, struct slice name, const struct acl **list)
+{
+    for (; *list != NULL; *list = next_list_below(r, *list)) {
+        struct slice path = (*list)->path;
+        size_t skipped = r->path.length + 1;
+        int order = path_compare(slice_of(path.data + skipped, path.length - skipped), name);
+
+        budget_spend(&r->sv->budget, WORK_LOOK);
+        if (order >= 0)
+            return order > 0 || zk_lists_allow(r->sv, r->c, path);
+    }
+    return true;
 }
 
 static enum zk_error get_children(struct reading *r, const struct zk_op *op)
@@ -127,10 +160,12 @@ static enum zk_error get_children(struct reading *r, const struct zk_op *op)
 
     if (e != ZK_OK)
         return e;
+    const struct acl *list = next_list_below(r, NULL);
+
     zk_put_int(r->out, 0);
     while ((child = zk_next_child(r->z, child)) != NULL && !is_too_large(r)) {
         budget_spend(&r->sv->budget, WORK_LOOK);
-        if (is_listed(r, child)) {
+        if (is_listed(r, zk_name_of(child), &list)) {
             zk_put_bytes(r->out, zk_name_of(child));
             count++;
         }
@@ -223,7 +258,6 @@ static enum zk_error who_am_i(struct reading *r)
 /* Each part has its own outcome, and none sets a watch. */
 static enum zk_error multi_read(struct reading *r, struct reader body)
 {
-    uint64_t work_before = r->sv->budget.work;
     struct zk_op op;
 
     while (!is_too_large(r) && zk_decode_part(&body, &op)) {
@@ -232,10 +266,8 @@ static enum zk_error multi_read(struct reading *r, struct reader body)
 
         if (op.opcode != ZK_OP_GET_DATA && op.opcode != ZK_OP_GET_CHILDREN)
             return ZK_MARSHALLING_ERROR;
-        if (r->sv->budget.work - work_before > MULTI_READ_WORK_MAX) {
-            zk_warn(r->sv, r->c, "a multiRead takes too long: it has too many parts");
+        if (takes_too_long(r))
             return ZK_SYSTEM_ERROR;
-        }
         op.watch = false;
         zk_put_part(r->out, op.opcode);
         e = op.opcode == ZK_OP_GET_DATA ? get_data(r, &op) : get_children(r, &op);
@@ -317,6 +349,7 @@ size_t zk_read_into(struct service *sv, struct zk_connection *c, struct zk_reque
     r.c = c;
     r.out = out;
     r.begin = zk_begin_reply(out, q->xid, zxid, ZK_OK);
+    r.work_before = sv->budget.work;
     r.watch = 0;
     e = dispatch(&r, q);
     if (is_too_large(&r)) {

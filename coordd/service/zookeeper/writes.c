@@ -16,6 +16,10 @@ enum {
     /* Of all ACLs of a request, after `auth` is replaced; beyond it SYSTEMERROR. */
     ACLS_BYTES_MAX = 1024 * 1024,
     ACL_ENTRY_BYTES = 12, /* besides the scheme and the id */
+    /* A multi is applied in one step. With more parts than `zkCli deleteall` sends, the weight of
+     * their paths is limited; beyond it SYSTEMERROR. */
+    MULTI_PARTS_FREE = 1000,
+    MULTI_WEIGHT_MAX = 1024 * 1024,
     WHY_BYTES = 200,
 };
 
@@ -195,6 +199,14 @@ static enum zk_error build_arguments(struct building *b, part_message *part, con
     }
 }
 
+static part_message *make_failing(part_message *part, enum zk_error e)
+{
+    coord__v1__zoo_keeper_part__init(part);
+    part->kind = COORD__V1__ZOO_KEEPER_PART__KIND__FAIL;
+    part->error = e;
+    return part;
+}
+
 static part_message *build_part(struct building *b, const struct zk_op *op)
 {
     part_message *part = arena_take(&b->sv->arena, sizeof *part);
@@ -206,10 +218,7 @@ static part_message *build_part(struct building *b, const struct zk_op *op)
         b->adds |= op->opcode != ZK_OP_DELETE && op->opcode != ZK_OP_CHECK;
         return part;
     }
-    coord__v1__zoo_keeper_part__init(part);
-    part->kind = COORD__V1__ZOO_KEEPER_PART__KIND__FAIL;
-    part->error = e;
-    return part;
+    return make_failing(part, e);
 }
 
 /* Nothing behind a part that fails is reached, so that is left out. */
@@ -217,15 +226,23 @@ static bool build_multi(struct building *b, Coord__V1__ZooKeeperWrite *w, struct
 {
     struct reader ahead = body;
     struct zk_op op;
+    uint64_t weight = 0;
     size_t count = 0;
 
     for (; zk_decode_part(&ahead, &op); count++) {
         if (!is_part(op.opcode))
             return false;
+        weight += zk_path_weight(b->c->relay->root, op.path);
     }
     if (ahead.failed)
         return false;
     w->parts = arena_take(&b->sv->arena, count * sizeof(part_message *));
+    if (count > MULTI_PARTS_FREE && weight > MULTI_WEIGHT_MAX) {
+        zk_warn(b->sv, b->c, "the limit is 1000 parts or a path weight of 1 MiB for a multi");
+        w->parts[w->n_parts++] =
+            make_failing(arena_take(&b->sv->arena, sizeof(part_message)), ZK_SYSTEM_ERROR);
+        return true;
+    }
     while (zk_decode_part(&body, &op) && (w->n_parts == 0 || w->parts[w->n_parts - 1]->error == 0))
         w->parts[w->n_parts++] = build_part(b, &op);
     return true;

@@ -29,6 +29,21 @@ struct slice zk_path_of_client(struct slice root, struct slice path)
                : slice_of(path.data + root.length, path.length - root.length);
 }
 
+static uint64_t levels_of(struct slice path)
+{
+    uint64_t levels = 0;
+    for (size_t i = 0; i < path.length; i++)
+        levels += path.data[i] == '/';
+    return levels;
+}
+
+/* Quotas and access lists are looked up at each level. */
+uint64_t zk_path_weight(struct slice root, struct slice path)
+{
+    enum { NODE = 64, LEVEL = 16 };
+    return NODE + LEVEL * (levels_of(root) + levels_of(path)) + root.length + path.length;
+}
+
 /* Besides control characters: the private use area, and all from U+FFF0 on. */
 bool zk_path_has_legal_characters(struct slice path)
 {

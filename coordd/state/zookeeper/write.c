@@ -14,7 +14,9 @@ enum {
     SUFFIX_BYTES_MAX = 11, /* ten digits, and a sign after the counter has wrapped */
     /* Of the ACLs that a request's parts ask, once for each identity; beyond it SYSTEMERROR. */
     JUDGED_BYTES_MAX = 32 * 1024 * 1024,
-    IDENTITIES_FREE = 4, /* a write with so many weighs no more than any command */
+    IDENTITIES_FREE = 4,    /* a write with so many weighs no more than any command */
+    PATH_WEIGHT_FREE = 512, /* likewise */
+    PATH_WEIGHT_PER_RECORD = 32,
 };
 
 struct writing {
@@ -124,9 +126,10 @@ static enum zk_error create(const struct writing *w, const Coord__V1__ZooKeeperP
         return ZK_NO_CHILDREN_FOR_EPHEMERALS;
     if (lacks_room(w, &p, 1, (int64_t)c->data.len))
         return ZK_SYSTEM_ERROR;
-    if (c->ephemeral && w->session->ephemerals.count >= ZK_EPHEMERALS_MAX) {
-        _Static_assert(ZK_EPHEMERALS_MAX == 65536, "named in the message");
-        step->why = "the limit is 65536 ephemeral nodes in a session";
+    if (c->ephemeral &&
+        w->session->znodes_weight + zk_path_weight(w->root, path) > ZK_EPHEMERALS_WEIGHT_MAX) {
+        _Static_assert(ZK_EPHEMERALS_WEIGHT_MAX == 4 << 20, "named in the message");
+        step->why = "the limit is a path weight of 4 MiB for the ephemeral nodes of a session";
         return ZK_SYSTEM_ERROR;
     }
     struct node *node = node_add(s, parent, path_name(p.path), c->ephemeral ? w->session : NULL,
@@ -341,10 +344,14 @@ static uint64_t weigh_write(const struct weighing *w, const Coord__V1__ZooKeeper
 {
     if (c->close)
         return weight_of_session(w->state, c->session);
+    uint64_t paths = 0;
+    for (size_t i = 0; i < c->n_parts; i++)
+        paths += zk_path_weight(slice_of_string(c->root), slice_of_string(c->parts[i]->path));
+    uint64_t records = paths > PATH_WEIGHT_FREE ? paths / PATH_WEIGHT_PER_RECORD : 0;
     /* Each identity meets each entry of an ACL. In a multi, JUDGED_BYTES_MAX bounds that too. */
     if (c->n_parts > 1)
-        return (2 + c->n_identities / 4) * c->n_parts;
-    return c->n_identities > IDENTITIES_FREE ? c->n_identities : 0;
+        return records + (1 + c->n_identities / 4) * c->n_parts;
+    return records + (c->n_identities > IDENTITIES_FREE ? c->n_identities : 0);
 }
 
 /* No client caches a node of a tree, so the write set is empty. The rights are judged part by

@@ -35,12 +35,20 @@ const struct znode *zk_next_reapable(const struct state *s, uint64_t *cursor)
     return container_of(found, struct znode, by_serial);
 }
 
+static uint64_t weight_of(const struct node *node)
+{
+    char room[ZK_PATH_BYTES];
+    return zk_path_weight(slice_of(NULL, 0), node_path(node, room));
+}
+
 /* The node, which has no children, enters (1) or leaves (-1) its tree. */
 static void count(struct state *s, struct node *node, int by)
 {
     s->zookeeper.nodes_count += (uint64_t)by;
-    if (node->ephemeral != NULL)
+    if (node->ephemeral != NULL) {
         s->zookeeper.ephemerals_count += (uint64_t)by;
+        node->ephemeral->owner->znodes_weight += (uint64_t)by * weight_of(node);
+    }
     for (struct node *above = node->parent; above->znode != NULL; above = above->parent)
         above->znode->descendants_count += (uint64_t)by;
     set_listed(&s->zookeeper, node->znode, by > 0 && is_reapable(&node->znode->fields));
@@ -217,6 +225,16 @@ static const char *check_znode(const struct node *node)
     return z->node == node && z->descendants_count == descendants ? NULL : "zookeeper: descendants";
 }
 
+static uint64_t weight_of_znodes(const struct session *session)
+{
+    uint64_t weight = 0;
+    for (const struct avl_node *a = avl_first(&session->ephemerals); a != NULL; a = avl_next(a)) {
+        const struct node *node = container_of(a, struct ephemeral, by_instance)->node;
+        weight += node->znode == NULL ? 0 : weight_of(node);
+    }
+    return weight;
+}
+
 const char *zk_check_all(const struct state *s)
 {
     struct zk_counts found = {0}, kept = zk_counts(s);
@@ -225,6 +243,8 @@ const char *zk_check_all(const struct state *s)
         found.sessions += n->zookeeper;
         if (n->zookeeper && (n->claims_by_seq.count > 0 || n->keep != NULL || n->kept.count > 0))
             return "zookeeper: a session was used by the native protocol";
+        if (n->znodes_weight != weight_of_znodes(n))
+            return "zookeeper: the weight of a session's nodes";
     }
     for (const struct node *node = s->root; node != NULL; node = node_next(node)) {
         const char *broken = check_place(node);

@@ -28,7 +28,8 @@ enum zk_error {
 };
 
 enum {
-    ZK_EPHEMERALS_MAX = 65536,    /* of a session; beyond it SYSTEMERROR */
+    /* Of a session's nodes, which all go in one step; beyond it SYSTEMERROR. */
+    ZK_EPHEMERALS_WEIGHT_MAX = 4 * 1024 * 1024,
     ZK_ACL_ENTRIES_MAX = 256,     /* of a node; beyond it INVALIDACL */
     ZK_ACL_BYTES_MAX = 64 * 1024, /* of its schemes and ids together; likewise */
     ZK_PATH_BYTES = STATE_PATH_BYTES_HARD + 1,
@@ -43,6 +44,9 @@ MUST_USE enum err zk_path_join(struct slice root, struct slice path, char room[Z
                                struct slice *ret);
 /* The client's path of one at or below the root. */
 struct slice zk_path_of_client(struct slice root, struct slice path);
+/* The cost of changing the node at `root` + `path`. Either may be empty. A unit takes about 10 ns
+ * in a deletion, and up to 50 ns in other changes. */
+uint64_t zk_path_weight(struct slice root, struct slice path);
 /* ZooKeeper forbids more characters than the cell does. */
 bool zk_path_has_legal_characters(struct slice path);
 
