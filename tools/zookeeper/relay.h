@@ -115,7 +115,9 @@ struct relay {
 
     struct list uplinks;
     struct search search;
-    struct arena arena; /* for one message of the leader */
+    uint64_t tree_epoch;   /* in which the tree was last found or provided */
+    uint64_t leader_epoch; /* in which a leader last said whether there is a tree */
+    struct arena arena;    /* for one message of the leader */
     uint64_t numbers_count, probes_count;
     Coord__V1__ZooKeeperFigures figures; /* the latest */
 };

@@ -36,23 +36,44 @@ static uint64_t reserve_descriptors(uint64_t wanted)
     return most;
 }
 
-/* Waits for the cell. Signals still end the process at once. */
+/* One attempt, which blocks. Returns 0 or an exit status. */
 static int provide_tree(struct relay *r)
 {
     bool made;
-    coord_error e;
-    while ((e = cell_provide_tree(r->options, &made)) != COORD_OK) {
-        if (e != COORD_ERR_UNAVAILABLE && e != COORD_ERR_TIMEOUT) {
-            LOG_ERROR("init", log_text("root", r->options->root),
-                      log_text("text", coord_error_detail()));
-            return e == COORD_ERR_INVALID ? EXIT_USAGE : EXIT_REFUSED;
-        }
+    coord_error e = cell_provide_tree(r->options, &made);
+    if (e == COORD_ERR_UNAVAILABLE || e == COORD_ERR_TIMEOUT) {
         leader_explain(r, coord_error_detail());
-        (void)poll(NULL, 0, INIT_PAUSE_MS);
+        return EXIT_UNREACHABLE;
+    }
+    if (e != COORD_OK) {
+        LOG_ERROR("init", log_text("root", r->options->root),
+                  log_text("text", coord_error_detail()));
+        return e == COORD_ERR_INVALID ? EXIT_USAGE : EXIT_REFUSED;
     }
     if (made)
         LOG_INFO("init", log_text("root", r->options->root));
     return 0;
+}
+
+/* Waits for the cell. Signals still end the process at once. */
+static int provide_first_tree(struct relay *r)
+{
+    int status;
+    while ((status = provide_tree(r)) == EXIT_UNREACHABLE)
+        (void)poll(NULL, 0, INIT_PAUSE_MS);
+    return status;
+}
+
+/* A memory cell begins a new epoch without its nodes. Within an epoch, somebody has deleted the
+ * tree on purpose. No client is served meanwhile, so the round may block. */
+static void provide_lost_tree(struct relay *r)
+{
+    if (!r->options->init || r->leader_epoch == r->tree_epoch)
+        return;
+    if (provide_tree(r) == EXIT_UNREACHABLE)
+        r->leader_epoch = r->tree_epoch; /* the next leader's answer repeats it */
+    else
+        r->tree_epoch = r->leader_epoch;
 }
 
 static void reload_certificates(struct relay *r)
@@ -116,6 +137,7 @@ static void run_rounds(struct relay *r)
         while (poller_step(r->poller))
             continue;
         connections_settle(r);
+        provide_lost_tree(r);
         leader_settle(r);
         uplinks_flush(r);
         monitor_update(r->monitor, &r->counters);
@@ -174,7 +196,7 @@ static int prepare(struct relay *r)
         LOG_ERROR("listen", log_text("text", why));
         return exit_for_rpc(result);
     }
-    return o->init ? provide_tree(r) : 0;
+    return o->init ? provide_first_tree(r) : 0;
 }
 
 int serve_run(const struct options *o)

@@ -152,6 +152,7 @@ static void take_begun(struct uplink *u, const Coord__V1__Answer *answer)
 {
     struct relay *r = u->relay;
     if (client_status_of(answer) == ERR_NO_NODE) {
+        r->leader_epoch = answer->epoch;
         uplink_drop(u, "the root is not a ZooKeeper tree; make one with `coord-zookeeper init`");
         return;
     }
@@ -162,6 +163,7 @@ static void take_begun(struct uplink *u, const Coord__V1__Answer *answer)
     if (uplink_any(r) == NULL)
         LOG_INFO("leader", log_number("member", u->member), log_text("address", u->server->text));
     u->begun = true;
+    r->tree_epoch = r->leader_epoch = answer->epoch;
     r->search.logged[0] = '\0';
     client_learn_epoch(r->client, answer->epoch);
     conn_begun(u->server, u->channel);

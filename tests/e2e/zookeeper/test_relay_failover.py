@@ -7,6 +7,7 @@ import unittest
 
 import cell
 import jute
+import memory_cell
 import relays
 from jute import Client, number, sized
 
@@ -65,6 +66,23 @@ class Failover(unittest.TestCase):
         self.relay.kill()
         self.assertEqual(self.client.rest(), [])
         self.check_session(self.other)
+
+
+class InMemory(unittest.TestCase):
+    def test_init_makes_the_tree_again_in_a_new_epoch_but_not_after_a_deletion(self):
+        own = self.enterContext(memory_cell.MemoryCell(1))
+        relay = self.enterContext(relays.Relay(own, "--init"))
+        before = self.enterContext(Client(relay.port))
+        czxid = before.get(before.create("/lost"))[1].czxid
+        own.reboot(*own.servers)
+        self.assertEqual(self.enterContext(Client(relay.port, resumes=before)).timeout_ms, 0)
+        after = self.enterContext(Client(relay.port))
+        self.assertGreater(after.get(after.create("/lost"))[1].czxid, czxid)
+
+        logged = len(relay.said())
+        own.ok("rm", "-r", relays.ROOT)
+        cell.until(lambda: "not a ZooKeeper tree" in relay.said()[logged:], 10, "the relay misses its tree")
+        cell.stays(lambda: not relay.serves(), 0.2, "the tree stays deleted")
 
 
 if __name__ == "__main__":
