@@ -6,6 +6,7 @@
 #include "coordd/state/node.h"
 #include "coordd/state/path.h"
 #include "coordd/state/session.h"
+#include "coordd/state/zookeeper/zookeeper.h"
 
 enum { COMMAND_SUFFIX_BYTES = 20 }; /* the digits behind a sequential name */
 
@@ -22,6 +23,8 @@ static enum err judge_place(struct step *step, const struct node *deepest, struc
 {
     if (deepest->ephemeral != NULL)
         return step_refuse(step, ERR_EPHEMERAL, "path: an ephemeral node has no children");
+    if (deepest->znode != NULL && !zk_path_has_legal_characters(rest))
+        return step_refuse(step, ERR_INVALID, "path: has a character that ZooKeeper forbids");
     struct slice component;
     (void)path_next(&rest, &component);
     if (rest.length > 0 && !parents)

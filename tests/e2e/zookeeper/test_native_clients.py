@@ -43,6 +43,46 @@ class Native(unittest.TestCase):
         self.assertNotEqual(done.returncode, 0)
         self.assertIn("ZooKeeper", done.stderr)
 
+    def test_a_name_that_zookeepers_clients_cannot_use_is_refused(self):
+        self.client.create("/names")
+        for command in (("put", "/zk/names/\U0001f600", "1"), ("create", "-s", "/zk/names/\ue000"),
+                        ("put", "--parents", "/zk/names/\ufffd/a", "1")):
+            done = own.ctl(*command)
+            self.assertEqual(done.returncode, 2, command)
+            self.assertIn("ZooKeeper forbids", done.stderr)
+        own.ok("put", "/zk/names/\u00e9", "1")
+        self.assertEqual(self.client.children("/names"), ["\u00e9"])
+        relays.init(own, "/\U0001f600")  # the root is no part of a client's paths
+        own.ok("put", "/\U0001f600/a", "1")
+
+    def test_no_node_loses_its_acl_unnoticed(self):
+        self.client.auth("digest", "ann:secret")
+        self.client.create("/hers", b"secret", [(jute.ALL, "auth", "")])
+        relays.init(own, "/above/tree")
+        for source, named in (("/zk/hers", "/zk/hers"), ("/above", "/above/tree")):
+            done = own.ctl("mv", source, "/zk/moved")
+            self.assertEqual(done.returncode, 1)
+            self.assertIn(f"{named}: a node of a ZooKeeper tree would lose its ACL", done.stderr)
+        done = own.ctl("cp", "/zk/hers", "/copied")
+        self.assertEqual(done.returncode, 0)
+        self.assertIn("warning: /zk/hers: ZooKeeper's ACLs and versions are not copied", done.stderr)
+        own.ok("mv", "/copied", "/zk/moved")
+
+    def test_an_export_with_a_node_above_the_native_limit_warns_and_can_be_compared(self):
+        self.client.create("/big", b"x" * 262145)
+        self.client.create("/big/small", b"1")
+        done = own.ctl("export", "/zk/big")
+        self.assertEqual(done.returncode, 0)
+        self.assertIn("warning: /zk/big has 262145 bytes", done.stderr)
+        own.ok("diff", "/zk/big", "-", input=done.stdout)
+        self.client.delete("/big/small")
+        self.assertEqual(own.json("import", input=done.stdout)["created"], 1)
+        for options in ((), ("--dry-run",)):
+            refused = own.ctl("import", *options, "-", "/elsewhere", input=done.stdout)
+            self.assertEqual(refused.returncode, 2)
+            self.assertIn("/elsewhere: the content has 262145 bytes; the limit is 262144", refused.stderr)
+        self.assertEqual(own.ctl("stat", "/elsewhere").returncode, 1)
+
     def test_rm_deletes_many_nodes_of_a_tree_in_few_writes_and_nothing_else(self):
         paths = ["/large", "/larger", *(f"/large/{i}" for i in range(1100)),
                  *(f"/large/{i}/{rest}" for i in range(50) for rest in ("a", "a/b"))]

@@ -117,6 +117,22 @@ static int check_lists(const struct copy *c)
     return code;
 }
 
+/* A new node gets the ACL of its parent, which may be open to everybody. */
+static int check_trees(const struct copy *c)
+{
+    for (size_t i = 0; i < c->nodes.count; i++) {
+        const struct item *item = &c->nodes.items[i];
+        if (!item->zookeeper)
+            continue;
+        if (c->moves)
+            return refuse(item->path, "a node of a ZooKeeper tree would lose its ACL and versions; "
+                                      "use cp and rm");
+        text_message("warning: %s: ZooKeeper's ACLs and versions are not copied", item->path);
+        break;
+    }
+    return EXIT_DONE;
+}
+
 /* The guards come first, children before parents. The writes follow in the opposite order. */
 static const struct item *item_of(const struct copy *c, size_t part)
 {
@@ -255,6 +271,8 @@ static int run(struct cell *cell, const struct arguments *a, bool moves)
         code = read_source(&c);
     if (code == EXIT_DONE)
         code = check_nodes(&c);
+    if (code == EXIT_DONE)
+        code = check_trees(&c);
     if (code == EXIT_DONE)
         code = write_target(&c);
     nodes_release(&c.nodes);

@@ -71,6 +71,18 @@ static void report(const struct arguments *a, size_t count, size_t skipped, uint
     json_finish(object, false, stdout);
 }
 
+static void warn_of_size(const struct nodes *n)
+{
+    for (const struct item *item = n->items; item < n->items + n->count; item++) {
+        if (item->length <= NODES_CONTENT_BYTES_MAX)
+            continue;
+        text_message("warning: %s has %zu bytes, and import writes at most %d to a node; "
+                     "use a backup",
+                     item->path, item->length, NODES_CONTENT_BYTES_MAX);
+        return;
+    }
+}
+
 static int data_export(struct cell *cell, const struct arguments *a)
 {
     bool to_file = a->operands_count > 1 && !stream_is_standard_output(a->operands[1]);
@@ -85,6 +97,8 @@ static int data_export(struct cell *cell, const struct arguments *a)
         text_message("ephemeral nodes skipped: %zu; --ephemeral includes them", skipped);
     if (code == EXIT_DONE && n.count == 0)
         code = EXIT_REFUSED;
+    if (code == EXIT_DONE)
+        warn_of_size(&n);
     if (code == EXIT_DONE && to_file && !option_is_set(a, &option_dry_run))
         code = save(&n, a->operands[1]);
     if (code == EXIT_DONE && (to_file || option_is_set(a, &option_dry_run)))

@@ -58,6 +58,7 @@ static void collect(void *context, const struct walk_node *node)
     struct item *item = nodes_add(context, node->path, node->value, node->length);
     item->generation = node->stat->content_generation;
     item->ephemeral = node->stat->owner_session != 0;
+    item->zookeeper = node->stat->zookeeper;
 }
 
 int fetch_nodes(struct cell *cell, struct source source, struct nodes *n, struct tree *unreadable)

@@ -63,9 +63,6 @@ static bool take_value(struct reader *r, const cJSON *entry, const char *path, b
     if (value != NULL &&
         (!cJSON_IsString(value) || !units_parse_base64(value->valuestring, &length)))
         return problem_set(why, "\"value\" is not a string of padded base64");
-    if (length > NODES_CONTENT_BYTES_MAX)
-        return problem_set(why, "the value has %zu bytes; the limit is %d", length,
-                           NODES_CONTENT_BYTES_MAX);
     struct item *item = nodes_add(r->nodes, path, length > 0 ? value->valuestring : "", length);
     item->line = r->nodes->count;
     item->ephemeral = is_nonzero(field(entry, "lease"));

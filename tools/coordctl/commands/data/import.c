@@ -120,6 +120,19 @@ static int plan(struct import *m)
     return code;
 }
 
+static int check_sizes(const struct import *m)
+{
+    for (size_t i = 0; i < m->nodes.count; i++) {
+        const struct item *item = &m->nodes.items[i];
+        if (m->actions[i] > UPDATE || item->length <= NODES_CONTENT_BYTES_MAX)
+            continue;
+        text_message("%s: the content has %zu bytes; the limit is %d", item->path, item->length,
+                     NODES_CONTENT_BYTES_MAX);
+        return EXIT_USAGE;
+    }
+    return EXIT_DONE;
+}
+
 static int check_conflicts(const struct import *m)
 {
     size_t conflicts = 0;
@@ -232,6 +245,8 @@ static int data_import(struct cell *cell, const struct arguments *a)
         code = relocate(&m, a->operands[1]);
     if (code == EXIT_DONE)
         code = plan(&m);
+    if (code == EXIT_DONE)
+        code = check_sizes(&m);
     if (code == EXIT_DONE)
         code = check_conflicts(&m);
     if (code == EXIT_DONE && !option_is_set(a, &option_dry_run))

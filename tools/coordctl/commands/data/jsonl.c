@@ -98,9 +98,6 @@ static bool take_object(const cJSON *object, size_t number, struct nodes *n, str
     } else if (!units_parse_base64(value, &length)) {
         return problem_set(why, "\"content_base64\" is not padded base64");
     }
-    if (length > NODES_CONTENT_BYTES_MAX)
-        return problem_set(why, "the content has %zu bytes; the limit is %d", length,
-                           NODES_CONTENT_BYTES_MAX);
     struct item *item = nodes_add(n, fields[PATH]->valuestring, value, length);
     item->line = number;
     item->ephemeral = cJSON_IsTrue(fields[EPHEMERAL]);

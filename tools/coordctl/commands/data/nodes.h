@@ -6,7 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { NODES_CONTENT_BYTES_MAX = 256 << 10 }; /* the cell refuses more */
+/* The cell refuses a larger write. A client of ZooKeeper may have stored more. */
+enum { NODES_CONTENT_BYTES_MAX = 256 << 10 };
 
 struct item {
     char *path, *value; /* owned; a NUL follows the value */
@@ -14,7 +15,8 @@ struct item {
     size_t line;         /* in the file; 0 if it has none */
     uint64_t generation; /* in the cell; 0 if it is unknown */
     bool ephemeral;
-    bool implied; /* the file says that it exists, but gives no content */
+    bool implied;   /* the file says that it exists, but gives no content */
+    bool zookeeper; /* in a ZooKeeper tree; false if that is unknown */
 };
 
 struct nodes {
