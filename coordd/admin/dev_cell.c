@@ -173,7 +173,7 @@ static struct words relay_words(const struct dev_cell *c, const struct dev_membe
     add_option(&w, "--endpoints", text);
     (void)snprintf(text, sizeof text, "%s/certs/dev", c->dir);
     if (c->tls)
-        add_option(&w, "--tls", text);
+        add_option(&w, "--tls-dir", text);
     w.list[w.count++] = check_strdup("--init");
     return w;
 }

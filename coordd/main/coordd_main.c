@@ -329,7 +329,7 @@ int coordd_main(int argc, char **argv, const struct host_parts *parts)
         return COORDD_EXIT_USAGE;
     }
     const struct subcommand *command = find_subcommand(argv[1]);
-    if (strcmp(argv[1], "help") == 0 || (argc <= 3 && is_help_option(argv[argc - 1]))) {
+    if (strcmp(argv[1], "help") == 0 || is_help_option(argv[argc - 1])) {
         print_help(command != NULL ? command : find_subcommand(argv[argc - 1]), stdout);
         return COORDD_EXIT_OK;
     }

@@ -18,7 +18,7 @@ coord_error cell_open(const struct options *o, bool loop, coord_client **ret)
     coord_client_options options = COORD_CLIENT_OPTIONS_INIT;
     options.connect_timeout_ms = (int64_t)o->deadline_ms;
     options.cell = given(o->cell);
-    options.tls_dir = given(o->tls);
+    options.tls_dir = given(o->tls_dir);
     options.server_name = given(o->server_name);
     return (loop ? coord_client_open_loop : coord_client_open)(given(o->endpoints), &options, ret);
 }

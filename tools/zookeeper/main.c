@@ -45,8 +45,9 @@ static const char help_cell[] =
     "Common options:\n"
     "    --endpoints LIST       servers of the cell (default: $COORD_ENDPOINTS)\n"
     "    --cell NAME            one of the servers' cells (default: $COORD_CELL)\n"
-    "    --tls DIR              certificate folder for the cell (default: $COORD_TLS)\n"
-    "    --server-name NAME     in the servers' certificates (default:\n"
+    "    --tls-dir DIR          certificate folder for the cell (default: $COORD_TLS)\n"
+    "    --tls-server-name NAME\n"
+    "                           in the servers' certificates (default:\n"
     "                           $COORD_SERVER_NAME, or coord-member)\n";
 
 static const struct {
@@ -104,7 +105,7 @@ int main(int argc, char **argv)
         return EXIT_USAGE;
     }
     enum command command = find_command(argv[1]);
-    if (strcmp(argv[1], "help") == 0 || (argc <= 3 && is_help_option(argv[argc - 1]))) {
+    if (strcmp(argv[1], "help") == 0 || is_help_option(argv[argc - 1])) {
         print_help(command != COMMANDS_COUNT ? command : find_command(argv[argc - 1]), stdout);
         return 0;
     }

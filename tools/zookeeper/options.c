@@ -41,8 +41,8 @@ static size_t list_settings(enum command command, struct options *o, struct sett
     } all[] = {
         {SERVE | INIT | IMPORT, {"endpoints", SETTING_TEXT, true, o->endpoints, 0, 0}},
         {SERVE | INIT | IMPORT, {"cell", SETTING_TEXT, true, o->cell, 0, 0}},
-        {SERVE | INIT | IMPORT, {"tls", SETTING_PATH, true, o->tls, 0, 0}},
-        {SERVE | INIT | IMPORT, {"server_name", SETTING_TEXT, true, o->server_name, 0, 0}},
+        {SERVE | INIT | IMPORT, {"tls_dir", SETTING_PATH, true, o->tls_dir, 0, 0}},
+        {SERVE | INIT | IMPORT, {"tls_server_name", SETTING_TEXT, true, o->server_name, 0, 0}},
         {SERVE, {"config", SETTING_PATH, false, o->config, 0, 0}},
         {SERVE, {"root", SETTING_TEXT, true, o->root, 0, 0}},
         {SERVE, {"init", SETTING_FLAG, true, &o->init, 0, 0}},

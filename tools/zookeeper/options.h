@@ -12,7 +12,7 @@ enum command { COMMAND_SERVE, COMMAND_INIT, COMMAND_IMPORT, COMMANDS_COUNT };
 typedef char option_text[SETTING_TEXT_BYTES_MAX]; /* "": not given */
 
 struct options {
-    option_text endpoints, cell, tls, server_name, root;
+    option_text endpoints, cell, tls_dir, server_name, root;
     uint64_t deadline_ms;
     /* serve */
     option_text config, listen, metrics_listen, log_format, super_digest, client_tls, client_auth;

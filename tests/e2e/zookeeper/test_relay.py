@@ -90,6 +90,11 @@ class Commands(Case):
             self.assertEqual(done.returncode, status, (words, done.stderr))
             self.assertIn(cause, done.stderr)
 
+    def test_help_follows_other_options(self):
+        for words in [relays.PROGRAM, "import", "old:2181"], [cell.COORDD, "dev", "--zookeeper", "2181"]:
+            done = cell.run([*words, "--help"])
+            self.assertEqual((done.returncode, done.stdout), (0, cell.run([words[0], "help", words[1]]).stdout))
+
     def test_a_relay_waits_for_its_tree_and_tells_systemd_and_its_probes(self):
         port, settings = cell.free_ports(1), pathlib.Path(own.top, "zookeeper.conf")
         shipped = pathlib.Path(cell.ROOT, "tools/zookeeper/zookeeper.conf").read_text()

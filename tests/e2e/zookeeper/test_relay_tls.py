@@ -108,7 +108,7 @@ class Tls(unittest.TestCase):
         relays.init(self.cell, "/guarded")
         self.cell.ok("acl", "set", "/guarded", "viewer=read")
         viewer = pathlib.Path(shutil.copytree(self.cell.certs.user("viewer"), f"{self.cell.top}/viewer"))
-        relay = self.enterContext(relays.Relay(self.cell, "--tls", str(viewer), "--init", root="/guarded"))
+        relay = self.enterContext(relays.Relay(self.cell, "--tls-dir", str(viewer), "--init", root="/guarded"))
         client = self.enterContext(Client(relay.port))
         self.assertEqual(client.children("/"), ["zookeeper"])
         self.assertRaisesRegex(jute.Refused, str(jute.NO_AUTH), client.create, "/new")
