@@ -11,7 +11,7 @@
 
 static uint64_t bytes_of(const struct node *node)
 {
-    uint64_t bytes = node_content(node).length;
+    uint64_t bytes = node_content(node).length + znode_quota_bytes(node);
     if (node->lock == NULL)
         return bytes;
     for (const struct list *at = node->lock->line.next; at != &node->lock->line; at = at->next)

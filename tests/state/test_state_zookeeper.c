@@ -207,6 +207,57 @@ static void test_zookeeper__an_import_keeps_the_counters_and_rises_above_the_sou
     lab_release(&l);
 }
 
+static void limit_bytes(struct lab *l, const char *path, uint64_t most)
+{
+    Coord__V1__Quota quota = COORD__V1__QUOTA__INIT;
+    Coord__V1__QuotaLimit limit = COORD__V1__QUOTA_LIMIT__INIT, *limits[] = {&limit};
+    quota.path = TEXT(path);
+    quota.limits = limits;
+    quota.n_limits = 1;
+    limit.kind = COORD__V1__QUOTA_LIMIT__KIND__BYTES;
+    limit.limit = most;
+    CU_ASSERT_EQUAL(run(l, COORD__V1__COMMAND__OP_SET_QUOTA, &quota), ERR_OK);
+}
+
+/* Both entries together then count for 44 bytes. */
+static void lengthen_own_entry(void)
+{
+    own_entry.id = TEXT("a-user-with-a-name-that-is-long-enough:0123456789012345678901234567");
+}
+
+static void test_zookeeper__a_long_acl_counts_for_the_quota_of_bytes_at_each_node(void)
+{
+    part_message a = part_of(COORD__V1__ZOO_KEEPER_PART__KIND__CREATE, "/a");
+    part_message b = part_of(COORD__V1__ZOO_KEEPER_PART__KIND__CREATE, "/b");
+    part_message set = part_of(COORD__V1__ZOO_KEEPER_PART__KIND__SET_ACL, "/b");
+    Coord__V1__ZooKeeperImport import = COORD__V1__ZOO_KEEPER_IMPORT__INIT;
+    Coord__V1__ZooKeeperNode node = COORD__V1__ZOO_KEEPER_NODE__INIT, *nodes[] = {&node};
+    struct lab l;
+    begin(&l);
+    lengthen_own_entry();
+    limit_bytes(&l, "/", 2 * 44);
+    a.n_acl = b.n_acl = set.n_acl = 2;
+    CU_ASSERT_EQUAL(write_parts(&l, &a, 1), ZK_OK);
+    CU_ASSERT_EQUAL(lab_create_parents(&l, 0, "/zk/a/inherits/too"), ERR_QUOTA);
+    CU_ASSERT_EQUAL(lab_create(&l, 0, "/zk/a/inherits", ""), ERR_OK);
+    CU_ASSERT_EQUAL(write_parts(&l, &b, 1), ZK_SYSTEM_ERROR);
+    b.n_acl = 1;
+    CU_ASSERT_EQUAL(write_parts(&l, &b, 1), ZK_OK);
+    CU_ASSERT_EQUAL(write_parts(&l, &set, 1), ZK_SYSTEM_ERROR);
+    node.path = TEXT("/");
+    node.acl = entries;
+    node.n_acl = 2;
+    import.root = TEXT("/in");
+    import.nodes = nodes;
+    import.n_nodes = 1;
+    CU_ASSERT_EQUAL(init(&l, "/in", true), ERR_OK);
+    CU_ASSERT_EQUAL(run(&l, COORD__V1__COMMAND__OP_ZOOKEEPER_IMPORT, &import), ERR_QUOTA);
+    CU_ASSERT_EQUAL(lab_delete(&l, 0, "/zk/a/inherits"), ERR_OK);
+    CU_ASSERT_EQUAL(write_parts(&l, &set, 1), ZK_OK);
+    CU_ASSERT_EQUAL(write_parts(&l, &set, 1), ZK_OK);
+    lab_release(&l);
+}
+
 static part_message draw_part(struct prng *p)
 {
     static const char *const paths[] = {"/a", "/a/b", "/a/b/c", "/d", "/d/"};
@@ -241,6 +292,8 @@ static void test_zookeeper__random_writes_survive_their_records_and_failed_ones_
     struct prng p;
     struct lab l;
     begin(&l);
+    lengthen_own_entry();
+    limit_bytes(&l, "/zk", 1 << 20); /* the invariants count its usage anew */
     prng_init(&p, 33);
     for (int i = 0; i < 1500; i++) {
         part_message parts[4];
@@ -297,6 +350,7 @@ int main(int argc, char **argv)
         TEST(test_zookeeper__an_import_keeps_the_counters_and_rises_above_the_source),
         TEST(test_zookeeper__random_writes_survive_their_records_and_failed_ones_leave_nothing),
         TEST(test_zookeeper__a_restore_keeps_the_tree_and_ends_its_sessions),
+        TEST(test_zookeeper__a_long_acl_counts_for_the_quota_of_bytes_at_each_node),
     };
     return run_suite("state zookeeper", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -32,15 +32,17 @@ static enum err judge_place(struct step *step, const struct node *deepest, struc
     return ERR_OK;
 }
 
-/* Do the quotas have room for `rest` of `path`? */
-static enum err judge_room(struct step *step, const char *path, struct slice rest, size_t bytes)
+/* Do the quotas have room for `rest` of `path`? In a ZooKeeper tree each node gets the ACL of
+ * `deepest`. */
+static enum err judge_room(struct step *step, const struct node *deepest, const char *path,
+                           struct slice rest, size_t bytes)
 {
     uint64_t nodes = 0;
     if (!has_path_quotas(step->state))
         return ERR_OK;
     for (struct slice component; path_next(&rest, &component);)
         nodes++;
-    return quota_judge(step, path, nodes, (int64_t)bytes);
+    return quota_judge(step, path, nodes, (int64_t)(bytes + nodes * znode_quota_bytes(deepest)));
 }
 
 /* Makes `rest` of `path` below `deepest`, and shows the last node made. */
@@ -97,7 +99,7 @@ static enum err command_create(struct step *step, const Coord__V1__Create *c)
         return step_refuse(step, ERR_NODE_EXISTS, "path: exists");
     e = judge_place(step, deepest, rest, c->parents);
     if (e == ERR_OK)
-        e = judge_room(step, path, rest, c->content.len);
+        e = judge_room(step, deepest, path, rest, c->content.len);
     if (e != ERR_OK)
         return e;
     struct session *owner = c->ephemeral ? step->session : NULL;
@@ -127,7 +129,7 @@ static enum err put_new(struct step *step, const Coord__V1__Put *c,
     struct node *deepest = node_deepest(step->state, slice_of_string(c->path), &rest);
     enum err e = judge_place(step, deepest, rest, c->parents);
     if (e == ERR_OK)
-        e = judge_room(step, c->path, rest, c->content.len);
+        e = judge_room(step, deepest, c->path, rest, c->content.len);
     if (e != ERR_OK)
         return e;
     make(step, deepest, c->path, rest, NULL, content_of(c->content));

@@ -193,6 +193,13 @@ struct zk_acl *zk_acl_for_anyone(struct state *s, uint32_t perms)
     return zk_acl_from_entries(s, entries, 1);
 }
 
+/* A usual ACL belongs to the node, as its name does, and the quota `nodes` bounds it. */
+int64_t zk_acl_quota_bytes(const struct zk_acl *acl)
+{
+    enum { FREE_BYTES = 64 };
+    return acl->length > FREE_BYTES ? (int64_t)acl->length - FREE_BYTES : 0;
+}
+
 void zk_acl_hold(struct zk_acl *acl)
 {
     acl->nodes_count++;

@@ -25,6 +25,7 @@ struct zk_acl *zk_acl_from_bytes(struct state *s, struct slice bytes);
 struct zk_acl *zk_acl_from_entries(struct state *s, Coord__V1__ZooKeeperAcl *const *entries,
                                    size_t count);
 struct zk_acl *zk_acl_for_anyone(struct state *s, uint32_t perms);
+int64_t zk_acl_quota_bytes(const struct zk_acl *acl); /* for each node that has it */
 void zk_acl_hold(struct zk_acl *acl);
 void zk_acl_drop(struct zk_acl *acl);
 

@@ -147,8 +147,9 @@ static enum err import_node(struct step *step, struct slice root, const Coord__V
                            "its ACL is invalid, too long, or has a scheme that is not served");
     if (parent == NULL || parent->ephemeral != NULL)
         return refuse_node(step, ERR_NO_NODE, c->path, "has no permanent parent");
+    uint64_t replaced = is_new ? 0 : node_content(node).length + znode_quota_bytes(node);
     e = quota_judge(step, room, is_new,
-                    (int64_t)c->data.len - (is_new ? 0 : (int64_t)node_content(node).length));
+                    (int64_t)c->data.len + zk_acl_quota_bytes(acl) - (int64_t)replaced);
     if (e != ERR_OK)
         return e;
     step->changed = false; /* a revision of its own */

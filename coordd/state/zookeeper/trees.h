@@ -57,6 +57,11 @@ void znode_put_fields(struct state *s, struct node *node, const struct znode_fie
 void znode_free(struct znode *z);
 struct state_event_acls znode_acls(const struct node *node);
 
+/* ---- quotas ---- */
+
+/* What the node's ACL adds to the usage of `bytes`; 0 outside trees. */
+uint64_t znode_quota_bytes(const struct node *node);
+
 /* ---- records ---- */
 
 void znode_put_value(const struct znode *z, struct buffer *value);

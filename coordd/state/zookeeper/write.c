@@ -124,7 +124,7 @@ static enum zk_error create(const struct writing *w, const Coord__V1__ZooKeeperP
         return ZK_NODE_EXISTS;
     if (parent->ephemeral != NULL)
         return ZK_NO_CHILDREN_FOR_EPHEMERALS;
-    if (lacks_room(w, &p, 1, (int64_t)c->data.len))
+    if (lacks_room(w, &p, 1, (int64_t)c->data.len + zk_acl_quota_bytes(acl)))
         return ZK_SYSTEM_ERROR;
     if (c->ephemeral &&
         w->session->znodes_weight + zk_path_weight(w->root, path) > ZK_EPHEMERALS_WEIGHT_MAX) {
@@ -219,6 +219,8 @@ static enum zk_error set_acl(const struct writing *w, const Coord__V1__ZooKeeper
     if (e != ZK_OK)
         return e;
     struct znode_fields fields = p.node->znode->fields;
+    if (lacks_room(w, &p, 0, zk_acl_quota_bytes(acl) - zk_acl_quota_bytes(fields.acl)))
+        return ZK_SYSTEM_ERROR;
     fields.aversion = znode_next_version(fields.aversion);
     fields.acl = acl;
     znode_change(w->step->state, p.node, &fields);

@@ -45,6 +45,7 @@ static uint64_t weight_of(const struct node *node)
 static void count(struct state *s, struct node *node, int by)
 {
     s->zookeeper.nodes_count += (uint64_t)by;
+    charge(s, node, QUOTA_BYTES, by * zk_acl_quota_bytes(node->znode->fields.acl));
     if (node->ephemeral != NULL) {
         s->zookeeper.ephemerals_count += (uint64_t)by;
         node->ephemeral->owner->znodes_weight += (uint64_t)by * weight_of(node);
@@ -113,6 +114,8 @@ void znode_put_fields(struct state *s, struct node *node, const struct znode_fie
     struct znode *z = node->znode;
     if (fields->acl != z->fields.acl) {
         ledger_count_out(&s->ledger, &z->record);
+        charge(s, node, QUOTA_BYTES,
+               zk_acl_quota_bytes(fields->acl) - zk_acl_quota_bytes(z->fields.acl));
         zk_acl_hold(fields->acl);
         zk_acl_drop(z->fields.acl);
     }
@@ -155,6 +158,11 @@ struct state_event_acls znode_acls(const struct node *node)
     const struct znode *parent = node->parent->znode;
     return (struct state_event_acls){node->znode->fields.acl,
                                      parent == NULL ? NULL : parent->fields.acl};
+}
+
+uint64_t znode_quota_bytes(const struct node *node)
+{
+    return node->znode == NULL ? 0 : (uint64_t)zk_acl_quota_bytes(node->znode->fields.acl);
 }
 
 /* ---- the record ---- */
