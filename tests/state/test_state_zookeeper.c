@@ -207,6 +207,47 @@ static void test_zookeeper__an_import_keeps_the_counters_and_rises_above_the_sou
     lab_release(&l);
 }
 
+static void make_admin(struct lab *l, const char *path, const char *who)
+{
+    Coord__V1__Acl list = COORD__V1__ACL__INIT;
+    Coord__V1__AclEntry entry = COORD__V1__ACL_ENTRY__INIT, *all[] = {&entry};
+    entry.who = TEXT(who);
+    entry.right = COORD__V1__ACL_ENTRY__RIGHT__ADMIN;
+    list.path = TEXT(path);
+    list.entries = all;
+    list.n_entries = 1;
+    l->principal = "member:1";
+    CU_ASSERT_EQUAL(run(l, COORD__V1__COMMAND__OP_SET_ACL, &list), ERR_OK);
+}
+
+static int import_above(struct lab *l, const char *principal, uint64_t zxid)
+{
+    Coord__V1__ZooKeeperImport m = COORD__V1__ZOO_KEEPER_IMPORT__INIT;
+    m.root = TEXT("/team/in");
+    m.above_zxid = zxid;
+    l->principal = principal;
+    return run(l, COORD__V1__COMMAND__OP_ZOOKEEPER_IMPORT, &m);
+}
+
+static void test_zookeeper__only_an_admin_of_the_cell_raises_its_revision_by_an_import(void)
+{
+    const uint64_t bound = UINT64_C(1) << 50;
+    struct lab l;
+    begin(&l);
+    CU_ASSERT_EQUAL(init(&l, "/team/in", true), ERR_OK);
+    make_admin(&l, "/team", "team");
+    CU_ASSERT_EQUAL(import_above(&l, "team", 1000), ERR_PERMISSION); /* no list covers the root */
+    make_admin(&l, "/", "carol");
+    uint64_t before = state_revision(l.state);
+    CU_ASSERT_EQUAL(import_above(&l, "team", before), ERR_PERMISSION);
+    CU_ASSERT_EQUAL(import_above(&l, "team", before - 1), ERR_OK);
+    CU_ASSERT_EQUAL(import_above(&l, "carol", bound), ERR_INVALID);
+    CU_ASSERT_EQUAL(state_revision(l.state), before);
+    CU_ASSERT_EQUAL(import_above(&l, "carol", bound - 1), ERR_OK);
+    CU_ASSERT_EQUAL(state_revision(l.state), bound);
+    lab_release(&l);
+}
+
 static void limit_bytes(struct lab *l, const char *path, uint64_t most)
 {
     Coord__V1__Quota quota = COORD__V1__QUOTA__INIT;
@@ -351,6 +392,7 @@ int main(int argc, char **argv)
         TEST(test_zookeeper__random_writes_survive_their_records_and_failed_ones_leave_nothing),
         TEST(test_zookeeper__a_restore_keeps_the_tree_and_ends_its_sessions),
         TEST(test_zookeeper__a_long_acl_counts_for_the_quota_of_bytes_at_each_node),
+        TEST(test_zookeeper__only_an_admin_of_the_cell_raises_its_revision_by_an_import),
     };
     return run_suite("state zookeeper", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

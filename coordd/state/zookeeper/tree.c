@@ -240,8 +240,11 @@ static enum err check_import(const Coord__V1__ZooKeeperImport *c, const struct c
     return check_path(c->root, k);
 }
 
+/* A leap of the revision drops the history of the whole cell, and cannot be undone. */
 static enum err may_import(struct step *step, const Coord__V1__ZooKeeperImport *c)
 {
+    if (c->above_zxid >= step->state->revision && need(step, "/", ACL_NAMED_ADMIN) != ERR_OK)
+        return ERR_PERMISSION;
     return need(step, c->root, ACL_ADMIN);
 }
 
