@@ -146,6 +146,35 @@ static void test_zookeeper__a_sessions_own_ephemeral_nodes_are_hidden_by_a_list(
     relayed_free(r);
 }
 
+static void test_zookeeper__counts_and_listings_leave_out_what_a_list_hides(void)
+{
+    static const char *const paths[] = {"/d",      "/d/a",        "/d/a/hidden",   "/d/a-",
+                                        "/d/a-/1", "/d/a-/shown", "/d/a-/shown/1", "/d/b",
+                                        "/e"};
+    struct relayed *r = relayed_new(1);
+
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
+        CREATE(r, 1, paths[i], "", 0);
+    relayed_ask(r, 1, ZK_OP_COUNT_DESCENDANTS, "s", "/d");
+    CU_ASSERT_PTR_NOT_NULL(strstr(relayed_heard(r, 1), "/e; 7"));
+    set_list(r, "/zk/d", "anyone");
+    set_list(r, "/zk/d/a/hidden", "user:other");
+    set_list(r, "/zk/d/a-", "user:other");
+    set_list(r, "/zk/d/a-/1", "user:other");
+    set_list(r, "/zk/d/a-/shown", "anyone");
+    set_list(r, "/zk/d/aa", "user:other");
+    set_list(r, "/zk/d/b", "anyone");
+    set_list(r, "/zk/e", "user:other");
+    relayed_dial(r, 0, "/zk");
+    relayed_connect(r, 2, 1, TIMEOUT_MS);
+    relayed_ask(r, 2, ZK_OP_COUNT_DESCENDANTS, "s", "/d");
+    relayed_ask(r, 2, ZK_OP_COUNT_DESCENDANTS, "s", "/d/a");
+    LIST(r, 2, "/d", false);
+    LIST(r, 2, "/", false);
+    HEARS(r, 2, "timeout 60000; 4; 0; [a,b]; [d,zookeeper]");
+    relayed_free(r);
+}
+
 /* ---- work ---- */
 
 static uint64_t most_work;
@@ -405,6 +434,7 @@ int main(int argc, char **argv)
         TEST(test_zookeeper__a_sessions_ephemeral_nodes_are_limited_by_the_weight_of_their_paths),
         TEST(test_zookeeper__an_entry_holds_few_writes_with_deep_paths),
         TEST(test_zookeeper__a_multi_read_ends_after_a_few_turns),
+        TEST(test_zookeeper__counts_and_listings_leave_out_what_a_list_hides),
     };
     return run_suite("zookeeper limits", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

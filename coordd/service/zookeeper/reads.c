@@ -206,13 +206,29 @@ static enum zk_error get_acl(struct reading *r, const struct zk_op *op)
     return ZK_OK;
 }
 
+/* Up to the next list, all nodes below a list are hidden or none. So each list corrects the count
+ * of its subtree where it differs from the list above it. */
 static enum zk_error count_descendants(struct reading *r, const struct zk_op *op)
 {
     enum zk_error e = find(r, op->path, ZK_READ);
 
-    if (e == ZK_OK)
-        zk_put_int(r->out, (int32_t)zk_descendants_of(r->z));
-    return e;
+    if (e != ZK_OK)
+        return e;
+    int64_t count = (int64_t)zk_descendants_of(r->z);
+
+    for (const struct acl *list = NULL; (list = next_list_below(r, list)) != NULL;) {
+        const struct znode *z = zk_find(r->sv->state, list->path);
+
+        budget_spend(&r->sv->budget, WORK_ITEM + list->path.length / PATH_BYTES_PER_WORK);
+        if (takes_too_long(r))
+            return ZK_SYSTEM_ERROR;
+        if (z != NULL)
+            count += (int64_t)(1 + zk_descendants_of(z)) *
+                     (zk_lists_allow(r->sv, r->c, list->path) -
+                      zk_lists_allow(r->sv, r->c, path_parent(list->path)));
+    }
+    zk_put_int(r->out, (int32_t)count);
+    return ZK_OK;
 }
 
 /* ---- others ---- */
