@@ -4,7 +4,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "coordd/service/budget.h"
+#include "coordd/replica/inner.h"
+#include "coordd/service/zookeeper/inner.h"
 #include "tests/replica/relayed.h"
 
 enum { EPHEMERAL = 1, SEQUENTIAL = 2, TIMEOUT_MS = 2000 };
@@ -106,6 +107,86 @@ static void test_zookeeper__a_principal_above_its_rate_can_attach_its_sessions(v
     HEARS(r, 3, "");
     relayed_run(r, 1000);
     HEARS(r, 3, "timeout 2000");
+    relayed_free(r);
+}
+
+/* ---- shares ---- */
+
+/* The tests raise its totals, as if other principals held all but a few units. */
+static struct zookeeper *totals(struct relayed *r)
+{
+    return r->cell->members[0].replica->service.zookeeper;
+}
+
+static void dial_as(struct relayed *r, const char *principal, int n)
+{
+    r->cell->principal = principal;
+    relayed_dial(r, 0, "/zk");
+    relayed_connect(r, n, 0, 60000);
+    HEARS(r, n, "timeout 60000");
+}
+
+static void watch_four(struct relayed *r, int n)
+{
+    for (char path[] = "/a"; path[1] <= 'd'; path[1]++)
+        EXISTS(r, n, path, true);
+}
+
+static void test_zookeeper__a_principal_leaves_watches_for_the_next(void)
+{
+    enum { PATH_BYTES = sizeof "/zk/a" - 1 };
+
+    for (int by_bytes = 0; by_bytes <= 1; by_bytes++) {
+        struct relayed *r = relayed_new(1);
+
+        if (by_bytes)
+            totals(r)->watches_bytes += ZK_WATCHES_BYTES_MAX - 4 * PATH_BYTES;
+        else
+            totals(r)->watches_count += ZK_WATCHES_MAX - 4;
+        dial_as(r, "ann", 2);
+        watch_four(r, 2);
+        HEARS(r, 2, "-101; -101; -101; -1");
+        dial_as(r, "ann", 3); /* another relay has no other share */
+        EXISTS(r, 3, "/x", true);
+        HEARS(r, 3, "-1");
+        relayed_connect(r, 4, 2, 60000); /* the old connection's watches go */
+        HEARS(r, 4, "timeout 60000");
+        watch_four(r, 3);
+        HEARS(r, 3, "-101; -101; -101; -1");
+        dial_as(r, "bob", 5);
+        EXISTS(r, 5, "/x", true);
+        HEARS(r, 5, "-101");
+        relayed_free(r);
+    }
+}
+
+static void test_zookeeper__watches_are_restored_whoever_came_back_first(void)
+{
+    struct relayed *r = relayed_new(1);
+
+    dial_as(r, "ann", 2);
+    watch_four(r, 2);
+    HEARS(r, 2, "-101; -101; -101; -101");
+    relayed_connect(r, 3, 2, 60000);
+    HEARS(r, 3, "timeout 60000");
+    totals(r)->watches_count += ZK_WATCHES_MAX - 5;
+    relayed_ask(r, 3, ZK_OP_SET_WATCHES, "liissssi", (uint64_t)0, 0, 4, "/a", "/b", "/c", "/d", 0);
+    HEARS(r, 3, "ok");
+    relayed_ask(r, 3, ZK_OP_SET_WATCHES, "liisi", (uint64_t)0, 0, 1, "/new", 0);
+    HEARS(r, 3, "closed");
+    relayed_free(r);
+}
+
+static void test_zookeeper__a_principal_leaves_connections_for_the_next(void)
+{
+    struct relayed *r = relayed_new(1);
+
+    totals(r)->connections_count = ZK_CONNECTIONS_MAX - 4;
+    for (int n = 2; n <= 4; n++)
+        dial_as(r, "ann", n);
+    relayed_connect(r, 5, 0, 60000);
+    HEARS(r, 5, "closed");
+    dial_as(r, "bob", 6);
     relayed_free(r);
 }
 
@@ -435,6 +516,9 @@ int main(int argc, char **argv)
         TEST(test_zookeeper__an_entry_holds_few_writes_with_deep_paths),
         TEST(test_zookeeper__a_multi_read_ends_after_a_few_turns),
         TEST(test_zookeeper__counts_and_listings_leave_out_what_a_list_hides),
+        TEST(test_zookeeper__a_principal_leaves_watches_for_the_next),
+        TEST(test_zookeeper__watches_are_restored_whoever_came_back_first),
+        TEST(test_zookeeper__a_principal_leaves_connections_for_the_next),
     };
     return run_suite("zookeeper limits", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

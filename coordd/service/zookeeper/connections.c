@@ -57,6 +57,7 @@ struct zk_connection *zk_connection_new(struct service *sv, struct zk_relay *rel
     list_init(&c->requests);
     avl_insert(&relay->connections, &c->by_number, &c->number, by_number);
     sv->zookeeper->connections_count++;
+    relay->used[ZK_USES_CONNECTIONS]++;
     return c;
 }
 
@@ -158,6 +159,7 @@ void zk_connection_drop(struct service *sv, struct zk_connection *c)
     drop_output(sv, c);
     list_remove(&c->unsent);
     avl_remove(&c->relay->connections, &c->by_number);
+    c->relay->used[ZK_USES_CONNECTIONS]--;
     c->relay = NULL;
     sv->zookeeper->connections_count--;
     list_append(&sv->zookeeper->dying, &c->turn);

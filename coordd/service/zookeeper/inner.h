@@ -6,6 +6,7 @@
 #include "coordd/service/inner.h"
 #include "coordd/service/zookeeper/codec.h"
 #include "coordd/service/zookeeper/zookeeper.h"
+#include "libcoord/base/tally.h"
 
 /* Unless something else is said, the connection that exceeds a bound is closed. */
 enum {
@@ -32,6 +33,9 @@ enum {
 /* The kinds of watches that a connection has on a path. */
 enum { ZK_WATCH_DATA = 1, ZK_WATCH_CHILDREN = 2, ZK_WATCH_PERSISTENT = 4, ZK_WATCH_RECURSIVE = 8 };
 
+/* The counts of a principal's tally. It gets a share of the connections and watches. */
+enum zk_usage { ZK_USES_RELAYS, ZK_USES_CONNECTIONS, ZK_USES_WATCHES, ZK_USES_WATCHES_BYTES };
+
 /* A stream. */
 struct zk_relay {
     struct client_stream *stream; /* borrowed: the relay goes with it */
@@ -42,6 +46,7 @@ struct zk_relay {
     struct list unsent;           /* of connections with something to send */
     size_t unsent_bytes;
     size_t watches_count;
+    uint64_t *used;        /* by its principal; borrowed from zookeeper.tallies */
     struct buffer opening; /* the numbers of connections whose OpenSession is on its way */
     bool begun;            /* the stream was told that the tree is served */
     uint64_t probe;        /* not answered yet; 0: none */
@@ -109,8 +114,9 @@ struct zk_connection {
     size_t uncredited_bytes;                 /* that have left */
     uint32_t answered_count, answered_bytes; /* since the last item */
 
-    struct avl watches; /* of struct zk_watch, by path */
-    uint64_t told;      /* the last zk_delivery.serial that it had an event of */
+    struct avl watches;   /* of struct zk_watch, by path */
+    size_t watches_bytes; /* of their paths */
+    uint64_t told;        /* the last zk_delivery.serial that it had an event of */
 };
 
 struct zk_watch;
@@ -132,6 +138,7 @@ struct zookeeper {
     /* Connections. Those that wait for a write or for credit are in none of these lists. */
     struct list ready, waiting, dying;
     struct avl sessions; /* of connections, by session */
+    struct avl tallies;  /* of the principals that have a relay */
     uint64_t connections_count;
     size_t held_bytes, passed_bytes;
     size_t prepared_bytes; /* built for the entry that is being applied */
@@ -179,6 +186,9 @@ bool zk_is_certain(struct service *sv, uint64_t slot, uint64_t *round, bool in_a
 void zk_warn(struct service *sv, const struct zk_connection *c, const char *limit);
 
 /* relays.c */
+/* May its principal, which holds `own`, take more if `free_after` then stays free? */
+bool zk_share_allows(const struct service *sv, const struct zk_relay *relay, uint64_t own,
+                     int64_t free_after);
 void zk_relay_serve(struct service *sv, struct zk_relay *relay);
 void zk_relay_flush(struct service *sv, struct zk_relay *relay);
 

@@ -8,6 +8,7 @@
 #include "coordd/service/zookeeper/inner.h"
 #include "coordd/state/acl.h"
 #include "coordd/state/path.h"
+#include "coordd/state/quota.h"
 #include "libcoord/base/check.h"
 
 /* Field numbers of proto/coord/v1/zookeeper.proto. */
@@ -65,6 +66,7 @@ static struct zk_relay *relay_new(struct service *sv, struct client_stream *s, s
     memcpy(relay->text, root.data, root.length);
     relay->root = slice_of(relay->text, root.length);
     relay->stream = s;
+    relay->used = tally_add(&zk->tallies, s->principal, ZK_USES_RELAYS, 1)->counts;
     list_append(&zk->relays, &relay->place);
     list_append(&zk->relays_ready, &relay->waiting);
     list_init(&relay->dirty);
@@ -87,6 +89,7 @@ void zookeeper_stream_ended(struct service *sv, struct client_stream *s)
     list_remove(&relay->place);
     list_remove(&relay->waiting);
     list_remove(&relay->dirty);
+    (void)tally_add(&sv->zookeeper->tallies, s->principal, ZK_USES_RELAYS, -1);
     buffer_release(&relay->opening);
     free(relay);
     s->zookeeper = NULL;
@@ -95,6 +98,12 @@ void zookeeper_stream_ended(struct service *sv, struct client_stream *s)
 size_t zookeeper_watches_count(const struct client_stream *s)
 {
     return s->zookeeper == NULL ? 0 : s->zookeeper->watches_count;
+}
+
+bool zk_share_allows(const struct service *sv, const struct zk_relay *relay, uint64_t own,
+                     int64_t free_after)
+{
+    return share_allows(own, free_after) || !quota_has_share(sv->state, relay->stream->principal);
 }
 
 /* A principal that may read no part of the tree does not learn whether there is one. */
@@ -200,6 +209,9 @@ static const char *open_connection(struct service *sv, struct zk_relay *relay,
         zk_connection_close(sv, c, "the connection has too many identities");
     else if (sv->zookeeper->connections_count > ZK_CONNECTIONS_MAX)
         zk_connection_close(sv, c, "the leader has too many ZooKeeper connections");
+    else if (!zk_share_allows(sv, relay, relay->used[ZK_USES_CONNECTIONS] - 1,
+                              ZK_CONNECTIONS_MAX - (int64_t)sv->zookeeper->connections_count))
+        zk_connection_close(sv, c, "the relay's principal has used up its share of connections");
     return NULL;
 }
 

@@ -62,8 +62,13 @@ uint8_t zk_watch_kinds(const struct zk_connection *c, struct slice path)
 
 /* ---- adding and removing ---- */
 
-static void count_for_principal(struct service *sv, struct zk_relay *relay, int by)
+static void count_for_principal(struct service *sv, struct zk_connection *c, int by, int64_t bytes)
 {
+    struct zk_relay *relay = c->relay;
+
+    c->watches_bytes += (size_t)bytes;
+    relay->used[ZK_USES_WATCHES_BYTES] += (uint64_t)bytes;
+    relay->used[ZK_USES_WATCHES] += (uint64_t)by;
     relay->watches_count += (size_t)by;
     if (sv->meters.active && by != 0)
         meters_count_watch(sv, relay->stream, by);
@@ -90,18 +95,37 @@ static bool is_at_quota(const struct service *sv, const struct zk_connection *c)
     return watches >= quota_of(sv, c);
 }
 
+/* After a change of leader, what others have restored must not shrink the share of those who come
+ * back later. So a restored watch is judged as if its principal were alone. */
+static bool is_within_share(const struct service *sv, const struct zk_relay *relay,
+                            struct slice path, bool as_alone)
+{
+    const struct zookeeper *zk = sv->zookeeper;
+    uint64_t own = relay->used[ZK_USES_WATCHES], own_bytes = relay->used[ZK_USES_WATCHES_BYTES];
+
+    if (own_bytes > zk->watches_bytes) /* the total counts a path once */
+        own_bytes = zk->watches_bytes;
+    int64_t taken = (int64_t)((as_alone ? own : zk->watches_count) + 1);
+    int64_t taken_bytes = (int64_t)((as_alone ? own_bytes : zk->watches_bytes) + path.length);
+
+    return zk_share_allows(sv, relay, own, ZK_WATCHES_MAX - taken) &&
+           zk_share_allows(sv, relay, own_bytes, ZK_WATCHES_BYTES_MAX - taken_bytes);
+}
+
 const char *zk_watch_limit(struct service *sv, const struct zk_connection *c, struct slice path,
                            bool is_restored)
 {
     const struct zookeeper *zk = sv->zookeeper;
+    bool resumes = is_restored && meters_may_have_had_more(sv, c->session, c->watches.count);
     const char *limit = NULL;
 
     _Static_assert(ZK_WATCHES_MAX == 1000000 && ZK_WATCHES_BYTES_MAX == 256 << 20, "named below");
     if (zk->watches_count >= ZK_WATCHES_MAX || zk->watches_bytes >= ZK_WATCHES_BYTES_MAX)
         limit = "the limit is 1000000 watches with 256 MiB of paths";
-    else if (sv->meters.active && is_at_quota(sv, c) &&
-             !(is_restored && meters_may_have_had_more(sv, c->session, c->watches.count)))
+    else if (sv->meters.active && is_at_quota(sv, c) && !resumes)
         limit = "the relay's principal has used up its quota of watches";
+    else if (!is_within_share(sv, c->relay, path, resumes))
+        limit = "the relay's principal has used up its share of watches";
     return limit != NULL && find_watch(c, path) == NULL ? limit : NULL;
 }
 
@@ -125,7 +149,7 @@ static void free_watch(struct service *sv, struct zk_watch *w)
     struct zookeeper *zk = sv->zookeeper;
 
     if (w->connection->closed == NULL)
-        count_for_principal(sv, w->connection->relay, -1);
+        count_for_principal(sv, w->connection, -1, -(int64_t)w->name->length);
     zk->watches_count--;
     avl_remove(&w->connection->watches, &w->by_path);
     list_remove(&w->place);
@@ -159,7 +183,7 @@ void zk_watch_add(struct service *sv, struct zk_connection *c, struct slice path
         list_append(&w->name->watches, &w->place);
         avl_insert(&c->watches, &w->by_path, &path, watch_by_path);
         sv->zookeeper->watches_count++;
-        count_for_principal(sv, c->relay, 1);
+        count_for_principal(sv, c, 1, (int64_t)path.length);
         meters_note_watches(sv, c->session, c->watches.count);
     }
     set_kinds(sv, w, w->kinds | kinds);
@@ -175,7 +199,7 @@ void zk_watch_remove(struct service *sv, struct zk_connection *c, struct slice p
 
 void zk_watches_uncount(struct service *sv, struct zk_connection *c)
 {
-    count_for_principal(sv, c->relay, -(int)c->watches.count);
+    count_for_principal(sv, c, -(int)c->watches.count, -(int64_t)c->watches_bytes);
 }
 
 bool zk_watches_free(struct service *sv, struct zk_connection *c)

@@ -31,6 +31,7 @@ void zookeeper_release(struct service *sv)
         return;
     sv->budget.until = UINT64_MAX;
     zk_connections_free_dying(sv);
+    CHECK(sv->zookeeper->tallies.count == 0);
     free(sv->zookeeper);
     sv->zookeeper = NULL;
 }
