@@ -90,6 +90,11 @@ bool bft_is_undecided(const struct bft *b)
            bft_outranks(&r->voted, &r->decided) || bft_outranks(&b->proposed, &r->decided);
 }
 
+static int64_t timeout_ns(const struct bft *b)
+{
+    return ms_to_ns((int64_t)BFT_TIMEOUT_MS << ns_min(b->doublings + b->slack, BFT_DOUBLINGS_MAX));
+}
+
 /* On overloaded machines every leader would decide a little and then be deposed. */
 static bool was_too_hasty(const struct bft *b)
 {
@@ -125,6 +130,9 @@ void bft_view_progress(struct bft *b)
         b->opened_ns = b->now_ns;
         bft_forward_anew(b);
         b->doublings = 0;
+        /* Its blocks will take about as long. Else only members that time out would learn that. */
+        while (b->slack < BFT_SLACK_MAX && b->view_ns < b->now_ns - timeout_ns(b))
+            b->slack++;
     }
 }
 
@@ -160,8 +168,7 @@ static int64_t deadline(const struct bft *b, enum bft_suspicion *ret_why)
     }
     if (since == NEVER_NS)
         return NEVER_NS;
-    return ns_max(since, b->view_ns) +
-           ms_to_ns((int64_t)BFT_TIMEOUT_MS << ns_min(b->doublings + b->slack, BFT_DOUBLINGS_MAX));
+    return ns_max(since, b->view_ns) + timeout_ns(b);
 }
 
 int64_t bft_view_wake_at(const struct bft *b)

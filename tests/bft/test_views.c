@@ -295,6 +295,23 @@ static void test_views__a_cell_that_is_too_slow_for_the_timeout_lengthens_it_for
     script_end(w);
 }
 
+static void test_views__a_view_that_opened_slowly_gives_its_blocks_as_long(void)
+{
+    struct world *w = script_begin(0, 0);
+
+    network_block(w, BFT_ALL, BFT_ALL, NEW_VIEWS);
+    world_run(w, (1 + 2 + 3) * BFT_TIMEOUT_MS);
+    network_heal(w);
+    world_run(w, 2 * BFT_RESEND_MS);
+    network_block(w, BFT_ALL, BFT_ALL, PROPOSALS);
+    submit(w, BFT_ALL, 1);
+    world_run(w, 3 * BFT_TIMEOUT_MS);
+    CU_ASSERT_EQUAL(w->view, 3);
+    world_run(w, BFT_TIMEOUT_MS + 20);
+    CU_ASSERT_EQUAL(w->view, 4);
+    script_end(w);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -312,6 +329,7 @@ int main(int argc, char **argv)
         TEST(test_views__an_opening_block_needs_four_changes_and_their_choice),
         TEST(test_views__a_chosen_tail_must_be_present_valid_and_timely),
         TEST(test_views__a_cell_that_is_too_slow_for_the_timeout_lengthens_it_for_a_while),
+        TEST(test_views__a_view_that_opened_slowly_gives_its_blocks_as_long),
     };
 
     return run_suite("views", cases, sizeof cases / sizeof cases[0], argc, argv);
