@@ -230,7 +230,8 @@ void bench_up(struct bench *b)
     step(b, (struct client_event){.kind = CLIENT_EVENT_LINK_UP,
                                   .link = b->link,
                                   .alone = b->alone,
-                                  .proxied = b->proxied});
+                                  .proxied = b->proxied,
+                                  .of_jury = b->of_jury});
 }
 
 void bench_down(struct bench *b)

@@ -61,6 +61,7 @@ struct bench {
     uint64_t next_token;
     bool alone;        /* on the connections that bench_up makes */
     bool proxied;      /* likewise */
+    bool of_jury;      /* likewise */
     bool in_order;     /* of the writes that are submitted */
     bool always;       /* of the reads */
     uint64_t last_seq; /* that the server tells to an Attach */

@@ -133,6 +133,40 @@ static void test_session_patience__with_a_long_lease_it_is_what_it_is_at_most(vo
     bench_release(b);
 }
 
+static void test_session_patience__between_a_jurys_links_keepalives_go_on(void)
+{
+    for (int of_jury = 0; of_jury < 2; of_jury++) {
+        bench_init(b);
+        b->of_jury = of_jury;
+        bench_attach(b);
+        bench_down(b);
+        bench_clear(b);
+        for (int i = 0; i < 12; i++) {
+            bench_wait_ms(b, BENCH_TTL_MS / 6);
+            bench_beat(b, ERR_OK);
+        }
+        CU_ASSERT_EQUAL(b->beats_count, of_jury ? 12 : 0);
+        CU_ASSERT_EQUAL(b->states_count, of_jury ? 0 : 1);
+        bench_release(b);
+    }
+}
+
+static void test_session_patience__a_jurys_attach_gets_twice_as_long_as_the_last_took(void)
+{
+    enum { TAKES_MS = CLIENT_SESSION_BEGIN_TIMEOUT_MS - 100 };
+    bench_init(b);
+    b->of_jury = true;
+    bench_up(b);
+    bench_wait_ms(b, TAKES_MS);
+    bench_begun(b, ERR_OK);
+    bench_down(b);
+    bench_clear(b);
+    bench_up(b);
+    bench_wait_ms(b, 2 * TAKES_MS);
+    CU_ASSERT_EQUAL(b->connects_count + b->disconnects_count, 0);
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -141,6 +175,8 @@ int main(int argc, char **argv)
         TEST(test_session_patience__one_that_was_slow_is_found_again_in_time),
         TEST(test_session_patience__two_that_know_no_better_are_not_all_that_is_asked),
         TEST(test_session_patience__with_a_long_lease_it_is_what_it_is_at_most),
+        TEST(test_session_patience__between_a_jurys_links_keepalives_go_on),
+        TEST(test_session_patience__a_jurys_attach_gets_twice_as_long_as_the_last_took),
     };
     return run_suite("session_patience", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

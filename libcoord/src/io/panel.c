@@ -1,7 +1,7 @@
 /* panel.c - see panel.h.
  *
  * A link has a stream to each endpoint of the client. Who speaks on it shows in the certificate.
- * Beats go to the same addresses, also where the stream has broken. */
+ * Beats go to the same addresses, also where the stream has broken, and between two links. */
 #include "libcoord/src/io/panel.h"
 
 #include <stdio.h>
@@ -27,8 +27,8 @@ struct panel {
     struct jury *jury;             /* owned */
     enum { PANEL_IDLE, PANEL_WAITS_FOR_TURN, PANEL_DIALLED, PANEL_BEGINS, PANEL_STANDS } state;
     struct seat seats[CLIENT_SESSION_ADDRESSES_MAX];
-    uint32_t seats_count;
-    const struct conn *failed; /* whose stream of this link ended last, or NULL */
+    uint32_t seats_count, dialled_count; /* the latter stays after the link, with each `conn` */
+    const struct conn *failed;           /* whose stream of this link ended last, or NULL */
 };
 
 struct panel *panel_new(struct coord_session *s)
@@ -135,6 +135,7 @@ static void dial(struct panel *p)
         seat->stream = conn_call(seat->conn, &calls, session_ref(s), &seat->channel);
         p->seats_count++;
     }
+    p->dialled_count = p->seats_count;
     random_fill(tag, sizeof tag);
     jury_open(p->jury, tag, p->seats_count);
     p->failed = NULL;
@@ -191,7 +192,7 @@ bool panel_obey(struct panel *p, const struct client_effect *e)
         if (e->link == s->link)
             jury_request(p->jury, buffer_slice(&e->bytes));
     } else if (e->kind == CLIENT_EFFECT_KEEPALIVE) {
-        for (struct seat *seat = p->seats; seat < p->seats + p->seats_count; seat++)
+        for (struct seat *seat = p->seats; seat < p->seats + p->dialled_count; seat++)
             conn_beat_member(seat->conn, buffer_slice(&e->bytes));
     } else {
         return false;
@@ -218,7 +219,7 @@ bool panel_next(struct panel *p, struct client_event *ret)
 {
     struct coord_session *s = p->session;
     struct jury_result r;
-    *ret = (struct client_event){.kind = CLIENT_EVENT_LINK_UP, .link = s->link};
+    *ret = (struct client_event){.kind = CLIENT_EVENT_LINK_UP, .link = s->link, .of_jury = true};
     if (p->state == PANEL_DIALLED) {
         p->state = PANEL_BEGINS;
         return true;

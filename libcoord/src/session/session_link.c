@@ -277,6 +277,7 @@ void client_link_up(struct client_session *s, const struct client_event *event)
         return;
     s->link = CLIENT_LINK_BEGINNING;
     s->proxied = event->proxied;
+    s->has_jury = event->of_jury;
     s->beats_inside = (event->alone || s->proxied) && s->beats_unheard < CLIENT_BEATS_UNHEARD_MAX;
     if (s->id == 0 && s->open_sent_ns == 0)
         s->open_sent_ns = s->now_ns;
@@ -298,6 +299,10 @@ void client_link_attached(struct client_session *s)
     s->backoff_ms = 2 * CLIENT_SESSION_BACKOFF_MIN_MS;
     s->begin_timeout_ms = client_link_patience_ms(s, CLIENT_SESSION_BEGIN_TIMEOUT_MS,
                                                   CLIENT_SESSION_BEGIN_TIMEOUT_PART);
+    /* An Attach that is given up still takes its place in the log, and voids the next one's. */
+    while (s->has_jury && s->begin_timeout_ms < CLIENT_SESSION_BEGIN_TIMEOUT_MAX_MS &&
+           ms_to_ns(s->begin_timeout_ms) < 2 * (s->now_ns - s->link_since_ns))
+        s->begin_timeout_ms *= 2;
     s->endpoints[s->current].avoid_until_ns = 0;
     s->beat_since_ns = 0;
     s->beat_at_ns = s->now_ns;
@@ -443,6 +448,14 @@ static void beat(struct client_session *s)
         ask_for_echo(s);
 }
 
+/* No link is given up for the lack of an answer to these. */
+static int64_t unlinked_beat_at(const struct client_session *s)
+{
+    if (!s->has_jury || s->link == CLIENT_LINK_ATTACHED || s->state == CLIENT_SESSION_OPENING)
+        return NEVER_NS;
+    return s->beat_last_ns + ms_to_ns(s->ttl_ms / CLIENT_SESSION_BEAT_TIMEOUT_PART);
+}
+
 /* Only TIME shows that an answer is missing. With any other event it may be waiting to be read. */
 void client_link_tick(struct client_session *s, const struct client_event *event)
 {
@@ -453,6 +466,10 @@ void client_link_tick(struct client_session *s, const struct client_event *event
         silent(s);
     if (s->link == CLIENT_LINK_NONE && s->retry_at_ns <= s->now_ns)
         connect_next(s, true);
+    if (unlinked_beat_at(s) <= s->now_ns) {
+        s->beat_last_ns = s->now_ns;
+        client_wire_beat(s);
+    }
     if (s->link != CLIENT_LINK_ATTACHED)
         return;
     if ((s->beat_at_ns <= s->now_ns && (judges || s->beat_since_ns == 0)) ||
@@ -462,10 +479,8 @@ void client_link_tick(struct client_session *s, const struct client_event *event
 
 int64_t client_link_wake(const struct client_session *s)
 {
-    if (s->link == CLIENT_LINK_NONE)
-        return s->retry_at_ns;
-    int64_t at = silence_at(s);
+    int64_t at = s->link == CLIENT_LINK_NONE ? s->retry_at_ns : silence_at(s);
     if (s->link == CLIENT_LINK_ATTACHED)
-        at = ns_min(at, ns_min(s->beat_at_ns, probe_at(s)));
-    return at;
+        return ns_min(at, ns_min(s->beat_at_ns, probe_at(s)));
+    return ns_min(at, unlinked_beat_at(s));
 }

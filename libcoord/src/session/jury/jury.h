@@ -4,8 +4,8 @@
  * The core sees nothing that fewer than four members said in the same bytes. Two of any four are
  * honest.
  *
- * Pure. One jury serves one session. The core gets one endpoint of any name, and LINK_UP without
- * `alone` and `proxied`. Its effects map to calls:
+ * Pure. One jury serves one session. The core gets one endpoint of any name, and LINK_UP with only
+ * `of_jury`. Its effects map to calls:
  *
  *   CONNECT      jury_open, and a new stream to each address
  *   DISCONNECT   jury_close

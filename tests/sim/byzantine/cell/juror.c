@@ -74,7 +74,7 @@ static void on_due(void *object, const struct queue_item *item)
     j->is_due = true;
     if (j->comes_up) {
         j->comes_up = false;
-        client_step(k, &(struct client_event){.kind = CLIENT_EVENT_LINK_UP});
+        client_step(k, &(struct client_event){.kind = CLIENT_EVENT_LINK_UP, .of_jury = true});
     }
     while (take_next(k) || send_next(k))
         continue;

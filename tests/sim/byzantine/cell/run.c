@@ -115,15 +115,9 @@ void cell_describe(uint64_t seed, int liars)
     swarm_print(&w, stdout);
 }
 
-void cell_run(uint64_t seed, int liars, FILE *trace, bool hash_trace, struct outcome *ret,
-              uint64_t *tallies)
+/* After sim_init. */
+static void begin(struct cell *c, uint64_t *tallies)
 {
-    struct cell *c = check_calloc(1, sizeof *c);
-    const struct journal *j = &c->sim.journal;
-    struct swarm w;
-
-    draw(seed, liars, &c->random, &w, &c->gang);
-    sim_init(&c->sim, seed ^ seed >> 4, &w, trace, hash_trace); /* its low bits choose, too */
     c->sim.variant = &variant;
     c->tallies = tallies;
     arena_init(&c->scratch, BFT_ARENA_BYTES_MAX);
@@ -132,9 +126,13 @@ void cell_run(uint64_t seed, int liars, FILE *trace, bool hash_trace, struct out
         c->skews_ms[m] = keeps_are_drawn(&c->sim) ? 0 : between(&c->random, 0, SKEW_MS_MAX);
     }
     liar_begin(c);
-    catching_up_begin(c);
-    replacing_begin(c);
-    sim_play(&c->sim);
+}
+
+/* Frees the cell. */
+static void end(struct cell *c, struct outcome *ret)
+{
+    const struct journal *j = &c->sim.journal;
+    uint64_t *tallies = c->tallies;
 
     ret->verdict = j->verdict;
     ret->hash = j->hash;
@@ -153,6 +151,37 @@ void cell_run(uint64_t seed, int liars, FILE *trace, bool hash_trace, struct out
     gang_release(&c->gang);
     arena_release(&c->scratch);
     free(c);
+}
+
+void cell_run(uint64_t seed, int liars, FILE *trace, bool hash_trace, struct outcome *ret,
+              uint64_t *tallies)
+{
+    struct cell *c = check_calloc(1, sizeof *c);
+    struct swarm w;
+
+    draw(seed, liars, &c->random, &w, &c->gang);
+    sim_init(&c->sim, seed ^ seed >> 4, &w, trace, hash_trace); /* its low bits choose, too */
+    begin(c, tallies);
+    catching_up_begin(c);
+    replacing_begin(c);
+    sim_play(&c->sim);
+    end(c, ret);
+}
+
+uint64_t cell_run_given(uint64_t seed, int liars, const struct swarm *given, FILE *trace,
+                        struct outcome *ret)
+{
+    struct cell *c = check_calloc(1, sizeof *c);
+    uint64_t tallies[CELL_TALLIES_MAX] = {0}, jeopardies;
+    struct swarm ignored;
+
+    draw(seed, liars, &c->random, &ignored, &c->gang);
+    sim_init(&c->sim, seed, given, trace, false);
+    begin(c, tallies);
+    sim_play(&c->sim);
+    jeopardies = c->sim.journal.counts[COUNT_JEOPARDIES];
+    end(c, ret);
+    return jeopardies;
 }
 
 void cell_summarize(const uint64_t *tallies)
