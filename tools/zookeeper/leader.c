@@ -1,7 +1,10 @@
 /* leader.c - finds the leader by asking the servers for their status, and opens uplinks to it.
  *
  * A search begins with short rounds, so that clients are back soon after an election. Its rounds
- * and pauses grow with its age. */
+ * and pauses grow with its age.
+ *
+ * A load balancer may pass each call to another server, so its answer only shows that somebody
+ * leads. A new uplink is then repeated until it meets the leader. */
 #include <stdio.h>
 #include <string.h>
 
@@ -16,6 +19,7 @@ enum {
     PAUSE_PART = 30,    /* of the search's age */
     ROUND_MS_MIN = 150, /* a silent server makes a round last so long */
     ROUND_PART = 4,
+    PROXY_TRIES_MAX = 16,     /* for one uplink: round robin passes all members. Then a search */
     EXPLAIN_AFTER_MS = 2000,  /* an election is no reason for a warning */
     EXPLAIN_AGAIN_MS = 60000, /* the same reason */
     EXPLAIN_OTHER_MS = 1000,
@@ -64,8 +68,40 @@ static void follow(struct relay *r, const char *address, uint32_t member)
     }
     struct census all = take_census(r);
     struct conn *server = conn_get(r->client, address);
-    if (server != NULL && lacks_uplink(r) && !all.opening && !all.suspect)
-        uplink_open(r, server, member);
+    if (server == NULL || !lacks_uplink(r) || all.opening || all.suspect)
+        return;
+    r->search.tries_left = server->is_proxy ? PROXY_TRIES_MAX : 0;
+    uplink_open(r, server, member);
+}
+
+/* Silence uses the tries up faster: the leader may merely be slow. */
+bool leader_tries_again(struct uplink *u, bool was_silent)
+{
+    struct relay *r = u->relay;
+    struct search *s = &r->search;
+    struct conn *server = u->server;
+    uint32_t member = u->member;
+    if (u->begun || s->tries_left == 0)
+        return false;
+    s->tries_left = was_silent ? s->tries_left / 2 : s->tries_left - 1;
+    uplink_drop(u, "");
+    uplink_open(r, server, member);
+    return true;
+}
+
+/* After a round without a leader. If the members do not answer at their own addresses, a balancer
+ * gets a new connection whenever the old one has missed the leader. */
+static void doubt_proxies(struct relay *r)
+{
+    struct address_list endpoints = {.count = 0};
+    client_endpoints(r->client, &endpoints);
+    for (uint32_t i = 0; i < endpoints.count; i++) {
+        struct conn *server = conn_get(r->client, endpoints.list[i]);
+        if (server != NULL && server->is_proxy)
+            conn_doubt(server, server->channels_count, r->search.asked_ns);
+        else if (server != NULL && conn_failed_lately(server))
+            (void)proxy_member_deadline(server);
+    }
 }
 
 static void on_found(void *context)
@@ -77,6 +113,8 @@ static void on_found(void *context)
     s->unary = NULL;
     s->next_ns =
         now + ns_min(ns_max(age_ns / PAUSE_PART, ms_to_ns(PAUSE_MS_MIN)), ms_to_ns(PAUSE_MS_MAX));
+    if (s->found.answer == NULL)
+        doubt_proxies(r);
     if (client_is_byzantine(r->client)) { /* any liar may claim to lead */
         leader_explain(r, "a Byzantine cell does not serve ZooKeeper's protocol");
     } else if (s->found.answer != NULL && !r->stops) {
@@ -98,6 +136,7 @@ static void ask(struct relay *r, int64_t now)
     const struct unary_search search = {.deadline_ns = now + ms_to_ns(round_ms),
                                         .patience_ms = round_ms,
                                         .refuses = member_is_no_leader};
+    s->asked_ns = now;
     s->unary =
         unary_first_begin(r->client, unary_status_request(), &search, &s->found, on_found, r);
 }

@@ -83,8 +83,9 @@ struct search {
     struct unary *unary; /* owned; NULL unless servers are being asked */
     struct unary_found found;
     struct timer timer;
-    int64_t since_ns; /* 0: the relay has the uplinks that it needs */
-    int64_t next_ns;
+    int64_t since_ns;          /* 0: the relay has the uplinks that it needs */
+    int64_t asked_ns, next_ns; /* when the last round began, and when the next may */
+    uint32_t tries_left;       /* of the uplink that is being opened */
     char logged[DETAIL_BYTES]; /* the last reason for having no leader */
     int64_t logged_ns;
 };
@@ -166,6 +167,8 @@ void uplinks_flush(struct relay *r);
 void leader_init(struct relay *r);
 /* After each round: searches while an uplink is missing or suspect. */
 void leader_settle(struct relay *r);
+/* The uplink was redirected or is silent. True: it is dropped, and a load balancer gets another. */
+bool leader_tries_again(struct uplink *u, bool was_silent);
 /* Logs why no leader serves, unless that was logged a moment ago. */
 void leader_explain(struct relay *r, const char *why);
 void leader_release(struct relay *r);

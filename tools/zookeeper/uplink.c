@@ -167,6 +167,7 @@ static void take_begun(struct uplink *u, const Coord__V1__Answer *answer)
     r->search.logged[0] = '\0';
     client_learn_epoch(r->client, answer->epoch);
     conn_begun(u->server, u->channel);
+    proxy_member_reached(u->server);
 }
 
 static void take_reply(struct uplink *u, const Coord__V1__ZooKeeperReply *reply)
@@ -188,7 +189,8 @@ static void take_reply(struct uplink *u, const Coord__V1__ZooKeeperReply *reply)
     if (reply->redirect != NULL && u->stream != NULL) {
         conn_misled(u->server, u->channel);
         unreached_note_leader(r->client, reply->redirect->address);
-        uplink_drop(u, "the member does not lead any more");
+        if (!leader_tries_again(u, false))
+            uplink_drop(u, "the member does not lead any more");
     }
 }
 
@@ -238,6 +240,8 @@ static void on_timer(struct timer *timer)
         uplink_drop(u, stream_overdue(u->stream));
         return;
     }
+    if (waited_ms >= SUSPECT_MS && leader_tries_again(u, true))
+        return;
     u->is_suspect = waited_ms >= SUSPECT_MS;
     if (u->is_suspect)
         conn_failed(u->server); /* the search asks it last */

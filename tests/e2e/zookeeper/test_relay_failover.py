@@ -2,6 +2,7 @@
 """Sessions of ZooKeeper's clients outlive relays and leaders."""
 
 import contextlib
+import os
 import time
 import unittest
 
@@ -10,6 +11,7 @@ import jute
 import memory_cell
 import relays
 from jute import Client, number, sized
+from test_balancers import Haproxy, Nginx, configuration
 
 
 class Failover(unittest.TestCase):
@@ -66,6 +68,31 @@ class Failover(unittest.TestCase):
         self.relay.kill()
         self.assertEqual(self.client.rest(), [])
         self.check_session(self.other)
+
+
+class BehindBalancers(unittest.TestCase):
+    def relay_behind(self, own, kind, name):
+        balancer = self.enterContext(kind(own, name, configuration(name)))
+        balancer.start()
+        relay = relays.Relay(own, "--endpoints", f"127.0.0.1:{balancer.port}")
+        self.addCleanup(relay.kill)
+        relay.launch(LD_PRELOAD=os.path.join(cell.HELPERS, "failing-connect.so"),
+                     COORD_FAILING_CONNECT=str(balancer.port),
+                     ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
+        return relay
+
+    def test_a_relay_that_reaches_no_member_directly_follows_the_leader(self):
+        """nginx passes each call to the next server, and haproxy leaves a connection where it is."""
+        own = self.enterContext(cell.Cell(3))
+        relays.init(own)
+        behind = [self.relay_behind(own, Nginx, "nginx, HTTP/2"), self.relay_behind(own, Haproxy, "haproxy, TCP")]
+        clients = [self.enterContext(Client(relay.port)) for relay in behind]
+        own.leader().pause()
+        began = time.monotonic()
+        for relay, client in zip(behind, clients):
+            self.assertEqual(client.rest(), [])
+            self.assertEqual(self.enterContext(Client(relay.port, resumes=client)).session, client.session)
+        cell.check_speed("seconds to leave a silent leader behind a balancer", time.monotonic() - began, 4.5)
 
 
 class InMemory(unittest.TestCase):
