@@ -241,6 +241,7 @@ void agreement_end_round(struct bft_replica *r)
     struct bft_event propose = {.kind = BFT_EVENT_PROPOSE};
     struct blob *body;
 
+    inputs_set_shortage(r->inputs, storing_shortage(r));
     r->inputs_wake_at_ns = inputs_step(r->inputs, r->applied, r->now_ns);
     if (r->lost && bft_leader_of(bft_status(r->bft).view) == r->self)
         agreement_step(r, (struct bft_event){.kind = BFT_EVENT_STEP_DOWN});

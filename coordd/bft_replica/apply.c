@@ -23,7 +23,16 @@ struct message {
     const struct input *in;
     Coord__V1__SessionRequest *request; /* NULL: malformed */
     uint64_t stream;                    /* its link, as the service knows it */
+    enum shortage shortage;
     char principal[INPUT_PRINCIPAL_BYTES_MAX + 1];
+};
+
+static const char *const shortages[] = {
+    [SHORTAGE_NONE] = NULL,
+    [SHORTAGE_DISK] = "the disks of the cell are full; deletes, unlocks and session requests are "
+                      "still accepted",
+    [SHORTAGE_MEMORY] = "the state has reached the limit (state_mib, by default set from each "
+                        "server's memory); deletes and unlocks are still accepted",
 };
 
 void *apply_unpack(struct bft_replica *r, const ProtobufCMessageDescriptor *type,
@@ -105,7 +114,7 @@ static void run_write(struct bft_replica *r, struct message *m, uint64_t session
 
     command.session = session;
     command.principal = m->principal;
-    if (!link_write(&r->service, m->stream, m->request, q, &command))
+    if (!link_write(&r->service, m->stream, m->request, q, shortages[m->shortage], &command))
         return;
     if (command.op_case == COORD__V1__COMMAND__OP_KEEP) {
         clock.clock_ms = clock.wall_ms = state_time_ms(r->state);
@@ -235,10 +244,10 @@ static uint32_t count_witnesses(const struct body *b, const struct bft_hash *inp
 }
 
 static void run_client(struct bft_replica *r, const struct input *in, const struct bft_hash *hash,
-                       uint32_t index)
+                       uint32_t index, enum shortage shortage)
 {
     uint64_t id = in->kind == INPUT_MESSAGE ? in->link : input_link_id(r->applied, index);
-    struct message m = {.in = in, .stream = LINK_STREAM | id};
+    struct message m = {.in = in, .stream = LINK_STREAM | id, .shortage = shortage};
 
     if (in->principal.length > 0)
         memcpy(m.principal, in->principal.data, in->principal.length);
@@ -267,7 +276,7 @@ static bool run_input(struct bft_replica *r, const struct body *b, uint32_t inde
         (turn.applied_min > 0 && count_witnesses(b, hash, turn.applied_min) < INPUT_WITNESSES_MIN))
         return false;
     if (in.kind <= INPUT_MESSAGE)
-        run_client(r, &in, hash, index);
+        run_client(r, &in, hash, index, body_shortage(b, hash));
     else if (in.kind != INPUT_REPLACE) /* that takes effect behind its block */
         run_over(r, &in);
     return true;

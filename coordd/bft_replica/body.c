@@ -8,7 +8,10 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/unpack.h"
 
-enum { MEMORY_BYTES_MAX = 2 * BFT_BODY_BYTES_MAX }; /* for decoding one body */
+enum {
+    MEMORY_BYTES_MAX = 2 * BFT_BODY_BYTES_MAX, /* for decoding one body */
+    SHORTAGE_WITNESSES = 2,
+};
 
 /* ---- witnesses ---- */
 
@@ -18,6 +21,7 @@ static struct slice text_of(const struct bft_term *t, const struct witness *w, s
     buffer_put_u8(text, BFT_TAG_WITNESS);
     buffer_put(text, &t->genesis.block, BFT_HASH_BYTES);
     buffer_put_u8(text, (uint8_t)w->member);
+    buffer_put_u8(text, (uint8_t)w->shortage);
     buffer_put_u64(text, w->applied);
     buffer_put_u64(text, w->wall_ms);
     buffer_put_slice(text, w->hashes);
@@ -83,6 +87,7 @@ struct blob *body_encode(const struct body *b)
 
         coord__v1__bft__witness__init(to);
         to->member = from->member;
+        to->shortage = from->shortage;
         to->applied = from->applied;
         to->wall_ms = from->wall_ms;
         to->hashes = bft_binary(from->hashes.data, from->hashes.length);
@@ -100,14 +105,16 @@ static bool take_witness(struct witness *w, const Coord__V1__Bft__Witness *p)
 {
     const uint8_t *hashes = p->hashes.data;
 
-    if (p->member >= BFT_MEMBERS || (p->applied | p->wall_ms) >= BFT_NUMBER_MAX ||
-        p->signature.len != BFT_SIGNATURE_BYTES || p->hashes.len == 0 ||
-        p->hashes.len % BFT_HASH_BYTES != 0 || p->hashes.len / BFT_HASH_BYTES > WITNESS_HASHES_MAX)
+    if (p->member >= BFT_MEMBERS || p->shortage > SHORTAGE_MEMORY ||
+        (p->applied | p->wall_ms) >= BFT_NUMBER_MAX || p->signature.len != BFT_SIGNATURE_BYTES ||
+        p->hashes.len == 0 || p->hashes.len % BFT_HASH_BYTES != 0 ||
+        p->hashes.len / BFT_HASH_BYTES > WITNESS_HASHES_MAX)
         return false;
     for (size_t at = BFT_HASH_BYTES; at < p->hashes.len; at += BFT_HASH_BYTES)
         if (memcmp(hashes + at - BFT_HASH_BYTES, hashes + at, BFT_HASH_BYTES) >= 0)
             return false;
     *w = (struct witness){.member = p->member,
+                          .shortage = (enum shortage)p->shortage,
                           .applied = p->applied,
                           .wall_ms = p->wall_ms,
                           .hashes = slice_of(hashes, p->hashes.len)};
@@ -151,6 +158,21 @@ bool body_decode(struct slice bytes, struct body *ret)
 void body_release(struct body *b)
 {
     arena_release(&b->memory);
+}
+
+/* A leader can add any old WITNESS to a block, but not one that names this input. */
+enum shortage body_shortage(const struct body *b, const struct bft_hash *input)
+{
+    uint32_t members[SHORTAGE_MEMORY + 1] = {0};
+
+    for (const struct witness *w = b->witnesses; w < b->witnesses + b->witnesses_count; w++)
+        if (w->shortage != SHORTAGE_NONE && witness_names(w, input))
+            members[w->shortage] |= 1u << w->member;
+    if (bft_count(members[SHORTAGE_DISK] | members[SHORTAGE_MEMORY]) < SHORTAGE_WITNESSES)
+        return SHORTAGE_NONE;
+    return bft_count(members[SHORTAGE_DISK]) > bft_count(members[SHORTAGE_MEMORY])
+               ? SHORTAGE_DISK
+               : SHORTAGE_MEMORY;
 }
 
 /* ---- validity ---- */

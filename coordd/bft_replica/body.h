@@ -24,8 +24,12 @@ struct input_class {
 /* Reads the input alone, never the state. False: it is malformed. */
 typedef bool input_classify(struct slice input, struct input_class *ret);
 
+/* What a member lacks when it signs. Stored and sent. */
+enum shortage { SHORTAGE_NONE, SHORTAGE_DISK, SHORTAGE_MEMORY };
+
 struct witness {
     uint32_t member;
+    enum shortage shortage;
     uint64_t applied, wall_ms;
     struct slice hashes; /* borrowed; rising */
     struct bft_signature signature;
@@ -48,6 +52,9 @@ struct blob *body_encode(const struct body *b);
 /* Checks bounds and no signature. If true, body_release must follow. */
 bool body_decode(struct slice bytes, struct body *ret);
 void body_release(struct body *b);
+/* What at least two of the input's witnesses lack. So one liar can neither cause a shortage, nor
+ * hide one that all others have. */
+enum shortage body_shortage(const struct body *b, const struct bft_hash *input);
 
 /* For bft_functions.valid: every WITNESS is genuine and no later than the block, and every input
  * is well-formed and has its witnesses. So no leader can set the cell's time back for an input.

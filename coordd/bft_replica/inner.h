@@ -187,6 +187,7 @@ void storing_cut(struct bft_replica *r, uint64_t floor); /* unless the log begin
 void storing_forget_votes(struct bft_replica *r);        /* with their blocks and the evidence */
 void storing_event(struct bft_replica *r, const struct replica_event *e);
 void storing_step(struct bft_replica *r);
+enum shortage storing_shortage(const struct bft_replica *r);
 int64_t storing_wake_at(const struct bft_replica *r);
 
 /* apply.c */

@@ -57,6 +57,8 @@ enum inputs_answer inputs_receive(struct inputs *p, struct slice input, int64_t 
 enum inputs_answer inputs_offer(struct inputs *p, struct slice input, int64_t now_ns);
 /* Receives what the member vouches for in `old`, which is of the term before. */
 void inputs_take_over(struct inputs *p, const struct inputs *old, int64_t now_ns);
+/* Its next WITNESSes say so. */
+void inputs_set_shortage(struct inputs *p, enum shortage shortage);
 /* The member stops vouching for the inputs of this stream. */
 void inputs_withdraw(struct inputs *p, uint64_t stream);
 /* The input was in an applied block. If that skipped it, it may be proposed again. */

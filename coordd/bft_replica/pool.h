@@ -65,6 +65,7 @@ struct inputs {
     uint32_t self;
     int64_t now_ns, tick_at_ns, vouch_at_ns;
     uint64_t applied, last_key;
+    enum shortage shortage;
     struct avl entries;
     struct list ready; /* with bytes and enough witnesses, in the order in which they got them */
     struct avl turns;  /* the same, by stream, number and hash */

@@ -196,6 +196,15 @@ void storing_step(struct bft_replica *r)
         checkpoint_finish(&r->snapshots, r->applied, about_now(r));
 }
 
+enum shortage storing_shortage(const struct bft_replica *r)
+{
+    uint64_t most = r->config.state_bytes_max;
+
+    if (r->snapshots.checkpoint.low)
+        return SHORTAGE_DISK;
+    return most != 0 && state_bytes(r->state) >= most ? SHORTAGE_MEMORY : SHORTAGE_NONE;
+}
+
 int64_t storing_wake_at(const struct bft_replica *r)
 {
     return ns_min(r->storing.retry_at_ns, checkpoint_wake_at(&r->snapshots, has_state(r)));

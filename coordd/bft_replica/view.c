@@ -35,6 +35,7 @@ void bft_replica_view(const struct bft_replica *r, int64_t now_ns, struct replic
         .serving = is_serving(r) && is_open(&s) && s.suspicion == BFT_TRUSTS,
         .cell_open = s.decided.slot > 0,
         .state_bytes = state_bytes(r->state),
+        .state_bytes_max = r->config.state_bytes_max,
     };
     ret->led = ret->serving;
     state_hash(r->state, ret->state_hash);

@@ -85,12 +85,18 @@ void witnessing_add(struct inputs *p, const struct bft_hash *hash)
     p->batch[at] = *hash;
 }
 
+void inputs_set_shortage(struct inputs *p, enum shortage shortage)
+{
+    p->shortage = shortage;
+}
+
 /* Signs the batch, and sends it with the inputs of the draft. The leader signs none for itself. */
 static void vouch(struct inputs *p, uint32_t members)
 {
     struct witness *w = &p->draft.witnesses[p->draft.body.witnesses_count++];
 
     *w = (struct witness){.member = p->self,
+                          .shortage = p->shortage,
                           .applied = p->applied,
                           .wall_ms = bft_wall_ms(p->bft),
                           .hashes = slice_of(p->batch, p->batch_count * sizeof *p->batch)};

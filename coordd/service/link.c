@@ -125,8 +125,17 @@ static const char *unsupported(const Coord__V1__Command *c)
     return NULL;
 }
 
+/* A write that an earlier link has brought keeps its answer, or its place in a queue. */
+static bool takes_space(const struct service *sv, const Coord__V1__Command *c)
+{
+    struct slice kept;
+
+    return !command_allowed_when_full(c) &&
+           state_session_seq(sv->state, c->session, c->seq, &kept) == STATE_SEQ_NEW;
+}
+
 bool link_write(struct service *sv, uint64_t id, const Coord__V1__SessionRequest *m,
-                const Coord__V1__Request *q, Coord__V1__Command *command)
+                const Coord__V1__Request *q, const char *full, Coord__V1__Command *command)
 {
     struct client_stream *s = live(sv, id);
     char flaw[WHY_BYTES_MAX] = "";
@@ -146,6 +155,10 @@ bool link_write(struct service *sv, uint64_t id, const Coord__V1__SessionRequest
         why = unsupported(command);
     } else {
         e = state_check_command(command, flaw, sizeof flaw);
+    }
+    if (e == ERR_OK && full != NULL && takes_space(sv, command)) {
+        e = ERR_NO_SPACE;
+        why = full;
     }
     sv->activity.writes++;
     if (e == ERR_OK)

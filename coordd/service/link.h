@@ -44,9 +44,9 @@ void link_attach(struct service *sv, uint64_t id, uint64_t session, struct slice
 /* Ends the link because its client broke the protocol. */
 void link_fail(struct service *sv, uint64_t id, const char *why);
 /* Completes *command, which has its session and principal. False: the write is refused and
- * answered. */
+ * answered. `full` says why the state must not grow, or is NULL. */
 bool link_write(struct service *sv, uint64_t id, const Coord__V1__SessionRequest *m,
-                const Coord__V1__Request *q, Coord__V1__Command *command);
+                const Coord__V1__Request *q, const char *full, Coord__V1__Command *command);
 /* A read, Watch or Unwatch. */
 void link_look(struct service *sv, uint64_t id, const Coord__V1__Request *q);
 /* After each message of the link: answers the watches that came back. */

@@ -312,6 +312,49 @@ static void test_links__when_too_many_inputs_wait_the_fullest_stream_is_closed(v
     solo_free(s);
 }
 
+static void test_links__a_write_lacks_space_if_two_of_its_witnesses_say_so(void)
+{
+    struct solo *s = solo_new();
+    struct caller c = caller_open(s, "user:a", 1);
+    Coord__V1__Delete gone = COORD__V1__DELETE__INIT;
+    const Coord__V1__Answer *answer;
+
+    s->shortages[1] = SHORTAGE_DISK;
+    CU_ASSERT_EQUAL(caller_write(&c, put_of(s, "/a", TEXT("1"))), COORD__V1__STATUS__OK);
+    s->shortages[2] = SHORTAGE_DISK;
+    c.seq--; /* it is sent again */
+    CU_ASSERT_EQUAL(caller_write(&c, put_of(s, "/a", TEXT("1"))), COORD__V1__STATUS__OK);
+    answer = caller_ask(&c, put_of(s, "/b", TEXT("1")))->items[0]->answered->answer;
+    CU_ASSERT_EQUAL(answer->status, COORD__V1__STATUS__NO_SPACE);
+    CU_ASSERT_PTR_NOT_NULL(strstr(answer->message, "disks"));
+    gone.path = (char *)(uintptr_t) "/a";
+    CU_ASSERT_EQUAL(caller_write(&c, WRITE_OF(s, DELETE, gone)), COORD__V1__STATUS__OK);
+    solo_restart(s, false);
+    CU_ASSERT_FALSE(exists(s, "/a") || exists(s, "/b"));
+    solo_free(s);
+}
+
+static void test_links__a_leader_cannot_make_up_a_shortage(void)
+{
+    struct solo *s = solo_new();
+    const struct bft_term *term = bft_replica_term(s->replica);
+    struct bft_hash input = {{1}}, earlier = {{2}};
+    struct witness witnesses[] = {
+        {.member = 1, .shortage = SHORTAGE_DISK, .hashes = slice_of(&input, sizeof input)},
+        {.member = 1, .shortage = SHORTAGE_MEMORY, .hashes = slice_of(&input, sizeof input)},
+        {.member = 2, .shortage = SHORTAGE_DISK, .hashes = slice_of(&earlier, sizeof earlier)},
+        {.member = 0, .hashes = slice_of(&input, sizeof input)},
+    };
+    struct body b = {.witnesses = witnesses, .witnesses_count = 4};
+
+    CU_ASSERT_EQUAL(body_shortage(&b, &input), SHORTAGE_NONE);
+    witness_sign(term, &witnesses[3]);
+    CU_ASSERT_TRUE(witness_verify(term, &witnesses[3]));
+    witnesses[3].shortage = SHORTAGE_DISK;
+    CU_ASSERT_FALSE(witness_verify(term, &witnesses[3]));
+    solo_free(s);
+}
+
 static void test_links__each_revocation_in_one_block_is_reported(void)
 {
     struct solo *s = solo_new();
@@ -442,6 +485,8 @@ int main(int argc, char **argv)
         TEST(test_links__a_direct_read_is_answered_only_behind_the_reports_that_its_client_has),
         TEST(test_links__large_answers_are_throttled_and_only_the_last_report_confirms),
         TEST(test_links__when_too_many_inputs_wait_the_fullest_stream_is_closed),
+        TEST(test_links__a_write_lacks_space_if_two_of_its_witnesses_say_so),
+        TEST(test_links__a_leader_cannot_make_up_a_shortage),
         TEST(test_links__each_revocation_in_one_block_is_reported),
         TEST(test_links__a_malformed_message_ends_its_link_and_not_the_session),
         TEST(test_links__what_needs_trust_in_one_server_is_refused_by_name),

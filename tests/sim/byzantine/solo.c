@@ -165,6 +165,7 @@ struct blob *solo_body(struct solo *s, struct slice input, uint32_t members, uin
         if ((members >> m & 1) == 0)
             continue;
         witnesses[b.witnesses_count] = (struct witness){.member = m,
+                                                        .shortage = s->shortages[m],
                                                         .applied = applied,
                                                         .wall_ms = solo_wall_ms(s),
                                                         .hashes = slice_of(&hash, sizeof hash)};

@@ -29,7 +29,8 @@ struct solo {
     struct solo_stream streams[SOLO_STREAMS_MAX + 1]; /* by id */
     uint32_t
         relayed; /* a mask of the kinds of input that it has sent to all; the caller clears it */
-    struct input over; /* the last OVER among them, without its path */
+    struct input over;                    /* the last OVER among them, without its path */
+    enum shortage shortages[BFT_MEMBERS]; /* for solo_body */
 };
 
 /* Its first view is open. */
