@@ -80,10 +80,25 @@ static bool reload_lists(struct tls *t)
     return lists != NULL;
 }
 
+/* The others have pinned the key that is in use, and would refuse the next link. */
+static bool changes_pinned_key(const struct tls *t, const SSL_CTX *context)
+{
+    return t->byzantine && t->context != NULL &&
+           EVP_PKEY_eq(SSL_CTX_get0_privatekey(context), SSL_CTX_get0_privatekey(t->context)) != 1;
+}
+
 static SSL_CTX *read_context(struct tls *t, const struct tls_members *members)
 {
     t->context_why[0] = '\0';
     SSL_CTX *context = tls_files_context(t->dir, members, t->self, t->context_why);
+    if (context != NULL && changes_pinned_key(t, context)) {
+        (void)snprintf(t->context_why, TLS_WHY_BYTES,
+                       "%.200s/key.pem: a member of a Byzantine cell keeps its key, and a new one "
+                       "is for `coordctl member replace`",
+                       t->dir);
+        SSL_CTX_free(context);
+        return NULL;
+    }
     if (context != NULL) {
         sk_X509_pop_free(t->cas, X509_free);
         t->cas = tls_files_cas(context);
