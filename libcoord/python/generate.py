@@ -14,7 +14,7 @@ import sys
 import cffi
 
 HERE = pathlib.Path(__file__).resolve().parent
-HEADERS = ("coord.h", "admin.h", "keep.h", "recipes.h")
+HEADERS = ("coord.h", "admin.h", "keep.h", "recipes.h", "zookeeper.h")
 CALLBACKS = """extern "Python" {
     void on_done(void *, const coord_result *);
     void on_start(void *, coord_session *);

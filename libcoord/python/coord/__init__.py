@@ -8,7 +8,7 @@ coord.aio has the same for asyncio, and coord.testing starts a cell for tests.""
 from . import aio
 from ._native import lib
 from ._sync import Cell, Feed, Lock, Lost, Registration, Transaction, connect
-from ._values import Change, Event, EventKind, Leader, Node, Sequencer, Stat, text_of
+from ._values import Change, Event, EventKind, Leader, Node, Sequencer, Stat, Znode, text_of
 from .errors import (BadGeneration, Cancelled, Deadlock, Ephemeral, Error, Expired, InstanceGone,
                      Internal, Invalid, Jeopardy, LockHeld, LockLost, MaybeApplied, NoNode, NoSpace,
                      NodeExists, NotEmpty, NotHeld, PermissionDenied, Quota, StaleSequencer,
@@ -19,5 +19,5 @@ __all__ = ["BadGeneration", "Cancelled", "Cell", "Change", "Deadlock", "Ephemera
            "Jeopardy", "Leader", "Lock", "LockHeld", "LockLost", "Lost", "MaybeApplied", "NoNode",
            "NoSpace", "Node", "NodeExists", "NotEmpty", "NotHeld", "PermissionDenied", "Quota",
            "Registration", "Sequencer", "StaleSequencer", "Stat", "Throttled", "Timeout",
-           "TooLarge", "Transaction", "Unavailable", "Unsupported", "aio", "connect"]
+           "TooLarge", "Transaction", "Unavailable", "Unsupported", "Znode", "aio", "connect"]
 __version__ = text_of(lib.coord_version())

@@ -10,9 +10,9 @@ from ._connection import Connection, Settings, ignore
 from ._feeds import Events, Leaders
 from ._locks import BaseLock, Wish
 from ._native import ffi, lib
-from ._values import (Data, Freshness, Leader, Node, Sequencer, Stat, WriteOptions, bytes_of, c_data,
-                      c_ms, c_number, c_text, children_of, read_options, stat_of, text_of,
-                      write_flags)
+from ._values import (Data, Freshness, Leader, Node, Sequencer, Stat, WriteOptions, Znode, bytes_of,
+                      c_data, c_ms, c_number, c_text, children_of, read_options, stat_of, text_of,
+                      write_flags, znode_of)
 from ._waiting import Signal, mutex
 
 R = TypeVar("R")
@@ -130,6 +130,11 @@ class BaseCell:
     async def _stat(self, path: str, *, freshness: Freshness = "lease") -> Stat:
         """Raises NoNode if the node is missing."""
         return await self._call(lambda r: stat_of(r.stat), lib.coord_stat_get_with_async,
+                                c_text(path, "path"), read_options(freshness))
+
+    async def _znode(self, path: str, *, freshness: Freshness = "lease") -> Znode:
+        """ZooKeeper's versions and ACL. Raises Unsupported for a node outside a ZooKeeper tree."""
+        return await self._call(lambda r: znode_of(r.znode), lib.coord_znode_get_async,
                                 c_text(path, "path"), read_options(freshness))
 
     async def _exists(self, path: str, *, freshness: Freshness = "lease") -> bool:

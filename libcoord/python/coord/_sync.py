@@ -131,6 +131,7 @@ class Cell(Factories[Lock]):
     cell_names = blocking(BaseCell._cell_names)
     get = blocking(BaseCell._get)
     stat = blocking(BaseCell._stat)
+    znode = blocking(BaseCell._znode)
     exists = blocking(BaseCell._exists)
     list = blocking(BaseCell._list)
     children = blocking(BaseCell._children)

@@ -71,6 +71,20 @@ class Node:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
+class Znode:
+    """What a node of a ZooKeeper tree has besides its Stat."""
+
+    stat: Stat
+    revision: int
+    version: int
+    cversion: int
+    aversion: int
+    container: bool
+    ttl: float | None  # seconds
+    acl: tuple[tuple[int, str, str], ...]  # permissions, scheme and id; a digest's hash is "x"
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
 class Change:
     """The outcome of one change of a transaction."""
 
@@ -194,6 +208,12 @@ def bytes_of(pointer: Any, length: int) -> bytes:
 
 def stat_of(stat: Any) -> Stat:
     return Stat(*[getattr(stat, name) for name in _STAT_FIELDS])
+
+
+def znode_of(z: Any) -> Znode:
+    acl = tuple((e.perms, text_of(e.scheme), text_of(e.id)) for e in z.acl[0:z.acl_count])
+    return Znode(stat_of(z.stat), z.revision, z.version, z.cversion, z.aversion, z.container,
+                 z.ttl_ms / 1000 or None, acl)
 
 
 def children_of(children: Any) -> dict[str, Node]:

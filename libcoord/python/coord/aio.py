@@ -195,6 +195,7 @@ class Cell(Factories[Lock], _Opens):
     cell_names = BaseCell._cell_names
     get = BaseCell._get
     stat = BaseCell._stat
+    znode = BaseCell._znode
     exists = BaseCell._exists
     list = BaseCell._list
     children = BaseCell._children

@@ -14,6 +14,7 @@ from unittest import mock
 import cell
 import machines
 import package
+import relays
 import secure
 
 import coord
@@ -35,6 +36,13 @@ class Connected(package.WithCell):
 
 
 class Nodes(Connected):
+    def test_a_node_of_a_zookeeper_tree_has_versions_and_an_acl(self):
+        relays.init(self.cell, "/tree")
+        stat = self.c.set("/tree/zookeeper/config", "x")
+        znode = self.c.znode("/tree/zookeeper/config")
+        self.assertEqual(znode, coord.Znode(stat, znode.revision, 1, 0, 0, False, None, ((1, "world", "anyone"),)))
+        self.assertRaises(coord.Unsupported, self.c.znode, "/")
+
     def test_nodes_are_written_read_and_deleted(self):
         c = self.c
         first = c.set("/n/é", "grüß", parents=True)
