@@ -19,8 +19,8 @@
 #ifndef COORD_ADMIN_DEV_H
 #define COORD_ADMIN_DEV_H
 
+#include "coordd/daemon/settings.h"
 #include "coordd/replica/replica.h"
-#include "coordd/settings/settings.h"
 #include "coordd/storage/store.h"
 
 enum {

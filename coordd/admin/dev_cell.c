@@ -18,8 +18,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "coordd/daemon/address.h"
 #include "coordd/host/exit_codes.h"
-#include "coordd/net/address.h"
 #include "coordd/os/memory.h"
 #include "coordd/os/random.h"
 #include "coordd/storage/memory_mark.h"

@@ -3,9 +3,9 @@
 
 #include <stdio.h>
 
+#include "coordd/daemon/tls_files.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/host/security.h"
-#include "coordd/net/tls_files.h"
 #include "tools/cert/cert.h"
 
 _Static_assert((int)CERT_BYZANTINE_MEMBERS == (int)BFT_MEMBERS &&

@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "coordd/net/tls_files.h"
+#include "coordd/daemon/tls_files.h"
 #include "coordd/os/log.h"
 #include "coordd/os/thread.h"
 #include "coordd/state/revocations.h"

@@ -13,11 +13,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "coordd/daemon/address.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/host/security.h"
 #include "coordd/main/cell_listing.h"
 #include "coordd/main/process.h"
-#include "coordd/net/address.h"
 #include "coordd/os/log.h"
 #include "coordd/os/memory.h"
 #include "coordd/os/relay.h"

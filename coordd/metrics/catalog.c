@@ -1,8 +1,8 @@
 /* catalog.c - see catalog.h. */
 #include "coordd/metrics/catalog.h"
 
-#include "coordd/metrics/page.h"
-#include "coordd/metrics/usage.h"
+#include "coordd/daemon/page.h"
+#include "coordd/daemon/usage.h"
 
 enum { MS_PER_S = 1000 };
 

@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "coordd/daemon/http.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/metrics/catalog.h"
-#include "coordd/metrics/http.h"
 #include "coordd/os/clock.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"

@@ -1,8 +1,8 @@
-# The connections of a process: listening sockets, admission and TLS. Knows no cell.
+# The connections of a process: admission and TLS. Knows no cell.
 add_library(coord_net STATIC
-    address.c admission.c callers.c connection.c door.c handshakes.c intake.c listen.c now.c
-    rejection.c resolver.c teardown.c tls.c tls_files.c tls_list.c tls_lists.c tls_names.c tls_report.c
+    admission.c callers.c connection.c door.c handshakes.c intake.c now.c
+    rejection.c resolver.c teardown.c tls.c tls_list.c tls_lists.c tls_report.c
     tls_socket.c window_updates.c)
 target_link_libraries(coord_net
-    PUBLIC coord_base coord_contract coord_os PkgConfig::OPENSSL
+    PUBLIC coord_daemon
     PRIVATE coord_grpc coord_flags Threads::Threads ${CMAKE_DL_LIBS})

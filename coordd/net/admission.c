@@ -8,7 +8,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "coordd/net/address.h"
+#include "coordd/daemon/address.h"
 #include "coordd/net/net.h"
 #include "libcoord/base/tally.h"
 

@@ -19,7 +19,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "coordd/net/address.h"
+#include "coordd/daemon/address.h"
 #include "coordd/net/handshakes.h"
 #include "coordd/net/net.h"
 #include "libcoord/base/avl.h"

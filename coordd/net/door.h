@@ -3,8 +3,9 @@
 #ifndef COORD_NET_DOOR_H
 #define COORD_NET_DOOR_H
 
+#include "coordd/daemon/listen.h"
 #include "coordd/net/admission.h"
-#include "coordd/net/listen.h"
+#include "coordd/net/net.h"
 
 enum {
     /* Connections that are not admitted yet. At the bound the oldest goes, but first

@@ -7,7 +7,7 @@
 #ifndef COORD_NET_RESOLVER_H
 #define COORD_NET_RESOLVER_H
 
-#include "coordd/net/address.h"
+#include "coordd/daemon/address.h"
 
 enum {
     RESOLVER_ADDRESSES_MAX = 16, /* of one name; further addresses are ignored */

@@ -6,8 +6,8 @@
 #include <pthread.h>
 #include <string.h>
 
+#include "coordd/daemon/tls_files.h"
 #include "coordd/net/connection.h"
-#include "coordd/net/tls_files.h"
 #include "libcoord/base/check.h"
 
 struct tls {

@@ -2,8 +2,8 @@
 #ifndef COORD_NET_TLS_H
 #define COORD_NET_TLS_H
 
+#include "coordd/daemon/tls_names.h"
 #include "coordd/net/tls_lists.h"
-#include "coordd/net/tls_names.h"
 
 enum tls_mode { TLS_OFF, TLS_ALLOW, TLS_REQUIRE };
 

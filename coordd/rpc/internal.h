@@ -10,7 +10,7 @@
 #include <grpc/grpc.h>
 #include <stdatomic.h>
 
-#include "coordd/net/address.h"
+#include "coordd/daemon/address.h"
 #include "coordd/net/admission.h"
 #include "coordd/net/intake.h"
 #include "coordd/net/resolver.h"

@@ -5,7 +5,7 @@
 
 #include <grpc/grpc.h>
 
-#include "coordd/net/address.h"
+#include "coordd/daemon/address.h"
 #include "coordd/net/tls.h"
 #include "coordd/net/tls_socket.h"
 

@@ -3,7 +3,7 @@
 #ifndef COORD_RPC_UNARY_H
 #define COORD_RPC_UNARY_H
 
-#include "coordd/net/address.h"
+#include "coordd/daemon/address.h"
 #include "coordd/rpc/port.h"
 #include "libcoord/base/bytes.h"
 

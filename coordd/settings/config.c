@@ -9,7 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "coordd/net/address.h"
+#include "coordd/daemon/address.h"
 #include "coordd/os/text.h"
 #include "coordd/paxos/paxos.h"
 #include "coordd/storage/reserve.h"

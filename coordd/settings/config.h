@@ -2,11 +2,11 @@
 #ifndef COORD_SETTINGS_CONFIG_H
 #define COORD_SETTINGS_CONFIG_H
 
+#include "coordd/daemon/settings.h"
 #include "coordd/net/tls.h"
 #include "coordd/os/log.h"
 #include "coordd/replica/replica.h"
 #include "coordd/settings/config_memory.h"
-#include "coordd/settings/settings.h"
 #include "libcoord/base/join_token.h"
 
 enum { BYZANTINE_MEMBERS = 5 };

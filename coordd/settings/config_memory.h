@@ -3,7 +3,7 @@
 #define COORD_SETTINGS_CONFIG_MEMORY_H
 
 #include "coordd/contract/member.h"
-#include "coordd/settings/settings.h"
+#include "coordd/daemon/settings.h"
 
 enum { MEMORY_SEATS_MAX = 7, MEMORY_SETTINGS_COUNT = 5 };
 

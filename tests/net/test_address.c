@@ -1,7 +1,7 @@
 /* host:port, and what gRPC is told. */
 #include <string.h>
 
-#include "coordd/net/address.h"
+#include "coordd/daemon/address.h"
 #include "tests/support/runner.h"
 
 static void test_address__takes_the_three_forms_of_a_host(void)

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "coordd/net/listen.h"
+#include "coordd/daemon/listen.h"
 #include "tests/support/ports.h"
 #include "tests/support/runner.h"
 

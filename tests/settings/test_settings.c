@@ -6,7 +6,7 @@
 #include <uchar.h>
 #include <unistd.h>
 
-#include "coordd/settings/settings.h"
+#include "coordd/daemon/settings.h"
 #include "tests/support/runner.h"
 
 static char text[SETTING_TEXT_BYTES_MAX], private_text[SETTING_TEXT_BYTES_MAX];

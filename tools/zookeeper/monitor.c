@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "coordd/metrics/http.h"
-#include "coordd/metrics/usage.h"
+#include "coordd/daemon/http.h"
+#include "coordd/daemon/usage.h"
 #include "coordd/os/clock.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"

@@ -2,7 +2,7 @@
 #ifndef ZOOKEEPER_OPTIONS_H
 #define ZOOKEEPER_OPTIONS_H
 
-#include "coordd/settings/settings.h"
+#include "coordd/daemon/settings.h"
 
 /* coordd and coordctl use the same numbers, and so does `serve` for a port that it cannot have. */
 enum { EXIT_REFUSED = 1, EXIT_USAGE = 2, EXIT_TLS = 21, EXIT_UNREACHABLE = 69 };

@@ -7,7 +7,7 @@
 #define ZOOKEEPER_RELAY_H
 
 #include "coord/v1/zookeeper.pb-c.h"
-#include "coordd/net/listen.h"
+#include "coordd/daemon/listen.h"
 #include "libcoord/base/arena.h"
 #include "libcoord/src/io/io.h"
 #include "tools/zookeeper/monitor.h"

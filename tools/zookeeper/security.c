@@ -6,7 +6,7 @@
 #include <openssl/x509v3.h>
 #include <string.h>
 
-#include "coordd/net/tls_files.h"
+#include "coordd/daemon/tls_files.h"
 #include "libcoord/base/check.h"
 
 _Static_assert((int)SECURITY_WHY_BYTES >= (int)TLS_WHY_BYTES, "tls_files.h writes as much");

@@ -8,7 +8,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "coordd/host/exit_codes.h"
+#include "coordd/daemon/exit_codes.h"
 #include "coordd/os/log.h"
 #include "coordd/os/notify.h"
 #include "coordd/os/relay.h"

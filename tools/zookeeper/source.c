@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "coordd/net/address.h"
+#include "coordd/daemon/address.h"
 #include "tools/zookeeper/jute.h"
 #include "tools/zookeeper/security.h"
 

@@ -8,7 +8,7 @@
 #ifndef COORD_HOST_BACKUP_FOLDER_H
 #define COORD_HOST_BACKUP_FOLDER_H
 
-#include "coordd/settings/settings.h"
+#include "coordd/daemon/settings.h"
 #include "coordd/storage/backup_file.h"
 
 enum {

@@ -12,7 +12,7 @@ import unittest
 import cell
 import wire
 
-# coordd/host/exit_codes.h
+# coordd/daemon/exit_codes.h
 USAGE, PORT_TAKEN, NOT_INITIALISED, FOREIGN, CORRUPT, LOCKED, MISMATCH, EXISTS, HALTED = (
     2, 10, 11, 12, 13, 14, 15, 18, 19)
 OTHER_CELL = "ffffffffffffffffffffffffffffffff"

@@ -258,7 +258,7 @@ class Interfaces:
     def test_each_exit_code_of_a_server_means_what_it_did(self):
         codes = [dict(re.findall(r"(COORDD_EXIT_\w+) = (\d+)", read(top, header)))
                  for top, header in ((self.OLD.tree, "coordd/main/exit_codes.h"),
-                                     (cell.ROOT, "coordd/host/exit_codes.h"))]
+                                     (cell.ROOT, "coordd/daemon/exit_codes.h"))]
         self.assertEqual(len(codes[0]), self.COUNTS["exit codes"])
         self.assertEqual(codes[1], {**codes[1], **codes[0]})
 

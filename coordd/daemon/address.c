@@ -1,6 +1,6 @@
 /* address.c - see address.h. */
 #define _GNU_SOURCE
-#include "coordd/net/address.h"
+#include "coordd/daemon/address.h"
 
 #include <arpa/inet.h>
 #include <netdb.h>

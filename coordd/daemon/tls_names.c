@@ -1,6 +1,6 @@
 /* tls_names.c - see tls_names.h. */
 #define _GNU_SOURCE
-#include "coordd/net/tls_names.h"
+#include "coordd/daemon/tls_names.h"
 
 #include <openssl/x509v3.h>
 #include <stdio.h>

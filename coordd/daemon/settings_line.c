@@ -1,5 +1,5 @@
 /* settings_line.c - see settings_line.h. */
-#include "coordd/settings/settings_line.h"
+#include "coordd/daemon/settings_line.h"
 
 #include <string.h>
 

@@ -1,8 +1,8 @@
 /* usage.h - the standard process_* metrics, as the kernel reports them. For any thread. */
-#ifndef COORD_METRICS_USAGE_H
-#define COORD_METRICS_USAGE_H
+#ifndef COORD_DAEMON_USAGE_H
+#define COORD_DAEMON_USAGE_H
 
-#include "coordd/metrics/page.h"
+#include "coordd/daemon/page.h"
 
 /* Leaves out what /proc does not show. */
 void usage_describe(struct page *p);

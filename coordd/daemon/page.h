@@ -2,8 +2,8 @@
  *
  * The format wants all series of a metric together, under one description. A page takes them in any
  * order, and groups them by name. */
-#ifndef COORD_METRICS_PAGE_H
-#define COORD_METRICS_PAGE_H
+#ifndef COORD_DAEMON_PAGE_H
+#define COORD_DAEMON_PAGE_H
 
 #include <stdio.h>
 

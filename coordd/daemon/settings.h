@@ -3,8 +3,8 @@
  * A program lists its settings in a table that says where each value goes;
  * --lease-ms 500 and `lease_ms = 500` are the same setting. Every error names
  * the flag, or the file, line and key. */
-#ifndef COORD_SETTINGS_SETTINGS_H
-#define COORD_SETTINGS_SETTINGS_H
+#ifndef COORD_DAEMON_SETTINGS_H
+#define COORD_DAEMON_SETTINGS_H
 
 #include <stdbool.h>
 #include <stddef.h>

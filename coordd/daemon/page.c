@@ -1,5 +1,5 @@
 /* page.c - see page.h. */
-#include "coordd/metrics/page.h"
+#include "coordd/daemon/page.h"
 
 #include <string.h>
 

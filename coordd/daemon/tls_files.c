@@ -1,6 +1,6 @@
 /* tls_files.c - see tls_files.h. */
 #define _GNU_SOURCE
-#include "coordd/net/tls_files.h"
+#include "coordd/daemon/tls_files.h"
 
 #include <fcntl.h>
 #include <limits.h>

@@ -1,12 +1,12 @@
 /* http.c - see http.h. */
 #define _GNU_SOURCE
-#include "coordd/metrics/http.h"
+#include "coordd/daemon/http.h"
 
 #include <microhttpd.h>
 #include <stdlib.h>
 
-#include "coordd/host/exit_codes.h"
-#include "coordd/net/listen.h"
+#include "coordd/daemon/exit_codes.h"
+#include "coordd/daemon/listen.h"
 #include "coordd/os/log.h"
 #include "libcoord/base/bytes.h"
 #include "libcoord/base/check.h"

@@ -1,6 +1,6 @@
 /* settings.c - see settings.h. */
 #define _GNU_SOURCE
-#include "coordd/settings/settings.h"
+#include "coordd/daemon/settings.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -10,8 +10,8 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "coordd/daemon/settings_line.h"
 #include "coordd/os/text.h"
-#include "coordd/settings/settings_line.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/lookalike.h"
 #include "libcoord/base/units_parse.h"

@@ -1,6 +1,6 @@
 /* listen.c - see listen.h. */
 #define _GNU_SOURCE
-#include "coordd/net/listen.h"
+#include "coordd/daemon/listen.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -14,7 +14,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "coordd/net/address.h"
+#include "coordd/daemon/address.h"
 
 enum {
     /* What is sent and not acknowledged for so long ends a connection, as its pings do. */

@@ -1,6 +1,6 @@
 /* tls_names.h - whom a certificate names. The certificate itself is verified elsewhere. */
-#ifndef COORD_NET_TLS_NAMES_H
-#define COORD_NET_TLS_NAMES_H
+#ifndef COORD_DAEMON_TLS_NAMES_H
+#define COORD_DAEMON_TLS_NAMES_H
 
 #include <openssl/types.h>
 #include <stdbool.h>

@@ -1,6 +1,6 @@
 /* address.h - converts addresses for the resolver, for sockets and for gRPC. */
-#ifndef COORD_NET_ADDRESS_H
-#define COORD_NET_ADDRESS_H
+#ifndef COORD_DAEMON_ADDRESS_H
+#define COORD_DAEMON_ADDRESS_H
 
 #include "coordd/contract/address.h"
 

@@ -2,8 +2,8 @@
  *
  * The functions work in place. Special blanks and typographic quotes count as their ASCII forms
  * around a value, and are unchanged within it. */
-#ifndef COORD_SETTINGS_SETTINGS_LINE_H
-#define COORD_SETTINGS_SETTINGS_LINE_H
+#ifndef COORD_DAEMON_SETTINGS_LINE_H
+#define COORD_DAEMON_SETTINGS_LINE_H
 
 #include <stdbool.h>
 

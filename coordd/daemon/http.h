@@ -1,8 +1,8 @@
 /* http.h - a small HTTP server for GET and HEAD, with a thread for each connection.
  *
  * libmicrohttpd and its TLS library are loaded at the start, so other servers never map them. */
-#ifndef COORD_METRICS_HTTP_H
-#define COORD_METRICS_HTTP_H
+#ifndef COORD_DAEMON_HTTP_H
+#define COORD_DAEMON_HTTP_H
 
 #include <stdio.h>
 

@@ -1,11 +1,11 @@
 /* tls_files.h - reads and checks the files of tls_dir. On failure `why` (TLS_WHY_BYTES) names the
  * file and the cause, and never quotes its content. */
-#ifndef COORD_NET_TLS_FILES_H
-#define COORD_NET_TLS_FILES_H
+#ifndef COORD_DAEMON_TLS_FILES_H
+#define COORD_DAEMON_TLS_FILES_H
 
 #include <openssl/ssl.h>
 
-#include "coordd/net/tls_names.h"
+#include "coordd/daemon/tls_names.h"
 
 /* A larger file is refused, and so is a crl.pem with more lists. */
 enum { TLS_FILE_BYTES_MAX = 16 * 1024 * 1024, TLS_FILE_LISTS_MAX = 256 };

@@ -1,6 +1,6 @@
 /* usage.c - see usage.h. */
 #define _GNU_SOURCE
-#include "coordd/metrics/usage.h"
+#include "coordd/daemon/usage.h"
 
 #include <dirent.h>
 #include <stdlib.h>
