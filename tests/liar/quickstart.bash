@@ -42,7 +42,12 @@ wait_for "the status names the liar" is_named
 say "\$ coordctl status"
 coordctl status || wrong "the cell does not answer"
 [ "$(coordctl status | grep -c '^[1-5] .*lied')" -eq 1 ] || wrong "an honest member is accused"
-say "Three members or more hold two contradicting statements that member $liar has signed."
+say "\$ coordctl evidence $liar"
+coordctl evidence "$liar" || wrong "there is no proof against member $liar"
+for ((id = 1; id <= members; id++)); do
+    [ $id -eq "$liar" ] || ! coordctl evidence $id >/dev/null 2>&1 || wrong "there is a proof against member $id"
+done
+say "The client has checked the signatures itself. There is no proof against any other member."
 
 if [ "$keep" = yes ]; then
     step "All checks passed. The cell stays up."

@@ -40,7 +40,8 @@ class Dev(unittest.TestCase):
         done = cell.run([f"{cell.ROOT}/tools/quickstart", "--byzantine", "--no-build", "--port", str(self.port)],
                         240, env={**os.environ, "TMPDIR": self.top})
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        self.assertRegex(done.stdout, r"(?s)client read 'blue'.*never two at once.*\n2 [^\n]*lied.*All checks passed")
+        self.assertRegex(done.stdout, r"(?s)client read 'blue'.*never two at once.*\n2 [^\n]*lied"
+                                      r".*\nverified: .*All checks passed")
         self.assertEqual(os.listdir(self.top), [])
 
 
