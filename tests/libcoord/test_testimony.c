@@ -77,11 +77,56 @@ static void test_testimony__id_and_name_count_like_the_epoch(void)
     CU_ASSERT_PTR_NULL(testimony_cell(&t));
 }
 
+struct working {
+    struct word word;
+    Coord__V1__MemberInfo members[JURY_MEMBERS], *list[JURY_MEMBERS];
+};
+
+static struct testimony all_work(struct working w[JURY_MEMBERS])
+{
+    struct testimony t = {0};
+    for (uint32_t i = 0; i < JURY_MEMBERS; i++) {
+        (void)testimony_add(&t, i + 1, word(&w[i].word, false));
+        for (uint32_t k = 0; k < JURY_MEMBERS; k++) {
+            w[i].members[k] = (Coord__V1__MemberInfo){.id = k + 1, .alive = true};
+            w[i].list[k] = &w[i].members[k];
+        }
+        w[i].word.status.id = i + 1;
+        w[i].word.status.list = w[i].list;
+        w[i].word.status.n_list = JURY_MEMBERS;
+        w[i].word.byzantine.term = 1;
+    }
+    return t;
+}
+
+static void test_testimony__a_member_is_absent_by_its_own_word_or_by_that_of_three(void)
+{
+    const ProtobufCBinaryData other = {1, (uint8_t *)false_text};
+    struct working w[JURY_MEMBERS];
+    struct testimony t = all_work(w);
+    for (int i = 0; i < TESTIMONY_QUORUM; i++) {
+        CU_ASSERT_EQUAL(testimony_absence(&t, 5), TESTIMONY_PRESENT);
+        w[i].members[4].alive = false;
+    }
+    CU_ASSERT_EQUAL(testimony_absence(&t, 5), TESTIMONY_CUT_OFF);
+    w[0].members[0].alive = false;
+    CU_ASSERT_EQUAL(testimony_absence(&t, 1), TESTIMONY_NO_STATE);
+    CU_ASSERT_EQUAL(testimony_absence(&t, 5), TESTIMONY_PRESENT);
+
+    t = all_work(w);
+    w[0].word.byzantine.genesis = w[1].word.byzantine.genesis = other;
+    CU_ASSERT_EQUAL(testimony_absence(&t, 1), TESTIMONY_OTHER_START);
+    CU_ASSERT_EQUAL(testimony_absence(&t, 5), TESTIMONY_PRESENT);
+    w[0].word.status.epoch++;
+    CU_ASSERT_EQUAL(testimony_absence(&t, 1), TESTIMONY_OTHER_CELL);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_testimony__two_liars_decide_nothing_however_often_they_answer),
         TEST(test_testimony__id_and_name_count_like_the_epoch),
+        TEST(test_testimony__a_member_is_absent_by_its_own_word_or_by_that_of_three),
     };
     return run_suite("testimony", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

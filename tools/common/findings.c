@@ -112,7 +112,8 @@ static void check_service(struct findings *f, const coord_status *s, const coord
         findings_remedy(
             findings_add(f, CRITICAL, "majority", 0,
                          "one more failure stops the cell of %zu voters", s->members_count),
-            s->list->byzantine ? "bring back the silent member, or replace the one that lied"
+            s->list->byzantine
+                ? "bring back the member that takes no part, or replace the one that lied"
             : s->members_count != 2
                 ? "bring back the members that 'coordctl member ls' shows as silent"
             : s->list->memory ? "run three seats; to add one, reboot all with a longer "
@@ -186,12 +187,14 @@ static void check_versions(struct findings *f, const coord_status *s)
 static void check_warning(struct findings *f, const char *text)
 {
     const char *end = text + strlen(text);
-    bool is_link = strstr(text, "has not answered the leader") != NULL;
+    bool is_link = strstr(text, "has not answered the leader") != NULL ||
+                   strstr(text, "have no link to it") != NULL;
+    bool is_state = strstr(text, " takes no part") != NULL;
     bool is_address = strstr(text, " epoch") != NULL || strstr(text, " answers at ") != NULL;
     uint32_t member = strncmp(text, "member ", 7) == 0 ? (uint32_t)strtoul(text + 7, NULL, 10) : 0;
     for (const char *at = text; (at = strstr(at, "; ")) != NULL; at++)
         end = at;
-    const char *check = is_link ? "network" : is_address ? "address" : "tls";
+    const char *check = is_link ? "network" : is_state ? "state" : is_address ? "address" : "tls";
     struct finding *found =
         findings_add(f, WARNING, check, member, "%.*s", (int)(end - text), text);
     findings_remedy(

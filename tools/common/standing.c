@@ -35,10 +35,16 @@ size_t standing_quorum(const coord_status *status)
     return status->list->byzantine ? 4 : status->members_count / 2 + 1;
 }
 
+/* Three members of a Byzantine cell may name a leader that can decide nothing. */
+static bool lacks_four(const coord_status *status)
+{
+    return status->list->byzantine &&
+           reached_count(status) < standing_quorum(status) + status->cut_off_count;
+}
+
 bool standing_serves(const coord_status *status)
 {
-    return status->leader != 0 && status->awaited_count == 0 &&
-           (!status->list->byzantine || reached_count(status) >= standing_quorum(status));
+    return status->leader != 0 && status->awaited_count == 0 && !lacks_four(status);
 }
 
 static bool has_lied(const coord_status *status, const coord_member *m)
@@ -105,7 +111,10 @@ void standing_text(const coord_status *status, char text[STANDING_BYTES])
     text[0] = '\0';
     if (reached < status->members_count)
         add_unreached(status, reached, text);
-    if (status->list->byzantine && reached < standing_quorum(status))
+    if (lacks_four(status) && status->cut_off_count > 0)
+        add(text, "%zu answered, but only %zu take part, and a Byzantine cell needs %zu", reached,
+            reached - status->cut_off_count, standing_quorum(status));
+    else if (lacks_four(status))
         add(text, "%zu answered, and a Byzantine cell needs %zu", reached, standing_quorum(status));
     else if (status->awaited_count > 0)
         add_awaited(status, text);

@@ -97,19 +97,34 @@ static status own_word(const status *said, uint32_t id, struct consensus *k,
     return m;
 }
 
-static void add_verdicts(coord_status *s, const struct testimony *t, const status *cell)
+static const char *const absences[] = {
+    [TESTIMONY_OTHER_CELL] =
+        "names another cell or epoch than the others; restore it like them, or replace it",
+    [TESTIMONY_OTHER_START] =
+        "takes no part, because it began with another members.pem or backup than the others; "
+        "delete its directory, and make it again with their files",
+    [TESTIMONY_NO_STATE] =
+        "takes no part until it has fetched the state; if this lasts, read its log",
+    [TESTIMONY_CUT_OFF] =
+        "runs, but three members have no link to it; repair the network, or look for "
+        "`link-rejected` in its log",
+};
+
+static void add_verdicts(coord_status *s, const struct testimony *t)
 {
     s->revision = testimony_reached(t, revision_of);
     s->list->byzantine = true;
     s->list->term = testimony_reached(t, term_of);
     s->list->view = testimony_reached(t, view_of);
     for (uint32_t id = 1; id <= JURY_MEMBERS; id++) {
-        member_list_find(s->list, id)->lied = testimony_convicts(t, id);
-        if (t->of[id - 1] != NULL && !testimony_same_cell(t->of[id - 1], cell))
-            survey_warn(s,
-                        "member %u names another cell or epoch than the others; restore it like "
-                        "them, or replace it",
-                        id);
+        const enum testimony_absence absence = testimony_absence(t, id);
+        coord_member_info *m = member_list_find(s->list, id);
+        m->lied = testimony_convicts(t, id);
+        if (absence == TESTIMONY_PRESENT)
+            continue;
+        survey_warn(s, "member %u %s", id, absences[absence]);
+        m->ready = false;
+        s->cut_off_count += !m->lied; /* a liar is not counted on anyway */
     }
 }
 
@@ -122,13 +137,24 @@ static coord_error survey_all(struct call *c)
     return byzantine_ask_all(c, unary_status_request(), &survey->asked, survey->wait_ms, surveyed);
 }
 
-/* True if three name an address of a missing member that was not asked. */
+/* A replaced machine may still run. It stays in its term, and its successor takes its place. */
+static bool add_latest(struct testimony *t, uint32_t id, const Coord__V1__Answer *answer)
+{
+    if (!testimony_add(t, id, answer))
+        return false;
+    if (term_of(t->of[id - 1]) < term_of(answer->member))
+        t->of[id - 1] = answer->member;
+    return true;
+}
+
+/* True if three name an address of a missing or outdated member that was not asked. */
 static bool ask_more(struct survey *survey, const struct testimony *t)
 {
+    const uint64_t term = testimony_reached(t, term_of);
     uint32_t before = survey->asked.count;
     for (uint32_t id = 1; id <= JURY_MEMBERS; id++) {
         const char *address = testimony_address(t, id);
-        if (t->of[id - 1] == NULL && address != NULL)
+        if ((t->of[id - 1] == NULL || term_of(t->of[id - 1]) < term) && address != NULL)
             (void)address_list_add(&survey->asked, address);
     }
     return survey->asked.count > before;
@@ -143,7 +169,7 @@ static coord_error surveyed(struct call *c, coord_error e)
         return e;
     for (uint32_t i = 0; i < survey->asked.count; i++) {
         uint32_t id = call_reply_member(c, i);
-        if (testimony_add(&t, id, call_reply(c, i, &why)))
+        if (add_latest(&t, id, call_reply(c, i, &why)))
             reached_at[id - 1] = survey->asked.list[i];
         else if (why[0] == '\0')
             why = "the server sent an invalid answer";
@@ -164,7 +190,7 @@ static coord_error surveyed(struct call *c, coord_error e)
     }
     e = survey_end(c);
     if (e == COORD_OK) {
-        add_verdicts(survey->status, &t, &k.cell);
+        add_verdicts(survey->status, &t);
         c->result.revision = survey->status->revision;
     }
     return e;

@@ -27,6 +27,16 @@ const char *testimony_address(const struct testimony *t, uint32_t member);
 uint32_t testimony_leader(const struct testimony *t);
 bool testimony_convicts(const struct testimony *t, uint32_t member);
 
+/* Why a member that answers takes no part in the cell. It may be its own word. */
+enum testimony_absence {
+    TESTIMONY_PRESENT, /* or it has not answered */
+    TESTIMONY_OTHER_CELL,
+    TESTIMONY_OTHER_START, /* the same term, from other keys or another backup */
+    TESTIMONY_NO_STATE,
+    TESTIMONY_CUT_OFF, /* three have no link to it */
+};
+enum testimony_absence testimony_absence(const struct testimony *t, uint32_t member);
+
 /* The third-highest value, which an honest member has reached; 0 with fewer than three answers. */
 typedef uint64_t testimony_figure(const Coord__V1__MemberStatus *m);
 uint64_t testimony_reached(const struct testimony *t, testimony_figure *figure);
