@@ -52,7 +52,8 @@ enum err byzantine_restore_parse(int argc, char **argv, struct byzantine_restore
     if (settings_take_arguments(settings, sizeof settings / sizeof settings[0], argc, argv, why) !=
         ERR_OK)
         return ERR_INVALID;
-    const char *missing = c->dir[0] == '\0'    ? "--dir is missing"
+    const char *missing = !byzantine           ? "--epoch needs --byzantine"
+                          : c->dir[0] == '\0'  ? "--dir is missing"
                           : ret->id == 0       ? "--id is missing"
                           : members[0] == '\0' ? "--members is missing"
                           : c->file[0] == '\0' ? "the backup file is missing"

@@ -204,7 +204,7 @@ static int run_restore(int argc, char **argv, const struct host_parts *parts)
     struct epoch_config config;
     char why[SETTINGS_WHY_BYTES];
     for (int i = 0; i < argc; i++)
-        if (strcmp(argv[i], "--byzantine") == 0)
+        if (strcmp(argv[i], "--byzantine") == 0 || strcmp(argv[i], "--epoch") == 0)
             return run_byzantine_restore(argc, argv, parts);
     if (config_restore(argc, argv, &config, why) != ERR_OK)
         return wrong_usage(why);

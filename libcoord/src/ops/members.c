@@ -256,7 +256,8 @@ static coord_error ask_byzantine(struct call *c)
                     "a Byzantine cell needs the new machine's key and "
                     "address; `coordctl member replace` takes --cert and --address");
     return fail(COORD_ERR_UNSUPPORTED,
-                "a Byzantine cell keeps its five members, their roles and its feature level");
+                "a Byzantine cell keeps its five members, their roles and its feature level; "
+                "`coordctl member replace` gives a member another machine or address");
 }
 
 static coord_error probed(struct call *c, coord_error e)

@@ -210,6 +210,11 @@ static coord_error heard(struct call *c, coord_error e)
         admitted += term_of(t.of[i]) != 0 && has_key(r, t.of[i]);
     if (admitted >= TESTIMONY_QUORUM)
         return conclude(c, &t);
+    for (uint32_t id = 1; id <= JURY_MEMBERS; id++) {
+        const char *taken = id != r->request.member ? testimony_address(&t, id) : NULL;
+        if (taken != NULL && strcmp(taken, r->address) == 0)
+            return fail(COORD_ERR_INVALID, "%.200s is the address of member %u", taken, id);
+    }
     const status *newcomer = t.of[r->request.member - 1];
     bool answers = call_reply_member(c, 0) == r->request.member && newcomer != NULL &&
                    newcomer->byzantine != NULL && term_of(newcomer) == 0 &&

@@ -96,7 +96,17 @@ class Backups(unittest.TestCase):
                          self.file])
         self.assertEqual(done.returncode, 15)
         self.assertIn("a backup of a Byzantine cell", done.stderr)
+        done = cell.run([cell.COORDD, "restore", "--dir", server.directory, "--id", "1", "--epoch", "2", self.file])
+        self.assertIn("--epoch needs --byzantine", done.stderr)
         self.assertFalse(os.path.exists(server.directory))
+
+    def test_members_of_two_epochs_name_the_remedy(self):
+        new = Restored(self.file, self.epoch, epochs={2: self.epoch + 1})
+        self.addCleanup(new.close)
+        new.init()
+        for server in new.servers[:2]:
+            new.launch(server)
+        cell.until(lambda: "with the same --epoch" in new.server(1).said(), 60, "the log has it")
 
     def test_five_restored_members_wait_for_old_leases_serve_and_restart(self):
         with Restored(self.file, self.epoch, "--wait", "2s") as new:

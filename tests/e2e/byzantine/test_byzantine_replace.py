@@ -57,6 +57,9 @@ class Replace(unittest.TestCase):
         cell.until(lambda: "wrong key" in liar.said() or "is replaced" in liar.said(), LONG_S,
                    "the old machine is out")
         self.assertEqual(own.term(), 2)
+        founders = ",".join(server.address for server in (liar, *own.servers[:-1]))
+        cell.until(lambda: f" {new.pid} " in own.ctl("--endpoints", founders, "status").stdout, 30,
+                   "the status shows the new machine, although the old one answers")
         self.assertIn(f" member-replace who=operator:root id=2 address={new.address}",
                       pathlib.Path(own.server(1).directory, "audit.log").read_text())
         liar.kill()
@@ -76,6 +79,7 @@ class Replace(unittest.TestCase):
         # Member 5 is down, so only it can be replaced.
         folder, spare = own.new_key(1), own.machine()
         order = ["member", "replace", "1", "--cert", f"{folder}/cert.pem", "--address", spare.address]
+        self.assertIn("is the address of member 3", own.ctl(*order[:-1], own.server(3).address, "--no-wait").stderr)
         spare.join(own.ok(*order, "-o", "raw").strip(), *own.options, "--tls-dir", str(folder))
         own.retired.append(spare)
         cell.until(lambda: "wrong key" in own.server(3).said().split("new term")[-1], LONG_S,

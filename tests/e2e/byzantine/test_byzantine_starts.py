@@ -3,6 +3,7 @@
 
 import contextlib
 import os
+import re
 import shutil
 import sqlite3
 import unittest
@@ -68,7 +69,7 @@ class Starts(unittest.TestCase):
         pins = os.path.join(self.tls, "members.pem")
         with open(pins, encoding="ascii") as file:
             blocks = ["-----BEGIN" + block for block in file.read().split("-----BEGIN")[1:]]
-        for text, order in (("not the key that the cell has", [1, 0, 2, 3, 4]),
+        for text, order in (("members.pem must be that of this cell", [1, 0, 2, 3, 4]),
                             ("4 and 5 one key", [0, 1, 2, 3, 3]), ("members.pem", [0, 1, 2, 3])):
             with open(pins, "w", encoding="ascii") as file:
                 file.writelines(blocks[i] for i in order)
@@ -77,6 +78,28 @@ class Starts(unittest.TestCase):
         self.not_served(TLS, "members.pem")
         shutil.rmtree(self.tls)
         self.not_served(TLS, "cert new --byzantine")
+
+    def test_a_member_that_began_with_other_keys_is_named_and_can_be_made_again(self):
+        own = self.cell
+        for server in own.servers[1:]:
+            server.init(own.cell_id, own.members, "test", "--byzantine")
+            own.certs.install(server.id, server.directory)
+        good = shutil.copytree(self.tls, os.path.join(own.top, "good"))
+        own.certs.ok("renew", "member-3", "--new-key")
+        shutil.copy(own.certs.dir / "members.pem", self.tls)
+        own.start()
+        cell.until(lambda: re.search("(?s)one more failure.*state: member 1 .* another members.pem",
+                                     own.ctl("doctor").stdout), 60, "the doctor names it")
+        own.server(5).kill()
+        done = own.ctl("status")
+        self.assertEqual(done.returncode, 70)
+        self.assertIn("4 answered, but only 3 take part", done.stderr)
+        self.server.kill()
+        shutil.rmtree(self.server.directory)
+        self.server.init(own.cell_id, own.members, "test", "--byzantine")
+        shutil.copytree(good, self.tls)
+        own.launch(self.server)
+        own.ok("--deadline", "60s", "put", "/x", "1")
 
     def test_damaged_votes_are_not_repaired_and_one_member_recovers_nothing(self):
         self.refused(MISMATCH, "recover is refused", "recover", "--force", "--dir", self.server.directory)
