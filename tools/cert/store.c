@@ -249,17 +249,31 @@ bool cert_store_issue(struct cert_store *s, const char *name, const struct cert_
 }
 
 /* A folder may serve a member that is restored from a backup older than the revocation. */
-static bool copy_list_to_members(struct cert_store *s, const char *revoked)
+static bool copy_list_to_members(struct cert_store *s, const char *left_out)
 {
     bool ok = true;
     for (const struct cert_entry *e = s->entries; ok && e < s->entries + s->count; e++) {
-        if (e->info.member != 0 && !e->info.revoked && !has_name(&e->info, revoked))
+        if (e->info.member != 0 && !e->info.revoked && !has_name(&e->info, left_out))
             ok = cert_copy_list(s->ca, s->crl, e->folder, s->why);
     }
     return ok;
 }
 
-bool cert_store_issued(struct cert_store *s, const char *name, bool revoke, uint32_t *ret_count)
+static bool has_pinned_key(struct cert_store *s, const char *cert_file, bool *ret)
+{
+    uint8_t key[CERT_KEY_BYTES], pinned[CERT_BYZANTINE_MEMBERS][CERT_KEY_BYTES];
+    char path[PATH_MAX];
+    if (!cert_path(path, s->dir, "members.pem", s->why) ||
+        !cert_read_members(path, pinned, s->why) || !cert_read_key(cert_file, key, s->why))
+        return false;
+    *ret = false;
+    for (size_t i = 0; i < CERT_BYZANTINE_MEMBERS; i++)
+        *ret |= memcmp(key, pinned[i], sizeof key) == 0;
+    return true;
+}
+
+bool cert_store_issued(struct cert_store *s, const char *name, enum cert_visit visit,
+                       uint32_t *ret_count)
 {
     char folder[PATH_MAX], path[PATH_MAX];
     struct cert_info info;
@@ -275,13 +289,18 @@ bool cert_store_issued(struct cert_store *s, const char *name, bool revoke, uint
         if (dot == NULL || strcmp(dot, ".pem") != 0)
             continue;
         ok = cert_path(path, folder, e->d_name, s->why) && cert_read(path, NULL, &info, s->why);
-        if (ok && has_name(&info, name)) {
+        if (!ok || !has_name(&info, name))
+            continue;
+        bool stays = false;
+        ok = visit != CERT_REVOKE_OLD_KEYS || has_pinned_key(s, path, &stays);
+        if (ok && !stays) {
             count++;
-            ok = !revoke || cert_revoke(s->ca, path, s->crl, s->why);
+            ok = visit == CERT_COUNT || cert_revoke(s->ca, path, s->crl, s->why);
         }
     }
     (void)closedir(files);
-    ok = ok && (!revoke || count == 0 || copy_list_to_members(s, name));
+    ok = ok && (visit == CERT_COUNT || count == 0 ||
+                copy_list_to_members(s, visit == CERT_REVOKE ? name : ""));
     if (ok)
         *ret_count = count;
     return ok;

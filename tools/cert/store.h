@@ -45,7 +45,14 @@ bool cert_store_issue(struct cert_store *s, const char *name, const struct cert_
 /* Writes members.pem into the directory and into each member's folder. A member whose folder was
  * moved away keeps the key that the old file names. */
 bool cert_store_pin(struct cert_store *s);
+
+enum cert_visit {
+    CERT_COUNT,
+    CERT_REVOKE,
+    CERT_REVOKE_OLD_KEYS, /* leaves out those with a key that members.pem names */
+};
 /* Counts the certificates ever issued for a name, and revokes them if asked. */
-bool cert_store_issued(struct cert_store *s, const char *name, bool revoke, uint32_t *ret_count);
+bool cert_store_issued(struct cert_store *s, const char *name, enum cert_visit visit,
+                       uint32_t *ret_count);
 
 #endif

@@ -43,6 +43,7 @@ class Page(manual.Page):
         self.follow("On five machines")
         self.use(self.folder / "certs/alice")
         self.follow("Who lies")
+        self.names["EPOCH"] = "$(date +%s)"
         self.follow("Backup and restore")
         new = own.machine()
         self.names.update({"f:7400": new.address, "f /var/lib/coord": new.directory})

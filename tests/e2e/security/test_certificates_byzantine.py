@@ -61,6 +61,20 @@ class Byzantine(unittest.TestCase):
         self.refused(self.certs, "--new-key", "renew", "member-4")
         self.certs.ok("renew", "member-4", "--new-key")
 
+    def test_the_old_machine_is_revoked_and_its_successor_is_not(self) -> None:
+        self.refused(self.certs, "no other key", "revoke", "member-2", "--old-keys")
+        self.certs.ok("renew", "member-2")
+        old = shutil.copytree(self.members[1], pathlib.Path(self.top, "old"))
+        self.certs.ok("renew", "member-2", "--new-key")
+        self.certs.ok("renew", "member-2")
+        code, said = self.certs.run("revoke", "member-2", "--old-keys")
+        self.assertEqual(code, 0)
+        self.assertRegex(said, "revoked 2 certificates .* all five members")
+        listed = openssl("crl", "-noout", "-text", "-in", self.members[1] / "crl.pem")
+        serials = [openssl("x509", "-noout", "-serial", "-in", folder / "cert.pem").strip().split("=")[1]
+                   for folder in (old, self.members[1])]
+        self.assertEqual([serial in listed for serial in serials], [True, False])
+
     def test_only_an_operator_has_its_name_also_after_a_renewal(self) -> None:
         alice, bob = self.certs.user("alice", "--operator"), self.certs.user("bob")
         for name in "alice", "bob":
@@ -71,6 +85,7 @@ class Byzantine(unittest.TestCase):
         self.refused(self.certs, "members 1 to 5", "member", "6")
         self.refused(self.certs, "omit --members", "new", "--byzantine", "--members", "1,2,3")
         self.refused(self.certs, "--new-key is for a member", "renew", "ca", "--new-key")
+        self.refused(self.certs, "--old-keys is for a member", "revoke", "ca", "--old-keys")
         self.refused(self.certs, "246 bytes", "user", "n" * 247, "--operator")
         paxos = Certs(self.top, "1")
         self.refused(paxos, "not of a Byzantine cell", "user", "alice", "--operator")

@@ -31,6 +31,10 @@ static const struct option_row option_new_key = {
     .name = "new-key",
     .kind = OPTION_SWITCH,
     .help = "for the machine that replaces a member of a Byzantine cell"};
+static const struct option_row option_old_keys = {
+    .name = "old-keys",
+    .kind = OPTION_SWITCH,
+    .help = "only those of a Byzantine member's replaced machines"};
 
 enum {
     DAYS_MAX = CERT_CA_DAYS,
@@ -159,12 +163,19 @@ static int make_user(struct job *j)
     return issue_first(j, j->name);
 }
 
-static int visit_issued(struct job *j, bool revoke, uint32_t *ret_count)
+static bool is_byzantine_member(const struct job *j)
 {
-    if (!cert_store_issued(&j->store, j->name, revoke, ret_count))
+    return j->store.byzantine && cert_member_number(j->name, "member-") != 0;
+}
+
+static int visit_issued(struct job *j, enum cert_visit visit, uint32_t *ret_count)
+{
+    if (!cert_store_issued(&j->store, j->name, visit, ret_count))
         return complain(EXIT_REFUSED, "%s", j->store.why);
     if (*ret_count > 0)
         return EXIT_DONE;
+    if (visit == CERT_REVOKE_OLD_KEYS)
+        return complain(EXIT_REFUSED, "%.255s has had no other key than its present one", j->name);
     return complain(EXIT_REFUSED,
                     "%s has issued no certificate for '%.255s'; NAME is a user's name "
                     "or member-N, not a folder",
@@ -176,10 +187,10 @@ static int renew(struct job *j)
     uint32_t count;
     bool is_ca = strcmp(j->name, "ca") == 0 && cert_store_find(&j->store, "ca") != NULL;
     bool new_key = option_is_set(j->a, &option_new_key);
-    if (new_key && (!j->store.byzantine || cert_member_number(j->name, "member-") == 0))
+    if (new_key && !is_byzantine_member(j))
         return complain(EXIT_REFUSED, "--new-key is for a member of a Byzantine cell; the CA keeps "
                                       "its key, and all others get a new one anyway");
-    int code = is_ca ? EXIT_DONE : visit_issued(j, false, &count);
+    int code = is_ca ? EXIT_DONE : visit_issued(j, CERT_COUNT, &count);
     const struct cert_entry *old = cert_store_find(&j->store, j->name); /* as before the renewal */
     if (code == EXIT_DONE && old != NULL && old->info.byzantine && old->info.revoked && !new_key)
         return complain(EXIT_REFUSED,
@@ -198,7 +209,10 @@ static int renew(struct job *j)
 static int revoke_all(struct job *j)
 {
     uint32_t count;
-    int code = visit_issued(j, true, &count);
+    bool old_keys = option_is_set(j->a, &option_old_keys);
+    if (old_keys && !is_byzantine_member(j))
+        return complain(EXIT_REFUSED, "--old-keys is for a member of a Byzantine cell");
+    int code = visit_issued(j, old_keys ? CERT_REVOKE_OLD_KEYS : CERT_REVOKE, &count);
     if (code != EXIT_DONE)
         return code;
     if (j->a->format == OUTPUT_JSON) {
@@ -207,10 +221,11 @@ static int revoke_all(struct job *j)
         json_add_text(object, "crl", j->store.crl);
         json_finish(object, false, stdout);
     } else {
-        text_line(
-            "revoked %" PRIu32 " certificate%s of %s; copy %s to DIR/tls of a running member%s",
-            count, count == 1 ? "" : "s", j->name, j->store.crl,
-            cert_member_number(j->name, "member-") != 0 ? " and to each client's folder" : "");
+        text_line("revoked %" PRIu32 " certificate%s of %s; copy %s to DIR/tls of %s%s", count,
+                  count == 1 ? "" : "s", j->name, j->store.crl,
+                  j->store.byzantine ? "all five members" : "a running member",
+                  cert_member_number(j->name, "member-") != 0 ? " and to each client's folder"
+                                                              : "");
     }
     return EXIT_DONE;
 }
@@ -360,9 +375,13 @@ static const struct command rows[] = {
     {.name = "cert revoke",
      .summary = "revoke all certificates of a name",
      .details = "Writes DIR/crl.pem, and a copy into the members' folders in DIR. It takes effect\n"
-                "in the whole cell when one running member gets a copy.\n",
+                "in the whole cell when one running member gets a copy. In a Byzantine cell each\n"
+                "member needs a copy.\n",
      .example = "cert revoke certs alice",
-     .form = {.operands = "DIR NAME", .operands_min = 2, .operands_max = 2},
+     .form = {.operands = "DIR NAME",
+              .operands_min = 2,
+              .operands_max = 2,
+              .options = {&option_old_keys}},
      .is_local = true,
      .run = certs_revoke},
     {.name = "cert show",

@@ -63,8 +63,9 @@ static void report(const struct key_change *k, const coord_member_list *list)
         print_invitation(k, list->token);
     } else if (k->format == OUTPUT_TABLE && is_done(list)) {
         text_line("%" PRIu32 " is now the machine at %s (term %" PRIu64
-                  "); switch the old one off, and revoke its certificate",
+                  "); switch the old one off, and revoke its certificate:",
                   k->id, k->address, list->term);
+        text_line("  coordctl cert revoke DIR member-%" PRIu32 " --old-keys", k->id);
     } else if (k->format == OUTPUT_TABLE) {
         puts("accepted; keep the old machine running until this command says otherwise");
     }
