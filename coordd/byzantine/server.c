@@ -52,10 +52,10 @@ static int loaded(struct engine *e, int64_t now_ns)
     bft_replica_loaded(s->replica, now_ns);
     if (memcmp(keys_own(s->keys), &bft_replica_peers(s->replica)[s->self - 1], BFT_KEY_BYTES) == 0)
         return COORDD_EXIT_OK;
-    LOG_ERROR(
-        "tls", log_text("text", "key.pem is not the key that the cell has for this member"),
-        log_number("member", s->self),
-        log_text("so", "exiting; at a first start, members.pem must be that of this cell; later, a "
+    LOG_ERROR("tls", log_text("text", "key.pem is not the key that the cell has for this member"),
+              log_number("member", s->self),
+              log_text("so",
+                       "exiting; at a first start, members.pem must be that of this cell; later, a "
                        "new key needs an empty directory and `coordctl member replace`"));
     return COORDD_EXIT_TLS;
 }
