@@ -2,7 +2,10 @@
  *
  * Each command is applied and delivered alone, so that the reads, watches and writes of a message
  * take effect in its order. Nothing that changes the state depends on which links this server has,
- * or on whether it serves yet. */
+ * or on whether it serves yet.
+ *
+ * Each input, request, event and answer is a unit of a block's work, and a read is READ_WORK. That
+ * count decides which inputs are skipped, so a change of it needs a feature level. */
 #include "coordd/bft_replica/inner.h"
 #include "coordd/service/wire.h"
 #include "coordd/state/epoch.h"
@@ -16,6 +19,7 @@ enum {
     BATCH_COMMANDS = 2,
     PROGRESS_EVERY_MS = 5000, /* of the blocks' time */
     WHY_BYTES_MAX = 200,
+    READ_WORK = 16, /* whatever it finds: a server that lacks the link does not read */
 };
 
 /* An input of a client, while it is applied. */
@@ -59,6 +63,7 @@ static void run(struct bft_replica *r, const Coord__V1__Command *command)
     wire_put_header(&r->scratch, BATCH_COMMANDS, length);
     protobuf_c_message_pack(&copy.base, buffer_extend(&r->scratch, length));
     state_apply(r->state, buffer_slice(&r->scratch), &r->said);
+    r->block_work += r->said.events_count + r->said.answers_count;
     for (uint32_t i = 0; i < r->said.sessions_count; i++) {
         const struct state_session_note *note = &r->said.sessions[i];
 
@@ -128,6 +133,7 @@ static void run_requests(struct bft_replica *r, struct message *m, uint64_t sess
     for (size_t i = 0; i < m->request->n_requests; i++) {
         const Coord__V1__Request *q = m->request->requests[i];
 
+        r->block_work += q->kind_case == COORD__V1__REQUEST__KIND_READ ? READ_WORK : 1;
         if (q->kind_case == COORD__V1__REQUEST__KIND_WRITE)
             run_write(r, m, session, q);
         else
@@ -262,14 +268,15 @@ static void run_client(struct bft_replica *r, const struct input *in, const stru
     begin_link(r, &m, id);
 }
 
-/* False: it is skipped. A lying leader may repeat inputs, or change their order. */
+/* False: it is skipped, and may be proposed again. A lying leader may repeat inputs, or change
+ * their order. */
 static bool run_input(struct bft_replica *r, const struct body *b, uint32_t index,
                       const struct bft_hash *hash)
 {
     struct input_turn turn;
     struct input in;
 
-    if (!input_decode(b->inputs[index], &in))
+    if (r->block_work++ >= BLOCK_WORK_MAX || !input_decode(b->inputs[index], &in))
         return false;
     turn = input_turn_of(r->state, r->applied, &in);
     if (in.number != turn.next ||
@@ -289,6 +296,7 @@ void apply_block(struct bft_replica *r, uint64_t slot, uint64_t time_ms, struct 
 
     CHECK(slot == r->applied + 1);
     r->applied = slot;
+    r->block_work = 0;
     checkpoint_applied(&r->snapshots, &(struct log_entry){.slot = slot, .value = body});
     if (is_serving(r))
         serving_enter(r);

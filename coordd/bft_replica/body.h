@@ -14,11 +14,19 @@ enum {
     WITNESS_BYTES_MAX = WITNESS_HASHES_MAX * BFT_HASH_BYTES + 128, /* encoded */
     BODY_INPUTS_MAX = 1024, /* a body with more, or more WITNESSes, is malformed */
     BODY_WITNESSES_MAX = 256,
+    /* A block's further inputs are skipped once it has done so much work (apply.c). A leader closes
+     * its block at so many inputs and requests, which usually do less. */
+    BLOCK_WORK_MAX = 8192,
+    BLOCK_REQUESTS_PLANNED = BLOCK_WORK_MAX / 4,
+    INPUT_PARTIES = 1024, /* principals whose hashes collide are one party */
+    PARTY_OF_SERVERS = 0, /* its inputs come first */
 };
 
 struct input_class {
     uint32_t witnesses, among; /* it needs so many of the members in this mask */
     uint64_t stream, number;   /* a stream's inputs are applied in the order of their numbers */
+    uint32_t party;            /* below INPUT_PARTIES: whose share of the blocks it uses */
+    uint32_t requests;         /* at most so many are in it */
 };
 
 /* Reads the input alone, never the state. False: it is malformed. */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "coordd/bft_replica/inner.h"
+#include "coordd/state/scan.h"
 #include "libcoord/base/check.h"
 
 enum {
@@ -68,6 +69,7 @@ static void opened(struct bft_replica *r, const struct replica_event *e)
     for (size_t i = 0;
          e->principal != NULL && e->principal[i] != '\0' && i < INPUT_PRINCIPAL_BYTES_MAX; i++)
         c->principal[i] = e->principal[i];
+    c->party = input_party_of(slice_of_string(c->principal));
     CHECK(avl_insert(&r->links.clients, &c->by_stream, &c->stream, by_stream) == NULL);
 }
 
@@ -126,12 +128,21 @@ void clients_confirmed(struct caller *c)
         c->waiting_bytes -= c->waiting_bytes / c->waiting_count--;
 }
 
+/* The fullest stream of the fullest party, so that a flood gains nothing by many streams. */
 static struct caller *fullest(const struct bft_replica *r, struct caller *most)
 {
+    uint64_t sums[INPUT_PARTIES] = {0};
+
+    for (struct avl_node *at = avl_first(&r->links.clients); at != NULL; at = avl_next(at)) {
+        const struct caller *c = container_of(at, struct caller, by_stream);
+
+        sums[c->party] += c->waiting_bytes;
+    }
     for (struct avl_node *at = avl_first(&r->links.clients); at != NULL; at = avl_next(at)) {
         struct caller *c = container_of(at, struct caller, by_stream);
 
-        if (c->waiting_bytes > most->waiting_bytes)
+        if (c->party == most->party ? c->waiting_bytes > most->waiting_bytes
+                                    : sums[c->party] > sums[most->party])
             most = c;
     }
     return most;
@@ -253,9 +264,12 @@ static bool take_direct(struct bft_replica *r, struct caller *c, const Coord__V1
 
 static bool take_linked(struct bft_replica *r, struct caller *c, const Coord__V1__LinkMessage *m)
 {
-    _Static_assert(INPUT_REQUEST_BYTES_MAX == 1900 * 1024, "named in the message");
+    _Static_assert(INPUT_REQUEST_BYTES_MAX == 1900 * 1024 && INPUT_REQUESTS_MAX == 16384,
+                   "named in the messages");
     if (m->request.len > INPUT_REQUEST_BYTES_MAX)
         return refuse(r, c, "request: is too large; a Byzantine cell takes at most 1900 KiB");
+    if (scan_count_delimited(slice_of(m->request.data, m->request.len)) > INPUT_REQUESTS_MAX)
+        return refuse(r, c, "requests: too many in one message; the limit is 16384");
     if (c->link == NULL)
         return take_first(r, c, m);
     return m->direct != 0 ? take_direct(r, c, m) : take_later(r, c, m);

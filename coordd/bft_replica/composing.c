@@ -1,14 +1,22 @@
-/* composing.c - builds bodies, and chooses the inputs of the leader's next block. */
+/* composing.c - builds bodies, and chooses the inputs of the leader's next block.
+ *
+ * The servers' inputs come first. Clients' inputs are in a start-time fair queue (Goyal, Vin, Cheng
+ * 1996), where each party has an equal share. A stream has one input there at a time, so the
+ * streams of a party take turns. */
 #include "coordd/bft_replica/pool.h"
 
-enum { INPUT_FRAME_BYTES = 8 };
+enum {
+    INPUT_FRAME_BYTES = 8,
+    /* So many bytes take as much of a block as one request. */
+    REQUEST_COST_BYTES = BFT_BODY_BYTES_MAX / BLOCK_REQUESTS_PLANNED,
+};
 
 /* ---- drafts ---- */
 
 void draft_begin(struct draft *d)
 {
     d->body = (struct body){.inputs = d->inputs, .witnesses = d->witnesses};
-    d->bytes = 0;
+    d->bytes = d->requests = 0;
 }
 
 bool draft_has_room(const struct draft *d, const struct entry *e)
@@ -26,6 +34,7 @@ void draft_add(struct draft *d, const struct entry *e, uint32_t members, uint32_
 
     d->inputs[d->body.inputs_count++] = blob_slice(e->bytes);
     d->bytes += e->bytes->length + INPUT_FRAME_BYTES;
+    d->requests += 1 + e->class.requests;
     for (uint32_t i = 0; i < BFT_MEMBERS && needed > 0; i++) {
         uint32_t m = (first + i) % BFT_MEMBERS, at = 0;
 
@@ -53,32 +62,76 @@ static bool is_next(const struct inputs *p, const struct entry *e, uint64_t next
            (e->class.number > next && avl_find(&p->proposed, &before, entry_by_number) != NULL);
 }
 
-/* Adds the input to the draft if it is next, and then those behind it in its stream: they may have
- * become ready in any order. False: the draft is full. */
-static bool add_stream(struct inputs *p, struct entry *first)
+static int by_place(const void *key, const struct avl_node *node)
 {
-    uint64_t number = first->class.number;
+    const struct entry *a = key, *b = container_of(node, struct entry, by_place);
 
-    for (struct avl_node *at = &first->by_turn; at != NULL; at = avl_next(at)) {
-        struct entry *e = container_of(at, struct entry, by_turn);
-        struct input_turn turn;
-        uint32_t members;
+    if (a->start != b->start)
+        return a->start < b->start ? -1 : 1;
+    return (a->ticket > b->ticket) - (a->ticket < b->ticket);
+}
 
-        if (e->proposed || e->class.stream != first->class.stream || e->class.number > number)
+/* It keeps that place, also if a block skips it. */
+static void give_place(struct inputs *p, struct entry *e)
+{
+    uint64_t *finish = &p->finishes[e->class.party];
+
+    e->ticket = ++p->tickets_count;
+    if (e->class.party == PARTY_OF_SERVERS)
+        return;
+    e->start = *finish > p->served ? *finish : p->served + 1;
+    *finish = e->start + 1 + e->class.requests + e->bytes->length / REQUEST_COST_BYTES;
+}
+
+/* Queues the input if it can be proposed now. */
+static void consider(struct inputs *p, struct avl *queue, struct entry *e)
+{
+    struct input_turn turn;
+
+    if (e->proposed)
+        return;
+    turn = pool_turn_of(p, e);
+    if (!is_next(p, e, turn.next) ||
+        bft_count(entry_witnesses(e, turn.applied_min, UINT64_MAX)) < e->class.witnesses)
+        return;
+    if (e->ticket == 0)
+        give_place(p, e);
+    (void)avl_insert(queue, &e->by_place, e, by_place);
+}
+
+/* Of two inputs with one number, the first is proposed. */
+static void take(struct inputs *p, struct avl *queue, struct entry *e)
+{
+    avl_remove(queue, &e->by_place);
+    e->proposed = avl_insert(&p->proposed, &e->by_number, &e->class, entry_by_number) == NULL;
+    if (!e->proposed)
+        return;
+    draft_add(&p->draft, e, entry_witnesses(e, pool_turn_of(p, e).applied_min, UINT64_MAX),
+              p->self);
+    for (struct avl_node *at = avl_next(&e->by_turn); at != NULL; at = avl_next(at)) {
+        struct entry *later = container_of(at, struct entry, by_turn);
+
+        if (later->class.stream != e->class.stream || later->class.number > e->class.number + 1)
             break;
-        turn = pool_turn_of(p, e);
-        members = entry_witnesses(e, turn.applied_min, UINT64_MAX);
-        if (!is_next(p, e, turn.next) || bft_count(members) < e->class.witnesses)
-            break;
-        if (!draft_has_room(&p->draft, e))
-            return false;
-        /* Of two inputs with one number, the first is proposed. */
-        e->proposed = avl_insert(&p->proposed, &e->by_number, &e->class, entry_by_number) == NULL;
-        if (e->proposed)
-            draft_add(&p->draft, e, members, p->self);
-        number = e->class.number + 1;
+        if (later->class.number > e->class.number)
+            consider(p, queue, later);
     }
-    return true;
+}
+
+static void fill_draft(struct inputs *p)
+{
+    struct avl queue = AVL_INIT;
+
+    draft_begin(&p->draft);
+    for (struct list *at = p->ready.next; at != &p->ready; at = at->next)
+        consider(p, &queue, container_of(at, struct entry, in_ready));
+    for (struct avl_node *first; (first = avl_first(&queue)) != NULL;) {
+        struct entry *e = container_of(first, struct entry, by_place);
+
+        if (p->draft.requests >= BLOCK_REQUESTS_PLANNED || !draft_has_room(&p->draft, e))
+            return;
+        take(p, &queue, e);
+    }
 }
 
 struct blob *inputs_compose(struct inputs *p, uint64_t *ret_time_ms)
@@ -94,10 +147,7 @@ struct blob *inputs_compose(struct inputs *p, uint64_t *ret_time_ms)
         container_of(n, struct entry, by_number)->proposed = false;
         avl_remove(&p->proposed, n);
     }
-    draft_begin(d);
-    for (struct list *at = p->ready.next; at != &p->ready; at = at->next)
-        if (!add_stream(p, container_of(at, struct entry, in_ready)))
-            break;
+    fill_draft(p);
     p->to_compose = d->body.inputs_count > 0;
     if (!p->to_compose)
         return NULL;

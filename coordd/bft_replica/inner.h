@@ -72,6 +72,7 @@ struct caller {
     uint64_t stream;
     enum replica_stream_kind kind;
     char principal[INPUT_PRINCIPAL_BYTES_MAX + 1];
+    uint32_t party;
     struct served_link *link; /* from its first message on */
     uint8_t tag[LINK_TAG_BYTES];
     uint64_t waiting_count, waiting_bytes; /* of its inputs that are not applied */
@@ -129,7 +130,8 @@ struct bft_replica {
     struct state *state;
     struct state_output said;
     uint64_t applied, commands_count;
-    bool lost; /* the log does not continue the state, so nothing is applied */
+    uint64_t block_work; /* of the block that is being applied */
+    bool lost;           /* the log does not continue the state, so nothing is applied */
     struct arena arena;
     struct buffer scratch;
 

@@ -5,6 +5,7 @@
 #include "coordd/state/epoch.h"
 #include "coordd/state/keep.h"
 #include "coordd/state/path.h"
+#include "coordd/state/scan.h"
 #include "coordd/state/text.h"
 #include "libcoord/base/hash.h"
 
@@ -133,20 +134,34 @@ uint64_t input_stream_of(const uint8_t tag[LINK_TAG_BYTES])
     return hash_bytes(0, slice_of(tag, LINK_TAG_BYTES));
 }
 
+uint32_t input_party_of(struct slice principal)
+{
+    return 1 + (uint32_t)(hash_bytes(0, principal) % (INPUT_PARTIES - 1));
+}
+
 bool input_class_of(struct slice input, struct input_class *ret)
 {
     struct input in;
 
     if (!input_decode(input, &in))
         return false;
-    if (is_from_client(in.kind))
-        *ret =
-            (struct input_class){INPUT_WITNESSES_MIN, BFT_ALL, input_stream_of(in.tag), in.number};
-    else if (in.kind == INPUT_REPLACE) /* so no member is ever two terms behind */
-        *ret = (struct input_class){BFT_MEMBERS - 1, BFT_ALL & ~(1u << in.member),
-                                    hash_bytes(1, input), 0};
-    else
-        *ret = (struct input_class){INPUT_OVER_WITNESSES, BFT_ALL, hash_bytes(1, input), 0};
+    if (is_from_client(in.kind)) {
+        *ret = (struct input_class){.witnesses = INPUT_WITNESSES_MIN,
+                                    .among = BFT_ALL,
+                                    .stream = input_stream_of(in.tag),
+                                    .number = in.number,
+                                    .party = input_party_of(in.principal),
+                                    .requests = (uint32_t)scan_count_delimited(in.request)};
+        return true;
+    }
+    *ret = (struct input_class){.witnesses = INPUT_OVER_WITNESSES,
+                                .among = BFT_ALL,
+                                .stream = hash_bytes(1, input),
+                                .party = PARTY_OF_SERVERS};
+    if (in.kind == INPUT_REPLACE) { /* so no member is ever two terms behind */
+        ret->witnesses = BFT_MEMBERS - 1;
+        ret->among &= ~(1u << in.member);
+    }
     return true;
 }
 

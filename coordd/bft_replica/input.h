@@ -19,6 +19,7 @@
 
 enum {
     INPUT_REQUEST_BYTES_MAX = 1900 * 1024, /* a longer one ends its link */
+    INPUT_REQUESTS_MAX = 16384,            /* likewise; an input is applied whole */
     INPUT_PRINCIPAL_BYTES_MAX = 255,
     /* Four, so that an honest server that has witnessed an OVER is among any four that answer a
      * Beat. */
@@ -66,6 +67,7 @@ static inline uint64_t input_link_id(uint64_t slot, uint32_t index)
 
 /* For struct input_class. All inputs with one tag are one stream. */
 uint64_t input_stream_of(const uint8_t tag[LINK_TAG_BYTES]);
+uint32_t input_party_of(struct slice principal);
 input_classify input_class_of;
 
 /* The input is to be applied if its class has the number `next`. `applied` is the state's slot. */

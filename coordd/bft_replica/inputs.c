@@ -95,6 +95,7 @@ void inputs_applied(struct inputs *p, const struct bft_hash *input, bool skipped
 
     p->to_await |= p->entries.count > (e != NULL && !skipped);
     if (e != NULL && !skipped) {
+        p->served = e->start > p->served ? e->start : p->served;
         pool_drop(p, e);
     } else if (e != NULL && e->proposed) {
         avl_remove(&p->proposed, &e->by_number);

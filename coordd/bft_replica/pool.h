@@ -40,7 +40,9 @@ struct entry {
     struct testimony *testimonies[BFT_MEMBERS]; /* references, or NULL */
     struct hold holds[BFT_MEMBERS];
     int64_t relay_at_ns, relay_pause_ms;
-    uint64_t key; /* for bft_await; 0: not awaited */
+    uint64_t key;             /* for bft_await; 0: not awaited */
+    uint64_t start, ticket;   /* its place in the leader's queue; ticket 0: it has none yet */
+    struct avl_node by_place; /* during inputs_compose */
     bool proposed;
     bool offered; /* the own holding is of inputs_offer */
 };
@@ -53,7 +55,7 @@ struct holdings {
 /* A body under construction. It borrows from the entries. */
 struct draft {
     struct body body;
-    size_t bytes;
+    size_t bytes, requests; /* an input counts as a request too */
     struct slice inputs[BODY_INPUTS_MAX];
     struct witness witnesses[BODY_WITNESSES_MAX];
 };
@@ -74,6 +76,8 @@ struct inputs {
     bool to_await, to_compose; /* something has changed since the last search of `ready` */
     uint64_t view;             /* of `proposed` */
     struct avl proposed;
+    uint64_t tickets_count, served;            /* served: the highest `start` that was applied */
+    uint64_t finishes[INPUT_PARTIES];          /* the earliest `start` of a party's next input */
     struct bft_hash batch[WITNESS_HASHES_MAX]; /* for the next own WITNESS; rising */
     uint32_t batch_count;
     struct draft draft;

@@ -88,3 +88,20 @@ enum err scan_strings(const ProtobufCMessageDescriptor *type, struct slice packe
     *ret_field = type->short_name;
     return scan_message(type, packed, 0, ret_field);
 }
+
+size_t scan_count_delimited(struct slice packed)
+{
+    struct reader r = reader_of(packed);
+    size_t count = 0;
+    while (r.left > 0 && !r.failed) {
+        uint64_t type = take_varint(&r) & 7;
+        if (type == DELIMITED)
+            (void)take_delimited(&r);
+        else if (type == VARINT)
+            (void)take_varint(&r);
+        else
+            return count + r.left / 2; /* a field has two bytes or more */
+        count += type == DELIMITED;
+    }
+    return count;
+}

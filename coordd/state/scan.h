@@ -18,4 +18,7 @@
 MUST_USE enum err scan_strings(const ProtobufCMessageDescriptor *type, struct slice packed,
                                const char **ret_field);
 
+/* At least the number of the message's own length-delimited fields. Reads any bytes. */
+size_t scan_count_delimited(struct slice packed);
+
 #endif

@@ -147,7 +147,7 @@ static bool any_bytes(struct slice input, struct input_class *ret)
 {
     struct reader r = reader_of(input);
 
-    *ret = (struct input_class){3, BFT_ALL, reader_u64(&r), 0};
+    *ret = (struct input_class){.witnesses = 3, .among = BFT_ALL, .stream = reader_u64(&r)};
     return !r.failed;
 }
 
@@ -215,17 +215,17 @@ static void note_relayed(void *context, uint32_t members, struct blob *bytes)
     body_release(&b);
 }
 
-/* Member 4 says that it holds the input. */
-static void claim(struct world *w, struct inputs *p, struct slice input)
+/* The member says that it holds the input. */
+static void claim(struct world *w, struct inputs *p, uint32_t member, struct slice input)
 {
-    struct bft_hash hash;
-    struct witness witness = {.member = 4, .hashes = slice_of(&hash, sizeof hash)};
+    struct bft_hash hash = {0};
+    struct witness witness = {.member = member, .hashes = slice_of(&hash, sizeof hash)};
     struct blob *bytes;
 
-    input_hash(&w->keys[4].term, input, &hash);
-    witness_sign(&w->keys[4].term, &witness);
+    input_hash(&w->keys[member].term, input, &hash);
+    witness_sign(&w->keys[member].term, &witness);
     bytes = body_encode(&(struct body){.witnesses_count = 1, .witnesses = &witness});
-    inputs_take(p, 4, blob_slice(bytes), 0);
+    inputs_take(p, member, blob_slice(bytes), 0);
     blob_unref(bytes);
 }
 
@@ -245,7 +245,7 @@ static void test_inputs__a_liar_cannot_keep_the_offers_of_two_members_apart(void
             uint64_t value = m == 0 ? i : DUE - 1 - i;
 
             if (i < DUE / 2)
-                claim(w, p, slice_of(&value, sizeof value));
+                claim(w, p, 4, slice_of(&value, sizeof value));
             (void)inputs_offer(p, slice_of(&value, sizeof value), 0);
         }
         for (int64_t ms = 0; ms < 2000; ms += 25)
@@ -292,6 +292,85 @@ static void test_inputs__a_stream_fills_one_block_in_whatever_order_it_became_re
     script_end(w);
 }
 
+/* ---- floods; an input is its own class ---- */
+
+static bool as_class(struct slice input, struct input_class *ret)
+{
+    memcpy(ret, input.data, sizeof *ret);
+    return true;
+}
+
+/* Member 1 leads, and members 2 and 3 are its other witnesses. */
+static void make_ready(struct world *w, struct inputs *p, uint32_t party, uint64_t stream,
+                       uint64_t number)
+{
+    const struct input_class class = {3, BFT_ALL, stream, number, party, 500};
+
+    CU_ASSERT_EQUAL(inputs_receive(p, slice_of(&class, sizeof class), 0), INPUTS_TAKEN);
+    for (uint32_t m = 2; m <= 3; m++)
+        claim(w, p, m, slice_of(&class, sizeof class));
+    (void)inputs_step(p, 0, 0);
+}
+
+/* The streams of the next block, as decimal digits. Only its first input is applied. */
+static uint64_t next_block(struct world *w, struct inputs *p)
+{
+    static uint64_t applied;
+    uint64_t time_ms, streams = 0;
+    struct blob *bytes;
+    struct body b;
+
+    (void)inputs_step(p, ++applied, 0);
+    bytes = inputs_compose(p, &time_ms);
+    CU_ASSERT_TRUE_FATAL(bytes != NULL && body_decode(blob_slice(bytes), &b));
+    for (uint32_t i = 0; i < b.inputs_count; i++) {
+        struct input_class class;
+        struct bft_hash hash;
+
+        (void)as_class(b.inputs[i], &class);
+        streams = 10 * streams + class.stream % 10;
+        input_hash(&w->keys[1].term, b.inputs[i], &hash);
+        inputs_applied(p, &hash, i > 0);
+    }
+    body_release(&b);
+    blob_unref(bytes);
+    return streams;
+}
+
+static void test_inputs__a_flood_of_streams_delays_neither_an_over_nor_another_principal(void)
+{
+    struct world *w = script_open(0, 0);
+    size_t ignored = 0;
+    struct inputs *p = inputs_new(&w->keys[1].term, 1, w->nodes[1].bft,
+                                  &(struct inputs_host){&ignored, as_class, first, count_sent});
+
+    for (uint64_t i = 0; i < 100; i++)
+        make_ready(w, p, 1, 10 * i + 1, 0);
+    CU_ASSERT_EQUAL(next_block(w, p), 11111);
+    make_ready(w, p, 2, 2, 0);
+    make_ready(w, p, 2, 12, 0);
+    make_ready(w, p, PARTY_OF_SERVERS, 9, 0);
+    CU_ASSERT_EQUAL(next_block(w, p), 92121);
+    inputs_free(p);
+    script_end(w);
+}
+
+static void test_inputs__the_streams_of_one_principal_take_turns(void)
+{
+    struct world *w = script_open(0, 0);
+    size_t ignored = 0;
+    struct inputs *p = inputs_new(&w->keys[1].term, 1, w->nodes[1].bft,
+                                  &(struct inputs_host){&ignored, as_class, first, count_sent});
+
+    for (uint64_t number = 0; number < 100; number++)
+        make_ready(w, p, 1, 1, number);
+    make_ready(w, p, 1, 2, 0);
+    make_ready(w, p, 1, 2, 1);
+    CU_ASSERT_EQUAL(next_block(w, p), 12121);
+    inputs_free(p);
+    script_end(w);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -306,6 +385,8 @@ int main(int argc, char **argv)
         TEST(test_inputs__a_liar_cannot_keep_the_offers_of_two_members_apart),
         TEST(test_inputs__only_the_leaders_own_witness_needs_no_signature),
         TEST(test_inputs__a_stream_fills_one_block_in_whatever_order_it_became_ready),
+        TEST(test_inputs__a_flood_of_streams_delays_neither_an_over_nor_another_principal),
+        TEST(test_inputs__the_streams_of_one_principal_take_turns),
     };
 
     return run_suite("inputs", cases, sizeof cases / sizeof cases[0], argc, argv);

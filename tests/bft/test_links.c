@@ -295,17 +295,23 @@ static void test_links__large_answers_are_throttled_and_only_the_last_report_con
     solo_free(s);
 }
 
+static void send_gets(struct caller *c, uint32_t count)
+{
+    Coord__V1__Request get = get_of(c->solo, "/");
+
+    for (uint32_t i = 0; i < count; i++) {
+        struct input in = caller_asking(c, &get, 1);
+
+        caller_send(c, &in);
+    }
+}
+
 static void test_links__when_too_many_inputs_wait_the_fullest_stream_is_closed(void)
 {
     struct solo *s = solo_new();
     struct caller hog = caller_open(s, "user:a", 1), c = caller_open(s, "user:b", 2);
-    Coord__V1__Request get = get_of(s, "/");
 
-    for (uint32_t i = 0; i < INPUTS_HELD_MAX; i++) {
-        struct input in = caller_asking(&hog, &get, 1);
-
-        caller_send(&hog, &in);
-    }
+    send_gets(&hog, INPUTS_HELD_MAX);
     CU_ASSERT_FALSE(s->streams[hog.stream].closed);
     CU_ASSERT_EQUAL(caller_write(&c, put_of(s, "/a", TEXT("1"))), COORD__V1__STATUS__OK);
     CU_ASSERT_EQUAL(s->streams[hog.stream].status, STREAM_STATUS_RESOURCE_EXHAUSTED);
@@ -352,6 +358,108 @@ static void test_links__a_leader_cannot_make_up_a_shortage(void)
     CU_ASSERT_TRUE(witness_verify(term, &witnesses[3]));
     witnesses[3].shortage = SHORTAGE_DISK;
     CU_ASSERT_FALSE(witness_verify(term, &witnesses[3]));
+    solo_free(s);
+}
+
+static void test_links__a_flood_of_many_streams_closes_none_of_another_principal(void)
+{
+    enum { HOGS = 8, EACH = INPUTS_HELD_MAX / (HOGS + 1) };
+    struct solo *s = solo_new();
+    struct caller c = caller_open(s, "user:b", HOGS);
+    uint32_t closed = 0;
+
+    for (uint8_t name = 0; name < HOGS; name++) {
+        struct caller hog = caller_open(s, "user:a", name);
+
+        send_gets(&hog, EACH);
+    }
+    send_gets(&c, EACH + 100);
+    for (uint64_t stream = 1; stream <= s->streams_count; stream++)
+        closed += s->streams[stream].closed;
+    CU_ASSERT_TRUE(closed == 1 && !s->streams[c.stream].closed);
+    solo_free(s);
+}
+
+/* The caller's next message has the request so often. */
+static struct input repeating(struct caller *c, Coord__V1__Request request, size_t count)
+{
+    Coord__V1__Request *requests = arena_take(&c->solo->memory, count * sizeof request);
+
+    for (size_t i = 0; i < count; i++)
+        requests[i] = request;
+    return caller_asking(c, requests, count);
+}
+
+static void decide_together(struct solo *s, const struct input *list, uint32_t count)
+{
+    struct slice *inputs = arena_take(&s->memory, count * sizeof *inputs);
+    struct buffer bytes = BUFFER_INIT;
+
+    for (uint32_t i = 0; i < count; i++) {
+        buffer_clear(&bytes);
+        input_encode(&list[i], &bytes);
+        inputs[i] = slice_of(memcpy(arena_take(&s->memory, bytes.length), bytes.data, bytes.length),
+                             bytes.length);
+    }
+    solo_decide(s, body_encode(&(struct body){.inputs_count = count, .inputs = inputs}));
+    buffer_release(&bytes);
+}
+
+static void test_links__a_block_skips_what_lies_behind_its_work_on_every_server(void)
+{
+    for (int restarts = 0; restarts < 2; restarts++) {
+        struct solo *s = solo_new();
+        struct caller heavy = caller_open(s, "user:a", 1), c = caller_open(s, "user:b", 2);
+
+        if (restarts)
+            solo_restart(s, true);
+        for (uint32_t reads = BLOCK_WORK_MAX / 16 - 1; reads <= BLOCK_WORK_MAX / 16; reads++) {
+            struct input first = repeating(&heavy, get_of(s, "/"), reads);
+            struct input second = repeating(&c, put_of(s, "/a", TEXT("1")), 1);
+
+            decide_together(s, (struct input[]){first, second}, 2);
+            CU_ASSERT_EQUAL(state_link(state_of(s), heavy.session)->number, heavy.number);
+            CU_ASSERT_EQUAL(state_link(state_of(s), c.session)->number, 1);
+            decide(s, &second);
+            CU_ASSERT_EQUAL(state_link(state_of(s), c.session)->number, c.number);
+        }
+        solo_free(s);
+    }
+}
+
+static void test_links__the_end_of_a_session_counts_with_all_that_it_deletes(void)
+{
+    enum { FITTING = BLOCK_WORK_MAX / LIMIT_SESSION_EPHEMERALS };
+    struct solo *s = solo_new();
+    struct input overs[FITTING + 1];
+    Coord__V1__Create create = COORD__V1__CREATE__INIT;
+
+    create.path = (char *)(uintptr_t) "/n";
+    create.ephemeral = create.sequential = true;
+    for (uint8_t i = 0; i <= FITTING; i++) {
+        struct caller c = caller_open(s, "user:a", i);
+        struct input in = repeating(&c, WRITE_OF(s, CREATE, create), LIMIT_SESSION_EPHEMERALS);
+
+        decide(s, &in);
+        overs[i] =
+            (struct input){.kind = INPUT_LEASE_OVER, .session = c.session, .renewal = c.link};
+    }
+    decide_together(s, overs, FITTING + 1);
+    CU_ASSERT_EQUAL(state_sessions_count(state_of(s)), 1);
+    solo_free(s);
+}
+
+static void test_links__a_message_of_too_many_requests_is_not_witnessed(void)
+{
+    struct solo *s = solo_new();
+    struct caller c = caller_open(s, "user:a", 1);
+
+    for (size_t count = INPUT_REQUESTS_MAX; count <= INPUT_REQUESTS_MAX + 1; count++) {
+        struct input in = repeating(&c, get_of(s, "/"), count);
+
+        caller_send(&c, &in);
+        CU_ASSERT_EQUAL(s->streams[c.stream].closed, count > INPUT_REQUESTS_MAX);
+    }
     solo_free(s);
 }
 
@@ -485,6 +593,10 @@ int main(int argc, char **argv)
         TEST(test_links__a_direct_read_is_answered_only_behind_the_reports_that_its_client_has),
         TEST(test_links__large_answers_are_throttled_and_only_the_last_report_confirms),
         TEST(test_links__when_too_many_inputs_wait_the_fullest_stream_is_closed),
+        TEST(test_links__a_flood_of_many_streams_closes_none_of_another_principal),
+        TEST(test_links__a_block_skips_what_lies_behind_its_work_on_every_server),
+        TEST(test_links__the_end_of_a_session_counts_with_all_that_it_deletes),
+        TEST(test_links__a_message_of_too_many_requests_is_not_witnessed),
         TEST(test_links__a_write_lacks_space_if_two_of_its_witnesses_say_so),
         TEST(test_links__a_leader_cannot_make_up_a_shortage),
         TEST(test_links__each_revocation_in_one_block_is_reported),

@@ -39,7 +39,8 @@ static bool classify(struct slice input, struct input_class *ret)
 {
     uint8_t first = input.length > 0 ? input.data[0] : 0;
 
-    *ret = (struct input_class){3 + (first >> 7), BFT_ALL, first % STREAMS, first % 64 / STREAMS};
+    *ret = (struct input_class){3 + (first >> 7),     BFT_ALL,   first % STREAMS,
+                                first % 64 / STREAMS, first % 3, (uint32_t)input.length * 64};
     return first != 0;
 }
 

@@ -14,7 +14,9 @@ bool witnessed_classify(struct slice input, struct input_class *ret)
     *ret = (struct input_class){.witnesses = stream == STREAMS - 1 ? 4 : 3,
                                 .among = BFT_ALL,
                                 .stream = stream,
-                                .number = value >= NOISE ? 0 : (value - 1) / STREAMS};
+                                .number = value >= NOISE ? 0 : (value - 1) / STREAMS,
+                                .party = stream == STREAMS - 1 ? PARTY_OF_SERVERS
+                                                               : 1 + (uint32_t)(stream % 3)};
     return reader_done(&r) && value != 0 && (value <= INPUTS_MAX || value >= NOISE);
 }
 
