@@ -49,6 +49,22 @@ static bool is_held(const struct model *m, uint64_t session)
     return model_session(m, session)->killed;
 }
 
+/* Two of the input's witnesses lack space. */
+static bool is_short(const struct decided *d)
+{
+    struct bft_hash hash;
+    uint32_t members = 0;
+
+    input_hash(d->term, d->body.inputs[d->index], &hash);
+    for (uint32_t i = 0; i < d->body.witnesses_count; i++) {
+        const struct witness *w = &d->body.witnesses[i];
+
+        if (witness_names(w, &hash) && w->shortage != SHORTAGE_NONE)
+            members |= 1u << w->member;
+    }
+    return bft_count(members) >= 2;
+}
+
 static void apply_writes(struct cell *c, struct decided *d, uint64_t session,
                          const Coord__V1__SessionRequest *m)
 {
@@ -70,7 +86,8 @@ static void apply_writes(struct cell *c, struct decided *d, uint64_t session,
         clock.clock_ms = c->judge.time_ms;
         if (command.op_case == COORD__V1__COMMAND__OP_KEEP)
             command.keep->clock = &clock;
-        model_apply(&c->sim.model, &command);
+        if (!is_short(d) || command_allowed_when_full(&command))
+            model_apply(&c->sim.model, &command);
     }
 }
 
