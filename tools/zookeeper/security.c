@@ -13,6 +13,7 @@ _Static_assert((int)SECURITY_WHY_BYTES >= (int)TLS_WHY_BYTES, "tls_files.h write
 
 struct security {
     const char *dir; /* borrowed */
+    bool serves;
     int verify_mode;
     uint64_t version;           /* of the files that were read last */
     SSL_CTX *context;           /* owned */
@@ -40,6 +41,20 @@ static void release(struct security *s)
     sk_X509_CRL_pop_free(s->lists, X509_CRL_free);
 }
 
+/* Otherwise the relay would look ready while every client refuses it. */
+static bool clients_can_accept(const struct security *s, char *why)
+{
+    X509 *own = SSL_CTX_get0_certificate(s->context);
+    const char *flaw = X509_check_purpose(own, X509_PURPOSE_SSL_SERVER, 0) != 1
+                           ? "is not a server's: it needs the key usage serverAuth"
+                       : X509_cmp_current_time(X509_get0_notAfter(own)) < 0 ? "has expired"
+                                                                            : NULL;
+    if (flaw != NULL)
+        (void)snprintf(why, SECURITY_WHY_BYTES, "%.240s/cert.pem: the certificate %s", s->dir,
+                       flaw);
+    return flaw == NULL;
+}
+
 static bool load(struct security *s, char *why)
 {
     s->version = tls_files_version(s->dir);
@@ -48,7 +63,8 @@ static bool load(struct security *s, char *why)
     fresh.lists = NULL;
     (void)snprintf(why, SECURITY_WHY_BYTES, "OpenSSL cannot set up TLS; check its configuration");
     if (fresh.context != NULL && prepare(fresh.context, s->verify_mode) &&
-        tls_files_read(fresh.context, s->dir, why))
+        tls_files_read(fresh.context, s->dir, why) &&
+        (!s->serves || clients_can_accept(&fresh, why)))
         fresh.lists = tls_files_revocations(s->dir, why);
     ERR_clear_error();
     if (fresh.lists == NULL) {
@@ -64,8 +80,9 @@ struct security *security_new(const char *dir, const char *client_auth, char *wh
 {
     struct security *s = check_calloc(1, sizeof *s);
     s->dir = dir;
-    s->verify_mode = strcmp(client_auth, "none") == 0 ? SSL_VERIFY_NONE
-                     : strcmp(client_auth, "want") == 0
+    s->serves = client_auth != NULL;
+    s->verify_mode = s->serves && strcmp(client_auth, "none") == 0 ? SSL_VERIFY_NONE
+                     : !s->serves || strcmp(client_auth, "want") == 0
                          ? SSL_VERIFY_PEER
                          : SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
     if (load(s, why))

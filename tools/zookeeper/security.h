@@ -9,8 +9,8 @@ enum { SECURITY_WHY_BYTES = 512 };
 struct security;
 struct ssl_st;
 
-/* `dir` is borrowed. `client_auth` is "want", "none", or else a peer needs a certificate. NULL,
- * with `why`, if the files are unusable. */
+/* `dir` is borrowed. `client_auth` is "want", "none", or else a peer needs a certificate; NULL
+ * for a client's side. Returns NULL, with `why`, if the files are unusable. */
 struct security *security_new(const char *dir, const char *client_auth, char *why);
 /* Accepts NULL. */
 void security_free(struct security *s);

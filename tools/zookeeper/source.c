@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "coordd/daemon/address.h"
+#include "libcoord/src/io/reason.h"
 #include "tools/zookeeper/jute.h"
 #include "tools/zookeeper/security.h"
 
@@ -52,6 +53,18 @@ static struct buffer request_of(int32_t xid, int32_t op)
     return frame;
 }
 
+/* For a server that ends the connection, or answers in another protocol. */
+static const char *advice(const struct source_server *s)
+{
+    if (s->has_session)
+        return "";
+    if (s->security != NULL)
+        return "; check the files of --source-tls, and that this is the secureClientPort of a "
+               "ZooKeeper that serves";
+    return "; check that this is the clientPort of a ZooKeeper that serves. A secureClientPort "
+           "needs --source-tls";
+}
+
 /* Writes what it can, and waits for some input. */
 static bool exchange(struct source_server *s)
 {
@@ -73,10 +86,9 @@ static bool exchange(struct source_server *s)
         if (s->socket.failure == NULL && !s->socket.ended && poll(&wait, 1, s->timeout_ms) == 0)
             return source_fail(s, EXIT_UNREACHABLE, "no answer in time");
     }
-    return source_fail(s, EXIT_UNREACHABLE, "%s",
-                       s->socket.failure != NULL
-                           ? s->socket.failure
-                           : "the server closed the connection; does it serve, and with TLS?");
+    return source_fail(s, EXIT_UNREACHABLE, "%s%s",
+                       s->socket.failure != NULL ? s->socket.failure : reason_of_errno(ECONNRESET),
+                       advice(s));
 }
 
 static bool next_frame(struct source_server *s, struct reader *ret)
@@ -85,7 +97,10 @@ static bool next_frame(struct source_server *s, struct reader *ret)
         size_t left = s->in.length - s->taken_bytes;
         int32_t length = left >= JUTE_INT_BYTES ? jute_int_at(s->in.data + s->taken_bytes) : 0;
         if (length < 0 || length > SOURCE_REPLY_BYTES_MAX)
-            return source_fail(s, EXIT_REFUSED, "not a ZooKeeper server, or a reply above 256 MiB");
+            return source_fail(s, EXIT_REFUSED, "%s%s",
+                               s->has_session ? "a reply is above 256 MiB"
+                                              : "the answer is not ZooKeeper's",
+                               advice(s));
         if (left >= JUTE_INT_BYTES + (size_t)length) {
             *ret =
                 reader_of(slice_of(s->in.data + s->taken_bytes + JUTE_INT_BYTES, (size_t)length));
@@ -146,7 +161,7 @@ static bool dial(struct source_server *s, const struct options *o)
     struct address address;
     struct addrinfo *found = NULL;
     char why[SECURITY_WHY_BYTES];
-    if (o->source_tls[0] != '\0' && (s->security = security_new(o->source_tls, "", why)) == NULL)
+    if (o->source_tls[0] != '\0' && (s->security = security_new(o->source_tls, NULL, why)) == NULL)
         return source_fail(s, EXIT_USAGE, "%s", why);
     int error = address_parse(o->source, &address) ? address_resolve(&address, &found) : EAI_NONAME;
     if (error != 0)
@@ -176,7 +191,8 @@ static bool shake_hands(struct source_server *s)
     if (!next_frame(s, &reply))
         return false;
     (void)jute_int(&reply);
-    return jute_int(&reply) > 0 || source_fail(s, EXIT_REFUSED, "the server gives no session");
+    s->has_session = jute_int(&reply) > 0;
+    return s->has_session || source_fail(s, EXIT_REFUSED, "the server gives no session");
 }
 
 static bool add_digest(struct source_server *s, const char *secret)

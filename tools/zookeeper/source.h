@@ -19,6 +19,7 @@ struct source_server {
     struct socket socket;
     struct security *security; /* owned; NULL: plain */
     int timeout_ms;            /* of silence */
+    bool has_session;
     struct buffer in, out;
     size_t taken_bytes; /* of `in` */
     int32_t asked_xid, answered_xid;

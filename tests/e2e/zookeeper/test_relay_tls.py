@@ -103,6 +103,14 @@ class Tls(unittest.TestCase):
         done = relays.run(self.cell, "import", f"localhost:{relay.port}", "/other", "--source-tls", str(self.bob))
         self.assertEqual(done.returncode, 69)
         self.assertIn("hostname mismatch", done.stderr)
+        self.assertRegex(relays.run(self.cell, "import", relay.address, "/other").stderr, "needs --source-tls")
+
+    def test_a_certificate_that_clients_would_refuse_stops_the_start(self):
+        for folder, cause in ((self.cell.certs.user("carol"), "needs the key usage serverAuth"),
+                              (self.cell.certs.custom("old", "DNS:relay", (-2, -1)), "has expired")):
+            done = relays.run(self.cell, "serve", "--listen", f"127.0.0.1:{cell.free_ports(1)}", "--client-tls", str(folder))
+            self.assertEqual(done.returncode, 21, done.stderr)
+            self.assertIn(cause, done.stderr)
 
     def test_the_cell_knows_a_relay_by_its_certificate(self):
         relays.init(self.cell, "/guarded")
