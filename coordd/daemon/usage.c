@@ -11,8 +11,8 @@
 
 #include "libcoord/base/units.h"
 
-/* 0 if it is unknown. From Linux 6.2 on, the size of the directory is the count. */
-static uint64_t open_descriptors(void)
+/* From Linux 6.2 on, the size of the directory is the count. */
+uint64_t usage_open_descriptors(void)
 {
     struct stat about;
     if (stat("/proc/self/fd", &about) == 0 && about.st_size > 0)
@@ -27,7 +27,13 @@ static uint64_t open_descriptors(void)
     return count;
 }
 
-/* Likewise. */
+uint64_t usage_descriptors_max(void)
+{
+    struct rlimit limit;
+    return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : 0;
+}
+
+/* 0 if it is unknown. */
 static uint64_t resident_bytes(void)
 {
     char line[128] = "", *second;
@@ -43,8 +49,8 @@ static uint64_t resident_bytes(void)
 void usage_describe(struct page *p)
 {
     struct timespec used;
-    struct rlimit limit;
-    uint64_t descriptors = open_descriptors(), bytes = resident_bytes();
+    uint64_t descriptors = usage_open_descriptors(), most = usage_descriptors_max();
+    uint64_t bytes = resident_bytes();
     if (clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used) == 0)
         page_counter(p, "process_cpu_seconds_total",
                      (double)used.tv_sec + (double)used.tv_nsec / (double)NS_PER_S,
@@ -53,6 +59,6 @@ void usage_describe(struct page *p)
         page_gauge(p, "process_resident_memory_bytes", (double)bytes, "Resident memory.");
     if (descriptors != 0)
         page_gauge(p, "process_open_fds", (double)descriptors, "Open file descriptors.");
-    if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
-        page_gauge(p, "process_max_fds", (double)limit.rlim_cur, "The limit on file descriptors.");
+    if (most != 0)
+        page_gauge(p, "process_max_fds", (double)most, "The limit on file descriptors.");
 }

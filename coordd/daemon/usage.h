@@ -7,4 +7,8 @@
 /* Leaves out what /proc does not show. */
 void usage_describe(struct page *p);
 
+/* Two of them; 0 if it is unknown. */
+uint64_t usage_open_descriptors(void);
+uint64_t usage_descriptors_max(void);
+
 #endif

@@ -8,10 +8,15 @@
 #include <sys/utsname.h>
 #include <time.h>
 
+#include "coordd/daemon/usage.h"
 #include "libcoord/base/check.h"
 #include "tools/zookeeper/relay.h"
 
-enum { LISTED_MAX = 1000 }; /* connections in `stat`; its count includes the others */
+enum {
+    LISTED_MAX = 1000,             /* connections in `stat`; its count includes the others */
+    SESSION_TIMEOUT_MS_MIN = 2000, /* the cell's limits */
+    SESSION_TIMEOUT_MS_MAX = 60000,
+};
 
 /* The release whose protocol is served, and the date of this program's file. */
 static void print_version(FILE *out)
@@ -84,6 +89,8 @@ static void say_mntr(const struct relay *r, FILE *out)
         {"ephemerals_count", r->figures.ephemerals},
         {"approximate_data_size", r->figures.data_bytes},
         {"global_sessions", r->figures.sessions},
+        {"open_file_descriptor_count", usage_open_descriptors()},
+        {"max_file_descriptor_count", usage_descriptors_max()},
         {"uptime", (uint64_t)((now_ns() - r->started_ns) / NS_PER_MS)},
     };
     (void)fputs("zk_version\t", out);
@@ -104,6 +111,17 @@ static void say_envi(const struct relay *r, FILE *out)
                   coord_version(), system.nodename, system.sysname, system.machine, system.release);
 }
 
+/* maxClientCnxns is per address, and 0 is no limit. */
+static void say_conf(const struct relay *r, FILE *out)
+{
+    int port = r->listeners.port;
+    (void)fprintf(out,
+                  "clientPort=%d\nsecureClientPort=%d\nmaxClientCnxns=0\nminSessionTimeout=%d\n"
+                  "maxSessionTimeout=%d\nserverId=0\n",
+                  r->security == NULL ? port : -1, r->security == NULL ? -1 : port,
+                  SESSION_TIMEOUT_MS_MIN, SESSION_TIMEOUT_MS_MAX);
+}
+
 static void say_ruok(const struct relay *r, FILE *out)
 {
     (void)r;
@@ -122,6 +140,7 @@ static const struct word {
 } words[] = {
     {"ruok", say_ruok, false}, {"isro", say_isro, false}, {"envi", say_envi, false},
     {"srvr", say_srvr, true},  {"stat", say_stat, true},  {"mntr", say_mntr, true},
+    {"conf", say_conf, false},
 };
 
 static const struct word *find(const uint8_t *word)
@@ -154,7 +173,8 @@ void word_answer(const struct relay *r, const uint8_t *word, struct buffer *out)
     FILE *stream = open_memstream(&text, &length);
     CHECK(stream != NULL);
     if (w == NULL)
-        (void)fprintf(stream, "%.4s is not served; try ruok, isro, envi, srvr, stat or mntr.\n",
+        (void)fprintf(stream,
+                      "%.4s is not served; try ruok, isro, envi, conf, srvr, stat or mntr.\n",
                       (const char *)word);
     else if (w->needs_figures && uplink_any(r) == NULL)
         (void)fputs("This relay is not currently serving requests\n", stream);

@@ -150,9 +150,15 @@ class Words(Case):
         client.create("/counted/too")
         figures = dict(line.split("\t") for line in relay.word("mntr").splitlines())
         self.assertEqual((figures["zk_server_state"], int(figures["zk_znode_count"])), ("standalone", int(shown[3]) + 1))
+        self.assertLess(0, int(figures["zk_open_file_descriptor_count"]) / int(figures["zk_max_file_descriptor_count"]))
         self.assertIn("\nzookeeper.version=3.8.0-coord", relay.word("envi"))
         self.assertEqual([relay.word(text) for text in ("ruok", "isro")], ["imok", "rw"])
         self.assertRegex(relay.word("dump"), r"\Adump is not served.*\n\Z")
+
+    def test_conf_has_the_port_and_the_timeouts_that_sessions_get(self):
+        shown = {key: int(value) for key, value in (line.split("=") for line in relay.word("conf").splitlines())}
+        self.assertEqual([shown[key] for key in ("clientPort", "minSessionTimeout", "maxSessionTimeout")],
+                         [relay.port, *(self.client(timeout_ms=asked).timeout_ms for asked in (1, 10**9))])
 
     def test_every_metric_is_in_the_manual(self):
         page = pathlib.Path(cell.ROOT, "docs/use/zookeeper.md").read_text()
