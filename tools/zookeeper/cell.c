@@ -23,12 +23,11 @@ coord_error cell_open(const struct options *o, bool loop, coord_client **ret)
     return (loop ? coord_client_open_loop : coord_client_open)(given(o->endpoints), &options, ret);
 }
 
-static coord_error execute(coord_client *client, const struct options *o,
-                           const Coord__V1__ExecuteRequest *request, bool repeats, call_take *take)
+static coord_error execute(struct call *c, coord_client *client, const struct options *o,
+                           const Coord__V1__ExecuteRequest *request, bool repeats)
 {
-    struct call c = {.is_async = false, .take = take};
-    coord_error e = call_begin_client(&c, client, (int64_t)o->deadline_ms);
-    return call_run(&c, e != COORD_OK ? e : op_ask_leader(&c, request, !repeats));
+    coord_error e = call_begin_client(c, client, (int64_t)o->deadline_ms);
+    return call_run(c, e != COORD_OK ? e : op_ask_leader(c, request, !repeats));
 }
 
 coord_error cell_write(coord_client *client, const struct options *o, Coord__V1__Write *write,
@@ -37,7 +36,7 @@ coord_error cell_write(coord_client *client, const struct options *o, Coord__V1_
     Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
     request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_WRITE;
     request.write = write;
-    return execute(client, o, &request, repeats, NULL);
+    return execute(&(struct call){.is_async = false}, client, o, &request, repeats);
 }
 
 coord_error cell_make_tree(coord_client *client, const struct options *o, bool importing)
@@ -51,14 +50,25 @@ coord_error cell_make_tree(coord_client *client, const struct options *o, bool i
     return cell_write(client, o, &write, !importing);
 }
 
-static bool take_if_in_tree(struct call *c, const Coord__V1__Answer *answer)
+struct look {
+    struct call call;
+    bool is_in_tree, is_root, is_importing;
+};
+
+static bool take_look(struct call *c, const Coord__V1__Answer *answer)
 {
-    (void)c;
-    return answer->body_case == COORD__V1__ANSWER__BODY_STAT && answer->stat->zookeeper != NULL;
+    struct look *l = container_of(c, struct look, call);
+    if (answer->body_case != COORD__V1__ANSWER__BODY_STAT)
+        return false;
+    const Coord__V1__ZooKeeperStat *z = answer->stat->zookeeper;
+    l->is_in_tree = z != NULL;
+    l->is_root = z != NULL && z->root;
+    l->is_importing = z != NULL && z->importing;
+    return true;
 }
 
-/* COORD_ERR_INTERNAL: the node is in no tree. */
-static coord_error look_at(coord_client *client, const struct options *o, const char *path)
+static coord_error look_at(coord_client *client, const struct options *o, const char *path,
+                           struct look *ret)
 {
     Coord__V1__GetStat stat = COORD__V1__GET_STAT__INIT;
     Coord__V1__Read read = COORD__V1__READ__INIT;
@@ -68,37 +78,65 @@ static coord_error look_at(coord_client *client, const struct options *o, const 
     read.stat = &stat;
     request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
     request.read = &read;
-    return execute(client, o, &request, true, take_if_in_tree);
+    *ret = (struct look){.call = {.is_async = false, .take = take_look}};
+    return execute(&ret->call, client, o, &request, true);
+}
+
+/* The cell refuses such a tree too. This names the outer one, if the principal may see it. */
+static coord_error check_not_nested(coord_client *client, const struct options *o)
+{
+    option_text outer;
+    struct look l;
+    memcpy(outer, o->root, sizeof outer);
+    for (char *slash; (slash = strrchr(outer, '/')) != outer;) {
+        *slash = '\0';
+        coord_error e = look_at(client, o, outer, &l);
+        if (e != COORD_ERR_NO_NODE && !l.is_in_tree)
+            break;
+        if (l.is_root)
+            return fail(COORD_ERR_INVALID,
+                        "trees do not nest; use the tree %s, and give its clients the chroot %s",
+                        outer, o->root + strlen(outer));
+    }
+    return COORD_OK;
 }
 
 /* Looking first needs no right to make a tree. */
-static coord_error find_tree(coord_client *client, const struct options *o)
+coord_error cell_find_tree(coord_client *client, const struct options *o, enum tree *ret)
 {
-    coord_error e = look_at(client, o, o->root);
-    if (e == COORD_ERR_INTERNAL)
+    struct look l;
+    coord_error e = look_at(client, o, o->root, &l);
+    *ret = !l.is_root ? TREE_NONE : l.is_importing ? TREE_IMPORTING : TREE_SERVING;
+    if (e == COORD_OK && !l.is_in_tree)
         return fail(COORD_ERR_NODE_EXISTS, "it is an ordinary node; a tree needs a new path");
-    if (e != COORD_OK)
-        return e;
-    char *parent = check_strndup(o->root, (size_t)(strrchr(o->root, '/') - o->root));
-    bool is_nested = parent[0] != '\0' && look_at(client, o, parent) == COORD_OK;
-    free(parent);
-    return is_nested ? fail(COORD_ERR_NODE_EXISTS, "it is inside a tree, and trees do not nest")
-                     : COORD_OK;
+    return e == COORD_ERR_NO_NODE || (e == COORD_OK && !l.is_root) ? check_not_nested(client, o)
+                                                                   : e;
 }
 
-coord_error cell_provide_tree(const struct options *o, bool *ret_made)
+coord_error cell_provide_tree(const struct options *o, enum tree *ret_found)
 {
     coord_client *client = NULL;
     char cause[DETAIL_BYTES];
+    enum tree made = TREE_SERVING;
     coord_error e = cell_open(o, false, &client);
     if (e == COORD_OK)
-        e = find_tree(client, o);
-    *ret_made = e == COORD_ERR_NO_NODE;
-    if (*ret_made && (e = cell_make_tree(client, o, false)) == COORD_ERR_NODE_EXISTS)
-        e = find_tree(client, o); /* by a repetition, or by another relay */
+        e = cell_find_tree(client, o, ret_found);
+    if (e == COORD_OK && *ret_found == TREE_NONE &&
+        (e = cell_make_tree(client, o, false)) == COORD_ERR_NODE_EXISTS)
+        e = cell_find_tree(client, o, &made); /* by a repetition, or by another relay */
+    if (e == COORD_OK && made == TREE_NONE)
+        e = fail(COORD_ERR_NODE_EXISTS, "a tree needs a new path");
     (void)snprintf(cause, sizeof cause, "%s", coord_error_detail());
     coord_client_close(client);
     return e == COORD_OK ? e : fail(e, "%s", cause);
+}
+
+int cell_complain_of_import(const char *root)
+{
+    return complain(EXIT_REFUSED,
+                    "%s holds an unfinished import and serves nobody; unless that import still "
+                    "runs, delete it with `coordctl rm -r %s`",
+                    root, root);
 }
 
 int cell_complain(const char *what, coord_error e)

@@ -16,9 +16,15 @@ coord_error cell_write(coord_client *client, const struct options *o, Coord__V1_
                        bool repeats);
 /* COORD_ERR_NODE_EXISTS if o->root is taken. */
 coord_error cell_make_tree(coord_client *client, const struct options *o, bool importing);
-/* Succeeds also if the tree is there already. */
-coord_error cell_provide_tree(const struct options *o, bool *ret_made);
+
+enum tree { TREE_NONE, TREE_IMPORTING, TREE_SERVING };
+/* What is at o->root. Fails if that is no place for a tree. */
+coord_error cell_find_tree(coord_client *client, const struct options *o, enum tree *ret);
+/* Makes a tree if it finds none. */
+coord_error cell_provide_tree(const struct options *o, enum tree *ret_found);
 /* Prints the error and its cause, and returns the exit status. */
 int cell_complain(const char *what, coord_error e);
+/* The same for a tree that is TREE_IMPORTING. */
+int cell_complain_of_import(const char *root);
 
 #endif

@@ -15,7 +15,8 @@ enum {
     BATCH_NODES_MAX = 500,
     BATCH_BYTES = 256 * 1024, /* a fuller batch is sent; one more node keeps it below 2 MiB */
     DATA_BYTES_MAX = 1024 * 1024 - 1, /* more can exist only with a raised jute.maxbuffer */
-    ACL_BYTES_MAX = 512 * 1024,
+    ACL_ENTRIES_MAX = 256,            /* the cell's limits on an ACL */
+    ACL_BYTES_MAX = 64 * 1024,
     ACL_ENTRY_BYTES_MIN = 12,
 };
 
@@ -78,31 +79,56 @@ static bool is_masked(const Coord__V1__ZooKeeperAcl *entry)
     return strcmp(entry->scheme, "digest") == 0 && colon != NULL && strcmp(colon, ":x") == 0;
 }
 
-/* Returns ZooKeeper's error, or 0. */
-static int32_t read_acl(struct import *im, struct reader *body, Coord__V1__ZooKeeperNode *node)
+static bool is_served(const char *scheme)
 {
+    return strcmp(scheme, "world") == 0 || strcmp(scheme, "digest") == 0 ||
+           strcmp(scheme, "ip") == 0 || strcmp(scheme, "x509") == 0;
+}
+
+/* These two return why the node cannot be imported, or NULL. */
+static const char *read_acl(struct import *im, struct reader *body, Coord__V1__ZooKeeperNode *node)
+{
+    static const char too_long[] = "its ACL has more than 256 entries or 64 KiB";
     uint32_t count = (uint32_t)jute_int(body);
-    body->failed |= count > body->left / ACL_ENTRY_BYTES_MIN;
-    node->acl = arena_take(&im->arena, (body->failed ? 1 : count + 1) * sizeof(void *));
-    for (; node->n_acl < count && !body->failed; node->n_acl++) {
+    size_t text_bytes = 0;
+    if (count > ACL_ENTRIES_MAX)
+        return too_long;
+    node->acl = arena_take(&im->arena, (count + 1) * sizeof(void *));
+    for (; node->n_acl < count; node->n_acl++) {
         Coord__V1__ZooKeeperAcl *entry = arena_take(&im->arena, sizeof *entry);
         coord__v1__zoo_keeper_acl__init(entry);
         entry->perms = (uint32_t)jute_int(body);
-        entry->scheme = keep(im, jute_bytes(body));
-        entry->id = keep(im, jute_bytes(body));
+        struct slice scheme = jute_bytes(body), id = jute_bytes(body);
+        if ((text_bytes += scheme.length + id.length) > ACL_BYTES_MAX)
+            return too_long;
+        entry->scheme = keep(im, scheme);
+        entry->id = keep(im, id);
         node->acl[node->n_acl] = entry;
         im->batch_bytes += ACL_ENTRY_BYTES_MIN;
+        if (!is_served(entry->scheme))
+            return "its ACL has sasl or another scheme that is not served; change it with setAcl";
         if (is_masked(entry))
-            return SOURCE_NO_AUTH;
+            return survey_unreadable;
     }
-    return 0;
+    return NULL;
+}
+
+static const char *read_data(struct import *im, struct reader *body, Coord__V1__ZooKeeperNode *node)
+{
+    struct slice data = jute_bytes(body);
+    if (data.length > DATA_BYTES_MAX)
+        return "it has 1 MiB of data or more";
+    node->null_data = data.data == NULL;
+    node->data = (ProtobufCBinaryData){data.length, (uint8_t *)keep(im, data)};
+    im->data_bytes += data.length;
+    return NULL;
 }
 
 static Coord__V1__ZooKeeperNode *node_of(struct import *im, const struct znode *z)
 {
     Coord__V1__ZooKeeperNode *node = arena_take(&im->arena, sizeof *node);
     coord__v1__zoo_keeper_node__init(node);
-    node->path = keep(im, slice_of_string(z->path));
+    node->path = keep(im, slice_of_string(survey_path_in_tree(&im->survey, z->path)));
     node->ctime_ms = (uint64_t)z->stat.ctime_ms;
     node->mtime_ms = (uint64_t)z->stat.mtime_ms;
     node->version = z->stat.version;
@@ -116,30 +142,22 @@ static Coord__V1__ZooKeeperNode *node_of(struct import *im, const struct znode *
 static bool copy_node(struct import *im, const struct znode *z)
 {
     Coord__V1__ZooKeeperNode *node = node_of(im, z);
-    struct reader body;
-    int32_t error, acl_error;
-    if (!source_answer(&im->source, &error, &body))
-        return false;
-    if (error == 0) {
-        struct slice data = jute_bytes(&body);
-        if (body.failed || data.length > DATA_BYTES_MAX)
-            return source_fail(&im->source, EXIT_REFUSED, "%s: %s", z->path,
-                               body.failed ? "the reply is cut off"
-                                           : "it has 1 MiB of data or more");
-        node->null_data = data.data == NULL;
-        node->data = (ProtobufCBinaryData){data.length, (uint8_t *)keep(im, data)};
-        im->data_bytes += data.length;
+    uint64_t flaws_before = im->survey.flaws_count;
+    for (int part = 0; part < 2; part++) { /* as copy_all has asked */
+        struct reader body;
+        int32_t error;
+        if (!source_answer(&im->source, &error, &body))
+            return false;
+        if (im->survey.flaws_count > flaws_before)
+            break;
+        const char *flaw = error != 0 ? NULL : (part == 0 ? read_data : read_acl)(im, &body, node);
+        if (body.failed)
+            return source_fail(&im->source, EXIT_REFUSED, "%s: the reply is cut off", z->path);
+        if (error != 0)
+            survey_note_flaw(&im->survey, z->path, error);
+        else if (flaw != NULL)
+            survey_refuse(&im->survey, z->path, flaw);
     }
-    if (!source_answer(&im->source, &acl_error, &body))
-        return false;
-    body.failed |= body.left > ACL_BYTES_MAX;
-    if (error == 0)
-        error = acl_error != 0 ? acl_error : read_acl(im, &body, node);
-    if (error != 0)
-        survey_note_flaw(&im->survey, z->path, error);
-    else if (body.failed)
-        return source_fail(&im->source, EXIT_REFUSED, "%s: its ACL is cut off or too long",
-                           z->path);
     if (im->survey.flaws_count == 0)
         im->batch[im->batch_count++] = node;
     else /* only the other flaws are still of interest */
@@ -179,25 +197,32 @@ static int explain(const struct import *im)
                     im->survey.flaws_count);
 }
 
+/* Before the source is listed, which may take long. */
+static int check_root(struct import *im)
+{
+    const char *root = im->o->root;
+    enum tree found;
+    if (!succeeds(im, cell_find_tree(im->client, im->o, &found)))
+        return im->status;
+    if (found == TREE_SERVING)
+        return complain(EXIT_REFUSED, "%s exists, and clients may use it; import into a new path",
+                        root);
+    return found == TREE_IMPORTING ? cell_complain_of_import(root) : 0;
+}
+
 static int import(struct import *im)
 {
     const struct options *o = im->o;
-    if (!source_open(&im->source, o) || !survey_take(&im->survey, &im->source, o->root))
+    if (!source_open(&im->source, o) || (im->status = check_root(im)) != 0 ||
+        !survey_take(&im->survey, &im->source, o->chroot, o->root) ||
+        !succeeds(im, cell_make_tree(im->client, o, true)))
         return explain(im);
-    coord_error e = cell_make_tree(im->client, o, true);
-    if (e == COORD_ERR_NODE_EXISTS)
-        return complain(EXIT_REFUSED,
-                        "%s exists; import into a new path, or delete it with `coordctl rm -r`",
-                        o->root);
-    if (!succeeds(im, e))
-        return im->status;
     if (!copy_all(im) || !survey_verify(&im->survey, &im->source) ||
         !succeeds(im, write_batch(im, true)))
-        return complain(
-            explain(im),
-            "%s is incomplete and serves nobody; delete it with `coordctl rm -r` before "
-            "the next attempt",
-            o->root);
+        return complain(explain(im),
+                        "%s is incomplete and serves nobody; delete it with `coordctl rm -r %s` "
+                        "before the next attempt",
+                        o->root, o->root);
     say("imported %zu nodes with %" PRIu64 " bytes of data into %s; left out %" PRIu64
         " ephemeral nodes",
         im->survey.count, im->data_bytes, o->root, im->survey.ephemerals_count);

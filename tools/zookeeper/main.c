@@ -34,9 +34,10 @@ static const char help_init[] =
     "    Make PATH an empty ZooKeeper tree. A tree that exists is left as it is.\n" HELP_DEADLINE;
 
 static const char help_import[] =
-    "coord-zookeeper import HOST:PORT PATH\n"
+    "coord-zookeeper import HOST:PORT[/CHROOT] PATH\n"
     "    Copy the permanent nodes of a running ZooKeeper into the new tree PATH, with\n"
     "    their ACLs, versions and sequence counters. Stop all its writers first.\n"
+    "    With CHROOT, copy only that subtree; it becomes the tree's /.\n"
     "    --digest-file FILE     lines of USER:PASSWORD to authenticate with\n"
     "    --source-tls DIR       use TLS, with ca.pem, cert.pem and key.pem from "
     "DIR\n" HELP_DEADLINE;

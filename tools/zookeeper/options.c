@@ -106,12 +106,23 @@ static const char *flaw_of(enum command command, const struct options *o)
 {
     const char *variable = getenv("COORD_ENDPOINTS");
     if (command == COMMAND_IMPORT && !is_address(o->source))
-        return "expected the ZooKeeper server as HOST:PORT, and then the path of the new tree";
+        return "expected one ZooKeeper server as HOST:PORT or HOST:PORT/CHROOT, and then the path "
+               "of the new tree";
     if (!is_root(o->root))
         return "expected the tree as a path inside the cell and below its root, such as /zk";
     if (o->endpoints[0] == '\0' && (variable == NULL || variable[0] == '\0'))
         return "no endpoints: give --endpoints, or set COORD_ENDPOINTS";
     return command == COMMAND_SERVE ? flaw_of_serve(o) : NULL;
+}
+
+/* As in a client's connect string. */
+static void split_chroot(struct options *o)
+{
+    char *slash = strchr(o->source, '/');
+    if (slash == NULL)
+        return;
+    (void)snprintf(o->chroot, sizeof o->chroot, "%s", slash[1] != '\0' ? slash : "");
+    *slash = '\0';
 }
 
 bool options_read(enum command command, int argc, char **argv, struct options *ret, char *why)
@@ -131,6 +142,7 @@ bool options_read(enum command command, int argc, char **argv, struct options *r
         (settings_take_file(settings, count, ret->config, why) != ERR_OK ||
          settings_take_arguments(settings, count, argc, argv, why) != ERR_OK))
         return false;
+    split_chroot(ret);
     const char *flaw = flaw_of(command, ret);
     if (flaw != NULL)
         (void)snprintf(why, SETTINGS_WHY_BYTES, "%s", flaw);

@@ -19,7 +19,7 @@ struct options {
     uint64_t connections;
     bool init;
     /* import */
-    option_text source, digest_file, source_tls;
+    option_text source, chroot, digest_file, source_tls;
 };
 
 /* False, with `why` (SETTINGS_WHY_BYTES), for a usage error. */

@@ -39,8 +39,8 @@ static uint64_t reserve_descriptors(uint64_t wanted)
 /* One attempt, which blocks. Returns 0 or an exit status. */
 static int provide_tree(struct relay *r)
 {
-    bool made;
-    coord_error e = cell_provide_tree(r->options, &made);
+    enum tree found;
+    coord_error e = cell_provide_tree(r->options, &found);
     if (e == COORD_ERR_UNAVAILABLE || e == COORD_ERR_TIMEOUT) {
         leader_explain(r, coord_error_detail());
         return EXIT_UNREACHABLE;
@@ -50,7 +50,7 @@ static int provide_tree(struct relay *r)
                   log_text("text", coord_error_detail()));
         return e == COORD_ERR_INVALID ? EXIT_USAGE : EXIT_REFUSED;
     }
-    if (made)
+    if (found == TREE_NONE)
         LOG_INFO("init", log_text("root", r->options->root));
     return 0;
 }

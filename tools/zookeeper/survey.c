@@ -36,7 +36,9 @@ bool znode_stat_equal(const struct znode_stat *a, const struct znode_stat *b)
            a->children_count == b->children_count;
 }
 
-static void refuse(struct survey *v, const char *path, const char *why)
+const char survey_unreadable[] = "no right to read it and its whole ACL; see --digest-file";
+
+void survey_refuse(struct survey *v, const char *path, const char *why)
 {
     v->flaws_count++;
     progress_end(&v->progress);
@@ -47,10 +49,10 @@ void survey_note_flaw(struct survey *v, const char *path, int32_t error)
 {
     char other[64];
     (void)snprintf(other, sizeof other, "ZooKeeper answers with error %d", (int)error);
-    refuse(v, path,
-           error == SOURCE_NO_AUTH ? "no right to read it and its whole ACL; see --digest-file"
-           : error == 0 || error == SOURCE_NO_NODE ? "it has changed; stop all writers first"
-                                                   : other);
+    survey_refuse(v, path,
+                  error == SOURCE_NO_AUTH                 ? survey_unreadable
+                  : error == 0 || error == SOURCE_NO_NODE ? "it has changed; stop all writers first"
+                                                          : other);
 }
 
 /* Takes the path. */
@@ -71,23 +73,31 @@ static size_t levels_of(const char *path)
     return count;
 }
 
+const char *survey_path_in_tree(const struct survey *v, const char *path)
+{
+    return path[v->chroot_bytes] != '\0' ? path + v->chroot_bytes : "/";
+}
+
 static void add_child(struct survey *v, const char *parent, struct slice name, const char *root)
 {
     char *path;
     const char *flaw = NULL;
     CHECK(asprintf(&path, "%s/%.*s", parent[1] != '\0' ? parent : "", (int)name.length,
                    name.length > 0 ? (const char *)name.data : "") > 0);
+    const char *in_tree = survey_path_in_tree(v, path);
     if (name.length == 0 || !utf8_is_text(name.data, name.length) ||
         memchr(name.data, '/', name.length) != NULL)
         flaw = "its name is invalid";
     else if (name.length > NAME_BYTES_MAX)
         flaw = "its name is longer than 255 bytes";
-    else if (strlen(root) + strlen(path) > PATH_BYTES_MAX)
+    else if (strlen(root) + strlen(in_tree) > PATH_BYTES_MAX)
         flaw = "with the tree's root, its path is longer than 1,024 bytes";
-    else if (levels_of(root) + levels_of(path) > LEVELS_MAX)
+    else if (levels_of(root) + levels_of(in_tree) > LEVELS_MAX)
         flaw = "with the tree's root, its path has more than 64 levels";
+    else if (v->chroot_bytes > 0 && strcmp(in_tree, "/zookeeper") == 0)
+        flaw = "every tree has a /zookeeper of its own; import without the chroot";
     if (flaw != NULL)
-        refuse(v, path, flaw);
+        survey_refuse(v, path, flaw);
     if (flaw == NULL && strcmp(path, "/zookeeper") != 0)
         add(v, path);
     else
@@ -101,6 +111,8 @@ static bool take_listing(struct survey *v, struct source_server *s, size_t i, co
     int32_t error;
     if (!source_answer(s, &error, &body))
         return false;
+    if (error == SOURCE_NO_NODE && i == 0)
+        return source_fail(s, EXIT_REFUSED, "it has no node %s", v->nodes[0].path);
     if (error != 0) {
         survey_note_flaw(v, v->nodes[i].path, error);
         return true;
@@ -151,10 +163,11 @@ static int by_creation(const void *left, const void *right)
     return strcmp(a->path, b->path);
 }
 
-bool survey_take(struct survey *v, struct source_server *s, const char *root)
+bool survey_take(struct survey *v, struct source_server *s, const char *chroot, const char *root)
 {
     size_t kept = 0;
-    add(v, check_strdup("/"));
+    v->chroot_bytes = strlen(chroot);
+    add(v, check_strdup(v->chroot_bytes > 0 ? chroot : "/"));
     if (!walk(v, s, root))
         return false;
     for (size_t i = 0; i < v->count; i++) {

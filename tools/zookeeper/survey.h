@@ -1,4 +1,4 @@
-/* survey.h - the paths and Stats of all nodes of a ZooKeeper server, except /zookeeper. */
+/* survey.h - the paths and Stats of a ZooKeeper server's nodes, except /zookeeper. */
 #ifndef ZOOKEEPER_SURVEY_H
 #define ZOOKEEPER_SURVEY_H
 
@@ -23,16 +23,23 @@ struct znode {
 struct survey {
     struct znode *nodes; /* owned; by czxid, and a parent before its children */
     size_t count, capacity;
+    size_t chroot_bytes;       /* with which every path begins */
     uint64_t ephemerals_count; /* which are not in `nodes` */
     uint64_t flaws_count;      /* nodes that cannot be imported; each was named on stderr */
     struct progress progress;  /* of the pass over the nodes that is under way */
 };
 
-/* `root`: the tree that the paths must fit into. False if the server fails or a node has a flaw. */
-bool survey_take(struct survey *v, struct source_server *s, const char *root);
+/* Lists the nodes at and below `chroot`, or with "" all. `root`: the tree that the paths must fit
+ * into. False if the server fails or a node has a flaw. */
+bool survey_take(struct survey *v, struct source_server *s, const char *chroot, const char *root);
+/* Without the chroot. Borrows from `path`. */
+const char *survey_path_in_tree(const struct survey *v, const char *path);
 /* Reads every Stat again. False if the server fails, or one has changed. */
 bool survey_verify(struct survey *v, struct source_server *s);
-/* Names a node that has changed or is unreadable. `error` is ZooKeeper's, or 0. */
+/* Names a node that cannot be imported. */
+void survey_refuse(struct survey *v, const char *path, const char *why);
+extern const char survey_unreadable[]; /* a `why` */
+/* The same for one that has changed or is unreadable. `error` is ZooKeeper's, or 0. */
 void survey_note_flaw(struct survey *v, const char *path, int32_t error);
 void survey_release(struct survey *v);
 

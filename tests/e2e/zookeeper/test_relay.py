@@ -71,9 +71,10 @@ class Commands(Case):
         self.assertEqual(relays.run(own, "init", "/a/tree").stdout, "made the ZooKeeper tree /a/tree\n")
         again = relays.run(own, "init", "/a/tree")
         self.assertEqual((again.returncode, again.stdout), (0, "/a/tree is a ZooKeeper tree already\n"))
-        for path, cause in ("/a", "ordinary node"), ("/a/tree/zookeeper", "nest"), ("/a/tree/new", "nest"):
+        for path, status, cause in (("/a", 1, "ordinary node"), ("/a/tree/zookeeper", 2, "the chroot /zookeeper)"),
+                                    ("/a/tree/new/app", 2, "use the tree /a/tree, and give its clients the chroot /new/app)")):
             done = relays.run(own, "init", path)
-            self.assertIn(done.returncode, (1, 2), path)
+            self.assertEqual(done.returncode, status, path)
             self.assertIn(cause, done.stderr)
 
     def test_wrong_usage_names_its_cause(self):
@@ -81,6 +82,7 @@ class Commands(Case):
         for words, status, cause in (
                 (["sevre"], 2, "unknown command"), (["init"], 2, "such as /zk"), (["init", "/"], 2, "below its root"),
                 (["init", "/x", "/y"], 2, "unexpected argument"), (["import", "/zk"], 2, "HOST:PORT"),
+                (["import", "a:2181,b:2181/app", "/new"], 2, "one ZooKeeper server"),
                 (["serve", "--listen", "2181"], 2, "HOST:PORT"), ([*listen, "--super-digest", "root:secret"], 2, "SHA-1"),
                 ([*listen, "--client-auth", "want"], 2, "needs --client-tls"),
                 ([*listen, "--config", f"{own.top}/missing"], 2, "No such file"),

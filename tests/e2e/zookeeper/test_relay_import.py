@@ -30,14 +30,14 @@ def contents(client, path="/"):
 
 
 @contextlib.contextmanager
-def meddler(port, action):
-    """A port that leads to this one. The action runs before the first getData."""
+def meddler(port, action=lambda: None, replace=(b"", b"")):
+    """A port that leads to this one. The action runs before the first getData. `replace` keeps the length."""
     def forward():
         with listener.accept()[0] as near, relays.connect(port) as far, contextlib.suppress(ConnectionError):
             while data := (ready := select.select([near, far], [], [])[0][0]).recv(65536):
                 if ready is near and GET_ROOT in data:
                     action()
-                (far if ready is near else near).sendall(data)
+                (far if ready is near else near).sendall(data.replace(*replace))
 
     with socket.create_server(("127.0.0.1", cell.free_ports(1))) as listener:
         thread = threading.Thread(target=forward, daemon=True)
@@ -99,7 +99,26 @@ class FromRelay(unittest.TestCase):
 
         again = self.run_import("--digest-file", str(self.digests))
         self.assertEqual(again.returncode, 1)
-        self.assertIn("exists", again.stderr)
+        self.assertIn("exists, and clients may use it", again.stderr)
+        self.assertNotIn("rm -r", again.stderr)
+
+    def test_a_chroot_becomes_the_root(self):
+        for path in "/app", "/app/a", "/app/a/b", "/app2", "/odd", "/odd/zookeeper":
+            self.source.create(path, path.encode())
+        self.source.create("/other", b"", [(jute.ALL, "auth", "")])
+        for chroot, cause in ("/none", "it has no node /none"), ("/odd", "/odd/zookeeper: every tree has"), ("/", "/other: no right"):
+            done = self.run_import(address=f"127.0.0.1:{self.port}{chroot}")
+            self.assertEqual(done.returncode, 1, done.stderr)
+            self.assertIn(cause, done.stderr)
+        self.assertIn("imported 3 nodes", self.run_import(address=f"127.0.0.1:{self.port}/app").stdout)
+        self.assertEqual([self.cell.ok("get", self.root + path).strip() for path in ("", "/a/b")], ["/app", "/app/a/b"])
+
+    def test_every_node_with_a_sasl_acl_is_named(self):
+        for path in "/one", "/two":
+            self.source.create(path, b"", [(jute.ALL, "world", "anyone"), (1, "ip", "10.0.0.1")])
+        with meddler(self.port, replace=(sized("ip") + sized("10.0.0.1"), sized("sasl") + sized("hadoop"))) as address:
+            done = self.run_import(address=address)
+        self.assertEqual((done.returncode, re.findall(r"(/\w+): its ACL has sasl", done.stderr)), (1, ["/one", "/two"]))
 
     def test_nodes_that_it_cannot_take_are_named(self):
         self.source.create("/masked", b"", [(jute.ALL, "auth", ""), (1, "world", "anyone")])
@@ -133,6 +152,9 @@ class FromRelay(unittest.TestCase):
         relay.launch()
         cell.until(lambda: re.search("not_serving .* text=.*import", relay.said()), 5, "the relay says why")
         self.assertFalse(relay.serves())
+        for done in self.run_import(), relays.run(self.cell, "init", self.root):
+            self.assertEqual(done.returncode, 1)
+            self.assertRegex(done.stderr, f"unfinished import .* `coordctl rm -r {self.root}`")
 
         self.cell.ok("rm", "-r", self.root)
         self.assertEqual(self.run_import().returncode, 0)
