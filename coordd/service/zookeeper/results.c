@@ -61,7 +61,8 @@ static void answer_write(struct service *sv, struct zk_connection *c,
         zk_connection_close(sv, c, "a write was not applied: its session or tree is gone");
         return;
     }
-    if (result->error == ZK_SYSTEM_ERROR && result->limit[0] != '\0')
+    if ((result->error == ZK_SYSTEM_ERROR || result->error == ZK_BAD_ARGUMENTS) &&
+        result->limit[0] != '\0')
         zk_warn(sv, c, result->limit);
     zk_put_write_reply(&c->out, r, result);
     zk_queue_answered(sv, c);

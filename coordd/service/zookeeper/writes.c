@@ -142,6 +142,10 @@ static enum zk_error build_acl(struct building *b, part_message *part, const str
         zk_warn(b->sv, b->c, "the limit is 1 MiB for the ACLs of a request");
         return ZK_SYSTEM_ERROR;
     }
+    if (!valid)
+        zk_warn(b->sv, b->c,
+                "an ACL needs 1 to 256 valid entries, in 64 KiB, of the schemes world, auth, "
+                "digest, ip or x509");
     return valid ? ZK_OK : ZK_INVALID_ACL;
 }
 
@@ -166,12 +170,22 @@ static enum zk_error build_create(struct building *b, part_message *part, const 
     return build_acl(b, part, op);
 }
 
+static enum zk_error refuse_path(const struct building *b, enum err e)
+{
+    if (e == ERR_TOO_LARGE)
+        zk_warn(b->sv, b->c, zk_path_limits);
+    return ZK_BAD_ARGUMENTS;
+}
+
 static enum zk_error build_arguments(struct building *b, part_message *part, const struct zk_op *op)
 {
     char room[ZK_PATH_BYTES];
     struct slice path;
+    enum err e;
 
-    if (op->path.length > STATE_PATH_BYTES_HARD || !utf8_is_text(op->path.data, op->path.length))
+    if (op->path.length > STATE_PATH_BYTES_HARD)
+        return refuse_path(b, ERR_TOO_LARGE);
+    if (!utf8_is_text(op->path.data, op->path.length))
         return ZK_BAD_ARGUMENTS;
     part->path = text_of(b, op->path);
     part->version = op->number;
@@ -190,9 +204,9 @@ static enum zk_error build_arguments(struct building *b, part_message *part, con
         return ZK_OK;
     case ZK_OP_SET_ACL:
         part->kind = COORD__V1__ZOO_KEEPER_PART__KIND__SET_ACL;
-        if (zk_path_join(b->c->relay->root, op->path, room, &path) != ERR_OK ||
+        if ((e = zk_path_join(b->c->relay->root, op->path, room, &path)) != ERR_OK ||
             !zk_path_has_legal_characters(op->path))
-            return ZK_BAD_ARGUMENTS;
+            return refuse_path(b, e);
         return build_acl(b, part, op);
     default:
         return build_create(b, part, op);

@@ -4,6 +4,9 @@
 #include "coordd/state/zookeeper/inner.h"
 #include "libcoord/base/utf8.h"
 
+const char zk_path_limits[] = "the limit is 255 bytes for a name, and 1024 bytes and 64 levels for "
+                              "a path with the tree's root";
+
 enum err zk_path_join(struct slice root, struct slice path, char room[ZK_PATH_BYTES],
                       struct slice *ret)
 {

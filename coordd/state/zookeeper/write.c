@@ -37,6 +37,8 @@ struct place {
 static enum err locate(const struct writing *w, struct slice path, struct place *p)
 {
     enum err e = zk_path_join(w->root, path, p->room, &p->path);
+    if (e == ERR_TOO_LARGE)
+        w->step->why = zk_path_limits;
     p->node = e == ERR_OK ? node_find(w->step->state, p->path) : NULL;
     return e;
 }

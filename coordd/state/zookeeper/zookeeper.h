@@ -42,6 +42,8 @@ enum {
  * it. */
 MUST_USE enum err zk_path_join(struct slice root, struct slice path, char room[ZK_PATH_BYTES],
                                struct slice *ret);
+/* For the log, because the protocol has no text for ERR_TOO_LARGE. */
+extern const char zk_path_limits[];
 /* The client's path of one at or below the root. */
 struct slice zk_path_of_client(struct slice root, struct slice path);
 /* The cost of changing the node at `root` + `path`. Either may be empty. A unit takes about 10 ns
@@ -127,8 +129,8 @@ struct zk_result {
     uint32_t events_begin, events_end; /* its own among those of the batch; always set */
     uint64_t zxid;
     enum zk_error error;
-    uint32_t failed;              /* the index of the part with that error */
-    const char *limit;            /* of ZK_SYSTEM_ERROR: what it ran into */
+    uint32_t failed;   /* the index of the part with that error */
+    const char *limit; /* of ZK_SYSTEM_ERROR or ZK_BAD_ARGUMENTS: what it ran into, or "" */
     struct zk_part_result *parts; /* without an error: one for each */
 };
 

@@ -138,6 +138,20 @@ class Commands(Case):
                 self.assertEqual(sorted(done.stdout.split()), offered, (shell[0], done.stderr))
 
 
+class Refusals(Case):
+    def test_the_leaders_log_names_a_limit_that_zookeeper_does_not_have(self):
+        client, leader = self.client(), own.servers[0]
+        for path, acl, flags, error, limit in (("/" + "n" * 250, jute.OPEN, jute.SEQUENTIAL, -8, "255 bytes for a name"),
+                                               ("/kerberos", [(jute.ALL, "sasl", "hbase")], 0, -114, "schemes world"),
+                                               ("/level" * 200, jute.OPEN, 0, -8, "1024 bytes")):
+            before = leader.said().count(limit)
+
+            def is_logged():  # it logs one a second
+                self.assertRefused(error, client.create, path, b"", acl, flags)
+                return leader.said().count(limit) > before
+            cell.until(is_logged, 10, f"the log has {limit}")
+
+
 class Words(Case):
     def test_they_show_the_present(self):
         client = self.client()
