@@ -71,7 +71,7 @@ class Pages(unittest.TestCase):
         self.assertEqual([name for name in options if f"`{name.replace('-', '_')}`" not in documented], [])
 
     def test_every_exit_code_is_documented(self):
-        (header,) = ROOT.glob("coordd/*/exit_codes.h")
+        header = ROOT / "coordd/daemon/exit_codes.h"
         codes = set(re.findall(r"COORDD_EXIT_\w+ = (\d+)", header.read_text()))
         codes |= set(re.findall(r"(\d+) [a-z]", help_of("coordctl").partition("Exit codes:")[2]))
         self.assertGreater(len(codes), 20)
