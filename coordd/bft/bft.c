@@ -62,6 +62,21 @@ struct bft_status bft_status(const struct bft *b)
                                .convicted = b->convicted};
 }
 
+uint32_t bft_heard_since(const struct bft *b, int64_t since_ns)
+{
+    uint32_t members = 1u << b->self;
+
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+        if (b->peers[m].heard && b->peers[m].heard_ns >= since_ns)
+            members |= 1u << m;
+    return members;
+}
+
+uint64_t bft_decided_at(const struct bft *b, uint32_t peer)
+{
+    return b->peers[peer].alive.decided;
+}
+
 /* ---- effects ---- */
 
 static void clear(struct bft_effects *e)

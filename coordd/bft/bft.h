@@ -139,6 +139,10 @@ struct bft_status {
 };
 
 struct bft_status bft_status(const struct bft *b);
+/* A mask: this member, and those whose last ALIVE arrived at that time or later. */
+uint32_t bft_heard_since(const struct bft *b, int64_t since_ns);
+/* The slot that a peer's last ALIVE called decided. */
+uint64_t bft_decided_at(const struct bft *b, uint32_t peer);
 /* The median of the five clocks, at the last step. */
 uint64_t bft_wall_ms(const struct bft *b);
 /* An encoded BFT_MESSAGE_EVIDENCE, borrowed until bft_free; or NULL. */

@@ -2,6 +2,16 @@
 #include "coordd/bft_replica/inner.h"
 #include "coordd/replica/figures.h"
 
+enum { SILENT_MS = 2000 };
+
+/* With this server. A link to a frozen peer can stay up. */
+static uint32_t alive_members(const struct bft_replica *r)
+{
+    return r->bft == NULL
+               ? 0
+               : r->host.linked & bft_heard_since(r->bft, r->now_ns - ms_to_ns(SILENT_MS));
+}
+
 static bool is_open(const struct bft_status *s)
 {
     return s->view > 0 && s->decided.view == s->view;
@@ -14,9 +24,16 @@ static const char *role_of(const struct bft_replica *r, const struct bft_status 
     return bft_leader_of(s->view) == r->self ? "leader" : "follower";
 }
 
+/* A suspicion does not count: it lasts for the whole view, and its member goes on serving. */
+static bool is_led(const struct bft_replica *r, const struct bft_status *s)
+{
+    return is_serving(r) && is_open(s) && bft_count(alive_members(r)) >= BFT_QUORUM;
+}
+
 void bft_replica_view(const struct bft_replica *r, int64_t now_ns, struct replica_view *ret)
 {
     struct bft_status s = bft_replica_agreement(r);
+    bool led = is_led(r, &s);
 
     *ret = (struct replica_view){
         .role = role_of(r, &s),
@@ -27,23 +44,24 @@ void bft_replica_view(const struct bft_replica *r, int64_t now_ns, struct replic
         .applied = r->applied,
         .last_slot = s.high.slot,
         .leader_chosen = s.decided.slot,
-        .leader_heard_ns = now_ns,
+        .leader_heard_ns = led ? now_ns : 0,
         .revision = state_revision(r->state),
         .checkpoint = r->snapshots.checkpoint.slot,
         .floor = r->storing.floor,
         .lost = r->lost,
-        .serving = is_serving(r) && is_open(&s) && s.suspicion == BFT_TRUSTS,
+        .serving = led && bft_leader_of(s.view) == r->self,
+        .led = led,
         .cell_open = s.decided.slot > 0,
         .state_bytes = state_bytes(r->state),
         .state_bytes_max = r->config.state_bytes_max,
     };
-    ret->led = ret->serving;
     state_hash(r->state, ret->state_hash);
 }
 
 void bft_replica_figures(const struct bft_replica *r, struct replica_figures *ret)
 {
     struct bft_status s = bft_replica_agreement(r);
+    uint32_t alive = alive_members(r);
 
     figures_of_service(&r->service, ret);
     ret->leads = is_open(&s) && bft_leader_of(s.view) == r->self;
@@ -54,13 +72,16 @@ void bft_replica_figures(const struct bft_replica *r, struct replica_figures *re
     ret->checkpoints = r->storing.checkpoints_count;
     ret->snapshots = r->catch_up.fetching.installed_count;
     ret->voters_count = BFT_MEMBERS;
-    ret->voters_alive = bft_count(r->host.linked);
+    ret->voters_alive = bft_count(alive);
     for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
-        bool linked = (r->host.linked >> m & 1) != 0;
+        uint64_t decided = r->bft != NULL ? bft_decided_at(r->bft, m) : 0;
 
         if (m != r->self)
             ret->peers[ret->peers_count++] =
-                (struct peer_figures){.id = m + 1, .linked = linked, .alive = linked};
+                (struct peer_figures){.id = m + 1,
+                                      .linked = (r->host.linked >> m & 1) != 0,
+                                      .alive = (alive >> m & 1) != 0,
+                                      .behind = decided < s.logged ? s.logged - decided : 0};
     }
 }
 

@@ -1,4 +1,5 @@
 /* test_timers.c - one server's part in leases, lock delays and kept locks. */
+#include "coordd/bft/codec.h"
 #include "coordd/state/keep.h"
 #include "tests/bft/caller.h"
 
@@ -181,6 +182,38 @@ static void test_timers__a_kept_lock_counts_from_the_time_of_its_block(void)
     solo_free(s);
 }
 
+/* All peers have links, and those up to this id send an ALIVE. */
+static struct replica_view view_among(struct solo *s, uint32_t last)
+{
+    struct bft_message m = {.kind = BFT_MESSAGE_ALIVE,
+                            .alive = {.view = s->last.view, .wall_ms = solo_wall_ms(s)}};
+    struct blob *alive = bft_encode(&s->memory, &m);
+    struct replica_view view;
+
+    for (uint32_t peer = 2; peer <= BFT_MEMBERS; peer++) {
+        solo_step(s, (struct replica_event){
+                         .kind = REPLICA_EVENT_PEER_LINK, .peer = peer, .link = REPLICA_LINK_UP});
+        if (peer <= last)
+            solo_tell(s, peer, BFT_FRAME_AGREEMENT, blob_slice(alive));
+    }
+    blob_unref(alive);
+    bft_replica_view(s->replica, s->now_ns, &view);
+    return view;
+}
+
+/* Probes, metrics and scheduled backups go by the view. */
+static void test_timers__a_follower_is_ready_among_four_whatever_it_suspects(void)
+{
+    struct solo *s = solo_new();
+
+    CU_ASSERT_TRUE(view_among(s, 4).led && !view_among(s, 4).serving);
+    solo_pass(s, 3000);
+    CU_ASSERT_TRUE(!view_among(s, 3).led && view_among(s, 3).leader_heard_ns == 0);
+    CU_ASSERT_EQUAL(bft_replica_agreement(s->replica).suspicion, BFT_SILENT);
+    CU_ASSERT_TRUE(view_among(s, 4).led && view_among(s, 4).leader_heard_ns == s->now_ns);
+    solo_free(s);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -193,6 +226,7 @@ int main(int argc, char **argv)
         TEST(test_timers__a_server_that_is_behind_calls_no_new_session_expired),
         TEST(test_timers__a_lock_delay_is_witnessed_as_over_after_its_full_length),
         TEST(test_timers__a_kept_lock_counts_from_the_time_of_its_block),
+        TEST(test_timers__a_follower_is_ready_among_four_whatever_it_suspects),
     };
 
     return run_suite("timers", cases, sizeof cases / sizeof cases[0], argc, argv);
