@@ -2,7 +2,6 @@
  * new one. */
 #include "coordd/byzantine/keys.h"
 
-#include <limits.h>
 #include <openssl/core_names.h>
 #include <openssl/ec.h>
 #include <openssl/err.h>
@@ -10,8 +9,9 @@
 #include <stdlib.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/base/lthash.h"
 
-enum { SCALAR_BYTES = BFT_SIGNATURE_BYTES / 2, DER_BYTES_MAX = 72 };
+enum { SCALAR_BYTES = BFT_SIGNATURE_BYTES / 2, DER_BYTES_MAX = 72, AES_BLOCK_BYTES = 16 };
 
 struct verifier {
     struct bft_key key;
@@ -28,6 +28,7 @@ struct keys {
     BIGNUM *order, *half_order;
     struct verifier verifiers[KEYS_CACHED_MAX];
     uint32_t oldest;
+    uint8_t counters[2 * LTHASH_LANES]; /* blocks with the numbers from 0, big-endian */
 };
 
 static void hash(void *context, struct slice text, struct bft_hash *ret)
@@ -38,14 +39,14 @@ static void hash(void *context, struct slice text, struct bft_hash *ret)
           EVP_DigestFinal_ex(k->digest, ret->bytes, NULL));
 }
 
+/* The counters in ECB mode are CTR's key stream, without OpenSSL's costly setting of an IV. */
 static void expand(void *context, const struct bft_hash *seed, uint8_t *ret, size_t bytes)
 {
-    static const uint8_t counter[16];
     struct keys *k = context;
     int written;
-    memset(ret, 0, bytes);
-    CHECK(bytes <= INT_MAX && EVP_EncryptInit_ex2(k->cipher, NULL, seed->bytes, counter, NULL) &&
-          EVP_EncryptUpdate(k->cipher, ret, &written, ret, (int)bytes));
+    CHECK(bytes <= sizeof k->counters && bytes % AES_BLOCK_BYTES == 0);
+    CHECK(EVP_EncryptInit_ex2(k->cipher, NULL, seed->bytes, NULL, NULL) &&
+          EVP_EncryptUpdate(k->cipher, ret, &written, k->counters, (int)bytes));
 }
 
 static void sign(void *context, struct slice text, struct bft_signature *ret)
@@ -155,7 +156,10 @@ struct keys *keys_new(EVP_PKEY *own)
     if (!read_point(own, &point))
         return NULL;
     struct keys *k = check_calloc(1, sizeof *k);
-    EVP_CIPHER *aes = EVP_CIPHER_fetch(NULL, "AES-256-CTR", NULL);
+    EVP_CIPHER *aes = EVP_CIPHER_fetch(NULL, "AES-256-ECB", NULL);
+    _Static_assert(sizeof k->counters / AES_BLOCK_BYTES <= 256, "a counter has one byte");
+    for (size_t i = 0; i < sizeof k->counters / AES_BLOCK_BYTES; i++)
+        k->counters[(i + 1) * AES_BLOCK_BYTES - 1] = (uint8_t)i;
     k->own = point;
     k->signer = EVP_PKEY_CTX_new_from_pkey(NULL, own, NULL);
     k->sha256 = EVP_MD_fetch(NULL, "SHA256", NULL);

@@ -52,7 +52,7 @@ static void test_keys__hash_and_key_stream_are_sha_256_and_aes_256_ctr(void)
         hex_encode(hash.bytes, sizeof hash.bytes, text);
         CU_ASSERT_STRING_EQUAL(text,
                                "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
-        keys_crypto(k).expand(k, &hash, stream, 7);
+        keys_crypto(k).expand(k, &hash, stream, 16);
         keys_crypto(k).expand(k, &zeros, stream, sizeof stream);
         hex_encode(stream, sizeof stream, text);
         CU_ASSERT_STRING_EQUAL(text,
