@@ -213,6 +213,16 @@ static void start(struct bft *b)
     bft_send_durable_votes(b);
 }
 
+/* What is sent again carries the bodies of undecided blocks. */
+static int64_t resend_at(const struct bft *b)
+{
+    size_t bytes = 0;
+
+    for (uint32_t i = 0; i < b->pool_count; i++)
+        bytes += b->pool[i].block.body->length;
+    return b->resend_at_ns + ms_to_ns(bft_bulk_ms(bytes));
+}
+
 static void resend(struct bft *b)
 {
     b->resend_at_ns = b->now_ns + ms_to_ns((int64_t)BFT_RESEND_MS << b->slack);
@@ -245,7 +255,7 @@ void bft_step(struct bft *b, const struct bft_event *event, struct bft_effects *
         bft_vote_step(b);
     bft_fetch_step(b);
     bft_forward_step(b);
-    if (b->now_ns >= b->resend_at_ns)
+    if (b->now_ns >= resend_at(b))
         resend(b);
     if (b->now_ns >= b->alive_at_ns) {
         bft_send_alive(b);
@@ -253,7 +263,7 @@ void bft_step(struct bft *b, const struct bft_event *event, struct bft_effects *
     }
     bft_store_step(b);
 
-    out->wake_at_ns = ns_min(ns_min(b->alive_at_ns, b->resend_at_ns),
+    out->wake_at_ns = ns_min(ns_min(b->alive_at_ns, resend_at(b)),
                              ns_min(bft_view_wake_at(b), bft_forward_wake_at(b)));
     if (b->commit_at_ns > b->now_ns)
         out->wake_at_ns = ns_min(out->wake_at_ns, b->commit_at_ns);

@@ -18,6 +18,7 @@ enum {
     BFT_RESEND_MS = 100,     /* what is undecided so long is sent again */
     BFT_FORWARD_MS = 50,     /* an input that waits so long goes to the leader */
     BFT_REPEAT_MS_MAX = 800, /* the pause between two sendings of an input doubles up to this */
+    BFT_BYTES_PER_MS = 2048, /* what is large waits longer to be sent again, up to that bound */
     BFT_TIMEOUT_MS = 350,    /* doubles with each view that decides nothing ... */
     BFT_DOUBLINGS_MAX = 6,   /* ... at most so often */
     /* An open view that times out sooner doubles the timeout for good, at most BFT_SLACK_MAX

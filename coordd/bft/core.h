@@ -126,6 +126,12 @@ static inline uint32_t bft_leader(const struct bft *b)
     return bft_leader_of(b->record.view);
 }
 
+/* The first copy of a large message may still be on its way. */
+static inline int64_t bft_bulk_ms(size_t bytes)
+{
+    return ns_min((int64_t)(bytes / BFT_BYTES_PER_MS), BFT_REPEAT_MS_MAX);
+}
+
 /* bft.c */
 struct bft_effect *bft_emit(struct bft *b, enum bft_effect_kind kind);
 void bft_send(struct bft *b, uint32_t members, const struct bft_message *m);

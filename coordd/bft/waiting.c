@@ -56,7 +56,8 @@ void bft_forward_step(struct bft *b)
         if (b->now_ns >= in->forward_at_ns && (bytes += in->bytes->length) <= BFT_BODY_BYTES_MAX) {
             m.forward = in->bytes;
             bft_send(b, 1u << bft_leader(b), &m);
-            in->forward_at_ns = b->now_ns + ms_to_ns(in->pause_ms);
+            in->forward_at_ns =
+                b->now_ns + ms_to_ns(ns_max(in->pause_ms, bft_bulk_ms(in->bytes->length)));
             in->pause_ms = ns_min(2 * in->pause_ms, BFT_REPEAT_MS_MAX);
         }
         b->forward_at_ns = ns_min(b->forward_at_ns, in->forward_at_ns);

@@ -19,7 +19,7 @@ void draft_begin(struct draft *d)
     d->bytes = d->requests = 0;
 }
 
-bool draft_has_room(const struct draft *d, const struct entry *e)
+static bool draft_has_room(const struct draft *d, const struct entry *e)
 {
     return d->body.inputs_count < BODY_INPUTS_MAX &&
            d->body.witnesses_count + BFT_MEMBERS <= BODY_WITNESSES_MAX &&

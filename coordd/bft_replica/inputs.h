@@ -1,8 +1,8 @@
 /* inputs.h - collects witnesses for the inputs that wait at one member, and builds blocks of them.
  *
  * A member tells the leader which inputs it has received. If one is not applied after 50 ms, it
- * sends the input and a new WITNESS to all. An input that has its witnesses, and whose turn it is,
- * is passed to bft_await.
+ * sends a new WITNESS to all, with the input if that is short. An input that has its witnesses, and
+ * whose turn it is, is passed to bft_await.
  *
  * An input stays while some member holds it, by having sent it or a WITNESS for it. Each member's
  * holdings have their own bound, so a liar displaces only its own.
@@ -22,6 +22,8 @@ enum {
     INPUTS_PEER_MS = 3000,    /* the same for a peer's holding */
     INPUTS_OFFERED_MAX = 512, /* see inputs_offer */
     INPUTS_BACKED_MAX = (BFT_MEMBERS - 1) * INPUTS_OFFERED_MAX,
+    /* A longer input reaches a leader that lacks it only by bft_await. */
+    INPUT_RELAYED_BYTES_MAX = 1024,
     WITNESS_AHEAD_MS = 5000, /* a WITNESS further ahead of wall time is ignored */
 };
 

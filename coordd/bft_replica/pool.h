@@ -113,7 +113,6 @@ void witnessing_relay(struct inputs *p);
 
 /* composing.c */
 void draft_begin(struct draft *d);
-bool draft_has_room(const struct draft *d, const struct entry *e);
 /* Adds the input, and as many WITNESSes of `members` as it needs, beginning with `first`. */
 void draft_add(struct draft *d, const struct entry *e, uint32_t members, uint32_t first);
 

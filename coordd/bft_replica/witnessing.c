@@ -134,14 +134,15 @@ void witnessing_relay(struct inputs *p)
         at = at->next;
         if (p->now_ns < e->relay_at_ns)
             continue;
-        if (p->batch_count == WITNESS_HASHES_MAX || !draft_has_room(&p->draft, e))
+        if (p->batch_count == WITNESS_HASHES_MAX)
             break;
         e->relay_at_ns = p->now_ns + ms_to_ns(e->relay_pause_ms);
         e->relay_pause_ms = ns_min(2 * e->relay_pause_ms, BFT_REPEAT_MS_MAX);
         list_remove(&e->holds[p->self].in_member);
         list_append(head, &e->holds[p->self].in_member);
         witnessing_add(p, &e->hash);
-        draft_add(&p->draft, e, 0, p->self);
+        if (e->bytes->length <= INPUT_RELAYED_BYTES_MAX)
+            draft_add(&p->draft, e, 0, p->self);
     }
     if (p->batch_count > 0)
         vouch(p, BFT_ALL);

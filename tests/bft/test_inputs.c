@@ -169,11 +169,11 @@ static void count_sent(void *context, uint32_t members, struct blob *bytes)
     body_release(&b);
 }
 
-static void test_inputs__own_inputs_have_bounds_and_are_relayed_in_turns(void)
+static void test_inputs__own_inputs_have_bounds_and_only_short_ones_are_relayed(void)
 {
     static const size_t lengths[] = {8, INPUT_BYTES_MAX};
     static const size_t limits[] = {INPUTS_HELD_MAX, INPUTS_HELD_BYTES_MAX / INPUT_BYTES_MAX};
-    static const size_t per_tick[] = {WITNESS_HASHES_MAX, 1};
+    static const size_t per_tick[] = {WITNESS_HASHES_MAX, 0};
     struct world *w = script_open(0, 0);
     struct blob *input = blob_new(INPUT_BYTES_MAX + 1);
 
@@ -381,7 +381,7 @@ int main(int argc, char **argv)
         TEST(test_inputs__a_leader_that_leaves_out_a_witnessed_input_is_replaced),
         TEST(test_inputs__a_witness_from_the_future_raises_the_block_time_or_is_ignored),
         TEST(test_inputs__a_flood_of_witnesses_displaces_only_the_liars_own),
-        TEST(test_inputs__own_inputs_have_bounds_and_are_relayed_in_turns),
+        TEST(test_inputs__own_inputs_have_bounds_and_only_short_ones_are_relayed),
         TEST(test_inputs__a_liar_cannot_keep_the_offers_of_two_members_apart),
         TEST(test_inputs__only_the_leaders_own_witness_needs_no_signature),
         TEST(test_inputs__a_stream_fills_one_block_in_whatever_order_it_became_ready),

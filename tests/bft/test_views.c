@@ -312,6 +312,39 @@ static void test_views__a_view_that_opened_slowly_gives_its_blocks_as_long(void)
     script_end(w);
 }
 
+/* The member is stepped alone, and hears nothing. Returns how many large messages it sends. */
+static uint32_t count_large(struct world *w, uint32_t member, struct bft_event event)
+{
+    struct bft_effects out = {0};
+    uint32_t count = 0;
+
+    for (int64_t ms = 0; ms < BFT_TIMEOUT_MS; ms += 10, event.kind = BFT_EVENT_TIME) {
+        event.now_ns = w->now_ns + ms_to_ns(ms);
+        event.wall_ms = world_wall_ms(w) + ms;
+        bft_step(w->nodes[member].bft, &event, &out);
+        for (size_t i = 0; i < out.count; i++)
+            count += out.list[i].kind == BFT_EFFECT_SEND && out.list[i].bytes->length > 4096;
+    }
+    bft_effects_release(&out);
+    return count;
+}
+
+static void test_views__a_large_block_or_input_is_sent_once_within_a_timeout(void)
+{
+    struct world *w = script_open(0, 0);
+    struct blob *large = blob_new(BFT_BODY_BYTES_MAX / 2);
+
+    memset(large->data, 1, large->length);
+    CU_ASSERT_EQUAL(
+        count_large(w, 1,
+                    (struct bft_event){.kind = BFT_EVENT_PROPOSE, .bytes = blob_slice(large)}),
+        1);
+    CU_ASSERT_TRUE(bft_await(w->nodes[0].bft, 1, large, w->now_ns));
+    CU_ASSERT_EQUAL(count_large(w, 0, (struct bft_event){.kind = BFT_EVENT_TIME}), 1);
+    blob_unref(large);
+    script_end(w);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -330,6 +363,7 @@ int main(int argc, char **argv)
         TEST(test_views__a_chosen_tail_must_be_present_valid_and_timely),
         TEST(test_views__a_cell_that_is_too_slow_for_the_timeout_lengthens_it_for_a_while),
         TEST(test_views__a_view_that_opened_slowly_gives_its_blocks_as_long),
+        TEST(test_views__a_large_block_or_input_is_sent_once_within_a_timeout),
     };
 
     return run_suite("views", cases, sizeof cases / sizeof cases[0], argc, argv);
