@@ -9,17 +9,23 @@
 #include "libcoord/src/ops/member_list.h"
 #include "libcoord/src/ops/ops.h"
 
-enum { PAUSE_MS = 100 };
+enum {
+    PAUSE_MS = 100,
+    /* A load balancer may pass each call to the next server. It gets the request so often, and then
+     * the leader is searched again. */
+    PROXY_SENDS_MAX = 16,
+};
 
 struct sessionless {
     bool writes;
+    uint32_t sends_left;
     coord_error failure; /* of the last attempt, for the deadline */
     char why[DETAIL_BYTES];
     size_t length;
     uint8_t request[]; /* a packed ExecuteRequest */
 };
 
-static call_step probe;
+static call_step probe, requested;
 
 static coord_error ask(struct call *c, const Coord__V1__ExecuteRequest *request,
                        struct unary_search search, call_step *next)
@@ -49,6 +55,27 @@ static coord_error try_again(struct call *c, coord_error failure, const char *wh
     return call_pause(c, PAUSE_MS);
 }
 
+static const char *refuses_nothing(const Coord__V1__Answer *a)
+{
+    (void)a;
+    return NULL;
+}
+
+/* To the server that answered last. */
+static coord_error send_request(struct call *c)
+{
+    struct sessionless *q = c->sessionless;
+    Coord__V1__ExecuteRequest *request =
+        coord__v1__execute_request__unpack(NULL, q->length, q->request);
+    CHECK(request != NULL);
+    q->sends_left--;
+    coord_error e =
+        ask(c, request, (struct unary_search){.only = call_replier(c), .refuses = refuses_nothing},
+            requested);
+    coord__v1__execute_request__free_unpacked(request, NULL);
+    return e;
+}
+
 static coord_error requested(struct call *c, coord_error e)
 {
     const struct sessionless *q = c->sessionless;
@@ -58,6 +85,9 @@ static coord_error requested(struct call *c, coord_error e)
         return fail(COORD_ERR_MAYBE_APPLIED, "%s", why);
     if (e != COORD_OK)
         return e;
+    if (a != NULL && client_status_of(a) == ERR_NOT_LEADER && q->sends_left > 0 &&
+        unary_wait_ms(c->deadline_ns, 1) > 0)
+        return send_request(c);
     if (a == NULL || client_status_of(a) == ERR_NOT_LEADER)
         return try_again(c, COORD_ERR_TIMEOUT, a == NULL ? why : "the leader has changed");
     if (client_status_of(a) == ERR_THROTTLED)
@@ -65,15 +95,9 @@ static coord_error requested(struct call *c, coord_error e)
     return call_take_answer(c, a, c->take);
 }
 
-static const char *refuses_nothing(const Coord__V1__Answer *a)
-{
-    (void)a;
-    return NULL;
-}
-
 static coord_error probed(struct call *c, coord_error e)
 {
-    const struct sessionless *q = c->sessionless;
+    struct sessionless *q = c->sessionless;
     const char *why;
     if (e == COORD_OK)
         e = op_check_leader_is_trusted(c->client);
@@ -81,13 +105,9 @@ static coord_error probed(struct call *c, coord_error e)
         return e;
     if (call_reply(c, 0, &why) == NULL || unary_wait_ms(c->deadline_ns, 1) <= 0)
         return try_again(c, COORD_ERR_TIMEOUT, why[0] != '\0' ? why : "no answer in time");
-    Coord__V1__ExecuteRequest *request =
-        coord__v1__execute_request__unpack(NULL, q->length, q->request);
-    CHECK(request != NULL);
-    e = ask(c, request, (struct unary_search){.only = call_replier(c), .refuses = refuses_nothing},
-            requested);
-    coord__v1__execute_request__free_unpacked(request, NULL);
-    return e;
+    const struct conn *server = conn_get(c->client, call_replier(c));
+    q->sends_left = server != NULL && server->is_proxy ? PROXY_SENDS_MAX : 1;
+    return send_request(c);
 }
 
 static coord_error probe(struct call *c, coord_error e)

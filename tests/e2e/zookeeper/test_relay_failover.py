@@ -74,7 +74,7 @@ class BehindBalancers(unittest.TestCase):
     def relay_behind(self, own, kind, name):
         balancer = self.enterContext(kind(own, name, configuration(name)))
         balancer.start()
-        relay = relays.Relay(own, "--endpoints", f"127.0.0.1:{balancer.port}")
+        relay = relays.Relay(own, "--init", "--endpoints", f"127.0.0.1:{balancer.port}")
         self.addCleanup(relay.kill)
         relay.launch(LD_PRELOAD=os.path.join(cell.HELPERS, "failing-connect.so"),
                      COORD_FAILING_CONNECT=str(balancer.port),
@@ -84,7 +84,6 @@ class BehindBalancers(unittest.TestCase):
     def test_a_relay_that_reaches_no_member_directly_follows_the_leader(self):
         """nginx passes each call to the next server, and haproxy leaves a connection where it is."""
         own = self.enterContext(cell.Cell(3))
-        relays.init(own)
         behind = [self.relay_behind(own, Nginx, "nginx, HTTP/2"), self.relay_behind(own, Haproxy, "haproxy, TCP")]
         clients = [self.enterContext(Client(relay.port)) for relay in behind]
         own.leader().pause()
