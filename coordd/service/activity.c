@@ -6,6 +6,7 @@
 
 #include "coordd/service/inner.h"
 #include "coordd/service/wire.h"
+#include "coordd/state/zookeeper/zookeeper.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
 
@@ -60,24 +61,29 @@ static void schedule_sample(struct activity *a)
     a->weight = a->countdown = 1 + (a->random >> 16) % (2 * a->stride - 1);
 }
 
-void activity_sample(struct service *sv, const struct client_stream *s,
-                     const ProtobufCMessage *request, unsigned op_case)
+void activity_sample_path(struct service *sv, uint64_t session, const char *principal,
+                          const char *path)
 {
     struct activity *a = &sv->activity;
 
     if (sv->now_ns > a->sampled_until_ns)
         return;
-    const char *path = path_of(request, op_case);
     size_t length = strlen(path);
 
-    if (s->session != 0)
-        vote(&a->sessions[s->session % (ACTIVITY_SLOTS - 1)], s->session, a->weight, s->principal);
+    if (session != 0)
+        vote(&a->sessions[session % (ACTIVITY_SLOTS - 1)], session, a->weight, principal);
     if (length > 0 && length <= STATE_PATH_BYTES_HARD) {
         uint64_t key = hash_bytes(0, slice_of(path, length));
 
         vote(&a->paths[key % ACTIVITY_SLOTS], key, a->weight, path);
     }
     schedule_sample(a);
+}
+
+void activity_sample(struct service *sv, const struct client_stream *s,
+                     const ProtobufCMessage *request, unsigned op_case)
+{
+    activity_sample_path(sv, s->session, s->principal, path_of(request, op_case));
 }
 
 static void shrink(struct busy *slots, bool to_nothing)
@@ -154,6 +160,22 @@ static struct slow_write *lower_bar(struct activity *a, int64_t now_ns)
     return fastest;
 }
 
+/* To be freed. */
+static char *path_of_write(const Coord__V1__Command *c)
+{
+    const Coord__V1__ZooKeeperWrite *w = c->zookeeper_write;
+    char room[ZK_PATH_BYTES];
+    struct slice path;
+
+    if (c->op_case != COORD__V1__COMMAND__OP_ZOOKEEPER_WRITE)
+        return check_strdup(path_of(&c->base, c->op_case));
+    bool has_path =
+        w->n_parts > 0 && zk_path_join(slice_of_string(w->root), slice_of_string(w->parts[0]->path),
+                                       room, &path) == ERR_OK;
+
+    return check_strdup(has_path ? room : w->root);
+}
+
 /* The leader's own commands have no principal, and are no requests. */
 static void note_slow(struct service *sv, const struct batch *b, int64_t total_ns)
 {
@@ -171,10 +193,12 @@ static void note_slow(struct service *sv, const struct batch *b, int64_t total_n
                                  .caches_ns = b->oldest_held_ns,
                                  .queue_ns = b->taken_ns - b->oldest_entered_ns,
                                  .commit_ns = a->applied_ns - b->taken_ns,
-                                 .session = c->session,
+                                 .session = c->op_case == COORD__V1__COMMAND__OP_ZOOKEEPER_WRITE
+                                                ? c->zookeeper_write->session
+                                                : c->session,
                                  .batch_count = b->commands_count,
                                  .op = wire_operation(&c->base, c->op_case).name,
-                                 .path = check_strdup(path_of(&c->base, c->op_case)),
+                                 .path = path_of_write(c),
                                  .principal = check_strdup(c->principal)};
         (void)lower_bar(a, sv->now_ns);
     }

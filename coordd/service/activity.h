@@ -62,7 +62,11 @@ struct service;
 void activity_sample(struct service *sv, const struct client_stream *s,
                      const ProtobufCMessage *request, unsigned op_case);
 
-/* Whether this request is to be passed to activity_sample. */
+/* The same for any other request. `session` may be 0, and `path` "". */
+void activity_sample_path(struct service *sv, uint64_t session, const char *principal,
+                          const char *path);
+
+/* Whether this request is to be sampled. */
 static inline bool activity_is_due(struct activity *a)
 {
     return a->countdown != 0 && --a->countdown == 0;

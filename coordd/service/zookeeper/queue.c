@@ -48,6 +48,21 @@ static struct zk_request *add(struct service *sv, struct zk_connection *c,
     return r;
 }
 
+/* For `coordctl top`. A multi counts for the path of its first part. */
+static void sample(struct service *sv, const struct zk_connection *c, const struct zk_request *r)
+{
+    struct reader body = reader_of(zk_body(r));
+    char room[ZK_PATH_BYTES];
+    struct slice path;
+    struct zk_op op;
+    bool has_path = r->opcode == ZK_OP_MULTI || r->opcode == ZK_OP_MULTI_READ
+                        ? zk_decode_part(&body, &op)
+                        : zk_decode_op(&body, r->opcode, &op);
+
+    has_path = has_path && zk_path_join(c->relay->root, op.path, room, &path) == ERR_OK;
+    activity_sample_path(sv, c->session, c->relay->stream->principal, has_path ? room : "");
+}
+
 static void add_frame(struct service *sv, struct zk_connection *c, struct slice frame)
 {
     struct reader body = reader_of(frame);
@@ -66,6 +81,8 @@ static void add_frame(struct service *sv, struct zk_connection *c, struct slice 
     r->xid = xid;
     r->opcode = opcode;
     memcpy(r->body, body.at, body.left);
+    if (kind != ZK_HANDSHAKE && opcode != ZK_OP_PING && activity_is_due(&sv->activity))
+        sample(sv, c, r);
 }
 
 void zk_queue_frames(struct service *sv, struct zk_connection *c, struct slice frames)

@@ -70,6 +70,7 @@ static void count_for_principal(struct service *sv, struct zk_connection *c, int
     relay->used[ZK_USES_WATCHES_BYTES] += (uint64_t)bytes;
     relay->used[ZK_USES_WATCHES] += (uint64_t)by;
     relay->watches_count += (size_t)by;
+    sv->activity.watches += (uint64_t)by;
     if (sv->meters.active && by != 0)
         meters_count_watch(sv, relay->stream, by);
 }

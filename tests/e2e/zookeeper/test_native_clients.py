@@ -1,15 +1,19 @@
 #!/usr/bin/env python3
 """Coord's own clients in a ZooKeeper tree."""
 
+import json
 import pathlib
 import re
+import time
 import unittest
 
 import cell
 import jute
 import relays
+from test_metrics import scrape
 
-own = cell.Cell(1, options=(*cell.STEADY, "--audit", "all"))
+METRICS = cell.free_ports(1)
+own = cell.Cell(1, options=(*cell.STEADY, "--audit", "all", "--metrics-listen", f"127.0.0.1:{METRICS}"))
 relay = relays.Relay(own, "--init")
 
 
@@ -112,6 +116,28 @@ class Native(unittest.TestCase):
             self.assertEqual(done.returncode, 1)
             self.assertIn("/both/0", done.stderr)
             self.assertEqual(own.ok("ls", "/both").split(), ["0"])
+
+    def test_top_shows_the_sessions_and_paths_of_zookeepers_clients(self):
+        self.client.create("/hot")
+
+        def is_shown():
+            with own.begin("top", "-n", "1", "--interval", "200ms", "--json") as top:
+                while top.process.poll() is None:
+                    self.client.set("/hot", b"")
+                    time.sleep(0.005)  # a rate, not a wait
+                frame = json.loads(top.line())
+            return ("/zk/hot" in [entry["path"] for entry in frame["busiest_paths"]]
+                    and self.client.session in [entry["session"] for entry in frame["busiest_sessions"]]) and frame
+        slowest = cell.until(is_shown, 20, "top shows the writer")["slowest_writes"]
+        for write in (write for write in slowest if write["op"] == "zookeeper_write"):
+            self.assertTrue(write["session"] and write["path"].startswith("/zk"), write)
+
+    def test_the_leaders_metrics_count_their_watches(self):
+        own.servers[0].metrics = METRICS
+        self.client.get("/", watch=True)
+        cell.until(lambda: scrape(own.servers[0])["coord_watches"] == 1, 10, "the watch counts")
+        self.client.close()
+        cell.until(lambda: scrape(own.servers[0])["coord_watches"] == 0, 10, "it has gone with its connection")
 
     def test_the_audit_log_names_a_write_without_its_data(self):
         log = pathlib.Path(own.servers[0].directory, "audit.log")
