@@ -255,7 +255,7 @@ void node_set_content(struct state *s, struct node *node, struct slice content, 
     node->content_generation = revision;
     changed(s, node);
     if (node->znode != NULL)
-        znode_content_set(s, node, revision);
+        znode_content_set(s, node);
 }
 
 void node_lock_changed(struct state *s, struct node *node, uint64_t revision)

@@ -57,6 +57,8 @@ static void make(struct step *step, struct node *deepest, const char *path, stru
         node = node_add(s, node, component, left.length == 0 ? owner : NULL, revision);
     if (content.length > 0)
         node_set_content(s, node, content, revision);
+    if (node->znode != NULL) /* whatever content it is created with */
+        node->znode->fields.version = 0;
 
     node = deepest; /* once more, now that each is what it will be */
     for (struct slice left = rest; path_next(&left, &component);) {

@@ -50,7 +50,7 @@ struct znode {
 
 /* The node is new, and its parent has a znode. It gets the parent's ACL. */
 void znode_added(struct state *s, struct node *node);
-void znode_content_set(struct state *s, struct node *node, uint64_t revision);
+void znode_content_set(struct state *s, struct node *node);
 void znode_take_out(struct state *s, struct node *node);
 void znode_put_back(struct state *s, struct node *node);
 void znode_put_fields(struct state *s, struct node *node, const struct znode_fields *fields);

@@ -86,12 +86,10 @@ int32_t znode_next_version(int32_t version)
     return version == INT32_MAX ? INT32_MIN : version == -2 ? 0 : version + 1;
 }
 
-/* The content that a node is created with is version 0. */
-void znode_content_set(struct state *s, struct node *node, uint64_t revision)
+void znode_content_set(struct state *s, struct node *node)
 {
     struct znode *z = node->znode;
-    if (node->instance != revision)
-        z->fields.version = znode_next_version(z->fields.version);
+    z->fields.version = znode_next_version(z->fields.version);
     z->fields.mtime_ms = s->time_ms;
     z->fields.flags &= (uint8_t)~ZNODE_NULL_DATA;
     ledger_touch(&s->ledger, &z->record);

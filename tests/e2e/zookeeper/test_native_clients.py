@@ -47,6 +47,10 @@ class Native(unittest.TestCase):
         self.assertNotEqual(done.returncode, 0)
         self.assertIn("ZooKeeper", done.stderr)
 
+    def test_a_transaction_counts_versions_as_a_multi_does(self):
+        own.ok("txn", "-f", "-", input="create /zk/once a\ncreate /zk/thrice a\nput /zk/thrice b\nput /zk/thrice c\n")
+        self.assertEqual([self.client.get(path)[1].version for path in ("/once", "/thrice")], [0, 2])
+
     def test_a_name_that_zookeepers_clients_cannot_use_is_refused(self):
         self.client.create("/names")
         for command in (("put", "/zk/names/\U0001f600", "1"), ("create", "-s", "/zk/names/\ue000"),
