@@ -141,6 +141,8 @@ static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, 
         if (outcome == H2_UNAUTHENTICATED)
             conn_refused(u->server, u->channel, why);
         conn_failed(u->server);
+        if (strstr(why, "does not know the method") != NULL) /* it has told its status */
+            why = "the leader runs an older release, which does not serve ZooKeeper's protocol";
         uplink_drop(u, why[0] != '\0' ? why : "the server ended the stream");
     }
     free(u);

@@ -5,6 +5,7 @@ import pathlib
 import unittest
 
 import cell
+import relays
 import release
 
 AT_ONCE = ("--level-after", "1ms")
@@ -56,6 +57,16 @@ class Levels:
         self.assertTrue(databases(server) == before, "the old program changed a database")
         server.start()
         self.cell.wait_ready()
+
+    def test_a_zookeeper_relay_says_what_it_lacks(self):
+        server, = self.found(1)
+        self.assertIn("older release", relays.run(self.cell, "init", relays.ROOT).stderr)
+        relay = relays.Relay(self.cell)
+        self.addCleanup(relay.kill)
+        relay.launch()
+        cell.until(lambda: "the leader runs an older release" in relay.said(), 10, "the relay names the release")
+        self.restart(server, "--level-after", "never")
+        cell.until(lambda: "needs feature level 4" in relay.said(), 10, "the relay names the level")
 
     def test_upgrade_downgrade_and_raise_while_the_cell_is_written_to(self):
         first, second, third = self.found(3)
