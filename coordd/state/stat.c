@@ -70,5 +70,7 @@ size_t stat_pack(const struct node *node, struct slice path, uint8_t *out)
         at = put_number(at, 16, node->lock->waiters_count);
         at = put_number(at, 17, node->lock->delay != NULL);
     }
+    if (node->znode != NULL) /* an empty message */
+        at = put_varint(put_varint(at, 18 << 3 | WIRE_DELIMITED), 0);
     return (size_t)(at - out);
 }

@@ -105,6 +105,23 @@ static void test_zookeeper__init_makes_a_tree_only_at_a_missing_path_outside_of_
     lab_release(&l);
 }
 
+static void test_zookeeper__the_stat_of_an_event_says_whether_its_node_is_in_a_tree(void)
+{
+    struct lab l;
+    size_t counts[2] = {0};
+    begin(&l);
+    CU_ASSERT_EQUAL(init(&l, "/apps/one", false), ERR_OK);
+    for (size_t i = 0; i < l.out.events_count; i++) {
+        struct slice packed = l.out.events[i].stat;
+        Coord__V1__Stat *stat = coord__v1__stat__unpack(NULL, packed.length, packed.data);
+        CU_ASSERT_EQUAL(stat->zookeeper == NULL, strcmp(stat->path, "/apps") == 0);
+        counts[stat->zookeeper != NULL]++;
+        coord__v1__stat__free_unpacked(stat, NULL);
+    }
+    CU_ASSERT_TRUE(counts[false] == 1 && counts[true] == 4);
+    lab_release(&l);
+}
+
 static void test_zookeeper__no_write_applies_behind_a_gap_or_in_another_term(void)
 {
     part_message a = part_of(COORD__V1__ZOO_KEEPER_PART__KIND__CREATE, "/a");
@@ -384,6 +401,7 @@ int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_zookeeper__init_makes_a_tree_only_at_a_missing_path_outside_of_trees),
+        TEST(test_zookeeper__the_stat_of_an_event_says_whether_its_node_is_in_a_tree),
         TEST(test_zookeeper__no_write_applies_behind_a_gap_or_in_another_term),
         TEST(test_zookeeper__native_clients_cannot_lock_a_node_or_use_a_session),
         TEST(test_zookeeper__a_native_stat_has_the_versions_and_masks_digests),
