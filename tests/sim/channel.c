@@ -258,7 +258,7 @@ uint64_t channel_open(struct sim *s, uint32_t host, uint32_t server, enum replic
     c->host = host;
     c->server = server;
     c->owner = owner;
-    c->principal = access_principal(s, owner);
+    c->principal = access_principal(s, s->variant != NULL ? host : owner);
     c->host_has = true;
     post(s, c, &c->up, PARCEL_OPEN, NULL);
     sim_after(s, sim_around_ms(&s->channel_random, s->swarm.client_silence_ms), on_connect_timeout,

@@ -10,6 +10,9 @@ const char *access_principal(const struct sim *s, uint64_t owner)
 {
     if (s->swarm.set_list_ppm == 0)
         return "sim";
+    if (s->variant != NULL) /* a host's KeepAlives need the principal of its sessions */
+        return owner % s->swarm.hosts == 0 ? MODEL_OPERATOR
+                                           : model_users[owner % s->swarm.hosts - 1];
     return owner == OPERATOR_OWNER ? MODEL_OPERATOR : model_users[owner % MODEL_USERS];
 }
 

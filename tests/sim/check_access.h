@@ -8,7 +8,7 @@
 struct sim;
 struct call;
 
-/* Of a client's index, or of OPERATOR_OWNER. */
+/* Of a client's index, or of OPERATOR_OWNER. In a Byzantine cell, a host has the same. */
 const char *access_principal(const struct sim *s, uint64_t owner);
 
 /* An answer is judged by the lists of its revision. */

@@ -261,7 +261,7 @@ void check_answer(struct sim *s, uint32_t client, const struct call *call, enum 
     else if (status == ERR_OK)
         check_success(&j);
     else if (call->op != OP_LIST && call->op != OP_LOCKS && call->op != OP_TRANSACTION &&
-             call->op != OP_SEQUENTIAL && call->op != OP_KILL)
+             call->op != OP_SEQUENTIAL && call->op != OP_KILL && call->op != OP_SET_LIST)
         check_refusal(&j);
 }
 

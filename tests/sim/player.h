@@ -41,6 +41,7 @@ enum op {
     OP_STEP_DOWN,
     OP_WATCH,
     OP_CLOSE,
+    OP_SET_LIST, /* in a session */
     OP_KINDS,
 };
 

@@ -314,6 +314,12 @@ void player_kill_session(struct client *c)
     submit(c, &copy, &w);
 }
 
+void player_set_list(struct client *c, Coord__V1__Write *w)
+{
+    struct call copy = *new_call(c, OP_SET_LIST, 0);
+    submit(c, &copy, w);
+}
+
 void player_read(struct client *c, enum op op, uint32_t path)
 {
     char directory[] = "/dir", root[] = "/";

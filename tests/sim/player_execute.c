@@ -101,6 +101,10 @@ static void set_list(struct client *c)
     list.entries = pointers;
     write.op_case = COORD__V1__WRITE__OP_SET_ACL;
     write.set_acl = &list;
+    if (c->sim->variant != NULL) {
+        player_set_list(c, &write);
+        return;
+    }
     r.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_WRITE;
     r.write = &write;
     struct call *call = new_execute(c, OP_WATCH, 0); /* later revisions show what it did */

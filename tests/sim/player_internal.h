@@ -14,6 +14,7 @@ void player_release_hold(struct client *c, uint32_t at);
 void player_transact(struct client *c);
 void player_force(struct client *c, uint32_t path);
 void player_kill_session(struct client *c);
+void player_set_list(struct client *c, Coord__V1__Write *w);
 void player_read(struct client *c, enum op op, uint32_t path);
 void player_watch(struct client *c, uint32_t path);
 void player_unwatch(struct client *c);

@@ -8,7 +8,7 @@
 #include "tests/sim/byzantine/cell/cell.h"
 #include "tests/sim/check_keep.h"
 
-enum { SKEW_MS_MAX = 1000 };
+enum { SKEW_MS_MAX = 1000, ACCESS_LISTS_ONE_IN = 5 };
 
 static const char *const names[CELL_OWN_TALLIES] = {
     [CELL_MUTE] = "messages withheld from members",
@@ -42,11 +42,12 @@ static const char *const names[CELL_OWN_TALLIES] = {
 
 /* Of the journal; they follow this folder's own tallies. */
 static const enum count shown[] = {
-    COUNT_CRASHES,          COUNT_PARTITIONS,          COUNT_DISK_FULL,      COUNT_CHECKPOINTS,
-    COUNT_TAKE_OVERS,       COUNT_WRITES_ACKNOWLEDGED, COUNT_READS_ANSWERED, COUNT_WATCH_EVENTS,
-    COUNT_GRANTS,           COUNT_LOCK_DELAYS,         COUNT_LOCKS_KEPT,     COUNT_LOCKS_FORCED,
-    COUNT_SESSIONS_EXPIRED, COUNT_JEOPARDIES_SURVIVED, COUNT_STATES_LOST,    COUNT_STATES_FLIPPED,
-    COUNT_TRANSFERS};
+    COUNT_CRASHES,          COUNT_PARTITIONS,          COUNT_DISK_FULL,
+    COUNT_CHECKPOINTS,      COUNT_TAKE_OVERS,          COUNT_WRITES_ACKNOWLEDGED,
+    COUNT_READS_ANSWERED,   COUNT_WATCH_EVENTS,        COUNT_GRANTS,
+    COUNT_LOCK_DELAYS,      COUNT_LOCKS_KEPT,          COUNT_LOCKS_FORCED,
+    COUNT_SESSIONS_EXPIRED, COUNT_JEOPARDIES_SURVIVED, COUNT_STATES_LOST,
+    COUNT_STATES_FLIPPED,   COUNT_TRANSFERS,           COUNT_DENIALS};
 enum { SHOWN_COUNT = sizeof shown / sizeof shown[0] };
 _Static_assert(CELL_OWN_TALLIES + (int)SHOWN_COUNT <= (int)CELL_TALLIES_MAX, "they fit");
 
@@ -102,6 +103,10 @@ static void draw(uint64_t seed, int liars, struct prng *p, struct swarm *w, stru
         g->repertoire |= (uint32_t)often(p, 50) << lie;
     swarm_draw(w, seed);
     adapt(w, p, count);
+    if (seed % ACCESS_LISTS_ONE_IN == 0) { /* every call of that weight sets a list */
+        w->set_list_ppm = 1000000;
+        w->weight_execute = 15;
+    }
 }
 
 void cell_describe(uint64_t seed, int liars)
