@@ -265,6 +265,22 @@ static void test_jury__the_stall_timeout_doubles_across_links_and_halves_in_calm
     expect_stall_after(JURY_STALL_MS_MAX / 2);
 }
 
+static void test_jury__large_messages_get_more_time_until_they_are_confirmed(void)
+{
+    /* A request whose write has 1 MiB. */
+    static const uint8_t large[8 + (1 << 20)] = {0x22, 0x84, 0x80, 0x40, 0x0a, 0x80, 0x80, 0x40};
+    start();
+    begin_link();
+    for (int i = 0; i < 2; i++)
+        jury_request(jury, slice_of(large, sizeof large));
+    drain();
+    expect("send1 send2");
+    CU_ASSERT_EQUAL(jury_wake_at(jury), now + ms_to_ns(3 * JURY_STALL_MS));
+    say("1234", "done", .number = 1);
+    expect("done");
+    CU_ASSERT_EQUAL(jury_wake_at(jury), now + ms_to_ns(2 * JURY_STALL_MS));
+}
+
 static void test_jury__a_link_that_lost_a_member_long_ago_is_given_up_early(void)
 {
     start();
@@ -394,6 +410,7 @@ int main(int argc, char **argv)
         TEST(test_jury__a_malformed_message_or_a_flood_costs_the_stream),
         TEST(test_jury__requests_behind_the_window_are_joined),
         TEST(test_jury__the_stall_timeout_doubles_across_links_and_halves_in_calm),
+        TEST(test_jury__large_messages_get_more_time_until_they_are_confirmed),
         TEST(test_jury__a_link_that_lost_a_member_long_ago_is_given_up_early),
         TEST(test_jury__two_members_ahead_start_the_timer_but_one_does_not),
         TEST(test_jury__four_equal_answers_end_a_direct_read_and_requests_wait_for_it),

@@ -13,7 +13,10 @@
 #include "libcoord/src/session/jury/fields.h"
 #include "libcoord/src/session/jury/fifo.h"
 
-enum { STALL_ROUND_TRIPS = 4 };
+enum {
+    STALL_ROUND_TRIPS = 4,
+    STALL_BYTES = 1024 * 1024, /* of unconfirmed messages, for which the timeout is given again */
+};
 
 static const char stalled[] = "no four servers gave the same answer";
 static const enum err beat_statuses[] = {ERR_OK, ERR_NOT_HELD, ERR_EXPIRED, ERR_CANCELLED};
@@ -33,13 +36,14 @@ struct link {
     uint8_t tag[JURY_TAG_BYTES];
     uint32_t open, spoken, to_drop; /* a bit for each stream */
     struct voice voices[JURY_MEMBERS];
-    uint64_t handed, session, name; /* the last two are from the first report */
-    uint64_t sent, confirmed;       /* counts of messages, with the first */
-    struct fifo waiting;            /* the core's requests */
-    struct buffer request;          /* direct reads, until they are answered or go to the log */
-    uint64_t direct;                /* their id while they bypass it; else 0 */
-    int64_t waits_since_ns;         /* NEVER_NS: nothing is awaited */
-    int64_t broken_since_ns;        /* when a stream that had spoken ended; or NEVER_NS */
+    uint64_t handed, session, name;       /* the last two are from the first report */
+    uint64_t sent, confirmed;             /* counts of messages, with the first */
+    size_t lengths[JURY_UNCONFIRMED_MAX]; /* of the last messages, by number */
+    struct fifo waiting;                  /* the core's requests */
+    struct buffer request;   /* direct reads, until they are answered or go to the log */
+    uint64_t direct;         /* their id while they bypass it; else 0 */
+    int64_t waits_since_ns;  /* NEVER_NS: nothing is awaited */
+    int64_t broken_since_ns; /* when a stream that had spoken ended; or NEVER_NS */
 };
 
 struct jury {
@@ -330,11 +334,20 @@ static bool is_worn(const struct link *l)
     return l->broken_since_ns <= l->waits_since_ns - ms_to_ns(JURY_STALL_MS);
 }
 
+/* A new link would send these bytes again, behind the old ones. */
+static int64_t timeouts_count(const struct link *l)
+{
+    size_t bytes = 0;
+    for (uint64_t number = l->confirmed; number < l->sent; number++)
+        bytes += l->lengths[number % JURY_UNCONFIRMED_MAX];
+    return 1 + (int64_t)(bytes / STALL_BYTES);
+}
+
 int64_t jury_wake_at(const struct jury *j)
 {
     if (j->link.waits_since_ns == NEVER_NS || j->link.over != NULL)
         return NEVER_NS;
-    int64_t stall_ms = is_worn(&j->link) ? JURY_STALL_MS : j->stall_ms;
+    int64_t stall_ms = is_worn(&j->link) ? JURY_STALL_MS : j->stall_ms * timeouts_count(&j->link);
     return j->link.waits_since_ns +
            ms_to_ns(stall_ms + STALL_ROUND_TRIPS * (int64_t)j->round_trip_ms);
 }
@@ -388,6 +401,7 @@ static void pack(struct jury *j, const struct buffer *request)
         m.direct = l->direct;
         m.reports = l->handed;
     } else {
+        l->lengths[l->sent % JURY_UNCONFIRMED_MAX] = request->length;
         m.number = l->sent++;
     }
     whole.linked = list;
