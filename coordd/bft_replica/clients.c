@@ -282,7 +282,8 @@ static bool take_session(struct bft_replica *r, struct caller *c, struct slice b
     if (m == NULL)
         return refuse(r, c, "malformed SessionRequest");
     if (m->begin_case != COORD__V1__SESSION_REQUEST__BEGIN__NOT_SET || m->n_requests > 0)
-        return refuse(r, c, "a Byzantine cell takes a session's requests only in `linked`");
+        return refuse(
+            r, c, "a Byzantine cell needs libcoord 0.3.0 or later, which asks all five servers");
     if (m->n_beats > 0 && !take_beats(r, c, m->beats, m->n_beats))
         return false;
     for (size_t i = 0; i < m->n_linked; i++)
