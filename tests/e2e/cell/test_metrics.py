@@ -245,7 +245,7 @@ class Names(Case):
     def test_the_server_the_manual_the_rules_and_the_dashboard_have_the_same_metrics(self):
         # tests/e2e/byzantine reads these two.
         served = set(self.types) | {"coord_byzantine_view", "coord_byzantine_peer_lied"}
-        code = "".join(file.read_text() for file in ROOT.glob("coordd/metrics/*.c"))
+        code = "".join(file.read_text() for file in [*ROOT.glob("coordd/metrics/*.c"), ROOT / "coordd/daemon/usage.c"])
         self.assertEqual(set(re.findall(f'"({NAME.pattern})"', code)), served)
         self.assertEqual(self.named_in("docs/operate/metrics.md"), served)
         self.assertEqual(self.named_in(MONITORING / "dashboard.json"), served)
