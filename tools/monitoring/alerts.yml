@@ -39,8 +39,9 @@ groups:
           summary: "One more failure stops cell {{ $labels.cell }}."
           runbook_url: docs/operating.md#a-server-is-down
 
+      # "#N" is a directory that cannot be read. Other servers know its cell by name.
       - alert: CoordNoLeader
-        expr: max by (job, cell) (coord_has_leader or 0 * (coord_cell_failed == 1)) == 0
+        expr: max by (job, cell) (coord_has_leader or 0 * (coord_cell_failed{cell!~"#.*"} == 1)) == 0
         for: 30s
         labels: {severity: critical}
         annotations:

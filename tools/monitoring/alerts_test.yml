@@ -91,6 +91,16 @@ tests:
         eval_time: 20m
         exp_samples: [{labels: '{alertname="CoordNoLeader"}', value: 1}]
 
+  - name: one directory that cannot be read is no cell without a leader
+    interval: 1m
+    input_series:
+      - {series: 'coord_cell_failed{cell="#2",instance="a"}', values: 1+0x20}
+      - {series: 'coord_has_leader{cell="a",instance="b"}', values: 1+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordCellFailed"}', value: 1}]
+
   - name: a dead member is reported across a change of leader, and not as lagging
     interval: 1m
     input_series:
