@@ -84,11 +84,11 @@ static int find_and_spawn(int pipe, int holder, pid_t *ret)
     const char *named = secure_getenv("COORD_WITNESS_PROGRAM");
     if (named != NULL && named[0] != '\0')
         return spawn(named, pipe, holder, ret);
-    /* A Debian package of a library may have no file whose path lacks the ABI's version. */
-    static const char *const folders[] = {".", "libcoord0", "../bin"};
-    int error = ENOENT;
-    for (size_t i = 0; error == ENOENT && i < sizeof folders / sizeof folders[0]; i++)
-        error = spawn_near_library(folders[i], pipe, holder, ret);
+    int error = spawn_near_library(".", pipe, holder, ret);
+    if (error == ENOENT)
+        error = spawn_near_library("../bin", pipe, holder, ret);
+    if (error == ENOENT) /* the whole path, since a program with the static library lies anywhere */
+        error = spawn(COORD_PACKAGED_FOLDER "/" WITNESS_PROGRAM, pipe, holder, ret);
     return error == ENOENT ? spawn(WITNESS_PROGRAM, pipe, holder, ret) : error;
 }
 
@@ -184,13 +184,15 @@ static void put_string(struct buffer *b, const char *text)
     buffer_put(b, text, strlen(text) + 1);
 }
 
+/* A client takes only so many. The last ones stay, which are those that the cell has named. */
 static void put_endpoints(struct buffer *b, struct coord_client *client)
 {
     struct address_list known;
     struct address parsed;
     client_endpoints(client, &known);
-    for (uint32_t i = 0; i < known.count && i < CLIENT_SESSION_ENDPOINTS_MAX; i++) {
-        if (!address_parse_endpoint(known.list[i], &parsed))
+    for (uint32_t i = 0; i < known.count; i++) {
+        if (known.count - i > CLIENT_SESSION_ENDPOINTS_MAX ||
+            !address_parse_endpoint(known.list[i], &parsed))
             continue;
         if (b->length > 0)
             buffer_put_u8(b, ',');

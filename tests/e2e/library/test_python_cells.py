@@ -55,7 +55,8 @@ class OtherCells(unittest.TestCase):
     def test_the_witness_follows_the_cell_to_other_machines(self):
         own = self.enterContext(cell.Cell(1))
         first, = own.servers
-        holder = self.hold(own)
+        gone = cell.free_ports(15)  # with these, the holder has as many endpoints as a client takes
+        holder = self.hold(own, endpoints=[own.endpoints, *(f"127.0.0.1:{gone + i}" for i in range(15))])
         holder.line()
         own.replace(first)
         first.kill()

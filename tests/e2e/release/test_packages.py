@@ -113,6 +113,11 @@ class Packages(manual.Page):
         must(["cc", "-I", self.admin.path("/usr/include/coord/.."), self.admin.path(
             "/usr/share/doc/libcoord-dev/examples/lock.c"), library, "-o", self.admin.path("/srv/lock")])
         self.admin.run(f"{self.exports}\n./lock $COORD_ENDPOINTS lines one; grep -qx one lines")
+        for linked in [library], [library.with_suffix(".a"), "-lnghttp2", "-lprotobuf-c", "-lxxhash"]:
+            must(["cc", "-I", self.admin.path("/usr/include/coord/.."), f"{cell.ROOT}/tests/e2e/support/witnessed.c",
+                  *linked, "-o", self.admin.path("/srv/witnessed")])
+            self.admin.run(f"{self.exports}\necho exit | ./witnessed /witnessed\n"
+                           "coordctl lock --wait 20s /witnessed -- true")
         self.assertIn("hello", self.admin.run(
             f"""{self.exports}\npython3 -c 'import coord; print(coord.connect().get("/greeting"))'"""))
 
