@@ -97,6 +97,31 @@ static void test_findings__a_member_that_the_leader_hears_is_not_called_dead(voi
     expect("majority!0 member:3");
 }
 
+static void hide_the_leader(struct scene *s)
+{
+    static char unreachable[] = "unreachable";
+    s->members[0].pid = 0;
+    s->members[0].role = unreachable;
+    s->status.leader = 0;
+    s->status.unreachable_leader = 1;
+}
+
+static void test_findings__a_leader_that_the_others_follow_is_not_called_dead(void)
+{
+    struct findings f = {0};
+    hide_the_leader(&now);
+    hide_the_leader(&earlier);
+    findings_of_status(&f, &now.status, &earlier.status, NOW_MS);
+    for (size_t i = 0; i < f.count; i++)
+        CU_ASSERT(strstr(f.list[i].remedy, "recover") == NULL &&
+                  strstr(f.list[i].remedy, "replace") == NULL);
+    findings_release(&f);
+    expect("leader!0");
+
+    hide_the_leader(&now);
+    expect("leader!0 member:1"); /* it may have died just now */
+}
+
 static void test_findings__the_older_program_is_named_even_if_it_leads(void)
 {
     now.infos[0].program_level = 3;
@@ -186,6 +211,7 @@ int main(int argc, char **argv)
         TEST(test_findings__lag_and_clocks_count_only_if_seen_twice),
         TEST(test_findings__the_callers_clock_is_blamed_if_the_members_agree),
         TEST(test_findings__a_member_that_the_leader_hears_is_not_called_dead),
+        TEST(test_findings__a_leader_that_the_others_follow_is_not_called_dead),
         TEST(test_findings__the_older_program_is_named_even_if_it_leads),
         TEST(test_findings__a_memory_cell_gets_remedies_that_it_accepts),
         TEST(test_findings__critical_ones_come_first),

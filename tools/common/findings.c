@@ -16,6 +16,10 @@
 enum { WARNING = false, CRITICAL = true, BACKUP_SLACK_MS = 60 * 1000, REPLACEMENT_BYTES = 80 };
 enum { HEARD_MS_MAX = 250 }; /* less than the time between the doctor's two looks */
 
+#define REPAIR_THE_WAY                                                               \
+    "repair the network from here, or run 'coordctl doctor' where the members' own " \
+    "addresses can be reached"
+
 struct finding *findings_add(struct findings *f, bool critical, const char *check, uint32_t member,
                              const char *format, ...)
 {
@@ -86,6 +90,13 @@ static bool is_out_of_sight(const coord_status *s, const coord_status *earlier,
     return false;
 }
 
+/* Whether in both looks the others followed this member, which did not answer. */
+static bool leads_out_of_sight(const coord_status *s, const coord_status *earlier, uint32_t id)
+{
+    return id != 0 && s->unreachable_leader == id && earlier != NULL &&
+           earlier->unreachable_leader == id;
+}
+
 static int failures_tolerated(const coord_status *s, const coord_status *earlier)
 {
     int count = standing_failures_tolerated(s);
@@ -101,8 +112,10 @@ static void check_service(struct findings *f, const coord_status *s, const coord
         standing_text(s, text);
         findings_remedy(
             findings_add(f, CRITICAL, "leader", 0, "%s", text),
-            s->list->byzantine ? "start the missing members with " FINDINGS_START ", or repair the "
-                                 "network; if two are lost for good, restore a backup"
+            leads_out_of_sight(s, earlier, s->unreachable_leader) ? REPAIR_THE_WAY
+            : s->list->byzantine
+                ? "start the missing members with " FINDINGS_START
+                  ", or repair the network; if two are lost for good, restore a backup"
             : s->list->memory
                 ? "start the missing servers, or repair the network; if a majority has rebooted, "
                   "stop a survivor, run 'coordd recover --force --dir DIR' and start it again"
@@ -229,13 +242,12 @@ static void check_role(struct findings *f, const coord_status *s, const coord_st
     const coord_member_list *list = s->list;
     char how[REPLACEMENT_BYTES];
     if (is_out_of_sight(s, earlier, m))
-        findings_remedy(
-            findings_add(f, WARNING, "reach", m->id,
-                         "member %u at %s answers the leader, but not this machine%s%s", m->id,
-                         m->address, m->unreached[0] != '\0' ? ": " : "", m->unreached),
-            "repair the network from here, or run 'coordctl doctor' where the members' own "
-            "addresses can be reached");
-    else if (m->pid == 0)
+        findings_remedy(findings_add(f, WARNING, "reach", m->id,
+                                     "member %u at %s answers the leader, but not this machine%s%s",
+                                     m->id, m->address, m->unreached[0] != '\0' ? ": " : "",
+                                     m->unreached),
+                        REPAIR_THE_WAY);
+    else if (m->pid == 0 && !leads_out_of_sight(s, earlier, m->id))
         findings_remedy(
             findings_add(f, WARNING, "member", m->id, "member %u at %s does not answer%s%s", m->id,
                          m->address, m->unreached[0] != '\0' ? ": " : "", m->unreached),
