@@ -9,6 +9,8 @@
 #include "tools/common/reader.h"
 #include "tools/common/standing.h"
 
+enum { OPEN_MS_MAX = 2000 }; /* for the session in which a Byzantine cell's path is checked */
+
 int64_t pulse_unix_ms(void)
 {
     struct timespec now;
@@ -123,13 +125,13 @@ bool pulse_accepts(coord_client *client, const char *path, struct problem *why)
 {
     coord_session *reader;
     coord_lock_listing *page = NULL;
-    if (coord_sessionless_open(client, &reader) != COORD_OK)
+    if (reader_open(client, OPEN_MS_MAX, &reader) != COORD_OK)
         return true; /* then each pulse names the error */
     coord_error error = coord_locks(reader, path, NULL, 1, 0, &page);
     if (error == COORD_ERR_INVALID)
         problem_set(why, "%s: %s (%s)", path, coord_error_text(error), coord_error_detail());
     coord_lock_listing_free(page);
-    (void)coord_session_close(reader, 0);
+    (void)coord_session_close(reader, OPEN_MS_MAX);
     return error != COORD_ERR_INVALID;
 }
 

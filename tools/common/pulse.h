@@ -41,7 +41,7 @@ struct pulse {
     size_t pages_count;
 };
 
-/* Whether the path is well-formed. It does not wait for the cell. */
+/* Whether the path is well-formed. It waits only for a Byzantine cell. */
 bool pulse_accepts(coord_client *client, const char *path, struct problem *why);
 void pulse_take(struct pulse *p);
 void pulse_release(struct pulse *p);

@@ -67,6 +67,8 @@ class BesideAFalseStatus(unittest.TestCase):
         local = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         with local.open(address + "api/node?path=/shown", timeout=cell.deadline(60)) as answer:
             self.assertEqual(json.load(answer)["lock_holders_count"], 1)
+        cell.until(lambda: self.cell.ctl("top", "-n", "1", "--interval", "100ms", "relative").returncode == 2,
+                   30, "a malformed path is refused")
 
     def test_a_status_without_a_certificate_warns_that_it_counts_no_voices(self):
         plain = {name: value for name, value in self.cell.environment().items() if name != "COORD_TLS"}
