@@ -55,6 +55,13 @@ class Http(unittest.TestCase):
             self.assertEqual((lock["holders_count"], lock["waiters_count"]), (1, 4999))
         self.assertRegex(own.ok("top", "-n", "1", "--interval", "100ms"),
                          r"(?s)waiting 4999\n.*/crowd/lock +\S+ +4999 .* \+4996\n")
+        screen, terminal = (self.enterContext(open(fd, "rb", 0)) for fd in os.openpty())
+
+        def names_the_queue():
+            cell.spawn([cell.COORDCTL, "lock", "--wait", "1500ms", "/crowd/lock"], stdin=subprocess.DEVNULL,
+                       stderr=terminal, env=own.environment()).wait()
+            return re.search(rb"; (4999|5000) in the queue", screen.read(4096))
+        cell.until(names_the_queue, 30, "a further waiter is told the whole number")
 
     def test_it_needs_the_token_its_own_host_and_no_foreign_origin(self):
         console, other = Console(self, self.cell, "--write"), Console(self, self.cell)

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "tools/common/claims.h"
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
@@ -64,7 +65,7 @@ void hold_say_who_holds(const struct cell *cell, const char *path)
         text_message("waiting for session %" PRIu64 " (%s, pid %" PRIu32
                      ") to release the lock; %zu in the queue",
                      lock->holders[0].session, lock->holders[0].host, lock->holders[0].pid,
-                     lock->waiters_count);
+                     claims_count(cell->session, lock, LOOK_MS_MAX).waiters_count);
     else if (lock != NULL && lock->delay_left_ms > 0)
         text_message("waiting for the lock delay of an expired session: %" PRIu64 " ms are left",
                      lock->delay_left_ms);
