@@ -54,7 +54,10 @@ static void post(struct cell *c, int from, const struct effect *e)
     struct cell_letter *l = &c->letters[c->letters_count];
 
     CHECK(c->letters_count < CELL_LETTERS_MAX);
-    *l = (struct cell_letter){.from = from, .to = (int)e->peer - 1, .bytes = blob_ref(e->bytes)};
+    *l = (struct cell_letter){.from = from,
+                              .to = (int)e->peer - 1,
+                              .due_ns = c->now_ns + c->delay_ms * NS_PER_MS,
+                              .bytes = blob_ref(e->bytes)};
     c->letters_count++;
 }
 
@@ -310,7 +313,7 @@ static void deliver_all(struct cell *c)
     memcpy(mail, c->letters, (size_t)count * sizeof *mail);
     c->letters_count = 0;
     for (int k = 0; k < count; k++) {
-        if (c->members[mail[k].to].paused) {
+        if (c->members[mail[k].to].paused || mail[k].due_ns > c->now_ns) {
             CHECK(c->letters_count < CELL_LETTERS_MAX);
             c->letters[c->letters_count++] = mail[k];
         } else {

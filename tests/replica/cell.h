@@ -21,6 +21,7 @@ enum {
 
 struct cell_letter {
     int from, to;
+    int64_t due_ns;
     struct blob *bytes;
 };
 
@@ -57,6 +58,7 @@ struct cell {
     struct cell_server members[CELL_MEMBERS];
     struct cell_letter letters[CELL_LETTERS_MAX];
     int letters_count;
+    int delay_ms; /* of each letter; it takes 1 ms at least */
     bool (*intercept)(struct cell *c, const struct cell_letter *l); /* true: it is lost */
     /* Told of each step of each member, before its effects are carried out; NULL: nobody. */
     void (*listen)(void *listener, int i, const struct replica_event *e, const struct effects *out);

@@ -251,6 +251,27 @@ static void test_firm__it_grows_with_slow_rounds_and_shrinks_again(void)
     cell_free(c);
 }
 
+/* The link slows down at once, so the first grants arrive after their firm part. */
+static void test_firm__reads_and_keepalives_are_served_over_slow_links(void)
+{
+    enum { DELAY_MS = 50, TRIP_MS = 2 * DELAY_MS + ROUND_MS };
+    struct cell *c = started(LEASE_MS, 0);
+    int leader = cell_leader(c), status;
+    struct cell_session s = cell_session(c, leader, 1);
+
+    await_lease(c, leader, false);
+    c->delay_ms = DELAY_MS;
+    CU_ASSERT_STRING_EQUAL(cell_get(c, leader, "/a", 3 * TRIP_MS), "old");
+    for (int pause_ms = 0; pause_ms < LEASE_MS; pause_ms += 17) {
+        cell_run(c, pause_ms);
+        CU_ASSERT_STRING_EQUAL(cell_get(c, leader, "/a", TRIP_MS), "old");
+        cell_run(c, pause_ms);
+        CU_ASSERT_EQUAL(cell_beat(c, leader, &s, TRIP_MS, &status), 1);
+        CU_ASSERT_EQUAL(status, OK);
+    }
+    cell_free(c);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -265,6 +286,7 @@ int main(int argc, char **argv)
         TEST(test_firm__renewals_wait_for_the_next_heartbeat),
         TEST(test_firm__renewals_do_not_wait_for_a_distant_heartbeat),
         TEST(test_firm__it_grows_with_slow_rounds_and_shrinks_again),
+        TEST(test_firm__reads_and_keepalives_are_served_over_slow_links),
     };
     return run_suite("firm", cases, sizeof cases / sizeof cases[0], argc, argv);
 }
