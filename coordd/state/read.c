@@ -14,7 +14,6 @@
 #include "coordd/state/session.h"
 #include "libcoord/base/arena.h"
 #include "libcoord/base/narrow.h"
-#include "libcoord/base/tree_words.h"
 
 /* One read on its way. The answer borrows from arena and state until packed. */
 struct reading {
@@ -63,8 +62,7 @@ static enum err find(struct reading *r, const char *path, uint64_t instance,
     if (instance != 0 && (node == NULL || node->instance != instance))
         return no(r, ERR_INSTANCE_GONE, "instance: that node was deleted");
     if (node == NULL)
-        return no(r, ERR_NO_NODE,
-                  zk_covers(r->state, slice_of_string(path)) ? TREE_NO_NODE : "path: no such node");
+        return no(r, ERR_NO_NODE, "path: no such node");
     *ret = node;
     return ERR_OK;
 }

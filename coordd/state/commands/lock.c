@@ -9,7 +9,6 @@
 #include "coordd/state/node.h"
 #include "coordd/state/session.h"
 #include "libcoord/base/check.h"
-#include "libcoord/base/tree_words.h"
 
 /* Grants what can be granted, from the front. Tells whether anybody was let in. */
 static bool let_in(struct step *step, struct lock *lock, bool *content_changed)
@@ -86,7 +85,7 @@ static enum err command_acquire(struct step *step, const Coord__V1__Acquire *c)
     /* Also for a missing node, which the client would create next. */
     if (e == ERR_OK ? node->znode != NULL
                     : e == ERR_NO_NODE && zk_covers(step->state, slice_of_string(c->path)))
-        e = step_refuse(step, ERR_UNSUPPORTED, TREE_NO_LOCK);
+        e = step_refuse(step, ERR_UNSUPPORTED, "path: a node of a ZooKeeper tree cannot be locked");
     if (e == ERR_OK)
         e = judge_acquire(step, c, node);
     if (e != ERR_OK)

@@ -372,8 +372,8 @@ enum {
 /* Opens a handle on the current instance of a node. After that instance is deleted, calls fail
  * with COORD_ERR_INSTANCE_GONE, even if the path is created again.
  * @flags     any of COORD_CACHING and COORD_CREATE; with COORD_CREATE also COORD_EPHEMERAL,
- *            COORD_EXCLUSIVE and COORD_PARENTS. A ZooKeeper tree has no locks, so creating a node
- *            there needs COORD_EPHEMERAL or COORD_EXCLUSIVE; else COORD_ERR_UNSUPPORTED.
+ *            COORD_EXCLUSIVE and COORD_PARENTS. A created node stays, even if a later lock of it
+ *            is refused.
  * @ret_node  free with coord_node_close().
  * Returns COORD_OK, COORD_ERR_NO_NODE (the node or its parent is missing), COORD_ERR_NODE_EXISTS
  * (with COORD_EXCLUSIVE), COORD_ERR_EPHEMERAL (the parent is ephemeral) or COORD_ERR_QUOTA. */

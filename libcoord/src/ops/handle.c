@@ -1,9 +1,7 @@
 /* handle.c - handles on nodes: bound to the instance that was opened. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/base/tree_words.h"
 #include "libcoord/src/ops/ops.h"
 
 enum {
@@ -32,10 +30,6 @@ static coord_error create_if_missing(struct call *c, coord_error e)
 {
     if (e != COORD_ERR_NO_NODE || (c->flags & COORD_CREATE) == 0)
         return e;
-    /* Such an open prepares a lock, and the refusal of that would leave the node behind. */
-    if ((c->flags & (COORD_EPHEMERAL | COORD_EXCLUSIVE)) == 0 &&
-        strstr(coord_error_detail(), TREE_NO_NODE) != NULL)
-        return fail(COORD_ERR_UNSUPPORTED, TREE_NO_LOCK ", so it is not created");
     coord_write_options o = COORD_WRITE_OPTIONS_INIT;
     o.flags = c->flags & (COORD_EPHEMERAL | COORD_PARENTS);
     call_then(c, created);
