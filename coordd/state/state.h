@@ -172,6 +172,8 @@ struct state_audit {
     uint64_t session;        /* of ADMIN: the session that it acts on, or 0, ... */
     const char *owner;       /* ... and its principal */
     const char *path, *list; /* of DENIED */
+    /* Of the WRITE of a ZooKeeperWrite. */
+    const struct zk_result *zookeeper;
 };
 
 /* What one apply had to say, each list in order. All that one command changes

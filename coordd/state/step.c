@@ -158,8 +158,9 @@ void step_audit_write(struct step *step)
     if (step->command->principal[0] == '\0' ||
         (out->audits_count > 0 && out->audits[out->audits_count - 1].command == step->command))
         return;
-    add_audit(step,
-              (struct state_audit){.kind = STATE_AUDIT_WRITE, .revision = step->state->revision});
+    add_audit(step, (struct state_audit){.kind = STATE_AUDIT_WRITE,
+                                         .revision = step->state->revision,
+                                         .zookeeper = step->state->zookeeper.last_result});
 }
 
 static void put_answer(struct step *step, uint64_t session, uint64_t seq, struct slice encoded)

@@ -21,6 +21,16 @@ static void report(struct service *sv, const struct state_audit *applied, const 
     budget_spend(&sv->budget, WORK_SEND);
 }
 
+/* A sequential node has its suffix. */
+static const char *path_of_part(const struct state_audit *applied, size_t i)
+{
+    const Coord__V1__ZooKeeperPart *part = applied->command->zookeeper_write->parts[i];
+
+    return part->kind == COORD__V1__ZOO_KEEPER_PART__KIND__CREATE
+               ? (const char *)applied->zookeeper->parts[i].path.data
+               : part->path;
+}
+
 void zookeeper_audit_write(struct service *sv, const struct state_audit *applied)
 {
     static const char *const names[] = {
@@ -37,7 +47,7 @@ void zookeeper_audit_write(struct service *sv, const struct state_audit *applied
         if (w->parts[i]->kind == COORD__V1__ZOO_KEEPER_PART__KIND__CHECK)
             continue;
         reported++;
-        report(sv, applied, names[w->parts[i]->kind], w->parts[i]->path,
+        report(sv, applied, names[w->parts[i]->kind], path_of_part(applied, i),
                reported == AUDITED_PARTS_MAX ? w->n_parts - i - 1 : 0);
     }
 }

@@ -147,10 +147,10 @@ class Native(unittest.TestCase):
         self.client.close()
         cell.until(lambda: scrape(own.servers[0])["coord_watches"] == 0, 10, "it has gone with its connection")
 
-    def test_the_audit_log_names_a_write_without_its_data(self):
+    def test_the_audit_log_names_a_write_by_its_final_path_without_its_data(self):
         log = pathlib.Path(own.servers[0].directory, "audit.log")
-        self.client.create("/audited", b"confidential")
-        entry = rf"write who=\S+ op=zookeeper_create tree=/zk path=/audited session={self.client.session} revision=\d+"
+        path = self.client.create("/audited-", b"confidential", flags=jute.SEQUENTIAL)
+        entry = rf"write who=\S+ op=zookeeper_create tree=/zk path={path} session={self.client.session} revision=\d+"
         cell.until(lambda: log.is_file() and re.search(entry, log.read_text()), 30, "the write is logged")
         self.assertNotIn("confidential", log.read_text())
 
