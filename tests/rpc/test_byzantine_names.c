@@ -68,6 +68,14 @@ static bool is_linked(void *secure)
     return server_link(&((struct secure *)secure)->server, 2) == REPLICA_LINK_UP;
 }
 
+static void pin(struct server *at, uint32_t id, const char *cert_file)
+{
+    char why[CERT_WHY_BYTES];
+    uint8_t key[CERT_KEY_BYTES];
+    CHECK(cert_read_key(cert_file, key, why));
+    rpc_pin_key(at->rpc, id, key);
+}
+
 static void test_names__a_byzantine_cell_has_no_guests(void)
 {
     struct secure *s = secure_new();
@@ -76,15 +84,37 @@ static void test_names__a_byzantine_cell_has_no_guests(void)
     start_byzantine(s, 1, "first");
     rpc_set_members(s->server.rpc, &without);
     start_byzantine(s, 2, "second");
-    char why[CERT_WHY_BYTES];
-    uint8_t key[CERT_KEY_BYTES];
-    CHECK(cert_read_key("first/cert.pem", key, why));
-    rpc_pin_key(s->peer.rpc, 1, key);
-    CHECK(cert_read_key("second/cert.pem", key, why));
-    rpc_pin_key(s->server.rpc, 2, key);
+    pin(&s->peer, 1, "first/cert.pem");
+    pin(&s->server, 2, "second/cert.pem");
     CU_ASSERT_TRUE(bench_until(&s->bench, is_refused, s));
     CU_ASSERT_FALSE(is_linked(s));
     secure_free(s);
+}
+
+static bool is_judged(void *secure)
+{
+    const struct secure *s = secure;
+    return is_linked(secure) || strstr(s->server.noted, "wrong key") != NULL ||
+           strstr(s->peer.noted, "wrong key") != NULL;
+}
+
+/* One member dials and the other accepts. Each in turn has pinned the other's successor. */
+static void test_names__a_link_needs_the_members_present_key(void)
+{
+    for (uint32_t old = 1; old <= 2; old++) {
+        struct secure *s = secure_new();
+        secure_issue("ca", "successor", (struct cert_spec){.member = old, .byzantine = true});
+        start_byzantine(s, 1, "first");
+        start_byzantine(s, 2, "second");
+        pin(&s->peer, 1, old == 1 ? "successor/cert.pem" : "first/cert.pem");
+        pin(&s->server, 2, old == 2 ? "successor/cert.pem" : "second/cert.pem");
+        CU_ASSERT_TRUE(bench_until(&s->bench, is_judged, s));
+        CU_ASSERT_FALSE(is_linked(s));
+        pin(&s->peer, 1, "first/cert.pem");
+        pin(&s->server, 2, "second/cert.pem");
+        CU_ASSERT_TRUE(bench_until(&s->bench, is_linked, s));
+        secure_free(s);
+    }
 }
 
 int main(int argc, char **argv)
@@ -93,6 +123,7 @@ int main(int argc, char **argv)
         TEST(test_names__an_operator_exists_only_in_a_byzantine_cell),
         TEST(test_names__a_member_of_one_kind_is_none_of_the_other),
         TEST(test_names__a_byzantine_cell_has_no_guests),
+        TEST(test_names__a_link_needs_the_members_present_key),
     };
     return run_suite("byzantine_names", cases, sizeof cases / sizeof cases[0], argc, argv);
 }
