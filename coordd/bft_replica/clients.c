@@ -32,7 +32,7 @@ static struct caller *find(const struct bft_replica *r, uint64_t stream)
 static void forget(struct bft_replica *r, struct caller *c)
 {
     if (c->waiting_count > 0 && r->inputs != NULL)
-        inputs_withdraw(r->inputs, input_stream_of(c->tag));
+        inputs_withdraw(r->inputs, input_stream_of(c->party, c->tag));
     if (c->link != NULL)
         reports_drop(r, c->link);
     avl_remove(&r->links.clients, &c->by_stream);

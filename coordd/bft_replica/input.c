@@ -128,10 +128,16 @@ bool input_decode(struct slice bytes, struct input *ret)
 
 /* ---- classes ---- */
 
-/* Inputs whose streams collide only wait for each other. */
-uint64_t input_stream_of(const uint8_t tag[LINK_TAG_BYTES])
+/* A client can choose any hash by its tag. So the streams of different parties never collide. */
+static uint64_t stream_of(uint32_t party, struct slice name)
 {
-    return hash_bytes(0, slice_of(tag, LINK_TAG_BYTES));
+    _Static_assert((INPUT_PARTIES & (INPUT_PARTIES - 1)) == 0, "the party has the low bits");
+    return (hash_bytes(0, name) & ~(uint64_t)(INPUT_PARTIES - 1)) | party;
+}
+
+uint64_t input_stream_of(uint32_t party, const uint8_t tag[LINK_TAG_BYTES])
+{
+    return stream_of(party, slice_of(tag, LINK_TAG_BYTES));
 }
 
 uint32_t input_party_of(struct slice principal)
@@ -146,17 +152,19 @@ bool input_class_of(struct slice input, struct input_class *ret)
     if (!input_decode(input, &in))
         return false;
     if (is_from_client(in.kind)) {
+        uint32_t party = input_party_of(in.principal);
+
         *ret = (struct input_class){.witnesses = INPUT_WITNESSES_MIN,
                                     .among = BFT_ALL,
-                                    .stream = input_stream_of(in.tag),
+                                    .stream = input_stream_of(party, in.tag),
                                     .number = in.number,
-                                    .party = input_party_of(in.principal),
+                                    .party = party,
                                     .requests = (uint32_t)scan_count_delimited(in.request)};
         return true;
     }
     *ret = (struct input_class){.witnesses = INPUT_OVER_WITNESSES,
                                 .among = BFT_ALL,
-                                .stream = hash_bytes(1, input),
+                                .stream = stream_of(PARTY_OF_SERVERS, input),
                                 .party = PARTY_OF_SERVERS};
     if (in.kind == INPUT_REPLACE) { /* so no member is ever two terms behind */
         ret->witnesses = BFT_MEMBERS - 1;

@@ -65,8 +65,8 @@ static inline uint64_t input_link_id(uint64_t slot, uint32_t index)
     return slot * BODY_INPUTS_MAX + index;
 }
 
-/* For struct input_class. All inputs with one tag are one stream. */
-uint64_t input_stream_of(const uint8_t tag[LINK_TAG_BYTES]);
+/* For struct input_class. All inputs of a party with one tag are one stream. */
+uint64_t input_stream_of(uint32_t party, const uint8_t tag[LINK_TAG_BYTES]);
 uint32_t input_party_of(struct slice principal);
 input_classify input_class_of;
 

@@ -192,6 +192,25 @@ static void test_links__an_attach_is_not_repeated_after_its_stream_has_closed(vo
     solo_free(s);
 }
 
+/* A liar can tell its client the tags of others, and any client can invert the hash of a tag. */
+static void test_links__a_closed_stream_withdraws_no_input_of_another_principal(void)
+{
+    struct solo *s = solo_new();
+    struct caller c = caller_open(s, "user:a", 1), thief = caller_of(s, "user:b", 1);
+    struct input put = caller_asking(&c, (Coord__V1__Request[]){put_of(s, "/a", TEXT("1"))}, 1);
+    struct input open = caller_opening(&thief);
+
+    CU_ASSERT_EQUAL(memcmp(open.tag, put.tag, sizeof put.tag), 0);
+    caller_send(&c, &put);
+    caller_send(&thief, &open);
+    solo_step(s,
+              (struct replica_event){.kind = REPLICA_EVENT_STREAM_CLOSED, .stream = thief.stream});
+    s->relayed = 0;
+    solo_pass(s, 200);
+    CU_ASSERT_EQUAL(s->relayed, 1u << INPUT_MESSAGE);
+    solo_free(s);
+}
+
 /* A watch that comes back, the history and a listing of locks. */
 static struct slice look_back(bool restarts)
 {
@@ -593,6 +612,7 @@ int main(int argc, char **argv)
         TEST(test_links__a_direct_read_is_answered_only_behind_the_reports_that_its_client_has),
         TEST(test_links__large_answers_are_throttled_and_only_the_last_report_confirms),
         TEST(test_links__when_too_many_inputs_wait_the_fullest_stream_is_closed),
+        TEST(test_links__a_closed_stream_withdraws_no_input_of_another_principal),
         TEST(test_links__a_flood_of_many_streams_closes_none_of_another_principal),
         TEST(test_links__a_block_skips_what_lies_behind_its_work_on_every_server),
         TEST(test_links__the_end_of_a_session_counts_with_all_that_it_deletes),
