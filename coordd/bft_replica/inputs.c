@@ -71,6 +71,7 @@ void inputs_take_over(struct inputs *p, const struct inputs *old, int64_t now_ns
 {
     const struct list *head = &old->held[old->self].list;
 
+    p->shortage = old->shortage;
     for (const struct list *at = head->next; at != head; at = at->next) {
         const struct entry *e = container_of(at, struct hold, in_member)->entry;
 

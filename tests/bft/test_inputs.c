@@ -198,6 +198,34 @@ static void test_inputs__own_inputs_have_bounds_and_only_short_ones_are_relayed(
     script_end(w);
 }
 
+static void count_short(void *context, uint32_t members, struct blob *bytes)
+{
+    struct body b;
+
+    (void)members;
+    CU_ASSERT_TRUE_FATAL(body_decode(blob_slice(bytes), &b));
+    *(uint32_t *)context += b.witnesses[0].shortage == SHORTAGE_DISK;
+    body_release(&b);
+}
+
+static void test_inputs__the_first_witness_of_a_new_term_names_the_shortage(void)
+{
+    struct world *w = script_open(0, 0);
+    uint32_t count = 0;
+    const struct inputs_host host = {&count, any_bytes, first, count_short};
+    struct inputs *old = inputs_new(&w->keys[0].term, 0, w->nodes[0].bft, &host);
+    struct inputs *p = inputs_new(&w->keys[0].term, 0, w->nodes[0].bft, &host);
+
+    inputs_set_shortage(old, SHORTAGE_DISK);
+    for (uint64_t value = 0; value < WITNESS_HASHES_MAX; value++)
+        CU_ASSERT_EQUAL(inputs_receive(old, slice_of(&value, sizeof value), 0), INPUTS_TAKEN);
+    inputs_take_over(p, old, 0);
+    CU_ASSERT_EQUAL(count, 2);
+    inputs_free(old);
+    inputs_free(p);
+    script_end(w);
+}
+
 enum { DUE = 2 * INPUTS_HELD_MAX };
 
 static void note_relayed(void *context, uint32_t members, struct blob *bytes)
@@ -382,6 +410,7 @@ int main(int argc, char **argv)
         TEST(test_inputs__a_witness_from_the_future_raises_the_block_time_or_is_ignored),
         TEST(test_inputs__a_flood_of_witnesses_displaces_only_the_liars_own),
         TEST(test_inputs__own_inputs_have_bounds_and_only_short_ones_are_relayed),
+        TEST(test_inputs__the_first_witness_of_a_new_term_names_the_shortage),
         TEST(test_inputs__a_liar_cannot_keep_the_offers_of_two_members_apart),
         TEST(test_inputs__only_the_leaders_own_witness_needs_no_signature),
         TEST(test_inputs__a_stream_fills_one_block_in_whatever_order_it_became_ready),
