@@ -13,6 +13,7 @@ enum op {
     OP_FRAME, /* `arg` has the peer and the kind */
     OP_TIME,
     OP_RESTART,
+    OP_SHORTAGE, /* `arg` has a member, and what its next WITNESSes say */
     OP_KINDS
 };
 enum { STREAMS = 4 };
@@ -105,6 +106,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             solo_tell(s, part.arg % 8, part.arg / 8, part.bytes);
         else if (op == OP_TIME)
             solo_pass(s, (uint32_t)part.arg * 10);
+        else if (op == OP_SHORTAGE)
+            s->shortages[part.arg % BFT_MEMBERS] = part.arg / BFT_MEMBERS % (SHORTAGE_MEMORY + 1);
         else
             restart(s, part.arg % 2 == 1);
     }

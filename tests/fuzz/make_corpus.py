@@ -557,15 +557,19 @@ def bft():
         save("bft_member", name, rows(*story))
         save("bft_codec", name, rows(*story[len(opened) - 1:], said(1, new_view=new_view)))
 
-    def vouched(member, *inputs):
+    def vouched(member, *inputs, shortage=0, by_hash=False):
         """For bft_inputs, where an input's hash is its first byte."""
-        witness = p.Witness(member=member, applied=1, wall_ms=5, signature=signed,
+        witness = p.Witness(member=member, applied=1, wall_ms=5, signature=signed, shortage=shortage,
                             hashes=b"".join(digest(text[0]) for text in inputs))
-        return 0, member, p.Inputs(inputs=inputs, witnesses=[witness])
+        return 0, member, p.Inputs(inputs=[] if by_hash else inputs, witnesses=[witness])
 
     save("bft_inputs", "witnessed", rows(
         (1, 0, b"\1a"), (1, 0, b"\5b"), vouched(0, b"\1a", b"\5b"), vouched(1, b"\1a", b"\2c", b"\5b"),
         (2, 6), (3, 1), vouched(3, b"\2c"), vouched(4, b"\2c"), (2, 200)))
+    own, other = b"\1" + bytes(1024), b"\2" + bytes(1024)
+    save("bft_inputs", "long", rows(
+        (1, 0, own), (2, 6), vouched(0, own, other, shortage=1, by_hash=True),
+        vouched(1, own, other, shortage=2, by_hash=True), vouched(3, other, by_hash=True), vouched(3, other)))
 
     key, address = b"\4\6" + bytes(63), b"sim:7"
     term = struct.pack("<QQ", 3, 9) + bytes(32) + 5 * (key + struct.pack("<QI", 7, 5) + address)
@@ -579,7 +583,7 @@ def bft():
 
 
 def bft_replica():
-    stream, request, decided, beats, execute, frame, wait, restart = range(8)
+    stream, request, decided, beats, execute, frame, wait, restart, shortage = range(9)
     nonce = bytes(16)
     opening = m.SessionRequest(open=m.Open(nonce=nonce, ttl_ms=2000))
     locking = session(1, write(put=c.Put(path="/a", create=True)), m.Watch(id=1, path="/a", lock=True),
@@ -597,6 +601,9 @@ def bft_replica():
         (request, 129, attaching), (request, 1, session(5, write(transaction=transaction()))),
         (execute, 0, m.ExecuteRequest(read=m.Read(status=m.GetStatus(activity=True)))),
         (execute, 0, m.ExecuteRequest(step_down=m.StepDown(to=3)))))
+    save("bft_replica", "full", rows(
+        *held, (shortage, 5 + 1), (shortage, 10 + 2), (request, 1, locking),
+        (request, 1, session(5, write(transaction=transaction()), write(delete=c.Delete(path="/a"))))))
     save("bft_replica", "timers", rows(
         *held, (wait, 250), (decided, 0, struct.pack("<BQQ", 4, 1, 2048)), (wait, 20),
         (decided, 0, struct.pack("<BQQ", 6, 2, 4) + b"/a"), (decided, 0, struct.pack("<BQQ", 5, 2, 9)),
