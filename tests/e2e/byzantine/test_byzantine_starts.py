@@ -65,6 +65,12 @@ class Starts(unittest.TestCase):
         self.not_served(TLS, "this one is Byzantine", "--tls-dir",
                         str(secure.Certs(self.cell.top).dir / "member-1"))
 
+    def test_it_is_no_memory_cell(self):
+        memory = ("--memory", "--seat", "1", "--cell", self.cell.cell_id, "--members", self.cell.members)
+        self.not_served(MISMATCH, "belongs to a cell on disk", *memory)
+        self.refused(TLS, "for another kind of cell", "serve", "--dir", os.path.join(self.cell.top, "new"),
+                     *memory, "--tls", "require", "--tls-dir", self.tls)
+
     def test_the_key_must_be_the_pinned_one(self):
         pins = os.path.join(self.tls, "members.pem")
         with open(pins, encoding="ascii") as file:
