@@ -30,7 +30,7 @@ static void resync(struct service *sv, struct client_stream *s, const struct wat
 void catch_up_torn(struct service *sv, struct client_stream *s, struct watch *w, uint64_t revision)
 {
     resync(sv, s, w, revision);
-    catch_up_later(s, w, revision);
+    catch_up_later(w, revision);
 }
 
 /* The Stat as it was after `revision`, if nothing changed it since. */
@@ -51,18 +51,10 @@ static struct slice stat_of(const struct service *sv, const struct state_past *p
     return current ? buffer_slice(bytes) : slice_of(NULL, 0);
 }
 
-void catch_up_later(struct client_stream *s, struct watch *w, uint64_t told)
+void catch_up_later(struct watch *w, uint64_t told)
 {
-    CHECK(!w->missed);
-    w->missed = true;
+    watches_set_missed(w, true);
     w->told = told;
-    s->missed_count++;
-}
-
-static void caught_up(struct client_stream *s, struct watch *w)
-{
-    w->missed = false;
-    s->missed_count--;
 }
 
 /* ---- going through the history ---- */
@@ -103,7 +95,7 @@ static void behind_init(struct behind *b, struct service *sv, struct client_stre
             continue;
         if (w->told < state_history_floor(sv->state)) {
             resync(sv, s, w, state_revision(sv->state));
-            caught_up(s, w);
+            watches_set_missed(w, false);
             continue;
         }
         w->next_behind = b->by_name[slot];
@@ -184,7 +176,7 @@ static void resync_all(struct service *sv, struct client_stream *s)
         if (!w->missed)
             continue;
         resync(sv, s, w, state_revision(sv->state));
-        caught_up(s, w);
+        watches_set_missed(w, false);
     }
 }
 
@@ -227,7 +219,7 @@ static void go_through(struct service *sv, struct client_stream *s, struct behin
         struct watch *w = container_of(at, struct watch, by_id);
 
         if (w->missed)
-            caught_up(s, w);
+            watches_set_missed(w, false);
     }
 }
 

@@ -151,7 +151,8 @@ struct watched {
     struct avl_node by_path; /* then by kinds, then by principal */
     uint32_t kinds;
     const char *principal; /* behind the path */
-    struct list watches;   /* of struct watch, in the order of asking */
+    struct list watches;   /* of struct watch; those that have missed something come last */
+    struct list *missed;   /* the first of those, or `watches` */
     size_t length;
     uint8_t path[]; /* with a NUL */
 };
@@ -443,12 +444,13 @@ bool watches_touches(const struct watch *w, struct slice top);
 void watches_send(struct service *sv, struct client_stream *s, const struct watch *w, uint32_t kind,
                   const struct state_event *change);
 
+void watches_set_missed(struct watch *w, bool missed); /* to the opposite of what it is */
 /* The answer to its asking: the present state. A denial may free the watch. */
 void watches_answer(struct service *sv, struct client_stream *s, struct watch *w);
 
 /* catch_up.c */
 /* Every event after `told` is still to be told. */
-void catch_up_later(struct client_stream *s, struct watch *w, uint64_t told);
+void catch_up_later(struct watch *w, uint64_t told);
 /* Likewise one that was told a part of `revision`: it is to read anew. That leaves in the same
  * message as the part, for the client comes back as one who knows the whole revision. */
 void catch_up_torn(struct service *sv, struct client_stream *s, struct watch *w, uint64_t revision);

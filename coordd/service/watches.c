@@ -7,7 +7,7 @@
  * One index by name serves all three kinds: an event about /a/b/c is looked up
  * at /a/b/c, at its parent for those who watch children, and at each ancestor
  * for those who watch a subtree. The cost grows with the depth of the name and
- * with those who are told, not with those who watch other things or may not read. */
+ * with those who are told, not with those who watch other things, may not read, or are behind. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -63,11 +63,12 @@ static struct watched *watched_of(struct service *sv, const struct watch *watch,
     w->kinds = key.kinds;
     w->principal = memcpy(w->path + path.length + 1, key.principal, principal_bytes);
     list_init(&w->watches);
+    w->missed = &w->watches;
     avl_insert(&sv->watched, &w->by_path, &key, by_path);
     return w;
 }
 
-/* All watches are in one order: by their struct watched, then as they were asked for. */
+/* All watches are in one order: by their struct watched, then as they are listed there. */
 static struct watch *first_of(const struct avl_node *node)
 {
     if (node == NULL)
@@ -81,6 +82,27 @@ static struct watch *watch_after(const struct watch *w)
     if (w->place.next == &w->watched->watches)
         return first_of(avl_next(&w->watched->by_path));
     return container_of(w->place.next, struct watch, place);
+}
+
+static void unlist(struct watch *w)
+{
+    if (w->watched->missed == &w->place)
+        w->watched->missed = w->place.next;
+    list_remove(&w->place);
+}
+
+void watches_set_missed(struct watch *w, bool missed)
+{
+    CHECK(w->missed != missed);
+    w->missed = missed;
+    unlist(w);
+    list_append(w->watched->missed, &w->place);
+    if (missed) {
+        w->watched->missed = &w->place;
+        w->stream->missed_count++;
+    } else {
+        w->stream->missed_count--;
+    }
 }
 
 static void drop(struct service *sv, struct client_stream *s, struct watch *watch)
@@ -97,7 +119,7 @@ static void drop(struct service *sv, struct client_stream *s, struct watch *watc
     deferred_review(sv, s);
     avl_remove(&s->watches, &watch->by_id);
     sv->activity.watches--;
-    list_remove(&watch->place);
+    unlist(watch);
     free(watch);
     if (sv->meters.active)
         meters_count_watch(sv, s, -1);
@@ -135,7 +157,7 @@ static struct watch *add(struct service *sv, struct client_stream *s, const Coor
     w->value = asked->value;
     w->resumed = asked->resumed;
     w->watched = watched_of(sv, w, slice_of_string(asked->path));
-    list_append(&w->watched->watches, &w->place);
+    list_append(w->watched->missed, &w->place);
     avl_insert(&s->watches, &w->by_id, &w->id, by_id);
     sv->activity.watches++;
     meters_add_watch(sv, s);
@@ -184,7 +206,7 @@ void watches_add(struct service *sv, struct client_stream *s, uint64_t seq,
         goto out;
     }
     /* With all others that one message asks for: the history is gone through once. */
-    catch_up_later(s, w, asked->known_revision);
+    catch_up_later(w, asked->known_revision);
     w->seq = seq;
     w->due = true;
     s->due_count++;
@@ -315,7 +337,7 @@ static void tell(struct service *sv, struct client_stream *s, struct watch *w, u
         if (w->last == event->revision)
             catch_up_torn(sv, s, w, event->revision);
         else
-            catch_up_later(s, w, event->revision - 1);
+            catch_up_later(w, event->revision - 1);
         return;
     }
     s->told_revision = w->last = event->revision;
@@ -373,12 +395,12 @@ static bool tell_on(struct service *sv, struct slice name, const struct state_ev
             return false;
         if (w->watched != v.of)
             v = judge(sv, w, event);
-        if (!v.freed && !v.wanted) {
+        if (w->missed || (!v.freed && !v.wanted)) {
             sv->delivery.watch = first_of(avl_next(&v.of->by_path));
             continue;
         }
+        sv->delivery.watch = watch_after(w); /* first, because `w` may move */
         tell_as_judged(sv, w, v, event);
-        sv->delivery.watch = watch_after(w);
     }
     return true;
 }

@@ -468,6 +468,42 @@ static void test_links__the_end_of_a_session_counts_with_all_that_it_deletes(voi
     solo_free(s);
 }
 
+/* The service's work for one message of puts, when a link has so many watches of their node. */
+static uint64_t work_of_puts(uint32_t watches, uint32_t puts)
+{
+    struct solo *s = solo_new();
+    struct caller writer = caller_open(s, "user:a", 1), c = caller_open(s, "user:a", 2);
+    Coord__V1__Watch *asked = arena_take(&s->memory, watches * sizeof *asked);
+    Coord__V1__Request *requests = arena_take(&s->memory, watches * sizeof *requests);
+    struct input in;
+    uint64_t work;
+
+    for (uint32_t i = 0; i < watches; i++) {
+        coord__v1__watch__init(&asked[i]);
+        asked[i].id = i + 1;
+        asked[i].path = (char *)(uintptr_t) "/a";
+        asked[i].content = true;
+        coord__v1__request__init(&requests[i]);
+        requests[i].kind_case = COORD__V1__REQUEST__KIND_WATCH;
+        requests[i].watch = &asked[i];
+    }
+    in = caller_asking(&c, requests, watches);
+    caller_send(&c, &in);
+    decide(s, &in);
+    in = repeating(&writer, put_of(s, "/a", TEXT("1")), puts);
+    work = solo_work(s);
+    decide(s, &in);
+    work = solo_work(s) - work;
+    solo_free(s);
+    return work;
+}
+
+/* No bound of a block counts watches, and a block is applied in one step. */
+static void test_links__watches_that_are_behind_cost_a_block_nothing_more(void)
+{
+    CU_ASSERT_TRUE(work_of_puts(4096, 2000) < 2 * work_of_puts(4096, 100));
+}
+
 static void test_links__a_message_of_too_many_requests_is_not_witnessed(void)
 {
     struct solo *s = solo_new();
@@ -613,6 +649,7 @@ int main(int argc, char **argv)
         TEST(test_links__large_answers_are_throttled_and_only_the_last_report_confirms),
         TEST(test_links__when_too_many_inputs_wait_the_fullest_stream_is_closed),
         TEST(test_links__a_closed_stream_withdraws_no_input_of_another_principal),
+        TEST(test_links__watches_that_are_behind_cost_a_block_nothing_more),
         TEST(test_links__a_flood_of_many_streams_closes_none_of_another_principal),
         TEST(test_links__a_block_skips_what_lies_behind_its_work_on_every_server),
         TEST(test_links__the_end_of_a_session_counts_with_all_that_it_deletes),

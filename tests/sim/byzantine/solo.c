@@ -3,11 +3,17 @@
 
 #include <stdlib.h>
 
+#include "coordd/bft_replica/inner.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 #include "libcoord/base/unpack.h"
 
 /* ---- steps ---- */
+
+uint64_t solo_work(const struct solo *s)
+{
+    return s->replica->service.budget.work;
+}
 
 uint64_t solo_wall_ms(const struct solo *s)
 {

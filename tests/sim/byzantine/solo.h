@@ -40,6 +40,7 @@ void solo_restart(struct solo *s, bool from_checkpoint);
 void solo_step(struct solo *s, struct replica_event event);
 void solo_pass(struct solo *s, uint32_t ms);
 uint64_t solo_wall_ms(const struct solo *s);
+uint64_t solo_work(const struct solo *s); /* of its service so far (service/budget.h) */
 
 /* Returns the stream's id. */
 uint64_t solo_open(struct solo *s, enum replica_stream_kind kind, const char *principal);
