@@ -119,6 +119,9 @@ bool quota_has_share(const struct state *s, const char *principal);
 bool quota_needs_level(const Coord__V1__Command *c);
 /* May the last `nodes` components of `path` be created, and its content grow by `bytes`? */
 MUST_USE enum err quota_judge(struct step *step, const char *path, uint64_t nodes, int64_t bytes);
+/* The same, if each new node also counts for `node_bytes`. */
+MUST_USE enum err quota_judge_each(struct step *step, const char *path, uint64_t nodes,
+                                   int64_t bytes, uint64_t node_bytes);
 /* May there be one more of these? A list may also just grow. */
 MUST_USE enum err quota_judge_list(struct step *step, struct slice path, bool is_new,
                                    uint64_t more_bytes);

@@ -118,12 +118,20 @@ static uint64_t nodes_within(const struct quota *q, const char *path, uint64_t n
 
 enum err quota_judge(struct step *step, const char *path, uint64_t nodes, int64_t bytes)
 {
+    return quota_judge_each(step, path, nodes, bytes, 0);
+}
+
+enum err quota_judge_each(struct step *step, const char *path, uint64_t nodes, int64_t bytes,
+                          uint64_t node_bytes)
+{
     const struct quota *q = NULL;
     enum err e = ERR_OK;
     while (e == ERR_OK && (q = quota_along(step->state, slice_of_string(path), q)) != NULL) {
-        e = judge(step, q, QUOTA_NODES, q->used[QUOTA_NODES], nodes_within(q, path, nodes));
-        if (e == ERR_OK && bytes > 0)
-            e = judge(step, q, QUOTA_BYTES, q->used[QUOTA_BYTES], (uint64_t)bytes);
+        uint64_t within = nodes_within(q, path, nodes);
+        int64_t more = bytes + (int64_t)(within * node_bytes);
+        e = judge(step, q, QUOTA_NODES, q->used[QUOTA_NODES], within);
+        if (e == ERR_OK && more > 0)
+            e = judge(step, q, QUOTA_BYTES, q->used[QUOTA_BYTES], (uint64_t)more);
     }
     return e;
 }

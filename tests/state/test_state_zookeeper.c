@@ -316,6 +316,20 @@ static void test_zookeeper__a_long_acl_counts_for_the_quota_of_bytes_at_each_nod
     lab_release(&l);
 }
 
+static void test_zookeeper__the_acls_of_new_parents_do_not_count_for_a_quota_below_them(void)
+{
+    part_message a = part_of(COORD__V1__ZOO_KEEPER_PART__KIND__CREATE, "/a");
+    struct lab l;
+    begin(&l);
+    lengthen_own_entry();
+    a.n_acl = 2;
+    CU_ASSERT_EQUAL(write_parts(&l, &a, 1), ZK_OK);
+    limit_bytes(&l, "/zk/a/b/c", 44);
+    CU_ASSERT_EQUAL(lab_create_parents(&l, 0, "/zk/a/b/c/d"), ERR_QUOTA);
+    CU_ASSERT_EQUAL(lab_create_parents(&l, 0, "/zk/a/b/c"), ERR_OK);
+    lab_release(&l);
+}
+
 static part_message draw_part(struct prng *p)
 {
     static const char *const paths[] = {"/a", "/a/b", "/a/b/c", "/d", "/d/"};
@@ -410,6 +424,7 @@ int main(int argc, char **argv)
         TEST(test_zookeeper__random_writes_survive_their_records_and_failed_ones_leave_nothing),
         TEST(test_zookeeper__a_restore_keeps_the_tree_and_ends_its_sessions),
         TEST(test_zookeeper__a_long_acl_counts_for_the_quota_of_bytes_at_each_node),
+        TEST(test_zookeeper__the_acls_of_new_parents_do_not_count_for_a_quota_below_them),
         TEST(test_zookeeper__only_an_admin_of_the_cell_raises_its_revision_by_an_import),
     };
     return run_suite("state zookeeper", cases, sizeof cases / sizeof cases[0], argc, argv);

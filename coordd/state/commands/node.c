@@ -42,7 +42,7 @@ static enum err judge_room(struct step *step, const struct node *deepest, const 
         return ERR_OK;
     for (struct slice component; path_next(&rest, &component);)
         nodes++;
-    return quota_judge(step, path, nodes, (int64_t)(bytes + nodes * znode_quota_bytes(deepest)));
+    return quota_judge_each(step, path, nodes, (int64_t)bytes, znode_quota_bytes(deepest));
 }
 
 /* Makes `rest` of `path` below `deepest`, and shows the last node made. */
