@@ -213,13 +213,14 @@ static void start(struct bft *b)
     bft_send_durable_votes(b);
 }
 
-/* What is sent again carries the bodies of undecided blocks. */
+/* What is sent again carries the NEWVIEW, and the bodies of blocks behind `high`. */
 static int64_t resend_at(const struct bft *b)
 {
-    size_t bytes = 0;
+    size_t bytes = b->new_view == NULL ? 0 : b->new_view->length;
 
     for (uint32_t i = 0; i < b->pool_count; i++)
-        bytes += b->pool[i].block.body->length;
+        if (bft_outranks(&b->pool[i].block.ref, &b->record.high.ref))
+            bytes += b->pool[i].block.body->length;
     return b->resend_at_ns + ms_to_ns(bft_bulk_ms(bytes));
 }
 
