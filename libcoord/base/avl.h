@@ -42,7 +42,13 @@ struct avl_node *avl_previous(const struct avl_node *node);
 
 #define container_of(pointer, type, member) \
     ((type *)(void *)((char *)(pointer)-offsetof(type, member)))
+/* Evaluates `pointer` once: it is often a search. */
 #define container_of_or_null(pointer, type, member) \
-    ((pointer) == NULL ? NULL : container_of(pointer, type, member))
+    ((type *)container_at(pointer, offsetof(type, member)))
+
+static inline void *container_at(const void *member, size_t offset)
+{
+    return member == NULL ? NULL : (char *)member - offset;
+}
 
 #endif
