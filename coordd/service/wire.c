@@ -5,11 +5,13 @@ enum { WIRE_VARINT = 0, WIRE_FIXED64 = 1, WIRE_LENGTH_DELIMITED = 2 };
 
 static void put_raw(struct buffer *b, uint64_t value)
 {
-    while (value >= 0x80) {
-        buffer_put_u8(b, (uint8_t)(value | 0x80));
-        value >>= 7;
-    }
-    buffer_put_u8(b, (uint8_t)value);
+    enum { VARINT_BYTES_MAX = 10 };
+    uint8_t *at = buffer_extend(b, VARINT_BYTES_MAX);
+
+    for (; value >= 0x80; value >>= 7)
+        *at++ = (uint8_t)(value | 0x80);
+    *at++ = (uint8_t)value;
+    b->length = (size_t)(at - b->data);
 }
 
 static size_t raw_size(uint64_t value)

@@ -1,6 +1,8 @@
 /* utf8.c - see utf8.h. */
 #include "libcoord/base/utf8.h"
 
+#include <string.h>
+
 static bool is_continuation(uint8_t byte)
 {
     return (byte & 0xc0) == 0x80;
@@ -50,10 +52,22 @@ size_t utf8_decode(const void *data, size_t length, uint32_t *ret_code)
     return count;
 }
 
+/* Eight bytes of ASCII without a NUL. Subtracting one from a NUL sets its high bit. */
+static bool is_plain_word(const uint8_t *bytes)
+{
+    const uint64_t ones = 0x0101010101010101;
+    uint64_t word;
+    memcpy(&word, bytes, sizeof word);
+    return ((word | (word - ones)) & ones << 7) == 0;
+}
+
 bool utf8_is_text(const void *data, size_t length)
 {
     const uint8_t *bytes = data;
-    for (size_t i = 0; i < length;) {
+    size_t i = 0;
+    while (length - i >= sizeof(uint64_t) && is_plain_word(bytes + i))
+        i += sizeof(uint64_t);
+    while (i < length) {
         uint32_t code = bytes[i];
         size_t count = code < 0x80 ? 1 : utf8_decode(bytes + i, length - i, &code);
         if (count == 0 || code == 0)
