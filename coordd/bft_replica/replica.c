@@ -86,8 +86,9 @@ void bft_replica_step(struct bft_replica *r, const struct replica_event *event, 
     if (event->kind != REPLICA_EVENT_PERSIST_FULL)
         storing_step(r);
     view_tell_changes(r);
-    out->wake_at_ns =
-        ns_min(ns_min(agreement_wake_at(r, ends_round), storing_wake_at(r)), r->service.wake_at_ns);
+    out->wake_at_ns = ns_min(agreement_wake_at(r, ends_round), storing_wake_at(r));
+    if (is_serving(r)) /* else no round would step the service and move its time on */
+        out->wake_at_ns = ns_min(out->wake_at_ns, r->service.wake_at_ns);
     if (budget_end_step(&r->checkpoint_budget))
         out->wake_at_ns = r->now_ns;
     r->out = r->snapshots.out = NULL;

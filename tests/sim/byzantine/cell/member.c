@@ -201,6 +201,9 @@ void member_step(struct server *n, struct replica_event *event)
     if (is_liar(c, n->index) && event->kind == REPLICA_EVENT_PEER_MESSAGE)
         liar_hears_peer(n, event);
     bft_replica_step(n->other, event, &n->effects);
+    if (event->kind == REPLICA_EVENT_TIME && n->effects.wake_at_ns < event->now_ns)
+        journal_fail(&c->sim.journal, VERDICT_LIVENESS,
+                     "member %u spins: it leaves a timer overdue", n->id);
     if (is_liar(c, n->index) && event->kind == REPLICA_EVENT_TIME)
         liar_propose(n);
     for (uint32_t i = 0; i < n->effects.count; i++) {
