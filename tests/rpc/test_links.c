@@ -545,8 +545,9 @@ static void test_links__a_paced_peer_gets_half_of_the_time_and_loses_nothing(voi
     for (int i = 0; i < FLOOD_COUNT; i++)
         send_to(&f->two, 1, "flood");
     CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, has_flood, f));
-    /* No pause follows the last one, and the peer has a little credit. */
-    CU_ASSERT_TRUE((rpc_now_ns() - began_ns) / 1000000 >= 2 * (FLOOD_COUNT - 1) * FLOOD_CPU_MS);
+    /* Only the waits that the link computes count. The work on the first and the last message does
+     * not: in a virtual machine, CPU time can run ahead of the wall clock. */
+    CU_ASSERT_TRUE((rpc_now_ns() - began_ns) / 1000000 >= 2 * (FLOOD_COUNT - 2) * FLOOD_CPU_MS);
     CU_ASSERT_TRUE(both_up(f));
     server_close(&f->one);
     server_close(&f->two);
