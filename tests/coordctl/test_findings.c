@@ -181,9 +181,11 @@ static void test_findings__a_warning_of_the_library_gets_its_check(void)
 {
     char link[] = "member 2 runs, but has not answered the leader for 3 s";
     char lists[] = "the revocation lists of members 1 and 2 differ; copy the newest crl.pem";
-    now.status.warnings = (char *[]){link, lists};
-    now.status.warnings_count = 2;
-    expect("network:2 tls:0");
+    char file[] = "member 3: /srv/new epoch/tls/crl.pem is damaged";
+    now.status.warnings = (char *[]){link, lists, file};
+    now.status.warning_kinds = (const char *[]){"network", "tls", "tls"};
+    now.status.warnings_count = 3;
+    expect("network:2 tls:0 tls:3");
 }
 
 static void test_findings__rates_and_percentiles_are_those_of_the_interval(void)

@@ -197,25 +197,19 @@ static void check_versions(struct findings *f, const coord_status *s)
 }
 
 /* The library's warnings end with their remedy, if they have one. */
-static void check_warning(struct findings *f, const char *text)
+static void check_warning(struct findings *f, const char *kind, const char *text)
 {
     const char *end = text + strlen(text);
-    bool is_link = strstr(text, "has not answered the leader") != NULL ||
-                   strstr(text, "have no link to it") != NULL;
-    bool is_state = strstr(text, " takes no part") != NULL;
-    bool is_address = strstr(text, " epoch") != NULL || strstr(text, " answers at ") != NULL;
     uint32_t member = strncmp(text, "member ", 7) == 0 ? (uint32_t)strtoul(text + 7, NULL, 10) : 0;
     for (const char *at = text; (at = strstr(at, "; ")) != NULL; at++)
         end = at;
-    const char *check = is_link ? "network" : is_state ? "state" : is_address ? "address" : "tls";
-    struct finding *found =
-        findings_add(f, WARNING, check, member, "%.*s", (int)(end - text), text);
     findings_remedy(
-        found, "%s",
+        findings_add(f, WARNING, kind, member, "%.*s", (int)(end - text), text), "%s",
         *end != '\0' ? end + 2
-        : is_link ? "repair the network between the members; if its address has changed: coordctl "
-                    "member move ID HOST:PORT"
-                  : "correct the files in its tls_dir; 'coordctl cert show DIR' examines them");
+        : strcmp(kind, "network") == 0
+            ? "repair the network between the members; if its address has changed: coordctl "
+              "member move ID HOST:PORT"
+            : "correct the files in its tls_dir; 'coordctl cert show DIR' examines them");
 }
 
 /* ---- one member ---- */
@@ -445,7 +439,7 @@ void findings_of_status(struct findings *f, const coord_status *status, const co
     if (earlier != NULL)
         check_clocks(f, list, earlier->list);
     for (size_t i = 0; i < status->warnings_count; i++)
-        check_warning(f, status->warnings[i]);
+        check_warning(f, status->warning_kinds[i], status->warnings[i]);
     check_zones(f, list);
 }
 

@@ -221,6 +221,7 @@ cJSON *status_json(const coord_status *status)
     cJSON *warnings = cJSON_AddArrayToObject(object, "warnings");
     for (size_t i = 0; i < status->warnings_count; i++) {
         cJSON *warning = cJSON_CreateObject();
+        json_add_text(warning, "kind", status->warning_kinds[i]);
         json_add_text(warning, "text", status->warnings[i]);
         cJSON_AddItemToArray(warnings, warning);
     }

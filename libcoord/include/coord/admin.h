@@ -125,6 +125,8 @@ typedef struct coord_status {
     char **warnings;
     size_t warnings_count;
     size_t cut_off_count; /* voters that answer here, are not crowded, and are cut off */
+    /* For each warning: "address", "network", "state" or "tls". Later releases may add kinds. */
+    const char **warning_kinds;
 } coord_status;
 /* Asks every member for its status; needs no session. Free the result with coord_status_free.
  * Returns COORD_ERR_UNAVAILABLE if none answers within @deadline_ms. */

@@ -97,17 +97,21 @@ static status own_word(const status *said, uint32_t id, struct consensus *k,
     return m;
 }
 
-static const char *const absences[] = {
+static const struct {
+    const char *kind, *text;
+} absences[] = {
     [TESTIMONY_OTHER_CELL] =
-        "names another cell or epoch than the others; restore it like them, or replace it",
+        {"address",
+         "names another cell or epoch than the others; restore it like them, or replace it"},
     [TESTIMONY_OTHER_START] =
-        "takes no part, because it began with another members.pem or backup than the others; "
-        "delete its directory, and make it again with their files",
+        {"state",
+         "takes no part, because it began with another members.pem or backup than the others; "
+         "delete its directory, and make it again with their files"},
     [TESTIMONY_NO_STATE] =
-        "takes no part until it has fetched the state; if this lasts, read its log",
+        {"state", "takes no part until it has fetched the state; if this lasts, read its log"},
     [TESTIMONY_CUT_OFF] =
-        "runs, but three members have no link to it; repair the network, or look for "
-        "`link-rejected` in its log",
+        {"network", "runs, but three members have no link to it; repair the network, or look for "
+                    "`link-rejected` in its log"},
 };
 
 static void add_verdicts(coord_status *s, const struct testimony *t)
@@ -122,7 +126,7 @@ static void add_verdicts(coord_status *s, const struct testimony *t)
         m->lied = testimony_convicts(t, id);
         if (absence == TESTIMONY_PRESENT)
             continue;
-        survey_warn(s, "member %u %s", id, absences[absence]);
+        survey_warn(s, absences[absence].kind, "member %u %s", id, absences[absence].text);
         m->ready = false;
         s->cut_off_count += !m->lied; /* a liar is not counted on anyway */
     }

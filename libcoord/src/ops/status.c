@@ -156,6 +156,7 @@ static void status_release(coord_status *s)
     coord_member_list_free(s->list);
     free(s->members);
     free(s->warnings);
+    free(s->warning_kinds);
     free(s->awaited);
     free(s->cell_name);
     *s = (coord_status){0};
@@ -192,15 +193,18 @@ static void sort_voters_first(coord_status *s)
           by_id);
 }
 
-void survey_warn(coord_status *s, const char *format, ...)
+void survey_warn(coord_status *s, const char *kind, const char *format, ...)
 {
     char text[WARNING_BYTES];
     va_list arguments;
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    s->warnings = check_realloc(s->warnings, (s->warnings_count + 1) * sizeof *s->warnings);
-    s->warnings[s->warnings_count++] = check_strdup(text);
+    size_t at = s->warnings_count++;
+    s->warnings = check_realloc(s->warnings, (at + 1) * sizeof *s->warnings);
+    s->warning_kinds = check_realloc(s->warning_kinds, (at + 1) * sizeof *s->warning_kinds);
+    s->warnings[at] = check_strdup(text);
+    s->warning_kinds[at] = kind;
 }
 
 static void warn_if_misplaced(coord_status *s, uint32_t id, const char *address)
@@ -210,7 +214,8 @@ static void warn_if_misplaced(coord_status *s, uint32_t id, const char *address)
         return;
     for (size_t i = 0; i < s->list->count; i++)
         if (strcmp(s->list->members[i]->address, address) == 0)
-            survey_warn(s, "member %u answers at %s, the address of member %u; start it at %s", id,
+            survey_warn(s, "address",
+                        "member %u answers at %s, the address of member %u; start it at %s", id,
                         address, s->list->members[i]->id, own->address);
 }
 
@@ -221,7 +226,8 @@ static void warn_of_addresses(const struct survey *survey)
         if (survey->answers[i].epoch == s->list->epoch)
             warn_if_misplaced(s, survey->answers[i].id, survey->asked.list[i]);
         else if (survey->answers[i].id != 0 || strstr(survey->why[i], EPOCH_OUTDATED) != NULL)
-            survey_warn(s, "%s still runs in an earlier epoch and may serve other clients; stop it",
+            survey_warn(s, "address",
+                        "%s still runs in an earlier epoch and may serve other clients; stop it",
                         survey->asked.list[i]);
     }
 }
@@ -233,7 +239,8 @@ static void warn_of_cut_off_members(coord_status *s)
         const coord_member_info *listed = member_list_find(s->list, m->id);
         if (m->pid == 0 || listed == NULL || listed->alive || listed->silent_ms < CUT_OFF_MS)
             continue;
-        survey_warn(s, "member %u runs, but has not answered the leader for %" PRIu64 " s", m->id,
+        survey_warn(s, "network",
+                    "member %u runs, but has not answered the leader for %" PRIu64 " s", m->id,
                     listed->silent_ms / 1000);
         s->cut_off_count += i < s->members_count && !m->crowded;
     }
@@ -254,13 +261,13 @@ static void warn_of_revocations(coord_status *s)
         const coord_member_info *m = s->list->members[i];
         if (m->revocations_hash[0] == '\0' && m->has_certificate && model->revoked_count > 0)
             survey_warn(
-                s,
+                s, "tls",
                 "member %u runs an older program, which gets no revocation list from the cell; "
                 "make sure that it has crl.pem",
                 m->id);
         else if (m->revocations_hash[0] != '\0' &&
                  strcmp(m->revocations_hash, model->revocations_hash) != 0)
-            survey_warn(s,
+            survey_warn(s, "tls",
                         "the revocation lists of members %u and %u differ (%" PRIu64 " and %" PRIu64
                         " entries); if this lasts, copy the newest crl.pem to both",
                         m->id, model->id, m->revoked_count, model->revoked_count);
@@ -338,11 +345,12 @@ void survey_note(struct survey *survey, uint32_t index, const Coord__V1__MemberS
         survey->named_leader = 0;
     }
     if (s->list == NULL && from->byzantine != NULL && !survey->counts_voices)
-        survey_warn(s, "this is a Byzantine cell, and without a certificate each line is one "
-                       "server's word; set COORD_TLS, and name all five endpoints");
+        survey_warn(s, "tls",
+                    "this is a Byzantine cell, and without a certificate each line is one "
+                    "server's word; set COORD_TLS, and name all five endpoints");
     bool is_new = member_of(s, from->id)->role == NULL; /* it may have two addresses */
     for (size_t i = 0; is_new && i < from->n_tls_warnings; i++)
-        survey_warn(s, "member %u: %s", from->id, from->tls_warnings[i]);
+        survey_warn(s, "tls", "member %u: %s", from->id, from->tls_warnings[i]);
     note_member(survey, from);
 }
 

@@ -33,6 +33,8 @@ void survey_round_begins(struct survey *survey);
 void survey_note(struct survey *survey, uint32_t index, const Coord__V1__MemberStatus *from);
 /* COORD_ERR_UNAVAILABLE if nobody has answered. */
 coord_error survey_end(struct call *c);
-__attribute__((format(printf, 2, 3))) void survey_warn(coord_status *s, const char *format, ...);
+/* `kind` is a constant; see coord_status. */
+__attribute__((format(printf, 3, 4))) void survey_warn(coord_status *s, const char *kind,
+                                                       const char *format, ...);
 
 #endif

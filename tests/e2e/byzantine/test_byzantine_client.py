@@ -35,6 +35,7 @@ class BesideAFalseStatus(unittest.TestCase):
         self.assertEqual([(m["id"], m["address"], m["role"] == "leader") for m in status["members"]],
                          [(s.id, s.address, s.id == status["leader"]) for s in self.cell.servers])
         self.assertIn("member 1 names another cell or epoch", status["warnings"][0]["text"])
+        self.assertEqual(status["warnings"][0]["kind"], "address")
         self.assertIn("member 1 names another cell or epoch", self.cell.ctl("doctor").stdout)
         self.assertEqual([m["id"] for m in self.cell.json("member", "ls")["members"]], [1, 2, 3, 4, 5])
 
