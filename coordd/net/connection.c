@@ -204,7 +204,11 @@ INTERPOSED ssize_t sendmsg(int fd, const struct msghdr *message, int flags)
     /* A link combines its updates with messages by itself (rpc/link.c). */
     if (!intake_is_client(fd) && c->window_updates.length == 0)
         return send_now(&s, message);
-    return window_updates_send(&own(c)->window_updates, message, send_now, &s);
+    ssize_t sent = window_updates_send(&own(c)->window_updates, message, send_now, &s);
+    /* The next write may come from another thread. gRPC orders the two, but the thread sanitizer
+     * sees only this store and the load above. */
+    atomic_store_explicit(&own(c)->was_written, true, memory_order_release);
+    return sent;
 }
 
 /* Under another name in C, where glibc declares the address as a union. */
