@@ -200,8 +200,8 @@ static bool check_name(const struct file *f, SSL_CTX *context, const struct tls_
     if (tls_names_byzantine(SSL_CTX_get0_certificate(context)) != members->byzantine)
         return fail(f, "the certificate is for another kind of cell: ",
                     members->byzantine ? "this one is Byzantine"
-                                       : "this one was initialised without --byzantine; if by "
-                                         "mistake, delete its data and repeat `coordd init`");
+                                       : "this one was initialised without --byzantine, and a "
+                                         "cell cannot change its kind");
     bool listed = tls_member_name(members, self, name);
     (void)snprintf(text, sizeof text, "not a certificate of member %u: %s", self,
                    listed ? "it lacks the DNS name " : "tls_members does not list that id");
