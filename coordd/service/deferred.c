@@ -171,6 +171,7 @@ bool service_take_round(struct service *sv)
     if (sv->round_asked != 0 && status_round_answered(sv, sv->round_asked)) {
         sv->round_asked = 0;
         sv->round_answered = true;
+        sv->waited_ns = 0;
     }
     if (sv->round_asked != 0 || !sv->round_wanted)
         return false;
@@ -185,10 +186,11 @@ void service_round_begun(struct service *sv, uint64_t round)
 
 bool service_take_lease_round(struct service *sv)
 {
-    if (!sv->lease_wanted)
-        return false;
-    sv->lease_wanted = !status_lease_valid(sv);
-    return sv->now_ns >= status_lease_round_at(sv);
+    bool wanted = sv->lease_wanted;
+
+    if (status_lease_valid(sv))
+        sv->lease_wanted = sv->lease_awaited = false;
+    return wanted && sv->now_ns >= status_lease_round_at(sv);
 }
 
 /* ---- serving ---- */

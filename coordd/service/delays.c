@@ -172,5 +172,5 @@ int64_t delays_wake_at(const struct service *sv)
         return sv->now_ns;
     if (node == NULL)
         return NEVER_NS;
-    return container_of(node, struct delay, by_deadline)->deadline_ns + sv->stalled_ns;
+    return leases_clock_reaches(sv, container_of(node, struct delay, by_deadline)->deadline_ns);
 }

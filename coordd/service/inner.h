@@ -69,7 +69,7 @@ enum {
     STREAM_FLUSH_BYTES = 256 * 1024, /* a message to a client is closed at this size */
     PIPELINE_BYTES_MIN = 128 * 1024,
     LEASE_SLACK_MS = 250, /* by which expiry is later than the lease */
-    LEASE_STALL_MS = 200, /* longer between two steps: we stalled, not the clients */
+    LEASE_STALL_MS = 200, /* a longer pause, or wait for the majority, stops the timers */
 };
 
 /* What a session's stream has asked to renew while the leader had no lease. A later request
@@ -395,10 +395,12 @@ void deliver_drop_all(struct service *sv); /* with the batches in flight */
 /* leases.c */
 void leases_begin(struct service *sv, const struct state_session *session);
 bool leases_end(struct service *sv);
-void leases_step(struct service *sv); /* notices our own stall */
+void leases_step(struct service *sv); /* notices a stall */
 void leases_tick(struct service *sv); /* proposes what has run out */
 void leases_opened(struct service *sv, uint64_t session, uint32_t ttl_ms);
 int64_t leases_clock_ns(const struct service *sv);
+/* When that clock will show this time; NEVER_NS while it stands still. */
+int64_t leases_clock_reaches(const struct service *sv, int64_t clock_ns);
 void leases_ended(struct service *sv, uint64_t session);
 struct lease *leases_find(const struct service *sv, uint64_t session);
 void leases_renew(struct service *sv, struct lease *l);

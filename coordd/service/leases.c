@@ -2,9 +2,9 @@
  *
  * A timer starts when a KeepAlive arrives, the client's belief before it left:
  * belief ends first (docs/semantics.md). Every timer starts at its full length
- * when the barrier of a new leader is applied. While this process stalls, the
- * clock of the timers stands still: input that waits unread must not cost a
- * session its life. */
+ * when the barrier of a new leader is applied. The clock of the timers stands still while this
+ * process stalls, or waits long for its majority: input that waits unread or unanswered must not
+ * cost a session its life. */
 #include <stdlib.h>
 
 #include "coordd/service/inner.h"
@@ -13,6 +13,20 @@
 int64_t leases_clock_ns(const struct service *sv)
 {
     return sv->now_ns - sv->stalled_ns;
+}
+
+static bool waits_for_majority(const struct service *sv)
+{
+    if (sv->config->distrusts_clocks)
+        return sv->round_asked != 0;
+    return (sv->lease_wanted || sv->lease_awaited) && !status_lease_valid(sv);
+}
+
+int64_t leases_clock_reaches(const struct service *sv, int64_t clock_ns)
+{
+    bool stands = sv->waited_ns >= ms_to_ns(LEASE_STALL_MS) && waits_for_majority(sv);
+
+    return stands ? NEVER_NS : clock_ns + sv->stalled_ns;
 }
 
 static int by_session(const void *key, const struct avl_node *node)
@@ -147,13 +161,17 @@ bool leases_end(struct service *sv)
 
 void leases_step(struct service *sv)
 {
+    int64_t passed_ns = sv->now_ns - sv->last_step_ns;
     int64_t late_ns = sv->now_ns - ns_max(sv->wake_at_ns, sv->last_step_ns);
 
+    sv->waited_ns = waits_for_majority(sv) ? sv->waited_ns + passed_ns : 0;
     if (sv->term == TERM_BEGINS) /* no KeepAlive is answered yet */
-        sv->stalled_ns += sv->now_ns - sv->last_step_ns;
+        sv->stalled_ns += passed_ns;
     /* Later than it asked to be woken: it was this process, or its machine. */
     else if (sv->wake_at_ns != NEVER_NS && late_ns > ms_to_ns(LEASE_STALL_MS))
         sv->stalled_ns += late_ns;
+    else if (sv->waited_ns > ms_to_ns(LEASE_STALL_MS))
+        sv->stalled_ns += ns_min(passed_ns, sv->waited_ns - ms_to_ns(LEASE_STALL_MS));
 }
 
 /* No room for its Expire now: it is looked at again a slack later. No KeepAlive
@@ -195,8 +213,8 @@ int64_t leases_wake_at(const struct service *sv)
 
     if (node == NULL)
         return NEVER_NS;
-    return container_of(node, struct lease, by_deadline)->deadline_ns + sv->stalled_ns +
-           ms_to_ns(LEASE_SLACK_MS);
+    return leases_clock_reaches(sv, container_of(node, struct lease, by_deadline)->deadline_ns +
+                                        ms_to_ns(LEASE_SLACK_MS));
 }
 
 uint64_t leases_left_ms(void *service, uint64_t session)

@@ -54,6 +54,7 @@ void renewals_answer(struct service *sv, struct client_stream *s, const Coord__V
 
 void renewals_want_lease(struct service *sv)
 {
+    sv->lease_awaited = true;
     if (status_heartbeat_at(sv) - sv->now_ns > ms_to_ns(RENEWAL_WAIT_MS))
         service_want_lease(sv);
 }

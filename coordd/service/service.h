@@ -132,6 +132,7 @@ struct service {
     bool delays_unread;         /* the state may have delays that have no timer, ... */
     struct buffer delays_after; /* ... behind this path */
     int64_t stalled_ns;         /* in sum */
+    int64_t waited_ns;          /* for the majority, since it last answered in time */
     int64_t unread_ns;          /* as the last TIME said */
 
     struct batch_queue queue;
@@ -153,6 +154,7 @@ struct service {
     bool round_wanted;         /* and another one after it */
     bool round_answered;       /* since what is deferred was looked at */
     bool lease_wanted;         /* since the last step that ended under the lease */
+    bool lease_awaited;        /* likewise, but the next heartbeat is soon enough */
 
     struct keep_timer keeps;
     const int64_t *wall_ms; /* borrowed from the replica: the Unix time of the step */

@@ -59,7 +59,7 @@ void service_end_leading(struct service *sv)
     drop_queues(sv);
     step_down_drop(sv);
     sv->round_asked = 0;
-    sv->round_wanted = sv->lease_wanted = false;
+    sv->round_wanted = sv->lease_wanted = sv->lease_awaited = false;
 }
 
 static bool drop_timers(struct service *sv)

@@ -16,6 +16,7 @@ enum {
     CELL_STREAMS_MAX = 256,
     CELL_TOLD_MAX = 64,
     CELL_SETTLE_MS = 1500,
+    CELL_SESSION_TTL_MS = 2000,
     CELL_BEAT_MS = 65, /* a KeepAlive may wait so long for the leader's lease */
 };
 

@@ -8,7 +8,7 @@
 #include "libcoord/base/check.h"
 #include "tests/replica/message.h"
 
-enum { ANSWER_MS = 1000, TTL_MS = 2000, HAND_OVER_MS = 1500 };
+enum { ANSWER_MS = 1000, HAND_OVER_MS = 1500 };
 
 uint64_t cell_open(struct cell *c, int i, enum replica_stream_kind kind)
 {
@@ -65,7 +65,7 @@ struct cell_session cell_session(struct cell *c, int i, uint8_t nonce)
     struct cell_session s = {.stream = cell_open(c, i, REPLICA_STREAM_SESSION)};
     struct message_open m;
 
-    message_open_init(&m, nonce, TTL_MS);
+    message_open_init(&m, nonce, CELL_SESSION_TTL_MS);
     cell_send(c, s.stream, &m.request.base);
     CHECK(begun(c, &s) == (int)COORD__V1__STATUS__OK);
     return s;
