@@ -7,12 +7,14 @@ import pathlib
 import shutil
 import socket
 import ssl
+import time
 import unittest
 
 import cell
 from secure import REQUIRE, Secured
 
 WANTS_TLS = "this cell wants TLS: set COORD_TLS"
+SILENT_S = 5  # a server waits so long for a caller's part of the handshake
 
 
 def context_of(folder: str) -> ssl.SSLContext:
@@ -31,19 +33,30 @@ class Three(unittest.TestCase):
     def ballot(self) -> int:
         return max(int(m["ballot"] or 0) for m in self.own.json("status")["members"])
 
+    def burst_gets_in(self) -> bool:
+        """False if this process was so slow that the server had the right to hang up."""
+        context, port, began = context_of(self.own.tls), self.own.leader().port, time.monotonic()
+        with contextlib.ExitStack() as stack:
+            try:
+                crowd = [stack.enter_context(context.wrap_socket(
+                    socket.create_connection(("127.0.0.1", port)), server_hostname="coord-member",
+                    do_handshake_on_connect=False)) for _ in range(300 if cell.FULL else 100)]
+                for timeout in 0, 30:
+                    for one in crowd:
+                        one.settimeout(timeout)
+                        with contextlib.suppress(ssl.SSLWantReadError):
+                            one.do_handshake()
+                self.assertTrue(all(one.recv(1) for one in crowd))
+            except (AssertionError, OSError):
+                if time.monotonic() - began < SILENT_S:
+                    raise
+                return False
+        return True
+
     def test_a_burst_of_connections_gets_in_and_ends_no_lease(self) -> None:
-        context, port = context_of(self.own.tls), self.own.leader().port
         with self.own.begin("lock", "/held", "-o", "raw") as holder:
             sequencer, ballot = holder.line(), self.ballot()
-            crowd = [self.enterContext(context.wrap_socket(
-                socket.create_connection(("127.0.0.1", port)), server_hostname="coord-member",
-                do_handshake_on_connect=False)) for _ in range(300 if cell.FULL else 100)]
-            for timeout in 0, 30:
-                for one in crowd:
-                    one.settimeout(timeout)
-                    with contextlib.suppress(ssl.SSLWantReadError):
-                        one.do_handshake()
-            self.assertTrue(all(one.recv(1) for one in crowd))
+            cell.until(self.burst_gets_in, 60, "all connections get in")
             self.own.ok("check", sequencer)
             cell.check_speed("elections", int(self.ballot() != ballot), 0)
 
