@@ -5,6 +5,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import resource
 import shlex
 import shutil
@@ -65,8 +66,8 @@ class Doctor(unittest.TestCase):
         servers[2].kill()
         self.assertRegex(self.finds("member", 3, also=["majority"])["remedy"],
                          "systemctl restart coordd.*coordctl member replace 3")
-        self.assertRegex(self.cell.ctl("doctor").stdout,
-                         r"critical: majority: .*\n    fix: .*\nwarning: member: member 3 at ")
+        cell.until(lambda: re.search(r"critical: majority: .*\n    fix: .*\nwarning: member: member 3 at ",
+                                     self.cell.ctl("doctor").stdout), 20, "the text has both findings")
         servers[1].kill()
         self.finds("leader", 0, code=70, also=["member"])
         servers[0].kill()
@@ -97,8 +98,7 @@ class Doctor(unittest.TestCase):
         done = self.cell.ctl("doctor")
         self.assertEqual((done.returncode, done.stdout, done.stderr), (0, "", ""))
         small_disk.fill_up(self.cell.servers[0])
-        code, (found,) = self.examine()
-        self.assertEqual((code, found["check"], found["severity"]), (1, "disk-space", "critical"))
+        self.assertEqual(self.finds("disk-space", 1)["severity"], "critical")
 
     def test_few_descriptors(self):
         server, = self.prepare()
