@@ -102,3 +102,8 @@ int64_t paxos_heartbeat_at(const struct paxos *p)
 {
     return p->leader.heartbeat_at_ns;
 }
+
+int64_t paxos_trip_ns(const struct paxos *p)
+{
+    return p->leader.lease.trip_ns;
+}

@@ -195,6 +195,7 @@ bool paxos_in_contact(const struct paxos *p, int64_t now_ns);
 /* From then on less than half of the lease is left, and no recent round is on its way. */
 int64_t paxos_lease_round_at(const struct paxos *p);
 int64_t paxos_heartbeat_at(const struct paxos *p); /* a leader's next round to all, at the latest */
+int64_t paxos_trip_ns(const struct paxos *p); /* a leader's to a quorum, smoothed; 0: not known */
 /* The latest round sent to the followers; whether a quorum, answering in this
  * ballot, answered that one or a later one. Then nobody led a higher ballot when it
  * was sent. */

@@ -171,7 +171,8 @@ bool service_take_round(struct service *sv)
     if (sv->round_asked != 0 && status_round_answered(sv, sv->round_asked)) {
         sv->round_asked = 0;
         sv->round_answered = true;
-        sv->waited_ns = 0;
+        if (sv->config->distrusts_clocks) /* else only a grant ends the wait */
+            sv->waited_ns = 0;
     }
     if (sv->round_asked != 0 || !sv->round_wanted)
         return false;

@@ -119,6 +119,16 @@ static void throttle(struct service *sv, struct client_stream *s,
     }
 }
 
+/* Its client sends no KeepAlive until it is attached, so the attempt counts as one. */
+static void renew_unattached(struct service *sv, const Coord__V1__Attach *asked)
+{
+    struct slice secret = slice_of(asked->secret.data, asked->secret.len);
+    struct lease *l = leases_find(sv, asked->session);
+
+    if (l != NULL && !l->expiring && state_session_authentic(sv->state, asked->session, secret))
+        (void)renewals_renew(sv, l);
+}
+
 /* To say that a session lives, or does not, takes the lease, or a round if clocks are not trusted.
  * What follows on the stream waits behind that. A leader that is not in contact redirects. */
 static bool attach_waits(struct service *sv, struct client_stream *s,
@@ -134,6 +144,8 @@ static bool attach_waits(struct service *sv, struct client_stream *s,
     if (attaches && !by_round && (status_lease_valid(sv) || !status_in_contact(sv)))
         return false;
     s->begun = true;
+    if (attaches)
+        renew_unattached(sv, m->attach);
     if (deferred_may_message(sv, s, bytes.length))
         deferred_add(sv, s, DEFERRED_MESSAGE, 0, by_round ? deferred_want_round(sv) : 0, bytes);
     else if (s->session != 0)
@@ -236,16 +248,6 @@ static void execute_message(struct service *sv, struct client_stream *s, struct 
     s->begun = true;
     if (m != NULL)
         requests_execute(sv, s, m);
-}
-
-/* Its client sends no KeepAlive until it is attached, so the attempt counts as one. */
-static void renew_unattached(struct service *sv, const Coord__V1__Attach *asked)
-{
-    struct slice secret = slice_of(asked->secret.data, asked->secret.len);
-    struct lease *l = leases_find(sv, asked->session);
-
-    if (l != NULL && !l->expiring && state_session_authentic(sv->state, asked->session, secret))
-        (void)renewals_renew(sv, l);
 }
 
 static void note_dropped_releases(struct service *sv, uint64_t session,

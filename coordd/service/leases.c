@@ -18,13 +18,20 @@ int64_t leases_clock_ns(const struct service *sv)
 static bool waits_for_majority(const struct service *sv)
 {
     if (sv->config->distrusts_clocks)
-        return sv->round_asked != 0;
+        return sv->round_asked != 0 && !status_round_answered(sv, sv->round_asked);
     return (sv->lease_wanted || sv->lease_awaited) && !status_lease_valid(sv);
+}
+
+/* Without trust in clocks, each KeepAlive waits for a round also in a healthy cell. */
+static int64_t patience_ns(const struct service *sv)
+{
+    return ns_max(ms_to_ns(LEASE_STALL_MS),
+                  sv->config->distrusts_clocks ? 2 * status_trip_ns(sv) : 0);
 }
 
 int64_t leases_clock_reaches(const struct service *sv, int64_t clock_ns)
 {
-    bool stands = sv->waited_ns >= ms_to_ns(LEASE_STALL_MS) && waits_for_majority(sv);
+    bool stands = waits_for_majority(sv) && sv->waited_ns >= patience_ns(sv);
 
     return stands ? NEVER_NS : clock_ns + sv->stalled_ns;
 }
@@ -170,8 +177,8 @@ void leases_step(struct service *sv)
     /* Later than it asked to be woken: it was this process, or its machine. */
     else if (sv->wake_at_ns != NEVER_NS && late_ns > ms_to_ns(LEASE_STALL_MS))
         sv->stalled_ns += late_ns;
-    else if (sv->waited_ns > ms_to_ns(LEASE_STALL_MS))
-        sv->stalled_ns += ns_min(passed_ns, sv->waited_ns - ms_to_ns(LEASE_STALL_MS));
+    else if (sv->waited_ns > 0 && sv->waited_ns > patience_ns(sv))
+        sv->stalled_ns += ns_min(passed_ns, sv->waited_ns - patience_ns(sv));
 }
 
 /* No room for its Expire now: it is looked at again a slack later. No KeepAlive

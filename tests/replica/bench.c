@@ -96,6 +96,7 @@ static void start(struct bench *b)
     config.lease_ms = b->lease_ms;
     config.level = b->level;
     config.state_bytes_max = b->state_bytes_max;
+    config.distrusts_clocks = b->distrusts_clocks;
     for (uint32_t i = 0; i < b->members_count; i++) {
         config.members[i].id = i + 1;
         memcpy(config.members[i].address, "host:1", sizeof "host:1");

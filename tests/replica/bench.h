@@ -21,6 +21,7 @@ struct bench {
     struct log_entry rows[BENCH_ROWS_MAX];
     uint32_t members_count, lease_ms, level;
     uint64_t state_bytes_max; /* from the next start on */
+    bool distrusts_clocks;    /* likewise */
     int64_t now_ns, wake_at_ns;
     int64_t unread_ns; /* for TIME */
     bool disk_stuck;

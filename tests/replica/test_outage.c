@@ -3,6 +3,7 @@
 
 #include "coordd/state/state.h"
 #include "libcoord/base/units.h"
+#include "tests/replica/bench.h"
 #include "tests/replica/cell.h"
 #include "tests/support/runner.h"
 
@@ -19,7 +20,7 @@ static struct cell *c;
 static int leader;
 static struct cell_session living, dead;
 
-static void start(uint32_t heartbeat_ms, bool distrusts_clocks)
+static void start_at(int delay_ms, uint32_t heartbeat_ms, bool distrusts_clocks)
 {
     c = cell_new();
     c->config.lease_ms = LEASE_MS;
@@ -27,8 +28,15 @@ static void start(uint32_t heartbeat_ms, bool distrusts_clocks)
     c->config.distrusts_clocks = distrusts_clocks;
     cell_start_all(c);
     leader = cell_leader(c);
+    c->delay_ms = delay_ms;
+    cell_run(c, 6 * delay_ms); /* the leader learns how long a round takes */
     living = cell_session(c, leader, 1);
     dead = cell_session(c, leader, 2);
+}
+
+static void start(uint32_t heartbeat_ms, bool distrusts_clocks)
+{
+    start_at(0, heartbeat_ms, distrusts_clocks);
 }
 
 static void pause_followers(bool paused)
@@ -54,15 +62,20 @@ static void attach(void)
     cell_send_attach(c, leader, &living);
 }
 
+static void hang_up(void)
+{
+    cell_step(
+        c, leader,
+        &(struct replica_event){.kind = REPLICA_EVENT_STREAM_CLOSED, .stream = c->last_stream});
+}
+
 /* The client asks once, so it is elsewhere when the majority returns. */
 static void play(void (*ask)(void))
 {
     pause_followers(true);
     cell_run(c, TTL_MS / 3);
     ask();
-    cell_step(
-        c, leader,
-        &(struct replica_event){.kind = REPLICA_EVENT_STREAM_CLOSED, .stream = c->last_stream});
+    hang_up();
     cell_run(c, OUTAGE_MS);
     pause_followers(false);
     cell_run(c, SETTLE_MS);
@@ -126,24 +139,101 @@ static void test_outage__timers_that_stand_still_do_not_wake_the_leader(void)
     }
 }
 
-/* Without trust in clocks, a round is always under way. */
-static void test_outage__short_waits_delay_no_expiry(void)
+static const ProtobufCMessage *quorum_read(void)
 {
-    enum { DELAY_MS = 15 };
+    static Coord__V1__ExecuteRequest m = COORD__V1__EXECUTE_REQUEST__INIT;
+    static Coord__V1__Read read = COORD__V1__READ__INIT;
+    static Coord__V1__Get get = COORD__V1__GET__INIT;
+    static char root[] = "/";
+
+    get.path = root;
+    read.op_case = COORD__V1__READ__OP_GET;
+    read.get = &get;
+    read.freshness = COORD__V1__FRESHNESS__QUORUM;
+    m.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
+    m.read = &read;
+    return &m.base;
+}
+
+/* Followers answer a leader that gets nothing chosen, but after two leases they grant nothing. */
+static void test_outage__answers_without_grants_do_not_end_the_wait(void)
+{
+    int status;
+
+    start(0, false);
+    for (int i = 0; i < CELL_MEMBERS; i++)
+        c->members[i].disk_stuck = i != leader;
+    (void)cell_put(c, leader, "/a", "1");
+    while (cell_beat(c, leader, &living, CELL_BEAT_MS, &status) == 1)
+        cell_run(c, TTL_MS / 3);
+    hang_up();
+    for (int t = 0; t < TTL_MS; t += 2 * OFTEN_MS) {
+        cell_send(c, cell_open(c, leader, REPLICA_STREAM_EXECUTE), quorum_read());
+        cell_run(c, 2 * OFTEN_MS);
+    }
+    for (int i = 0; i < CELL_MEMBERS; i++)
+        c->members[i].disk_stuck = false;
+    cell_run(c, SETTLE_MS);
+    CU_ASSERT_EQUAL(cell_attach(c, cell_leader(c), &living), OK);
+    cell_free(c);
+}
+
+/* The client may be sent away before the answer, as by a hand-over. */
+static void test_outage__an_attach_that_waits_renews_at_once(void)
+{
+    start(0, false);
+    cell_run(c, TTL_MS - OFTEN_MS);
+    attach();
+    hang_up();
+    cell_run(c, TTL_MS / 2);
+    CU_ASSERT_TRUE(exists(&living));
+    CU_ASSERT_FALSE(exists(&dead));
+    cell_free(c);
+}
+
+/* Without trust in clocks, a round is always under way. */
+static void play_healthy(bool distrusts_clocks, int delay_ms)
+{
+    int status;
+
+    start_at(delay_ms, OFTEN_MS, distrusts_clocks);
+    for (int t = 0; t < TTL_MS + SETTLE_MS + 2 * delay_ms; t += OFTEN_MS / 2) {
+        (void)cell_beat(c, leader, &living, 0, &status);
+        cell_run(c, OFTEN_MS / 2);
+    }
+    CU_ASSERT_TRUE(exists(&living));
+    CU_ASSERT_FALSE(exists(&dead));
+    cell_free(c);
+}
+
+static void test_outage__rounds_that_are_answered_delay_no_expiry(void)
+{
+    enum { NEAR_MS = 15, FAR_MS = 160 };
 
     for (int distrusts = 0; distrusts < 2; distrusts++) {
-        int status;
-
-        start(OFTEN_MS, distrusts);
-        c->delay_ms = DELAY_MS;
-        for (int64_t end_ns = c->now_ns + ms_to_ns(TTL_MS + SETTLE_MS); c->now_ns < end_ns;) {
-            (void)cell_beat(c, leader, &living, 0, &status);
-            cell_run(c, DELAY_MS);
-        }
-        CU_ASSERT_TRUE(exists(&living));
-        CU_ASSERT_FALSE(exists(&dead));
-        cell_free(c);
+        play_healthy(distrusts, NEAR_MS);
+        play_healthy(distrusts, FAR_MS);
     }
+}
+
+/* It answers its own round at once, and then sleeps until its next heartbeat. */
+static void test_outage__a_cell_of_one_never_waits(void)
+{
+    struct bench *b = bench_new_with(1, 10 * LEASE_MS);
+    struct state_session first = {0};
+
+    b->distrusts_clocks = true;
+    bench_crash_and_restart(b);
+    bench_run(b, 11 * LEASE_MS);
+    (void)bench_session(b, 1);
+    CU_ASSERT_TRUE_FATAL(state_session_next(replica_state(b->replica), 0, &first));
+    for (int64_t end_ns = b->now_ns + ms_to_ns(first.ttl_ms + SETTLE_MS); b->now_ns < end_ns;) {
+        bench_send(b, bench_open(b, REPLICA_STREAM_EXECUTE), quorum_read());
+        bench_wake(b);
+    }
+    bench_run(b, OFTEN_MS);
+    CU_ASSERT_FALSE(state_session_exists(replica_state(b->replica), first.session));
+    bench_free(b);
 }
 
 int main(int argc, char **argv)
@@ -154,7 +244,10 @@ int main(int argc, char **argv)
         TEST(test_outage__so_does_an_attach),
         TEST(test_outage__so_do_both_without_trust_in_clocks),
         TEST(test_outage__timers_that_stand_still_do_not_wake_the_leader),
-        TEST(test_outage__short_waits_delay_no_expiry),
+        TEST(test_outage__answers_without_grants_do_not_end_the_wait),
+        TEST(test_outage__an_attach_that_waits_renews_at_once),
+        TEST(test_outage__rounds_that_are_answered_delay_no_expiry),
+        TEST(test_outage__a_cell_of_one_never_waits),
     };
     return run_suite("outage", cases, sizeof cases / sizeof cases[0], argc, argv);
 }
