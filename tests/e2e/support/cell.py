@@ -288,8 +288,14 @@ class Cell:
         return run([COORDCTL, *arguments], seconds, env=self.environment(), **options)
 
     def ok(self, *arguments, **options):
-        """The same; it must succeed. Its output."""
-        done = self.ctl(*arguments, **options)
+        """The same; it must succeed. Its output. What a stalled leader refuses at once, without
+        waiting for the deadline, is repeated."""
+        def attempt():
+            done = self.ctl(*arguments, **options)
+            too_early = ("status" in arguments and done.returncode != 0
+                         or "step-down" in arguments and "no other member can take over" in done.stderr)
+            return not too_early and done
+        done = until(attempt, READY_S, f"coordctl {' '.join(arguments)} finds a leader")
         if done.returncode != 0:
             self.show_logs()
             raise AssertionError(f"coordctl {' '.join(arguments)}: {done.returncode}: "
@@ -297,16 +303,7 @@ class Cell:
         return done.stdout
 
     def json(self, *arguments, **options):
-        if arguments == ("status",):
-            return self._status()
         return json.loads(self.ok(*arguments, "-o", "json", **options))
-
-    def _status(self):
-        """As soon as somebody leads: between two leaders it ends with 70."""
-        def look():
-            done = self.ctl("status", "-o", "json")
-            return json.loads(done.stdout) if done.returncode == 0 else None
-        return until(look, READY_S, "status shows a cell that somebody leads")
 
     def begin(self, *arguments, **options):
         """coordctl, left running: a Running."""
