@@ -164,6 +164,12 @@ static void test_health__watch_of_an_unknown_service_says_so_and_stays(void)
     fixture_close(f);
 }
 
+static bool last_said_serving(void *context)
+{
+    struct fixture *f = context;
+    return f->client.messages > 0 && status_in(f, f->client.messages - 1) == SERVING;
+}
+
 /* Changes gather while it does not read; afterwards it knows the last one. */
 static void test_health__a_watcher_that_does_not_read_is_told_the_last_state(void)
 {
@@ -183,8 +189,7 @@ static void test_health__a_watcher_that_does_not_read_is_told_the_last_state(voi
     }
     client_read(&f.client);
     bench_for_ms(&f.bench, 50);
-    CU_ASSERT_TRUE_FATAL(f.client.messages > 0);
-    CU_ASSERT_EQUAL(status_in(&f, f.client.messages - 1), SERVING);
+    CU_ASSERT_TRUE(bench_until(&f.bench, last_said_serving, &f));
     fixture_close(&f);
 }
 

@@ -205,6 +205,11 @@ static bool got_much(void *f)
     return ((struct fixture *)f)->client.received.length >= STREAM_LAG_BYTES - 1;
 }
 
+static bool got_all(void *f)
+{
+    return ((struct fixture *)f)->client.received.length > (size_t)LAG_PIECES * STREAM_LAG_BYTES;
+}
+
 static void send_bytes(struct fixture *f, size_t length)
 {
     struct blob *b = blob_new(length);
@@ -236,6 +241,7 @@ static void test_stream__a_slow_reader_lags_once_and_drains_once_all_has_left(vo
     CU_ASSERT_EQUAL(f->server.drained, 0);
     client_read(&f->client);
     CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, drained, f));
+    CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, got_all, f));
     bench_for_ms(&f->bench, 50);
     CU_ASSERT_EQUAL(f->server.drained, 1);
     CU_ASSERT_EQUAL(f->client.received.length, (size_t)LAG_PIECES * STREAM_LAG_BYTES + 3);

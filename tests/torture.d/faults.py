@@ -415,6 +415,8 @@ def kill_a_holder(run, _client=None):
 
 @of(OTHERS, "kill holders")
 def kill_holders(run):
-    for _ in range(HOLDERS_IN_A_ROW):
+    for count in range(4 * HOLDERS_IN_A_ROW):  # on a busy machine, the first ones may all be slow
+        if count >= HOLDERS_IN_A_ROW and run.holders.witnessed_count() > 0:
+            break
         run.hold_until(lambda: kill_a_holder(run), EXPIRE_S)
     run.progress("after that")

@@ -39,7 +39,7 @@ class Limits(unittest.TestCase):
         done = self.cell.ctl("put", "/large/more", "x")
         self.assertEqual(done.returncode, 1)
         self.assertIn("state_mib", done.stderr)
-        self.assertIn("critical: memory", self.cell.ctl("doctor").stdout)
+        cell.until(lambda: "critical: memory" in self.cell.ctl("doctor").stdout, 30, "the doctor names it")
         self.cell.ok("rm", "-r", "/large")
         self.cell.ok("put", "/large", "x")
         self.cell.wait_agree()

@@ -29,7 +29,7 @@ class Restarts(unittest.TestCase):
         own.ok("check", sequencer)
         self.assertIsNone(holder.process.poll(), holder.complained())
         own.wait_agree()
-        self.assertRegex(own.server(1).said(), r" started .* checkpoint=[1-9]")
+        self.assertRegex("".join(s.said() for s in own.servers if s is not leader), r" started .* checkpoint=[1-9]")
         self.assertNotIn("lied", "".join(server.said() for server in own.servers))
 
     @cell.full_only

@@ -20,12 +20,6 @@ class Transfers(unittest.TestCase):
         self.cell = self.enterContext(byzantine.Byzantine({4: "false-state false-root"}, SHORT_LOG))
         self.away = self.cell.server(3)
 
-    def come_back(self):
-        before = self.away.said().count(CAUGHT_UP)
-        self.cell.launch(self.away)
-        cell.until(lambda: self.away.said().count(CAUGHT_UP) > before, 120, "member 3 catches up")
-        self.cell.wait_agree(60)
-
     def check_that_it_serves(self, written):
         """Without member 5, each answer needs the report of member 3."""
         self.cell.server(5).stop()
@@ -38,9 +32,14 @@ class Transfers(unittest.TestCase):
         for _ in range(10):  # the liar's link or checkpoint may come too late for it to be asked
             self.away.kill()
             written = self.cell.write("/w", BEYOND_THE_LOG)
-            self.come_back()
-            if "false-state" in self.cell.told(4):
+            self.cell.launch(self.away)
+            self.cell.wait_agree(120)
+            if "differs from the root of three members" in self.away.said():
                 break
+            self.cell.kill_all()  # the source of a state would keep its log for 30 s
+            self.cell.start()
+        cell.until(lambda: CAUGHT_UP in self.away.said(), 120, "member 3 catches up")
+        self.assertIn("false-state", self.cell.told(4))
         self.assertIn("have cut the log that this one lacks", self.away.said())
         self.assertIn("differs from the root of three members", self.away.said())
         self.assertIn("false-root", self.cell.told(4))

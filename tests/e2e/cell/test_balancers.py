@@ -211,7 +211,7 @@ class Balancers(cell.unittest.TestCase):
 
     def test_a_stream_that_stays_with_a_stopped_leader_is_left(self):
         """Without trust in clocks, only the separate stream has its KeepAlives answered."""
-        own = self.cell = self.enterContext(cell.Cell(3, options=("--trust-clocks", "0")))
+        own = self.cell = self.enterContext(cell.Cell(3, options=("--trust-clocks", "0", "--lease-ms", cell.sized("3000", "350"))))
         balancer = self.enterContext(Haproxy(own, "haproxy", unchecked(haproxy_http2())))
         self.all, old = [balancer], own.leader()
         balancer.start()

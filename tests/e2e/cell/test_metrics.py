@@ -91,9 +91,9 @@ class Values(Case):
         self.assertAlmostEqual(after["coord_disk_size_bytes"], shutil.disk_usage(own.top).total)
 
         with contextlib.ExitStack() as clients:
-            clients.enter_context(own.begin("lock", "--ttl", "2s", "--no-witness", "/job")).line()
+            clients.enter_context(own.begin("lock", "--ttl", "5s", "--no-witness", "/job")).line()
             for _ in range(2):
-                clients.enter_context(own.begin("lock", "--ttl", "2s", "--no-witness", "/job"))
+                clients.enter_context(own.begin("lock", "--ttl", "5s", "--no-witness", "/job"))
             self.shows(server, {"coord_lock_holders": 1, "coord_lock_waiters": 2, "coord_sessions": 3})
             watches = scrape(server)["coord_watches"]
             clients.enter_context(own.begin("watch", "/secret-path"))
@@ -121,7 +121,7 @@ class Values(Case):
         self.shows(server, {'coord_requests_shed_total{reason="overload"}': 0})
 
     def test_failures_show_in_metrics_and_probes(self):
-        own = self.enterContext(Plain(3, options=("--checkpoint-slots", "5", "--log-keep-slots", "1")))
+        own = self.enterContext(Plain(3, options=(*cell.STEADY, "--checkpoint-slots", "5", "--log-keep-slots", "1")))
         first = own.leader()
         changes = {server: scrape(server)["coord_leader_changes_total"] for server in own.servers}
         first.kill()

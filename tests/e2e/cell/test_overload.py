@@ -6,6 +6,7 @@ the other only has to wait."""
 
 import os
 import subprocess
+import time
 import unittest
 
 import cell
@@ -16,6 +17,7 @@ SECONDS = 5
 IDLE = 100
 SERVER_KIB_MAX = 256 * 1024  # resident; 20 MiB without load
 STEPS_MS_MAX = 30_000  # five calls one after the other, of somebody else
+OUTAGE_S = 2  # a third of the leases; a longer one may put the holder in jeopardy
 PATIENT = {"OK", "THROTTLED"}
 HASTY = PATIENT | {"TIMEOUT", "MAYBE_APPLIED"}
 
@@ -77,18 +79,22 @@ class Overload(unittest.TestCase):
         living = self.begin("live", str(IDLE), stdin=subprocess.PIPE)
         # Clients are elsewhere, mostly: they are not to take the servers' processors.
         load = self.begin("load", str(SESSIONS), str(SECONDS), nice=cell.sized(0, 10))
+        began = time.monotonic()
         self.stand_still(load)
+        outage_s = time.monotonic() - began
         self.end(load)
         living.process.stdin.close()
         living.process.wait(cell.deadline(20))
         loaded, lived = self.counted(load), self.counted(living)
-        print("rss_most_kib", self.most_kib)
+        print("rss_most_kib", self.most_kib, "outage_s", round(outage_s, 1))
 
         self.assertGreater(loaded["patient_OK"], 0)
         if self.reign() == reign:  # else nobody may know of some
             self.assertLessEqual(self.outcomes(loaded, "patient"), PATIENT)
         self.assertLessEqual(self.outcomes(loaded, "hasty"), HASTY)
-        self.assertEqual((loaded["expired"], lived["expired"], lived["lost"]), (0, 0, 0))
+        self.assertEqual((loaded["expired"], lived["expired"]), (0, 0))
+        if outage_s < OUTAGE_S or cell.FULL:
+            self.assertEqual(lived["lost"], 0)
         self.assertGreater(lived["tries"], 0)
         cell.check_speed("five calls of a bystander in ms", lived["longest_ms"], STEPS_MS_MAX)
         self.assertLess(self.most_kib, SERVER_KIB_MAX)

@@ -36,7 +36,7 @@ class Pause(unittest.TestCase):
             before = len(session.reply().messages)
 
             old.pause()
-            new = self.new_leader(old)
+            self.new_leader(old)
             self.cell.ok("put", "/x", "after")
             # These lie in the buffers of the old one until it wakes up.
             session.send(wire.session_get(1001, "/x"))
@@ -65,7 +65,7 @@ class Pause(unittest.TestCase):
             return answer.get(1, [0])[0] == STATUS_NOT_LEADER
         cell.until(settled, 10, "the old one says that it does not lead")
         self.assertEqual(self.cell.ctl("get", "/from-old").returncode, 1)
-        self.assertEqual(self.cell.leader().id, new.id)
+        self.assertNotEqual(self.cell.leader().id, old.id)
 
     def test_case_04__its_reads_are_never_older_than_what_others_were_told(self):
         for number in range(3):

@@ -37,7 +37,8 @@ class Top(unittest.TestCase):
     def test_a_writer_shows_in_rates_sessions_paths_and_slow_writes(self):
         self.cell.ok("put", "/hot", "")
         with cell.Running([CHANGER, "9999999", "10000", "/hot"], env=self.cell.environment()) as writer:
-            frame = self.frame(lambda f: f["rates"]["writes_per_s"] > 5 and f["busiest_paths"], "writes")
+            frame = self.frame(lambda f: f["rates"]["writes_per_s"] > 5 and f["busiest_paths"]
+                               and any("pid" in s for s in f["busiest_sessions"][:1]), "writes")
             self.assertEqual(frame["busiest_paths"][0]["path"], "/hot")
             self.assertEqual(frame["busiest_sessions"][0]["pid"], writer.process.pid)
             self.assertLess(frame["rates"]["writes_per_s"], 1000)

@@ -263,8 +263,7 @@ class Watches(Connected):
     def test_forgotten_watches_are_closed(self):
         for _ in range(5):
             self.c.watch("/forgotten")
-        self.c.exists("/")
-        self.assertEqual(self.c._connection.handles, {})
+        cell.until(lambda: self.c.exists("/") and not self.c._connection.handles, 10, "they are closed")
 
     def test_a_registration_starts_over_after_an_expiry_and_a_watch_says_so(self):
         watch = self.c.watch("/elsewhere")

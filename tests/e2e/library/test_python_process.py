@@ -107,9 +107,9 @@ class Signals(package.WithCell):
         program = self.program("""
             import ctypes
             async def main():
-                async with coord.aio.connect(ttl=2) as c, c.lock("/busy"), c.watch("/busy-events"):
+                async with coord.aio.connect(ttl=5) as c, c.lock("/busy"), c.watch("/busy-events"):
                     print("held")
-                    ctypes.PyDLL(None).sleep(4)  # keeps the GIL
+                    ctypes.PyDLL(None).sleep(7)  # keeps the GIL
                     await asyncio.sleep(0.01)
             asyncio.run(main())""")
         program.line()
