@@ -114,7 +114,7 @@ static void test_force_grant__it_is_not_ordered_behind_the_end_of_the_grant(void
 /* Forces the lock behind a Keep of this handle, and perhaps its release. Returns the status. */
 static int force_behind_keep(uint64_t handle, bool released)
 {
-    struct bench *b = bench_new_at(LEVEL_LATEST);
+    struct bench *b = bench_new_at(LEVEL_ACCESS); /* the first with kept locks */
     struct bench_session holder = bench_session(b, 1), next = bench_session(b, 2);
     uint64_t stream = bench_open(b, REPLICA_STREAM_EXECUTE), session, generation;
     Coord__V1__Write write = COORD__V1__WRITE__INIT;
