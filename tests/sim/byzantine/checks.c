@@ -88,11 +88,15 @@ static void check_vote(struct node *n, const struct bft_statement *vote)
     struct world *w = n->world;
     struct known *k = known_find(w, &vote->ref.block);
 
-    if (k == NULL || bft_outranks(&vote->ref, &n->disk.record.voted)) {
+    /* A block is not stored if the write of its vote also has a decision that rules it out. */
+    if (bft_outranks(&vote->ref, &n->disk.record.voted) ||
+        (k == NULL && !bft_is_obsolete(&vote->ref, &n->disk.record.decided))) {
         world_fail(w, VERDICT_SAFETY, "member %u votes for " RANK " before that is durable",
                    n->member, RANK_OF(vote->ref));
         return;
     }
+    if (k == NULL)
+        return;
     k->votes.voters |= 1u << n->member;
     k->votes.signatures[n->member] = vote->signature;
     for (uint32_t i = 0; i < w->known_count; i++) {
