@@ -7,7 +7,7 @@
 #include "tests/support/runner.h"
 
 /* The puts make three slots. The answers of the second take longer than a heartbeat. */
-enum { SLOT_PUTS = 100, PUTS = 1 + SLOT_PUTS + (1 + SLOT_PUTS), PATIENCE_MS = 500 };
+enum { LEASE_MS = 350, SLOT_PUTS = 100, PUTS = 1 + SLOT_PUTS + (1 + SLOT_PUTS), PATIENCE_MS = 500 };
 
 static uint64_t revision_at(const struct cell *c, int i)
 {
@@ -21,6 +21,7 @@ static void test_unapplied__a_read_is_not_older_than_a_follower_was(void)
     char content[16];
 
     c->config.turn_work = 20;
+    c->config.firm_ms = LEASE_MS; /* or the read would wait for the lease */
     c->config.pipeline_commands = SLOT_PUTS;
     cell_start_all(c);
     int leader = cell_leader(c), follower = (leader + 1) % CELL_MEMBERS;
