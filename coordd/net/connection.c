@@ -168,15 +168,12 @@ INTERPOSED ssize_t recvmsg(int fd, struct msghdr *message, int flags)
         own(c)->was_read = true;
     if (c == NULL || (flags & MSG_ERRQUEUE) != 0)
         return receive_plain(fd, message, flags);
-    if (c->socket == NULL && !intake_may_read(fd)) {
-        errno = EAGAIN;
-        return -1;
-    }
-    ssize_t got = c->socket != NULL ? tls_socket_receive(c->socket, message)
-                                    : receive_plain(fd, message, flags);
-    if (got > 0 && (size_t)got >= message->msg_iov[0].iov_len)
-        own(c)->full_reads++;
-    return got;
+    if (c->socket != NULL)
+        return tls_socket_receive(c->socket, message);
+    if (intake_may_read(fd))
+        return receive_plain(fd, message, flags);
+    errno = EAGAIN;
+    return -1;
 }
 
 struct sending {
@@ -201,9 +198,6 @@ INTERPOSED ssize_t sendmsg(int fd, const struct msghdr *message, int flags)
         return send_now(&s, message);
     if (!c->was_written)
         own(c)->was_written = true;
-    /* A link combines its updates with messages by itself (rpc/link.c). */
-    if (!intake_is_client(fd) && c->window_updates.length == 0)
-        return send_now(&s, message);
     ssize_t sent = window_updates_send(&own(c)->window_updates, message, send_now, &s);
     /* The next write may come from another thread. gRPC orders the two, but the thread sanitizer
      * sees only this store and the load above. */

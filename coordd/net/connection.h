@@ -38,7 +38,6 @@ struct connection {
     uint64_t serial;
     atomic_uint holders;
     atomic_bool was_read, was_written, closed;
-    atomic_uint full_reads; /* that filled the buffer, and so may have split a message */
     struct window_updates window_updates;
 };
 

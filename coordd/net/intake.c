@@ -3,6 +3,7 @@
 #define _GNU_SOURCE
 #include "coordd/net/intake.h"
 
+#include <errno.h>
 #include <pthread.h>
 #include <stdatomic.h>
 
@@ -65,12 +66,6 @@ void intake_prefer(int fd)
         client_events[fd] = 0;
 }
 
-bool intake_is_client(int fd)
-{
-    struct epoll_event event;
-    return registration_of(fd, &event);
-}
-
 bool intake_may_read(int fd)
 {
     struct epoll_event event;
@@ -90,6 +85,16 @@ void intake_forget(int fd)
         client_events[fd] = 0;
 }
 
+/* gRPC connects a plain link by itself. The socket needs an entry to hold window updates. */
+static void take_dialled(int fd, const struct connection *c)
+{
+    int error = errno; /* gRPC registers a socket between connect and its look at errno */
+    teardown_first(fd);
+    if (c == NULL && fd < CONNECTION_DESCRIPTORS_MAX)
+        connection_add(fd, &(struct connection){.kind = CONNECTION_PLAIN, .principal = ""});
+    errno = error;
+}
+
 /* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): libc's are reserved */
 INTERPOSED int epoll_ctl(int set, int operation, int fd, struct epoll_event *event)
 {
@@ -104,7 +109,7 @@ INTERPOSED int epoll_ctl(int set, int operation, int fd, struct epoll_event *eve
         intake_forget(fd);
         (void)control(members_set, operation, fd, event); /* else it is read in its turn */
         if (operation == EPOLL_CTL_ADD)
-            teardown_first(fd);
+            take_dialled(fd, c);
     }
     return 0;
 }

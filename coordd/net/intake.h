@@ -33,9 +33,6 @@ void intake_leave(void);
 /* The accepted connection `fd` carries a link. Dialled connections need no such call. */
 void intake_prefer(int fd);
 
-/* An accepted connection that carries no link. */
-bool intake_is_client(int fd);
-
 /* Before each read from a socket that gRPC has. If false, the read must fail with EAGAIN; gRPC
  * will be told again that the socket is readable. */
 bool intake_may_read(int fd);

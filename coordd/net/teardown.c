@@ -2,7 +2,6 @@
 #define _GNU_SOURCE
 #include "coordd/net/teardown.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -22,11 +21,9 @@ void teardown_first(int fd)
     if (end < DESCRIPTORS_MIN || fd >= CONNECTION_DESCRIPTORS_MAX || duplicates[fd] != 0 ||
         fstat(fd, &about) != 0 || !S_ISSOCK(about.st_mode))
         return;
-    int error = errno; /* gRPC registers a socket between connect and its look at errno */
     int duplicate = fcntl(fd, F_DUPFD_CLOEXEC, end - DUPLICATES_MAX);
     if (duplicate > 0)
         duplicates[fd] = duplicate;
-    errno = error;
 }
 
 void teardown_forget(int fd)

@@ -1,8 +1,8 @@
-/* window_updates.h - lets gRPC's small window updates to a client wait for the next write.
+/* window_updates.h - lets gRPC's small window updates wait for the next write.
  *
- * After each request gRPC returns the few bytes of window that it took, in a write of its own. That
- * costs both sides a system call and wakes the client for nothing. gRPC keeps a window above 32 KiB
- * while it reads, so the client does not miss the few KiB that wait here. */
+ * After each message gRPC returns the few bytes of window that it took, in a write of its own. That
+ * costs both sides a system call and wakes the peer for nothing. gRPC keeps a window above 32 KiB
+ * while it reads, so the peer does not miss the few KiB that wait here. */
 #ifndef COORD_NET_WINDOW_UPDATES_H
 #define COORD_NET_WINDOW_UPDATES_H
 

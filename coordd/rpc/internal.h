@@ -135,9 +135,7 @@ struct port {
     struct list streams_linger;  /* ending; oldest first */
     uint32_t health_calls_count;
     struct list links_dirty;
-    struct list links_unread; /* no receive is posted; oldest first */
-    struct list links_paused; /* likewise, because their peers have cost too much; in no order */
-    struct list links_unsure; /* what was sent last may not have left; oldest first */
+    struct list links_paused; /* no receive is posted, because their peers have cost too much */
     struct blob *shared_blob; /* owned reference: the last one sent to a peer ... */
     grpc_slice shared_slice;  /* ... and gRPC's copy of it */
 
@@ -256,10 +254,10 @@ void rpc_link_accept(struct rpc *rpc, grpc_call *call, const grpc_metadata_array
 /* True if an event was emitted. */
 bool rpc_links_serve_due(struct rpc *rpc, int64_t now_ns);
 int64_t rpc_links_wake_at_ns(const struct rpc *rpc);
-/* When rpc_links_hurry_due has something to do: NEVER_NS for nothing. */
+/* When rpc_links_resume_due has something to do: NEVER_NS for nothing. */
 int64_t link_wake_at_ns(const struct port *port);
 void rpc_links_flush(struct port *port);
-void rpc_links_hurry_due(struct port *port, int64_t now_ns);
+void rpc_links_resume_due(struct port *port, int64_t now_ns);
 void rpc_links_stop(struct rpc *rpc);
 
 #endif

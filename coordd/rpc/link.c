@@ -1,22 +1,8 @@
 /* link.c - the bytes of one link: a ring of messages out, one write at a time,
  * one receive posted. Messages are never joined: each is an envelope.
  *
- * When a receive has to wait and no room is left of what it once announced, core tells
- * the peer at once how much more it may send: in a write of its own, which wakes the peer
- * for nothing. With small messages to and fro that is every second write. So the next
- * receive waits for something to be sent anyway, LINK_UNREAD_MS at most. On a busy link that
- * is handed to core as a message that may wait in its buffer, the receive is posted right
- * behind it, and both leave in one write. What comes behind one that waited in vain is
- * received at once, until something is sent again: else each of many would wait.
- *
- * If core finds no reason to announce anything, the message stays in the buffer. When that
- * is to be expected it is sent the usual way; and in any case something that may not wait
- * is sent LINK_HURRY_MS later at the latest, if need be a message without bytes, which the
- * peer ignores.
- *
- * A Byzantine cell does none of this, because its next message seldom waits for an answer. Its
- * peers are paced instead: one that floods a server with signatures gets half of the thread's time.
- * Its messages wait at the sender, and none is lost. */
+ * The peers of a Byzantine cell are paced: one that floods a server with signatures gets half of
+ * the thread's time. Its messages wait at the sender, and none is lost. */
 #include "coordd/rpc/link.h"
 
 #include <stdlib.h>
@@ -28,14 +14,8 @@
 
 enum {
     LINK_QUEUE_COUNT_MIN = 16,
-    LINK_BUSY_MS = 5, /* between two messages, at most */
-    LINK_UNREAD_MS = 2,
-    LINK_HURRY_MS = 10,
-    LINK_CERTAIN_MS = 5,           /* of these, what is sent anyway may not wait any more */
-    LINK_SMALL_BYTES = 1024,       /* mostly comes in one piece, for which core announces no room */
-    LINK_ROOM_BYTES_MAX = 1 << 20, /* that core announces for one message */
-    LINK_PACE = 2,                 /* a paced peer gets one in so many parts of the time, */
-    LINK_CREDIT_MS = 40,           /* and may be so far ahead of that */
+    LINK_PACE = 2,       /* a paced peer gets one in so many parts of the time, */
+    LINK_CREDIT_MS = 40, /* and may be so far ahead of that */
 };
 
 void link_start(struct link *l, const grpc_op *ops, size_t count, struct rpc_tag *tag)
@@ -49,43 +29,6 @@ static void link_receive(struct link *l)
     grpc_op op = {.op = GRPC_OP_RECV_MESSAGE};
     op.data.recv_message.recv_message = &l->incoming;
     link_start(l, &op, 1, &l->on_message);
-}
-
-/* Where core's buffer for reading ends, after 1 to 8 KiB, a small message comes in two. Its
- * slices do not show that if only its header came first. */
-static void link_note_room(struct link *l, grpc_byte_buffer *received)
-{
-    size_t received_bytes = grpc_byte_buffer_length(received);
-    uint32_t full_reads = l->from != NULL ? l->from->full_reads : 0;
-    bool split = received->data.raw.slice_buffer.count > 1 || full_reads != l->full_reads;
-    l->full_reads = full_reads;
-    if (received_bytes > LINK_SMALL_BYTES || split)
-        l->room_bytes = received_bytes < LINK_ROOM_BYTES_MAX ? received_bytes : LINK_ROOM_BYTES_MAX;
-    else
-        l->room_bytes -= received_bytes < l->room_bytes ? received_bytes : l->room_bytes;
-}
-
-/* Posts a receive behind a message that may wait in core's buffer. If the next message is
- * here already the receive does not wait, and what is buffered stays where it is. */
-static void link_receive_behind(struct link *l)
-{
-    link_receive(l);
-    l->buffered = __atomic_load_n(&l->incoming, __ATOMIC_RELAXED) != NULL;
-}
-
-/* `answered`: something will be sent because of what just came. */
-static void link_receive_later(struct link *l, bool answered)
-{
-    if (l->buffered) {
-        link_receive_behind(l);
-        return;
-    }
-    if (!answered || !l->answers || l->room_bytes > 0) {
-        link_receive(l);
-        return;
-    }
-    l->read_at_ns = rpc_now_ns() + ms_to_ns(LINK_UNREAD_MS);
-    list_append(&l->rpc->port->links_unread, &l->unread);
 }
 
 /* CPU time is counted, so that a busy machine pauses no honest peer. The debt outlives the link. */
@@ -127,9 +70,7 @@ void link_free_if_done(struct link *l)
     link_drop_queue(l);
     free(l->queue);
     list_remove(&l->dirty);
-    list_remove(&l->unread);
     list_remove(&l->paused);
-    list_remove(&l->unsure);
     grpc_metadata_array_destroy(&l->metadata);
     grpc_metadata_array_destroy(&l->trailing);
     grpc_slice_unref(l->details);
@@ -147,26 +88,6 @@ void link_stands(struct link *l)
     link_receive(l);
 }
 
-/* Whether the next message may wait in core's buffer for the receive behind it. */
-static bool link_may_buffer(struct link *l)
-{
-    int64_t now_ns = rpc_now_ns();
-    bool busy = now_ns - l->written_ns < ms_to_ns(LINK_BUSY_MS);
-    l->written_ns = now_ns;
-    l->answers = true;
-    if (!busy || list_empty(&l->unread) || l->buffered ||
-        (!list_empty(&l->unsure) && l->hurry_at_ns - ms_to_ns(LINK_CERTAIN_MS) <= now_ns)) {
-        list_remove(&l->unsure);
-        l->buffered = false;
-        return false;
-    }
-    if (list_empty(&l->unsure)) {
-        l->hurry_at_ns = now_ns + ms_to_ns(LINK_HURRY_MS);
-        list_append(&l->rpc->port->links_unsure, &l->unsure);
-    }
-    return true;
-}
-
 static void link_write(struct link *l)
 {
     if (l->writing || l->broken || l->ended || !l->up || l->queue_count == 0)
@@ -180,18 +101,9 @@ static void link_write(struct link *l)
 
     grpc_op op = {.op = GRPC_OP_SEND_MESSAGE};
     op.data.send_message.send_message = message;
-    bool may_buffer = link_may_buffer(l);
-    op.flags = may_buffer ? GRPC_WRITE_BUFFER_HINT : 0;
     l->writing = true;
     link_start(l, &op, 1, &l->on_written);
     grpc_byte_buffer_destroy(message);
-    if (list_empty(&l->unread))
-        return;
-    list_remove(&l->unread); /* the answer may be here soon */
-    if (may_buffer)
-        link_receive_behind(l);
-    else
-        link_receive(l);
 }
 
 static void link_make_dirty(struct link *l)
@@ -223,11 +135,7 @@ static void link_on_message(struct rpc_tag *tag, bool ok)
     int64_t began_ns = is_paced ? clock_thread_ns() : 0;
     bool good = ok && message != NULL && !l->broken && !l->ended &&
                 rpc_message_bytes(l->rpc, message, &bytes);
-    if (message != NULL)
-        link_note_room(l, message);
-    /* First: what comes of it may leave before rpc_emit returns, and the receive with it. */
-    if (good && !is_paced)
-        link_receive_later(l, bytes.length > 0);
+    /* Earlier releases send empty messages, which only flush their buffers. */
     if (good && bytes.length > 0 && l->peer->link == l) {
         struct replica_event event = {
             .kind = REPLICA_EVENT_PEER_MESSAGE,
@@ -238,10 +146,12 @@ static void link_on_message(struct rpc_tag *tag, bool ok)
         rpc_emit(l->rpc, &event);
     }
     grpc_byte_buffer_destroy(message);
-    if (good && is_paced)
-        link_receive_paced(l, clock_thread_ns() - began_ns);
     if (!good)
         link_break(l); /* also when the peer half-closed: it will not speak again */
+    else if (is_paced)
+        link_receive_paced(l, clock_thread_ns() - began_ns);
+    else
+        link_receive(l);
     link_free_if_done(l);
 }
 
@@ -256,9 +166,7 @@ struct link *link_new(struct peer *p)
     l->on_message.done = link_on_message;
     l->on_written.done = link_on_written;
     list_init(&l->dirty);
-    list_init(&l->unread);
     list_init(&l->paused);
-    list_init(&l->unsure);
     p->rpc->calls_out++;
     return l;
 }
@@ -294,7 +202,7 @@ void link_send(struct link *l, grpc_slice bytes)
     }
 }
 
-static void resume_due(struct port *port, int64_t now_ns)
+void rpc_links_resume_due(struct port *port, int64_t now_ns)
 {
     for (struct list *at = port->links_paused.next; at != &port->links_paused;) {
         struct link *l = container_of(at, struct link, paused);
@@ -306,39 +214,9 @@ static void resume_due(struct port *port, int64_t now_ns)
     }
 }
 
-void rpc_links_hurry_due(struct port *port, int64_t now_ns)
-{
-    struct list *first;
-    resume_due(port, now_ns);
-    while ((first = list_first(&port->links_unread)) != NULL) {
-        struct link *l = container_of(first, struct link, unread);
-        if (l->read_at_ns > now_ns)
-            break;
-        list_remove(first);
-        l->answers = false;
-        link_receive(l);
-    }
-    while ((first = list_first(&port->links_unsure)) != NULL) {
-        struct link *l = container_of(first, struct link, unsure);
-        if (l->hurry_at_ns > now_ns)
-            break;
-        list_remove(first);
-        l->buffered = true; /* for all that is known */
-        if (l->queue_count == 0)
-            link_send(l, grpc_empty_slice());
-        link_write(l);
-    }
-}
-
 int64_t link_wake_at_ns(const struct port *port)
 {
     int64_t at_ns = NEVER_NS;
-    struct list *unread = list_first(&port->links_unread);
-    struct list *unsure = list_first(&port->links_unsure);
-    if (unread != NULL)
-        at_ns = container_of(unread, struct link, unread)->read_at_ns;
-    if (unsure != NULL)
-        at_ns = ns_min(at_ns, container_of(unsure, struct link, unsure)->hurry_at_ns);
     for (struct list *at = port->links_paused.next; at != &port->links_paused; at = at->next)
         at_ns = ns_min(at_ns, container_of(at, struct link, paused)->read_at_ns);
     return at_ns;

@@ -31,17 +31,8 @@ struct link {
     uint64_t queue_bytes;
     struct list dirty; /* in port->links_dirty, or alone */
 
-    /* What link.c does to spare window updates. */
-    bool answers;        /* something was sent since a receive waited in vain */
-    bool buffered;       /* what was written last has not left */
-    int64_t written_ns;  /* when it was handed to core */
-    uint64_t room_bytes; /* that the peer may have left of what core once announced */
-    uint32_t full_reads; /* of `from`, at the last message */
-    struct list unread;  /* in port->links_unread, or alone */
-    int64_t read_at_ns;  /* while it is there: when a receive must be posted */
-    struct list paused;  /* in port->links_paused until read_at_ns, or alone */
-    struct list unsure;  /* in port->links_unsure, or alone */
-    int64_t hurry_at_ns; /* while it is there: when something must leave for certain */
+    struct list paused; /* in port->links_paused until read_at_ns, or alone */
+    int64_t read_at_ns;
 };
 
 /* The caller sets call, channel, on_start and on_end. */

@@ -75,7 +75,6 @@ static void postpone(struct port *port, struct rpc_tag *tag)
 static void serve_members(struct port *port)
 {
     port->intake.members_only = true;
-    rpc_links_hurry_due(port, NEVER_NS);
     uint32_t served_max = RPC_ROUND_EVENTS_MAX * port->cells_count;
     uint32_t idle_max = 2 * INTAKE_SOCKETS_MAX + REPLICA_MEMBERS_MAX * (port->cells_count - 1);
     for (uint32_t served = 0, idle = 0; served < served_max && idle < idle_max;) {
@@ -87,7 +86,6 @@ static void serve_members(struct port *port)
         } else {
             serve(port, tag);
             rpc_links_flush(port);
-            rpc_links_hurry_due(port, NEVER_NS); /* else the link's next message waits a round */
             served++;
         }
     }
@@ -153,7 +151,7 @@ void port_poll(struct port *port, int64_t deadline_ns)
     /* What was queued since the last round; the deadline is from before. */
     told |= rpc_streams_tell_lagging(port);
     port_flush(port);
-    rpc_links_hurry_due(port, now_ns);
+    rpc_links_resume_due(port, now_ns);
     int64_t until_ns = ns_min(deadline_ns, link_wake_at_ns(port));
     until_ns = ns_min(until_ns, rpc_streams_wake_at_ns(port));
     if (!is_behind(port) && serve_in_order(port, told ? 0 : until_ns - now_ns)) {

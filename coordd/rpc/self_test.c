@@ -1,8 +1,8 @@
 /* self_test.c - proves at the start that this gRPC behaves as the server needs.
  *
- * The server relies on behaviour that gRPC does not document (tuning.md, decision 36). Without it
- * TLS would be bypassed, calls would have no principal, or links would hang. So one call is made
- * between a server and a channel of the test's own, over a pair of sockets. */
+ * The server relies on behaviour that gRPC does not document (decision 36). Without it
+ * TLS would be bypassed, or calls would have no principal. So one call is made between a server
+ * and a channel of the test's own, over a pair of sockets. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <grpc/grpc_posix.h>
@@ -75,16 +75,6 @@ static void connect_both(struct self_test *t, const int sockets[2])
                                           gpr_inf_future(GPR_CLOCK_REALTIME), NULL);
 }
 
-static bool buffers_a_message(struct self_test *t)
-{
-    grpc_slice bytes = grpc_slice_from_static_string("x");
-    grpc_op op = {.op = GRPC_OP_SEND_MESSAGE, .flags = GRPC_WRITE_BUFFER_HINT};
-    op.data.send_message.send_message = grpc_raw_byte_buffer_create(&bytes, 1);
-    bool done = run(t, t->accepted, op);
-    grpc_byte_buffer_destroy(op.data.send_message.send_message);
-    return done;
-}
-
 static bool closes_the_socket(struct self_test *t)
 {
     grpc_call_unref(t->accepted);
@@ -109,8 +99,6 @@ static const char *find_flaw(struct self_test *t)
         return "tell which connection a call came from";
     if (!t->connection->was_read || !t->connection->was_written)
         return "use recvmsg and sendmsg for its sockets, which TLS needs";
-    if (!buffers_a_message(t))
-        return "complete the sending of a buffered message";
     return closes_the_socket(t) ? NULL : "use close for its sockets";
 }
 

@@ -248,9 +248,7 @@ enum rpc_result port_new(const struct port_options *options, struct port **ret, 
     list_init(&port->streams_linger);
     list_init(&port->closed);
     list_init(&port->links_dirty);
-    list_init(&port->links_unread);
     list_init(&port->links_paused);
-    list_init(&port->links_unsure);
 
     struct args args;
     rpc_args_server(&args);

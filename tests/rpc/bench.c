@@ -43,11 +43,6 @@ static void on_event(void *context, struct replica_event *event)
         for (int64_t end_ns = clock_thread_ns() + s->peer_cpu_ms * 1000000L;
              clock_thread_ns() < end_ns;)
             continue;
-    } else if (event->kind == REPLICA_EVENT_PEER_MESSAGE && s->answers) {
-        struct blob *answer = blob_copy(slice_of_string("answer"));
-        rpc_send_peer(s->rpc, event->peer, answer);
-        rpc_flush_peers(s->rpc);
-        blob_unref(answer);
     } else if (event->kind == REPLICA_EVENT_STREAM_OPENED) {
         s->stream = event->stream;
         s->opened++;

@@ -31,7 +31,6 @@ struct server {
     struct port_cell *cell;
     struct rpc *rpc;
     bool echoes;     /* every message of a client goes back to it */
-    bool answers;    /* a member's message, from within the callback, and that leaves at once */
     int message_ms;  /* serving a message of a client takes at least this long */
     int peer_cpu_ms; /* a member's message costs so much CPU time */
     struct seen seen[BENCH_EVENTS_MAX];

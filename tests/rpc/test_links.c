@@ -1,6 +1,8 @@
 /* Links between members: who dials, who is refused, what is told, and that a
  * link comes back. */
 #define _GNU_SOURCE
+#include <linux/tcp.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -97,32 +99,41 @@ static bool has_come(void *context)
     return peer_messages(w->at) >= w->count;
 }
 
-/* The next receive leaves with it: left for later, it would wait for something else to be
- * sent, and the next message with it. */
-static void test_links__what_answers_at_once_takes_the_receive_with_it(void)
+/* Sent by all TCP sockets of this process. */
+static unsigned count_segments(void)
 {
-    enum { ROUNDS = 20 };
+    unsigned count = 0;
+    for (int fd = 0; fd < FD_SETSIZE; fd++) {
+        struct tcp_info info;
+        if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){sizeof info}) == 0)
+            count += info.tcpi_data_segs_out;
+    }
+    return count;
+}
+
+/* The margin is for pings. Lone updates from either side would add a segment for each exchange. */
+static void test_links__window_updates_leave_with_messages(void)
+{
+    enum { EXCHANGES = 200 };
     struct fixture *f = fixture_open();
     add_server(f, &f->one, 1, CELL);
     add_server(f, &f->two, 2, CELL);
     CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, both_up, f));
-    f->two.answers = true;
-    struct wanted answer = {&f->one, 0};
-    unsigned left = 0;
-    for (int i = 0; i < ROUNDS; i++) {
+    unsigned before = count_segments();
+    for (unsigned i = 1; i <= EXCHANGES; i++) {
         send_to(&f->one, 2, "question");
-        answer.count++;
-        CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, has_come, &answer));
-        left += !list_empty(&f->two.port->links_unread);
+        CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, has_come, &(struct wanted){&f->two, i}));
+        send_to(&f->two, 1, "answer");
+        CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, has_come, &(struct wanted){&f->one, i}));
     }
-    CU_ASSERT(left < ROUNDS / 2); /* a write before may not have been over */
+    unsigned segments = count_segments() - before;
+    CU_ASSERT(segments >= 2 * EXCHANGES && segments < 2 * EXCHANGES + EXCHANGES / 2);
     server_close(&f->one);
     server_close(&f->two);
 }
 
-/* A few messages are sent when those before have come: if one stayed in core's buffer the
- * rest would wait for ever. What core announces depends on what came before, and whether a
- * receive has to wait on whether the next message is there. */
+/* The sender must not run out of window while updates wait at the receiver. What gRPC announces
+ * depends on the sizes of the messages before. */
 static void test_links__nothing_is_kept_back_whatever_came_before(void)
 {
     static const size_t sizes[] = {6,      1000, 6,       1030, 6, 6,       20000, 6, 65531, 6,
@@ -145,52 +156,6 @@ static void test_links__nothing_is_kept_back_whatever_came_before(void)
     }
     server_close(&f->one);
     server_close(&f->two);
-}
-
-/* Rounds in which nobody waits, until it has come: on loopback that takes a few, however busy
- * the machine is. What core keeps back takes thousands. */
-static unsigned rounds_to_come(struct fixture *f, struct server *at, unsigned count)
-{
-    enum { ROUNDS_MAX = 10 * 1000 * 1000 };
-    unsigned rounds = 0;
-    for (; peer_messages(at) < count && rounds < ROUNDS_MAX; rounds++) {
-        port_poll(f->one.port, 0);
-        port_poll(f->two.port, 0);
-    }
-    return rounds;
-}
-
-static unsigned count_late(unsigned exchanges)
-{
-    enum { FEW = 50 };
-    struct fixture *f = fixture_open();
-    unsigned late = 0;
-    add_server(f, &f->one, 1, CELL);
-    add_server(f, &f->two, 2, CELL);
-    CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, both_up, f));
-    for (unsigned i = 1; i <= exchanges; i++) {
-        send_to(&f->one, 2, "one of those that are short, but not very short");
-        unsigned there = rounds_to_come(f, &f->two, i);
-        send_to(&f->two, 1, "and the answer, which is about as short as that");
-        unsigned back = rounds_to_come(f, &f->one, i);
-        late += (there > FEW) + (back > FEW);
-    }
-    server_close(&f->one);
-    server_close(&f->two);
-    return late;
-}
-
-/* Where core's buffer for reading ends a message comes in two pieces, and core announces more
- * room than that needs: it then has nothing to announce with the next one. The dialler cannot
- * see that if only the first bytes came apart. A busy machine adds late
- * messages to some series, and that fault to all, so the best series counts. */
-static void test_links__short_messages_to_and_fro_are_not_kept_back(void)
-{
-    enum { EXCHANGES = 2000, UNSEEN_MAX = EXCHANGES / 200, SERIES_MAX = 3 };
-    bool prompt = false;
-    for (int i = 0; i < SERIES_MAX && !prompt; i++)
-        prompt = count_late(EXCHANGES) <= UNSEEN_MAX;
-    CU_ASSERT_TRUE(prompt);
 }
 
 static bool one_down(void *context)
@@ -558,8 +523,7 @@ int main(int argc, char **argv)
     static const struct test_case cases[] = {
         TEST(test_links__two_members_find_each_other_and_talk),
         TEST(test_links__nothing_is_kept_back_whatever_came_before),
-        TEST(test_links__what_answers_at_once_takes_the_receive_with_it),
-        TEST(test_links__short_messages_to_and_fro_are_not_kept_back),
+        TEST(test_links__window_updates_leave_with_messages),
         TEST(test_links__a_member_that_went_is_refused_and_comes_back),
         TEST(test_links__a_member_of_another_cell_is_refused_on_both_sides),
         TEST(test_links__strangers_are_refused_with_a_reason),
