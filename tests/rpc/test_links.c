@@ -498,7 +498,24 @@ static bool has_flood(void *context)
     return peer_messages(&((struct fixture *)context)->one) == FLOOD_COUNT;
 }
 
-static void test_links__a_paced_peer_gets_half_of_the_time_and_loses_nothing(void)
+static void ignore_completion(struct rpc_tag *tag, bool ok)
+{
+    (void)tag;
+    (void)ok;
+}
+
+/* Each round finds a client's completion in the backlog. */
+static bool has_flood_beside_a_backlog(void *context)
+{
+    static struct rpc_tag waiting = {.done = ignore_completion, .of_client = true};
+    struct port *port = ((struct fixture *)context)->one.port;
+    if (has_flood(context))
+        return true;
+    port->backlog = port->backlog_last = &waiting;
+    return false;
+}
+
+static void expect_paced(bool (*has_all)(void *context))
 {
     struct fixture *f = fixture_open();
     add_server(f, &f->one, 1, CELL);
@@ -509,13 +526,23 @@ static void test_links__a_paced_peer_gets_half_of_the_time_and_loses_nothing(voi
     int64_t began_ns = rpc_now_ns();
     for (int i = 0; i < FLOOD_COUNT; i++)
         send_to(&f->two, 1, "flood");
-    CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, has_flood, f));
-    /* Only the waits that the link computes count. The work on the first and the last message does
-     * not: in a virtual machine, CPU time can run ahead of the wall clock. */
-    CU_ASSERT_TRUE((rpc_now_ns() - began_ns) / 1000000 >= 2 * (FLOOD_COUNT - 2) * FLOOD_CPU_MS);
+    CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, has_all, f));
+    /* No pause follows the last one, whose work makes up for the peer's credit of 40 ms. */
+    CU_ASSERT_TRUE((rpc_now_ns() - began_ns) / 1000000 >=
+                   2 * (FLOOD_COUNT - 1) * FLOOD_CPU_MS - FLOOD_CPU_MS / 2);
     CU_ASSERT_TRUE(both_up(f));
     server_close(&f->one);
     server_close(&f->two);
+}
+
+static void test_links__a_paced_peer_gets_half_of_the_time_and_loses_nothing(void)
+{
+    expect_paced(has_flood);
+}
+
+static void test_links__a_peer_stays_paced_while_clients_wait(void)
+{
+    expect_paced(has_flood_beside_a_backlog);
 }
 
 int main(int argc, char **argv)
@@ -536,6 +563,7 @@ int main(int argc, char **argv)
         TEST(test_links__a_moved_member_calls_back_from_its_old_address),
         TEST(test_links__another_epoch_is_refused),
         TEST(test_links__a_paced_peer_gets_half_of_the_time_and_loses_nothing),
+        TEST(test_links__a_peer_stays_paced_while_clients_wait),
     };
     return run_suite("links", cases, sizeof cases / sizeof cases[0], argc, argv);
 }
