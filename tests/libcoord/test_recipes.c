@@ -84,6 +84,10 @@ static void test_recipes__permits_go_to_the_waiters_in_their_order(void)
         start_permit(&waiters[i], "/fair", 2);
         await_claims("/fair", 3 + i);
     }
+    /* Waiters of one session would keep their order even in a race, so look at the queue. */
+    coord_stat gate;
+    OK(coord_stat_get(session, "/fair", MS, &gate));
+    CU_ASSERT_EQUAL(gate.lock_waiters_count, THREADS - 1);
     coord_cancel(session, &waiters[0]); /* it has the gate */
     CU_ASSERT_EQUAL(future_wait(&waiters[0], COORD_OK), COORD_ERR_CANCELLED);
     for (size_t i = 1; i < THREADS; i++) {
