@@ -99,11 +99,12 @@ static bool has_come(void *context)
     return peer_messages(w->at) >= w->count;
 }
 
-/* Sent by all TCP sockets of this process. */
+/* Sent by all TCP sockets of this process. Their duplicates (net/teardown.h) lie higher. */
 static unsigned count_segments(void)
 {
+    enum { DESCRIPTORS_END = 512 };
     unsigned count = 0;
-    for (int fd = 0; fd < FD_SETSIZE; fd++) {
+    for (int fd = 0; fd < DESCRIPTORS_END; fd++) {
         struct tcp_info info;
         if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){sizeof info}) == 0)
             count += info.tcpi_data_segs_out;
