@@ -77,7 +77,6 @@ void link_free_if_done(struct link *l)
     grpc_call_unref(l->call);
     if (l->channel != NULL)
         grpc_channel_destroy(l->channel);
-    connection_release(l->from);
     l->rpc->calls_out--;
     free(l);
 }

@@ -6,11 +6,10 @@
 #include "coordd/rpc/internal.h"
 
 struct link {
-    struct rpc *rpc;               /* borrowed */
-    struct peer *peer;             /* borrowed */
-    grpc_channel *channel;         /* owned; NULL if the peer dialled */
-    grpc_call *call;               /* owned */
-    const struct connection *from; /* held; NULL if we dialled */
+    struct rpc *rpc;       /* borrowed */
+    struct peer *peer;     /* borrowed */
+    grpc_channel *channel; /* owned; NULL if the peer dialled */
+    grpc_call *call;       /* owned */
     struct rpc_tag on_start, on_message, on_written, on_end;
     uint32_t tags_out;
     uint32_t seat; /* that a caller has named; 0 if we dialled */

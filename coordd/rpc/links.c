@@ -198,7 +198,6 @@ void rpc_link_accept(struct rpc *rpc, grpc_call *call, const grpc_metadata_array
     p->due_ns = p->listed ? NEVER_NS : rpc_now_ns() + ms_to_ns(RPC_GUEST_MS);
     struct link *l = link_new(p);
     l->call = call;
-    l->from = connection_hold(from);
     l->seat = greeting_seat(metadata);
     l->on_end.done = link_on_accepted_end;
     p->link = l;
