@@ -27,8 +27,9 @@ enum {
     BFT_SLACK_MAX = 3,
     BFT_VOTE_AHEAD_MS = 10000, /* nobody votes for a block that is further ahead of wall time */
     BFT_TAIL_AHEAD_MS = 20000, /* ... or accepts a NEWVIEW with such a tail */
-    BFT_WINDOW = 16,           /* past so many undecided slots, only an opening block gets votes */
-    BFT_CHAIN_MAX = 128,       /* past so many, no block does */
+    BFT_PEAK_MS = 10000, /* a view that opens so long after clocks were set back forgets that */
+    BFT_WINDOW = 16,     /* past so many undecided slots, only an opening block gets votes */
+    BFT_CHAIN_MAX = 128, /* past so many, no block does */
     BFT_BLOCKS_MAX = 3 * BFT_CHAIN_MAX, /* undecided, on all branches; then it stops voting */
     BFT_WAITING_MAX = 1024,             /* inputs; bft_await refuses more */
 };

@@ -93,6 +93,8 @@ struct bft {
     uint64_t opened_view; /* the last in which it saw a decision */
     int64_t opened_ns;    /* of that view's first decision */
     int64_t progress_ns;  /* of the last decision, or the last moment with nothing undecided */
+    uint64_t peak_ms;     /* the latest wall time that three clocks had reached at once */
+    int64_t peak_ns;      /* when they last had */
     int64_t alive_at_ns, resend_at_ns;
     uint64_t restarted_in; /* it must not lead this view: it may have proposed in it before */
 

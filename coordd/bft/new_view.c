@@ -5,10 +5,13 @@
 /* The leader is stricter than its voters, so that a small difference of clocks costs no view. */
 enum { LEADER_TAIL_AHEAD_MS = (BFT_VOTE_AHEAD_MS + BFT_TAIL_AHEAD_MS) / 2 };
 
+/* An honest member may have voted for its tail before the clocks were set back. */
 static bool tail_is_timely(const struct bft *b, const struct bft_change *c, uint64_t ahead_ms)
 {
+    uint64_t wall_ms = bft_wall_ms(b), latest_ms = b->peak_ms > wall_ms ? b->peak_ms : wall_ms;
+
     for (uint32_t i = 0; i < c->tail_count; i++)
-        if (c->tail[i].time_ms > bft_wall_ms(b) + ahead_ms)
+        if (c->tail[i].time_ms > latest_ms + ahead_ms)
             return false;
     return true;
 }

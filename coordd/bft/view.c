@@ -35,7 +35,7 @@ static void sort(uint64_t values[BFT_MEMBERS])
     }
 }
 
-uint64_t bft_wall_ms(const struct bft *b)
+static uint64_t median_ms(const struct bft *b, uint64_t of_silent_ms)
 {
     uint64_t clocks[BFT_MEMBERS];
 
@@ -44,10 +44,27 @@ uint64_t bft_wall_ms(const struct bft *b)
 
         clocks[m] = bft_is_linked(b, m)
                         ? p->alive.wall_ms + (uint64_t)((b->now_ns - p->heard_ns) / NS_PER_MS)
-                        : own_wall_ms(b);
+                        : of_silent_ms;
     }
+    clocks[b->self] = own_wall_ms(b);
     sort(clocks);
     return clocks[BFT_MEMBERS / 2];
+}
+
+uint64_t bft_wall_ms(const struct bft *b)
+{
+    return median_ms(b, own_wall_ms(b));
+}
+
+/* No clock stands in for another here, because a wrong peak would last. */
+static void note_peak(struct bft *b)
+{
+    uint64_t reached_ms = median_ms(b, 0);
+
+    if (reached_ms >= b->peak_ms) {
+        b->peak_ms = reached_ms;
+        b->peak_ns = b->now_ns;
+    }
 }
 
 /* ---- ALIVE ---- */
@@ -78,6 +95,7 @@ void bft_take_alive(struct bft *b, uint32_t from, const struct bft_alive *alive)
     p->alive = *alive;
     p->view = alive->view > p->view ? alive->view : p->view;
     p->wants = wants > p->wants ? wants : p->wants;
+    note_peak(b);
 }
 
 /* ---- views ---- */
@@ -128,6 +146,8 @@ void bft_view_progress(struct bft *b)
     if (b->record.decided.view == b->record.view && b->opened_view != b->record.view) {
         b->opened_view = b->record.view;
         b->opened_ns = b->now_ns;
+        if (b->now_ns >= b->peak_ns + ms_to_ns(BFT_PEAK_MS)) /* no tail of this view is as old */
+            b->peak_ms = 0;
         bft_forward_anew(b);
         b->doublings = 0;
         /* Its blocks will take about as long. Else only members that time out would learn that. */

@@ -83,6 +83,12 @@ static void give_place(struct inputs *p, struct entry *e)
     *finish = e->start + 1 + e->class.requests + e->bytes->length / REQUEST_COST_BYTES;
 }
 
+static uint32_t usable_witnesses(const struct inputs *p, const struct entry *e,
+                                 uint64_t applied_min)
+{
+    return entry_witnesses(e, applied_min, pool_usable_until_ms(p));
+}
+
 /* Queues the input if it can be proposed now. */
 static void consider(struct inputs *p, struct avl *queue, struct entry *e)
 {
@@ -92,7 +98,7 @@ static void consider(struct inputs *p, struct avl *queue, struct entry *e)
         return;
     turn = pool_turn_of(p, e);
     if (!is_next(p, e, turn.next) ||
-        bft_count(entry_witnesses(e, turn.applied_min, UINT64_MAX)) < e->class.witnesses)
+        bft_count(usable_witnesses(p, e, turn.applied_min)) < e->class.witnesses)
         return;
     if (e->ticket == 0)
         give_place(p, e);
@@ -106,8 +112,7 @@ static void take(struct inputs *p, struct avl *queue, struct entry *e)
     e->proposed = avl_insert(&p->proposed, &e->by_number, &e->class, entry_by_number) == NULL;
     if (!e->proposed)
         return;
-    draft_add(&p->draft, e, entry_witnesses(e, pool_turn_of(p, e).applied_min, UINT64_MAX),
-              p->self);
+    draft_add(&p->draft, e, usable_witnesses(p, e, pool_turn_of(p, e).applied_min), p->self);
     for (struct avl_node *at = avl_next(&e->by_turn); at != NULL; at = avl_next(at)) {
         struct entry *later = container_of(at, struct entry, by_turn);
 

@@ -112,9 +112,9 @@ static void await(struct inputs *p, struct entry *e, uint64_t applied_min, uint6
     uint32_t members = pool_portable_witnesses(p, e, applied_min, wall_ms + TIMED_AHEAD_MS);
     struct blob *bytes;
 
-    if (e->key != 0 &&
-        bft_count(pool_portable_witnesses(p, e, applied_min, UINT64_MAX)) < e->class.witnesses) {
-        bft_settle(p->bft, e->key); /* its WITNESSes have become too old */
+    if (e->key != 0 && bft_count(pool_portable_witnesses(
+                           p, e, applied_min, pool_usable_until_ms(p))) < e->class.witnesses) {
+        bft_settle(p->bft, e->key); /* its WITNESSes have become too old, or lie ahead */
         e->key = 0;
     }
     if (e->key != 0 || bft_count(members) < e->class.witnesses)

@@ -167,6 +167,11 @@ struct input_turn pool_turn_of(const struct inputs *p, const struct entry *e)
     return p->host.turn(p->host.context, blob_slice(e->bytes), &e->class);
 }
 
+uint64_t pool_usable_until_ms(const struct inputs *p)
+{
+    return bft_wall_ms(p->bft) + (WITNESS_AHEAD_MS + BFT_VOTE_AHEAD_MS) / 2;
+}
+
 uint32_t entry_witnesses(const struct entry *e, uint64_t applied_min, uint64_t until_ms)
 {
     uint32_t members = 0;

@@ -92,6 +92,8 @@ uint32_t entry_witnesses(const struct entry *e, uint64_t applied_min, uint64_t u
 /* The same, of the WITNESSes that count in any leader's block. */
 uint32_t pool_portable_witnesses(const struct inputs *p, const struct entry *e,
                                  uint64_t applied_min, uint64_t until_ms);
+/* A block with a later WITNESS might get no votes. Clocks were set back since it was filed. */
+uint64_t pool_usable_until_ms(const struct inputs *p);
 void testimony_unref(struct testimony *t);
 struct entry *pool_find(const struct inputs *p, const void *hash);
 struct entry *pool_find_or_add(struct inputs *p, const void *hash);

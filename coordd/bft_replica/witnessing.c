@@ -13,11 +13,12 @@ static bool leads(const struct inputs *p)
     return bft_leader_of(bft_status(p->bft).view) == p->self;
 }
 
-static bool is_news(const struct entry *e, const struct witness *w)
+static bool is_news(const struct inputs *p, const struct entry *e, const struct witness *w)
 {
-    return e == NULL || e->testimonies[w->member] == NULL ||
-           !e->testimonies[w->member]->is_signed ||
-           e->testimonies[w->member]->witness.applied < w->applied;
+    const struct testimony *known = e != NULL ? e->testimonies[w->member] : NULL;
+
+    return known == NULL || !known->is_signed || known->witness.applied < w->applied ||
+           known->witness.wall_ms > pool_usable_until_ms(p);
 }
 
 static bool has_enough(const struct inputs *p, const struct entry *e)
@@ -38,7 +39,7 @@ static bool is_needed(const struct inputs *p, const struct witness *w)
     for (size_t at = 0; at < w->hashes.length; at += BFT_HASH_BYTES) {
         const struct entry *e = pool_find(p, w->hashes.data + at);
 
-        if (is_news(e, w) && !has_enough(p, e))
+        if (is_news(p, e, w) && !has_enough(p, e))
             return true;
     }
     return false;
@@ -61,7 +62,7 @@ static void file_witness(struct inputs *p, uint32_t from, const struct witness *
 
         if (from != p->self)
             pool_hold(p, e, from);
-        if (e == NULL || proof == UNCHECKED || !is_news(e, w))
+        if (e == NULL || proof == UNCHECKED || !is_news(p, e, w))
             continue;
         testimony_unref(e->testimonies[w->member]);
         e->testimonies[w->member] = t;

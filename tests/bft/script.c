@@ -76,6 +76,14 @@ void step_down(struct world *w, uint32_t members)
             node_step(&w->nodes[m], (struct bft_event){.kind = BFT_EVENT_STEP_DOWN});
 }
 
+void set_clocks_ahead(struct world *w, uint32_t members)
+{
+    w->plan.skew_ms = 60000;
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+        w->nodes[m].skew_ms = has(members, m) ? w->plan.skew_ms : 0;
+    world_run(w, BFT_ALIVE_MS + 5);
+}
+
 struct bft_block block_behind(struct world *w, const struct bft_ref *parent, uint64_t view,
                               uint64_t value)
 {

@@ -32,6 +32,9 @@ struct bft_status status_of(const struct world *w, uint32_t member);
 void submit(struct world *w, uint32_t members, uint64_t value);
 uint32_t appliers(const struct world *w, uint64_t value); /* a mask of members */
 void step_down(struct world *w, uint32_t members);
+/* These members' wall clocks are a minute ahead from now on, and the others' are right. Runs until
+ * all have heard of it. */
+void set_clocks_ahead(struct world *w, uint32_t members);
 
 /* These sign with any key. A block holds a reference; `view` may open a new one. */
 struct bft_block block_behind(struct world *w, const struct bft_ref *parent, uint64_t view,

@@ -127,6 +127,42 @@ static void test_inputs__a_witness_from_the_future_raises_the_block_time_or_is_i
     script_end(w);
 }
 
+/* Members 1 and 2 have signed before. Member 2 signs again, or is down. */
+static void test_inputs__witnesses_are_renewed_or_left_out_after_clocks_are_set_back(void)
+{
+    for (int down = 0; down < 2; down++) {
+        struct world *w = script_open_witnessed(0);
+
+        set_clocks_ahead(w, BFT_ALL);
+        submit(w, M1 | M2, 1);
+        world_run(w, 2 * BFT_FORWARD_MS);
+        if (down)
+            node_crash(&w->nodes[2]);
+        set_clocks_ahead(w, 0);
+        submit(w, down ? M3 | M4 : M3, 1);
+        world_run(w, BFT_TIMEOUT_MS);
+        CU_ASSERT_EQUAL(appliers(w, 1), down ? BFT_ALL & ~M2 : BFT_ALL);
+        CU_ASSERT_EQUAL(w->view, 1);
+        script_end(w);
+    }
+}
+
+static void test_inputs__witnesses_that_no_leader_can_use_any_more_depose_nobody(void)
+{
+    struct world *w = script_open_witnessed(0);
+
+    set_clocks_ahead(w, BFT_ALL);
+    network_block(w, BFT_ALL, M1, 1 << KIND_INPUTS | 1 << BFT_MESSAGE_FORWARD);
+    submit(w, M0 | M2 | M3, 1);
+    world_run(w, 2 * BFT_FORWARD_MS);
+    node_crash(&w->nodes[0]);
+    set_clocks_ahead(w, 0);
+    network_heal(w);
+    world_run(w, 1000);
+    CU_ASSERT_EQUAL(w->view, 1);
+    script_end(w);
+}
+
 static void test_inputs__a_flood_of_witnesses_displaces_only_the_liars_own(void)
 {
     struct world *w = script_open_witnessed(M4);
@@ -408,6 +444,8 @@ int main(int argc, char **argv)
         TEST(test_inputs__an_input_waits_for_its_turn_without_timing_the_leader),
         TEST(test_inputs__a_leader_that_leaves_out_a_witnessed_input_is_replaced),
         TEST(test_inputs__a_witness_from_the_future_raises_the_block_time_or_is_ignored),
+        TEST(test_inputs__witnesses_are_renewed_or_left_out_after_clocks_are_set_back),
+        TEST(test_inputs__witnesses_that_no_leader_can_use_any_more_depose_nobody),
         TEST(test_inputs__a_flood_of_witnesses_displaces_only_the_liars_own),
         TEST(test_inputs__own_inputs_have_bounds_and_only_short_ones_are_relayed),
         TEST(test_inputs__the_first_witness_of_a_new_term_names_the_shortage),

@@ -273,6 +273,66 @@ static void test_views__a_chosen_tail_must_be_present_valid_and_timely(void)
     }
 }
 
+/* Some members have voted for a block. It is too far ahead when the others get it. */
+static void test_views__clocks_that_are_set_back_during_a_write_stop_nothing(void)
+{
+    static const struct {
+        uint32_t absent, late, stay_ahead;
+    } cases[] = {{0, M3 | M4, 0}, {0, M2 | M3 | M4, M0 | M1}, {0, M0 | M4, M4}, {M0, M4, 0}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct world *w = script_open(0, cases[i].absent);
+
+        set_clocks_ahead(w, BFT_ALL);
+        network_block(w, BFT_ALL, cases[i].late, PROPOSALS);
+        submit(w, BFT_ALL, 1);
+        world_run(w, 10);
+        set_clocks_ahead(w, cases[i].stay_ahead);
+        network_heal(w);
+        submit(w, BFT_ALL, 2);
+        world_run(w, BFT_TIMEOUT_MS);
+        CU_ASSERT_EQUAL(appliers(w, 1) & appliers(w, 2), BFT_ALL & ~cases[i].absent);
+        script_end(w);
+    }
+}
+
+/* Member 2 leads view 2, and brings a block that is a minute ahead into view 3. */
+static void test_views__a_tail_may_have_only_a_time_that_three_clocks_lately_showed(void)
+{
+    static const struct {
+        uint32_t ahead, deaf, since_ms, appliers;
+    } cases[] = {{M0 | M1 | M2, 0, 0, BFT_ALL},
+                 {M0 | M1 | M2, 0, BFT_PEAK_MS, 0},
+                 {M2 | M3, 0, 0, 0},
+                 {M3, M3, 0, 0}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct world *w = script_open(M2, 0);
+        struct bft_message m = {.kind = BFT_MESSAGE_CHANGE, .change = {.member = 2, .view = 3}};
+
+        set_clocks_ahead(w, cases[i].ahead);
+        network_block(w, BFT_ALL & ~M0, cases[i].deaf, EVERYTHING);
+        world_run(w, 2000);
+        network_heal(w);
+        set_clocks_ahead(w, 0);
+        world_run(w, cases[i].since_ms);
+        step_down(w, BFT_ALL);
+        world_run(w, 20);
+        m.change.high = w->nodes[0].disk.record.high;
+        m.change.tail[m.change.tail_count++] = block_behind(w, &m.change.high.ref, 2, 7);
+        m.change.tail[0].time_ms += w->plan.skew_ms;
+        bft_block_sign(&w->keys[2].term, &m.change.tail[0]);
+        bft_change_sign(&w->keys[2].term, &m.change);
+        tell(w, 2, M3, &m);
+        step_down(w, BFT_ALL);
+        world_run(w, 20);
+        CU_ASSERT_EQUAL(status_of(w, 0).decided.view, 3);
+        CU_ASSERT_EQUAL(appliers(w, 7), cases[i].appliers);
+        bft_message_release(&m);
+        script_end(w);
+    }
+}
+
 /* Each view opens at once, and then its proposals take longer than the first timeout. */
 static void test_views__a_cell_that_is_too_slow_for_the_timeout_lengthens_it_for_a_while(void)
 {
@@ -361,6 +421,8 @@ int main(int argc, char **argv)
         TEST(test_views__a_block_ahead_of_time_does_not_hold_up_the_next_view),
         TEST(test_views__an_opening_block_needs_four_changes_and_their_choice),
         TEST(test_views__a_chosen_tail_must_be_present_valid_and_timely),
+        TEST(test_views__clocks_that_are_set_back_during_a_write_stop_nothing),
+        TEST(test_views__a_tail_may_have_only_a_time_that_three_clocks_lately_showed),
         TEST(test_views__a_cell_that_is_too_slow_for_the_timeout_lengthens_it_for_a_while),
         TEST(test_views__a_view_that_opened_slowly_gives_its_blocks_as_long),
         TEST(test_views__a_large_block_or_input_is_sent_once_within_a_timeout),
