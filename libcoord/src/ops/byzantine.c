@@ -117,6 +117,8 @@ static const struct {
 static void add_verdicts(coord_status *s, const struct testimony *t)
 {
     s->revision = testimony_reached(t, revision_of);
+    s->state_bytes = testimony_reached(t, bytes_of);
+    s->state_bytes_max = testimony_reached(t, bytes_max_of);
     s->list->byzantine = true;
     s->list->term = testimony_reached(t, term_of);
     s->list->view = testimony_reached(t, view_of);

@@ -113,6 +113,21 @@ class TwoDown(unittest.TestCase):
         self.assertEqual(done.returncode, 70)
         self.assertIn("3 answered, and a Byzantine cell needs 4", done.stderr)
 
+    def test_the_status_has_the_size_of_the_state_without_a_leader(self):
+        own = self.enterContext(byzantine.Byzantine(options=("--state-mib", "32")))
+        for number in 4, 5:
+            own.server(number).kill()
+
+        def unled():  # three can end a view, but open none
+            status = json.loads(own.ctl("status", "-o", "json").stdout or "{}")
+            roles = [m["role"] for m in status.get("members", [])]
+            if "leader" in roles:
+                own.ctl("--deadline", "2s", "step-down")
+            return roles.count("unreachable") == 2 and "leader" not in roles and status
+        status = cell.until(unled, 60, "three answer, and none of them leads")
+        self.assertGreater(status["state_bytes"], 0)
+        self.assertEqual(status["state_bytes_max"], 32 << 20)
+
 
 if __name__ == "__main__":
     cell.main()
