@@ -9,8 +9,9 @@ enum { OLD = 1, NEW = 2, LOOK_MS = 400, DEADLINE_MS = 8000 };
 static struct story {
     int needed;          /* requests until NEW is elected */
     int64_t election_ms; /* nobody leads for so long after each */
+    int64_t silent_ms;   /* no server answers for so long at the start, and after each */
     int asked;
-    int64_t now_ms, elected_ms;
+    int64_t now_ms, asked_ms, elected_ms;
 } story;
 
 int64_t __wrap_signals_now_ms(void);
@@ -35,6 +36,7 @@ coord_error __wrap_coord_step_down(coord_client *client, uint32_t to, int64_t de
     (void)client, (void)to;
     CU_ASSERT(story.asked == 0 || story.now_ms + deadline_ms <= DEADLINE_MS);
     story.asked++;
+    story.asked_ms = story.now_ms;
     story.elected_ms = story.now_ms + story.election_ms;
     return COORD_OK;
 }
@@ -45,6 +47,8 @@ coord_error __wrap_coord_status_get(coord_client *client, int64_t deadline_ms, c
 
     (void)client, (void)deadline_ms;
     story.now_ms += LOOK_MS;
+    if (story.now_ms < story.asked_ms + story.silent_ms)
+        return COORD_ERR_UNAVAILABLE;
     status.leader = story.asked < story.needed ? OLD : NEW;
     if (story.now_ms < story.elected_ms)
         status.leader = 0;
@@ -89,6 +93,14 @@ static void test_step_down__waits_out_a_long_election(void)
     CU_ASSERT_EQUAL(story.asked, 1);
 }
 
+static void test_step_down__waits_for_silent_servers_until_the_deadline(void)
+{
+    CU_ASSERT_EQUAL(step_down(0, (struct story){.needed = 1, .silent_ms = 1000}), EXIT_DONE);
+    CU_ASSERT_EQUAL(story.asked, 1);
+    CU_ASSERT_EQUAL(step_down(0, (struct story){.silent_ms = 2 * DEADLINE_MS}), EXIT_UNREACHABLE);
+    CU_ASSERT_EQUAL(story.now_ms, DEADLINE_MS);
+}
+
 static void test_step_down__asks_once_for_a_named_successor(void)
 {
     CU_ASSERT_EQUAL(step_down(NEW, (struct story){.needed = 2}), EXIT_REFUSED);
@@ -98,6 +110,7 @@ static void test_step_down__asks_once_for_a_named_successor(void)
 static const struct test_case cases[] = {
     TEST(test_step_down__asks_up_to_three_times),
     TEST(test_step_down__waits_out_a_long_election),
+    TEST(test_step_down__waits_for_silent_servers_until_the_deadline),
     TEST(test_step_down__asks_once_for_a_named_successor),
 };
 

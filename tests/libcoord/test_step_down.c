@@ -1,4 +1,5 @@
-/* test_step_down.c - a hand-over whose answer is lost. */
+/* test_step_down.c - a hand-over that is refused for a while, or whose answer is lost. */
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,12 +16,18 @@ static int hand_overs;
 static char first_leader[64], last_leader[64]; /* addresses of those that handed over */
 static bool stays_cut_off;                     /* after the first hand-over */
 
-static bool loses_answer;
+static int refusals_left; /* the leader answers so often that it has no majority */
+
+static bool loses_answer, refuses;
 
 __typeof__(call_reply) __real_call_reply, __wrap_call_reply;
 const Coord__V1__Answer *__wrap_call_reply(const struct call *c, size_t i, const char **ret_why)
 {
+    static Coord__V1__Answer refusal = COORD__V1__ANSWER__INIT;
+    refusal.status = COORD__V1__STATUS__UNAVAILABLE;
     *ret_why = "";
+    if (refuses)
+        return &refusal;
     return loses_answer ? NULL : __real_call_reply(c, i, ret_why);
 }
 
@@ -30,7 +37,10 @@ coord_error __wrap_call_ask_all(struct call *c, const Coord__V1__ExecuteRequest 
 {
     const char *why;
     loses_answer = stays_cut_off && hand_overs > 0;
-    if (loses_answer)
+    refuses =
+        refusals_left > 0 && request->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN;
+    refusals_left -= refuses;
+    if (loses_answer || refuses)
         return COORD_OK;
     coord_error e = __real_call_ask_all(c, request, addresses, count, timeout_ms);
     if (e != COORD_OK || request->request_case != COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN)
@@ -58,6 +68,19 @@ static coord_error step_down(uint32_t to, int64_t deadline_ms)
     return e;
 }
 
+static void test_step_down__a_refusal_is_repeated_and_is_no_unknown_outcome(void)
+{
+    coord_client *client = open_client(&cell);
+    stays_cut_off = false;
+    refusals_left = INT_MAX;
+    coord_error e = coord_step_down(client, 0, SHORT_MS);
+    CU_ASSERT(e == COORD_ERR_TIMEOUT || e == COORD_OK); /* OK: the leader changed by itself */
+    refusals_left = 3;
+    CU_ASSERT_EQUAL(coord_step_down(client, 0, DEADLINE_MS), COORD_OK);
+    refusals_left = 0;
+    coord_client_close(client);
+}
+
 static void test_step_down__a_lost_answer_does_not_cause_a_second_hand_over(void)
 {
     stays_cut_off = false;
@@ -83,6 +106,7 @@ static void test_step_down__a_dead_target_does_not_cause_a_second_hand_over(void
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
+        TEST(test_step_down__a_refusal_is_repeated_and_is_no_unknown_outcome),
         TEST(test_step_down__a_lost_answer_does_not_cause_a_second_hand_over),
         TEST(test_step_down__an_unknown_outcome_is_not_a_timeout),
         TEST(test_step_down__a_dead_target_does_not_cause_a_second_hand_over),

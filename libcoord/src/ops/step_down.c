@@ -1,7 +1,8 @@
 /* step_down.c - transfers the cell's leadership.
  *
  * A hand-over is not idempotent, so it is sent to one leader only. If that one gives no verdict
- * and a wanted member leads afterwards, the request is fulfilled. */
+ * and a wanted member leads afterwards, the request is fulfilled. A leader that has lost contact
+ * with its majority refuses without acting, and is asked again until the deadline. */
 #include <stdio.h>
 #include <string.h>
 
@@ -16,9 +17,11 @@ enum {
 
 struct hand_over {
     uint32_t to;
-    uint32_t asked; /* the member that may have acted on the request */
-    bool repeated;  /* it was asked more than once */
-    uint32_t turn;  /* in the client's endpoints */
+    uint32_t asked;   /* the member that may have acted on the request */
+    bool repeated;    /* it was asked more than once */
+    uint32_t refuser; /* the last member that certainly did not act on it */
+    bool has_peers;   /* the leader is not the only voter */
+    uint32_t turn;    /* in the client's endpoints */
     char address[CLIENT_SESSION_ADDRESS_BYTES_MAX + 1];
     char why[DETAIL_BYTES];
 };
@@ -62,13 +65,19 @@ static coord_error try_again(struct call *c)
 
 static coord_error requested(struct call *c, coord_error e)
 {
-    const struct hand_over *h = c->state;
+    struct hand_over *h = c->state;
     if (e != COORD_OK)
         return give_up(c, e);
     const Coord__V1__Answer *answer = reply(c);
     enum err status = answer != NULL ? client_status_of(answer) : ERR_NOT_LEADER;
-    bool unknown = status == ERR_NOT_LEADER || (h->repeated && status == ERR_UNAVAILABLE);
-    return unknown ? try_again(c) : call_take_answer(c, answer, NULL);
+    if (status != ERR_UNAVAILABLE || !h->has_peers)
+        return status == ERR_NOT_LEADER ? try_again(c) : call_take_answer(c, answer, NULL);
+    (void)snprintf(h->why, sizeof h->why, "%.80s: it has no contact with a majority", h->address);
+    if (!h->repeated) {
+        h->refuser = h->asked;
+        h->asked = 0;
+    }
+    return try_again(c);
 }
 
 static coord_error leader_found(struct call *c, uint32_t leader)
@@ -80,6 +89,8 @@ static coord_error leader_found(struct call *c, uint32_t leader)
         return fail(COORD_ERR_MAYBE_APPLIED, "member %u did not confirm, and member %u leads now",
                     h->asked, leader);
     }
+    if (h->to == 0 && h->refuser != 0 && leader != h->refuser)
+        return COORD_OK; /* another hand-over could return the leadership to the refuser */
     Coord__V1__StepDown m = COORD__V1__STEP_DOWN__INIT;
     Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
     m.to = h->to;
@@ -110,6 +121,7 @@ static coord_error probed(struct call *c, coord_error e)
     if (a != NULL && client_is_past(c->client, a)) {
         unreached_note_outdated(conn_get(c->client, h->address), h->why);
     } else if (a != NULL && a->body_case == COORD__V1__ANSWER__BODY_MEMBER) {
+        h->has_peers = a->member->n_members > 1;
         if (strcmp(a->member->role, "leader") == 0 && a->member->id != 0)
             return leader_found(c, a->member->id);
         struct conn *asked = conn_get(c->client, h->address);

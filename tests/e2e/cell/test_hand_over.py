@@ -6,6 +6,7 @@ import time
 import unittest
 
 import cell
+import wire
 
 HAND_OVERS = 3
 SLOW_MS = 250
@@ -55,6 +56,26 @@ class HandOver(unittest.TestCase):
         # It did not end with the hand-over, and one that began anew would have lasted longer.
         self.assertGreater(granted - opened, 0.75 * TTL_S)
         self.assertLess(granted - handed, TTL_S)
+
+
+class Refused(unittest.TestCase):
+    def test_step_down_waits_until_the_leader_has_its_majority_again(self):
+        own = self.enterContext(cell.Cell(3, options=cell.STEADY))
+        leader, followers = own.leader(), own.followers()
+        for server in followers:
+            server.pause()
+        cell.until(lambda: wire.call(leader.address, "/grpc.health.v1.Health/Check", b"").messages
+                   == [wire.message((1, 2))], 20, "the leader is NOT_SERVING")
+        with own.begin("--endpoints", leader.address, "--deadline", "60s", "step-down") as command:
+            cell.stays(lambda: command.process.poll() is None, 3.5, "it keeps trying")
+            for server in followers:
+                server.resume()
+            self.assertEqual(command.wait(60), 0, command.complained())
+
+    def test_the_only_voter_refuses_at_once(self):
+        done = self.enterContext(cell.Cell(1, options=cell.STEADY)).ctl("--deadline", "1h", "step-down")
+        self.assertEqual(done.returncode, 69)
+        self.assertIn("no other member can take over", done.stderr)
 
 
 if __name__ == "__main__":

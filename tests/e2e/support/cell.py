@@ -288,13 +288,11 @@ class Cell:
         return run([COORDCTL, *arguments], seconds, env=self.environment(), **options)
 
     def ok(self, *arguments, **options):
-        """The same; it must succeed. Its output. What a stalled leader refuses at once, without
-        waiting for the deadline, is repeated."""
+        """The same; it must succeed. Its output. `status` is repeated, as it ends with 70 between
+        two leaders."""
         def attempt():
             done = self.ctl(*arguments, **options)
-            too_early = ("status" in arguments and done.returncode != 0
-                         or "step-down" in arguments and "no other member can take over" in done.stderr)
-            return not too_early and done
+            return ("status" not in arguments or done.returncode == 0) and done
         done = until(attempt, READY_S, f"coordctl {' '.join(arguments)} finds a leader")
         if done.returncode != 0:
             self.show_logs()

@@ -11,11 +11,15 @@ static const struct option_row option_to = {
 
 enum { STEP_DOWN_TRIES_MAX = 3, STEP_DOWN_AGAIN_MS = 1000, LOOK_AGAIN_MS = 50 };
 
-/* 0: nobody leads. */
-static coord_error leader_now(struct cell *cell, uint32_t *ret)
+/* 0: nobody leads. Waits until `end_ms` for a server that answers. */
+static coord_error leader_now(struct cell *cell, int64_t end_ms, uint32_t *ret)
 {
     coord_status *status;
-    coord_error error = coord_status_get(cell->client, cell->deadline_ms, &status);
+    coord_error error;
+    while ((error = coord_status_get(cell->client, cell->deadline_ms, &status)) ==
+               COORD_ERR_UNAVAILABLE &&
+           signals_now_ms() < end_ms)
+        signals_sleep(LOOK_AGAIN_MS);
     if (error != COORD_OK)
         return error;
     *ret = status->leader;
@@ -28,7 +32,7 @@ static coord_error await_successor(struct cell *cell, uint32_t before, int64_t e
                                    uint32_t *ret_now)
 {
     for (int64_t since_ms = signals_now_ms();; signals_sleep(LOOK_AGAIN_MS)) {
-        coord_error error = leader_now(cell, ret_now);
+        coord_error error = leader_now(cell, end_ms, ret_now);
         int64_t now_ms = signals_now_ms();
         if (*ret_now == 0)
             since_ms = now_ms;
@@ -42,10 +46,10 @@ static coord_error hand_over(struct cell *cell, const struct arguments *a, uint3
                              uint32_t *ret_now)
 {
     int64_t end_ms = signals_now_ms() + a->deadline_ms;
-    coord_error error = leader_now(cell, ret_before);
+    coord_error error = leader_now(cell, end_ms, ret_before);
     while (error == COORD_OK && *ret_before == 0 && signals_now_ms() < end_ms) {
         signals_sleep(LOOK_AGAIN_MS);
-        error = leader_now(cell, ret_before);
+        error = leader_now(cell, end_ms, ret_before);
     }
     *ret_now = *ret_before;
     if (error != COORD_OK ||
