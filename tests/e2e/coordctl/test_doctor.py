@@ -134,6 +134,8 @@ class Doctor(unittest.TestCase):
         shutil.rmtree(os.path.join(server.directory, "tls"))
         certs.install(1, server.directory)
         self.finds("certificate", 0, "--tls-dir", str(certs.user("bob", "--days", "3")))
+        expired = "--tls-dir", str(certs.custom("carol", "DNS:carol", (-9, -2))), "--deadline", "500ms"
+        self.assertIn("has expired", self.finds("certificate", 0, *expired, code=69, also=["reach"])["cause"])
         pathlib.Path(server.directory, "tls/crl.pem").write_text("no list")
         self.assertIn("crl.pem", self.finds("tls", 1, *alice)["cause"])
 

@@ -24,9 +24,11 @@ bool expiry_of_own(struct problem *why)
     struct cert_info info;
     bool ends = cert_read(path, NULL, &info, unread) &&
                 expiry_days_left(info.not_after) < EXPIRY_WARNING_DAYS;
-    if (ends)
-        problem_set(why, "%s %s expires in %" PRId64 " days",
-                    info.ends_with_ca ? "an intermediate CA in" : "the certificate", path,
+    const char *what = ends && info.ends_with_ca ? "an intermediate CA in" : "the certificate";
+    if (ends && expiry_days_left(info.not_after) < 0)
+        problem_set(why, "%s %s has expired", what, path);
+    else if (ends)
+        problem_set(why, "%s %s expires in %" PRId64 " days", what, path,
                     expiry_days_left(info.not_after));
     free(path);
     return ends;
