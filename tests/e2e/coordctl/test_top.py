@@ -9,7 +9,9 @@ import pty
 import re
 import select
 import struct
+import subprocess
 import termios
+import unicodedata
 import unittest
 
 import cell
@@ -21,6 +23,34 @@ ONCE = "top", "-n", "1", "--interval", "200ms"
 
 def paths(entries):
     return [entry["path"] for entry in entries]
+
+
+class Terminal:
+    def __init__(self, test, rows, columns):
+        self.test, self.rows, self.columns, self.said = test, rows, columns, bytearray()
+        self.master, self.slave = pty.openpty()
+        test.addCleanup(os.close, self.master)
+        test.addCleanup(os.close, self.slave)
+        fcntl.ioctl(self.slave, termios.TIOCSWINSZ, struct.pack("HHHH", rows, columns, 0, 0))
+
+    def start(self, launcher, *operands, stdin):
+        top = cell.spawn([*launcher, cell.COORDCTL, "top", "--interval", "100ms", *operands], stdin=stdin,
+                         stdout=self.slave, env={**self.test.cell.environment(), "TERM": "xterm"})
+        self.test.addCleanup(top.wait)
+        self.test.addCleanup(top.kill)
+        return top
+
+    def wait_for(self, text):
+        def shows():
+            while select.select([self.master], [], [], 0)[0]:
+                self.said.extend(os.read(self.master, 65536))
+            return text.encode() in self.said
+        cell.until(shows, 20, f"the terminal shows {text!r}")
+
+    def check_bounds(self):
+        for row, line in re.findall(r"\033\[(\d+)H(?:\033\[7m)?([^\033]*)", self.said.decode(errors="ignore")):
+            self.test.assertLessEqual(int(row), self.rows)
+            self.test.assertLess(sum(1 + (unicodedata.east_asian_width(c) == "W") for c in line), self.columns)
 
 
 class Top(unittest.TestCase):
@@ -72,28 +102,36 @@ class Top(unittest.TestCase):
                 self.assertIn(path, done.stderr)
 
     def test_a_terminal_is_filled_and_restored(self):
-        master, slave = pty.openpty()
-        self.addCleanup(os.close, master)
-        self.addCleanup(os.close, slave)
-        fcntl.ioctl(slave, termios.TIOCSWINSZ, struct.pack("HHHH", 12, 50, 0, 0))
-        modes, said = termios.tcgetattr(slave), bytearray()
-        top = cell.spawn(["setsid", "-c", cell.COORDCTL, "top", "--interval", "100ms"], stdin=slave,
-                         stdout=slave, env={**self.cell.environment(), "TERM": "xterm"})
-        self.addCleanup(top.wait)
-        self.addCleanup(top.kill)
+        for launcher in ["setsid", "-c"], ["setsid"]:  # with and without job control
+            terminal = Terminal(self, 12, 50)
+            modes = termios.tcgetattr(terminal.slave)
+            top = terminal.start(launcher, stdin=terminal.slave)
+            terminal.wait_for("write latency")
+            os.write(terminal.master, b"q")
+            terminal.wait_for("\033[?1049l")  # the old screen
+            self.assertEqual(top.wait(cell.deadline(10)), 0)
+            self.assertEqual(termios.tcgetattr(terminal.slave), modes)
+            terminal.check_bounds()
 
-        def shows(text):
-            while select.select([master], [], [], 0)[0]:
-                said.extend(os.read(master, 65536))
-            return text in said
-        cell.until(lambda: shows(b"write latency"), 20, "a frame with rates")
-        os.write(master, b"q")
-        cell.until(lambda: shows(b"\033[?1049l"), 20, "the old screen is back")
-        self.assertEqual(top.wait(cell.deadline(10)), 0)
-        self.assertEqual(termios.tcgetattr(slave), modes)
-        for row, line in re.findall(r"\033\[(\d+)H(?:\033\[7m)?([^\033]*)", said.decode()):
-            self.assertLessEqual(int(row), 12)
-            self.assertLess(len(line), 50)
+    def test_the_size_is_that_of_the_output(self):
+        terminal = Terminal(self, 5, 40)
+        terminal.start([], stdin=subprocess.DEVNULL)
+        terminal.wait_for("write latency")
+        terminal.check_bounds()
+
+    def test_a_long_path_of_wide_characters_leaves_room_for_the_waiters(self):
+        self.cell = self.enterContext(cell.Cell(1, options=cell.STEADY))
+        path = "/long/" + "\u9375" * 80 + "/end"
+        self.enterContext(self.cell.begin("lock", "--no-witness", path)).line()
+        self.enterContext(self.cell.begin("lock", "--no-witness", path))
+        self.cell.wait_in_line(path)
+        terminal = Terminal(self, 40, 140)
+        terminal.start([], "/long", stdin=terminal.slave)
+        terminal.wait_for("WAITERS")
+        terminal.wait_for("\u9375/end  ")
+        terminal.wait_for("/long/\u9375")  # among the slowest writes
+        terminal.check_bounds()
+        self.assertIn(f"\n{path} ", self.cell.ok(*ONCE, "/long"))
 
 
 class Rights(unittest.TestCase):

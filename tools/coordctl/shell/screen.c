@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "tools/coordctl/shell/screen.h"
 
+#include <locale.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -18,7 +19,8 @@ FILE *screen_stream(void)
 struct screen screen_size(void)
 {
     struct winsize size;
-    if (ioctl(STDIN_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_row == 0 || size.ws_col == 0)
+    int fd = isatty(STDOUT_FILENO) ? STDOUT_FILENO : STDIN_FILENO;
+    if (ioctl(fd, TIOCGWINSZ, &size) != 0 || size.ws_row == 0 || size.ws_col == 0)
         return (struct screen){24, 80};
     return (struct screen){size.ws_row, size.ws_col};
 }
@@ -41,6 +43,12 @@ void screen_finish_line(void)
 {
     if (!screen_is_dumb())
         fprintf(screen_stream(), "%*s\r\033[K", (int)screen_size().columns, "");
+}
+
+void screen_use_utf8(void)
+{
+    if (setlocale(LC_CTYPE, "C.UTF-8") == NULL)
+        setlocale(LC_CTYPE, "");
 }
 
 size_t screen_width(const char *text, size_t length)

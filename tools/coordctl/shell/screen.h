@@ -16,7 +16,9 @@ bool screen_is_dumb(void);
 bool screen_has_colours(void);
 /* Starts a new line unless the cursor is at the start of one. */
 void screen_finish_line(void);
-/* The columns that UTF-8 text takes. */
+/* Paths are UTF-8 in any locale. Call it before the library starts its threads. */
+void screen_use_utf8(void);
+/* The columns that UTF-8 text takes. Without screen_use_utf8, each character counts as one. */
 size_t screen_width(const char *text, size_t length);
 
 #endif

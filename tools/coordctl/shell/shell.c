@@ -3,7 +3,6 @@
 #include "tools/coordctl/shell/shell.h"
 
 #include <errno.h>
-#include <locale.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -158,9 +157,8 @@ int shell_run(const struct arguments *a)
         text_message("the shell cannot start: %s", strerror(errno));
         return EXIT_REFUSED;
     }
-    /* Paths are UTF-8 in any locale. This comes before the library starts its threads. */
-    if (sh.interactive && setlocale(LC_CTYPE, "C.UTF-8") == NULL)
-        setlocale(LC_CTYPE, "");
+    if (sh.interactive)
+        screen_use_utf8();
     sh.colours = sh.interactive && screen_has_colours();
     sh.directory = memory_join("/", "", "");
     sh.previous = memory_join("/", "", "");

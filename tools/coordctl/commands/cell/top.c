@@ -47,7 +47,9 @@ struct top {
 /* Ctrl-C and Ctrl-Z arrive as keys, so that the terminal is always restored. */
 static void enter_screen(struct top *t)
 {
-    t->reads_keys = tcgetpgrp(STDIN_FILENO) == getpgrp() && tcgetattr(STDIN_FILENO, &t->saved) == 0;
+    pid_t foreground = tcgetpgrp(STDIN_FILENO); /* negative: the terminal has no job control */
+    t->reads_keys =
+        (foreground < 0 || foreground == getpgrp()) && tcgetattr(STDIN_FILENO, &t->saved) == 0;
     if (t->reads_keys) {
         struct termios raw = t->saved;
         raw.c_lflag &= ~(tcflag_t)(ICANON | ECHO | ISIG);
@@ -92,10 +94,10 @@ static size_t put_cut(const char *line, size_t length, size_t columns_max)
 static void draw(struct top *t)
 {
     struct screen size = t->drawn = screen_size();
-    char *frame = top_frame(&t->pulse, LIST_ROWS_MAX);
+    char *frame = top_frame(&t->pulse, LIST_ROWS_MAX, size.columns);
     for (size_t rows = LIST_ROWS_MAX - 1; rows > 0 && lines_of(frame) > size.rows; rows--) {
         free(frame);
-        frame = top_frame(&t->pulse, rows);
+        frame = top_frame(&t->pulse, rows, size.columns);
     }
     const char *line = frame;
     for (size_t row = 1; row <= size.rows && *line != '\0'; row++) {
@@ -157,7 +159,7 @@ static void print_frame(const struct top *t, const struct arguments *a, bool is_
         json_finish(pulse_json(&t->pulse), true, stdout);
         return;
     }
-    char *frame = top_frame(&t->pulse, LIST_ROWS_MAX);
+    char *frame = top_frame(&t->pulse, LIST_ROWS_MAX, SIZE_MAX);
     fputs(is_first ? "" : "\n", stdout);
     for (const char *at = frame; *at != '\0'; at++)
         if (*at != TOP_HEADING)
@@ -167,6 +169,7 @@ static void print_frame(const struct top *t, const struct arguments *a, bool is_
 
 static int top(struct cell *cell, const struct arguments *a)
 {
+    screen_use_utf8();
     signals_end_with(EXIT_DONE);
     int code = cell_need_client(cell);
     signals_end_no_more();

@@ -11,7 +11,7 @@
 #include "tools/common/units.h"
 #include "tools/coordctl/cli/output.h"
 
-enum { WAITERS_SHOWN_MAX = 3, CLAIMS_BYTES = 1024 };
+enum { WAITERS_SHOWN_MAX = 3, CLAIMS_BYTES = 1024, LOCK_PATH_FIFTHS = 2 /* of a line */ };
 
 #define BEGIN(t, ...)                                  \
     table_begin(t, (const char *const[]){__VA_ARGS__}, \
@@ -120,7 +120,17 @@ static void add_claims(struct table *t, const coord_claim *claims, size_t count,
         table_add(t, "%s", count > 0 ? text : "-");
 }
 
-static void put_locks(const struct pulse *p, size_t rows_max, FILE *out)
+/* No character takes more columns than bytes. */
+static void add_path(struct table *t, const char *path, size_t bytes_max)
+{
+    size_t length = strlen(path);
+    const char *end = length > bytes_max ? path + length - bytes_max : path;
+    while (((uint8_t)*end & 0xc0) == 0x80)
+        end++;
+    table_add(t, "%s%s", end != path ? "..." : "", end);
+}
+
+static void put_locks(const struct pulse *p, size_t rows_max, size_t columns, FILE *out)
 {
     struct table t;
     uint64_t now_ms = (uint64_t)pulse_unix_ms();
@@ -128,7 +138,7 @@ static void put_locks(const struct pulse *p, size_t rows_max, FILE *out)
     for (size_t i = 0; i < p->contended_count && i < rows_max; i++) {
         const struct claims *all = &p->contended[i];
         const coord_lock_info *l = all->lock;
-        table_add(&t, "%s", l->path);
+        add_path(&t, l->path, columns / 5 * LOCK_PATH_FIFTHS);
         add_claims(&t, l->holders, l->holders_count, all->holders_count, 1);
         table_add_number(&t, all->waiters_count, true);
         add_age(&t, now_ms > l->waiters[0].since_ms ? now_ms - l->waiters[0].since_ms : 0);
@@ -179,7 +189,7 @@ static void put_slowest(const coord_activity *a, size_t rows_max, FILE *out)
     finish(&t, out);
 }
 
-char *top_frame(const struct pulse *p, size_t rows_max)
+char *top_frame(const struct pulse *p, size_t rows_max, size_t columns)
 {
     char *text;
     size_t length;
@@ -195,7 +205,7 @@ char *top_frame(const struct pulse *p, size_t rows_max)
                  p->findings.list[i].cause);
     if (p->status != NULL)
         put_members(p->status, out);
-    put_locks(p, rows_max, out);
+    put_locks(p, rows_max, columns, out);
     if (p->activity != NULL) {
         put_busiest(p, rows_max, out);
         put_slowest(p->activity, rows_max, out);
