@@ -93,8 +93,20 @@ static void test_findings__a_member_that_the_leader_hears_is_not_called_dead(voi
     now = firewalled;
     now.list.from_leader = true;
     earlier.members[2].pid = 0;
-    now.infos[2].silent_ms = 300;
-    expect("majority!0 member:3");
+    now.infos[2].silent_ms = 9000; /* the next heartbeat may not be due yet */
+    CU_ASSERT_TRUE(findings_are_premature(&now.status, &earlier.status, 300));
+    CU_ASSERT_FALSE(findings_are_premature(&now.status, &earlier.status, 9300));
+    expect("reach:3");
+
+    for (int alive = 0; alive <= 1; alive++) {
+        now = firewalled;
+        now.list.from_leader = true;
+        earlier.members[2].pid = 0;
+        now.infos[2].alive = alive;
+        now.infos[2].silent_ms = alive ? 12000 : 300;
+        CU_ASSERT_FALSE(findings_are_premature(&now.status, &earlier.status, 300));
+        expect("majority!0 member:3");
+    }
 }
 
 static void hide_the_leader(struct scene *s)

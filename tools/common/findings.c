@@ -14,7 +14,7 @@
 #include "tools/common/units.h"
 
 enum { WARNING = false, CRITICAL = true, BACKUP_SLACK_MS = 60 * 1000, REPLACEMENT_BYTES = 80 };
-enum { HEARD_MS_MAX = 250 }; /* less than the time between the doctor's two looks */
+enum { HEARD_MS_MAX = 10500 }; /* the largest heartbeat_ms, and a round trip */
 
 #define REPAIR_THE_WAY                                                               \
     "repair the network from here, or run 'coordctl doctor' where the members' own " \
@@ -76,7 +76,7 @@ static bool is_nearly_used(uint64_t used, uint64_t limit)
     return (double)used * 100 >= (double)limit * FINDINGS_QUOTA_PERCENT;
 }
 
-/* Whether it answered in neither look, but has answered the leader between them. */
+/* Whether it answered in neither look, but the leader takes it to be alive. */
 static bool is_out_of_sight(const coord_status *s, const coord_status *earlier,
                             const coord_member *m)
 {
@@ -87,6 +87,14 @@ static bool is_out_of_sight(const coord_status *s, const coord_status *earlier,
     for (size_t i = 0; i < earlier->servers_count; i++)
         if (earlier->members[i].id == m->id)
             return earlier->members[i].pid == 0;
+    return false;
+}
+
+bool findings_are_premature(const coord_status *s, const coord_status *earlier, uint64_t apart_ms)
+{
+    for (const coord_member *m = s->members; m < s->members + s->servers_count; m++)
+        if (is_out_of_sight(s, earlier, m) && roster_find(s->list, m->id)->silent_ms >= apart_ms)
+            return true;
     return false;
 }
 
@@ -237,9 +245,10 @@ static void check_role(struct findings *f, const coord_status *s, const coord_st
     char how[REPLACEMENT_BYTES];
     if (is_out_of_sight(s, earlier, m))
         findings_remedy(findings_add(f, WARNING, "reach", m->id,
-                                     "member %u at %s answers the leader, but not this machine%s%s",
-                                     m->id, m->address, m->unreached[0] != '\0' ? ": " : "",
-                                     m->unreached),
+                                     "member %u at %s answered the leader %" PRIu64
+                                     " ms ago, but does not answer this machine%s%s",
+                                     m->id, m->address, roster_find(list, m->id)->silent_ms,
+                                     m->unreached[0] != '\0' ? ": " : "", m->unreached),
                         REPAIR_THE_WAY);
     else if (m->pid == 0 && !leads_out_of_sight(s, earlier, m->id))
         findings_remedy(

@@ -36,6 +36,10 @@ struct findings {
  * `earlier` may be NULL. */
 void findings_of_status(struct findings *f, const coord_status *status, const coord_status *earlier,
                         int64_t now_unix_ms);
+/* Whether a member answered in neither look, and the leader has not heard it in the `apart_ms`
+ * between them, but still takes it to be alive. It hangs, or its heartbeat is not due yet. */
+bool findings_are_premature(const coord_status *status, const coord_status *earlier,
+                            uint64_t apart_ms);
 void findings_of_cells(struct findings *f, const coord_cell_listing *listing);
 void findings_of_quotas(struct findings *f, const coord_quota_listing *listing);
 

@@ -105,6 +105,26 @@ class ClientNetwork(unittest.TestCase):
                               wire.message((1, b"coord.v1.Leader")))
             self.assertEqual(reply.messages, [wire.message((1, status))])
 
+    def test_doctor_tells_a_firewall_from_a_hung_member_if_heartbeats_are_rare(self):
+        own = self.enterContext(cell.Cell(members=3, options=(*cell.STEADY, "--heartbeat-ms", "1500")))
+        ctl = self.client_of(own.leader())
+        first, second = own.followers()
+
+        def findings():
+            said = json.loads(ctl("--deadline", "20s", "doctor", "--json").stdout)
+            return {(f["check"], f["member"]) for f in said["findings"]
+                    if f["check"] in ("reach", "member", "majority")}
+        for _ in range(2):
+            self.assertEqual(findings(), {("reach", first.id), ("reach", second.id)})
+        second.pause()
+        paused = time.monotonic()
+        for _ in range(3):  # the time runs between the leader's heartbeats too
+            least_ms = int(1000 * (time.monotonic() - paused))
+            members = json.loads(ctl("member", "ls", "--json").stdout)["members"]
+            self.assertGreaterEqual(members[second.id - 1]["silent_ms"], least_ms)
+        if cell.FULL:  # it takes two leases
+            self.assertEqual(findings(), {("reach", first.id), ("member", second.id), ("majority", 0)})
+
     def test_status_warns_of_the_last_failure_and_names_no_dead_leader(self):
         own = self.enterContext(cell.Cell(members=3))
         warning = "one more failure stops the cell"

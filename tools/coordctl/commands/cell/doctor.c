@@ -58,15 +58,32 @@ static void name_the_unexamined(const coord_status *s)
     }
 }
 
+/* Looks again until the leader can tell a hung member from one that is hidden from this machine. */
+static int second_look(struct cell *cell, const coord_status *earlier, coord_status **ret)
+{
+    for (const int64_t start_ms = signals_now_ms();;) {
+        coord_status *status;
+        signals_sleep(SECOND_LOOK_MS);
+        int64_t apart_ms = signals_now_ms() - start_ms;
+        int code = cell_ask_all(cell, &status);
+        if (code != EXIT_DONE)
+            return code;
+        if (apart_ms >= cell->deadline_ms ||
+            !findings_are_premature(status, earlier, (uint64_t)apart_ms)) {
+            *ret = status;
+            return EXIT_DONE;
+        }
+        coord_status_free(status);
+    }
+}
+
 static int examine(struct cell *cell, struct findings *f)
 {
     coord_status *earlier = NULL, *status = NULL;
     struct problem own;
     int code = cell_ask_all(cell, &earlier);
-    if (code == EXIT_DONE) {
-        signals_sleep(SECOND_LOOK_MS);
-        code = cell_ask_all(cell, &status);
-    }
+    if (code == EXIT_DONE)
+        code = second_look(cell, earlier, &status);
     if (code == EXIT_UNREACHABLE)
         findings_remedy(
             findings_add(f, true, "reach", 0, "no server answers at %s: %s", cell->endpoints,
