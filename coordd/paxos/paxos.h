@@ -143,6 +143,7 @@ struct paxos_peer {
     bool ready; /* ... has its state, room on disk, and is at most PAXOS_READY_SLOTS behind */
     bool low;
     int64_t silent_ns;                   /* in this reign, or since its link went down */
+    int64_t as_of_ns;                    /* silent_ns counts up to this, the last step */
     uint64_t behind;                     /* slots */
     const struct histogram *round_trips; /* borrowed until the next step; or NULL */
 };

@@ -159,6 +159,7 @@ static void describe_follower(const struct paxos *p, uint32_t place, struct paxo
     ret->alive = ret->linked &&
                  p->now_ns - peer->answered_ns <= ms_to_ns(p->config.lease_ms) * LEADER_DEAF_LEASES;
     ret->silent_ns = p->now_ns - silent_since_ns(p, place);
+    ret->as_of_ns = p->now_ns;
     ret->low = peer->low;
     ret->round_trips = &peer->round_trips;
     ret->behind = p->acceptor.chosen > peer->held ? p->acceptor.chosen - peer->held : 0;

@@ -14,6 +14,8 @@ void status_peer(const struct service *sv, uint32_t member, struct paxos_peer *r
 {
     if (sv->link_host == NULL) {
         paxos_peer(sv->paxos, member, ret);
+        if (ret->as_of_ns != 0) /* an idle leader's last step is up to a heartbeat ago */
+            ret->silent_ns += sv->now_ns - ret->as_of_ns;
         return;
     }
     bool linked = (sv->link_host->linked >> cell_place(status_members(sv), member) & 1) != 0;
