@@ -51,6 +51,7 @@ PORTS = range(10000, 32000)
 CELL_ID = "00112233445566778899aabbccddeeff"
 READY_S = 20
 REMOVED = 20  # exit status of a removed member
+NO_LEADER = 69, 70  # of `coordctl status`: no server answers; none leads
 LEVEL = 4  # the latest feature level
 # Where a test is not about who leads, a busy machine shall not change it.
 STEADY = ("--lease-ms", "5000")
@@ -288,12 +289,16 @@ class Cell:
         return run([COORDCTL, *arguments], seconds, env=self.environment(), **options)
 
     def ok(self, *arguments, **options):
-        """The same; it must succeed. Its output. `status` is repeated, as it ends with 70 between
-        two leaders."""
+        """The same; it must succeed. Its output. `status` does not wait for a leader, so it is
+        repeated while none answers."""
+        done = None
+
         def attempt():
+            nonlocal done
             done = self.ctl(*arguments, **options)
-            return ("status" not in arguments or done.returncode == 0) and done
-        done = until(attempt, READY_S, f"coordctl {' '.join(arguments)} finds a leader")
+            return "status" not in arguments or done.returncode not in NO_LEADER
+        with contextlib.suppress(AssertionError):  # the last attempt is reported
+            until(attempt, READY_S, "a leader answers")
         if done.returncode != 0:
             self.show_logs()
             raise AssertionError(f"coordctl {' '.join(arguments)}: {done.returncode}: "
