@@ -3,7 +3,6 @@
  * A silent leader is probed. If the probe stays unanswered, the uplink is suspect and leader.c asks
  * whether another member leads. So a leader that is merely slow costs no client its connection. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "coordd/os/log.h"
 #include "libcoord/base/check.h"
@@ -141,7 +140,7 @@ static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, 
         if (outcome == H2_UNAUTHENTICATED)
             conn_refused(u->server, u->channel, why);
         conn_failed(u->server);
-        if (strstr(why, "does not know the method") != NULL) /* it has told its status */
+        if (outcome == H2_UNIMPLEMENTED) /* a Coord server, as it has told its status */
             why = "the leader runs an older release, which does not serve ZooKeeper's protocol";
         uplink_drop(u, why[0] != '\0' ? why : "the server ended the stream");
     }

@@ -15,7 +15,6 @@ enum {
     WIDE_WINDOW_BYTES = 1024 * 1024,
     CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024,
     FIXED_HEADERS_COUNT = 6,
-    STATUS_UNAUTHENTICATED = 16,
 };
 
 static const char going_away[] = "the server is closing the connection";
@@ -257,8 +256,10 @@ static void on_end_of_stream(struct h2 *h, int32_t id)
     /* A server may end a call while our side is open; the stream would stay for ever. */
     if (nghttp2_session_get_stream_local_close(h->session, id) == 0)
         (void)nghttp2_submit_rst_stream(h->session, NGHTTP2_FLAG_NONE, id, NGHTTP2_NO_ERROR);
-    enum h2_outcome failure =
-        call->response.grpc_status == STATUS_UNAUTHENTICATED ? H2_UNAUTHENTICATED : H2_FAILED;
+    int status = call->response.grpc_status;
+    enum h2_outcome failure = status == STATUS_UNAUTHENTICATED ? H2_UNAUTHENTICATED
+                              : status == STATUS_UNIMPLEMENTED ? H2_UNIMPLEMENTED
+                                                               : H2_FAILED;
     finish(h, call, response_end(&call->response, why) ? H2_OK : failure, why);
 }
 

@@ -14,6 +14,7 @@ enum h2_outcome {
     H2_FAILED,
     H2_REFUSED,         /* the server did nothing, as after a GOAWAY: safe to send again */
     H2_UNAUTHENTICATED, /* one side does not accept the other's certificate, or its absence */
+    H2_UNIMPLEMENTED,   /* the server does not know the method */
 };
 
 struct h2_call {

@@ -13,8 +13,6 @@ enum {
     HTTP_BAD_GATEWAY = 502,
     HTTP_GATEWAY_TIMEOUT = 504,
     STATUS_DIGITS_MAX = 3,
-    STATUS_DEADLINE_EXCEEDED = 4,
-    STATUS_UNIMPLEMENTED = 12,
 };
 
 #define refuse(why, ...) ((void)snprintf(why, DETAIL_BYTES, __VA_ARGS__), false)

@@ -103,8 +103,8 @@ static int refused(const struct cell *cell, const struct arguments *a, const cha
                    size_t length, coord_error error)
 {
     char detail[96];
-    if (error == COORD_ERR_NO_NODE && !option_is_set(a, &option_parents) &&
-        strstr(coord_error_detail(), "parent") != NULL)
+    bool creates = option_number(a, &option_if_gen) == 0; /* then only a parent can be missing */
+    if (error == COORD_ERR_NO_NODE && creates && !option_is_set(a, &option_parents))
         return cell_refused_with(cell, path, error, "no such parent; -p creates it");
     if (error != COORD_ERR_TOO_LARGE || length <= CONTENT_BYTES_TAKEN)
         return cell_refused_write(cell, path, path, error);
