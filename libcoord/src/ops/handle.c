@@ -50,13 +50,6 @@ static coord_error make_handle(struct call *c, coord_error e)
     return COORD_OK;
 }
 
-coord_error op_open(struct call *c, uint32_t flags)
-{
-    c->flags = flags;
-    call_then(c, make_handle);
-    return find(c);
-}
-
 static coord_error opened(struct call *c, coord_error e)
 {
     if (e == COORD_OK)
@@ -76,8 +69,10 @@ static coord_error open_node(struct call *c, coord_session *session, const char 
         return fail(
             COORD_ERR_INVALID,
             "flags: COORD_EPHEMERAL, COORD_EXCLUSIVE and COORD_PARENTS require COORD_CREATE");
+    c->flags = flags;
     call_then(c, opened);
-    return op_open(c, flags);
+    call_then(c, make_handle);
+    return find(c);
 }
 
 coord_error coord_open(coord_session *session, const char *path, uint32_t flags,

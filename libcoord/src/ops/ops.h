@@ -44,8 +44,6 @@ coord_error op_ask_leader(struct call *c, const Coord__V1__ExecuteRequest *reque
 coord_error op_stale(struct call *c, const Coord__V1__Read *read, call_take *take);
 /* ephemeral.c: creates or writes the session's ephemeral node. Uses c->state. */
 coord_error op_put_ephemeral(struct call *c, struct slice content, const coord_write_options *o);
-/* handle.c: opens c->path as c->node. */
-coord_error op_open(struct call *c, uint32_t flags);
 /* children.c */
 coord_error op_children(struct call *c);
 /* session.c */

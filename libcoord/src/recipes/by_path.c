@@ -1,5 +1,5 @@
 /* by_path.c - see by_path.h. The node is not looked up first: the request names no instance, so
- * the lock of an existing node costs one round trip. */
+ * the lock of an existing node costs one round trip, and one that the cell refuses creates none. */
 #include "libcoord/src/recipes/by_path.h"
 
 #include "libcoord/base/check.h"

@@ -1,4 +1,4 @@
-/* by_path.h - acquires locks by their paths, for recipes that take more than one. */
+/* by_path.h - acquires locks by their paths, for the recipes. */
 #ifndef LIBCOORD_BY_PATH_H
 #define LIBCOORD_BY_PATH_H
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/src/recipes/by_path.h"
 #include "libcoord/src/recipes/leads.h"
 
 struct coord_election {
@@ -26,20 +27,6 @@ static coord_error elected(struct call *c, coord_error e)
     election->lock = c->result.lock;
     c->result = (coord_result){.revision = c->result.revision, .election = election};
     return COORD_OK;
-}
-
-static coord_error opened(struct call *c, coord_error e)
-{
-    const struct campaign *campaign = c->state;
-    /* If a cancel or the deadline left the creation open, the next request is refused for that. */
-    if (e == COORD_ERR_MAYBE_APPLIED) {
-        call_then(c, opened);
-        return op_open(c, COORD_CREATE | COORD_PARENTS);
-    }
-    if (e != COORD_OK)
-        return e;
-    call_then(c, elected);
-    return lock_acquire(c, &campaign->wish);
 }
 
 static coord_error campaign(struct call *c, coord_session *session, const char *path,
@@ -66,8 +53,8 @@ static coord_error campaign(struct call *c, coord_session *session, const char *
                                      .delay_ms = options->delay_ms,
                                      .elects = true,
                                      .content = slice_of(state->value, length)};
-    call_then(c, opened);
-    return op_open(c, COORD_CREATE | COORD_PARENTS);
+    call_then(c, elected);
+    return by_path_acquire(c, c->path);
 }
 
 coord_error coord_campaign(coord_session *session, const char *path, const void *value,

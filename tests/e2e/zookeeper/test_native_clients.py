@@ -91,17 +91,16 @@ class Native(unittest.TestCase):
             self.assertIn("/elsewhere: the content has 262145 bytes; the limit is 262144", refused.stderr)
         self.assertEqual(own.ctl("stat", "/elsewhere").returncode, 1)
 
-    def test_a_refused_lock_by_path_creates_no_node(self):
-        for operands in (("--limit", "2", "/zk/missing/a"), ("/zk/missing/a", "/zk/missing/b")):
-            with self.subTest(operands):
-                done = own.ctl("lock", *operands, "--", "true")
-                self.assertIn("a node of a ZooKeeper tree cannot be locked", done.stderr)
-                self.assertNotIn("missing", self.client.children("/"))
-
-    def test_opening_a_handle_creates_a_node_as_outside_a_tree(self):
-        done = own.ctl("lock", "/zk/opened", "--", "true")
-        self.assertIn("a node of a ZooKeeper tree cannot be locked", done.stderr)
-        self.assertEqual(self.client.get("/opened")[0], b"")
+    def test_a_refused_lock_creates_no_node(self):
+        before, path = self.client.get("/"), "/zk/missing/a"
+        for words, typed in ((("lock", path, "--", "true"), None), (("lock", "--try", path, "--", "true"), None),
+                             (("lock", "--keep", "1m", path), None), (("lock", "--limit", "2", path, "--", "true"), None),
+                             (("lock", path, "/zk/missing/b", "--", "true"), None),
+                             (("elect", path, "--value", "me", "--", "true"), None),
+                             ((), f"lock {path}\n"), ((), f"elect {path} --value me\n")):
+            done = own.ctl(*words, input=typed)
+            self.assertIn("a node of a ZooKeeper tree cannot be locked", done.stderr, (words, typed))
+            self.assertEqual((done.returncode, self.client.get("/")), (1, before), (words, typed))
 
     def test_rm_deletes_many_nodes_of_a_tree_in_few_writes_and_nothing_else(self):
         paths = ["/large", "/larger", *(f"/large/{i}" for i in range(1100)),

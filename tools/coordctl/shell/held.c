@@ -13,7 +13,8 @@ struct held {
     struct held *next;
     struct cell *cell; /* borrowed */
     char *path;        /* owned, like the handles */
-    coord_node *node;
+    char *inside;      /* the path without a cell's name */
+    coord_node *node;  /* NULL: it was missing */
     coord_lock *lock;
     coord_election *election; /* instead of the lock */
 };
@@ -28,8 +29,8 @@ static struct held **find(struct shell *sh, const char *path)
 {
     struct held **at = &sh->held;
     const struct cell *cell = others_known(sh, path);
-    while (*at != NULL && ((*at)->cell != cell ||
-                           strcmp(coord_node_path((*at)->node), units_path_inside(path)) != 0))
+    while (*at != NULL &&
+           ((*at)->cell != cell || strcmp((*at)->inside, units_path_inside(path)) != 0))
         at = &(*at)->next;
     return at;
 }
@@ -39,7 +40,8 @@ bool held_has(struct shell *sh, const char *path)
     return *find(sh, path) != NULL;
 }
 
-static coord_error acquire(const struct arguments *a, int64_t wait_ms, struct held *h)
+static coord_error acquire(const struct arguments *a, const struct hold_target *target,
+                           int64_t wait_ms, struct held *h)
 {
     coord_lock_options options = COORD_LOCK_OPTIONS_INIT;
     options.shared = option_is_set(a, &option_shared);
@@ -48,30 +50,31 @@ static coord_error acquire(const struct arguments *a, int64_t wait_ms, struct he
         return coord_campaign_with(h->cell->session, a->operands[0], option_text(a, &option_value),
                                    strlen(option_text(a, &option_value)), &options, wait_ms,
                                    &h->election);
-    return wait_ms == 0 ? coord_trylock_with(h->node, &options, a->deadline_ms, &h->lock)
-                        : coord_lock_acquire_with(h->node, &options, wait_ms, &h->lock);
+    return hold_target_lock(target, &options, wait_ms, &h->lock);
 }
 
 int held_acquire(struct shell *sh, struct cell *cell, const struct arguments *a)
 {
     const char *path = a->operands[0];
     struct held h = {.next = sh->held, .cell = cell};
-    coord_error error =
-        coord_open(cell->session, path, COORD_CREATE | COORD_PARENTS, a->deadline_ms, &h.node);
+    struct hold_target target;
+    coord_error error = hold_target_open(cell, a, &target);
     if (error != COORD_OK)
         return cell_refused(cell, path, error);
+    h.node = target.node;
     int64_t wait_ms = option_is_set(a, &option_try) ? 0 : option_ms(a, &option_wait);
-    error = acquire(a, sh->interactive ? 0 : wait_ms, &h);
+    error = acquire(a, &target, sh->interactive ? 0 : wait_ms, &h);
     if (error == COORD_ERR_LOCK_HELD && wait_ms != 0) {
         hold_say_who_holds(cell, path);
-        error = acquire(a, wait_ms, &h);
+        error = acquire(a, &target, wait_ms, &h);
     }
     if (error != COORD_OK) {
         int code = hold_not_acquired(cell, path, error, coord_error_detail());
         coord_node_close(h.node);
         return code;
     }
-    h.path = memory_join(cell == &sh->cell ? coord_node_path(h.node) : path, "", "");
+    h.inside = memory_join(units_path_inside(path), "", "");
+    h.path = memory_join(cell == &sh->cell ? h.inside : path, "", "");
     sh->held = memory_resize(NULL, 1, sizeof(h));
     *sh->held = h;
     sh->held_count++;
@@ -92,6 +95,7 @@ static void forget(struct shell *sh, struct held **at)
     *at = h->next;
     sh->held_count--;
     coord_node_close(h->node);
+    free(h->inside);
     free(h->path);
     free(h);
 }

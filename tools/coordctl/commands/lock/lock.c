@@ -35,10 +35,9 @@ static const struct option_row option_limit = {
 struct lock_self {
     coord_session *session;
     const struct arguments *arguments;
-    coord_node *node;
+    struct hold_target target; /* of one path without --limit */
     coord_lock *lock;
     coord_lock_options options;
-    int64_t deadline_ms;
 };
 
 static coord_lock_options options_of(const struct arguments *a)
@@ -52,9 +51,7 @@ static coord_lock_options options_of(const struct arguments *a)
 static coord_error lock_acquire(void *self, int64_t timeout_ms)
 {
     struct lock_self *l = self;
-    if (timeout_ms == 0)
-        return coord_trylock_with(l->node, &l->options, l->deadline_ms, &l->lock);
-    return coord_lock_acquire_with(l->node, &l->options, timeout_ms, &l->lock);
+    return hold_target_lock(&l->target, &l->options, timeout_ms, &l->lock);
 }
 
 static coord_error recipe_acquire(void *self, int64_t timeout_ms)
@@ -162,17 +159,13 @@ static int lock_hold(struct cell *cell, const struct arguments *a)
             other);
         return EXIT_USAGE;
     }
-    struct lock_self self = {.session = cell->session,
-                             .arguments = a,
-                             .options = options_of(a),
-                             .deadline_ms = a->deadline_ms};
+    struct lock_self self = {.session = cell->session, .arguments = a, .options = options_of(a)};
     struct holding holding = {&self, path, lock_acquire, lock_held, lock_release, NULL};
     if (a->operands_count > 1 || option_number(a, &option_limit) != 0) {
         holding.acquire = recipe_acquire;
         holding.obstacle = a->operands_count > 1 ? several_obstacle : semaphore_obstacle;
     } else {
-        coord_error error = coord_open(cell->session, path, COORD_CREATE | COORD_PARENTS,
-                                       a->deadline_ms, &self.node);
+        coord_error error = hold_target_open(cell, a, &self.target);
         if (error != COORD_OK)
             return cell_refused(cell, path, error);
     }
@@ -182,7 +175,7 @@ static int lock_hold(struct cell *cell, const struct arguments *a)
                                            : hold_acquire(cell, a, &holding);
     if (option_ms(a, &option_keep) != 0 && code == EXIT_DONE)
         code = keep_lock(cell, a, self.lock);
-    coord_node_close(self.node);
+    coord_node_close(self.target.node);
     free(paths);
     return code;
 }
