@@ -1,6 +1,7 @@
 /* test_outage.c - sessions at a leader whose majority is silent for longer than their lease. */
 #include <CUnit/CUnit.h>
 
+#include "coordd/service/inner.h"
 #include "coordd/state/state.h"
 #include "libcoord/base/units.h"
 #include "tests/replica/bench.h"
@@ -122,14 +123,14 @@ static void count_step(void *count, int i, const struct replica_event *e, const 
 /* In one of the runs, the timers stop when a session has a millisecond left. */
 static void test_outage__timers_that_stand_still_do_not_wake_the_leader(void)
 {
-    enum { SLACK_MS = 250, STALL_MS = 200, RUNS = 8 };
+    enum { RUNS = 8 };
 
     for (int early_ms = 0; early_ms < RUNS; early_ms++) {
         int steps = 0;
 
         start(0, false);
         pause_followers(true);
-        cell_run(c, TTL_MS + SLACK_MS - STALL_MS - early_ms);
+        cell_run(c, TTL_MS + LEASE_SLACK_MS - LEASE_STALL_MS - early_ms);
         beat();
         c->listen = count_step;
         c->listener = &steps;
