@@ -122,11 +122,7 @@ static void throttle(struct service *sv, struct client_stream *s,
 /* Its client sends no KeepAlive until it is attached, so the attempt counts as one. */
 static void renew_unattached(struct service *sv, const Coord__V1__Attach *asked)
 {
-    struct slice secret = slice_of(asked->secret.data, asked->secret.len);
-    struct lease *l = leases_find(sv, asked->session);
-
-    if (l != NULL && !l->expiring && state_session_authentic(sv->state, asked->session, secret))
-        (void)renewals_renew(sv, l);
+    renewals_renew_unanswered(sv, asked->session, asked->secret);
 }
 
 /* To say that a session lives, or does not, takes the lease, or a round if clocks are not trusted.
@@ -229,6 +225,8 @@ void incoming_beats(struct service *sv, struct client_stream *s, struct slice by
         return;
     }
     if (!confirmed && !renewals_may_answer(sv)) {
+        for (size_t i = 0; i < m->n_beats; i++)
+            renewals_renew_unanswered(sv, m->beats[i]->session, m->beats[i]->secret);
         if (!sv->config->distrusts_clocks)
             renewals_want_lease(sv);
         if (deferred_may(s, bytes.length))

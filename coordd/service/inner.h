@@ -340,6 +340,8 @@ void renewals_answer(struct service *sv, struct client_stream *s, const Coord__V
 /* Of the stream's own session: answered now, or under the next lease. */
 void renewals_beat(struct service *sv, struct client_stream *s, const Coord__V1__Beat *beat);
 void renewals_cache_later(struct service *sv, struct client_stream *s, uint64_t stamp);
+/* For a request that cannot be answered yet. A longer timer is safe also at a deposed leader. */
+void renewals_renew_unanswered(struct service *sv, uint64_t session, ProtobufCBinaryData secret);
 /* A KeepAlive waits for the lease. */
 void renewals_want_lease(struct service *sv);
 void renewals_serve(struct service *sv);

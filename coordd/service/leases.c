@@ -22,11 +22,14 @@ static bool waits_for_majority(const struct service *sv)
     return (sv->lease_wanted || sv->lease_awaited) && !status_lease_valid(sv);
 }
 
-/* Without trust in clocks, each KeepAlive waits for a round also in a healthy cell. */
+/* Without trust in clocks, each KeepAlive waits for up to two rounds also in a healthy cell. But an
+ * earlier silence, too, is measured as a round trip, and two waits must not use up a lease. */
 static int64_t patience_ns(const struct service *sv)
 {
-    return ns_max(ms_to_ns(LEASE_STALL_MS),
-                  sv->config->distrusts_clocks ? 2 * status_trip_ns(sv) : 0);
+    int64_t trips_ns = sv->config->distrusts_clocks ? 2 * status_trip_ns(sv) : 0;
+
+    trips_ns = ns_min(trips_ns, ms_to_ns(LIMIT_SESSION_TTL_MIN_MS) / 3);
+    return ns_max(ms_to_ns(LEASE_STALL_MS), trips_ns);
 }
 
 int64_t leases_clock_reaches(const struct service *sv, int64_t clock_ns)
@@ -170,15 +173,17 @@ void leases_step(struct service *sv)
 {
     int64_t passed_ns = sv->now_ns - sv->last_step_ns;
     int64_t late_ns = sv->now_ns - ns_max(sv->wake_at_ns, sv->last_step_ns);
+    int64_t stood_ns = 0;
 
     sv->waited_ns = waits_for_majority(sv) ? sv->waited_ns + passed_ns : 0;
     if (sv->term == TERM_BEGINS) /* no KeepAlive is answered yet */
-        sv->stalled_ns += passed_ns;
+        stood_ns = passed_ns;
     /* Later than it asked to be woken: it was this process, or its machine. */
     else if (sv->wake_at_ns != NEVER_NS && late_ns > ms_to_ns(LEASE_STALL_MS))
-        sv->stalled_ns += late_ns;
-    else if (sv->waited_ns > 0 && sv->waited_ns > patience_ns(sv))
-        sv->stalled_ns += ns_min(passed_ns, sv->waited_ns - patience_ns(sv));
+        stood_ns = late_ns;
+    if (sv->waited_ns > 0)
+        stood_ns = ns_max(stood_ns, ns_min(passed_ns, sv->waited_ns - patience_ns(sv)));
+    sv->stalled_ns += stood_ns;
 }
 
 /* No room for its Expire now: it is looked at again a slack later. No KeepAlive

@@ -52,6 +52,15 @@ void renewals_answer(struct service *sv, struct client_stream *s, const Coord__V
 
 /* ---- waiting ---- */
 
+void renewals_renew_unanswered(struct service *sv, uint64_t session, ProtobufCBinaryData secret)
+{
+    struct lease *l = leases_find(sv, session);
+
+    if (l != NULL && !l->expiring &&
+        state_session_authentic(sv->state, session, slice_of(secret.data, secret.len)))
+        (void)renewals_renew(sv, l);
+}
+
 void renewals_want_lease(struct service *sv)
 {
     sv->lease_awaited = true;
@@ -71,7 +80,10 @@ void renewals_beat(struct service *sv, struct client_stream *s, const Coord__V1_
 {
     if (renewals_may_answer(sv)) {
         renewals_answer(sv, s, beat);
-    } else if (!sv->config->distrusts_clocks) {
+        return;
+    }
+    renewals_renew_unanswered(sv, beat->session, beat->secret);
+    if (!sv->config->distrusts_clocks) {
         s->renewal.has_beat = true;
         s->renewal.beat_stamp = beat->stamp;
         s->renewal.is_authentic = is_authentic(sv, beat);
@@ -104,7 +116,7 @@ void renewals_serve(struct service *sv)
 {
     struct list *first;
 
-    if (list_empty(&sv->renewals))
+    if (list_empty(&sv->renewals) && !sv->lease_awaited) /* that heartbeat may get no grants */
         return;
     if (!renewals_may_answer(sv)) {
         renewals_want_lease(sv);

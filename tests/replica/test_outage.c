@@ -13,6 +13,9 @@ enum {
     OUTAGE_MS = TTL_MS + 1000,
     LEASE_MS = OUTAGE_MS, /* so the leader does not step down */
     OFTEN_MS = 50,
+    SELDOM_MS = LEASE_MS / 2,
+    NEAR_MS = 15,
+    FAR_MS = 160,
     SETTLE_MS = 500,
     OK = COORD__V1__STATUS__OK,
 };
@@ -114,6 +117,83 @@ static void test_outage__so_do_both_without_trust_in_clocks(void)
     play(attach);
 }
 
+/* The first silence looks like a very long round trip. */
+static void test_outage__so_does_one_in_a_second_silence(void)
+{
+    start(SELDOM_MS, true);
+    pause_followers(true);
+    beat();
+    cell_run(c, SELDOM_MS - OFTEN_MS);
+    pause_followers(false);
+    cell_run(c, NEAR_MS);
+    play(beat);
+}
+
+/* The client has hung up whenever the majority answers. */
+static void test_outage__so_do_those_between_short_returns_of_the_majority(void)
+{
+    start(0, false);
+    for (int t = 0; t < TTL_MS + SETTLE_MS; t += LEASE_STALL_MS) {
+        c->members[leader].cut = true;
+        cell_run(c, OFTEN_MS);
+        beat();
+        hang_up();
+        cell_run(c, 2 * LEASE_STALL_MS);
+        c->members[leader].cut = false;
+        cell_run(c, OFTEN_MS);
+    }
+    CU_ASSERT_TRUE(exists(&living));
+    CU_ASSERT_FALSE(exists(&dead));
+    cell_free(c);
+}
+
+/* Its round takes longer than the slack, and stops no timer. */
+static void test_outage__so_does_a_last_minute_one_with_distant_members(void)
+{
+    start_at(FAR_MS, OFTEN_MS, true);
+    living = cell_session(c, leader, 3);
+    cell_run(c, TTL_MS - OFTEN_MS);
+    beat();
+    cell_run(c, TTL_MS / 2);
+    CU_ASSERT_TRUE(exists(&living));
+    cell_free(c);
+}
+
+static void test_outage__timers_stand_still_also_if_the_leader_wakes_late(void)
+{
+    struct cell_server *m;
+
+    start(0, true);
+    m = &c->members[leader];
+    pause_followers(true);
+    beat();
+    hang_up();
+    for (int t = 0; t < 2 * TTL_MS; t++) {
+        m->paused = c->now_ns < m->wake_at_ns + ms_to_ns(LEASE_STALL_MS);
+        cell_run(c, 1);
+    }
+    pause_followers(false);
+    cell_run(c, SETTLE_MS);
+    CU_ASSERT_EQUAL(cell_leader(c), leader);
+    CU_ASSERT_TRUE(exists(&living));
+    cell_free(c);
+}
+
+/* The grants of the awaited heartbeat have lapsed when they arrive, and the next one is far off. */
+static void test_outage__one_late_heartbeat_delays_no_expiry(void)
+{
+    start(SELDOM_MS, false);
+    cell_run(c, SELDOM_MS - RENEWAL_WAIT_MS / 2);
+    pause_followers(true);
+    beat();
+    cell_run(c, 2 * RENEWAL_WAIT_MS);
+    pause_followers(false);
+    cell_run(c, TTL_MS - SELDOM_MS + SETTLE_MS);
+    CU_ASSERT(c->streams[c->last_stream].out.length > 0);
+    CU_ASSERT_FALSE(exists(&dead));
+    cell_free(c);
+}
+
 static void count_step(void *count, int i, const struct replica_event *e, const struct effects *out)
 {
     (void)e, (void)out;
@@ -209,8 +289,6 @@ static void play_healthy(bool distrusts_clocks, int delay_ms)
 
 static void test_outage__rounds_that_are_answered_delay_no_expiry(void)
 {
-    enum { NEAR_MS = 15, FAR_MS = 160 };
-
     for (int distrusts = 0; distrusts < 2; distrusts++) {
         play_healthy(distrusts, NEAR_MS);
         play_healthy(distrusts, FAR_MS);
@@ -244,6 +322,11 @@ int main(int argc, char **argv)
         TEST(test_outage__so_does_one_that_waits_for_a_heartbeat),
         TEST(test_outage__so_does_an_attach),
         TEST(test_outage__so_do_both_without_trust_in_clocks),
+        TEST(test_outage__so_does_one_in_a_second_silence),
+        TEST(test_outage__so_do_those_between_short_returns_of_the_majority),
+        TEST(test_outage__so_does_a_last_minute_one_with_distant_members),
+        TEST(test_outage__timers_stand_still_also_if_the_leader_wakes_late),
+        TEST(test_outage__one_late_heartbeat_delays_no_expiry),
         TEST(test_outage__timers_that_stand_still_do_not_wake_the_leader),
         TEST(test_outage__answers_without_grants_do_not_end_the_wait),
         TEST(test_outage__an_attach_that_waits_renews_at_once),

@@ -122,6 +122,29 @@ static void test_zookeeper__a_leader_without_its_lease_answers_nothing(void)
     relayed_free(r);
 }
 
+/* The client gives up before the majority is back. */
+static void test_zookeeper__a_handshake_that_waits_renews_at_once(void)
+{
+    struct relayed *r = relayed_new(3);
+    struct cell_server *leader = &r->cell->members[cell_leader(r->cell)];
+    Coord__V1__ZooKeeperUp hang_up = COORD__V1__ZOO_KEEPER_UP__INIT;
+
+    relayed_connect(r, 2, 0, TIMEOUT_MS);
+    HEARS(r, 2, "timeout 2000");
+    relayed_run(r, TIMEOUT_MS - 300);
+    leader->cut = true;
+    relayed_run(r, RELAYED_SOON_MS);
+    relayed_connect(r, 3, 2, TIMEOUT_MS);
+    HEARS(r, 3, "");
+    hang_up.close = true;
+    relayed_item(r, 3, &hang_up);
+    relayed_run(r, 1);
+    leader->cut = false;
+    relayed_run(r, TIMEOUT_MS / 2);
+    CU_ASSERT(state_session_exists(relayed_state(r), r->connections[2].session));
+    relayed_free(r);
+}
+
 static void test_zookeeper__an_expiring_session_gets_no_reply_before_its_connection_closes(void)
 {
     struct relayed *r = relayed_new(1);
@@ -282,6 +305,7 @@ int main(int argc, char **argv)
         TEST(test_zookeeper__a_wrong_password_or_the_other_protocol_gets_no_session),
         TEST(test_zookeeper__a_killed_session_is_called_expired_only_when_its_nodes_are_gone),
         TEST(test_zookeeper__a_leader_without_its_lease_answers_nothing),
+        TEST(test_zookeeper__a_handshake_that_waits_renews_at_once),
         TEST(test_zookeeper__an_expiring_session_gets_no_reply_before_its_connection_closes),
         TEST(test_zookeeper__a_handshake_answered_during_a_hand_over_has_renewed_its_session),
         TEST(test_zookeeper__a_stream_needs_a_tree_that_serves_and_ends_with_it),

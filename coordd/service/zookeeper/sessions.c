@@ -76,6 +76,17 @@ static void attach(struct service *sv, struct zk_connection *c, struct zk_handsh
     }
 }
 
+/* Its client sends no ping until it is attached, so the attempt counts as one. */
+static void renew_unattached(struct service *sv, const struct zk_connection *c,
+                             struct zk_handshake asked)
+{
+    struct lease *l = leases_find(sv, asked.session);
+
+    if (l != NULL && !l->expiring && zk_session_authentic(sv->state, l->session, asked.password) &&
+        acl_may_attach(sv->state, c->relay->stream->principal, l->session))
+        (void)renewals_renew(sv, l);
+}
+
 static bool propose_open(struct service *sv, struct zk_connection *c, int32_t timeout_ms)
 {
     Coord__V1__Command command = COORD__V1__COMMAND__INIT;
@@ -114,8 +125,10 @@ bool zk_handshake(struct service *sv, struct zk_connection *c, struct zk_request
     }
     if (asked.session == 0)
         return propose_open(sv, c, asked.timeout_ms);
-    if (!zk_is_certain(sv, r->wait_slot, &r->wait_round, true))
+    if (!zk_is_certain(sv, r->wait_slot, &r->wait_round, true)) {
+        renew_unattached(sv, c, asked);
         return false;
+    }
     attach(sv, c, asked);
     return true;
 }
