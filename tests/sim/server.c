@@ -295,7 +295,9 @@ static void look(struct server *n)
 static void step_paxos(struct server *n, const struct replica_event *event)
 {
     bool excused = check_lease_excuses(n, event->now_ns);
+    check_timers_before(&n->timers, n->replica, event);
     replica_step(n->replica, event, &n->effects);
+    check_timers(&n->timers, n->replica, event, &n->sim->journal);
     n->lacks_lease = !excused && !check_lease_excuses(n, event->now_ns);
     truth_applied(&n->sim->truth, n->id, paxos_applied(replica_paxos(n->replica)));
 }

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 
 #include "coordd/replica/replica.h"
+#include "tests/sim/check_timers.h"
 #include "tests/sim/clock.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/net.h"
@@ -93,6 +94,7 @@ struct server {
     struct replica_view view;          /* after the last step */
     const struct blob *judged_message; /* the last one of this step; only compared */
     uint64_t judged_slot;              /* rows up to it were compared in this life (truth_rows) */
+    struct timers_check timers;
 };
 
 void server_init(struct sim *s, uint32_t index);
