@@ -129,6 +129,7 @@ static void test_arguments__of_reading(void)
     REFUSED(coord_list(NULL, "/", NULL, 0, DEADLINE_MS, &listing), "session");
     REFUSED(coord_list(session, "x", NULL, 0, DEADLINE_MS, &listing), "path");
     REFUSED(coord_list(session, "/", "a/b", 0, DEADLINE_MS, &listing), "after");
+    REFUSED(coord_list(session, "/", "\xff", 0, DEADLINE_MS, &listing), "after");
     REFUSED(coord_list(session, "/", NULL, 0, -2, &listing), "deadline_ms");
     REFUSED(coord_list(session, "/", NULL, 0, DEADLINE_MS, NULL), "ret_listing");
     coord_listing_free(NULL);
@@ -216,6 +217,9 @@ static void test_arguments__of_handles_and_locks(void)
     CU_ASSERT_STRING_EQUAL(coord_lock_sequencer(NULL), "");
     REFUSED(coord_check_sequencer(NULL, "x", DEADLINE_MS), "session");
     REFUSED(coord_check_sequencer(session, "x", DEADLINE_MS), "sequencer");
+    REFUSED(
+        coord_check_sequencer(session, "00112233445566778899aabbccddeeff:5:x:9:/\xff", DEADLINE_MS),
+        "sequencer");
     REFUSED(coord_check_sequencer(session, NULL, DEADLINE_MS), "sequencer");
     coord_node_close(node);
     coord_node_close(NULL);
@@ -281,6 +285,11 @@ static void test_arguments__of_changing_members(void)
     REFUSED(coord_members_change(client, &change, DEADLINE_MS, &list), "change: ids");
     change.ids = ids;
     REFUSED(coord_members_change(client, &change, DEADLINE_MS, &list), "change: address");
+    change.address = "\xff:1";
+    REFUSED(coord_members_change(client, &change, DEADLINE_MS, &list), "change: address");
+    change.address = "a:1";
+    change.zone = "\xff";
+    REFUSED(coord_members_change(client, &change, DEADLINE_MS, &list), "change: zone");
     change.ids_count = 2;
     REFUSED(coord_members_change(client, &change, DEADLINE_MS, &list), "change: ids_count");
     CU_ASSERT_PTR_NULL(list);

@@ -51,6 +51,8 @@ coord_error check_sequencer(const char *name, const char *text, coord_sequencer 
     if (!parse(text, &s))
         return fail(COORD_ERR_INVALID, "%s: is not <cell>:<instance>:<x or s>:<generation>:<path>",
                     name);
+    if (!is_utf8(s.path))
+        return fail(COORD_ERR_INVALID, "%s: is not UTF-8", name);
     *ret = s;
     return COORD_OK;
 }

@@ -42,6 +42,8 @@ static coord_error read_page(struct call *c, const char *path, const char *after
 {
     if (after != NULL && strchr(after, '/') != NULL)
         return fail(COORD_ERR_INVALID, "after: must be a name without /");
+    if (after != NULL && !is_utf8(after))
+        return fail(COORD_ERR_INVALID, "after: is not UTF-8");
     coord_error e = path_take(c->client, "path", path, &c->path);
     if (e != COORD_OK)
         return e;

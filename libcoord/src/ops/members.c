@@ -75,6 +75,10 @@ static coord_error check(const coord_member_change *r)
         return fail(COORD_ERR_INVALID, "change: address: is too long");
     if (r->zone != NULL && strlen(r->zone) >= TEXT_BYTES)
         return fail(COORD_ERR_INVALID, "change: zone: is too long");
+    if (r->address != NULL && !is_utf8(r->address))
+        return fail(COORD_ERR_INVALID, "change: address: is not UTF-8");
+    if (r->zone != NULL && !is_utf8(r->zone))
+        return fail(COORD_ERR_INVALID, "change: zone: is not UTF-8");
     return COORD_OK;
 }
 
