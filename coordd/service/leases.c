@@ -22,11 +22,11 @@ static bool waits_for_majority(const struct service *sv)
     return (sv->lease_wanted || sv->lease_awaited) && !status_lease_valid(sv);
 }
 
-/* Without trust in clocks, each KeepAlive waits for up to two rounds also in a healthy cell. But an
- * earlier silence, too, is measured as a round trip, and two waits must not use up a lease. */
+/* A KeepAlive may wait for two round trips also in a healthy cell. But an earlier silence, too, is
+ * measured as a round trip, and two waits must not use up a lease. */
 static int64_t patience_ns(const struct service *sv)
 {
-    int64_t trips_ns = sv->config->distrusts_clocks ? 2 * status_trip_ns(sv) : 0;
+    int64_t trips_ns = 2 * status_trip_ns(sv);
 
     trips_ns = ns_min(trips_ns, ms_to_ns(LIMIT_SESSION_TTL_MIN_MS) / 3);
     return ns_max(ms_to_ns(LEASE_STALL_MS), trips_ns);

@@ -77,7 +77,7 @@ static inline int64_t status_heartbeat_at(const struct service *sv)
 
 static inline int64_t status_trip_ns(const struct service *sv)
 {
-    return paxos_trip_ns(sv->paxos);
+    return sv->paxos == NULL ? 0 : paxos_trip_ns(sv->paxos);
 }
 
 static inline int64_t status_lease_ns(const struct service *sv)

@@ -295,6 +295,18 @@ static void test_outage__rounds_that_are_answered_delay_no_expiry(void)
     }
 }
 
+/* The lease lapses between the heartbeats, and the KeepAlive waits for a whole round trip. */
+static void test_outage__nor_does_a_slow_round_for_the_lease(void)
+{
+    start_at(FAR_MS, SELDOM_MS, false);
+    cell_run(c, TTL_MS / 2);
+    beat();
+    cell_run(c, TTL_MS / 2 + LEASE_SLACK_MS + 2 * FAR_MS + OFTEN_MS);
+    CU_ASSERT_TRUE(exists(&living));
+    CU_ASSERT_FALSE(exists(&dead));
+    cell_free(c);
+}
+
 /* It answers its own round at once, and then sleeps until its next heartbeat. */
 static void test_outage__a_cell_of_one_never_waits(void)
 {
@@ -331,6 +343,7 @@ int main(int argc, char **argv)
         TEST(test_outage__answers_without_grants_do_not_end_the_wait),
         TEST(test_outage__an_attach_that_waits_renews_at_once),
         TEST(test_outage__rounds_that_are_answered_delay_no_expiry),
+        TEST(test_outage__nor_does_a_slow_round_for_the_lease),
         TEST(test_outage__a_cell_of_one_never_waits),
     };
     return run_suite("outage", cases, sizeof cases / sizeof cases[0], argc, argv);
