@@ -119,12 +119,6 @@ static void throttle(struct service *sv, struct client_stream *s,
     }
 }
 
-/* Its client sends no KeepAlive until it is attached, so the attempt counts as one. */
-static void renew_unattached(struct service *sv, const Coord__V1__Attach *asked)
-{
-    renewals_renew_unanswered(sv, asked->session, asked->secret);
-}
-
 /* To say that a session lives, or does not, takes the lease, or a round if clocks are not trusted.
  * What follows on the stream waits behind that. A leader that is not in contact redirects. */
 static bool attach_waits(struct service *sv, struct client_stream *s,
@@ -140,8 +134,8 @@ static bool attach_waits(struct service *sv, struct client_stream *s,
     if (attaches && !by_round && (status_lease_valid(sv) || !status_in_contact(sv)))
         return false;
     s->begun = true;
-    if (attaches)
-        renew_unattached(sv, m->attach);
+    if (attaches) /* its client sends no KeepAlive until it is attached, so this counts as one */
+        renewals_renew_unanswered(sv, m->attach->session, m->attach->secret);
     if (deferred_may_message(sv, s, bytes.length))
         deferred_add(sv, s, DEFERRED_MESSAGE, 0, by_round ? deferred_want_round(sv) : 0, bytes);
     else if (s->session != 0)
@@ -279,8 +273,8 @@ static void message_while_handing_over(struct service *sv, struct client_stream 
     note_dropped_releases(sv, s->session, m);
     if (s->session != 0)
         session_beats(sv, s, m);
-    else if (m->begin_case == COORD__V1__SESSION_REQUEST__BEGIN_ATTACH)
-        renew_unattached(sv, m->attach);
+    else if (m->begin_case == COORD__V1__SESSION_REQUEST__BEGIN_ATTACH) /* counts as a KeepAlive */
+        renewals_renew_unanswered(sv, m->attach->session, m->attach->secret);
 }
 
 void incoming_message(struct service *sv, const struct replica_event *e)
