@@ -1,5 +1,6 @@
 /* main.c - coord-sim's command line. See README.md in this folder. */
 #define _GNU_SOURCE
+#include <ctype.h>
 #include <errno.h>
 #include <getopt.h>
 #include <inttypes.h>
@@ -13,7 +14,7 @@
 #include "tests/sim/byzantine/byzantine.h"
 #include "tests/sim/series.h"
 
-enum { EXIT_USAGE = 2, SEEDS_MAX = 100000, RUNS_DEFAULT = 100 };
+enum { EXIT_USAGE = 2, SEEDS_MAX = 100000, RUNS_DEFAULT = 100, LINE_BYTES = 512 };
 
 static const char usage[] =
     "usage: coord-sim [--runs N | --minutes M | --seconds S] [--first SEED | --fresh] [--jobs J]\n"
@@ -27,7 +28,7 @@ static const char usage[] =
     "  --jobs J       processes at a time (default: one for each processor)\n"
     "  --seed SEED    one run, twice, compared\n"
     "  --trace        with --seed: all that happens in it\n"
-    "  --seeds FILE   the seeds in FILE, one a line; # begins a comment\n"
+    "  --seeds FILE   the seeds in FILE, one a line, each with its options; # begins a comment\n"
     "  --quiet        no progress line\n"
     "  --zookeeper    ZooKeeper clients and relays in place of the native clients\n"
     "  --byzantine    simulate liars: agreement alone, and whole cells in some runs\n"
@@ -186,46 +187,70 @@ static int run_one(const struct options *o, const char *program)
     return 0;
 }
 
-/* Returns how many seeds there are, or -1. */
-static int64_t read_seeds(const char *name, uint64_t *seeds)
+/* One series: the seeds of consecutive lines that have the same options. */
+struct kept {
+    uint64_t seeds[SEEDS_MAX];
+    uint64_t count;
+    char flags[LINE_BYTES];
+};
+
+/* Runs and empties `k`. Its options add to those of the command line. */
+static int run_group(struct kept *k, struct options o, struct series series)
 {
-    char line[512];
-    int64_t count = 0;
-    FILE *in = fopen(name, "r");
-    if (in == NULL)
-        return -1;
-    while (count < SEEDS_MAX && fgets(line, sizeof(line), in) != NULL) {
-        line[strcspn(line, "#\n")] = '\0';
-        line[strcspn(line, " \t")] = '\0';
-        if (line[0] == '\0')
-            continue;
-        if (!parse_number(line, UINT64_MAX, &seeds[count])) {
-            count = -1;
-            break;
-        }
+    char name[] = "coord-sim", *words[LINE_BYTES / 2 + 2] = {name}, *rest = NULL;
+    int count = 1;
+    if (k->count == 0)
+        return 0;
+    while ((words[count] = strtok_r(count == 1 ? k->flags : NULL, " \t", &rest)) != NULL)
         count++;
-    }
-    fclose(in);
-    return count;
+    optind = 0;
+    int status = parse(count, words, &o);
+    series.simulator = &o.simulator;
+    series.seeds = k->seeds;
+    series.count = k->count;
+    k->count = 0;
+    return status != 0 ? status : (int)series_run(&series);
 }
 
-static int run_kept(const struct options *o, struct series *series)
+/* Splits a line, in place, into its first word and the trimmed rest before the comment. */
+static char *cut_flags(char *line)
 {
-    uint64_t *seeds = check_calloc(SEEDS_MAX, sizeof(*seeds));
-    int64_t count = read_seeds(o->seeds, seeds);
+    size_t end = strcspn(line, "#\n");
+    while (end > 0 && isspace((unsigned char)line[end - 1]))
+        end--;
+    line[end] = '\0';
+    char *blank = line + strcspn(line, " \t"), *flags = blank + strspn(blank, " \t");
+    *blank = '\0';
+    return flags;
+}
+
+static int run_kept(const struct options *o, const struct series *series)
+{
+    static struct kept k;
+    char line[LINE_BYTES];
     int status = 0;
-    if (count < 0) {
-        fprintf(stderr, "coord-sim: %s cannot be read, or has a line that is no seed\n", o->seeds);
-        status = EXIT_USAGE;
-    } else if (count == 0) {
-        printf("no seeds in %s\n", o->seeds);
-    } else {
-        series->seeds = seeds;
-        series->count = (uint64_t)count;
-        status = series_run(series);
+    FILE *in = fopen(o->seeds, "r");
+    if (in == NULL) {
+        perror(o->seeds);
+        return EXIT_USAGE;
     }
-    free(seeds);
-    return status;
+    setbuf(in, NULL); /* a worker's exit would move the shared offset of a buffered file */
+    while (status == 0 && fgets(line, sizeof(line), in) != NULL) {
+        const char *flags = cut_flags(line);
+        if (line[0] == '\0')
+            continue;
+        if (k.count == SEEDS_MAX || strcmp(flags, k.flags) != 0)
+            status = run_group(&k, *o, *series);
+        snprintf(k.flags, sizeof(k.flags), "%s", flags);
+        if (status == 0 && !parse_number(line, UINT64_MAX, &k.seeds[k.count++])) {
+            fprintf(stderr, "coord-sim: %s: %s is no seed\n", o->seeds, line);
+            status = EXIT_USAGE;
+        }
+    }
+    fclose(in);
+    if (status == 0 && k.count == 0)
+        printf("no seeds in %s\n", o->seeds);
+    return status != 0 ? status : run_group(&k, *o, *series);
 }
 
 int main(int argc, char **argv)
