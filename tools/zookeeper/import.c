@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "coordd/os/say.h"
+#include "coordd/state/zookeeper/zookeeper.h"
 #include "libcoord/base/arena.h"
 #include "libcoord/src/ops/ops.h"
 #include "tools/zookeeper/cell.h"
@@ -15,8 +16,6 @@ enum {
     BATCH_NODES_MAX = 500,
     BATCH_BYTES = 256 * 1024, /* a fuller batch is sent; one more node keeps it below 2 MiB */
     DATA_BYTES_MAX = 1024 * 1024 - 1, /* more can exist only with a raised jute.maxbuffer */
-    ACL_ENTRIES_MAX = 256,            /* the cell's limits on an ACL */
-    ACL_BYTES_MAX = 64 * 1024,
     ACL_ENTRY_BYTES_MIN = 12,
 };
 
@@ -88,10 +87,12 @@ static bool is_served(const char *scheme)
 /* These two return why the node cannot be imported, or NULL. */
 static const char *read_acl(struct import *im, struct reader *body, Coord__V1__ZooKeeperNode *node)
 {
+    _Static_assert(ZK_ACL_ENTRIES_MAX == 256 && ZK_ACL_BYTES_MAX == 64 << 10,
+                   "named in the message");
     static const char too_long[] = "its ACL has more than 256 entries or 64 KiB";
     uint32_t count = (uint32_t)jute_int(body);
     size_t text_bytes = 0;
-    if (count > ACL_ENTRIES_MAX)
+    if (count > ZK_ACL_ENTRIES_MAX)
         return too_long;
     node->acl = arena_take(&im->arena, (count + 1) * sizeof(void *));
     for (; node->n_acl < count; node->n_acl++) {
@@ -99,7 +100,7 @@ static const char *read_acl(struct import *im, struct reader *body, Coord__V1__Z
         coord__v1__zoo_keeper_acl__init(entry);
         entry->perms = (uint32_t)jute_int(body);
         struct slice scheme = jute_bytes(body), id = jute_bytes(body);
-        if ((text_bytes += scheme.length + id.length) > ACL_BYTES_MAX)
+        if ((text_bytes += scheme.length + id.length) > ZK_ACL_BYTES_MAX)
             return too_long;
         entry->scheme = keep(im, scheme);
         entry->id = keep(im, id);

@@ -5,12 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "coordd/state/state.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/utf8.h"
 #include "tools/zookeeper/jute.h"
 
-/* The cell's limits on a path. */
-enum { PATH_BYTES_MAX = 1024, NAME_BYTES_MAX = 255, LEVELS_MAX = 64 };
+_Static_assert(LIMIT_COMPONENT_BYTES == 255 && LIMIT_PATH_BYTES == 1024 && LIMIT_PATH_LEVELS == 64,
+               "named in the messages");
 
 struct znode_stat znode_stat_read(struct reader *r)
 {
@@ -88,11 +89,11 @@ static void add_child(struct survey *v, const char *parent, struct slice name, c
     if (name.length == 0 || !utf8_is_text(name.data, name.length) ||
         memchr(name.data, '/', name.length) != NULL)
         flaw = "its name is invalid";
-    else if (name.length > NAME_BYTES_MAX)
+    else if (name.length > LIMIT_COMPONENT_BYTES)
         flaw = "its name is longer than 255 bytes";
-    else if (strlen(root) + strlen(in_tree) > PATH_BYTES_MAX)
+    else if (strlen(root) + strlen(in_tree) > LIMIT_PATH_BYTES)
         flaw = "with the tree's root, its path is longer than 1,024 bytes";
-    else if (levels_of(root) + levels_of(in_tree) > LEVELS_MAX)
+    else if (levels_of(root) + levels_of(in_tree) > LIMIT_PATH_LEVELS)
         flaw = "with the tree's root, its path has more than 64 levels";
     else if (v->chroot_bytes > 0 && strcmp(in_tree, "/zookeeper") == 0)
         flaw = "every tree has a /zookeeper of its own; import without the chroot";

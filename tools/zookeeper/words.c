@@ -9,13 +9,12 @@
 #include <time.h>
 
 #include "coordd/daemon/usage.h"
+#include "coordd/state/state.h"
 #include "libcoord/base/check.h"
 #include "tools/zookeeper/relay.h"
 
 enum {
-    LISTED_MAX = 1000,             /* connections in `stat`; its count includes the others */
-    SESSION_TIMEOUT_MS_MIN = 2000, /* the cell's limits */
-    SESSION_TIMEOUT_MS_MAX = 60000,
+    LISTED_MAX = 1000, /* connections in `stat`; its count includes the others */
 };
 
 /* The release whose protocol is served, and the date of this program's file. */
@@ -119,7 +118,7 @@ static void say_conf(const struct relay *r, FILE *out)
                   "clientPort=%d\nsecureClientPort=%d\nmaxClientCnxns=0\nminSessionTimeout=%d\n"
                   "maxSessionTimeout=%d\nserverId=0\n",
                   r->security == NULL ? port : -1, r->security == NULL ? -1 : port,
-                  SESSION_TIMEOUT_MS_MIN, SESSION_TIMEOUT_MS_MAX);
+                  LIMIT_SESSION_TTL_MIN_MS, LIMIT_SESSION_TTL_MAX_MS);
 }
 
 static void say_ruok(const struct relay *r, FILE *out)
