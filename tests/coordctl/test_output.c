@@ -16,11 +16,11 @@ static char *printed_json(cJSON *object)
     return text;
 }
 
-static void test_output__columns_are_as_wide_as_their_widest_cell(void)
+static void expect_table(const char *name, const char *wanted)
 {
     struct table t;
     table_init(&t, 3);
-    static const char *const cells[] = {"ID", "NAME", "X", "1", "z\xc3\xbcrich", "y"};
+    const char *const cells[] = {"ID", "NAME", "X", "1", name, "y"};
     for (size_t i = 0; i < sizeof(cells) / sizeof(cells[0]); i++)
         table_add(&t, "%s", cells[i]);
     char *text;
@@ -28,9 +28,21 @@ static void test_output__columns_are_as_wide_as_their_widest_cell(void)
     FILE *out = open_memstream(&text, &length);
     table_print(&t, out);
     fclose(out);
-    CU_ASSERT_STRING_EQUAL(text, "ID  NAME    X\n1   z\xc3\xbcrich  y\n");
+    CU_ASSERT_STRING_EQUAL(text, wanted);
     free(text);
     table_release(&t);
+}
+
+static void test_output__columns_are_as_wide_as_their_widest_cell(void)
+{
+    expect_table("z\xc3\xbcrich", "ID  NAME    X\n1   z\xc3\xbcrich  y\n");
+}
+
+static void test_output__wide_and_combining_characters_keep_the_columns(void)
+{
+    expect_table("\u9375\u9375\u9375", "ID  NAME    X\n1   \u9375\u9375\u9375  y\n");
+    expect_table("\U0001f512", "ID  NAME  X\n1   \U0001f512    y\n");
+    expect_table("e\u0301", "ID  NAME  X\n1   e\u0301     y\n");
 }
 
 static void test_output__json_numbers_are_exact_above_two_to_the_53(void)
@@ -73,6 +85,7 @@ int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_output__columns_are_as_wide_as_their_widest_cell),
+        TEST(test_output__wide_and_combining_characters_keep_the_columns),
         TEST(test_output__json_numbers_are_exact_above_two_to_the_53),
         TEST(test_output__content_that_is_no_text_is_base64),
         TEST(test_output__a_stat_says_all_of_itself),

@@ -117,10 +117,18 @@ static void test_units__text_is_utf8_without_a_nul(void)
     CU_ASSERT_FALSE(units_is_text("\x80", 1));
 }
 
-static void test_units__columns_count_characters(void)
+static void test_units__columns_are_those_of_a_terminal(void)
 {
     CU_ASSERT_EQUAL(units_columns(""), 0);
     CU_ASSERT_EQUAL(units_columns("a\xc3\xa9z"), 3);
+    CU_ASSERT_EQUAL(units_columns("\u9375\uff21\U0001f512\U00020000"), 8);
+    CU_ASSERT_EQUAL(units_columns("\uff71\u00ad\U0010ffff"), 3);
+    CU_ASSERT_EQUAL(units_columns("\u0300\u036f\u200d\U000e01ef"), 0);
+    CU_ASSERT_EQUAL(units_columns("\u02ff\u0370"), 2); /* beside a range */
+    /* Syllables as macOS spells them in file names. */
+    CU_ASSERT_EQUAL(units_columns("\u1112\u1161\u11ab"), 2);
+    CU_ASSERT_EQUAL(units_columns("\u304b\u3099"), 2);
+    CU_ASSERT_EQUAL(units_columns("\xff\xe9\x8d"), 3); /* invalid */
 }
 
 static void test_units__base64_pads(void)
@@ -156,7 +164,7 @@ int main(int argc, char **argv)
         TEST(test_units__endpoints_are_host_and_port_or_a_socket),
         TEST(test_units__times_are_told_in_utc),
         TEST(test_units__text_is_utf8_without_a_nul),
-        TEST(test_units__columns_count_characters),
+        TEST(test_units__columns_are_those_of_a_terminal),
         TEST(test_units__base64_pads),
         TEST(test_units__distance_counts_slips),
     };

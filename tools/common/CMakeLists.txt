@@ -20,7 +20,8 @@ add_library(coord_common STATIC
     units.c
     unreadable.c
     waits.c
-    walk.c)
+    walk.c
+    width.c)
 target_link_libraries(coord_common
     PRIVATE coord_flags
     PUBLIC coord coord_base PkgConfig::CJSON Threads::Threads)

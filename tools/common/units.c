@@ -10,6 +10,7 @@
 #include "libcoord/base/endpoints.h"
 #include "libcoord/base/utf8.h"
 #include "tools/common/memory.h"
+#include "tools/common/width.h"
 
 enum { PORT_MAX = 65535 };
 
@@ -115,10 +116,7 @@ bool units_is_text(const void *data, size_t length)
 
 size_t units_columns(const char *text)
 {
-    size_t columns = 0;
-    for (; *text != '\0'; text++)
-        columns += ((uint8_t)*text & 0xc0) != 0x80;
-    return columns;
+    return width_of(text, strlen(text));
 }
 
 static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";

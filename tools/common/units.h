@@ -49,7 +49,7 @@ const char *units_path_inside(const char *path);
 /* The absolute form of a path, without ".", ".." and empty components. The caller frees it. */
 char *units_path_resolve(const char *directory, const char *path);
 
-/* The columns that a UTF-8 text takes on a terminal, one for each code point. */
+/* The columns that a UTF-8 text takes on a terminal: see width.h. */
 size_t units_columns(const char *text);
 
 /* How many letters must be put, removed, replaced or swapped with the next to make the one

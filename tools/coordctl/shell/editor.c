@@ -13,6 +13,7 @@
 
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
+#include "tools/common/width.h"
 #include "tools/coordctl/cli/input.h"
 #include "tools/coordctl/shell/history.h"
 #include "tools/coordctl/shell/inner.h"
@@ -93,7 +94,7 @@ static void update_prompt(struct editor *e)
         editor_hide(e);
     free(e->prompt);
     e->prompt = prompt;
-    e->prompt_width = screen_width(plain, strlen(plain));
+    e->prompt_width = width_of(plain, strlen(plain));
     free(plain);
 }
 
@@ -109,7 +110,7 @@ void editor_hide(struct editor *e)
     e->is_shown = false;
     const LineInfo *typed = libedit.el_line(e->line);
     size_t width =
-        e->prompt_width + screen_width(typed->buffer, (size_t)(typed->cursor - typed->buffer));
+        e->prompt_width + width_of(typed->buffer, (size_t)(typed->cursor - typed->buffer));
     size_t rows = width / screen_size().columns;
     if (rows > 0 && !screen_is_dumb())
         fprintf(e->out, "\033[%zuA", rows);

@@ -7,9 +7,6 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
-#include <wchar.h>
-
-#include "libcoord/base/utf8.h"
 
 FILE *screen_stream(void)
 {
@@ -49,17 +46,4 @@ void screen_use_utf8(void)
 {
     if (setlocale(LC_CTYPE, "C.UTF-8") == NULL)
         setlocale(LC_CTYPE, "");
-}
-
-size_t screen_width(const char *text, size_t length)
-{
-    size_t width = 0;
-    for (size_t i = 0; i < length;) {
-        uint32_t code;
-        size_t count = utf8_decode(text + i, length - i, &code);
-        int columns = count > 0 ? wcwidth((wchar_t)code) : 1;
-        width += columns >= 0 ? (size_t)columns : 1;
-        i += count > 0 ? count : 1;
-    }
-    return width;
 }

@@ -18,7 +18,5 @@ bool screen_has_colours(void);
 void screen_finish_line(void);
 /* Paths are UTF-8 in any locale. Call it before the library starts its threads. */
 void screen_use_utf8(void);
-/* The columns that UTF-8 text takes. Without screen_use_utf8, each character counts as one. */
-size_t screen_width(const char *text, size_t length);
 
 #endif

@@ -13,6 +13,7 @@
 #include "libcoord/base/lookalike.h"
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
+#include "tools/common/width.h"
 #include "tools/coordctl/cli/input.h"
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/shell/inner.h"
@@ -219,7 +220,7 @@ static bool fits_screen(const char *text, size_t length)
     for (size_t at = 0; at < length && rows < screen.rows;) {
         const char *feed = memchr(text + at, '\n', length - at);
         size_t count = feed != NULL ? (size_t)(feed - text) - at : length - at;
-        size_t width = screen_width(text + at, count);
+        size_t width = width_of(text + at, count);
         rows += width > 0 ? 1 + (width - 1) / screen.columns : 1;
         at += count + 1;
     }

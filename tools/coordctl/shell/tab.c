@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "tools/common/memory.h"
+#include "tools/common/width.h"
 #include "tools/coordctl/shell/screen.h"
 #include "tools/coordctl/shell/words.h"
 
@@ -99,7 +100,7 @@ void tab_list(const struct completion *c, FILE *out)
     const char *slash = memrchr(c->words[0], '/', common_length(c));
     size_t skipped = slash != NULL ? (size_t)(slash + 1 - c->words[0]) : 0, widest = 2;
     for (size_t i = 0; i < c->count; i++) {
-        size_t width = screen_width(c->words[i] + skipped, strlen(c->words[i]) - skipped) + 2;
+        size_t width = width_of(c->words[i] + skipped, strlen(c->words[i]) - skipped) + 2;
         widest = width > widest ? width : widest;
     }
     struct screen screen = screen_size();
@@ -110,7 +111,7 @@ void tab_list(const struct completion *c, FILE *out)
         if ((i + 1) % columns == 0 || i + 1 == c->count)
             fprintf(out, "%s\n", name);
         else
-            fprintf(out, "%s%*s", name, (int)(widest - screen_width(name, strlen(name))), "");
+            fprintf(out, "%s%*s", name, (int)(widest - width_of(name, strlen(name))), "");
     }
     if (c->count > room)
         fprintf(out, "and %zu more\n", c->count - room);

@@ -8,6 +8,7 @@
 
 #include "libcoord/base/utf8.h"
 #include "tools/common/text.h"
+#include "tools/common/width.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/cli/signals.h"
@@ -81,7 +82,7 @@ static size_t put_cut(const char *line, size_t length, size_t columns_max)
     size_t at = 0, columns = 0;
     for (size_t step; at < length; at += step) {
         step = utf8_decode(line + at, length - at, &(uint32_t){0});
-        size_t width = screen_width(line + at, step);
+        size_t width = width_of(line + at, step);
         if (step == 0 || columns + width > columns_max)
             break;
         columns += width;
@@ -169,7 +170,6 @@ static void print_frame(const struct top *t, const struct arguments *a, bool is_
 
 static int top(struct cell *cell, const struct arguments *a)
 {
-    screen_use_utf8();
     signals_end_with(EXIT_DONE);
     int code = cell_need_client(cell);
     signals_end_no_more();
