@@ -7,11 +7,13 @@
 enum { OLD = 1, NEW = 2, LOOK_MS = 400, DEADLINE_MS = 8000 };
 
 static struct story {
-    int needed;          /* requests until NEW is elected */
-    int64_t election_ms; /* nobody leads for so long after each */
-    int64_t silent_ms;   /* no server answers for so long at the start, and after each */
+    int needed;            /* requests until NEW is elected */
+    int64_t election_ms;   /* nobody leads for so long after each */
+    int64_t silent_ms;     /* no server answers for so long at the start, and after each */
+    int64_t first_look_ms; /* added to the first status request */
     int asked;
     int64_t now_ms, asked_ms, elected_ms;
+    int64_t given_ms; /* to the last request */
 } story;
 
 int64_t __wrap_signals_now_ms(void);
@@ -35,6 +37,11 @@ coord_error __wrap_coord_step_down(coord_client *client, uint32_t to, int64_t de
 {
     (void)client, (void)to;
     CU_ASSERT(story.asked == 0 || story.now_ms + deadline_ms <= DEADLINE_MS);
+    story.given_ms = deadline_ms;
+    if (story.now_ms + deadline_ms < story.elected_ms) {
+        story.now_ms += deadline_ms;
+        return COORD_ERR_TIMEOUT;
+    }
     story.asked++;
     story.asked_ms = story.now_ms;
     story.elected_ms = story.now_ms + story.election_ms;
@@ -46,7 +53,7 @@ coord_error __wrap_coord_status_get(coord_client *client, int64_t deadline_ms, c
     static coord_status status;
 
     (void)client, (void)deadline_ms;
-    story.now_ms += LOOK_MS;
+    story.now_ms += LOOK_MS + (story.now_ms == 0 ? story.first_look_ms : 0);
     if (story.now_ms < story.asked_ms + story.silent_ms)
         return COORD_ERR_UNAVAILABLE;
     status.leader = story.asked < story.needed ? OLD : NEW;
@@ -101,6 +108,21 @@ static void test_step_down__waits_for_silent_servers_until_the_deadline(void)
     CU_ASSERT_EQUAL(story.now_ms, DEADLINE_MS);
 }
 
+static void test_step_down__the_wait_for_a_leader_counts_against_the_deadline(void)
+{
+    CU_ASSERT_EQUAL(step_down(0, (struct story){.elected_ms = 3 * DEADLINE_MS}), EXIT_UNREACHABLE);
+    CU_ASSERT_EQUAL(story.now_ms, DEADLINE_MS);
+    CU_ASSERT_EQUAL(step_down(0, (struct story){.needed = 1, .elected_ms = 2000}), EXIT_DONE);
+    CU_ASSERT_EQUAL(story.given_ms, DEADLINE_MS - 2000);
+}
+
+static void test_step_down__a_leader_that_is_found_late_is_still_asked(void)
+{
+    CU_ASSERT_EQUAL(step_down(0, (struct story){.needed = 1, .first_look_ms = DEADLINE_MS}),
+                    EXIT_DONE);
+    CU_ASSERT_EQUAL(story.given_ms, 2000);
+}
+
 static void test_step_down__asks_once_for_a_named_successor(void)
 {
     CU_ASSERT_EQUAL(step_down(NEW, (struct story){.needed = 2}), EXIT_REFUSED);
@@ -111,6 +133,8 @@ static const struct test_case cases[] = {
     TEST(test_step_down__asks_up_to_three_times),
     TEST(test_step_down__waits_out_a_long_election),
     TEST(test_step_down__waits_for_silent_servers_until_the_deadline),
+    TEST(test_step_down__the_wait_for_a_leader_counts_against_the_deadline),
+    TEST(test_step_down__a_leader_that_is_found_late_is_still_asked),
     TEST(test_step_down__asks_once_for_a_named_successor),
 };
 

@@ -1,6 +1,7 @@
 /* step_down.c - step-down: hands the leadership of the cell to another member. */
 #include <inttypes.h>
 
+#include "libcoord/base/units.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
@@ -42,12 +43,21 @@ static coord_error await_successor(struct cell *cell, uint32_t before, int64_t e
     }
 }
 
+/* The request gets this part of the deadline in any case. Without a leader, its error names the
+ * cause. And one silent member can make a status request last a whole short deadline. */
+static int64_t reserved_ms(int64_t deadline_ms)
+{
+    enum { RESERVED_MS_MAX = 2000 };
+    return ns_min((deadline_ms + 1) / 2, RESERVED_MS_MAX);
+}
+
 static coord_error hand_over(struct cell *cell, const struct arguments *a, uint32_t *ret_before,
                              uint32_t *ret_now)
 {
     int64_t end_ms = signals_now_ms() + a->deadline_ms;
     coord_error error = leader_now(cell, end_ms, ret_before);
-    while (error == COORD_OK && *ret_before == 0 && signals_now_ms() < end_ms) {
+    while (error == COORD_OK && *ret_before == 0 &&
+           signals_now_ms() < end_ms - reserved_ms(a->deadline_ms)) {
         signals_sleep(LOOK_AGAIN_MS);
         error = leader_now(cell, end_ms, ret_before);
     }
@@ -57,7 +67,7 @@ static coord_error hand_over(struct cell *cell, const struct arguments *a, uint3
         return error;
     /* If the successor is slow to stand, the old leader can be elected again. */
     int tries = option_number(a, &option_to) == 0 ? STEP_DOWN_TRIES_MAX : 1;
-    int64_t left_ms = a->deadline_ms;
+    int64_t left_ms = ns_max(end_ms - signals_now_ms(), reserved_ms(a->deadline_ms));
     do {
         if (tries-- > 0)
             error = coord_step_down(cell->client, (uint32_t)option_number(a, &option_to), left_ms);
