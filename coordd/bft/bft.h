@@ -32,6 +32,10 @@ enum {
     BFT_CHAIN_MAX = 128, /* past so many, no block does */
     BFT_BLOCKS_MAX = 3 * BFT_CHAIN_MAX, /* undecided, on all branches; then it stops voting */
     BFT_WAITING_MAX = 1024,             /* inputs; bft_await refuses more */
+    /* An input gives the leader BFT_FORWARD_MS more for each MiB that waits ahead of it, up to this
+     * bound. Only short inputs are ahead of a short one, and only long ones of a long one. */
+    BFT_QUEUED_MS_MAX = 3200,
+    BFT_SHORT_BYTES_MAX = 24 * 1024,
 };
 
 enum bft_event_kind {

@@ -41,9 +41,11 @@ struct bft_decision {
     struct blob *body, *entry; /* owned */
 };
 
+enum { BFT_LANES = 2 }; /* for short inputs, and for long ones */
+
 struct bft_input {
     uint64_t key;
-    int64_t since_ns;
+    int64_t since_ns;   /* it times the leader from then on; may lie ahead */
     struct blob *bytes; /* owned */
     int64_t forward_at_ns, pause_ms;
 };
@@ -115,6 +117,7 @@ struct bft {
     /* waiting.c */
     struct bft_input inputs[BFT_WAITING_MAX]; /* the oldest first */
     uint32_t inputs_count;
+    size_t lane_bytes[BFT_LANES];
     int64_t forward_at_ns;
 };
 
@@ -210,5 +213,6 @@ void bft_evidence_resend(struct bft *b);
 void bft_forward_step(struct bft *b);
 void bft_forward_anew(struct bft *b); /* to a new leader */
 int64_t bft_forward_wake_at(const struct bft *b);
+int64_t bft_waiting_since(const struct bft *b); /* NEVER_NS: no input waits */
 
 #endif

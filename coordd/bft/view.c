@@ -168,7 +168,7 @@ void bft_suspect(struct bft *b, enum bft_suspicion why)
 static int64_t deadline(const struct bft *b, enum bft_suspicion *ret_why)
 {
     const struct bft_peer *leader = &b->peers[bft_leader(b)];
-    int64_t since = NEVER_NS;
+    int64_t since = NEVER_NS, waiting_ns = ns_max(bft_waiting_since(b), b->opened_ns);
 
     *ret_why = BFT_TRUSTS;
     if (b->view_ns == NEVER_NS || b->suspicion != BFT_TRUSTS)
@@ -181,9 +181,8 @@ static int64_t deadline(const struct bft *b, enum bft_suspicion *ret_why)
         since = b->progress_ns;
         *ret_why = BFT_STALLED;
     }
-    if (b->inputs_count > 0 && b->record.decided.view == b->record.view &&
-        ns_max(b->inputs[0].since_ns, b->opened_ns) < since) {
-        since = ns_max(b->inputs[0].since_ns, b->opened_ns);
+    if (b->record.decided.view == b->record.view && waiting_ns < since) {
+        since = waiting_ns;
         *ret_why = BFT_IGNORED;
     }
     if (since == NEVER_NS)

@@ -14,4 +14,5 @@ endforeach()
 
 coord_test(test_succession LIBS coord_sim_machines)
 coord_test(test_transfers LIBS coord_sim_machines)
+coord_test(test_overload LIBS coord_sim_machines)
 coord_test(test_slowness LIBS coord_sim_byzantine)

@@ -1,5 +1,6 @@
 /* test_links.c - one server's part in links: which messages count, and what is reported. */
 #include "libcoord/base/check.h"
+#include "libcoord/base/units.h"
 #include "tests/bft/caller.h"
 
 #define TEXT(text) slice_of_string(text)
@@ -468,28 +469,37 @@ static void test_links__the_end_of_a_session_counts_with_all_that_it_deletes(voi
     solo_free(s);
 }
 
-/* The service's work for one message of puts, when a link has so many watches of their node. */
-static uint64_t work_of_puts(uint32_t watches, uint32_t puts)
+static void watch_often(struct caller *c, uint32_t watches, bool with_value)
 {
-    struct solo *s = solo_new();
-    struct caller writer = caller_open(s, "user:a", 1), c = caller_open(s, "user:a", 2);
+    struct solo *s = c->solo;
     Coord__V1__Watch *asked = arena_take(&s->memory, watches * sizeof *asked);
     Coord__V1__Request *requests = arena_take(&s->memory, watches * sizeof *requests);
     struct input in;
-    uint64_t work;
 
     for (uint32_t i = 0; i < watches; i++) {
         coord__v1__watch__init(&asked[i]);
         asked[i].id = i + 1;
         asked[i].path = (char *)(uintptr_t) "/a";
         asked[i].content = true;
+        asked[i].value = with_value;
         coord__v1__request__init(&requests[i]);
         requests[i].kind_case = COORD__V1__REQUEST__KIND_WATCH;
         requests[i].watch = &asked[i];
     }
-    in = caller_asking(&c, requests, watches);
-    caller_send(&c, &in);
+    in = caller_asking(c, requests, watches);
+    caller_send(c, &in);
     decide(s, &in);
+}
+
+/* The service's work for one message of puts, when a link has so many watches of their node. */
+static uint64_t work_of_puts(uint32_t watches, uint32_t puts)
+{
+    struct solo *s = solo_new();
+    struct caller writer = caller_open(s, "user:a", 1), c = caller_open(s, "user:a", 2);
+    struct input in;
+    uint64_t work;
+
+    watch_often(&c, watches, false);
     in = repeating(&writer, put_of(s, "/a", TEXT("1")), puts);
     work = solo_work(s);
     decide(s, &in);
@@ -502,6 +512,30 @@ static uint64_t work_of_puts(uint32_t watches, uint32_t puts)
 static void test_links__watches_that_are_behind_cost_a_block_nothing_more(void)
 {
     CU_ASSERT_TRUE(work_of_puts(4096, 2000) < 2 * work_of_puts(4096, 100));
+}
+
+/* The bound is each link's own, so a block's work grows with the sessions that watch. */
+static void test_links__a_block_sends_each_watching_link_up_to_6_mib(void)
+{
+    enum { WATCHERS = 3, WATCHES = 128 };
+    static const uint8_t content[60 * 1024];
+    struct solo *s = solo_new();
+    struct caller writer = caller_open(s, "user:a", 1), c[WATCHERS];
+    struct input in;
+
+    for (uint8_t i = 0; i < WATCHERS; i++) {
+        c[i] = caller_open(s, "user:a", 2 + i);
+        watch_often(&c[i], WATCHES, true);
+        buffer_clear(&s->streams[c[i].stream].received);
+    }
+    in = repeating(&writer, put_of(s, "/a", slice_of(content, sizeof content)), 2);
+    decide(s, &in);
+    for (uint8_t i = 0; i < WATCHERS; i++) {
+        size_t sent = s->streams[c[i].stream].received.length;
+
+        CU_ASSERT_TRUE(sent >= 6 * MIB && sent < 6 * MIB + 2 * sizeof content);
+    }
+    solo_free(s);
 }
 
 static void test_links__a_message_of_too_many_requests_is_not_witnessed(void)
@@ -650,6 +684,7 @@ int main(int argc, char **argv)
         TEST(test_links__when_too_many_inputs_wait_the_fullest_stream_is_closed),
         TEST(test_links__a_closed_stream_withdraws_no_input_of_another_principal),
         TEST(test_links__watches_that_are_behind_cost_a_block_nothing_more),
+        TEST(test_links__a_block_sends_each_watching_link_up_to_6_mib),
         TEST(test_links__a_flood_of_many_streams_closes_none_of_another_principal),
         TEST(test_links__a_block_skips_what_lies_behind_its_work_on_every_server),
         TEST(test_links__the_end_of_a_session_counts_with_all_that_it_deletes),

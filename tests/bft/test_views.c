@@ -405,6 +405,73 @@ static void test_views__a_large_block_or_input_is_sent_once_within_a_timeout(voi
     script_end(w);
 }
 
+/* Their keys are NOISE and up. The leader proposes none of them. */
+static void await_long(struct world *w, uint32_t member, uint32_t count)
+{
+    struct blob *input = blob_new(MIB);
+
+    memset(input->data, 0, input->length);
+    for (uint32_t i = 0; i < count; i++)
+        CU_ASSERT_TRUE(bft_await(w->nodes[member].bft, NOISE + i, input, w->now_ns));
+    blob_unref(input);
+}
+
+static void settle_long(struct world *w, uint32_t member, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        bft_settle(w->nodes[member].bft, NOISE + i);
+}
+
+static void assert_suspects_after(struct world *w, uint32_t member, uint32_t ms)
+{
+    world_run(w, ms - 25);
+    CU_ASSERT_EQUAL(status_of(w, member).suspicion, BFT_TRUSTS);
+    world_run(w, 30);
+    CU_ASSERT_EQUAL(status_of(w, member).suspicion, BFT_IGNORED);
+}
+
+static void test_views__inputs_ahead_give_a_leader_more_time_up_to_a_bound(void)
+{
+    static const struct {
+        uint32_t ahead, more_ms;
+        bool leader_changes;
+    } cases[] = {{0, 0, false},
+                 {8, 8 * BFT_FORWARD_MS, false},
+                 {8, 8 * BFT_FORWARD_MS, true},
+                 {100, BFT_QUEUED_MS_MAX, false}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct world *w = script_open(0, 0);
+
+        await_long(w, 3, 5); /* what is settled is ahead of nothing */
+        settle_long(w, 3, 5);
+        await_long(w, 3, cases[i].ahead + 1);
+        if (cases[i].leader_changes) {
+            world_run(w, 4 * BFT_FORWARD_MS);
+            step_down(w, BFT_ALL);
+            world_run(w, 20);
+        }
+        settle_long(w, 3, cases[i].ahead);
+        assert_suspects_after(w, 3, BFT_TIMEOUT_MS + cases[i].more_ms);
+        script_end(w);
+    }
+}
+
+static void test_views__long_inputs_neither_hold_up_a_short_one_nor_excuse_its_leader(void)
+{
+    struct world *w = script_open(0, 0);
+
+    await_long(w, 3, 20);
+    submit(w, M3, 1);
+    world_run(w, BFT_FORWARD_MS + 10);
+    CU_ASSERT_EQUAL(appliers(w, 1), BFT_ALL);
+    network_block(w, BFT_ALL, BFT_ALL, 1 << BFT_MESSAGE_FORWARD);
+    submit(w, M3, 2);
+    settle_long(w, 3, 19);
+    assert_suspects_after(w, 3, BFT_TIMEOUT_MS);
+    script_end(w);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -426,6 +493,8 @@ int main(int argc, char **argv)
         TEST(test_views__a_cell_that_is_too_slow_for_the_timeout_lengthens_it_for_a_while),
         TEST(test_views__a_view_that_opened_slowly_gives_its_blocks_as_long),
         TEST(test_views__a_large_block_or_input_is_sent_once_within_a_timeout),
+        TEST(test_views__inputs_ahead_give_a_leader_more_time_up_to_a_bound),
+        TEST(test_views__long_inputs_neither_hold_up_a_short_one_nor_excuse_its_leader),
     };
 
     return run_suite("views", cases, sizeof cases / sizeof cases[0], argc, argv);

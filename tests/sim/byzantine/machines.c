@@ -4,10 +4,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "coordd/service/wire.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/unpack.h"
 
 enum { CHUNK_BYTES = 4096, TTL_MS = 60000, OPENING_MS = 300, KEY_FORM = 4 /* its first byte */ };
+enum { UNKNOWN_FIELD = 15 }; /* of a SessionRequest */
 #define EXECUTE_STREAM (UINT64_C(1) << 40)
 
 /* ---- checks ---- */
@@ -356,38 +358,51 @@ const char *fleet_free(struct fleet *f)
 static void call(struct fleet *f, struct machine *m, enum replica_stream_kind kind,
                  const char *principal, const ProtobufCMessage *message)
 {
-    uint8_t bytes[1024];
+    uint8_t *bytes = check_malloc(protobuf_c_message_get_packed_size(message));
     struct replica_event e = {.kind = REPLICA_EVENT_STREAM_OPENED,
                               .stream = ++f->streams_count,
                               .stream_kind = kind,
                               .principal = principal};
 
-    CHECK(protobuf_c_message_get_packed_size(message) <= sizeof bytes);
     e.stream |= kind == REPLICA_STREAM_EXECUTE ? EXECUTE_STREAM : 0;
     step(f, m, e);
     e.kind = REPLICA_EVENT_STREAM_MESSAGE;
     e.bytes = slice_of(bytes, protobuf_c_message_pack(message, bytes));
     step(f, m, e);
+    free(bytes);
 }
 
-uint64_t fleet_open_session(struct fleet *f)
+uint64_t fleet_open_padded(struct fleet *f, uint32_t machines, size_t padding)
 {
     const uint64_t nonce[2] = {++f->sessions_count};
     Coord__V1__Open open = COORD__V1__OPEN__INIT;
     Coord__V1__SessionRequest inner = COORD__V1__SESSION_REQUEST__INIT, outer = inner;
     Coord__V1__LinkMessage first = COORD__V1__LINK_MESSAGE__INIT, *linked[] = {&first};
-    uint8_t bytes[64];
+    struct buffer bytes = BUFFER_INIT;
 
     first.tag = open.nonce = bft_binary(nonce, sizeof nonce);
     open.ttl_ms = TTL_MS;
     inner.begin_case = COORD__V1__SESSION_REQUEST__BEGIN_OPEN;
     inner.open = &open;
-    first.request = bft_binary(bytes, coord__v1__session_request__pack(&inner, bytes));
+    coord__v1__session_request__pack(
+        &inner, buffer_extend(&bytes, coord__v1__session_request__get_packed_size(&inner)));
+    if (padding > 0) {
+        wire_put_header(&bytes, UNKNOWN_FIELD, padding);
+        memset(buffer_extend(&bytes, padding), 0, padding);
+    }
+    first.request = bft_binary(bytes.data, bytes.length);
     outer.linked = linked;
     outer.n_linked = 1;
     for (struct machine *m = f->machines; m < f->machines + f->count; m++)
-        call(f, m, REPLICA_STREAM_SESSION, "user:ann", &outer.base);
+        if ((machines >> m->index & 1) != 0)
+            call(f, m, REPLICA_STREAM_SESSION, "user:ann", &outer.base);
+    buffer_release(&bytes);
     return nonce[0];
+}
+
+uint64_t fleet_open_session(struct fleet *f)
+{
+    return fleet_open_padded(f, UINT32_MAX, 0);
 }
 
 bool machine_has_session(const struct machine *m, uint64_t number)

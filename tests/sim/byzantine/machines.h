@@ -74,6 +74,8 @@ bool machine_is_ready(const struct fleet *f, const struct machine *m);
 
 /* Sends a new Open to all machines, and returns its number. */
 uint64_t fleet_open_session(struct fleet *f);
+/* The same for the machines in this mask. The request is so many bytes longer. */
+uint64_t fleet_open_padded(struct fleet *f, uint32_t machines, size_t padding);
 bool machine_has_session(const struct machine *m, uint64_t number);
 
 /* The request that gives the newcomer its seat; its pointers are borrowed until the next call. */

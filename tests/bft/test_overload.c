@@ -1,0 +1,75 @@
+/* test_overload.c - whole servers under large requests and slow blocks. Nobody lies. */
+#include "tests/sim/byzantine/machines.h"
+#include "tests/support/runner.h"
+
+enum { FOLLOWERS = BFT_ALL & ~(1 << 1) }; /* in view 1 */
+
+static uint64_t view_of(const struct fleet *f)
+{
+    return bft_replica_agreement(f->machines[0].replica).view;
+}
+
+static bool all_have_sessions(const struct fleet *f)
+{
+    for (uint32_t m = 0; m < f->count; m++)
+        if (state_sessions_count(f->machines[m].replica->state) < f->sessions_count)
+            return false;
+    return true;
+}
+
+static void run_until_applied(struct fleet *f)
+{
+    for (int ms = 0; ms < 5000 && !all_have_sessions(f); ms += MACHINES_TICK_MS)
+        fleet_run(f, MACHINES_TICK_MS);
+    CU_ASSERT_TRUE(all_have_sessions(f));
+}
+
+static void test_overload__large_requests_that_only_followers_get_depose_nobody(void)
+{
+    struct fleet *f = fleet_new(1);
+
+    for (int i = 0; i < 10; i++)
+        (void)fleet_open_padded(f, FOLLOWERS, INPUT_REQUEST_BYTES_MAX - 1024);
+    run_until_applied(f);
+    CU_ASSERT_EQUAL(view_of(f), 1);
+    CU_ASSERT_PTR_NULL(fleet_free(f));
+}
+
+/* Each of 20 blocks stops all servers for so long. Returns the changes of leader in the last 10. */
+static uint64_t changes_with_blocks_of(int64_t apply_ms)
+{
+    struct fleet *f = fleet_new(1);
+    uint64_t view = 0;
+
+    for (int i = 0; i < 20; i++) {
+        view = i == 10 ? view_of(f) : view;
+        (void)fleet_open_session(f);
+        run_until_applied(f);
+        f->now_ns += ms_to_ns(apply_ms);
+        fleet_run(f, 100);
+    }
+    view = view_of(f) - view;
+    CU_ASSERT_PTR_NULL(fleet_free(f));
+    return view;
+}
+
+/* The timeout has a bound and falls back, or a liar could keep it long by being slow. */
+static void test_overload__slow_blocks_cost_changes_of_leader_but_no_request(void)
+{
+    const int64_t longest_ms = BFT_TIMEOUT_MS << BFT_SLACK_MAX;
+    uint64_t changes = changes_with_blocks_of(longest_ms - 300);
+
+    CU_ASSERT_TRUE(changes > 0 && changes < 10);
+    CU_ASSERT_EQUAL(changes_with_blocks_of(longest_ms + 200), 10);
+    CU_ASSERT_EQUAL(changes_with_blocks_of(BFT_TIMEOUT_MS - 100), 0);
+}
+
+int main(int argc, char **argv)
+{
+    static const struct test_case cases[] = {
+        TEST(test_overload__large_requests_that_only_followers_get_depose_nobody),
+        TEST(test_overload__slow_blocks_cost_changes_of_leader_but_no_request),
+    };
+
+    return run_suite("overload", cases, sizeof cases / sizeof cases[0], argc, argv);
+}
