@@ -8,16 +8,15 @@
 #include <semaphore.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "coordd/storage/reserve.h"
 #include "libcoord/base/check.h"
 #include "tests/support/runner.h"
+#include "tests/support/wait_on.h"
 
 enum {
     COMMITS_MAX = 64,
     EVENTS_MAX = 64,
-    WAIT_S_MAX = 60,
 };
 
 /* ---- the store: its disk can be held and be made to answer anything ---- */
@@ -144,14 +143,6 @@ static struct fixture *fixture_open(void)
     f.journal = journal_new(&options);
     CU_ASSERT_PTR_NOT_NULL_FATAL(f.journal);
     return &f;
-}
-
-static void wait_on(sem_t *sem)
-{
-    struct timespec end;
-    (void)clock_gettime(CLOCK_REALTIME, &end);
-    end.tv_sec += WAIT_S_MAX;
-    CU_ASSERT_EQUAL_FATAL(sem_timedwait(sem, &end), 0);
 }
 
 static void hold_disk(bool held, enum store_result next)

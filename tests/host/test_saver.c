@@ -9,15 +9,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "libcoord/base/check.h"
 #include "tests/support/runner.h"
+#include "tests/support/wait_on.h"
 
 enum {
     STORY_BYTES = 512,
     EVENTS_MAX = 64,
-    WAIT_S_MAX = 60,
     PIECES = 3, /* that a reader yields */
 };
 
@@ -204,14 +203,6 @@ static void fixture_close(struct fixture *f)
     CU_ASSERT_EQUAL(checkpoint.readers, 0);
     CU_ASSERT_EQUAL(f->bytes->references, 1);
     blob_unref(f->bytes);
-}
-
-static void wait_on(sem_t *sem)
-{
-    struct timespec end;
-    (void)clock_gettime(CLOCK_REALTIME, &end);
-    end.tv_sec += WAIT_S_MAX;
-    CU_ASSERT_EQUAL_FATAL(sem_timedwait(sem, &end), 0);
 }
 
 static void hold_disk(bool held, enum store_result next)

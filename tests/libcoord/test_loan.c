@@ -13,6 +13,7 @@
 #include "tests/libcoord/clients.h"
 #include "tests/libcoord/future.h"
 #include "tests/support/runner.h"
+#include "tests/support/wait_on.h"
 
 enum { DEADLINE_MS = 20000, TTL_MS = 4000, LOAN_OVER_MS = 50, WRITES = 20, THREADS = 6 };
 
@@ -23,12 +24,6 @@ static coord_session *session;
 static coord_watch *watch;
 static atomic_int events_count;
 static _Thread_local bool is_application, is_borrower;
-
-static void wait_for(sem_t *sem)
-{
-    struct timespec until = {.tv_sec = time(NULL) + 3 * DEADLINE_MS / 1000};
-    CHECK(sem_timedwait(sem, &until) == 0);
-}
 
 static bool is_set(void *flag)
 {
@@ -84,7 +79,7 @@ bool __wrap_wire_await(const struct wire *w)
         borrower.was_held = true;
         borrower.fd = w->source.fd;
         sem_post(&borrower.held);
-        wait_for(&borrower.released);
+        wait_on(&borrower.released);
     }
     return ready;
 }
@@ -118,13 +113,13 @@ static void hold_borrower(void)
     sem_init(&borrower.released, 0, 0);
     sem_init(&borrower.returned, 0, 0);
     CHECK(pthread_create(&borrower.thread, NULL, borrow, NULL) == 0);
-    wait_for(&borrower.held);
+    wait_on(&borrower.held);
 }
 
 static void release_borrower(void)
 {
     sem_post(&borrower.released);
-    wait_for(&borrower.returned);
+    wait_on(&borrower.returned);
 }
 
 /* ---- pausing the polling thread ---- */
@@ -137,7 +132,7 @@ int __wrap_epoll_wait(int fd, struct epoll_event *events, int most, int timeout_
     if (fd == pausing_fd && timeout_ms != 0) {
         pausing_fd = -1;
         sem_post(&paused);
-        wait_for(&resumed);
+        wait_on(&resumed);
     }
     return __real_epoll_wait(fd, events, most, timeout_ms);
 }
@@ -146,7 +141,7 @@ static void pause_poller(void)
 {
     pausing_fd = client->engine->poller.fd;
     CHECK(eventfd_write(client->engine->poller.wake.fd, 1) == 0);
-    wait_for(&paused);
+    wait_on(&paused);
 }
 
 /* ---- tests ---- */
