@@ -336,6 +336,23 @@ struct relayed *relayed_new(uint32_t members_count)
     return relayed_new_on(admin_cell_new(members_count, LEVEL_LATEST));
 }
 
+static void note_work(void *listener, int i, const struct replica_event *e,
+                      const struct effects *out)
+{
+    struct relayed *r = listener;
+
+    (void)i;
+    (void)e;
+    r->most_work = out->work > r->most_work ? out->work : r->most_work;
+}
+
+void relayed_note_work(struct relayed *r)
+{
+    r->most_work = 0;
+    r->cell->listen = note_work;
+    r->cell->listener = r;
+}
+
 const struct state *relayed_state(struct relayed *r)
 {
     return replica_state(r->cell->members[cell_leader(r->cell)].replica);

@@ -29,7 +29,8 @@ struct relayed_connection {
 struct relayed {
     struct cell *cell;
     uint64_t stream;
-    int begun; /* its status, or -1 */
+    int begun;          /* its status, or -1 */
+    uint64_t most_work; /* of one step, since relayed_note_work */
     struct buffer out;
     struct relayed_connection connections[RELAYED_CONNECTIONS];
 };
@@ -41,6 +42,7 @@ void relayed_free(struct relayed *r); /* checks the state's invariants */
 /* A new stream to this member. */
 void relayed_dial(struct relayed *r, int member, const char *root);
 void relayed_run(struct relayed *r, int ms);
+void relayed_note_work(struct relayed *r);
 const struct state *relayed_state(struct relayed *r);
 
 /* These three only queue. `session_of` 0: a new session; else that connection's. */

@@ -258,17 +258,6 @@ static void test_zookeeper__counts_and_listings_leave_out_what_a_list_hides(void
 
 /* ---- work ---- */
 
-static uint64_t most_work;
-
-static void note_work(void *listener, int i, const struct replica_event *e,
-                      const struct effects *out)
-{
-    (void)listener;
-    (void)i;
-    (void)e;
-    most_work = out->work > most_work ? out->work : most_work;
-}
-
 /* The reads look small when they come. By the time that they are served, their directory has
  * outgrown the largest reply. */
 static void test_zookeeper__reads_between_writes_that_grow_do_not_hold_up_the_leader(void)
@@ -300,10 +289,10 @@ static void test_zookeeper__reads_between_writes_that_grow_do_not_hold_up_the_le
     SET(r, 6, "/", "");
     relayed_run(r, RELAYED_SOON_MS);
     r->cell->members[0].disk_stuck = false;
-    r->cell->listen = note_work;
+    relayed_note_work(r);
     relayed_run(r, 500);
     CU_ASSERT_EQUAL(zk_counts(relayed_state(r)).nodes, 5 + MULTIS * CREATES);
-    CU_ASSERT(most_work > REPLY_WORK && most_work < 12 * REPLY_WORK);
+    CU_ASSERT(r->most_work > REPLY_WORK && r->most_work < 12 * REPLY_WORK);
     HEARS(r, 6, "timeout 60000; v1 c0 a0; -101; v2 c0 a0");
     buffer_release(&parts);
     relayed_free(r);
@@ -433,10 +422,9 @@ static void test_zookeeper__a_multi_read_ends_after_a_few_turns(void)
     frames_put(&part, "hssoi", ZK_OP_CREATE, "/", "", SEQUENTIAL);
     (void)repeated(r, ZK_OP_MULTI, &part, 100);
     frames_put(&part, "hsb", ZK_OP_GET_CHILDREN, "/", false);
-    most_work = 0;
-    r->cell->listen = note_work;
+    relayed_note_work(r);
     CU_ASSERT(relayed_same(repeated(r, ZK_OP_MULTI_READ, &part, 2800), "-1"));
-    CU_ASSERT(most_work < 7 * WORK_TURN);
+    CU_ASSERT(r->most_work < 7 * WORK_TURN);
     relayed_free(r);
 }
 

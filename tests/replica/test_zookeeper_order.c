@@ -222,17 +222,6 @@ static void test_zookeeper__a_client_that_reads_nothing_waits_and_delays_no_othe
     relayed_free(r);
 }
 
-static uint64_t most_work;
-
-static void note_work(void *listener, int i, const struct replica_event *e,
-                      const struct effects *out)
-{
-    (void)listener;
-    (void)i;
-    (void)e;
-    most_work = out->work > most_work ? out->work : most_work;
-}
-
 static void test_zookeeper__many_watches_are_restored_and_freed_over_several_rounds(void)
 {
     enum { WATCHES = 20000, TURN_WORK = 2000 };
@@ -258,7 +247,7 @@ static void test_zookeeper__many_watches_are_restored_and_freed_over_several_rou
     frames_put(&frame, "i", 0);
     zk_end_frame(&frame, begin);
     item.frames = (ProtobufCBinaryData){frame.length, frame.data};
-    cell->listen = note_work;
+    relayed_note_work(r);
     relayed_item(r, 1, &item);
     CREATE(r, 1, "/19999", "", 0);
     relayed_run(r, 500);
@@ -266,7 +255,7 @@ static void test_zookeeper__many_watches_are_restored_and_freed_over_several_rou
     relayed_connect(r, 2, 1, 4000);
     relayed_run(r, 500);
     HEARS(r, 1, "closed");
-    CU_ASSERT(most_work > 0 && most_work < 5 * TURN_WORK);
+    CU_ASSERT(r->most_work > 0 && r->most_work < 5 * TURN_WORK);
     buffer_release(&frame);
     relayed_free(r);
 }
