@@ -6,14 +6,11 @@ import os
 import pathlib
 import signal
 import socket
-import subprocess
-import sys
 import tempfile
 import unittest
 
 import cell
-
-UNSHARE = ["unshare", "--map-root-user", "--net"]
+import unshared
 
 
 def listens(port):
@@ -23,7 +20,7 @@ def listens(port):
 
 class FirstMinute(unittest.TestCase):
     def setUp(self):
-        self.assertIn("COORD_TEST_UNSHARED", os.environ)
+        self.assertIn(unshared.MARK, os.environ)
         self.home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
         self.env = {k: v for k, v in os.environ.items() if not k.startswith(("COORD_", "XDG_"))}
         self.env["HOME"] = str(self.home)
@@ -105,11 +102,4 @@ class FirstMinute(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if "COORD_TEST_UNSHARED" in os.environ:
-        subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-        cell.main()
-    if cell.run([*UNSHARE, "true"]).returncode != 0:
-        print("skipped: namespaces are not available\n0 passed, 0 failed")
-        sys.exit(0)
-    os.environ["COORD_TEST_UNSHARED"] = "1"
-    os.execvp("unshare", [*UNSHARE, sys.executable, *sys.argv])
+    unshared.main()

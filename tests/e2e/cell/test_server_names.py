@@ -6,20 +6,19 @@ import os
 import pathlib
 import socket
 import subprocess
-import sys
 import unittest
 
 import cell
+import unshared
 
 PORT_TAKEN, NO_ADDRESS = 10, 22
 PORT = 7400
-UNSHARE = ["unshare", "--map-root-user", "--mount", "--net"]
 HOSTS = "127.0.0.11 alpha\n127.0.0.12 beta\n"
 
 
 class Names(unittest.TestCase):
     def setUp(self):
-        self.assertIn("COORD_TEST_UNSHARED", os.environ)
+        self.assertIn(unshared.MARK, os.environ)
         self.cell = cell.Cell(members=2, port=PORT)
         self.addCleanup(self.cell.close)
         self.cell.members = f"1=alpha:{PORT},2=beta:{PORT}"
@@ -115,11 +114,4 @@ class Names(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if "COORD_TEST_UNSHARED" in os.environ:
-        subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-        cell.main()
-    if cell.run([*UNSHARE, "true"]).returncode != 0:
-        print("skipped: namespaces are not available\n0 passed, 0 failed")
-        sys.exit(0)
-    os.environ.update(COORD_TEST_UNSHARED="1", RESOLV_MULTI="on")
-    os.execvp("unshare", [*UNSHARE, sys.executable, *sys.argv])
+    unshared.main("--mount", RESOLV_MULTI="on")

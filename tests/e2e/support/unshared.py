@@ -1,0 +1,21 @@
+"""Runs a file of tests in a network namespace of its own, as its root."""
+
+import os
+import subprocess
+import sys
+
+import cell
+
+MARK = "COORD_TEST_UNSHARED"
+
+
+def main(*more_namespaces: str, **environment: str) -> None:
+    """In place of cell.main()."""
+    unshare = ["unshare", "--map-root-user", "--net", *more_namespaces]
+    if MARK in os.environ:
+        subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+        cell.main()
+    if cell.run([*unshare, "true"]).returncode != 0:
+        print("skipped: namespaces are not available\n0 passed, 0 failed")
+        sys.exit(0)
+    os.execvpe("unshare", [*unshare, sys.executable, *sys.argv], {**os.environ, **environment, MARK: "1"})
