@@ -319,8 +319,8 @@ static void test_case_17__a_link_that_flaps_changes_no_leader(void)
 /* ---- pauses ---- */
 
 /* `who` sleeps until another leads, and a little longer; then it goes on with all that
- * was sent to it. */
-static void sleep_through(struct cluster *c, int who, int longer_ms)
+ * was sent to it. Returns the ballot that led meanwhile. */
+static uint64_t sleep_through(struct cluster *c, int who, int longer_ms)
 {
     int next = -1;
 
@@ -333,9 +333,11 @@ static void sleep_through(struct cluster *c, int who, int longer_ms)
     CU_ASSERT_TRUE_FATAL(next >= 0 && next != who);
     CU_ASSERT_TRUE(cluster_propose(c, next, "create /meanwhile"));
     run_under_one_lease(c, longer_ms);
+    uint64_t ballot = paxos_ballot(c->machines[next].paxos);
     c->machines[who].paused = false;
     run_under_one_lease(c, SETTLE_MS);
     leader_of(c);
+    return ballot;
 }
 
 static void test_case_21__a_leader_may_sleep_at_any_point_of_a_proposal(void)
@@ -350,6 +352,20 @@ static void test_case_21__a_leader_may_sleep_at_any_point_of_a_proposal(void)
         sleep_through(c, old, at * at * at);
         CU_ASSERT_EQUAL(cluster_applied_by(c, "create /meanwhile"), 5);
         CU_ASSERT_TRUE(cluster_applied_by(c, "create /a") % 5 == 0);
+        cluster_free(c);
+    }
+}
+
+static void test_election__a_leader_that_wakes_up_does_not_depose_its_successor(void)
+{
+    for (int longer_ms = 0; longer_ms <= 2 * PAXOS_LEASE_MS_DEFAULT; longer_ms += 25) {
+        struct cluster *c = cluster_new(5);
+        int old = leader_of(c);
+
+        cluster_run(c, 100);
+        uint64_t ballot = sleep_through(c, old, longer_ms);
+        CU_ASSERT_EQUAL(paxos_role(c->machines[old].paxos), PAXOS_FOLLOWER);
+        CU_ASSERT_EQUAL(paxos_ballot(c->machines[leader_of(c)].paxos), ballot);
         cluster_free(c);
     }
 }
@@ -453,6 +469,7 @@ static const struct test_case cases[] = {
     TEST(test_case_17__a_follower_that_hears_none_deposes_nobody),
     TEST(test_case_17__a_link_that_flaps_changes_no_leader),
     TEST(test_case_21__a_leader_may_sleep_at_any_point_of_a_proposal),
+    TEST(test_election__a_leader_that_wakes_up_does_not_depose_its_successor),
     TEST(test_case_21__a_candidate_may_sleep_at_any_point_of_an_election),
     TEST(test_election__a_late_member_does_not_depose_the_new_leader),
     TEST(test_election__a_slow_reader_does_not_stand_beside_a_rival),
