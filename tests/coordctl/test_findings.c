@@ -189,6 +189,14 @@ static void test_findings__a_large_disk_with_gigabytes_left_is_not_full(void)
     expect("disk-space:2");
 }
 
+static void test_findings__a_full_disk_or_state_is_critical_at_first_sight(void)
+{
+    now.infos[0].vitals.disk_full = true;
+    expect("disk-space!1");
+    now.status.state_bytes = now.status.state_bytes_max = 100;
+    expect("memory!0");
+}
+
 static void test_findings__a_warning_of_the_library_gets_its_check(void)
 {
     char link[] = "member 2 runs, but has not answered the leader for 3 s";
@@ -231,6 +239,7 @@ int main(int argc, char **argv)
         TEST(test_findings__critical_ones_come_first),
         TEST(test_findings__a_backup_is_overdue_after_two_intervals),
         TEST(test_findings__a_large_disk_with_gigabytes_left_is_not_full),
+        TEST(test_findings__a_full_disk_or_state_is_critical_at_first_sight),
         TEST(test_findings__a_warning_of_the_library_gets_its_check),
         TEST(test_findings__rates_and_percentiles_are_those_of_the_interval),
     };
