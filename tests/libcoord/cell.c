@@ -147,11 +147,24 @@ static pid_t *member_pid(struct cell *c, uint32_t member)
     return *again != 0 ? again : &c->members[member - 1];
 }
 
+static bool has_stopped(void *pid)
+{
+    char path[64], state = 'X';
+    (void)snprintf(path, sizeof path, "/proc/%d/stat", (int)*(const pid_t *)pid);
+    FILE *file = fopen(path, "r");
+    if (file != NULL) {
+        (void)!fscanf(file, "%*s %*s %c", &state);
+        (void)fclose(file);
+    }
+    return strchr("TZX", state) != NULL;
+}
+
 void cell_signal(struct cell *c, uint32_t member, int signal)
 {
     pid_t pid = *member_pid(c, member);
-    if (pid > 0)
-        (void)kill(pid, signal);
+    /* The other threads go on until one thread has taken the SIGSTOP. */
+    if (pid > 0 && kill(pid, signal) == 0 && signal == SIGSTOP)
+        (void)eventually(has_stopped, &pid, READY_MS);
 }
 
 void cell_signal_all(struct cell *c, int signal)
