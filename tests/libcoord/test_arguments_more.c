@@ -123,6 +123,8 @@ static void test_arguments_more__of_locks_with_options(void)
     REFUSED(coord_lock_acquire_with(node, &o, 1, &lock), "options: delay_ms");
     REFUSED(coord_trylock_with(node, &o, 1, &lock), "options: delay_ms");
     o.delay_ms = 0;
+    o.try_deadline_ms = -2;
+    REFUSED(coord_lock_acquire_with(node, &o, 0, &lock), "options: try_deadline_ms");
     o.size = 1;
     REFUSED(coord_lock_acquire_with(node, &o, 1, &lock), "options: size");
     REFUSED(coord_trylock_with(node, &o, 1, &lock), "options: size");

@@ -1,5 +1,6 @@
 /* test_recipes.c - the semaphore and coord_lock_acquire_all, against a real cell. */
 #include <pthread.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -364,6 +365,29 @@ static void test_recipes__an_unconfirmed_creation_is_no_timeout(void)
 #define INVALID(call, word) \
     CU_ASSERT((call) == COORD_ERR_INVALID && strstr(coord_error_detail(), word) != NULL)
 
+static void test_recipes__a_try_waits_for_a_silent_cell_as_long_as_its_options_say(void)
+{
+    enum { DEFAULT_MS = 10000 };
+    open_both();
+    const char *path = "/silent/missing";
+    coord_node *node = open_node(session, "/silent");
+    coord_lock *lock = NULL;
+    coord_election *election = NULL;
+    coord_lock_options o = COORD_LOCK_OPTIONS_INIT;
+    o.try_deadline_ms = SHORT_MS;
+    cell_signal_all(&cell, SIGSTOP);
+    int64_t begun_ms = now_ms();
+    CU_ASSERT_EQUAL(coord_lock_acquire_with(node, &o, 0, &lock), COORD_ERR_TIMEOUT);
+    CU_ASSERT_EQUAL(coord_lock_acquire_all(session, &path, 1, &o, 0, &lock), COORD_ERR_TIMEOUT);
+    CU_ASSERT_EQUAL(coord_semaphore_acquire(session, path, 2, &o, 0, &lock), COORD_ERR_TIMEOUT);
+    CU_ASSERT_EQUAL(coord_campaign_with(session, path, "", 0, &o, 0, &election), COORD_ERR_TIMEOUT);
+    CU_ASSERT(now_ms() - begun_ms < DEFAULT_MS);
+    cell_signal_all(&cell, SIGCONT);
+    await_claims("/silent", 0);
+    coord_node_close(node);
+    close_all(client, session);
+}
+
 static void test_recipes__bad_arguments_are_named(void)
 {
     open_both();
@@ -402,6 +426,7 @@ int main(int argc, char **argv)
         TEST(test_recipes__callers_with_opposite_orders_do_not_deadlock),
         TEST(test_recipes__sets_that_fill_a_session_do_not_deadlock),
         TEST(test_recipes__an_unconfirmed_creation_is_no_timeout),
+        TEST(test_recipes__a_try_waits_for_a_silent_cell_as_long_as_its_options_say),
         TEST(test_recipes__bad_arguments_are_named),
     };
     if (!cell_start(&cell))

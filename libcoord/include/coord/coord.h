@@ -626,10 +626,12 @@ typedef struct coord_lock_options {
     size_t size;
     bool shared;       /* shared mode; does not overtake an exclusive waiter */
     uint32_t delay_ms; /* the lock delay; at most 60000 */
+    /* How long a call with a @timeout_ms of 0 waits for the cell's answer; 0: 10000. Since 0.3. */
+    int64_t try_deadline_ms;
 } coord_lock_options;
-#define COORD_LOCK_OPTIONS_INIT              \
-    {                                        \
-        sizeof(coord_lock_options), false, 0 \
+#define COORD_LOCK_OPTIONS_INIT                 \
+    {                                           \
+        sizeof(coord_lock_options), false, 0, 0 \
     }
 /* As coord_lock_acquire and coord_trylock; @options NULL: exclusive, no delay. */
 COORD_API COORD_MUST_USE coord_error coord_lock_acquire_with(coord_node *node,

@@ -40,7 +40,6 @@ enum {
     WATCH_EVENTS_QUEUED_MAX = 1024,  /* of one watch; then some are dropped: dispatch_event.c */
     CONTENT_BYTES_MAX = 1024 * 1024, /* no cell is configured to take more */
     ASYNCS_MAX = COORD_ASYNC_MAX,    /* of one session, whose callback did not begin */
-    TRY_DEADLINE_MS = 10000,         /* of coord_lock_acquire with a timeout of 0 */
     STATUS_WAIT_MS = 2000,           /* for one member to tell its status */
     CONN_TRUSTED_MS = 2000,          /* so long a new connection is not given up for silence */
     CONN_SILENCE_MS = 1000,          /* nor one on which calls have been waiting for less */

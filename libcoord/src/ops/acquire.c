@@ -6,7 +6,7 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/ops/ops.h"
 
-enum { DELAY_MS_MAX = 60000 };
+enum { DELAY_MS_MAX = 60000, TRY_DEADLINE_MS = 10000 };
 
 static bool take_grant(struct call *c, const Coord__V1__Answer *answer)
 {
@@ -108,16 +108,25 @@ coord_error lock_options_check(const coord_lock_options *o)
         return fail(COORD_ERR_INVALID, "options: size does not match coord_lock_options");
     if (o->delay_ms > DELAY_MS_MAX)
         return fail(COORD_ERR_INVALID, "options: delay_ms is above %d", DELAY_MS_MAX);
+    if (o->try_deadline_ms < COORD_FOREVER)
+        return fail(COORD_ERR_INVALID, "options: try_deadline_ms is negative");
     return COORD_OK;
+}
+
+int64_t lock_deadline_ms(const coord_lock_options *o, int64_t timeout_ms)
+{
+    if (timeout_ms != 0)
+        return timeout_ms;
+    return o->try_deadline_ms != 0 ? o->try_deadline_ms : TRY_DEADLINE_MS;
 }
 
 static coord_error begin(struct call *c, coord_node *node, const coord_lock_options *o, bool wait,
                          int64_t deadline_ms)
 {
     o = lock_options_or_default(o);
-    coord_error e = call_begin_node(c, node, deadline_ms);
+    coord_error e = lock_options_check(o);
     if (e == COORD_OK)
-        e = lock_options_check(o);
+        e = call_begin_node(c, node, deadline_ms);
     if (e != COORD_OK)
         return e;
     const struct lock_wish wish = {.wait = wait, .shared = o->shared, .delay_ms = o->delay_ms};
@@ -129,7 +138,8 @@ static coord_error acquire(struct call *c, coord_node *node, const coord_lock_op
 {
     if (timeout_ms < COORD_FOREVER)
         return fail(COORD_ERR_INVALID, "timeout_ms: is negative");
-    return begin(c, node, o, timeout_ms != 0, timeout_ms != 0 ? timeout_ms : TRY_DEADLINE_MS);
+    o = lock_options_or_default(o);
+    return begin(c, node, o, timeout_ms != 0, lock_deadline_ms(o, timeout_ms));
 }
 
 coord_error coord_lock_acquire(coord_node *node, int64_t timeout_ms, coord_lock **ret_lock)

@@ -65,6 +65,8 @@ struct lock_wish {
     struct slice content; /* of an election: written with the grant */
 };
 coord_error lock_options_check(const coord_lock_options *options);
+/* The deadline of a call that waits in the queue for `timeout_ms`; 0 is a try. */
+int64_t lock_deadline_ms(const coord_lock_options *options, int64_t timeout_ms);
 /* Acquires the lock of c->node as c->result.lock. */
 coord_error lock_acquire(struct call *c, const struct lock_wish *wish);
 /* A first step. Sets c->lock and frees it in the end, unless the call is not allowed to block. */

@@ -19,7 +19,7 @@ coord_error by_path_begin(struct call *c, coord_session *session, const coord_lo
                                    .shared = options->shared,
                                    .delay_ms = options->delay_ms,
                                    .withheld = true};
-    return call_begin(c, session, timeout_ms != 0 ? timeout_ms : TRY_DEADLINE_MS);
+    return call_begin(c, session, lock_deadline_ms(options, timeout_ms));
 }
 
 static call_step create_if_missing;

@@ -43,7 +43,7 @@ static coord_error campaign(struct call *c, coord_session *session, const char *
         return fail(COORD_ERR_INVALID, "timeout_ms: is negative");
     e = check_content("value", value, length);
     if (e == COORD_OK)
-        e = call_begin_path(c, session, path, timeout_ms != 0 ? timeout_ms : TRY_DEADLINE_MS);
+        e = call_begin_path(c, session, path, lock_deadline_ms(options, timeout_ms));
     if (e != COORD_OK)
         return e;
     struct campaign *state = call_state(c, sizeof *state + length);

@@ -14,7 +14,6 @@ struct held {
     struct cell *cell; /* borrowed */
     char *path;        /* owned, like the handles */
     char *inside;      /* the path without a cell's name */
-    coord_node *node;  /* NULL: it was missing */
     coord_lock *lock;
     coord_election *election; /* instead of the lock */
 };
@@ -40,39 +39,33 @@ bool held_has(struct shell *sh, const char *path)
     return *find(sh, path) != NULL;
 }
 
-static coord_error acquire(const struct arguments *a, const struct hold_target *target,
-                           int64_t wait_ms, struct held *h)
+static coord_error acquire(const struct arguments *a, int64_t wait_ms, struct held *h)
 {
-    coord_lock_options options = COORD_LOCK_OPTIONS_INIT;
-    options.shared = option_is_set(a, &option_shared);
-    options.delay_ms = (uint32_t)option_ms(a, &option_delay);
+    coord_lock_options options = hold_options(a);
     if (option_text(a, &option_value) != NULL)
         return coord_campaign_with(h->cell->session, a->operands[0], option_text(a, &option_value),
                                    strlen(option_text(a, &option_value)), &options, wait_ms,
                                    &h->election);
-    return hold_target_lock(target, &options, wait_ms, &h->lock);
+    return coord_lock_acquire_all(h->cell->session, (const char *const *)a->operands, 1, &options,
+                                  wait_ms, &h->lock);
 }
 
 int held_acquire(struct shell *sh, struct cell *cell, const struct arguments *a)
 {
     const char *path = a->operands[0];
     struct held h = {.next = sh->held, .cell = cell};
-    struct hold_target target;
-    coord_error error = hold_target_open(cell, a, &target);
-    if (error != COORD_OK)
+    coord_stat stat; /* A cell that does not answer fails here, and not after the wait. */
+    coord_error error = coord_stat_get(cell->session, path, a->deadline_ms, &stat);
+    if (error != COORD_OK && error != COORD_ERR_NO_NODE)
         return cell_refused(cell, path, error);
-    h.node = target.node;
     int64_t wait_ms = option_is_set(a, &option_try) ? 0 : option_ms(a, &option_wait);
-    error = acquire(a, &target, sh->interactive ? 0 : wait_ms, &h);
+    error = acquire(a, sh->interactive ? 0 : wait_ms, &h);
     if (error == COORD_ERR_LOCK_HELD && wait_ms != 0) {
         hold_say_who_holds(cell, path);
-        error = acquire(a, &target, wait_ms, &h);
+        error = acquire(a, wait_ms, &h);
     }
-    if (error != COORD_OK) {
-        int code = hold_not_acquired(cell, path, error, coord_error_detail());
-        coord_node_close(h.node);
-        return code;
-    }
+    if (error != COORD_OK)
+        return hold_not_acquired(cell, path, error, coord_error_detail());
     h.inside = memory_join(units_path_inside(path), "", "");
     h.path = memory_join(cell == &sh->cell ? h.inside : path, "", "");
     sh->held = memory_resize(NULL, 1, sizeof(h));
@@ -94,7 +87,6 @@ static void forget(struct shell *sh, struct held **at)
     struct held *h = *at;
     *at = h->next;
     sh->held_count--;
-    coord_node_close(h->node);
     free(h->inside);
     free(h->path);
     free(h);

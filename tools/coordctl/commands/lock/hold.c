@@ -286,22 +286,13 @@ static void let_go(struct cell *cell, const struct holding *h, const struct beli
         cell_end_killed(cell);
 }
 
-coord_error hold_target_open(const struct cell *cell, const struct arguments *a,
-                             struct hold_target *ret)
+coord_lock_options hold_options(const struct arguments *a)
 {
-    *ret = (struct hold_target){cell->session, a->operands[0], a->deadline_ms, NULL};
-    coord_error error = coord_open(ret->session, ret->path, 0, ret->deadline_ms, &ret->node);
-    return error == COORD_ERR_NO_NODE ? COORD_OK : error;
-}
-
-coord_error hold_target_lock(const struct hold_target *t, const coord_lock_options *options,
-                             int64_t timeout_ms, coord_lock **ret_lock)
-{
-    if (t->node == NULL)
-        return coord_lock_acquire_all(t->session, &t->path, 1, options, timeout_ms, ret_lock);
-    if (timeout_ms == 0)
-        return coord_trylock_with(t->node, options, t->deadline_ms, ret_lock);
-    return coord_lock_acquire_with(t->node, options, timeout_ms, ret_lock);
+    coord_lock_options options = COORD_LOCK_OPTIONS_INIT;
+    options.shared = option_is_set(a, &option_shared);
+    options.delay_ms = (uint32_t)option_ms(a, &option_delay);
+    options.try_deadline_ms = a->deadline_ms;
+    return options;
 }
 
 int hold_acquire(struct cell *cell, const struct arguments *a, const struct holding *holding)

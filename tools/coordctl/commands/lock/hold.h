@@ -30,18 +30,8 @@ int hold_run(struct cell *cell, const struct arguments *a, const struct holding 
 /* Only the first part of hold_run. EXIT_DONE: it is held. */
 int hold_acquire(struct cell *cell, const struct arguments *a, const struct holding *holding);
 
-/* The lock of one path. A missing node is created only if the cell would lock it. */
-struct hold_target {
-    coord_session *session;
-    const char *path;
-    int64_t deadline_ms;
-    coord_node *node; /* owned; NULL: it was missing */
-};
-
-coord_error hold_target_open(const struct cell *cell, const struct arguments *a,
-                             struct hold_target *ret);
-coord_error hold_target_lock(const struct hold_target *t, const coord_lock_options *options,
-                             int64_t timeout_ms, coord_lock **ret_lock);
+/* What the command line says about the lock. */
+coord_lock_options hold_options(const struct arguments *a);
 
 /* The messages of hold_run, for the shell. hold_not_acquired returns the exit code. */
 void hold_say_who_holds(const struct cell *cell, const char *path);

@@ -35,26 +35,11 @@ static const struct option_row option_limit = {
 struct lock_self {
     coord_session *session;
     const struct arguments *arguments;
-    struct hold_target target; /* of one path without --limit */
     coord_lock *lock;
     coord_lock_options options;
 };
 
-static coord_lock_options options_of(const struct arguments *a)
-{
-    coord_lock_options options = COORD_LOCK_OPTIONS_INIT;
-    options.shared = option_is_set(a, &option_shared);
-    options.delay_ms = (uint32_t)option_ms(a, &option_delay);
-    return options;
-}
-
 static coord_error lock_acquire(void *self, int64_t timeout_ms)
-{
-    struct lock_self *l = self;
-    return hold_target_lock(&l->target, &l->options, timeout_ms, &l->lock);
-}
-
-static coord_error recipe_acquire(void *self, int64_t timeout_ms)
 {
     struct lock_self *l = self;
     const struct arguments *a = l->arguments;
@@ -159,23 +144,16 @@ static int lock_hold(struct cell *cell, const struct arguments *a)
             other);
         return EXIT_USAGE;
     }
-    struct lock_self self = {.session = cell->session, .arguments = a, .options = options_of(a)};
+    struct lock_self self = {.session = cell->session, .arguments = a, .options = hold_options(a)};
     struct holding holding = {&self, path, lock_acquire, lock_held, lock_release, NULL};
-    if (a->operands_count > 1 || option_number(a, &option_limit) != 0) {
-        holding.acquire = recipe_acquire;
+    if (a->operands_count > 1 || option_number(a, &option_limit) != 0)
         holding.obstacle = a->operands_count > 1 ? several_obstacle : semaphore_obstacle;
-    } else {
-        coord_error error = hold_target_open(cell, a, &self.target);
-        if (error != COORD_OK)
-            return cell_refused(cell, path, error);
-    }
     char *paths = list_of_paths(a);
     holding.path = paths;
     code = option_ms(a, &option_keep) == 0 ? hold_run(cell, a, &holding)
                                            : hold_acquire(cell, a, &holding);
     if (option_ms(a, &option_keep) != 0 && code == EXIT_DONE)
         code = keep_lock(cell, a, self.lock);
-    coord_node_close(self.target.node);
     free(paths);
     return code;
 }
@@ -213,7 +191,7 @@ static int lock_elect(struct cell *cell, const struct arguments *a)
     struct elect_self self = {.session = cell->session,
                               .path = path,
                               .value = option_text(a, &option_value),
-                              .options = options_of(a)};
+                              .options = hold_options(a)};
     const struct holding holding = {&self, path, elect_acquire, elect_held, elect_release, NULL};
     return hold_run(cell, a, &holding);
 }
