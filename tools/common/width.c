@@ -1,32 +1,33 @@
 /* width.c - see width.h. */
+#define _GNU_SOURCE
 #include "tools/common/width.h"
 
+#include <locale.h>
+#include <pthread.h>
 #include <stdint.h>
-#include <stdlib.h>
+#include <wchar.h>
 
 #include "libcoord/base/utf8.h"
 
-/* Sorted, and without overlap. */
-static const struct range {
-    uint32_t first, last, columns;
-} ranges[] = {
-#include "tools/common/width_ranges.h"
-};
+enum { ASCII_END = 0x80 };
 
-static int compare(const void *key, const void *element)
+static locale_t unicode; /* the C library's own; 0 if it has none */
+
+static void load_unicode(void)
 {
-    const uint32_t *code = key;
-    const struct range *range = element;
-    return *code < range->first ? -1 : *code > range->last;
+    unicode = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
 }
 
 static size_t columns_of(uint32_t code)
 {
-    if (code < ranges[0].first)
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    if (code < ASCII_END)
         return 1;
-    const struct range *found =
-        bsearch(&code, ranges, sizeof(ranges) / sizeof(ranges[0]), sizeof(ranges[0]), compare);
-    return found != NULL ? found->columns : 1;
+    pthread_once(&once, load_unicode);
+    locale_t before = uselocale(unicode);
+    int columns = wcwidth((wchar_t)code);
+    uselocale(before);
+    return columns >= 0 ? (size_t)columns : 1;
 }
 
 size_t width_of(const char *text, size_t length)

@@ -1,4 +1,4 @@
-/* width.h - the columns that text takes on a terminal. The result does not depend on a locale. */
+/* width.h - the columns that text takes on a terminal. The user's locale does not matter. */
 #ifndef COORD_COMMON_WIDTH_H
 #define COORD_COMMON_WIDTH_H
 
