@@ -46,6 +46,7 @@ struct election {
     bool yielding;          /* ... because another bid or was promised: answer Probes as happy */
     bool probing;
     bool bidding;    /* the Probe under way is a bid */
+    bool crossed;    /* ... and this member has accepted another bid meanwhile */
     uint64_t number; /* of the Probe under way */
     uint32_t answered_mask, happy_mask;
     uint64_t highest_ballot; /* that anybody reported */

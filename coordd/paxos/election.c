@@ -51,6 +51,7 @@ static void send_probe(struct paxos *p, bool bid, struct paxos_effects *out)
 
     e->probing = true;
     e->bidding = m->bid = bid;
+    e->crossed = false;
     m->number = ++e->number;
     e->answered_mask = 1u << p->membership.self;
     e->happy_mask = 0;
@@ -121,19 +122,41 @@ static void judge(struct paxos *p, struct paxos_effects *out)
     send_probe(p, true, out);
 }
 
+static void yield_to_bid(struct paxos *p)
+{
+    p->election.probing = false;
+    p->election.yielding = true;
+    p->election.pause_until_ns = p->now_ns + election_patience_ns(p, BID_PAUSE_MS);
+}
+
+/* If this member has accepted a crossing bid, the others must have left that one no quorum. */
+static bool has_won(const struct paxos *p)
+{
+    const struct election *e = &p->election;
+    uint32_t accepted = e->answered_mask & ~e->happy_mask;
+    uint32_t for_rival = (expected(p) & ~accepted) | 1u << p->membership.self;
+
+    return quorum_prepared(&p->membership.quorums, accepted) &&
+           !(e->crossed && quorum_prepared(&p->membership.quorums, for_rival));
+}
+
 /* Late answers do not count: their senders may have accepted another bid since. */
 static void judge_bid(struct paxos *p, struct paxos_effects *out)
 {
     struct election *e = &p->election;
+    bool late = p->now_ns >= e->probe_until_ns;
 
-    if (p->now_ns >= e->probe_until_ns) {
-        election_back_off(p);
-        election_lose_patience(p);
-    } else if (quorum_prepared(&p->membership.quorums, e->answered_mask & ~e->happy_mask)) {
+    if (!late && has_won(p)) {
         e->probing = false;
         proposer_stand(p, out);
-    } else if ((expected(p) & ~e->answered_mask) == 0) {
+    } else if (!late && (expected(p) & ~e->answered_mask) != 0) {
+        return;
+    } else if (e->crossed) {
+        yield_to_bid(p);
+    } else {
         election_back_off(p);
+        if (late)
+            election_lose_patience(p);
     }
 }
 
@@ -203,17 +226,20 @@ int64_t election_wake_at(const struct paxos *p)
     return ns_max(p->acceptor.wait_until_ns, ns_max(e->happy_until_ns, e->pause_until_ns));
 }
 
-/* Of two bids that cross, that of the lower id wins. */
+/* Of two bids that cross, the higher id accepts that of the lower. Its own bid goes on, because
+ * the other members may have accepted it already. */
 static bool accept_bid(struct paxos *p, uint32_t from)
 {
     struct election *e = &p->election;
+    bool crosses = e->probing && e->bidding;
 
     if (p->role == PAXOS_CANDIDATE ||
-        (e->probing && e->bidding && p->config.self < p->membership.ids[from]))
+        (crosses && (e->crossed || p->config.self < p->membership.ids[from])))
         return false;
-    e->probing = false;
-    e->yielding = true;
-    e->pause_until_ns = p->now_ns + election_patience_ns(p, BID_PAUSE_MS);
+    if (crosses)
+        e->crossed = true;
+    else
+        yield_to_bid(p);
     return true;
 }
 

@@ -3,6 +3,7 @@
 #include "tests/support/runner.h"
 
 #include <CUnit/CUnit.h>
+#include <string.h>
 
 #include "coordd/paxos/ballot.h"
 #include "libcoord/base/units.h"
@@ -167,12 +168,71 @@ static void test_promisers_learn_to_wait_for_slow_promises(void)
     cluster_free(c);
 }
 
+/* ---- bids that cross ---- */
+
+enum { LOW, HIGH, FIRST_VOTER, BOTH_HAVE_BID_MS = 15, DECIDED_MS = 8 };
+
+static struct {
+    int for_high; /* so many voters hear HIGH's bid first */
+    int64_t at_ns, prepared_ns;
+    uint32_t bidders, candidates;
+} crossing;
+
+/* Only LOW and HIGH get so far as to bid. Their bids are held until both are under way. */
+static bool cross_bids(struct cluster *c, struct letter *l)
+{
+    if (l->message.kind == MESSAGE_PREPARE) {
+        crossing.prepared_ns = crossing.candidates == 0 ? c->now_ns : crossing.prepared_ns;
+        crossing.candidates |= 1u << l->from;
+    }
+    if (l->message.kind != MESSAGE_PROBE || !l->message.bid)
+        return l->message.kind == MESSAGE_PROBE && l->from >= FIRST_VOTER;
+    if (crossing.bidders == 0)
+        crossing.at_ns = c->now_ns + ms_to_ns(BOTH_HAVE_BID_MS);
+    if (c->now_ns >= crossing.at_ns)
+        return false;
+    crossing.bidders |= 1u << l->from;
+    bool is_second =
+        l->to >= FIRST_VOTER && (l->to - FIRST_VOTER < crossing.for_high) != (l->from == HIGH);
+    c->letters[c->letters_count++] =
+        (struct letter){l->from, l->to, crossing.at_ns + ms_to_ns(is_second), l->message};
+    l->message = (struct message){0};
+    return true;
+}
+
+static void cross(int alive, int for_high)
+{
+    struct cluster *c = cluster_new(5);
+
+    CU_ASSERT_TRUE_FATAL(cluster_leader(c, PATIENCE_MS) >= 0);
+    for (int i = 0; i < c->count; i++)
+        cluster_crash(c, i);
+    memset(&crossing, 0, sizeof crossing);
+    crossing.for_high = for_high;
+    c->intercept = cross_bids;
+    for (int i = 0; i < alive; i++)
+        cluster_start(c, i);
+    CU_ASSERT_TRUE(cluster_leader(c, PATIENCE_MS) >= 0);
+    CU_ASSERT_EQUAL(crossing.bidders, 1u << LOW | 1u << HIGH);
+    CU_ASSERT_TRUE(crossing.prepared_ns - crossing.at_ns < ms_to_ns(DECIDED_MS));
+    CU_ASSERT_TRUE(crossing.candidates == 1u << LOW || crossing.candidates == 1u << HIGH);
+    cluster_free(c);
+}
+
+static void test_one_of_two_crossing_bids_wins_at_once(void)
+{
+    for (int alive = 4; alive <= 5; alive++)
+        for (int for_high = 0; for_high <= alive - FIRST_VOTER; for_high++)
+            cross(alive, for_high);
+}
+
 static const struct test_case cases[] = {
     TEST(test_who_cannot_write_its_ballot_stands_but_once),
     TEST(test_who_cannot_write_its_ballot_is_named_in_vain),
     TEST(test_a_ballot_that_nobody_heard_of_refuses_nobody),
     TEST(test_slow_links_do_not_make_candidates_collide_for_ever),
     TEST(test_promisers_learn_to_wait_for_slow_promises),
+    TEST(test_one_of_two_crossing_bids_wins_at_once),
 };
 
 int main(int argc, char **argv)
