@@ -49,15 +49,35 @@ static void lie(struct fleet *f, struct machine *to, const struct fuzz_part *par
     blob_unref(frame);
 }
 
-static void ask_all(struct fleet *f, struct slice bytes)
+/* The machines whose key the request gives another data directory. They stop by design. */
+static uint32_t misnamed_by(const struct fleet *f, const Coord__V1__ReplaceKey *m)
 {
+    uint32_t mask = 0;
+
+    for (uint32_t i = 0; i < f->count; i++) {
+        Coord__V1__ReplaceKey right = fleet_request(f, &f->machines[i]);
+
+        if (slice_equal(slice_of(m->key.data, m->key.len),
+                        slice_of(right.key.data, right.key.len)) &&
+            m->incarnation != right.incarnation)
+            mask |= 1u << i;
+    }
+    return mask;
+}
+
+/* Returns the machines that an accepted request misnames. */
+static uint32_t ask_all(struct fleet *f, struct slice bytes)
+{
+    uint32_t misnamed = 0;
     Coord__V1__ReplaceKey *m = bytes.length <= REQUEST_BYTES_MAX
                                    ? coord__v1__replace_key__unpack(NULL, bytes.length, bytes.data)
                                    : NULL;
 
     for (uint32_t i = 0; m != NULL && i < f->count; i++)
-        (void)machine_ask(f, &f->machines[i], "operator:root", m);
+        if (machine_ask(f, &f->machines[i], "operator:root", m) == COORD__V1__STATUS__OK)
+            misnamed = misnamed_by(f, m);
     coord__v1__replace_key__free_unpacked(m, NULL);
+    return misnamed;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -65,6 +85,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct slice rest = slice_of(data, size);
     struct fleet *f = fleet_new(1);
     struct fuzz_part part;
+    uint32_t misnamed = 0;
 
     fleet_replace(f, fleet_join(f, REPLACED), UINT32_MAX);
     fleet_run(f, 100);
@@ -77,12 +98,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         else if (part.op % OP_KINDS == OP_INPUT)
             decode(part.bytes);
         else if (part.op % OP_KINDS == OP_REQUEST)
-            ask_all(f, part.bytes);
+            misnamed |= ask_all(f, part.bytes);
         else
             lie(f, &f->machines[LIARS + part.arg % 16 % (f->count - LIARS)], &part);
     }
     for (uint32_t i = LIARS; i < f->count; i++)
-        DEMAND(!f->machines[i].has_halted);
+        DEMAND(!f->machines[i].has_halted || (misnamed >> i & 1) != 0);
     DEMAND(fleet_free(f) == NULL);
     return 0;
 }
