@@ -24,7 +24,7 @@ enum bft_suspicion {
     BFT_LIED = 4,      /* there is evidence against the leader */
     BFT_JOINED = 5,    /* two members suspect it, or it does so itself */
     BFT_RESTARTED = 6, /* the sender is the leader, and has forgotten what it proposed */
-    BFT_ASKED = 7,     /* the host asked for another leader */
+    BFT_ASKED = 7,     /* the host asked for another leader, or clocks were set back */
     BFT_SUSPICION_MAX = BFT_ASKED,
 };
 

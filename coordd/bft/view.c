@@ -65,6 +65,11 @@ static void note_peak(struct bft *b)
         b->peak_ms = reached_ms;
         b->peak_ns = b->now_ns;
     }
+    /* A leader could bring the peak's time into the next view, however late that comes. The
+     * timeout is added so that the others' peaks are old enough, too. */
+    if (b->now_ns >= b->peak_ns + ms_to_ns(BFT_PEAK_MS + BFT_TIMEOUT_MS) &&
+        b->opened_view == b->record.view && b->peak_ms > bft_wall_ms(b) + BFT_VOTE_AHEAD_MS)
+        bft_suspect(b, BFT_ASKED);
 }
 
 /* ---- ALIVE ---- */

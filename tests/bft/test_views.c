@@ -296,13 +296,33 @@ static void test_views__clocks_that_are_set_back_during_a_write_stop_nothing(voi
     }
 }
 
+static void test_views__three_clocks_that_are_set_back_end_one_view(void)
+{
+    static const struct {
+        uint32_t ahead, view;
+    } cases[] = {{BFT_ALL, 2}, {M0 | M2 | M3, 2}, {M2 | M3, 1}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct world *w = script_open(0, 0);
+
+        set_clocks_ahead(w, cases[i].ahead);
+        world_run(w, 2000);
+        set_clocks_ahead(w, 0);
+        world_run(w, BFT_PEAK_MS - BFT_TIMEOUT_MS);
+        CU_ASSERT_EQUAL(status_of(w, 0).decided.view, 1);
+        world_run(w, 3 * BFT_PEAK_MS);
+        CU_ASSERT_EQUAL(status_of(w, 0).decided.view, cases[i].view);
+        script_end(w);
+    }
+}
+
 /* Member 2 leads view 2, and brings a block that is a minute ahead into view 3. */
 static void test_views__a_tail_may_have_only_a_time_that_three_clocks_lately_showed(void)
 {
     static const struct {
         uint32_t ahead, deaf, since_ms, appliers;
     } cases[] = {{M0 | M1 | M2, 0, 0, BFT_ALL},
-                 {M0 | M1 | M2, 0, BFT_PEAK_MS, 0},
+                 {M0 | M1 | M2, 0, BFT_PEAK_MS + 2 * BFT_TIMEOUT_MS, 0},
                  {M2 | M3, 0, 0, 0},
                  {M3, M3, 0, 0}};
 
@@ -316,7 +336,8 @@ static void test_views__a_tail_may_have_only_a_time_that_three_clocks_lately_sho
         network_heal(w);
         set_clocks_ahead(w, 0);
         world_run(w, cases[i].since_ms);
-        step_down(w, BFT_ALL);
+        if (cases[i].since_ms == 0) /* else the old peak has ended view 1 */
+            step_down(w, BFT_ALL);
         world_run(w, 20);
         m.change.high = w->nodes[0].disk.record.high;
         m.change.tail[m.change.tail_count++] = block_behind(w, &m.change.high.ref, 2, 7);
@@ -489,6 +510,7 @@ int main(int argc, char **argv)
         TEST(test_views__an_opening_block_needs_four_changes_and_their_choice),
         TEST(test_views__a_chosen_tail_must_be_present_valid_and_timely),
         TEST(test_views__clocks_that_are_set_back_during_a_write_stop_nothing),
+        TEST(test_views__three_clocks_that_are_set_back_end_one_view),
         TEST(test_views__a_tail_may_have_only_a_time_that_three_clocks_lately_showed),
         TEST(test_views__a_cell_that_is_too_slow_for_the_timeout_lengthens_it_for_a_while),
         TEST(test_views__a_view_that_opened_slowly_gives_its_blocks_as_long),
