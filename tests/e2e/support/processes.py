@@ -149,7 +149,10 @@ class Running:
     def __exit__(self, *_):
         if self.was_killed:  # it may still be dying, and the test may count on its witness
             self.process.wait()
+        # The members of `coordd dev` die after it, and keep their ports and files until then.
+        members = children(self.process.pid) if "dev" in self.process.args and self.process.poll() is None else []
         kill_with_witnesses(self.process)
+        until(lambda: not any(map(is_alive, members)), 10, "the members have ended")
         if self.process.stdin is not None:
             with contextlib.suppress(OSError):
                 self.process.stdin.close()
