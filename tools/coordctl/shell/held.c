@@ -54,12 +54,11 @@ int held_acquire(struct shell *sh, struct cell *cell, const struct arguments *a)
 {
     const char *path = a->operands[0];
     struct held h = {.next = sh->held, .cell = cell};
-    coord_stat stat; /* A cell that does not answer fails here, and not after the wait. */
-    coord_error error = coord_stat_get(cell->session, path, a->deadline_ms, &stat);
-    if (error != COORD_OK && error != COORD_ERR_NO_NODE)
-        return cell_refused(cell, path, error);
+    int code = hold_check_cell(cell, a);
+    if (code != EXIT_DONE)
+        return code;
     int64_t wait_ms = option_is_set(a, &option_try) ? 0 : option_ms(a, &option_wait);
-    error = acquire(a, sh->interactive ? 0 : wait_ms, &h);
+    coord_error error = acquire(a, sh->interactive ? 0 : wait_ms, &h);
     if (error == COORD_ERR_LOCK_HELD && wait_ms != 0) {
         hold_say_who_holds(cell, path);
         error = acquire(a, wait_ms, &h);

@@ -295,6 +295,15 @@ coord_lock_options hold_options(const struct arguments *a)
     return options;
 }
 
+int hold_check_cell(const struct cell *cell, const struct arguments *a)
+{
+    coord_stat stat;
+    coord_error error = coord_stat_get(cell->session, a->operands[0], a->deadline_ms, &stat);
+    if (error != COORD_OK && error != COORD_ERR_NO_NODE)
+        return cell_refused(cell, a->operands[0], error);
+    return EXIT_DONE;
+}
+
 int hold_acquire(struct cell *cell, const struct arguments *a, const struct holding *holding)
 {
     struct waiting w = {.holding = holding,

@@ -32,6 +32,9 @@ int hold_acquire(struct cell *cell, const struct arguments *a, const struct hold
 
 /* What the command line says about the lock. */
 coord_lock_options hold_options(const struct arguments *a);
+/* Looks the path up, so that a silent cell fails at the deadline and not after the wait for the
+ * lock. Returns the exit code. */
+int hold_check_cell(const struct cell *cell, const struct arguments *a);
 
 /* The messages of hold_run, for the shell. hold_not_acquired returns the exit code. */
 void hold_say_who_holds(const struct cell *cell, const char *path);

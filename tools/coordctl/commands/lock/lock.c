@@ -148,6 +148,8 @@ static int lock_hold(struct cell *cell, const struct arguments *a)
     struct holding holding = {&self, path, lock_acquire, lock_held, lock_release, NULL};
     if (a->operands_count > 1 || option_number(a, &option_limit) != 0)
         holding.obstacle = a->operands_count > 1 ? several_obstacle : semaphore_obstacle;
+    else if ((code = hold_check_cell(cell, a)) != EXIT_DONE)
+        return code;
     char *paths = list_of_paths(a);
     holding.path = paths;
     code = option_ms(a, &option_keep) == 0 ? hold_run(cell, a, &holding)
