@@ -1,5 +1,5 @@
 /* children.c - many children come and go in few revisions, below a node that is watched by somebody
- * slow. Whoever adds up the events has what a listing shows, unless it was told to read anew. */
+ * slow. Whoever makes up the events has what a listing shows, unless it was told to read anew. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -87,8 +87,10 @@ static void change(struct worker *w, int block, bool makes)
 
 void children_act(struct worker *w)
 {
-    for (int i = 0; i < BURST && !atomic_load(&w->mix->over); i++)
-        change(w, (int)prng_below(&w->prng, BLOCKS), prng_chance(&w->prng, 1, 2));
+    for (int i = 0; i < BURST && !atomic_load(&w->mix->over); i++) {
+        bool makes = prng_chance(&w->prng, 1, 2);
+        change(w, (int)prng_below(&w->prng, BLOCKS), makes);
+    }
 }
 
 static bool all_heard_the_last(void *context)

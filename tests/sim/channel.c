@@ -112,7 +112,8 @@ static void post(struct sim *s, struct channel *c, struct pipe *p, enum parcel_k
 {
     int64_t begins_ns = ns_max(s->now_ns, p->sent_ns);
     p->sent_ns = begins_ns + sending_ns(s, bytes);
-    pipe_add(p, kind, p->sent_ns + net_delay_ns(&s->net) + lateness_ns(s, c), bytes);
+    int64_t delay_ns = net_delay_ns(&s->net);
+    pipe_add(p, kind, p->sent_ns + delay_ns + lateness_ns(s, c), bytes);
     if (p->pumping)
         return;
     p->pumping = true;

@@ -193,8 +193,8 @@ static void turn(struct sim *s)
 {
     int64_t most = s->swarm.clock_ppm;
     s->journal.counts[COUNT_CLOCK_TURNS]++;
-    clock_turn(some_clock(s), s->now_ns,
-               (int64_t)prng_below(&s->clock_random, (uint64_t)(2 * most + 1)) - most);
+    int64_t ppm = (int64_t)prng_below(&s->clock_random, (uint64_t)(2 * most + 1)) - most;
+    clock_turn(some_clock(s), s->now_ns, ppm);
 }
 
 /* Time that nobody lived through: only where clocks may do what they want. */

@@ -92,8 +92,8 @@ static void dial_later(struct sim *s, uint32_t low, uint32_t high)
     if (l->up || l->dialling || !is_wanted(s, low, high))
         return;
     l->dialling = true;
-    sim_after(s, sim_around_ms(&s->net.random, s->swarm.reconnect_ms) + net_delay_ns(&s->net),
-              on_dial, s, low, high, 0, NULL);
+    int64_t pause_ns = sim_around_ms(&s->net.random, s->swarm.reconnect_ms);
+    sim_after(s, pause_ns + net_delay_ns(&s->net), on_dial, s, low, high, 0, NULL);
 }
 
 /* a: low, b: high */

@@ -229,6 +229,7 @@ static void end_workers(struct worker *workers, uint32_t count)
 
 struct sum {
     uint64_t runs, virtual_ms, calls, fewest_calls, twice;
+    uint64_t hash; /* a sum, so the order in which runs end does not matter */
     uint64_t counts[COUNT_KINDS];
     double began_s, shown_s;
     struct outcome failed; /* the first */
@@ -241,6 +242,7 @@ static void add(struct sum *sum, const struct outcome *o)
     sum->virtual_ms += (uint64_t)(o->virtual_ns / NS_PER_MS);
     sum->twice += o->twice;
     sum->calls += o->calls;
+    sum->hash += o->hash;
     if (sum->runs == 1 || o->calls < sum->fewest_calls)
         sum->fewest_calls = o->calls;
     for (int i = 0; i < COUNT_KINDS; i++)
@@ -266,6 +268,7 @@ static void summarize(const struct series *series, const struct sum *sum)
     printf("%" PRIu64 " calls of clients, at least %" PRIu64 " in each run; %" PRIu64
            " runs made twice and compared\n",
            sum->calls, sum->fewest_calls, sum->twice);
+    printf("hash of all runs: %016" PRIx64 "\n", sum->hash);
     series->simulator->summarize(sum->counts);
 }
 

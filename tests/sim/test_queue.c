@@ -106,8 +106,8 @@ static void test_clock__true_time_is_the_first_that_shows_the_local_one(void)
     prng_init(&random, 2);
     for (int i = 0; i < 1000; i++) {
         struct clock c;
-        clock_init(&c, (int64_t)prng_below(&random, UINT64_C(1000000000000)),
-                   (int64_t)prng_below(&random, 5001) - 2500, 0);
+        int64_t ppm = (int64_t)prng_below(&random, 5001) - 2500;
+        clock_init(&c, (int64_t)prng_below(&random, UINT64_C(1000000000000)), ppm, 0);
         int64_t local = c.base_local_ns + (int64_t)prng_below(&random, UINT64_C(60000000000));
         int64_t at = clock_true(&c, local);
         CU_ASSERT_TRUE(clock_local(&c, at) >= local);

@@ -110,8 +110,10 @@ static void test_scan__never_stumbles_over_garbage(void)
     for (int i = 0; i < 20000; i++) {
         const char *field;
         struct buffer packed = pack("/some/path");
-        for (uint64_t n = prng_below(&p, 4); n > 0; n--)
-            packed.data[prng_below(&p, packed.length)] = (uint8_t)prng_next(&p);
+        for (uint64_t n = prng_below(&p, 4); n > 0; n--) {
+            uint8_t byte = (uint8_t)prng_next(&p);
+            packed.data[prng_below(&p, packed.length)] = byte;
+        }
         enum err e = scan(&packed, &field);
         CU_ASSERT_TRUE(e == ERR_OK || e == ERR_INVALID);
         taken += e == ERR_OK;

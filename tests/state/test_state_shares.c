@@ -290,8 +290,8 @@ static void test_shares__the_quota_of_a_principal_is_its_best_match(void)
     prng_init(&prng, 1);
     begin();
     for (int round = 0; round < 500; round++) {
-        (void)set_quota("a", names[prng_below(&prng, NAMES)], QUOTA_RATE,
-                        prng_chance(&prng, 1, 2) ? 1 : QUOTA_NONE);
+        bool limits = prng_chance(&prng, 1, 2);
+        (void)set_quota("a", names[prng_below(&prng, NAMES)], QUOTA_RATE, limits ? 1 : QUOTA_NONE);
         struct slice name = slice_of_string(names[prng_below(&prng, NAMES)]);
         const struct quota *best = NULL;
         for (const struct quota *q = quota_first(l->state, QUOTA_WHO); q != NULL; q = quota_next(q))

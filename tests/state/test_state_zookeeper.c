@@ -334,9 +334,10 @@ static part_message draw_part(struct prng *p)
 {
     static const char *const paths[] = {"/a", "/a/b", "/a/b/c", "/d", "/d/"};
     static uint8_t data[] = "data";
+    uint64_t which = prng_below(p, 5);
     part_message part = part_of(
         (Coord__V1__ZooKeeperPart__Kind)prng_below(p, COORD__V1__ZOO_KEEPER_PART__KIND__FAIL),
-        paths[prng_below(p, 5)]);
+        paths[which]);
     uint64_t mode = prng_below(p, 8);
     part.n_acl = 1 + prng_below(p, 2);
     part.data = (ProtobufCBinaryData){prng_below(p, sizeof data), data};

@@ -188,7 +188,8 @@ static void show_votes(struct world *w, const struct known *k)
         m.kind = BFT_MESSAGE_FETCHED;
         m.fetched = (struct bft_fetched){.has_proof = true, .proof = proof};
     }
-    liar_say(w, forge_liar(w), forge_audience(w), &m);
+    uint32_t audience = forge_audience(w);
+    liar_say(w, forge_liar(w), audience, &m);
 }
 
 /* Two statements of an honest member: genuine ones that agree, or one with a wrong signature. */
@@ -228,8 +229,9 @@ void forge_something(struct world *w)
 
     if (w->plan.witnessed && often(&w->random, 20) && liar_tells(w, LIE_INVALID_BLOCK)) {
         struct blob *bytes = witnessed_forge(w);
+        uint32_t audience = forge_audience(w);
 
-        liar_transmit(w, forge_liar(w), NULL, forge_audience(w), KIND_INPUTS, bytes);
+        liar_transmit(w, forge_liar(w), NULL, audience, KIND_INPUTS, bytes);
         blob_unref(bytes);
     }
     if (k == NULL)

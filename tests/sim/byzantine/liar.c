@@ -56,8 +56,10 @@ static void garble(struct node *n, uint32_t members, const struct blob *bytes)
     struct prng *r = &n->world->random;
     struct blob *bad = blob_copy(blob_slice(bytes));
 
-    for (uint32_t i = between(r, 1, 3); i > 0; i--)
-        bad->data[prng_below(r, bad->length)] ^= (uint8_t)(1u << between(r, 0, 7));
+    for (uint32_t i = between(r, 1, 3); i > 0; i--) {
+        uint8_t bit = (uint8_t)(1u << between(r, 0, 7));
+        bad->data[prng_below(r, bad->length)] ^= bit;
+    }
     if (often(r, 20))
         bad->length = prng_below(r, bad->length);
     liar_transmit(n->world, n->member, n, members, 0, bad);
@@ -172,8 +174,10 @@ void liar_send(struct node *n, uint32_t members, struct blob *bytes, struct bft_
 
 static void replay(struct world *w, const struct blob *latest, struct blob *old)
 {
-    if (old != NULL && old != latest && often(&w->random, 20) && liar_tells(w, LIE_REPLAY))
-        liar_transmit(w, forge_liar(w), NULL, forge_audience(w), 0, old);
+    if (old != NULL && old != latest && often(&w->random, 20) && liar_tells(w, LIE_REPLAY)) {
+        uint32_t audience = forge_audience(w);
+        liar_transmit(w, forge_liar(w), NULL, audience, 0, old);
+    }
 }
 
 void liar_overhear(struct node *sender, struct blob *bytes, const struct bft_message *m)

@@ -104,9 +104,11 @@ void network_change(struct world *w)
     case 1:
         network_block(w, BFT_ALL, one, UINT32_MAX);
         break;
-    case 2:
-        network_block(w, some, between(r, 1, BFT_ALL), (uint32_t)prng_next(r));
+    case 2: {
+        uint32_t kinds = (uint32_t)prng_next(r);
+        network_block(w, some, between(r, 1, BFT_ALL), kinds);
         break;
+    }
     case 3: /* at most one member sees the votes; the next view has only tails to go by */
     case 4:
         network_block(w, BFT_ALL, often(r, 70) ? ~one : BFT_ALL,

@@ -201,10 +201,11 @@ static void on_fault(void *object, const struct queue_item *item)
     if (often(r, w->plan.step_down_percent))
         again(w, between(r, 0, lasts_ms), on_step_down);
     for (uint32_t i = often(r, w->plan.crash_percent) ? 0 : NODES_MAX; i < w->nodes_count; i++)
-        if (has(victims, i))
-            world_after(w, between(r, 0, lasts_ms * 1000),
-                        (struct queue_item){
-                            .run = on_crash, .object = &w->nodes[i], .a = maybe(r, 60, 20, 80)});
+        if (has(victims, i)) {
+            struct queue_item crash = {
+                .run = on_crash, .object = &w->nodes[i], .a = maybe(r, 60, 20, 80)};
+            world_after(w, between(r, 0, lasts_ms * 1000), crash);
+        }
     again(w, lasts_ms, on_fault);
 }
 

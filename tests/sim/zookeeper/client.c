@@ -261,8 +261,8 @@ static void act(struct zk_client *c)
     } else if (s->now_ns - c->heard_ns > ms_to_ns(c->timeout_ms)) {
         hang_up(c);
     } else if (c->is_established && !c->closes) {
-        send_calls(c, between(random_of(c), 1, s->swarm.outstanding),
-                   s->finishing || misbehaves(c, 4));
+        bool closes = s->finishing || misbehaves(c, 4);
+        send_calls(c, between(random_of(c), 1, s->swarm.outstanding), closes);
         if (misbehaves(c, 30))
             hang_up(c);
         else if (misbehaves(c, 4))
