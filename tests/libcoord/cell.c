@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/pidfd.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -102,7 +103,20 @@ void child_remove_directory(const char *directory)
         (void)waitpid(pid, NULL, 0);
 }
 
-static bool start(struct cell *c, char said[OUTPUT_BYTES])
+static bool write_settings(const struct cell *c, int member, const char *settings)
+{
+    char path[96];
+    (void)snprintf(path, sizeof path, "%s/%d", c->directory, member);
+    (void)mkdir(path, 0700);
+    (void)snprintf(path, sizeof path, "%s/%d/coordd.conf", c->directory, member);
+    FILE *file = fopen(path, "we");
+    if (file == NULL)
+        return false;
+    bool written = fputs(settings, file) >= 0;
+    return fclose(file) == 0 && written;
+}
+
+static bool start(struct cell *c, const char *settings, char said[OUTPUT_BYTES])
 {
     memset(c, 0, sizeof *c);
     said[0] = '\0';
@@ -117,6 +131,8 @@ static bool start(struct cell *c, char said[OUTPUT_BYTES])
         size_t length = strlen(c->endpoints);
         (void)snprintf(c->endpoints + length, sizeof c->endpoints - length, "%s127.0.0.1:%d",
                        i > 0 ? "," : "", c->port + i);
+        if (!write_settings(c, i + 1, settings))
+            return false;
     }
     int pipe_fds[2];
     if (pipe2(pipe_fds, O_CLOEXEC) != 0)
@@ -131,14 +147,24 @@ static bool start(struct cell *c, char said[OUTPUT_BYTES])
     return c->dev > 0 && wait_ready(c, said);
 }
 
-bool cell_start(struct cell *c)
+static bool start_or_complain(struct cell *c, const char *settings)
 {
     static char said[OUTPUT_BYTES];
-    if (start(c, said))
+    if (start(c, settings, said))
         return true;
     cell_stop(c);
     fprintf(stderr, "the cell did not get ready; it said:\n%s\n", said);
     return false;
+}
+
+bool cell_start(struct cell *c)
+{
+    return start_or_complain(c, "");
+}
+
+bool cell_start_steady(struct cell *c)
+{
+    return start_or_complain(c, "lease_ms = 5000\n");
 }
 
 static pid_t *member_pid(struct cell *c, uint32_t member)

@@ -21,6 +21,8 @@ struct cell {
 /* On free ports. False, with a line on stderr, if it does not get ready. Its processes
  * are killed with the thread that calls this, should it not get to cell_stop. */
 bool cell_start(struct cell *c);
+/* For a test that is not about elections: a long lease keeps the leader on a busy machine. */
+bool cell_start_steady(struct cell *c);
 /* Ends every process and removes the directory. */
 void cell_stop(struct cell *c);
 /* Members are numbered from 1. */

@@ -264,7 +264,7 @@ static void expect_forced_is_gone(bool late)
     coord_lock *lock = NULL, *passed = NULL;
     CU_ASSERT_EQUAL(coord_lock_adopt(node, 0, DEADLINE_MS, &lock), COORD_ERR_NOT_HELD);
     CU_ASSERT_EQUAL(coord_lock_acquire(theirs, DEADLINE_MS, &passed), COORD_OK);
-    CU_ASSERT(now_ms() - start_ms < 5000); /* no lease had to run out */
+    ASSERT_IN_TIME(now_ms() - start_ms < 5000); /* no lease had to run out */
     CU_ASSERT_EQUAL(coord_unlock(passed, DEADLINE_MS), COORD_OK);
     coord_node_close(node);
     coord_node_close(theirs);
@@ -392,7 +392,7 @@ int main(int argc, char **argv)
     };
     if (argc == 4 && strcmp(argv[1], "--wait") == 0)
         return wait_in_line(argv[2], argv[3]);
-    if (!cell_start(&cell))
+    if (!cell_start_steady(&cell))
         return EXIT_FAILURE;
     int result = run_suite("adopt", cases, sizeof cases / sizeof cases[0], argc, argv);
     cell_stop(&cell);

@@ -347,7 +347,7 @@ int main(int argc, char **argv)
         TEST(test_arguments__nothing_was_changed),
     };
     int result = EXIT_FAILURE;
-    if (!cell_start(&cell))
+    if (!cell_start_steady(&cell))
         return result;
     if (coord_client_open(cell.endpoints, NULL, &client) == COORD_OK &&
         coord_session_open(client, NULL, &session) == COORD_OK)

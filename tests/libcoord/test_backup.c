@@ -84,7 +84,7 @@ int main(int argc, char **argv)
         TEST(test_backup__the_client_demands_the_last_acknowledged_revision),
         TEST(test_backup__an_asynchronous_one_completes_after_a_cancelled_one),
     };
-    if (!cell_start(&cell))
+    if (!cell_start_steady(&cell))
         return EXIT_FAILURE;
     int result = run_suite("backup", cases, sizeof cases / sizeof cases[0], argc, argv);
     cell_stop(&cell);

@@ -553,7 +553,7 @@ int main(int argc, char **argv)
         TEST(test_cell__a_session_goes_on_in_another_client),
         TEST(test_cell__content_that_no_cell_takes_is_refused_before_it_is_sent),
     };
-    if (!cell_start(&cell))
+    if (!cell_start_steady(&cell))
         return EXIT_FAILURE;
     int result = run_suite("cell", cases, sizeof cases / sizeof cases[0], argc, argv);
     cell_stop(&cell);

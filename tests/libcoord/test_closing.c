@@ -283,7 +283,7 @@ int main(int argc, char **argv)
         TEST(test_closing__no_keeper_starts_after_the_close),
         TEST(test_closing__an_observer_or_a_watch_stops_between_two_reports),
     };
-    if (!cell_start(&cell))
+    if (!cell_start_steady(&cell))
         return 1;
     int status = run_suite("closing", cases, sizeof cases / sizeof cases[0], argc, argv);
     cell_stop(&cell);

@@ -162,7 +162,7 @@ int main(int argc, char **argv)
         TEST(test_command__a_process_with_another_effective_id_is_refused),
     };
     coord_guardian_main(argc, argv);
-    if (!cell_start(&cell))
+    if (!cell_start_steady(&cell))
         return EXIT_FAILURE;
     int result = run_suite("command", cases, sizeof cases / sizeof cases[0], argc, argv);
     cell_stop(&cell);

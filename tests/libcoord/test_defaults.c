@@ -69,7 +69,7 @@ int main(int argc, char **argv)
         TEST(test_defaults__a_session_may_be_waited_for_without_a_deadline),
         TEST(test_defaults__every_error_has_a_name_and_words_of_its_own),
     };
-    if (!cell_start(&cell))
+    if (!cell_start_steady(&cell))
         return EXIT_FAILURE;
     int result = run_suite("defaults", cases, sizeof cases / sizeof cases[0], argc, argv);
     cell_stop(&cell);

@@ -243,7 +243,7 @@ int main(int argc, char **argv)
         TEST(test_denied__throttled_asynchronous_forces_are_not_retried),
         TEST(test_denied__an_open_above_the_rate_names_the_quota),
     };
-    if (!cell_start(&cell))
+    if (!cell_start_steady(&cell))
         return EXIT_FAILURE;
     int result = run_suite("denied", cases, sizeof cases / sizeof cases[0], argc, argv);
     cell_stop(&cell);

@@ -206,7 +206,7 @@ int main(int argc, char **argv)
         TEST(test_engine__what_a_callback_sends_leaves_though_it_does_not_return),
         TEST(test_engine__clients_come_and_go_at_the_same_time),
     };
-    if (!cell_start(&cell))
+    if (!cell_start_steady(&cell))
         return EXIT_FAILURE;
     int result = run_suite("engine", cases, sizeof cases / sizeof cases[0], argc, argv);
     cell_stop(&cell);

@@ -179,7 +179,7 @@ static void test_failover__a_stopped_leader_is_left(void)
     CU_ASSERT_EQUAL(coord_set(s, "/stopped", "2", 1, NULL, DEADLINE_MS, NULL), COORD_OK);
     int64_t took = now_ms() - start;
     printf(" next write after %d ms ", (int)took);
-    CU_ASSERT(took < DEADLINE_MS / 2);
+    ASSERT_IN_TIME(took < DEADLINE_MS / 2);
     cell_signal(&cell, leader, SIGCONT);
     void *content = NULL;
     size_t length;
@@ -354,7 +354,8 @@ static void test_failover__without_a_cell_a_session_expires_after_its_grace(void
         cell_kill(&cell, i);
     CU_ASSERT_EQUAL(coord_set(s, "/never", "x", 1, NULL, DEADLINE_MS, NULL), COORD_ERR_EXPIRED);
     int64_t took = now_ms() - start;
-    CU_ASSERT(took > 1500 && took < DEADLINE_MS / 2);
+    CU_ASSERT(took > 1500);
+    ASSERT_IN_TIME(took < DEADLINE_MS / 2);
     CU_ASSERT_EQUAL(coord_session_state_now(s), COORD_SESSION_EXPIRED);
     CU_ASSERT(eventually(was_told_expired, &states, DEADLINE_MS));
     CU_ASSERT_EQUAL(states.jeopardy, 1);

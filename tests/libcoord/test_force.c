@@ -197,7 +197,7 @@ static void test_force__a_killed_session_expires_and_its_locks_pass_on(void)
     int64_t start_ms = now_ms();
     CU_ASSERT_EQUAL(coord_session_kill(killer, coord_session_id(victim), DEADLINE_MS), COORD_OK);
     CU_ASSERT_EQUAL_FATAL(coord_lock_acquire(wanted, 3 * DEADLINE_MS, &passed), COORD_OK);
-    CU_ASSERT(now_ms() - start_ms < 5000); /* no lease had to run out */
+    ASSERT_IN_TIME(now_ms() - start_ms < 5000); /* no lease had to run out */
     CU_ASSERT(eventually(is_expired, victim, DEADLINE_MS));
     CU_ASSERT_EQUAL(coord_unlock(passed, DEADLINE_MS), COORD_OK);
     CU_ASSERT_EQUAL(coord_unlock(lock, DEADLINE_MS), COORD_ERR_EXPIRED);

@@ -372,7 +372,7 @@ int main(int argc, char **argv)
     is_application = true;
     sem_init(&paused, 0, 0);
     sem_init(&resumed, 0, 0);
-    if (!cell_start(&cell))
+    if (!cell_start_steady(&cell))
         return EXIT_FAILURE;
     int result = run_suite("loan", cases, sizeof cases / sizeof cases[0], argc, argv);
     cell_stop(&cell);

@@ -210,7 +210,7 @@ int main(int argc, char **argv)
     };
     if (argc == 4 && strcmp(argv[1], "--fail-at") == 0)
         return use_all(argv[2], strtol(argv[3], NULL, 10));
-    if (!cell_start(&cell))
+    if (!cell_start_steady(&cell))
         return EXIT_FAILURE;
     int result = run_suite("memory", cases, sizeof cases / sizeof cases[0], argc, argv);
     cell_stop(&cell);

@@ -188,7 +188,7 @@ int main(int argc, char **argv)
         TEST(test_process__descriptors_avoid_the_standard_ones_and_close_on_exec),
     };
     coord_guardian_main(argc, argv);
-    if (!cell_start(&cell))
+    if (!cell_start_steady(&cell))
         return EXIT_FAILURE;
     int result = run_suite("process", cases, sizeof cases / sizeof cases[0], argc, argv);
     cell_stop(&cell);

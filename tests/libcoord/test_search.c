@@ -177,13 +177,13 @@ static void test_search__the_last_endpoint_is_reached_in_time(void)
     o.connect_timeout_ms = CONNECT_MS;
     int64_t before = now_ms();
     CU_ASSERT_EQUAL(coord_client_open(endpoints, &o, &client), COORD_OK);
-    CU_ASSERT(now_ms() - before <= CONNECT_MS);
+    ASSERT_IN_TIME(now_ms() - before <= CONNECT_MS);
     coord_client_close(client);
 
     o.connect_timeout_ms = CONNECT_BRIEFLY_MS;
     before = now_ms();
     CU_ASSERT_EQUAL(coord_client_open(silent, &o, &client), COORD_ERR_UNAVAILABLE);
-    CU_ASSERT(now_ms() - before < 4 * CONNECT_BRIEFLY_MS); /* the machine may be slow */
+    ASSERT_IN_TIME(now_ms() - before < 4 * CONNECT_BRIEFLY_MS); /* the machine may be slow */
     (void)close(fd);
 }
 

@@ -189,7 +189,7 @@ int main(int argc, char **argv)
         TEST(test_show__a_lock_being_taken_by_force_shows_as_revoking),
         TEST(test_show__a_killed_session_and_then_the_delay_of_its_lock),
     };
-    if (!cell_start(&cell))
+    if (!cell_start_steady(&cell))
         return EXIT_FAILURE;
     int result = run_suite("show", cases, sizeof cases / sizeof cases[0], argc, argv);
     cell_stop(&cell);

@@ -91,7 +91,7 @@ int main(int argc, char **argv)
         TEST(test_case_21__the_time_of_a_suspended_machine_counts),
         TEST(test_suspend__a_grant_revoked_in_jeopardy_does_not_cost_the_session),
     };
-    if (!cell_start(&cell))
+    if (!cell_start_steady(&cell))
         return EXIT_FAILURE;
     int result = run_suite("suspend", cases, sizeof cases / sizeof cases[0], argc, argv);
     cell_stop(&cell);

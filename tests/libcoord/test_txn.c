@@ -206,7 +206,7 @@ int main(int argc, char **argv)
         TEST(test_txn__a_read_is_as_fresh_as_is_asked_for),
         TEST(test_txn__a_request_above_the_message_limit_is_refused_and_the_session_goes_on),
     };
-    if (!cell_start(&cell))
+    if (!cell_start_steady(&cell))
         return EXIT_FAILURE;
     int result = run_suite("txn", cases, sizeof cases / sizeof cases[0], argc, argv);
     cell_stop(&cell);

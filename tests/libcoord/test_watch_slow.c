@@ -412,7 +412,7 @@ int main(int argc, char **argv)
         TEST(test_watch_slow__a_cache_hit_waits_for_its_event_after_a_timeout),
         TEST(test_watch_slow__the_start_of_an_observer_drops_no_queued_event),
     };
-    if (!cell_start(&cell))
+    if (!cell_start_steady(&cell))
         return EXIT_FAILURE;
     int result = run_suite("watch slow", cases, sizeof cases / sizeof cases[0], argc, argv);
     cell_stop(&cell);

@@ -17,6 +17,11 @@ const char *__tsan_default_suppressions(void)
 }
 #endif
 
+bool runner_is_timed(void)
+{
+    return getenv("COORD_TEST_UNTIMED") == NULL;
+}
+
 static size_t add_matching(CU_pSuite suite, const struct test_case *cases, size_t count,
                            const char *filter)
 {

@@ -18,9 +18,10 @@
 #define COORD_TESTS_SUPPORT_RUNNER_H
 
 #include <CUnit/CUnit.h>
+#include <stdbool.h>
 #include <stddef.h>
 
-/* With sanitizers, and in the preset `quick`, random tests divide their repetitions by
+/* With sanitizers, random tests divide their repetitions by
  * RUNNER_FEWER. Loops that fork or open databases run one case in RUNNER_ONE_IN, which is odd so
  * that they meet both even and odd cases. */
 #if defined __has_feature
@@ -28,12 +29,16 @@
 #define RUNNER_SANITIZED
 #endif
 #endif
-#if defined RUNNER_QUICK || defined RUNNER_SANITIZED || defined __SANITIZE_ADDRESS__ || \
-    defined __SANITIZE_THREAD__
+#if defined RUNNER_SANITIZED || defined __SANITIZE_ADDRESS__ || defined __SANITIZE_THREAD__
 enum { RUNNER_FEWER = 4, RUNNER_ONE_IN = 9 };
 #else
 enum { RUNNER_FEWER = 1, RUNNER_ONE_IN = 1 };
 #endif
+
+/* An upper bound on elapsed time, which a busy machine can exceed. The first tier of tests/run does
+ * not check it; the long tier runs each program that has one again. */
+#define ASSERT_IN_TIME(condition) CU_ASSERT(!runner_is_timed() || (condition))
+bool runner_is_timed(void);
 
 struct test_case {
     const char *name;
