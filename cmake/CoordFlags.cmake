@@ -19,22 +19,31 @@ if(NOT CMAKE_BUILD_TYPE AND PROJECT_IS_TOP_LEVEL)
 endif()
 set(CMAKE_C_FLAGS_DEBUG "-O0 -g3")
 # No NDEBUG: what is checked in a test is checked in production.
-set(COORD_DEBUG_INFO -g CACHE STRING "-g1 has only functions and lines, and builds faster")
+set(COORD_DEBUG_INFO -g1 CACHE STRING "-g1: functions and lines; -g: variables too, but slower to build")
 set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 ${COORD_DEBUG_INFO}")
 if(COORD_SANITIZE) # the build takes longer than the tests
     set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O1 ${COORD_DEBUG_INFO}")
 endif()
-# What ships is optimised as a whole, which saves a quarter of a request's instructions.
-# Its objects hold ordinary code as well. Tests link that, for 200 of them would take minutes
-# otherwise, and so do programs whose time is spent elsewhere.
-option(COORD_LTO "Optimise what ships as a whole; off: links take seconds less" ON)
+# The server and the shared library are each optimised as a whole, which saves a quarter of a
+# request's instructions. The other programs spend their time elsewhere, and link ordinary code.
+option(COORD_LTO "Optimise the server and the library as a whole; off: links take seconds less" ON)
 if(COORD_LTO AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND NOT COORD_SANITIZE)
-    set(COORD_SHIPPED_FLAGS "-O3 ${COORD_DEBUG_INFO} -flto=auto -ffat-lto-objects")
     set(COORD_PLAIN_LINK -fno-lto)
-    set(COORD_SHIPPED_LINK -flto=auto) # for a program below tests/ that counts what ships
-else()
-    set(COORD_SHIPPED_FLAGS ${CMAKE_C_FLAGS_RELWITHDEBINFO})
+    set(COORD_SHIPPED_LINK -flto=auto) # also for a program below tests/ that counts what ships
 endif()
+
+# Sets the optimisation of a folder of the product.
+function(coord_choose_flags folder)
+    set(flags "${CMAKE_C_FLAGS_RELWITHDEBINFO} ${COORD_FUZZED_FLAGS}")
+    if(COORD_SHIPPED_LINK AND (folder STREQUAL "tools/bench" OR NOT folder MATCHES "^tools/"))
+        set(flags "-O3 ${COORD_DEBUG_INFO} ${COORD_SHIPPED_LINK}")
+        # Ordinary code as well, where libcoord.a, the tools or the tests need it.
+        if(COORD_TESTS OR folder MATCHES "^(proto|libcoord|coordd/(contract|daemon|os))")
+            string(APPEND flags " -ffat-lto-objects")
+        endif()
+    endif()
+    set(CMAKE_C_FLAGS_RELWITHDEBINFO ${flags} PARENT_SCOPE)
+endfunction()
 
 find_program(COORD_CCACHE ccache)
 mark_as_advanced(COORD_CCACHE)
@@ -42,9 +51,14 @@ if(COORD_CCACHE AND NOT CMAKE_C_COMPILER_LAUNCHER)
     set(CMAKE_C_COMPILER_LAUNCHER ${COORD_CCACHE})
 endif()
 
-# Off for users, whose compiler may know more warnings, and at -O1, where gcc warns of impossible
-# paths. tests/run and the presets for developers turn it on.
-option(COORD_WERROR "Warnings are errors" OFF)
+# On for the tests with the gcc of Debian 12 and 13. Another compiler may know more warnings, and at
+# -O1 gcc warns of impossible paths.
+set(werror_default OFF)
+if(COORD_TESTS AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo"
+   AND "${CMAKE_C_COMPILER_ID} ${CMAKE_C_COMPILER_VERSION}" MATCHES "^GNU (12|14)\\.")
+    set(werror_default ON)
+endif()
+option(COORD_WERROR "Warnings are errors" ${werror_default})
 
 add_library(coord_flags INTERFACE)
 target_compile_options(coord_flags INTERFACE
@@ -80,7 +94,7 @@ if(COORD_FUZZ)
     endif()
     # Only what is fuzzed is watched for the ways it takes. The tests' own code is not, which
     # builds and runs faster.
-    string(APPEND COORD_SHIPPED_FLAGS " -fsanitize=fuzzer-no-link")
+    set(COORD_FUZZED_FLAGS -fsanitize=fuzzer-no-link)
     set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O1 -gline-tables-only")
     add_link_options(-fuse-ld=lld) # 170 programs, each in half the time
     # Warnings that gcc does not have of what is meant: {NULL}, CHECK(!"text"), an enumeration

@@ -5,7 +5,7 @@ add_library(coord_host STATIC
     positions.c reloader.c saver.c security.c vitals.c watchdog.c backup/backup_download.c
     backup/backup_feed.c backup/backup_folder.c backup/backup_make.c backup/backup_schedule.c
     backup/backups.c)
-target_compile_definitions(coord_host PRIVATE COORD_VERSION="${PROJECT_VERSION}")
+target_compile_definitions(coord_host PRIVATE COORD_VERSION="${COORD_VERSION}")
 target_link_libraries(coord_host
     PUBLIC coord_settings coord_rpc coord_progress
     PRIVATE coord_flags Threads::Threads)

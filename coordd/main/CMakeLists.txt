@@ -2,7 +2,7 @@
 # test program can put another VFS under SQLite.
 add_library(coord_main STATIC
     cell_listing.c coordd_main.c serve.c slow_rounds.c startup.c turns.c)
-target_compile_definitions(coord_main PRIVATE COORD_VERSION="${PROJECT_VERSION}")
+target_compile_definitions(coord_main PRIVATE COORD_VERSION="${COORD_VERSION}")
 target_link_libraries(coord_main
     PUBLIC coord_memory
     PRIVATE coord_byzantine coord_metrics coord_flags Threads::Threads)

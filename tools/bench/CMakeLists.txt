@@ -18,3 +18,6 @@ add_executable(coord-bench
     waiting.c
     watches.c)
 target_link_libraries(coord-bench PRIVATE coord coord_flags Threads::Threads)
+if(NOT COORD_TESTS) # it is not installed
+    set_target_properties(coord-bench PROPERTIES EXCLUDE_FROM_ALL ON)
+endif()

@@ -102,6 +102,7 @@ target_include_directories(coordctl_parts SYSTEM PRIVATE ${HISTEDIT_INCLUDE_DIR}
 
 add_executable(coordctl main.c)
 target_link_libraries(coordctl PRIVATE coordctl_parts coord_flags)
+target_link_options(coordctl PRIVATE ${COORD_PLAIN_LINK})
 install(TARGETS coordctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(FILES completion.bash RENAME coordctl
     DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)

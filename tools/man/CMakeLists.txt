@@ -6,7 +6,7 @@ list(REMOVE_ITEM headers ${first})
 add_custom_command(OUTPUT ${pages}/libcoord.3
     COMMAND ${CMAKE_COMMAND} -E rm -rf ${pages}
     COMMAND ${CMAKE_COMMAND} -E make_directory ${pages}
-    COMMAND ${CMAKE_COMMAND} -E env OUT=${pages} VERSION=${PROJECT_VERSION}
+    COMMAND ${CMAKE_COMMAND} -E env OUT=${pages} VERSION=${COORD_VERSION}
             awk -f ${CMAKE_CURRENT_SOURCE_DIR}/library.awk ${first} ${headers}
     DEPENDS library.awk ${first} ${headers}
     VERBATIM)
