@@ -25,6 +25,7 @@ enum {
     BID_PAUSE_MS = 60,          /* the same, having accepted a bid */
     BACKOFF_MIN_MS = 15,        /* after an attempt that came to nothing */
     BACKOFF_MAX_MS = 90,
+    HEIR_LAG_MS = 250,    /* an heir's answers lag behind the quorum's by at most this and a trip */
     FETCH_RETRY_MS = 100, /* before a follower asks the next peer for a change of voters */
     FULL_RETRY_MS = 500,  /* between attempts to write when there was no space */
     LOW_STAND_MS = 100,   /* with a full disk one leaves the field to others so long */
@@ -49,6 +50,7 @@ struct election {
     bool crossed;    /* ... and this member has accepted another bid meanwhile */
     uint64_t number; /* of the Probe under way */
     uint32_t answered_mask, happy_mask;
+    bool vetoed;             /* by an answer that no quorum overrules */
     uint64_t highest_ballot; /* that anybody reported */
     int64_t probe_until_ns;
     int64_t asked_ns, answered_ns; /* the Probe under way, and its last answer */
@@ -129,6 +131,7 @@ struct paxos {
 /* paxos.c */
 void become_follower(struct paxos *p, struct paxos_effects *out);
 void set_link(struct paxos *p, uint32_t place, bool up, struct paxos_effects *out);
+/* Becomes a follower. A leader names `to` as its heir; 0: the best one. */
 void relinquish(struct paxos *p, uint32_t to, struct paxos_effects *out);
 /* start.c */
 void start_first_step(struct paxos *p, struct paxos_effects *out);

@@ -1,7 +1,7 @@
 /* election.c - when to stand.
  *
- * A replica stands only if it is unhappy, every neighbour that answers is
- * unhappy too, and enough answer for a prepare quorum (Omni-Paxos: being
+ * A replica stands only if a prepare quorum is unhappy, itself included, and no
+ * answer shows that its leader lives or has a successor (Omni-Paxos: being
  * connected to a quorum decides, not having missed a heartbeat). A replica that
  * one link cuts off from a healthy leader so never disturbs it.
  *
@@ -55,6 +55,7 @@ static void send_probe(struct paxos *p, bool bid, struct paxos_effects *out)
     m->number = ++e->number;
     e->answered_mask = 1u << p->membership.self;
     e->happy_mask = 0;
+    e->vetoed = false;
     e->probe_until_ns = p->now_ns + election_patience_ns(p, PROBE_WINDOW_MS);
 }
 
@@ -103,12 +104,14 @@ static void judge(struct paxos *p, struct paxos_effects *out)
     struct election *e = &p->election;
     bool all = (expected(p) & ~e->answered_mask) == 0;
 
-    if (e->happy_mask != 0) {
+    if (e->vetoed) {
         election_back_off(p);
         return;
     }
-    if (!quorum_prepared(&p->membership.quorums, e->answered_mask)) {
-        if (p->now_ns >= e->probe_until_ns) {
+    if (!quorum_prepared(&p->membership.quorums, e->answered_mask & ~e->happy_mask)) {
+        if (e->happy_mask != 0 && (all || p->now_ns >= e->probe_until_ns)) {
+            election_back_off(p);
+        } else if (p->now_ns >= e->probe_until_ns) {
             election_back_off(p);
             election_lose_patience(p);
         }
@@ -256,6 +259,13 @@ void election_on_probe(struct paxos *p, uint32_t from, const struct message *m,
     answer->chosen = p->acceptor.chosen;
 }
 
+/* Another follower of the leader that we miss may not have noticed the loss yet. */
+static bool is_fellow_follower(const struct paxos *p, uint32_t from, const struct message *m)
+{
+    return p->leader_id != 0 && p->membership.ids[from] != p->leader_id &&
+           m->ballot == p->acceptor.promised;
+}
+
 void election_on_probed(struct paxos *p, uint32_t from, const struct message *m,
                         struct paxos_effects *out)
 {
@@ -267,6 +277,7 @@ void election_on_probed(struct paxos *p, uint32_t from, const struct message *m,
     e->answered_mask |= 1u << from;
     if (m->happy)
         e->happy_mask |= 1u << from;
+    e->vetoed |= m->happy && !is_fellow_follower(p, from, m);
     e->answered_ns = p->now_ns;
     election_tick(p, out);
 }

@@ -645,8 +645,12 @@ void leader_tick(struct paxos *p, struct paxos_effects *out)
         p->now_ns - l->progress_ns > lease_ns(p) * LEADER_STALL_LEASES ||
         p->now_ns - p->disk_ns > lease_ns(p) * LEADER_STALL_LEASES) {
         paxos_effects_note(out, PAXOS_NOTE_STALLED, p->config.self);
-        become_follower(p, out);
-        election_back_off(p);
+        if (paxos_in_contact(p, p->now_ns)) {
+            relinquish(p, 0, out);
+        } else { /* an heir skips the pre-vote, and the majority may have a leader already */
+            become_follower(p, out);
+            election_back_off(p);
+        }
         return;
     }
     for (uint32_t i = 0; i < p->membership.places; i++) {

@@ -6,7 +6,8 @@
  *   L2  the lease counts from before the round was sent that a quorum granted, for
  *       that round's firm part, shortened by the rate margin; it is void once a
  *       higher ballot is promised.
- *   L3  nothing is served before the barrier of this ballot is applied. */
+ *   L3  nothing is served before the barrier of this ballot is applied.
+ *   L4  a leader that leaves its role, for whatever reason, releases its followers' grants. */
 #ifndef COORD_PAXOS_LEADER_H
 #define COORD_PAXOS_LEADER_H
 

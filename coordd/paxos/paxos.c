@@ -9,11 +9,25 @@
 #include "coordd/paxos/core.h"
 #include "libcoord/base/check.h"
 
-void become_follower(struct paxos *p, struct paxos_effects *out)
+static void release_followers(struct paxos *p, uint32_t heir, struct paxos_effects *out)
+{
+    struct message *m =
+        paxos_effects_send(out, membership_others(&p->membership), MESSAGE_RELINQUISH);
+
+    m->ballot = p->leader.ballot;
+    m->number = heir;
+    if (p->acceptor.chosen == p->leader.last_slot)
+        m->chosen = p->acceptor.chosen;
+}
+
+/* The only way out of leadership (L4). `heir` stands at once; with 0 there is an election. */
+static void leave_role(struct paxos *p, uint32_t heir, struct paxos_effects *out)
 {
     bool changed = p->role != PAXOS_FOLLOWER || p->leader_id != 0;
 
-    p->role = PAXOS_FOLLOWER;
+    if (p->role == PAXOS_LEADER)
+        release_followers(p, heir, out);
+    p->role = PAXOS_FOLLOWER; /* the lease ends before that message leaves */
     p->leader_id = 0;
     p->election.happy_until_ns = ns_min(p->election.happy_until_ns, p->now_ns);
     p->election.probing = false;
@@ -21,6 +35,23 @@ void become_follower(struct paxos *p, struct paxos_effects *out)
     proposer_reset(&p->proposer);
     if (changed)
         paxos_effects_note(out, PAXOS_NOTE_ROLE, 0);
+}
+
+void become_follower(struct paxos *p, struct paxos_effects *out)
+{
+    leave_role(p, 0, out);
+}
+
+void relinquish(struct paxos *p, uint32_t to, struct paxos_effects *out)
+{
+    if (p->role != PAXOS_LEADER) {
+        become_follower(p, out);
+        return;
+    }
+    leave_role(p, to != 0 ? to : leader_heir(p, p->membership.quorums.voters), out);
+    /* Not at once against the one that was named. */
+    p->election.yielding = true;
+    p->election.pause_until_ns = p->now_ns + ms_to_ns(PROMISE_PAUSE_MS);
 }
 
 /* ---- messages ---- */
@@ -159,29 +190,6 @@ static void on_link(struct paxos *p, const struct paxos_event *e, struct paxos_e
         set_link(p, (uint32_t)index, e->up, out);
     else if (e->up)
         hello_tell(p, e->from, out);
-}
-
-/* Lead no longer, and spare the others the wait; `to` is to stand at once, 0: the
- * one that holds most. */
-void relinquish(struct paxos *p, uint32_t to, struct paxos_effects *out)
-{
-    uint64_t ballot = p->leader.ballot;
-    uint32_t heir =
-        to == 0 && p->role == PAXOS_LEADER ? leader_heir(p, p->membership.quorums.voters) : to;
-    bool led = p->role == PAXOS_LEADER;
-    struct message *m;
-
-    become_follower(p, out); /* the lease ends first */
-    if (!led)
-        return;
-    m = paxos_effects_send(out, membership_others(&p->membership), MESSAGE_RELINQUISH);
-    m->ballot = ballot;
-    m->number = heir;
-    if (p->acceptor.chosen == p->leader.last_slot)
-        m->chosen = p->acceptor.chosen;
-    /* Not at once against the one that was named. */
-    p->election.yielding = true;
-    p->election.pause_until_ns = p->now_ns + ms_to_ns(PROMISE_PAUSE_MS);
 }
 
 void paxos_lose_state(struct paxos *p, struct paxos_effects *out)

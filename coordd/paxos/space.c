@@ -72,13 +72,28 @@ static bool told_of_space(const struct paxos *p, uint32_t index)
 }
 
 /* A member that just started neither grants nor stands. One that is far behind or has no state
- * does grant. */
-static bool can_lead_soon(const struct paxos *p, uint32_t index)
+ * does grant. One whose machine has died keeps its link for seconds, but lags behind the quorum. */
+const char *paxos_why_no_heir(const struct paxos *p, uint32_t member)
 {
+    const struct leader_peer *known;
     struct paxos_peer peer;
 
-    paxos_peer(p, p->membership.ids[index], &peer);
-    return peer.ready && p->leader.peers[index].granting;
+    paxos_peer(p, member, &peer);
+    if (!peer.linked)
+        return "the leader has no link to it";
+    known = &p->leader.peers[membership_index(&p->membership, member)];
+    if (!peer.alive ||
+        ns_min(p->leader.lease.granted_ns, p->now_ns) - known->answered_ns - ms_to_ns(HEIR_LAG_MS) >
+            known->fastest_ns)
+        return "it does not answer the leader";
+    if (!peer.ready)
+        return "it has not caught up with the leader";
+    return known->granting ? NULL : "it has just started, or is stopping";
+}
+
+static bool can_lead_soon(const struct paxos *p, uint32_t index)
+{
+    return paxos_why_no_heir(p, p->membership.ids[index]) == NULL;
 }
 
 /* The best linked successor: its index, or the number of members if there is none. Disk space

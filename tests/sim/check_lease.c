@@ -5,6 +5,7 @@
 
 #include "coordd/paxos/paxos.h"
 #include "coordd/replica/inner.h"
+#include "tests/sim/said.h"
 #include "tests/sim/sim.h"
 
 /* Whoever is down waits when it comes back. */
@@ -72,4 +73,30 @@ void check_lease_held(struct sim *s, const struct server *n, const char *answer)
     if (n->lacks_lease)
         journal_fail(&s->journal, VERDICT_SAFETY, "member %" PRIu32 " sends %s without its lease",
                      n->id, answer);
+}
+
+uint64_t check_lease_ballot(const struct server *n)
+{
+    const struct paxos *p = replica_paxos(n->replica);
+    return paxos_role(p) == PAXOS_LEADER ? paxos_ballot(p) : 0;
+}
+
+static bool releases(const struct effects *out, uint32_t peer, uint64_t ballot)
+{
+    for (const struct effect *e = out->list; e < out->list + out->count; e++)
+        if (e->kind == EFFECT_SEND_PEER && e->peer == peer &&
+            said_relinquished(blob_slice(e->bytes)) == ballot)
+            return true;
+    return false;
+}
+
+void check_lease_released(const struct server *n, uint64_t ballot)
+{
+    if (ballot == 0 || check_lease_ballot(n) == ballot)
+        return;
+    for (uint32_t id = 1; id <= n->sim->servers_count; id++)
+        if (paxos_linked(replica_paxos(n->replica), id) && !releases(&n->effects, id, ballot))
+            journal_fail(&n->sim->journal, VERDICT_LIVENESS,
+                         "member %" PRIu32 " leads no longer, but leaves member %" PRIu32 " bound",
+                         n->id, id);
 }

@@ -16,5 +16,9 @@ void check_lease(struct sim *s, const struct server *n);
 bool check_lease_excuses(const struct server *n, int64_t local_ns);
 /* The server sends such an answer. */
 void check_lease_held(struct sim *s, const struct server *n, const char *answer);
+/* The ballot that the server leads, or 0. */
+uint64_t check_lease_ballot(const struct server *n);
+/* After a step before which it led that ballot: if the term is over, it releases all followers. */
+void check_lease_released(const struct server *n, uint64_t ballot);
 
 #endif

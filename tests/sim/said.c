@@ -158,6 +158,17 @@ uint64_t said_state_slot(struct slice envelope)
     return slot;
 }
 
+uint64_t said_relinquished(struct slice envelope)
+{
+    struct scratch scratch;
+    scratch_init(&scratch);
+    const Coord__V1__Message *m = decode(&scratch, envelope);
+    bool releases = m != NULL && m->body_case == COORD__V1__MESSAGE__BODY_RELINQUISH;
+    uint64_t ballot = releases ? m->relinquish->ballot : 0;
+    scratch_release(&scratch);
+    return ballot;
+}
+
 static uint32_t list_level(Coord__V1__Entry *const *entries, size_t count)
 {
     uint32_t highest = 0;

@@ -20,5 +20,7 @@ uint64_t said_state_slot(struct slice envelope);
 uint32_t said_list_level(struct slice envelope);
 /* For the trace: what an envelope holds, in a few words. */
 void said_text(struct slice envelope, char *out, size_t out_bytes);
+/* The ballot of a Relinquish; 0 for any other message. */
+uint64_t said_relinquished(struct slice envelope);
 
 #endif

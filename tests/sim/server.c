@@ -296,7 +296,9 @@ static void step_paxos(struct server *n, const struct replica_event *event)
 {
     bool excused = check_lease_excuses(n, event->now_ns);
     check_timers_before(&n->timers, n->replica, event);
+    uint64_t ballot = check_lease_ballot(n);
     replica_step(n->replica, event, &n->effects);
+    check_lease_released(n, ballot);
     check_timers(&n->timers, n->replica, event, &n->sim->journal);
     n->lacks_lease = !excused && !check_lease_excuses(n, event->now_ns);
     truth_applied(&n->sim->truth, n->id, paxos_applied(replica_paxos(n->replica)));
