@@ -95,6 +95,21 @@ static inline uint32_t status_leader(const struct service *sv)
     return paxos_leader(sv->paxos);
 }
 
+static inline uint64_t status_ballot(const struct service *sv)
+{
+    return paxos_ballot(sv->paxos);
+}
+
+static inline int64_t status_leader_heard_ns(const struct service *sv)
+{
+    return paxos_announcement(sv->paxos).heard_ns;
+}
+
+static inline const char *status_why_no_heir(const struct service *sv, uint32_t member)
+{
+    return paxos_why_no_heir(sv->paxos, member);
+}
+
 static inline bool status_established(const struct service *sv)
 {
     return paxos_established(sv->paxos);

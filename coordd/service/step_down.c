@@ -1,5 +1,6 @@
 /* step_down.c - the clients' side of a hand-over: answers the StepDown request, and builds the
  * HandOver entry from the remaining leases and delays. The replica's hand_over.c drives it. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "coordd/service/access.h"
@@ -10,6 +11,18 @@
 /* Of all delays. What goes beyond is left out: the next leader begins those anew. An entry
  * that is too large for a message would reach nobody. */
 enum { DELAYS_BYTES_MAX = 1024 * 1024, DELAY_BYTES = 32 /* beside its name */ };
+
+static bool refuses_heir(struct service *sv, struct client_stream *s, uint32_t heir)
+{
+    const char *why = status_why_no_heir(sv, heir);
+    char message[128];
+
+    if (why == NULL)
+        return false;
+    snprintf(message, sizeof message, "to: member %u cannot take over: %s", heir, why);
+    streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__UNAVAILABLE, message);
+    return true;
+}
 
 void step_down_asked(struct service *sv, struct client_stream *s, const Coord__V1__StepDown *asked)
 {
@@ -35,6 +48,8 @@ void step_down_asked(struct service *sv, struct client_stream *s, const Coord__V
                               "no other member can take over the leadership");
         return;
     }
+    if (asked->to != 0 && refuses_heir(sv, s, asked->to))
+        return;
     audit_step_down(sv, s->principal, asked->to);
     service_begin_hand_over(sv, asked->to, s->id);
 }

@@ -1,7 +1,5 @@
 /* test_step_down.c - a hand-over that is refused for a while, or whose answer is lost. */
 #include <limits.h>
-#include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,10 +11,10 @@ enum { DEADLINE_MS = 30000, SHORT_MS = 500 };
 
 static struct cell cell;
 static int hand_overs;
-static char first_leader[64], last_leader[64]; /* addresses of those that handed over */
-static bool stays_cut_off;                     /* after the first hand-over */
+static bool stays_cut_off; /* after the first hand-over */
 
 static int refusals_left; /* the leader answers so often that it has no majority */
+static Coord__V1__Status refusal_status = COORD__V1__STATUS__UNAVAILABLE;
 
 static bool loses_answer, refuses;
 
@@ -24,7 +22,7 @@ __typeof__(call_reply) __real_call_reply, __wrap_call_reply;
 const Coord__V1__Answer *__wrap_call_reply(const struct call *c, size_t i, const char **ret_why)
 {
     static Coord__V1__Answer refusal = COORD__V1__ANSWER__INIT;
-    refusal.status = COORD__V1__STATUS__UNAVAILABLE;
+    refusal.status = refusal_status;
     *ret_why = "";
     if (refuses)
         return &refusal;
@@ -46,13 +44,8 @@ coord_error __wrap_call_ask_all(struct call *c, const Coord__V1__ExecuteRequest 
     if (e != COORD_OK || request->request_case != COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN)
         return e;
     const Coord__V1__Answer *a = __real_call_reply(c, 0, &why);
-    if (a != NULL && a->status == COORD__V1__STATUS__OK) {
-        (void)snprintf(last_leader, sizeof last_leader, "%s", addresses[0]);
-        if (++hand_overs == 1) {
-            memcpy(first_leader, last_leader, sizeof first_leader);
-            loses_answer = true;
-        }
-    }
+    if (a != NULL && a->status == COORD__V1__STATUS__OK && ++hand_overs == 1)
+        loses_answer = true;
     return e;
 }
 
@@ -94,13 +87,47 @@ static void test_step_down__an_unknown_outcome_is_not_a_timeout(void)
     CU_ASSERT_EQUAL(step_down(0, SHORT_MS), COORD_ERR_MAYBE_APPLIED);
 }
 
-static void test_step_down__a_dead_target_does_not_cause_a_second_hand_over(void)
+static uint32_t leader_of(coord_client *client)
+{
+    uint32_t leader = 0;
+    for (int64_t end_ms = now_ms() + DEADLINE_MS; leader == 0 && now_ms() < end_ms;) {
+        coord_status *status;
+        CU_ASSERT_EQUAL_FATAL(coord_status_get(client, DEADLINE_MS, &status), COORD_OK);
+        leader = status->leader;
+        coord_status_free(status);
+    }
+    return leader;
+}
+
+/* To the client, an OK without any effect is a leader that has won the next election. */
+static void test_step_down__a_leader_that_is_elected_again_is_asked_again(void)
+{
+    coord_client *client = open_client(&cell);
+    stays_cut_off = false;
+    uint32_t before = leader_of(client);
+    refusal_status = COORD__V1__STATUS__OK;
+    refusals_left = 1;
+    CU_ASSERT_EQUAL(coord_step_down(client, 0, DEADLINE_MS), COORD_OK);
+    CU_ASSERT_NOT_EQUAL(leader_of(client), before);
+    before = leader_of(client);
+    refusals_left = INT_MAX;
+    CU_ASSERT(coord_step_down(client, 0, DEADLINE_MS) == COORD_ERR_UNAVAILABLE ||
+              leader_of(client) != before);
+    refusals_left = 0;
+    refusal_status = COORD__V1__STATUS__UNAVAILABLE;
+    coord_client_close(client);
+}
+
+static void test_step_down__a_dead_target_causes_no_hand_over(void)
 {
     stays_cut_off = false;
-    cell_signal(&cell, CELL_MEMBERS, SIGKILL);
-    coord_error e = step_down(CELL_MEMBERS, DEADLINE_MS);
-    CU_ASSERT(e == COORD_ERR_MAYBE_APPLIED || e == COORD_OK); /* OK: the same leader won again */
-    CU_ASSERT_STRING_EQUAL(last_leader, first_leader);
+    hand_overs = 0;
+    cell_kill(&cell, CELL_MEMBERS);
+    coord_client *client = open_client(&cell);
+    CU_ASSERT_EQUAL(coord_step_down(client, CELL_MEMBERS, DEADLINE_MS), COORD_ERR_UNAVAILABLE);
+    CU_ASSERT_PTR_NOT_NULL(strstr(coord_error_detail(), "member 5 cannot take over"));
+    CU_ASSERT_EQUAL(hand_overs, 0);
+    coord_client_close(client);
 }
 
 int main(int argc, char **argv)
@@ -109,7 +136,8 @@ int main(int argc, char **argv)
         TEST(test_step_down__a_refusal_is_repeated_and_is_no_unknown_outcome),
         TEST(test_step_down__a_lost_answer_does_not_cause_a_second_hand_over),
         TEST(test_step_down__an_unknown_outcome_is_not_a_timeout),
-        TEST(test_step_down__a_dead_target_does_not_cause_a_second_hand_over),
+        TEST(test_step_down__a_leader_that_is_elected_again_is_asked_again),
+        TEST(test_step_down__a_dead_target_causes_no_hand_over),
     };
     if (!cell_start(&cell))
         return EXIT_FAILURE;

@@ -277,7 +277,9 @@ COORD_API COORD_MUST_USE coord_error coord_session_kill(coord_session *session, 
                                                         int64_t deadline_ms);
 /* Transfers the cell's leadership to member @to (0: the leader chooses). No data or session is
  * lost; calls may be delayed briefly. A lost answer does not depose the successor. COORD_OK means
- * that the leader has stepped down; another member may win the election (coord_status_get).
+ * that @to led already, or that another member leads now; that may be a third one
+ * (coord_status_get). Returns COORD_ERR_UNAVAILABLE if the leader stays: @to is down or has not
+ * caught up, or the leader was elected again (with @to 0, three times).
  * Returns COORD_ERR_MAYBE_APPLIED if the leader was asked and the outcome is unknown. */
 COORD_API COORD_MUST_USE coord_error coord_step_down(coord_client *client, uint32_t to,
                                                      int64_t deadline_ms);

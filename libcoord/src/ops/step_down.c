@@ -2,7 +2,8 @@
  *
  * A hand-over is not idempotent, so it is sent to one leader only. If that one gives no verdict
  * and a wanted member leads afterwards, the request is fulfilled. A leader that has lost contact
- * with its majority refuses without acting, and is asked again until the deadline. */
+ * with its majority refuses without acting, and is asked again until the deadline. One that
+ * wins the election after its own hand-over is asked again too. */
 #include <stdio.h>
 #include <string.h>
 
@@ -13,6 +14,8 @@
 enum {
     LEADER_WAIT_MS = 3000, /* for one server */
     LEADER_PAUSE_MS = 50,
+    HEIR_TRIES_MAX = 40, /* a member that has just started gets two seconds; then UNAVAILABLE */
+    HAND_OVERS_MAX = 3,  /* after which the same member leads; likewise */
 };
 
 struct hand_over {
@@ -20,8 +23,10 @@ struct hand_over {
     uint32_t asked;   /* the member that may have acted on the request */
     bool repeated;    /* it was asked more than once */
     uint32_t refuser; /* the last member that certainly did not act on it */
-    bool has_peers;   /* the leader is not the only voter */
-    uint32_t turn;    /* in the client's endpoints */
+    bool confirmed;   /* `asked` has stepped down, and the successor is not known yet */
+    uint32_t hand_overs_count, heir_tries_count;
+    bool has_peers; /* the leader is not the only voter */
+    uint32_t turn;  /* in the client's endpoints */
     char address[CLIENT_SESSION_ADDRESS_BYTES_MAX + 1];
     char why[DETAIL_BYTES];
 };
@@ -63,6 +68,20 @@ static coord_error try_again(struct call *c)
     return ++c->tries > 1 ? call_pause(c, LEADER_PAUSE_MS) : COORD_OK;
 }
 
+static bool refuses_heir(const Coord__V1__Answer *refusal)
+{
+    return strncmp(refusal->message, "to:", 3) == 0;
+}
+
+/* The caller gets this reason rather than a timeout. */
+static bool refuses_heir_for_good(struct call *c, const Coord__V1__Answer *refusal)
+{
+    enum { LAST_TRY_MS = 4 * LEADER_PAUSE_MS };
+    struct hand_over *h = c->state;
+    return refuses_heir(refusal) && (++h->heir_tries_count >= HEIR_TRIES_MAX ||
+                                     unary_wait_ms(c->deadline_ns, LAST_TRY_MS) < LAST_TRY_MS);
+}
+
 static coord_error requested(struct call *c, coord_error e)
 {
     struct hand_over *h = c->state;
@@ -70,9 +89,17 @@ static coord_error requested(struct call *c, coord_error e)
         return give_up(c, e);
     const Coord__V1__Answer *answer = reply(c);
     enum err status = answer != NULL ? client_status_of(answer) : ERR_NOT_LEADER;
-    if (status != ERR_UNAVAILABLE || !h->has_peers)
+    if (status == ERR_OK && h->to != h->asked) {
+        h->confirmed = true;
+        h->hand_overs_count++;
+        (void)snprintf(h->why, sizeof h->why, "member %u stepped down, and nobody leads yet",
+                       h->asked);
+        return try_again(c);
+    }
+    if (status != ERR_UNAVAILABLE || !h->has_peers || refuses_heir_for_good(c, answer))
         return status == ERR_NOT_LEADER ? try_again(c) : call_take_answer(c, answer, NULL);
-    (void)snprintf(h->why, sizeof h->why, "%.80s: it has no contact with a majority", h->address);
+    (void)snprintf(h->why, sizeof h->why, "%.80s: %.160s", h->address,
+                   refuses_heir(answer) ? answer->message : "it has no contact with a majority");
     if (!h->repeated) {
         h->refuser = h->asked;
         h->asked = 0;
@@ -80,23 +107,42 @@ static coord_error requested(struct call *c, coord_error e)
     return try_again(c);
 }
 
-static coord_error leader_found(struct call *c, uint32_t leader)
+/* A ready voter other than the leader and `except`, or 0. */
+static uint32_t third_voter(const Coord__V1__MemberStatus *leader, uint32_t except)
+{
+    for (size_t i = 0; i < leader->n_list; i++) {
+        const Coord__V1__MemberInfo *m = leader->list[i];
+        if (m->role == COORD__V1__MEMBER_INFO__ROLE__VOTER && m->ready && m->id != leader->id &&
+            m->id != except)
+            return m->id;
+    }
+    return 0;
+}
+
+static coord_error leader_found(struct call *c, const Coord__V1__MemberStatus *status)
 {
     struct hand_over *h = c->state;
+    uint32_t leader = status->id;
     if (h->asked != 0 && leader != h->asked) {
-        if (h->to == 0 || h->to == leader)
+        if (h->to == 0 || h->to == leader || h->confirmed)
             return COORD_OK;
         return fail(COORD_ERR_MAYBE_APPLIED, "member %u did not confirm, and member %u leads now",
                     h->asked, leader);
     }
-    if (h->to == 0 && h->refuser != 0 && leader != h->refuser)
-        return COORD_OK; /* another hand-over could return the leadership to the refuser */
+    if (h->confirmed && h->to != 0)
+        return fail(COORD_ERR_UNAVAILABLE,
+                    "to: member %u did not take over, and member %u leads again", h->to, leader);
+    if (h->hand_overs_count == HAND_OVERS_MAX)
+        return fail(COORD_ERR_UNAVAILABLE, "member %u stepped down, but was elected again", leader);
     Coord__V1__StepDown m = COORD__V1__STEP_DOWN__INIT;
     Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
-    m.to = h->to;
+    /* Either the refuser or this member led when the call began. */
+    m.to = h->to == 0 && h->refuser != 0 && leader != h->refuser ? third_voter(status, h->refuser)
+                                                                 : h->to;
     request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN;
     request.step_down = &m;
-    h->repeated = h->asked != 0;
+    h->repeated = h->asked != 0 && !h->confirmed;
+    h->confirmed = false;
     h->asked = leader;
     return ask(c, &request, requested);
 }
@@ -123,7 +169,9 @@ static coord_error probed(struct call *c, coord_error e)
     } else if (a != NULL && a->body_case == COORD__V1__ANSWER__BODY_MEMBER) {
         h->has_peers = a->member->n_members > 1;
         if (strcmp(a->member->role, "leader") == 0 && a->member->id != 0)
-            return leader_found(c, a->member->id);
+            return leader_found(c, a->member);
+        if (h->confirmed && a->member->id == h->asked) /* another member may be silent */
+            return a->member->leader != 0 ? COORD_OK : try_again(c);
         struct conn *asked = conn_get(c->client, h->address);
         conn_misled(asked, asked->channels_count);
         next = leader_named_by(a->member);

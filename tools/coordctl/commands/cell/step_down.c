@@ -1,5 +1,6 @@
 /* step_down.c - step-down: hands the leadership of the cell to another member. */
 #include <inttypes.h>
+#include <string.h>
 
 #include "libcoord/base/units.h"
 #include "tools/common/text.h"
@@ -89,7 +90,9 @@ static int force_step_down(struct cell *cell, const struct arguments *a)
     if (code != EXIT_DONE)
         return code;
     coord_error error = hand_over(cell, a, &before, &now);
-    if (error != COORD_OK)
+    if (error == COORD_ERR_UNAVAILABLE && strncmp(coord_error_detail(), "to:", 3) == 0)
+        text_message("step-down: --%s", coord_error_detail());
+    else if (error != COORD_OK)
         return cell_refused(cell, "step-down", error);
     bool wanted =
         now != 0 &&
@@ -114,8 +117,10 @@ static int force_step_down(struct cell *cell, const struct arguments *a)
 static const struct command rows[] = {
     {.name = "step-down",
      .summary = "transfer the leadership of the cell to another member",
-     .details = "Use it before maintenance on the leader's machine. No data or session is lost;\n"
-                "requests may be delayed briefly. Returns when another member leads.\n",
+     .details =
+         "Use it before maintenance on the leader's machine. No data or session is lost;\n"
+         "requests may be delayed briefly. Returns when another member leads. If the member\n"
+         "of --to is down or has not caught up, the leader stays.\n",
      .example = "step-down --to 2",
      .form = {.operands = "", .options = {&option_to}},
      .run = force_step_down},
