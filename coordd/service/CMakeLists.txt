@@ -19,6 +19,7 @@ add_library(coord_service STATIC
     leases.c
     level.c
     link.c
+    lookouts.c
     meters.c
     quota_answer.c
     redirects.c

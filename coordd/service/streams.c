@@ -12,6 +12,7 @@
 /* Field numbers of proto/coord/v1/coord.proto. */
 enum {
     REPLY_ITEMS = 1,
+    REPLY_TERM = 3,
     ITEM_ANSWERED = 1,
     ITEM_EVENT = 2,
     ITEM_REDIRECT = 3,
@@ -281,6 +282,8 @@ void streams_begun(struct service *sv, struct client_stream *s, const Coord__V1_
     item_header(s, ITEM_BEGUN, answer.length);
     buffer_put(&s->out, answer.data, answer.length);
     buffer_release(&packed);
+    if (sv->link_host == NULL)
+        wire_put_varint(&s->out, REPLY_TERM, sv->leading_ballot);
     touched(sv, s);
     status_tell_members(sv, s);
 }
@@ -397,6 +400,14 @@ void streams_end(struct service *sv, struct client_stream *s, enum stream_status
 void streams_redirect(struct service *sv, struct client_stream *s)
 {
     Coord__V1__Redirect redirect = COORD__V1__REDIRECT__INIT;
+
+    /* A leader that has fallen silent is not named: clients would blame their own network. */
+    redirect.leader = status_follows(sv) ? status_leader(sv) : 0;
+    streams_redirect_to(sv, s, redirect);
+}
+
+void streams_redirect_to(struct service *sv, struct client_stream *s, Coord__V1__Redirect redirect)
+{
     Coord__V1__Item item = COORD__V1__ITEM__INIT, *items[1] = {&item};
     Coord__V1__SessionReply session = COORD__V1__SESSION_REPLY__INIT;
     Coord__V1__KeepAliveReply keepalive = COORD__V1__KEEP_ALIVE_REPLY__INIT;
@@ -404,8 +415,6 @@ void streams_redirect(struct service *sv, struct client_stream *s)
     if (s->closing)
         return;
     drop_if_torn(sv, s);
-    /* A leader that has fallen silent is not named: clients would blame their own network. */
-    redirect.leader = status_follows(sv) ? status_leader(sv) : 0;
     redirect.address = (char *)(uintptr_t)status_address_of(sv, redirect.leader);
     if (s->kind == REPLICA_STREAM_EXECUTE) {
         streams_answer_status(sv, s, 0, true,
