@@ -13,6 +13,7 @@ add_executable(coord-bench
     process.c
     report.c
     servers.c
+    silence.c
     timeline.c
     util.c
     waiting.c

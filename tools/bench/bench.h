@@ -79,6 +79,7 @@ void lock_holder_killed(void);
 void lock_hold(void);
 void election(void); /* election.c */
 void failover(void); /* failover.c */
+void leader_silent(void);
 void election_close(void);
 void servers_alone(void); /* idle.c */
 void sessions_of_one(void);

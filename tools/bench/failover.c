@@ -1,7 +1,8 @@
 /* failover.c - the leader is killed between two writes; how long until the next
- * one is acknowledged. Then it is started again, and serves. */
+ * one is acknowledged. Then it is started again, and serves. Also the clients of silence.c. */
 #define _GNU_SOURCE
 #include <errno.h>
+#include <semaphore.h>
 #include <signal.h>
 #include <string.h>
 
@@ -41,14 +42,19 @@ static struct servers look(uint32_t ms)
     return now;
 }
 
+static int leader_pid(const struct servers *now)
+{
+    uint32_t at = 0;
+    while (now->list[at].id != now->leader)
+        at++;
+    process_check(now->list[at].pid);
+    return now->list[at].pid;
+}
+
 static uint64_t kill_leader(const char *path)
 {
     struct servers now = look(BACK_MS);
-    uint32_t at = 0;
-    while (now.list[at].id != now.leader)
-        at++;
-    int pid = now.list[at].pid;
-    process_check(pid);
+    int pid = leader_pid(&now);
     uint64_t began = clock_ns();
     if (kill(pid, SIGKILL) != 0)
         die("kill: %s", strerror(errno));
@@ -87,4 +93,76 @@ void failover(void)
     report_latencies("", &all);
     samples_release(&all);
     conns_close(1);
+}
+
+/* ---- a silent leader ---- */
+
+static const char watched_path[] = "/bench/silent-value", lock_path[] = "/bench/silent-lock";
+static struct {
+    coord_node *holder, *waiter;
+    coord_lock *held, *awaited;
+    coord_watch *watch;
+    sem_t told;
+} silent;
+
+static void on_event(void *context, const coord_event *event)
+{
+    if (event->kind == COORD_EVENT_CONTENT)
+        (void)sem_post(context);
+}
+
+static int silent_prepare(void)
+{
+    struct servers now = look(BACK_MS);
+    conns_open(SILENCE_PARTS);
+    coord_node_close(node_open(conns[SILENCE_WRITER].session, watched_path));
+    silent.holder = node_open(conns[SILENCE_HOLDER].session, lock_path);
+    silent.waiter = node_open(conns[SILENCE_WAITER].session, lock_path);
+    check(coord_lock_acquire(silent.holder, CALL_MS, &silent.held), "acquire");
+    check(coord_watch_open(conns[SILENCE_WATCHER].session, watched_path, COORD_WATCH_CONTENT,
+                           on_event, &silent.told, CALL_MS, NULL, &silent.watch),
+          "watch");
+    return leader_pid(&now);
+}
+
+static void silent_write(void)
+{
+    check(coord_set(conns[SILENCE_WRITER].session, watched_path, value, VALUE_BYTES, NULL, CALL_MS,
+                    NULL),
+          "write");
+}
+
+static void silent_release(void)
+{
+    check(coord_unlock(silent.held, CALL_MS), "release");
+}
+
+static void silent_acquire(void)
+{
+    check(coord_lock_acquire(silent.waiter, CALL_MS, &silent.awaited), "acquire");
+}
+
+static void silent_watch(void)
+{
+    if (sem_wait(&silent.told) != 0)
+        die("the wait for an event was interrupted");
+}
+
+static void silent_finish(void)
+{
+    check(coord_unlock(silent.awaited, CALL_MS), "release");
+    coord_watch_close(silent.watch);
+    coord_node_close(silent.holder);
+    coord_node_close(silent.waiter);
+    conns_close(SILENCE_PARTS);
+}
+
+void leader_silent(void)
+{
+    static const struct silence_service service = {
+        silent_prepare,
+        {silent_write, silent_release, silent_acquire, silent_watch},
+        silent_finish};
+    (void)sem_init(&silent.told, 0, 0);
+    silences_measure(&service);
 }

@@ -34,6 +34,7 @@ static const struct workload {
     {"election", election, false, "10 candidates, 50 changes of leader"},
     {"election-close", election_close, false, "the same; the leader closes its session"},
     {"failover", failover, false, "kill -9 of the leader until the next write, 5 times"},
+    {"leader-silent", leader_silent, false, "SIGSTOP of the leader until clients go on, 10 times"},
     {"watch-fanout", watch_fanout, false, "50 writes, 100 connections with 10 watches each"},
     {"watch-fanout-1000conns", watch_fanout_1000conns, false, "1,000 connections, 1 watch each"},
     {"watch-session", watch_session, false, "200 writes, 1 session with 1,000 watches"},

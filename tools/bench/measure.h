@@ -111,6 +111,25 @@ void holder_announce(uint32_t lease_ms);
 /* `succeed` acquires the same lock, releases it, and returns when it got it, as clock_ns(). */
 void holders_kill(uint64_t (*succeed)(void));
 
+/* ---- silence.c ---- */
+
+/* Four clients. The first two act when the leader has fallen silent; the others wait for that. */
+enum silence_part {
+    SILENCE_WRITER,
+    SILENCE_HOLDER,
+    SILENCE_WAITER,
+    SILENCE_WATCHER,
+    SILENCE_PARTS
+};
+struct silence_service {
+    /* Opens the clients, and lets the holder take the lock. Returns the leader's pid. */
+    int (*prepare)(void);
+    /* Each runs in a thread, and returns when it has written, released, acquired or been told. */
+    void (*parts[SILENCE_PARTS])(void);
+    void (*finish)(void); /* the old leader runs again */
+};
+void silences_measure(const struct silence_service *service);
+
 /* ---- process.c ---- */
 
 double process_cpu_s(int pid);

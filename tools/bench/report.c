@@ -98,6 +98,7 @@ void report_latencies(const char *prefix, struct samples *s)
         total += s->us[i];
     report("\"%sp50_us\":%u,\"%sp99_us\":%u,", prefix, s->us[s->count / 2], prefix,
            s->us[(size_t)((double)(s->count - 1) * 0.99)]);
+    report("\"%sp90_us\":%u,", prefix, s->us[(s->count - 1) * 9 / 10]);
     report("\"%smax_us\":%u,\"%smean_us\":%llu,", prefix, s->us[s->count - 1], prefix,
            (unsigned long long)(total / s->count));
     if (options.details)

@@ -8,10 +8,11 @@ import dataclasses
 OURS = "coord"
 PEERS = ("etcd", "zookeeper")  # among which the better one is looked for
 TUNED = "etcd-tuned"           # measured only where it says so
+STOCK = "zookeeper-stock"      # likewise; the other one never misses a stopped leader
 ALL = (OURS, *PEERS)
 OURS_TLS, ETCD_TLS = "coord-tls", "etcd-tls"  # likewise; clients and members have certificates
 WITH_TLS = (*ALL, OURS_TLS, ETCD_TLS)
-OTHERS = (*PEERS, TUNED, OURS_TLS, ETCD_TLS)
+OTHERS = (*PEERS, TUNED, STOCK, OURS_TLS, ETCD_TLS)
 
 P50, RATE = "p50_us", "ops_per_s"
 TIMED_S = 3  # of a throughput
@@ -19,7 +20,7 @@ STILL_S = 8  # how long idle servers are watched: two periods of KeepAlives
 CURVE_S = 1
 CURVE = (1, 16, 256, 4096)  # operations in flight
 CURVE_CLIENTS = 10
-COLD_START, FAILOVER = "cold-start", "failover"
+COLD_START, FAILOVER, SILENT = "cold-start", "failover", "leader-silent"
 LEADER, SPREAD = ("leader",), ("spread",)
 
 
@@ -96,6 +97,7 @@ WORKLOADS = {w.name: w for w in [
     *(w for group in GROUPS + LAST_GROUPS for w in group),
     Workload(COLD_START, SPREAD, fresh=True),
     Workload("sessions-2000conns", SPREAD, fresh=True, among=WITH_TLS, arguments=_BRIEF, once=True),
+    Workload(SILENT, ("follower",), fresh=True, among=(OURS, "etcd", TUNED, STOCK), once=True),
     Workload("rss-100k", SPREAD, fresh=True, once=True),
     Workload("rss-1m", fresh=True, among=(OURS,), once=True),
     Workload("sessions-20000", fresh=True, arguments=_STILL, among=(OURS,), once=True),
@@ -164,6 +166,11 @@ def _reads(label: str, workload: str, field: str, target: Target) -> list[Row]:
             Row("... if the peers' reads must be current", workload, field, unit)]
 
 
+def _silent(label: str, field: str, bound_us: int) -> list[Row]:
+    return [Row(label, SILENT, field, "ms", Target(bound_us, ratio=False), ("etcd", STOCK)),
+            Row("... against etcd with a 350 ms timeout", SILENT, field, "ms", None, (TUNED,))]
+
+
 # A target is the measured ratio with room for its spread: it shows a regression.
 ROWS = [
     Row("write, 1 in flight, p50", "write-latency", P50, "ms", most(0.9)),
@@ -190,6 +197,9 @@ ROWS = [
     Row("... with a witness", "holder-witnessed", P50, "ms", most(0.03), theirs="holder-killed"),
     Row("cell's leader killed until the next write, p50", FAILOVER, P50, "ms", most(0.07)),
     Row("... against etcd with a 350 ms timeout", FAILOVER, P50, "ms", most(0.15), (TUNED,)),
+    *_silent("cell's leader silent until a write returns, p90", "p90_us", 550000),
+    *_silent("cell's leader silent until a waiter has its lock, p90", "waiter_p90_us", 700000),
+    *_silent("cell's leader silent until a watcher has its event, p90", "watcher_p90_us", 700000),
     Row("CPU time of all servers without clients, of one core", "idle", "server_cpu_pct", "%"),
     Row("... with 2,000 idle sessions on 2,000 connections", "sessions-cpu", "server_cpu_pct", "%",
         most(4.5)),

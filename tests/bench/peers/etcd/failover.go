@@ -23,11 +23,11 @@ const (
 	timelineAfter  = 5 * time.Second
 )
 
-// untilWritten repeats a write until one is acknowledged, and says when.
-func untilWritten(c *clientv3.Client) time.Time {
+// untilDone repeats a request until one is acknowledged, and says when.
+func untilDone(request func(context.Context) error) time.Time {
 	for until := time.Now().Add(failoverLimit); time.Now().Before(until); time.Sleep(attemptPause) {
 		soon, cancel := context.WithTimeout(always, attemptLimit)
-		_, err := c.Put(soon, key(0), value)
+		err := request(soon)
 		cancel()
 		if err == nil {
 			return time.Now()
@@ -35,6 +35,13 @@ func untilWritten(c *clientv3.Client) time.Time {
 	}
 	fail("no write after a kill")
 	return time.Time{}
+}
+
+func untilWritten(c *clientv3.Client) time.Time {
+	return untilDone(func(soon context.Context) error {
+		_, err := c.Put(soon, key(0), value)
+		return err
+	})
 }
 
 func writeOn(c *clientv3.Client) []time.Time {

@@ -53,6 +53,7 @@ var workloads = map[string]func(){
 	"election":                    func() { elect(false) },
 	"election-close":              func() { elect(true) },
 	"failover":                    failover,
+	"leader-silent":               leaderSilent,
 	"watch-fanout":                func() { fanOut(100) },
 	"watch-fanout-1000conns":      func() { fanOut(watchesTotal) },
 	"idle":                        serversAlone,

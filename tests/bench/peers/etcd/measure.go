@@ -67,6 +67,7 @@ func tellLatencies(prefix string, took []time.Duration) {
 	}
 	sort.Slice(us, func(i, j int) bool { return us[i] < us[j] })
 	line[prefix+"p50_us"] = us[len(us)/2]
+	line[prefix+"p90_us"] = us[(len(us)-1)*9/10]
 	line[prefix+"p99_us"] = us[int(0.99*float64(len(us)-1))]
 	line[prefix+"max_us"] = us[len(us)-1]
 	line[prefix+"mean_us"] = total / int64(len(us))

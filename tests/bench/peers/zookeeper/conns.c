@@ -83,26 +83,31 @@ struct reply conn_reply(struct conn *c, int32_t tolerated)
     return r;
 }
 
-static void keep_alive(struct conn *c)
+static bool keep_alive(struct conn *c)
 {
     if (ms_since(c->sent_ns) >= c->lease_ms / 3)
         ask_ping(c);
-    must_hold(wire_send(c));
+    return wire_send(c);
 }
 
 void conns_keep_alive(uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++)
-        keep_alive(&conns[i]);
+        must_hold(keep_alive(&conns[i]));
+}
+
+bool conn_try_await_event(struct conn *c)
+{
+    struct reply none;
+    while (!wire_reply(c, &none) && c->events == 0)
+        if (!keep_alive(c) || !wire_receive(c))
+            return false;
+    return true;
 }
 
 void conn_await_event(struct conn *c)
 {
-    struct reply none;
-    while (!wire_reply(c, &none) && c->events == 0) {
-        keep_alive(c);
-        must_hold(wire_receive(c));
-    }
+    must_hold(conn_try_await_event(c));
 }
 
 static void await_close(struct conn *c)

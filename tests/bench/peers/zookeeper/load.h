@@ -64,6 +64,7 @@ bool conn_try_reply(struct conn *c, struct reply *ret); /* sends what is queued 
 /* Dies if the reply has an error other than `tolerated`. */
 struct reply conn_reply(struct conn *c, int32_t tolerated);
 void conn_await_event(struct conn *c); /* until c->events is not 0 */
+bool conn_try_await_event(struct conn *c);
 void conns_keep_alive(uint32_t count);
 void node_make(struct conn *c, const char *path); /* a child of /bench; it may exist */
 
@@ -79,6 +80,7 @@ void watch_fanout(void); /* waiting.c */
 void watch_fanout_1000conns(void);
 void servers_alone(void);
 void idle_sessions(void);
-void failover(void); /* failover.c */
+void failover(void);      /* failover.c */
+void leader_silent(void); /* silent.c */
 
 #endif

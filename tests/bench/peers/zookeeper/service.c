@@ -16,6 +16,7 @@ const struct own_workload own_workloads[] = {
     {"election", election},
     {"election-close", election_close},
     {"failover", failover},
+    {"leader-silent", leader_silent},
     {"watch-fanout", watch_fanout},
     {"watch-fanout-1000conns", watch_fanout_1000conns},
     {"idle", servers_alone},
