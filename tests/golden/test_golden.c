@@ -69,7 +69,7 @@ static void say_difference(const char *name, struct slice kept, struct slice now
                      "    now:  %.*s\n"
                      "  If that is meant, this writes all traces anew, and the diff is to be "
                      "explained:\n"
-                     "    COORD_GOLDEN_WRITE=1 build/release/tests/golden/test_golden\n",
+                     "    COORD_GOLDEN_WRITE=1 build/test/tests/golden/test_golden\n",
                      name, number, (int)a.length, (const char *)a.data, (int)b.length,
                      (const char *)b.data);
         return;

@@ -2,7 +2,7 @@
  *
  *   test_mix                    some rounds, of seeds that nobody has tried
  *   COORD_MIX_SECONDS=600       for so long
- *   COORD_MIX_SEED=N            what is drawn; how threads meet cannot be repeated */
+ *   COORD_TEST_SEED=N           what is drawn; how threads meet cannot be repeated */
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -186,7 +186,7 @@ static void test_mix__whatever_comes_between_calls_keep_their_promises(void)
                                         TROUBLE_FORCE | TROUBLE_BREAKS};
     struct mix *m = &mix;
     int64_t end_ms = now_ms() + 1000 * (int64_t)number_of("COORD_MIX_SECONDS", SECONDS);
-    m->seed = number_of("COORD_MIX_SEED", (uint64_t)now_ms());
+    m->seed = number_of("COORD_TEST_SEED", 1);
     printf(" seed %" PRIu64, m->seed);
     for (m->round = 1; m->round <= ROUNDS_MIN || now_ms() < end_ms; m->round++) {
         m->trouble = troubles[(m->round - 1) % (sizeof troubles / sizeof troubles[0])];

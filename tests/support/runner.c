@@ -19,7 +19,8 @@ const char *__tsan_default_suppressions(void)
 
 bool runner_is_timed(void)
 {
-    return getenv("COORD_TEST_UNTIMED") == NULL;
+    const char *tier = getenv("COORD_TEST_TIER");
+    return tier == NULL || strcmp(tier, "first") != 0;
 }
 
 static size_t add_matching(CU_pSuite suite, const struct test_case *cases, size_t count,

@@ -6,7 +6,7 @@ import subprocess
 
 import cell
 
-JUDGE = os.path.join(cell.BIN, "coord-history")
+JUDGE = os.path.join(cell.TEST_BIN, "coord-history")
 ANOMALY, GAVE_UP = 10, 11  # its status
 CALLS = {"get": "reads", "stat": "reads", "put": "writes", "create": "writes", "delete": "writes",
          "transaction": "transactions", "acquire": "acquires", "try": "acquires",

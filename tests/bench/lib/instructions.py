@@ -16,7 +16,8 @@ from machine import run, say
 from prepare import ROOT
 
 BASELINE = os.path.join(ROOT, "tests/bench/instructions.json")
-PROGRAM = "build/release/tests/replica/counted"
+BUILD = "build/counted"  # the flags of a release, and the targets of the tests
+PROGRAM = BUILD + "/tests/replica/counted"
 SMALL, LARGE = 1_000, 100_000  # nodes, and sessions
 GROWN_MAX = 1.1
 # If there is nothing of the same make to compare with. Compilers differ by less.
@@ -32,12 +33,12 @@ BUILD_S = 1800
 # ---- counting ----
 
 def build(root):
-    run(["cmake", "--preset", "release"], BUILD_S, cwd=root)
+    run(["cmake", "--preset", "release", "-B", BUILD, "-DCOORD_TESTS=ON"], BUILD_S, cwd=root)
     try:
-        run(["cmake", "--build", "--preset", "release", "--target", "counted"], BUILD_S, cwd=root)
+        run(["cmake", "--build", BUILD, "--target", "counted"], BUILD_S, cwd=root)
     except RuntimeError as e:
         if "unknown target" in str(e):
-            raise RuntimeError("valgrind is not there: tools/dev/install-deps test") from e
+            raise RuntimeError("valgrind is not there: tools/dev/install-deps long") from e
         raise
     return os.path.join(root, PROGRAM)
 

@@ -34,11 +34,9 @@ class Dev(unittest.TestCase):
         self.assertIn("give --byzantine", done.stderr)
 
     @cell.full_only
-    @unittest.skipUnless(os.path.realpath(cell.BIN) == os.path.realpath(f"{cell.ROOT}/build/release/bin"),
-                         "the quickstart runs the release build")
     def test_the_quickstart_shows_a_liar_a_lock_and_the_proof(self):
         done = cell.run([f"{cell.ROOT}/tools/quickstart", "--byzantine", "--no-build", "--port", str(self.port)],
-                        240, env={**os.environ, "TMPDIR": self.top})
+                        240, env={**os.environ, "COORD_BIN": cell.TEST_BIN, "TMPDIR": self.top})
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertRegex(done.stdout, r"(?s)client read 'blue'.*never two at once.*\n2 [^\n]*lied"
                                       r".*\nverified: .*All checks passed")

@@ -3,12 +3,10 @@
 take: they run, and say what they measured. The numbers mean nothing here."""
 
 import json
-import os
 import unittest
 
 import cell
 
-BENCH = os.path.join(cell.BIN, "coord-bench")
 SESSIONS = 40
 WATCHES = 1000
 WRITES = 10
@@ -22,7 +20,7 @@ class Idle(unittest.TestCase):
 
     def begin(self, workload, count):
         return self.enterContext(
-            cell.Running([BENCH, "--endpoints", self.cell.endpoints, "--warmup", "0", "--seconds",
+            cell.Running([cell.BENCH, "--endpoints", self.cell.endpoints, "--warmup", "0", "--seconds",
                           "0.5", "--count", str(count), workload]))
 
     def line(self, running, workload):

@@ -11,7 +11,6 @@ import unittest
 
 import cell
 
-BENCH = os.path.join(cell.BIN, "coord-bench")
 TIMED = {"write-throughput-1000": (10, 1000), "write-throughput-100x1": (100, 100),
          "read-throughput-1000": (10, 1000), "read-throughput-100x1": (100, 100),
          "lock-contended": (50, 50)}
@@ -27,7 +26,7 @@ class Bench(unittest.TestCase):
         cls.cell = cls.enterClassContext(cell.Cell(options=cell.STEADY))
 
     def bench(self, *arguments):
-        return cell.run([BENCH, "--endpoints", self.cell.endpoints, "--warmup", "0", "--seconds",
+        return cell.run([cell.BENCH, "--endpoints", self.cell.endpoints, "--warmup", "0", "--seconds",
                          "0.2", "--count", str(COUNT), *arguments])
 
     def line(self, *arguments):
@@ -110,7 +109,7 @@ class Bench(unittest.TestCase):
         self.assertEqual((done.returncode, done.stdout, done.stderr), (0, "", ""))
 
     def test_a_mistake_is_a_usage_error_and_an_absent_cell_a_failure(self):
-        self.assertEqual(cell.run([BENCH, "--seconds", "1"]).returncode, 2)
+        self.assertEqual(cell.run([cell.BENCH, "--seconds", "1"]).returncode, 2)
         self.assertNotEqual(self.bench("no-such-workload").returncode, 0)
         self.assertIn("--restart", self.bench("failover").stderr)
 
@@ -123,7 +122,7 @@ class Failover(unittest.TestCase):
                        f">/dev/null 2>&1 </dev/null & echo $! >>{shlex.quote(pids)}")
             self.addCleanup(self.end_all, pids)
             try:
-                done = cell.run([BENCH, "--endpoints", five.endpoints, "--warmup", "0", "--count",
+                done = cell.run([cell.BENCH, "--endpoints", five.endpoints, "--warmup", "0", "--count",
                                  "1", "--details", "--restart", command, "failover"])
             finally:
                 self.end_all(pids)

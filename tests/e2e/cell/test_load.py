@@ -3,12 +3,10 @@
 KeepAlives are not behind what others ask for."""
 
 import json
-import os
 import unittest
 
 import cell
 
-BENCH = os.path.join(cell.BIN, "coord-bench")
 LOAD_S = 6
 TTL_S = cell.sized(5, 2)  # the shortest lease needs a machine that runs nothing else
 
@@ -19,7 +17,7 @@ class Load(unittest.TestCase):
 
     def load(self, workload):
         return self.enterContext(
-            cell.Running([BENCH, "--endpoints", self.cell.endpoints, "--warmup", "0", "--seconds",
+            cell.Running([cell.BENCH, "--endpoints", self.cell.endpoints, "--warmup", "0", "--seconds",
                           str(LOAD_S), workload]))
 
     def test_the_shortest_lease_lives_under_load(self):

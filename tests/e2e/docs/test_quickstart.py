@@ -17,7 +17,7 @@ class Quickstart(unittest.TestCase):
     def setUp(self):
         self.mark = f"COORD_TEST_QUICKSTART={os.getpid()}-{self.id()}"
         name, _, value = self.mark.partition("=")
-        self.environment = {**os.environ, name: value, "TMPDIR": self.enterContext(
+        self.environment = {**os.environ, name: value, "COORD_BIN": cell.BIN, "TMPDIR": self.enterContext(
             tempfile.TemporaryDirectory(prefix="coord-quickstart-"))}
         self.addCleanup(self.kill_rest)
 

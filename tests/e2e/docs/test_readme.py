@@ -57,7 +57,7 @@ class Readme(FirstCell):
     def test_it_is_short_and_names_the_command_that_ci_runs(self):
         text = read("README.md")
         self.assertLess(len(text.splitlines()), 120)
-        command = re.search(r"exec (\S+)", read(".ci/run"))[1]
+        command = re.search(r"&& (\S+) &&", read(".ci/run"))[1]
         self.assertIn(f"\n{command} ", text)
 
 

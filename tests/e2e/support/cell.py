@@ -3,8 +3,9 @@
 A Cell is five `coordd serve` processes in a fresh temporary directory on free
 loopback ports. It knows their pids, kills by pid, and always cleans up.
 
-COORD_BIN names the folder with coordd and coordctl (default build/release/bin);
-the tests' own helpers are in ../tests beside it.
+COORD_BIN names the folder with coordd and coordctl (default build/test/bin; for benchmarks,
+build/release/bin). The tests' own programs come from the same build, or, beside build/release, from
+build/test.
 
 Each folder of tests/e2e has a link to this file. `import cell` there makes the other modules of
 support/ importable, and the tests of the other folders.
@@ -39,8 +40,12 @@ stays = processes.stays
 
 HERE = os.path.join(E2E, "support")
 ROOT = os.path.dirname(os.path.dirname(E2E))
-BIN = os.path.abspath(os.environ.get("COORD_BIN", os.path.join(ROOT, "build/release/bin")))
-HELPERS = os.path.join(os.path.dirname(BIN), "tests")
+_RELEASE, _TEST = (os.path.join(ROOT, "build", preset, "bin") for preset in ("release", "test"))
+_IS_BENCHMARK = os.path.dirname(os.path.abspath(sys.argv[0])).endswith("tests/bench")
+BIN = os.path.abspath(os.environ.get("COORD_BIN", _RELEASE if _IS_BENCHMARK else _TEST))
+TEST_BIN = _TEST if os.path.realpath(BIN) == os.path.realpath(_RELEASE) else BIN
+HELPERS = os.path.join(os.path.dirname(TEST_BIN), "tests")
+BENCH = os.path.join(TEST_BIN, "coord-bench")
 COORDD = os.path.join(BIN, "coordd")
 COORDCTL = os.path.join(BIN, "coordctl")
 WRITER = os.path.join(HELPERS, "writer")
@@ -57,6 +62,7 @@ LEVEL = 4  # the latest feature level
 STEADY = ("--lease-ms", "5000")
 WRITER_S = 300  # it is ended long before
 
+SEED = int(os.environ.get("COORD_TEST_SEED", "1"))  # of every test that draws
 FULL = os.environ.get("COORD_TEST_FULL") == "1"  # set by `tests/run all`
 full_only = unittest.skipUnless(FULL, "runs in `tests/run all`, or with COORD_TEST_FULL=1")
 

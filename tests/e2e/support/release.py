@@ -53,6 +53,8 @@ class Release:
 
     def missing(self) -> str:
         """Why the programs cannot be had here; "" if they can."""
+        if os.environ.get("COORD_TEST_TIER") == "first":
+            return "`tests/run long` builds the earlier releases"
         if os.path.exists(self._built):
             return ""
         if shutil.which("git") is None:

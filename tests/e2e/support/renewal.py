@@ -1,11 +1,9 @@
 """Replaces every machine of a cell under load, for test_members.py and tests/bench/replace."""
 
-import os
 
 import cell
 from cell import REMOVED
 
-BENCH = os.path.join(cell.BIN, "coord-bench")
 PREFIX = "/renewal"
 
 
@@ -23,7 +21,7 @@ def replace_all(own, clients, inflight, writes_between, kills):
     """Replaces the leader whenever it is one of the original servers. `kills` says for each turn
     whether the old server is killed first. Fails if an acknowledged write is lost or a session
     ends. Yields (old, new, led, longest pause between two writes in ms) for each turn."""
-    load = [BENCH, "--warmup", "0", "--seconds", str(cell.WRITER_S), "--clients", str(clients),
+    load = [cell.BENCH, "--warmup", "0", "--seconds", str(cell.WRITER_S), "--clients", str(clients),
             "--inflight", str(inflight), "write-throughput"]
     with cell.Running(load, env=own.environment()) as bench, cell.Writer(own, PREFIX) as writer, \
             own.begin("lock", "/renewal-lock") as holder:

@@ -2,11 +2,10 @@
 """A cell answers random requests exactly as Debian's ZooKeeper does (transcript.py).
 
 `tests/run all` compares 100,000 requests with a running ZooKeeper; COORD_TEST_SEED moves the seeds.
-The default tier needs no Java: it compares the first seeds with digests of ZooKeeper's answers.
+The long tier needs no Java: it compares the first seeds with digests of ZooKeeper's answers.
 After a change to the generator, the full test prints the new digests."""
 
 import hashlib
-import os
 import unittest
 
 import cell
@@ -75,7 +74,7 @@ class Differential(unittest.TestCase):
     @cell.full_only
     def test_a_running_zookeeper_gives_the_same_answers(self):
         reference = self.enterContext(relays.real_zookeeper("forceSync=no"))
-        first = int(os.environ.get("COORD_TEST_SEED", 0))
+        first = cell.SEED
         found = {"root": transcript.difference(outside_the_folders(reference), outside_the_folders(self.port))}
         digests = []
         for seed in range(first, first + SEEDS):

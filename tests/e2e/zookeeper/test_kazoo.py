@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """kazoo's own tests, with three relays in the place of the ZooKeeper servers that they would start.
 
-The default tier runs a part. KAZOO_TESTS selects others, as pytest's -k does."""
+The long tier runs a part. KAZOO_TESTS selects others, as pytest's -k does."""
 
 import logging
 import os
