@@ -121,7 +121,7 @@ class Starts(unittest.TestCase):
 
     @cell.full_only
     def test_earlier_releases_do_not_open_the_directory(self):
-        for old in release.ALL:
+        for old in release.V0_1, release.V0_2:
             if old.missing():
                 self.skipTest(old.missing())
             old.build()

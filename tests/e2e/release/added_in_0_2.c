@@ -10,19 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { MS = 20000 };
-
-static void say(const char *what, coord_error error)
-{
-    printf("%s: %s\n", what, coord_error_name(error));
-}
-
-static void must(const char *what, coord_error error)
-{
-    say(what, error);
-    if (error != COORD_OK)
-        exit(1);
-}
+#include "tests/e2e/release/say.h"
 
 static void children_and_history(coord_session *s)
 {

@@ -1,10 +1,12 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Makes VERSION.tar.xz with the programs of that release. It runs once for each release: what a
 release left behind stays what it is.
 
     format-N/    members that died while clients had locks, sessions and ephemeral nodes, and in
                  told.json what the cell said of all that
     certs/, cell.backup, app.jsonl    from release 0.2 on: the other files of the last cell
+    several/, memory/, byzantine/     from 0.3 on: two cells of one process, the second with a ZooKeeper
+                 tree; the backup folder of a memory cell; a Byzantine cell with its backup
 
     tests/e2e/release/make.py VERSION"""
 
@@ -19,6 +21,10 @@ import tempfile
 sys.dont_write_bytecode = True
 HERE = os.path.dirname(os.path.abspath(__file__))
 import cell
+import byzantine
+import kinds
+import memory_cell
+import relays
 import release
 import secure
 
@@ -102,7 +108,7 @@ def crash(own: cell.Cell, folder: str) -> None:
 
 def make(level: int, old: release.Release, folder: str) -> None:
     ports = release.STORED_PORTS[level]
-    kind = secure.Secured if level == 3 else cell.Cell
+    kind = secure.Secured if level >= 3 else cell.Cell
     with contextlib.closing(kind(len(ports), program=old.coordd, port=ports.start)) as own:
         own.options += OPTIONS
         own.init()
@@ -120,17 +126,57 @@ def make(level: int, old: release.Release, folder: str) -> None:
         crash(own, folder)
 
 
+def make_several(folder: str) -> None:
+    with kinds.several() as own:
+        for part in own:
+            fill(part)
+        with relays.serving(own["blue"]) as (relay,), kinds.kazoo(relay) as client:
+            kinds.plant_tree(client)
+            told = {"tree": kinds.read_tree(client)}
+        told |= {part.name: kinds.read_cell(part) for part in own}
+        own.first.kill_all()
+        kinds.store(folder, told, **{part.name: part for part in own})
+
+
+def make_memory(folder: str) -> None:
+    with memory_cell.MemoryCell(1) as own:
+        fill(own)
+        kinds.store(folder, kinds.read_cell(own))
+        own.kill_all()
+        own.options += ("--backup-dir", folder, "--backup-every", "1s")
+        own.start()
+        cell.until(lambda: " info backup " in own.servers[0].said(), 10, "it has made a backup")
+
+
+def make_byzantine(folder: str) -> None:
+    with byzantine.Byzantine(port=release.STORED_PORTS["byzantine"].start) as own:
+        fill(own)
+        with own.begin("lock", "--ttl", "60s", "/held") as holder:
+            told = {"held": holder.line(), **kinds.read_cell(own)}
+            own.ok("backup", own.top + "/cell.backup")
+            own.kill_all()
+        kinds.store(folder, told, members=own)
+        shutil.copy(own.top + "/cell.backup", folder)
+        shutil.copytree(own.tls, folder + "/operator")
+
+
 def main(version: str) -> None:
     old, = (known for known in release.ALL if known.version == version)
     old.build()
+    if cell.BIN != old.bin:  # the fixtures shall run its programs
+        os.execve(sys.executable, [sys.executable, *sys.argv], {**os.environ, "COORD_BIN": old.bin})
     with tempfile.TemporaryDirectory() as tools, tempfile.TemporaryDirectory() as top:
-        cell.COORDD, cell.COORDCTL, cell.WRITER = old.coordd, old.coordctl, tools + "/writer"
-        old.compile_c(os.path.join(old.tree, "tests/e2e/writer.c"), cell.WRITER)
+        cell.WRITER = tools + "/writer"
+        old.compile_c(old.source("tests/e2e/**/writer.c"), cell.WRITER)
         cell.run(["cc", "-shared", "-fPIC", HERE + "/wide_dates.c", "-o", tools + "/dates.so"],
                  check=True)
         os.environ["LD_PRELOAD"] = tools + "/dates.so"
         for level in old.formats:
             make(level, old, os.path.join(top, f"format-{level}"))
+        if old.level >= 4:
+            make_several(top + "/several")
+            make_memory(top + "/memory")
+            make_byzantine(top + "/byzantine")
         with tarfile.open(old.stored, "x:xz") as archive:
             for name in sorted(os.listdir(top)):
                 archive.add(os.path.join(top, name), name)

@@ -165,13 +165,18 @@ class Format3(Stored, AsBefore):
         self.assertIn("revoked", self.cell.ctl(f"--tls-dir={self.top}/certs/mallory", "ls", "/").stderr)
 
 
+class Format4(Format3):
+    OLD, FORMAT = release.V0_3, 4
+
+
 class Files(AsBefore):
-    """The backup, the export and the certificates that release 0.2 made."""
+    """The backup, the export and the certificates that a release made."""
+    OLD = release.V0_2
 
     def setUp(self):
-        self.top = unpack(self, release.V0_2)
+        self.top = unpack(self, self.OLD)
         self.certs = self.top / "certs"
-        self.before = json.loads((self.top / "format-3/told.json").read_bytes())
+        self.before = json.loads((self.top / f"format-{self.OLD.level}/told.json").read_bytes())
 
     def ok(self, *command):
         done = cell.run(list(map(str, command)))
@@ -214,6 +219,10 @@ class Files(AsBefore):
             self.assertIn("revoked", own.ctl(f"--tls-dir={self.certs}/{name}", "ls", "/").stderr)
 
 
+class FilesOf03(Files):
+    OLD = release.V0_3
+
+
 class Upgrade:
     def found(self):
         return cell.Cell(members=cell.sized(3, 5), program=self.OLD.coordd, options=OPTIONS)
@@ -233,7 +242,7 @@ class Upgrade:
         """With the library of that folder."""
         program = os.path.join(self.cell.top, "writer")
         if not os.path.exists(program):
-            self.OLD.compile_c(os.path.join(self.OLD.tree, "tests/e2e/writer.c"), program)
+            self.OLD.compile_c(self.OLD.source("tests/e2e/**/writer.c"), program)
         self.writers[prefix] = self.enterContext(cell.Running(
             [program, prefix, str(cell.WRITER_S)],
             env={**self.cell.environment(), "LD_LIBRARY_PATH": library}))
@@ -362,6 +371,10 @@ class SecuredUpgradeFrom02(Upgrade, AsBefore):
         ctl(0, self.alice, "lock", team + "/a", "--", "true")  # once that has ended
         ctl(0, self.alice, "unlock", ctl(0, self.alice, "lock", "--keep", "1h", team + "/a"))
         ctl(0, "lock", "--renew", self.freeze)
+
+
+class SecuredUpgradeFrom03(SecuredUpgradeFrom02):
+    OLD = release.V0_3
 
 
 if __name__ == "__main__":

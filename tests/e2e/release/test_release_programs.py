@@ -12,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import cell
 import release
+import test_metrics
 
 NEW_LIB = os.path.join(os.path.dirname(cell.BIN), "lib")
 NEW_INCLUDE = os.path.join(cell.ROOT, "libcoord/include")
@@ -136,6 +137,19 @@ cert revoke {file}.certs alice -o json
 cert show {file}.certs -o json
 rm -r {}
 """
+COMMANDS_0_3 = """
+lock --limit 2 {}/permits -- {coordctl} lock --try --limit 2 {}/permits -- true
+lock --limit 1 {}/permit -- {coordctl} lock --try --limit 1 {}/permit -- true
+lock --limit 2 {}/permits -- {coordctl} lock --try --limit 3 {}/permits -- true
+lock --limit 2 {}/permits -- {coordctl} locks {}/permits -o json
+lock --no-witness {}/a {}/b -- {coordctl} lock --try {}/b -- true
+quota set {}/a lists=2 -o json
+quota rm {}/a
+cell ls -o json
+--cell none get /
+evidence 1
+rm -r {}
+"""
 FOLLOWING = ("watch --value / -o json", "watch -r / -o json", "leader --follow {} -o json",
              "lock {}/held -o json", "elect {}/led --value me -o json",
              "create --ephemeral --parents {}/here -o json")
@@ -208,7 +222,7 @@ class Interfaces:
         for body in re.findall(r"enum \w*\s*\{(.*?)\}", self.header, re.S):
             lines += [f'say("{name}", (size_t){name}, 0);' for name in re.findall(r"(COORD_\w+) =", body)]
         lines += [f'say("{name}", (size_t){name}, 0);' for name in
-                  re.findall(r"^#define (COORD_\w+) +(?:\d|U?INT)", self.header, re.M)]
+                  re.findall(r"^#define (COORD_(?!VERSION)\w+) +(?:\d|U?INT)", self.header, re.M)]
         text = "\n".join([
             "#include <coord/coord.h>", "#include <stdio.h>",
             "static void say(const char *what, size_t size, size_t offset)",
@@ -234,7 +248,7 @@ class Interfaces:
                                os.path.join(folder, "libcoord.so.0")]).stdout
             return {line.split()[2] for line in listed.splitlines()}
         before, now = symbols(self.OLD.lib), symbols(NEW_LIB)
-        self.assertEqual(len(before), self.COUNTS["functions"] + 1)  # the name of their version
+        self.assertEqual(sum("@" in name for name in before), self.COUNTS["functions"])
         self.assertEqual(before - now, set())
         if self.OLD is release.ALL[-1]:
             self.assertEqual({name for name in now - before if name.partition("@@")[2] in before},
@@ -257,7 +271,7 @@ class Interfaces:
 
     def test_each_exit_code_of_a_server_means_what_it_did(self):
         codes = [dict(re.findall(r"(COORDD_EXIT_\w+) = (\d+)", read(top, header)))
-                 for top, header in ((self.OLD.tree, "coordd/main/exit_codes.h"),
+                 for top, header in ((self.OLD.tree, self.OLD.source("coordd/*/exit_codes.h")),
                                      (cell.ROOT, "coordd/daemon/exit_codes.h"))]
         self.assertEqual(len(codes[0]), self.COUNTS["exit codes"])
         self.assertEqual(codes[1], {**codes[1], **codes[0]})
@@ -271,6 +285,20 @@ class InterfacesOf01(Interfaces, unittest.TestCase):
 class InterfacesOf02(Interfaces, unittest.TestCase):
     OLD = release.V0_2
     COUNTS = {"functions": 171, "commands": 59, "options": 41, "exit codes": 20}
+
+
+class InterfacesOf03(Interfaces, unittest.TestCase):
+    OLD = release.V0_3
+    COUNTS = {"functions": 191, "commands": 64, "options": 41, "exit codes": 20}
+
+    def test_each_metric_is_there(self):
+        def metrics(program):
+            port = cell.free_ports(1)
+            with cell.Cell(1, program=program, options=("--metrics-listen", f"127.0.0.1:{port}")):
+                return set(re.findall(r"(?m)^# TYPE (.*)", test_metrics.ask(port, "/metrics").text))
+        before = metrics(self.OLD.coordd)
+        self.assertGreater(len(before), 20)
+        self.assertEqual(before - metrics(cell.COORDD), set())
 
 
 class Programs:
@@ -347,7 +375,7 @@ class Programs:
 
     def test_its_readme_holds(self):
         """Each run of the shell, as it stands there, and the programs in C."""
-        blocks = re.findall(r"^```sh\n(.*?)^```$", read(self.OLD.tree, "README.md"), re.M | re.S)
+        blocks = re.findall(r"(?<!-->\n)^```sh\n(.*?)^```$", read(self.OLD.tree, "README.md"), re.M | re.S)
         self.assertEqual(len(blocks), self.README_BLOCKS)
         for own, programs in ((self.new, cell.BIN), (self.new, self.OLD.bin), (self.old, cell.BIN)):
             for block in blocks:
@@ -370,6 +398,11 @@ class ProgramsOf01(Programs, unittest.TestCase):
 class ProgramsOf02(Programs, unittest.TestCase):
     OLD, COMMANDS, README_BLOCKS = release.V0_2, COMMANDS + COMMANDS_0_2, 3
     PROGRAMS = {"everything": 140, "added_in_0_2": 40}
+
+
+class ProgramsOf03(Programs, unittest.TestCase):
+    OLD, COMMANDS, README_BLOCKS = release.V0_3, COMMANDS + COMMANDS_0_2 + COMMANDS_0_3, 0
+    PROGRAMS = {"everything": 140, "added_in_0_2": 40, "added_in_0_3": 20}
 
 
 if __name__ == "__main__":

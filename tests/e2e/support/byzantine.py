@@ -21,8 +21,8 @@ class Byzantine(cell.Cell):
     """`liars` maps member ids to their lies, separated by blanks. Commands run as an operator."""
 
     def __init__(self, liars: Mapping[int, str] | None = None, options: tuple[str, ...] = (),
-                 program: str = cell.COORDD) -> None:
-        super().__init__(5, program=program, options=SMALL + options)
+                 program: str = cell.COORDD, port: int | None = None) -> None:
+        super().__init__(5, program=program, options=SMALL + options, port=port)
         self.liars = dict(liars or {})
         self.certs = secure.Certs(self.top, "byzantine")
         self.tls = str(self.certs.user("root", "--operator"))

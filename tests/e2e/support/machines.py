@@ -19,11 +19,12 @@ class Part(cell.Cell):
 
 
 class Machines:
-    def __init__(self, names: Sequence[str], count: int = 3, options: Sequence[str] = ()) -> None:
+    def __init__(self, names: Sequence[str], count: int = 3, options: Sequence[str] = (),
+                 port: int | None = None) -> None:
         self.top = tempfile.mkdtemp(prefix="coord-e2e-")
         self.options = tuple(options)
         self.count = count
-        port = cell.free_ports(count)
+        port = port or cell.free_ports(count)
         self.parts = {name: Part(count, hashlib.sha256(name.encode()).hexdigest()[:32], name,
                                  top=os.path.join(self.top, "cell-" + name), port=port)
                       for name in names}

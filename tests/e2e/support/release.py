@@ -8,6 +8,7 @@ Data that they stored is in tests/e2e/release, for clones whose history does not
 
 import contextlib
 import fcntl
+import glob
 import os
 import shutil
 import subprocess
@@ -17,9 +18,9 @@ from collections.abc import Iterator
 
 E2E = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 ROOT = os.path.dirname(os.path.dirname(E2E))
-TARGETS = ("coordd", "coordctl", "coord_shared")
-# By format: where the members of a stored cell expect each other.
-STORED_PORTS = {1: range(9471, 9474), 2: range(9474, 9475), 3: range(9475, 9478)}
+# By format or kind: where the members of a stored cell expect each other.
+STORED_PORTS = {1: range(9471, 9474), 2: range(9474, 9475), 3: range(9475, 9478), 4: range(9478, 9481),
+                "several": range(9481, 9484), "byzantine": range(9484, 9489)}
 OTHER_GIT = "GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"  # as a hook of git has them
 
 
@@ -91,10 +92,11 @@ class Release:
             # With ccache a file that has not changed since then costs nothing: what it is called
             # from the top of its tree is what counts.
             own = {**os.environ, "CCACHE_BASEDIR": tree, "CCACHE_NOHASHDIR": "1"}
-            # The tests need its behaviour, not its speed: light optimisation builds much faster.
+            # The tests need its behaviour, not its speed: no optimisation builds much faster. And only
+            # on Debian 12 can it carry gRPC.
             _run("cmake", "--preset", "release", "-DCOORD_TESTS=OFF", "-DCMAKE_BUILD_TYPE=Plain",
-                 "-DCMAKE_C_FLAGS=-O1 -w", cwd=tree, env=own)
-            _run("cmake", "--build", "--preset", "release", "--target", *TARGETS, cwd=tree, env=own)
+                 "-DCMAKE_C_FLAGS=-w", "-DCOORD_CARRY_GRPC=OFF", cwd=tree, env=own)
+            _run("cmake", "--build", "--preset", "release", cwd=tree, env=own)
             with open(self._built, "w", encoding="ascii") as file:
                 print(self.commit, file=file)
 
@@ -106,16 +108,22 @@ class Release:
             _run("cmake", "--build", folder, "--target", "coord_shared")
         return os.path.join(folder, "lib")
 
+    def source(self, pattern: str) -> str:
+        """The one file of its tree that matches. Files have moved between releases."""
+        path, = glob.glob(os.path.join(glob.escape(self.tree), pattern), recursive=True)
+        return path
+
     def compile_c(self, source: str, program: str) -> None:
         """A C file, as a user of that release did. It takes another library if LD_LIBRARY_PATH
         has one."""
-        _run("cc", "-std=gnu11", source, "-o", program, "-I" + self.include, "-L" + self.lib,
-             "-lcoord", "-Wl,--enable-new-dtags,-rpath," + self.lib)
+        _run("cc", "-std=gnu11", source, "-o", program, "-I" + self.include, "-iquote" + ROOT,
+             "-L" + self.lib, "-lcoord", "-Wl,--enable-new-dtags,-rpath," + self.lib)
 
 
 V0_1 = Release("0.1", "cda467d18e3db2bd08e8c7eed8da699c68093043", formats=(1,))
 V0_2 = Release("0.2", "b8d86c964071839c952fdf29f96cec5b900a08df", formats=(2, 3))
-ALL = (V0_1, V0_2)
+V0_3 = Release("0.3", "18d98fdf159dc9216c71e2825d7877707635e611", formats=(4,))
+ALL = (V0_1, V0_2, V0_3)
 
 # Tests that need just one old program take the oldest.
 COORDD, COORDCTL = V0_1.coordd, V0_1.coordctl

@@ -1,0 +1,63 @@
+"""What make.py and test_release_kinds.py share about the kinds of cell that release 0.3 added."""
+
+import contextlib
+import json
+import os
+import shutil
+
+from kazoo.client import KazooClient
+from kazoo.security import make_digest_acl
+
+import cell
+import machines
+import release
+
+
+def several():
+    return machines.Machines(("red", "blue"), 3, ("--wal-mib", "1", "--reserve-mib", "0", *cell.STEADY),
+                             port=release.STORED_PORTS["several"].start)
+
+
+def read_cell(own):
+    """Its data, and a new fencing token."""
+    sequencer = own.ok("lock", "/locks/often", "--", "printenv", "COORD_LOCK_SEQUENCER")
+    return {"data": [own.ok("export", path) for path in ("/app", "/queue", "/many")],
+            "token": int(sequencer.split(":")[3])}
+
+
+def store(folder, told, **stopped):
+    """Writes told.json, and copies the members of each stopped cell to a folder of its name."""
+    os.mkdir(folder)
+    with open(os.path.join(folder, "told.json"), "w", encoding="utf-8") as file:
+        json.dump(told, file)
+    for name, own in stopped.items():
+        for server in own.servers:
+            shutil.copytree(server.directory, os.path.join(folder, name, str(server.id)))
+
+
+@contextlib.contextmanager
+def kazoo(relay):
+    client = KazooClient(relay.address, timeout=30, auth_data=[("digest", "alice:secret")])
+    client.start(cell.deadline(10))
+    try:
+        yield client
+    finally:
+        client.stop()
+        client.close()
+
+
+def plant_tree(client):
+    client.create("/app/config", b"one", makepath=True)
+    client.set("/app/config", b"\0two")
+    client.create("/app/private", None)
+    client.set_acls("/app/private", [make_digest_acl("alice", "secret", all=True)])
+    for _ in range(3):
+        last = client.create("/app/jobs/n-", sequence=True, makepath=True)
+    client.delete(last)
+
+
+def read_tree(client, path="/app"):
+    data, stat = client.get(path)
+    return {"data": repr(data), "stat": list(stat),
+            "acl": [[entry.perms, *entry.id] for entry in client.get_acls(path)[0]],
+            "children": {name: read_tree(client, f"{path}/{name}") for name in client.get_children(path)}}

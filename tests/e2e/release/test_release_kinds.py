@@ -1,0 +1,117 @@
+#!/usr/bin/python3
+"""What release 0.3 stored of several cells, a ZooKeeper tree, a memory cell and a Byzantine cell opens
+whole, and its relay, its Byzantine servers and its Python programs work beside this release."""
+
+import contextlib
+import json
+import os
+import shutil
+import sys
+import tempfile
+import time
+import unittest
+from unittest import mock
+
+import cell
+import byzantine
+import kinds
+import memory_cell
+import package
+import relays
+import release
+import test_byzantine_backups
+import test_release
+
+OLD = release.V0_3
+
+
+class Stored(unittest.TestCase):
+    def unpack(self, kind):
+        self.folder = test_release.unpack(self, OLD) / kind
+        return json.loads((self.folder / "told.json").read_bytes())
+
+    def reserve(self, kind):
+        cell.until(lambda: cell.reserve(release.STORED_PORTS[kind]), 60, "nobody else plays this")
+
+    def assert_goes_on(self, own, before):
+        now = kinds.read_cell(own)
+        self.assertEqual(now["data"], before["data"])
+        self.assertGreater(now["token"], before["token"])
+
+    def test_several_cells_and_a_zookeeper_tree(self):
+        before = self.unpack("several")
+        self.reserve("several")
+        own = self.enterContext(contextlib.closing(kinds.several()))
+        for part in own:
+            shutil.copytree(self.folder / part.name, part.top, dirs_exist_ok=True)
+        own.start()
+        for part in own:
+            cell.until(lambda p=part: p.ctl("level", "raise").returncode == 0, 20, "the level rises")
+            self.assert_goes_on(part, before[part.name])
+            part.wait_agree()
+        with relays.Relay(own["blue"]) as relay, kinds.kazoo(relay) as client:
+            self.assertEqual(kinds.read_tree(client), before["tree"])
+            self.assertEqual(client.create("/app/jobs/n-", sequence=True), "/app/jobs/n-0000000003")
+
+    def test_a_memory_cell_is_founded_from_its_backup(self):
+        before = self.unpack("memory")
+        with memory_cell.MemoryCell(1, ("--no-wait", "--backup-dir", str(self.folder))) as own:
+            self.assert_goes_on(own, before)
+
+    def test_a_byzantine_cell(self):
+        before = self.unpack("byzantine")
+        self.reserve("byzantine")
+        with contextlib.closing(byzantine.Byzantine(port=release.STORED_PORTS["byzantine"].start)) as own:
+            shutil.copytree(self.folder / "members", own.top, dirs_exist_ok=True)
+            own.tls = str(self.folder / "operator")
+            own.start()
+            self.assertEqual(own.ok("check", before["held"]), "held\n")
+            self.assert_goes_on(own, before)
+            own.wait_agree()
+
+    def test_the_backup_of_a_byzantine_cell(self):
+        before = self.unpack("byzantine")
+        with test_byzantine_backups.Restored(str(self.folder / "cell.backup"), int(time.time()),
+                                             "--no-wait") as own:
+            self.assert_goes_on(own, before)
+
+
+class Programs(unittest.TestCase):
+    def setUp(self):
+        OLD.build()
+
+    def test_its_relay_shows_the_same_tree(self):
+        own = self.enterContext(cell.Cell(1))
+        new, = self.enterContext(relays.serving(own))
+        with mock.patch.object(relays, "PROGRAM", OLD.bin + "/coord-zookeeper"):
+            old = self.enterContext(relays.Relay(own))
+        with kinds.kazoo(old) as first, kinds.kazoo(new) as second:
+            kinds.plant_tree(first)
+            self.assertEqual(kinds.read_tree(first), kinds.read_tree(second))
+
+    def test_a_byzantine_cell_is_upgraded_server_by_server(self):
+        own = self.enterContext(byzantine.Byzantine(program=OLD.coordd))
+        holder = self.enterContext(cell.Running([OLD.coordctl, "lock", "--ttl", "60s", "/held"],
+                                                env=own.environment()))
+        sequencer, own.program = holder.line(), cell.COORDD
+        for server in own.servers:
+            self.assertEqual(server.stop(), 0)
+            own.start()
+            own.ok("lock", f"/new/{server.id}", "--", "true")
+            own.ok("lock", "--limit", "2", "/permits", "--", "true")
+            own.wait_agree()
+        self.assertEqual(own.ok("check", sequencer), "held\n")
+
+    def test_its_python_tests_pass_with_either_package_and_either_server(self):
+        """They stand for the programs that were written for it."""
+        for site, programs in (package.SITE, cell.BIN), (package.SITE, OLD.bin), (OLD.bin + "/../python", cell.BIN):
+            with self.subTest(site=site, programs=programs), tempfile.TemporaryDirectory() as build:
+                os.symlink(site, build + "/python")
+                os.symlink(programs, build + "/bin")
+                done = cell.run([sys.executable, OLD.source("tests/e2e/library/test_python_calls.py")], 120,
+                                env={**os.environ, "COORD_BIN": build + "/bin"})
+                self.assertEqual(done.returncode, 0, done.stderr)
+
+
+if __name__ == "__main__":
+    cell.main()
