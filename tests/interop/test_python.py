@@ -65,7 +65,7 @@ def check(address, service=""):
 class InteropCase(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cell = cls.enterClassContext(cell.Cell())
+        cls.cell = cls.enterClassContext(cell.Cell(options=cell.STEADY))
 
     def session(self, **options):
         return self.enterContext(Session([s.address for s in self.cell.servers], **options))

@@ -166,7 +166,7 @@ class Balancers(cell.unittest.TestCase):
         self.live_through_events()
 
     def test_tls_is_passed_through(self):
-        own = secure.Secured(3)
+        own = secure.Secured(3, options=cell.STEADY)
         user = own.certs.user("probe")
         (user / "probe.pem").write_text((user / "cert.pem").read_text()
                                         + (user / "key.pem").read_text())
@@ -197,14 +197,14 @@ class Balancers(cell.unittest.TestCase):
                  (Haproxy, "haproxy, HTTP/2", haproxy_http2()),
                  (Nginx, "nginx, TCP", configuration("nginx, TCP")),
                  (Nginx, "nginx, HTTP/2", configuration("nginx, HTTP/2")))
-        self.begin(cell.Cell(3), *((kind, name, re.sub(r" 1m\b", " 1s", text))
-                                   for kind, name, text in kinds))
+        self.begin(cell.Cell(3, options=cell.STEADY),
+                   *((kind, name, re.sub(r" 1m\b", " 1s", text)) for kind, name, text in kinds))
         cell.stays(lambda: all(b.client.process.poll() is None for b in self.all),
                    cell.sized(4, 30), "the clients run")
         self.pass_locks_on("idle timeouts")
 
     def test_more_sessions_than_a_connection_has_streams(self):
-        self.begin(cell.Cell(3), (Haproxy, "haproxy", haproxy_http2()),
+        self.begin(cell.Cell(3, options=cell.STEADY), (Haproxy, "haproxy", haproxy_http2()),
                    (Nginx, "nginx", configuration("nginx, HTTP/2")), sessions=150)
         self.cell.ok("step-down")
         self.pass_locks_on("a hand-over")

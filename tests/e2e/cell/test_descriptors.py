@@ -11,7 +11,7 @@ import unittest
 
 import cell
 
-SETTINGS = ("--checkpoint-slots", "60", "--log-keep-slots", "30")
+SETTINGS = (*cell.STEADY, "--checkpoint-slots", "60", "--log-keep-slots", "30")
 FILES = 160
 FOR_CLIENTS = FILES - FILES // 4
 # What a client of gRPC says first: one that says nothing is soon forgotten.
@@ -84,7 +84,7 @@ class Descriptors(unittest.TestCase):
         self.assertEqual([s.id for s in others if not s.is_running()], [], others[0].said()[-500:])
 
     def limited_cell(self, members):
-        own = self.enterContext(cell.Cell(members=members))
+        own = self.enterContext(cell.Cell(members=members, options=cell.STEADY))
         resource.prlimit(own.servers[0].pid, resource.RLIMIT_NOFILE, (FILES, FILES))
         return own.servers
 

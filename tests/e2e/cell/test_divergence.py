@@ -14,7 +14,7 @@ import unittest
 
 import cell
 
-SETTINGS = ("--checkpoint-slots", "60", "--log-keep-slots", "30")
+SETTINGS = (*cell.STEADY, "--checkpoint-slots", "60", "--log-keep-slots", "30")
 QUARANTINED = "quarantined until it"
 WELL = "has the state of the majority again"
 FOUND_S = 60  # the states are compared each few seconds

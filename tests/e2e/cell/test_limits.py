@@ -10,16 +10,16 @@ import cell
 sys.path.insert(0, os.path.join(cell.ROOT, "tests/bench/lib"))
 import crowded
 
-LEASE_MS = cell.sized(1500, 350)
+ROUND_MS_MAX = cell.sized(300, 70)  # at full size, a fifth of the default lease
 
 
 class Limits(unittest.TestCase):
     def play(self, dimension, *events):
         for event, outcome in crowded.play(dimension, list(events), cell.sized(3, 5),
-                                           ("--lease-ms", str(LEASE_MS))):
+                                           cell.sized(cell.STEADY, ())):
             print(event, outcome)
             self.assertEqual(outcome.lost, 0, event)
-            self.assertLess(outcome.leader_cpu_ms, LEASE_MS / 5, event)
+            self.assertLess(outcome.leader_cpu_ms, ROUND_MS_MAX, event)
             cell.check_speed(f"further elections after {event}", outcome.elections, 0)
 
     def test_a_reconnect_storm_ends(self):

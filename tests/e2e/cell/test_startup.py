@@ -122,7 +122,7 @@ class Startup(unittest.TestCase):
         self.start()
 
     def test_a_damaged_log_is_not_taken_for_none(self):
-        with cell.Cell() as own:
+        with cell.Cell(options=cell.STEADY) as own:
             for number in range(30):
                 own.ok("put", f"/n{number}", "x" * 1000)
             own.wait_agree()

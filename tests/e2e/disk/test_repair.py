@@ -11,7 +11,7 @@ import unittest
 
 import cell
 
-SETTINGS = ("--checkpoint-slots", "60", "--log-keep-slots", "30")
+SETTINGS = (*cell.STEADY, "--checkpoint-slots", "60", "--log-keep-slots", "30")
 TAKEN_OVER = "took the state of another member"
 ASIDE = "log.db.damaged"
 CORRUPT = 13

@@ -14,7 +14,7 @@ TIMES = 20
 
 class SecondServer(unittest.TestCase):
     def test_it_is_refused_and_harms_nothing(self):
-        own = self.enterContext(cell.Cell(members=3))
+        own = self.enterContext(cell.Cell(members=3, options=cell.STEADY))
         first = own.followers()[0]
         second = cell.Server(first.id, first.port, first.directory)
         second.log = first.directory + ".second"

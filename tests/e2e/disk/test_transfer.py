@@ -10,7 +10,7 @@ import unittest
 import cell
 from narrow import NarrowCell
 
-SETTINGS = ("--checkpoint-slots", "60", "--log-keep-slots", "30")
+SETTINGS = (*cell.STEADY, "--checkpoint-slots", "60", "--log-keep-slots", "30")
 FETCHED = "its state is fetched"
 TAKEN_OVER = "took the state of another member"
 

@@ -62,7 +62,7 @@ class Watching(manual.Page):
     PAGE = "operate/monitoring.md"
 
     def test_top_console_and_doctor(self):
-        own = self.scene(cell.Cell(3))
+        own = self.scene(cell.Cell(3, options=cell.STEADY))
         self.follow("Top")
         self.follow("The web console")
         own.servers[2].kill()
@@ -74,7 +74,7 @@ class Backups(manual.Page):
     PAGE = "operate/backup.md"
 
     def test_a_secured_cell(self):
-        with cell.Cell(3) as old:
+        with cell.Cell(3, options=cell.STEADY) as old:
             old.ok("cert", "new", str(self.folder / "certs"), "--members", "1,2,3")
             old.ok("backup", str(self.folder / "prod.backup"))
         own = self.cell = self.enterContext(contextlib.closing(cell.Cell(1)))

@@ -47,7 +47,7 @@ class AdminUsage(unittest.TestCase):
         own.ok(*through, "put", "/a", "1")
 
     def test_a_member_command_that_times_out_names_refused_connections(self):
-        own = self.enterContext(cell.Cell(3))
+        own = self.enterContext(cell.Cell(3, options=cell.STEADY))
         for server in (own.leader(), own.followers()[0]):
             server.kill()
         self.assert_fails(own.ctl("--deadline", "1s", "member", "add"), 69, "connection refused")

@@ -154,7 +154,7 @@ class OneVoter(unittest.TestCase):
 
 class ThreeVoters(unittest.TestCase):
     def setUp(self):
-        self.cell = self.enterContext(cell.Cell(3))
+        self.cell = self.enterContext(cell.Cell(3, options=cell.STEADY))
 
     def test_a_newcomer_takes_the_address_and_the_lowest_id_learns_of_its_removal(self):
         old = self.cell.servers[0]

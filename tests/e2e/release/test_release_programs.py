@@ -270,8 +270,9 @@ class Interfaces:
         self.assertEqual(options(before) - options(now), set())
 
     def test_each_exit_code_of_a_server_means_what_it_did(self):
+        folder = "main" if self.OLD.level < 4 else "daemon"
         codes = [dict(re.findall(r"(COORDD_EXIT_\w+) = (\d+)", read(top, header)))
-                 for top, header in ((self.OLD.tree, self.OLD.source("coordd/*/exit_codes.h")),
+                 for top, header in ((self.OLD.tree, f"coordd/{folder}/exit_codes.h"),
                                      (cell.ROOT, "coordd/daemon/exit_codes.h"))]
         self.assertEqual(len(codes[0]), self.COUNTS["exit codes"])
         self.assertEqual(codes[1], {**codes[1], **codes[0]})
@@ -289,7 +290,7 @@ class InterfacesOf02(Interfaces, unittest.TestCase):
 
 class InterfacesOf03(Interfaces, unittest.TestCase):
     OLD = release.V0_3
-    COUNTS = {"functions": 191, "commands": 64, "options": 41, "exit codes": 20}
+    COUNTS = {"functions": 191, "commands": 64, "options": 53, "exit codes": 20}
 
     def test_each_metric_is_there(self):
         def metrics(program):

@@ -38,7 +38,7 @@ def put_list(server: cell.Server, text: str) -> None:
 
 class WholeCell(unittest.TestCase):
     def begin(self, members: int) -> None:
-        self.own = self.enterContext(Secured(members))
+        self.own = self.enterContext(Secured(members, options=cell.STEADY))
         self.certs = self.own.certs
         self.alice, self.bob = self.certs.user("alice"), self.certs.user("bob")
 
@@ -151,7 +151,7 @@ class Intermediates(unittest.TestCase):
     """ca.pem is the root. Members and users have different intermediate CAs."""
 
     def begin(self, members: int, days: int = 400) -> None:
-        self.own = self.enterContext(contextlib.closing(Secured(members)))
+        self.own = self.enterContext(contextlib.closing(Secured(members, options=cell.STEADY)))
         self.root = Authority(self.own.top, "root", days=400)
         self.servers = Authority(self.own.top, "servers", self.root, days)
         self.users = Authority(self.own.top, "users", self.root, 400)

@@ -14,7 +14,7 @@ class Seats(unittest.TestCase):
         return "--tls", "require", "--tls-dir", str(c.certs.dir / f"member-{seat}")
 
     def test_a_successor_keeps_the_certificate_and_the_backup_names_of_its_seat(self):
-        with secure.Secured(3) as c:
+        with secure.Secured(3, options=cell.STEADY) as c:
             old = c.server(3)
             old.kill()
             shutil.rmtree(old.directory)

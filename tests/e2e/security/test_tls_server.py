@@ -28,7 +28,7 @@ class Three(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.own = cls.enterClassContext(Secured(3))
+        cls.own = cls.enterClassContext(Secured(3, options=cell.STEADY))
 
     def ballot(self) -> int:
         return max(int(m["ballot"] or 0) for m in self.own.json("status")["members"])

@@ -75,7 +75,7 @@ class Paths(unittest.TestCase):
 
 class Order(unittest.TestCase):
     def test_servers_with_different_first_cells_are_reported(self):
-        own = self.enterContext(contextlib.closing(machines.Machines(("red", "blue"), 3, ("--wal-mib", "1"))))
+        own = self.enterContext(contextlib.closing(machines.Machines(("red", "blue"), 3, ("--wal-mib", "1", *cell.STEADY))))
         own.init()
         own.start()
         self.assertEqual(own.first.ctl("cell", "ls").stderr, "")

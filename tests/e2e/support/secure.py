@@ -105,8 +105,9 @@ class Authority:
 class Secured(cell.Cell):
     """Its commands run as an operator."""
 
-    def __init__(self, members: int = 1, program: str = cell.COORDD, port: int | None = None) -> None:
-        super().__init__(members, program=program, options=REQUIRE, port=port)
+    def __init__(self, members: int = 1, program: str = cell.COORDD, port: int | None = None,
+                 options: tuple[str, ...] = ()) -> None:
+        super().__init__(members, program=program, options=REQUIRE + options, port=port)
         self.certs = Certs(self.top, ",".join(str(s.id) for s in self.servers))
         self.tls = str(self.certs.dir / "member-1")
 
