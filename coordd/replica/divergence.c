@@ -217,7 +217,8 @@ static void add_point(struct replica *r, uint64_t slot, bool fresh)
     d->told_mask = 0;
     if (self >= 0) { /* a newcomer may apply entries from before it joined */
         d->told_mask = 1u << (uint32_t)self;
-        memcpy(d->told[self], p->hash, sizeof p->hash);
+        d->told[self][0] = p->hash[0];
+        d->told[self][1] = p->hash[1];
     }
     d->copies_mask = d->copied ? d->told_mask : 0;
     d->tell_at_ns = r->now_ns;
