@@ -169,12 +169,14 @@ struct pair {
     struct tls_socket *client, *server;
 };
 
-static struct pair pair_open(struct secure *s)
+static struct pair pair_open(struct secure *s, size_t padding_bytes)
 {
     struct pair p;
     CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, p.fds) == 0);
     p.client = tls_begin(s->tls[0], p.fds[0], false);
     p.server = tls_begin(s->tls[0], p.fds[1], true);
+    /* OpenSSL 3.5 ignores this after the handshake. */
+    CHECK(SSL_set_block_padding((SSL *)(uintptr_t)tls_socket_ssl(p.client), padding_bytes));
     do
         CHECK(tls_socket_handshake(p.client) != TLS_STEP_FAILED);
     while (tls_socket_handshake(p.server) != TLS_STEP_DONE);
@@ -188,15 +190,14 @@ static void pair_close(struct pair *p)
     CHECK(close(p->fds[0]) == 0 && close(p->fds[1]) == 0);
 }
 
-/* Sends single bytes, each with a new key or else in a padded record. Returns how many arrive. */
+/* Sends single bytes, each in its own record. Returns how many arrive. */
 static int pair_send_costly(struct pair *p, int count, bool new_keys)
 {
     SSL *ssl = (SSL *)(uintptr_t)tls_socket_ssl(p->client);
     char byte = 'x';
     struct msghdr message = {.msg_iov = &(struct iovec){&byte, 1}, .msg_iovlen = 1};
     for (int i = 0; i < count; i++) {
-        CHECK(new_keys ? SSL_key_update(ssl, SSL_KEY_UPDATE_NOT_REQUESTED)
-                       : SSL_set_block_padding(ssl, TLS_RECORD_BYTES_MAX));
+        CHECK(!new_keys || SSL_key_update(ssl, SSL_KEY_UPDATE_NOT_REQUESTED));
         CHECK(tls_socket_send(p->client, &message) == 1);
         if (tls_socket_receive(p->server, &message) != 1) {
             CU_ASSERT(errno != EAGAIN);
@@ -210,7 +211,7 @@ static void test_tls__key_updates_and_a_rejected_peers_padding_are_bounded(void)
 {
     enum { KEYS = 10000, RECORDS = 2 * TLS_OVERHEAD_BYTES_MAX / TLS_RECORD_BYTES_MAX };
     struct secure *s = secure_new();
-    struct pair keys = pair_open(s), padding = pair_open(s);
+    struct pair keys = pair_open(s, 0), padding = pair_open(s, TLS_RECORD_BYTES_MAX);
     int arrived = pair_send_costly(&keys, KEYS, true);
     CU_ASSERT(arrived >= TLS_KEY_UPDATES_PER_SECOND && arrived < KEYS);
     CU_ASSERT_EQUAL(pair_send_costly(&padding, RECORDS, false), RECORDS);
@@ -226,7 +227,7 @@ static void test_tls__bytes_survive_full_buffers_and_small_reads(void)
     enum { BYTES = 1 << 20, PIECE_BYTES = 7001 };
     static uint8_t sent[BYTES], received[BYTES + PIECE_BYTES];
     struct secure *s = secure_new();
-    struct pair p = pair_open(s);
+    struct pair p = pair_open(s, 0);
     int small = 3000, blocked = 0;
     CHECK(setsockopt(p.fds[0], SOL_SOCKET, SO_SNDBUF, &small, sizeof small) == 0);
     for (size_t i = 0; i < BYTES; i++)

@@ -82,6 +82,17 @@ class Completion(unittest.TestCase):
         done = self.cell.ctl("__complete", f"--endpoints=unix:{self.top}/none", "get", "/")
         self.assertEqual((done.stdout, done.stderr), ("words\n", ""))
 
+    def test_the_shells_complete_the_relays_commands_and_options(self):
+        folder = os.path.join(cell.ROOT, "tools/zookeeper")
+        bash = 'source completion.bash; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _coord_zookeeper "$1"; echo "${COMPREPLY[@]}"'
+        zsh = 'words=("$@"); CURRENT=$#; PREFIX=$words[-1]; compadd() { print -r -- ${(M)@:#$PREFIX*} }; source ./completion.zsh'
+        fish = 'source completion.fish; complete -C "$argv"'
+        environment = {**os.environ, "PATH": f"{cell.BIN}:{os.environ['PATH']}", "HOME": str(self.top)}
+        for typed, offered in (["i"], ["import", "init"]), (["serve", "--client"], ["--client-auth", "--client-tls"]):
+            for shell in ["bash", "-c", bash, "-"], ["zsh", "-fc", zsh, "-"], ["fish", "-c", fish, "--"]:
+                done = cell.run([*shell, "coord-zookeeper", *typed], cwd=folder, env=environment)
+                self.assertEqual(sorted(done.stdout.split()), offered, (shell[0], done.stderr))
+
     def test_man_pages_have_the_whole_help(self):
         cell.run([f"{cell.ROOT}/tools/man/generate", cell.BIN, self.top], 120, check=True)
         commands = [line for topic in self.cell.ok("--help").split(" commands:\n")[1:]

@@ -126,17 +126,6 @@ class Commands(Case):
         events = [json.loads(line)["event"] for line in late.said().splitlines()]
         self.assertEqual([e for e in events if e in ("started", "leader", "stopped")], ["started", "leader", "stopped"])
 
-    def test_the_shells_complete_commands_and_options(self):
-        folder = os.path.join(cell.ROOT, "tools/zookeeper")
-        bash = 'source completion.bash; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _coord_zookeeper "$1"; echo "${COMPREPLY[@]}"'
-        zsh = 'words=("$@"); CURRENT=$#; PREFIX=$words[-1]; compadd() { print -r -- ${(M)@:#$PREFIX*} }; source ./completion.zsh'
-        fish = 'source completion.fish; complete -C "$argv"'
-        environment = {**os.environ, "PATH": f"{cell.BIN}:{os.environ['PATH']}", "HOME": own.top}
-        for typed, offered in (["i"], ["import", "init"]), (["serve", "--client"], ["--client-auth", "--client-tls"]):
-            for shell in ["bash", "-c", bash, "-"], ["zsh", "-fc", zsh, "-"], ["fish", "-c", fish, "--"]:
-                done = cell.run([*shell, "coord-zookeeper", *typed], cwd=folder, env=environment)
-                self.assertEqual(sorted(done.stdout.split()), offered, (shell[0], done.stderr))
-
 
 class Refusals(Case):
     def test_the_leaders_log_names_a_limit_that_zookeeper_does_not_have(self):
