@@ -62,7 +62,7 @@ class Transfer(unittest.TestCase):
 
 class Interrupted(unittest.TestCase):
     def test_killed_again_and_again_in_the_middle_of_it_it_gets_there(self):
-        own = self.enterContext(NarrowCell(members=3, options=(*cell.STEADY, *SETTINGS)))
+        own = self.enterContext(NarrowCell(members=3, options=SETTINGS))
         away = own.followers()[0]
         away.kill()
         for i in range(20):
