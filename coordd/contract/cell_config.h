@@ -21,11 +21,12 @@ enum {
 
 /* Feature levels. */
 enum {
-    LEVEL_FIRST = 1,   /* release 0.1 */
-    LEVEL_MEMBERS = 2, /* ENTRY_MEMBERS and epochs */
-    LEVEL_ACCESS = 3,  /* release 0.2: access lists, quotas and kept locks */
-    LEVEL_BOUNDS = 4,  /* release 0.3 */
-    LEVEL_LATEST = LEVEL_BOUNDS,
+    LEVEL_FIRST = 1,     /* release 0.1 */
+    LEVEL_MEMBERS = 2,   /* ENTRY_MEMBERS and epochs */
+    LEVEL_ACCESS = 3,    /* release 0.2: access lists, quotas and kept locks */
+    LEVEL_BOUNDS = 4,    /* release 0.3 */
+    LEVEL_TRANSIENT = 5, /* release 0.4: transient nodes, and the cell admits to semaphores */
+    LEVEL_LATEST = LEVEL_TRANSIENT,
 };
 
 /* The numbers of both enums are stored and sent. */

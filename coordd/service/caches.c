@@ -361,7 +361,8 @@ bool caches_keep(struct service *sv, struct client_stream *s, struct slice path,
 
     if (c == NULL || c->unknown || sv->config->distrusts_clocks || !status_lease_valid(sv) ||
         sv->handing_over || !state_session_caches(sv->state, s->session) || !is_at_rest(sv, path) ||
-        (!exists && may_be_sequential(path)) || zk_covers(sv->state, path))
+        (!exists && may_be_sequential(path)) || zk_covers(sv->state, path) ||
+        state_follows_locks(sv->state, path))
         return false;
     name = cached_at(sv, path);
     if (name != NULL && (name->doomed || avl_find(&c->copies, &path, by_name) != NULL))

@@ -5,12 +5,16 @@
 #include "coordd/state/quota.h"
 
 _Static_assert((int)QUOTA_SHARES_LEVEL == (int)LEVEL_BOUNDS, "the state does not see consensus");
+_Static_assert((int)STATE_STOPS_LEVEL == (int)LEVEL_TRANSIENT, "likewise");
 
 uint32_t level_needed(const Coord__V1__Command *command)
 {
     if (command->op_case == COORD__V1__COMMAND__OP_SET_QUOTA &&
         quota_names_later_kind(command->set_quota))
         return LEVEL_BOUNDS;
+    if (command->op_case == COORD__V1__COMMAND__OP_ACQUIRE &&
+        (command->acquire->transient || command->acquire->permits != 0))
+        return LEVEL_TRANSIENT;
     return command_traits(command)->level;
 }
 

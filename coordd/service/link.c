@@ -113,6 +113,10 @@ static const char *unsupported(const Coord__V1__Command *c)
     if (c->op_case == COORD__V1__COMMAND__OP_ZOOKEEPER_INIT ||
         c->op_case == COORD__V1__COMMAND__OP_ZOOKEEPER_IMPORT)
         return "a Byzantine cell does not serve ZooKeeper's protocol";
+    /* All servers must answer alike, so these are the words of 0.3.0. The library names the cause.
+     */
+    if (level_needed(c) > LEVEL_BOUNDS)
+        return "op: has an unknown field";
     for (size_t i = 0; c->op_case == COORD__V1__COMMAND__OP_SET_QUOTA && i < c->set_quota->n_limits;
          i++) {
         const Coord__V1__QuotaLimit *l = c->set_quota->limits[i];

@@ -69,7 +69,7 @@ static bool can_wait(const struct service *sv, const Coord__V1__Command *command
 {
     const Coord__V1__Acquire *a = command->acquire;
 
-    return command->op_case == COORD__V1__COMMAND__OP_ACQUIRE && a->wait &&
+    return command->op_case == COORD__V1__COMMAND__OP_ACQUIRE && a->wait && a->permits == 0 &&
            state_lock_line(sv->state, slice_of_string(a->path), a->mode) > status_outstanding(sv);
 }
 
@@ -168,6 +168,9 @@ void requests_write(struct service *sv, struct client_stream *s, uint64_t seq,
     command.answered_above = m->answered_above;
     command.answered_below = m->answered_below;
     command.principal = s->principal;
+    if (write->stops_admissions && command.op_case == COORD__V1__COMMAND__OP_ACQUIRE &&
+        status_members(sv)->level >= LEVEL_TRANSIENT)
+        command.level = LEVEL_TRANSIENT;
     gather(sv, s, seq, &command, 0);
 }
 

@@ -40,6 +40,7 @@ add_library(coord_state STATIC
     root.c
     scan.c
     seen.c
+    semaphore.c
     sequencer.c
     session.c
     stat.c
@@ -47,6 +48,7 @@ add_library(coord_state STATIC
     step.c
     text.c
     timeline.c
+    transient.c
     undo.c
     weight.c
     who.c

@@ -24,6 +24,11 @@ struct acl *acl_find(const struct state *s, struct slice path)
     return list_of(avl_find(&s->acls.by_path, &path, compare_path));
 }
 
+struct acl *acl_above(const struct state *s, struct slice path)
+{
+    return list_of(avl_above(&s->acls.by_path, &path, compare_path));
+}
+
 struct acl *acl_nearest(const struct state *s, struct slice path)
 {
     struct acl *list;

@@ -82,6 +82,8 @@ uint64_t acl_view(const struct state *s, const char *principal, uint64_t session
 /* ---- lists and their records (acl.c) ---- */
 
 struct acl *acl_find(const struct state *s, struct slice path);
+/* The next list in the tree's order, or NULL. */
+struct acl *acl_above(const struct state *s, struct slice path);
 /* The nearest list at or above the path, or NULL. */
 struct acl *acl_nearest(const struct state *s, struct slice path);
 /* The next list at or below `top` behind `previous`. NULL: the first. */

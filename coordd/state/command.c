@@ -3,7 +3,9 @@
 
 #include "coordd/state/hand_over.h"
 #include "coordd/state/lock.h"
+#include "coordd/state/semaphore.h"
 #include "coordd/state/session.h"
+#include "coordd/state/transient.h"
 
 /* The number was applied before, or was passed over. */
 static void repeat(struct step *step, const struct session *session)
@@ -72,6 +74,10 @@ void command_apply(struct state *s, struct state_output *out, const Coord__V1__C
         e = command_authorize(&step);
     if (e == ERR_OK)
         e = command_kind(command)->apply(&step, command->create);
+    if (!list_empty(&s->gates_due))
+        semaphore_admit(&step);
+    if (s->unlocked.length > 0)
+        transient_sweep(s, &step);
     if (!step.answered)
         step_answer(&step, e);
     const struct session *after = step.session;

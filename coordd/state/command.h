@@ -24,7 +24,13 @@ struct refusal {
 MUST_USE enum err command_check(const Coord__V1__Command *command, const struct limits *limits,
                                 struct refusal *refusal);
 
-/* After lock_leave: lets in who is next, with events and answers; the lock may go. */
+/* May the node be created with its ancestors, if it is missing? */
+MUST_USE enum err command_judge_node(struct step *step, const char *path, size_t content_bytes);
+/* Returns the node. What is missing of its path is created, empty. */
+struct node *command_make_node(struct step *step, const char *path, bool transient);
+
+/* After lock_leave: lets in who is next, with events and answers; the lock may go, and a
+ * transient node with it. */
 void command_settle_lock(struct step *step, struct lock *lock, bool content_changed);
 /* The session leaves all lines and gives up all locks, in the order of its
  * acquires; none of them can be granted to it. died: with their delays. */

@@ -7,6 +7,7 @@
 #include "coordd/state/lock.h"
 #include "coordd/state/node.h"
 #include "coordd/state/session.h"
+#include "coordd/state/transient.h"
 #include "libcoord/base/check.h"
 
 static uint64_t first_number(const struct state *s)
@@ -46,9 +47,9 @@ uint64_t epoch_leap(uint64_t last, uint64_t time_s)
 
 static void vacate(struct state *s, struct lock *lock, bool keeps_delay)
 {
-    struct list *first;
-    while ((first = list_first(&lock->line)) != NULL)
-        lock_leave(s, container_of(first, struct claim, place));
+    struct claim_walk walk = claim_walk_of(lock, CLAIMS_WAITING);
+    for (struct claim *waiter; (waiter = claim_walk_next(&walk)) != NULL;)
+        lock_leave(s, waiter);
     for (struct list *at = lock->holders.next; at != &lock->holders;) {
         struct claim *holder = container_of(at, struct claim, place);
         uint32_t delay_ms = holder->lock_delay_ms;
@@ -115,6 +116,7 @@ struct epoch_losses state_begin_epoch(struct state *s, const struct epoch_terms 
         losses.ephemerals_count += session->ephemerals.count;
         end_session(s, session);
     }
+    transient_sweep(s, NULL);
     links_forget_all(s);
     history_restart(s);
     hand_over_drop(s);

@@ -10,8 +10,11 @@
 #include "coordd/state/node.h"
 #include "coordd/state/path.h"
 #include "coordd/state/seen.h"
+#include "coordd/state/semaphore.h"
 #include "coordd/state/session.h"
+#include "coordd/state/transient.h"
 #include "libcoord/base/hash.h"
+#include "libcoord/base/permit.h"
 
 /* Returns from a function that tells what is broken. */
 #define HOLDS(condition, broken) \
@@ -40,6 +43,10 @@ static const char *check_node(const struct state *s, const struct node *node)
         HOLDS(sessions_find(s, node->ephemeral->owner->id) == node->ephemeral->owner,
               "ephemeral: owner is no session");
     }
+    if (node->transient) {
+        HOLDS(node->ephemeral == NULL && node->znode == NULL, "transient: of another kind too");
+        HOLDS(transient_is_in_use(s, node), "transient: outlived its locks");
+    }
     const struct content *content = node->content;
     if (content != NULL) {
         HOLDS(content->node == node && content->length > 0, "content: node");
@@ -53,7 +60,7 @@ static const char *check_node(const struct state *s, const struct node *node)
 static const char *check_children(const struct node *node)
 {
     const char *why;
-    size_t count = 0;
+    size_t count = 0, transient = 0;
     const struct node *before = NULL;
     for (struct avl_node *a = avl_first(&node->children); a != NULL; a = avl_next(a)) {
         const struct node *child = container_of(a, struct node, sibling);
@@ -63,9 +70,11 @@ static const char *check_children(const struct node *node)
               "children: order");
         HOLDS(child->instance <= node->children_generation, "child: younger than parent's change");
         before = child;
+        transient += child->transient;
         count++;
     }
     HOLDS(count == node->children.count, "children: count");
+    HOLDS(transient == node->transient_children, "children: count of the transient");
     return NULL;
 }
 
@@ -109,6 +118,8 @@ static const char *check_claim(const struct state *s, const struct lock *lock,
     HOLDS(held || !claim->revoked, "claim: revoked, but not held");
     HOLDS(claim->lock_delay_ms <= LIMIT_LOCK_DELAY_MS, "claim: lock delay");
     const struct ephemeral *ephemeral = lock->node->ephemeral;
+    HOLDS(claim->permits <= PERMITS_MAX, "claim: permits");
+    HOLDS(claim->permits == 0 || (!held && ephemeral == NULL), "claim: cannot be an applicant");
     HOLDS(ephemeral == NULL || ephemeral->owner == claim->session,
           "claim: on another session's ephemeral node");
     return NULL;
@@ -133,32 +144,39 @@ static const char *check_claims(const struct state *s, const struct lock *lock,
 
 static bool kinds_are_counted(const struct lock *lock)
 {
-    uint32_t kept = 0, sharers = 0, setters = 0;
+    uint32_t kept = 0, sharers = 0, setters = 0, stops = 0;
     for (const struct list *at = lock->holders.next; at != &lock->holders; at = at->next)
         kept += container_of(at, struct claim, place)->session->keep != NULL;
     for (const struct list *at = lock->line.next; at != &lock->line; at = at->next) {
         sharers += container_of(at, struct claim, place)->mode == COORD__V1__LOCK_MODE__LOCK_SHARED;
         setters += container_of(at, struct claim, place)->sets_content;
+        stops += container_of(at, struct claim, place)->stops;
     }
     return kept == lock->kept_count && sharers == lock->sharers_waiting &&
-           setters == lock->setters_waiting;
+           setters == lock->setters_waiting && stops == lock->stops_waiting;
 }
 
 static const char *check_lock(const struct state *s, const struct lock *lock)
 {
-    uint64_t ticket = 0;
-    uint32_t holders, waiters;
+    uint64_t ticket = 0, applied = 0;
+    uint32_t holders, waiters, applicants;
     const char *broken = check_claims(s, lock, &lock->holders, true, &ticket, &holders);
     if (broken == NULL)
         broken = check_claims(s, lock, &lock->line, false, &ticket, &waiters);
+    if (broken == NULL)
+        broken = check_claims(s, lock, &lock->applicants, false, &applied, &applicants);
     if (broken != NULL)
         return broken;
-    HOLDS(holders == lock->holders_count && waiters == lock->waiters_count, "lock: counts");
+    HOLDS(holders == lock->holders_count && waiters + applicants == lock->waiters_count &&
+              applicants == lock->applicants_count,
+          "lock: counts");
     HOLDS(kinds_are_counted(lock), "lock: counts by kind");
-    HOLDS(holders > 0 || lock->delay != NULL, "lock: nobody holds it");
+    HOLDS(holders > 0 || applicants > 0 || lock->delay != NULL, "lock: nobody holds it");
     HOLDS(list_empty(&lock->left) && !lock->vacated, "lock: not settled");
     HOLDS(lock->node->lock == lock && node_find(s, lock_path(lock)) == lock->node, "lock: node");
     HOLDS(lock_next(lock) == NULL, "lock: somebody waits who could hold it");
+    HOLDS(!lock_is_headed(lock) || semaphore_is_full(s, lock),
+          "lock: somebody waits for a free permit");
     if (lock_mode(lock) == COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE) {
         const struct claim *holder = container_of(lock->holders.next, struct claim, place);
         HOLDS(holders == 1, "lock: two hold it exclusively");

@@ -131,11 +131,15 @@ static struct node *find_node(const struct state *s, struct slice key)
 
 static struct record *load_node(struct state *s, struct slice key, struct slice value)
 {
-    if (value.length != 8 * 8)
+    enum { BYTES = 8 * 8 };
+    bool transient = value.length == BYTES + 1 && value.data[BYTES] == NODE_TRANSIENT;
+    if (value.length != BYTES && !transient)
         return NULL;
     struct node *node = make_node(s, after_kind(key));
-    if (node == NULL)
+    if (node == NULL || (transient && node == s->root))
         return NULL;
+    if (transient)
+        node_attach_transient(node, true);
     struct reader r = reader_of(value);
     node->instance = reader_u64(&r);
     node->content_generation = reader_u64(&r);
@@ -174,11 +178,13 @@ static struct record *load_claim(struct state *s, struct slice key, struct slice
     terms.mode = (Coord__V1__LockMode)mode;
     terms.lock_delay_ms = reader_u32(&r);
     uint8_t revoked = reader_u8(&r);
-    uint8_t sets_content = reader_u8(&r);
-    terms.sets_content = sets_content == 1;
+    uint8_t flags = reader_u8(&r);
+    terms.sets_content = (flags & CLAIM_SETS_CONTENT) != 0;
+    terms.stops = (flags & CLAIM_STOPS) != 0;
+    terms.permits = flags == CLAIM_APPLIES ? reader_u32(&r) : 0;
     terms.content = reader_bytes(&r, r.left);
-    if (!reader_done(&r) || sets_content > 1 || revoked > 1 || session == NULL ||
-        (revoked == 1 && generation == 0) ||
+    if (!reader_done(&r) || (flags >= CLAIM_APPLIES && terms.permits == 0) || revoked > 1 ||
+        session == NULL || (revoked == 1 && generation == 0) ||
         (mode != COORD__V1__LOCK_MODE__LOCK_SHARED &&
          mode != COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE) ||
         (!terms.sets_content && terms.content.length > 0) ||

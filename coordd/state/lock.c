@@ -7,6 +7,7 @@
 #include "coordd/state/node.h"
 #include "coordd/state/path.h"
 #include "coordd/state/session.h"
+#include "coordd/state/transient.h"
 #include "libcoord/base/check.h"
 
 static struct lock *of_path(const struct avl_node *a)
@@ -88,9 +89,45 @@ static bool can_join(const struct lock *lock, Coord__V1__LockMode mode)
                                         lock_mode(lock) == COORD__V1__LOCK_MODE__LOCK_SHARED);
 }
 
-bool lock_is_free_for(const struct node *node, Coord__V1__LockMode mode)
+bool lock_is_free_for(const struct node *node, Coord__V1__LockMode mode, bool stops)
 {
-    return node->lock == NULL || (node->lock->waiters_count == 0 && can_join(node->lock, mode));
+    const struct lock *lock = node->lock;
+    return lock == NULL ||
+           (lock->waiters_count == (stops ? lock->applicants_count : 0) && can_join(lock, mode));
+}
+
+bool lock_is_headed(const struct lock *lock)
+{
+    return lock->applicants_count > 0 && lock->holders_count == 0 && lock->delay == NULL &&
+           lock_next(lock) == NULL;
+}
+
+static uint64_t ticket_at(const struct list *place)
+{
+    return container_of(place, struct claim, place)->ticket;
+}
+
+struct claim_walk claim_walk_of(const struct lock *lock, enum claim_kinds kinds)
+{
+    if (kinds == CLAIMS_HELD)
+        return (struct claim_walk){lock, lock->holders.next, &lock->holders, &lock->applicants};
+    return (struct claim_walk){lock, kinds == CLAIMS_ALL ? lock->holders.next : lock->line.next,
+                               &lock->line, lock->applicants.next};
+}
+
+struct claim *claim_walk_next(struct claim_walk *w)
+{
+    if (w->at != w->end && w->at == &w->lock->holders)
+        w->at = w->lock->line.next;
+    const struct list **next = &w->at;
+    if (w->applicant != &w->lock->applicants &&
+        (w->at == w->end || ticket_at(w->applicant) < ticket_at(w->at)))
+        next = &w->applicant;
+    if (*next == w->end)
+        return NULL;
+    struct claim *claim = container_of(*next, struct claim, place);
+    *next = claim->place.next;
+    return claim;
 }
 
 static struct lock *lock_of(struct state *s, struct node *node)
@@ -103,6 +140,8 @@ static struct lock *lock_of(struct state *s, struct node *node)
     lock->node = node;
     list_init(&lock->holders);
     list_init(&lock->line);
+    list_init(&lock->applicants);
+    list_init(&lock->due);
     list_init(&lock->left);
     lock->path_length = (uint32_t)name.length;
     memcpy(lock->path, path, name.length + 1);
@@ -111,12 +150,23 @@ static struct lock *lock_of(struct state *s, struct node *node)
     return lock;
 }
 
+static void note_gate(struct state *s, struct lock *lock)
+{
+    if (lock != NULL && lock->applicants_count > 0 && list_empty(&lock->due))
+        list_append(&s->gates_due, &lock->due);
+}
+
 void lock_settled(struct state *s, struct lock *lock)
 {
     CHECK(list_empty(&lock->left));
     lock->vacated = false;
+    note_gate(s, lock);
     if (lock->holders_count > 0 || lock->waiters_count > 0 || lock->delay != NULL)
         return;
+    if (lock->node->parent != NULL)
+        note_gate(s, lock->node->parent->lock);
+    transient_note_unlocked(s, lock);
+    list_remove(&lock->due);
     avl_remove(&s->locks, &lock->by_path);
     lock->node->lock = NULL;
     free(lock);
@@ -136,6 +186,12 @@ static void count(struct state *s, struct claim *claim, bool held, int by)
         s->waiters_count += (uint64_t)by;
         claim->session->waits_count += change;
         claim->session->tally->counts[USAGE_WAITS] += (uint64_t)by;
+        if (claim->permits != 0) {
+            claim->lock->applicants_count += change;
+            s->applicants_count += (uint64_t)by;
+        }
+        if (claim->stops)
+            claim->lock->stops_waiting += change;
         if (claim->sets_content)
             claim->lock->setters_waiting += change;
         if (claim->mode == COORD__V1__LOCK_MODE__LOCK_SHARED) {
@@ -154,6 +210,8 @@ static struct claim *claim_new(struct session *session, const struct claim_terms
     claim->seq = terms->seq;
     claim->mode = terms->mode;
     claim->lock_delay_ms = terms->lock_delay_ms;
+    claim->permits = terms->permits;
+    claim->stops = terms->stops;
     claim->sets_content = terms->sets_content;
     if (terms->sets_content && terms->content.length > 0) {
         uint8_t *copy = check_malloc(terms->content.length);
@@ -194,7 +252,8 @@ static void link_lock(struct state *s, struct claim *claim, struct lock *lock)
 {
     bool held = claim_is_held(claim);
     claim->lock = lock;
-    list_append(held ? &lock->holders : &lock->line, &claim->place);
+    struct list *queue = claim->permits != 0 ? &lock->applicants : &lock->line;
+    list_append(held ? &lock->holders : queue, &claim->place);
     count(s, claim, held, 1);
 }
 
@@ -213,9 +272,12 @@ struct claim *lock_join(struct state *s, struct node *node, struct session *sess
 
 struct claim *lock_next(const struct lock *lock)
 {
-    if (lock->waiters_count == 0)
+    if (list_empty(&lock->line))
         return NULL;
     struct claim *first = container_of(list_first(&lock->line), struct claim, place);
+    if (lock->applicants_count > 0 && lock->stops_waiting == 0 &&
+        ticket_at(lock->applicants.next) < first->ticket)
+        return NULL;
     return can_join(lock, first->mode) ? first : NULL;
 }
 
@@ -350,7 +412,7 @@ struct claim *lock_attach(struct state *s, struct node *node, struct session *se
                           uint64_t since_ms)
 {
     if (generation != 0 && node->lock != NULL &&
-        (node->lock->waiters_count > 0 || !can_join(node->lock, terms->mode)))
+        (!list_empty(&node->lock->line) || !can_join(node->lock, terms->mode)))
         return NULL;
     struct claim *claim = claim_new(session, terms);
     claim->ticket = ticket;
@@ -369,14 +431,9 @@ void lock_free_all(struct state *s)
     struct avl_node *a;
     while ((a = avl_first(&s->locks)) != NULL) {
         struct lock *lock = of_path(a);
-        struct list *heads[2] = {&lock->holders, &lock->line};
-        for (int i = 0; i < 2; i++) {
-            struct list *place;
-            while ((place = list_first(heads[i])) != NULL) {
-                list_remove(place);
-                claim_free(container_of(place, struct claim, place));
-            }
-        }
+        struct claim_walk walk = claim_walk_of(lock, CLAIMS_ALL);
+        for (struct claim *claim; (claim = claim_walk_next(&walk)) != NULL;)
+            claim_free(claim);
         avl_remove(&s->locks, a);
         free(lock->delay);
         free(lock);

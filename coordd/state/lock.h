@@ -6,8 +6,12 @@
  * in the cell; they are granted from the front only, so the line is first come,
  * first served, and who shares does not overtake who waits to be alone.
  *
- * Invariants: line not empty => delayed, or held by somebody whom the first in line
- * cannot join. An exclusive holder is alone, and its lock is not delayed. Tickets
+ * Applicants wait here for a permit (semaphore.h), and never hold this lock. The line
+ * waits behind those with lower tickets, unless a claim in it `stops`.
+ *
+ * Invariants: line not empty => delayed, behind an applicant, or held by somebody whom
+ * the first in line cannot join.
+ * An exclusive holder is alone, and its lock is not delayed. Tickets
  * rise through holders, then line. Each grant's generation is the revision of the
  * command that granted it, so those let in together share one; of an exclusive
  * holder it is also the node's lock generation. Only holders are revoked.
@@ -35,12 +39,14 @@ struct delay {
 struct lock {
     struct avl_node by_path; /* in s->locks */
     struct node *node;
-    struct list holders, line; /* of struct claim */
-    struct delay *delay;       /* owned; NULL: none */
+    struct list holders, line, applicants; /* of struct claim */
+    struct delay *delay;                   /* owned; NULL: none */
     uint32_t holders_count, waiters_count;
-    uint32_t kept_count;      /* of the holders */
-    uint32_t sharers_waiting; /* waiters in shared mode */
+    uint32_t applicants_count, stops_waiting; /* of the waiters */
+    uint32_t kept_count;                      /* of the holders */
+    uint32_t sharers_waiting;                 /* waiters in shared mode */
     uint32_t setters_waiting; /* waiters that set the content when they are let in */
+    struct list due;          /* in s->gates_due */
     /* Between lock_leave and lock_settled only. */
     struct list left; /* for whoever gathers such locks */
     bool vacated;     /* a holder left */
@@ -52,7 +58,7 @@ struct claim {
     struct record record;
     struct lock *lock;
     struct session *session;
-    struct list place;                 /* in holders or line */
+    struct list place;                 /* in holders, line or applicants */
     struct avl_node by_seq, by_handle; /* in the session */
     uint64_t handle, seq;              /* seq: of the Acquire */
     uint64_t ticket;
@@ -60,6 +66,8 @@ struct claim {
     uint64_t since_ms;   /* granted, or joined the line */
     Coord__V1__LockMode mode;
     uint32_t lock_delay_ms;
+    uint32_t permits;     /* of an applicant: the limit of its semaphore; else 0 */
+    bool stops;           /* goes ahead of applicants */
     bool revoked;         /* taken by force: passes on when its holder has let go */
     bool sets_content;    /* when granted; false once it is */
     struct slice content; /* owned copy; only with sets_content */
@@ -69,12 +77,16 @@ struct claim_terms {
     uint64_t handle, seq;
     Coord__V1__LockMode mode;
     uint32_t lock_delay_ms;
-    bool sets_content;
+    uint32_t permits;
+    bool stops, sets_content;
     struct slice content; /* copied */
 };
 
-/* Nobody holds it whom `mode` could not join, nobody waits, and it is not delayed. */
-bool lock_is_free_for(const struct node *node, Coord__V1__LockMode mode);
+/* Nobody holds it whom `mode` could not join, nobody waits ahead, and it is not delayed. */
+bool lock_is_free_for(const struct node *node, Coord__V1__LockMode mode, bool stops);
+/* Only a lack of permits keeps the first applicant waiting. A Stat counts that one as a holder,
+ * because the first waiter of a semaphore holds this lock below feature level 5. */
+bool lock_is_headed(const struct lock *lock);
 /* Go to the end of the node's line. Its record is marked. */
 struct claim *lock_join(struct state *s, struct node *node, struct session *session,
                         const struct claim_terms *terms);
@@ -94,6 +106,15 @@ void lock_revoke(struct state *s, struct claim *holder);
 /* Gives a holder that is not revoked to a session without claims. */
 void lock_move(struct state *s, struct claim *holder, struct session *to);
 bool claim_is_held(const struct claim *claim);
+
+/* Claims in the order of their tickets. The last one that was returned may leave. */
+struct claim_walk {
+    const struct lock *lock;
+    const struct list *at, *end, *applicant;
+};
+enum claim_kinds { CLAIMS_HELD, CLAIMS_WAITING, CLAIMS_ALL };
+struct claim_walk claim_walk_of(const struct lock *lock, enum claim_kinds kinds);
+struct claim *claim_walk_next(struct claim_walk *walk); /* NULL at the end */
 
 struct claim *claim_of_seq(const struct session *session, uint64_t seq);
 struct claim *claim_of_handle(const struct session *session, uint64_t handle);

@@ -16,6 +16,7 @@
 #include "coordd/state/zookeeper/trees.h"
 #include "libcoord/base/arena.h"
 #include "libcoord/base/avl.h"
+#include "libcoord/base/list.h"
 
 struct hand_over;
 struct kept;
@@ -55,6 +56,10 @@ struct state {
     struct avl delays;                     /* of struct delay, in the same order */
     uint64_t sharers_waiting;              /* the sum over all locks */
     uint64_t holders_count, waiters_count; /* likewise */
+    uint64_t applicants_count;             /* likewise */
+    /* What lock_settled leaves to the end of the command; empty between commands. */
+    struct list gates_due;  /* of struct lock: semaphore.h */
+    struct buffer unlocked; /* paths: transient.h */
     struct history history;
     struct hand_over *hand_over; /* owned; NULL: none */
     struct acls acls;

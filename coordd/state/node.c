@@ -190,6 +190,7 @@ void node_take_out(struct state *s, struct node *node)
     if (node->ephemeral != NULL)
         avl_remove(&node->ephemeral->owner->ephemerals, &node->ephemeral->by_instance);
     avl_remove(&node->parent->children, &node->sibling);
+    node->parent->transient_children -= node->transient;
     s->nodes_count--;
     charge(s, node, QUOTA_NODES, -1);
 }
@@ -265,6 +266,18 @@ void node_lock_changed(struct state *s, struct node *node, uint64_t revision)
     changed(s, node);
 }
 
+void node_attach_transient(struct node *node, bool transient)
+{
+    node->parent->transient_children += (uint32_t)(transient - node->transient);
+    node->transient = transient;
+}
+
+void node_set_transient(struct state *s, struct node *node, bool transient)
+{
+    node_attach_transient(node, transient);
+    ledger_touch(&s->ledger, &node->record);
+}
+
 struct slice node_content(const struct node *node)
 {
     return node->content == NULL ? slice_of("", 0)
@@ -330,8 +343,8 @@ void node_stat(const struct node *node, const char *path, Coord__V1__Stat *stat)
         stat->zookeeper = (Coord__V1__ZooKeeperStat *)&in_a_tree;
     if (node->lock != NULL) {
         stat->lock_mode = lock_mode(node->lock);
-        stat->lock_holders_count = node->lock->holders_count;
-        stat->lock_waiters_count = node->lock->waiters_count;
+        stat->lock_holders_count = node->lock->holders_count + lock_is_headed(node->lock);
+        stat->lock_waiters_count = node->lock->waiters_count - lock_is_headed(node->lock);
         stat->lock_delayed = node->lock->delay != NULL;
     }
 }
@@ -412,6 +425,7 @@ void node_put_back(struct state *s, struct node *node)
         CHECK(link_ephemeral(node->ephemeral));
     if (node->znode != NULL)
         znode_put_back(s, node);
+    node->parent->transient_children += node->transient;
     s->nodes_count++;
     charge(s, node, QUOTA_NODES, 1);
     ledger_touch(&s->ledger, &node->record);

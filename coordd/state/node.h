@@ -48,7 +48,9 @@ struct node {
     uint64_t created_ms, modified_ms;
     /* Side by side, for a search among many siblings waits for memory. */
     struct avl_node sibling; /* in parent's children */
-    uint16_t seen;           /* see seen.h */
+    uint32_t transient_children;
+    uint16_t seen;  /* see seen.h */
+    bool transient; /* see transient.h */
     uint8_t name_length;
     uint8_t name[];
 };
@@ -67,6 +69,7 @@ struct node *node_add(struct state *s, struct node *parent, struct slice name,
 void node_remove(struct state *s, struct node *node, uint64_t revision);
 void node_set_content(struct state *s, struct node *node, struct slice content, uint64_t revision);
 void node_lock_changed(struct state *s, struct node *node, uint64_t revision);
+void node_set_transient(struct state *s, struct node *node, bool transient);
 
 struct slice node_name(const struct node *node);
 struct slice node_content(const struct node *node);
@@ -87,6 +90,7 @@ struct node *node_child(const struct node *parent, struct slice name);
 struct node *node_new_root(struct state *s);
 /* For loading: an unlinked name becomes a child; NULL if it is there already. */
 struct node *node_attach(struct state *s, struct node *parent, struct slice name);
+void node_attach_transient(struct node *node, bool transient);
 void node_attach_content(struct node *node, struct slice content);
 /* Its instance must be set. False if the owner has an ephemeral node of it. */
 bool node_attach_owner(struct node *node, struct session *owner);

@@ -278,7 +278,7 @@ static size_t own_claims_info(struct reading *r, const struct lock *lock, bool h
 static size_t claims_info(struct reading *r, const struct lock *lock, bool held,
                           Coord__V1__LockClaim ***ret)
 {
-    const struct list *head = held ? &lock->holders : &lock->line;
+    struct claim_walk walk = claim_walk_of(lock, held ? CLAIMS_HELD : CLAIMS_WAITING);
     uint32_t count = held ? lock->holders_count : lock->waiters_count;
     size_t shown = 0, limit = page_limit(0, READ_CLAIMS_MAX, count);
     if (r->claims_of != 0 && r->asked_for == NULL)
@@ -286,8 +286,7 @@ static size_t claims_info(struct reading *r, const struct lock *lock, bool held,
     *ret = take(r, limit * sizeof(Coord__V1__LockClaim *));
     if (r->claims_of != 0 && r->asked_for->claims_by_seq.count < count)
         return own_claims_info(r, lock, held, *ret);
-    for (const struct list *at = head->next; at != head && shown < limit; at = at->next) {
-        const struct claim *claim = container_of(at, struct claim, place);
+    for (const struct claim *claim; shown < limit && (claim = claim_walk_next(&walk)) != NULL;) {
         ++*r->state->work;
         if (r->claims_of == 0 || r->claims_of == claim->session->id)
             (*ret)[shown++] = claim_info(r, claim);
@@ -309,18 +308,12 @@ static Coord__V1__LockState *lock_info(struct reading *r, const struct lock *loc
     return info;
 }
 
-static int compare_list(const void *key, const struct avl_node *a)
-{
-    return path_compare(*(const struct slice *)key, container_of(a, struct acl, by_path)->path);
-}
-
 /* The next lock that the list of this hidden one may not govern: at the next list below that one,
  * or else behind its subtree. */
 static const struct lock *lock_behind_list(const struct state *s, const struct lock *hidden)
 {
     struct slice path = lock_path(hidden), top = acl_nearest(s, path)->path;
-    const struct avl_node *above = avl_above(&s->acls.by_path, &path, compare_list);
-    const struct acl *next = container_of_or_null(above, struct acl, by_path);
+    const struct acl *next = acl_above(s, path);
     uint8_t end[STATE_PATH_BYTES_HARD + 2];
     if (next != NULL && path_within(next->path, top))
         return lock_at_least(s, next->path);

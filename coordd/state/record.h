@@ -61,6 +61,10 @@ enum {
     SESSION_WITNESSED = 8,
     SESSION_ZOOKEEPER = 16,
 };
+/* The flags of a CLAIM record. From CLAIM_STOPS on they need feature level 5. */
+enum { CLAIM_SETS_CONTENT = 1, CLAIM_STOPS = 2, CLAIM_APPLIES = 4 };
+/* The last byte of a transient node's record, which other nodes lack. Feature level 5. */
+enum { NODE_TRANSIENT = 1 };
 
 /* Part of the object that the record is of; ledger.h writes all but `kind`. */
 struct record {

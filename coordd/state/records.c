@@ -26,12 +26,6 @@ static void put(void *encoder, const struct record *r)
 
 typedef void visit(void *context, const struct record *r);
 
-static void walk_claims(const struct list *head, visit *see, void *context)
-{
-    for (const struct list *at = head->next; at != head; at = at->next)
-        see(context, &container_of(at, struct claim, place)->record);
-}
-
 void records_walk(const struct state *s, visit *see, void *context)
 {
     see(context, &s->record);
@@ -45,8 +39,9 @@ void records_walk(const struct state *s, visit *see, void *context)
     }
     for (struct avl_node *a = avl_first(&s->locks); a != NULL; a = avl_next(a)) {
         const struct lock *lock = container_of(a, struct lock, by_path);
-        walk_claims(&lock->holders, see, context);
-        walk_claims(&lock->line, see, context);
+        struct claim_walk walk = claim_walk_of(lock, CLAIMS_ALL);
+        for (const struct claim *claim; (claim = claim_walk_next(&walk)) != NULL;)
+            see(context, &claim->record);
     }
     for (const struct session *n = sessions_above(s, 0); n != NULL; n = sessions_above(s, n->id)) {
         const struct list *head = &n->kept_in_order;

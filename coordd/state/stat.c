@@ -66,8 +66,8 @@ size_t stat_pack(const struct node *node, struct slice path, uint8_t *out)
         at = put_number(at, 13, node->ephemeral->owner->id);
     if (node->lock != NULL) {
         at = put_number(at, 14, lock_mode(node->lock));
-        at = put_number(at, 15, node->lock->holders_count);
-        at = put_number(at, 16, node->lock->waiters_count);
+        at = put_number(at, 15, node->lock->holders_count + lock_is_headed(node->lock));
+        at = put_number(at, 16, node->lock->waiters_count - lock_is_headed(node->lock));
         at = put_number(at, 17, node->lock->delay != NULL);
     }
     if (node->znode != NULL) /* an empty message */

@@ -32,6 +32,7 @@ struct state *state_new(const uint8_t cell[STATE_CELL_ID_BYTES])
     s->limits = limits_of_a_new_cell;
     s->history.floor = FIRST_REVISION; /* of the root's making nobody is told */
     s->work = &s->own_work;
+    list_init(&s->gates_due);
     ledger_init(&s->ledger);
     /* No bound but those of a batch and of a session's end. */
     arena_init(&s->arena, SIZE_MAX);
@@ -64,6 +65,7 @@ void state_free(struct state *s)
     ledger_release(&s->ledger);
     arena_release(&s->arena);
     buffer_release(&s->last_key);
+    buffer_release(&s->unlocked);
     free(s);
 }
 
@@ -145,10 +147,10 @@ bool state_content(const struct state *s, struct slice path, struct slice *ret_c
 uint32_t state_lock_line(const struct state *s, struct slice path, Coord__V1__LockMode mode)
 {
     const struct node *node = node_find(s, path);
-    if (node == NULL || lock_is_free_for(node, mode))
+    if (node == NULL || lock_is_free_for(node, mode, true))
         return 0;
     bool shared = mode == COORD__V1__LOCK_MODE__LOCK_SHARED; /* may get it with all others */
-    return shared ? 1 : 1 + node->lock->waiters_count;
+    return shared ? 1 : 1 + node->lock->waiters_count - node->lock->applicants_count;
 }
 
 bool state_lock_holder(const struct state *s, struct slice path, uint64_t *ret_session,

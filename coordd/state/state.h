@@ -69,6 +69,8 @@ enum {
     LIMIT_HISTORY_BYTES = 4 * 1024 * 1024,     /* of events kept for watches that come back */
 };
 enum { STATE_FEATURE_LEVEL = 1 };
+/* The Command.level of an Acquire that came with Write.stops_admissions. */
+enum { STATE_STOPS_LEVEL = 5 };
 
 /* To be raised by every change after which the same log gives another hash: of the
  * encoding of a record, of what a command does, of the hash itself. States of different
@@ -281,6 +283,9 @@ struct state_locks {
 struct state_locks state_locks(const struct state *s);
 /* What it takes in memory, about; docs/operate/setup.md says what a server needs for that. */
 uint64_t state_bytes(const struct state *s);
+/* Whether the end of a lock may create or remove this node or a child. No write set names such a
+ * change, so clients must not cache the path. */
+bool state_follows_locks(const struct state *s, struct slice path);
 void state_hash(const struct state *s, uint64_t ret[2]);
 /* As it stands in messages: two numbers, little-endian. */
 void state_hash_put(const uint64_t hash[2], uint8_t out[STATE_HASH_BYTES]);

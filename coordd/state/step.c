@@ -108,6 +108,15 @@ struct slice step_event(struct step *step, enum state_event_kind kind, struct sl
     return event.stat;
 }
 
+void step_remove_node(struct step *step, struct node *node, bool was_free)
+{
+    char buffer[STATE_PATH_BYTES_HARD + 1];
+    struct slice path = node_path(node, buffer);
+    node_remove(step->state, node, step_revision(step));
+    step_event(step, STATE_EVENT_DELETED, path, NULL);
+    step->out->events[step->out->events_count - 1].was_free = was_free;
+}
+
 void step_session_note(struct step *step, enum state_session_change change, uint64_t session,
                        uint32_t ttl_ms)
 {
@@ -241,7 +250,7 @@ void step_answer_claim(struct step *step, const struct claim *claim, enum err st
 {
     Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
     Coord__V1__Sequencer granted = COORD__V1__SEQUENCER__INIT;
-    const char *why = "acquire: cancelled";
+    const char *why = step->why;
     if (status == ERR_OK) {
         why = "";
         set_granted(step, claim, &granted, &answer);

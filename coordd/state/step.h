@@ -54,6 +54,8 @@ void step_take_back(struct step *step, uint32_t events_before);
  * lives as long as the output. */
 struct slice step_event(struct step *step, enum state_event_kind kind, struct slice path,
                         const struct node *node);
+/* node_remove with its event. */
+void step_remove_node(struct step *step, struct node *node, bool was_free);
 void step_session_note(struct step *step, enum state_session_change change, uint64_t session,
                        uint32_t ttl_ms);
 
@@ -74,7 +76,7 @@ uint8_t *step_put_field(uint8_t *out, uint32_t field, struct slice bytes);
 void step_answer(struct step *step, enum err status);
 /* Makes the sequencer of a holder the body of the command's answer. */
 void step_answer_grant(struct step *step, const struct claim *claim);
-/* Answers the Acquire that a claim comes from. */
+/* Answers the Acquire that a claim comes from; a refusal with step->why. */
 void step_answer_claim(struct step *step, const struct claim *claim, enum err status);
 /* Answers, again, what was kept. */
 void step_answer_again(struct step *step, struct slice kept);

@@ -5,6 +5,7 @@
 #include "coordd/state/commands/family.h"
 #include "coordd/state/lock.h"
 #include "coordd/state/node.h"
+#include "coordd/state/semaphore.h"
 #include "coordd/state/session.h"
 
 enum {
@@ -21,12 +22,19 @@ static const struct lock *lock_at(const struct state *s, const char *path)
 /* Waiters that share are let in together when the last holder leaves. */
 static uint64_t of_passing_on(const struct lock *lock)
 {
-    return lock != NULL && lock->holders_count <= 1 ? lock->sharers_waiting : 0;
+    if (lock == NULL || lock->holders_count > 1)
+        return 0;
+    return lock->sharers_waiting + semaphore_weight_of_leaving(lock);
+}
+
+static bool each_passes_to_one(const struct state *s)
+{
+    return s->sharers_waiting == 0 && s->applicants_count == 0;
 }
 
 uint64_t weight_of_leaving(const struct state *s, const char *path)
 {
-    return s->sharers_waiting == 0 ? 0 : of_passing_on(lock_at(s, path));
+    return each_passes_to_one(s) ? 0 : of_passing_on(lock_at(s, path));
 }
 
 uint64_t weight_of_session(const struct state *s, uint64_t id)
@@ -38,7 +46,7 @@ uint64_t weight_of_session(const struct state *s, uint64_t id)
     uint64_t weight = 1 + 2 * (session->ephemerals.count + session->locks_count) +
                       session->waits_count + session->kept.count / ANSWERS_PER_RECORD +
                       session->znodes_weight / ZNODES_WEIGHT_PER_RECORD;
-    if (s->sharers_waiting == 0)
+    if (each_passes_to_one(s))
         return weight;
     *s->work += claims->count;
     for (struct avl_node *a = avl_first(claims); a != NULL; a = avl_next(a)) {

@@ -10,6 +10,7 @@
 #include "coordd/state/lock.h"
 #include "coordd/state/node.h"
 #include "coordd/state/path.h"
+#include "coordd/state/semaphore.h"
 #include "coordd/state/session.h"
 
 void touch_removed(const struct touching *t, struct slice path)
@@ -52,6 +53,14 @@ void touch_session(struct touching *t, uint64_t id, bool ends)
         char path[STATE_PATH_BYTES_HARD + 1];
         touch_removed(t, node_path(container_of(a, struct ephemeral, by_instance)->node, path));
     }
+}
+
+bool state_follows_locks(const struct state *s, struct slice path)
+{
+    const struct node *node = node_find(s, path);
+    return semaphore_names_permit(path) ||
+           (node != NULL && (node->transient || node->transient_children > 0 ||
+                             (node->lock != NULL && node->lock->applicants_count > 0)));
 }
 
 bool state_write_set(const struct state *s, const Coord__V1__Command *c, state_touch *take,

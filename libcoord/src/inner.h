@@ -140,7 +140,7 @@ struct coord_node {
     atomic_uint references; /* the application's, its lock's and those of calls */
     struct coord_session *session;
     char *path;
-    uint64_t instance;
+    atomic_uint_fast64_t instance; /* a transient lock binds the handle anew */
     bool caches;
     atomic_uint_fast64_t holding; /* handle of the lock held or asked for; 0: none */
 };

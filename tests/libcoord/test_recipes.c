@@ -210,6 +210,46 @@ static void test_recipes__the_permit_of_a_killed_session_passes_on_after_its_del
     close_all(client, session);
 }
 
+static void test_recipes__a_transient_lock_binds_its_handle_to_the_new_node(void)
+{
+    open_both();
+    coord_node *node = open_node(session, "/transient");
+    coord_lock_options o = COORD_LOCK_OPTIONS_INIT;
+    coord_lock *lock = NULL;
+    coord_stat stat;
+    o.transient = true;
+    for (int round = 0; round < 2; round++) {
+        OK(coord_lock_acquire_with(node, &o, MS, &lock));
+        OK(coord_node_set(node, "", 0, NULL, MS, NULL));
+        OK(coord_unlock(lock, MS));
+        CU_ASSERT_EQUAL(coord_stat_get(session, "/transient", MS, &stat), COORD_ERR_NO_NODE);
+    }
+    CU_ASSERT_EQUAL(coord_lock_acquire(node, MS, &lock), COORD_ERR_INSTANCE_GONE);
+    coord_node_close(node);
+    close_all(client, session);
+}
+
+static void test_recipes__a_waiter_with_slow_callbacks_holds_up_nobody(void)
+{
+    open_both();
+    coord_client *busy = open_client(&cell);
+    coord_session *waiter = open_session(busy);
+    coord_lock *held[] = {permit("/slow", 2), permit("/slow", 2)}, *next = NULL;
+    struct future slow = {0};
+    OK(coord_semaphore_acquire_async(waiter, "/slow", 2, NULL, MS, future_done, &slow));
+    await_claims("/slow", 3);
+    callbacks_pause(waiter);
+    OK(coord_unlock(held[0], MS));
+    OK(coord_unlock(held[1], MS));
+    CU_ASSERT_EQUAL(coord_semaphore_acquire(session, "/slow", 2, NULL, 0, &next), COORD_OK);
+    callbacks_resume();
+    OK(future_wait(&slow, COORD_OK));
+    OK(coord_unlock(slow.result.lock, MS));
+    OK(coord_unlock(next, MS));
+    close_all(busy, waiter);
+    close_all(client, session);
+}
+
 static void test_recipes__several_locks_are_acquired_all_or_none(void)
 {
     open_both();
@@ -421,6 +461,8 @@ int main(int argc, char **argv)
         TEST(test_recipes__a_blocking_waiter_does_not_depend_on_callbacks),
         TEST(test_recipes__another_limit_is_refused_while_a_permit_is_held),
         TEST(test_recipes__the_permit_of_a_killed_session_passes_on_after_its_delay),
+        TEST(test_recipes__a_transient_lock_binds_its_handle_to_the_new_node),
+        TEST(test_recipes__a_waiter_with_slow_callbacks_holds_up_nobody),
         TEST(test_recipes__several_locks_are_acquired_all_or_none),
         TEST(test_recipes__the_loss_of_one_lock_is_the_loss_of_all),
         TEST(test_recipes__callers_with_opposite_orders_do_not_deadlock),

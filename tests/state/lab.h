@@ -19,6 +19,7 @@ struct lab {
     uint64_t time_ms;
     const char *principal;             /* of all commands, unless NULL */
     uint32_t level;                    /* Command.level of all commands */
+    bool transient;                    /* of all acquires */
     bool unchecked;                    /* skips the invariants, for a large state */
     uint64_t seq[LAB_SESSIONS_MAX];    /* last used, by session id */
     uint64_t lowest[LAB_SESSIONS_MAX]; /* as the next command will say */
@@ -57,6 +58,8 @@ int lab_try(struct lab *l, uint64_t session, uint64_t handle, const char *path);
 int lab_share(struct lab *l, uint64_t session, uint64_t handle, const char *path);
 int lab_acquire_as(struct lab *l, uint64_t session, uint64_t handle, const char *path,
                    Coord__V1__LockMode mode, bool wait, uint32_t lock_delay_ms);
+int lab_permit(struct lab *l, uint64_t session, uint64_t handle, const char *path, uint32_t limit,
+               bool wait);
 int lab_end_delay(struct lab *l, const char *path, uint64_t instance, uint64_t generation,
                   uint64_t ballot);
 int lab_force(struct lab *l, uint64_t session, const char *path);
@@ -70,6 +73,10 @@ int lab_campaign(struct lab *l, uint64_t session, uint64_t handle, const char *p
                  const char *value);
 int lab_release_lock(struct lab *l, uint64_t session, uint64_t handle, const char *path);
 int lab_cancel(struct lab *l, uint64_t session, uint64_t acquire_seq);
+/* One limit of the quota of a path, or of principals. */
+int lab_set_quota(struct lab *l, const char *name, uint32_t kind, uint64_t value);
+/* As the operator: the list of the path gives `anyone` this right. */
+int lab_allow(struct lab *l, const char *path, uint32_t right);
 
 /* The status of the answer to (session, seq) in the last output, or LAB_WAITS. */
 int lab_answered(const struct lab *l, uint64_t session, uint64_t seq);

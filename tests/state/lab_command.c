@@ -135,6 +135,7 @@ static int acquire(struct lab *l, uint64_t session, uint64_t handle, const char 
     Coord__V1__Command c = COORD__V1__COMMAND__INIT;
     acquire.path = (char *)path;
     acquire.handle = handle;
+    acquire.transient = l->transient;
     c.op_case = COORD__V1__COMMAND__OP_ACQUIRE;
     c.acquire = &acquire;
     return run(l, session, &c);
@@ -173,6 +174,16 @@ int lab_campaign(struct lab *l, uint64_t session, uint64_t handle, const char *p
     terms.wait = true;
     terms.on_grant_case = COORD__V1__ACQUIRE__ON_GRANT_CONTENT;
     terms.content = text(value);
+    return acquire(l, session, handle, path, terms);
+}
+
+int lab_permit(struct lab *l, uint64_t session, uint64_t handle, const char *path, uint32_t limit,
+               bool wait)
+{
+    Coord__V1__Acquire terms = COORD__V1__ACQUIRE__INIT;
+    terms.mode = COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE;
+    terms.wait = wait;
+    terms.permits = limit;
     return acquire(l, session, handle, path, terms);
 }
 
@@ -246,4 +257,35 @@ int lab_cancel(struct lab *l, uint64_t session, uint64_t acquire_seq)
     c.op_case = COORD__V1__COMMAND__OP_CANCEL;
     c.cancel = &cancel;
     return run(l, session, &c);
+}
+
+int lab_set_quota(struct lab *l, const char *name, uint32_t kind, uint64_t value)
+{
+    Coord__V1__QuotaLimit limit = COORD__V1__QUOTA_LIMIT__INIT, *limits[] = {&limit};
+    Coord__V1__Quota quota = COORD__V1__QUOTA__INIT;
+    Coord__V1__Command c = COORD__V1__COMMAND__INIT;
+    *(name[0] == '/' ? &quota.path : &quota.who) = (char *)name;
+    limit.kind = kind;
+    limit.limit = value;
+    quota.limits = limits;
+    quota.n_limits = 1;
+    c.op_case = COORD__V1__COMMAND__OP_SET_QUOTA;
+    c.set_quota = &quota;
+    return lab_run(l, &c);
+}
+
+int lab_allow(struct lab *l, const char *path, uint32_t right)
+{
+    Coord__V1__AclEntry entry = COORD__V1__ACL_ENTRY__INIT, *entries[] = {&entry};
+    Coord__V1__Acl list = COORD__V1__ACL__INIT;
+    Coord__V1__Command c = COORD__V1__COMMAND__INIT;
+    entry.who = (char *)"anyone";
+    entry.right = right;
+    list.path = (char *)path;
+    list.entries = entries;
+    list.n_entries = 1;
+    c.principal = (char *)"member:1";
+    c.op_case = COORD__V1__COMMAND__OP_SET_ACL;
+    c.set_acl = &list;
+    return lab_run(l, &c);
 }

@@ -212,6 +212,18 @@ static void put_transaction(struct script *s, const struct state *state, Coord__
     c->transaction = script_transaction(s, state);
 }
 
+static void vary_acquire(struct script *s, Coord__V1__Command *c, Coord__V1__Acquire *op)
+{
+    op->transient = chance(s, 25);
+    c->level = chance(s, 50) ? STATE_STOPS_LEVEL : 0;
+    if (chance(s, 35)) { /* at one semaphore, so that requests meet */
+        op->path = (char *)"/b";
+        op->mode = COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE;
+        op->on_grant_case = COORD__V1__ACQUIRE__ON_GRANT__NOT_SET;
+        op->permits = chance(s, 15) ? 0 : chance(s, 10) ? 1 : 2;
+    }
+}
+
 static void put_acquire(struct script *s, Coord__V1__Command *c)
 {
     Coord__V1__Acquire *op = take(s, sizeof *op);
@@ -226,6 +238,8 @@ static void put_acquire(struct script *s, Coord__V1__Command *c)
         op->on_grant_case = COORD__V1__ACQUIRE__ON_GRANT_CONTENT;
         op->content = random_content(s);
     }
+    if (s->locks_make_nodes)
+        vary_acquire(s, c, op);
     c->op_case = COORD__V1__COMMAND__OP_ACQUIRE;
     c->acquire = op;
 }
@@ -237,6 +251,8 @@ static void put_release(struct script *s, Coord__V1__Command *c)
     op->path = random_path(s);
     op->handle = 1 + below(s, 4);
     op->clear_content = chance(s, 30);
+    if (s->locks_make_nodes && chance(s, 30))
+        op->path = (char *)(chance(s, 50) ? "/b" : "/b/permit-1-of-2");
     c->op_case = COORD__V1__COMMAND__OP_RELEASE;
     c->release = op;
 }

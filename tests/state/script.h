@@ -20,8 +20,9 @@ struct script {
     struct prng prng;
     struct arena arena; /* the batch at hand */
     uint64_t time_ms;
-    uint64_t newest; /* session id */
-    bool hands_over; /* the last command of the last batch */
+    uint64_t newest;       /* session id */
+    bool locks_make_nodes; /* set by the test: it asks for transient locks and permits */
+    bool hands_over;       /* the last command of the last batch */
     uint64_t seq[LAB_SESSIONS_MAX];
     char *sequencers[SCRIPT_SEQUENCERS]; /* owned; of grants that were seen */
     uint64_t seen[SCRIPT_STATUSES];      /* answers by status */

@@ -63,6 +63,7 @@ static void twins(uint64_t seed, uint64_t seen[SCRIPT_STATUSES])
     int handed_over = 0;
     uint64_t ballot = 0;
     script_init(&script, seed);
+    script.locks_make_nodes = seed % 2 == 1;
     twin_init(&a);
     twin_init(&b);
     for (int i = 0; i < BATCHES; i++) {

@@ -91,6 +91,7 @@ static void life_begin(struct life *l, uint64_t seed)
     l->saved = (struct saved){.by_key = AVL_INIT};
     prng_init(&l->random, seed);
     script_init(&l->script, seed);
+    l->script.locks_make_nodes = seed % 2 == 1;
     state_output_init(&l->out);
     lab_limit_history(l->state, LAB_HISTORY_BYTES);
 }

@@ -13,17 +13,7 @@ static struct lab lab, *const l = &lab;
 
 static int set(const char *name, uint32_t kind, uint64_t value)
 {
-    Coord__V1__QuotaLimit limit = COORD__V1__QUOTA_LIMIT__INIT, *limits[] = {&limit};
-    Coord__V1__Quota quota = COORD__V1__QUOTA__INIT;
-    Coord__V1__Command c = COORD__V1__COMMAND__INIT;
-    *(name[0] == '/' ? &quota.path : &quota.who) = (char *)name;
-    limit.kind = kind;
-    limit.limit = value;
-    quota.limits = limits;
-    quota.n_limits = 1;
-    c.op_case = COORD__V1__COMMAND__OP_SET_QUOTA;
-    c.set_quota = &quota;
-    return lab_run(l, &c);
+    return lab_set_quota(l, name, kind, value);
 }
 
 static uint64_t used(const char *path, enum quota_kind kind)
@@ -156,6 +146,7 @@ static void test_quota__random_commands_and_reloads_keep_usage_exact_and_within_
     for (uint64_t seed = 1; seed <= 10; seed++) {
         lab_init(l);
         script_init(&script, seed);
+        script.locks_make_nodes = seed % 2 == 1;
         for (int i = 0; i < 600; i++) {
             if (i % 5 == 0)
                 draw_quota(&script.prng);

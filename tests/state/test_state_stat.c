@@ -30,6 +30,7 @@ static void test_stat__is_what_the_library_would_write(void)
     struct state *s = state_new(lab_cell);
     size_t compared = 0, wrong = 0;
     script_init(&script, 31);
+    script.locks_make_nodes = true;
     state_output_init(&out);
     for (int i = 0; i < 500; i++) {
         struct buffer batch = script_next(&script, s);

@@ -31,6 +31,8 @@ static void test_table__every_write_becomes_the_command_of_its_name(void)
         Coord__V1__Write write = COORD__V1__WRITE__INIT;
         Coord__V1__Command command = COORD__V1__COMMAND__INIT;
 
+        if ((d->fields[i].flags & PROTOBUF_C_FIELD_FLAG_ONEOF) == 0)
+            continue;
         write.op_case = (Coord__V1__Write__OpCase)d->fields[i].id;
         CU_ASSERT_FATAL(command_of_write(&command, &write));
         CU_ASSERT_STRING_EQUAL(

@@ -182,6 +182,7 @@ static void keep_some(struct world *w)
     for (uint32_t i = 0; i < w->copies_count; i++) {
         struct copy *c = &w->copies[i];
         if (c->kept || w->applied < c->busy_until || w->applied < w->closed_until ||
+            state_follows_locks(w->state, slice_of_string(c->path)) ||
             prng_chance(&w->script.prng, 1, 2))
             continue;
         look(w->state, c->path, &c->seen);
@@ -211,6 +212,7 @@ static void run(uint64_t seed)
 {
     struct world *w = check_calloc(1, sizeof *w);
     script_init(&w->script, seed);
+    w->script.locks_make_nodes = seed > SEEDS;
     w->crowded = seed % 2 == 0;
     w->state = state_new(lab_cell);
     lab_limit_history(w->state, LAB_HISTORY_BYTES);
@@ -224,7 +226,7 @@ static void run(uint64_t seed)
         apply_one(w);
         keep_some(w);
     }
-    CU_ASSERT_TRUE(w->kept_count > BATCHES / 4);
+    CU_ASSERT_TRUE(w->kept_count > (seed > SEEDS ? BATCHES / 10 : BATCHES / 4));
     CU_ASSERT_TRUE(w->changes_count > BATCHES / 4);
     for (uint32_t i = 0; i < w->copies_count; i++)
         buffer_release(&w->copies[i].seen);
@@ -238,7 +240,7 @@ static void run(uint64_t seed)
 
 static void test_write_set__no_copy_outlives_what_it_shows(void)
 {
-    for (uint64_t seed = 1; seed <= SEEDS; seed++)
+    for (uint64_t seed = 1; seed <= SEEDS + SEEDS / 2; seed++)
         run(seed);
 }
 

@@ -15,7 +15,9 @@ struct claims claims_count(coord_session *reader, const coord_lock_info *lock, i
         return c;
     char *path = walk_address(lock->path);
     if (coord_stat_get(reader, path, deadline_ms, &stat) == COORD_OK) {
-        if (stat.lock_holders_count > c.holders_count)
+        if (!stat.lock_exclusive && !stat.lock_shared) /* the first waiter for a permit */
+            stat.lock_waiters_count += stat.lock_holders_count;
+        else if (stat.lock_holders_count > c.holders_count)
             c.holders_count = stat.lock_holders_count;
         if (stat.lock_waiters_count > c.waiters_count && c.waiters_count > 0)
             c.waiters_count = stat.lock_waiters_count;

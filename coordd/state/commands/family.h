@@ -105,6 +105,7 @@ static inline void touch(const struct touching *t, struct slice path, bool now)
     t->touch(t->context, path, now);
 }
 
+void touch_made(const struct touching *t, struct slice path, bool parents); /* node.c */
 void touch_removed(const struct touching *t, struct slice path);
 void touch_lock(const struct touching *t, struct slice path, bool clears);
 void touch_session(struct touching *t, uint64_t id, bool ends);
@@ -125,6 +126,8 @@ struct weighing {
 
 /* Of one holder that leaves the lock of `path`. */
 uint64_t weight_of_leaving(const struct state *s, const char *path);
+/* Of the ancestors that may have to be created (node.c). */
+uint64_t weight_of_parents(const char *path);
 /* Of the end of a session. */
 uint64_t weight_of_session(const struct state *s, uint64_t id);
 

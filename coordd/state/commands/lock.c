@@ -7,7 +7,9 @@
 #include "coordd/state/lock.h"
 #include "coordd/state/commands/family.h"
 #include "coordd/state/node.h"
+#include "coordd/state/semaphore.h"
 #include "coordd/state/session.h"
+#include "coordd/state/transient.h"
 #include "libcoord/base/check.h"
 
 /* Grants what can be granted, from the front. Tells whether anybody was let in. */
@@ -32,7 +34,8 @@ static void tell(struct step *step, const struct node *node, bool resigned, bool
     if (resigned || elected)
         step_event(step, STATE_EVENT_CONTENT, path, node);
     step_event(step, held ? STATE_EVENT_LOCK_HELD : STATE_EVENT_LOCK_FREE, path, node);
-    step->out->events[step->out->events_count - 1].not_elected = held && resigned && !elected;
+    bool emptied = resigned || node->instance == step->state->revision;
+    step->out->events[step->out->events_count - 1].not_elected = held && emptied && !elected;
 }
 
 void command_settle_lock(struct step *step, struct lock *lock, bool content_changed)
@@ -43,7 +46,9 @@ void command_settle_lock(struct step *step, struct lock *lock, bool content_chan
         node_lock_changed(step->state, node, step_revision(step));
     changed |= let_in(step, lock, &elected);
     lock_settled(step->state, lock);
-    if (changed)
+    if (transient_is_spent(node))
+        step_remove_node(step, node, !changed);
+    else if (changed)
         tell(step, node, content_changed, elected);
 }
 
@@ -54,47 +59,90 @@ static enum err judge_free(struct step *step, const struct node *node)
     return step_refuse(step, ERR_LOCK_HELD, "path: the lock is held");
 }
 
+static bool makes_node(const Coord__V1__Acquire *c)
+{
+    return c->transient || c->permits != 0;
+}
+
+static bool stops(const struct step *step, const Coord__V1__Acquire *c)
+{
+    return step->command->level >= STATE_STOPS_LEVEL && c->permits == 0;
+}
+
+static bool caller_has(const struct step *step, const char *path, enum acl_right right)
+{
+    return acl_allows(step->state, step->command->principal, slice_of_string(path), right);
+}
+
+/* ERR_LOCK_HELD: it would have to wait. */
+static enum err judge_turn(struct step *step, const Coord__V1__Acquire *c, const struct node *node)
+{
+    if (c->permits != 0)
+        return semaphore_judge(step, c, node);
+    if (node == NULL || lock_is_free_for(node, c->mode, stops(step, c)))
+        return ERR_OK;
+    return judge_free(step, node);
+}
+
+/* node NULL: it is to be created. */
 static enum err judge_acquire(struct step *step, const Coord__V1__Acquire *c,
                               const struct node *node)
 {
     const struct session *session = step->session;
     const struct limits *limits = &step->state->limits;
-    if (node->ephemeral != NULL && node->ephemeral->owner != session)
+    if (node != NULL && node->ephemeral != NULL && node->ephemeral->owner != session)
         return step_refuse(step, ERR_EPHEMERAL, "path: another session's ephemeral node");
     if (claim_of_handle(session, c->handle) != NULL)
         return step_refuse(step, ERR_INVALID, "handle: holds or waits for a lock already");
-    bool is_free = lock_is_free_for(node, c->mode);
-    if (!is_free && !c->wait)
-        return judge_free(step, node);
+    enum err e = judge_turn(step, c, node);
+    bool is_free = e == ERR_OK;
+    if (!is_free && (e != ERR_LOCK_HELD || !c->wait))
+        return e;
     if (session->locks_count + session->waits_count >= limits->session_locks)
         return step_refuse(step, ERR_QUOTA, "session: holds or waits for too many locks");
     if (!is_free && session->waits_count >= limits->session_waits)
         return step_refuse(step, ERR_QUOTA, "session: waits for too many locks");
     if (!is_free && quota_judge_wait(step) != ERR_OK)
         return ERR_QUOTA;
-    if (!has_path_quotas(step->state) || c->on_grant_case != COORD__V1__ACQUIRE__ON_GRANT_CONTENT)
+    bool sets_content = c->on_grant_case == COORD__V1__ACQUIRE__ON_GRANT_CONTENT;
+    if (node == NULL)
+        return command_judge_node(step, c->path, sets_content ? c->content.len : 0);
+    if (!has_path_quotas(step->state) || !sets_content)
         return ERR_OK;
     size_t replaced = is_free ? node_content(node).length : 0;
     return quota_judge(step, c->path, 0, (int64_t)c->content.len - (int64_t)replaced);
 }
 
+/* An empty node may mean something, so this takes the right to delete it. */
+static bool may_turn_transient(const struct step *step, const char *path, const struct node *node)
+{
+    return !node->transient && node->parent != NULL && node->ephemeral == NULL &&
+           caller_has(step, path, ACL_WRITE);
+}
+
 static enum err command_acquire(struct step *step, const Coord__V1__Acquire *c)
 {
-    struct node *node;
+    struct node *node = NULL;
     enum err e = step_find(step, c->path, c->instance, &node);
     /* Also for a missing node, which the client would create next. */
     if (e == ERR_OK ? node->znode != NULL
                     : e == ERR_NO_NODE && zk_covers(step->state, slice_of_string(c->path)))
         e = step_refuse(step, ERR_UNSUPPORTED, "path: a node of a ZooKeeper tree cannot be locked");
-    if (e == ERR_OK)
+    if (e == ERR_OK || (e == ERR_NO_NODE && makes_node(c)))
         e = judge_acquire(step, c, node);
     if (e != ERR_OK)
         return e;
 
+    if (node == NULL)
+        node = command_make_node(step, c->path, c->transient);
+    else if (c->transient && may_turn_transient(step, c->path, node))
+        node_set_transient(step->state, node, true);
     struct claim_terms terms = {.handle = c->handle,
                                 .seq = step->command->seq,
                                 .mode = c->mode,
-                                .lock_delay_ms = c->lock_delay_ms};
+                                .lock_delay_ms = c->lock_delay_ms,
+                                .permits = c->permits,
+                                .stops = stops(step, c)};
     if (c->on_grant_case == COORD__V1__ACQUIRE__ON_GRANT_CONTENT) {
         terms.sets_content = true;
         terms.content = slice_of(c->content.data, c->content.len);
@@ -115,24 +163,19 @@ static void give_back(struct step *step, struct claim *claim, bool clear_content
     command_settle_lock(step, lock, clear_content);
 }
 
-/* A release needs no right, so it must not reveal or write what the lists deny. */
-static bool releaser_has(const struct step *step, const char *path, enum acl_right right)
-{
-    return acl_allows(step->state, step->command->principal, slice_of_string(path), right);
-}
-
 /* Idempotent: what is not held answers NOT_HELD, whether it was released before,
- * is still in line, or its node is gone; the caller has what it wanted. */
+ * is still in line, or its node is gone; the caller has what it wanted.
+ * A release needs no right, so it must not reveal or write what the lists deny. */
 static enum err command_release(struct step *step, const Coord__V1__Release *c)
 {
     struct node *node = NULL;
     enum err e = step_find(step, c->path, c->instance, &node);
-    if (e == ERR_INSTANCE_GONE && releaser_has(step, c->path, ACL_READ))
+    if (e == ERR_INSTANCE_GONE && caller_has(step, c->path, ACL_READ))
         return e;
     struct claim *claim = claim_of_handle(step->session, c->handle);
     if (e != ERR_OK || claim == NULL || claim->lock != node->lock || !claim_is_held(claim))
         return step_refuse(step, ERR_NOT_HELD, "handle: does not hold this lock");
-    give_back(step, claim, c->clear_content && releaser_has(step, c->path, ACL_WRITE));
+    give_back(step, claim, c->clear_content && caller_has(step, c->path, ACL_WRITE));
     return ERR_OK;
 }
 
@@ -148,7 +191,7 @@ static enum err command_cancel(struct step *step, const Coord__V1__Cancel *c)
         return ERR_OK;
     }
     struct lock *lock = claim->lock;
-    step_answer_claim(step, claim, ERR_CANCELLED);
+    step_answer_claim(step, claim, step_refuse(step, ERR_CANCELLED, "acquire: cancelled"));
     lock_leave(step->state, claim);
     /* Those behind it may share what it did not want to. */
     command_settle_lock(step, lock, false);
@@ -231,7 +274,8 @@ static enum err check_acquire(const Coord__V1__Acquire *c, const struct checking
         if (e != ERR_OK)
             return e;
     }
-    return check_path(c->path, k);
+    enum err e = check_path(c->path, k);
+    return e == ERR_OK && c->permits != 0 ? semaphore_check(c, k) : e;
 }
 
 static enum err check_release(const Coord__V1__Release *c, const struct checking *k)
@@ -261,16 +305,22 @@ static enum err check_end_delay(const Coord__V1__EndLockDelay *c, const struct c
 static enum err may_acquire(struct step *step, const Coord__V1__Acquire *c)
 {
     bool writes = c->on_grant_case == COORD__V1__ACQUIRE__ON_GRANT_CONTENT;
-    return need(step, c->path, writes ? ACL_WRITE : ACL_LOCK);
+    enum err e = need(step, c->path, writes ? ACL_WRITE : ACL_LOCK);
+    return e == ERR_OK && c->permits != 0 ? semaphore_authorize(step, c) : e;
 }
 
 /* ---- write sets ---- */
 
-/* It sets the content now or with a later grant. */
+/* It sets the content now or with a later grant. It also names the nodes for which it makes
+ * state_follows_locks true. */
 static void touch_acquire(const struct touching *t, const Coord__V1__Acquire *c)
 {
     if (c->on_grant_case == COORD__V1__ACQUIRE__ON_GRANT_CONTENT)
         touch(t, slice_of_string(c->path), true);
+    if (makes_node(c))
+        touch_made(t, slice_of_string(c->path), true);
+    if (c->transient)
+        touch_removed(t, slice_of_string(c->path));
 }
 
 static void touch_release(const struct touching *t, const Coord__V1__Release *c)
@@ -294,6 +344,12 @@ static void touch_end_delay(const struct touching *t, const Coord__V1__EndLockDe
 
 /* ---- weights ---- */
 
+static uint64_t weigh_acquire(const struct weighing *w, const Coord__V1__Acquire *c)
+{
+    (void)w;
+    return makes_node(c) ? weight_of_parents(c->path) + c->permits / SEMAPHORE_LOOKS_PER_RECORD : 0;
+}
+
 static uint64_t weigh_release(const struct weighing *w, const Coord__V1__Release *c)
 {
     return weight_of_leaving(w->state, c->path);
@@ -304,7 +360,7 @@ static uint64_t weigh_end_delay(const struct weighing *w, const Coord__V1__EndLo
     return 1 + weight_of_leaving(w->state, c->path);
 }
 
-COMMAND(acquire, Acquire, check_acquire, may_acquire, touch_acquire, weigh_nothing, command_acquire,
+COMMAND(acquire, Acquire, check_acquire, may_acquire, touch_acquire, weigh_acquire, command_acquire,
         1, SESSION_REQUIRED, KILLED_REFUSED, FULL_REFUSED, QUEUE_NORMAL, ENDS_NOTHING, RATE_COUNTED,
         AUDITED_AS_WRITE);
 

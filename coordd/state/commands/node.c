@@ -68,6 +68,28 @@ static void make(struct step *step, struct node *deepest, const char *path, stru
     }
 }
 
+enum err command_judge_node(struct step *step, const char *path, size_t content_bytes)
+{
+    struct slice rest;
+    const struct node *deepest = node_deepest(step->state, slice_of_string(path), &rest);
+    enum err e = judge_place(step, deepest, rest, true);
+    return e != ERR_OK ? e : judge_room(step, deepest, path, rest, content_bytes);
+}
+
+struct node *command_make_node(struct step *step, const char *path, bool transient)
+{
+    struct slice rest, component, shown = step->stat;
+    struct node *node = node_deepest(step->state, slice_of_string(path), &rest);
+    if (rest.length > 0)
+        make(step, node, path, rest, NULL, slice_of(NULL, 0));
+    step->stat = shown; /* the command's answer is not about this node */
+    while (path_next(&rest, &component)) {
+        node = node_child(node, component);
+        node_set_transient(step->state, node, transient);
+    }
+    return node;
+}
+
 /* The path with the next number behind it. Names that were made by hand, or have an access
  * list, are passed over. The number is used up only if the node is made. */
 static const char *sequential_path(struct step *step, const char *path, uint64_t *ret_suffix)
@@ -299,7 +321,7 @@ static void touch_parents(const struct touching *t, struct slice parent, bool ch
     }
 }
 
-static void touch_made(const struct touching *t, struct slice path, bool parents)
+void touch_made(const struct touching *t, struct slice path, bool parents)
 {
     touch(t, path, true);
     if (!path_is_root(path))
@@ -339,7 +361,7 @@ static void touch_delete(const struct touching *t, const Coord__V1__Delete *c)
 
 enum { PARENTS_FREE = 4 }; /* a path this deep counts as one node */
 
-static uint64_t parents_of(const char *path)
+uint64_t weight_of_parents(const char *path)
 {
     uint64_t levels = 0;
     for (; *path != '\0'; path++)
@@ -350,13 +372,13 @@ static uint64_t parents_of(const char *path)
 static uint64_t weigh_create(const struct weighing *w, const Coord__V1__Create *c)
 {
     (void)w;
-    return c->parents ? parents_of(c->path) : 0;
+    return c->parents ? weight_of_parents(c->path) : 0;
 }
 
 static uint64_t weigh_put(const struct weighing *w, const Coord__V1__Put *c)
 {
     (void)w;
-    return c->parents ? parents_of(c->path) : 0;
+    return c->parents ? weight_of_parents(c->path) : 0;
 }
 
 COMMAND(create, Create, check_create, may_create, touch_create, weigh_create, command_create, 1,

@@ -57,8 +57,6 @@ static enum err command_open_session(struct step *step, const Coord__V1__OpenSes
 /* With the lock on it, which only this session can hold or wait for. */
 static void delete_ephemeral(struct step *step, struct node *node)
 {
-    char buffer[STATE_PATH_BYTES_HARD + 1];
-    struct slice path = node_path(node, buffer);
     struct lock *lock = node->lock;
     bool was_free = lock == NULL || lock->holders_count == 0;
     if (lock != NULL) {
@@ -69,9 +67,7 @@ static void delete_ephemeral(struct step *step, struct node *node)
             lock_leave(step->state, container_of(first, struct claim, place));
         lock_settled(step->state, lock);
     }
-    node_remove(step->state, node, step_revision(step));
-    step_event(step, STATE_EVENT_DELETED, path, NULL);
-    step->out->events[step->out->events_count - 1].was_free = was_free;
+    step_remove_node(step, node, was_free);
 }
 
 /* Who waited is not answered: that the session is gone says it. */

@@ -355,6 +355,7 @@ typedef struct coord_stat {
     uint64_t content_checksum; /* XXH3, 64 bits */
     uint64_t owner_session;    /* of an ephemeral node, else 0 */
     bool lock_exclusive, lock_shared;
+    /* The first waiter of a semaphore that is not stopped counts as the holder of its path. */
     uint32_t lock_holders_count, lock_waiters_count;
     bool lock_delayed; /* unavailable for the lock delay of an expired session */
     bool zookeeper;    /* in a ZooKeeper tree; see coord_znode_get() */
@@ -628,10 +629,15 @@ typedef struct coord_lock_options {
     uint32_t delay_ms; /* the lock delay; at most 60000 */
     /* How long a call with a @timeout_ms of 0 waits for the cell's answer; 0: 10000. Since 0.3. */
     int64_t try_deadline_ms;
+    /* The node goes with its last holder, waiter and lock delay, unless it has content or children.
+     * A missing node is created with its ancestors, which go likewise, and a coord_node is bound to
+     * the node that was locked. An existing node becomes transient only if the caller may delete
+     * it. COORD_ERR_UNSUPPORTED below feature level 5 and in a Byzantine cell. Since 0.4. */
+    bool transient;
 } coord_lock_options;
-#define COORD_LOCK_OPTIONS_INIT                 \
-    {                                           \
-        sizeof(coord_lock_options), false, 0, 0 \
+#define COORD_LOCK_OPTIONS_INIT                        \
+    {                                                  \
+        sizeof(coord_lock_options), false, 0, 0, false \
     }
 /* As coord_lock_acquire and coord_trylock; @options NULL: exclusive, no delay. */
 COORD_API COORD_MUST_USE coord_error coord_lock_acquire_with(coord_node *node,

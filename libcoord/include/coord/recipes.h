@@ -18,7 +18,7 @@ enum { COORD_SEMAPHORE_LIMIT_MAX = 1000, COORD_LOCK_PATHS_MAX = 64 };
 /* Acquires one of @limit permits. Callers are served first come, first served.
  *
  * A permit is the exclusive lock of the node "@path/permit-K-of-@limit", with its own sequencer.
- * The lock of @path itself is the queue.
+ * A plain lock of @path itself stops admissions; from feature level 5 on, it overtakes the waiters.
  * @limit    1 to COORD_SEMAPHORE_LIMIT_MAX. While a permit of another limit is held, the call
  *           returns COORD_ERR_INVALID, and the detail names both limits.
  * @options  may be NULL; `shared` is not allowed. */

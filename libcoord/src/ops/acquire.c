@@ -2,6 +2,8 @@
  *
  * Each acquire has a handle number that the session never uses again, so a late release or cancel
  * cannot affect a later grant. */
+#include <stdlib.h>
+#include <string.h>
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/ops/ops.h"
@@ -14,6 +16,22 @@ static bool take_grant(struct call *c, const Coord__V1__Answer *answer)
     if (c->lock->sequencer != NULL) /* else `granted` releases it */
         c->lock->generation = answer->granted->generation;
     return true;
+}
+
+static bool take_transient(struct call *c, const Coord__V1__Answer *answer)
+{
+    if (answer->body_case == COORD__V1__ANSWER__BODY_GRANTED && c->node->instance != 0)
+        c->node->instance = answer->granted->instance;
+    return take_grant(c, answer);
+}
+
+static bool take_permit(struct call *c, const Coord__V1__Answer *answer)
+{
+    if (answer->body_case == COORD__V1__ANSWER__BODY_GRANTED) {
+        free(c->node->path);
+        c->node->path = check_strdup(answer->granted->path);
+    }
+    return take_grant(c, answer);
 }
 
 /* Before the request, because a revocation can arrive ahead of the grant. */
@@ -67,6 +85,11 @@ static coord_error release_unless_safe(struct call *c, coord_error e)
 
 static coord_error granted(struct call *c, coord_error e)
 {
+    /* Servers that do not know the option cannot name it. A semaphore falls back to its recipe. */
+    if (e == COORD_ERR_UNSUPPORTED && strstr(coord_error_detail(), "unknown field") != NULL)
+        return fail(e, "a transient lock needs feature level 5, and %s",
+                    client_is_byzantine(c->client) ? "a Byzantine cell cannot raise its level"
+                                                   : "the server runs an older release");
     if (e != COORD_OK)
         return e;
     call_then(c, release_unless_safe);
@@ -86,7 +109,9 @@ coord_error lock_acquire(struct call *c, const struct lock_wish *wish)
     Coord__V1__Write write = COORD__V1__WRITE__INIT;
     m.path = c->node->path;
     m.handle = c->lock->handle;
-    m.instance = c->node->instance;
+    m.instance = wish->transient ? 0 : c->node->instance;
+    m.transient = wish->transient;
+    m.permits = wish->permits;
     m.mode =
         wish->shared ? COORD__V1__LOCK_MODE__LOCK_SHARED : COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE;
     m.wait = wish->wait;
@@ -97,9 +122,18 @@ coord_error lock_acquire(struct call *c, const struct lock_wish *wish)
     }
     write.op_case = COORD__V1__WRITE__OP_ACQUIRE;
     write.acquire = &m;
+    write.stops_admissions = !wish->in_turn;
     call_then(c, hand_out);
     call_then(c, granted);
-    return call_write(c, &write, take_grant);
+    if (wish->permits != 0)
+        return call_write(c, &write, take_permit);
+    return call_write(c, &write, wish->transient ? take_transient : take_grant);
+}
+
+struct lock_wish lock_wish_of(const coord_lock_options *o, bool wait)
+{
+    return (struct lock_wish){
+        .wait = wait, .shared = o->shared, .transient = o->transient, .delay_ms = o->delay_ms};
 }
 
 coord_error lock_options_check(const coord_lock_options *o)
@@ -129,7 +163,7 @@ static coord_error begin(struct call *c, coord_node *node, const coord_lock_opti
         e = call_begin_node(c, node, deadline_ms);
     if (e != COORD_OK)
         return e;
-    const struct lock_wish wish = {.wait = wait, .shared = o->shared, .delay_ms = o->delay_ms};
+    const struct lock_wish wish = lock_wish_of(o, wait);
     return lock_acquire(c, &wish);
 }
 

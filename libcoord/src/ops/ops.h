@@ -58,13 +58,17 @@ char *name_of(const char *path);
 /* ---- locks (lock.c, acquire.c, release.c) ---- */
 
 struct lock_wish {
-    bool wait, shared;
+    bool wait, shared, transient;
     uint32_t delay_ms;
+    uint32_t
+        permits;  /* not 0: c->node is the call's own, and gets the path of the granted permit */
+    bool in_turn; /* it does not overtake those who wait for a permit */
     bool elects;
     bool withheld; /* the caller calls lock_hand_out; until then a revoked lock is released */
     struct slice content; /* of an election: written with the grant */
 };
 coord_error lock_options_check(const coord_lock_options *options);
+struct lock_wish lock_wish_of(const coord_lock_options *options, bool wait);
 /* The deadline of a call that waits in the queue for `timeout_ms`; 0 is a try. */
 int64_t lock_deadline_ms(const coord_lock_options *options, int64_t timeout_ms);
 /* Acquires the lock of c->node as c->result.lock. */

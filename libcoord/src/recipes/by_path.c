@@ -15,10 +15,8 @@ coord_error by_path_begin(struct call *c, coord_session *session, const coord_lo
         return e;
     if (timeout_ms < COORD_FOREVER)
         return fail(COORD_ERR_INVALID, "timeout_ms: is negative");
-    *ret_wish = (struct lock_wish){.wait = timeout_ms != 0,
-                                   .shared = options->shared,
-                                   .delay_ms = options->delay_ms,
-                                   .withheld = true};
+    *ret_wish = lock_wish_of(options, timeout_ms != 0);
+    ret_wish->withheld = true;
     return call_begin(c, session, lock_deadline_ms(options, timeout_ms));
 }
 

@@ -49,10 +49,9 @@ static coord_error campaign(struct call *c, coord_session *session, const char *
     struct campaign *state = call_state(c, sizeof *state + length);
     if (length > 0)
         (void)memcpy(state->value, value, length);
-    state->wish = (struct lock_wish){.wait = timeout_ms != 0,
-                                     .delay_ms = options->delay_ms,
-                                     .elects = true,
-                                     .content = slice_of(state->value, length)};
+    state->wish = lock_wish_of(options, timeout_ms != 0);
+    state->wish.elects = true;
+    state->wish.content = slice_of(state->value, length);
     call_then(c, elected);
     return by_path_acquire(c, c->path);
 }

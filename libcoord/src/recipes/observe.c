@@ -261,9 +261,10 @@ static void granted(struct coord_observer *o, const coord_event *event)
 /* An empty one may be what the leader before left when it resigned: the present tells. */
 static void content_set(struct coord_observer *o, const coord_event *event)
 {
-    o->content_at = event->revision;
-    if (event->kind == COORD_EVENT_CREATED)
+    if (event->kind == COORD_EVENT_CREATED) /* a transient lock creates, and elects nobody */
         o->instance = event->revision;
+    else
+        o->content_at = event->revision;
     if (!event->exists)
         return; /* it has changed again since */
     o->instance = event->stat.instance;

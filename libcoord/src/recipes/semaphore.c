@@ -1,5 +1,8 @@
 /* semaphore.c - a fair semaphore, made of locks.
  *
+ * From feature level 5 on, the cell admits (coordd/state/semaphore.h), and a permit takes one
+ * request. If the cell answers UNSUPPORTED, the client admits itself with the recipe of this file.
+ *
  * Permit K of N is the exclusive lock of the child "permit-K-of-N", so at most N are held. The lock
  * of the semaphore's own node is the gate: only its holder takes a permit, and then releases the
  * gate. So callers get their permits in the order of the gate's queue, and only the first one
@@ -12,12 +15,12 @@
  *                                   ^  \-> none is free: watch and wait --\
  *                                    \------------------------------------/ */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/base/permit.h"
 #include "libcoord/src/recipes/by_path.h"
 
-#define PREFIX "permit-"
+_Static_assert((int)COORD_SEMAPHORE_LIMIT_MAX == (int)PERMITS_MAX, "one limit");
 
 /* A try waits for the gate, whose holder may be about to take another permit. After this time,
  * doubled for each attempt, it checks again whether one is free. It gives up if no permit was taken
@@ -43,20 +46,6 @@ struct semaphore {
 
 /* ---- the survey ---- */
 
-static bool parse_name(const char *name, uint32_t *ret_number, uint32_t *ret_limit)
-{
-    char *end;
-    unsigned long number = strtoul(name + strlen(PREFIX), &end, 10);
-    if (strncmp(end, "-of-", 4) != 0)
-        return false;
-    unsigned long limit = strtoul(end + 4, &end, 10);
-    if (*end != '\0' || number < 1 || number > limit || limit > COORD_SEMAPHORE_LIMIT_MAX)
-        return false;
-    *ret_number = (uint32_t)number;
-    *ret_limit = (uint32_t)limit;
-    return true;
-}
-
 static bool take_page(struct call *c, const Coord__V1__Answer *answer)
 {
     struct semaphore *s = c->state;
@@ -67,21 +56,20 @@ static bool take_page(struct call *c, const Coord__V1__Answer *answer)
     for (size_t i = 0; i < page->n_children; i++) {
         const char *slash = strrchr(page->children[i]->path, '/');
         const char *name = slash != NULL ? slash + 1 : page->children[i]->path;
-        if (strncmp(name, PREFIX, strlen(PREFIX)) != 0) {
+        if (strncmp(name, PERMIT_PREFIX, strlen(PERMIT_PREFIX)) != 0) {
             more = false;
             break;
         }
         (void)snprintf(s->after, sizeof s->after, "%s", name);
         coord_stat stat;
-        uint32_t number, limit;
+        struct permit permit = permit_of_name(slice_of_string(name));
         stat_take(&stat, page->children[i]);
-        if (!(stat.lock_holders_count > 0 || stat.lock_delayed) ||
-            !parse_name(name, &number, &limit))
+        if (!(stat.lock_holders_count > 0 || stat.lock_delayed) || permit.limit == 0)
             continue;
-        if (limit == s->limit)
-            s->taken[number - 1] = true;
+        if (permit.limit == s->limit)
+            s->taken[permit.number - 1] = true;
         else
-            s->other_limit = limit;
+            s->other_limit = permit.limit;
     }
     if (!more)
         s->after[0] = '\0';
@@ -122,7 +110,7 @@ static coord_error survey(struct call *c, call_step *next)
         s->watch->changed = false;
     pthread_mutex_unlock(&c->session->mutex);
     (void)memset(s->taken, 0, sizeof s->taken);
-    (void)snprintf(s->after, sizeof s->after, PREFIX);
+    (void)snprintf(s->after, sizeof s->after, PERMIT_PREFIX);
     call_then(c, next);
     return read_page(c);
 }
@@ -196,8 +184,7 @@ static coord_error choose_permit(struct call *c, coord_error e)
     if (number == 0)
         return s->asked.wait ? await_change(c) : all_are_held(s, COORD_ERR_LOCK_HELD);
     char path[PERMIT_PATH_BYTES];
-    (void)snprintf(path, sizeof path, "%s/" PREFIX "%u-of-%u", c->path[1] != '\0' ? c->path : "",
-                   number, s->limit);
+    permit_path((struct permit){number, s->limit}, c->path, path, sizeof path);
     s->wish = s->asked;
     s->wish.wait = false;
     call_then(c, permit_tried);
@@ -237,9 +224,15 @@ static coord_error join_queue(struct call *c, coord_error e)
         s->try_gate_ms = ns_max(2 * s->try_gate_ms, TRY_GATE_MS);
         c->deadline_ns = ns_min(s->deadline_ns, deadline_of(s->try_gate_ms));
     }
-    s->wish = (struct lock_wish){.wait = true, .withheld = true};
+    s->wish = (struct lock_wish){
+        .wait = true, .transient = s->asked.transient, .in_turn = true, .withheld = true};
     call_then(c, gate_granted);
     return by_path_acquire(c, c->path);
+}
+
+static coord_error cell_answered(struct call *c, coord_error e)
+{
+    return e == COORD_ERR_UNSUPPORTED ? survey(c, join_queue) : e;
 }
 
 static coord_error finish(struct call *c, coord_error e)
@@ -248,7 +241,7 @@ static coord_error finish(struct call *c, coord_error e)
     struct coord_lock *permit = by_path_take(c);
     coord_watch_close(s->watch);
     /* Without the gate, a caller with another limit may have taken a permit too. */
-    if (e == COORD_OK && coord_lock_lost(s->gate))
+    if (e == COORD_OK && s->gate != NULL && coord_lock_lost(s->gate))
         e = fail(COORD_ERR_NOT_HELD, "the place in the semaphore's queue was lost");
     if (e == COORD_OK)
         e = lock_hand_out(permit);
@@ -277,8 +270,12 @@ static coord_error acquire(struct call *c, coord_session *session, const char *p
     s->asked = wish;
     s->limit = limit;
     s->deadline_ns = c->deadline_ns;
+    s->wish = wish;
+    s->wish.permits = limit;
+    s->wish.in_turn = true;
     call_then(c, finish);
-    return survey(c, join_queue);
+    call_then(c, cell_answered);
+    return by_path_acquire(c, c->path);
 }
 
 coord_error coord_semaphore_acquire(coord_session *session, const char *path, uint32_t limit,

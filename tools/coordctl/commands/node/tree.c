@@ -77,8 +77,8 @@ static void print_details(const coord_stat *stat)
 {
     printf("  (%s%" PRIu32 " bytes, generation %" PRIu64 "%s%s)",
            stat->owner_session != 0 ? "ephemeral, " : "", stat->content_bytes,
-           stat->content_generation, stat->lock_holders_count > 0 ? ", locked " : "",
-           stat->lock_holders_count > 0 ? lock_word(stat) : "");
+           stat->content_generation, stat->lock_exclusive || stat->lock_shared ? ", locked " : "",
+           stat->lock_exclusive || stat->lock_shared ? lock_word(stat) : "");
 }
 
 static int draw_below(const struct drawing *d, const char *path, const coord_stat *stat,
