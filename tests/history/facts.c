@@ -157,8 +157,10 @@ void facts_init(struct facts *f, const struct history *h)
         uint32_t count;
         const struct history_ask *parts = history_parts(&h->calls[i], &count);
         for (uint32_t k = 0; k < count; k++)
-            if (parts[k].parents && parts[k].path != NULL)
+            if ((parts[k].parents || parts[k].transient) && parts[k].path != NULL)
                 mark_ancestors(f, h, parts[k].path);
+        if (h->calls[i].ask.transient && h->calls[i].ask.path != NULL)
+            f->on_the_way[history_number(h->calls[i].ask.path)] = true;
         add_call(f, &h->calls[i], empty == NULL ? "" : empty);
     }
     sort(f);

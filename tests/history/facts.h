@@ -33,7 +33,7 @@ struct facts {
     struct fact *list; /* owned; by path, and then by revision, and then as they were made */
     size_t count, capacity;
     size_t *first;    /* owned; of the path with each string number; one more at the end */
-    bool *on_the_way; /* owned; by string number: a call may make it for one below */
+    bool *on_the_way; /* owned; by string number: a call may make it for one below, or for a lock */
     size_t strings;
 };
 

@@ -81,6 +81,7 @@ static void put_ask(struct buffer *out, const char *separator, const struct hist
     put_flag(out, separator, "ephemeral", ask->ephemeral);
     put_flag(out, separator, "sequential", ask->sequential);
     put_flag(out, separator, "clears", ask->clears);
+    put_flag(out, separator, "transient", ask->transient);
     put_flag(out, separator, "exclusive", ask->exclusive);
 }
 

@@ -100,6 +100,7 @@ struct history_ask {
     bool parents;               /* COORD_PARENTS */
     bool ephemeral;             /* of `session` of the call */
     bool sequential;            /* the answer's `path` has the name */
+    bool transient;             /* ACQUIRE, TRY */
     bool clears;                /* RELEASE */
     bool exclusive;             /* ACQUIRE, TRY, CHECK; else shared */
 };

@@ -75,13 +75,10 @@ static bool read_ask(struct parser *p, struct history_ask *ask, const char *key,
         const char *key;
         bool *flag;
     } flags[] = {
-        {"makes", &ask->makes},
-        {"parents", &ask->parents},
-        {"ephemeral", &ask->ephemeral},
-        {"sequential", &ask->sequential},
-        {"clears", &ask->clears},
-        {"exclusive", &ask->exclusive},
-        {"guard-exclusive", &ask->guard.exclusive},
+        {"makes", &ask->makes},         {"parents", &ask->parents},
+        {"ephemeral", &ask->ephemeral}, {"sequential", &ask->sequential},
+        {"clears", &ask->clears},       {"transient", &ask->transient},
+        {"exclusive", &ask->exclusive}, {"guard-exclusive", &ask->guard.exclusive},
     };
     for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++)
         if (strcmp(key, flags[i].key) == 0) {

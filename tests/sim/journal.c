@@ -84,6 +84,7 @@ static const char *const count_names[COUNT_KINDS] = {
     [COUNT_LOCKS_KEPT] = "locks kept or renewed",
     [COUNT_LOCKS_FORCED] = "locks taken by force",
     [COUNT_LOCKED_NODES_DELETED] = "locked nodes deleted",
+    [COUNT_TRANSIENT_NODES_REMOVED] = "transient nodes removed",
     [COUNT_SESSIONS_KILLED] = "sessions killed",
     [COUNT_STEP_DOWNS] = "leaders that stepped down",
     [COUNT_TRANSACTIONS] = "transactions",

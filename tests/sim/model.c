@@ -196,7 +196,7 @@ static enum err apply_one(struct model *m, struct model_session *s, const Coord_
     case COORD__V1__COMMAND__OP_DELETE:
         return model_delete(m, session, c->delete_);
     case COORD__V1__COMMAND__OP_ACQUIRE:
-        return model_acquire(m, session, c->seq, c->acquire, ret_waits);
+        return model_acquire(m, c, ret_waits);
     case COORD__V1__COMMAND__OP_RELEASE:
         return model_release_as(m, c);
     case COORD__V1__COMMAND__OP_SET_ACL:
@@ -261,6 +261,7 @@ static void apply_in_session(struct model *m, const Coord__V1__Command *c)
     m->failed = 0;
     enum err status = apply_one(m, s, c, &waits);
     struct model_answer *a = model_answer(m, c->session, c->seq);
+    model_sweep_transient(m); /* the answer shows it */
     if (waits || !a->waiting)
         return; /* in line, or granted */
     a->waiting = false;
@@ -281,6 +282,7 @@ static void apply_command(struct model *m, const Coord__V1__Command *c)
         expire_session(m, c->expire_session);
     else
         (void)apply_one(m, NULL, c, &waits);
+    model_sweep_transient(m);
     if (m->changed)
         model_keep_history(m);
 }

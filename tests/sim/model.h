@@ -56,6 +56,7 @@ struct model_path {
     uint32_t claims_count, claims_capacity;
     uint64_t delay; /* the revision in which it began; 0: none */
     uint32_t delay_ms;
+    uint64_t transient; /* the instance that is; 0: none */
 };
 
 /* What watches are told of. Kinds are those of coord.v1.Event. */

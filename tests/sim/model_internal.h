@@ -22,6 +22,12 @@ enum err model_create(struct model *m, const struct model_session *s, const Coor
 enum err model_put(struct model *m, const Coord__V1__Put *c);
 enum err model_delete(struct model *m, uint64_t session, const Coord__V1__Delete *c);
 void model_delete_ephemerals(struct model *m, uint64_t session);
+/* Creates the node and its missing ancestors. */
+enum err model_make_transient(struct model *m, const char *path);
+/* Removes the node if it is transient, and has no lock, content or child. */
+bool model_remove_spent(struct model *m, uint32_t path);
+/* After each command. */
+void model_sweep_transient(struct model *m);
 struct model_content {
     uint64_t hash, number;
     uint32_t length;
@@ -38,8 +44,7 @@ void model_take_back(struct model *m);
 void model_unwrite(struct model *m, uint64_t number);
 
 /* model_lock.c. *ret_waits: no answer yet. */
-enum err model_acquire(struct model *m, uint64_t session, uint64_t seq, const Coord__V1__Acquire *c,
-                       bool *ret_waits);
+enum err model_acquire(struct model *m, const Coord__V1__Command *command, bool *ret_waits);
 enum err model_release_lock(struct model *m, uint64_t session, const Coord__V1__Release *c);
 enum err model_cancel(struct model *m, uint64_t session, uint64_t acquire_seq);
 /* Gives back all that a session that is over holds and waits for. `died`: not by its

@@ -8,6 +8,7 @@
 #include "coord/v1/coord.pb-c.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
+#include "tests/sim/model_access.h"
 #include "tests/sim/model_internal.h"
 #include "tests/sim/paths.h"
 
@@ -44,6 +45,11 @@ void model_show_lock(struct model *m, uint32_t path)
     struct model_version *v = model_change(m, path);
     const struct model_path *p = &m->paths[path];
     v->lock_generation = v->lock_changed = v->revision;
+    if (model_remove_spent(m, path)) {
+        m->events[m->events_count - 1].was_held = true; /* or delayed */
+        m->content_set = false;
+        return;
+    }
     v->holders_count = holders_count(p);
     v->exclusive = v->holders_count > 0 && p->claims[0].exclusive;
     v->delayed = p->delay != 0;
@@ -135,16 +141,23 @@ static uint64_t waits_count(const struct model *m, uint64_t session)
     return count;
 }
 
-enum err model_acquire(struct model *m, uint64_t session, uint64_t seq, const Coord__V1__Acquire *c,
-                       bool *ret_waits)
+enum err model_acquire(struct model *m, const Coord__V1__Command *command, bool *ret_waits)
 {
+    const Coord__V1__Acquire *c = command->acquire;
+    uint64_t session = command->session;
     bool exclusive = c->mode == COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE;
     uint32_t path = model_find(m, c->path);
     bool there = path != UINT32_MAX && model_alive(m, path);
     if (c->instance != 0 && (!there || model_now(m, path)->instance != c->instance))
         return ERR_INSTANCE_GONE;
-    if (!there)
-        return ERR_NO_NODE;
+    if (!there) {
+        enum err e = !c->transient                       ? ERR_NO_NODE
+                     : has_handle(m, session, c->handle) ? ERR_INVALID
+                                                         : model_make_transient(m, c->path);
+        if (e != ERR_OK)
+            return e;
+        path = model_find(m, c->path);
+    }
     uint64_t owner = model_now(m, path)->owner;
     if (owner != 0 && owner != session)
         return ERR_EPHEMERAL;
@@ -156,6 +169,9 @@ enum err model_acquire(struct model *m, uint64_t session, uint64_t seq, const Co
         return ERR_LOCK_HELD;
     if (!is_free && m->waits_max != UINT64_MAX && waits_count(m, session) >= m->waits_max)
         return ERR_QUOTA;
+    if (c->transient && owner == 0 &&
+        model_right(m, command->principal, c->path, m->revision) >= RIGHT_WRITE)
+        p->transient = model_now(m, path)->instance;
     if (p->claims_count == p->claims_capacity) {
         p->claims_capacity = p->claims_capacity == 0 ? 8 : 2 * p->claims_capacity;
         p->claims = check_realloc(p->claims, p->claims_capacity * sizeof(p->claims[0]));
@@ -166,7 +182,7 @@ enum err model_acquire(struct model *m, uint64_t session, uint64_t seq, const Co
         content = model_content_of(c->content);
     p->claims[p->claims_count++] = (struct model_claim){
         .session = session,
-        .seq = seq,
+        .seq = command->seq,
         .handle = c->handle,
         .exclusive = exclusive,
         .lock_delay_ms = c->lock_delay_ms,

@@ -6,6 +6,7 @@
 #include "coord/v1/coord.pb-c.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
+#include "tests/sim/model_access.h"
 #include "tests/sim/model_internal.h"
 
 struct model_content model_content_of(ProtobufCBinaryData data)
@@ -205,4 +206,45 @@ void model_delete_ephemerals(struct model *m, uint64_t session)
     for (uint32_t i = 0; i < m->paths_count; i++)
         if (model_alive(m, i) && model_now(m, i)->owner == session)
             remove_node(m, i);
+}
+
+/* ---- transient nodes ---- */
+
+enum err model_make_transient(struct model *m, const char *path)
+{
+    uint32_t first = m->events_count;
+    enum err e = make(m, path, true, 0, (ProtobufCBinaryData){0});
+    for (uint32_t i = first; i < m->events_count; i++)
+        m->paths[m->events[i].path].transient = m->revision;
+    return e;
+}
+
+static bool has_lock_within(const struct model *m, const char *top)
+{
+    for (const struct model_path *p = m->paths; p < m->paths + m->paths_count; p++)
+        if ((p->claims_count > 0 || p->delay != 0) && model_within(p->text, top))
+            return true;
+    return false;
+}
+
+bool model_remove_spent(struct model *m, uint32_t path)
+{
+    const struct model_version *v = model_now(m, path);
+    if (!v->alive || v->instance != m->paths[path].transient || v->content_length > 0 ||
+        v->children_count > 0 || has_lock_within(m, m->paths[path].text))
+        return false;
+    remove_node(m, path);
+    m->journal->counts[COUNT_TRANSIENT_NODES_REMOVED]++;
+    return true;
+}
+
+/* Backwards, because a path is named after its parent. */
+void model_sweep_transient(struct model *m)
+{
+    for (uint32_t i = m->paths_count; i-- > 0;) {
+        if (m->paths[i].transient == 0 || has_lock_within(m, m->paths[i].text))
+            continue;
+        (void)model_remove_spent(m, i);
+        m->paths[i].transient = 0;
+    }
 }

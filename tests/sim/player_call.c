@@ -160,6 +160,8 @@ void player_lock(struct client *c, enum op op, uint32_t path)
         op == OP_SHARED ? COORD__V1__LOCK_MODE__LOCK_SHARED : COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE;
     m.wait = op != OP_TRY;
     m.lock_delay_ms = s->swarm.lock_delay_ms;
+    m.transient =
+        s->swarm.transient_ppm != 0 && prng_chance(&s->work_random, s->swarm.transient_ppm, PPM);
     if (op == OP_ELECT) {
         call->content = s->next_content++;
         m.on_grant_case = COORD__V1__ACQUIRE__ON_GRANT_CONTENT;

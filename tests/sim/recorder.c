@@ -228,6 +228,7 @@ void record_write(struct client *c, struct call *call, const Coord__V1__Write *w
     case COORD__V1__WRITE__OP_ACQUIRE:
         h.ask = (struct history_ask){.op = w->acquire->wait ? HISTORY_ACQUIRE : HISTORY_TRY,
                                      .path = w->acquire->path,
+                                     .transient = w->acquire->transient,
                                      .exclusive =
                                          w->acquire->mode == COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE};
         if (w->acquire->on_grant_case == COORD__V1__ACQUIRE__ON_GRANT_CONTENT)

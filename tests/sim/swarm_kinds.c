@@ -216,3 +216,16 @@ void swarm_member_changes(struct swarm *s, struct prng *p)
         s->program_every_ms = spread(p, 200, 2000);
     }
 }
+
+/* Locks create their nodes and take them away. This combines with every other kind of run. */
+void swarm_transient_locks(struct swarm *s, struct prng *p)
+{
+    enum { NEVER_MS = 1000 * 1000 * 1000 };
+    s->transient_ppm = between(p, 300000, 1000000);
+    if (s->old_level == LEVEL_ACCESS && often(p, 50))
+        s->old_level = LEVEL_BOUNDS;
+    if (s->command_every_ms == 0) { /* only a run with an operator has feature levels */
+        s->command_every_ms = NEVER_MS;
+        s->level_after_ms = 50;
+    }
+}

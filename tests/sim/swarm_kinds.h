@@ -16,6 +16,7 @@ void swarm_narrow_links(struct swarm *s, struct prng *p);
 void swarm_wrong_states(struct swarm *s, struct prng *p);
 void swarm_full_windows(struct swarm *s, struct prng *p);
 void swarm_access_lists(struct swarm *s, struct prng *p);
+void swarm_transient_locks(struct swarm *s, struct prng *p);
 void swarm_member_changes(struct swarm *s, struct prng *p);
 
 #endif
