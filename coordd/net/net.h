@@ -18,6 +18,6 @@ enum {
 /* For the audit log; called from any thread. `who` may be empty, or only claimed. */
 typedef void rpc_take_refusal(void *context, const char *from, const char *who, const char *reason);
 
-int64_t rpc_now_ns(void); /* CLOCK_BOOTTIME */
+int64_t rpc_now_ns(void); /* the lease clock */
 
 #endif

@@ -4,4 +4,4 @@ add_library(coord_os STATIC
     scope.c text.c thread.c worker.c)
 target_link_libraries(coord_os
     PUBLIC coord_base coord_contract
-    PRIVATE coord_flags Threads::Threads)
+    PRIVATE coord_clock coord_flags Threads::Threads)

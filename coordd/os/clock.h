@@ -4,8 +4,7 @@
 
 #include <stdint.h>
 
-/* CLOCK_BOOTTIME: never falls, and counts suspend, so that a lease does not
- * outlive a closed lid. */
+/* The lease clock: it never falls, counts a suspend, and ignores time daemons. */
 int64_t clock_now_ns(void);
 /* Unix time; may jump, and nothing may rest on it but what people read. */
 int64_t clock_wall_ms(void);

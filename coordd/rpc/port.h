@@ -56,7 +56,7 @@ void port_cell_explain(struct port_cell *cell, const char *text);
 void port_cell_set_down(struct port_cell *cell, const char *reason);
 
 /* Sends what is queued, then waits until something happened or deadline_ns
- * (CLOCK_BOOTTIME) came, and hands over what has arrived: members' messages first, and
+ * (the lease clock) came, and hands over what has arrived: members' messages first, and
  * clients' for one slice. Returns at once after a port_wake, and while work is left over. */
 void port_poll(struct port *port, int64_t deadline_ns);
 /* When the last port_poll began, or stopped waiting. */

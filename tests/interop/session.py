@@ -73,7 +73,8 @@ def printable(sequencer):
 
 
 def _now():
-    return time.clock_gettime(time.CLOCK_BOOTTIME)
+    suspended = time.clock_gettime(time.CLOCK_BOOTTIME) - time.monotonic()
+    return time.clock_gettime(time.CLOCK_MONOTONIC_RAW) + suspended
 
 
 class Refused(Exception):

@@ -25,18 +25,17 @@ static sem_t may_resolve;
 static atomic_int lookups_count;
 static struct addrinfo *resolved; /* NULL: no such name */
 
-__typeof__(clock_gettime) __real_clock_gettime, __wrap_clock_gettime;
-int __wrap_clock_gettime(clockid_t clock, struct timespec *ret)
+int64_t __wrap_lease_clock_ns(void);
+int64_t __wrap_lease_clock_ns(void)
 {
-    *ret = (struct timespec){clock_ms / 1000, clock_ms % 1000 * NS_PER_MS};
-    return clock == CLOCK_BOOTTIME ? 0 : __real_clock_gettime(clock, ret);
+    return ms_to_ns(clock_ms);
 }
 
 __typeof__(timerfd_settime) __real_timerfd_settime, __wrap_timerfd_settime;
 int __wrap_timerfd_settime(int fd, int flags, const struct itimerspec *when, struct itimerspec *old)
 {
-    int64_t at_ns = when->it_value.tv_sec * NS_PER_S + when->it_value.tv_nsec;
-    const struct itimerspec now_or_never = {.it_value.tv_nsec = at_ns != 0 && at_ns <= now_ns()};
+    int64_t wait_ns = when->it_value.tv_sec * NS_PER_S + when->it_value.tv_nsec;
+    const struct itimerspec now_or_never = {.it_value.tv_nsec = wait_ns == 1};
     return __real_timerfd_settime(fd, flags, &now_or_never, old);
 }
 

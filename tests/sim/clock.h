@@ -1,6 +1,6 @@
 /* clock.h - one machine's clocks, in relation to true (virtual) time.
  *
- * The monotonic clock (CLOCK_BOOTTIME's part) runs at a rate within the bound
+ * The monotonic clock (the lease clock's part) runs at a rate within the bound
  * that the protocol assumes, from an offset of its own, and never jumps: the
  * protocol assumes that as well. The wall clock jumps as it likes. */
 #ifndef TESTS_SIM_CLOCK_H

@@ -8,9 +8,11 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/clock/lease_clock.h"
 #include "libcoord/src/api/options.h"
 #include "libcoord/src/guard/guard.h"
 #include "libcoord/src/io/thread.h"
@@ -75,9 +77,14 @@ static struct guard_order order_of(struct coord_command *m)
         if (cause != COORD_COMMAND_EXITED)
             lose(m, cause);
     }
-    return (struct guard_order){.term_ns = m->until_ns - m->ttl_ns / TERM_PART,
-                                .kill_ns = m->until_ns - m->ttl_ns / KILL_PART,
-                                .end_ns = m->until_ns - m->ttl_ns / END_PART};
+    /* The guardian's timers are slewed, so TERM is ordered early, and each further order comes
+     * closer to its true time. The last fortieth covers the slew between TERM and the end. */
+    int64_t term_ns = kernel_clock_ns(CLOCK_BOOTTIME);
+    term_ns += lease_clock_timeout(m->until_ns - m->ttl_ns / TERM_PART - now_ns());
+    int64_t until_ns = term_ns + m->ttl_ns / TERM_PART;
+    return (struct guard_order){.term_ns = term_ns,
+                                .kill_ns = until_ns - m->ttl_ns / KILL_PART,
+                                .end_ns = until_ns - m->ttl_ns / END_PART};
 }
 
 static void send_order(struct coord_command *m, int signal_number)
@@ -174,7 +181,7 @@ static coord_error start(struct coord_command *m, const coord_lock *lock, char *
     pthread_mutex_unlock(&m->session->mutex);
     if (m->lost != COORD_COMMAND_EXITED)
         return fail(COORD_ERR_NOT_HELD, "the lock is lost");
-    if (first.term_ns <= now_ns())
+    if (first.term_ns <= kernel_clock_ns(CLOCK_BOOTTIME))
         return fail(COORD_ERR_JEOPARDY, "the lease is about to expire");
     tell_witness(m->session, WITNESS_COMMAND_STARTS);
     struct buffer lines = BUFFER_INIT;

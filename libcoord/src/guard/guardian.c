@@ -15,10 +15,11 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "libcoord/base/units.h"
+#include "libcoord/clock/lease_clock.h"
 #include "libcoord/src/guard/child.h"
 #include "libcoord/src/guard/group.h"
 #include "libcoord/src/guard/nested.h"
-#include "libcoord/src/io/timer.h"
 #include "libcoord/src/witness/witness.h"
 
 enum {
@@ -133,7 +134,7 @@ static bool is_over(struct guardian *g)
 /* Does what is due; false when nothing of the group is alive. */
 static bool go_on(struct guardian *g)
 {
-    int64_t now = now_ns();
+    int64_t now = kernel_clock_ns(CLOCK_BOOTTIME);
     see_end(g, now);
     if (is_over(g))
         return false;
@@ -207,7 +208,7 @@ _Noreturn void guardian_fail(int error)
 static bool may_start(struct guardian *g)
 {
     read_orders(g);
-    if (now_ns() >= g->order.term_ns)
+    if (kernel_clock_ns(CLOCK_BOOTTIME) >= g->order.term_ns)
         g->lost = g->killing = true;
     return !g->lost;
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/clock/lease_clock.h"
 #include "libcoord/src/inner.h"
 #include "libcoord/src/io/panel.h"
 #include "libcoord/src/io/unreached.h"
@@ -314,6 +315,16 @@ static void step(struct coord_session *s, struct client_event *event)
     }
 }
 
+/* Near the end of the lease it is earlier, so that a slewed timer does not delay JEOPARDY. */
+static int64_t next_step_ns(const struct coord_session *s)
+{
+    int64_t at_ns = s->out.wake_at_ns, ttl_ns = ms_to_ns(client_session_ttl_ms(s->pure));
+    if (client_session_safe_ns(s->pure, at_ns) > ttl_ns - lease_clock_timeout(ttl_ns))
+        return at_ns;
+    int64_t now = now_ns(), safe_ns = client_session_safe_ns(s->pure, now);
+    return safe_ns > 0 ? ns_min(at_ns, now + lease_clock_timeout(safe_ns)) : at_ns;
+}
+
 void session_settle(struct coord_session *s)
 {
     for (struct client_event event; s->panel != NULL && panel_next(s->panel, &event);)
@@ -328,7 +339,7 @@ void session_settle(struct coord_session *s)
         s->link_made = s->link_failed = false;
         step(s, &link);
     }
-    int64_t wake_ns = ns_min(s->out.wake_at_ns, calls_stepped(&s->calls));
+    int64_t wake_ns = ns_min(next_step_ns(s), calls_stepped(&s->calls));
     if (s->panel != NULL)
         wake_ns = ns_min(wake_ns, panel_wake_at(s->panel));
     session_wake_at(s, s->begins ? ns_min(wake_ns, s->connect_until_ns) : wake_ns);

@@ -6,24 +6,21 @@
 #include <time.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/clock/lease_clock.h"
 
-enum { FIRED_MAX = 256 }; /* then the sockets have their turn */
-
-static int64_t read_clock(clockid_t clock)
-{
-    struct timespec t;
-    CHECK(clock_gettime(clock, &t) == 0);
-    return (int64_t)t.tv_sec * NS_PER_S + t.tv_nsec;
-}
+enum {
+    FIRED_MAX = 256,   /* then the sockets have their turn */
+    DRIFT_PART = 8192, /* more than a time daemon corrects for a usual quartz */
+};
 
 int64_t now_ns(void)
 {
-    return read_clock(CLOCK_BOOTTIME);
+    return lease_clock_ns();
 }
 
 int64_t monotonic_ns(void)
 {
-    return read_clock(CLOCK_MONOTONIC);
+    return kernel_clock_ns(CLOCK_MONOTONIC);
 }
 
 static int by_time(const void *key, const struct avl_node *node)
@@ -53,15 +50,17 @@ static struct timer *first_of(const struct timers *all)
     return urgent != NULL ? urgent : t;
 }
 
-/* Setting a timerfd also clears its expirations, so it is never read. 0 disarms it. */
+/* Setting a timerfd also clears its expirations, so it is never read. 0 disarms it.
+ * The wait is a little longer, or a slightly fast timerfd would wake the process twice. */
 static void arm(struct timers *all)
 {
     const struct timer *first = first_of(all);
-    int64_t at_ns = first != NULL ? ns_max(atomic_load(&first->at_ns), 1) : 0;
+    int64_t wait_ns = first != NULL ? ns_max(atomic_load(&first->at_ns) - now_ns(), 1) : 0;
+    wait_ns += ns_min(wait_ns / DRIFT_PART, NEVER_NS - wait_ns);
     struct itimerspec when = {
-        .it_value = {.tv_sec = at_ns / NS_PER_S, .tv_nsec = at_ns % NS_PER_S},
+        .it_value = {.tv_sec = wait_ns / NS_PER_S, .tv_nsec = wait_ns % NS_PER_S},
     };
-    CHECK(timerfd_settime(all->fd, TFD_TIMER_ABSTIME, &when, NULL) == 0);
+    CHECK(timerfd_settime(all->fd, 0, &when, NULL) == 0);
 }
 
 static void take_out(struct timer *t)

@@ -1,7 +1,8 @@
 /* timer.h - clocks, and one-shot timers that share a timerfd.
  *
- * Timers use CLOCK_BOOTTIME: after a suspend they fire at once, and sessions learn without delay
- * that they may have expired. Any thread may set or cancel one; the polling thread fires them. */
+ * Timers use now_ns: after a suspend they fire at once, and sessions learn without delay
+ * that they may have expired. A time daemon can delay one by a ninth of its wait
+ * (lease_clock_timeout). Any thread may set or cancel one; the polling thread fires them. */
 #ifndef LIBCOORD_TIMER_H
 #define LIBCOORD_TIMER_H
 
@@ -11,7 +12,7 @@
 #include "libcoord/base/avl.h"
 #include "libcoord/base/units.h"
 
-int64_t now_ns(void);       /* CLOCK_BOOTTIME */
+int64_t now_ns(void);       /* the lease clock */
 int64_t monotonic_ns(void); /* CLOCK_MONOTONIC: for timed waits */
 
 struct timers {

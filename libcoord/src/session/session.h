@@ -136,7 +136,7 @@ enum client_event_kind {
 
 struct client_event {
     enum client_event_kind kind;
-    int64_t now_ns;      /* CLOCK_BOOTTIME, after the event was taken */
+    int64_t now_ns;      /* the lease clock, after the event was taken */
     uint64_t epoch;      /* the highest that the client has seen; 0: unknown */
     uint64_t link;       /* the number its CONNECT had; events of older links are ignored.
                             0: the latest (for a caller that filters by itself) */

@@ -11,6 +11,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "libcoord/base/units.h"
+#include "libcoord/clock/lease_clock.h"
 #include "libcoord/src/guard/process.h"
 #include "tools/common/text.h"
 
@@ -145,9 +147,7 @@ void signals_wake(void)
 
 int64_t signals_now_ms(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_BOOTTIME, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+    return lease_clock_ns() / NS_PER_MS;
 }
 
 void signals_sleep(int64_t ms)

@@ -40,7 +40,7 @@ void signals_wake(void);
 /* For the shell, before there is a second thread: signals_wake writes to this eventfd instead. */
 void signals_wake_through(int fd);
 
-/* Milliseconds of CLOCK_BOOTTIME. */
+/* Milliseconds of the lease clock. */
 int64_t signals_now_ms(void);
 
 /* Takes no signal meanwhile. */

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "libcoord/clock/lease_clock.h"
 #include "tools/common/claims.h"
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
@@ -155,7 +156,7 @@ int hold_not_acquired(const struct cell *cell, const char *path, coord_error err
     }
 }
 
-/* How long it is certainly ours, by CLOCK_BOOTTIME, and whether it was taken from us: by
+/* How long it is certainly ours, by the lease clock, and whether it was taken from us: by
  * force, or the session was killed. */
 struct belief {
     int64_t until_ms;
@@ -272,7 +273,7 @@ static int keep_until_told(const struct cell *cell, struct belief *b, struct rep
         int64_t left_ms = b->until_ms - signals_now_ms();
         if (left_ms <= 0 || b->taken)
             return lost(b, report);
-        if (signals_is_end(signals_wait(left_ms)))
+        if (signals_is_end(signals_wait(lease_clock_timeout(left_ms))))
             return EXIT_DONE;
     }
 }

@@ -1,0 +1,65 @@
+#!/usr/bin/env python3
+"""A time daemon's slew changes no lease. A preloaded library plays the daemon."""
+
+import os
+import signal
+import struct
+import time
+import unittest
+from unittest import mock
+
+import cell
+from test_guardian import Command, now_ns
+
+
+def slewed(rate):
+    """For the processes that start meanwhile."""
+    return mock.patch.dict(os.environ, COORD_FAILING_SLEW=str(rate),
+                           ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0",
+                           LD_PRELOAD=os.path.join(cell.HELPERS, "failing-slew.so"))
+
+
+class Slew(unittest.TestCase):
+    def test_a_fast_server_ends_no_session_early(self):
+        with slewed(2):
+            self.cell = self.enterContext(cell.Cell(members=1, options=cell.STEADY))
+        began = time.monotonic()
+        with self.cell.begin("lock", "--ttl", "3s", "/fast") as holder:
+            holder.line()
+            holder.signal(signal.SIGSTOP)
+            self.cell.ok("lock", "--wait", "20s", "/fast", "--", "true")
+        self.assertGreater(time.monotonic() - began, 3)
+
+    def test_a_slow_holder_gives_its_guardian_no_time_beyond_the_lease(self):
+        """The guardian is stopped, and the test reads its orders (struct guard_order)."""
+        rate, ttl_s = 0.9, 20
+        self.cell = self.enterContext(cell.Cell(members=1, options=cell.STEADY))
+        with slewed(rate):
+            c = Command(self, "/slow", "one", options=("--ttl", f"{ttl_s}s"))
+        self.cell.servers[0].pause()
+        self.addCleanup(self.cell.servers[0].resume)
+        lease_end_ns = now_ns() + ttl_s * 1e9
+        cell.processes.pause(c.guardian)
+        self.addCleanup(os.kill, c.guardian, signal.SIGKILL)
+        with open(f"/proc/{c.guardian}/cmdline", encoding="utf-8") as words:
+            orders = words.read().split("\0")[2]
+        with open(f"/proc/{c.guardian}/fd/{orders}", "rb") as pipe:
+            *deadlines_ns, _ = struct.unpack("<4q", pipe.read(32))
+        self.assertLess(max(deadlines_ns) / rate, lease_end_ns)
+
+    def test_a_slow_holder_gives_up_when_its_lease_ends(self):
+        ttl_s = cell.sized(3, 12)
+        self.cell = self.enterContext(cell.Cell(members=1, options=cell.STEADY))
+        with slewed(0.9), self.cell.begin("lock", "--ttl", f"{ttl_s}s", "/slow") as holder:
+            holder.line()
+            self.cell.servers[0].pause()
+            self.addCleanup(self.cell.servers[0].resume)
+            began = time.monotonic()
+            while not holder.complained() and time.monotonic() < began + cell.deadline(ttl_s):
+                time.sleep(0.005)
+            cell.check_speed("seconds until the lock is lost", time.monotonic() - began, ttl_s + 0.1)
+            self.assertIn("did not renew", holder.complained())
+
+
+if __name__ == "__main__":
+    cell.main()
