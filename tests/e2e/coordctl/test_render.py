@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """coordctl watch --render: files, folders and templates, with crashes and failures."""
 
+import fcntl
 import json
 import os
 import random
@@ -304,6 +305,40 @@ class Render(unittest.TestCase):
         self.assertEqual(self.out.read_text(), "old")
         (self.top / "filler").unlink()
         self.becomes("n" * 150000)
+
+    def test_another_programs_locks_on_the_directory_cause_no_wait(self):
+        self.put("/locked/a", "1")
+        self.out.mkdir()
+        directory = os.open(self.out, os.O_RDONLY)
+        self.addCleanup(os.close, directory)
+        fcntl.flock(directory, fcntl.LOCK_EX)
+        fcntl.lockf(directory, fcntl.LOCK_SH)
+        self.once("-r", "/locked", "--timeout=1s")
+        self.once("/locked/a", "--render=out/b", "--timeout=1s")
+        self.assertEqual(self.files(), {"a": "1", "b": "1"})
+
+    def test_only_the_same_target_is_waited_for_and_it_says_so(self):
+        self.put("/turn/a", "1")
+        self.put("/turn/b", "2")
+        first = self.begin("/turn/a", "--once", "--check",
+                           "echo > hold; while [ -e hold ]; do sleep 0.05; done")
+        self.becomes("\n", "hold")
+        self.assertEqual(self.once("/turn/a", "--render=other", "--timeout=1s"), "")
+        self.assertIn("still rendering", self.once("/turn/b", "--timeout=50ms", code=1))
+        second = self.begin("/turn/b", "--once")
+        self.says(second, "out: waiting for another coordctl")
+        (self.top / "hold").unlink()
+        self.assertEqual((first.wait(), second.wait(), self.out.read_text()), (0, 0, "2"))
+
+    def test_a_special_blank_in_a_tag_is_named(self):
+        for tag in ("#/a\xa0", "#\xa0/a", "\xa0#/a", "^/a\u202f ", "#/a\u200bb", "#/a\r",
+                    "#/a}}{{#b\u3000}}{{/", "#/a}}{{/\xa0", "&/a\ufeff"):
+            self.assertRegex(self.once(self.template("\n{{" + tag + "}}{{/}}"), code=2),
+                             r"line 2: a tag contains .*U\+")
+        self.put("/no\xa0break", "1")
+        self.assertIn("line 2: a no-break space",
+                      self.once(self.template("\xa0{{!\xa0}}\n{{/no\xa0break}}")))
+        self.assertEqual(self.out.read_text(), "\xa0\n1")
 
     def test_bad_input_is_named(self):
         for *arguments, text in (

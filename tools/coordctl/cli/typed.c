@@ -121,6 +121,20 @@ bool typed_is_clear(const char *line, size_t length, const struct typed_syntax *
     return name == NULL;
 }
 
+const char *typed_stray_blank(const char *word, const char **space)
+{
+    const char *end = word + strlen(word);
+    for (char previous = ' '; word < end; previous = word[-1]) {
+        struct lookalike c = lookalike_first(word);
+        word += c.length;
+        if (is_blank(c.ascii) && is_syntax(c, previous, word, end))
+            return c.name;
+        if (c.kind == LOOKALIKE_SPACE)
+            *space = c.name;
+    }
+    return NULL;
+}
+
 const char *typed_after_dashes(const char *word)
 {
     bool typographic = false;

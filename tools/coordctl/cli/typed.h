@@ -22,6 +22,9 @@ struct typed_syntax {
 /* False, and the cause in `why`, if the line is ambiguous. */
 bool typed_is_clear(const char *line, size_t length, const struct typed_syntax *syntax,
                     char why[TYPED_WHY_BYTES]);
+/* For a word that cannot be quoted: names its first special blank that stands for syntax, or NULL.
+ * *space is set to the name of a special space that is text, if there is one. */
+const char *typed_stray_blank(const char *word, const char **space);
 /* What follows the dashes at the start of a word if one of them is typographic; else NULL. */
 const char *typed_after_dashes(const char *word);
 

@@ -215,6 +215,9 @@ static bool load_template(struct render *r, struct problem *why)
     else if (text == NULL)
         problem_errno(why, "read", "the template");
     bool ok = text != NULL && template_parse(&r->template, text, length, why);
+    if (ok && r->template.space != NULL)
+        text_message("%s: line %zu: %s is taken as part of a node's name", o->template_file,
+                     r->template.space_line, r->template.space);
     free(text);
     return ok;
 }

@@ -7,10 +7,10 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "libcoord/base/hash.h"
 #include "tools/common/disk.h"
 #include "tools/common/memory.h"
 #include "tools/common/stream.h"
@@ -65,11 +65,24 @@ static void site_close(struct site *s)
     free(s->name);
 }
 
-/* Locks until site_close, if the file system has locks, and removes a leftover draft. */
+/* Locks until site_close, if the file system has locks, and removes a leftover draft.
+ *
+ * The lock is on one byte of the directory, which the draft's name selects. So it needs no file,
+ * and meets neither flock nor other targets. A directory takes only read locks: each process sets
+ * its own first, and withdraws it if there is another. */
 static bool try_lock(const struct site *s)
 {
-    if (flock(s->directory, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+    uint64_t hash = hash_bytes(0, (struct slice){(const uint8_t *)s->draft, strlen(s->draft)});
+    struct flock own = {.l_type = F_RDLCK, .l_start = (off_t)(hash % INT32_MAX), .l_len = 1};
+    struct flock other = own;
+    other.l_type = F_WRLCK;
+    if (fcntl(s->directory, F_OFD_SETLK, &own) == 0 &&
+        fcntl(s->directory, F_OFD_GETLK, &other) == 0 && other.l_type != F_UNLCK &&
+        other.l_len == own.l_len) {
+        own.l_type = F_UNLCK;
+        (void)fcntl(s->directory, F_OFD_SETLK, &own);
         return false;
+    }
     disk_remove_all((struct place){s->directory, s->draft});
     return true;
 }
@@ -77,10 +90,12 @@ static bool try_lock(const struct site *s)
 static bool lock(struct target *t, const struct site *s, struct problem *why)
 {
     int64_t end_ms = signals_now_ms() + t->options->timeout_ms;
-    while (!try_lock(s)) {
+    for (bool is_first = true; !try_lock(s); is_first = false) {
+        if (is_first)
+            text_message("%s: waiting for another coordctl that renders it", t->options->target);
         t->told = signals_is_end(signals_wait(LOCK_POLL_MS));
         if (t->told || signals_now_ms() > end_ms)
-            return problem_set(why, "another process has locked %s", s->directory_path);
+            return problem_set(why, "another coordctl is still rendering it");
     }
     return true;
 }

@@ -2,7 +2,7 @@
  *
  * The order is: write a draft, check it, create the reload marker, rename, reload, delete the
  * marker. A crash therefore leaves whole files, and at worst repeats a reload. Draft and marker
- * have fixed names, so the next run finds them. A lock on the directory protects the draft.
+ * have fixed names, so the next run finds them. A lock protects the draft.
  * A stream has neither: its check reads the version from memory, and a flag is its marker. */
 #ifndef COORDCTL_RENDER_TARGET_H
 #define COORDCTL_RENDER_TARGET_H

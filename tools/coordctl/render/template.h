@@ -32,6 +32,8 @@ struct mustache {
     struct source *sources; /* owned, the paths by the tags; no source covers another */
     size_t sources_count;
     bool has_inverted;
+    const char *space; /* static: names the first special space within a name, or is NULL */
+    size_t space_line;
 };
 
 /* `text` has a NUL after `length` bytes. template_release follows in any case. */

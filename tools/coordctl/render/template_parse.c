@@ -5,6 +5,7 @@
 
 #include "tools/common/memory.h"
 #include "tools/common/units.h"
+#include "tools/coordctl/cli/typed.h"
 #include "tools/coordctl/render/template.h"
 
 enum { DELIMITER_BYTES = 16, NAME_BYTES_MAX = 1024 };
@@ -156,6 +157,20 @@ static bool set_delimiters(struct parser *p, const char *tag)
     return problem_set(p->why, "line %zu: write new delimiters like {{=<%% %%>=}}", p->line);
 }
 
+/* As part of a name, a special blank would make a section false for ever. */
+static bool check_blanks(struct parser *p, const char *tag)
+{
+    if (tag[0] == '!')
+        return true;
+    const char *space = NULL, *stray = typed_stray_blank(tag + strspn(tag, "=#^&{"), &space);
+    if (p->t->space == NULL) {
+        p->t->space = space;
+        p->t->space_line = p->line;
+    }
+    return stray == NULL ||
+           problem_set(p->why, "line %zu: a tag contains %s; retype it in ASCII", p->line, stray);
+}
+
 static bool take_tag(struct parser *p, const char *tag)
 {
     switch (tag[0]) {
@@ -211,7 +226,7 @@ static bool parse_tag(struct parser *p, const char *from)
         take_line(p, &from, &to);
     add_tag(p, TAG_TEXT, text, (size_t)(from - text));
     advance(p, from);
-    bool ok = take_tag(p, tag);
+    bool ok = check_blanks(p, tag) && take_tag(p, tag);
     advance(p, to);
     free(tag);
     return ok;
