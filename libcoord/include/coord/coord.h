@@ -236,7 +236,8 @@ typedef struct coord_loss {
 typedef void coord_loss_callback(void *context, coord_session *session, const coord_loss *loss);
 
 enum {
-    /* A child process, the witness, tells the cell when this process has died. The session then
+    /* A child process, the witness, tells the cell when this process and its subprocesses have
+     * died, but cannot see a subprocess that called setsid or that /proc hides. The session then
      * expires at once, and not when its lease ends; lock delays apply. Commands of
      * coord_command_start are dead first. Do not set it if other processes rely on this one's
      * coord_lock_safe_ms, or resume the session after its death.
@@ -246,6 +247,9 @@ enum {
      * ends when the session or its client is closed. It has no effect once another process has
      * attached the session, or in a cell below feature level 4. Since 0.3. */
     COORD_WITNESS = 1,
+    /* The witness waits for no subprocess except the commands of coord_command_start. For a program
+     * whose other subprocesses do no work under its locks. Since 0.4. */
+    COORD_IGNORE_SUBPROCESSES = 2,
 };
 
 typedef struct coord_session_options {
@@ -262,7 +266,7 @@ typedef struct coord_session_options {
      * killed session then ends when its lease expires. The library releases locks that were not
      * adopted (coord_lock_adopt) at once. */
     bool lets_go_late;
-    uint64_t flags; /* 0 or COORD_WITNESS */
+    uint64_t flags; /* COORD_WITNESS, COORD_IGNORE_SUBPROCESSES */
 } coord_session_options;
 #define COORD_SESSION_OPTIONS_INIT                                                     \
     {                                                                                  \
@@ -881,10 +885,11 @@ typedef struct coord_command_end {
     bool uncontained; /* `contain` was set, but no PID namespace was available */
 } coord_command_end;
 
-/* Runs a command as `coordctl lock` does: its process group is dead before another client gets
- * the lock, even if this process is killed, stopped or cut off. It has COORD_LOCK_SEQUENCER and
- * COORD_LOCK_PATH in its environment, and COORD_LOCK_SEQUENCERS with a line for each path of
- * coord_lock_acquire_all. Does not wait for the cell; uses one thread.
+/* Runs a command as `coordctl lock` does: it and its descendants are dead before another client
+ * gets the lock, even if this process is killed, stopped or cut off. Descendants that called setsid
+ * are spared. It has COORD_LOCK_SEQUENCER and COORD_LOCK_PATH in its environment, and
+ * COORD_LOCK_SEQUENCERS with a line for each path of coord_lock_acquire_all. Does not wait for the
+ * cell; uses one thread.
  * @lock     of a session with lets_go_late. Close the command before releasing the lock or closing
  *           the session; otherwise it is killed, but possibly after the next grant.
  * @argv     ends with NULL; argv[0] is searched in PATH.
@@ -895,7 +900,7 @@ typedef struct coord_command_end {
 COORD_API COORD_MUST_USE coord_error coord_command_start(const coord_lock *lock, char *const *argv,
                                                          const coord_command_options *options,
                                                          coord_command **ret_command);
-/* Waits until the command's process group is dead. After COORD_ERR_TIMEOUT or
+/* Waits until the command and its descendants are dead. After COORD_ERR_TIMEOUT or
  * COORD_ERR_CANCELLED, the command keeps running. */
 COORD_API COORD_MUST_USE coord_error coord_command_wait(coord_command *command, int64_t deadline_ms,
                                                         coord_command_end *ret_end);

@@ -11,9 +11,18 @@
 /* False also while it cannot be known. To be asked once the group was sent SIGKILL: from then
  * on nobody in it starts anybody. */
 bool group_is_dead(pid_t group);
+
+enum { GROUP_TIES_MAX = 64 }; /* a further group is not tied until one of these has ended */
+struct group_ties {
+    struct group_tie {
+        pid_t group;
+        int ends[2];
+    } list[GROUP_TIES_MAX];
+    size_t count;
+};
 /* Makes the kernel kill the group when this process ends, which must not fork afterwards. A
  * parent-death signal reaches one process only, and is lost if another of its threads calls exec.
  * False if the system refuses. */
-bool group_dies_with_us(pid_t group);
+bool group_dies_with_us(struct group_ties *ties, pid_t group);
 
 #endif

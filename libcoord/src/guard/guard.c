@@ -16,8 +16,8 @@
 #include <unistd.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/src/guard/descendants.h"
 #include "libcoord/src/guard/group.h"
-#include "libcoord/src/guard/nested.h"
 #include "libcoord/src/guard/process.h"
 #include "libcoord/src/io/descriptor.h"
 
@@ -163,18 +163,34 @@ void guard_order(const struct guard *guard, const struct guard_order *order)
         return; /* it does not read: the last order it had holds */
 }
 
+/* True if none was alive. Our own group has the children that this process had before its exec. */
+static bool kill_adopted(const struct guard *guard)
+{
+    struct descendants d;
+    child_reap_others(0);
+    descendants_find(&d, guard->has_terminal ? getsid(0) : guard->pid, getpgrp(), true);
+    descendants_signal(&d, SIGKILL, -1);
+    census_release(&d.census);
+    return d.are_dead;
+}
+
 /* The guardian is dead, and did not see to this. True when all of it is dead, too, and so is the
  * command, which may have left its group: the kernel kills it. Only a subreaper can wait for that.
  */
-static bool end_group(pid_t group, bool reaps)
+static bool end_the_rest(struct guard *guard)
 {
+    pid_t group = guard->left;
     const struct timespec pause = {.tv_nsec = CLEAR_POLL_MS * 1000000L};
     for (int waited_ms = 0; waited_ms < CLEAR_MS_MAX; waited_ms += CLEAR_POLL_MS) {
-        kill(-group, SIGKILL);
-        while (waitpid(-group, NULL, WNOHANG) > 0)
-            continue;
-        if (waitpid(group, NULL, WNOHANG) != 0 && group_is_dead(group) &&
-            (!reaps || nested_are_dead()))
+        if (!guard->group_is_dead) {
+            kill(-group, SIGKILL);
+            while (waitpid(-group, NULL, WNOHANG) > 0)
+                continue;
+            guard->group_is_dead = waitpid(group, NULL, WNOHANG) != 0 && group_is_dead(group);
+        }
+        bool others_are_dead = descendants_kill_session(guard->pid);
+        others_are_dead &= !guard->options.reaps || kill_adopted(guard);
+        if (others_are_dead && guard->group_is_dead)
             return true;
         nanosleep(&pause, NULL);
     }
@@ -225,7 +241,7 @@ bool guard_ended(struct guard *guard)
         guard->over = true;
         take_reports(guard);
     }
-    if (guard->left != 0 && !end_group(guard->left, guard->options.reaps))
+    if (guard->left != 0 && !end_the_rest(guard))
         return false;
     if (guard->has_terminal)
         take_terminal_back();

@@ -13,7 +13,7 @@ struct guard_end {
     int code;         /* as a shell reports it */
     int start_error;  /* an errno, or 0 */
     bool uncontained; /* no PID namespace was available */
-    bool exited;      /* the guardian saw the group die, and tells the witness so */
+    bool exited;      /* the guardian saw all of it die, and tells the witness so */
 };
 
 struct guard {
@@ -23,8 +23,9 @@ struct guard {
     int witness;   /* borrowed: the pipe to the session's witness, or -1 */
     coord_command_options options;
     bool has_terminal;
-    bool over;  /* the guardian has ended, as `end` says */
-    pid_t left; /* the group that it left to us, or 0 */
+    bool over;          /* the guardian has ended, as `end` says */
+    pid_t left;         /* the group that it left to us, or 0 */
+    bool group_is_dead; /* its number may be another's then */
     struct guard_end end;
 };
 
@@ -34,7 +35,7 @@ int guard_start(struct guard *ret, char *const *argv, const coord_command_option
                 int witness);
 /* Never blocks: the order is dropped if the guardian does not read. */
 void guard_order(const struct guard *guard, const struct guard_order *order);
-/* True once the guardian and the command's group are dead. Kills the group if the guardian was
+/* True once the guardian and the command's descendants are dead. Kills them if the guardian was
  * killed, and may block for a moment then. */
 bool guard_ended(struct guard *guard);
 void guard_release(struct guard *guard);

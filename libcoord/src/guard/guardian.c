@@ -5,8 +5,10 @@
 #include <coord/coord.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
@@ -18,13 +20,15 @@
 #include "libcoord/base/units.h"
 #include "libcoord/clock/lease_clock.h"
 #include "libcoord/src/guard/child.h"
+#include "libcoord/src/guard/descendants.h"
 #include "libcoord/src/guard/group.h"
-#include "libcoord/src/guard/nested.h"
 #include "libcoord/src/witness/witness.h"
 
 enum {
     REST_POLL_MS = 10,
     REST_POLL_MS_MAX = 320, /* for what does not die of SIGKILL */
+    TIE_MS_MIN = 20,        /* between searches for new process groups; doubles */
+    TIE_MS_MAX = 500,
 };
 
 struct guardian {
@@ -40,6 +44,9 @@ struct guardian {
     int code;        /* once it ended */
     int64_t rest_ns; /* once it ended: when the rest is killed */
     int poll_ms;     /* so long until we look again whether all are dead */
+    struct group_ties ties;
+    int64_t tie_ns; /* the next search for new process groups */
+    int tie_ms;
 };
 
 static bool is_available;
@@ -68,6 +75,33 @@ static void signal_all(const struct guardian *g, int number)
     kill(-g->child, number);
     if (!g->ended && getpgid(g->child) != g->child)
         kill(g->child, number);
+}
+
+/* They are listed first: the children of a dying process move, and a walk can miss them. */
+static void ask_all_to_end(const struct guardian *g)
+{
+    static const int numbers[] = {SIGTERM, SIGCONT};
+    struct descendants d;
+    descendants_find(&d, getsid(0), -1, true);
+    for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
+        signal_all(g, numbers[i]);
+        descendants_signal(&d, numbers[i], g->child);
+    }
+    census_release(&d.census);
+}
+
+/* So the kernel ends them even if the holder and its witness are killed with us. */
+static void tie_new_groups(struct guardian *g, int64_t now)
+{
+    struct descendants d;
+    const struct process *p;
+    descendants_find(&d, getsid(0), -1, false);
+    for (size_t i = 0; (p = census_at(&d.census, i)) != NULL; i++)
+        if (p->group != g->child && descendant_owns_group(p))
+            (void)group_dies_with_us(&g->ties, p->group);
+    census_release(&d.census);
+    g->tie_ms = (int)ns_min(2 * (int64_t)g->tie_ms, TIE_MS_MAX);
+    g->tie_ns = now + ms_to_ns(g->tie_ms / 2); /* an order may save us the next wake-up */
 }
 
 static void take_order(struct guardian *g, const struct guard_order *order)
@@ -113,8 +147,10 @@ static void see_end(struct guardian *g, int64_t now)
         info.si_pid != 0) {
         int status = 0;
         /* Before it is reaped: its number cannot be anybody else's yet. */
-        kill(-g->child, g->killing ? SIGKILL : SIGTERM);
-        kill(-g->child, SIGCONT);
+        if (g->killing)
+            kill(-g->child, SIGKILL);
+        else
+            ask_all_to_end(g);
         waitpid(g->child, &status, 0);
         g->code = child_code(status);
         g->rest_ns = now + (int64_t)CHILD_REST_MS * NS_PER_MS;
@@ -123,28 +159,37 @@ static void see_end(struct guardian *g, int64_t now)
     child_reap_others(g->ended ? 0 : g->child); /* orphans of the command */
 }
 
+/* While killing, it also kills the descendants that it finds. */
 static bool is_over(struct guardian *g)
 {
     if (g->ended && !g->dead)
         g->dead =
             (kill(-g->child, 0) != 0 && errno == ESRCH) || (g->killing && group_is_dead(g->child));
-    return g->dead && nested_are_dead();
+    if (!g->dead && !g->killing)
+        return false;
+    struct descendants d;
+    descendants_find(&d, getsid(0), -1, true);
+    if (g->killing)
+        descendants_signal(&d, SIGKILL, -1);
+    census_release(&d.census);
+    return g->dead && d.are_dead;
 }
 
-/* Does what is due; false when nothing of the group is alive. */
+/* Does what is due; false when nothing of the command is alive. */
 static bool go_on(struct guardian *g)
 {
     int64_t now = kernel_clock_ns(CLOCK_BOOTTIME);
     see_end(g, now);
-    if (is_over(g))
+    if (!g->killing && is_over(g))
         return false;
     if (!g->lost && now >= g->order.term_ns) {
         g->lost = true;
-        signal_all(g, SIGTERM);
-        signal_all(g, SIGCONT);
+        ask_all_to_end(g);
     }
     if (now >= g->order.kill_ns || (g->ended && now >= g->rest_ns))
         g->killing = true;
+    if (!g->killing && now >= g->tie_ns)
+        tie_new_groups(g, now);
     if (!g->killing)
         return true;
     signal_all(g, SIGKILL);
@@ -167,7 +212,8 @@ static void wait_for_more(const struct guardian *g)
         {.fd = g->killing ? -1 : g->alarm, .events = POLLIN},
         {.fd = orders_over ? -1 : g->orders, .events = POLLIN},
     };
-    poll(sources, sizeof(sources) / sizeof(sources[0]), g->ended || g->killing ? g->poll_ms : -1);
+    poll(sources, sizeof(sources) / sizeof(sources[0]),
+         g->ended || g->killing ? g->poll_ms : g->tie_ms);
 }
 
 /* Before anything of it runs, the end of it is certain. */
@@ -221,16 +267,38 @@ static int witness_of(const char *flags)
     return fd >= 0 && fcntl(fd, F_SETFD, FD_CLOEXEC) == 0 ? fd : -1;
 }
 
-static void tell_witness(int fd)
+static void tell_witness(int fd, const char *note, size_t length)
 {
-    const char dead = WITNESS_COMMAND_DEAD;
-    if (fd >= 0 && write(fd, &dead, 1) < 0)
+    if (fd >= 0 && write(fd, note, length) < 0)
         return; /* the lease decides */
+}
+
+static void introduce_to_witness(int fd)
+{
+    char note[sizeof("#-2147483648")];
+    snprintf(note, sizeof(note), "%c%d", WITNESS_GUARDIAN, getpid());
+    tell_witness(fd, note, strlen(note) + 1);
+}
+
+/* Descendants that called setsid are spared, but the witness of a dead holder must not report while
+ * they live. Our timer ends this wait, and then the lease decides. */
+static void await_daemons(const struct guardian *g, int witness, char **argv)
+{
+    struct pollfd holder = {.fd = g->orders};
+    if (witness <= STDERR_FILENO || poll(&holder, 1, 0) == 0)
+        return;
+    argv[1][0] = '+'; /* an outer guardian need not wait for us any more */
+    (void)close_range(0, (unsigned)witness - 1,
+                      0); /* a reader may wait for the end of our output */
+    (void)close_range((unsigned)witness + 1, UINT_MAX, 0);
+    while (wait(NULL) > 0)
+        continue;
 }
 
 _Noreturn static void run(char **argv)
 {
-    struct guardian g = {.orders = descriptor_of(argv[2]), .poll_ms = REST_POLL_MS};
+    struct guardian g = {
+        .orders = descriptor_of(argv[2]), .poll_ms = REST_POLL_MS, .tie_ms = TIE_MS_MIN};
     report_fd = descriptor_of(argv[3]);
     bool has_terminal = strchr(argv[4], GUARDIAN_TERMINAL) != NULL;
     bool is_contained = strchr(argv[4], GUARDIAN_CONTAIN) != NULL;
@@ -243,12 +311,13 @@ _Noreturn static void run(char **argv)
     }
     if (strchr(argv[4], GUARDIAN_NO_CHLD) != NULL)
         sigaddset(&g.ignored, SIGCHLD);
+    introduce_to_witness(witness);
     int go;
     g.child = child_start(argv + GUARDIAN_ARGUMENTS, is_contained, has_terminal, &g.ignored, &go);
     if (g.child < 0)
         guardian_fail(-g.child);
     say(g.child); /* first: if we are killed, the holder ends the rest of its group */
-    (void)group_dies_with_us(g.child); /* otherwise the parent-death signal has to do */
+    (void)group_dies_with_us(&g.ties, g.child); /* otherwise the parent-death signal has to do */
     if (may_start(&g))
         child_go(go);
     while (go_on(&g)) {
@@ -260,7 +329,8 @@ _Noreturn static void run(char **argv)
     if (g.lost)
         say(GUARD_REPORT_LOST);
     say(GUARD_REPORT_EXIT - g.code); /* first: without it the holder tells the witness, too */
-    tell_witness(witness);
+    await_daemons(&g, witness, argv);
+    tell_witness(witness, &(char){WITNESS_COMMAND_DEAD}, 1);
     _exit(g.code);
 }
 

@@ -7,10 +7,10 @@
  * Orders come by a pipe and say until when it is safe to go on; the first is in
  * the pipe before the guardian is. Three things end the command, each without help
  * from the one before:
- *   term_ns, kill_ns  the guardian asks it to end, and kills its group; it does
+ *   term_ns, kill_ns  the guardian asks it to end, and kills its descendants; it does
  *                     the latter at once when the pipe comes to its end
  *   end_ns            a timer of the kernel kills the guardian
- *   its death         makes the kernel kill the command and its group
+ *   its death         makes the kernel kill the command and the groups that the guardian has seen
  * What ran low once is lost: later orders do not prolong it. */
 #ifndef LIBCOORD_GUARDIAN_H
 #define LIBCOORD_GUARDIAN_H
@@ -37,7 +37,7 @@ typedef int32_t guard_report;
 enum {
     GUARD_REPORT_LOST = -1,
     GUARD_REPORT_NO_NAMESPACE = -2,
-    GUARD_REPORT_EXIT = -100,   /* minus the exit code; the last report: the group is dead */
+    GUARD_REPORT_EXIT = -100,   /* minus the exit code; the last report: all of it is dead */
     GUARD_REPORT_ERRNO = -1000, /* minus the errno with which the command failed to start */
 };
 

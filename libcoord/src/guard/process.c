@@ -46,6 +46,16 @@ size_t pids_read(const char *status_name, pid_t ret[PID_LEVELS_MAX])
     return count;
 }
 
+pid_t pid_at_depth(pid_t listed, size_t depth)
+{
+    char name[sizeof("/proc/-2147483648/status")];
+    pid_t pids[PID_LEVELS_MAX];
+    if (depth == 0)
+        return listed;
+    snprintf(name, sizeof(name), "/proc/%d/status", (int)listed);
+    return pids_read(name, pids) > depth ? pids[depth] : 0;
+}
+
 void signals_get_ignored(sigset_t *ret)
 {
     struct sigaction now;

@@ -19,6 +19,8 @@ enum { PID_LEVELS_MAX = 33 }; /* of PID namespaces in Linux */
  * of getpid and kill. Lists a process's pids from that namespace inwards, and returns their count:
  * 0 if /proc does not tell. */
 size_t pids_read(const char *status_name, pid_t ret[PID_LEVELS_MAX]);
+/* The pid of a listed process, `depth` levels below the namespace of /proc; 0 if it has none. */
+pid_t pid_at_depth(pid_t listed, size_t depth);
 
 /* The signals that this process ignores now. */
 void signals_get_ignored(sigset_t *ret);

@@ -39,7 +39,7 @@ coord_error session_options_check(const coord_session_options *o)
                     TTL_MS_MAX);
     if (o->deadline_ms < COORD_FOREVER)
         return fail(COORD_ERR_INVALID, "options: deadline_ms is negative");
-    if ((o->flags & ~(uint64_t)COORD_WITNESS) != 0)
+    if ((o->flags & ~(uint64_t)(COORD_WITNESS | COORD_IGNORE_SUBPROCESSES)) != 0)
         return fail(COORD_ERR_INVALID, "options: flags has an unknown bit");
     return COORD_OK;
 }
@@ -255,7 +255,7 @@ static coord_error begin(struct call *c, coord_client *client, const coord_sessi
         e = call_begin_client(c, client, options->deadline_ms);
     struct witness *witness = NULL;
     if (e == COORD_OK && has_witness(options, origin) && !client_is_byzantine(client))
-        e = witness_start(&witness);
+        e = witness_start((options->flags & COORD_IGNORE_SUBPROCESSES) == 0, &witness);
     if (e != COORD_OK)
         return e;
     struct coord_session *s = session_new(client, options, origin);

@@ -20,6 +20,7 @@
 #include "libcoord/src/io/descriptor.h"
 #include "libcoord/src/io/tls_folder.h"
 #include "libcoord/src/io/uncancellable.h"
+#include "libcoord/src/witness/orphans.h"
 #include "libcoord/src/witness/witness.h"
 
 enum { NUMBER_BYTES = 24 };
@@ -29,6 +30,7 @@ struct witness {
     int pipe[2];      /* the reading end stays open, so that a write never raises SIGPIPE */
     int child;        /* a pidfd, because the application may reap it; -1 once it is dismissed */
     bool is_briefed;
+    char origin[ORPHANS_ORIGIN_BYTES];
 };
 
 /* ---- starting ---- */
@@ -112,14 +114,16 @@ static int start(struct witness *w)
     return error;
 }
 
-coord_error witness_start(struct witness **ret)
+coord_error witness_start(bool awaits_orphans, struct witness **ret)
 {
     UNCANCELLABLE;
     int ends[2];
     if (descriptor_pipe(ends) != 0)
         return fail(COORD_ERR_UNSUPPORTED, "cannot start " WITNESS_PROGRAM ": %s", strerror(errno));
     struct witness *w = check_malloc(sizeof *w);
-    *w = (struct witness){atomic_load(&engine_forks_count), {ends[0], ends[1]}, -1, false};
+    *w = (struct witness){atomic_load(&engine_forks_count), {ends[0], ends[1]}, -1, false, ""};
+    if (awaits_orphans)
+        orphans_describe_origin(w->origin);
     int error = start(w);
     if (error != 0) {
         witness_free(w);
@@ -211,6 +215,7 @@ void witness_brief(struct witness *w, struct coord_session *s)
     put_string(&text, tls != NULL ? tls_folder_path(tls) : "");
     put_string(&text, tls != NULL ? tls_folder_server_name(tls) : "");
     put_string(&text, s->client->cell_name);
+    put_string(&text, w->origin);
 
     struct witness_brief brief;
     memset(&brief, 0, sizeof brief); /* with its padding */

@@ -5,29 +5,67 @@
 #include <errno.h>
 #include <limits.h>
 #include <poll.h>
+#include <signal.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
+#include "libcoord/src/guard/descendants.h"
 #include "libcoord/src/guard/process.h"
 #include "libcoord/src/ops/ops.h"
+#include "libcoord/src/witness/orphans.h"
 
 enum {
     NOTES_BYTES = 256,
-    PAUSE_MS_MIN = 10, /* before it asks again whether the session is gone; doubles */
+    PAUSE_MS_MIN = 10, /* before it looks or asks again; doubles */
     PAUSE_MS_MAX = 500,
+    GUARDIANS_MAX = 256, /* further ones are not watched */
 };
+
+enum text_part { ENDPOINTS, TLS_FOLDER, SERVER_NAME, CELL_NAME, ORIGIN, TEXT_PARTS };
 
 struct watcher {
     int pipe, holder;
     struct witness_brief brief;
-    char text[WITNESS_TEXT_BYTES_MAX + 4]; /* ends with four NULs, whatever was read */
-    int64_t commands_count;                /* that may be alive */
+    char text[WITNESS_TEXT_BYTES_MAX + TEXT_PARTS]; /* has all parts, whatever was read */
+    int64_t commands_count;                         /* that may be alive */
     bool pipe_is_closed;
     char endpoints[PIPE_BUF + 1]; /* of the last note, or "" */
-    size_t endpoints_length;
-    bool reads_endpoints;
+    char note[PIPE_BUF + 1];      /* the one being read */
+    size_t note_length;
+    struct {
+        pid_t pid;
+        int fd; /* a pidfd; -1 if it was gone already */
+    } guardians[GUARDIANS_MAX];
+    size_t guardians_count;
 };
+
+static const char *text_of(const struct watcher *w, enum text_part part)
+{
+    const char *at = w->text;
+    for (int i = 0; i < (int)part; i++)
+        at += strlen(at) + 1;
+    return at;
+}
+
+/* After one lease, nothing that the witness does matters any more. */
+struct retry {
+    int64_t until_ns, pause_ms;
+};
+
+static struct retry retry_for_a_lease(const struct watcher *w)
+{
+    return (struct retry){deadline_of(w->brief.ttl_ms), PAUSE_MS_MIN};
+}
+
+/* False if the time is up. */
+static bool retry_pause(struct retry *r)
+{
+    (void)poll(NULL, 0, (int)r->pause_ms);
+    r->pause_ms = ns_min(2 * r->pause_ms, PAUSE_MS_MAX);
+    return now_ns() < r->until_ns;
+}
 
 /* ---- waiting ---- */
 
@@ -54,18 +92,31 @@ static bool read_brief(struct watcher *w)
            read_exactly(w, w->text, w->brief.text_bytes);
 }
 
+static void watch_guardian(struct watcher *w, pid_t pid)
+{
+    if (pid <= 1 || w->guardians_count == GUARDIANS_MAX)
+        return;
+    int fd = (int)syscall(SYS_pidfd_open, pid, 0);
+    if (fd < 0 && kill(pid, 0) == 0)
+        return;
+    w->guardians[w->guardians_count].pid = pid;
+    w->guardians[w->guardians_count++].fd = fd;
+}
+
 static void take_byte(struct watcher *w, char byte)
 {
-    if (w->reads_endpoints) {
-        if (w->endpoints_length < PIPE_BUF)
-            w->endpoints[w->endpoints_length++] = byte;
-        w->reads_endpoints = byte != '\0';
-    } else if (byte == WITNESS_ENDPOINTS) {
-        w->reads_endpoints = true;
-        w->endpoints_length = 0;
-    } else {
-        w->commands_count += byte == WITNESS_COMMAND_DEAD ? -1 : 1;
-    }
+    if (w->note_length < PIPE_BUF)
+        w->note[w->note_length++] = byte;
+    char kind = w->note[0];
+    if (kind != WITNESS_ENDPOINTS && kind != WITNESS_GUARDIAN)
+        w->commands_count += kind == WITNESS_COMMAND_DEAD ? -1 : 1;
+    else if (byte != '\0')
+        return;
+    else if (kind == WITNESS_ENDPOINTS)
+        memcpy(w->endpoints, w->note + 1, w->note_length - 1);
+    else
+        watch_guardian(w, descriptor_of(w->note + 1));
+    w->note_length = 0;
 }
 
 static void read_notes(struct watcher *w)
@@ -78,27 +129,57 @@ static void read_notes(struct watcher *w)
     w->pipe_is_closed = got == 0 || errno != EAGAIN;
 }
 
-static bool holder_dies_within(const struct watcher *w, int wait_ms)
+static bool dies_within(int pidfd, int wait_ms)
 {
-    struct pollfd holder = {.fd = w->holder, .events = POLLIN};
-    return poll(&holder, 1, wait_ms) == 1 && (holder.revents & POLLIN) != 0;
+    struct pollfd process = {.fd = pidfd, .events = POLLIN};
+    return poll(&process, 1, wait_ms) == 1 && (process.revents & POLLIN) != 0;
+}
+
+/* The holder does this too, unless it is stopped or was killed with the guardian. */
+static void clear_after_guardians(struct watcher *w)
+{
+    for (size_t i = w->guardians_count; i-- > 0;) {
+        int fd = w->guardians[i].fd;
+        if (fd >= 0 && !dies_within(fd, 0))
+            continue;
+        struct retry retry = retry_for_a_lease(w);
+        while (w->commands_count > 0 && !descendants_kill_session(w->guardians[i].pid) &&
+               retry_pause(&retry))
+            continue;
+        if (fd >= 0)
+            close(fd);
+        w->guardians[i] = w->guardians[--w->guardians_count];
+    }
 }
 
 /* True when the holder and its commands are dead; false if that will never be known. */
 static bool await_death(struct watcher *w)
 {
     for (;;) {
-        bool dead = holder_dies_within(w, 0); /* first: then all its notes are in the pipe */
+        bool dead = dies_within(w->holder, 0); /* first: then all its notes are in the pipe */
         read_notes(w);
         if (dead && w->commands_count == 0)
             return true;
+        clear_after_guardians(w);
         /* A dying process closes its descriptors first, but so does one that calls exec. */
-        if (w->pipe_is_closed)
-            return w->commands_count == 0 && holder_dies_within(w, (int)w->brief.ttl_ms);
-        struct pollfd sources[] = {{.fd = w->pipe, .events = POLLIN},
-                                   {.fd = dead ? -1 : w->holder, .events = POLLIN}};
-        (void)poll(sources, 2, -1);
+        if (w->pipe_is_closed && w->guardians_count == 0)
+            return w->commands_count == 0 && dies_within(w->holder, (int)w->brief.ttl_ms);
+        struct pollfd sources[2 + GUARDIANS_MAX] = {
+            {.fd = w->pipe_is_closed ? -1 : w->pipe, .events = POLLIN},
+            {.fd = dead ? -1 : w->holder, .events = POLLIN}};
+        for (size_t i = 0; i < w->guardians_count; i++)
+            sources[2 + i] = (struct pollfd){.fd = w->guardians[i].fd, .events = POLLIN};
+        (void)poll(sources, 2 + w->guardians_count, -1);
     }
+}
+
+static bool await_orphans(const struct watcher *w)
+{
+    const char *origin = text_of(w, ORIGIN);
+    for (struct retry retry = retry_for_a_lease(w); origin[0] != '\0' && !orphans_are_dead(origin);)
+        if (!retry_pause(&retry))
+            return false;
+    return true;
 }
 
 /* ---- reporting ---- */
@@ -116,27 +197,24 @@ static coord_error report_once(struct watcher *w, coord_client *client, int64_t 
     return call_run(&c, e != COORD_OK ? e : op_ask_leader(&c, &request, false));
 }
 
-/* Until the session is gone, since the leader may die before the expiry is chosen. After one lease
- * the cell needs no report any more. */
+/* Until the session is gone, since the leader may die before the expiry is chosen. */
 static void report(struct watcher *w)
 {
-    int64_t until_ns = deadline_of(w->brief.ttl_ms), left_ms;
+    struct retry retry = retry_for_a_lease(w);
     coord_client_options options = COORD_CLIENT_OPTIONS_INIT;
     coord_client *client;
     options.connect_timeout_ms = w->brief.ttl_ms;
-    options.tls_dir = w->text + strlen(w->text) + 1;
-    const char *server_name = options.tls_dir + strlen(options.tls_dir) + 1;
+    options.tls_dir = text_of(w, TLS_FOLDER);
     if (options.tls_dir[0] != '\0')
-        options.server_name = server_name;
-    options.cell = server_name + strlen(server_name) + 1;
-    const char *endpoints = w->endpoints[0] != '\0' ? w->endpoints : w->text;
+        options.server_name = text_of(w, SERVER_NAME);
+    options.cell = text_of(w, CELL_NAME);
+    const char *endpoints = w->endpoints[0] != '\0' ? w->endpoints : text_of(w, ENDPOINTS);
     if (coord_client_open(endpoints, &options, &client) != COORD_OK ||
         memcmp(client->cell, w->brief.cell, sizeof client->cell) != 0)
         return;
-    for (int pause_ms = PAUSE_MS_MIN; (left_ms = (until_ns - now_ns()) / NS_PER_MS) > 0 &&
-                                      report_once(w, client, left_ms) == COORD_OK;
-         pause_ms = (int)ns_min(2 * (int64_t)pause_ms, PAUSE_MS_MAX))
-        (void)poll(NULL, 0, pause_ms);
+    while (report_once(w, client, ns_max((retry.until_ns - now_ns()) / NS_PER_MS, 1)) == COORD_OK &&
+           retry_pause(&retry))
+        continue;
 }
 
 /* ---- the process ---- */
@@ -162,7 +240,7 @@ void witness_main(int argc, char **argv)
         refuse_internal_use(WITNESS_ARGUMENT);
     (void)prctl(PR_SET_NAME, WITNESS_PROGRAM);
     let_go_of_the_rest(&w);
-    if (read_brief(&w) && await_death(&w))
+    if (read_brief(&w) && await_death(&w) && await_orphans(&w))
         report(&w);
     _exit(0);
 }

@@ -5,7 +5,8 @@
  * PIPE and HOLDER are file descriptors; HOLDER is a pidfd. The pipe carries one struct
  * witness_brief with its text, and then a note whenever a command starts or is dead, or the cell's
  * members change. The witness reports only when the kernel says that the whole holder has ended,
- * and every command that started is dead. A closed pipe proves neither. */
+ * and every command that started is dead, and so are the subprocesses (orphans.h). A closed pipe
+ * proves nothing. */
 #ifndef LIBCOORD_WITNESS_H
 #define LIBCOORD_WITNESS_H
 
@@ -21,15 +22,17 @@ enum {
 
 /* The holder writes STARTS before it spawns a guardian. DEAD comes from the guardian, or from the
  * holder if the guardian ended without reporting its command's exit. After ENDPOINTS, the same
- * atomic write has a string with a NUL, which replaces the endpoints of the brief. */
+ * atomic write has a string with a NUL, which replaces the endpoints of the brief. After GUARDIAN
+ * it has a guardian's pid: if that dies, the witness kills what is left of its command. */
 enum witness_note {
     WITNESS_COMMAND_STARTS = '+',
     WITNESS_COMMAND_DEAD = '-',
     WITNESS_ENDPOINTS = '@',
+    WITNESS_GUARDIAN = '#',
 };
 
-/* Four strings follow, each with a NUL: the endpoints, the TLS folder, the server name and the
- * cell's name. */
+/* Five strings follow, each with a NUL: the endpoints, the TLS folder, the server name, the
+ * cell's name and the origin of orphans. The last is empty or missing if they do not count. */
 struct witness_brief {
     uint32_t version, text_bytes;
     uint64_t session;
@@ -42,7 +45,7 @@ struct witness_brief {
 
 struct witness;
 /* Starts the process, which waits for its brief. An error has a detail. */
-coord_error witness_start(struct witness **ret);
+coord_error witness_start(bool awaits_orphans, struct witness **ret);
 
 /* These accept NULL, and need session.mutex. If a write fails, they dismiss the witness. */
 void witness_brief(struct witness *w, struct coord_session *s);

@@ -3,7 +3,8 @@
  *   witnessed PATH [SESSION SECRET]
  *
  * Prints the session and its secret in hex, or attaches that session. Then it obeys lines of
- * standard input, and prints "done" after each: close, fork, exec, end-main-thread, exit. */
+ * standard input, and prints "done" after each: close, fork, exec, end-main-thread, exit.
+ * "run SCRIPT" starts a shell, and prints nothing. */
 #define _GNU_SOURCE
 #include <coord/coord.h>
 #include <inttypes.h>
@@ -65,10 +66,15 @@ static void fork_and_wait(void)
 
 int main(int argc, char **argv)
 {
-    char line[32];
+    char line[1024];
     setvbuf(stdout, NULL, _IOLBF, 0);
     begin(argc, argv);
     while (fgets(line, sizeof line, stdin) != NULL && strcmp(line, "exit\n") != 0) {
+        if (strncmp(line, "run ", 4) == 0) {
+            if (fork() == 0)
+                _exit(execlp("sh", "sh", "-c", line + 4, (char *)NULL));
+            continue;
+        }
         if (strcmp(line, "close\n") == 0)
             need(coord_session_close(session, DEADLINE_MS));
         if (strcmp(line, "fork\n") == 0)

@@ -282,7 +282,7 @@ static coord_error open_session(struct cell *cell, bool holding)
     options.context = cell;
     options.on_loss = lock_taken;
     options.lets_go_late = holding;
-    options.flags = cell->witnessed ? COORD_WITNESS : 0;
+    options.flags = cell->witnessed ? COORD_WITNESS | COORD_IGNORE_SUBPROCESSES : 0;
     error = coord_session_open(cell->client, &options, &cell->session);
     if (error != COORD_ERR_UNSUPPORTED || !cell->witnessed)
         return error;

@@ -40,11 +40,7 @@ pid_t proc_listed_pid(pid_t own)
 
 pid_t proc_own_pid(pid_t listed)
 {
-    char name[NAME_BYTES];
-    pid_t pids[PID_LEVELS_MAX] = {listed};
-    size_t depth = own_depth();
-    snprintf(name, sizeof(name), "/proc/%d/status", (int)listed);
-    return depth == 0 || pids_read(name, pids) > depth ? pids[depth] : 0;
+    return pid_at_depth(listed, own_depth());
 }
 
 int64_t proc_stat_field(uint32_t pid, enum proc_field field)

@@ -209,7 +209,7 @@ static void wake(void *context, const coord_result *result)
     signals_wake();
 }
 
-/* The command's code, or EXIT_LOST. Its whole process group is dead when this returns. */
+/* The command's code, or EXIT_LOST. Its descendants are dead when this returns. */
 static int keep_with_child(const struct cell *cell, const struct holding *h,
                            const struct arguments *a, struct belief *b, struct report *report)
 {

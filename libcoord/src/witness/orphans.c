@@ -1,0 +1,45 @@
+/* orphans.c - see orphans.h. */
+#define _GNU_SOURCE
+#include "libcoord/src/witness/orphans.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "libcoord/src/guard/census.h"
+
+void orphans_describe_origin(char ret[ORPHANS_ORIGIN_BYTES])
+{
+    struct census c;
+    census_init(&c);
+    snprintf(ret, ORPHANS_ORIGIN_BYTES, "%d %d %" PRIu64, c.self.pid, c.self.session,
+             c.self.start_ticks);
+    census_release(&c);
+}
+
+static bool finds_none(const struct process *holder)
+{
+    struct census c;
+    const struct process *p;
+    census_init(&c);
+    census_add_matching(&c, getsid, holder->session);
+    if (holder->pid != holder->session) /* it may have called setsid later */
+        census_add_matching(&c, getsid, holder->pid);
+    bool none = !c.has_gaps && c.self.start_ticks != 0;
+    for (size_t i = 0; none && (p = census_at(&c, i)) != NULL; i++)
+        none = p->is_dead || p->listed_parent != c.self.listed_parent ||
+               p->start_ticks < holder->start_ticks;
+    census_release(&c);
+    return none;
+}
+
+bool orphans_are_dead(const char *origin)
+{
+    enum { SCANS = 2 }; /* one can miss a process whose parent exits meanwhile */
+    struct process holder = {.pid = 0};
+    bool none =
+        sscanf(origin, "%d %d %" SCNu64, &holder.pid, &holder.session, &holder.start_ticks) == 3;
+    for (int i = 0; none && i < SCANS; i++)
+        none = finds_none(&holder);
+    return none;
+}

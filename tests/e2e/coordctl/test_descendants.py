@@ -1,0 +1,187 @@
+#!/usr/bin/env python3
+"""No work of a lock's holder runs beside the next holder, whatever its process group.
+
+The work ignores TERM and holds flock on a file, which the next holder tries to take."""
+
+import contextlib
+import os
+import signal
+import subprocess
+
+import cell
+from processes import children, pause
+from test_guarded_command import Terminal
+from test_guardian import WithCell
+from test_witness import LONG, Holders, witnesses
+
+WORK = """sh -c 'trap "" TERM HUP; exec 9>"$0"; flock 9; echo pid $$; exec sleep 100' "$0" """
+UNDER_TIMEOUT = f"timeout 100 {WORK}; :"
+SHORT = ("--ttl", "2s")
+
+
+class WithWork(Holders, WithCell):
+    def setUp(self):
+        self.path = "/" + self._testMethodName
+        self.file = self.cell.top + self.path
+
+    def adopt(self, line):
+        """The pid in the line. That process ends with the test."""
+        pid = int(line.split()[1])
+        handle = os.pidfd_open(pid)
+
+        def end():
+            with contextlib.suppress(ProcessLookupError):
+                signal.pidfd_send_signal(handle, signal.SIGKILL)
+            os.close(handle)
+        self.addCleanup(end)
+        return pid
+
+    def assert_next_is_alone(self):
+        self.cell.ok("lock", "--wait", "20s", self.path, "--", "flock", "-n", self.file, "true")
+
+
+class Commands(WithWork):
+    def begin(self, script=UNDER_TIMEOUT, options=LONG):
+        self.holder = self.enterContext(self.cell.begin(
+            "lock", *options, self.path, "--", "bash", "-c", script, self.file, stdin=subprocess.PIPE))
+        self.work = self.adopt(self.holder.line())
+        self.guardian, = children(self.holder.process.pid)
+
+    def begin_unseen(self, options):
+        """The work starts while the guardian is stopped."""
+        self.begin("echo pid $$; read; " + UNDER_TIMEOUT, options)
+        pause(self.guardian)
+        self.tell(self.holder, "")
+        self.work = self.adopt(self.holder.line(1))
+
+    def test_coordctl_is_killed(self):
+        for script in (UNDER_TIMEOUT, f"set -m; : | {WORK} & read",
+                       f"(timeout 100 {WORK} &); sleep 100",
+                       f"(timeout 100 {WORK} & exec setsid cat); :",
+                       f"{cell.COORDCTL} lock /inner -- timeout 100 {WORK}; :"):
+            with self.subTest(script):
+                self.begin(script)
+                pause(self.work)
+                self.holder.signal(signal.SIGKILL)
+                cell.until(lambda: not cell.is_alive(self.work), 5, "the work is dead")
+                self.holder.process.stdin.close()
+                self.assert_next_is_alone()
+
+    def test_work_that_keeps_forking_and_exiting_is_caught(self):
+        self.begin('exec 9>"$0"; flock 9; hop() { ((n++ < 2000)) && hop & }; set -m;'
+                   "(hop) & echo pid $$; read")
+        self.holder.signal(signal.SIGKILL)
+        self.assert_next_is_alone()
+
+    def test_coordctl_is_stopped(self):
+        self.begin(options=SHORT)
+        self.holder.signal(signal.SIGSTOP)
+        self.assert_next_is_alone()
+
+    def test_the_command_exits(self):
+        self.begin(f"timeout 100 {WORK} & read; exit 3")
+        self.tell(self.holder, "")
+        self.assert_next_is_alone()
+        self.assertEqual(self.holder.wait(), 3)
+
+    def test_a_stopped_job_gets_term_when_the_lock_is_revoked(self):
+        self.begin("""set -m; sh -c 'trap "echo asked; exit" TERM; echo pid $$; while :; do sleep 0.05;
+                      done' & trap '' TERM; read""")
+        pause(self.work)
+        self.enterContext(self.cell.begin("unlock", "--force", self.path))
+        self.assertEqual(self.holder.line(1), "asked")
+
+    def test_the_guardian_is_killed(self):
+        self.begin_unseen((*LONG, "--no-witness"))
+        os.kill(self.guardian, signal.SIGKILL)
+        self.assert_next_is_alone()
+
+    def test_the_witness_stands_in_for_both(self):
+        for number in (signal.SIGSTOP, signal.SIGKILL):
+            self.path += "x"
+            self.begin_unseen(LONG)
+            self.holder.signal(number)
+            os.kill(self.guardian, signal.SIGKILL)
+            cell.until(lambda: not cell.is_alive(self.work), 5, "the work is dead")
+
+    def test_the_kernel_stands_in_for_all_three(self):
+        self.begin("echo pid $$; read; " + UNDER_TIMEOUT, (*SHORT, "--no-witness"))
+
+        def tied_ends():
+            return cell.run(["sh", "-c", f"cat /proc/{self.guardian}/fdinfo/*"]).stdout.count("flags:\t0202")
+        before = tied_ends()  # pipes with O_CLOEXEC and O_ASYNC
+        self.tell(self.holder, "")
+        self.adopt(self.holder.line(1))
+        cell.until(lambda: tied_ends() == before + 2, 5, "the guardian has seen the group")
+        self.holder.signal(signal.SIGSTOP)
+        os.kill(self.guardian, signal.SIGKILL)
+        self.assert_next_is_alone()
+
+    def test_on_a_terminal_the_shell_survives(self):
+        for victim in ("coordctl", "guardian"):
+            t = Terminal(self, "lock", *LONG, self.path, "--", "sh", "-c",
+                         "echo up; read line; " + UNDER_TIMEOUT, self.file)
+            t.expect("up")
+            coordctl, = children(t.process.pid)
+            guardian, = children(coordctl)
+            if victim == "guardian":
+                pause(guardian)
+            t.type("\n")
+            self.adopt(t.expect(r"pid \d+\s")[0])
+            os.kill(guardian if victim == "guardian" else coordctl, signal.SIGKILL)
+            self.assert_next_is_alone()
+            t.type("still here\n")
+            t.expect("read still here")
+
+    def test_a_daemon_is_spared_but_delays_the_witness(self):
+        self.begin(f"setsid {WORK} & wait")
+        self.holder.signal(signal.SIGKILL)
+        self.assert_stays_held(self.path)
+        self.assertTrue(cell.is_alive(self.work))
+        os.kill(self.work, signal.SIGKILL)
+        self.assert_next_is_alone()
+
+    def test_a_daemon_delays_no_release(self):
+        self.begin(f"setsid {WORK} & read")
+        self.tell(self.holder, "")
+        self.assert_passes_on(self.path)
+        self.assertTrue(cell.is_alive(self.work))
+
+    def test_nor_does_the_daemon_of_a_nested_command(self):
+        self.begin(f"exec {cell.COORDCTL} lock --ttl 60s /nested -- setsid --wait {WORK}")
+        inner, = children(self.guardian)
+        self.adopt(f"pid {witnesses(inner)[0]}")
+        os.kill(inner, signal.SIGKILL)
+        self.assert_passes_on(self.path)
+        self.assertTrue(cell.is_alive(self.work))
+
+
+class Programs(WithWork):
+    def test_a_subprocess_delays_the_witness(self):
+        for script in (WORK, UNDER_TIMEOUT, WORK + "&"):
+            with self.subTest(script):
+                program = self.program(self.path)
+                program.line()
+                self.tell(program, "run " + script.replace('"$0"', self.file))
+                work = self.adopt(program.line(1))
+                program.signal(signal.SIGKILL)
+                self.assert_stays_held(self.path)
+                os.kill(work, signal.SIGKILL)
+                self.assert_next_is_alone()
+
+    def test_other_processes_do_not(self):
+        program = self.program(self.path)
+        program.line()
+        self.enterContext(cell.Running(["sleep", "100"]))
+        program.signal(signal.SIGKILL)
+        self.assert_passes_on(self.path)
+
+    def test_coordctl_waits_for_no_orphan_of_a_stranger(self):
+        holder = self.hold(self.path)
+        self.adopt(cell.run(["sh", "-c", "sleep 100 >&- 2>&- & echo pid $!"]).stdout)
+        holder.signal(signal.SIGKILL)
+        self.assert_passes_on(self.path)
+
+
+if __name__ == "__main__":
+    cell.main()
