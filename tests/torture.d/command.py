@@ -60,6 +60,7 @@ def summary(run):
     needed["kills of the leader"] = run.options.needed
     if run.network.can_cut:
         needed["cuts"] = run.options.needed
+        needed["silent machines"] = 1
     if any(server.small_disk for server in run.cell.servers):
         needed["full disks"] = 1
     return [f"{name}: {facts.get(name, 0)} of {count}" for name, count in needed.items()

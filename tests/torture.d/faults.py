@@ -200,6 +200,22 @@ def the_leader_from_all(run):
         run.random.uniform(0.5, 3.0))
 
 
+@of(CUTS, "silent machine", 3)
+def a_silent_machine(run):
+    """The leader's machine dies: no host gets a reset until it is back."""
+    leader = run.cell.leader()
+    before = run.network.stats()["cut"]
+    run.network.cut_both([leader.host], range(1, run.network.count + 1))
+    leader.kill()
+    run.count("silent machines")
+    run.say("silence", f"the machine of leader {leader.id}")
+    run.progress("while it is silent")
+    run.hold(run.random.uniform(0.2, 2.0))
+    heal(run, before)
+    run.start(leader)
+    run.progress("with all")
+
+
 @of(CUTS, "leader and another")
 def the_leader_and_another(run):
     leader = run.cell.leader()

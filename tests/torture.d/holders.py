@@ -1,8 +1,8 @@
 """Commands under one lock, whose holders have witnesses and are killed.
 
 A `coordctl lock` runs at each client host. While its command runs, two of its processes append
-their sequencer to one file. If a line of an older grant follows one of a newer grant, two were
-inside at once.
+their sequencer to one file. One of them runs under timeout(1), and so in another process group.
+If a line of an older grant follows one of a newer grant, two were inside at once.
 """
 
 import os
@@ -19,7 +19,8 @@ WORK = """
 trap '' TERM
 exec 3>>"$1" 4<> <(:)
 work() { while :; do echo "$2 $EPOCHREALTIME $COORD_LOCK_SEQUENCER" >&3; read -t 0.02 -u 4; done; }
-work "$@" & work "$@"
+export -f work
+timeout 1h bash -c 'trap "" TERM; work "$@"' work "$@" & work "$@"
 """
 
 

@@ -241,7 +241,7 @@ class Run:
         if self.network.can_cut and not self.options.byzantine:
             first += [leases.an_old_leader_with_clients, leases.clients_that_hear_late]
         if self.network.can_cut:
-            first += [faults.the_leader_from_the_members]
+            first += [faults.the_leader_from_the_members, faults.a_silent_machine]
         first += [] if self.options.byzantine else [faults.kill_holders]
         first += [faults.expire_a_client]
         deck = []
