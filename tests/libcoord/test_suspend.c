@@ -3,12 +3,14 @@
  * clock_gettime stands in for the kernel: CLOCK_BOOTTIME jumps, the others do not. */
 #define _GNU_SOURCE
 #include <coord/coord.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "libcoord/clock/lease_clock.h"
 #include "libcoord/src/ops/ops.h"
 #include "tests/libcoord/clients.h"
 #include "tests/support/runner.h"
@@ -85,11 +87,40 @@ static void test_suspend__a_grant_revoked_in_jeopardy_does_not_cost_the_session(
     close_all(client, s);
 }
 
+static bool has_lapsed_with_its_timer_in_time(void *context)
+{
+    coord_session *s = context;
+    pthread_mutex_lock(&s->mutex);
+    pthread_mutex_lock(&s->timer.all->mutex);
+    int64_t at_ns = atomic_load(&s->timer.at_ns), set_ns = s->timer.set_ns;
+    int64_t safe_ns = client_session_safe_ns(s->pure, set_ns);
+    pthread_mutex_unlock(&s->timer.all->mutex);
+    pthread_mutex_unlock(&s->mutex);
+    if (safe_ns > 0 && at_ns != NEVER_NS)
+        CU_ASSERT(at_ns - set_ns <= lease_clock_timeout(safe_ns) + NS_PER_MS);
+    return coord_session_safe_ms(s) == 0;
+}
+
+static void test_suspend__a_slewed_timer_would_not_delay_jeopardy(void)
+{
+    coord_client *client = open_client(&cell);
+    coord_session_options o = COORD_SESSION_OPTIONS_INIT;
+    coord_session *s = NULL;
+    o.ttl_ms = TTL_MS / 2;
+    CU_ASSERT_EQUAL_FATAL(coord_session_open(client, &o, &s), COORD_OK);
+    cell_signal_all(&cell, SIGSTOP);
+    CU_ASSERT(eventually(has_lapsed_with_its_timer_in_time, s, DEADLINE_MS));
+    cell_signal_all(&cell, SIGCONT);
+    (void)coord_session_close(s, 0); /* it may have expired */
+    coord_client_close(client);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_case_21__the_time_of_a_suspended_machine_counts),
         TEST(test_suspend__a_grant_revoked_in_jeopardy_does_not_cost_the_session),
+        TEST(test_suspend__a_slewed_timer_would_not_delay_jeopardy),
     };
     if (!cell_start_steady(&cell))
         return EXIT_FAILURE;
