@@ -14,6 +14,11 @@ enum { PATH_BYTES = STATE_PATH_BYTES_HARD + PERMIT_NAME_BYTES, WHY_BYTES = PATH_
 
 /* ---- names ---- */
 
+static void path_of(const char *gate, uint32_t number, uint32_t limit, char out[PATH_BYTES])
+{
+    (void)snprintf(out, PATH_BYTES, PERMIT_PATH_FORMAT, gate[1] != '\0' ? gate : "", number, limit);
+}
+
 /* What the paths of all permits begin with. Such paths are adjacent in the tree's order. */
 static struct slice stem_of(const char *gate, char out[PATH_BYTES])
 {
@@ -45,7 +50,7 @@ enum err semaphore_check(const Coord__V1__Acquire *c, const struct checking *k)
     if (c->mode != COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE ||
         c->on_grant_case != COORD__V1__ACQUIRE__ON_GRANT__NOT_SET)
         return no(k, ERR_INVALID, "permits: a permit is exclusive, and sets no content");
-    permit_path((struct permit){c->permits, c->permits}, c->path, longest, sizeof longest);
+    path_of(c->path, c->permits, c->permits, longest);
     return check_path(longest, k);
 }
 
@@ -134,7 +139,7 @@ static enum err choose(struct step *step, const struct survey *v, const char *ga
         (void)snprintf(why, sizeof why, "all %u permits are held", v->limit);
         return refuse(step, ERR_LOCK_HELD, why);
     }
-    permit_path((struct permit){first_free(v), v->limit}, gate, path, PATH_BYTES);
+    path_of(gate, first_free(v), v->limit, path);
     const struct node *node = node_find(step->state, slice_of_string(path));
     if (node != NULL && (node->ephemeral != NULL || node->znode != NULL))
         return step_refuse(step, ERR_INVALID,

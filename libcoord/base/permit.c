@@ -1,7 +1,6 @@
 /* permit.c - see permit.h. */
 #include "libcoord/base/permit.h"
 
-#include <stdio.h>
 #include <string.h>
 
 /* Takes `word` and a number without leading zeros off *rest. 0: they are not there. */
@@ -25,10 +24,4 @@ struct permit permit_of_name(struct slice name)
     if (name.length > 0 || number == 0 || number > limit || limit > PERMITS_MAX)
         return (struct permit){0, 0};
     return (struct permit){number, limit};
-}
-
-void permit_path(struct permit permit, const char *semaphore, char *out, size_t out_bytes)
-{
-    (void)snprintf(out, out_bytes, "%s/" PERMIT_PREFIX "%u-of-%u",
-                   semaphore[1] != '\0' ? semaphore : "", permit.number, permit.limit);
 }

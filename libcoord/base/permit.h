@@ -5,6 +5,8 @@
 #include "libcoord/base/bytes.h"
 
 #define PERMIT_PREFIX "permit-"
+/* Takes the path of the semaphore ("" for the root), the number and the limit. */
+#define PERMIT_PATH_FORMAT "%s/" PERMIT_PREFIX "%u-of-%u"
 
 enum { PERMITS_MAX = 1000, PERMIT_NAME_BYTES = sizeof "/" PERMIT_PREFIX "1000-of-1000" };
 
@@ -14,7 +16,5 @@ struct permit {
 
 /* Parses "permit-K-of-N". Any other name has the limit 0. */
 struct permit permit_of_name(struct slice name);
-/* `out` needs PERMIT_NAME_BYTES more than the length of `semaphore`, which is a path. */
-void permit_path(struct permit permit, const char *semaphore, char *out, size_t out_bytes);
 
 #endif

@@ -184,7 +184,8 @@ static coord_error choose_permit(struct call *c, coord_error e)
     if (number == 0)
         return s->asked.wait ? await_change(c) : all_are_held(s, COORD_ERR_LOCK_HELD);
     char path[PERMIT_PATH_BYTES];
-    permit_path((struct permit){number, s->limit}, c->path, path, sizeof path);
+    (void)snprintf(path, sizeof path, PERMIT_PATH_FORMAT, c->path[1] != '\0' ? c->path : "", number,
+                   s->limit);
     s->wish = s->asked;
     s->wish.wait = false;
     call_then(c, permit_tried);
