@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""coordctl lock with --limit, and with several paths."""
+"""coordctl lock with --limit, with --transient, and with several paths."""
 
 import os
 import pty
@@ -8,6 +8,7 @@ import select
 import unittest
 
 import cell
+import byzantine
 import manual
 
 SHOW_AND_STAY = "--", "sh", "-c", 'echo "$COORD_LOCK_SEQUENCERS"; echo $$; exec sleep 600'
@@ -41,6 +42,33 @@ class Recipes(unittest.TestCase):
         self.assertFalse(cell.is_alive(pid))
         self.assertEqual(first.wait(), 76)
         self.assertIsNone(second.process.poll())
+
+    def test_a_plain_lock_stops_admissions_ahead_of_the_waiters(self):
+        permit = self.cell.ok("lock", "--limit", "1", "--keep", "1h", "/stop").strip()
+        waiter = self.begin("--limit", "1", "/stop")
+        cell.until(lambda: self.cell.lock("/stop"), 10, "it waits")
+        stop = self.cell.ok("lock", "--try", "--keep", "1h", "/stop").strip()
+        self.cell.ok("unlock", permit)
+        self.refused(75, "stops admissions", "--limit", "1", "--try", "/stop", "--", "true")
+        self.assertIsNone(self.cell.lock("/stop/permit-1-of-1"))
+        self.cell.ok("unlock", stop)
+        waiter.line()
+
+    def test_a_waiter_needs_no_watch(self):
+        with cell.Cell(1) as own:
+            own.ok("quota", "set", "--who", "anyone", "watches=0")
+            own.ok("lock", "--limit", "1", "--keep", "1h", "/s")
+            self.assertEqual(own.ctl("lock", "--limit", "1", "--wait", "200ms", "/s", "--", "true").returncode, 75)
+
+    def test_every_kind_of_transient_lock_leaves_no_node(self):
+        for kind in (["lock"], ["lock", "--shared"], ["lock", "--try"], ["lock", "/gone/b"],
+                     ["lock", "--limit", "2"], ["elect", "--value", "me"]):
+            self.cell.ok(*kind, "/gone/a", "--transient", "--", cell.COORDCTL, "stat", "/gone/a")
+            self.assertNotIn("gone", self.cell.ok("ls", "/"), kind)
+        self.cell.ok("unlock", self.cell.ok("lock", "--transient", "--keep", "1h", "/gone/kept").strip())
+        self.begin("--transient", "/gone/forced").line()
+        self.cell.ok("unlock", "--force", "/gone/forced")
+        self.assertNotIn("gone", self.cell.ok("ls", "/"))
 
     def test_a_permit_can_be_kept(self):
         sequencer = self.cell.ok("lock", "--limit", "1", "--keep", "1h", "/kept").strip()
@@ -100,6 +128,9 @@ class Recipes(unittest.TestCase):
         self.assertEqual(done.returncode, 1)
         self.assertIn("/forced/permit-1-of-2", done.stderr)
 
+    def test_try_keeps_its_abbreviation(self):
+        self.cell.ok("lock", "--tr", "/short", "--", "true")
+
     def test_wrong_arguments_are_named(self):
         self.refused(2, "--keep and --renew take one", "--keep", "1m", "/a", "/b")
         self.refused(2, "several paths need a command", "/a", "/b")
@@ -110,11 +141,39 @@ class Recipes(unittest.TestCase):
         self.refused(2, "--shared", "--limit", "2", "--shared", "/a")
 
 
+class BelowLevel5(unittest.TestCase):
+    """In a Byzantine cell, the clients admit themselves."""
+    begin, refused = Recipes.begin, Recipes.refused
+    test_a_limit_admits_so_many_commands = Recipes.test_a_limit_admits_so_many_commands
+
+    @classmethod
+    def setUpClass(cls):
+        cls.cell = cls.enterClassContext(byzantine.Byzantine({}))
+
+    def test_a_transient_lock_is_refused_by_name(self):
+        for kind in [], ["--limit", "2"]:
+            self.refused(1, "a transient lock needs feature level 5, and a Byzantine cell",
+                         "--transient", *kind, "/refused", "--", "true")
+        self.assertNotIn("refused", self.cell.ok("ls", "/"))
+
+    def test_waiters_queue_and_the_limit_is_compared_at_their_turn(self):
+        stop = self.cell.ok("lock", "--keep", "1h", "/turn").strip()
+        waiters = []
+        for limit in "1", "2":
+            waiters.append(self.begin("--limit", limit, "/turn"))
+            cell.until(lambda: len(self.cell.lock("/turn")["waiters"]) == len(waiters), 20, "it waits")
+        self.assertEqual({waiter["mode"] for waiter in self.cell.lock("/turn")["waiters"]}, {"exclusive"})
+        self.cell.ok("unlock", stop)
+        waiters[0].line()
+        self.assertEqual(waiters[1].wait(), 2)
+
+
 class Page(manual.Page):
     PAGE = "use/locks.md"
 
     def test_its_commands(self):
         self.scene(cell.Cell(1))
+        self.follow("Transient locks")
         self.follow("Semaphores")
         self.follow("Several locks at once")
 

@@ -220,5 +220,29 @@ class From02(Levels, unittest.TestCase):
         self.assertIn("upgrade it", late.said())
 
 
+class From03(Levels, unittest.TestCase):
+    OLD = release.V0_3
+    test_a_zookeeper_relay_says_what_it_lacks = None  # it lacks nothing
+    test_the_doctor_and_top_say_what_it_does_not_report = None
+
+    def check_refusals(self):
+        self.refused("needs feature level 5", "lock", "--transient", "/order", "--", "true")
+        self.cell.ok("lock", "--limit", "2", "/pool", "--", "true")
+
+    def test_old_and_new_clients_take_turns_at_one_permit(self):
+        self.found(1, program=cell.COORDD)
+        permit = self.cell.ok("lock", "--limit", "1", "--keep", "1h", "/pool").strip()
+        log, waiters = pathlib.Path(self.cell.top, "turns"), []
+        for turn, program in enumerate([cell.COORDCTL, self.OLD.coordctl] * 2):
+            work = f"echo {turn} >>{log}; sleep 0.05; echo {turn} >>{log}"
+            waiters.append(cell.spawn([program, "lock", "--limit", "1", "/pool", "--", "sh", "-c", work],
+                                      env=self.cell.environment()))
+            self.addCleanup(waiters[-1].kill)
+            cell.until(lambda: len((self.cell.lock("/pool") or {}).get("waiters", ())) == len(waiters), 20, "it waits")
+        self.cell.ok("unlock", permit)
+        self.assertEqual([waiter.wait(30) for waiter in waiters], [0] * 4)
+        self.assertEqual("".join(log.read_text().split()), "00112233")
+
+
 if __name__ == "__main__":
     cell.main()

@@ -292,6 +292,7 @@ coord_lock_options hold_options(const struct arguments *a)
     coord_lock_options options = COORD_LOCK_OPTIONS_INIT;
     options.shared = option_is_set(a, &option_shared);
     options.delay_ms = (uint32_t)option_ms(a, &option_delay);
+    options.transient = option_is_set(a, &option_transient);
     options.try_deadline_ms = a->deadline_ms;
     return options;
 }

@@ -227,6 +227,8 @@ static const char *check_lock(const struct arguments *a)
         (option_is_set(a, &option_shared) || option_is_set(a, &option_try) ||
          option_ms(a, &option_wait) >= 0 || option_ms(a, &option_delay) != 0))
         return "--renew excludes --shared, --try, --wait and --delay";
+    if (option_is_set(a, &option_renew) && option_is_set(a, &option_transient))
+        return "--renew excludes --transient; give it with --keep when you acquire the lock";
     return NULL;
 }
 
@@ -258,7 +260,9 @@ static const struct command rows[] = {
          "lock then passes on at once, or after --delay.\n"
          "\n"
          "With --limit, up to N commands run at once, first come, first served. All must\n"
-         "give the same N. With several paths, CMD runs while all of them are held, and\n"
+         "give the same N. A lock of PATH without --limit stops admissions while it is held.\n"
+         "\n"
+         "With several paths, CMD runs while all of them are held, and\n"
          "COORD_LOCK_SEQUENCERS has a line for each. Their order causes no deadlock.\n"
          "\n"
          "Without CMD, prints the sequencer and holds the lock until INT or TERM.\n"
@@ -273,7 +277,7 @@ static const struct command rows[] = {
               .takes_child = true,
               .options = {&option_shared, &option_delay, &option_try, &option_wait, &option_ttl,
                           &option_contain, &option_no_witness, &option_keep, &option_note,
-                          &option_renew, &option_limit},
+                          &option_renew, &option_limit, &option_transient},
               .check = check_lock},
      .holds = true,
      .shell = SHELL_SESSION,
@@ -288,7 +292,7 @@ static const struct command rows[] = {
               .operands_max = 1,
               .takes_child = true,
               .options = {&option_delay, &option_try, &option_wait, &option_ttl, &option_contain,
-                          &option_no_witness, &option_value},
+                          &option_no_witness, &option_value, &option_transient},
               .check = check_elect},
      .holds = true,
      .shell = SHELL_SESSION,

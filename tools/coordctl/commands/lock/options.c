@@ -12,6 +12,12 @@ const struct option_row option_delay = {
     .help = "keep the lock unavailable this long if the session expires,\n"
             "0s to 60s (default 0s)",
     .maximum_ms = 60000};
+const struct option_row option_transient = {
+    .name = "transient",
+    .shortest = 3,
+    .kind = OPTION_SWITCH,
+    .help = "remove the node with its last holder and waiter, unless\n"
+            "it has content or children"};
 const struct option_row option_try = {.name = "try",
                                       .kind = OPTION_SWITCH,
                                       .excludes = "wait",
