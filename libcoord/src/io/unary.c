@@ -14,7 +14,7 @@
 
 enum {
     SERVERS_MAX = CLIENT_SESSION_ADDRESSES_MAX,
-    NEXT_MS = 500, /* a search waits so long for one server before it also asks the next */
+    NEXT_MS = 250, /* a search waits so long for one server before it also asks the next */
     SENDS_MAX = 3, /* of a request that the server refuses unseen */
     /* From a Byzantine server. A hostile message grows sixty times when it is unpacked. */
     MEMBER_ANSWER_BYTES_MAX = 4 * 1024 * 1024,

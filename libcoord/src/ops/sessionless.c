@@ -11,6 +11,9 @@
 
 enum {
     PAUSE_MS = 100,
+    /* For a status; it doubles with each search. The others may elect while a dead machine is
+     * waited for. */
+    PROBE_MS = 300,
     /* A load balancer may pass each call to the next server. It gets the request so often, and then
      * the leader is searched again. */
     PROXY_SENDS_MAX = 16,
@@ -19,6 +22,7 @@ enum {
 struct sessionless {
     bool writes;
     uint32_t sends_left;
+    int64_t probe_ms;    /* the patience of the last search */
     coord_error failure; /* of the last attempt, for the deadline */
     char why[DETAIL_BYTES];
     size_t length;
@@ -31,7 +35,8 @@ static coord_error ask(struct call *c, const Coord__V1__ExecuteRequest *request,
                        struct unary_search search, call_step *next)
 {
     search.deadline_ns = c->deadline_ns;
-    search.patience_ms = client_patience_ms(c->client);
+    if (search.patience_ms == 0)
+        search.patience_ms = client_patience_ms(c->client);
     call_then(c, next);
     return call_ask_first(c, request, &search);
 }
@@ -112,12 +117,15 @@ static coord_error probed(struct call *c, coord_error e)
 
 static coord_error probe(struct call *c, coord_error e)
 {
-    const struct sessionless *q = c->sessionless;
+    struct sessionless *q = c->sessionless;
     if (e != COORD_OK)
         return e;
     if (q->why[0] != '\0' && unary_wait_ms(c->deadline_ns, 1) <= 0)
         return fail(q->failure, "%s", q->why);
-    return ask(c, unary_status_request(), (struct unary_search){.refuses = member_is_no_leader},
+    q->probe_ms = ns_min(ns_max(2 * q->probe_ms, PROBE_MS + 3 * (int64_t)c->client->round_trip_ms),
+                         client_patience_ms(c->client));
+    return ask(c, unary_status_request(),
+               (struct unary_search){.patience_ms = q->probe_ms, .refuses = member_is_no_leader},
                probed);
 }
 
