@@ -245,11 +245,17 @@ void bench_raw(struct bench *b, const void *data, size_t length)
                 .kind = CLIENT_EVENT_MESSAGE, .link = b->link, .bytes = slice_of(data, length)});
 }
 
+void bench_news(struct bench *b, uint64_t term, const char *leader)
+{
+    step(b, (struct client_event){.kind = CLIENT_EVENT_TIME, .term = term, .address = leader});
+}
+
 void bench_reply(struct bench *b, Coord__V1__Item **items, size_t count)
 {
     Coord__V1__SessionReply m = COORD__V1__SESSION_REPLY__INIT;
     m.items = items;
     m.n_items = count;
+    m.term = b->term;
     size_t length = coord__v1__session_reply__get_packed_size(&m);
     uint8_t *data = check_malloc(length);
     coord__v1__session_reply__pack(&m, data);

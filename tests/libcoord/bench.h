@@ -65,7 +65,7 @@ struct bench {
     bool in_order;     /* of the writes that are submitted */
     bool always;       /* of the reads */
     uint64_t last_seq; /* that the server tells to an Attach */
-    uint64_t view;
+    uint64_t view, term;
     bool has_lists;
     uint32_t ttl_ms; /* that it grants */
 };
@@ -92,6 +92,7 @@ void bench_beat(struct bench *b, enum err status); /* on the stream where it cam
 /* Wait, while the server answers each KeepAlive. */
 void bench_beating_ms(struct bench *b, int64_t ms);
 void bench_redirect(struct bench *b, const char *address);
+void bench_news(struct bench *b, uint64_t term, const char *leader); /* from a follower */
 void bench_reply(struct bench *b, Coord__V1__Item **items, size_t count);
 void bench_raw(struct bench *b, const void *data, size_t length);
 void bench_answer(struct bench *b, uint64_t seq, enum err status);

@@ -37,10 +37,17 @@ void client_unref(struct coord_client *c)
     pthread_mutex_destroy(&c->own_mutex);
     for (int i = 0; i < H2_METADATA_MAX; i++)
         free(c->metadata[i].value);
+    lookout_release(&c->lookout);
     dispatch_release(&c->dispatch);
     pthread_cond_destroy(&c->changed);
     pthread_mutex_destroy(&c->mutex);
     free(c);
+}
+
+void client_wake_sessions(struct coord_client *c)
+{
+    for (struct list *at = c->sessions.next; at != &c->sessions; at = at->next)
+        session_wake_at(container_of(at, struct coord_session, place), 0);
 }
 
 void client_endpoints(struct coord_client *c, struct address_list *ret)
@@ -106,6 +113,7 @@ static struct coord_client *client_new(const struct address_list *endpoints, str
     calls_init(&c->own_calls, c, NULL, &c->own_mutex);
     dispatch_init(&c->dispatch);
     c->engine = engine;
+    lookout_init(c);
     c->loop = !engine->has_workers;
     return c;
 }
@@ -258,6 +266,7 @@ void client_close(struct coord_client *c)
     calls_close(&c->own_calls);
     pthread_mutex_unlock(&c->own_mutex);
     abandon_sessions(c);
+    lookout_close(&c->lookout);
     dispatch_stop(&c->dispatch);
     for (struct list *at = c->conns.next; at != &c->conns; at = at->next)
         conn_close(container_of(at, struct conn, link));

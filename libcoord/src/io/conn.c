@@ -126,6 +126,15 @@ struct stream *conn_call(struct conn *c, const struct stream_calls *calls, void 
     return call;
 }
 
+struct stream *conn_quiet_stream(struct conn *c, const struct stream_calls *calls, void *owner)
+{
+    pthread_mutex_lock(&c->mutex);
+    struct stream *stream = open_stream(c, calls, owner);
+    c->users_count++;
+    pthread_mutex_unlock(&c->mutex);
+    return stream;
+}
+
 void conn_leave(struct conn *c)
 {
     pthread_mutex_lock(&c->mutex);
@@ -237,7 +246,7 @@ static struct conn *conn_after(struct coord_client *client, const struct list *a
     return next != &client->conns ? container_of(next, struct conn, link) : NULL;
 }
 
-static void close_if_unused(struct conn *c)
+void conn_close_if_unused(struct conn *c)
 {
     pthread_mutex_lock(&c->mutex);
     if (c->users_count == 0)
@@ -253,7 +262,7 @@ void conn_leads(struct conn *c)
     struct conn *other = conn_after(c->client, &c->client->conns);
     for (; other != NULL; other = conn_after(c->client, &other->link))
         if (other != c)
-            close_if_unused(other);
+            conn_close_if_unused(other);
 }
 
 void conn_leads_not(struct conn *c)

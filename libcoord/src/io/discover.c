@@ -76,8 +76,7 @@ static void finish(struct discovery *d)
     pthread_mutex_lock(&c->mutex);
     atomic_store(&c->discovery, d->knows_cell ? DISCOVERY_FOUND : DISCOVERY_FAILED);
     unary_wake_all(c);
-    for (struct list *at = c->sessions.next; at != &c->sessions; at = at->next)
-        session_wake_at(container_of(at, struct coord_session, place), 0);
+    client_wake_sessions(c);
     pthread_cond_broadcast(&c->changed);
     pthread_mutex_unlock(&c->mutex);
     coord__v1__answer__free_unpacked(d->found.answer, NULL);

@@ -251,7 +251,8 @@ static void carry_out(struct coord_session *s, struct client_effect *e)
 static void locate(struct coord_session *s)
 {
     struct coord_client *c = s->client;
-    const char *endpoints[CLIENT_SESSION_ADDRESSES_MAX];
+    const char *endpoints[CLIENT_SESSION_ADDRESSES_MAX], *ignored;
+    uint64_t term = lookout_term(&c->lookout, &ignored);
     pthread_mutex_lock(&c->mutex);
     for (uint32_t i = 0; i < c->endpoints->count; i++)
         endpoints[i] = c->endpoints->list[i];
@@ -261,6 +262,7 @@ static void locate(struct coord_session *s)
         .endpoints_count = c->endpoints->count,
         .learned_count = c->endpoints->count - c->given_count,
         .leader = c->leader != NULL ? c->leader->text : NULL,
+        .term = term,
     };
     if (client_is_byzantine(c)) {
         s->panel = panel_new(s);
@@ -280,6 +282,15 @@ static void set_renews(struct coord_session *s, bool renews)
     else if (!renews && s->renews)
         atomic_fetch_sub(&s->client->renewing_count, 1);
     s->renews = renews;
+}
+
+static void set_looks_out(struct coord_session *s, bool looks_out)
+{
+    if (looks_out && !s->looks_out)
+        lookout_join(&s->client->lookout, s->conn);
+    else if (!looks_out && s->looks_out)
+        lookout_leave(&s->client->lookout);
+    s->looks_out = looks_out;
 }
 
 static void step(struct coord_session *s, struct client_event *event)
@@ -307,7 +318,10 @@ static void step(struct coord_session *s, struct client_event *event)
         unreached_note_leader(s->client, s->out.named_leader);
     if (s->out.named_leader != NULL && s->stream != NULL)
         conn_misled(s->conn, s->channel);
+    if (s->out.attached && s->conn != NULL)
+        lookout_attached(&s->client->lookout, client_session_term(s->pure), s->conn);
     set_renews(s, s->out.renews);
+    set_looks_out(s, s->out.looks_out && s->panel == NULL);
     for (uint32_t i = 0; i < s->out.count; i++) {
         if (i + 1 < s->out.count && s->out.list[i + 1].kind == CLIENT_EFFECT_ANSWER)
             call_prefetch((struct call *)(uintptr_t)s->out.list[i + 1].token);
@@ -390,7 +404,9 @@ static void on_timer(struct timer *timer)
         if (!stream_has_server(s->stream))
             lose_stream(s, stream_overdue(s->stream));
     }
-    session_step(s, &(struct client_event){.kind = CLIENT_EVENT_TIME, .late_ns = timer->late_ns});
+    struct client_event event = {.kind = CLIENT_EVENT_TIME, .late_ns = timer->late_ns};
+    event.term = lookout_term(&s->client->lookout, &event.address);
+    session_step(s, &event);
     s->timer_fired = true;
     pthread_mutex_unlock(&s->mutex);
     session_unref(s);
@@ -525,6 +541,7 @@ bool session_abandon(struct coord_session *s)
     s->closed = true;
     witness_dismiss(s->witness);
     set_renews(s, false);
+    set_looks_out(s, false);
     leave(s);
     pthread_mutex_lock(&s->client->mutex);
     if (s->id != 0)

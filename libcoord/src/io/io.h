@@ -5,9 +5,9 @@
  * application's loop, the caller of coord_client_dispatch does that (loop.c). Application threads
  * step their session and write to the socket themselves.
  *
- * Locks, outer before inner: poller.guest_mutex, session.mutex (of one session), unary.mutex,
- * conn.mutex, client.mutex or channel.mutex, lookup.mutex. Those of dispatch, workers, poller and
- * timers are innermost. No application code runs under any.
+ * Locks, outer before inner: poller.guest_mutex, session.mutex (of one session), unary.mutex or
+ * lookout.mutex, conn.mutex, client.mutex or channel.mutex, lookup.mutex. Those of dispatch,
+ * workers, poller and timers are innermost. No application code runs under any.
  *
  * A session is counted: by the client, by each handle, by each stream that may still call
  * it, by each thread inside a call.
@@ -29,6 +29,7 @@
 #include "libcoord/src/api/group.h"
 #include "libcoord/src/io/address.h"
 #include "libcoord/src/io/channel.h"
+#include "libcoord/src/io/lookout.h"
 #include "libcoord/src/io/poller.h"
 #include "libcoord/src/io/unary.h"
 #include "libcoord/src/session/session.h"
@@ -193,7 +194,10 @@ struct stream *conn_session_stream(struct conn *c, struct coord_session *s, bool
                                    uint32_t *ret_channel);
 struct stream *conn_call(struct conn *c, const struct stream_calls *calls, void *owner,
                          uint32_t *ret_channel);
+/* The same for a stream whose silence says nothing of the server. */
+struct stream *conn_quiet_stream(struct conn *c, const struct stream_calls *calls, void *owner);
 void conn_leave(struct conn *c);
+void conn_close_if_unused(struct conn *c);
 /* A call ended as H2_UNAUTHENTICATED. A new connection follows soon: it may have new TLS files. */
 void conn_refused(struct conn *c, uint32_t channel, const char *why);
 /* Something came over this channel of it. */
@@ -297,6 +301,7 @@ struct coord_client {
     struct tls_folder *tls; /* owned; NULL: plain connections */
     struct engine *engine;  /* joined until the client is closed */
     struct dispatch dispatch;
+    struct lookout lookout;
     pthread_mutex_t own_mutex; /* of own_calls; ranks like a session.mutex */
     struct call_group own_calls;
 
@@ -343,6 +348,8 @@ void client_endpoints(struct coord_client *c, struct address_list *ret);
 void client_metadata_set(struct coord_client *c, const char *key, const char *value);
 /* For stream_open. */
 struct buffer client_metadata(struct coord_client *c);
+/* Each gets a TIME soon. client.mutex is held. */
+void client_wake_sessions(struct coord_client *c);
 void client_close(struct coord_client *c);
 void client_unref(struct coord_client *c);
 void client_call_began(struct coord_client *c);

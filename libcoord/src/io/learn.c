@@ -34,8 +34,7 @@ void client_raise_epoch(struct coord_client *c, uint64_t epoch)
     pthread_mutex_lock(&c->mutex);
     if (epoch > 1 && epoch > atomic_load(&c->epoch)) {
         atomic_store(&c->epoch, epoch);
-        for (struct list *at = c->sessions.next; at != &c->sessions; at = at->next)
-            session_wake_at(container_of(at, struct coord_session, place), 0);
+        client_wake_sessions(c);
     }
     pthread_mutex_unlock(&c->mutex);
 }

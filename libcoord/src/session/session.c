@@ -149,6 +149,7 @@ static int64_t wake_at(const struct client_session *s)
     int64_t at = ns_min(client_link_wake(s), client_calls_wake(s));
     at = ns_min(at, client_cache_wake(s));
     at = ns_min(at, client_watches_wake(s));
+    at = ns_min(at, client_lookout_wake(s));
     if (s->state == CLIENT_SESSION_SAFE)
         at = ns_min(at, s->belief_until_ns);
     if (s->state == CLIENT_SESSION_JEOPARDY)
@@ -160,6 +161,8 @@ static void dispatch(struct client_session *s, const struct client_event *event)
 {
     switch (event->kind) {
     case CLIENT_EVENT_TIME:
+        client_lookout_news(s, event);
+        break;
     case CLIENT_EVENT_LOOK:
     case CLIENT_EVENT_KEEPALIVE:
         break; /* done before */
@@ -248,6 +251,7 @@ void client_session_step(struct client_session *s, const struct client_event *ev
         /* Watches first: an answer must not show what their events have yet to tell. */
         client_watches_send(s);
         client_calls_send(s);
+        client_lookout_tick(s, event);
     }
     if (s->parting)
         client_part_tick(s);

@@ -75,6 +75,7 @@ enum {
     CLIENT_SESSION_BEAT_RETRY_PART = 12, /* on the other stream, so that it still has time */
     CLIENT_SESSION_BEGIN_TIMEOUT_PART = 4,
     CLIENT_SESSION_SUSPECT_PART = 4,
+    CLIENT_SESSION_LOOKOUT_MS = 150,   /* of silence while it waits: a follower is asked too */
     CLIENT_SESSION_PROBE_MS = 300,     /* calls wait and nothing comes: a KeepAlive asks why */
     CLIENT_SESSION_DEAF_MS = 3000,     /* a proxied stream that answers no echo is left ... */
     CLIENT_SESSION_DEAF_PART = 3,      /* ... or after this part of a short lease */
@@ -111,6 +112,7 @@ struct client_session_config {
     uint32_t endpoints_count; /* up to CLIENT_SESSION_ADDRESSES_MAX */
     uint32_t learned_count;   /* the last so many of them give way to a later member list */
     const char *leader;       /* who is asked first: host:port, copied; NULL: any of them */
+    uint64_t term;            /* the last that the client knows; only a later one is news */
 };
 
 enum client_event_kind {
@@ -166,6 +168,7 @@ struct client_event {
     /* The link is a jury's (jury/jury.h). An Attach then waits for the cell's log, but KeepAlives
      * are answered without it. So they go on between links. */
     bool of_jury;
+    uint64_t term;   /* with TIME: the leader of this term is at .address; 0: none is known */
     int64_t late_ns; /* how long after the time that was asked for; the client did not run */
 };
 
@@ -213,6 +216,8 @@ struct client_effects {
     uint64_t epoch;        /* from the answer to Attach; else 0 */
     bool outdated;         /* the server was left because it is of an earlier epoch */
     bool renews;           /* it has no link, or the answer to a KeepAlive is due */
+    bool looks_out;        /* it wants a follower to name the next leader (AwaitLeader) */
+    bool attached;         /* in this step, to the leader of client_session_term */
     const Coord__V1__MemberList *members; /* a later list, or NULL; borrowed likewise */
 };
 void client_effects_init(struct client_effects *e);
@@ -229,7 +234,7 @@ bool list_version_advance(struct list_version *v, uint64_t epoch, uint64_t versi
 struct client_session;
 struct client_session *client_session_new(const struct client_session_config *config);
 /* A session that was made without endpoints connects only after this call, which reads
- * `endpoints`, `leader` and `round_trip_ms`. */
+ * `endpoints`, `leader`, `term` and `round_trip_ms`. */
 void client_session_locate(struct client_session *s, const struct client_session_config *config);
 /* Frees its calls, watches and cache. Afterwards it must not be stepped. */
 void client_session_shed(struct client_session *s);
@@ -246,7 +251,8 @@ int64_t client_session_safe_ns(const struct client_session *s, int64_t now_ns);
  * step; NULL: ask, with Read.cache. */
 const Coord__V1__Answer *client_session_cached(struct client_session *s, const char *path,
                                                int64_t now_ns);
-uint64_t client_session_id(const struct client_session *s); /* 0 while OPENING */
+uint64_t client_session_id(const struct client_session *s);   /* 0 while OPENING */
+uint64_t client_session_term(const struct client_session *s); /* of its leader; 0: unknown */
 const uint8_t *client_session_secret(const struct client_session *s);
 uint32_t client_session_ttl_ms(const struct client_session *s); /* as granted */
 

@@ -25,7 +25,7 @@ void client_effects_clear(struct client_effects *e)
     e->count = 0;
     e->named_leader = e->throttled = NULL;
     e->epoch = 0;
-    e->renews = e->outdated = false;
+    e->renews = e->outdated = e->looks_out = e->attached = false;
     e->members = NULL;
     e->wake_at_ns = NEVER_NS;
 }

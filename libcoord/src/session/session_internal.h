@@ -3,6 +3,7 @@
  *
  *   session.c         the step, states and belief
  *   session_link.c    finding the leader, Open and Attach, KeepAlives
+ *   session_lookout.c leaving a silent leader for its successor
  *   session_call.c    writes and reads: taking in, letting go
  *   session_send.c    ... sending, and sending again
  *   session_answer.c  ... what answers do
@@ -187,6 +188,10 @@ struct client_session {
     int64_t excused_until_ns; /* the client was paused: no server counts as silent before */
     uint32_t excuses_count;   /* for the answer that is awaited */
 
+    uint64_t term;            /* of the leader that it is with or looks for; 0: unknown */
+    int64_t expects_since_ns; /* an answer or event, without a break; 0: it is idle */
+    bool looks_out;
+
     struct list urgent; /* Cancels and the end, unsent */
     struct list queue;  /* writes, unsent */
     struct list sent;
@@ -252,11 +257,18 @@ void client_link_members(struct client_session *s, const Coord__V1__MemberList *
 void client_link_release(struct client_session *s);
 void client_link_attached(struct client_session *s);
 void client_link_redirect(struct client_session *s, const char *address);
+/* Goes to this server at once, whatever the present link does. */
+void client_link_move(struct client_session *s, const char *address);
 void client_link_tick(struct client_session *s, const struct client_event *event);
 int64_t client_link_wake(const struct client_session *s);
 /* How long a server may be silent: most_ms, or that part of a short lease. */
 uint32_t client_link_patience_ms(const struct client_session *s, uint32_t most_ms, uint32_t part);
 void client_link_keepalive(struct client_session *s, const struct client_event *event);
+
+/* session_lookout.c */
+void client_lookout_news(struct client_session *s, const struct client_event *event);
+void client_lookout_tick(struct client_session *s, const struct client_event *event);
+int64_t client_lookout_wake(const struct client_session *s);
 
 /* session_call.c */
 void client_calls_init(struct client_session *s);

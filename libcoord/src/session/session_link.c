@@ -200,6 +200,7 @@ void client_session_locate(struct client_session *s, const struct client_session
     uint32_t leader = 0;
     if (config->leader != NULL && endpoint_learn(s, config->leader, &leader))
         s->turn = (leader + s->endpoints_count - 1) % s->endpoints_count; /* so that it is next */
+    s->term = config->term;
     s->retry_at_ns = 0;
     s->backoff_ms = 2 * CLIENT_SESSION_BACKOFF_MIN_MS;
     s->round_trip_ms = config->round_trip_ms;
@@ -268,6 +269,16 @@ void client_link_redirect(struct client_session *s, const char *address)
         return;
     }
     s->redirects_count++;
+    connect_to(s, to);
+}
+
+void client_link_move(struct client_session *s, const char *address)
+{
+    bool begins = s->link == CLIENT_LINK_CONNECTING || s->link == CLIENT_LINK_BEGINNING;
+    uint32_t to = 0;
+    if (!endpoint_learn(s, address, &to) || (begins && to == s->current))
+        return;
+    unlink_stream(s);
     connect_to(s, to);
 }
 

@@ -117,6 +117,7 @@ static void begun(struct client_session *s, const Coord__V1__Answer *answer)
         }
         note_answer(s, answer);
         client_link_attached(s);
+        s->out->attached = true;
         if (opening &&
             !(answer->body_case == COORD__V1__ANSWER__BODY_OPENED && answer->opened->held))
             client_believe(s, s->open_sent_ns);
@@ -213,5 +214,7 @@ void client_reply(struct client_session *s, struct slice bytes)
     s->echo_since_ns = 0;
     for (size_t i = 0; i < m->n_items; i++)
         if (!item(s, m->items[i]))
-            return;
+            break;
+    if (s->out->attached)
+        s->term = m->term;
 }

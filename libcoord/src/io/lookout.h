@@ -1,0 +1,45 @@
+/* lookout.h - a client's one stream to a follower, on which it learns of the next leader.
+ *
+ * It stands while any session looks out (session/session_lookout.c). All sessions of the client
+ * get the news with their next TIME. Any thread may call these functions, also under
+ * session.mutex; only the polling thread opens the stream. */
+#ifndef LIBCOORD_LOOKOUT_H
+#define LIBCOORD_LOOKOUT_H
+
+#include <stdbool.h>
+
+#include "libcoord/src/io/timer.h"
+
+struct coord_client;
+
+struct lookout {
+    pthread_mutex_t mutex;
+    struct timer timer;
+    bool closed;
+    uint32_t sessions_count; /* that look out */
+    int64_t wanted_until_ns; /* if there are none */
+    uint64_t term;           /* 0: unknown */
+    /* The servers are borrowed from the client, and may be NULL. */
+    struct conn *leader;     /* of that term */
+    struct conn *awaited;    /* by the session that began to look out last */
+    struct conn *follower;   /* of `stream` */
+    struct stream *stream;   /* owned, or NULL */
+    uint32_t turn;           /* in the client's endpoints */
+    uint32_t failures_count; /* streams in a row that ended soon, and without news */
+    int64_t since_ns;        /* when the last stream began or failed */
+};
+
+void lookout_init(struct coord_client *c);
+/* Before the client's connections close. */
+void lookout_close(struct lookout *l);
+void lookout_release(struct lookout *l);
+
+/* A session begins to look out while it waits for this server, which may be NULL. */
+void lookout_join(struct lookout *l, struct conn *awaited);
+void lookout_leave(struct lookout *l);
+/* A session has attached to this leader. */
+void lookout_attached(struct lookout *l, uint64_t term, struct conn *leader);
+/* The last known term, or 0. Its leader's address is valid until the client closes. */
+uint64_t lookout_term(struct lookout *l, const char **ret_address);
+
+#endif
