@@ -103,7 +103,10 @@ static void handle(struct host *h, const struct host_input *input)
     journal_mix(&s->journal, 64 + (uint64_t)input->kind, input->channel);
     switch (input->channel_kind) {
     case REPLICA_STREAM_KEEPALIVE:
-        keepalive_input(h, input);
+        if (input->owner >= LOOKOUT_OWNER)
+            lookout_input(&s->clients[input->owner - LOOKOUT_OWNER], input);
+        else
+            keepalive_input(h, input);
         break;
     case REPLICA_STREAM_SESSION:
         if (s->variant != NULL)
