@@ -10,13 +10,14 @@ if(COORD_SANITIZE OR NOT EXISTS "${python_include}/Python.h")
 endif()
 
 set(site ${PROJECT_BINARY_DIR}/python)
+set(assemble ${PROJECT_SOURCE_DIR}/tools/wheel/wheels.py)
 file(GLOB sources CONFIGURE_DEPENDS coord/*.py coord/*.pyi coord/py.typed)
 file(GLOB headers ../include/coord/*.h)
 add_custom_command(OUTPUT native.stamp BYPRODUCTS native.c
     COMMAND ${COORD_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/generate.py native.c
-    COMMAND ${COORD_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/backend.py ${site}
+    COMMAND ${COORD_PYTHON} -B ${assemble} ${site}
     COMMAND ${CMAKE_COMMAND} -E touch native.stamp
-    DEPENDS generate.py backend.py ${sources} ${headers} ${PROJECT_SOURCE_DIR}/pyproject.toml
+    DEPENDS generate.py ${assemble} ${sources} ${headers} ${PROJECT_SOURCE_DIR}/pyproject.toml
     VERBATIM)
 
 add_library(coord_python MODULE ${CMAKE_CURRENT_BINARY_DIR}/native.c native.stamp)
