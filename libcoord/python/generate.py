@@ -1,4 +1,4 @@
-"""Writes the C source of coord._native, from libcoord's headers.
+"""Writes the C source of coord._native, from libcoord's headers and mailbox.h.
 
     generate.py FILE
 
@@ -15,14 +15,14 @@ import cffi
 
 HERE = pathlib.Path(__file__).resolve().parent
 HEADERS = ("coord.h", "admin.h", "keep.h", "recipes.h", "zookeeper.h")
-CALLBACKS = """extern "Python" {
-    void on_done(void *, const coord_result *);
-    void on_start(void *, coord_session *);
-    void on_state(void *, coord_session *, coord_session_state);
-    void on_loss(void *, coord_session *, const coord_loss *);
-    void on_event(void *, const coord_event *);
-    void on_leader(void *, const coord_leadership *);
-}"""
+LIMITS = "#define COORD_KEEP_MS_MAX ...\n#define COORD_NOTE_BYTES_MAX ...\n"
+# No thread of the library needs the GIL, so a short call keeps it. Getting it back could take 5 ms.
+PREAMBLE = """#include "mailbox.h"
+#undef Py_BEGIN_ALLOW_THREADS
+#undef Py_END_ALLOW_THREADS
+#define Py_BEGIN_ALLOW_THREADS
+#define Py_END_ALLOW_THREADS
+"""
 
 
 def declarations(header: str, used: set[str]) -> str:
@@ -35,13 +35,15 @@ def declarations(header: str, used: set[str]) -> str:
 
 def main() -> None:
     header = "".join((HERE.parent / "include/coord" / name).read_text("utf-8") for name in HEADERS)
+    header += re.sub(r"void (post_\w+)", r"static void (*const \1)",  # callbacks are passed, not called
+                     (HERE / "mailbox.h").read_text("utf-8"))
     package = "".join(path.read_text("utf-8") for path in HERE.glob("coord/*.py"))
-    used = set(re.findall(r"\blib\.(\w+)", package))
+    used = set(re.findall(r'\blib(?:\.|, ")(\w+)', package))
     options = re.findall(r"#define (COORD_\w+_OPTIONS)_INIT", header)
     constants = {f"static const {name.lower()} {name.lower()}_init": name for name in options}
     ffi = cffi.FFI()
-    ffi.cdef(declarations(header, used) + "".join(f"{c};\n" for c in constants) + CALLBACKS)
-    ffi.set_source("coord._native", "#include <coord/coord.h>\n"
+    ffi.cdef(declarations(header, used) + "".join(f"{c};\n" for c in constants) + LIMITS)
+    ffi.set_source("coord._native", PREAMBLE
                    + "".join(f"{c} = {name}_INIT;\n" for c, name in constants.items()))
     with contextlib.redirect_stdout(io.StringIO()):
         ffi.emit_c_code(sys.argv[1])

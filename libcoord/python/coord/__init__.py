@@ -1,23 +1,25 @@
 """Distributed locks, leader election and small data, stored by a Coord cell.
 
-    with coord.connect() as cell, cell.lock("/jobs/nightly") as lock:
-        work(lock.sequencer)
+    with coord.connect() as cell, cell.lock("/jobs/nightly") as grant:
+        work(grant.sequencer)
 
 coord.aio has the same for asyncio, and coord.testing starts a cell for tests."""
 
 from . import aio
 from ._native import lib
-from ._sync import Cell, Feed, Lock, Lost, Registration, Transaction, connect
-from ._values import Change, Event, EventKind, Leader, Node, Sequencer, Stat, Znode, text_of
+from ._sync import Cell, Feed, Grant, Lock, Lost, Registration, Transaction, connect
+from ._values import (Change, Contender, Event, EventKind, Leader, Node, Sequencer, SessionState, Stat,
+                      Znode, text_of)
 from .errors import (BadGeneration, Cancelled, Deadlock, Ephemeral, Error, Expired, InstanceGone,
                      Internal, Invalid, Jeopardy, LockHeld, LockLost, MaybeApplied, NoNode, NoSpace,
                      NodeExists, NotEmpty, NotHeld, PermissionDenied, Quota, StaleSequencer,
                      Throttled, Timeout, TooLarge, Unavailable, Unsupported)
 
-__all__ = ["BadGeneration", "Cancelled", "Cell", "Change", "Deadlock", "Ephemeral", "Error",
-           "Event", "EventKind", "Expired", "Feed", "InstanceGone", "Internal", "Invalid",
-           "Jeopardy", "Leader", "Lock", "LockHeld", "LockLost", "Lost", "MaybeApplied", "NoNode",
-           "NoSpace", "Node", "NodeExists", "NotEmpty", "NotHeld", "PermissionDenied", "Quota",
-           "Registration", "Sequencer", "StaleSequencer", "Stat", "Throttled", "Timeout",
-           "TooLarge", "Transaction", "Unavailable", "Unsupported", "Znode", "aio", "connect"]
+__all__ = ["BadGeneration", "Cancelled", "Cell", "Change", "Contender", "Deadlock", "Ephemeral",
+           "Error", "Event", "EventKind", "Expired", "Feed", "Grant", "InstanceGone", "Internal",
+           "Invalid", "Jeopardy", "Leader", "Lock", "LockHeld", "LockLost", "Lost", "MaybeApplied",
+           "NoNode", "NoSpace", "Node", "NodeExists", "NotEmpty", "NotHeld", "PermissionDenied",
+           "Quota", "Registration", "Sequencer", "SessionState", "StaleSequencer", "Stat",
+           "Throttled", "Timeout", "TooLarge", "Transaction", "Unavailable", "Unsupported", "Znode",
+           "aio", "connect"]
 __version__ = text_of(lib.coord_version())

@@ -11,7 +11,7 @@ import math
 from collections.abc import Hashable
 
 from ._native import lib
-from ._waiting import Signal, mutex
+from ._waiting import Mailbox, mutex
 
 # Bounds of the locks that are held or asked for.
 CROWD_MAX: int = lib.COORD_ASYNC_MAX // 2  # above it, only one acquire of each line is at the cell
@@ -57,7 +57,7 @@ class Admission:
                 line.asking_count += 1
                 self.load += ticket.weight
                 ticket.load, ticket.asks = ticket.weight, True
-                ticket.set()
+                lib.mailbox_seal(ticket.turn.name)
         self.starved.pop(key, None)
         if line is not None and not line.asking_count and not line.queued:
             self.lines.pop(key, None)
@@ -68,23 +68,30 @@ class Admission:
         return math.inf if key[1] else LOAD_MAX if next(iter(self.starved), key) == key else 0
 
 
-class Ticket(Signal):
-    """The place of one acquire. It is set when the acquire may be sent."""
+class Ticket:
+    """The place of one acquire."""
 
-    __slots__ = ("admission", "owner", "key", "weight", "load", "asks", "holds")
+    __slots__ = ("admission", "owner", "key", "weight", "load", "asks", "holds", "turn")
 
     def __init__(self, admission: Admission, owner: object) -> None:
-        super().__init__()
         self.admission, self.owner = admission, owner
         self.key: _Key = (None, False)
         self.weight = self.load = 0  # what it needs, and what is counted for it
         self.asks = self.holds = False
+        self.turn: Mailbox  # only if it has to queue; sealed when it may ask
 
     def join(self, wanted: Hashable, weight: int) -> None:
         admission = self.admission
         with mutex:
             self.key, self.weight = (wanted, self.owner in admission.holders), weight
-            admission.lines.setdefault(self.key, _Line()).queued[self] = None
+            line = admission.lines.setdefault(self.key, _Line())
+            if not (line.queued or admission.starved) and admission.load + weight <= CROWD_MAX:
+                line.asking_count += 1
+                admission.load += weight
+                self.load, self.asks = weight, True
+                return
+            self.turn = Mailbox()
+            line.queued[self] = None
             admission.advance(self.key)
 
     def hold(self, count: int) -> None:
@@ -110,4 +117,5 @@ class Ticket(Signal):
         if line is not None:
             line.asking_count -= asked
             line.queued.pop(self, None)
-        admission.advance(self.key)
+        if line is not None or admission.starved:
+            admission.advance(self.key)

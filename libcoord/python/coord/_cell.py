@@ -1,25 +1,32 @@
 """The operations of a cell, for coord.Cell and coord.aio.Cell."""
 
+import inspect
 import os
 import warnings
 from collections.abc import Callable, Sequence
 from typing import Any, Generic, NoReturn, TypeVar
 
-from . import errors
+from . import _background, errors
+from ._callers import refuse_green_threads
+from ._claims import Wish
 from ._connection import Connection, Settings, ignore
 from ._feeds import Events, Leaders
-from ._locks import BaseLock, Wish
+from ._listeners import Listener, Listeners
+from ._locks import BaseLock
 from ._native import ffi, lib
-from ._values import (Data, Freshness, Leader, Node, Sequencer, Stat, WriteOptions, Znode, bytes_of,
-                      c_data, c_ms, c_number, c_text, children_of, read_options, stat_of, text_of,
-                      write_flags, znode_of)
-from ._waiting import Signal, mutex
+from ._trees import delete_descendants
+from ._values import (Data, Freshness, Leader, Node, Sequencer, SessionState, Stat, WriteOptions,
+                      Znode, bytes_of, c_data, c_ms, c_number, c_text, children_of, read_options,
+                      stat_of, text_of, write_flags, znode_of)
+from ._waiting import Wait, mutex, process
 
 R = TypeVar("R")
 L = TypeVar("L", bound=BaseLock)
 
 
 class BaseCell:
+    _wait: Wait
+
     def __init__(self, endpoints: str | Sequence[str] | None = None, *, cell: str | None = None,
                  tls: str | os.PathLike[str] | None = None, server_name: str | None = None,
                  ttl: float = 12, timeout: float | None = 10, lets_go_late: bool = False,
@@ -37,6 +44,7 @@ class BaseCell:
         witness       a small process reports the death of this one, so its locks pass on at once."""
         self._connection: Connection | None = None
         self._closed = False
+        self._listeners: Listeners = {}
         if endpoints is None:
             endpoints = os.environ.get("COORD_ENDPOINTS")
         elif not isinstance(endpoints, str):
@@ -53,22 +61,31 @@ class BaseCell:
     def __reduce__(self) -> NoReturn:
         raise TypeError("a Cell cannot be copied or sent to another process; connect there")
 
-    async def _wait(self, signal: Signal, timeout: float | None) -> None:
-        raise NotImplementedError
-
     def _connected(self) -> Connection:
         """The child of a fork gets a connection of its own."""
+        refuse_green_threads()
+        here = process()
         with mutex:
-            if self._connection is None or self._connection.inherited:
+            if self._connection is None or self._connection.process != here:
                 if self._closed:
                     raise errors.Cancelled("the cell is closed")
-                self._connection = Connection(self._settings)
+                try:
+                    self._connection = Connection(self._settings, self._listeners)
+                    self._connection.open()
+                except BaseException:
+                    self._connection = None
+                    raise
             return self._connection
 
+    def _ready(self) -> Connection:
+        """The connection, for an operation that will wait."""
+        return self._connected()
+
     async def _open(self) -> None:
-        connection = self._connected()
+        connection = self._ready()
         try:
             await connection.wait_for_session(self._wait, self._settings.timeout)
+            await _background.rested(self._wait)
         except Exception:
             await self._close()
             raise
@@ -81,29 +98,48 @@ class BaseCell:
         self._closed = True
         if self._connection is not None:
             await self._connection.close(self._wait)
+            await _background.rested(self._wait)
 
     @property
     def name(self) -> str | None:
         """The name of the cell; None unless a server has answered."""
+        connection = self._connected()
         with mutex:
-            name = lib.coord_client_cell(self._connected().client)
+            name = lib.coord_client_cell(connection.client)
             return text_of(name) if name else None
 
     @property
     def session_id(self) -> int | None:
         """As `coordctl session ls` shows it; None between an expiry and the next session."""
-        with mutex:
-            return int(lib.coord_session_id(self._connected().session)) or None
+        return self._connected().session_id() or None
+
+    @property
+    def state(self) -> SessionState:
+        """The state of the session."""
+        return SessionState.CLOSED if self._closed else self._connected().state()
+
+    def add_listener(self, listener: Listener) -> None:
+        """Calls the listener with each later state of the session, in order: in another thread,
+        or with coord.aio in the caller's event loop."""
+        if not callable(listener):
+            raise TypeError(f"listener: must be callable, not {type(listener).__name__}")
+        self._listeners[listener] = self._adapted(listener)
+
+    def _adapted(self, listener: Listener) -> Listener:
+        if inspect.iscoroutinefunction(listener):
+            raise TypeError("listener: an async function needs a cell of coord.aio")
+        return listener
+
+    def remove_listener(self, listener: Listener) -> None:
+        self._listeners.pop(listener, None)
 
     async def _call(self, take: Callable[[Any], R], function: Any, subject: bytes,
                     *arguments: object) -> R:
-        connection = self._connected()
+        connection = self._ready()
         try:
             return await connection.call(
                 self._wait, self._settings.timeout,
-                lambda call, ms: function(connection.session, subject, *arguments, ms, lib.on_done,
-                                          call.context),
-                take)
+                lambda session, *rest: function(session, subject, *arguments, *rest), take)
         except errors.Error as error:
             errors.name_subject(error, subject)
             raise
@@ -113,11 +149,10 @@ class BaseCell:
         def take(r: Any) -> list[str]:
             return sorted({text_of(r.cells.cells[i].name) for i in range(r.cells.count)} - {""})
 
-        connection = self._connected()
+        connection = self._ready()
         return await connection.call(
             self._wait, self._settings.timeout,
-            lambda call, ms: lib.coord_cells_async(connection.client, ms, lib.on_done, call.context),
-            take)
+            lambda _, *rest: lib.coord_cells_async(connection.client, *rest), take)
 
     # ---- nodes ----
 
@@ -186,9 +221,12 @@ class BaseCell:
         return await self._call(lambda r: text_of(r.path) if r.path else path, function,
                                 c_text(path, "path"), data, len(data), options.c)
 
-    async def _delete(self, path: str, *, if_generation: int | None = None,
+    async def _delete(self, path: str, *, recursive: bool = False, if_generation: int | None = None,
                       if_instance: int | None = None, if_sequencer: str | None = None) -> None:
+        """`recursive` deletes the descendants first, in steps that each check the conditions."""
         options = WriteOptions(0, if_generation, if_instance, if_sequencer)
+        if recursive:
+            await delete_descendants(self, path, if_generation, if_instance, if_sequencer)
         await self._call(ignore, lib.coord_delete_async, c_text(path, "path"), options.c)
 
     # ---- the locks of others ----
@@ -224,24 +262,25 @@ class Factories(BaseCell, Generic[L]):
     _lock_type: type[L]
 
     def lock(self, path: str, *others: str, shared: bool = False, timeout: float | None = None,
-             delay: float = 0) -> L:
+             delay: float = 0, transient: bool = False) -> L:
         """The lock of a path, or those of several paths: all or none, and without deadlock.
 
-        timeout  seconds to wait. Then `with` raises Timeout; with 0 it raises LockHeld.
-        delay    seconds for which the lock stays unavailable if its session expires."""
-        return self._lock_type(self, Wish((path, *others), timeout, delay, shared=shared))
+        timeout    seconds to wait. Then `with` raises Timeout; with 0 it raises LockHeld.
+        delay      seconds for which the lock stays unavailable if its session expires.
+        transient  the node goes with its last holder and waiter, unless it has content or children."""
+        return self._lock_type(self, Wish((path, *others), timeout, delay, transient, shared=shared))
 
     def semaphore(self, path: str, limit: int, *, timeout: float | None = None,
-                  delay: float = 0) -> L:
+                  delay: float = 0, transient: bool = False) -> L:
         """One of `limit` permits. All users of the path must give the same limit."""
         if limit is None:  # a Wish would take it for a lock
             raise TypeError("limit: must be int, not None")
-        return self._lock_type(self, Wish((path,), timeout, delay, limit=limit))
+        return self._lock_type(self, Wish((path,), timeout, delay, transient, limit=limit))
 
     def elect(self, path: str, value: Data = b"", *, timeout: float | None = None,
-              delay: float = 0) -> L:
+              delay: float = 0, transient: bool = False) -> L:
         """Leadership of an election. The others see `value` while this candidate leads."""
-        return self._lock_type(self, Wish((path,), timeout, delay, value=c_data(value)))
+        return self._lock_type(self, Wish((path,), timeout, delay, transient, value=c_data(value)))
 
 
 def events(path: str, content: bool, children: bool, lock: bool, subtree: bool, values: bool,

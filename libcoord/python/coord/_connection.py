@@ -1,36 +1,38 @@
 """A client of libcoord with a session that is replaced after each expiry, and its calls.
 
 Only the library's asynchronous functions are used. Its threads renew the lease without the GIL, and
-the waits are Python's own, which a signal or a cancellation can end.
+a signal or a cancellation can end every wait.
 
-A callback finds its receiver by a number. If the receiver is gone, because its caller was
-interrupted, the callback releases whatever the call has yielded. Where a handle changes its owner,
-no call lies between the two steps: CPython raises KeyboardInterrupt only around calls and loops."""
+Where a handle changes its owner, no call lies between the two steps: CPython raises
+KeyboardInterrupt only around calls and loops."""
 
 import atexit
 import dataclasses
-import itertools
+import logging
 import os
 import threading
 import time
+import weakref
 from collections.abc import Callable
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, Protocol, TypeVar
 
-from . import errors
+from . import _background, errors
 from ._admission import Admission
+from ._listeners import Announcer, Listeners
 from ._native import ffi, lib
-from ._values import c_ms, c_text
-from ._waiting import Signal, Wait, mutex, run, wait_in_thread, without_mutex
+from ._values import STATES, SessionState, c_ms, c_text
+from ._waiting import Mailbox, Wait, end_of, mutex, process, run, wait_in_thread, without_mutex
 
 R = TypeVar("R")
-F = TypeVar("F")
 
 DEFAULT_ENDPOINTS = "127.0.0.1:7400,127.0.0.1:7401,127.0.0.1:7402"  # of `coordd dev`
 FOREVER = -1
 UINT32_MAX = 2**32 - 1
-CLOSE_S = 2.0  # then the session is left to expire
+CLOSE_MS = 2000  # then the session is left to expire
 BACKOFF_S = (0.01, 0.5)  # first and longest pause after THROTTLED
 POLL_S = 0.1  # of the reason why there is no session
+# The errors that an outage causes.
+PASSING = (errors.Unavailable, errors.Throttled, errors.Expired, errors.Timeout)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -46,106 +48,87 @@ class Settings:
 
 
 class Resident(Protocol):
-    """A held lock, a watch or a registration. Its methods run under the mutex."""
+    """Something that ends with its session."""
 
-    def session_changed(self, state: int) -> None:
-        """A coord_session_state. SAFE also announces a new session."""
-
-    def lock_revoked(self, sequencer: bytes) -> None: ...
+    def review(self) -> object:
+        """The session's state has changed, or a lock was revoked."""
 
 
-_numbers = itertools.count(1)
-receivers: dict[int, "Call[Any]"] = {}
-connections: dict[int, "Connection"] = {}
+connections: set["Connection"] = set()
 _exiting = False
+_close_client = ffi.addressof(lib, "coord_client_close")
 
 
-def callback(function: F) -> F:
-    """Makes the function the C callback of the same name in `lib`."""
-    ffi.def_extern()(function)
-    return function
+class Call(Mailbox):
+    """One asynchronous call. Closing it releases the handles that remain in its result."""
+
+    __slots__ = ("refusal",)
+
+    def __init__(self, items: Mailbox | None = None) -> None:
+        super().__init__(0, items)
+        self.refusal: errors.Error | None = None
+
+    def started(self, code: int) -> None:
+        """Takes the code of the function that was given lib.post_result and self.name."""
+        if code:
+            self.refusal = errors.from_code(code)
+            self.seal()
+
+    @property
+    def result(self) -> Any:
+        """None until it has arrived."""
+        letter = lib.mailbox_peek(self.name)
+        return letter.result if letter else None
+
+    def error(self) -> errors.Error | None:
+        """None while the call is in progress, and after a success."""
+        result = self.result
+        if result is None:
+            return self.refusal or (errors.Cancelled("the call belongs to the parent process")
+                                    if self.is_sealed else None)
+        if not result.error:
+            return None
+        error = errors.from_code(result.error, result.detail)
+        if isinstance(error, errors.Cancelled) and str(error).startswith("session: "):
+            return errors.Expired(*error.args)  # it is being killed; Cancelled means a closed cell
+        error.part = result.txn.failed or None if result.txn else None
+        return error
 
 
-def number_of(context: Any) -> int:
-    return int(ffi.cast("uintptr_t", context))
-
-
-class Call(Signal, Generic[R]):
-    """One asynchronous call. `take` copies from its successful result, under the mutex."""
-
-    __slots__ = ("number", "context", "take", "value", "error")
-    value: R
-
-    def __init__(self, take: Callable[[Any], R]) -> None:
-        super().__init__()
-        self.number = next(_numbers)
-        self.context = ffi.cast("void *", self.number)
-        self.take = take
-        self.error: errors.Error | None = None
-
-    def start(self, function: Callable[["Call[R]"], Any]) -> None:
-        """The function passes lib.on_done and self.context to the library."""
-        with mutex:
-            receivers[self.number] = self
-            try:
-                code = function(self)
-                self.error = errors.from_code(code) if code else None
-            except errors.Error as error:
-                self.error = error
-            if self.error is not None:
-                del receivers[self.number]
-                self.set()
-
-    def abandon(self, client: Any) -> None:
-        with mutex:
-            if receivers.pop(self.number, None) is not None:
-                lib.coord_client_cancel(client, self.context)
+# Starts a call. It gets the session, and the last arguments of the library's function: the
+# milliseconds that are left, the callback and its context.
+Start = Callable[..., Any]
 
 
 def ignore(result: Any) -> None:
     pass
 
 
-@callback
-def on_done(context: Any, result: Any) -> None:
-    with mutex:
-        call = receivers.pop(number_of(context), None)
-        if call is not None:
-            try:
-                if result.error:
-                    call.error = errors.from_code(result.error, result.detail)
-                    call.error.part = result.txn.failed or None if result.txn else None
-                else:
-                    call.value = call.take(result)
-            finally:
-                call.set()
-            return
-    lib.coord_unlock_async(result.lock, FOREVER, ffi.NULL, ffi.NULL)
-    lib.coord_resign_async(result.election, FOREVER, ffi.NULL, ffi.NULL)
-    lib.coord_watch_close(result.watch)
-    lib.coord_observe_close(result.observer)
-
-
 class Connection:
-    def __init__(self, settings: Settings) -> None:
-        self.settings = settings
-        self.number = next(_numbers)
-        self.client = self.keeper = ffi.NULL
-        self.session = ffi.NULL  # NULL while there is none; valid under the mutex
-        self.usable = Signal()  # there is a session, or it is closed
-        self.ended = Signal()
-        self.closed = self.inherited = False
-        self.residents: set[Resident] = set()
-        self.handles: dict[int, tuple[Any, Any]] = {}  # of watches: their function to close, and them
-        self.dropped: list[int] = []  # of these, the ones that were garbage-collected
-        self.admission = Admission()
-        self._closer_waits = False
+    def __init__(self, settings: Settings, listeners: Listeners) -> None:
         if _exiting and threading.current_thread() is not threading.main_thread():
             raise SystemExit
+        self.settings = settings
+        self.process = process()
+        self.client = self.keeper = ffi.NULL
+        self.notices = Mailbox()  # of the keeper; closed with the connection
+        self.changed = Mailbox()  # sealed and replaced when notices have been handled
+        self.closing = Call()  # of the keeper
+        self.grants: set[Resident] = set()
+        self.handles: weakref.WeakSet[Resident] = weakref.WeakSet()  # of watches and observers
+        self.admission = Admission()
+        self._announcer = Announcer(listeners)
+        self._closed = False
+
+    def open(self) -> None:
+        """The caller holds the mutex."""
         try:
             self._open()
+            _background.start(self._attend())
         except BaseException:
-            self.begin_close()
+            if not self.keeper:
+                self.closing.seal()
+            run(self.close(wait_in_thread))
             raise
 
     def _open(self) -> None:
@@ -164,19 +147,63 @@ class Connection:
         session.flags = lib.COORD_WITNESS if s.witness else 0
         if s.timeout is not None:  # so that an attempt has failed, with its reason, by the timeout
             session.deadline_ms = min(session.deadline_ms, (c_ms(s.timeout, "timeout") + 1) // 2)
-        session.callback, session.on_loss = lib.on_state, lib.on_loss
-        session.context = context = ffi.cast("void *", self.number)
+        session.callback, session.on_loss = lib.post_state, lib.post_loss
+        session.context = context = self.notices.name
         endpoints = c_text(DEFAULT_ENDPOINTS if s.endpoints is None else s.endpoints, "endpoints")
         opened, kept = ffi.new("coord_client **"), ffi.new("coord_keeper **")
+        connections.add(self)
+        try:
+            code = (lib.coord_client_open(endpoints, client, opened)
+                    or lib.coord_keeper_open(opened[0], session, lib.post_start, context, kept))
+        finally:
+            self.client, self.keeper = opened[0], kept[0]
+        if code:
+            raise errors.from_code(code)
+
+    # ---- the session ----
+
+    @property
+    def inherited(self) -> bool:
+        """The child of a fork leaves the parent's sessions alone, and opens its own."""
+        return self.process != process()
+
+    @property
+    def closed(self) -> bool:
+        return self.process != process() or self._closed
+
+    def session(self) -> Any:
+        """NULL while there is none. Keep it only briefly, because it owns the witness."""
+        return ffi.gc(lib.mailbox_session(self.notices.name), lib.mailbox_session_free)
+
+    def session_id(self) -> int:
+        return int(lib.coord_session_id(self.session()))
+
+    def state(self) -> SessionState:
+        if session := self.session():
+            return STATES[lib.coord_session_state_now(session)]
+        return SessionState.CLOSED if self.closed else SessionState.EXPIRED
+
+    def _review(self) -> None:
         with mutex:
-            connections[self.number] = self
-            try:
-                code = (lib.coord_client_open(endpoints, client, opened)
-                        or lib.coord_keeper_open(opened[0], session, lib.on_start, context, kept))
-            finally:
-                self.client, self.keeper = opened[0], kept[0]
-            if code:
-                raise errors.from_code(code)
+            residents = (*self.grants, *self.handles)
+            changed, self.changed = self.changed, Mailbox()
+        for resident in residents:
+            resident.review()
+        changed.seal()
+
+    async def _attend(self) -> None:
+        while not self.notices.is_sealed:
+            await _background.wait(self.notices, None)
+            letters: list[Any] = list(iter(self.notices.take, None))
+            self._review()
+            for letter in letters:
+                if state := STATES.get(letter.state):
+                    self._announcer.announce(state)
+                    _background.log(logging.INFO if state == SessionState.SAFE else logging.WARNING,
+                                    "session %d: %s", letter.number, state)
+        await self.close(_background.wait)
+        if not _exiting:
+            self._announcer.announce(SessionState.CLOSED)
 
     # ---- calls ----
 
@@ -186,115 +213,90 @@ class Connection:
         return errors.Cancelled("the cell is closed")
 
     async def wait_for_session(self, wait: Wait, timeout: float | None) -> None:
-        end = None if timeout is None else time.monotonic() + timeout
+        end = end_of(timeout)
         while True:
             with mutex:
-                usable = self.usable
+                changed = self.changed
                 if self.closed:
                     raise self.closed_error()
-                if self.session:
+                if self.session():
                     return
                 code = lib.coord_keeper_error(self.keeper)
                 error = errors.from_code(code)
-            passes = isinstance(error, (errors.Unavailable, errors.Throttled, errors.Expired,
-                                        errors.Timeout))
-            if code and not passes:
+            if code and not isinstance(error, PASSING):
                 raise error
-            if end is not None and time.monotonic() >= end:
+            if time.monotonic() >= end:
                 hint = "; set COORD_ENDPOINTS or run `coordd dev`" * (self.settings.endpoints is None)
                 raise errors.Unavailable(f"no session with the cell: {error}{hint}")
-            await wait(usable, POLL_S)
+            await wait(changed, POLL_S)
 
-    async def call(self, wait: Wait, timeout: float | None, start: Callable[[Call[R], int], Any],
+    async def call(self, wait: Wait, timeout: float | None, start: Start,
                    take: Callable[[Any], R]) -> R:
-        """`start` gets the milliseconds that are left, and uses self.session."""
+        """`take` copies from the successful result."""
+        call = await self.complete(wait, timeout, start)
+        try:
+            return take(call.result)
+        finally:
+            lib.mailbox_close(call.name)
+
+    async def complete(self, wait: Wait, timeout: float | None, start: Start,
+                       items: Mailbox | None = None) -> Call:
+        """Returns a call that has succeeded."""
         ms, began, pause = c_ms(timeout, "timeout"), time.monotonic(), BACKOFF_S[0]
-        while self.dropped:
-            self.close_handle(self.dropped.pop())
         while True:
-            if not self.session:
-                await self.wait_for_session(wait, self.settings.timeout if ms == 0 else
-                                            None if ms == FOREVER else ms / 1000)
-                ms = _left_ms(timeout, began)
-            call = Call(take)
+            call = Call(items)
             try:
-                with mutex:
-                    if not self.session:
-                        continue
-                    call.start(lambda call: start(call, ms))
+                while not self._start(call, start, ms):
+                    await self.wait_for_session(wait, self.settings.timeout if ms == 0 else
+                                                None if ms == FOREVER else ms / 1000)
+                    ms = _left_ms(timeout, began)
                 await wait(call, None)
+                if (error := call.error()) is None:
+                    return call
             except BaseException:
+                call.close()
                 with mutex:
-                    call.abandon(self.client)
+                    lib.coord_client_cancel(self.client, call.name)
                 raise
-            if call.error is None:
-                return call.value
-            if self.closed and isinstance(call.error, (errors.Cancelled, errors.Expired)):
+            if self.closed and isinstance(error, (errors.Cancelled, errors.Expired)):
                 raise self.closed_error()
-            if not isinstance(call.error, errors.Throttled) or 0 <= ms <= pause * 1000:
+            if not isinstance(error, errors.Throttled) or 0 <= ms <= pause * 1000:
                 try:
-                    raise call.error
+                    raise error
                 finally:
-                    call.error = None  # else the traceback is in a cycle with its frames
-            await wait(self.ended, pause)
+                    del error, call  # else the traceback is in a cycle with its frames
+            await wait(self.closing, pause)
             ms, pause = _left_ms(timeout, began), min(2 * pause, BACKOFF_S[1])
 
-    def close_handle(self, number: int) -> None:
-        handle = self.handles.pop(number, None)
-        if handle is not None:
-            without_mutex(*handle)
-
-    def tell(self, state: int) -> None:
-        for resident in tuple(self.residents):
-            resident.session_changed(state)
+    def _start(self, call: Call, start: Start, ms: int) -> bool:
+        with mutex:
+            if session := self.session():
+                call.started(start(session, ms, lib.post_result, call.name))
+            return bool(session)
 
     # ---- closing ----
 
     def begin_close(self) -> None:
-        """Releases the locks and ends the session. Does not wait."""
-        with mutex:
-            if self.inherited or self.ended.is_set:
-                return
-            first, self.closed, self.session = not self.closed, True, ffi.NULL
-            try:
-                self.tell(lib.COORD_SESSION_ENDED)
-                self.usable.set()
-            finally:
-                if first:
-                    call = Call(ignore)
-                    call.wakers.append(self._session_closed)
-                    call.start(lambda call: lib.coord_keeper_close_async(
-                        self.keeper, int(CLOSE_S * 1000), lib.on_done, call.context))
-
-    def _session_closed(self) -> None:
-        self.keeper = ffi.NULL
-        if not self._closer_waits:
-            self._free()
-        self.ended.set()
-
-    def _free(self) -> None:
-        """In a callback, the library closes the client in the background."""
-        while self.handles:
-            self.close_handle(next(iter(self.handles), 0))
-        with mutex:
-            connections.pop(self.number, None)
-            client, self.client = self.client, ffi.NULL
-        without_mutex(lib.coord_client_close, client)
+        """The background thread does the rest."""
+        self._closed = True
+        lib.mailbox_close(self.notices.name)
 
     async def close(self, wait: Wait) -> None:
-        """Afterwards the connection has no thread or descriptor."""
+        """Releases the locks, ends the session and frees the client. Any number may call it."""
         if self.inherited:
             return
-        try:
-            self._closer_waits = True
-            self.begin_close()
-            await wait(self.ended, 2 * CLOSE_S)
-        finally:
-            with mutex:
-                self._closer_waits = False
-                ended = self.ended.is_set
-            if ended:
-                self._free()
+        self.begin_close()
+        self._review()
+        with mutex:
+            keeper, self.keeper = self.keeper, ffi.NULL
+            if keeper:
+                self.closing.started(lib.coord_keeper_close_async(
+                    keeper, CLOSE_MS, lib.post_result, self.closing.name))
+        await wait(self.closing, 2 * CLOSE_MS / 1000)
+        with mutex:
+            client, self.client = self.client, ffi.NULL
+        without_mutex(_close_client, client)
+        connections.discard(self)
 
 
 def _left_ms(timeout: float | None, began: float) -> int:
@@ -303,56 +305,16 @@ def _left_ms(timeout: float | None, began: float) -> int:
     return c_ms(max(timeout - (time.monotonic() - began), 0.001), "timeout")
 
 
-@callback
-def on_start(context: Any, session: Any) -> None:
-    with mutex:
-        connection = connections.get(number_of(context))
-        if connection is not None and not connection.closed:
-            connection.session = session
-            connection.tell(lib.COORD_SESSION_SAFE)
-            connection.usable.set()
-
-
-@callback
-def on_state(context: Any, session: Any, state: int) -> None:
-    with mutex:
-        connection = connections.get(number_of(context))
-        if connection is not None and connection.session == session:
-            if state == lib.COORD_SESSION_EXPIRED:
-                connection.session, connection.usable = ffi.NULL, Signal()
-            connection.tell(state)
-
-
-@callback
-def on_loss(context: Any, session: Any, loss: Any) -> None:
-    with mutex:
-        connection = connections.get(number_of(context))
-        for resident in tuple(connection.residents) if connection is not None else ():
-            resident.lock_revoked(ffi.string(loss.sequencer))
-
-
-def _forget_parent() -> None:
-    """The child of a fork leaves the parent's sessions alone, and opens its own."""
-    inherited = list(connections.values())
-    connections.clear()
-    receivers.clear()
-    for connection in inherited:
-        connection.inherited = connection.closed = True
-        connection.session = connection.client = ffi.NULL
-        connection.handles.clear()
-
-
 def _close_all() -> None:
-    """Passes the locks on at once, and keeps callbacks out of the finalizing interpreter."""
+    """Passes the locks on at once, and leaves no thread to the finalizing interpreter."""
     global _exiting
     _exiting = True
-    remaining = list(connections.values())
+    remaining = list(connections)
     for connection in remaining:
-        connection._closer_waits = True
         connection.begin_close()
     for connection in remaining:
         run(connection.close(wait_in_thread))
+    run(_background.rested(wait_in_thread))
 
 
-os.register_at_fork(after_in_child=_forget_parent)
 atexit.register(_close_all)

@@ -1,23 +1,25 @@
-"""An ephemeral node that is created again in each new session."""
+"""An ephemeral node that is created again whenever it is gone."""
 
-import threading
+import contextlib
+import logging
 from typing import TYPE_CHECKING, Any
 
-from . import errors
-from ._connection import FOREVER, Call
+from . import _background, errors
+from ._connection import POLL_S
+from ._feeds import Events, Queue
 from ._native import lib
-from ._values import Data, WriteOptions, c_data, c_text, write_flags
-from ._waiting import Signal, mutex
+from ._values import Data, Event, SessionState, WriteOptions, c_data, c_text, write_flags
+from ._waiting import Mailbox, mutex
 
 if TYPE_CHECKING:
     from ._cell import BaseCell
 
-RETRY_S = 1.0
+RETRY_S = 1.0  # after a failure; also between two reads of a node that cannot be watched
 
 
 class Keeping:
-    """Brings the node to the wanted value, with one call at a time. No call is cancelled, so the
-    outcome of each is known. The mutex guards it."""
+    """A background job that brings the node to the wanted value, with one call at a time. No call
+    is cancelled, so the outcome of each is known."""
 
     def __init__(self, cell: "BaseCell", path: bytes) -> None:
         self.cell = cell  # it keeps its cell from being garbage-collected
@@ -25,72 +27,122 @@ class Keeping:
         self.path = path
         self.wanted: bytes | None = None  # None: no node
         self.written: bytes | None = None
-        self.instance: int | None = None
+        self.session_id = self.instance = 0  # of what was written
+        self.deleted = 0  # the revision of the last deletion
+        self.watch: Queue[Event] | None = None
+        self.pause = Mailbox()  # what the job waits for; it may be the watch
         self.error: errors.Error | None = None
-        self.is_busy = False
-        self.settled = Signal()  # the node is as wanted, or a call has failed
+        self.runs = False
+        self.settled = Mailbox()  # the node is as wanted, or a call has failed
 
-    def want(self, value: bytes | None) -> Signal:
+    def want(self, value: bytes | None) -> Mailbox:
+        closed = self.connection.closed
         with mutex:
             self.wanted, self.error = value, None
-            if self.settled.is_set:
-                self.settled = Signal()
-            self.connection.residents.add(self)
+            if self.settled.is_sealed:
+                self.settled = Mailbox()
             settled = self.settled
-            self.proceed()
+            if closed:
+                self._give_up()
+            elif self.runs:
+                self.review()
+            else:
+                _background.start(self._keep())
+                self.runs = True
             return settled
 
-    def proceed(self) -> None:
-        with mutex:
-            if self.connection.closed:
-                self.written, self.error = None, errors.Cancelled("the cell is closed")
-            elif self.is_busy or (self.wanted != self.written and not self.connection.session):
-                return
-            elif self.wanted != self.written:
-                self._send(self.wanted)
-                return
-            if self.wanted is None or self.connection.closed:
-                self.connection.residents.discard(self)
-            self.settled.set()
+    def review(self) -> None:
+        """Wakes the job."""
+        lib.mailbox_post(self.pause.name, lib.letter_new())
 
-    def _send(self, value: bytes | None) -> None:
-        def start(call: Call[Any]) -> Any:
-            if value is None:
-                options = WriteOptions(if_instance=self.instance)
-                return lib.coord_delete_async(self.connection.session, self.path, options.c,
-                                              FOREVER, lib.on_done, call.context)
-            options = WriteOptions(write_flags(create=True, parents=True, ephemeral=True))
-            return lib.coord_set_async(self.connection.session, self.path, value, len(value),
-                                       options.c, FOREVER, lib.on_done, call.context)
-
-        def done() -> None:
-            self.is_busy = False
-            gone = value is None and isinstance(call.error, (errors.NoNode, errors.InstanceGone))
-            if call.error is None or gone:
-                self.written, self.instance, self.error = value, None if gone else call.value, None
-            if call.error is None or gone or self.wanted != value:
-                self.proceed()
-                return
-            if not isinstance(call.error, (errors.Throttled, errors.Expired)):
-                errors.name_subject(call.error, self.path)
-                self.error = call.error
-                self.settled.set()
-            retry = threading.Timer(RETRY_S, self.proceed)
-            retry.daemon = True
-            retry.start()
-
-        call: Call[Any] = Call(lambda result: result.stat.instance or None)
-        call.wakers.append(done)
-        self.is_busy = True
-        call.start(start)
-
-    def session_changed(self, state: int) -> None:
-        if state == lib.COORD_SESSION_EXPIRED:
+    def present(self) -> bytes | None:
+        """The value that was written, unless the node is gone. The caller holds the mutex."""
+        while self.watch is not None and (letter := self.watch.take()):
+            if letter.event.kind == lib.COORD_EVENT_DELETED:
+                self.deleted = letter.event.revision
+            elif letter.event.kind == lib.COORD_EVENT_RESYNC:
+                self.watch.end()
+        if self.deleted > self.instance or self.session_id != self.connection.session_id():
             self.written = None
-        self.proceed()
+        return self.written
 
-    def lock_revoked(self, sequencer: bytes) -> None:
-        pass
+    async def _keep(self) -> None:
+        while not self.connection.closed:
+            with mutex:
+                self.connection.handles.add(self)
+                wanted, present = self.wanted, self.present()
+                if wanted is None and present is None:
+                    self.runs = False
+                    self._end_watch()
+                    return self.settled.seal()
+                is_watched = self.watch is not None and not self.watch.is_sealed
+                is_done = wanted == present and is_watched
+                self.pause = self.watch if self.watch and is_done else Mailbox()
+                if is_done:
+                    self.settled.seal()
+            try:
+                if is_done or not self.connection.session_id():
+                    await _background.wait(self.pause, None if is_done else POLL_S)
+                elif wanted != present:
+                    await self._write(wanted)
+                elif not await self._watch():
+                    await self._retry_later(wanted, None)
+            except (errors.Expired, errors.Cancelled):
+                await _background.wait(self.pause, POLL_S)
+            except errors.Error as error:
+                errors.name_subject(error, self.path)
+                _background.log(logging.WARNING, "a registration has failed: %s", error)
+                await self._retry_later(wanted, error)
+        self._give_up()
+
+    async def _retry_later(self, wanted: bytes | None, error: errors.Error | None) -> None:
+        with mutex:
+            if wanted != self.wanted:
+                return
+            self.error = error
+            self.settled.seal()
+        await _background.wait(self.pause, RETRY_S)
+
+    def _give_up(self) -> None:
+        self.error = errors.Cancelled("the cell is closed")
+        self.settled.seal()
+
+    async def _call(self, function: Any, *arguments: object) -> tuple[int, int]:
+        """Returns the node's owner and instance."""
+        return await self.connection.call(
+            _background.wait, None,
+            lambda session, *rest: function(session, self.path, *arguments, *rest),
+            lambda result: (result.stat.owner_session, result.stat.instance))
+
+    async def _write(self, value: bytes | None) -> None:
+        node = 0, 0
+        if value is None:
+            with contextlib.suppress(errors.NoNode, errors.InstanceGone):
+                await self._call(lib.coord_delete_async, WriteOptions(if_instance=self.instance).c)
+        else:
+            options = WriteOptions(write_flags(create=True, parents=True, ephemeral=True))
+            node = await self._call(lib.coord_set_async, value, len(value), options.c)
+        with mutex:
+            (self.session_id, self.instance), self.written, self.error = node, value, None
+
+    def _end_watch(self) -> None:
+        with mutex:
+            if self.watch is not None:
+                self.watch.end()
+            self.watch = None
+
+    async def _watch(self) -> bool:
+        """Watches the node, and checks that it is still there. False: the cell refuses the watch."""
+        self._end_watch()
+        watch: Queue[Event] = Queue(self.connection)
+        with contextlib.suppress(errors.Quota, errors.PermissionDenied):
+            await watch.open(_background.wait, None, Events(self.path, lib.COORD_WATCH_CONTENT, 0), False)
+            self.watch = watch
+        with contextlib.suppress(errors.NoNode):
+            if await self._call(lib.coord_stat_get_async) == (self.session_id, self.instance):
+                return self.watch is not None
+        self.written = None
+        return True
 
 
 class BaseRegistration:
@@ -100,10 +152,15 @@ class BaseRegistration:
 
     @property
     def registered(self) -> bool:
-        """Whether the node was created in the current session, and that session is safe."""
+        """Whether the node exists as far as the cell has said, and its session is safe."""
+        keeping = self._keeping
+        if keeping.connection.closed:
+            return False
         with mutex:
-            return (self._keeping.written is not None
-                    and lib.coord_session_safe_ms(self._keeping.connection.session) > 0)
+            has_news, present = lib.mailbox_peek(keeping.pause.name), keeping.present()
+            if (has_news or present is None) and keeping.pause is keeping.watch:
+                keeping.review()  # its letter was taken here
+        return present is not None and keeping.connection.state() == SessionState.SAFE
 
     @property
     def error(self) -> errors.Error | None:
@@ -116,8 +173,10 @@ class BaseRegistration:
         former = keeping.wanted
         try:
             settled = keeping.want(value)
+            if _background.is_current():  # a finalizer cannot wait for its own thread
+                return
             await keeping.cell._wait(settled, keeping.connection.settings.timeout)
-            if value is not None and not settled.is_set:
+            if value is not None and not settled.is_sealed:
                 raise errors.Timeout("the cell did not confirm the registration in time")
             if value is not None and keeping.error is not None:
                 raise keeping.error
@@ -129,7 +188,9 @@ class BaseRegistration:
     async def _open(self) -> None:
         value, self._first = self._first, None
         if value is not None:
+            self._keeping.cell._ready()
             await self._settle(value)
+            await _background.rested(self._keeping.cell._wait)
 
     async def _update(self, value: Data) -> None:
         """Replaces the value, also for later sessions."""

@@ -1,15 +1,21 @@
 """The blocking interface. Any thread may use any of these objects."""
 
-from collections.abc import Callable, Coroutine
+import functools
+import inspect
+import sys
+from collections.abc import Callable
 from typing import Any, ParamSpec, TypeVar
 
+from ._callers import this_thread
 from ._cell import BaseCell, Factories, events, leaders
 from ._feeds import BaseFeed, Ended
+from ._ledger import Entry, Ledger
 from ._locks import BaseLock, BaseLost
 from ._registration import BaseRegistration
 from ._transaction import BaseTransaction
-from ._values import Data, Event, Leader
-from ._waiting import Signal, blocking, run, wait_in_thread
+from ._values import Data, Event, Leader, Sequencer
+from ._waiting import blocking, run, wait_in_thread
+from .errors import Error
 
 T = TypeVar("T")
 P = ParamSpec("P")
@@ -29,41 +35,78 @@ class Lock(BaseLock):
     """A lock, several locks, a permit or a leadership. Leaving its block raises LockLost if it was
     lost meanwhile."""
 
-    release = blocking(BaseLock._release)
-    keep = blocking(BaseLock._keep)
+    _caller = staticmethod(this_thread)
+    locked = blocking(BaseLock._locked)
+    holders = blocking(BaseLock._holders)
+    waiters = blocking(BaseLock._waiters)
 
     @property
     def lost(self) -> Lost:
         return Lost(self._claim())
 
-    def _take(self, operation: Callable[P, Coroutine[Any, Any, T]], /,
-              *arguments: P.args, **options: P.kwargs) -> T:
-        former = self._claims.get(self._owner())
-        try:
-            return run(operation(*arguments, **options))
-        except BaseException:  # an interrupt may have come just after the grant
-            self._abandon(unless=former)
-            raise
-
     def acquire(self, blocking: bool = True, timeout: float | None = None) -> bool:
         """Returns False if the lock was not granted in time. The default is the lock's timeout."""
-        return self._take(self._acquire, blocking, timeout)
+        entry = self._entry(self._ledger)
+        try:
+            return run(self._acquire(entry, blocking, timeout))
+        except BaseException:  # an interrupt may have come just after the grant
+            self._ledger.discard(entry)
+            raise
 
-    def __enter__(self) -> "Lock":
-        self._take(self._enter, self._wish.timeout, in_block=True)
-        return self
+    def release(self) -> None:
+        """Raises LockLost if the lock was lost while it was held."""
+        run(self._release(this_thread()))
+
+    def keep(self, seconds: float, note: str = "") -> Sequencer:
+        """Hands the lock to the cell, which holds it for `seconds`, also after this process ends.
+        Pass the result to Cell.renew() and Cell.unlock()."""
+        return run(self._keep(this_thread(), seconds, note))
+
+    def grant(self, timeout: float | None = None) -> "Grant":
+        """Acquires like `with`, for no thread in particular. Only the result can release it."""
+        ledger = Ledger()
+        return self._granted(ledger, self._entry(ledger), timeout)
+
+    def _granted(self, ledger: Ledger, entry: Entry, timeout: float | None) -> "Grant":
+        try:
+            run(self._take(ledger, entry, timeout))
+            return Grant(self._cell, self._wish, ledger, entry)
+        except BaseException:
+            ledger.discard(entry)
+            raise
+
+    def __enter__(self) -> "Grant":
+        return self._granted(self._ledger, self._block(sys._getframe().f_back), None)
 
     def __exit__(self, kind: object, raised: BaseException | None, traceback: object) -> None:
-        claim = None
+        entry = None
         try:
-            claim = self._leave(ends_block=True)
-            run(self._exit(claim, raised))
-        except BaseException:
-            if claim is None:
-                self._abandon()
-            else:
-                claim.drop()
+            entry = self._ledger.block_of(this_thread(), sys._getframe().f_back)
+            run(self._exit(entry, raised))
+        except Error:
             raise
+        except BaseException:
+            if entry := entry or self._ledger.block_of(this_thread(), sys._getframe().f_back):
+                self._ledger.discard(entry)
+            raise
+
+    def __call__(self, function: Callable[P, T]) -> Callable[P, T]:
+        """As a decorator, it holds the lock during each call."""
+        if (inspect.iscoroutinefunction(function) or inspect.isgeneratorfunction(function)
+                or inspect.isasyncgenfunction(function)):
+            raise TypeError("the body of a generator or an async function would run after the "
+                            "release; use `with` inside it, or coord.aio")
+
+        @functools.wraps(function)
+        def locked(*arguments: P.args, **options: P.kwargs) -> T:
+            with self:
+                return function(*arguments, **options)
+        return locked
+
+
+class Grant(Lock):
+    """One grant of a lock, whoever uses the object. Every end but its own release sets `lost`, and
+    a lost grant is released. If it is acquired again, it becomes a plain Lock."""
 
 
 class Feed(BaseFeed[T]):
@@ -101,25 +144,23 @@ class Registration(BaseRegistration):
 
 
 class Transaction(BaseTransaction):
-    """Its block commits it, unless the block raises."""
+    """Its block commits it, unless the block raises or has called commit()."""
 
     commit = blocking(BaseTransaction._commit)
 
     def __enter__(self) -> "Transaction":
+        self._in_block = True
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:
-        if kind is None:
-            self.commit()
+        run(self._exit(kind is not None))
 
 
 class Cell(Factories[Lock]):
     """A connection to a cell, with one session at a time."""
 
     _lock_type = Lock
-
-    def _wait(self, signal: Signal, timeout: float | None) -> Coroutine[Any, Any, None]:
-        return wait_in_thread(signal, timeout)
+    _wait = staticmethod(wait_in_thread)
 
     def __enter__(self) -> "Cell":
         return self
@@ -148,17 +189,19 @@ class Cell(Factories[Lock]):
 
     def watch(self, path: str, *, content: bool = True, children: bool = False, lock: bool = False,
               subtree: bool = False, values: bool = True, present: bool = False,
-              from_revision: int | None = None) -> Feed[Event]:
-        """The changes of a node, which need not exist. `present` reports its state first."""
+              from_revision: int | None = None, resume: bool = False) -> Feed[Event]:
+        """The changes of a node, which need not exist. `present` reports its state first.
+        With `resume`, an expiry of the session yields a resync event, and does not raise Expired."""
         return _opened(Feed(self, events(path, content, children, lock, subtree, values,
-                                         present, from_revision)))
+                                         present, from_revision), resume))
 
-    def observe(self, path: str) -> Feed[Leader | None]:
-        """The current leader of an election and each later one; None while nobody leads."""
-        return _opened(Feed(self, leaders(path)))
+    def observe(self, path: str, *, resume: bool = False) -> Feed[Leader | None]:
+        """The current leader of an election and each later one; None while nobody leads.
+        With `resume` it goes on after an expiry of the session."""
+        return _opened(Feed(self, leaders(path), resume))
 
     def register(self, path: str, value: Data = b"") -> Registration:
-        """An ephemeral node that is created again after each expiry of the session."""
+        """An ephemeral node that is created again after an expiry of the session or a deletion."""
         return _opened(Registration(self, path, value))
 
 

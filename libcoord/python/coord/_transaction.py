@@ -2,11 +2,10 @@
 
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from ._connection import Call
 from ._native import ffi, lib
 from ._values import (Change, Data, WriteOptions, c_data, c_number, c_text, stat_of, text_of,
                       write_flags)
-from .errors import Error, from_code, name_subject
+from .errors import Error, Invalid, name_subject
 
 if TYPE_CHECKING:
     from ._cell import BaseCell
@@ -26,8 +25,11 @@ class BaseTransaction:
         self._cell = cell
         self._parts: list[tuple[Any, tuple[Any, ...], WriteOptions | None]] = []
         self.changes: list[Change] = []  # of the last commit
+        self._in_block = self._tried = self._applied = False  # the last two: in this block
 
     def _add(self: Self, function: Any, *arguments: object, options: WriteOptions | None = None) -> Self:
+        if self._tried:
+            raise Invalid("the transaction of this block is committed; begin another")
         self._parts.append((function, (*arguments, options.c) if options else arguments, options))
         return self
 
@@ -66,18 +68,17 @@ class BaseTransaction:
 
     async def _commit(self) -> list[Change]:
         """Returns an entry for each change. A failed part raises its error, with `part` set."""
-        connection = self._cell._connected()
+        if self._applied:
+            return self.changes
+        connection, self._tried = self._cell._ready(), self._in_block
 
-        def start(call: Call[list[Change]], ms: int) -> Any:
+        def start(session: Any, *rest: object) -> Any:
             txn = ffi.new("coord_txn **")
             try:
-                code = lib.coord_txn_new(connection.session, txn)
+                code = lib.coord_txn_new(session, txn)
                 for function, arguments, _ in self._parts:
                     code = code or function(txn[0], *arguments)
-                code = code or lib.coord_txn_commit_async(txn[0], ms, lib.on_done, call.context)
-                if code:
-                    raise from_code(code)
-                return code
+                return code or lib.coord_txn_commit_async(txn[0], *rest)
             finally:
                 lib.coord_txn_free(txn[0])
 
@@ -89,4 +90,11 @@ class BaseTransaction:
             if error.part is not None and error.part <= len(checks_first):
                 name_subject(error, checks_first[error.part - 1][1][0])
             raise
+        self._applied = self._in_block
         return self.changes
+
+    async def _exit(self, has_raised: bool) -> None:
+        tried = self._tried
+        self._in_block = self._tried = self._applied = False
+        if not has_raised and not tried:
+            await self._commit()

@@ -122,6 +122,26 @@ class Leader:
     missed: bool = False  # earlier leaders may not have been reported
 
 
+@dataclasses.dataclass(frozen=True, slots=True)
+class Contender:
+    """A holder or a waiter of a lock."""
+
+    path: str
+    session_id: int
+    host: str
+    pid: int
+    since: float  # Unix time
+    exclusive: bool
+    note: str | None = None  # None unless the lock is kept
+
+
+class SessionState(enum.StrEnum):
+    SAFE = "safe"
+    JEOPARDY = "jeopardy"  # the lease may have run out, so all locks count as lost
+    EXPIRED = "expired"  # there is no session; SAFE announces the next one
+    CLOSED = "closed"
+
+
 # ---- to C ----
 
 
@@ -194,6 +214,8 @@ def read_options(freshness: Freshness) -> Any:
 
 # ---- from C ----
 
+STATES = {lib.COORD_SESSION_SAFE: SessionState.SAFE, lib.COORD_SESSION_JEOPARDY: SessionState.JEOPARDY,
+          lib.COORD_SESSION_EXPIRED: SessionState.EXPIRED, lib.COORD_SESSION_ENDED: SessionState.CLOSED}
 _KINDS = {getattr(lib, "COORD_EVENT_" + kind.name): kind for kind in EventKind}
 _STAT_FIELDS = [field.name for field in dataclasses.fields(Stat)]
 

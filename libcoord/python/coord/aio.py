@@ -1,7 +1,7 @@
 """The interface of the package `coord` for asyncio.
 
-    async with coord.aio.connect() as cell, cell.lock("/jobs/nightly") as lock:
-        await work(lock.sequencer)
+    async with coord.aio.connect() as cell, cell.lock("/jobs/nightly") as grant:
+        await work(grant.sequencer)
 
 A cell, a feed and a registration open when they are awaited or entered. The library's threads renew
 the lease, so a blocked event loop does not lose it."""
@@ -9,35 +9,46 @@ the lease, so a blocked event loop does not lose it."""
 import asyncio
 import contextlib
 import contextvars
-from collections.abc import Callable, Generator
-from typing import Any, TypeVar
+import functools
+import inspect
+import sys
+import types
+from collections.abc import Callable, Coroutine, Generator
+from typing import Any, ParamSpec, TypeVar
 
+from ._callers import Caller, require_asyncio, this_task
 from ._cell import BaseCell, Factories, events, leaders
+from ._claims import Claim
+from ._connection import Connection
 from ._feeds import BaseFeed, Ended
-from ._locks import BaseLock, BaseLost, Claim, Wish
+from ._ledger import Entry, Ledger
+from ._listeners import Listener
+from ._locks import BaseLock, BaseLost
 from ._registration import BaseRegistration
 from ._transaction import BaseTransaction
-from ._values import Data, Event, Leader
-from ._waiting import Signal
+from ._values import Data, Event, Leader, Sequencer, SessionState
+from ._waiting import bell_of, wait_in_task
 
-__all__ = ["Cell", "Feed", "Lock", "Lost", "Registration", "Transaction", "connect"]
+__all__ = ["Cell", "Feed", "Grant", "Lock", "Lost", "Registration", "Transaction", "connect"]
 
 T = TypeVar("T")
+P = ParamSpec("P")
 Self = TypeVar("Self", bound="_Opens")
 
 # The blocks around the caller, innermost last. A task or to_thread call inherits those of its start.
-_entered: contextvars.ContextVar[tuple[tuple["Lock", Claim], ...]] = contextvars.ContextVar(
+_entered: contextvars.ContextVar[tuple[tuple[Ledger, Entry], ...]] = contextvars.ContextVar(
     "coord_entered", default=())
+_listening: set[asyncio.Task[Any]] = set()  # a loop does not keep its tasks alive
 
 
-def _in_loop(function: Callable[[], None]) -> Callable[[], None]:
-    """Lets any thread run the function in the running loop."""
-    loop = asyncio.get_running_loop()
-
-    def post() -> None:
-        with contextlib.suppress(RuntimeError):  # the loop is closed
-            loop.call_soon_threadsafe(function)
-    return post
+def _notes_caller(method: T) -> T:
+    """Marks a method that notes its caller and then returns a coroutine, because wait_for or shield
+    may run that in another task. Mocks and frameworks take it for an async function."""
+    if mark := getattr(inspect, "markcoroutinefunction", None):
+        mark(method)
+    else:
+        setattr(method, "_is_coroutine", getattr(asyncio.coroutines, "_is_coroutine"))
+    return method
 
 
 class _Opens:
@@ -59,23 +70,26 @@ class Lost(BaseLost):
 class _Block:
     """Cancels the task that is in a lock's block when the lock is lost."""
 
-    def __init__(self, claim: Claim) -> None:
-        task = asyncio.current_task()
-        assert task is not None
-        self._task, self._cancels_before = task, task.cancelling()
-        self._inside, self._cancelled = True, False
-        wake = _in_loop(self._cancel)
-        claim.lost.wakers.append(wake)
-        if claim.lost.is_set:
-            wake()
+    def __init__(self, claim: Claim, task: asyncio.Task[Any]) -> None:
+        self._claim, self._task, self._cancels_before = claim, task, task.cancelling()
+        self._cancelled = False
+        self._bell = bell_of(task.get_loop())
+        self._tag = self._bell.when(claim.lost, self._cancel)
+        self._watch_lease()
+
+    def _watch_lease(self) -> None:
+        """A finalizer or a log handler may hold up the background thread."""
+        ms = self._claim.safe_ms()
+        self._timer = self._task.get_loop().call_later(ms / 1000, self._watch_lease) if ms else None
 
     def _cancel(self) -> None:
-        if self._inside and not self._cancelled:
-            self._cancelled = self._task.cancel("the lock was lost")
+        self._cancelled = self._cancelled or self._task.cancel("the lock was lost")
 
     def leave(self) -> bool:
         """Returns whether the task was cancelled for this loss, and for nothing else."""
-        self._inside = False
+        self._bell.cancel(self._claim.lost, self._tag)
+        if self._timer is not None:
+            self._timer.cancel()
         return self._cancelled and self._task.uncancel() <= self._cancels_before
 
 
@@ -83,43 +97,78 @@ class Lock(BaseLock):
     """A lock, several locks, a permit or a leadership. If it is lost, its block is cancelled, and
     `async with` raises LockLost."""
 
-    acquire = BaseLock._acquire
-    release = BaseLock._release
-    keep = BaseLock._keep
+    _caller = staticmethod(this_task)
+    locked = BaseLock._locked
+    holders = BaseLock._holders
+    waiters = BaseLock._waiters
 
-    def __init__(self, cell: BaseCell, wish: Wish) -> None:
-        super().__init__(cell, wish)
-        self._blocks: dict[Claim, _Block] = {}
-
-    def _owner(self) -> object:
-        try:
-            return asyncio.current_task()
-        except RuntimeError:  # a thread that works for the task, or a finalizer
-            return super()._owner()
-
-    def _helped_claim(self) -> Claim:
-        for lock, claim in reversed(_entered.get()):
-            if lock is self:
-                return claim
-        return super()._helped_claim()
+    def _surrounding(self) -> Entry | None:
+        return next((entry for ledger, entry in reversed(_entered.get()) if ledger is self._ledger), None)
 
     @property
     def lost(self) -> Lost:
         return Lost(self._claim())
 
-    async def __aenter__(self) -> "Lock":
-        claim = await self._enter(self._wish.timeout, in_block=True)
-        self._blocks[claim] = _Block(claim)
-        _entered.set((*_entered.get(), (self, claim)))
-        return self
+    @_notes_caller
+    def acquire(self, blocking: bool = True, timeout: float | None = None) -> Coroutine[Any, Any, bool]:
+        """Returns False if the lock was not granted in time. The default is the lock's timeout."""
+        async def acquire(asker: Caller) -> bool:
+            return await self._acquire(self._entry(self._ledger, asker), blocking, timeout)
+        return acquire(this_task())
 
-    async def __aexit__(self, kind: object, raised: BaseException | None, traceback: object) -> None:
-        claim = self._leave(ends_block=True)
-        _entered.set(tuple(entry for entry in _entered.get() if entry[1] is not claim))
-        block = self._blocks.pop(claim, None)
-        if block is not None and block.leave() and isinstance(raised, asyncio.CancelledError):
-            raised = None
-        await self._exit(claim, raised)
+    @_notes_caller
+    def release(self) -> Coroutine[Any, Any, None]:
+        """Raises LockLost if the lock was lost while it was held."""
+        return self._release(this_task())
+
+    @_notes_caller
+    def keep(self, seconds: float, note: str = "") -> Coroutine[Any, Any, Sequencer]:
+        """Hands the lock to the cell for `seconds`, like coord.Lock.keep."""
+        return self._keep(this_task(), seconds, note)
+
+    async def grant(self, timeout: float | None = None) -> "Grant":
+        """Acquires like `async with`, for no task in particular. Only the result can release it."""
+        entry = self._entry(ledger := Ledger())
+        await self._take(ledger, entry, timeout)
+        return Grant(self._cell, self._wish, ledger, entry)
+
+    @_notes_caller
+    def __aenter__(self) -> Coroutine[Any, Any, "Grant"]:
+        return self._enter(this_task(), sys._getframe().f_back)
+
+    async def _enter(self, asker: Caller, frame: types.FrameType | None) -> "Grant":
+        entry = self._block(frame, asker)
+        await self._take(self._ledger, entry, None)
+        if isinstance(task := asker.runner, asyncio.Task):
+            entry.stop_cancelling = _Block(entry.claim, task).leave
+        _entered.set((*_entered.get(), (self._ledger, entry)))
+        return Grant(self._cell, self._wish, self._ledger, entry)
+
+    @_notes_caller
+    def __aexit__(self, kind: object, raised: BaseException | None,
+                  traceback: object) -> Coroutine[Any, Any, None]:
+        entry = self._ledger.block_of(this_task(), sys._getframe().f_back)
+        _entered.set(tuple(pair for pair in _entered.get() if pair[1] is not entry))
+        if entry is not None:
+            stop, entry.stop_cancelling = entry.stop_cancelling, None
+            if stop is not None and stop() and isinstance(raised, asyncio.CancelledError):
+                raised = None
+        return self._exit(entry, raised)
+
+    def __call__(self, function: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, Coroutine[Any, Any, T]]:
+        """As a decorator, it holds the lock during each call."""
+        @functools.wraps(function)
+        async def locked(*arguments: P.args, **options: P.kwargs) -> T:
+            async with self:
+                return await function(*arguments, **options)
+
+        if not inspect.iscoroutinefunction(function):
+            raise TypeError("a lock of coord.aio decorates only an async function")
+        return locked
+
+
+class Grant(Lock):
+    """One grant of a lock, whoever uses the object; see coord.Grant."""
 
 
 class Feed(BaseFeed[T], _Opens):
@@ -151,41 +200,41 @@ class Registration(BaseRegistration, _Opens):
 
 
 class Transaction(BaseTransaction):
-    """Its block commits it, unless the block raises."""
+    """Its block commits it, unless the block raises or has called commit()."""
 
     commit = BaseTransaction._commit
 
     async def __aenter__(self) -> "Transaction":
+        self._in_block = True
         return self
 
     async def __aexit__(self, kind: object, *_: object) -> None:
-        if kind is None:
-            await self.commit()
+        await self._exit(kind is not None)
 
 
 class Cell(Factories[Lock], _Opens):
     """A connection to a cell, with one session at a time. It is bound to no event loop."""
 
     _lock_type = Lock
+    _wait = staticmethod(wait_in_task)
 
-    async def _wait(self, signal: Signal, timeout: float | None) -> None:
+    def _ready(self) -> Connection:
+        require_asyncio()
+        return self._connected()
+
+    def _adapted(self, listener: Listener) -> Listener:
+        require_asyncio()
         loop = asyncio.get_running_loop()
-        future: asyncio.Future[None] = loop.create_future()
 
-        def resolve() -> None:
-            if not future.done():
-                future.set_result(None)
+        def call(state: SessionState) -> None:
+            if asyncio.iscoroutine(result := listener(state)):
+                _listening.add(task := loop.create_task(result))
+                task.add_done_callback(_listening.discard)
 
-        wake = _in_loop(resolve)
-        timer = None if timeout is None else loop.call_later(timeout, resolve)
-        signal.wakers.append(wake)
-        try:
-            if not signal.is_set:
-                await future
-        finally:
-            signal.wakers.remove(wake)
-            if timer is not None:
-                timer.cancel()
+        def post(state: SessionState) -> None:
+            with contextlib.suppress(RuntimeError):  # the loop is closed
+                loop.call_soon_threadsafe(call, state)
+        return post
 
     async def __aexit__(self, kind: object, *_: object) -> None:
         if kind is not GeneratorExit:  # then it may not wait, and the finalizer closes the cell
@@ -212,17 +261,19 @@ class Cell(Factories[Lock], _Opens):
 
     def watch(self, path: str, *, content: bool = True, children: bool = False, lock: bool = False,
               subtree: bool = False, values: bool = True, present: bool = False,
-              from_revision: int | None = None) -> Feed[Event]:
-        """The changes of a node, which need not exist. `present` reports its state first."""
+              from_revision: int | None = None, resume: bool = False) -> Feed[Event]:
+        """The changes of a node, which need not exist. `present` reports its state first.
+        With `resume`, an expiry of the session yields a resync event, and does not raise Expired."""
         return Feed(self, events(path, content, children, lock, subtree, values,
-                                 present, from_revision))
+                                 present, from_revision), resume)
 
-    def observe(self, path: str) -> Feed[Leader | None]:
-        """The current leader of an election and each later one; None while nobody leads."""
-        return Feed(self, leaders(path))
+    def observe(self, path: str, *, resume: bool = False) -> Feed[Leader | None]:
+        """The current leader of an election and each later one; None while nobody leads.
+        With `resume` it goes on after an expiry of the session."""
+        return Feed(self, leaders(path), resume)
 
     def register(self, path: str, value: Data = b"") -> Registration:
-        """An ephemeral node that is created again after each expiry of the session."""
+        """An ephemeral node that is created again after an expiry of the session or a deletion."""
         return Registration(self, path, value)
 
 

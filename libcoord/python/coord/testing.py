@@ -4,19 +4,24 @@
         with coord_cell.lock("/job"):
             ...
 
-They run `coordd` from the folder COORD_BIN, or else from PATH."""
+They run `coordd` from the folder COORD_BIN, or else from the package coord-server or from PATH."""
 
+import contextlib
+import importlib.util
 import os
 import pathlib
 import random
 import shutil
+import signal
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import pytest
 
+from . import aio
 from ._sync import Cell, connect
+from ._waiting import run, wait_in_thread
 
 PORTS = range(10000, 32000)  # below those that the kernel gives to outgoing connections
 STARTS_MAX = 10  # if the ports are taken
@@ -24,10 +29,20 @@ READY_S = 60.0
 
 
 def _program(name: str) -> str:
-    found = shutil.which(name, path=os.environ.get("COORD_BIN")) or shutil.which(name)
-    if found is None:
-        raise FileNotFoundError(f"{name} is neither in COORD_BIN nor in PATH")
-    return found
+    wheel = importlib.util.find_spec("coord_server")
+    folders = (os.environ.get("COORD_BIN", ""), os.path.dirname(wheel.origin or "") if wheel else "", None)
+    for folder in folders:
+        if found := shutil.which(name, path=folder):
+            return found
+    raise FileNotFoundError(f"{name} is neither in COORD_BIN nor in PATH; install the wheel coord-server")
+
+
+def _state_and_parent(folder: str) -> tuple[str, int]:
+    try:
+        state, parent = pathlib.Path(folder, "stat").read_bytes().rpartition(b")")[2].split()[:2]
+    except (OSError, ValueError):  # it has ended
+        return "X", 0
+    return state.decode(), int(parent)
 
 
 class Server:
@@ -72,6 +87,23 @@ class Server:
             raise RuntimeError(f"coordctl exited with {done.returncode}: {done.stderr.strip()}")
         return done.stdout
 
+    @contextlib.contextmanager
+    def outage(self) -> Iterator[None]:
+        """The servers are stopped during the block: connections stay open, and get no answer."""
+        servers = [int(name) for name in os.listdir("/proc") if name.isdigit()
+                   and _state_and_parent(f"/proc/{name}")[1] == self._process.pid]
+        try:
+            for pid in servers:
+                os.kill(pid, signal.SIGSTOP)
+                while any(_state_and_parent(f"/proc/{pid}/task/{thread}")[0] not in "TtZX"
+                          for thread in os.listdir(f"/proc/{pid}/task")):
+                    time.sleep(0.001)
+            yield
+        finally:
+            for pid in servers:
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGCONT)
+
     def close(self) -> None:
         self._process.terminate()
         self._process.wait()
@@ -101,3 +133,21 @@ def coord_cell(coord_server: Server) -> Iterator[Cell]:
     """A connection to the cell of coord_server."""
     with connect(coord_server.endpoints) as cell:
         yield cell
+
+
+@pytest.fixture
+def coord_aio_cell(coord_server: Server) -> Iterator[aio.Cell]:
+    """The same for asyncio. It is bound to no event loop, so it needs no plugin and suits any."""
+    cell = aio.Cell(coord_server.endpoints)
+    connection = cell._connected()
+    try:
+        run(connection.wait_for_session(wait_in_thread, READY_S))
+        yield cell
+    finally:
+        run(connection.close(wait_in_thread))
+
+
+@pytest.fixture
+def coord_outage(coord_server: Server) -> Callable[[], contextlib.AbstractContextManager[None]]:
+    """`with coord_outage():` silences the cell of coord_server."""
+    return coord_server.outage

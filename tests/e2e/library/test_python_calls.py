@@ -3,6 +3,7 @@
 
 import asyncio
 import concurrent.futures
+import contextlib
 import datetime
 import os
 import pickle
@@ -22,20 +23,7 @@ import coord
 WAIT_S = cell.deadline(10)
 
 
-class Connected(package.WithCell):
-    def setUp(self):
-        self.c = self.connect()
-
-    def connect(self, **options):
-        return self.enterContext(coord.connect(self.cell.endpoints, timeout=WAIT_S, **options))
-
-    def kill_session(self, of):
-        old = of.session_id
-        self.cell.ok("session", "kill", str(old))
-        cell.until(lambda: of.session_id not in (old, None), 20, "a new session")
-
-
-class Nodes(Connected):
+class Nodes(package.Connected):
     def test_a_node_of_a_zookeeper_tree_has_versions_and_an_acl(self):
         relays.init(self.cell, "/tree")
         stat = self.c.set("/tree/zookeeper/config", "x")
@@ -77,6 +65,28 @@ class Nodes(Connected):
             txn.set("/t", "2").delete("/t/missing")
         self.assertEqual((caught.exception.part, self.c.get("/t").value), (2, b"1"))
         self.assertEqual(pickle.loads(pickle.dumps(caught.exception)).part, 2)
+
+    def test_a_block_commits_once(self):
+        with self.c.transaction() as txn:
+            changes = txn.create("/once/job-", parents=True, sequential=True).commit()
+            self.assertEqual(txn.commit(), changes)
+            self.assertRaisesRegex(coord.Invalid, "committed", txn.set, "/once", "")
+        with self.c.transaction() as txn:
+            self.assertRaises(coord.NoNode, txn.check_exists("/later").create("/once/more").commit)
+            self.c.create("/later")
+        self.assertEqual(len(self.c.list("/once")), 1)
+
+    def test_a_recursive_delete_checks_its_conditions_first(self):
+        with self.c.transaction() as txn:
+            for number in range(120):
+                txn.create(f"/deep/{number}" + "/a/b" * (number % 50 == 0), parents=True)
+        generation = self.c.stat("/deep").content_generation
+        self.assertRaises(coord.BadGeneration, self.c.delete, "/deep", recursive=True, if_generation=generation + 1)
+        for root in "/", "/ls/local":
+            self.assertRaises(coord.Invalid, self.c.delete, root, recursive=True)
+        self.assertEqual(len(self.c.list("/deep")), 120)
+        self.c.delete("/deep", recursive=True, if_generation=generation)
+        self.assertRaises(coord.NoNode, self.c.delete, "/deep", recursive=True)
 
     def test_bad_arguments_are_named(self):
         c = self.c
@@ -125,7 +135,7 @@ class Nodes(Connected):
         self.assertLessEqual({kind.__name__ for kind in classes}, set(coord.__all__))
 
 
-class Locks(Connected):
+class Locks(package.Connected):
     def test_a_lock_excludes_and_fences(self):
         with self.c.lock("/l/a") as lock:
             old = lock.sequencer
@@ -233,7 +243,7 @@ class Locks(Connected):
         self.assertEqual((self.c.leader("/e"), list(leaders)), (None, []))
 
 
-class Watches(Connected):
+class Watches(package.Connected):
     def test_a_watch_iterates_until_it_is_closed(self):
         self.c.set("/w/a", "0", parents=True)
         watch = self.c.watch("/w", subtree=True, present=True)
@@ -277,6 +287,16 @@ class Watches(Connected):
         self.assertFalse(self.c.exists("/workers/1") or registration.registered)
         self.assertRaises(coord.Expired, next, watch)
 
+    def test_a_registration_notices_that_its_node_is_gone(self):
+        for refusal in contextlib.nullcontext(), mock.patch("coord._feeds.Queue.open", side_effect=coord.Quota):
+            with refusal, self.c.register("/replaced", "mine") as registration:
+                self.c.transaction().delete("/replaced").create("/replaced", "another's").commit()
+                cell.until(lambda: isinstance(registration.error, coord.NodeExists), 10, "it tries again")
+                self.assertFalse(registration.registered)
+                self.c.delete("/replaced")
+                cell.until(lambda: registration.registered, 10, "it is registered again")
+                self.assertEqual(self.c.get("/replaced").value, b"mine")
+
 
 class Asyncio(package.WithCell):
     def play(self, scene):
@@ -303,6 +323,16 @@ class Asyncio(package.WithCell):
                         break
                 self.assertEqual([(await anext(watch)).kind for _ in range(2)],
                                  ["child_added", "child_removed"])
+        self.play(scene)
+
+    def test_a_listener_runs_in_its_loop(self):
+        async def scene(c):
+            kept, removed = asyncio.Queue(), asyncio.Queue()
+            c.add_listener(removed.put_nowait)
+            c.add_listener(kept.put)
+            c.remove_listener(removed.put_nowait)
+            await c.close()
+            self.assertEqual((await kept.get(), removed.empty()), ("closed", True))
         self.play(scene)
 
     def test_a_loss_cancels_the_block_and_only_that(self):

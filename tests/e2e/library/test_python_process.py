@@ -2,8 +2,6 @@
 """The Python package and its process: signals, the GIL, the garbage collector, exit and fork."""
 
 import signal
-import sys
-import urllib.request
 
 import cell
 import package
@@ -113,7 +111,7 @@ class Signals(package.WithCell):
                     await asyncio.sleep(0.01)
             asyncio.run(main())""")
         program.line()
-        self.cell.ok("put", "/busy-events", "its callback waits for the GIL")
+        self.cell.ok("put", "/busy-events", "an event that nobody reads")
         self.ends_well(program)
 
     def test_a_holder_that_was_paused_knows_at_once(self):
@@ -179,12 +177,34 @@ class Ends(package.WithCell):
                 del c, cycle
                 gc.collect()
                 gc.collect()
-            while resources() != before or coord._connection.connections or coord._connection.receivers:
+            while resources() != before or coord._connection.connections:
                 time.sleep(0.01)
             print("clean")
             time.sleep(600)""")
         self.assertEqual((program.line(), program.complained()), ("clean", ""))
         self.assertEqual(self.cell.json("session", "ls")["sessions"][1:], [])  # but coordctl's own
+
+    def test_a_finalizer_may_call_the_cell_in_any_thread(self):
+        self.ends_well(self.program("""
+            import gc, subprocess
+            class Guard:
+                def __init__(self):
+                    self.me, self.cell = self, coord.connect()
+                    self.grant, self.node = c.lock("/final").grant(), c.register("/final-node")
+                def __del__(self):
+                    self.grant.release(), self.node.close(), self.cell.close()
+                    threads.append(threading.current_thread().name)
+            c, threads = coord.connect(timeout=None), []
+            c.lock("/final-forced").acquire()
+            gc.disable()
+            Guard()
+            import logging  # a filter starts the collection in the thread that reports the loss
+            logging.getLogger("coord").addFilter(lambda _: gc.collect())
+            subprocess.run([os.environ["COORD_BIN"] + "/coordctl", "unlock", "--force", "/final-forced"],
+                           capture_output=True, check=True)
+            while not threads or c.exists("/final-node"):
+                time.sleep(0.01)
+            assert threads == ["coord"] and not c.lock("/final").locked()"""))
 
     def test_a_held_lock_keeps_its_forgotten_cell_open(self):
         program = self.program("""
@@ -199,6 +219,8 @@ class Ends(package.WithCell):
 class Forks(package.WithCell):
     def test_a_child_has_its_own_session_and_not_its_parents_lock(self):
         program = self.program("""
+            import warnings
+            warnings.filterwarnings("ignore", ".*multi-threaded")  # of fork, from Python 3.12 on
             c = coord.connect()
             def busy():
                 while True:
@@ -216,25 +238,17 @@ class Forks(package.WithCell):
                 assert c.exists("/fork-node")""")
         self.ends_well(program)
 
-    def test_the_workers_of_gunicorn_use_a_cell_from_before_the_fork(self):
-        with open(self.cell.top + "/app.py", "w", encoding="utf-8") as file:
-            file.write("import coord\n"
-                       "cell = coord.connect(ttl=60)\n"
-                       "def app(environment, start):\n"
-                       "    with cell.lock('/web') as lock:\n"
-                       "        start('200 OK', [])\n"
-                       "        return [str(lock.sequencer.generation).encode()]\n")
-        address = f"127.0.0.1:{cell.free_ports(1)}"
-        server = self.enterContext(cell.Running(
-            [sys.executable, "-m", "gunicorn", "--preload", "--workers", "2", "--max-requests", "2",
-             "--bind", address, "app:app"], cwd=self.cell.top, env=package.environment(self.cell)))
-        cell.until(lambda: "Listening" in server.complained(), 20, "gunicorn listens")
-        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        generations = [int(direct.open(f"http://{address}/", timeout=60).read()) for _ in range(7)]
-        self.assertEqual(generations, sorted(set(generations)))
-        server.signal(signal.SIGTERM)
-        self.assertEqual(server.wait(), 0)
-        self.assertNotIn("Traceback", server.complained())
+    def test_so_has_the_child_of_a_fork_without_pythons_hooks(self):
+        self.ends_well(self.program("""
+            import ctypes
+            c = coord.connect()
+            with c.lock("/raw") as grant:
+                if ctypes.PyDLL(None).fork() == 0:
+                    with c, c.lock("/raw-child"):
+                        assert grant.lost and not c.lock("/raw").acquire(blocking=False)
+                    os._exit(0)
+                assert os.wait()[1] == 0
+                c.check_sequencer(grant.sequencer)"""))
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 """Puts the Python package of the build on the path, here and in the programs that a test starts."""
 
+import contextlib
 import os
 import sys
 import textwrap
@@ -36,3 +37,27 @@ class WithCell(unittest.TestCase):
 
     def await_no_claim(self, path: str) -> None:
         cell.until(lambda: not self.cell.json("locks", path)["locks"], 10, f"no claim below {path}")
+
+
+class Connected(WithCell):
+    """Each test has the connection `c`."""
+
+    def setUp(self):
+        self.c = self.connect()
+
+    def connect(self, **options):
+        import coord
+        return self.enterContext(coord.connect(self.cell.endpoints, **{"timeout": cell.deadline(10), **options}))
+
+    def kill_session(self, of):
+        old = of.session_id
+        self.cell.ok("session", "kill", str(old))
+        cell.until(lambda: of.session_id not in (old, None), 20, "a new session")
+
+    @contextlib.contextmanager
+    def silence(self):
+        self.cell.servers[0].pause()
+        try:
+            yield
+        finally:
+            self.cell.servers[0].resume()

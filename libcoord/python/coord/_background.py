@@ -1,0 +1,118 @@
+"""The package's own thread. It runs what no caller waits for: it tells grants and watches of their
+loss, and keeps registrations. No result passes through it, so a finalizer may call the cell there.
+
+Its jobs are coroutines that wait with `wait`. The thread ends with its last job."""
+
+import logging
+import math
+import signal
+import threading
+import time
+import types
+from collections.abc import Coroutine, Generator
+from typing import Any
+
+from ._native import lib
+from ._waiting import Bell, Mailbox, Wait, end_of, mutex, process, run, wait_for_mailbox, without_mutex
+
+Job = Coroutine[Any, None, None]
+
+REST_S = 1.0  # then the thread is busy with other work, and `rested` returns
+
+_logger = logging.getLogger("coord")
+_logger.addHandler(logging.NullHandler())
+
+
+def log(level: int, text: str, *arguments: object) -> None:
+    """A handler may block, so a record from under the mutex is left to the thread."""
+    if _logger.isEnabledFor(level):
+        async def write() -> None:
+            _logger.log(level, text, *arguments)
+        if mutex._is_owned():
+            start(write())
+        else:
+            run(write())
+
+
+@types.coroutine
+def wait(mailbox: Mailbox, timeout: float | None) -> Generator[object, None, None]:
+    yield mailbox, timeout
+
+
+class _Runner:
+    def __init__(self) -> None:
+        self.bell = Bell()  # has a callback for each job
+        self.timers: dict[Job, tuple[float, Mailbox, int]] = {}
+        self.thread: threading.Thread | None = None  # the latest
+        self.runs = False
+
+    def step(self, job: Job) -> None:
+        self.timers.pop(job, None)
+        try:
+            mailbox, timeout = job.send(None)
+        except (StopIteration, SystemExit):
+            return
+        except Exception:
+            _logger.exception("a background job has failed")
+            return
+        tag = self.bell.when(mailbox, lambda: self.step(job))
+        if timeout is not None:
+            self.timers[job] = end_of(timeout), mailbox, tag
+
+    def expire(self) -> int:
+        """Returns the milliseconds until the next timer."""
+        for job, (end, mailbox, tag) in tuple(self.timers.items()):
+            if end <= time.monotonic():
+                self.bell.cancel(mailbox, tag)
+                self.step(job)
+        return min((max(math.ceil(1000 * (end - time.monotonic())), 0)
+                    for end, _, _ in self.timers.values()), default=-1)
+
+    def run(self) -> None:
+        signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())  # they are the application's
+        with mutex:
+            if self.runs:
+                return
+            self.runs, self.thread = True, threading.current_thread()
+        while True:
+            self.bell.answer()
+            ms = self.expire()
+            with mutex:
+                if not self.bell.callbacks:
+                    self.runs = False
+                    return
+            wait_for_mailbox(self.bell.name, ms)
+
+
+_runners: dict[int, _Runner] = {}  # by process; the jobs of a parent stay suspended
+
+
+def _runner() -> _Runner:
+    return _runners.get(process()) or _runners.setdefault(process(), _Runner())
+
+
+def start(job: Job) -> None:
+    runner = _runner()
+    with mutex:
+        runner.bell.when(None, lambda: runner.step(job))
+        runs = runner.runs
+    if not runs:
+        try:
+            without_mutex(threading.Thread(target=runner.run, name="coord", daemon=True).start)
+        except RuntimeError:  # Python 3.12 starts none for an atexit function, whose calls need none
+            if threading.main_thread().is_alive():
+                raise
+
+
+def is_current() -> bool:
+    return _runner().thread is threading.current_thread()
+
+
+async def rested(caller_wait: Wait) -> None:
+    """Waits until the thread sleeps or has ended. If it wanted the GIL during a fork without
+    Python's hooks, the child would wait for it for ever."""
+    runner, end = _runner(), end_of(REST_S)
+    while not (lib.mailbox_is_awaited(runner.bell.name) or is_current() or time.monotonic() > end):
+        if not runner.bell.callbacks and not (runner.thread and runner.thread.is_alive()):
+            return
+        await caller_wait(Mailbox(), 0.001)

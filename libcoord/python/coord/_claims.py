@@ -1,0 +1,256 @@
+"""One acquire of a lock, a permit or a leadership, and its grant.
+
+A grant has one rule: every end but its own release sets `lost`, and a lost grant is released."""
+
+import dataclasses
+import logging
+from typing import TYPE_CHECKING, Any
+
+from . import _background, errors
+from ._admission import Ticket
+from ._connection import FOREVER, UINT32_MAX, Call, ignore
+from ._native import ffi, lib
+from ._values import Sequencer, SessionState, c_ms, c_number, c_text, text_of
+from ._waiting import Mailbox, Wait, end_of, left_until, mutex
+
+if TYPE_CHECKING:
+    from ._cell import BaseCell
+
+# A function of the library, and its arguments between the session and the timeout.
+Request = tuple[Any, tuple[object, ...]]
+
+_REVOKED = "it was taken by force"
+_LAPSED = "the cell did not renew the lease in time"
+_EXPIRED = "the session has expired or was killed"
+
+
+@dataclasses.dataclass(frozen=True)
+class Wish:
+    paths: tuple[str, ...]
+    timeout: float | None
+    delay: float
+    transient: bool
+    shared: bool = False
+    limit: int | None = None  # of a semaphore
+    value: bytes | None = None  # of an election
+
+    def request(self, try_timeout: float | None) -> Request:
+        options = ffi.new("coord_lock_options *", lib.coord_lock_options_init)
+        options.shared, options.transient = self.shared, self.transient
+        options.try_deadline_ms = c_ms(try_timeout, "timeout")
+        options.delay_ms = c_ms(self.delay, "delay", UINT32_MAX)
+        paths = [ffi.new("char[]", c_text(path, "path")) for path in self.paths]
+        what: tuple[object, ...]
+        if self.value is not None:
+            function, what = lib.coord_campaign_with_async, (paths[0], self.value, len(self.value))
+        elif self.limit is not None:
+            function = lib.coord_semaphore_acquire_async
+            what = paths[0], c_number(self.limit, "limit", 32)
+        else:
+            function, what = lib.coord_lock_acquire_all_async, (paths, len(paths))
+        return function, (*what, options)
+
+
+class Claim:
+    """A loss is permanent, even if the session recovers."""
+
+    def __init__(self, cell: "BaseCell", wish: Wish, owner: object) -> None:
+        self.wish, self.count = wish, len(wish.paths)
+        self.cell = cell  # a held lock keeps its cell from being garbage-collected
+        self.connection = cell._ready()
+        self.ticket = Ticket(self.connection.admission, owner)
+        self.lock = self.election = ffi.NULL  # owned; with an election, the lock is borrowed
+        self.sequencers: tuple[Sequencer, ...] = ()
+        self.session_id = self.lapses_count = 0  # at the grant
+        self.reason = ""  # of the loss
+        self.lost = Mailbox()
+        self.keeping: Call | None = None  # it has taken the handle
+        self.lingers = False  # it is lost, and waits for its lock delay
+
+    def __str__(self) -> str:
+        return ", ".join(sequencer.path for sequencer in self.sequencers)
+
+    async def acquire(self, wait: Wait, request: Request, timeout: float | None) -> None:
+        connection, wish = self.connection, self.wish
+        function, arguments = request
+        if timeout is None or c_ms(timeout, "timeout") != 0:  # a try does not wait, not even here
+            # A semaphore's queue is a lock too.
+            self.ticket.join((wish.paths, wish.shared), self.count + (wish.limit is not None))
+            if not self.ticket.asks:
+                timeout = await self._await_turn(wait, timeout)
+
+        def start(session: Any, *rest: object) -> Any:
+            self.session_id = lib.coord_session_id(session)
+            return function(session, *arguments, *rest)
+
+        await connection.call(wait, timeout, start, self._take)
+        _background.log(logging.DEBUG, "%s: acquired", self.sequencers[0])
+        if not self.safe_ms():  # a caller that comes late must not begin
+            raise connection.closed_error() if connection.closed else errors.LockLost(
+                f"the lock was lost before its grant was taken: {self.reason}")
+
+    async def _await_turn(self, wait: Wait, timeout: float | None) -> float | None:
+        """Returns the time that is left."""
+        end = end_of(timeout)
+        await wait(self.ticket.turn, timeout)
+        if not self.ticket.asks:
+            raise errors.Timeout("the lock was not granted before the timeout; this cell holds or "
+                                 f"waits for {self.connection.admission.load} locks")
+        return left_until(end, 0.001)
+
+    def _take(self, result: Any) -> None:
+        lock = result.lock or ffi.cast("coord_lock *", lib.coord_election_lock(result.election))
+        for index in range(self.count):
+            self.sequencers += (Sequencer(text_of(lib.coord_lock_sequencer_at(lock, index))),)
+        self.lapses_count = lib.mailbox_lapses_count(self.connection.notices.name)
+        with mutex:
+            self.lock, self.election = lock, result.election
+            result.lock = result.election = ffi.NULL
+            self.connection.grants.add(self)
+            self.ticket.hold(self.count)
+
+    # ---- the loss ----
+
+    def safe_ms(self) -> int:
+        """Reads the clock, so a process that wakes up from a pause sees a loss at once."""
+        connection = self.connection
+        closed = connection.closed
+        with mutex:
+            if self.keeping is not None and (error := self.keeping.error()) is not None:
+                reason = f"keep() has failed: {error}"
+            elif self.keeping is not None and self.keeping.result is None:
+                if connection.state() == SessionState.SAFE:
+                    return 0
+                reason = _LAPSED
+            elif not self.lock:
+                return 0
+            else:
+                ms: int = lib.coord_lock_safe_ms(self.lock)
+                has_lapsed = self.lapses_count != lib.mailbox_lapses_count(connection.notices.name)
+                if ms and not (closed or has_lapsed or self.reason):
+                    return ms
+                reason = ("it belongs to the parent process" if connection.inherited else
+                          "the cell was closed" if connection.closed else
+                          _EXPIRED if self.session_id != connection.session_id() else
+                          _REVOKED if lib.coord_lock_lost(self.lock) and not has_lapsed else _LAPSED)
+            is_news = self._lose(reason)
+        if is_news:
+            self._log_loss()
+        return 0
+
+    review = safe_ms
+
+    def lose(self, reason: str) -> None:
+        with mutex:
+            is_news = self._lose(reason)
+        if is_news:
+            self._log_loss()
+
+    def _lose(self, reason: str) -> bool:
+        is_news, self.reason = not self.reason, self.reason or reason
+        self.lost.seal()
+        self.ticket.leave()
+        if reason == _LAPSED and self.wish.delay:
+            if not self.lingers:
+                _background.start(self._linger())
+                self.lingers = True
+        # With lets_go_late the lease is not renewed until the release, so a lapse follows.
+        elif reason != _REVOKED or not self.connection.settings.lets_go_late:
+            self.drop()
+        return is_news
+
+    def _log_loss(self) -> None:
+        _background.log(logging.INFO if self.connection.closed else logging.WARNING,
+                        "%s: the lock was lost: %s", str(self), self.reason)
+
+    async def _linger(self) -> None:
+        """A release has no lock delay, but the holder may still be at work."""
+        await _background.wait(self.connection.closing, self.wish.delay)
+        self.drop()
+
+    def is_lost(self) -> bool:
+        return not self.safe_ms() and bool(self.reason)
+
+    def check(self) -> None:
+        if self.is_lost():
+            raise errors.LockLost(f"{self}: the lock was lost: {self.reason}")
+
+    # ---- the release ----
+
+    def _unlock(self, ms: int, done: Any, context: Any) -> Any:
+        function = lib.coord_resign_async if self.election else lib.coord_unlock_async
+        handle, self.lock, self.election = self.election or self.lock, ffi.NULL, ffi.NULL
+        return function(handle, ms, done, context)
+
+    def drop(self) -> None:
+        """Releases in the background, unless that was done."""
+        with mutex:
+            if self.lock:
+                self._unlock(FOREVER, ffi.NULL, ffi.NULL)
+            self.ticket.leave()
+            self.connection.grants.discard(self)
+
+    async def release(self, wait: Wait) -> None:
+        """The library goes on releasing after a timeout or an interrupt. The caller drops it."""
+        if self.safe_ms() > 0:
+            call, ms = Call(), c_ms(self.connection.settings.timeout, "timeout")
+            with mutex:
+                call.started(self._unlock(ms, lib.post_result, call.name))
+            _background.log(logging.DEBUG, "%s: released", self.sequencers[0])
+            await wait(call, None)
+            error = call.error()
+            if isinstance(error, errors.NotHeld):
+                self.lose(_REVOKED)
+            elif isinstance(error, errors.Expired) and not self.connection.closed:
+                self.lose(_EXPIRED)
+        if self.reason:
+            self.check()
+
+    async def keep(self, wait: Wait, seconds: float, note: str) -> Sequencer:
+        """The library releases a lock that it does not keep, so the arguments are checked here."""
+        keep_ms, text = c_ms(seconds, "seconds"), c_text(note, "note")
+        if self.election or self.count > 1:
+            raise errors.Invalid("only a single lock or permit can be kept")
+        if not 0 < keep_ms <= lib.COORD_KEEP_MS_MAX:
+            raise errors.Invalid("seconds: must be between 1 ms and 30 days")
+        if len(text) > lib.COORD_NOTE_BYTES_MAX or text != note.encode(errors="ignore"):
+            raise errors.Invalid(f"note: must be UTF-8 of at most {lib.COORD_NOTE_BYTES_MAX} bytes")
+        call = Call()
+        try:
+            with mutex:
+                if not self.safe_ms():
+                    self.check()
+                    raise errors.NotHeld("the lock is not held")
+                lock, self.lock, self.keeping = self.lock, ffi.NULL, call
+                call.started(lib.coord_lock_keep_async(lock, keep_ms, text, FOREVER, lib.post_result,
+                                                       call.name))
+            await wait(call, self.connection.settings.timeout)
+            result, error = call.result, call.error()
+            if error is not None or result is None:
+                raise error or errors.MaybeApplied("the cell did not answer in time; the lock is released")
+            self.check()
+            self.drop()
+            return Sequencer(text_of(result.sequencer))
+        except BaseException:
+            if self.keeping is call:
+                if not self.is_lost():
+                    self.lose("keep() did not finish")
+                _background.start(self._undo_keep(call))
+            raise
+
+    async def _undo_keep(self, call: Call) -> None:
+        """Nobody has learnt the sequencer. Without an answer, it is that of the exclusive lock."""
+        await _background.wait(call, None)
+        error = call.error()
+        if error is not None and not isinstance(error, (errors.MaybeApplied, errors.Expired)):
+            return
+        kept = (self.sequencers[0] if error else text_of(call.result.sequencer)).encode()
+        while True:
+            try:
+                return await self.connection.call(
+                    _background.wait, None,
+                    lambda session, *rest: lib.coord_kept_release_async(session, kept, *rest), ignore)
+            except errors.Expired:
+                continue
+            except errors.Error:  # it was not kept, or the cell is closed
+                return

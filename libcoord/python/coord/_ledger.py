@@ -1,0 +1,169 @@
+"""The grants of one Lock object, and which of them a call means.
+
+A call means the grant of its caller, or else the only one. If that leaves a choice that matters,
+the call is refused: a wrong release would let a rival in, and a wrong answer would hide a loss."""
+
+import inspect
+import types
+from collections.abc import Callable
+
+from . import errors
+from ._callers import Caller
+from ._claims import Claim
+from ._waiting import mutex, process
+
+LOST_MAX = 2048  # lost grants that still await a release(); beyond it the oldest is forgotten
+
+_SUSPENDS = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
+_ADVICE = "use the grant that `with` yields or grant() returns"
+_SEVERAL = f"this Lock has several grants, and the caller's is not known; {_ADVICE}"
+
+
+class Entry:
+    """A grant, until the program ends it. A lost one stays, so that its release finds it."""
+
+    in_block = False
+    frame: types.FrameType | None = None  # of a block that another thread or task may resume
+    stop_cancelling: Callable[[], bool] | None = None  # of a block under asyncio
+    is_seen = False  # the program can tell it from the others
+    is_superseded = False  # it is lost, and its caller has acquired again
+    twin: Claim | None = None  # a lost grant; it is not known which of the two was released
+
+    def __init__(self, claim: Claim, callers: tuple[Caller, ...]) -> None:
+        self.claim = claim
+        self.callers = callers  # who ran the acquire, and who had it run
+
+    def begin_block(self, frame: types.FrameType | None) -> None:
+        self.in_block = True
+        self.frame = frame if frame is not None and frame.f_code.co_flags & _SUSPENDS else None
+
+    def claim_for(self, caller: Caller) -> Claim:
+        """The claim whose loss concerns the caller."""
+        return self.twin if self.twin is not None and caller not in self.callers else self.claim
+
+
+class Ledger:
+    def __init__(self) -> None:
+        self.entries: list[Entry] = []  # oldest first
+        self.last: Entry | None = None
+        self.exits_count = 0  # of blocks that have ended, but are not identified
+
+    def __del__(self) -> None:
+        for entry in getattr(self, "entries", ()):  # an interrupt can end __init__
+            if (entry.in_block or entry.twin) and entry.claim.safe_ms():
+                entry.claim.lose("its Lock was garbage-collected")
+
+    def _of(self, caller: Caller) -> list[Entry]:
+        return [entry for entry in tuple(self.entries) if caller in entry.callers]
+
+    def admit(self, callers: tuple[Caller, ...]) -> None:
+        """Before an acquire."""
+        here = process()
+        for entry in tuple(self.entries):
+            claim = entry.claim
+            if claim.connection.process != here:
+                entry.is_superseded = True
+                if not entry.in_block:
+                    self.remove(entry)
+            elif entry.callers[:1] == callers[:1] and (entry.in_block or not claim.is_lost()):
+                raise errors.Invalid("the lock is not reentrant, and the caller holds it already"
+                                     + "; call grant() for each permit" * bool(claim.wish.limit))
+            elif callers[-1] in entry.callers and not entry.in_block and claim.is_lost():
+                claim.drop()
+
+    def add(self, entry: Entry) -> None:
+        with mutex:
+            if self.entries:
+                for former in self._of(entry.callers[-1]):
+                    former.is_superseded |= bool(former.claim.reason) and not former.in_block
+                lost = [each for each in self.entries if each.claim.reason and not each.in_block]
+                for former in lost[:-LOST_MAX]:
+                    self.remove(former)
+            self.last = entry
+            self.entries.append(entry)
+
+    def remove(self, entry: Entry) -> None:
+        with mutex:
+            entry.callers, entry.frame = (), None
+            if entry in self.entries:
+                self.entries.remove(entry)
+                if self.exits_count:
+                    self._end_blocks()
+
+    def discard(self, entry: Entry) -> None:
+        """Releases it in the background, unless that was done."""
+        self.remove(entry)
+        entry.claim.drop()
+
+    def meant(self, caller: Caller, surrounding: Entry | None, ends: bool) -> Entry:
+        """The grant that a caller asks about, or that it `ends`."""
+        own = self._of(caller)
+        if not own and surrounding is not None:
+            return surrounding
+        entries = [entry for entry in own or tuple(self.entries)
+                   if not entry.is_superseded or (ends and not own)]
+        if len(entries) > 1:
+            raise errors.Invalid(_SEVERAL)
+        if self.last is None:
+            raise errors.NotHeld("the lock has not been acquired")
+        entry = (entries or own or [self.last])[-1]
+        entry.is_seen = True
+        return entry
+
+    def to_release(self, caller: Caller) -> Entry:
+        """Anybody may release what acquire() took, but not the lock under another's block. The
+        caller holds the mutex."""
+        own = self._of(caller)
+        if entries := [entry for entry in own if not entry.is_superseded]:
+            for entry in own:
+                if entry.is_superseded and not entry.in_block:
+                    self.remove(entry)
+        entries = entries or own or [entry for entry in self.entries if not entry.in_block]
+        if not entries:
+            raise errors.NotHeld("the lock is held by the block of another thread or task"
+                                 if self.entries else "the lock is not held")
+        if len(entries) == 1:
+            return entries[0]
+        if lost := next((entry for entry in entries if entry.claim.is_lost()), None):
+            for entry in entries:  # they stay held until each has had a release
+                entry.twin = lost.claim
+            return lost
+        if any(entry.is_seen or entry.in_block for entry in entries):
+            raise errors.Invalid(_SEVERAL)
+        if not own:  # permits that nobody has told apart are only counted
+            for entry in entries:
+                entry.callers = ()
+        return entries[0]
+
+    def _blocks(self) -> list[Entry]:
+        return [entry for entry in tuple(self.entries) if entry.in_block]
+
+    def block_of(self, caller: Caller, frame: types.FrameType | None) -> Entry | None:
+        """The block that ends, if that is known."""
+        process()
+        blocks = self._blocks()
+        if len(blocks) == 1:
+            return blocks[0]
+        known = ([entry for entry in blocks if frame is not None and entry.frame is frame]
+                 or [entry for entry in blocks if caller in entry.callers])
+        return known[-1] if known else None
+
+    def count_exit(self) -> None:
+        """One of the blocks has ended. All stay held until all have, and a loss concerns each."""
+        with mutex:
+            if not (blocks := self._blocks()):
+                raise errors.NotHeld("the lock is not held")
+            self.exits_count += 1
+            try:
+                for entry in blocks:
+                    entry.claim.check()
+            finally:
+                self._end_blocks()
+
+    def _end_blocks(self) -> None:
+        if self.exits_count >= len(blocks := self._blocks()):
+            self.exits_count = 0
+            for entry in blocks:
+                if entry.stop_cancelling is not None:
+                    entry.stop_cancelling()
+                self.discard(entry)

@@ -1,0 +1,197 @@
+#!/usr/bin/python3
+"""The one rule of a Python grant, and which grant a call on a shared Lock means."""
+
+import asyncio
+import concurrent.futures
+import contextlib
+import multiprocessing.pool
+import operator
+import time
+
+import cell
+import package
+
+import coord
+
+WAIT_S = cell.deadline(10)
+
+
+class Scene(package.Connected):
+    def setUp(self):
+        super().setUp()
+        self.path = "/" + self._testMethodName
+        self.lock = self.c.lock(self.path)
+        self.pool = self.enterContext(concurrent.futures.ThreadPoolExecutor(1))
+
+    def in_pool(self, *job):
+        return self.pool.submit(*job).result(WAIT_S)
+
+    def impatient(self):
+        def connect():
+            with contextlib.suppress(coord.Unavailable):
+                return self.connect(timeout=1, ttl=60)
+        return cell.until(connect, 20, "it connects within a second")
+
+    def force(self, holder):
+        lost = holder.lost
+        self.cell.ok("unlock", "--force", holder.sequencer.path)
+        cell.until(lost.is_set, 10, "the loss is known")
+
+
+class Rule(Scene):
+    def test_a_keep_with_bad_arguments_changes_nothing(self):
+        with self.lock as grant:
+            for arguments in (60, "x" * 300), (60, "\udc80"), (0,), (None,), (31 * 86400,):
+                self.assertRaises(coord.Invalid, grant.keep, *arguments)
+            self.c.check_sequencer(grant.sequencer)
+
+    def test_a_keep_that_the_cell_refuses_is_a_loss(self):
+        self.c.create(self.path, ephemeral=True)
+        with self.assertRaisesRegex(coord.LockLost, "keep"), self.lock as grant:
+            self.assertRaises(coord.Ephemeral, grant.keep, 60)
+            self.assertTrue(grant.lost)
+
+    def test_a_keep_without_an_answer_is_a_loss_and_is_undone(self):
+        grant = self.impatient().lock(self.path, shared=True).grant()
+        with self.silence():
+            self.assertRaises(coord.MaybeApplied, grant.keep, 3600)
+        self.assertRaises(coord.LockLost, grant.release)
+        self.await_no_claim(self.path)
+
+    def test_what_an_outage_loses_is_released_after_its_lock_delay(self):
+        c = self.connect(ttl=2, lets_go_late=True)
+        locks = c.elect(self.path + "/e"), c.semaphore(self.path + "/s", 1), c.lock(self.path, delay=1)
+        for lock in locks:
+            lock.acquire()
+        with self.silence():
+            free_from = time.monotonic() + lock.safe_for + 1
+            self.assertTrue(all(lock.lost.wait(WAIT_S) for lock in locks))
+        with self.lock.grant(WAIT_S):
+            self.assertGreater(time.monotonic(), free_from - 0.01)
+        self.await_no_claim(self.path)
+
+    def test_with_lets_go_late_a_forgotten_grant_ends_with_its_lease(self):
+        for is_killed in False, True:
+            c = self.connect(ttl=2, lets_go_late=True)
+            grant = c.lock(self.path).grant()
+            free_from = time.monotonic() + grant.safe_for
+            self.enterContext(self.cell.begin(*(("session", "kill", str(c.session_id)) if is_killed
+                                                else ("unlock", "--force", self.path))))
+            with self.lock.grant(WAIT_S):
+                self.assertTrue(grant.lost and time.monotonic() > free_from - 0.01)
+
+    def test_the_loss_of_one_path_releases_the_others(self):
+        self.c.lock(self.path + "/a", self.path + "/b").acquire()
+        self.cell.ok("unlock", "--force", self.path + "/a")
+        self.await_no_claim(self.path)
+
+    def test_a_block_does_not_begin_with_a_grant_that_is_lost(self):
+        async def main():
+            async with coord.aio.connect(self.cell.endpoints) as c:
+                task = asyncio.create_task(c.lock(self.path).__aenter__())
+                await asyncio.sleep(0)
+                cell.until(self.lock.locked, 10, "it is granted while the loop is blocked")
+                self.cell.ok("unlock", "--force", self.path)
+                with self.lock, self.assertRaises(coord.NotHeld):
+                    await task
+        asyncio.run(main())
+
+    def test_a_grant_never_stands_for_the_next(self):
+        first = self.in_pool(self.lock.grant)
+        self.force(first)
+        with self.in_pool(self.lock.grant) as second:
+            for _ in range(2):
+                self.assertRaises(coord.LockLost, first.release)
+            self.c.check_sequencer(second.sequencer)
+        with self.lock as third:
+            self.assertRaises(coord.NotHeld, second.release)
+        with self.lock:
+            self.assertEqual((third.safe_for, bool(third.lost), bool(first.lost)), (0, False, True))
+
+    def test_a_try_at_a_silent_cell_raises_at_the_timeout(self):
+        c = self.impatient()
+        with self.silence(), concurrent.futures.ThreadPoolExecutor() as pool:
+            began = time.monotonic()
+            tries = [pool.submit(lock.acquire, False)
+                     for lock in (c.lock(self.path), c.elect(self.path), c.semaphore(self.path, 2))]
+            self.assertEqual({type(each.exception()) for each in tries}, {coord.Timeout})
+            cell.check_speed("seconds of a try", time.monotonic() - began, 3)
+        self.await_no_claim(self.path)
+
+
+class Sharing(Scene):
+    def test_a_stale_release_does_not_free_the_next_holder(self):
+        other = self.enterContext(multiprocessing.pool.ThreadPool(1)).apply
+        pairs: list = [(self.in_pool, operator.call), (operator.call, self.in_pool),
+                       (self.in_pool, self.in_pool), (other, other)]
+        for acquirer, releaser in pairs:
+            acquirer(self.lock.acquire)
+            self.force(self.lock)
+            acquirer(self.lock.acquire)
+            self.assertRaises(coord.LockLost, releaser, self.lock.release)
+            self.assertTrue(self.lock.locked())
+            self.assertRaises(coord.LockLost, releaser, self.lock.release)  # this one may be the loser
+            self.assertFalse(self.lock.locked())
+
+    def test_a_caller_that_acquires_again_need_not_release_what_it_lost(self):
+        def lead():
+            self.lock.acquire()
+            self.force(self.lock)
+            self.lock.acquire()
+            self.lock.release()
+            self.assertFalse(self.lock.locked())
+        lead()
+        self.in_pool(lead)
+
+    def test_permits_are_only_counted_until_the_program_tells_them_apart(self):
+        permits = self.c.semaphore(self.path, 2)
+        for job in permits.acquire, permits.acquire, permits.release, permits.release:
+            self.in_pool(job)
+        for _ in range(2):
+            self.in_pool(lambda: permits.acquire() and permits.sequencer)
+        self.assertRaisesRegex(coord.Invalid, "several", self.in_pool, permits.release)
+        self.assertEqual(len(permits.holders()), 2)
+
+    def test_a_block_in_a_generator_ends_its_own_grant_in_any_thread(self):
+        def dependency():
+            with permits as grant:
+                yield grant
+        permits = self.c.semaphore(self.path, 3)
+        blocks = [dependency() for _ in range(3)]
+        grants = [self.in_pool(next, block) for block in blocks]
+        for index in 1, 2, 0:
+            self.c.check_sequencer(grants[index].sequencer)
+            self.in_pool(list, blocks[index])
+            self.assertRaises(coord.StaleSequencer, self.c.check_sequencer, grants[index].sequencer)
+
+    def test_blocks_that_cannot_be_told_apart_end_together(self):
+        permits, stacks = self.c.semaphore(self.path, 2), [contextlib.ExitStack() for _ in range(2)]
+        for stack in stacks:
+            self.in_pool(stack.enter_context, permits)
+        stacks[1].close()
+        self.assertEqual(len(permits.holders()), 2)
+        stacks[0].close()
+        self.await_no_claim(self.path)
+
+    def test_with_wait_for_the_loser_is_told(self):
+        async def job(lock, inside, leave):
+            await asyncio.wait_for(lock.acquire(), WAIT_S)
+            inside.set()
+            await leave.wait()
+            await asyncio.shield(lock.release())
+
+        async def main():
+            async with asyncio.timeout(WAIT_S), coord.aio.connect(self.cell.endpoints) as c:
+                lock, inside, leave = c.lock(self.path), asyncio.Event(), asyncio.Event()
+                first = asyncio.create_task(job(lock, inside, leave))
+                await inside.wait()
+                self.force(lock)
+                await job(lock, inside, inside)
+                leave.set()
+                with self.assertRaises(coord.LockLost):
+                    await first
+        asyncio.run(main())
+
+
+if __name__ == "__main__":
+    cell.main()
