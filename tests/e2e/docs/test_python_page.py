@@ -2,8 +2,12 @@
 """Installs the Python package as docs/use/python.md says, and runs the page's programs."""
 
 import os
+import platform
+import re
+import shutil
 import sys
 import tarfile
+import unittest
 
 import cell
 import manual
@@ -11,6 +15,7 @@ import package
 
 PAGE = "use/python.md"
 PROGRAMS = [block for block in manual.blocks(PAGE) if block.language == "python"]
+PACK = [cell.ROOT + "/tools/wheel/build", "--build", os.path.dirname(cell.BIN)]
 
 
 class Python(manual.Page):
@@ -41,15 +46,58 @@ class Python(manual.Page):
                              "coord.connect(witness=True).close()", PATH="/usr/bin:/bin")
         self.assertRegex(said, f"fencing token .*:/jobs/nightly\n{self.folder}/venv/")
 
-    def test_a_wheel_installs(self):
-        # The small form packs the extension that is built already.
-        built = cell.sized(f"--config-settings build={os.path.dirname(cell.BIN)} ", "")
-        self.names = {"/path/to/clone": built + cell.ROOT}
-        if not cell.FULL:  # and the environment borrows the system's pip
+    def test_the_wheels_install_and_carry_their_libraries(self):
+        self.names = {"/path/to/clone/tools/wheel/build": " ".join(cell.sized(PACK, PACK[:1]))}
+        if not cell.FULL:  # the environment borrows the system's pip
             self.names |= {"venv --": "venv --without-pip --", "venv/bin/pip": "venv/bin/python -m pip"}
         self.succeeds("bash", "-ec", self._real(self.documented("Install", "sh"), ""),
                       PIP_NO_INDEX="1", PIP_DISABLE_PIP_VERSION_CHECK="1")
         self.works_installed()
+        site, = self.folder.glob("venv/lib/*/site-packages")
+        said = self.succeeds("ldd", *(str(site / name) for name in (
+            "coord/_native.abi3.so", "coord/coord-witness", "coord_server/coordd", "coord_server/coordctl")))
+        self.assertLessEqual(set(re.findall(rf"(\S+) => (?!{site})", said)), {"libc.so.6", "libm.so.6"})
+        for name in "coord", "coord_server":
+            licences, = site.glob(name + "-*/licenses")
+            self.assertIn("Apache", (licences / "LICENSE").read_text())
+            for library in os.listdir(site / name / "libs"):
+                terms, = re.findall(rf"^...{re.escape(library[3:])}: (\S+);", (licences / "SOURCES").read_text(), re.M)
+                self.assertRegex((licences / terms).read_text(), "(?i)copyright")
+
+    def runs_the_manual(self, folder, *python):
+        """With nothing but the two wheels, which are unpacked in `folder`."""
+        for wheel in self.succeeds(*PACK, "dist").split():
+            self.succeeds(sys.executable, "-m", "pip", "install", "--no-index", "--no-deps", "--target", str(folder), wheel)
+        (folder / "test_manual.py").write_text(
+            f"{PROGRAMS[-1].text}\ndef test_the_first(coord_server):\n    exec({PROGRAMS[0].text!r})\n")
+        self.assertIn("3 passed", self.succeeds(*python, "-m", "pytest", "test_manual.py"))
+
+    @cell.full_only
+    @unittest.skipUnless(os.getuid() == 0, "needs root")
+    def test_the_wheels_work_in_a_root_with_only_python(self):
+        self.succeeds("unshare", "--mount", "mmdebstrap", "--mode=root", "--variant=extract",
+                      "--include=python3-pytest,python3-cffi-backend",
+                      platform.freedesktop_os_release()["VERSION_CODENAME"], "root")
+        root = self.folder / "root"
+        for name in "sqlite3", "ssl", "crypto", "xxhash":  # of optional modules
+            for library in root.glob(f"usr/lib/*/lib{name}.so*"):
+                library.unlink()
+        for name in "proc", "tmp":
+            (root / name).mkdir(exist_ok=True)
+        self.runs_the_manual(root / "app", "env", "-i", shutil.which("unshare"), "--root=root", "--wd=/app",
+                             "--mount-proc", "/usr/bin/python3")
+
+    @cell.full_only
+    @unittest.skipUnless(shutil.which("micromamba"), "needs micromamba")
+    def test_the_newest_cpython(self):
+        python = f"{self.folder}/newest/bin/python"
+        done = cell.run(["micromamba", "create", "-y", "-p", f"{self.folder}/newest", "-c", "conda-forge",
+                         "python-gil", "cffi", "pytest"], 600)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        print(self.succeeds(python, "--version"))
+        self.runs_the_manual(self.folder / "app", "env", "-i", "-C", "app", python)
+        for name in "basics", "grants", "process", "shared_lock":
+            self.succeeds(python, f"{cell.ROOT}/tests/e2e/library/test_python_{name}.py", COORD_BIN=cell.BIN)
 
     @cell.full_only
     def test_a_git_url_installs(self):
@@ -58,14 +106,14 @@ class Python(manual.Page):
         self.works_installed()
 
     def test_a_build_without_its_tools_says_what_to_install(self):
-        done = cell.run(["env", f"PATH={self.folder}", f"PYTHONPATH={cell.ROOT}/libcoord/python", sys.executable,
+        done = cell.run(["env", f"PATH={self.folder}", f"PYTHONPATH={cell.ROOT}/tools/wheel", sys.executable,
                          "-B", "-c", "import backend; backend.build_wheel('.')"], cwd=self.folder)
         self.assertEqual(done.returncode, 1)
         self.assertRegex(done.stderr, "^coord: .*cmake.*install-deps build")
 
     def test_the_source_archive_can_be_configured(self):
         name = self.succeeds(sys.executable, "-B", "-c", "import backend; print(backend.build_sdist('.'))",
-                             PYTHONPATH=cell.ROOT + "/libcoord/python").strip()
+                             PYTHONPATH=cell.ROOT + "/tools/wheel").strip()
         with tarfile.open(self.folder / name) as archive:
             archive.extractall(self.folder)
         said = self.succeeds("cmake", "-S", name.removesuffix(".tar.gz"), "-B", "build", "-DCOORD_PROGRAMS=OFF")
