@@ -41,7 +41,8 @@ class BaseCell:
         timeout       seconds for connecting, and for each call that does not wait for a lock.
         lets_go_late  a lock that is taken by force passes on only when this program releases it,
                       or when the lease ends.
-        witness       a small process reports the death of this one, so its locks pass on at once."""
+        witness       the locks pass on as soon as this process and its subprocesses are dead, but a
+                      subprocess with start_new_session or setsid is not seen."""
         self._connection: Connection | None = None
         self._closed = False
         self._listeners: Listeners = {}

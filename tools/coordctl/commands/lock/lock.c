@@ -253,7 +253,7 @@ static const struct command rows[] = {
          "If the lease is about to expire, CMD gets TERM and then KILL before another\n"
          "client can acquire the lock, and the exit code is 76. A guardian process does\n"
          "this even if coordctl is killed or stopped. The option --contain extends it to\n"
-         "processes that left CMD's group. CMD should pass the sequencer to external\n"
+         "descendants that called setsid. CMD should pass the sequencer to external\n"
          "services as a fencing token.\n"
          "\n"
          "If coordctl is killed, a witness process tells the cell once CMD is dead. The\n"
