@@ -15,7 +15,7 @@ from pathlib import Path
 import cell
 import small_disk
 
-CHANGER = os.path.join(cell.BIN, "../tests/changer")
+CHANGER = os.path.join(cell.HELPERS, "changer")
 WAIT_S = 60
 
 
@@ -70,6 +70,7 @@ class Render(unittest.TestCase):
         self.begin("/busy", settle="200ms").line()
         victim = self.begin("/busy", target="killed", settle="0")
         victim.line()
+        chance = random.Random(cell.SEED)
         began = kill_at = time.monotonic()
         changer = self.change(count, 5800, "/busy")
         latest, kills = {"out": 0, "killed": 0}, 0
@@ -83,7 +84,7 @@ class Render(unittest.TestCase):
                 victim.__exit__()
                 victim = self.begin("/busy", target="killed", settle="0")
                 kills += 1
-                kill_at = time.monotonic() + random.uniform(0, 0.2)
+                kill_at = time.monotonic() + chance.uniform(0, 0.2)
             time.sleep(0.001)
         ended = time.monotonic()
         self.assertEqual(changer.wait(), 0, changer.complained())

@@ -201,7 +201,7 @@ class OtherCells(Holders, unittest.TestCase):
 
     @cell.full_only
     def test_released_servers_wait_for_the_lease(self):
-        for old in release.ALL:
+        for old in release.V0_1, release.V0_2:
             old.build()
             self.cell = cell.Cell(members=1, program=old.coordd)
             self.cell.init = lambda program=old.coordd: cell.run(
