@@ -117,7 +117,7 @@ function(coord_carry_grpc target)
         return()
     endif()
     set_target_properties(${target} PROPERTIES COORD_CARRIES_GRPC ON)
-    set(tuning ${PROJECT_SOURCE_DIR}/cmake/grpc_carried.c ${PROJECT_SOURCE_DIR}/cmake/grpc_late_tags.c)
+    set(tuning ${PROJECT_SOURCE_DIR}/coordd/net/shim/grpc_carried.c ${PROJECT_SOURCE_DIR}/coordd/net/shim/grpc_late_tags.c)
     set(names
         ABSL_DETECTION="${COORD_ABSL_DETECTION}"
         GRPC_BEGIN_OP="${COORD_GRPC_BEGIN_OP}"

@@ -9,7 +9,7 @@
 #include "coordd/host/exit_codes.h"
 #include "coordd/os/random.h"
 #include "coordd/os/say.h"
-#include "coordd/state/links.h"
+#include "coordd/state/byzantine/links.h"
 
 static int check_backup(const struct epoch_config *c, const struct backup_info *info)
 {

@@ -7,7 +7,7 @@
 #include <sys/resource.h>
 
 #include "coordd/host/journal.h"
-#include "coordd/net/connection.h"
+#include "coordd/net/shim/connection.h"
 
 enum {
     COMMITS_MIN = 3, /* the median of fewer says nothing of the disk */

@@ -13,7 +13,7 @@
 #include "coordd/admin/verify.h"
 #include "coordd/os/clock.h"
 #include "coordd/os/log.h"
-#include "coordd/state/links.h"
+#include "coordd/state/byzantine/links.h"
 #include "libcoord/base/check.h"
 
 struct candidate {

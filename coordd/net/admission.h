@@ -6,8 +6,8 @@
 #ifndef COORD_NET_ADMISSION_H
 #define COORD_NET_ADMISSION_H
 
-#include "coordd/net/connection.h"
 #include "coordd/net/rejection.h"
+#include "coordd/net/shim/connection.h"
 #include "coordd/net/tls.h"
 
 #define ADMISSION_WANTS_TLS "this cell wants TLS: set COORD_TLS"

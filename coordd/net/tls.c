@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "coordd/daemon/tls_files.h"
-#include "coordd/net/connection.h"
+#include "coordd/net/shim/connection.h"
 #include "libcoord/base/check.h"
 
 struct tls {

@@ -12,7 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "coordd/net/intake.h"
+#include "coordd/net/shim/intake.h"
 #include "libcoord/base/check.h"
 
 struct tls_socket {

@@ -12,8 +12,8 @@
 
 #include "coordd/daemon/address.h"
 #include "coordd/net/admission.h"
-#include "coordd/net/intake.h"
 #include "coordd/net/resolver.h"
+#include "coordd/net/shim/intake.h"
 #include "coordd/rpc/rpc.h"
 #include "coordd/rpc/unary.h"
 #include "libcoord/base/list.h"

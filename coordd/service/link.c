@@ -6,8 +6,8 @@
 #include "coordd/service/access.h"
 #include "coordd/service/audit.h"
 #include "coordd/service/inner.h"
+#include "coordd/state/byzantine/links.h"
 #include "coordd/state/epoch.h"
-#include "coordd/state/links.h"
 #include "coordd/state/quota.h"
 
 enum {

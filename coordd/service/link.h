@@ -1,4 +1,4 @@
-/* link.h - the service in a Byzantine cell (coordd/bft_replica/README.md).
+/* link.h - the service in a Byzantine cell (coordd/byzantine/replica/README.md).
  *
  * Every server runs it as a leader that is never deposed. Its session streams are the links, and
  * one block is one step. The replica applies each command itself and calls service_applied, so

@@ -3,6 +3,8 @@ add_library(coord_state STATIC
     acl.c
     acl_right.c
     apply.c
+    byzantine/links.c
+    byzantine/root.c
     command.c
     command_authorize.c
     command_check.c
@@ -26,7 +28,6 @@ add_library(coord_state STATIC
     ledger.c
     ledger_order.c
     limits.c
-    links.c
     load.c
     lock.c
     node.c
@@ -37,7 +38,6 @@ add_library(coord_state STATIC
     record.c
     records.c
     revocations.c
-    root.c
     scan.c
     seen.c
     semaphore.c

@@ -17,8 +17,8 @@
 #ifndef COORD_STATE_LEDGER_H
 #define COORD_STATE_LEDGER_H
 
+#include "coordd/state/byzantine/root.h"
 #include "coordd/state/record.h"
-#include "coordd/state/root.h"
 #include "libcoord/base/avl.h"
 
 struct ledger_list {

@@ -3,11 +3,11 @@
 #define COORD_STATE_MACHINE_H
 
 #include "coordd/state/acl.h"
+#include "coordd/state/byzantine/links.h"
 #include "coordd/state/history.h"
 #include "coordd/state/keep.h"
 #include "coordd/state/ledger.h"
 #include "coordd/state/limits.h"
-#include "coordd/state/links.h"
 #include "coordd/state/quota.h"
 #include "coordd/state/record.h"
 #include "coordd/state/revocations.h"

@@ -2,7 +2,7 @@
  *
  * The tree is binary and belongs to view 1, whose leader is member 1. Node 1 is the opening block,
  * and node n has the children 2n and 2n + 1. */
-#include "coordd/bft/choice.h"
+#include "coordd/byzantine/agreement/choice.h"
 #include "tests/support/runner.h"
 
 enum { NODES = 8, LEADER = 1 };

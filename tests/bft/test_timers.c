@@ -1,5 +1,5 @@
 /* test_timers.c - one server's part in leases, lock delays and kept locks. */
-#include "coordd/bft/codec.h"
+#include "coordd/byzantine/agreement/codec.h"
 #include "coordd/state/keep.h"
 #include "tests/bft/caller.h"
 

@@ -1,5 +1,5 @@
 /* test_gate.c - what members and local users may ask. */
-#include "coordd/byzantine/gate.h"
+#include "coordd/byzantine/host/gate.h"
 #include "tests/support/runner.h"
 
 /* ExecuteRequests: read {status {}}, read {get {}}, and step_down {}. */

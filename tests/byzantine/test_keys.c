@@ -3,7 +3,7 @@
 #include <openssl/err.h>
 #include <openssl/evp.h>
 
-#include "coordd/byzantine/keys.h"
+#include "coordd/byzantine/host/keys.h"
 #include "libcoord/base/check.h"
 #include "tests/support/runner.h"
 

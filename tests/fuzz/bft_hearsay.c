@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "coord/v1/bft.pb-c.h"
-#include "coordd/bft_replica/catch_up_codec.h"
+#include "coordd/byzantine/replica/catch_up_codec.h"
 #include "libcoord/base/plain_backup.h"
-#include "libcoord/src/session/jury/proof.h"
+#include "libcoord/src/byzantine/jury/proof.h"
 #include "tests/fuzz/fuzz.h"
 
 enum op { OP_CATCH_UP, OP_BACKUP, OP_PROOF, OP_KINDS };

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "coord/v1/bft.pb-c.h"
-#include "coordd/bft/bft.h"
+#include "coordd/byzantine/agreement/bft.h"
 #include "libcoord/base/units.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -2,7 +2,7 @@
  *
  * Members 1 to 3 are honest: the reply in their k-th report is the byte k. The fuzzer speaks for
  * members 4 and 5 on any other stream. Only the honest replies come out, in order. */
-#include "libcoord/src/session/jury/jury.h"
+#include "libcoord/src/byzantine/jury/jury.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-/* agreement.c - lies in the messages of coordd/bft. */
+/* agreement.c - lies in the messages of coordd/byzantine/agreement. */
 #include "tests/liar/liar.h"
 
 enum { HOUR_MS = 3600 * 1000 };

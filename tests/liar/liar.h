@@ -3,7 +3,7 @@
 #ifndef TESTS_LIAR_LIAR_H
 #define TESTS_LIAR_LIAR_H
 
-#include "coordd/byzantine/server.h"
+#include "coordd/byzantine/host/server.h"
 #include "libcoord/base/prng.h"
 
 #define LIES(X)                                   \
@@ -68,7 +68,7 @@ struct liar_stream {
 struct liar {
     struct engine honest; /* the functions that the liar has replaced */
     struct bft_replica *replica;
-    uint32_t self; /* 0 to 4, as in coordd/bft */
+    uint32_t self; /* 0 to 4, as in coordd/byzantine/agreement */
     uint32_t lies, told;
     struct prng random;
     struct arena scratch;

@@ -6,7 +6,7 @@
 #include "coord/v1/coord.pb-c.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
-#include "libcoord/src/session/jury/jury.h"
+#include "libcoord/src/byzantine/jury/jury.h"
 #include "tests/support/runner.h"
 
 enum { LINK = 70, SESSION = 9 };

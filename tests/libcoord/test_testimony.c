@@ -1,5 +1,5 @@
 /* test_testimony.c - what a client takes from the status answers of a Byzantine cell. */
-#include "libcoord/src/session/jury/testimony.h"
+#include "libcoord/src/byzantine/jury/testimony.h"
 #include "tests/support/runner.h"
 
 struct word {

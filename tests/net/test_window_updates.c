@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "coordd/net/window_updates.h"
+#include "coordd/net/shim/window_updates.h"
 #include "libcoord/base/bytes.h"
 #include "libcoord/base/prng.h"
 #include "tests/support/runner.h"

@@ -99,7 +99,7 @@ static bool has_come(void *context)
     return peer_messages(w->at) >= w->count;
 }
 
-/* Sent by all TCP sockets of this process. Their duplicates (net/teardown.h) lie higher. */
+/* Sent by all TCP sockets of this process. Their duplicates (net/shim/teardown.h) lie higher. */
 static unsigned count_segments(void)
 {
     enum { DESCRIPTORS_END = 512 };

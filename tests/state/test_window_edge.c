@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "coordd/state/links.h"
+#include "coordd/state/byzantine/links.h"
 #include "libcoord/base/prng.h"
 #include "tests/state/lab.h"
 #include "tests/support/runner.h"

@@ -4,9 +4,9 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/api/call.h"
-#include "libcoord/src/io/panel.h"
+#include "libcoord/src/byzantine/jury/jury.h"
+#include "libcoord/src/byzantine/panel.h"
 #include "libcoord/src/io/unreached.h"
-#include "libcoord/src/session/jury/jury.h"
 
 _Static_assert((int)COORD_OK == (int)ERR_OK && (int)COORD_ERR_INVALID == (int)ERR_INVALID &&
                    (int)COORD_ERR_EXPIRED == (int)ERR_EXPIRED &&

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/src/byzantine/roll_call.h"
 #include "libcoord/src/io/lookup.h"
-#include "libcoord/src/io/roll_call.h"
 #include "libcoord/src/io/unreached.h"
 
 enum {

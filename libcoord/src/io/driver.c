@@ -9,8 +9,8 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/clock/lease_clock.h"
+#include "libcoord/src/byzantine/panel.h"
 #include "libcoord/src/inner.h"
-#include "libcoord/src/io/panel.h"
 #include "libcoord/src/io/unreached.h"
 #include "libcoord/src/witness/witness.h"
 

@@ -5,8 +5,8 @@
 #include <errno.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/src/byzantine/jury/jury.h"
 #include "libcoord/src/io/libssl.h"
-#include "libcoord/src/session/jury/jury.h"
 
 #define BYZANTINE_NAME "coord-byzantine"
 

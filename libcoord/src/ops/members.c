@@ -8,7 +8,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/base/join_token.h"
-#include "libcoord/src/ops/byzantine.h"
+#include "libcoord/src/byzantine/byzantine.h"
 #include "libcoord/src/ops/member_list.h"
 #include "libcoord/src/ops/ops.h"
 

@@ -13,8 +13,8 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/base/epoch.h"
+#include "libcoord/src/byzantine/byzantine.h"
 #include "libcoord/src/io/reason.h"
-#include "libcoord/src/ops/byzantine.h"
 #include "libcoord/src/ops/member_list.h"
 #include "libcoord/src/ops/survey.h"
 

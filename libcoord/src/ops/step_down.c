@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/src/byzantine/byzantine.h"
 #include "libcoord/src/io/unreached.h"
-#include "libcoord/src/ops/byzantine.h"
 
 enum {
     LEADER_WAIT_MS = 3000, /* for one server */

@@ -1,6 +1,6 @@
 /* forge.c - messages that the liars make up, from their own keys and the honest signatures that
  * they overheard. */
-#include "coordd/bft/choice.h"
+#include "coordd/byzantine/agreement/choice.h"
 #include "tests/sim/byzantine/world.h"
 
 uint32_t forge_liar(struct world *w)

@@ -5,7 +5,7 @@
 #ifndef TESTS_SIM_BYZANTINE_KEYS_H
 #define TESTS_SIM_BYZANTINE_KEYS_H
 
-#include "coordd/bft_replica/bft_replica.h"
+#include "coordd/byzantine/replica/bft_replica.h"
 
 struct keys {
     uint64_t own;                  /* the number of the key that signs */

@@ -6,7 +6,7 @@
 #ifndef TESTS_SIM_BYZANTINE_MACHINES_H
 #define TESTS_SIM_BYZANTINE_MACHINES_H
 
-#include "coordd/bft_replica/inner.h"
+#include "coordd/byzantine/replica/inner.h"
 #include "tests/sim/byzantine/keys.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/saver.h"

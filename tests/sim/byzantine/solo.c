@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "coordd/bft_replica/inner.h"
+#include "coordd/byzantine/replica/inner.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 #include "libcoord/base/unpack.h"

@@ -1,4 +1,4 @@
-/* witnessed.c - runs in which inputs need witnesses (coordd/bft_replica).
+/* witnessed.c - runs in which inputs need witnesses (coordd/byzantine/replica).
  *
  * The inputs form STREAMS streams that are applied in order. Those of the last stream need four
  * witnesses, as the end of a lease would. No client sends a value from NOISE on. */

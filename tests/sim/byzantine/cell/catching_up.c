@@ -1,7 +1,7 @@
 /* catching_up.c - honest members lose their checkpoints; their roots and transfers are checked. */
 #include <inttypes.h>
 
-#include "coordd/bft_replica/inner.h"
+#include "coordd/byzantine/replica/inner.h"
 #include "tests/sim/byzantine/cell/cell.h"
 
 enum { LOSS_EVERY_MS = 2000, RESTART_MS = 100, ARRIVED_BYTES_SPARE = 16 * 1024 };

@@ -12,9 +12,9 @@
 #ifndef TESTS_SIM_BYZANTINE_CELL_CELL_H
 #define TESTS_SIM_BYZANTINE_CELL_CELL_H
 
-#include "coordd/bft_replica/input.h"
+#include "coordd/byzantine/replica/input.h"
 #include "libcoord/base/lthash.h"
-#include "libcoord/src/session/jury/jury.h"
+#include "libcoord/src/byzantine/jury/jury.h"
 #include "tests/sim/byzantine/keys.h"
 #include "tests/sim/draw.h"
 #include "tests/sim/sim.h"

@@ -1,7 +1,7 @@
 /* liar_peer.c - what liars tell other members about inputs. ../liar.c has the lies about agreement.
  *
  * A liar runs the honest replica. To propose what that never would, this file reaches into it. */
-#include "coordd/bft_replica/inner.h"
+#include "coordd/byzantine/replica/inner.h"
 #include "libcoord/base/check.h"
 #include "tests/sim/byzantine/cell/cell.h"
 

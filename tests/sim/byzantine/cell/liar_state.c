@@ -1,6 +1,6 @@
 /* liar_state.c - what liars tell a member that compares its root, skips ahead or fetches a state.
  */
-#include "coordd/bft_replica/inner.h"
+#include "coordd/byzantine/replica/inner.h"
 #include "coordd/contract/chunk.h"
 #include "coordd/state/ledger.h"
 #include "libcoord/base/check.h"

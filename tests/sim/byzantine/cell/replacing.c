@@ -5,7 +5,7 @@
  * once. */
 #include <inttypes.h>
 
-#include "coordd/bft_replica/inner.h"
+#include "coordd/byzantine/replica/inner.h"
 #include "libcoord/base/check.h"
 #include "tests/sim/byzantine/cell/cell.h"
 

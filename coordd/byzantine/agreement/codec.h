@@ -1,0 +1,112 @@
+/* codec.h - the messages of proto/coord/v1/bft.proto, decoded.
+ *
+ * The decoder reads a liar's bytes. It bounds every count, length and number, and computes the
+ * hash of every block. It checks no signature. */
+#ifndef COORD_BFT_CODEC_H
+#define COORD_BFT_CODEC_H
+
+#include "coordd/byzantine/agreement/signed.h"
+#include "libcoord/base/arena.h"
+
+enum {
+    BFT_FETCH_BLOCKS_MAX = 32,
+    BFT_BODIES_BYTES_MAX = BFT_TAIL_MAX * BFT_BODY_BYTES_MAX, /* in one message */
+    BFT_MESSAGE_BYTES_MAX = BFT_BODIES_BYTES_MAX + 64 * 1024, /* a longer one is malformed */
+    BFT_ARENA_BYTES_MAX = BFT_MESSAGE_BYTES_MAX + 1024 * 1024,
+};
+
+/* Why a member suspects its leader. Sent. */
+enum bft_suspicion {
+    BFT_TRUSTS = 0,
+    BFT_SILENT = 1,    /* the leader's ALIVE is missing */
+    BFT_STALLED = 2,   /* the view does not open, or a block stays undecided */
+    BFT_IGNORED = 3,   /* an input waits too long */
+    BFT_LIED = 4,      /* there is evidence against the leader */
+    BFT_JOINED = 5,    /* two members suspect it, or it does so itself */
+    BFT_RESTARTED = 6, /* the sender is the leader, and has forgotten what it proposed */
+    BFT_ASKED = 7,     /* the host asked for another leader, or clocks were set back */
+    BFT_SUSPICION_MAX = BFT_ASKED,
+};
+
+struct bft_alive {
+    uint64_t view;
+    enum bft_suspicion suspicion;
+    uint64_t decided, wall_ms;
+    uint32_t convicted;
+};
+
+struct bft_new_view {
+    uint32_t changes_count;
+    struct bft_change changes[BFT_MEMBERS];
+    struct bft_block opening;
+};
+
+struct bft_fetch {
+    uint64_t after, slot;
+    struct bft_hash block;
+    bool decided;
+};
+
+struct bft_fetched {
+    uint32_t blocks_count;
+    struct bft_block blocks[BFT_FETCH_BLOCKS_MAX]; /* slots falling; all with bodies */
+    bool has_proof;
+    struct bft_proof proof;
+};
+
+/* What a member must remember across a crash, besides the blocks. */
+struct bft_record {
+    struct bft_hash genesis;
+    uint64_t view;
+    struct bft_certificate high;
+    uint32_t tail_count;
+    struct bft_ref tail[BFT_TAIL_MAX]; /* the blocks behind `high` that it voted for */
+    struct bft_ref voted;              /* its last vote */
+    struct bft_ref decided;            /* never outranks `high` */
+};
+
+/* The field numbers of Message. */
+enum bft_message_kind {
+    BFT_MESSAGE_ALIVE = 1,
+    BFT_MESSAGE_PROPOSE,
+    BFT_MESSAGE_STATEMENT,
+    BFT_MESSAGE_CERTIFICATE,
+    BFT_MESSAGE_CHANGE,
+    BFT_MESSAGE_NEW_VIEW,
+    BFT_MESSAGE_FETCH,
+    BFT_MESSAGE_FETCHED,
+    BFT_MESSAGE_FORWARD,
+    BFT_MESSAGE_EVIDENCE,
+    BFT_MESSAGE_RECORD,
+};
+
+/* Large: set `kind` and its member rather than clearing the whole. */
+struct bft_message {
+    enum bft_message_kind kind;
+    union {
+        struct bft_alive alive;
+        struct bft_block propose;
+        struct bft_statement statement;
+        struct bft_certificate certificate;
+        struct bft_change change;
+        struct bft_new_view new_view;
+        struct bft_fetch fetch;
+        struct bft_fetched fetched;
+        struct blob *forward;
+        struct bft_evidence evidence;
+        struct bft_record record;
+    };
+};
+
+/* Both reset `scratch`, an arena of BFT_ARENA_BYTES_MAX. The encoder only borrows the blobs. */
+struct blob *bft_encode(struct arena *scratch, const struct bft_message *m);
+/* If true, *ret holds references until bft_message_release. If false, it holds none. */
+bool bft_decode(const struct bft_term *t, struct arena *scratch, struct slice bytes,
+                struct bft_message *ret);
+void bft_message_release(struct bft_message *m);
+void bft_change_release(struct bft_change *c);
+
+/* For packing only: protobuf-c has no const. */
+ProtobufCBinaryData bft_binary(const void *data, size_t length);
+
+#endif

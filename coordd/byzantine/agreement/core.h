@@ -1,0 +1,218 @@
+/* core.h - struct bft and the functions that the files of this folder share; private. */
+#ifndef COORD_BFT_CORE_H
+#define COORD_BFT_CORE_H
+
+#include "coordd/byzantine/agreement/bft.h"
+#include "libcoord/base/units.h"
+
+enum { BFT_UNAPPLIED_MAX = 2 * BFT_CHAIN_MAX }; /* decisions wait for the disk at this bound */
+
+/* Arrays of BFT_WINDOW are indexed by slot modulo that size, and a higher rank replaces a lower.
+ * So a liar can displace only what it signed itself. */
+struct bft_peer {
+    struct bft_statement votes[BFT_WINDOW];
+    struct bft_statement commit;      /* its highest */
+    struct bft_statement last_change; /* for evidence */
+    struct bft_change change;         /* its latest for a view that this member leads */
+    uint64_t view;                    /* the highest that it is in */
+    uint64_t wants;                   /* ... or that it wants, by suspecting the one before */
+    bool heard;
+    int64_t heard_ns;
+    struct bft_alive alive;  /* the last */
+    uint64_t decided_before; /* alive.decided at this member's last ALIVE */
+    bool reading;            /* its FETCH waits for the host */
+    bool read_backwards;
+    struct blob *evidence; /* owned; against it, or NULL */
+};
+
+struct bft_pooled {
+    struct bft_block block;
+    bool stored;
+};
+
+struct bft_own_vote {
+    struct bft_ref ref;
+    uint64_t write; /* the number of the write that records it; 0: sent, or none */
+};
+
+struct bft_decision {
+    struct bft_ref ref;
+    uint64_t time_ms;
+    struct blob *body, *entry; /* owned */
+};
+
+enum { BFT_LANES = 2 }; /* for short inputs, and for long ones */
+
+struct bft_input {
+    uint64_t key;
+    int64_t since_ns;   /* it times the leader from then on; may lie ahead */
+    struct blob *bytes; /* owned */
+    int64_t forward_at_ns, pause_ms;
+};
+
+enum bft_chain { BFT_CHAIN_WHOLE, BFT_CHAIN_LACKING, BFT_CHAIN_FOREIGN };
+
+struct bft {
+    struct bft_term term;
+    uint32_t self;
+    struct arena scratch;
+    struct bft_effects *out; /* of the step under way */
+    int64_t now_ns, wall_ms;
+    bool started;
+    struct bft_peer peers[BFT_MEMBERS]; /* itself too */
+
+    /* store.c */
+    struct bft_record record, writing, durable;
+    bool dirty;                   /* `record` or the evidence has changed since the last write */
+    uint64_t writes, writes_done; /* begun, and durable */
+    struct bft_decision decisions[BFT_UNAPPLIED_MAX];
+    uint32_t decisions_count, decisions_writing;
+    uint64_t installed; /* the host's state covers the slots up to here */
+
+    /* pool.c: undecided blocks that a certificate, a proof, a choice or an own vote names */
+    struct bft_pooled pool[BFT_BLOCKS_MAX];
+    uint32_t pool_count;
+
+    /* vote.c */
+    struct bft_block proposals[BFT_WINDOW]; /* valid; the body is dropped once it is obsolete */
+    struct bft_own_vote own_votes[BFT_WINDOW];
+    struct bft_certificate certificates[BFT_WINDOW];
+    struct bft_ref proposed; /* the leader's last */
+
+    /* decide.c */
+    bool has_target;
+    struct bft_proof target; /* of a block that is decided, but whose chain is not whole here */
+    bool recount;            /* a certificate or COMMIT has arrived */
+    bool patient;            /* the fifth vote has lately come in time */
+    int64_t certified_ns;    /* when `high` rose */
+    int64_t commit_at_ns;    /* when patience ends; NEVER_NS: `high` is decided or committed */
+
+    /* view.c */
+    enum bft_suspicion suspicion;
+    uint32_t doublings, slack;
+    int64_t calm_ns;      /* since when `slack` and the view are the same */
+    int64_t view_ns;      /* since when four are in the view; NEVER_NS: they are not */
+    uint64_t opened_view; /* the last in which it saw a decision */
+    int64_t opened_ns;    /* of that view's first decision */
+    int64_t progress_ns;  /* of the last decision, or the last moment with nothing undecided */
+    uint64_t peak_ms;     /* the latest wall time that three clocks had reached at once */
+    int64_t peak_ns;      /* when they last had */
+    int64_t alive_at_ns, resend_at_ns;
+    uint64_t restarted_in; /* it must not lead this view: it may have proposed in it before */
+
+    /* new_view.c */
+    uint64_t changed_to;      /* the view of its last CHANGE */
+    struct bft_block opening; /* of a verified NEWVIEW */
+    struct blob *new_view;    /* owned; the leader's, until the view is open */
+
+    /* fetch.c */
+    struct bft_fetch want; /* slot 0: no block is lacking */
+    uint32_t fetch_from;
+    int64_t fetch_at_ns;
+
+    /* evidence.c */
+    uint32_t convicted, convicted_stored;
+    int64_t evidence_at_ns;
+
+    /* waiting.c */
+    struct bft_input inputs[BFT_WAITING_MAX]; /* the oldest first */
+    uint32_t inputs_count;
+    size_t lane_bytes[BFT_LANES];
+    int64_t forward_at_ns;
+};
+
+static inline uint32_t bft_others(const struct bft *b)
+{
+    return BFT_ALL & ~(1u << b->self);
+}
+
+static inline uint32_t bft_leader(const struct bft *b)
+{
+    return bft_leader_of(b->record.view);
+}
+
+/* The first copy of a large message may still be on its way. */
+static inline int64_t bft_bulk_ms(size_t bytes)
+{
+    return ns_min((int64_t)(bytes / BFT_BYTES_PER_MS), BFT_REPEAT_MS_MAX);
+}
+
+/* bft.c */
+struct bft_effect *bft_emit(struct bft *b, enum bft_effect_kind kind);
+void bft_send(struct bft *b, uint32_t members, const struct bft_message *m);
+void bft_send_bytes(struct bft *b, uint32_t members, struct blob *bytes); /* borrowed */
+
+/* store.c */
+const char *bft_store_load(struct bft *b, const struct bft_stored *stored); /* NULL, or why not */
+void bft_store_step(struct bft *b);
+void bft_store_done(struct bft *b);
+
+/* pool.c */
+const struct bft_block *bft_pool_find(const struct bft *b, uint64_t slot,
+                                      const struct bft_hash *hash);
+/* Takes a reference of its own. `decided` blocks may use the last BFT_CHAIN_MAX places. */
+bool bft_pool_add(struct bft *b, const struct bft_block *block, bool decided);
+/* Walks from this block down to the decided one. Sets *ret_want if a block is lacking. */
+enum bft_chain bft_pool_walk(struct bft *b, uint64_t slot, struct bft_hash hash, bool decided,
+                             struct bft_fetch *ret_want);
+void bft_pool_prune(struct bft *b);
+
+/* vote.c */
+bool bft_may_propose(const struct bft *b);
+void bft_propose(struct bft *b, struct slice body, uint64_t time_ms_min);
+void bft_take_proposal(struct bft *b, const struct bft_block *block);
+void bft_take_vote(struct bft *b, const struct bft_statement *vote);
+void bft_take_certificate(struct bft *b, const struct bft_certificate *verified);
+void bft_vote_step(struct bft *b);
+void bft_send_durable_votes(struct bft *b);
+void bft_vote_resend(struct bft *b);
+
+/* decide.c */
+void bft_commit_step(struct bft *b);
+void bft_take_commit(struct bft *b, const struct bft_statement *commit);
+void bft_take_proof(struct bft *b, const struct bft_proof *verified);
+void bft_decide_step(struct bft *b);
+void bft_install(struct bft *b, struct slice entry);
+
+/* view.c */
+bool bft_is_undecided(const struct bft *b);
+void bft_enter_view(struct bft *b, uint64_t view); /* if it is a later one */
+void bft_suspect(struct bft *b, enum bft_suspicion why);
+void bft_take_alive(struct bft *b, uint32_t from, const struct bft_alive *alive);
+void bft_view_progress(struct bft *b); /* a block was decided */
+void bft_view_step(struct bft *b);
+void bft_send_alive(struct bft *b);
+int64_t bft_view_wake_at(const struct bft *b);
+bool bft_is_linked(const struct bft *b, uint32_t member);
+
+/* new_view.c */
+void bft_send_change(struct bft *b);
+void bft_take_change(struct bft *b, const struct bft_change *c);
+void bft_take_new_view(struct bft *b, const struct bft_new_view *v);
+void bft_new_view_step(struct bft *b);
+
+/* fetch.c */
+uint32_t bft_ahead(const struct bft *b); /* a mask of members */
+void bft_take_fetch(struct bft *b, uint32_t from, const struct bft_fetch *f);
+void bft_take_entries(struct bft *b, const struct bft_event *e);
+void bft_take_fetched(struct bft *b, const struct bft_fetched *f);
+void bft_fetch_step(struct bft *b);
+
+/* evidence.c */
+void bft_take_evidence(struct bft *b, const struct bft_evidence *e);
+/* Convicts the signer if both statements are genuine and contradict each other. */
+void bft_compare(struct bft *b, const struct bft_statement *first,
+                 const struct bft_statement *second);
+void bft_compare_blocks(struct bft *b, const struct bft_block *first,
+                        const struct bft_block *second);
+/* For a block with a verified signature. Convicts the leader if it is invalid. */
+bool bft_judge_body(struct bft *b, const struct bft_block *block);
+void bft_evidence_resend(struct bft *b);
+
+/* waiting.c */
+void bft_forward_step(struct bft *b);
+void bft_forward_anew(struct bft *b); /* to a new leader */
+int64_t bft_forward_wake_at(const struct bft *b);
+int64_t bft_waiting_since(const struct bft *b); /* NEVER_NS: no input waits */
+
+#endif

@@ -1,0 +1,261 @@
+/* view.c - when a member leaves its view, and what time it is (rules 6, 7 and 10 of README.md).
+ *
+ * Only liveness rests on the suspicions: a member may enter any later view at any time. */
+#include "coordd/byzantine/agreement/core.h"
+
+enum {
+    JOIN_COUNT = 2,  /* one of two is honest */
+    LEAVE_COUNT = 3, /* two of three are honest, so all others join them */
+    LINKED_MS = 1000 /* a member that is silent for longer lends no clock and is not asked */
+};
+
+/* ---- time ---- */
+
+bool bft_is_linked(const struct bft *b, uint32_t member)
+{
+    const struct bft_peer *p = &b->peers[member];
+
+    return p->heard && b->now_ns - p->heard_ns <= ms_to_ns(LINKED_MS);
+}
+
+static uint64_t own_wall_ms(const struct bft *b)
+{
+    return (uint64_t)ns_min(ns_max(b->wall_ms, 0), (int64_t)(BFT_NUMBER_MAX / 2));
+}
+
+static void sort(uint64_t values[BFT_MEMBERS])
+{
+    for (uint32_t i = 1; i < BFT_MEMBERS; i++) {
+        uint64_t value = values[i];
+        uint32_t at = i;
+
+        for (; at > 0 && values[at - 1] > value; at--)
+            values[at] = values[at - 1];
+        values[at] = value;
+    }
+}
+
+static uint64_t median_ms(const struct bft *b, uint64_t of_silent_ms)
+{
+    uint64_t clocks[BFT_MEMBERS];
+
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
+        const struct bft_peer *p = &b->peers[m];
+
+        clocks[m] = bft_is_linked(b, m)
+                        ? p->alive.wall_ms + (uint64_t)((b->now_ns - p->heard_ns) / NS_PER_MS)
+                        : of_silent_ms;
+    }
+    clocks[b->self] = own_wall_ms(b);
+    sort(clocks);
+    return clocks[BFT_MEMBERS / 2];
+}
+
+uint64_t bft_wall_ms(const struct bft *b)
+{
+    return median_ms(b, own_wall_ms(b));
+}
+
+/* No clock stands in for another here, because a wrong peak would last. */
+static void note_peak(struct bft *b)
+{
+    uint64_t reached_ms = median_ms(b, 0);
+
+    if (reached_ms >= b->peak_ms) {
+        b->peak_ms = reached_ms;
+        b->peak_ns = b->now_ns;
+    }
+    /* A leader could bring the peak's time into the next view, however late that comes. The
+     * timeout is added so that the others' peaks are old enough, too. */
+    if (b->now_ns >= b->peak_ns + ms_to_ns(BFT_PEAK_MS + BFT_TIMEOUT_MS) &&
+        b->opened_view == b->record.view && b->peak_ms > bft_wall_ms(b) + BFT_VOTE_AHEAD_MS)
+        bft_suspect(b, BFT_ASKED);
+}
+
+/* ---- ALIVE ---- */
+
+void bft_send_alive(struct bft *b)
+{
+    struct bft_message m;
+
+    m.kind = BFT_MESSAGE_ALIVE;
+    m.alive = (struct bft_alive){.view = b->record.view,
+                                 .suspicion = b->suspicion,
+                                 .decided = b->durable.decided.slot,
+                                 .wall_ms = own_wall_ms(b),
+                                 .convicted = b->convicted};
+    bft_send(b, bft_others(b), &m);
+    b->alive_at_ns = b->now_ns + ms_to_ns(BFT_ALIVE_MS);
+    for (uint32_t i = 0; i < BFT_MEMBERS; i++)
+        b->peers[i].decided_before = b->peers[i].alive.decided;
+}
+
+void bft_take_alive(struct bft *b, uint32_t from, const struct bft_alive *alive)
+{
+    struct bft_peer *p = &b->peers[from];
+    uint64_t wants = alive->view + (alive->suspicion != BFT_TRUSTS);
+
+    p->heard = true;
+    p->heard_ns = b->now_ns;
+    p->alive = *alive;
+    p->view = alive->view > p->view ? alive->view : p->view;
+    p->wants = wants > p->wants ? wants : p->wants;
+    note_peak(b);
+}
+
+/* ---- views ---- */
+
+bool bft_is_undecided(const struct bft *b)
+{
+    const struct bft_record *r = &b->record;
+
+    return r->decided.view < r->view || bft_outranks(&r->high.ref, &r->decided) ||
+           bft_outranks(&r->voted, &r->decided) || bft_outranks(&b->proposed, &r->decided);
+}
+
+static int64_t timeout_ns(const struct bft *b)
+{
+    return ms_to_ns((int64_t)BFT_TIMEOUT_MS << ns_min(b->doublings + b->slack, BFT_DOUBLINGS_MAX));
+}
+
+/* On overloaded machines every leader would decide a little and then be deposed. */
+static bool was_too_hasty(const struct bft *b)
+{
+    return b->opened_view == b->record.view && b->now_ns < b->opened_ns + ms_to_ns(BFT_CALM_MS) &&
+           (b->suspicion == BFT_SILENT || b->suspicion == BFT_STALLED ||
+            b->suspicion == BFT_IGNORED);
+}
+
+void bft_enter_view(struct bft *b, uint64_t view)
+{
+    if (view <= b->record.view || view >= BFT_NUMBER_MAX)
+        return;
+    if (b->record.decided.view < b->record.view && b->doublings < BFT_DOUBLINGS_MAX)
+        b->doublings++;
+    b->slack += b->slack < BFT_SLACK_MAX && was_too_hasty(b);
+    b->calm_ns = b->now_ns;
+    b->record.view = view;
+    b->dirty = true;
+    b->suspicion = BFT_TRUSTS;
+    b->view_ns = NEVER_NS;
+    b->alive_at_ns = b->now_ns;
+    b->resend_at_ns = b->now_ns + ms_to_ns(BFT_RESEND_MS);
+    blob_unref(b->new_view);
+    b->new_view = NULL;
+}
+
+void bft_view_progress(struct bft *b)
+{
+    b->progress_ns = b->now_ns;
+    b->resend_at_ns = b->now_ns + ms_to_ns(BFT_RESEND_MS);
+    if (b->record.decided.view == b->record.view && b->opened_view != b->record.view) {
+        b->opened_view = b->record.view;
+        b->opened_ns = b->now_ns;
+        if (b->now_ns >= b->peak_ns + ms_to_ns(BFT_PEAK_MS)) /* no tail of this view is as old */
+            b->peak_ms = 0;
+        bft_forward_anew(b);
+        b->doublings = 0;
+        /* Its blocks will take about as long. Else only members that time out would learn that. */
+        while (b->slack < BFT_SLACK_MAX && b->view_ns < b->now_ns - timeout_ns(b))
+            b->slack++;
+    }
+}
+
+void bft_suspect(struct bft *b, enum bft_suspicion why)
+{
+    if (b->suspicion == BFT_TRUSTS) {
+        b->suspicion = why;
+        b->alive_at_ns = b->now_ns;
+    }
+}
+
+/* The earliest timeout of the view, and its cause. */
+static int64_t deadline(const struct bft *b, enum bft_suspicion *ret_why)
+{
+    const struct bft_peer *leader = &b->peers[bft_leader(b)];
+    int64_t since = NEVER_NS, waiting_ns = ns_max(bft_waiting_since(b), b->opened_ns);
+
+    *ret_why = BFT_TRUSTS;
+    if (b->view_ns == NEVER_NS || b->suspicion != BFT_TRUSTS)
+        return NEVER_NS;
+    if (bft_leader(b) != b->self) {
+        since = leader->heard ? leader->heard_ns : b->view_ns;
+        *ret_why = BFT_SILENT;
+    }
+    if (bft_is_undecided(b) && b->progress_ns < since) {
+        since = b->progress_ns;
+        *ret_why = BFT_STALLED;
+    }
+    if (b->record.decided.view == b->record.view && waiting_ns < since) {
+        since = waiting_ns;
+        *ret_why = BFT_IGNORED;
+    }
+    if (since == NEVER_NS)
+        return NEVER_NS;
+    return ns_max(since, b->view_ns) + timeout_ns(b);
+}
+
+int64_t bft_view_wake_at(const struct bft *b)
+{
+    enum bft_suspicion why;
+
+    return deadline(b, &why);
+}
+
+/* Two members in later views take this one along, to the second highest. */
+static void follow(struct bft *b)
+{
+    uint64_t views[BFT_MEMBERS];
+
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+        views[m] = b->peers[m].view;
+    sort(views);
+    bft_enter_view(b, views[BFT_MEMBERS - JOIN_COUNT]);
+}
+
+static void judge_leader(struct bft *b, uint32_t suspecting)
+{
+    uint32_t leader = bft_leader(b);
+    enum bft_suspicion why;
+
+    if ((b->convicted >> leader & 1) != 0)
+        bft_suspect(b, BFT_LIED);
+    else if (leader == b->self && b->restarted_in == b->record.view)
+        bft_suspect(b, BFT_RESTARTED);
+    else if (bft_count(suspecting) >= JOIN_COUNT || (suspecting >> leader & 1) != 0)
+        bft_suspect(b, BFT_JOINED);
+    else if (b->now_ns >= deadline(b, &why))
+        bft_suspect(b, why);
+}
+
+/* Returns the others who suspect the leader of the present view, or have left it. */
+static uint32_t survey(struct bft *b)
+{
+    uint32_t suspecting = 0, present = 1u << b->self;
+
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
+        suspecting |= (uint32_t)(b->peers[m].wants > b->record.view) << m;
+        present |= (uint32_t)(b->peers[m].view >= b->record.view) << m;
+    }
+    if (b->view_ns == NEVER_NS &&
+        (bft_count(present) >= BFT_QUORUM || b->record.high.ref.view == b->record.view))
+        b->view_ns = b->now_ns;
+    return suspecting;
+}
+
+void bft_view_step(struct bft *b)
+{
+    uint32_t suspecting = survey(b);
+
+    if (b->slack > 0 && b->now_ns >= b->calm_ns + ms_to_ns(BFT_CALM_MS)) {
+        b->slack--;
+        b->calm_ns = b->now_ns;
+    }
+    if (suspecting != 0) {
+        follow(b);
+        suspecting = survey(b);
+    }
+    judge_leader(b, suspecting);
+    if (bft_count(suspecting) + (b->suspicion != BFT_TRUSTS) >= LEAVE_COUNT)
+        bft_enter_view(b, b->record.view + 1);
+}

@@ -1,0 +1,223 @@
+/* restore.c - see restore.h. Nothing that is written depends on this machine's clock. */
+#include "coordd/byzantine/host/restore.h"
+
+#include <inttypes.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "coordd/admin/new_epoch.h"
+#include "coordd/admin/verify.h"
+#include "coordd/byzantine/replica/term.h"
+#include "coordd/host/exit_codes.h"
+#include "coordd/os/clock.h"
+#include "coordd/os/random.h"
+#include "coordd/os/say.h"
+#include "coordd/state/byzantine/links.h"
+#include "libcoord/base/check.h"
+#include "tools/cert/cert.h"
+
+enum { CLOCK_SKEW_S = 60, FINGERPRINT_BYTES = 8 };
+
+/* ---- the arguments ---- */
+
+static enum err refuse(char *why, const char *text)
+{
+    (void)snprintf(why, SETTINGS_WHY_BYTES, "%s", text);
+    return ERR_INVALID;
+}
+
+enum err byzantine_restore_parse(int argc, char **argv, struct byzantine_restore *ret, char *why)
+{
+    struct epoch_config *c = &ret->common;
+    char members[SETTING_TEXT_BYTES_MAX] = "";
+    bool byzantine = false, no_wait = false;
+    uint64_t wait_ms = 0;
+    const struct setting settings[] = {
+        {.key = "FILE", .kind = SETTING_OPERAND, .value = c->file},
+        {.key = "byzantine", .kind = SETTING_FLAG, .value = &byzantine},
+        {.key = "dir", .kind = SETTING_PATH, .value = c->dir},
+        {.key = "members", .kind = SETTING_TEXT, .value = members},
+        {.key = "keys", .kind = SETTING_PATH, .value = ret->keys},
+        {.key = "cell", .kind = SETTING_TEXT, .value = c->cell},
+        {.key = "clone", .kind = SETTING_TEXT, .value = c->clone},
+        {.key = "no_wait", .kind = SETTING_FLAG, .value = &no_wait},
+        {.key = "trust_clock", .kind = SETTING_FLAG, .value = &c->trusts_clock},
+        {"id", SETTING_NUMBER, false, &ret->id, 1, BFT_MEMBERS},
+        {"epoch", SETTING_NUMBER, false, &ret->epoch, 1, EPOCH_MAX},
+        {"wait", SETTING_DURATION, false, &wait_ms, LIMIT_SESSION_TTL_MIN_MS,
+         LIMIT_SESSION_TTL_MAX_MS},
+    };
+    memset(ret, 0, sizeof *ret);
+    if (settings_take_arguments(settings, sizeof settings / sizeof settings[0], argc, argv, why) !=
+        ERR_OK)
+        return ERR_INVALID;
+    const char *missing = !byzantine           ? "--epoch needs --byzantine"
+                          : c->dir[0] == '\0'  ? "--dir is missing"
+                          : ret->id == 0       ? "--id is missing"
+                          : members[0] == '\0' ? "--members is missing"
+                          : c->file[0] == '\0' ? "the backup file is missing"
+                          : ret->epoch == 0 ? "--epoch is missing; run `date +%s` once after the "
+                                              "old servers have stopped, and give all five that"
+                                            : NULL;
+    if (missing != NULL)
+        return refuse(why, missing);
+    if (no_wait && wait_ms != 0)
+        return refuse(why, "--wait and --no-wait cannot be combined");
+    if (config_parse_members(members, ret->members, &ret->members_count, why) != ERR_OK)
+        return ERR_INVALID;
+    if (ret->members_count != BFT_MEMBERS || ret->members[BFT_MEMBERS - 1].id != BFT_MEMBERS)
+        return refuse(why, "--members: a Byzantine cell has five members, with the ids 1 to 5");
+    c->wait_ms = wait_ms != 0 || no_wait || c->clone[0] != '\0' ? (uint32_t)wait_ms
+                                                                : LIMIT_SESSION_TTL_MAX_MS;
+    if (ret->keys[0] == '\0')
+        (void)snprintf(ret->keys, sizeof ret->keys, "%s/tls/members.pem", c->dir);
+    return config_check_name("--clone", c->clone, why);
+}
+
+/* ---- the new state ---- */
+
+static void hash_part(EVP_MD_CTX *digest, struct slice part)
+{
+    struct buffer bytes = BUFFER_INIT;
+    buffer_put_slice(&bytes, part);
+    CHECK(EVP_DigestUpdate(digest, bytes.data, bytes.length));
+    buffer_release(&bytes);
+}
+
+static void hash_record(void *digest, struct slice key, struct slice value)
+{
+    hash_part(digest, key);
+    hash_part(digest, value);
+}
+
+/* Covers all that the five must have been given alike. */
+static void set_start(struct term *term, const struct byzantine_restore *c, const char *name,
+                      const struct state *backup)
+{
+    EVP_MD_CTX *digest = EVP_MD_CTX_new();
+    struct buffer given = BUFFER_INIT;
+    CHECK(digest != NULL && EVP_DigestInit_ex2(digest, EVP_sha256(), NULL));
+    buffer_put_u64(&given, c->epoch);
+    buffer_put_u64(&given, term->slot);
+    buffer_put_u32(&given, c->common.wait_ms);
+    buffer_put_u8(&given, c->common.clone[0] != '\0');
+    buffer_put(&given, term->keys, sizeof term->keys);
+    hash_record(digest, slice_of_string(name), buffer_slice(&given));
+    state_records(backup, hash_record, digest);
+    CHECK(EVP_DigestFinal_ex(digest, term->start.bytes, NULL));
+    EVP_MD_CTX_free(digest);
+    buffer_release(&given);
+}
+
+static int check_epoch(const struct byzantine_restore *c, const struct state *state)
+{
+    uint64_t now_s = (uint64_t)clock_wall_ms() / 1000, data_s = state_time_ms(state) / 1000;
+    if (c->epoch < state_next_epoch_min(state))
+        return say_error(COORDD_EXIT_USAGE,
+                         "--epoch must be at least %" PRIu64 ", or numbers would be issued twice",
+                         state_next_epoch_min(state));
+    if (c->common.trusts_clock || (c->epoch >= data_s && c->epoch <= now_s + CLOCK_SKEW_S))
+        return COORDD_EXIT_OK;
+    return say_error(COORDD_EXIT_USAGE,
+                     "--epoch must be a Unix time between that of the backup (%" PRIu64
+                     ") and now (%" PRIu64 "); give --trust-clock if a clock was wrong",
+                     data_s, now_s);
+}
+
+static void list_members(struct new_epoch *n, const struct byzantine_restore *c, uint64_t slot)
+{
+    struct cell_config *list = &n->record.list;
+    n->identity.byzantine = true;
+    n->identity.self = (uint32_t)c->id;
+    n->identity.incarnation = random_incarnation();
+    n->identity.members_count = c->members_count;
+    memcpy(n->identity.members, c->members, sizeof n->identity.members);
+    n->record.level = LEVEL_BOUNDS;
+    n->record.chosen = slot;
+    *list = (struct cell_config){.epoch = c->epoch,
+                                 .version = 1,
+                                 .voters_slot = slot,
+                                 .level = LEVEL_BOUNDS,
+                                 .next_id = BFT_MEMBERS + 1};
+    for (uint32_t i = 0; i < BFT_MEMBERS; i++) {
+        /* Only the epoch is read from this list, but a voter needs some incarnation. */
+        list->members[i] = (struct cell_member){
+            .id = i + 1, .role = MEMBER_VOTER, .incarnation = n->identity.incarnation};
+        memcpy(list->members[i].address, c->members[i].address, sizeof list->members[i].address);
+    }
+}
+
+static void plan(struct new_epoch *n, const struct byzantine_restore *c,
+                 const struct backup_info *info, struct term *term)
+{
+    bool clone = c->common.clone[0] != '\0';
+    struct buffer bytes = BUFFER_INIT;
+    (void)snprintf(n->identity.cell_name, sizeof n->identity.cell_name, "%.*s",
+                   REPLICA_CELL_NAME_BYTES_MAX, clone ? c->common.clone : info->name);
+    set_start(term, c, n->identity.cell_name, n->salvage.state);
+    memcpy(n->identity.cell, clone ? term->start.bytes : info->cell, sizeof n->identity.cell);
+    list_members(n, c, term->slot);
+    n->losses =
+        state_begin_epoch(n->salvage.state, &(struct epoch_terms){.epoch = c->epoch,
+                                                                  .cell = n->identity.cell,
+                                                                  .wait_ms = c->common.wait_ms});
+    term_encode(term, &bytes);
+    state_set_term(n->salvage.state, buffer_slice(&bytes));
+    buffer_release(&bytes);
+}
+
+/* ---- the command ---- */
+
+static int restore(struct new_epoch *n, const struct byzantine_restore *c,
+                   const struct backup_info *info, struct term *term)
+{
+    char why[SETTINGS_WHY_BYTES] = "", fingerprint[2 * FINGERPRINT_BYTES + 1];
+    int status = epoch_config_check_cell(&c->common, c->common.file, info->cell, info->name);
+    if (status == COORDD_EXIT_OK && state_term(n->salvage.state).length == 0)
+        return say_error(COORDD_EXIT_MISMATCH,
+                         "%s is a backup of a Paxos cell; restore it without --byzantine",
+                         c->common.file);
+    if (status != COORDD_EXIT_OK || (status = check_epoch(c, n->salvage.state)) != COORDD_EXIT_OK)
+        return status;
+    term->slot = info->slot;
+    plan(n, c, info, term);
+    const char *broken = state_check(n->salvage.state);
+    if (broken != NULL)
+        return say_error(COORDD_EXIT_CORRUPT, "the state is damaged: %s", broken);
+    new_epoch_name_backup(&c->common, info);
+    if (!info->is_plain)
+        say("Warning: member %u made this backup alone, and nobody has confirmed it.",
+            info->member);
+    status = new_epoch_announce(n, "all writes after the backup, although they were acknowledged");
+    if (status == COORDD_EXIT_OK)
+        status = new_epoch_report(
+            n, stage_create(c->common.dir, new_epoch_fill, n, why, sizeof why), why);
+    hex_encode(&term->start, FINGERPRINT_BYTES, fingerprint);
+    if (status == COORDD_EXIT_OK)
+        say("Next: restore the other members. All five must print the fingerprint %s.",
+            fingerprint);
+    return status;
+}
+
+int byzantine_restore_run(const struct byzantine_restore *c, const struct store_options *storage)
+{
+    struct new_epoch n = {.task = "restore", .config = &c->common, .storage = storage};
+    char why[SETTINGS_WHY_BYTES + CERT_WHY_BYTES] = "";
+    uint8_t points[BFT_MEMBERS][BFT_KEY_BYTES];
+    struct term term = {.number = 1};
+    struct backup_file *file;
+    enum store_result result = stage_check_unused(c->common.dir, why, sizeof why);
+    if (result != STORE_OK)
+        return say_error(exit_for_store(result), "%s", why);
+    if (!cert_read_members(c->keys, points, why))
+        return say_error(COORDD_EXIT_TLS, "%s; --keys names the members.pem of the new cell", why);
+    memcpy(term.keys, points, sizeof term.keys);
+    int status = verify_load_backup(c->common.file, "verify", &file, &n.salvage.state);
+    if (status != COORDD_EXIT_OK)
+        return status;
+    status = restore(&n, c, backup_file_info(file), &term);
+    salvage_release(&n.salvage);
+    backup_file_close(file);
+    return status;
+}

@@ -1,0 +1,339 @@
+/* apply.c - a decided block becomes commands of the state machine.
+ *
+ * Each command is applied and delivered alone, so that the reads, watches and writes of a message
+ * take effect in its order. Nothing that changes the state depends on which links this server has,
+ * or on whether it serves yet.
+ *
+ * Each input, request, event and answer is a unit of a block's work, and a read is READ_WORK. That
+ * count decides which inputs are skipped, so a change of it needs a feature level. */
+#include "coordd/byzantine/replica/inner.h"
+#include "coordd/service/wire.h"
+#include "coordd/state/epoch.h"
+#include "coordd/state/scan.h"
+#include "libcoord/base/check.h"
+#include "libcoord/base/narrow.h"
+#include "libcoord/base/unpack.h"
+
+enum {
+    BATCH_TIME_MS = 1, /* field numbers of coord.v1.Batch */
+    BATCH_COMMANDS = 2,
+    PROGRESS_EVERY_MS = 5000, /* of the blocks' time */
+    WHY_BYTES_MAX = 200,
+    READ_WORK = 16, /* whatever it finds: a server that lacks the link does not read */
+};
+
+/* An input of a client, while it is applied. */
+struct message {
+    const struct input *in;
+    Coord__V1__SessionRequest *request; /* NULL: malformed */
+    uint64_t stream;                    /* its link, as the service knows it */
+    enum shortage shortage;
+    char principal[INPUT_PRINCIPAL_BYTES_MAX + 1];
+};
+
+static const char *const shortages[] = {
+    [SHORTAGE_NONE] = NULL,
+    [SHORTAGE_DISK] = "the disks of the cell are full; deletes, unlocks and session requests are "
+                      "still accepted",
+    [SHORTAGE_MEMORY] = "the state has reached the limit (state_mib, by default set from each "
+                        "server's memory); deletes and unlocks are still accepted",
+};
+
+void *apply_unpack(struct bft_replica *r, const ProtobufCMessageDescriptor *type,
+                   struct slice bytes)
+{
+    const char *field;
+
+    return scan_strings(type, bytes, &field) == ERR_OK ? unpack_message(&r->arena, type, bytes)
+                                                       : NULL;
+}
+
+/* ---- commands ---- */
+
+/* The results are in r->said until the next one. */
+static void run(struct bft_replica *r, const Coord__V1__Command *command)
+{
+    Coord__V1__Command copy = *command;
+    struct narrow narrow;
+    size_t length;
+
+    narrow_message(&narrow, &copy.base, copy.op_case);
+    length = protobuf_c_message_get_packed_size(&copy.base);
+    buffer_clear(&r->scratch);
+    wire_put_header(&r->scratch, BATCH_COMMANDS, length);
+    protobuf_c_message_pack(&copy.base, buffer_extend(&r->scratch, length));
+    state_apply(r->state, buffer_slice(&r->scratch), &r->said);
+    r->block_work += r->said.events_count + r->said.answers_count;
+    for (uint32_t i = 0; i < r->said.sessions_count; i++) {
+        const struct state_session_note *note = &r->said.sessions[i];
+
+        if (note->change == STATE_SESSION_ENDED || note->change == STATE_SESSION_EXPIRED)
+            state_link_end(r->state, note->session);
+    }
+    if (is_serving(r)) /* for the service, each command is an entry with a slot of its own */
+        service_applied(&r->service, ++r->commands_count, &r->said);
+}
+
+static void set_time(struct bft_replica *r, uint64_t time_ms)
+{
+    buffer_clear(&r->scratch);
+    wire_put_varint(&r->scratch, BATCH_TIME_MS, time_ms);
+    if (time_ms > state_time_ms(r->state))
+        state_apply(r->state, buffer_slice(&r->scratch), &r->said);
+}
+
+static void run_over(struct bft_replica *r, const struct input *in)
+{
+    Coord__V1__Command command = COORD__V1__COMMAND__INIT;
+    Coord__V1__ExpireSession lease = COORD__V1__EXPIRE_SESSION__INIT;
+    Coord__V1__ExpireKept kept = COORD__V1__EXPIRE_KEPT__INIT;
+    Coord__V1__EndLockDelay delay = COORD__V1__END_LOCK_DELAY__INIT;
+    char path[STATE_PATH_BYTES_HARD + 1] = "";
+
+    if (in->kind == INPUT_LEASE_OVER) {
+        lease.session = in->session;
+        command.op_case = COORD__V1__COMMAND__OP_EXPIRE_SESSION;
+        command.expire_session = &lease;
+    } else if (in->kind == INPUT_KEPT_OVER) {
+        kept.session = in->session;
+        kept.ends_ms = in->ends_ms;
+        command.op_case = COORD__V1__COMMAND__OP_EXPIRE_KEPT;
+        command.expire_kept = &kept;
+    } else {
+        delay.path = memcpy(path, in->path.data, in->path.length);
+        delay.instance = in->instance;
+        delay.generation = in->generation;
+        command.op_case = COORD__V1__COMMAND__OP_END_LOCK_DELAY;
+        command.end_lock_delay = &delay;
+    }
+    run(r, &command);
+}
+
+/* ---- requests ---- */
+
+static void run_write(struct bft_replica *r, struct message *m, uint64_t session,
+                      const Coord__V1__Request *q)
+{
+    Coord__V1__Command command = COORD__V1__COMMAND__INIT;
+    Coord__V1__KeepClock clock = COORD__V1__KEEP_CLOCK__INIT;
+
+    command.session = session;
+    command.principal = m->principal;
+    if (!link_write(&r->service, m->stream, m->request, q, shortages[m->shortage], &command))
+        return;
+    if (command.op_case == COORD__V1__COMMAND__OP_KEEP) {
+        clock.clock_ms = clock.wall_ms = state_time_ms(r->state);
+        command.keep->clock = &clock;
+    }
+    run(r, &command);
+}
+
+static void run_requests(struct bft_replica *r, struct message *m, uint64_t session)
+{
+    for (size_t i = 0; i < m->request->n_requests; i++) {
+        const Coord__V1__Request *q = m->request->requests[i];
+
+        r->block_work += q->kind_case == COORD__V1__REQUEST__KIND_READ ? READ_WORK : 1;
+        if (q->kind_case == COORD__V1__REQUEST__KIND_WRITE)
+            run_write(r, m, session, q);
+        else
+            link_look(&r->service, m->stream, q);
+    }
+    link_settle(&r->service, m->stream);
+}
+
+static void run_message(struct bft_replica *r, struct message *m)
+{
+    state_link_advance(r->state, m->in->session);
+    reports_confirm(r, m->in->link, m->in->number);
+    if (m->request == NULL)
+        link_fail(&r->service, m->stream, "malformed SessionRequest");
+    else if (m->request->begin_case != COORD__V1__SESSION_REQUEST__BEGIN__NOT_SET)
+        link_fail(&r->service, m->stream, "begin: only the first message may open or attach");
+    else
+        run_requests(r, m, m->in->session);
+}
+
+/* ---- beginning a link; each function returns the session, or refuses and returns 0 ---- */
+
+static uint64_t refuse(struct bft_replica *r, const struct message *m, enum err e, const char *why)
+{
+    link_refuse(&r->service, m->stream, e, why);
+    return 0;
+}
+
+static uint64_t if_own(struct bft_replica *r, const struct message *m, uint64_t session)
+{
+    if (strcmp(state_session_principal(r->state, session), m->principal) == 0)
+        return session;
+    return refuse(r, m, ERR_PERMISSION,
+                  "in a Byzantine cell, only the user who opened a session can attach it");
+}
+
+static uint64_t open_session(struct bft_replica *r, struct message *m)
+{
+    const Coord__V1__Open *open = m->request->open;
+    Coord__V1__Command command = COORD__V1__COMMAND__INIT;
+    Coord__V1__OpenSession asked = COORD__V1__OPEN_SESSION__INIT;
+    char why[WHY_BYTES_MAX] = "";
+    const Coord__V1__Answer *answer;
+    enum err e;
+
+    asked.nonce = asked.secret = open->nonce;
+    asked.ttl_ms = open->ttl_ms;
+    asked.host = open->host;
+    asked.pid = open->pid;
+    command.op_case = COORD__V1__COMMAND__OP_OPEN_SESSION;
+    command.open_session = &asked;
+    command.principal = m->principal;
+    command.level = LEVEL_BOUNDS;
+    if ((e = state_check_command(&command, why, sizeof why)) != ERR_OK)
+        return refuse(r, m, e, why);
+    if (m->request->n_requests > 0)
+        return refuse(r, m, ERR_INVALID, "requests: the session is not open yet");
+    run(r, &command);
+    CHECK(r->said.answers_count == 1);
+    answer = unpack_message(&r->arena, &coord__v1__answer__descriptor, r->said.answers[0].encoded);
+    CHECK(answer != NULL);
+    if (answer->status != COORD__V1__STATUS__OK)
+        return refuse(r, m, (enum err)answer->status, answer->message);
+    return if_own(r, m, answer->opened->session);
+}
+
+static uint64_t find_session(struct bft_replica *r, const struct message *m, struct slice secret)
+{
+    uint64_t session = m->in->session;
+
+    if (state_predates_epoch(r->state, session))
+        return refuse(r, m, ERR_EXPIRED,
+                      "attach: the session is from an earlier epoch; the cell has been restored");
+    if (session == state_epoch_wait(r->state) ||
+        !state_session_authentic(r->state, session, secret))
+        return refuse(r, m, ERR_EXPIRED, "attach: no such session, or wrong secret");
+    return if_own(r, m, session);
+}
+
+static void begin_link(struct bft_replica *r, struct message *m, uint64_t id)
+{
+    const Coord__V1__SessionRequest *q = m->request;
+    bool opens = m->in->kind == INPUT_OPEN;
+    struct slice secret;
+    uint64_t session;
+
+    if (q == NULL || q->begin_case != (opens ? COORD__V1__SESSION_REQUEST__BEGIN_OPEN
+                                             : COORD__V1__SESSION_REQUEST__BEGIN_ATTACH)) {
+        link_fail(&r->service, m->stream, "malformed SessionRequest");
+        return;
+    }
+    secret = opens ? slice_of(q->open->nonce.data, q->open->nonce.len)
+                   : slice_of(q->attach->secret.data, q->attach->secret.len);
+    session = opens ? open_session(r, m) : find_session(r, m, secret);
+    if (session == 0)
+        return;
+    state_link_begin(r->state, session, id, m->in->tag);
+    reports_set_session(r, id, session);
+    link_attach(&r->service, m->stream, session, secret);
+    run_requests(r, m, session);
+}
+
+/* ---- inputs ---- */
+
+static uint32_t count_witnesses(const struct body *b, const struct bft_hash *input,
+                                uint64_t applied_min)
+{
+    uint32_t members = 0;
+
+    for (uint32_t i = 0; i < b->witnesses_count; i++)
+        if (b->witnesses[i].applied >= applied_min && witness_names(&b->witnesses[i], input))
+            members |= 1u << b->witnesses[i].member;
+    return bft_count(members);
+}
+
+static void run_client(struct bft_replica *r, const struct input *in, const struct bft_hash *hash,
+                       uint32_t index, enum shortage shortage)
+{
+    uint64_t id = in->kind == INPUT_MESSAGE ? in->link : input_link_id(r->applied, index);
+    struct message m = {.in = in, .stream = LINK_STREAM | id, .shortage = shortage};
+
+    if (in->principal.length > 0)
+        memcpy(m.principal, in->principal.data, in->principal.length);
+    arena_reset(&r->arena);
+    m.request = apply_unpack(r, &coord__v1__session_request__descriptor, in->request);
+    if (in->kind == INPUT_MESSAGE) {
+        run_message(r, &m);
+        return;
+    }
+    if (is_serving(r) && reports_begin(r, hash, id))
+        link_open(&r->service, m.stream, m.principal);
+    begin_link(r, &m, id);
+}
+
+/* False: it is skipped, and may be proposed again. A lying leader may repeat inputs, or change
+ * their order. */
+static bool run_input(struct bft_replica *r, const struct body *b, uint32_t index,
+                      const struct bft_hash *hash)
+{
+    struct input_turn turn;
+    struct input in;
+
+    if (r->block_work++ >= BLOCK_WORK_MAX || !input_decode(b->inputs[index], &in))
+        return false;
+    turn = input_turn_of(r->state, r->applied, &in);
+    if (in.number != turn.next ||
+        (turn.applied_min > 0 && count_witnesses(b, hash, turn.applied_min) < INPUT_WITNESSES_MIN))
+        return false;
+    if (in.kind <= INPUT_MESSAGE)
+        run_client(r, &in, hash, index, body_shortage(b, hash));
+    else if (in.kind != INPUT_REPLACE) /* that takes effect behind its block */
+        run_over(r, &in);
+    return true;
+}
+
+void apply_block(struct bft_replica *r, uint64_t slot, uint64_t time_ms, struct blob *body)
+{
+    bool marks = time_ms / PROGRESS_EVERY_MS > state_time_ms(r->state) / PROGRESS_EVERY_MS;
+    struct body b = {0};
+
+    CHECK(slot == r->applied + 1);
+    r->applied = slot;
+    r->block_work = 0;
+    checkpoint_applied(&r->snapshots, &(struct log_entry){.slot = slot, .value = body});
+    if (is_serving(r))
+        serving_enter(r);
+    set_time(r, time_ms);
+    (void)body_decode(blob_slice(body), &b); /* it fails only with three liars */
+    for (uint32_t i = 0; i < b.inputs_count; i++) {
+        struct bft_hash hash;
+        bool skipped;
+
+        input_hash(&r->signing, b.inputs[i], &hash);
+        skipped = !run_input(r, &b, i, &hash);
+        if (r->inputs != NULL)
+            inputs_applied(r->inputs, &hash, skipped);
+    }
+    if (succession_apply(r, &b))
+        ending_keep_root(r);
+    body_release(&b);
+    roots_remember(r);
+    if (is_serving(r)) {
+        link_end_block(&r->service, marks);
+        serving_leave(r);
+        reports_end_block(r);
+    }
+}
+
+bool apply_entry(struct bft_replica *r, const struct log_entry *entry)
+{
+    struct bft_message m;
+    bool good;
+
+    if (entry->slot != r->applied + 1 ||
+        !bft_decode(&r->signing, &r->arena, blob_slice(entry->value), &m))
+        return false;
+    good = m.kind == BFT_MESSAGE_FETCHED && m.fetched.blocks_count == 1 &&
+           m.fetched.blocks[0].ref.slot == entry->slot;
+    if (good)
+        apply_block(r, entry->slot, m.fetched.blocks[0].time_ms, m.fetched.blocks[0].body);
+    bft_message_release(&m);
+    return good;
+}

@@ -1,0 +1,110 @@
+/* bft_replica.h - one server of a Byzantine cell, behind the contract of coordd/contract.
+ *
+ * The functions are those of coordd/replica/replica.h, are called in the same order, and mean the
+ * same. Only the differences are described here. Member ids are 1 to 5.
+ *
+ * Stored:
+ *   the log       decided blocks with their proofs (EFFECT_PERSIST_ENTRY, EFFECT_PERSIST_FLOOR)
+ *   items         votes, undecided blocks and evidence (EFFECT_PERSIST_ITEM)
+ *   checkpoints   as in a Paxos cell
+ * A server that has lost a part of its log or items may vote twice, so the host must not repair
+ * them.
+ *
+ * Messages between members are opaque to the host, and have at most BFT_REPLICA_MESSAGE_BYTES_MAX.
+ * They may be lost. The host authenticates peers and the principals of streams.
+ *
+ * Pure: no clock, randomness, threads, I/O or logging. */
+#ifndef COORD_BFT_REPLICA_BFT_REPLICA_H
+#define COORD_BFT_REPLICA_BFT_REPLICA_H
+
+#include "coordd/byzantine/agreement/bft.h"
+#include "coordd/contract/config.h"
+#include "coordd/contract/durable.h"
+#include "coordd/contract/effects.h"
+#include "coordd/contract/event.h"
+#include "coordd/contract/view.h"
+
+enum {
+    BFT_KEY_BYTES = 65, /* an uncompressed P-256 point */
+    /* A message between members is a frame: its kind, 8 bytes that name the term, and the body. */
+    BFT_FRAME_HEADER_BYTES = 9,
+    BFT_REPLICA_MESSAGE_BYTES_MAX = BFT_FRAME_HEADER_BYTES + BFT_MESSAGE_BYTES_MAX,
+};
+
+/* Sent. */
+enum bft_frame_kind {
+    BFT_FRAME_AGREEMENT = 1, /* coordd/byzantine/agreement/codec.h */
+    BFT_FRAME_INPUTS = 2,    /* body.h */
+    BFT_FRAME_CATCH_UP = 3,  /* catch_up_codec.h */
+    BFT_FRAME_HELLO = 9,     /* hello.c */
+    BFT_FRAME_ENDING = 10,   /* as AGREEMENT; its proof is passed on; ending.c */
+};
+
+struct bft_key {
+    uint8_t bytes[BFT_KEY_BYTES];
+};
+
+/* Keys are arguments because they change with the term. A key may be malformed. */
+struct bft_crypto {
+    void *context; /* borrowed until bft_replica_free */
+    void (*hash)(void *context, struct slice text, struct bft_hash *ret); /* SHA-256 */
+    void (*sign)(void *context, struct slice text, struct bft_signature *ret);
+    bool (*verify)(void *context, const struct bft_key *key, struct slice text,
+                   const struct bft_signature *signature);
+    /* The key stream of AES-256-CTR with `seed` as key and a counter from 0; for roots. */
+    void (*expand)(void *context, const struct bft_hash *seed, uint8_t *ret, size_t bytes);
+};
+
+struct bft_replica_config {
+    struct bft_crypto crypto;
+    struct bft_key founders[BFT_MEMBERS]; /* the keys of the first term, member 1 first */
+};
+
+struct bft_replica;
+
+/* config->members must be the five members. durable->items are copied. A machine that replaces
+ * another has a `joined_slot` in the list of durable->record, and its own key among the founders.
+ */
+MUST_USE enum err bft_replica_new(const struct replica_config *config,
+                                  const struct bft_replica_config *bft_config,
+                                  const struct replica_durable *durable, struct bft_replica **ret,
+                                  const char **ret_why);
+void bft_replica_free(struct bft_replica *r);
+
+MUST_USE enum err bft_replica_load_checkpoint(struct bft_replica *r, uint64_t slot,
+                                              struct slice about, const char **ret_why);
+MUST_USE enum err bft_replica_load_record(struct bft_replica *r, struct slice key,
+                                          struct slice value);
+MUST_USE enum err bft_replica_load_checkpoint_end(struct bft_replica *r);
+MUST_USE enum err bft_replica_load_entry(struct bft_replica *r, const struct log_entry *entry);
+/* If the stored items are damaged, the first step has an EFFECT_HALT. */
+void bft_replica_loaded(struct bft_replica *r, int64_t now_ns);
+
+void bft_replica_step(struct bft_replica *r, const struct replica_event *event,
+                      struct effects *out);
+
+/* `ballot` is the view. `serving` and `led`: it takes part in links, and its view is open. */
+void bft_replica_view(const struct bft_replica *r, int64_t now_ns, struct replica_view *ret);
+struct replica_figures;
+void bft_replica_figures(const struct bft_replica *r, struct replica_figures *ret);
+
+void bft_replica_want_checkpoint(struct bft_replica *r);
+void bft_replica_report_backups(struct bft_replica *r, const struct backup_status *status);
+void bft_replica_report_transport(struct bft_replica *r, const struct transport_status *status);
+
+struct revocations;
+/* The list stays on this server: a liar must not revoke certificates at the others. */
+bool bft_replica_add_revocations(struct bft_replica *r, struct slice entry);
+const struct revocations *bft_replica_revocations(struct bft_replica *r);
+
+/* Borrowed until the next step, for inspection only. */
+struct state;
+const struct state *bft_replica_state(const struct bft_replica *r);
+const struct cell_config *bft_replica_members(const struct bft_replica *r);
+const struct bft_key *bft_replica_keys(const struct bft_replica *r); /* five, of the present term */
+/* The host must link only with the owners of these five keys. They change with EFFECT_MEMBERS. */
+const struct bft_key *bft_replica_peers(const struct bft_replica *r);
+const struct bft_term *bft_replica_term(const struct bft_replica *r);
+struct bft_status bft_replica_agreement(const struct bft_replica *r); /* members count from 0 */
+
+#endif

@@ -1,0 +1,130 @@
+/* hello.c - what members tell each other of their terms and data directories.
+ *
+ *   the sender's incarnation (8); the key (65) and the incarnation (8) that it has for the
+ *   receiver, 0 if it has none; its term (term.h)
+ *
+ * A HELLO is the first frame of a link. It is unsigned, and counts whatever term its header names.
+ * An honest server with a new directory is thus refused before it can vote. */
+#include "coordd/byzantine/replica/inner.h"
+
+enum {
+    HELLO_EVERY_MS = 500,
+    /* A member that is behind goes on fetching blocks until it has got none for so long. Skipping
+     * them costs its state. */
+    STALLED_MS = 1500,
+};
+
+void hello_send(struct bft_replica *r, uint32_t members)
+{
+    const struct term *peers = &r->succession.peers;
+    struct buffer body = BUFFER_INIT;
+
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
+        if ((members >> m & 1) == 0)
+            continue;
+        buffer_clear(&body);
+        buffer_put_u64(&body, r->config.incarnation);
+        buffer_put(&body, &peers->keys[m], BFT_KEY_BYTES);
+        buffer_put_u64(&body, peers->incarnations[m]);
+        term_encode(&r->term, &body);
+        frame_send(r, 1u << m, BFT_FRAME_HELLO, buffer_slice(&body));
+    }
+    buffer_release(&body);
+}
+
+void hello_step(struct bft_replica *r)
+{
+    if (r->now_ns >= r->succession.hello_at_ns) {
+        r->succession.hello_at_ns = r->now_ns + ms_to_ns(HELLO_EVERY_MS);
+        hello_send(r, r->host.linked);
+    }
+}
+
+/* ---- directories ---- */
+
+/* No term names a founder's directory, so it is the first that is met. One that was started with
+ * the wrong keys or epoch may be made again. */
+static void judge_directory(struct bft_replica *r, uint32_t member, uint64_t incarnation,
+                            const struct term *term)
+{
+    struct succession *s = &r->succession;
+    uint64_t *bound = &s->peers.incarnations[member];
+    struct hello *h = &s->hellos[member];
+
+    if (*bound == 0 && incarnation != 0 && term->number != 0 &&
+        bft_same_hash(&term->start, &s->peers.start)) {
+        *bound = incarnation;
+        term_store(r, ITEM_PEERS, &s->peers);
+    }
+    h->is_impostor = *bound != 0 && *bound != incarnation;
+    if (h->is_impostor)
+        view_tell_of_peer(
+            r, member,
+            "this peer has the member's key, but another data directory; its messages are "
+            "ignored");
+}
+
+static void judge_own_directory(struct bft_replica *r, uint32_t member, struct slice key,
+                                uint64_t incarnation)
+{
+    struct succession *s = &r->succession;
+    uint32_t count = 0;
+
+    s->hellos[member].refuses = incarnation != 0 && incarnation != r->config.incarnation &&
+                                slice_equal(key, slice_of(&s->peers.keys[r->self], BFT_KEY_BYTES));
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+        count += s->hellos[m].refuses;
+    if (count >= CONFIRMATIONS_MIN)
+        r->halt = "the cell knows this key with another data directory; make a new key, and run "
+                  "`coordctl member replace`";
+}
+
+/* ---- terms ---- */
+
+static bool is_stalled(struct bft_replica *r)
+{
+    struct succession *s = &r->succession;
+    uint64_t decided = bft_status(r->bft).decided.slot;
+
+    if (s->behind_ns == NEVER_NS || s->behind_slot != decided) {
+        s->behind_ns = r->now_ns;
+        s->behind_slot = decided;
+    }
+    return r->term.number == 0 || r->now_ns - s->behind_ns >= ms_to_ns(STALLED_MS);
+}
+
+static void follow(struct bft_replica *r, uint32_t member, const struct term *term)
+{
+    const struct succession *s = &r->succession;
+    uint64_t named = term->incarnations[r->self];
+    uint32_t count = 0;
+
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+        count += !s->hellos[m].is_impostor &&
+                 bft_same_hash(&s->hellos[m].digest, &s->hellos[member].digest);
+    if (count < CONFIRMATIONS_MIN || term->number <= r->term.number ||
+        (named != r->config.incarnation && (named != 0 || s->joins)) || !is_stalled(r))
+        return;
+    storing_cut(r, term->slot);
+    succession_enter(r, term);
+    catch_up_lose(r);
+}
+
+void hello_take(struct bft_replica *r, uint32_t member, struct slice body)
+{
+    struct hello *h = &r->succession.hellos[member];
+    struct reader in = reader_of(body);
+    uint64_t incarnation = reader_u64(&in);
+    struct slice own_key = reader_bytes(&in, BFT_KEY_BYTES);
+    uint64_t own_incarnation = reader_u64(&in);
+    struct slice encoded = reader_bytes(&in, in.left);
+    struct term term;
+
+    if (in.failed || !term_decode(encoded, &term))
+        return;
+    h->term = term.number;
+    r->signing.functions.hash(r->signing.functions.context, encoded, &h->digest);
+    judge_directory(r, member, incarnation, &term);
+    judge_own_directory(r, member, own_key, own_incarnation);
+    follow(r, member, &term);
+}

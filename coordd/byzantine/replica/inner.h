@@ -1,0 +1,248 @@
+/* inner.h - struct bft_replica and the functions that the files of this folder share; private.
+ *
+ *   replica.c    the step
+ *   loading.c    the start: term, checkpoint, log and items
+ *   agreement.c  connects coordd/byzantine/agreement and inputs.h with the peers
+ *   storing.c    writes, checkpoints and cutting the log
+ *   catch_up.h   roots and state transfer, in four files
+ *   succession.h terms, and replacing a machine, in four files
+ *   apply.c      decided blocks become commands
+ *   serving.c    the steps of the service, and the timers' inputs
+ *   clients.c    what comes in on clients' streams
+ *   reports.c    links, and the reports that they are sent
+ *   execute.c    requests without a session
+ *   view.c       what this server says of itself */
+#ifndef COORD_BFT_REPLICA_INNER_H
+#define COORD_BFT_REPLICA_INNER_H
+
+#include "coordd/byzantine/replica/bft_replica.h"
+#include "coordd/byzantine/replica/catch_up.h"
+#include "coordd/byzantine/replica/input.h"
+#include "coordd/byzantine/replica/succession.h"
+#include "coordd/service/link.h"
+#include "coordd/snapshot/snapshots.h"
+#include "coordd/state/revocations.h"
+#include "libcoord/base/units.h"
+
+enum {
+    /* A link waits so long for its stream. At either bound, the oldest that waits is dropped. */
+    BACKLOG_MS = 10000,
+    BACKLOGS_MAX = 16384,
+    BACKLOGS_BYTES_MAX = 64 * 1024 * 1024,
+    OWN_SIGNATURES_KEPT = 32,
+    LOG_READ_BYTES = BFT_FETCH_BLOCKS_MAX * (BFT_BODY_BYTES_MAX + 4096), /* never reached */
+};
+
+/* Keys of stored items. */
+enum {
+    ITEM_RECORD = 1,
+    ITEM_EVIDENCE = 16, /* plus the member */
+    ITEM_BLOCKS = 1024, /* and above: undecided blocks */
+};
+
+struct own_signature {
+    struct bft_hash text;
+    struct bft_signature signature;
+};
+
+struct stored_block {
+    uint64_t key;
+    struct bft_ref ref;
+};
+
+/* One write is under way at a time. */
+struct storing {
+    struct effects next, writing;
+    bool next_agrees, writing_agrees; /* it has a write of coordd/byzantine/agreement */
+    bool is_term_unwritten;           /* a state fetched now could be ahead of the stored term */
+    uint64_t sequence;
+    int64_t retry_at_ns; /* of `writing`, which found no space; else NEVER_NS */
+    uint64_t floor;
+    struct stored_block *blocks; /* owned */
+    size_t blocks_count;
+    uint64_t last_key;
+    uint64_t checkpoints_count;
+};
+
+struct served_link;
+
+/* A client's stream. */
+struct caller {
+    struct avl_node by_stream;
+    uint64_t stream;
+    enum replica_stream_kind kind;
+    char principal[INPUT_PRINCIPAL_BYTES_MAX + 1];
+    uint32_t party;
+    struct served_link *link; /* from its first message on */
+    uint8_t tag[LINK_TAG_BYTES];
+    uint64_t waiting_count, waiting_bytes; /* of its inputs that are not applied */
+};
+
+/* Exists from when its Open or Attach arrives here, or is applied. */
+struct served_link {
+    struct avl_node by_input, by_id; /* by_id: once it has begun */
+    struct list in_backlogs;         /* while it has no client */
+    struct list in_news;
+    struct bft_hash input; /* of its Open or Attach */
+    struct caller *client; /* NULL: its stream has not arrived */
+    uint64_t id, session;  /* 0: it has not begun, or was refused */
+    uint64_t number, reported_number, reports_count;
+    struct blob *reply; /* owned; for the next report */
+    bool over;
+    char *why; /* owned; or NULL */
+    int64_t begun_ns;
+    struct buffer backlog; /* a SessionReply */
+};
+
+struct links_here {
+    struct avl clients, by_input, by_id;
+    struct list backlogs; /* the oldest first */
+    size_t backlogs_count, backlogs_bytes;
+    struct list news; /* links that are owed a report for this block */
+};
+
+/* For status answers. */
+struct status_room {
+    Coord__V1__ByzantineStatus message;
+    uint32_t lied[BFT_MEMBERS];
+    ProtobufCBinaryData keys[BFT_MEMBERS];
+};
+
+struct bft_replica {
+    struct replica_config config;
+    struct bft_replica_config bft_config;
+    uint32_t self; /* from 0 */
+    const char *halt;
+
+    struct effects *out; /* of the step under way */
+    int64_t now_ns, wall_ms;
+
+    struct term term;
+    struct bft_term signing;
+    struct own_signature signed_lately[OWN_SIGNATURES_KEPT];
+    uint64_t signed_count;
+    struct bft *bft; /* NULL until all is loaded */
+    struct bft_effects owed;
+    struct inputs *inputs;
+    int64_t inputs_wake_at_ns;
+    uint32_t strangers; /* peers that were reported since their link was made */
+
+    struct state *state;
+    struct state_output said;
+    uint64_t applied, commands_count;
+    uint64_t block_work; /* of the block that is being applied */
+    bool lost;           /* the log does not continue the state, so nothing is applied */
+    struct arena arena;
+    struct buffer scratch;
+
+    struct stored_item *items; /* owned; until all is loaded */
+    size_t items_count;
+    struct checkpoint_about loading;
+    struct storing storing;
+    struct snapshots snapshots;
+    struct budget checkpoint_budget;
+    struct catch_up catch_up;
+    struct succession succession;
+
+    struct link_host host;
+    struct service service;
+    struct effects served; /* of a step of the service */
+    int64_t keeps_at_ns;
+    struct links_here links;
+
+    struct revocations revocations;
+    struct status_room status;
+    uint64_t view_told, suspected_told, views_count;
+    uint32_t convicted_told;
+};
+
+static inline bool is_serving(const struct bft_replica *r)
+{
+    return r->service.leading;
+}
+
+/* agreement.c */
+void agreement_functions(struct bft_replica *r, struct bft_functions *ret);
+/* NULL, or why it cannot start. */
+const char *agreement_begin(struct bft_replica *r, const struct bft_stored *stored);
+void agreement_end(struct bft_replica *r);
+/* For a new r->term. The server witnesses its waiting inputs again. */
+void agreement_restart(struct bft_replica *r);
+void agreement_step(struct bft_replica *r, struct bft_event event);
+void agreement_frame(struct bft_replica *r, uint32_t member, struct slice frame);
+void agreement_log_read(struct bft_replica *r, const struct replica_event *e);
+/* When all that has arrived is read: sends WITNESSes and proposes. */
+void agreement_end_round(struct bft_replica *r);
+int64_t agreement_wake_at(const struct bft_replica *r, bool round_has_ended);
+struct blob *frame_new(const struct bft_replica *r, enum bft_frame_kind kind, struct slice body);
+void frame_send(struct bft_replica *r, uint32_t members, enum bft_frame_kind kind,
+                struct slice body);
+
+/* storing.c */
+void storing_init(struct bft_replica *r, const struct replica_durable *durable);
+void storing_release(struct bft_replica *r);
+void storing_remember_block(struct bft_replica *r, uint64_t key, const struct bft_ref *ref);
+/* Joins the next write. Takes a reference of its own; NULL deletes the item. */
+void storing_item(struct bft_replica *r, uint64_t key, struct blob *bytes);
+void storing_take(struct bft_replica *r, const struct bft_effect *e); /* BFT_EFFECT_STORE_* */
+void storing_cut(struct bft_replica *r, uint64_t floor); /* unless the log begins later */
+void storing_forget_votes(struct bft_replica *r);        /* with their blocks and the evidence */
+void storing_event(struct bft_replica *r, const struct replica_event *e);
+void storing_step(struct bft_replica *r);
+enum shortage storing_shortage(const struct bft_replica *r);
+int64_t storing_wake_at(const struct bft_replica *r);
+
+/* apply.c */
+void apply_block(struct bft_replica *r, uint64_t slot, uint64_t time_ms, struct blob *body);
+/* False: it is damaged, or not the next. */
+bool apply_entry(struct bft_replica *r, const struct log_entry *entry);
+/* In r->arena; NULL if the bytes are malformed, or have a string that is not text. */
+void *apply_unpack(struct bft_replica *r, const ProtobufCMessageDescriptor *type,
+                   struct slice bytes);
+
+/* serving.c */
+void serving_init(struct bft_replica *r);
+/* Closes all streams. serving_init may follow, for another state. */
+void serving_release(struct bft_replica *r);
+void serving_begin(struct bft_replica *r);
+/* Calls of the service stand between these two. */
+void serving_enter(struct bft_replica *r);
+void serving_leave(struct bft_replica *r);
+/* In place of serving_leave, with the stream LINK_STREAM open: appends what that was sent. */
+void serving_leave_direct(struct bft_replica *r, struct buffer *reply);
+void serving_forget(struct bft_replica *r, uint64_t stream);
+void serving_tick(struct bft_replica *r, int64_t unread_ns);
+
+/* clients.c */
+void clients_event(struct bft_replica *r, const struct replica_event *e);
+/* Ends the stream, and frees the client with its link. */
+void clients_close(struct bft_replica *r, struct caller *c, enum stream_status status,
+                   const char *why);
+void clients_send(struct bft_replica *r, const struct caller *c, const ProtobufCMessage *m);
+void clients_confirmed(struct caller *c);
+
+/* reports.c */
+/* The client's Open or Attach has arrived. False: the link has begun already, or is another
+ * client's, and the client may be closed. */
+bool reports_join(struct bft_replica *r, struct caller *c, const struct bft_hash *input);
+/* The same input is applied. False: this server has its link already. */
+bool reports_begin(struct bft_replica *r, const struct bft_hash *input, uint64_t id);
+/* These four ignore a link that this server lacks. */
+void reports_set_session(struct bft_replica *r, uint64_t id, uint64_t session);
+void reports_confirm(struct bft_replica *r, uint64_t id, uint64_t number);
+void reports_add(struct bft_replica *r, uint64_t id, struct blob *reply);
+void reports_end(struct bft_replica *r, uint64_t id, const char *why);
+void reports_end_block(struct bft_replica *r);
+void reports_expire(struct bft_replica *r);
+void reports_drop(struct bft_replica *r, struct served_link *l);
+
+/* execute.c */
+void execute_request(struct bft_replica *r, struct caller *c, struct slice bytes);
+
+/* view.c */
+Coord__V1__ByzantineStatus *view_status(void *replica);
+void view_tell_changes(struct bft_replica *r);
+/* Once for each link, so that a liar cannot fill the log. */
+void view_tell_of_peer(struct bft_replica *r, uint32_t member, const char *text);
+
+#endif

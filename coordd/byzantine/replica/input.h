@@ -1,0 +1,76 @@
+/* input.h - the inputs of a Byzantine cell: their layout, and what the state says of them.
+ *
+ *   kind (1), then for
+ *   OPEN          tag, principal, nonce, request
+ *   ATTACH        tag, principal, session, request
+ *   MESSAGE       tag, principal, session, link, number, request
+ *   LEASE_OVER    session, renewal
+ *   KEPT_OVER     session, ends_ms
+ *   DELAY_OVER    instance, generation, path
+ *   REPLACE       term, member (1; from 0), incarnation, key (65), address
+ *
+ * Numbers have 8 bytes, little-endian. The principal has its length in front; a request, path or
+ * address is the rest. A request is a SessionRequest, as its client packed it. Pure. */
+#ifndef COORD_BFT_REPLICA_INPUT_H
+#define COORD_BFT_REPLICA_INPUT_H
+
+#include "coordd/byzantine/replica/inputs.h"
+#include "coordd/state/byzantine/links.h"
+
+enum {
+    INPUT_REQUEST_BYTES_MAX = 1900 * 1024, /* a longer one ends its link */
+    INPUT_REQUESTS_MAX = 16384,            /* likewise; an input is applied whole */
+    INPUT_PRINCIPAL_BYTES_MAX = 255,
+    /* Four, so that an honest server that has witnessed an OVER is among any four that answer a
+     * Beat. */
+    INPUT_OVER_WITNESSES = 4,
+};
+
+/* Stored and sent. */
+enum input_kind {
+    INPUT_OPEN = 1,
+    INPUT_ATTACH = 2,
+    INPUT_MESSAGE = 3,
+    INPUT_LEASE_OVER = 4,
+    INPUT_KEPT_OVER = 5,
+    INPUT_DELAY_OVER = 6,
+    INPUT_REPLACE = 7,
+};
+
+/* The slices are borrowed. */
+struct input {
+    enum input_kind kind;
+    uint8_t tag[LINK_TAG_BYTES], nonce[STATE_NONCE_BYTES];
+    struct slice principal;
+    uint64_t session, link, number;
+    uint64_t renewal, ends_ms, instance, generation;
+    uint64_t term, incarnation;
+    uint32_t member;
+    struct slice request, path, key, address;
+};
+
+void input_encode(const struct input *in, struct buffer *bytes);
+/* Does not look into the request. */
+bool input_decode(struct slice bytes, struct input *ret);
+
+/* By the kind alone. */
+static inline bool input_replaces(struct slice bytes)
+{
+    return bytes.length > 0 && bytes.data[0] == INPUT_REPLACE;
+}
+
+/* A link is named by the place of its Open or Attach in the log. */
+static inline uint64_t input_link_id(uint64_t slot, uint32_t index)
+{
+    return slot * BODY_INPUTS_MAX + index;
+}
+
+/* For struct input_class. All inputs of a party with one tag are one stream. */
+uint64_t input_stream_of(uint32_t party, const uint8_t tag[LINK_TAG_BYTES]);
+uint32_t input_party_of(struct slice principal);
+input_classify input_class_of;
+
+/* The input is to be applied if its class has the number `next`. `applied` is the state's slot. */
+struct input_turn input_turn_of(const struct state *s, uint64_t applied, const struct input *in);
+
+#endif

@@ -1,0 +1,81 @@
+/* inputs.h - collects witnesses for the inputs that wait at one member, and builds blocks of them.
+ *
+ * A member tells the leader which inputs it has received. If one is not applied after 50 ms, it
+ * sends a new WITNESS to all, with the input if that is short. An input that has its witnesses, and
+ * whose turn it is, is passed to bft_await.
+ *
+ * An input stays while some member holds it, by having sent it or a WITNESS for it. Each member's
+ * holdings have their own bound, so a liar displaces only its own.
+ *
+ * Pure. One struct serves one term. */
+#ifndef COORD_BFT_REPLICA_INPUTS_H
+#define COORD_BFT_REPLICA_INPUTS_H
+
+#include "coordd/byzantine/agreement/bft.h"
+#include "coordd/byzantine/replica/body.h"
+
+enum {
+    /* Of each member. A peer then loses its oldest holding, and inputs_receive refuses. */
+    INPUTS_HELD_MAX = 4096,
+    INPUTS_HELD_BYTES_MAX = 64 * 1024 * 1024,
+    INPUTS_OWN_MS = 10000,    /* an input is dropped then, unless its client has repeated it */
+    INPUTS_PEER_MS = 3000,    /* the same for a peer's holding */
+    INPUTS_OFFERED_MAX = 512, /* see inputs_offer */
+    INPUTS_BACKED_MAX = (BFT_MEMBERS - 1) * INPUTS_OFFERED_MAX,
+    /* A longer input reaches a leader that lacks it only by bft_await. */
+    INPUT_RELAYED_BYTES_MAX = 1024,
+    WITNESS_AHEAD_MS = 5000, /* a WITNESS further ahead of wall time is ignored */
+};
+
+/* What the applied state says of an input. */
+struct input_turn {
+    uint64_t next;        /* the number of its stream's next input; lower ones are spent */
+    uint64_t applied_min; /* only WITNESSes that had applied this slot count */
+};
+
+struct inputs_host {
+    void *context; /* borrowed */
+    input_classify *classify;
+    struct input_turn (*turn)(void *context, struct slice input, const struct input_class *class);
+    /* The bytes are borrowed, and are for inputs_take at these members. */
+    void (*send)(void *context, uint32_t members, struct blob *bytes);
+};
+
+struct inputs;
+
+/* `term` and `bft` are borrowed until inputs_free. Call all functions between bft's steps. */
+struct inputs *inputs_new(const struct bft_term *term, uint32_t self, struct bft *bft,
+                          const struct inputs_host *host);
+void inputs_free(struct inputs *p);
+
+enum inputs_answer { INPUTS_TAKEN, INPUTS_MALFORMED, INPUTS_FULL };
+
+/* From a client. The member will vouch for it. */
+enum inputs_answer inputs_receive(struct inputs *p, struct slice input, int64_t now_ns);
+/* The same for a short input that the member makes, and repeats while it is due. Offers and
+ * clients' inputs do not take each other's places. The bound is INPUTS_OFFERED_MAX, or
+ * INPUTS_BACKED_MAX for an offer that a peer holds too. There a lower hash displaces the highest.
+ * So all work on the same ones, whatever a liar says that it holds. */
+enum inputs_answer inputs_offer(struct inputs *p, struct slice input, int64_t now_ns);
+/* Receives what the member vouches for in `old`, which is of the term before. */
+void inputs_take_over(struct inputs *p, const struct inputs *old, int64_t now_ns);
+/* Its next WITNESSes say so. */
+void inputs_set_shortage(struct inputs *p, enum shortage shortage);
+/* The member stops vouching for the inputs of this stream. */
+void inputs_withdraw(struct inputs *p, uint64_t stream);
+/* The input was in an applied block. If that skipped it, it may be proposed again. */
+void inputs_applied(struct inputs *p, const struct bft_hash *input, bool skipped);
+/* What a peer's inputs_host.send sent, or the bytes of BFT_EFFECT_FORWARDED. */
+void inputs_take(struct inputs *p, uint32_t from, struct slice bytes, int64_t now_ns);
+/* After the calls above, after applying, and at the time that it returns. A step of bft that
+ * follows within 50 ms sees the new waiting inputs in time. */
+int64_t inputs_step(struct inputs *p, uint64_t applied, int64_t now_ns);
+
+/* While bft may propose: the next body, or NULL. *ret_time_ms goes into BFT_EVENT_PROPOSE. */
+struct blob *inputs_compose(struct inputs *p, uint64_t *ret_time_ms);
+
+/* Whether inputs_step has a WITNESS to send, or an input has become ready. */
+bool inputs_have_news(const struct inputs *p);
+size_t inputs_count(const struct inputs *p);
+
+#endif

@@ -1,0 +1,220 @@
+/* loading.c - a server's life: the checkpoint first, then the log, then its votes. */
+#include <stdlib.h>
+
+#include "coordd/byzantine/replica/inner.h"
+#include "libcoord/base/check.h"
+
+/* ---- terms ---- */
+
+/* Enough to decode the log; succession_loaded sets the term of the votes. */
+static bool adopt_term(struct bft_replica *r)
+{
+    struct term term;
+
+    if (!term_decode(state_term(r->state), &term))
+        return false;
+    term_signing(r, &term, &r->signing);
+    return true;
+}
+
+/* Without a checkpoint, the state is that of a new cell. */
+static void found_unless_loaded(struct bft_replica *r)
+{
+    const struct bft_crypto *crypto = &r->bft_config.crypto;
+    struct term first = {.number = 1};
+
+    if (state_term(r->state).length > 0)
+        return;
+    memcpy(first.keys, r->bft_config.founders, sizeof first.keys);
+    crypto->hash(crypto->context, slice_of(first.keys, sizeof first.keys), &first.start);
+    buffer_clear(&r->scratch);
+    term_encode(&first, &r->scratch);
+    state_set_term(r->state, buffer_slice(&r->scratch));
+    CHECK(adopt_term(r));
+}
+
+/* ---- life ---- */
+
+static const char *flaw_of(const struct replica_config *config, const struct bft_key *keys)
+{
+    uint32_t ids = 0;
+
+    for (uint32_t i = 0; i < config->members_count && i < BFT_MEMBERS; i++)
+        if (config->members[i].id >= 1 && config->members[i].id <= BFT_MEMBERS)
+            ids |= 1u << (config->members[i].id - 1);
+    if (config->members_count != BFT_MEMBERS || ids != BFT_ALL)
+        return "members: a Byzantine cell has five, with the ids 1 to 5";
+    if (config->self < 1 || config->self > BFT_MEMBERS)
+        return "id: is not a member";
+    for (uint32_t i = 0; i < BFT_MEMBERS; i++)
+        for (uint32_t k = 0; k < i; k++)
+            if (memcmp(&keys[i], &keys[k], sizeof *keys) == 0)
+                return "members: two have the same key";
+    return NULL;
+}
+
+static void list_members(struct bft_replica *r, const struct replica_durable *durable)
+{
+    struct cell_config *list = &r->host.members;
+    struct member_record record;
+
+    *list = (struct cell_config){
+        .epoch = CELL_EPOCH_FIRST, .level = LEVEL_BOUNDS, .next_id = BFT_MEMBERS + 1};
+    if (member_record_decode(durable->record, &record) && record.list.version != 0) {
+        const struct cell_member *self = cell_find(&record.list, r->config.self);
+
+        list->epoch = record.list.epoch;
+        r->succession.joins = self != NULL && self->joined_slot != 0;
+    }
+    for (uint32_t i = 0; i < BFT_MEMBERS; i++) {
+        const struct replica_member *given = &r->config.members[i];
+        struct cell_member *m = &list->members[given->id - 1];
+
+        m->id = given->id;
+        m->role = MEMBER_VOTER;
+        memcpy(m->address, given->address, sizeof m->address);
+    }
+    r->config.epoch = list->epoch;
+    r->host.linked = 1u << r->self;
+}
+
+enum err bft_replica_new(const struct replica_config *config,
+                         const struct bft_replica_config *bft_config,
+                         const struct replica_durable *durable, struct bft_replica **ret,
+                         const char **ret_why)
+{
+    const char *flaw = flaw_of(config, bft_config->founders);
+    struct bft_replica *r;
+
+    if (flaw == NULL && durable->log_damaged)
+        flaw = "log: is damaged, so this member may have forgotten its votes";
+    if (flaw != NULL) {
+        *ret_why = flaw;
+        return ERR_INVALID;
+    }
+    r = check_calloc(1, sizeof *r);
+    r->config = *config;
+    r->config.version = config->version != NULL ? config->version : "";
+    r->config.state_encoding = STATE_ENCODING;
+    r->config.distrusts_clocks = false; /* reads never rest on a clock */
+    r->bft_config = *bft_config;
+    r->self = config->self - 1;
+    list_members(r, durable);
+    r->state = state_new(config->cell);
+    r->said.audits_writes = config->audits_writes;
+    arena_init(&r->arena, ARENA_BYTES_MAX);
+    r->items = check_calloc(durable->items_count + 1, sizeof *r->items);
+    for (size_t i = 0; i < durable->items_count; i++)
+        r->items[r->items_count++] =
+            (struct stored_item){durable->items[i].key, blob_ref(durable->items[i].bytes)};
+    storing_init(r, durable);
+    succession_init(r);
+    catch_up_init(r);
+    serving_init(r);
+    *ret = r;
+    return ERR_OK;
+}
+
+static void forget_items(struct bft_replica *r)
+{
+    while (r->items_count > 0)
+        blob_unref(r->items[--r->items_count].bytes);
+    free(r->items);
+    r->items = NULL;
+}
+
+void bft_replica_free(struct bft_replica *r)
+{
+    if (r == NULL)
+        return;
+    serving_release(r);
+    agreement_end(r);
+    catch_up_release(r);
+    succession_release(r);
+    storing_release(r);
+    forget_items(r);
+    revocations_release(&r->revocations);
+    state_output_release(&r->said);
+    state_free(r->state);
+    buffer_release(&r->scratch);
+    arena_release(&r->arena);
+    free(r);
+}
+
+/* ---- the checkpoint ---- */
+
+enum err bft_replica_load_checkpoint(struct bft_replica *r, uint64_t slot, struct slice about,
+                                     const char **ret_why)
+{
+    if (!checkpoint_read_about(about, &r->loading) || r->loading.slot != slot) {
+        *ret_why = "the checkpoint's metadata is damaged";
+        return ERR_INVALID;
+    }
+    r->loading.membership = slice_of(NULL, 0);
+    return ERR_OK;
+}
+
+enum err bft_replica_load_record(struct bft_replica *r, struct slice key, struct slice value)
+{
+    return state_load_record(r->state, key, value);
+}
+
+enum err bft_replica_load_checkpoint_end(struct bft_replica *r)
+{
+    if (state_loaded(r->state) != ERR_OK ||
+        !checkpoint_is_of(&r->snapshots, &r->loading, r->state) || !adopt_term(r))
+        return ERR_INVALID;
+    checkpoint_loaded(&r->snapshots, &r->loading);
+    r->applied = r->loading.slot;
+    roots_remember(r);
+    return ERR_OK;
+}
+
+/* ---- the log ---- */
+
+enum err bft_replica_load_entry(struct bft_replica *r, const struct log_entry *entry)
+{
+    found_unless_loaded(r);
+    return r->applied < r->storing.floor || apply_entry(r, entry) ? ERR_OK : ERR_INVALID;
+}
+
+/* ---- the items ---- */
+
+static void remember_block(struct bft_replica *r, const struct stored_item *item)
+{
+    struct bft_message m;
+
+    if (!bft_decode(&r->signing, &r->arena, blob_slice(item->bytes), &m))
+        return; /* bft_new refuses it */
+    if (m.kind == BFT_MESSAGE_PROPOSE)
+        storing_remember_block(r, item->key, &m.propose.ref);
+    bft_message_release(&m);
+}
+
+void bft_replica_loaded(struct bft_replica *r, int64_t now_ns)
+{
+    struct slice *items = check_calloc(r->items_count + 1, sizeof *items);
+    struct bft_stored stored = {.items = items};
+
+    found_unless_loaded(r);
+    succession_loaded(r);
+    r->now_ns = now_ns;
+    for (size_t i = 0; i < r->items_count; i++) {
+        const struct stored_item *item = &r->items[i];
+
+        if (item->key == ITEM_RECORD)
+            stored.record = blob_slice(item->bytes);
+        else
+            items[stored.items_count++] = blob_slice(item->bytes);
+        if (item->key >= ITEM_BLOCKS)
+            remember_block(r, item);
+    }
+    if (r->halt == NULL)
+        r->halt = agreement_begin(r, &stored);
+    if (r->halt == NULL && r->applied > bft_status(r->bft).decided.slot)
+        r->halt = "the record of votes is older than the state: this member may vote twice";
+    r->lost = r->halt != NULL || r->term.number == 0 || r->applied < r->storing.floor ||
+              r->applied < bft_status(r->bft).decided.slot;
+    free(items);
+    forget_items(r);
+}

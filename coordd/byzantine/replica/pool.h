@@ -1,0 +1,121 @@
+/* pool.h - struct inputs, and the functions that its files share; private.
+ *
+ *   inputs.c      what the member receives, the step, and which inputs time the leader
+ *   pool.c        the entries, and who holds them
+ *   witnessing.c  the member's WITNESSes, and its peers'
+ *   composing.c   bodies, and which inputs the leader proposes */
+#ifndef COORD_BFT_REPLICA_POOL_H
+#define COORD_BFT_REPLICA_POOL_H
+
+#include "coordd/byzantine/replica/inputs.h"
+#include "libcoord/base/avl.h"
+#include "libcoord/base/list.h"
+#include "libcoord/base/units.h"
+
+/* The leader is timed only by WITNESSes that it accepts although its wall time differs. */
+enum { TIMED_AHEAD_MS = 2000 };
+
+/* A verified or own WITNESS, shared by the inputs that it names. */
+struct testimony {
+    uint32_t references;
+    bool is_signed; /* else it is the own, and counts only in an own block */
+    struct witness witness;
+    uint8_t hashes[];
+};
+
+struct hold {
+    struct list in_member; /* the oldest first; points to itself if there is no hold */
+    struct entry *entry;
+    int64_t since_ns;
+};
+
+struct entry {
+    struct bft_hash hash;
+    struct avl_node by_hash, by_number; /* by_number: while `proposed` */
+    struct avl_node by_offer;           /* while `offered` */
+    struct list in_ready;
+    struct avl_node by_turn; /* likewise in `ready` */
+    struct blob *bytes;      /* owned; NULL: only its hash is known */
+    struct input_class class;
+    struct testimony *testimonies[BFT_MEMBERS]; /* references, or NULL */
+    struct hold holds[BFT_MEMBERS];
+    int64_t relay_at_ns, relay_pause_ms;
+    uint64_t key;             /* for bft_await; 0: not awaited */
+    uint64_t start, ticket;   /* its place in the leader's queue; ticket 0: it has none yet */
+    struct avl_node by_place; /* during inputs_compose */
+    bool proposed;
+    bool offered; /* the own holding is of inputs_offer */
+};
+
+struct holdings {
+    struct list list;
+    size_t count, bytes;
+};
+
+/* A body under construction. It borrows from the entries. */
+struct draft {
+    struct body body;
+    size_t bytes, requests; /* an input counts as a request too */
+    struct slice inputs[BODY_INPUTS_MAX];
+    struct witness witnesses[BODY_WITNESSES_MAX];
+};
+
+struct inputs {
+    const struct bft_term *term;
+    struct bft *bft;
+    struct inputs_host host;
+    uint32_t self;
+    int64_t now_ns, tick_at_ns, vouch_at_ns;
+    uint64_t applied, last_key;
+    enum shortage shortage;
+    struct avl entries;
+    struct list ready; /* with bytes and enough witnesses, in the order in which they got them */
+    struct avl turns;  /* the same, by stream, number and hash */
+    struct holdings held[BFT_MEMBERS];
+    struct avl offers;         /* by hash */
+    bool to_await, to_compose; /* something has changed since the last search of `ready` */
+    uint64_t view;             /* of `proposed` */
+    struct avl proposed;
+    uint64_t tickets_count, served;            /* served: the highest `start` that was applied */
+    uint64_t finishes[INPUT_PARTIES];          /* the earliest `start` of a party's next input */
+    struct bft_hash batch[WITNESS_HASHES_MAX]; /* for the next own WITNESS; rising */
+    uint32_t batch_count;
+    struct draft draft;
+};
+
+/* pool.c */
+avl_compare entry_by_offer;  /* the key is a hash */
+avl_compare entry_by_number; /* the key is a struct input_class */
+bool entry_is_held(const struct entry *e, uint32_t member);
+/* The members whose WITNESS counts for the input, and is no later than this time. */
+uint32_t entry_witnesses(const struct entry *e, uint64_t applied_min, uint64_t until_ms);
+/* The same, of the WITNESSes that count in any leader's block. */
+uint32_t pool_portable_witnesses(const struct inputs *p, const struct entry *e,
+                                 uint64_t applied_min, uint64_t until_ms);
+/* A block with a later WITNESS might get no votes. Clocks were set back since it was filed. */
+uint64_t pool_usable_until_ms(const struct inputs *p);
+void testimony_unref(struct testimony *t);
+struct entry *pool_find(const struct inputs *p, const void *hash);
+struct entry *pool_find_or_add(struct inputs *p, const void *hash);
+void pool_hold(struct inputs *p, struct entry *e, uint32_t member);
+void pool_let_go(struct inputs *p, struct entry *e, uint32_t member); /* may drop it */
+void pool_drop(struct inputs *p, struct entry *e);
+void pool_fill(struct inputs *p, struct entry *e, struct slice input,
+               const struct input_class *class);
+void pool_judge(struct inputs *p, struct entry *e); /* after it has got a WITNESS */
+bool pool_is_spent(const struct inputs *p, struct slice input, const struct input_class *class);
+struct input_turn pool_turn_of(const struct inputs *p, const struct entry *e);
+void pool_enforce_bounds(struct inputs *p);
+void pool_expire(struct inputs *p);
+
+/* witnessing.c */
+void witnessing_add(struct inputs *p, const struct bft_hash *hash); /* to the batch */
+void witnessing_tell_leader(struct inputs *p);
+void witnessing_relay(struct inputs *p);
+
+/* composing.c */
+void draft_begin(struct draft *d);
+/* Adds the input, and as many WITNESSes of `members` as it needs, beginning with `first`. */
+void draft_add(struct draft *d, const struct entry *e, uint32_t members, uint32_t first);
+
+#endif

@@ -1,0 +1,86 @@
+/* replace.c - an operator asks this server to witness the end of its term. */
+#include "coordd/byzantine/replica/inner.h"
+#include "coordd/contract/address.h"
+#include "coordd/contract/audit_entry.h"
+#include "coordd/state/who.h"
+
+enum { POINT_UNCOMPRESSED = 4 }; /* SEC 1, section 2.3.3 */
+
+static bool is_taken(const struct bft_replica *r, uint32_t member, const char *text)
+{
+    struct address wanted, other;
+
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+        if (m != member && address_parse(text, &wanted) &&
+            address_parse(r->host.members.members[m].address, &other) &&
+            !address_is_wildcard(&other) && address_matches(&wanted, &other))
+            return true;
+    return false;
+}
+
+static const char *flaw_of(const struct bft_replica *r, const Coord__V1__ReplaceKey *m)
+{
+    if (m->member < 1 || m->member > BFT_MEMBERS)
+        return "member: a Byzantine cell has the members 1 to 5";
+    if (m->key.len != BFT_KEY_BYTES || m->key.data[0] != POINT_UNCOMPRESSED)
+        return "key: is not an uncompressed point of P-256";
+    if (m->incarnation == 0)
+        return "incarnation: is missing";
+    if (is_taken(r, m->member - 1, m->address))
+        return "address: another member has it";
+    return term_check_address(slice_of_string(m->address));
+}
+
+/* The request is repeated until the term has ended, and is recorded once. */
+static void audit(struct bft_replica *r, const char *principal, const Coord__V1__ReplaceKey *m)
+{
+    struct bft_hash hash;
+    struct buffer entry;
+
+    input_hash(&r->signing, buffer_slice(&r->scratch), &hash);
+    if (bft_same_hash(&hash, &r->succession.audited))
+        return;
+    r->succession.audited = hash;
+    entry = audit_entry_begin("", "member-replace", principal);
+    audit_entry_number(&entry, "id", m->member);
+    audit_entry_text(&entry, "address", m->address);
+    audit_entry_end(&entry, AUDIT_CLASS_ADMIN, r->out);
+}
+
+/* NULL, or why not. */
+static const char *witness(struct bft_replica *r, const char *principal,
+                           const Coord__V1__ReplaceKey *m)
+{
+    const struct input in = {.kind = INPUT_REPLACE,
+                             .term = m->term,
+                             .member = m->member - 1,
+                             .incarnation = m->incarnation,
+                             .key = slice_of(m->key.data, m->key.len),
+                             .address = slice_of_string(m->address)};
+    const char *why = flaw_of(r, m);
+
+    if (why != NULL || (why = term_refusal(&r->term, &in)) != NULL)
+        return why;
+    buffer_clear(&r->scratch);
+    input_encode(&in, &r->scratch);
+    if (inputs_receive(r->inputs, buffer_slice(&r->scratch), r->now_ns) == INPUTS_TAKEN)
+        audit(r, principal, m);
+    return NULL;
+}
+
+void replace_request(struct bft_replica *r, uint64_t stream, const char *principal,
+                     const Coord__V1__ReplaceKey *m)
+{
+    const char *why;
+
+    if (!who_is_operator(slice_of_string(principal)) || who_is_member(slice_of_string(principal)))
+        link_execute_refuse(&r->service, stream, ERR_PERMISSION,
+                            "only an operator can replace a member; see `coordctl cert user "
+                            "--operator`");
+    else if (!is_serving(r) || m->term > r->term.number)
+        link_execute_refuse(&r->service, stream, ERR_UNAVAILABLE, "this server is catching up");
+    else if (m->term == r->term.number && (why = witness(r, principal, m)) != NULL)
+        link_execute_refuse(&r->service, stream, ERR_INVALID, why);
+    else
+        link_execute_status(&r->service, stream);
+}

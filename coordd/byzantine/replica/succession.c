@@ -1,0 +1,212 @@
+/* succession.c - see succession.h. */
+#include "coordd/byzantine/replica/inner.h"
+#include "libcoord/base/check.h"
+
+static const char damaged[] = "a stored term is damaged, so this member may vote twice";
+
+/* ---- terms ---- */
+
+void term_signing(struct bft_replica *r, const struct term *term, struct bft_term *ret)
+{
+    struct bft_origin origin = {.epoch = r->host.members.epoch,
+                                .term = term->number,
+                                .slot = term->slot,
+                                .start = term->start};
+    struct bft_functions functions;
+
+    memcpy(origin.cell, r->config.cell, sizeof origin.cell);
+    agreement_functions(r, &functions);
+    bft_term_init(ret, &functions, &origin);
+}
+
+static struct blob *encoded(const struct term *term)
+{
+    struct buffer bytes = BUFFER_INIT;
+    struct blob *blob;
+
+    term_encode(term, &bytes);
+    blob = blob_copy(buffer_slice(&bytes));
+    buffer_release(&bytes);
+    return blob;
+}
+
+void term_store(struct bft_replica *r, uint64_t key, const struct term *term)
+{
+    struct blob *bytes = encoded(term);
+
+    storing_item(r, key, bytes);
+    blob_unref(bytes);
+}
+
+bool succession_is_replaced(const struct bft_replica *r)
+{
+    uint64_t named = r->term.incarnations[r->self];
+
+    return named != 0 && named != r->config.incarnation;
+}
+
+bool succession_has_seat(const struct bft_replica *r)
+{
+    return r->term.number != 0 && !succession_is_replaced(r);
+}
+
+/* ---- the machines that it links with ---- */
+
+static void list_peers(struct bft_replica *r)
+{
+    const struct term *peers = &r->succession.peers;
+    struct cell_config *list = &r->host.members;
+
+    list->version = peers->number != 0 ? peers->number - 1 : 1;
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
+        list->members[m].moved = peers->addresses[m][0] != '\0';
+        if (list->members[m].moved)
+            memcpy(list->members[m].address, peers->addresses[m], sizeof peers->addresses[m]);
+    }
+}
+
+static void take_up_peers(struct bft_replica *r)
+{
+    struct succession *s = &r->succession;
+    struct term peers = r->term;
+
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
+        if (memcmp(&peers.keys[m], &s->peers.keys[m], BFT_KEY_BYTES) != 0)
+            s->hellos[m] = (struct hello){0};
+        else if (peers.incarnations[m] == 0)
+            peers.incarnations[m] = s->peers.incarnations[m];
+    }
+    s->peers = peers;
+    term_store(r, ITEM_PEERS, &peers);
+    list_peers(r);
+    (void)effects_add(r->out, EFFECT_MEMBERS);
+}
+
+/* ---- life ---- */
+
+/* False: it is none of this file's or of ending.c's. */
+static bool load_item(struct bft_replica *r, const struct stored_item *item)
+{
+    struct succession *s = &r->succession;
+    struct slice bytes = blob_slice(item->bytes);
+    struct term first;
+    bool good;
+
+    if (item->key == ITEM_TERM) {
+        good = term_decode(bytes, &r->term);
+    } else if (item->key == ITEM_PEERS) {
+        good = s->peers_stored = term_decode(bytes, &s->peers);
+    } else if (item->key == ITEM_FOUNDERS) {
+        if ((good = term_decode(bytes, &first)))
+            memcpy(r->bft_config.founders, first.keys, sizeof first.keys);
+    } else if (item->key == ITEM_ENDED_TERM || item->key == ITEM_ENDED_ROOT ||
+               (item->key >= ITEM_ENDING && item->key < ITEM_BLOCKS)) {
+        good = ending_load(r, item);
+    } else {
+        return false;
+    }
+    if (!good)
+        r->halt = damaged;
+    return true;
+}
+
+void succession_init(struct bft_replica *r)
+{
+    size_t kept = 0;
+
+    r->succession.behind_ns = NEVER_NS;
+    for (size_t i = 0; i < r->items_count; i++) {
+        if (load_item(r, &r->items[i]))
+            blob_unref(r->items[i].bytes);
+        else
+            r->items[kept++] = r->items[i];
+    }
+    r->items_count = kept;
+}
+
+/* At a first start, the items join the write that has the first record of votes. */
+void succession_loaded(struct bft_replica *r)
+{
+    struct succession *s = &r->succession;
+    struct term founders = {0};
+
+    memcpy(founders.keys, r->bft_config.founders, sizeof founders.keys);
+    if (s->joins && !s->peers_stored)
+        s->peers = founders;
+    if (r->term.number == 0 && s->joins) {
+        r->term = founders;
+    } else if (r->term.number == 0) {
+        CHECK(term_decode(state_term(r->state), &r->term));
+        s->peers = r->term;
+        term_store(r, ITEM_FOUNDERS, &founders);
+        term_store(r, ITEM_TERM, &r->term);
+        term_store(r, ITEM_PEERS, &s->peers);
+    }
+    term_signing(r, &r->term, &r->signing);
+    list_peers(r);
+    if (!ending_loaded(r))
+        r->halt = damaged;
+}
+
+void succession_release(struct bft_replica *r)
+{
+    struct ending *e = &r->succession.ending;
+
+    while (e->count > 0)
+        blob_unref(e->entries[--e->count]);
+}
+
+/* ---- the change ---- */
+
+void succession_enter(struct bft_replica *r, const struct term *term)
+{
+    struct succession *s = &r->succession;
+
+    r->term = *term;
+    s->is_over = false;
+    s->behind_ns = NEVER_NS;
+    term_signing(r, term, &r->signing);
+    storing_forget_votes(r);
+    term_store(r, ITEM_TERM, term);
+    hello_send(r, BFT_ALL);
+    agreement_restart(r);
+    skipping_forget(r);
+    if (succession_is_replaced(r)) {
+        serving_release(r);
+        serving_init(r);
+    }
+    effects_note(r->out, NOTE_ADMIN, term->number,
+                 succession_is_replaced(r)
+                     ? "this machine is replaced; keep it running until `coordctl member replace` "
+                       "has ended"
+                     : "a member has a new machine and key; a new term begins");
+}
+
+bool succession_apply(struct bft_replica *r, const struct body *body)
+{
+    struct term term;
+    struct blob *bytes;
+    bool may_end = false;
+
+    for (uint32_t i = 0; i < body->inputs_count; i++)
+        may_end |= input_replaces(body->inputs[i]);
+    if (!may_end || !term_decode(state_term(r->state), &term) ||
+        !term_after(&term, &r->bft_config.crypto, r->applied, body, &term))
+        return false;
+    bytes = encoded(&term);
+    state_set_term(r->state, blob_slice(bytes));
+    blob_unref(bytes);
+    return true;
+}
+
+void succession_step(struct bft_replica *r)
+{
+    struct succession *s = &r->succession;
+
+    if (s->is_over)
+        succession_enter(r, &s->ending.next);
+    if (s->peers.number != r->term.number && succession_has_seat(r) &&
+        (!r->lost || (s->peers.number != 0 && r->storing.floor > r->term.slot)))
+        take_up_peers(r);
+    hello_step(r);
+}

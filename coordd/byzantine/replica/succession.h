@@ -1,0 +1,117 @@
+/* succession.h - how a server passes from one term to the next (README.md has the rules); private.
+ *
+ * A server has three terms, which differ only while it catches up:
+ *   r->term      that of its votes. It changes when the last block is durable, or on the word of
+ *                three peers.
+ *   the state's  changes when that block is applied.
+ *   `peers`      the machines that it links with. The replaced one stays among them while this
+ *                server needs a state and could use that of the term's last slot: the third root
+ *                may have to come from there.
+ *
+ *   succession.c  the change of term, and what is stored for it
+ *   ending.c      keeps the end of the last term, and serves members that are still in it
+ *   hello.c       what members tell each other of their terms and data directories
+ *   replace.c     the operator's request
+ *
+ * Invariants: the log has no block behind the end of its term. The stored votes, blocks and
+ * evidence are of the stored term. */
+#ifndef COORD_BFT_REPLICA_SUCCESSION_H
+#define COORD_BFT_REPLICA_SUCCESSION_H
+
+#include "coord/v1/coord.pb-c.h"
+#include "coordd/byzantine/replica/term.h"
+#include "coordd/state/byzantine/root.h"
+
+enum {
+    ENDING_ENTRIES_MAX = 2 * BFT_CHAIN_MAX, /* never exceeded: one write has no more decisions */
+    TOKEN_ENDING = 7,                       /* see TOKEN_KIND_BITS */
+};
+
+/* Keys of stored items; inner.h has the others. */
+enum {
+    ITEM_TERM = 2,
+    ITEM_PEERS = 3,
+    ITEM_FOUNDERS = 4, /* the first term; members.pem changes with each new key */
+    ITEM_ENDED_TERM = 5,
+    ITEM_ENDED_ROOT = 6,
+    ITEM_ENDING = 256, /* plus the index of an entry */
+};
+
+struct ending_read {
+    bool is_under_way, backwards;
+    uint64_t term, first_slot, last_slot;
+};
+
+/* The last block of a term, and the later ones that its proof needs. */
+struct ending {
+    struct term term;
+    struct bft_term signing;
+    struct term next;
+    struct blob *entries[ENDING_ENTRIES_MAX]; /* owned; from next.slot on */
+    uint32_t count;                           /* 0: this server has seen no term end */
+    struct ending_read reads[BFT_MEMBERS];
+    uint64_t root_slot; /* 0: it has applied no term's last block */
+    struct lthash_digest root;
+};
+
+/* What a peer said last. */
+struct hello {
+    uint64_t term;
+    struct bft_hash digest; /* of that term */
+    bool is_impostor;       /* it has the member's key, but another data directory */
+    bool refuses;           /* it says the same of this server */
+};
+
+struct succession {
+    bool joins;        /* the directory was made by `coordd join` */
+    struct term peers; /* with the founders' incarnations that this server has met */
+    bool peers_stored;
+    bool is_over;            /* the last block of r->term is durable */
+    struct bft_hash audited; /* the last REPLACE that it has witnessed */
+    struct ending ending;
+    struct hello hellos[BFT_MEMBERS];
+    int64_t hello_at_ns;
+    uint64_t behind_slot; /* it has known of a later term, and decided no more than this, ... */
+    int64_t behind_ns;    /* ... since then; NEVER_NS: it knows of none */
+};
+
+/* succession.c */
+/* Before the checkpoint is loaded. Takes its items out of r->items. */
+void succession_init(struct bft_replica *r);
+/* After the log. Sets r->term and r->signing. */
+void succession_loaded(struct bft_replica *r);
+void succession_release(struct bft_replica *r);
+/* False for a machine that has been replaced, or has not learned its term yet. */
+bool succession_has_seat(const struct bft_replica *r);
+bool succession_is_replaced(const struct bft_replica *r);
+/* Begins agreement in a later term. */
+void succession_enter(struct bft_replica *r, const struct term *term);
+/* After the inputs of a block. True: the state's term has ended. */
+bool succession_apply(struct bft_replica *r, const struct body *body);
+void succession_step(struct bft_replica *r);
+void term_store(struct bft_replica *r, uint64_t key, const struct term *term);
+void term_signing(struct bft_replica *r, const struct term *term, struct bft_term *ret);
+
+/* ending.c */
+bool ending_load(struct bft_replica *r, const struct stored_item *item); /* false: damaged */
+bool ending_loaded(struct bft_replica *r);
+/* Sees every effect of coordd/byzantine/agreement first. True: it lies behind the end of the term,
+ * and is void. */
+bool ending_takes(struct bft_replica *r, const struct bft_effect *e);
+void ending_keep_root(struct bft_replica *r);
+/* False: the frame is not about an end. */
+bool ending_frame(struct bft_replica *r, uint32_t member, uint8_t kind, struct slice genesis,
+                  struct slice body);
+/* False: the read is somebody else's. */
+bool ending_log_read(struct bft_replica *r, const struct replica_event *e);
+
+/* hello.c */
+void hello_send(struct bft_replica *r, uint32_t members);
+void hello_take(struct bft_replica *r, uint32_t member, struct slice body);
+void hello_step(struct bft_replica *r);
+
+/* replace.c; within serving_enter */
+void replace_request(struct bft_replica *r, uint64_t stream, const char *principal,
+                     const Coord__V1__ReplaceKey *m);
+
+#endif

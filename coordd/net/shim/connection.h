@@ -1,0 +1,63 @@
+/* connection.h - the sockets that were handed to gRPC: who is at the other end, and their TLS.
+ *
+ * gRPC treats every socket as plain. This module defines recvmsg, sendmsg, getpeername and close
+ * for the whole program, and applies TLS to the descriptors that have it (decision 36). Any thread
+ * may call. */
+#ifndef COORD_NET_CONNECTION_H
+#define COORD_NET_CONNECTION_H
+
+#include <stdatomic.h>
+#include <stdint.h>
+
+#include "coordd/net/shim/window_updates.h"
+#include "coordd/net/tls_socket.h"
+#include "libcoord/base/avl.h"
+
+/* A socket with a higher number cannot be added. */
+enum { CONNECTION_DESCRIPTORS_MAX = 1 << 18 };
+
+enum connection_kind { CONNECTION_PLAIN, CONNECTION_LOCAL, CONNECTION_TLS };
+
+/* Of the open connections that one server has accepted. */
+struct connection_counts {
+    atomic_uint clients, reserved, plain;
+    struct avl by_principal; /* the clients; for connections_of */
+};
+
+struct connection {
+    enum connection_kind kind;
+    int fd;                           /* set by connection_add */
+    bool lacks_tls;                   /* `tls = require` would refuse it; counted as plain */
+    bool reserved;                    /* it has one of the places for members */
+    bool has_share;                   /* its principal may not take all connections or calls */
+    const char *principal;            /* copied */
+    struct tls_socket *socket;        /* owned; NULL without TLS */
+    struct connection_counts *counts; /* borrowed until connections_detach; or NULL */
+    const void *verifier;             /* only compared, by connections_cut */
+    /* Set by this module. */
+    uint64_t serial;
+    atomic_uint holders;
+    atomic_bool was_read, was_written, closed;
+    struct window_updates window_updates;
+};
+
+/* The entry lives until `fd` is closed and nobody holds it. */
+void connection_add(int fd, const struct connection *c);
+/* NULL if there is none. The caller must keep `fd` open. */
+const struct connection *connection_find(int fd);
+/* By gRPC's name for a call's peer. NULL if the connection is closed: newer versions of gRPC close
+ * a socket while its calls still exist, and its number may be in use again. */
+const struct connection *connection_hold_named(const char *peer);
+const struct connection *connection_hold(const struct connection *c); /* returns `c` */
+void connection_release(const struct connection *c);                  /* accepts NULL */
+/* Sets `lacks_tls`. */
+void connection_mark_plain(const struct connection *c);
+
+uint32_t connections_of(const struct connection_counts *counts, const char *principal);
+
+/* Cuts this verifier's TLS connections for which `must_end` holds, and returns their number. */
+uint32_t connections_cut(void *verifier, bool (*must_end)(void *verifier, const SSL *ssl));
+/* gRPC may close sockets after the server is freed. */
+void connections_detach(struct connection_counts *counts);
+
+#endif

@@ -1,0 +1,74 @@
+/* links.h - what only the state of a Byzantine cell has: its term, and each session's link
+ * (coordd/byzantine/replica/README.md).
+ *
+ * Such a state keeps nothing outside its records, because servers that loaded it at different
+ * times must give equal answers: a longer window in place of late answers, no timeline, and every
+ * flag of a past event is stored.
+ *
+ * The functions that change the state are called between two state_apply.
+ *
+ * Invariants: there are links only if there is a term. No two have one nonce. A link that is not
+ * ended belongs to the session with its nonce; an ended one has no session. */
+#ifndef COORD_STATE_LINKS_H
+#define COORD_STATE_LINKS_H
+
+#include "coordd/state/record.h"
+#include "coordd/state/state.h"
+#include "libcoord/base/avl.h"
+
+enum {
+    LINK_TAG_BYTES = 16,
+    LINKS_ENDED_MAX = 16384, /* then the lowest is forgotten, and raises the floor */
+    TERM_BYTES_MAX = 4096,
+};
+
+/* The latest link of a session. Link ids rise. */
+struct state_link {
+    uint64_t session, id;
+    uint64_t number;  /* of its last applied message */
+    uint64_t renewal; /* the link that last restarted the lease */
+    uint8_t tag[LINK_TAG_BYTES], nonce[STATE_NONCE_BYTES];
+    bool ended; /* the session has */
+};
+
+struct session_links {
+    struct record record; /* of the term and the floor; it exists once there is a term */
+    struct buffer term;
+    uint64_t floor;
+    struct avl by_session, by_nonce, ended; /* `ended` is ordered by link id */
+};
+
+/* ---- for the replica; results are borrowed until the next change ---- */
+
+/* The term is opaque here, and not empty. The first call makes a new state Byzantine. */
+void state_set_term(struct state *s, struct slice term);
+struct slice state_term(const struct state *s); /* empty in a Paxos cell */
+
+/* Both return NULL if there is none. */
+const struct state_link *state_link(const struct state *s, uint64_t session);
+const struct state_link *state_link_of_nonce(const struct state *s, const uint8_t *nonce);
+/* No forgotten link has a higher id. */
+uint64_t state_links_floor(const struct state *s);
+/* NULL if there is no such session. */
+const char *state_session_principal(const struct state *s, uint64_t session);
+
+/* The session must exist and have a client. The link renews it unless force holds it. */
+void state_link_begin(struct state *s, uint64_t session, uint64_t id, const uint8_t *tag);
+void state_link_advance(struct state *s, uint64_t session);
+/* The session has just ended. It need not have a link. */
+void state_link_end(struct state *s, uint64_t session);
+
+/* ---- for this folder ---- */
+
+void links_walk(const struct state *s, void (*see)(void *context, const struct record *r),
+                void *context);
+void links_put_key(const struct state *s, const struct record *r, struct buffer *key);
+void links_put_value(const struct state *s, const struct record *r, struct buffer *value);
+/* `key` is without the kind. NULL: the record is invalid. */
+struct record *links_load(struct state *s, struct slice key, struct slice value);
+/* NULL, or the broken invariant. */
+const char *links_check(const struct state *s);
+void links_forget_all(struct state *s); /* for a new epoch; the term stays */
+void links_free_all(struct state *s);
+
+#endif

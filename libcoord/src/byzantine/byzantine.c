@@ -1,0 +1,304 @@
+/* byzantine.c - see byzantine.h. */
+#include "libcoord/src/byzantine/byzantine.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "libcoord/base/check.h"
+#include "libcoord/src/byzantine/jury/testimony.h"
+#include "libcoord/src/ops/member_list.h"
+#include "libcoord/src/ops/survey.h"
+
+enum { OWN_WARNINGS_MAX = 8 }; /* of one member; the rest is left out */
+
+typedef Coord__V1__MemberStatus status;
+
+coord_error byzantine_ask_all(struct call *c, const Coord__V1__ExecuteRequest *request,
+                              const struct address_list *list, int64_t wait_ms, call_step *next)
+{
+    const char *addresses[CLIENT_SESSION_ADDRESSES_MAX];
+    for (uint32_t i = 0; i < list->count; i++)
+        addresses[i] = list->list[i];
+    call_then(c, next);
+    return call_ask_all(c, request, addresses, list->count, wait_ms);
+}
+
+/* ---- status ---- */
+
+#define FIGURE(name, value)               \
+    static uint64_t name(const status *m) \
+    {                                     \
+        return value;                     \
+    }
+FIGURE(applied_of, m->applied)
+FIGURE(revision_of, m->revision)
+FIGURE(level_of, m->level)
+FIGURE(wait_of, m->epoch_wait_ms)
+FIGURE(bytes_of, m->state_bytes)
+FIGURE(bytes_max_of, m->state_bytes_max)
+FIGURE(term_of, m->byzantine != NULL ? m->byzantine->term : 0)
+FIGURE(view_of, m->byzantine != NULL ? m->byzantine->view : 0)
+
+/* What is known of the cell, in the form of one honest server's status. */
+struct consensus {
+    status cell;
+    uint8_t id[CELL_ID_BYTES];
+    Coord__V1__MemberInfo members[JURY_MEMBERS], *list[JURY_MEMBERS];
+};
+
+static void find_consensus(struct consensus *k, const struct coord_client *client,
+                           const struct testimony *t, const char *const reached_at[JURY_MEMBERS])
+{
+    const uint64_t applied = testimony_reached(t, applied_of);
+    CHECK(hex_decode(client->cell, k->id, sizeof k->id));
+    k->cell = (status)COORD__V1__MEMBER_STATUS__INIT;
+    k->cell.cell = (ProtobufCBinaryData){sizeof k->id, k->id};
+    k->cell.cell_name = unconst(client->cell_name);
+    k->cell.epoch = (uint64_t)ns_max(1, (int64_t)atomic_load(&client->epoch));
+    k->cell.leader = testimony_leader(t);
+    for (uint32_t i = 0; i < JURY_MEMBERS; i++) {
+        Coord__V1__MemberInfo *m = k->list[i] = &k->members[i];
+        const char *address = testimony_address(t, i + 1);
+        *m = (Coord__V1__MemberInfo)COORD__V1__MEMBER_INFO__INIT;
+        m->id = i + 1;
+        m->role = COORD__V1__MEMBER_INFO__ROLE__VOTER;
+        m->address = unconst(address != NULL ? address : reached_at[i]);
+        m->alive = m->ready = t->of[i] != NULL;
+        m->behind = m->alive && t->of[i]->applied < applied ? applied - t->of[i]->applied : 0;
+    }
+}
+
+/* A member's status, with all that it says of the cell and of others replaced. */
+static status own_word(const status *said, uint32_t id, struct consensus *k,
+                       const struct testimony *t)
+{
+    status m = *said;
+    m.id = id;
+    m.address = k->members[id - 1].address;
+    m.cell = k->cell.cell;
+    m.cell_name = k->cell.cell_name;
+    m.epoch = k->cell.epoch;
+    m.leader = k->cell.leader;
+    m.role = unconst(id == m.leader                       ? "leader"
+                     : strcmp(said->role, "waiting") == 0 ? "waiting"
+                                                          : "follower");
+    m.list = k->list;
+    m.n_list = JURY_MEMBERS;
+    m.n_members = m.n_awaited = 0;
+    m.n_tls_warnings = m.n_tls_warnings < OWN_WARNINGS_MAX ? m.n_tls_warnings : OWN_WARNINGS_MAX;
+    m.list_version = m.level_rise_ms = m.auto_after_ms = 0;
+    m.configuration = 0;
+    m.memory = m.crowded = m.level_hold = false;
+    m.level = (uint32_t)testimony_reached(t, level_of);
+    m.epoch_wait_ms = testimony_reached(t, wait_of);
+    m.state_bytes = testimony_reached(t, bytes_of);
+    m.state_bytes_max = testimony_reached(t, bytes_max_of);
+    return m;
+}
+
+static const struct {
+    const char *kind, *text;
+} absences[] = {
+    [TESTIMONY_OTHER_CELL] =
+        {"address",
+         "names another cell or epoch than the others; restore it like them, or replace it"},
+    [TESTIMONY_OTHER_START] =
+        {"state",
+         "takes no part, because it began with another members.pem or backup than the others; "
+         "delete its directory, and make it again with their files"},
+    [TESTIMONY_NO_STATE] =
+        {"state", "takes no part until it has fetched the state; if this lasts, read its log"},
+    [TESTIMONY_CUT_OFF] =
+        {"network", "runs, but three members have no link to it; repair the network, or look for "
+                    "`link-rejected` in its log"},
+};
+
+static void add_verdicts(coord_status *s, const struct testimony *t)
+{
+    s->revision = testimony_reached(t, revision_of);
+    s->state_bytes = testimony_reached(t, bytes_of);
+    s->state_bytes_max = testimony_reached(t, bytes_max_of);
+    s->list->byzantine = true;
+    s->list->term = testimony_reached(t, term_of);
+    s->list->view = testimony_reached(t, view_of);
+    for (uint32_t id = 1; id <= JURY_MEMBERS; id++) {
+        const enum testimony_absence absence = testimony_absence(t, id);
+        coord_member_info *m = member_list_find(s->list, id);
+        m->lied = testimony_convicts(t, id);
+        if (absence == TESTIMONY_PRESENT)
+            continue;
+        survey_warn(s, absences[absence].kind, "member %u %s", id, absences[absence].text);
+        m->ready = false;
+        s->cut_off_count += !m->lied; /* a liar is not counted on anyway */
+    }
+}
+
+static call_step surveyed;
+
+static coord_error survey_all(struct call *c)
+{
+    struct survey *survey = c->state;
+    survey_round_begins(survey);
+    return byzantine_ask_all(c, unary_status_request(), &survey->asked, survey->wait_ms, surveyed);
+}
+
+/* A replaced machine may still run. It stays in its term, and its successor takes its place. */
+static bool add_latest(struct testimony *t, uint32_t id, const Coord__V1__Answer *answer)
+{
+    if (!testimony_add(t, id, answer))
+        return false;
+    if (term_of(t->of[id - 1]) < term_of(answer->member))
+        t->of[id - 1] = answer->member;
+    return true;
+}
+
+/* True if three name an address of a missing or outdated member that was not asked. */
+static bool ask_more(struct survey *survey, const struct testimony *t)
+{
+    const uint64_t term = testimony_reached(t, term_of);
+    uint32_t before = survey->asked.count;
+    for (uint32_t id = 1; id <= JURY_MEMBERS; id++) {
+        const char *address = testimony_address(t, id);
+        if ((t->of[id - 1] == NULL || term_of(t->of[id - 1]) < term) && address != NULL)
+            (void)address_list_add(&survey->asked, address);
+    }
+    return survey->asked.count > before;
+}
+
+static coord_error surveyed(struct call *c, coord_error e)
+{
+    struct survey *survey = c->state;
+    struct testimony t = {0};
+    const char *reached_at[JURY_MEMBERS] = {"", "", "", "", ""}, *why;
+    if (e != COORD_OK)
+        return e;
+    for (uint32_t i = 0; i < survey->asked.count; i++) {
+        uint32_t id = call_reply_member(c, i);
+        if (add_latest(&t, id, call_reply(c, i, &why)))
+            reached_at[id - 1] = survey->asked.list[i];
+        else if (why[0] == '\0')
+            why = "the server sent an invalid answer";
+        (void)snprintf(survey->why[i], sizeof survey->why[i], "%s", why);
+    }
+    if (c->tries++ == 0 && ask_more(survey, &t))
+        return survey_all(c);
+    if (testimony_cell(&t) != NULL)
+        client_raise_epoch(c->client, testimony_cell(&t)->epoch);
+    struct consensus k;
+    find_consensus(&k, c->client, &t, reached_at);
+    for (uint32_t i = 0; i < survey->asked.count; i++) {
+        uint32_t id = call_reply_member(c, i);
+        if (id == 0 || t.of[id - 1] == NULL)
+            continue;
+        const status m = own_word(t.of[id - 1], id, &k, &t);
+        survey_note(survey, i, &m);
+    }
+    e = survey_end(c);
+    if (e == COORD_OK) {
+        add_verdicts(survey->status, &t);
+        c->result.revision = survey->status->revision;
+    }
+    return e;
+}
+
+coord_error byzantine_status(struct call *c, int64_t wait_ms)
+{
+    survey_begin(c, wait_ms);
+    c->tries = 0;
+    return survey_all(c);
+}
+
+static coord_error take_list(struct call *c, coord_error e)
+{
+    coord_status *s = unconst(c->result.status);
+    if (e == COORD_OK) {
+        c->result.members = s->list;
+        s->list = NULL;
+    }
+    coord_status_free(s);
+    c->result.status = NULL;
+    return e;
+}
+
+coord_error byzantine_members(struct call *c)
+{
+    call_then(c, take_list);
+    return byzantine_status(c, ns_max(0, unary_wait_ms(c->deadline_ns, INT64_MAX)));
+}
+
+/* ---- step-down ---- */
+
+const Coord__V1__Answer *byzantine_verdict(const struct call *c, uint32_t asked_count)
+{
+    const Coord__V1__Answer *said[JURY_MEMBERS] = {0};
+    for (uint32_t i = 0; i < asked_count; i++) {
+        const char *why;
+        const Coord__V1__Answer *a = call_reply(c, i, &why);
+        if (a != NULL && call_reply_member(c, i) != 0)
+            said[call_reply_member(c, i) - 1] = a;
+    }
+    for (int i = 0; i < JURY_MEMBERS; i++) {
+        int equal = 0;
+        for (int k = 0; said[i] != NULL && k < JURY_MEMBERS; k++)
+            equal += said[k] != NULL && said[k]->status == said[i]->status &&
+                     strcmp(said[k]->message, said[i]->message) == 0;
+        if (equal >= TESTIMONY_QUORUM)
+            return said[i];
+    }
+    return NULL;
+}
+
+/* Three servers that suspect the leader end its view. */
+static coord_error suspected(struct call *c, coord_error e)
+{
+    const struct address_list *asked = c->state;
+    char reasons[DETAIL_BYTES] = "";
+    if (e != COORD_OK)
+        return fail(COORD_ERR_MAYBE_APPLIED, "cancelled");
+    const Coord__V1__Answer *verdict = byzantine_verdict(c, asked->count);
+    if (verdict != NULL) {
+        e = call_take_answer(c, verdict, NULL);
+        c->result.revision = 0;
+        return e;
+    }
+    for (uint32_t i = 0; i < asked->count; i++) {
+        const char *why;
+        const Coord__V1__Answer *a = call_reply(c, i, &why);
+        if (a == NULL || client_status_of(a) != ERR_OK)
+            reason_add(reasons, asked->list[i], a != NULL ? a->message : why);
+    }
+    return fail(COORD_ERR_MAYBE_APPLIED, "fewer than three servers confirmed: %s", reasons);
+}
+
+/* The request names the next leader, so a server that gets it late does not depose that one too. */
+static coord_error leader_known(struct call *c, coord_error e)
+{
+    Coord__V1__StepDown m = COORD__V1__STEP_DOWN__INIT;
+    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
+    const struct survey *survey = c->state;
+    const uint32_t leader = survey->named_leader, to = c->flags;
+    coord_status_free(unconst(c->result.status));
+    c->result.status = NULL;
+    c->result.revision = 0;
+    if (e != COORD_OK || (to != 0 && to == leader))
+        return e;
+    if (leader == 0)
+        return fail(COORD_ERR_UNAVAILABLE, "no three servers name the same leader");
+    m.to = leader % JURY_MEMBERS + 1;
+    if (to != 0 && to != m.to)
+        return fail(COORD_ERR_UNSUPPORTED,
+                    "the members of a Byzantine cell lead in turn, and member %u is next", m.to);
+    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN;
+    request.step_down = &m;
+    return byzantine_ask_all(c, &request, &survey->asked,
+                             unary_wait_ms(c->deadline_ns, client_patience_ms(c->client)),
+                             suspected);
+}
+
+coord_error byzantine_step_down(struct call *c, uint32_t to)
+{
+    c->flags = to;
+    call_then(c, leader_known);
+    return byzantine_status(c, ns_max(0, unary_wait_ms(c->deadline_ns, INT64_MAX) / 2));
+}

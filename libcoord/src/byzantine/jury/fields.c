@@ -1,0 +1,110 @@
+/* fields.c - see fields.h. The numbers are those of coord.proto. */
+#include "libcoord/src/byzantine/jury/fields.h"
+
+enum { WIRE_VARINT = 0, WIRE_FIXED64 = 1, WIRE_BYTES = 2, WIRE_FIXED32 = 5 };
+enum { REPLY_REPORTS = 2 };
+enum {
+    REPORT_LINK = 1,
+    REPORT_SESSION,
+    REPORT_SLOT,
+    REPORT_NUMBER,
+    REPORT_REPLY,
+    REPORT_LAST,
+    REPORT_DIRECT
+};
+enum { SESSION_OPEN = 1, SESSION_ATTACH = 2, SESSION_REQUESTS = 4 };
+enum { REQUEST_READ = 2 };
+
+struct field {
+    uint64_t number;
+    uint64_t value;     /* of a varint; else 0 */
+    struct slice bytes; /* of a length-delimited field; else empty */
+};
+
+static uint64_t read_varint(struct reader *r)
+{
+    uint64_t value = 0;
+    for (unsigned shift = 0; shift < 64; shift += 7) {
+        uint8_t byte = reader_u8(r);
+        value |= (uint64_t)(byte & 0x7f) << shift;
+        if (byte < 0x80)
+            return value;
+    }
+    r->failed = true;
+    return 0;
+}
+
+static bool next_field(struct reader *r, struct field *f)
+{
+    if (r->left == 0 || r->failed)
+        return false;
+    uint64_t key = read_varint(r), type = key & 7;
+    *f = (struct field){.number = key >> 3};
+    if (type == WIRE_VARINT) {
+        f->value = read_varint(r);
+    } else if (type == WIRE_BYTES) {
+        uint64_t length = read_varint(r);
+        f->bytes = reader_bytes(r, length <= r->left ? (size_t)length : r->left + 1);
+    } else if (type == WIRE_FIXED64 || type == WIRE_FIXED32) {
+        (void)reader_bytes(r, type == WIRE_FIXED64 ? 8 : 4);
+    } else {
+        r->failed = true;
+    }
+    return !r->failed;
+}
+
+bool fields_next_report(struct reader *r, struct slice *ret)
+{
+    for (struct field f; next_field(r, &f);) {
+        if (f.number == REPLY_REPORTS) {
+            *ret = f.bytes;
+            return true;
+        }
+    }
+    return false;
+}
+
+bool fields_of_report(struct slice bytes, struct jury_report *ret)
+{
+    struct reader r = reader_of(bytes);
+    uint64_t values[REPORT_DIRECT + 1] = {0};
+    struct slice reply = {0};
+    for (struct field f; next_field(&r, &f);) {
+        if (f.number == REPORT_REPLY)
+            reply = f.bytes;
+        else if (f.number <= REPORT_DIRECT)
+            values[f.number] = f.value;
+    }
+    if (r.failed)
+        return false;
+    *ret = (struct jury_report){.link = values[REPORT_LINK],
+                                .session = values[REPORT_SESSION],
+                                .slot = values[REPORT_SLOT],
+                                .number = values[REPORT_NUMBER],
+                                .direct = values[REPORT_DIRECT],
+                                .reply = reply,
+                                .last = values[REPORT_LAST] != 0};
+    return true;
+}
+
+/* The core puts the kind of a Request first. */
+static bool is_read(struct slice request)
+{
+    struct reader r = reader_of(request);
+    struct field f;
+    return next_field(&r, &f) && f.number == REQUEST_READ;
+}
+
+enum jury_demand fields_demand(struct slice request)
+{
+    enum jury_demand demand = JURY_NOTHING;
+    struct reader r = reader_of(request);
+    for (struct field f; next_field(&r, &f);) {
+        if (f.number == SESSION_OPEN || f.number == SESSION_ATTACH ||
+            (f.number == SESSION_REQUESTS && !is_read(f.bytes)))
+            return JURY_ORDER;
+        if (f.number == SESSION_REQUESTS)
+            demand = JURY_READS;
+    }
+    return demand;
+}

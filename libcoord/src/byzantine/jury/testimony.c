@@ -1,0 +1,157 @@
+/* testimony.c - see testimony.h. */
+#include "libcoord/src/byzantine/jury/testimony.h"
+
+#include <string.h>
+
+typedef Coord__V1__MemberStatus status;
+
+bool testimony_add(struct testimony *t, uint32_t member, const Coord__V1__Answer *answer)
+{
+    if (member < 1 || member > JURY_MEMBERS || answer == NULL ||
+        answer->body_case != COORD__V1__ANSWER__BODY_MEMBER)
+        return false;
+    if (t->of[member - 1] == NULL)
+        t->of[member - 1] = answer->member;
+    return true;
+}
+
+uint32_t testimony_count(const struct testimony *t)
+{
+    uint32_t count = 0;
+    for (int i = 0; i < JURY_MEMBERS; i++)
+        count += t->of[i] != NULL;
+    return count;
+}
+
+/* Whether `other` backs what `one` says about a member. */
+typedef bool backing(const status *one, const status *other, uint32_t member);
+
+static bool is_backed(const struct testimony *t, const status *one, backing *backs, uint32_t member)
+{
+    int count = 0;
+    for (int k = 0; k < JURY_MEMBERS; k++)
+        count += t->of[k] != NULL && backs(one, t->of[k], member);
+    return count >= TESTIMONY_QUORUM;
+}
+
+static const status *backed(const struct testimony *t, backing *backs, uint32_t member)
+{
+    for (int i = 0; i < JURY_MEMBERS; i++)
+        if (t->of[i] != NULL && is_backed(t, t->of[i], backs, member))
+            return t->of[i];
+    return NULL;
+}
+
+bool testimony_same_cell(const status *a, const status *b)
+{
+    return slice_equal(slice_of(a->cell.data, a->cell.len), slice_of(b->cell.data, b->cell.len)) &&
+           strcmp(a->cell_name, b->cell_name) == 0 && a->epoch == b->epoch;
+}
+
+static bool backs_cell(const status *one, const status *other, uint32_t member)
+{
+    (void)member;
+    return testimony_same_cell(one, other);
+}
+
+const status *testimony_cell(const struct testimony *t)
+{
+    return backed(t, backs_cell, 0);
+}
+
+static const Coord__V1__MemberInfo *entry_in(const status *m, uint32_t member)
+{
+    for (size_t i = 0; i < m->n_list; i++)
+        if (m->list[i]->id == member)
+            return m->list[i];
+    return NULL;
+}
+
+static const char *address_in(const status *m, uint32_t member)
+{
+    const Coord__V1__MemberInfo *entry = entry_in(m, member);
+    return entry != NULL ? entry->address : NULL;
+}
+
+static bool backs_address(const status *one, const status *other, uint32_t member)
+{
+    const char *a = address_in(one, member), *b = address_in(other, member);
+    return a != NULL && b != NULL && strcmp(a, b) == 0;
+}
+
+const char *testimony_address(const struct testimony *t, uint32_t member)
+{
+    const status *m = backed(t, backs_address, member);
+    return m != NULL ? address_in(m, member) : NULL;
+}
+
+static bool backs_leader(const status *one, const status *other, uint32_t member)
+{
+    (void)member;
+    return one->leader == other->leader;
+}
+
+uint32_t testimony_leader(const struct testimony *t)
+{
+    const status *m = backed(t, backs_leader, 0);
+    return m != NULL ? m->leader : 0;
+}
+
+static bool accuses(const status *one, const status *other, uint32_t member)
+{
+    (void)one;
+    for (size_t i = 0; other->byzantine != NULL && i < other->byzantine->n_lied; i++)
+        if (other->byzantine->lied[i] == member)
+            return true;
+    return false;
+}
+
+bool testimony_convicts(const struct testimony *t, uint32_t member)
+{
+    return backed(t, accuses, member) != NULL;
+}
+
+/* A server says who is alive, itself included, only while it has a state to serve. */
+static bool is_alive_for(const status *m, uint32_t member)
+{
+    const Coord__V1__MemberInfo *entry = entry_in(m, member);
+    return entry != NULL && entry->alive;
+}
+
+static bool misses(const status *one, const status *other, uint32_t member)
+{
+    (void)one;
+    return is_alive_for(other, other->id) && !is_alive_for(other, member);
+}
+
+/* Every later term follows from the log. */
+static bool started_otherwise(const status *one, const status *other, uint32_t member)
+{
+    const Coord__V1__ByzantineStatus *a = one->byzantine, *b = other->byzantine;
+    (void)member;
+    return a != NULL && b != NULL && a->term == 1 && b->term == 1 &&
+           !slice_equal(slice_of(a->genesis.data, a->genesis.len),
+                        slice_of(b->genesis.data, b->genesis.len));
+}
+
+enum testimony_absence testimony_absence(const struct testimony *t, uint32_t member)
+{
+    const status *own = t->of[member - 1], *cell = testimony_cell(t);
+    if (own == NULL || cell == NULL)
+        return TESTIMONY_PRESENT;
+    if (!testimony_same_cell(own, cell))
+        return TESTIMONY_OTHER_CELL;
+    if (!is_alive_for(own, member))
+        return TESTIMONY_NO_STATE;
+    if (is_backed(t, own, started_otherwise, member))
+        return TESTIMONY_OTHER_START;
+    return is_backed(t, own, misses, member) ? TESTIMONY_CUT_OFF : TESTIMONY_PRESENT;
+}
+
+uint64_t testimony_reached(const struct testimony *t, testimony_figure *figure)
+{
+    uint64_t values[JURY_MEMBERS];
+    for (int i = 0; i < JURY_MEMBERS; i++)
+        values[i] = t->of[i] != NULL ? figure(t->of[i]) : 0;
+    return jury_reached(values, TESTIMONY_QUORUM);
+}

@@ -1,0 +1,106 @@
+/* roll_call.c - see roll_call.h. */
+#include "libcoord/src/byzantine/roll_call.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "libcoord/base/check.h"
+#include "libcoord/src/byzantine/jury/testimony.h"
+
+enum { REFRESH_PAUSE_MS = 250 };
+
+struct roll_call {
+    struct coord_client *client;
+    struct address_list asked;
+    struct unary_reply replies[CLIENT_SESSION_ADDRESSES_MAX];
+    Coord__V1__Answer *answers[CLIENT_SESSION_ADDRESSES_MAX]; /* owned */
+    struct testimony testimony;
+    uint32_t given_members; /* a bit for each that answered at a given endpoint */
+    roll_call_done *done;   /* NULL for a refresh */
+    void *context;
+};
+
+/* A refresh waits for all, to see which members the given endpoints lead to. */
+static bool hear(void *context, size_t i)
+{
+    struct roll_call *r = context;
+    uint32_t member = r->replies[i].member;
+    r->answers[i] = unary_answer(&r->replies[i]);
+    if (testimony_add(&r->testimony, member, r->answers[i]) && i < r->client->given_count)
+        r->given_members |= 1u << member;
+    return r->done != NULL && testimony_cell(&r->testimony) != NULL;
+}
+
+static void explain(const struct roll_call *r, char why[DETAIL_BYTES])
+{
+    uint32_t count = testimony_count(&r->testimony);
+    char reasons[DETAIL_BYTES] = "";
+    if (count >= TESTIMONY_QUORUM) {
+        (void)snprintf(why, DETAIL_BYTES,
+                       "no three servers of the Byzantine cell agree on its id, name and epoch");
+        return;
+    }
+    for (uint32_t i = 0; i < r->asked.count; i++)
+        if (!r->replies[i].answered)
+            reason_add(reasons, r->asked.list[i], r->replies[i].why);
+    (void)snprintf(why, DETAIL_BYTES,
+                   "only %u of the Byzantine cell's five servers answered; %.190s", count,
+                   r->asked.count < JURY_MEMBERS ? "name all five as endpoints" : reasons);
+}
+
+static void learn_addresses(const struct roll_call *r)
+{
+    struct coord_client *c = r->client;
+    struct address parsed;
+    pthread_mutex_lock(&c->mutex);
+    c->endpoints->count = c->given_count;
+    for (uint32_t member = 1; member <= JURY_MEMBERS; member++) {
+        const char *address = testimony_address(&r->testimony, member);
+        if ((r->given_members >> member & 1) == 0 && address != NULL &&
+            address_parse_endpoint(address, &parsed))
+            (void)address_list_add(c->endpoints, address);
+    }
+    pthread_mutex_unlock(&c->mutex);
+}
+
+static void on_done(void *context)
+{
+    struct roll_call *r = context;
+    const Coord__V1__MemberStatus *cell = testimony_cell(&r->testimony);
+    char why[DETAIL_BYTES] = "";
+    if (cell != NULL)
+        client_raise_epoch(r->client, cell->epoch);
+    else
+        explain(r, why);
+    if (r->done != NULL) {
+        r->done(r->context, cell, why);
+    } else {
+        if (cell != NULL)
+            learn_addresses(r);
+        atomic_store(&r->client->refresh_ns, deadline_of(REFRESH_PAUSE_MS));
+    }
+    for (uint32_t i = 0; i < r->asked.count; i++)
+        coord__v1__answer__free_unpacked(r->answers[i], NULL);
+    free(r);
+}
+
+void roll_call_begin(struct coord_client *c, int64_t timeout_ms, roll_call_done *done,
+                     void *context)
+{
+    struct roll_call *r = check_calloc(1, sizeof *r);
+    r->client = c;
+    r->done = done;
+    r->context = context;
+    client_endpoints(c, &r->asked);
+    for (uint32_t i = 0; i < r->asked.count; i++)
+        r->replies[i].address = r->asked.list[i];
+    unary_release(unary_until_begin(c, unary_status_request(), r->replies, r->asked.count,
+                                    timeout_ms, hear, on_done, r));
+}
+
+void roll_call_refresh(struct coord_client *c)
+{
+    int_least64_t due_ns = atomic_load(&c->refresh_ns);
+    if (due_ns <= now_ns() && atomic_compare_exchange_strong(&c->refresh_ns, &due_ns, NEVER_NS))
+        roll_call_begin(c, CONN_SILENCE_MS + 3 * (int64_t)c->round_trip_ms, NULL, NULL);
+}
