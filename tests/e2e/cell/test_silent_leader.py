@@ -52,7 +52,7 @@ class SilentLeader(unittest.TestCase):
         cell.until(lambda: sockets(waiter) == 1, 10, "the idle holder asks nobody")
 
     def test_the_benchmark_times_a_write_a_waiter_and_a_watcher(self):
-        done = cell.run([os.path.join(cell.BIN, "coord-bench"), "--endpoints", self.own.endpoints,
+        done = cell.run([cell.BENCH, "--endpoints", self.own.endpoints,
                          "--warmup", "0", "--count", "1", "leader-silent"])
         self.assertEqual(done.returncode, 0, done.stderr)
         result = json.loads(done.stdout)
