@@ -1,4 +1,4 @@
-/* test_cases_leaders.c - cases of docs/internals/testing.md, "Cases that broke others": who
+/* test_cases_leaders.c - cases of tests/cases.md, "Cases that broke others": who
  * leads, for how long, and over which links. */
 #include "tests/paxos/cluster.h"
 #include "tests/support/runner.h"

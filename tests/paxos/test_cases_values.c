@@ -1,4 +1,4 @@
-/* test_cases_values.c - cases of docs/internals/testing.md, "Cases that broke others": what
+/* test_cases_values.c - cases of tests/cases.md, "Cases that broke others": what
  * counts as accepted, promised and chosen. */
 #include "tests/paxos/cluster.h"
 #include "tests/support/runner.h"

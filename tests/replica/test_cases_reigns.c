@@ -1,4 +1,4 @@
-/* test_cases_reigns.c - cases of docs/internals/testing.md, "Cases that broke others", in a cell
+/* test_cases_reigns.c - cases of tests/cases.md, "Cases that broke others", in a cell
  * of five whole replicas: what clients hear of a leader that is none any more. */
 #include <CUnit/CUnit.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* test_cases_states.c - cases of docs/internals/testing.md, "Cases that broke others", in a cell
+/* test_cases_states.c - cases of tests/cases.md, "Cases that broke others", in a cell
  * of five whole replicas: states that are saved and sent, watches that come back. */
 #include <CUnit/CUnit.h>
 #include <stdlib.h>

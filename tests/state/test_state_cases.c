@@ -1,4 +1,4 @@
-/* test_state_cases.c - cases of docs/internals/testing.md, "Cases that broke others", that one
+/* test_state_cases.c - cases of tests/cases.md, "Cases that broke others", that one
  * state shows: who is granted what, what ends with a session, what never goes back. */
 #include <CUnit/CUnit.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Clients that reach the cell only through haproxy or nginx, configured as docs/operate/monitoring.md says.
+"""Clients that reach the cell only through haproxy or nginx, configured as docs/operate/balancers.md says.
 The clients of all balancers live through the same events of one cell."""
 
 import contextlib
@@ -16,12 +16,12 @@ import machines
 import secure
 
 OUTSIDER = os.path.join(cell.HELPERS, "outsider")
-MANUAL = pathlib.Path(cell.ROOT, "docs/operate/monitoring.md").read_text(encoding="utf-8")
+MANUAL = pathlib.Path(cell.ROOT, "docs/operate/balancers.md").read_text(encoding="utf-8")
 PATH = os.environ["PATH"] + ":/usr/sbin"
 
 
 def configuration(heading):
-    return re.search(rf"### {heading}\n.*?```\w+\n(.*?)```", MANUAL, re.S)[1]
+    return re.search(rf"## {heading}\n.*?```\w+\n(.*?)```", MANUAL, re.S)[1]
 
 
 def haproxy_http2():

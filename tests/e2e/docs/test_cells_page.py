@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Plays the commands for several cells in docs/operate/cells.md."""
+"""Plays the commands of the pages on several cells and on memory cells."""
 
 import contextlib
 import os
@@ -43,13 +43,17 @@ class Cells(manual.Page):
         for part in own:
             cell.until(lambda: part.listed()[6]["ready"], 20, "the new member has caught up")
 
+
+class Memory(manual.Page):
+    PAGE = "operate/memory.md"
+
     def test_machines_without_disks(self):
         port = cell.free_ports(3)
         for index, name in enumerate("abc"):
             self.names[f"{name}:7400"] = f"127.0.0.1:{port + index}"
             self.names[f"{name} /run/coord"] = str(self.folder / name)
         self.endpoints = ",".join(self.names[f"{name}:7400"] for name in "abc")
-        self.follow("Elections on machines without disks")
+        self.follow("Memory cells")
 
 
 if __name__ == "__main__":

@@ -40,12 +40,6 @@ class Operating(manual.Page):
         own.server(3).kill()
         self.follow("There is no leader")
 
-    def test_a_majority_is_lost(self):
-        own = self.scene(cell.Cell(3))
-        own.wait_agree()
-        own.kill_all()
-        self.follow("A majority is lost")
-
     def test_symptoms_that_need_only_one_server(self):
         own = self.scene(cell.Cell(1, options=("--state-mib", "1")))
         self.follow("No server answers")

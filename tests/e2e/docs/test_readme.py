@@ -19,11 +19,13 @@ def read(path):
 
 
 def build_example(name, directory, *flags):
-    """The example of that name, compiled as a user would."""
-    path = os.path.join(directory, name)
+    return build_program(os.path.join(cell.ROOT, f"docs/examples/{name}.c"), os.path.join(directory, name), *flags)
+
+
+def build_program(source, path, *flags):
+    """Compiles as a user would."""
     libraries = os.path.join(os.path.dirname(cell.BIN), "lib")
-    done = cell.run(["cc", "-Wall", "-Wextra", "-Werror",
-                     os.path.join(cell.ROOT, f"docs/examples/{name}.c"), "-o", path,
+    done = cell.run(["cc", "-Wall", "-Wextra", "-Werror", source, "-o", path,
                      "-I" + os.path.join(cell.ROOT, "libcoord/include"), "-L" + libraries,
                      "-Wl,-rpath," + libraries, "-lcoord", *flags], 60)
     assert done.returncode == 0, done.stderr

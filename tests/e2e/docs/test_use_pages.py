@@ -10,6 +10,7 @@ import subprocess
 import cell
 import manual
 from test_import_foreign import consul, etcd
+from test_readme import build_program
 
 
 class Page(manual.Page):
@@ -22,9 +23,43 @@ class Page(manual.Page):
         for path, content in nodes.items():
             self.cell.ok("put", "--parents", path, input=content, text=isinstance(content, str))
 
+    def start_program(self, heading):
+        """Builds and starts the C program under the heading."""
+        (self.folder / "main.c").write_text(self._real(self.documented(heading, "c"), ""))
+        program = build_program(self.folder / "main.c", self.folder / "main", "-Wno-unused-parameter")
+        return self.enterContext(cell.Running([program]))
+
+
+class Elections(Page):
+    PAGE = "use/elections.md"
+
+    def test_a_program_leads_after_two_scripts(self):
+        self.follow("Elections")
+        program = self.start_program("Elections")
+        self.cell.wait_in_line("/app/primary")
+        self.cell.ok("resign", "/app/primary")
+        self.assertEqual((self.running["two"].wait(), program.wait()), (76, 0))
+        self.assertRegex(program.said(), r"^(leading as \S+:/app/primary\n){3}$")
+
+
+class Watches(Page):
+    PAGE = "use/watches.md"
+
+    def test_a_script_and_a_program(self):
+        self.follow("Following a configuration node")
+        program = self.start_program("Following a configuration node")
+        self.assertEqual(program.line(), "the setting is green")
+        self.put({"/app/config": "red"})
+        self.assertEqual(program.line(1), "the setting is red")
+
 
 class Library(Page):
     PAGE = "use/library.md"
+
+    def test_a_lock(self):
+        program = self.start_program("Acquiring a lock")
+        self.assertEqual(program.wait(), 0)
+        self.assertRegex(program.said(), r"^working under \S+:/jobs/report\n$")
 
     def test_linking(self):
         self.names.update({"build/release": os.path.dirname(cell.BIN), "docs/": cell.ROOT + "/docs/"})
@@ -40,6 +75,12 @@ class Library(Page):
 class Locks(Page):
     PAGE = "use/locks.md"
 
+    def test_a_cron_job_and_the_ways_to_wait(self):
+        self.follow("Locks in scripts")
+        self.names.update({"a:7400,b:7400,c:7400": self.cell.endpoints, "0 3 * * * /usr/bin": cell.BIN,
+                           "/usr/local/bin/report": "echo reported"})
+        self.assertEqual(self._script(self.documented("Locks in scripts", "crontab")), "reported\n")
+
     def test_kept_locks(self):
         self.assertIn("disk swap", self.follow("Kept locks"))
         self.assertIn("migrating\n", self.follow("Hold a lock across the steps of a CI job"))
@@ -48,6 +89,9 @@ class Locks(Page):
 
 class CommandLine(Page):
     PAGE = "use/shell.md"
+
+    def test_looking_around(self):
+        self.follow("The command line")
 
     def test_a_script(self):
         printed = self.follow("Calling coordctl from a script")
