@@ -97,7 +97,8 @@ class Python(manual.Page):
         print(self.succeeds(python, "--version"))
         self.runs_the_manual(self.folder / "app", "env", "-i", "-C", "app", python)
         for name in "basics", "grants", "process", "shared_lock":
-            self.succeeds(python, f"{cell.ROOT}/tests/e2e/library/test_python_{name}.py", COORD_BIN=cell.BIN)
+            self.succeeds(python, f"{cell.ROOT}/tests/e2e/library/test_python_{name}.py",
+                          COORD_BIN=cell.BIN, COORD_TEST_FULL="0")
 
     @cell.full_only
     def test_a_git_url_installs(self):
