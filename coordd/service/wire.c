@@ -1,26 +1,15 @@
 /* wire.c - see wire.h. */
 #include "coordd/service/wire.h"
 
+#include "libcoord/base/varint.h"
+
 enum { WIRE_VARINT = 0, WIRE_FIXED64 = 1, WIRE_LENGTH_DELIMITED = 2 };
 
 static void put_raw(struct buffer *b, uint64_t value)
 {
-    enum { VARINT_BYTES_MAX = 10 };
-    uint8_t *at = buffer_extend(b, VARINT_BYTES_MAX);
+    uint8_t *at = varint_put(buffer_extend(b, VARINT_BYTES_MAX), value);
 
-    for (; value >= 0x80; value >>= 7)
-        *at++ = (uint8_t)(value | 0x80);
-    *at++ = (uint8_t)value;
     b->length = (size_t)(at - b->data);
-}
-
-static size_t raw_size(uint64_t value)
-{
-    size_t size = 1;
-
-    for (; value >= 0x80; value >>= 7)
-        size++;
-    return size;
 }
 
 void wire_put_varint(struct buffer *b, uint32_t field, uint64_t value)
@@ -53,12 +42,12 @@ void wire_put_bytes(struct buffer *b, uint32_t field, struct slice bytes)
 
 size_t wire_varint_size(uint32_t field, uint64_t value)
 {
-    return value == 0 ? 0 : raw_size((uint64_t)field << 3) + raw_size(value);
+    return value == 0 ? 0 : varint_length((uint64_t)field << 3) + varint_length(value);
 }
 
 size_t wire_bytes_size(uint32_t field, size_t length)
 {
-    return raw_size((uint64_t)field << 3) + raw_size(length) + length;
+    return varint_length((uint64_t)field << 3) + varint_length(length) + length;
 }
 
 struct operation wire_operation(const ProtobufCMessage *m, unsigned op_case)

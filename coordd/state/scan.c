@@ -3,27 +3,14 @@
 
 #include "coordd/state/text.h"
 #include "libcoord/base/check.h"
+#include "libcoord/base/varint.h"
 
 enum { VARINT = 0, FIXED64 = 1, DELIMITED = 2, FIXED32 = 5 };
-enum { VARINT_BYTES_MAX = 10 };
 enum { SCAN_DEPTH_MAX = 16 }; /* far more than any of our types nests */
-
-static uint64_t take_varint(struct reader *r)
-{
-    uint64_t value = 0;
-    for (int i = 0; i < VARINT_BYTES_MAX; i++) {
-        uint8_t byte = reader_u8(r);
-        value |= (uint64_t)(byte & 0x7f) << (7 * i);
-        if ((byte & 0x80) == 0)
-            return value;
-    }
-    r->failed = true;
-    return 0;
-}
 
 static struct slice take_delimited(struct reader *r)
 {
-    uint64_t length = take_varint(r);
+    uint64_t length = varint_take(r);
     if (length > r->left) {
         r->failed = true;
         return slice_of(NULL, 0);
@@ -53,12 +40,12 @@ static enum err scan_message(const ProtobufCMessageDescriptor *type, struct slic
     CHECK(depth < SCAN_DEPTH_MAX);
     struct reader r = reader_of(packed);
     while (r.left > 0 && !r.failed) {
-        uint64_t tag = take_varint(&r);
+        uint64_t tag = varint_take(&r);
         if (tag >> 3 == 0 || tag >> 3 > UINT32_MAX >> 3)
             return ERR_INVALID;
         switch (tag & 7) {
         case VARINT:
-            (void)take_varint(&r);
+            (void)varint_take(&r);
             break;
         case FIXED64:
             (void)reader_u64(&r);
@@ -94,11 +81,11 @@ size_t scan_count_delimited(struct slice packed)
     struct reader r = reader_of(packed);
     size_t count = 0;
     while (r.left > 0 && !r.failed) {
-        uint64_t type = take_varint(&r) & 7;
+        uint64_t type = varint_take(&r) & 7;
         if (type == DELIMITED)
             (void)take_delimited(&r);
         else if (type == VARINT)
-            (void)take_varint(&r);
+            (void)varint_take(&r);
         else
             return count + r.left / 2; /* a field has two bytes or more */
         count += type == DELIMITED;

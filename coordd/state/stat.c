@@ -6,32 +6,23 @@
 #include "coordd/state/lock.h"
 #include "coordd/state/session.h"
 #include "libcoord/base/check.h"
+#include "libcoord/base/varint.h"
 
 enum { WIRE_VARINT = 0, WIRE_FIXED64 = 1, WIRE_DELIMITED = 2 };
-
-static uint8_t *put_varint(uint8_t *out, uint64_t value)
-{
-    while (value >= 0x80) {
-        *out++ = (uint8_t)(value | 0x80);
-        value >>= 7;
-    }
-    *out++ = (uint8_t)value;
-    return out;
-}
 
 /* proto3 leaves a field of value 0 out. */
 static uint8_t *put_number(uint8_t *out, uint32_t field, uint64_t value)
 {
     if (value == 0)
         return out;
-    out = put_varint(out, field << 3 | WIRE_VARINT);
-    return put_varint(out, value);
+    out = varint_put(out, field << 3 | WIRE_VARINT);
+    return varint_put(out, value);
 }
 
 static uint8_t *put_path(uint8_t *out, uint32_t field, struct slice path)
 {
-    out = put_varint(out, field << 3 | WIRE_DELIMITED);
-    out = put_varint(out, path.length);
+    out = varint_put(out, field << 3 | WIRE_DELIMITED);
+    out = varint_put(out, path.length);
     memcpy(out, path.data, path.length);
     return out + path.length;
 }
@@ -40,7 +31,7 @@ static uint8_t *put_fixed64(uint8_t *out, uint32_t field, uint64_t value)
 {
     if (value == 0)
         return out;
-    out = put_varint(out, field << 3 | WIRE_FIXED64);
+    out = varint_put(out, field << 3 | WIRE_FIXED64);
     for (int i = 0; i < 8; i++)
         *out++ = (uint8_t)(value >> (8 * i));
     return out;
@@ -71,6 +62,6 @@ size_t stat_pack(const struct node *node, struct slice path, uint8_t *out)
         at = put_number(at, 17, node->lock->delay != NULL);
     }
     if (node->znode != NULL) /* an empty message */
-        at = put_varint(put_varint(at, 18 << 3 | WIRE_DELIMITED), 0);
+        at = varint_put(varint_put(at, 18 << 3 | WIRE_DELIMITED), 0);
     return (size_t)(at - out);
 }

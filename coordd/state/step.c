@@ -10,6 +10,7 @@
 #include "coordd/state/stat.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/narrow.h"
+#include "libcoord/base/varint.h"
 
 void step_begin(struct step *step, struct state *s, struct state_output *out,
                 const Coord__V1__Command *command, uint32_t index)
@@ -66,14 +67,6 @@ static void *grow(void *list, uint32_t count, uint32_t *capacity, size_t element
     CHECK(*capacity <= UINT32_MAX / 2);
     *capacity = *capacity == 0 ? 16 : *capacity * 2;
     return check_realloc(list, *capacity * element_bytes);
-}
-
-uint8_t *step_put_varint(uint8_t *out, uint64_t value)
-{
-    for (; value >= 0x80; value >>= 7)
-        *out++ = (uint8_t)(value | 0x80);
-    *out++ = (uint8_t)value;
-    return out;
 }
 
 static struct slice arena_copy(struct state *s, const void *bytes, size_t length)
@@ -187,8 +180,8 @@ static void put_answer(struct step *step, uint64_t session, uint64_t seq, struct
 
 uint8_t *step_put_field(uint8_t *out, uint32_t field, struct slice bytes)
 {
-    out = step_put_varint(out, field << 3 | 2); /* length-delimited */
-    out = step_put_varint(out, bytes.length);
+    out = varint_put(out, field << 3 | 2); /* length-delimited */
+    out = varint_put(out, bytes.length);
     if (bytes.length > 0)
         memcpy(out, bytes.data, bytes.length);
     return out + bytes.length;

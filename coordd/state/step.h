@@ -68,8 +68,7 @@ void step_audit_write(struct step *step);
 
 /* Writing packed messages by hand, for what is packed already: one varint, or one
  * field with its tag and length. Both return where it ends. */
-enum { STEP_VARINT_BYTES_MAX = 10, STEP_FIELD_BYTES_MAX = 5 + 5 };
-uint8_t *step_put_varint(uint8_t *out, uint64_t value);
+enum { STEP_FIELD_BYTES_MAX = 5 + 5 };
 uint8_t *step_put_field(uint8_t *out, uint32_t field, struct slice bytes);
 
 /* Answers the command itself, and keeps the answer if it is a session's. */

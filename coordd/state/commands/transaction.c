@@ -8,6 +8,7 @@
 #include "coordd/state/commands/family.h"
 #include "coordd/state/node.h"
 #include "coordd/state/path.h"
+#include "libcoord/base/varint.h"
 
 enum { DONE_STATS = 1, DONE_FAILED = 2, STAT_PATH = 1 }; /* fields */
 
@@ -80,9 +81,9 @@ static struct slice pack_done(struct step *step, const struct slice *stats, size
 
 void command_transaction_failed(struct step *step, uint32_t part)
 {
-    uint8_t *bytes = arena_take(&step->state->arena, 2 * STEP_VARINT_BYTES_MAX), *end;
-    end = step_put_varint(bytes, DONE_FAILED << 3);
-    end = step_put_varint(end, part);
+    uint8_t *bytes = arena_take(&step->state->arena, 2 * VARINT_BYTES_MAX), *end;
+    end = varint_put(bytes, DONE_FAILED << 3);
+    end = varint_put(end, part);
     step->done = slice_of(bytes, (size_t)(end - bytes));
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/base/varint.h"
 #include "libcoord/src/session/session_internal.h"
 
 enum {
@@ -21,26 +22,6 @@ enum {
     /* coord.v1.Request */
     FIELD_SEQ = 5,
 };
-
-static size_t varint_length(uint64_t v)
-{
-    size_t length = 1;
-    while (v >= 0x80) {
-        v >>= 7;
-        length++;
-    }
-    return length;
-}
-
-static uint8_t *varint_put(uint8_t *at, uint64_t v)
-{
-    while (v >= 0x80) {
-        *at++ = (uint8_t)(v | 0x80);
-        v >>= 7;
-    }
-    *at++ = (uint8_t)v;
-    return at;
-}
 
 static uint8_t tag(unsigned field, unsigned type)
 {

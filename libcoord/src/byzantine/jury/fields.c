@@ -1,6 +1,8 @@
 /* fields.c - see fields.h. The numbers are those of coord.proto. */
 #include "libcoord/src/byzantine/jury/fields.h"
 
+#include "libcoord/base/varint.h"
+
 enum { WIRE_VARINT = 0, WIRE_FIXED64 = 1, WIRE_BYTES = 2, WIRE_FIXED32 = 5 };
 enum { REPLY_REPORTS = 2 };
 enum {
@@ -21,29 +23,16 @@ struct field {
     struct slice bytes; /* of a length-delimited field; else empty */
 };
 
-static uint64_t read_varint(struct reader *r)
-{
-    uint64_t value = 0;
-    for (unsigned shift = 0; shift < 64; shift += 7) {
-        uint8_t byte = reader_u8(r);
-        value |= (uint64_t)(byte & 0x7f) << shift;
-        if (byte < 0x80)
-            return value;
-    }
-    r->failed = true;
-    return 0;
-}
-
 static bool next_field(struct reader *r, struct field *f)
 {
     if (r->left == 0 || r->failed)
         return false;
-    uint64_t key = read_varint(r), type = key & 7;
+    uint64_t key = varint_take(r), type = key & 7;
     *f = (struct field){.number = key >> 3};
     if (type == WIRE_VARINT) {
-        f->value = read_varint(r);
+        f->value = varint_take(r);
     } else if (type == WIRE_BYTES) {
-        uint64_t length = read_varint(r);
+        uint64_t length = varint_take(r);
         f->bytes = reader_bytes(r, length <= r->left ? (size_t)length : r->left + 1);
     } else if (type == WIRE_FIXED64 || type == WIRE_FIXED32) {
         (void)reader_bytes(r, type == WIRE_FIXED64 ? 8 : 4);
