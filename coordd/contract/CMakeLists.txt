@@ -1,6 +1,5 @@
 # The types and formats that consensus, the replica, rpc and storage share.
 add_library(coord_contract STATIC
-    address.c
     audit_entry.c
     cell_config.c
     checkpoint_about.c

@@ -2,7 +2,7 @@
 #ifndef COORD_DAEMON_ADDRESS_H
 #define COORD_DAEMON_ADDRESS_H
 
-#include "coordd/contract/address.h"
+#include "libcoord/base/address.h"
 
 struct addrinfo;
 struct sockaddr;

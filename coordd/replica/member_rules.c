@@ -4,8 +4,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "coordd/contract/address.h"
 #include "coordd/replica/member_policy.h"
+#include "libcoord/base/address.h"
 #include "libcoord/base/hash.h"
 
 /* ---- checks ---- */

@@ -15,7 +15,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char *text = fuzz_text(slice_of(data, size));
     struct address_list *list = check_calloc(1, sizeof *list);
-    struct address address;
+    struct endpoint address;
 
     if (address_list_parse(text, list) == NULL) {
         DEMAND(list->count > 0 && list->count <= CLIENT_SESSION_ENDPOINTS_MAX);

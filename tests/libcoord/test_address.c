@@ -30,7 +30,7 @@ static const char *text_of(const struct socket_address *a)
 
 static void check(const char *text, const char *target, const char *local)
 {
-    struct address a;
+    struct endpoint a;
     CU_ASSERT_TRUE_FATAL(address_parse_endpoint(text, &a));
     CU_ASSERT_STRING_EQUAL(text_of(&a.literal), target);
     CU_ASSERT_STRING_EQUAL(text_of(&a.local), local);
@@ -59,7 +59,7 @@ static void test_address__what_is_none_is_refused(void)
         "a:1x",  "a:123456", "a b:1",   "[::1]", "[zz]:1", "::1:1",         "[]:1",    "http://a:1",
         "a/b:1", "unix:",    "a:1,b:2", "a:1 ",  "\xff:1", "300.1.1.1:1/x",
     };
-    struct address a;
+    struct endpoint a;
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         CU_ASSERT_FALSE(address_parse_endpoint(wrong[i], &a));
         if (address_parse_endpoint(wrong[i], &a))

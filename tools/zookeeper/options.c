@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "coordd/contract/address.h"
 #include "coordd/os/text.h"
+#include "libcoord/base/address.h"
 #include "libcoord/base/check.h"
 #include "tools/zookeeper/auth.h"
 

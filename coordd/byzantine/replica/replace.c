@@ -1,8 +1,8 @@
 /* replace.c - an operator asks this server to witness the end of its term. */
 #include "coordd/byzantine/replica/inner.h"
-#include "coordd/contract/address.h"
 #include "coordd/contract/audit_entry.h"
 #include "coordd/state/who.h"
+#include "libcoord/base/address.h"
 
 enum { POINT_UNCOMPRESSED = 4 }; /* SEC 1, section 2.3.3 */
 

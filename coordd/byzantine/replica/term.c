@@ -2,7 +2,7 @@
 #include "coordd/byzantine/replica/term.h"
 
 #include "coordd/byzantine/replica/input.h"
-#include "coordd/contract/address.h"
+#include "libcoord/base/address.h"
 
 void term_encode(const struct term *term, struct buffer *bytes)
 {

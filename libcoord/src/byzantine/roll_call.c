@@ -51,7 +51,7 @@ static void explain(const struct roll_call *r, char why[DETAIL_BYTES])
 static void learn_addresses(const struct roll_call *r)
 {
     struct coord_client *c = r->client;
-    struct address parsed;
+    struct endpoint parsed;
     pthread_mutex_lock(&c->mutex);
     c->endpoints->count = c->given_count;
     for (uint32_t member = 1; member <= JURY_MEMBERS; member++) {

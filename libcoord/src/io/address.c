@@ -9,30 +9,11 @@
 #include <arpa/inet.h>
 #include <stddef.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
+#include "libcoord/base/address.h"
 #include "libcoord/base/endpoints.h"
 #include "libcoord/src/io/reason.h"
-
-enum { PORT_DIGITS_MAX = 5 };
-
-static bool port_sound(const char *text)
-{
-    size_t digits = strspn(text, "0123456789");
-    if (digits == 0 || digits > PORT_DIGITS_MAX || text[digits] != '\0')
-        return false;
-    unsigned long port = strtoul(text, NULL, 10);
-    return port > 0 && port <= UINT16_MAX;
-}
-
-static bool name_sound(const char *host)
-{
-    static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                                  "0123456789-._";
-    return host[0] != '\0' && host[strspn(host, letters)] == '\0';
-}
 
 /* A path ends with a NUL, and an abstract name begins with one. */
 static bool unix_address(const char *name, bool abstract, struct socket_address *ret)
@@ -47,7 +28,7 @@ static bool unix_address(const char *name, bool abstract, struct socket_address 
 }
 
 /* As in a URI, %20 stands for a space. */
-static bool parse_unix(const char *text, struct address *ret)
+static bool parse_unix(const char *text, struct endpoint *ret)
 {
     char name[DETAIL_BYTES];
     bool abstract = strncmp(text, "unix-abstract:", strlen("unix-abstract:")) == 0;
@@ -60,67 +41,35 @@ static bool parse_unix(const char *text, struct address *ret)
     return unix_address(name, abstract, &ret->literal);
 }
 
-/* ret_local: the address, if it is this machine's own. */
-static bool parse_host(const char *host, uint16_t port, struct address *ret,
-                       char ret_local[INET6_ADDRSTRLEN])
+static bool parse_host(const char *text, struct endpoint *ret)
 {
-    struct in_addr v4;
-    struct in6_addr v6;
-    size_t length = strlen(host);
-    if (length >= 2 && host[0] == '[' && host[length - 1] == ']') {
-        char inner[INET6_ADDRSTRLEN];
-        if (length - 2 >= sizeof inner)
-            return false;
-        memcpy(inner, host + 1, length - 2);
-        inner[length - 2] = '\0';
-        if (inet_pton(AF_INET6, inner, &v6) != 1)
-            return false;
-        if (IN6_IS_ADDR_LOOPBACK(&v6))
-            (void)inet_ntop(AF_INET6, &v6, ret_local, INET6_ADDRSTRLEN);
-        ret->literal.as.v6 = (struct sockaddr_in6){
-            .sin6_family = AF_INET6, .sin6_port = htons(port), .sin6_addr = v6};
-        ret->literal.length = sizeof ret->literal.as.v6;
-    } else if (inet_pton(AF_INET, host, &v4) == 1) {
-        if (ntohl(v4.s_addr) >> 24 == 127)
-            (void)inet_ntop(AF_INET, &v4, ret_local, INET6_ADDRSTRLEN);
-        ret->literal.as.v4 =
-            (struct sockaddr_in){.sin_family = AF_INET, .sin_port = htons(port), .sin_addr = v4};
-        ret->literal.length = sizeof ret->literal.as.v4;
-    } else {
-        if (!name_sound(host))
-            return false;
-        ret->is_name = true;
-        if (strcasecmp(host, "localhost") == 0)
-            (void)snprintf(ret_local, INET6_ADDRSTRLEN, "127.0.0.1");
+    struct address a;
+    struct socket_address *ip = &ret->literal;
+    char local[ADDRESS_LOCAL_BYTES_MAX];
+    if (!address_parse(text, &a))
+        return false;
+    if (a.kind == ADDRESS_IPV6) {
+        ip->as.v6 = (struct sockaddr_in6){.sin6_family = AF_INET6, .sin6_port = htons(a.port)};
+        ip->length = sizeof ip->as.v6;
+        (void)inet_pton(AF_INET6, a.host, &ip->as.v6.sin6_addr);
+    } else if (a.kind == ADDRESS_IPV4) {
+        ip->as.v4 = (struct sockaddr_in){.sin_family = AF_INET, .sin_port = htons(a.port)};
+        ip->length = sizeof ip->as.v4;
+        (void)inet_pton(AF_INET, a.host, &ip->as.v4.sin_addr);
     }
+    ret->is_name = a.kind == ADDRESS_NAME;
+    if (!address_is_wildcard(&a) && address_local_name(&a, local))
+        (void)unix_address(local, true, &ret->local);
     return true;
 }
 
-bool address_parse_endpoint(const char *text, struct address *ret)
+bool address_parse_endpoint(const char *text, struct endpoint *ret)
 {
-    struct address a = {0};
-    if (strlen(text) > CLIENT_SESSION_ADDRESS_BYTES_MAX)
+    struct endpoint e = {0};
+    if (strlen(text) > CLIENT_SESSION_ADDRESS_BYTES_MAX ||
+        !(parse_unix(text, &e) || parse_host(text, &e)))
         return false;
-    if (parse_unix(text, &a)) {
-        *ret = a;
-        return true;
-    }
-    const char *colon = strrchr(text, ':');
-    if (colon == NULL || !port_sound(colon + 1))
-        return false;
-    char host[CLIENT_SESSION_ADDRESS_BYTES_MAX + 1];
-    memcpy(host, text, (size_t)(colon - text));
-    host[colon - text] = '\0';
-    char local[INET6_ADDRSTRLEN] = "";
-    uint16_t port = (uint16_t)strtoul(colon + 1, NULL, 10);
-    if (!parse_host(host, port, &a, local))
-        return false;
-    if (local[0] != '\0') {
-        char name[sizeof a.local.as.un.sun_path];
-        (void)snprintf(name, sizeof name, "coord-%s-%u", local, port);
-        (void)unix_address(name, true, &a.local);
-    }
-    *ret = a;
+    *ret = e;
     return true;
 }
 
@@ -143,7 +92,7 @@ const char *address_list_parse(const char *text, struct address_list *ret)
     struct address_list list = {.count = 0};
     for (size_t length; (length = endpoints_next(&text)) > 0; text += length) {
         char one[CLIENT_SESSION_ADDRESS_BYTES_MAX + 1];
-        struct address ignored;
+        struct endpoint ignored;
         if (length >= sizeof one)
             return "an endpoint is longer than 255 bytes";
         memcpy(one, text, length);

@@ -20,14 +20,14 @@ struct socket_address {
     } as;
 };
 
-struct address {
+struct endpoint {
     struct socket_address literal; /* none for a name */
     /* A server on this machine also listens on the abstract UNIX socket coord-<IP address>-<port>.
      */
     struct socket_address local;
     bool is_name; /* the host has to be resolved */
 };
-bool address_parse_endpoint(const char *text, struct address *ret);
+bool address_parse_endpoint(const char *text, struct endpoint *ret);
 
 struct address_list {
     char list[CLIENT_SESSION_ADDRESSES_MAX][CLIENT_SESSION_ADDRESS_BYTES_MAX + 1];

@@ -25,7 +25,7 @@ enum { MEMBER_BEATS_BYTES_MAX = 2 * 1024 * 1024, MEMBER_PAUSE_MS = 100 };
 
 struct conn *conn_get(struct coord_client *client, const char *text)
 {
-    struct address address;
+    struct endpoint address;
     if (!address_parse_endpoint(text, &address))
         return NULL;
     if (client->tls != NULL) /* anybody can bind that name while no server does */

@@ -26,7 +26,7 @@ struct attempt {
 
 struct dial {
     struct poller *poller;
-    const struct address *address;
+    const struct endpoint *address;
     struct lookup *lookup;
     struct lookup_listener listener;
     int connected;   /* owned; or -1 */
@@ -127,7 +127,7 @@ static bool was_tried(const struct dial *d, const struct socket_address *address
     return false;
 }
 
-struct dial *dial_new(struct poller *poller, struct timer *timer, const struct address *address,
+struct dial *dial_new(struct poller *poller, struct timer *timer, const struct endpoint *address,
                       struct lookup *lookup)
 {
     struct dial *d = check_calloc(1, sizeof *d);

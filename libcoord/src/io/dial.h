@@ -11,7 +11,7 @@ struct dial;
 
 /* `address` and `lookup` (NULL unless it is a name) are borrowed. The owner calls dial_advance at
  * once, and whenever its timer fires. */
-struct dial *dial_new(struct poller *poller, struct timer *timer, const struct address *address,
+struct dial *dial_new(struct poller *poller, struct timer *timer, const struct endpoint *address,
                       struct lookup *lookup);
 /* Returns NULL, or why it has failed. *ret_fd is the connected socket, which the caller takes, or
  * -1 if there is none yet. */

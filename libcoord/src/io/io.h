@@ -164,7 +164,7 @@ struct conn {
     struct list link;
     struct coord_client *client;
     pthread_mutex_t mutex;
-    struct address address;
+    struct endpoint address;
     char text[CLIENT_SESSION_ADDRESS_BYTES_MAX + 1];
     struct channel *channel; /* owned; NULL until used */
     struct stream *keepalive;

@@ -192,7 +192,7 @@ static void put_string(struct buffer *b, const char *text)
 static void put_endpoints(struct buffer *b, struct coord_client *client)
 {
     struct address_list known;
-    struct address parsed;
+    struct endpoint parsed;
     client_endpoints(client, &known);
     for (uint32_t i = 0; i < known.count; i++) {
         if (known.count - i > CLIENT_SESSION_ENDPOINTS_MAX ||

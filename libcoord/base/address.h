@@ -1,8 +1,8 @@
 /* address.h - parses and compares host:port, without resolving it.
  *
  * [::1]:7400, 127.0.0.1:7400, name:7400. */
-#ifndef COORD_CONTRACT_ADDRESS_H
-#define COORD_CONTRACT_ADDRESS_H
+#ifndef COORD_BASE_ADDRESS_H
+#define COORD_BASE_ADDRESS_H
 
 #include <stdbool.h>
 #include <stddef.h>

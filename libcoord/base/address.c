@@ -1,6 +1,6 @@
 /* address.c - see address.h. */
 #define _GNU_SOURCE
-#include "coordd/contract/address.h"
+#include "libcoord/base/address.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -66,7 +66,7 @@ void address_format(const struct address *a, char *out, size_t out_bytes)
     (void)snprintf(out, out_bytes, a->kind == ADDRESS_IPV6 ? "[%s]:%u" : "%s:%u", a->host, a->port);
 }
 
-/* As its text is always written, so that the client comes to the same. */
+/* As its text is always written. */
 static bool loopback_of(const struct address *a, char out[INET6_ADDRSTRLEN])
 {
     struct in_addr v4;
