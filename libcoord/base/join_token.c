@@ -1,8 +1,10 @@
 /* join_token.c - see join_token.h. */
 #include "libcoord/base/join_token.h"
 
+#include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/base/base64.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
 
@@ -12,7 +14,6 @@ enum {
     BODY_CHARACTERS = BODY_BYTES / 3 * 4,
 };
 static const char PREFIX[] = "coord1.";
-static const char ALPHABET[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
 static void make_body(const struct join_token *token, uint8_t body[BODY_BYTES])
 {
@@ -43,10 +44,9 @@ void join_token_format(const struct join_token *token, char out[JOIN_TOKEN_TEXT_
             *at++ = (char)('0' + token->id / unit % 10);
     *at++ = '.';
     make_body(token, body);
-    for (const uint8_t *b = body; b < body + BODY_BYTES; b += 3)
-        for (int shift = 18; shift >= 0; shift -= 6)
-            *at++ = ALPHABET[(b[0] << 16 | b[1] << 8 | b[2]) >> shift & 63];
-    *at = '\0';
+    char *encoded = base64_encode(BASE64_URL, body, BODY_BYTES);
+    at = append(at, encoded);
+    free(encoded);
     for (uint32_t i = 0; i < token->addresses_count; i++)
         at = append(append(at, i == 0 ? "@" : ","), token->addresses[i]);
 }
@@ -54,18 +54,13 @@ void join_token_format(const struct join_token *token, char out[JOIN_TOKEN_TEXT_
 /* token->id is set already. */
 static bool parse_body(const char *text, struct join_token *token)
 {
-    uint8_t body[BODY_BYTES], expected[BODY_BYTES], *to = body;
-    uint32_t bits = 0;
+    char body[BODY_CHARACTERS + 1] = "";
+    uint8_t expected[BODY_BYTES];
+    size_t length = strlen(text);
 
-    for (int i = 0; i < BODY_CHARACTERS; i++) {
-        const char *digit = memchr(ALPHABET, text[i], sizeof ALPHABET - 1);
-
-        if (digit == NULL)
-            return false;
-        bits = (bits & 0xff) << 6 | (uint32_t)(digit - ALPHABET);
-        if (i % 4 != 0)
-            *to++ = (uint8_t)(bits >> (6 - 2 * (i % 4)));
-    }
+    memcpy(body, text, length < BODY_CHARACTERS ? length : BODY_CHARACTERS);
+    if (!base64_decode(BASE64_URL, body, &length) || length != BODY_BYTES)
+        return false;
     struct reader r = reader_of(slice_of(body, FIELDS_BYTES));
     memcpy(token->cell, reader_bytes(&r, sizeof token->cell).data, sizeof token->cell);
     token->epoch = reader_u64(&r);

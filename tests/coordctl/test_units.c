@@ -2,8 +2,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/base/base64.h"
+#include "libcoord/base/utf8.h"
 #include "tests/support/runner.h"
 #include "tools/common/units.h"
+#include "tools/common/width.h"
+#include "tools/coordctl/cli/command.h"
 
 static void test_units__durations_have_a_unit(void)
 {
@@ -104,31 +108,34 @@ static void test_units__times_are_told_in_utc(void)
 
 static void test_units__text_is_utf8_without_a_nul(void)
 {
-    CU_ASSERT_TRUE(units_is_text("", 0));
-    CU_ASSERT_TRUE(units_is_text("abc\n", 4));
-    CU_ASSERT_TRUE(units_is_text("\xc3\xa9\xe2\x82\xac\xf0\x9f\x98\x80", 9));
-    CU_ASSERT_FALSE(units_is_text("a\0b", 3));
-    CU_ASSERT_FALSE(units_is_text("\xc3", 1));         /* cut off */
-    CU_ASSERT_FALSE(units_is_text("\xc0\x80", 2));     /* overlong */
-    CU_ASSERT_FALSE(units_is_text("\xe0\x80\xaf", 3)); /* overlong */
-    CU_ASSERT_FALSE(units_is_text("\xed\xa0\x80", 3)); /* surrogate */
-    CU_ASSERT_FALSE(units_is_text("\xf4\x90\x80\x80", 4));
-    CU_ASSERT_FALSE(units_is_text("\xff", 1));
-    CU_ASSERT_FALSE(units_is_text("\x80", 1));
+    CU_ASSERT_TRUE(utf8_is_text("", 0));
+    CU_ASSERT_TRUE(utf8_is_text("abc\n", 4));
+    CU_ASSERT_TRUE(utf8_is_text("\xc3\xa9\xe2\x82\xac\xf0\x9f\x98\x80", 9));
+    CU_ASSERT_FALSE(utf8_is_text("a\0b", 3));
+    CU_ASSERT_FALSE(utf8_is_text("\xc3", 1));         /* cut off */
+    CU_ASSERT_FALSE(utf8_is_text("\xc0\x80", 2));     /* overlong */
+    CU_ASSERT_FALSE(utf8_is_text("\xe0\x80\xaf", 3)); /* overlong */
+    CU_ASSERT_FALSE(utf8_is_text("\xed\xa0\x80", 3)); /* surrogate */
+    CU_ASSERT_FALSE(utf8_is_text("\xf4\x90\x80\x80", 4));
+    CU_ASSERT_FALSE(utf8_is_text("\xff", 1));
+    CU_ASSERT_FALSE(utf8_is_text("\x80", 1));
 }
 
 static void test_units__columns_are_those_of_a_terminal(void)
 {
-    CU_ASSERT_EQUAL(units_columns(""), 0);
-    CU_ASSERT_EQUAL(units_columns("a\xc3\xa9z"), 3);
-    CU_ASSERT_EQUAL(units_columns("\u9375\uff21\U0001f512\U00020000"), 8);
-    CU_ASSERT_EQUAL(units_columns("\uff71\u00ad\U0010ffff"), 3);
-    CU_ASSERT_EQUAL(units_columns("\u0300\u036f\u200d\U000e01ef"), 0);
-    CU_ASSERT_EQUAL(units_columns("\u02ff\u0370"), 2); /* beside a range */
+    CU_ASSERT_EQUAL(width_of("", strlen("")), 0);
+    CU_ASSERT_EQUAL(width_of("a\xc3\xa9z", strlen("a\xc3\xa9z")), 3);
+    CU_ASSERT_EQUAL(
+        width_of("\u9375\uff21\U0001f512\U00020000", strlen("\u9375\uff21\U0001f512\U00020000")),
+        8);
+    CU_ASSERT_EQUAL(width_of("\uff71\u00ad\U0010ffff", strlen("\uff71\u00ad\U0010ffff")), 3);
+    CU_ASSERT_EQUAL(
+        width_of("\u0300\u036f\u200d\U000e01ef", strlen("\u0300\u036f\u200d\U000e01ef")), 0);
+    CU_ASSERT_EQUAL(width_of("\u02ff\u0370", strlen("\u02ff\u0370")), 2); /* beside a range */
     /* Syllables as macOS spells them in file names. */
-    CU_ASSERT_EQUAL(units_columns("\u1112\u1161\u11ab"), 2);
-    CU_ASSERT_EQUAL(units_columns("\u304b\u3099"), 2);
-    CU_ASSERT_EQUAL(units_columns("\xff\xe9\x8d"), 3); /* invalid */
+    CU_ASSERT_EQUAL(width_of("\u1112\u1161\u11ab", strlen("\u1112\u1161\u11ab")), 2);
+    CU_ASSERT_EQUAL(width_of("\u304b\u3099", strlen("\u304b\u3099")), 2);
+    CU_ASSERT_EQUAL(width_of("\xff\xe9\x8d", strlen("\xff\xe9\x8d")), 3); /* invalid */
 }
 
 static void test_units__base64_pads(void)
@@ -137,7 +144,7 @@ static void test_units__base64_pads(void)
         {"", ""},        {"f", "Zg=="},        {"fo", "Zm8="},
         {"foo", "Zm9v"}, {"foob", "Zm9vYg=="}, {"\xff\xfe\xfd", "//79"}};
     for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++) {
-        char *text = units_base64(pairs[i][0], strlen(pairs[i][0]));
+        char *text = base64_encode(BASE64_PLAIN, pairs[i][0], strlen(pairs[i][0]));
         CU_ASSERT_STRING_EQUAL(text, pairs[i][1]);
         free(text);
     }
@@ -145,14 +152,14 @@ static void test_units__base64_pads(void)
 
 static void test_units__distance_counts_slips(void)
 {
-    CU_ASSERT_EQUAL(units_distance("lock", "lock"), 0);
-    CU_ASSERT_EQUAL(units_distance("lok", "lock"), 1);
-    CU_ASSERT_EQUAL(units_distance("lockk", "lock"), 1);
-    CU_ASSERT_EQUAL(units_distance("luck", "lock"), 1);
-    CU_ASSERT_EQUAL(units_distance("olck", "lock"), 1);
-    CU_ASSERT_EQUAL(units_distance("", "lock"), 4);
-    CU_ASSERT_EQUAL(units_distance("tree", "lock"), 4);
-    CU_ASSERT_EQUAL(units_distance("lock", "123456789012345678901234567890123"), SIZE_MAX);
+    CU_ASSERT_EQUAL(command_distance("lock", "lock"), 0);
+    CU_ASSERT_EQUAL(command_distance("lok", "lock"), 1);
+    CU_ASSERT_EQUAL(command_distance("lockk", "lock"), 1);
+    CU_ASSERT_EQUAL(command_distance("luck", "lock"), 1);
+    CU_ASSERT_EQUAL(command_distance("olck", "lock"), 1);
+    CU_ASSERT_EQUAL(command_distance("", "lock"), 4);
+    CU_ASSERT_EQUAL(command_distance("tree", "lock"), 4);
+    CU_ASSERT_EQUAL(command_distance("lock", "123456789012345678901234567890123"), SIZE_MAX);
 }
 
 int main(int argc, char **argv)

@@ -5,8 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/base/base64.h"
+#include "libcoord/base/utf8.h"
 #include "tests/fuzz/fuzz.h"
 #include "tools/common/units.h"
+#include "tools/common/width.h"
 #include "tools/coordctl/cli/command.h"
 
 enum { WORDS_MAX = 32 };
@@ -66,7 +69,7 @@ static void judge_units(const char *text, size_t size)
     uint64_t number;
     int64_t ms;
     char time[UNITS_TIME_BYTES];
-    char *base64 = units_base64(text, size);
+    char *base64 = base64_encode(BASE64_PLAIN, text, size);
 
     DEMAND(strlen(base64) == (size + 2) / 3 * 4);
     free(base64);
@@ -77,8 +80,8 @@ static void judge_units(const char *text, size_t size)
     if (units_parse_duration_ms(text, &ms))
         DEMAND(ms >= 0 && ms <= UNITS_DURATION_MS_MAX);
     (void)units_check_endpoints(text);
-    if (units_is_text(text, size))
-        DEMAND(units_columns(text) <= size);
+    if (utf8_is_text(text, size))
+        DEMAND(width_of(text, strlen(text)) <= size);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

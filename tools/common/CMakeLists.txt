@@ -8,6 +8,7 @@ add_library(coord_common STATIC
     json_forms.c
     memory.c
     mirror.c
+    paths.c
     problem.c
     pulse.c
     reader.c

@@ -5,9 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/base/base64.h"
+#include "libcoord/base/utf8.h"
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
-#include "tools/common/units.h"
 
 enum { U64_TEXT_BYTES = 24 };
 
@@ -29,7 +30,7 @@ void json_add_text(cJSON *object, const char *name, const char *value)
 {
     const char *text = value != NULL ? value : "";
     size_t length = strlen(text);
-    char *escaped = units_is_text(text, length) ? NULL : text_escape(text, length);
+    char *escaped = utf8_is_text(text, length) ? NULL : text_escape(text, length);
     cJSON_AddStringToObject(object, name, escaped != NULL ? escaped : text); /* JSON is UTF-8 */
     free(escaped);
 }
@@ -41,7 +42,7 @@ void json_add_bool(cJSON *object, const char *name, bool value)
 
 void json_add_content(cJSON *object, const char *name, const void *data, size_t length)
 {
-    bool is_text = units_is_text(data, length);
+    bool is_text = utf8_is_text(data, length);
     char *key = memory_join(name, is_text ? "" : "_base64", "");
     char *text;
     if (is_text) {
@@ -50,7 +51,7 @@ void json_add_content(cJSON *object, const char *name, const void *data, size_t 
             memcpy(text, data, length);
         text[length] = '\0';
     } else {
-        text = units_base64(data, length);
+        text = base64_encode(BASE64_PLAIN, data, length);
     }
     cJSON_AddStringToObject(object, key, text);
     free(text);

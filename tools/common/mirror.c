@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "tools/common/memory.h"
-#include "tools/common/units.h"
+#include "tools/common/paths.h"
 #include "tools/common/walk.h"
 
 struct change {
@@ -239,7 +239,7 @@ static bool replay(struct mirror *m, uint64_t revision)
 /* The copy and the last read are of one revision, so this is exact however fast children change. */
 static void count_hidden(struct update *u)
 {
-    const char *path = units_path_inside(u->path);
+    const char *path = paths_inside(u->path);
     const struct tree *node = tree_find(&u->m->nodes, path);
     if (node == NULL)
         return;

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "tools/common/memory.h"
-#include "tools/common/units.h"
+#include "tools/common/paths.h"
 #include "tools/common/unreadable.h"
 
 /* A readable node below an unreadable one has an access list of its own. TASK_LISTS fetches those
@@ -49,7 +49,7 @@ struct walker {
 
 char *walk_address(const char *path)
 {
-    return memory_join(units_path_inside(path) == path ? "" : "/ls/local", path, "");
+    return memory_join(paths_inside(path) == path ? "" : "/ls/local", path, "");
 }
 
 static struct task *push(struct walker *k, enum task_kind kind, size_t source, const char *path,
@@ -140,7 +140,7 @@ static void take_recount(struct walker *k, const struct task *t, const coord_sta
     if (hidden > 0) {
         tree_set_hidden(k->w->unreadable, t->path, hidden);
         if (!k->has_lists[t->source])
-            push(k, TASK_LISTS, t->source, units_path_inside(k->sources[t->source].path), NULL);
+            push(k, TASK_LISTS, t->source, paths_inside(k->sources[t->source].path), NULL);
         k->has_lists[t->source] = true;
     } else if (now->children_count > t->tally.listed && t->tally.recounts < RECOUNTS_MAX) {
         push(k, TASK_PAGE, t->source, t->path, NULL)->tally =
@@ -241,7 +241,7 @@ coord_error walk_run(struct walk *w, const struct source *sources, size_t count,
     k.has_lists = memory_resize(NULL, count, sizeof(*k.has_lists));
     for (size_t i = 0; i < count; i++) {
         k.has_lists[i] = false;
-        push(&k, TASK_NODE, i, units_path_inside(sources[i].path), NULL);
+        push(&k, TASK_NODE, i, paths_inside(sources[i].path), NULL);
     }
     pthread_mutex_init(&k.mutex, NULL);
     pthread_cond_init(&k.has_room, NULL);

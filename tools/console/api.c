@@ -6,6 +6,7 @@
 
 #include "tools/common/claims.h"
 #include "tools/common/json_forms.h"
+#include "tools/common/paths.h"
 #include "tools/common/reader.h"
 #include "tools/common/units.h"
 #include "tools/common/walk.h"
@@ -48,7 +49,7 @@ static coord_error get_pulse(struct api *api, const struct api_request *q, cJSON
     }
     cJSON_AddItemToObject(out, "pulse", pulse_json(&api->pulse));
     pthread_mutex_unlock(&api->mutex);
-    json_add_text(out, "root", units_path_inside(api->root));
+    json_add_text(out, "root", paths_inside(api->root));
     json_add_bool(out, "writable", api->writable);
     return COORD_OK;
 }
@@ -71,7 +72,7 @@ static coord_error get_node(struct api *api, const struct api_request *q, cJSON 
     error = coord_locks(q->reader, q->path, NULL, 1, api->deadline_ms, &page);
     if (error != COORD_OK)
         return error;
-    if (page->count > 0 && strcmp(page->locks[0].path, units_path_inside(q->path)) == 0)
+    if (page->count > 0 && strcmp(page->locks[0].path, paths_inside(q->path)) == 0)
         add_lock(api, q, &page->locks[0], locks);
     coord_lock_listing_free(page);
     return COORD_OK;

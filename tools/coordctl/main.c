@@ -12,6 +12,7 @@
 
 #include "libcoord/base/endpoints.h"
 #include "libcoord/base/lookalike.h"
+#include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/common/units.h"
 #include "tools/coordctl/cli/command.h"
@@ -50,7 +51,7 @@ static int locate_cell(const struct command *c, struct arguments *a)
     if (a->cell != NULL && setenv("COORD_CELL", a->cell, 1) != 0)
         abort();
     if (a->cell == NULL && getenv("COORD_CELL") != NULL) {
-        static char inherited[UNITS_CELL_NAME_BYTES]; /* the variable changes with the path */
+        static char inherited[PATHS_CELL_NAME_BYTES]; /* the variable changes with the path */
         snprintf(inherited, sizeof(inherited), "%s", getenv("COORD_CELL"));
         a->cell = inherited;
     }

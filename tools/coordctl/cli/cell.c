@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "tools/common/memory.h"
+#include "tools/common/paths.h"
 #include "tools/common/reader.h"
 #include "tools/common/standing.h"
 #include "tools/common/text.h"
@@ -48,7 +49,7 @@ void cell_init(struct cell *cell, const struct arguments *a)
 
 void cell_choose(struct cell *cell, const char *path)
 {
-    if (units_path_cell(path, cell->name) == NULL)
+    if (paths_cell(path, cell->name) == NULL)
         snprintf(cell->name, sizeof(cell->name), "%s", cell->default_name);
 }
 

@@ -6,12 +6,13 @@
 #include <coord/coord.h>
 #include <stdatomic.h>
 
+#include "tools/common/paths.h"
 #include "tools/coordctl/cli/arguments.h"
 
 struct cell {
     const char *endpoints;
     const char *default_name;         /* borrowed; the cell of plain paths. "": the first */
-    char name[UNITS_CELL_NAME_BYTES]; /* of this one; likewise */
+    char name[PATHS_CELL_NAME_BYTES]; /* of this one; likewise */
     int64_t deadline_ms;
     int64_t ttl_ms;
     coord_client *client;   /* owned; NULL until needed */

@@ -2,7 +2,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "tools/common/units.h"
 #include "tools/coordctl/cli/command.h"
 
 const struct command *command_next(const struct command *c)
@@ -69,6 +68,33 @@ static const struct {
     {"recover", "coordd recover"},
 };
 
+static size_t smaller(size_t a, size_t b)
+{
+    return a < b ? a : b;
+}
+
+enum { WORD_BYTES_MAX = 32 };
+
+size_t command_distance(const char *a, const char *b)
+{
+    /* of[i][j]: between the first i letters of a and the first j of b */
+    size_t of[WORD_BYTES_MAX + 1][WORD_BYTES_MAX + 1], a_length = strlen(a), b_length = strlen(b);
+    if (a_length > WORD_BYTES_MAX || b_length > WORD_BYTES_MAX)
+        return SIZE_MAX;
+    for (size_t i = 0; i <= a_length; i++) {
+        for (size_t j = 0; j <= b_length; j++) {
+            of[i][j] = i + j;
+            if (i == 0 || j == 0)
+                continue;
+            bool same = a[i - 1] == b[j - 1];
+            of[i][j] = smaller(smaller(of[i - 1][j], of[i][j - 1]) + 1, of[i - 1][j - 1] + !same);
+            if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1])
+                of[i][j] = smaller(of[i][j], of[i - 2][j - 2] + 1);
+        }
+    }
+    return of[a_length][b_length];
+}
+
 const char *command_nearest(const char *word)
 {
     for (size_t i = 0; i < sizeof(elsewhere) / sizeof(elsewhere[0]); i++)
@@ -78,7 +104,7 @@ const char *command_nearest(const char *word)
     /* One slip in a short word, two in a longer one. */
     size_t least = strlen(word) < 4 ? 2 : 3;
     for (const struct command *c = command_next(NULL); c != NULL; c = command_next(c)) {
-        size_t distance = units_distance(word, c->name);
+        size_t distance = command_distance(word, c->name);
         if (distance < least) {
             least = distance;
             nearest = c->name;

@@ -68,4 +68,8 @@ const struct command *command_find_with(const struct topic *extra, int argc, cha
 /* The name that was likely meant, or NULL. */
 const char *command_nearest(const char *word);
 
+/* How many letters must be put, removed, replaced or swapped with the next to make the one
+ * word of the other; much, if one is longer than any command. */
+size_t command_distance(const char *a, const char *b);
+
 #endif

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "tools/common/memory.h"
+#include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/local_cell.h"
@@ -163,7 +164,7 @@ static void offer_children(const struct line *l, coord_client *client, int64_t e
 {
     const char *slash = strrchr(l->typed, '/');
     char *folder = memory_copy(l->typed, slash != NULL ? (size_t)(slash + 1 - l->typed) : 0);
-    char *parent = units_path_resolve(l->scope != NULL ? l->scope->directory : "/", folder);
+    char *parent = paths_resolve(l->scope != NULL ? l->scope->directory : "/", folder);
     char *after = NULL;
     bool more = true;
     coord_listing *page;
@@ -187,12 +188,12 @@ static void offer_paths(struct line *l)
 {
     coord_client *own = NULL;
     int64_t end_ms = signals_now_ms() + l->deadline_ms;
-    char name[UNITS_CELL_NAME_BYTES];
+    char name[PATHS_CELL_NAME_BYTES];
     const char *from = l->scope != NULL && l->typed[0] != '/' ? l->scope->directory : l->typed;
     /* A name that is still being typed is no cell yet. */
     bool is_whole =
         from != l->typed || (strncmp(from, "/ls/", 4) == 0 && strchr(from + 4, '/') != NULL);
-    if (is_whole && units_path_cell(from, name) != NULL)
+    if (is_whole && paths_cell(from, name) != NULL)
         l->client.cell = name;
     if (l->scope != NULL && l->endpoints == NULL && l->client.cell != NULL)
         l->endpoints = l->scope->endpoints;

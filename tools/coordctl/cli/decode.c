@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/base/utf8.h"
 #include "libcoord/encoding/encoding.h"
-#include "tools/common/units.h"
 
 char *decode_lines(const char *data, size_t length, size_t *ret_length, struct problem *why)
 {
@@ -19,7 +19,7 @@ char *decode_lines(const char *data, size_t length, size_t *ret_length, struct p
     for (size_t at = 0, number = 1; at < length; number++) {
         size_t bytes = strcspn(text + at, "\n");
         bool has_end = at + bytes < length;
-        if (!units_is_text(text + at, bytes + has_end)) {
+        if (!utf8_is_text(text + at, bytes + has_end)) {
             problem_set(why, "line %zu: is not UTF-8 text; save the file as UTF-8", number);
             free(text);
             return NULL;

@@ -9,7 +9,7 @@
 
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
-#include "tools/common/units.h"
+#include "tools/common/width.h"
 #include "tools/progress/progress.h"
 
 enum { COLUMN_GAP = 2 };
@@ -60,7 +60,7 @@ void table_print(const struct table *t, FILE *out)
 {
     size_t widths[TABLE_COLUMNS_MAX] = {0};
     for (size_t i = 0; i < t->count; i++) {
-        size_t columns = units_columns(t->cells[i]);
+        size_t columns = width_of(t->cells[i], strlen(t->cells[i]));
         size_t *width = &widths[i % t->columns];
         *width = columns > *width ? columns : *width;
     }
@@ -70,7 +70,8 @@ void table_print(const struct table *t, FILE *out)
             last--;
         for (size_t column = 0; column < last; column++) {
             const char *cell = t->cells[row + column];
-            size_t pad = column + 1 < last ? widths[column] - units_columns(cell) + COLUMN_GAP : 0;
+            size_t pad =
+                column + 1 < last ? widths[column] - width_of(cell, strlen(cell)) + COLUMN_GAP : 0;
             fprintf(out, "%s%*s", cell, (int)pad, "");
         }
         fputc('\n', out);

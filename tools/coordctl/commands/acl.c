@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tools/common/memory.h"
+#include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
@@ -190,8 +191,7 @@ static bool has_entry(const coord_acl_entry *entries, size_t count, const char *
 static void note_removed(const char *path, const coord_acl_listing *before,
                          const coord_acl_entry *entries, size_t count)
 {
-    if (count == 0 || before->count == 0 ||
-        strcmp(before->lists->path, units_path_inside(path)) != 0)
+    if (count == 0 || before->count == 0 || strcmp(before->lists->path, paths_inside(path)) != 0)
         return;
     for (size_t i = 0; i < before->lists->entries_count; i++) {
         const coord_acl_entry *old = &before->lists->entries[i];

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "libcoord/base/utf8.h"
 #include "tools/common/memory.h"
-#include "tools/common/units.h"
 
 #define WORD "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 
@@ -100,7 +100,7 @@ static void add_escaped(struct quoted *q, char c)
 const char *quoted_add_value(struct quoted *q, const char *value, size_t length)
 {
     const char *before = "", *after = "";
-    if (q->style != QUOTE_NONE && !units_is_text(value, length))
+    if (q->style != QUOTE_NONE && !utf8_is_text(value, length))
         return "is not UTF-8 text";
     if (q->escaped)
         return "follows a backslash";

@@ -12,9 +12,9 @@
 
 #include "tools/common/disk.h"
 #include "tools/common/mirror.h"
+#include "tools/common/paths.h"
 #include "tools/common/stream.h"
 #include "tools/common/text.h"
-#include "tools/common/units.h"
 #include "tools/common/unreadable.h"
 #include "tools/common/walk.h"
 #include "tools/coordctl/cli/output.h"
@@ -65,10 +65,10 @@ static void print_result(const struct render *r, const char *event)
 static bool tags_stay_in_cell(const struct render *r, struct problem *why)
 {
     const char *own = coord_client_cell(r->cell->client);
-    char name[UNITS_CELL_NAME_BYTES];
+    char name[PATHS_CELL_NAME_BYTES];
     for (size_t i = 0; i < r->template.count; i++) {
         const struct tag *t = &r->template.tags[i];
-        if (t->kind != TAG_TEXT && units_path_cell(t->text, name) != NULL && strcmp(name, own) != 0)
+        if (t->kind != TAG_TEXT && paths_cell(t->text, name) != NULL && strcmp(name, own) != 0)
             return problem_set(why,
                                "line %zu: %s is not in the cell %s; a template reads one cell, "
                                "which --cell chooses",
@@ -227,7 +227,7 @@ static int render_sources(struct render *r, const struct source *sources, size_t
     const struct arguments *a = r->a;
     struct problem why;
     int code = EXIT_REFUSED;
-    r->target.source = units_path_inside(a->operands_count > 0 ? a->operands[0] : sources[0].path);
+    r->target.source = paths_inside(a->operands_count > 0 ? a->operands[0] : sources[0].path);
     mirror_init(&r->mirror, sources, count, a->deadline_ms, signals_wake);
     if (target_prepare(&r->target, &r->mirror.nodes, &why)) {
         r->mirror.revision = r->target.revision;

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "tools/common/memory.h"
-#include "tools/common/units.h"
+#include "tools/common/paths.h"
 #include "tools/coordctl/render/template.h"
 
 struct expansion {
@@ -83,7 +83,7 @@ static bool look_up(struct expansion *e, const struct tag *tag, const char *name
                     const struct scope *scope, const struct tree **ret)
 {
     if (name[0] == '/')
-        return find(e, tag, e->nodes, units_path_inside(name), ret);
+        return find(e, tag, e->nodes, paths_inside(name), ret);
     *ret = strcmp(name, ".") == 0 ? scope->dot : scope->item;
     if (scope->item == NULL || strcmp(name, ".") == 0 || strcmp(name, "value") == 0 ||
         strcmp(name, "name") == 0)

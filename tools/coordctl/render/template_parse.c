@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "tools/common/memory.h"
-#include "tools/common/units.h"
+#include "tools/common/paths.h"
 #include "tools/coordctl/cli/typed.h"
 #include "tools/coordctl/render/template.h"
 
@@ -38,7 +38,7 @@ static void advance(struct parser *p, const char *to)
 
 static bool covers(struct source a, struct source b)
 {
-    const char *outer = units_path_inside(a.path), *inner = units_path_inside(b.path);
+    const char *outer = paths_inside(a.path), *inner = paths_inside(b.path);
     size_t n = strlen(outer);
     if (strcmp(outer, inner) == 0)
         return a.subtree || !b.subtree;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "tools/common/memory.h"
+#include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/signals.h"
@@ -32,7 +33,7 @@ static int run_cd(struct cell *cell, const struct arguments *a)
         if (error != COORD_OK)
             return cell_refused(cell, path, error);
     }
-    char *next = memory_join(cell == &sh->cell ? units_path_inside(path) : path, "", "");
+    char *next = memory_join(cell == &sh->cell ? paths_inside(path) : path, "", "");
     free(sh->previous);
     sh->previous = sh->directory;
     sh->directory = next;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "tools/common/memory.h"
+#include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/commands/lock/hold.h"
 #include "tools/coordctl/commands/lock/options.h"
@@ -28,8 +29,7 @@ static struct held **find(struct shell *sh, const char *path)
 {
     struct held **at = &sh->held;
     const struct cell *cell = others_known(sh, path);
-    while (*at != NULL &&
-           ((*at)->cell != cell || strcmp((*at)->inside, units_path_inside(path)) != 0))
+    while (*at != NULL && ((*at)->cell != cell || strcmp((*at)->inside, paths_inside(path)) != 0))
         at = &(*at)->next;
     return at;
 }
@@ -65,7 +65,7 @@ int held_acquire(struct shell *sh, struct cell *cell, const struct arguments *a)
     }
     if (error != COORD_OK)
         return hold_not_acquired(cell, path, error, coord_error_detail());
-    h.inside = memory_join(units_path_inside(path), "", "");
+    h.inside = memory_join(paths_inside(path), "", "");
     h.path = memory_join(cell == &sh->cell ? h.inside : path, "", "");
     sh->held = memory_resize(NULL, 1, sizeof(h));
     *sh->held = h;

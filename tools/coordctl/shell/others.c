@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "tools/common/memory.h"
+#include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/signals.h"
 #include "tools/coordctl/shell/inner.h"
@@ -25,8 +26,8 @@ static bool is_own(const struct shell *sh, const char *name)
 
 struct cell *others_known(struct shell *sh, const char *path)
 {
-    char name[UNITS_CELL_NAME_BYTES];
-    if (path == NULL || units_path_cell(path, name) == NULL)
+    char name[PATHS_CELL_NAME_BYTES];
+    if (path == NULL || paths_cell(path, name) == NULL)
         return &sh->cell;
     for (size_t i = 0; i < sh->others_count; i++)
         if (strcmp(sh->others[i]->name, name) == 0)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "tools/common/memory.h"
+#include "tools/common/paths.h"
 #include "tools/coordctl/commands/lock/keep.h"
 
 static void parse(struct statement *s, const struct topic *builtins)
@@ -74,7 +75,7 @@ static void resolve(struct statement *s, uint32_t index, const char *directory)
         return;
     if (strcmp(typed, "-") == 0 && strstr(s->command->form.operands, "PATH|-") != NULL)
         return;
-    char *path = units_path_resolve(directory, typed);
+    char *path = paths_resolve(directory, typed);
     bool ends_with_slash = typed[strlen(typed) - 1] == '/' && path[1] != '\0';
     bool keeps_slash = a->path_extended && ends_with_slash;
     if (ends_with_slash || strstr(typed, "//") != NULL)

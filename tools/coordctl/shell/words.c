@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "libcoord/base/lookalike.h"
+#include "libcoord/base/utf8.h"
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
-#include "tools/common/units.h"
 
 static const char blanks[] = " \t";
 
@@ -120,7 +120,7 @@ const char *words_split(struct words *w, const char *line)
     size_t length = strlen(line);
     *w = (struct words){.storage = memory_copy(line, length)};
     struct scan s = {line, line + length, w->storage};
-    if (!units_is_text(line, length))
+    if (!utf8_is_text(line, length))
         return "the line is not UTF-8";
     if (strpbrk(line, "\r\n") != NULL)
         return "the line contains a line break; write it as \"\\r\" or \"\\n\"";

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
@@ -255,8 +256,8 @@ static int run(struct cell *cell, const struct arguments *a, bool moves)
     struct copy c = {.cell = cell,
                      .a = a,
                      .moves = moves,
-                     .from = units_path_inside(a->operands[0]),
-                     .to = units_path_inside(a->operands[1])};
+                     .from = paths_inside(a->operands[0]),
+                     .to = paths_inside(a->operands[1])};
     struct cell other;
     int code = cell_need_second(cell, a->operands[1], &other, &c.target);
     if (code == EXIT_DONE && moves && c.target != cell) {

@@ -4,6 +4,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "libcoord/base/utf8.h"
+#include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/decode.h"
@@ -27,7 +29,7 @@ struct comparison {
 static bool has_lines(const struct item *item)
 {
     return item == NULL ||
-           (item->length <= TEXT_BYTES_MAX && units_is_text(item->value, item->length));
+           (item->length <= TEXT_BYTES_MAX && utf8_is_text(item->value, item->length));
 }
 
 /* One of `ours`, in the cell, and `theirs`, in the file, may be NULL. */
@@ -164,7 +166,7 @@ static int diff_cells(struct cell *cell, const struct arguments *a)
 
 static int data_diff(struct cell *cell, const struct arguments *a)
 {
-    if (units_path_inside(a->operands[1]) != a->operands[1] && access(a->operands[1], F_OK) != 0)
+    if (paths_inside(a->operands[1]) != a->operands[1] && access(a->operands[1], F_OK) != 0)
         return diff_cells(cell, a);
     struct item file = {0};
     file.value = input_read(a->operands[1], JSONL_FILE_BYTES_MAX, &file.length);

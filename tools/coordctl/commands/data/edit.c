@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/base/utf8.h"
 #include "tools/common/disk.h"
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
@@ -48,7 +49,7 @@ static bool restore_style(const struct item *old, struct item *saved, const char
     char *text = decode_lines(old->value, old->length, &length, &why);
     bool was_plain = text != NULL && item_has_value(old, text, length);
     free(text);
-    if (!was_plain && units_is_text(saved->value, saved->length))
+    if (!was_plain && utf8_is_text(saved->value, saved->length))
         return true;
     text = decode_lines(saved->value, saved->length, &length, &why);
     if (text == NULL) {
@@ -108,7 +109,7 @@ static int edit(struct cell *cell, const struct arguments *a, const struct item 
     struct draft draft;
     struct item saved = {0};
     int code = EXIT_REFUSED;
-    if (!option_is_set(a, &option_bytes) && !units_is_text(old->value, old->length)) {
+    if (!option_is_set(a, &option_bytes) && !utf8_is_text(old->value, old->length)) {
         text_message("%s: the content is not UTF-8 text; --bytes edits it as it is",
                      a->operands[0]);
         return code;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "tools/common/mirror.h"
+#include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/cli/signals.h"
@@ -93,7 +94,7 @@ int fetch_snapshot(struct cell *cell, const char *path, struct nodes *n, struct 
                    uint64_t *ret_revision)
 {
     const struct source source = {path, true};
-    const char *top = units_path_inside(path);
+    const char *top = paths_inside(path);
     struct mirror mirror;
     struct problem why;
     struct progress progress;

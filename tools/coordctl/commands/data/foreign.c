@@ -5,8 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/base/base64.h"
+#include "libcoord/base/utf8.h"
 #include "tools/common/memory.h"
-#include "tools/common/units.h"
 #include "tools/coordctl/cli/decode.h"
 #include "tools/coordctl/commands/data/jsonl.h"
 
@@ -52,7 +53,7 @@ static const char *check_key(const char *key, size_t length, const char *path)
     if (strlen(key) < length)
         return "the path has a control character";
     const char *wrong = jsonl_check_path(path);
-    return wrong != NULL || units_is_text(key, length) ? wrong : "the key is not UTF-8";
+    return wrong != NULL || utf8_is_text(key, length) ? wrong : "the key is not UTF-8";
 }
 
 static bool take_value(struct reader *r, const cJSON *entry, const char *path, bool is_folder,
@@ -61,7 +62,7 @@ static bool take_value(struct reader *r, const cJSON *entry, const char *path, b
     const cJSON *value = field(entry, "value");
     size_t length = 0;
     if (value != NULL &&
-        (!cJSON_IsString(value) || !units_parse_base64(value->valuestring, &length)))
+        (!cJSON_IsString(value) || !base64_decode(BASE64_PLAIN, value->valuestring, &length)))
         return problem_set(why, "\"value\" is not a string of padded base64");
     struct item *item = nodes_add(r->nodes, path, length > 0 ? value->valuestring : "", length);
     item->line = r->nodes->count;
@@ -83,7 +84,7 @@ static bool take_entry(struct reader *r, const cJSON *entry, bool is_etcd)
     size_t length = strlen(key);
     is_etcd |= field(entry, "mod_revision") != NULL; /* as after jq .kvs */
     r->is_etcd |= is_etcd;
-    if (is_etcd && !units_parse_base64(key, &length))
+    if (is_etcd && !base64_decode(BASE64_PLAIN, key, &length))
         return problem_set(r->why, "entry %zu: \"key\" is not padded base64", number);
     key[length] = '\0';
     if (!is_etcd && cJSON_GetObjectItem(entry, "value") == NULL)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "tools/common/memory.h"
+#include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
@@ -57,7 +58,7 @@ static coord_error read_pages(struct cell *cell, const struct arguments *a, cons
             e->floor = page->floor;
         if (e->revision == 0) {
             e->revision = page->revision;
-            add_remembered(e, cell_spell(cell, units_path_inside(a->operands[0])), stat);
+            add_remembered(e, cell_spell(cell, paths_inside(a->operands[0])), stat);
         }
         for (size_t i = 0; i < page->count && page->events[i].revision <= e->revision; i++)
             add(e, page->events[i], cell_spell(cell, page->events[i].path));

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "tools/common/memory.h"
+#include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/input.h"
@@ -76,7 +77,7 @@ static int relocate(struct import *m, const char *to)
     coord_stat stat;
     int code = fetch_stat(m->cell, to, &stat);
     if (code == EXIT_DONE)
-        nodes_move(&m->nodes, units_path_inside(to));
+        nodes_move(&m->nodes, paths_inside(to));
     return code;
 }
 

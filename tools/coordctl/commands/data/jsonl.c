@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/base/base64.h"
 #include "tools/common/memory.h"
-#include "tools/common/units.h"
 #include "tools/coordctl/cli/decode.h"
 #include "tools/coordctl/cli/output.h"
 
@@ -95,7 +95,7 @@ static bool take_object(const cJSON *object, size_t number, struct nodes *n, str
     if (content == fields[CONTENT]) {
         for (char *at = value; (at = strchr(at, JSONL_NUL_MARK)) != NULL; at++)
             *at = '\0';
-    } else if (!units_parse_base64(value, &length)) {
+    } else if (!base64_decode(BASE64_PLAIN, value, &length)) {
         return problem_set(why, "\"content_base64\" is not padded base64");
     }
     struct item *item = nodes_add(n, fields[PATH]->valuestring, value, length);

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "libcoord/base/utf8.h"
 #include "tools/common/memory.h"
 #include "tools/common/mirror.h"
 #include "tools/common/text.h"
@@ -173,7 +174,7 @@ static bool grep_node(struct cell *cell, const struct arguments *a, const regex_
                       struct item *node, cJSON *results)
 {
     bool found = false,
-         shows_lines = !option_is_set(a, &option_paths) && units_is_text(node->value, node->length);
+         shows_lines = !option_is_set(a, &option_paths) && utf8_is_text(node->value, node->length);
     for (size_t at = 0, number = 1; at < node->length && (shows_lines || !found); number++) {
         char *line = node->value + at;
         size_t length = strcspn(line, "\n");

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "tools/common/memory.h"
+#include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/common/units.h"
 #include "tools/coordctl/cli/command.h"
@@ -48,7 +49,7 @@ static coord_error look_at_lock(struct cell *cell, const char *path, coord_lock_
     coord_error error = coord_locks(cell->session, path, NULL, 1, cell->deadline_ms, &page);
     if (error != COORD_OK)
         return error;
-    if (page->count > 0 && strcmp(page->locks[0].path, units_path_inside(path)) == 0) {
+    if (page->count > 0 && strcmp(page->locks[0].path, paths_inside(path)) == 0) {
         *ret = page;
         return COORD_OK;
     }
@@ -141,7 +142,7 @@ static int refuse_free(struct cell *cell, const char *path)
         return cell_refused(cell, path, error);
     /* The holders of a semaphore hold the locks of its children. */
     coord_lock_listing *below = NULL;
-    error = coord_locks(cell->session, path, units_path_inside(path), 1, cell->deadline_ms, &below);
+    error = coord_locks(cell->session, path, paths_inside(path), 1, cell->deadline_ms, &below);
     bool points = error == COORD_OK && below->count > 0;
     char *why = memory_join("nobody holds the lock",
                             points ? "; 'locks' shows others below it, such as " : "",

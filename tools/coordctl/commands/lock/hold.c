@@ -12,6 +12,7 @@
 #include "libcoord/clock/lease_clock.h"
 #include "tools/common/claims.h"
 #include "tools/common/memory.h"
+#include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
@@ -46,7 +47,7 @@ static void *wait_in_line(void *context)
 /* A listing also has the locks of descendants. */
 static const coord_lock_info *lock_at(const coord_lock_listing *listing, const char *path)
 {
-    bool found = listing->count > 0 && strcmp(listing->locks[0].path, units_path_inside(path)) == 0;
+    bool found = listing->count > 0 && strcmp(listing->locks[0].path, paths_inside(path)) == 0;
     return found ? &listing->locks[0] : NULL;
 }
 

@@ -3,9 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/base/utf8.h"
 #include "tools/common/memory.h"
+#include "tools/common/paths.h"
 #include "tools/common/text.h"
-#include "tools/common/units.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/signals.h"
 #include "tools/coordctl/commands/lock/hold.h"
@@ -55,7 +56,7 @@ static coord_error lock_acquire(void *self, int64_t timeout_ms)
 static char *semaphore_obstacle(void *self, int64_t deadline_ms)
 {
     const struct lock_self *l = self;
-    const char *path = l->arguments->operands[0], *inside = units_path_inside(path);
+    const char *path = l->arguments->operands[0], *inside = paths_inside(path);
     uint32_t limit = (uint32_t)option_number(l->arguments, &option_limit);
     coord_lock_listing *page = NULL;
     if (coord_locks(l->session, path, inside, limit, deadline_ms, &page) == COORD_OK &&
@@ -72,7 +73,7 @@ static bool is_in_the_way(const struct lock_self *l, const char *path, int64_t d
     if (coord_locks(l->session, path, NULL, 1, deadline_ms, &page) != COORD_OK)
         return false;
     const coord_lock_info *lock = page->locks;
-    bool found = page->count > 0 && strcmp(lock->path, units_path_inside(path)) == 0 &&
+    bool found = page->count > 0 && strcmp(lock->path, paths_inside(path)) == 0 &&
                  (lock->holders_count == 0 ||
                   (lock->holders[0].session != coord_session_id(l->session) &&
                    (!l->options.shared || lock->holders[0].exclusive || lock->waiters_count > 0)));
@@ -88,8 +89,7 @@ static char *several_obstacle(void *self, int64_t deadline_ms)
     const char *lowest = NULL;
     int64_t end_ms = signals_now_ms() + deadline_ms, left_ms;
     for (uint32_t i = 0; i < a->operands_count && (left_ms = end_ms - signals_now_ms()) > 0; i++)
-        if ((lowest == NULL ||
-             strcmp(units_path_inside(a->operands[i]), units_path_inside(lowest)) < 0) &&
+        if ((lowest == NULL || strcmp(paths_inside(a->operands[i]), paths_inside(lowest)) < 0) &&
             is_in_the_way(l, a->operands[i], left_ms))
             lowest = a->operands[i];
     return memory_join(lowest != NULL ? lowest : a->operands[0], "", "");
@@ -120,9 +120,9 @@ static coord_error lock_release(void *self, int64_t deadline_ms)
 /* The first path has chosen the cell. Returns a path of another one, or NULL. */
 static const char *path_elsewhere(struct cell *cell, const struct arguments *a)
 {
-    char name[UNITS_CELL_NAME_BYTES];
+    char name[PATHS_CELL_NAME_BYTES];
     for (uint32_t i = 1; i < a->operands_count; i++)
-        if (units_path_cell(a->operands[i], name) != NULL
+        if (paths_cell(a->operands[i], name) != NULL
                 ? strcmp(name, coord_client_cell(cell->client)) != 0
                 : !cell_is_default(cell))
             return a->operands[i];
@@ -218,7 +218,7 @@ static const char *check_lock(const struct arguments *a)
         return "--keep and --renew run no command";
     if (option_text(a, &option_note) != NULL &&
         (strlen(option_text(a, &option_note)) > COORD_NOTE_BYTES_MAX ||
-         !units_is_text(option_text(a, &option_note), strlen(option_text(a, &option_note)))))
+         !utf8_is_text(option_text(a, &option_note), strlen(option_text(a, &option_note)))))
         return "--note must be UTF-8 of at most 256 bytes";
     if (option_is_set(a, &option_renew) && !keep_is_sequencer(a->operands[0]))
         return "--renew needs the sequencer that 'lock --keep' printed in place of PATH "

@@ -9,6 +9,7 @@
 
 #include "tools/common/disk.h"
 #include "tools/common/memory.h"
+#include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/common/waits.h"
 #include "tools/coordctl/cli/proc.h"
@@ -199,7 +200,7 @@ static void show_deadlock(struct cell *cell, const struct waits *w, size_t first
 
 static void show(struct cell *cell, const struct waits *w, const char *path, bool as_json)
 {
-    const char *top = units_path_inside(path);
+    const char *top = paths_inside(path);
     bool *seen =
         memset(memory_resize(NULL, w->graph.count, sizeof(bool)), 0, w->graph.count * sizeof(bool));
     cJSON *object = cJSON_CreateObject();

@@ -5,6 +5,7 @@
 
 #include "libcoord/encoding/encoding.h"
 #include "tools/common/memory.h"
+#include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/input.h"
@@ -152,11 +153,11 @@ static int commit(struct cell *cell, const struct arguments *a, const struct txn
 /* If plain paths stand beside /ls/NAME/..., the library checks that NAME is their cell. */
 static int choose_cell(struct cell *cell, const char *file, const struct txn_script *s)
 {
-    char first[UNITS_CELL_NAME_BYTES], name[UNITS_CELL_NAME_BYTES];
+    char first[PATHS_CELL_NAME_BYTES], name[PATHS_CELL_NAME_BYTES];
     const char *naming = NULL;
     bool has_plain = false;
     for (const struct txn_part *p = s->parts; p < s->parts + s->count; p++) {
-        if (p->path == NULL || units_path_cell(p->path, naming == NULL ? first : name) == NULL) {
+        if (p->path == NULL || paths_cell(p->path, naming == NULL ? first : name) == NULL) {
             has_plain |= p->path != NULL;
         } else if (naming == NULL) {
             naming = p->path;

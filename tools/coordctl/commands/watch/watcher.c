@@ -16,8 +16,8 @@
 #include <time.h>
 
 #include "tools/common/memory.h"
+#include "tools/common/paths.h"
 #include "tools/common/text.h"
-#include "tools/common/units.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/event_run.h"
 #include "tools/coordctl/cli/output.h"
@@ -216,7 +216,7 @@ static int handle(const struct arguments *a, struct record *r, bool *told)
 static bool is_in_there(const struct arguments *a, const struct record *r, uint64_t shown)
 {
     return r->revision <= shown && r->kind != COORD_EVENT_RESYNC &&
-           strcmp(r->path, units_path_inside(a->operands[0])) == 0;
+           strcmp(r->path, paths_inside(a->operands[0])) == 0;
 }
 
 size_t watcher_pending(struct watcher *w)
@@ -335,7 +335,7 @@ int watcher_open(struct cell *cell, const struct arguments *a, struct watcher **
                           .queue = {.records = memory_resize(NULL, capacity, sizeof(struct record)),
                                     .capacity = capacity,
                                     .never_waits = cell->in_shell,
-                                    .opening = units_path_inside(a->operands[0]),
+                                    .opening = paths_inside(a->operands[0]),
                                     .open_deadline_ms = a->deadline_ms}};
     pthread_mutex_init(&w->queue.mutex, NULL);
     pthread_cond_init(&w->queue.taken, NULL);
