@@ -79,6 +79,5 @@ uint32_t port_plain_connections(const struct port *port);
 uint32_t port_connections_of(const void *port, const char *principal);
 
 const struct rpc_addresses *port_addresses(const struct port *port);
-uint16_t port_number(const struct port *port);
 
 #endif

@@ -368,8 +368,3 @@ uint32_t port_connections_of(const void *port, const char *principal)
 {
     return connections_of(&((const struct port *)port)->counts, principal);
 }
-
-uint16_t port_number(const struct port *port)
-{
-    return port->number;
-}

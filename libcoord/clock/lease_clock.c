@@ -46,3 +46,8 @@ int64_t lease_clock_timeout(int64_t span)
 {
     return span > 0 ? span - span / SLEW_PART : span;
 }
+
+int64_t kernel_unix_ms(void)
+{
+    return kernel_clock_ns(CLOCK_REALTIME) / 1000000;
+}

@@ -17,5 +17,6 @@ int64_t lease_clock_timeout(int64_t span);
 
 /* A clock of clock_gettime. */
 int64_t kernel_clock_ns(int clock);
+int64_t kernel_unix_ms(void);
 
 #endif

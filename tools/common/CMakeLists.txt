@@ -1,4 +1,4 @@
-# What coordctl and the console share. It uses only <coord/coord.h> and libcoord/base.
+# What coordctl and the console share. It uses only <coord/coord.h>, libcoord/base and the clock.
 add_library(coord_common STATIC
     claims.c
     disk.c

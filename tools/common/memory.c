@@ -6,16 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/base/check.h"
+
 void *memory_resize(void *old, size_t count, size_t size_bytes)
 {
-    void *p = NULL;
-    if (size_bytes == 0 || count <= SIZE_MAX / size_bytes)
-        p = realloc(old, count * size_bytes > 0 ? count * size_bytes : 1);
-    if (p == NULL) {
-        fputs("coordctl: out of memory\n", stderr);
-        abort();
-    }
-    return p;
+    CHECK(size_bytes == 0 || count <= SIZE_MAX / size_bytes);
+    return check_realloc(old, count * size_bytes);
 }
 
 void *memory_grow(void *old, size_t count, size_t size_bytes)
@@ -26,11 +22,7 @@ void *memory_grow(void *old, size_t count, size_t size_bytes)
 
 char *memory_copy(const void *data, size_t length)
 {
-    char *copy = memory_resize(NULL, length + 1, 1);
-    if (length > 0)
-        memcpy(copy, data, length);
-    copy[length] = '\0';
-    return copy;
+    return check_strndup(data, length);
 }
 
 char *memory_join(const char *a, const char *b, const char *c)

@@ -5,18 +5,12 @@
 #include <string.h>
 #include <time.h>
 
+#include "libcoord/clock/lease_clock.h"
 #include "tools/common/json_forms.h"
 #include "tools/common/reader.h"
 #include "tools/common/standing.h"
 
 enum { OPEN_MS_MAX = 2000 }; /* for the session in which a Byzantine cell's path is checked */
-
-int64_t pulse_unix_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
 
 /* ---- rates ---- */
 
@@ -141,7 +135,7 @@ void pulse_take(struct pulse *p)
     coord_session *reader;
     *p = (struct pulse){.client = old.client, .path = old.path, .deadline_ms = old.deadline_ms};
     if (succeeds(p, coord_status_get(p->client, p->deadline_ms, &p->status)))
-        findings_of_status(&p->findings, p->status, old.status, pulse_unix_ms());
+        findings_of_status(&p->findings, p->status, old.status, kernel_unix_ms());
     if (p->status != NULL && standing_serves(p->status) &&
         succeeds(p, reader_open(p->client, p->deadline_ms, &reader))) {
         if (!p->status->list->byzantine &&
@@ -237,7 +231,7 @@ static void add_machine(cJSON *item, const coord_member_info *m, bool from_leade
 cJSON *pulse_json(const struct pulse *p)
 {
     cJSON *object = cJSON_CreateObject();
-    json_add_u64(object, "time_ms", (uint64_t)pulse_unix_ms());
+    json_add_u64(object, "time_ms", (uint64_t)kernel_unix_ms());
     json_add_text(object, "missing", p->missing.text);
     cJSON_AddItemToObject(object, "status",
                           p->status != NULL ? status_json(p->status) : cJSON_CreateNull());

@@ -52,6 +52,5 @@ struct pulse_rates pulse_rates_between(const coord_activity *before, const coord
 /* Requests per second. */
 double pulse_busy_rate(const coord_activity *a, const coord_busy *busy);
 uint64_t pulse_total_us(const coord_slow_write *w);
-int64_t pulse_unix_ms(void);
 
 #endif

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/base/bytes.h"
 #include "libcoord/base/lookalike.h"
 #include "libcoord/base/utf8.h"
 #include "tools/common/memory.h"
@@ -95,15 +96,6 @@ char *text_for_shell(const char *text)
     return word;
 }
 
-static int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
-
 size_t text_unescape(const char *at, const char *end, char *ret)
 {
     static const char from[] = "\\\"ntr", to[] = "\\\"\n\t\r";
@@ -114,10 +106,7 @@ size_t text_unescape(const char *at, const char *end, char *ret)
         *ret = to[simple - from];
         return 1;
     }
-    int high = *at == 'x' && end - at > 2 ? hex_digit(at[1]) : -1;
-    int low = high >= 0 ? hex_digit(at[2]) : -1;
-    if (low < 0)
+    if (*at != 'x' || end - at <= 2 || !hex_decode((char[]){at[1], at[2], '\0'}, ret, 1))
         return 0;
-    *ret = (char)(high << 4 | low);
     return 3;
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/clock/lease_clock.h"
 #include "tools/common/claims.h"
 #include "tools/common/json_forms.h"
 #include "tools/common/paths.h"
@@ -43,9 +44,9 @@ static coord_error get_pulse(struct api *api, const struct api_request *q, cJSON
 {
     (void)q;
     pthread_mutex_lock(&api->mutex);
-    if ((uint64_t)(pulse_unix_ms() - api->pulse_ms) >= PULSE_FRESH_MS) {
+    if ((uint64_t)(kernel_unix_ms() - api->pulse_ms) >= PULSE_FRESH_MS) {
         pulse_take(&api->pulse);
-        api->pulse_ms = pulse_unix_ms();
+        api->pulse_ms = kernel_unix_ms();
     }
     cJSON_AddItemToObject(out, "pulse", pulse_json(&api->pulse));
     pthread_mutex_unlock(&api->mutex);

@@ -13,6 +13,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/base/epoch.h"
+#include "libcoord/clock/lease_clock.h"
 #include "libcoord/src/byzantine/byzantine.h"
 #include "libcoord/src/io/reason.h"
 #include "libcoord/src/ops/member_list.h"
@@ -311,9 +312,7 @@ static void conclude(struct survey *survey)
 
 void survey_round_begins(struct survey *survey)
 {
-    struct timespec now;
-    CHECK(clock_gettime(CLOCK_REALTIME, &now) == 0);
-    survey->asked_wall_ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+    survey->asked_wall_ms = kernel_unix_ms();
 }
 
 static call_step asked;

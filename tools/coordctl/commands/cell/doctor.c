@@ -1,6 +1,7 @@
 /* doctor.c - doctor: examines the cell, and names each fault with its remedy. */
 #include <unistd.h>
 
+#include "libcoord/clock/lease_clock.h"
 #include "tools/common/findings.h"
 #include "tools/common/pulse.h"
 #include "tools/common/reader.h"
@@ -90,7 +91,7 @@ static int examine(struct cell *cell, struct findings *f)
                          coord_error_detail()),
             "check the endpoints and COORD_TLS, or start the members with " FINDINGS_START);
     if (code == EXIT_DONE) {
-        findings_of_status(f, status, earlier, pulse_unix_ms());
+        findings_of_status(f, status, earlier, kernel_unix_ms());
         name_the_unexamined(status);
         check_cells(cell, f);
         if (!standing_serves(status))

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "libcoord/base/endpoints.h"
+#include "libcoord/clock/lease_clock.h"
 #include "tools/common/memory.h"
 #include "tools/common/roster.h"
 #include "tools/common/standing.h"
@@ -96,9 +97,7 @@ static void members_table(const coord_status *status)
 /* One line for each member that makes scheduled backups. */
 static void backup_lines(const coord_member_list *list)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    uint64_t now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / NS_PER_MS;
+    uint64_t now_ms = (uint64_t)kernel_unix_ms();
     for (size_t i = 0; i < list->count; i++) {
         const coord_member_info *m = list->members[i];
         char age[UNITS_TIME_BYTES] = "none";

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/clock/lease_clock.h"
 #include "tools/common/roster.h"
 #include "tools/common/text.h"
 #include "tools/common/units.h"
@@ -133,7 +134,7 @@ static void add_path(struct table *t, const char *path, size_t bytes_max)
 static void put_locks(const struct pulse *p, size_t rows_max, size_t columns, FILE *out)
 {
     struct table t;
-    uint64_t now_ms = (uint64_t)pulse_unix_ms();
+    uint64_t now_ms = (uint64_t)kernel_unix_ms();
     BEGIN(&t, "CONTENDED LOCK", "HOLDER", "WAITERS", "LONGEST", "NEXT");
     for (size_t i = 0; i < p->contended_count && i < rows_max; i++) {
         const struct claims *all = &p->contended[i];

@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "libcoord/base/utf8.h"
+#include "libcoord/clock/lease_clock.h"
 #include "tools/common/memory.h"
 #include "tools/common/mirror.h"
 #include "tools/common/text.h"
@@ -94,8 +95,7 @@ static int find(struct cell *cell, const struct arguments *a, cJSON *results,
                            .context = &n,
                            .unreadable = unreadable};
     coord_stat stat;
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
+    int64_t now_ms = kernel_unix_ms();
     int code = fetch_existing(cell, top.path, &stat);
     if (code == EXIT_DONE)
         code = fetch_walk(cell, w, &top, 1);
@@ -103,7 +103,7 @@ static int find(struct cell *cell, const struct arguments *a, cJSON *results,
     for (size_t i = 0; code == EXIT_DONE && i < n.count; i++) {
         const char *path = n.items[i].path;
         memcpy(&stat, n.items[i].value, sizeof(stat));
-        if (!is_wanted(a, path, &stat, (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000))
+        if (!is_wanted(a, path, &stat, now_ms))
             continue;
         path = cell_spell(cell, path);
         if (a->format == OUTPUT_JSON) {
