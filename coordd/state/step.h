@@ -66,8 +66,8 @@ void step_audit_denied(struct step *step, struct slice path, struct slice list);
 /* Any command that succeeded. Leaves out the leader's own, and those that are reported already. */
 void step_audit_write(struct step *step);
 
-/* Writing packed messages by hand, for what is packed already: one varint, or one
- * field with its tag and length. Both return where it ends. */
+/* Writing packed messages by hand, for what is packed already: one field with its tag and length.
+ * Returns where it ends. */
 enum { STEP_FIELD_BYTES_MAX = 5 + 5 };
 uint8_t *step_put_field(uint8_t *out, uint32_t field, struct slice bytes);
 

@@ -121,21 +121,23 @@ static void test_units__text_is_utf8_without_a_nul(void)
     CU_ASSERT_FALSE(utf8_is_text("\x80", 1));
 }
 
+static size_t columns(const char *text)
+{
+    return width_of(text, strlen(text));
+}
+
 static void test_units__columns_are_those_of_a_terminal(void)
 {
-    CU_ASSERT_EQUAL(width_of("", strlen("")), 0);
-    CU_ASSERT_EQUAL(width_of("a\xc3\xa9z", strlen("a\xc3\xa9z")), 3);
-    CU_ASSERT_EQUAL(
-        width_of("\u9375\uff21\U0001f512\U00020000", strlen("\u9375\uff21\U0001f512\U00020000")),
-        8);
-    CU_ASSERT_EQUAL(width_of("\uff71\u00ad\U0010ffff", strlen("\uff71\u00ad\U0010ffff")), 3);
-    CU_ASSERT_EQUAL(
-        width_of("\u0300\u036f\u200d\U000e01ef", strlen("\u0300\u036f\u200d\U000e01ef")), 0);
-    CU_ASSERT_EQUAL(width_of("\u02ff\u0370", strlen("\u02ff\u0370")), 2); /* beside a range */
+    CU_ASSERT_EQUAL(columns(""), 0);
+    CU_ASSERT_EQUAL(columns("a\xc3\xa9z"), 3);
+    CU_ASSERT_EQUAL(columns("\u9375\uff21\U0001f512\U00020000"), 8);
+    CU_ASSERT_EQUAL(columns("\uff71\u00ad\U0010ffff"), 3);
+    CU_ASSERT_EQUAL(columns("\u0300\u036f\u200d\U000e01ef"), 0);
+    CU_ASSERT_EQUAL(columns("\u02ff\u0370"), 2); /* beside a range */
     /* Syllables as macOS spells them in file names. */
-    CU_ASSERT_EQUAL(width_of("\u1112\u1161\u11ab", strlen("\u1112\u1161\u11ab")), 2);
-    CU_ASSERT_EQUAL(width_of("\u304b\u3099", strlen("\u304b\u3099")), 2);
-    CU_ASSERT_EQUAL(width_of("\xff\xe9\x8d", strlen("\xff\xe9\x8d")), 3); /* invalid */
+    CU_ASSERT_EQUAL(columns("\u1112\u1161\u11ab"), 2);
+    CU_ASSERT_EQUAL(columns("\u304b\u3099"), 2);
+    CU_ASSERT_EQUAL(columns("\xff\xe9\x8d"), 3); /* invalid */
 }
 
 static void test_units__base64_pads(void)
