@@ -12,7 +12,7 @@
 #include "libcoord/base/plain_backup.h"
 #include "libcoord/src/byzantine/byzantine.h"
 #include "libcoord/src/byzantine/crypto.h"
-#include "libcoord/src/byzantine/jury/testimony.h"
+#include "libcoord/src/byzantine/jury/agreed_status.h"
 #include "libcoord/src/ops/download.h"
 
 enum {
@@ -64,7 +64,7 @@ static uint64_t bytes_of(const Coord__V1__MemberStatus *m)
 }
 
 /* The lowest slot that four members have not passed; UINT64_MAX with fewer answers. */
-static uint64_t covering_slot(const struct testimony *t)
+static uint64_t covering_slot(const struct agreed_status *t)
 {
     uint64_t lowest = UINT64_MAX;
     for (uint32_t i = 0; i < JURY_MEMBERS; i++) {
@@ -83,15 +83,15 @@ static coord_error surveyed(struct call *c, coord_error e)
 {
     struct download *d = c->state;
     const char *addresses[JURY_MEMBERS] = {0}, *why;
-    struct testimony t = {0};
+    struct agreed_status t = {0};
     if (e != COORD_OK)
         return e;
     for (uint32_t i = 0; i < d->addresses.count; i++)
-        if (testimony_add(&t, call_reply_member(c, i), call_reply(c, i, &why)))
+        if (agreed_status_add(&t, call_reply_member(c, i), call_reply(c, i, &why)))
             addresses[call_reply_member(c, i) - 1] = d->addresses.list[i];
-    const Coord__V1__MemberStatus *cell = testimony_cell(&t);
+    const Coord__V1__MemberStatus *cell = agreed_cell(&t);
     for (uint32_t i = 0; i < JURY_MEMBERS; i++)
-        if (t.of[i] != NULL && (cell == NULL || !testimony_same_cell(t.of[i], cell)))
+        if (t.of[i] != NULL && (cell == NULL || !agreed_same_cell(t.of[i], cell)))
             t.of[i] = NULL;
     d->request.min_slot = d->stale ? 0 : covering_slot(&t);
     if (cell == NULL || d->request.min_slot == UINT64_MAX) {
@@ -105,7 +105,7 @@ static coord_error surveyed(struct call *c, coord_error e)
     memcpy(d->check->cell, cell->cell.data, sizeof d->check->cell);
     (void)snprintf(d->check->name, sizeof d->check->name, "%s", cell->cell_name);
     d->check->epoch = cell->epoch;
-    d->check->state_bytes = testimony_reached(&t, bytes_of);
+    d->check->state_bytes = agreed_floor(&t, bytes_of);
     d->check->began_ns = now_ns();
     for (uint32_t id = 1; id <= JURY_MEMBERS; id++)
         if (t.of[id - 1] != NULL)
@@ -113,7 +113,7 @@ static coord_error surveyed(struct call *c, coord_error e)
                 (struct backup_source){.address = addresses[id - 1],
                                        .id = id,
                                        .applied = t.of[id - 1]->applied,
-                                       .follows = !testimony_convicts(&t, id)};
+                                       .follows = !agreed_liar(&t, id)};
     return download_begin(c);
 }
 
@@ -228,7 +228,7 @@ static coord_error take_roots(struct call *c, coord_error e)
         uint32_t equal = 0;
         for (uint32_t m = 0; said[i] != NULL && m < JURY_MEMBERS; m++)
             equal += said[m] != NULL && memcmp(said[i], said[m], ROOT_BYTES) == 0;
-        if (equal >= TESTIMONY_QUORUM) {
+        if (equal >= AGREED_QUORUM) {
             struct reader size = reader_of(slice_of(said[i] + sizeof k->root.hash, 8));
             memcpy(k->root.hash, said[i], sizeof k->root.hash);
             k->root.bytes = reader_u64(&size);

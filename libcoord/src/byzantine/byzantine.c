@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/byzantine/jury/testimony.h"
+#include "libcoord/src/byzantine/jury/agreed_status.h"
 #include "libcoord/src/ops/member_list.h"
 #include "libcoord/src/ops/survey.h"
 
@@ -37,7 +37,7 @@ FIGURE(level_of, m->level)
 FIGURE(wait_of, m->epoch_wait_ms)
 FIGURE(bytes_of, m->state_bytes)
 FIGURE(bytes_max_of, m->state_bytes_max)
-FIGURE(term_of, m->byzantine != NULL ? m->byzantine->term : 0)
+FIGURE(key_set_of, m->byzantine != NULL ? m->byzantine->term : 0)
 FIGURE(view_of, m->byzantine != NULL ? m->byzantine->view : 0)
 
 /* What is known of the cell, in the form of one honest server's status. */
@@ -48,18 +48,19 @@ struct consensus {
 };
 
 static void find_consensus(struct consensus *k, const struct coord_client *client,
-                           const struct testimony *t, const char *const reached_at[JURY_MEMBERS])
+                           const struct agreed_status *t,
+                           const char *const reached_at[JURY_MEMBERS])
 {
-    const uint64_t applied = testimony_reached(t, applied_of);
+    const uint64_t applied = agreed_floor(t, applied_of);
     CHECK(hex_decode(client->cell, k->id, sizeof k->id));
     k->cell = (status)COORD__V1__MEMBER_STATUS__INIT;
     k->cell.cell = (ProtobufCBinaryData){sizeof k->id, k->id};
     k->cell.cell_name = unconst(client->cell_name);
     k->cell.epoch = (uint64_t)ns_max(1, (int64_t)atomic_load(&client->epoch));
-    k->cell.leader = testimony_leader(t);
+    k->cell.leader = agreed_leader(t);
     for (uint32_t i = 0; i < JURY_MEMBERS; i++) {
         Coord__V1__MemberInfo *m = k->list[i] = &k->members[i];
-        const char *address = testimony_address(t, i + 1);
+        const char *address = agreed_status_address(t, i + 1);
         *m = (Coord__V1__MemberInfo)COORD__V1__MEMBER_INFO__INIT;
         m->id = i + 1;
         m->role = COORD__V1__MEMBER_INFO__ROLE__VOTER;
@@ -71,7 +72,7 @@ static void find_consensus(struct consensus *k, const struct coord_client *clien
 
 /* A member's status, with all that it says of the cell and of others replaced. */
 static status own_word(const status *said, uint32_t id, struct consensus *k,
-                       const struct testimony *t)
+                       const struct agreed_status *t)
 {
     status m = *said;
     m.id = id;
@@ -90,43 +91,43 @@ static status own_word(const status *said, uint32_t id, struct consensus *k,
     m.list_version = m.level_rise_ms = m.auto_after_ms = 0;
     m.configuration = 0;
     m.memory = m.crowded = m.level_hold = false;
-    m.level = (uint32_t)testimony_reached(t, level_of);
-    m.epoch_wait_ms = testimony_reached(t, wait_of);
-    m.state_bytes = testimony_reached(t, bytes_of);
-    m.state_bytes_max = testimony_reached(t, bytes_max_of);
+    m.level = (uint32_t)agreed_floor(t, level_of);
+    m.epoch_wait_ms = agreed_floor(t, wait_of);
+    m.state_bytes = agreed_floor(t, bytes_of);
+    m.state_bytes_max = agreed_floor(t, bytes_max_of);
     return m;
 }
 
 static const struct {
     const char *kind, *text;
 } absences[] = {
-    [TESTIMONY_OTHER_CELL] =
+    [ABSENCE_OTHER_CELL] =
         {"address",
          "names another cell or epoch than the others; restore it like them, or replace it"},
-    [TESTIMONY_OTHER_START] =
+    [ABSENCE_OTHER_START] =
         {"state",
          "takes no part, because it began with another members.pem or backup than the others; "
          "delete its directory, and make it again with their files"},
-    [TESTIMONY_NO_STATE] =
+    [ABSENCE_NO_STATE] =
         {"state", "takes no part until it has fetched the state; if this lasts, read its log"},
-    [TESTIMONY_CUT_OFF] =
+    [ABSENCE_CUT_OFF] =
         {"network", "runs, but three members have no link to it; repair the network, or look for "
                     "`link-rejected` in its log"},
 };
 
-static void add_verdicts(coord_status *s, const struct testimony *t)
+static void add_verdicts(coord_status *s, const struct agreed_status *t)
 {
-    s->revision = testimony_reached(t, revision_of);
-    s->state_bytes = testimony_reached(t, bytes_of);
-    s->state_bytes_max = testimony_reached(t, bytes_max_of);
+    s->revision = agreed_floor(t, revision_of);
+    s->state_bytes = agreed_floor(t, bytes_of);
+    s->state_bytes_max = agreed_floor(t, bytes_max_of);
     s->list->byzantine = true;
-    s->list->term = testimony_reached(t, term_of);
-    s->list->view = testimony_reached(t, view_of);
+    s->list->term = agreed_floor(t, key_set_of);
+    s->list->view = agreed_floor(t, view_of);
     for (uint32_t id = 1; id <= JURY_MEMBERS; id++) {
-        const enum testimony_absence absence = testimony_absence(t, id);
+        const enum agreed_absence absence = agreed_absence(t, id);
         coord_member_info *m = member_list_find(s->list, id);
-        m->lied = testimony_convicts(t, id);
-        if (absence == TESTIMONY_PRESENT)
+        m->lied = agreed_liar(t, id);
+        if (absence == ABSENCE_NONE)
             continue;
         survey_warn(s, absences[absence].kind, "member %u %s", id, absences[absence].text);
         m->ready = false;
@@ -143,24 +144,24 @@ static coord_error survey_all(struct call *c)
     return byzantine_ask_all(c, unary_status_request(), &survey->asked, survey->wait_ms, surveyed);
 }
 
-/* A replaced machine may still run. It stays in its term, and its successor takes its place. */
-static bool add_latest(struct testimony *t, uint32_t id, const Coord__V1__Answer *answer)
+/* A replaced machine may still run. It keeps its key set, and its successor takes its place. */
+static bool add_latest(struct agreed_status *t, uint32_t id, const Coord__V1__Answer *answer)
 {
-    if (!testimony_add(t, id, answer))
+    if (!agreed_status_add(t, id, answer))
         return false;
-    if (term_of(t->of[id - 1]) < term_of(answer->member))
+    if (key_set_of(t->of[id - 1]) < key_set_of(answer->member))
         t->of[id - 1] = answer->member;
     return true;
 }
 
 /* True if three name an address of a missing or outdated member that was not asked. */
-static bool ask_more(struct survey *survey, const struct testimony *t)
+static bool ask_more(struct survey *survey, const struct agreed_status *t)
 {
-    const uint64_t term = testimony_reached(t, term_of);
+    const uint64_t key_set = agreed_floor(t, key_set_of);
     uint32_t before = survey->asked.count;
     for (uint32_t id = 1; id <= JURY_MEMBERS; id++) {
-        const char *address = testimony_address(t, id);
-        if ((t->of[id - 1] == NULL || term_of(t->of[id - 1]) < term) && address != NULL)
+        const char *address = agreed_status_address(t, id);
+        if ((t->of[id - 1] == NULL || key_set_of(t->of[id - 1]) < key_set) && address != NULL)
             (void)address_list_add(&survey->asked, address);
     }
     return survey->asked.count > before;
@@ -169,7 +170,7 @@ static bool ask_more(struct survey *survey, const struct testimony *t)
 static coord_error surveyed(struct call *c, coord_error e)
 {
     struct survey *survey = c->state;
-    struct testimony t = {0};
+    struct agreed_status t = {0};
     const char *reached_at[JURY_MEMBERS] = {"", "", "", "", ""}, *why;
     if (e != COORD_OK)
         return e;
@@ -183,8 +184,8 @@ static coord_error surveyed(struct call *c, coord_error e)
     }
     if (c->tries++ == 0 && ask_more(survey, &t))
         return survey_all(c);
-    if (testimony_cell(&t) != NULL)
-        client_raise_epoch(c->client, testimony_cell(&t)->epoch);
+    if (agreed_cell(&t) != NULL)
+        client_raise_epoch(c->client, agreed_cell(&t)->epoch);
     struct consensus k;
     find_consensus(&k, c->client, &t, reached_at);
     for (uint32_t i = 0; i < survey->asked.count; i++) {
@@ -243,7 +244,7 @@ const Coord__V1__Answer *byzantine_verdict(const struct call *c, uint32_t asked_
         for (int k = 0; said[i] != NULL && k < JURY_MEMBERS; k++)
             equal += said[k] != NULL && said[k]->status == said[i]->status &&
                      strcmp(said[k]->message, said[i]->message) == 0;
-        if (equal >= TESTIMONY_QUORUM)
+        if (equal >= AGREED_QUORUM)
             return said[i];
     }
     return NULL;

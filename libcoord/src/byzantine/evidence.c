@@ -1,7 +1,8 @@
 /* evidence.c - coord_evidence_get: fetches the proof that a member has lied, and checks it.
  *
- * The key and the term come from three equal answers. Two contradicting statements then speak for
- * themselves, whoever brings them. An invalid block counts only if three members hold a proof. */
+ * The key and the key set come from three equal answers. Two contradicting statements then speak
+ * for themselves, whoever brings them. An invalid block counts only if three members hold a proof.
+ */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,13 +10,13 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/byzantine/byzantine.h"
 #include "libcoord/src/byzantine/crypto.h"
+#include "libcoord/src/byzantine/jury/agreed_status.h"
 #include "libcoord/src/byzantine/jury/proof.h"
-#include "libcoord/src/byzantine/jury/testimony.h"
 
 struct inquiry {
     uint32_t member;
     struct address_list addresses;
-    uint64_t term;
+    uint64_t key_set;
     uint8_t genesis[PROOF_HASH_BYTES], key[PROOF_KEY_BYTES];
     struct proof proofs[JURY_MEMBERS]; /* by their holders; count 0: none */
 };
@@ -54,7 +55,7 @@ static coord_evidence *evidence_of(const struct inquiry *q, const struct proof *
                    "they fit in hexadecimal");
     e->member = q->member;
     e->holders_count = holders;
-    e->term = q->term;
+    e->term = q->key_set;
     e->summary = summary_of(p);
     hex_encode(q->key, sizeof q->key, e->key);
     for (; e->statements_count < p->count; e->statements_count++) {
@@ -104,14 +105,14 @@ static coord_error judge(struct call *c, uint32_t answered)
         if (weight_of(q, &q->proofs[i]) > weight_of(q, best))
             best = &q->proofs[i];
     }
-    if (best->count == 2 || holders >= TESTIMONY_QUORUM) {
+    if (best->count == 2 || holders >= AGREED_QUORUM) {
         c->result.evidence = evidence_of(q, best, holders);
         return COORD_OK;
     }
-    if (answered < TESTIMONY_QUORUM)
+    if (answered < AGREED_QUORUM)
         return fail(COORD_ERR_UNAVAILABLE, "fewer than three members answered");
     return fail(COORD_ERR_NO_NODE, "there is no valid proof that member %u has lied in term %llu",
-                q->member, (unsigned long long)q->term);
+                q->member, (unsigned long long)q->key_set);
 }
 
 static coord_error take_proofs(struct call *c, coord_error e)
@@ -144,7 +145,8 @@ static coord_error take_proofs(struct call *c, coord_error e)
 
 /* ---- the key ---- */
 
-static const Coord__V1__ByzantineStatus *term_of(const Coord__V1__MemberStatus *m, uint32_t member)
+static const Coord__V1__ByzantineStatus *key_set_of(const Coord__V1__MemberStatus *m,
+                                                    uint32_t member)
 {
     const Coord__V1__ByzantineStatus *b = m != NULL ? m->byzantine : NULL;
     return b != NULL && b->genesis.len == PROOF_HASH_BYTES && b->n_keys == JURY_MEMBERS &&
@@ -153,18 +155,18 @@ static const Coord__V1__ByzantineStatus *term_of(const Coord__V1__MemberStatus *
                : NULL;
 }
 
-static bool learn_key(struct inquiry *q, const struct testimony *t)
+static bool learn_key(struct inquiry *q, const struct agreed_status *t)
 {
     for (uint32_t i = 0; i < JURY_MEMBERS; i++) {
-        const Coord__V1__ByzantineStatus *a = term_of(t->of[i], q->member), *b;
+        const Coord__V1__ByzantineStatus *a = key_set_of(t->of[i], q->member), *b;
         uint32_t equal = 0;
         for (uint32_t k = 0; a != NULL && k < JURY_MEMBERS; k++)
-            equal += (b = term_of(t->of[k], q->member)) != NULL && a->term == b->term &&
+            equal += (b = key_set_of(t->of[k], q->member)) != NULL && a->term == b->term &&
                      memcmp(a->genesis.data, b->genesis.data, PROOF_HASH_BYTES) == 0 &&
                      memcmp(a->keys[q->member - 1].data, b->keys[q->member - 1].data,
                             PROOF_POINT_BYTES) == 0;
-        if (equal >= TESTIMONY_QUORUM) {
-            q->term = a->term;
+        if (equal >= AGREED_QUORUM) {
+            q->key_set = a->term;
             memcpy(q->genesis, a->genesis.data, sizeof q->genesis);
             proof_key(a->keys[q->member - 1].data, q->key);
             return true;
@@ -178,12 +180,12 @@ static coord_error take_statuses(struct call *c, coord_error e)
     Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
     Coord__V1__GetEvidence get = COORD__V1__GET_EVIDENCE__INIT;
     struct inquiry *q = c->state;
-    struct testimony t = {0};
+    struct agreed_status t = {0};
     const char *why;
     if (e != COORD_OK)
         return e;
     for (uint32_t i = 0; i < q->addresses.count; i++)
-        (void)testimony_add(&t, call_reply_member(c, i), call_reply(c, i, &why));
+        (void)agreed_status_add(&t, call_reply_member(c, i), call_reply(c, i, &why));
     if (!learn_key(q, &t))
         return fail(COORD_ERR_UNAVAILABLE, "no three members name the same key of member %u",
                     q->member);

@@ -9,7 +9,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/byzantine/jury/jury.h"
-#include "libcoord/src/byzantine/roll_call.h"
+#include "libcoord/src/byzantine/status_poll.h"
 #include "libcoord/src/io/unreached.h"
 
 /* A server that leaves so much unread loses its stream. */
@@ -106,7 +106,7 @@ static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, 
         if (outcome == H2_UNAUTHENTICATED)
             conn_refused(seat->conn, seat->channel, why);
         if (outcome != H2_OK)
-            roll_call_refresh(s->client);
+            status_poll_refresh(s->client);
         lose(s->panel, seat, outcome != H2_OK ? why : NULL);
         session_look(s);
     }
@@ -164,7 +164,7 @@ static void hang_up(struct panel *p, int64_t silent_since_ns)
         vacate(seat);
     }
     if (silent_since_ns != 0)
-        roll_call_refresh(p->session->client);
+        status_poll_refresh(p->session->client);
     jury_close(p->jury);
     p->seats_count = 0;
     p->state = PANEL_IDLE;
@@ -211,7 +211,7 @@ static void give_up(struct panel *p, const struct jury_result *down)
                        failure);
     }
     hang_up(p, down->stalled ? now_ns() - ms_to_ns(JURY_STALL_MS) : 0);
-    roll_call_refresh(s->client);
+    status_poll_refresh(s->client);
     turn_over(s);
 }
 

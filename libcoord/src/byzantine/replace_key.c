@@ -4,7 +4,7 @@
  *                            -> no new machine waits yet:  the list and a token
  *                            -> send ReplaceKey to all, pause, and ask again
  *
- * The request names the term, so it ends at most one. */
+ * The request names the key set, so it ends at most one. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,7 +12,7 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/join_token.h"
 #include "libcoord/src/byzantine/byzantine.h"
-#include "libcoord/src/byzantine/jury/testimony.h"
+#include "libcoord/src/byzantine/jury/agreed_status.h"
 #include "libcoord/src/ops/member_list.h"
 
 enum { ASK_MS = 1000, PAUSE_MS = 100 };
@@ -86,11 +86,11 @@ static coord_error requested(struct call *c, coord_error e)
     return try_again(c, why);
 }
 
-static coord_error send_request(struct call *c, uint64_t term, uint64_t incarnation)
+static coord_error send_request(struct call *c, uint64_t key_set, uint64_t incarnation)
 {
     struct replacement *r = c->state;
     Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
-    r->request.term = term;
+    r->request.term = key_set;
     r->request.incarnation = incarnation;
     r->sent = true;
     request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_REPLACE_KEY;
@@ -100,7 +100,7 @@ static coord_error send_request(struct call *c, uint64_t term, uint64_t incarnat
 
 /* ---- what the members say ---- */
 
-static uint64_t term_of(const status *m)
+static uint64_t key_set_of(const status *m)
 {
     return m != NULL && m->byzantine != NULL ? m->byzantine->term : 0;
 }
@@ -119,41 +119,41 @@ static bool has_key(const struct replacement *r, const status *m)
                        slice_of(r->key, sizeof r->key));
 }
 
-/* A member is ready when it has the state of the cell's term. */
-static coord_member_list *list_of(const struct replacement *r, const struct testimony *t)
+/* A member is ready when it has the state of the cell's key set. */
+static coord_member_list *list_of(const struct replacement *r, const struct agreed_status *t)
 {
     Coord__V1__MemberInfo members[JURY_MEMBERS], *pointers[JURY_MEMBERS];
     status cell = COORD__V1__MEMBER_STATUS__INIT;
-    const uint64_t term = testimony_reached(t, term_of);
+    const uint64_t key_set = agreed_floor(t, key_set_of);
     for (uint32_t i = 0; i < JURY_MEMBERS; i++) {
-        const char *address = testimony_address(t, i + 1);
+        const char *address = agreed_status_address(t, i + 1);
         pointers[i] = &members[i];
         members[i] = (Coord__V1__MemberInfo)COORD__V1__MEMBER_INFO__INIT;
         members[i].id = i + 1;
         members[i].role = COORD__V1__MEMBER_INFO__ROLE__VOTER;
         members[i].address = unconst(address != NULL ? address : "");
         members[i].alive = t->of[i] != NULL;
-        members[i].ready = term_of(t->of[i]) >= term && has_key(r, t->of[i]);
+        members[i].ready = key_set_of(t->of[i]) >= key_set && has_key(r, t->of[i]);
     }
-    cell.epoch = testimony_cell(t)->epoch;
+    cell.epoch = agreed_cell(t)->epoch;
     cell.list = pointers;
     cell.n_list = JURY_MEMBERS;
     coord_member_list *list = member_list_new(&cell);
-    list->level = (uint32_t)testimony_reached(t, level_of);
+    list->level = (uint32_t)agreed_floor(t, level_of);
     list->byzantine = true;
-    list->term = term;
+    list->term = key_set;
     return list;
 }
 
 /* The token has the five addresses in the order of the ids, and no secret. */
-static coord_error invite(struct call *c, const struct testimony *t)
+static coord_error invite(struct call *c, const struct agreed_status *t)
 {
     const struct replacement *r = c->state;
-    struct join_token token = {.epoch = testimony_cell(t)->epoch, .id = r->request.member};
+    struct join_token token = {.epoch = agreed_cell(t)->epoch, .id = r->request.member};
     char text[JOIN_TOKEN_TEXT_BYTES];
     CHECK(hex_decode(c->client->cell, token.cell, sizeof token.cell));
     for (uint32_t id = 1; id <= JURY_MEMBERS; id++) {
-        const char *address = id == token.id ? r->address : testimony_address(t, id);
+        const char *address = id == token.id ? r->address : agreed_status_address(t, id);
         if (address == NULL)
             return try_again(c, "no three members agree on the members' addresses");
         (void)snprintf(token.addresses[token.addresses_count++], JOIN_TOKEN_ADDRESS_BYTES, "%s",
@@ -167,13 +167,13 @@ static coord_error invite(struct call *c, const struct testimony *t)
     return COORD_OK;
 }
 
-static coord_error conclude(struct call *c, const struct testimony *t)
+static coord_error conclude(struct call *c, const struct agreed_status *t)
 {
     const struct replacement *r = c->state;
-    const char *address = testimony_address(t, r->request.member);
+    const char *address = agreed_status_address(t, r->request.member);
     if (address == NULL)
         return try_again(c, "no three members agree on the member's address");
-    if (testimony_reached(t, term_of) == 1 || strcmp(address, r->address) != 0)
+    if (agreed_floor(t, key_set_of) == 1 || strcmp(address, r->address) != 0)
         return fail(COORD_ERR_INVALID,
                     "member %u has this key already; the new machine needs one from `coordctl cert "
                     "renew --new-key`",
@@ -183,46 +183,46 @@ static coord_error conclude(struct call *c, const struct testimony *t)
 }
 
 /* True if three name an address that was not asked. */
-static bool ask_more(struct replacement *r, const struct testimony *t)
+static bool ask_more(struct replacement *r, const struct agreed_status *t)
 {
     uint32_t before = r->asked.count;
     for (uint32_t id = 1; id <= JURY_MEMBERS; id++)
-        if (t->of[id - 1] == NULL && testimony_address(t, id) != NULL)
-            (void)address_list_add(&r->asked, testimony_address(t, id));
+        if (t->of[id - 1] == NULL && agreed_status_address(t, id) != NULL)
+            (void)address_list_add(&r->asked, agreed_status_address(t, id));
     return r->asked.count > before;
 }
 
 static coord_error heard(struct call *c, coord_error e)
 {
     struct replacement *r = c->state;
-    struct testimony t = {0};
+    struct agreed_status t = {0};
     uint32_t admitted = 0;
     const char *why;
     if (e != COORD_OK)
         return give_up(c, e);
     for (uint32_t i = 0; i < r->asked.count; i++)
-        (void)testimony_add(&t, call_reply_member(c, i), call_reply(c, i, &why));
+        (void)agreed_status_add(&t, call_reply_member(c, i), call_reply(c, i, &why));
     if (ask_more(r, &t))
         return ask_status(c, COORD_OK);
-    if (testimony_cell(&t) == NULL || testimony_reached(&t, term_of) == 0)
+    if (agreed_cell(&t) == NULL || agreed_floor(&t, key_set_of) == 0)
         return try_again(c, "fewer than three members answer");
     for (uint32_t i = 0; i < JURY_MEMBERS; i++)
-        admitted += term_of(t.of[i]) != 0 && has_key(r, t.of[i]);
-    if (admitted >= TESTIMONY_QUORUM)
+        admitted += key_set_of(t.of[i]) != 0 && has_key(r, t.of[i]);
+    if (admitted >= AGREED_QUORUM)
         return conclude(c, &t);
     for (uint32_t id = 1; id <= JURY_MEMBERS; id++) {
-        const char *taken = id != r->request.member ? testimony_address(&t, id) : NULL;
+        const char *taken = id != r->request.member ? agreed_status_address(&t, id) : NULL;
         if (taken != NULL && strcmp(taken, r->address) == 0)
             return fail(COORD_ERR_INVALID, "%.200s is the address of member %u", taken, id);
     }
     const status *newcomer = t.of[r->request.member - 1];
     bool answers = call_reply_member(c, 0) == r->request.member && newcomer != NULL &&
-                   newcomer->byzantine != NULL && term_of(newcomer) == 0 &&
-                   testimony_same_cell(newcomer, testimony_cell(&t));
+                   newcomer->byzantine != NULL && key_set_of(newcomer) == 0 &&
+                   agreed_same_cell(newcomer, agreed_cell(&t));
     if (answers && !has_key(r, newcomer))
         return fail(COORD_ERR_INVALID, "the new machine at %.200s has another key", r->address);
     if (answers)
-        return send_request(c, testimony_reached(&t, term_of), newcomer->byzantine->incarnation);
+        return send_request(c, agreed_floor(&t, key_set_of), newcomer->byzantine->incarnation);
     return r->sent ? try_again(c, "the new machine has stopped answering") : invite(c, &t);
 }
 

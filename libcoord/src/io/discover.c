@@ -1,13 +1,13 @@
 /* discover.c - a new client finds its cell: it asks its endpoints for their status until one
  * names the cell and its members. Until then the client's sessions and calls wait.
  *
- * If the certificates are of a Byzantine cell, that answer only starts a roll call. */
+ * If the certificates are of a Byzantine cell, that answer only starts a status poll. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/byzantine/roll_call.h"
+#include "libcoord/src/byzantine/status_poll.h"
 #include "libcoord/src/io/lookup.h"
 #include "libcoord/src/io/unreached.h"
 
@@ -152,16 +152,16 @@ static void retry_or_fail(struct discovery *d)
     unary_release(unary_pause_begin(c, now + pause_ns, begin_round, d));
 }
 
-static roll_call_done on_roll_call;
+static status_poll_done on_status_poll;
 
-static void call_roll(struct discovery *d)
+static void poll_status(struct discovery *d)
 {
     d->asked_ns = now_ns();
-    roll_call_begin(d->client, unary_wait_ms(d->search.deadline_ns, d->search.patience_ms),
-                    on_roll_call, d);
+    status_poll_begin(d->client, unary_wait_ms(d->search.deadline_ns, d->search.patience_ms),
+                      on_status_poll, d);
 }
 
-static void on_roll_call(void *context, const Coord__V1__MemberStatus *cell, const char *why)
+static void on_status_poll(void *context, const Coord__V1__MemberStatus *cell, const char *why)
 {
     struct discovery *d = context;
     struct coord_client *c = d->client;
@@ -177,7 +177,7 @@ static void on_roll_call(void *context, const Coord__V1__MemberStatus *cell, con
         learn_cell(d, cell);
         d->measures = took_ms >= DISTANT_MS;
         if (d->measures)
-            call_roll(d);
+            poll_status(d);
         else
             finish(d);
     }
@@ -191,7 +191,7 @@ static void on_round(void *context)
     } else if (client_is_byzantine(d->client)) {
         coord__v1__answer__free_unpacked(d->found.answer, NULL);
         d->found = (struct unary_found){.answer = NULL};
-        call_roll(d);
+        poll_status(d);
     } else if (now_ns() - d->start_ns < ms_to_ns(DISTANT_MS)) {
         finish(d);
     } else { /* the first answer included the time to connect */

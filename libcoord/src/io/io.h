@@ -272,7 +272,7 @@ struct coord_client {
     atomic_uint interrupters_count; /* in coord_session_interrupt, which uses the engine */
     _Atomic enum discovery_state discovery;
     _Atomic enum cell_kind kind;               /* set once, before the first answer of any server */
-    atomic_int_least64_t refresh_ns;           /* roll_call.c: none begins before */
+    atomic_int_least64_t refresh_ns;           /* status_poll.c: none begins before */
     char undiscovered[DETAIL_BYTES];           /* why the last round failed */
     char wanted_name[CELL_NAME_BYTES_MAX + 1]; /* constant; "": any cell */
     bool is_unknown; /* discovery failed, as most servers lack that cell */

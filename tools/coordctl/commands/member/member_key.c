@@ -1,4 +1,4 @@
-/* member_key.c - see member_key.h. The cell stores nothing before the term ends, so this process
+/* member_key.c - see member_key.h. The cell stores nothing before the key set ends, so this process
  * repeats the request. */
 #define _GNU_SOURCE
 #include "tools/coordctl/commands/member/member_key.h"

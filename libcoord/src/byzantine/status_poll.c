@@ -1,41 +1,41 @@
-/* roll_call.c - see roll_call.h. */
-#include "libcoord/src/byzantine/roll_call.h"
+/* status_poll.c - see status_poll.h. */
+#include "libcoord/src/byzantine/status_poll.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/byzantine/jury/testimony.h"
+#include "libcoord/src/byzantine/jury/agreed_status.h"
 
 enum { REFRESH_PAUSE_MS = 250 };
 
-struct roll_call {
+struct status_poll {
     struct coord_client *client;
     struct address_list asked;
     struct unary_reply replies[CLIENT_SESSION_ADDRESSES_MAX];
     Coord__V1__Answer *answers[CLIENT_SESSION_ADDRESSES_MAX]; /* owned */
-    struct testimony testimony;
+    struct agreed_status agreed;
     uint32_t given_members; /* a bit for each that answered at a given endpoint */
-    roll_call_done *done;   /* NULL for a refresh */
+    status_poll_done *done; /* NULL for a refresh */
     void *context;
 };
 
 /* A refresh waits for all, to see which members the given endpoints lead to. */
 static bool hear(void *context, size_t i)
 {
-    struct roll_call *r = context;
+    struct status_poll *r = context;
     uint32_t member = r->replies[i].member;
     r->answers[i] = unary_answer(&r->replies[i]);
-    if (testimony_add(&r->testimony, member, r->answers[i]) && i < r->client->given_count)
+    if (agreed_status_add(&r->agreed, member, r->answers[i]) && i < r->client->given_count)
         r->given_members |= 1u << member;
-    return r->done != NULL && testimony_cell(&r->testimony) != NULL;
+    return r->done != NULL && agreed_cell(&r->agreed) != NULL;
 }
 
-static void explain(const struct roll_call *r, char why[DETAIL_BYTES])
+static void explain(const struct status_poll *r, char why[DETAIL_BYTES])
 {
-    uint32_t count = testimony_count(&r->testimony);
+    uint32_t count = agreed_status_count(&r->agreed);
     char reasons[DETAIL_BYTES] = "";
-    if (count >= TESTIMONY_QUORUM) {
+    if (count >= AGREED_QUORUM) {
         (void)snprintf(why, DETAIL_BYTES,
                        "no three servers of the Byzantine cell agree on its id, name and epoch");
         return;
@@ -48,14 +48,14 @@ static void explain(const struct roll_call *r, char why[DETAIL_BYTES])
                    r->asked.count < JURY_MEMBERS ? "name all five as endpoints" : reasons);
 }
 
-static void learn_addresses(const struct roll_call *r)
+static void learn_addresses(const struct status_poll *r)
 {
     struct coord_client *c = r->client;
     struct endpoint parsed;
     pthread_mutex_lock(&c->mutex);
     c->endpoints->count = c->given_count;
     for (uint32_t member = 1; member <= JURY_MEMBERS; member++) {
-        const char *address = testimony_address(&r->testimony, member);
+        const char *address = agreed_status_address(&r->agreed, member);
         if ((r->given_members >> member & 1) == 0 && address != NULL &&
             address_parse_endpoint(address, &parsed))
             (void)address_list_add(c->endpoints, address);
@@ -65,8 +65,8 @@ static void learn_addresses(const struct roll_call *r)
 
 static void on_done(void *context)
 {
-    struct roll_call *r = context;
-    const Coord__V1__MemberStatus *cell = testimony_cell(&r->testimony);
+    struct status_poll *r = context;
+    const Coord__V1__MemberStatus *cell = agreed_cell(&r->agreed);
     char why[DETAIL_BYTES] = "";
     if (cell != NULL)
         client_raise_epoch(r->client, cell->epoch);
@@ -84,10 +84,10 @@ static void on_done(void *context)
     free(r);
 }
 
-void roll_call_begin(struct coord_client *c, int64_t timeout_ms, roll_call_done *done,
-                     void *context)
+void status_poll_begin(struct coord_client *c, int64_t timeout_ms, status_poll_done *done,
+                       void *context)
 {
-    struct roll_call *r = check_calloc(1, sizeof *r);
+    struct status_poll *r = check_calloc(1, sizeof *r);
     r->client = c;
     r->done = done;
     r->context = context;
@@ -98,9 +98,9 @@ void roll_call_begin(struct coord_client *c, int64_t timeout_ms, roll_call_done 
                                     timeout_ms, hear, on_done, r));
 }
 
-void roll_call_refresh(struct coord_client *c)
+void status_poll_refresh(struct coord_client *c)
 {
     int_least64_t due_ns = atomic_load(&c->refresh_ns);
     if (due_ns <= now_ns() && atomic_compare_exchange_strong(&c->refresh_ns, &due_ns, NEVER_NS))
-        roll_call_begin(c, CONN_SILENCE_MS + 3 * (int64_t)c->round_trip_ms, NULL, NULL);
+        status_poll_begin(c, CONN_SILENCE_MS + 3 * (int64_t)c->round_trip_ms, NULL, NULL);
 }

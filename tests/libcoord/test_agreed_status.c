@@ -1,5 +1,5 @@
-/* test_testimony.c - what a client takes from the status answers of a Byzantine cell. */
-#include "libcoord/src/byzantine/jury/testimony.h"
+/* test_agreed_status.c - what a client takes from the status answers of a Byzantine cell. */
+#include "libcoord/src/byzantine/jury/agreed_status.h"
 #include "tests/support/runner.h"
 
 struct word {
@@ -41,40 +41,40 @@ static uint64_t revision_of(const Coord__V1__MemberStatus *m)
     return m->revision;
 }
 
-static void test_testimony__two_liars_decide_nothing_however_often_they_answer(void)
+static void test_agreed_status__two_liars_decide_nothing_however_often_they_answer(void)
 {
     struct word lie, truth;
-    struct testimony t = {0};
+    struct agreed_status t = {0};
     for (uint32_t member = 4; member < 12; member++)
-        CU_ASSERT(testimony_add(&t, 4 + member % 2, word(&lie, true)));
-    CU_ASSERT_FALSE(testimony_add(&t, 0, &lie.answer));
-    CU_ASSERT_FALSE(testimony_add(&t, 6, &lie.answer));
+        CU_ASSERT(agreed_status_add(&t, 4 + member % 2, word(&lie, true)));
+    CU_ASSERT_FALSE(agreed_status_add(&t, 0, &lie.answer));
+    CU_ASSERT_FALSE(agreed_status_add(&t, 6, &lie.answer));
     for (uint32_t member = 1; member <= 3; member++) {
-        CU_ASSERT_PTR_NULL(testimony_cell(&t));
-        CU_ASSERT_PTR_NULL(testimony_address(&t, 2));
-        CU_ASSERT_EQUAL(testimony_leader(&t), 0);
-        CU_ASSERT_FALSE(testimony_convicts(&t, 1) || testimony_convicts(&t, 5));
-        CU_ASSERT(testimony_reached(&t, revision_of) <= 2);
-        CU_ASSERT(testimony_add(&t, member, word(&truth, false)));
+        CU_ASSERT_PTR_NULL(agreed_cell(&t));
+        CU_ASSERT_PTR_NULL(agreed_status_address(&t, 2));
+        CU_ASSERT_EQUAL(agreed_leader(&t), 0);
+        CU_ASSERT_FALSE(agreed_liar(&t, 1) || agreed_liar(&t, 5));
+        CU_ASSERT(agreed_floor(&t, revision_of) <= 2);
+        CU_ASSERT(agreed_status_add(&t, member, word(&truth, false)));
     }
-    CU_ASSERT_PTR_EQUAL(testimony_cell(&t), &truth.status);
-    CU_ASSERT_PTR_EQUAL(testimony_address(&t, 2), true_text);
-    CU_ASSERT_EQUAL(testimony_leader(&t), 2);
-    CU_ASSERT(testimony_convicts(&t, 5) && !testimony_convicts(&t, 1));
-    CU_ASSERT_EQUAL(testimony_reached(&t, revision_of), 2);
+    CU_ASSERT_PTR_EQUAL(agreed_cell(&t), &truth.status);
+    CU_ASSERT_PTR_EQUAL(agreed_status_address(&t, 2), true_text);
+    CU_ASSERT_EQUAL(agreed_leader(&t), 2);
+    CU_ASSERT(agreed_liar(&t, 5) && !agreed_liar(&t, 1));
+    CU_ASSERT_EQUAL(agreed_floor(&t, revision_of), 2);
 }
 
-static void test_testimony__id_and_name_count_like_the_epoch(void)
+static void test_agreed_status__id_and_name_count_like_the_epoch(void)
 {
     struct word truth, other_name, other_id;
-    struct testimony t = {0};
-    (void)testimony_add(&t, 1, word(&truth, false));
-    (void)testimony_add(&t, 2, &truth.answer);
-    (void)testimony_add(&t, 3, word(&other_name, false));
-    (void)testimony_add(&t, 4, word(&other_id, false));
+    struct agreed_status t = {0};
+    (void)agreed_status_add(&t, 1, word(&truth, false));
+    (void)agreed_status_add(&t, 2, &truth.answer);
+    (void)agreed_status_add(&t, 3, word(&other_name, false));
+    (void)agreed_status_add(&t, 4, word(&other_id, false));
     other_name.status.cell_name = false_text;
     other_id.status.cell = (ProtobufCBinaryData){1, (uint8_t *)false_text};
-    CU_ASSERT_PTR_NULL(testimony_cell(&t));
+    CU_ASSERT_PTR_NULL(agreed_cell(&t));
 }
 
 struct working {
@@ -82,11 +82,11 @@ struct working {
     Coord__V1__MemberInfo members[JURY_MEMBERS], *list[JURY_MEMBERS];
 };
 
-static struct testimony all_work(struct working w[JURY_MEMBERS])
+static struct agreed_status all_work(struct working w[JURY_MEMBERS])
 {
-    struct testimony t = {0};
+    struct agreed_status t = {0};
     for (uint32_t i = 0; i < JURY_MEMBERS; i++) {
-        (void)testimony_add(&t, i + 1, word(&w[i].word, false));
+        (void)agreed_status_add(&t, i + 1, word(&w[i].word, false));
         for (uint32_t k = 0; k < JURY_MEMBERS; k++) {
             w[i].members[k] = (Coord__V1__MemberInfo){.id = k + 1, .alive = true};
             w[i].list[k] = &w[i].members[k];
@@ -99,34 +99,34 @@ static struct testimony all_work(struct working w[JURY_MEMBERS])
     return t;
 }
 
-static void test_testimony__a_member_is_absent_by_its_own_word_or_by_that_of_three(void)
+static void test_agreed_status__a_member_is_absent_by_its_own_word_or_by_that_of_three(void)
 {
     const ProtobufCBinaryData other = {1, (uint8_t *)false_text};
     struct working w[JURY_MEMBERS];
-    struct testimony t = all_work(w);
-    for (int i = 0; i < TESTIMONY_QUORUM; i++) {
-        CU_ASSERT_EQUAL(testimony_absence(&t, 5), TESTIMONY_PRESENT);
+    struct agreed_status t = all_work(w);
+    for (int i = 0; i < AGREED_QUORUM; i++) {
+        CU_ASSERT_EQUAL(agreed_absence(&t, 5), ABSENCE_NONE);
         w[i].members[4].alive = false;
     }
-    CU_ASSERT_EQUAL(testimony_absence(&t, 5), TESTIMONY_CUT_OFF);
+    CU_ASSERT_EQUAL(agreed_absence(&t, 5), ABSENCE_CUT_OFF);
     w[0].members[0].alive = false;
-    CU_ASSERT_EQUAL(testimony_absence(&t, 1), TESTIMONY_NO_STATE);
-    CU_ASSERT_EQUAL(testimony_absence(&t, 5), TESTIMONY_PRESENT);
+    CU_ASSERT_EQUAL(agreed_absence(&t, 1), ABSENCE_NO_STATE);
+    CU_ASSERT_EQUAL(agreed_absence(&t, 5), ABSENCE_NONE);
 
     t = all_work(w);
     w[0].word.byzantine.genesis = w[1].word.byzantine.genesis = other;
-    CU_ASSERT_EQUAL(testimony_absence(&t, 1), TESTIMONY_OTHER_START);
-    CU_ASSERT_EQUAL(testimony_absence(&t, 5), TESTIMONY_PRESENT);
+    CU_ASSERT_EQUAL(agreed_absence(&t, 1), ABSENCE_OTHER_START);
+    CU_ASSERT_EQUAL(agreed_absence(&t, 5), ABSENCE_NONE);
     w[0].word.status.epoch++;
-    CU_ASSERT_EQUAL(testimony_absence(&t, 1), TESTIMONY_OTHER_CELL);
+    CU_ASSERT_EQUAL(agreed_absence(&t, 1), ABSENCE_OTHER_CELL);
 }
 
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
-        TEST(test_testimony__two_liars_decide_nothing_however_often_they_answer),
-        TEST(test_testimony__id_and_name_count_like_the_epoch),
-        TEST(test_testimony__a_member_is_absent_by_its_own_word_or_by_that_of_three),
+        TEST(test_agreed_status__two_liars_decide_nothing_however_often_they_answer),
+        TEST(test_agreed_status__id_and_name_count_like_the_epoch),
+        TEST(test_agreed_status__a_member_is_absent_by_its_own_word_or_by_that_of_three),
     };
-    return run_suite("testimony", cases, sizeof cases / sizeof cases[0], argc, argv);
+    return run_suite("agreed_status", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -1,11 +1,11 @@
-/* testimony.c - see testimony.h. */
-#include "libcoord/src/byzantine/jury/testimony.h"
+/* agreed_status.c - see agreed_status.h. */
+#include "libcoord/src/byzantine/jury/agreed_status.h"
 
 #include <string.h>
 
 typedef Coord__V1__MemberStatus status;
 
-bool testimony_add(struct testimony *t, uint32_t member, const Coord__V1__Answer *answer)
+bool agreed_status_add(struct agreed_status *t, uint32_t member, const Coord__V1__Answer *answer)
 {
     if (member < 1 || member > JURY_MEMBERS || answer == NULL ||
         answer->body_case != COORD__V1__ANSWER__BODY_MEMBER)
@@ -15,7 +15,7 @@ bool testimony_add(struct testimony *t, uint32_t member, const Coord__V1__Answer
     return true;
 }
 
-uint32_t testimony_count(const struct testimony *t)
+uint32_t agreed_status_count(const struct agreed_status *t)
 {
     uint32_t count = 0;
     for (int i = 0; i < JURY_MEMBERS; i++)
@@ -26,15 +26,16 @@ uint32_t testimony_count(const struct testimony *t)
 /* Whether `other` backs what `one` says about a member. */
 typedef bool backing(const status *one, const status *other, uint32_t member);
 
-static bool is_backed(const struct testimony *t, const status *one, backing *backs, uint32_t member)
+static bool is_backed(const struct agreed_status *t, const status *one, backing *backs,
+                      uint32_t member)
 {
     int count = 0;
     for (int k = 0; k < JURY_MEMBERS; k++)
         count += t->of[k] != NULL && backs(one, t->of[k], member);
-    return count >= TESTIMONY_QUORUM;
+    return count >= AGREED_QUORUM;
 }
 
-static const status *backed(const struct testimony *t, backing *backs, uint32_t member)
+static const status *backed(const struct agreed_status *t, backing *backs, uint32_t member)
 {
     for (int i = 0; i < JURY_MEMBERS; i++)
         if (t->of[i] != NULL && is_backed(t, t->of[i], backs, member))
@@ -42,7 +43,7 @@ static const status *backed(const struct testimony *t, backing *backs, uint32_t 
     return NULL;
 }
 
-bool testimony_same_cell(const status *a, const status *b)
+bool agreed_same_cell(const status *a, const status *b)
 {
     return slice_equal(slice_of(a->cell.data, a->cell.len), slice_of(b->cell.data, b->cell.len)) &&
            strcmp(a->cell_name, b->cell_name) == 0 && a->epoch == b->epoch;
@@ -51,10 +52,10 @@ bool testimony_same_cell(const status *a, const status *b)
 static bool backs_cell(const status *one, const status *other, uint32_t member)
 {
     (void)member;
-    return testimony_same_cell(one, other);
+    return agreed_same_cell(one, other);
 }
 
-const status *testimony_cell(const struct testimony *t)
+const status *agreed_cell(const struct agreed_status *t)
 {
     return backed(t, backs_cell, 0);
 }
@@ -79,7 +80,7 @@ static bool backs_address(const status *one, const status *other, uint32_t membe
     return a != NULL && b != NULL && strcmp(a, b) == 0;
 }
 
-const char *testimony_address(const struct testimony *t, uint32_t member)
+const char *agreed_status_address(const struct agreed_status *t, uint32_t member)
 {
     const status *m = backed(t, backs_address, member);
     return m != NULL ? address_in(m, member) : NULL;
@@ -91,7 +92,7 @@ static bool backs_leader(const status *one, const status *other, uint32_t member
     return one->leader == other->leader;
 }
 
-uint32_t testimony_leader(const struct testimony *t)
+uint32_t agreed_leader(const struct agreed_status *t)
 {
     const status *m = backed(t, backs_leader, 0);
     return m != NULL ? m->leader : 0;
@@ -106,7 +107,7 @@ static bool accuses(const status *one, const status *other, uint32_t member)
     return false;
 }
 
-bool testimony_convicts(const struct testimony *t, uint32_t member)
+bool agreed_liar(const struct agreed_status *t, uint32_t member)
 {
     return backed(t, accuses, member) != NULL;
 }
@@ -124,7 +125,7 @@ static bool misses(const status *one, const status *other, uint32_t member)
     return is_alive_for(other, other->id) && !is_alive_for(other, member);
 }
 
-/* Every later term follows from the log. */
+/* Every later key set follows from the log. */
 static bool started_otherwise(const status *one, const status *other, uint32_t member)
 {
     const Coord__V1__ByzantineStatus *a = one->byzantine, *b = other->byzantine;
@@ -134,24 +135,24 @@ static bool started_otherwise(const status *one, const status *other, uint32_t m
                         slice_of(b->genesis.data, b->genesis.len));
 }
 
-enum testimony_absence testimony_absence(const struct testimony *t, uint32_t member)
+enum agreed_absence agreed_absence(const struct agreed_status *t, uint32_t member)
 {
-    const status *own = t->of[member - 1], *cell = testimony_cell(t);
+    const status *own = t->of[member - 1], *cell = agreed_cell(t);
     if (own == NULL || cell == NULL)
-        return TESTIMONY_PRESENT;
-    if (!testimony_same_cell(own, cell))
-        return TESTIMONY_OTHER_CELL;
+        return ABSENCE_NONE;
+    if (!agreed_same_cell(own, cell))
+        return ABSENCE_OTHER_CELL;
     if (!is_alive_for(own, member))
-        return TESTIMONY_NO_STATE;
+        return ABSENCE_NO_STATE;
     if (is_backed(t, own, started_otherwise, member))
-        return TESTIMONY_OTHER_START;
-    return is_backed(t, own, misses, member) ? TESTIMONY_CUT_OFF : TESTIMONY_PRESENT;
+        return ABSENCE_OTHER_START;
+    return is_backed(t, own, misses, member) ? ABSENCE_CUT_OFF : ABSENCE_NONE;
 }
 
-uint64_t testimony_reached(const struct testimony *t, testimony_figure *figure)
+uint64_t agreed_floor(const struct agreed_status *t, agreed_figure *figure)
 {
     uint64_t values[JURY_MEMBERS];
     for (int i = 0; i < JURY_MEMBERS; i++)
         values[i] = t->of[i] != NULL ? figure(t->of[i]) : 0;
-    return jury_reached(values, TESTIMONY_QUORUM);
+    return jury_reached(values, AGREED_QUORUM);
 }
