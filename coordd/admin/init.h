@@ -10,8 +10,20 @@
  * wrong. `storage` holds what tests do differently. */
 int init_run(const struct init_config *config, const struct store_options *storage);
 int set_addresses_run(const struct init_config *config, const struct store_options *storage);
+
+/* How a machine joins one kind of cell. */
+struct join_kind {
+    const struct tls_config *tls; /* constant; NULL: that of the settings */
+    /* Creates the directory. *ret_state_bytes is the size of the cell's state; 0: unknown. */
+    int (*create)(const struct join_config *config, struct tls *tls,
+                  const struct store_options *storage, uint64_t *ret_state_bytes);
+};
+extern const struct join_kind paxos_join;
+
 /* After success the caller serves the directory with *ret. */
-int join_prepare(const struct join_config *config, const struct store_options *storage,
-                 struct serve_config *ret);
+int join_prepare(const struct join_config *config, const struct join_kind *kind,
+                 const struct store_options *storage, struct serve_config *ret);
+/* Logs the failure, and returns `status`. */
+int join_fail(int status, const char *text, const char *so);
 
 #endif

@@ -13,7 +13,6 @@
 #include <string.h>
 
 #include "coordd/admin/init.h"
-#include "coordd/admin/join_byzantine.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/host/security.h"
 #include "coordd/os/clock.h"
@@ -33,7 +32,7 @@ enum {
 
 struct join {
     const struct join_config *config; /* borrowed */
-    struct tls *tls;                  /* owned; NULL: off */
+    struct tls *tls;                  /* borrowed; NULL: off */
     struct joining directory;
     struct join_answer answer;
     int64_t deadline_ns;
@@ -41,7 +40,7 @@ struct join {
     char reason[2 * PROBE_TEXT_BYTES + 2]; /* of the last failure */
 };
 
-static int fail(int status, const char *text, const char *so)
+int join_fail(int status, const char *text, const char *so)
 {
     LOG_ERROR("join", log_text("text", text), log_text("so", so));
     return status;
@@ -75,8 +74,9 @@ static int ask_all(struct join *j)
         if (outcome == JOIN_REFUSED)
             memcpy(refusal, j->reason, sizeof refusal);
     }
-    return refusal[0] == '\0' ? COORDD_EXIT_NO_CELL
-                              : fail(COORDD_EXIT_REFUSED, refusal, "this server has not joined");
+    return refusal[0] == '\0'
+               ? COORDD_EXIT_NO_CELL
+               : join_fail(COORDD_EXIT_REFUSED, refusal, "this server has not joined");
 }
 
 static int ask_cell(struct join *j)
@@ -89,8 +89,8 @@ static int ask_cell(struct join *j)
         const char *listen = c->serve.listen[0] != '\0' ? c->serve.listen : c->address;
         enum rpc_result result = c->only_prepares ? RPC_OK : port_try_listen(listen, why);
         if (result != RPC_OK)
-            return fail(exit_for_rpc(result), why,
-                        "correct --address or --listen, and run the command again");
+            return join_fail(exit_for_rpc(result), why,
+                             "correct --address or --listen, and run the command again");
         int status = ask_all(j);
         if (status != COORDD_EXIT_NO_CELL)
             return status;
@@ -100,9 +100,10 @@ static int ask_cell(struct join *j)
         }
         (void)poll(NULL, 0, PAUSE_MS);
     }
-    return fail(COORDD_EXIT_NO_CELL, j->reason,
-                "no leader answered in time; check the cell and the addresses in the token, and "
-                "run the command again");
+    return join_fail(
+        COORDD_EXIT_NO_CELL, j->reason,
+        "no leader answered in time; check the cell and the addresses in the token, and "
+        "run the command again");
 }
 
 static int create_log(const struct join *j, const struct store_options *storage)
@@ -116,32 +117,42 @@ static int create_log(const struct join *j, const struct store_options *storage)
     enum store_result result =
         store_initialise_with(c->serve.dir, &own, &record, 0, storage, why, sizeof why);
     if (result != STORE_OK)
-        return fail(exit_for_store(result), why,
-                    "the token is bound to this directory; keep it, and run the command again");
+        return join_fail(
+            exit_for_store(result), why,
+            "the token is bound to this directory; keep it, and run the command again");
     LOG_INFO("joined", log_number("member", own.self), log_text("name", own.cell_name),
              log_text("address", c->address));
     return COORDD_EXIT_OK;
 }
 
-static int join_cell(struct join *j, const struct store_options *storage)
+static int join_cell(const struct join_config *config, struct tls *tls,
+                     const struct store_options *storage, uint64_t *ret_state_bytes)
 {
-    const struct serve_config *c = &j->config->serve;
+    struct join j = {.config = config, .tls = tls};
+    const struct serve_config *c = &config->serve;
     char why[SETTINGS_WHY_BYTES] = "";
     enum store_result result =
-        joining_begin(&j->directory, c->dir, random_incarnation(), c->wal_bytes, why, sizeof why);
+        joining_begin(&j.directory, c->dir, random_incarnation(), c->wal_bytes, why, sizeof why);
     if (result != STORE_OK)
-        return fail(exit_for_store(result), why, "nothing was changed");
-    int status = ask_cell(j);
-    if (j->may_be_bound)
-        joining_end(&j->directory);
+        return join_fail(exit_for_store(result), why, "nothing was changed");
+    int status = ask_cell(&j);
+    if (j.may_be_bound)
+        joining_end(&j.directory);
     else
-        joining_undo(&j->directory);
-    return status == COORDD_EXIT_OK ? create_log(j, storage) : status;
+        joining_undo(&j.directory);
+    if (status == COORDD_EXIT_OK)
+        status = create_log(&j, storage);
+    if (status == COORDD_EXIT_OK)
+        *ret_state_bytes = j.answer.state_bytes;
+    return status;
 }
 
-static int prepare_directory(struct join *j, const struct store_options *storage)
+const struct join_kind paxos_join = {.create = join_cell};
+
+static int prepare_directory(const struct join_config *c, const struct join_kind *kind,
+                             struct tls *tls, const struct store_options *storage,
+                             uint64_t *ret_state_bytes)
 {
-    const struct join_config *c = j->config;
     char why[SETTINGS_WHY_BYTES], cell[2 * REPLICA_CELL_ID_BYTES + 1];
     struct store_identity own;
     uint64_t epoch;
@@ -149,8 +160,7 @@ static int prepare_directory(struct join *j, const struct store_options *storage
     if (result == STORE_CORRUPT)
         return COORDD_EXIT_OK; /* it may need its WAL; loading it checks the cell and the id */
     if (result != STORE_OK)
-        return tls_is_byzantine(j->tls) ? join_byzantine(c, j->tls, storage)
-                                        : join_cell(j, storage);
+        return kind->create(c, tls, storage, ret_state_bytes);
     if (own.self == c->token.id && epoch == c->token.epoch &&
         memcmp(own.cell, c->token.cell, sizeof own.cell) == 0)
         return COORDD_EXIT_OK;
@@ -158,23 +168,22 @@ static int prepare_directory(struct join *j, const struct store_options *storage
     (void)snprintf(why, sizeof why,
                    "%.256s already holds member %u of cell %s (%s), epoch %" PRIu64, c->serve.dir,
                    own.self, cell, own.cell_name, epoch);
-    return fail(COORDD_EXIT_EXISTS, why,
-                "nothing was changed; a new member needs an empty directory");
+    return join_fail(COORDD_EXIT_EXISTS, why,
+                     "nothing was changed; a new member needs an empty directory");
 }
 
-int join_prepare(const struct join_config *config, const struct store_options *storage,
-                 struct serve_config *ret)
+int join_prepare(const struct join_config *config, const struct join_kind *kind,
+                 const struct store_options *storage, struct serve_config *ret)
 {
-    struct join j = {.config = config};
+    struct tls *tls = NULL;
     struct serve_config serve = config->serve;
     (void)setenv("GRPC_VERBOSITY", "NONE", 0);
     int status = security_load(&serve, serve.seat != 0 ? serve.seat : config->token.id,
-                               join_is_byzantine(config), &j.tls);
+                               kind->tls != NULL ? kind->tls : &serve.tls, &tls);
     if (status == COORDD_EXIT_OK)
-        status = prepare_directory(&j, storage);
-    tls_free(j.tls);
+        status = prepare_directory(config, kind, tls, storage, &serve.join_state_bytes);
+    tls_free(tls);
     serve.join_address = config->address;
-    serve.join_state_bytes = j.answer.state_bytes;
     *ret = serve;
     return status;
 }

@@ -34,11 +34,9 @@ void security_dir(const struct serve_config *config, char ret[SECURITY_DIR_BYTES
                    is_given ? "" : "/tls");
 }
 
-int security_load(const struct serve_config *config, uint32_t self, bool byzantine,
+int security_load(const struct serve_config *config, uint32_t self, const struct tls_config *c,
                   struct tls **ret)
 {
-    static const struct tls_config of_byzantine = {.mode = TLS_REQUIRE, .members.byzantine = true};
-    const struct tls_config *c = byzantine ? &of_byzantine : &config->tls;
     char why[TLS_WHY_BYTES], dir[SECURITY_DIR_BYTES];
     if (c->mode == TLS_OFF && (c->dir[0] != '\0' || c->members.count > 0))
         LOG_WARNING("tls",

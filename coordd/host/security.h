@@ -7,8 +7,9 @@
 /* Keeps session secrets and contents out of core files. */
 void security_forbid_core_files(void);
 
-/* Returns an exit status, and logs a failure. *ret is untouched if TLS is off. */
-int security_load(const struct serve_config *config, uint32_t self, bool byzantine,
+/* `c` gives the mode and the members, and `config` the directory.
+ * Returns an exit status, and logs a failure. *ret is untouched if TLS is off. */
+int security_load(const struct serve_config *config, uint32_t self, const struct tls_config *c,
                   struct tls **ret);
 
 enum { SECURITY_DIR_BYTES = SETTING_TEXT_BYTES_MAX + sizeof "/tls" };

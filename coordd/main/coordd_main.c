@@ -13,6 +13,7 @@
 #include "coordd/admin/init.h"
 #include "coordd/admin/new_epoch.h"
 #include "coordd/admin/verify.h"
+#include "coordd/byzantine/host/join.h"
 #include "coordd/byzantine/host/restore.h"
 #include "coordd/byzantine/host/server.h"
 #include "coordd/host/exit_codes.h"
@@ -186,7 +187,8 @@ static int run_join(int argc, char **argv, const struct host_parts *parts)
         return wrong_usage(why);
     log_begin(config.serve.log_style);
     struct serve_config serve;
-    int status = join_prepare(&config, parts->storage, &serve);
+    const struct join_kind *kind = join_is_byzantine(&config) ? &byzantine_join : &paxos_join;
+    int status = join_prepare(&config, kind, parts->storage, &serve);
     return status == COORDD_EXIT_OK && !config.only_prepares ? serve_run(&serve, 1, parts) : status;
 }
 

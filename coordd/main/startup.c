@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "coordd/byzantine/host/server.h"
 #include "coordd/daemon/address.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/host/security.h"
@@ -251,9 +252,11 @@ static int check_seats(const struct process *p, const struct process_cell *first
 static int start_tls(struct process *p, const struct process_cell *first)
 {
     int status = p->config->tls.mode == TLS_OFF ? COORDD_EXIT_OK : check_seats(p, first);
-    bool byzantine = !first->is_empty && host_identity(first->host)->byzantine;
+    const struct tls_config *tls = &p->config->tls;
+    if (!first->is_empty && host_identity(first->host)->byzantine)
+        tls = &byzantine_tls;
     if (status == COORDD_EXIT_OK)
-        status = security_load(p->config, seat_of(first), byzantine, &p->tls);
+        status = security_load(p->config, seat_of(first), tls, &p->tls);
     if (p->tls == NULL)
         return status;
     p->reloader = reloader_new(p->tls, p->config);

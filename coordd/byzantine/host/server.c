@@ -12,6 +12,8 @@
 _Static_assert((int)BFT_REPLICA_MESSAGE_BYTES_MAX <= (int)RPC_PEER_MESSAGE_BYTES_MAX,
                "each message fits a link");
 
+const struct tls_config byzantine_tls = {.mode = TLS_REQUIRE, .members.byzantine = true};
+
 static struct bft_replica *replica_of(const struct engine *e)
 {
     return byzantine_server_of(e)->replica;

@@ -12,6 +12,9 @@ struct byzantine_server {
     struct keys *keys;           /* owned */
 };
 
+/* Such a cell always requires TLS, whatever the settings say. */
+extern const struct tls_config byzantine_tls;
+
 /* Refuses the settings that such a cell cannot have, and reads key.pem and members.pem. */
 engine_new byzantine_server_new;
 

@@ -1,15 +1,16 @@
-/* join_byzantine.c - see join_byzantine.h.
+/* join.c - see join.h.
  *
  * The token is no secret here, and the cell is not asked to admit anybody. The new machine makes a
  * directory without a state, and serves it. `coordctl member replace` then reads its incarnation,
  * and names it to the cell. */
 #define _GNU_SOURCE
-#include "coordd/admin/join_byzantine.h"
+#include "coordd/byzantine/host/join.h"
 
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "coordd/byzantine/host/server.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/host/security.h"
 #include "coordd/os/clock.h"
@@ -20,12 +21,6 @@
 #include "tools/cert/cert.h"
 
 enum { MEMBERS = CERT_BYZANTINE_MEMBERS, EQUAL_MIN = 3, ASK_MS = 5000, PAUSE_MS = 200 };
-
-static int fail(int status, const char *text, const char *so)
-{
-    LOG_ERROR("join", log_text("text", text), log_text("so", so));
-    return status;
-}
 
 bool join_is_byzantine(const struct join_config *config)
 {
@@ -75,8 +70,8 @@ static void list_members(const struct join_config *c, struct store_identity *own
     }
 }
 
-int join_byzantine(const struct join_config *c, struct tls *tls,
-                   const struct store_options *storage)
+static int create(const struct join_config *c, struct tls *tls, const struct store_options *storage,
+                  uint64_t *ret_state_bytes)
 {
     const int64_t deadline_ns = clock_now_ns() + ms_to_ns(c->timeout_ms);
     struct store_identity own = {
@@ -84,13 +79,14 @@ int join_byzantine(const struct join_config *c, struct tls *tls,
     struct member_record record = {.level = LEVEL_BOUNDS};
     char reason[PROBE_TEXT_BYTES] = "the members name different cells", why[SETTINGS_WHY_BYTES];
     if (c->token.addresses_count != MEMBERS || c->token.id > MEMBERS)
-        return fail(COORDD_EXIT_USAGE, "the token is not that of a Byzantine cell",
-                    "nothing was changed; take it from `coordctl member replace --cert`");
+        return join_fail(COORDD_EXIT_USAGE, "the token is not that of a Byzantine cell",
+                         "nothing was changed; take it from `coordctl member replace --cert`");
     while (!ask_name(c, tls, own.cell_name, reason)) {
         if (clock_now_ns() >= deadline_ns)
-            return fail(COORDD_EXIT_NO_CELL, reason,
-                        "no three members confirmed the token's cell in time; check the cell and "
-                        "the addresses in the token, and run the command again");
+            return join_fail(
+                COORDD_EXIT_NO_CELL, reason,
+                "no three members confirmed the token's cell in time; check the cell and "
+                "the addresses in the token, and run the command again");
         (void)poll(NULL, 0, PAUSE_MS);
     }
     memcpy(own.cell, c->token.cell, sizeof own.cell);
@@ -98,9 +94,12 @@ int join_byzantine(const struct join_config *c, struct tls *tls,
     enum store_result result =
         store_initialise_with(c->serve.dir, &own, &record, 0, storage, why, sizeof why);
     if (result != STORE_OK)
-        return fail(exit_for_store(result), why, "the cell was not changed");
+        return join_fail(exit_for_store(result), why, "the cell was not changed");
     LOG_INFO("joining", log_number("member", own.self), log_text("name", own.cell_name),
              log_text("address", c->address),
              log_text("so", "this machine waits until `coordctl member replace` admits it"));
+    *ret_state_bytes = 0;
     return COORDD_EXIT_OK;
 }
+
+const struct join_kind byzantine_join = {.tls = &byzantine_tls, .create = create};
