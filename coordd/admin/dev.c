@@ -21,10 +21,34 @@
 
 enum {
     READY_MS_MAX = 60 * 1000,
-    PROBE_MS = 500,      /* for one member to answer */
     PROBE_PAUSE_MS = 20, /* between two rounds of asking */
     STOP_MS_MAX = 8000,  /* for members to end by themselves */
     LOG_TAIL_BYTES = 1024,
+};
+
+static bool anybody_serves(const struct dev_cell *c, const char *cell)
+{
+    for (uint32_t i = 0; i < c->members_count; i++) {
+        if (dev_may_run(&c->members[i]) &&
+            probe_serves(c->members[i].address, cell, c->tls, DEV_PROBE_MS))
+            return true;
+    }
+    return false;
+}
+
+static bool all_cells_serve(const struct dev_cell *c, uint32_t *served_count)
+{
+    while (*served_count < c->names.count && anybody_serves(c, c->names.list[*served_count]))
+        ++*served_count;
+    return c->names.count > 0 ? *served_count == c->names.count : anybody_serves(c, NULL);
+}
+
+static const struct dev_kind paxos = {
+    .dir_suffix = "",
+    .plan_line = "",
+    .other_kind = "a Byzantine cell; give --byzantine",
+    .quorum_text = "a majority",
+    .serves = all_cells_serve,
 };
 
 /* Each kind has its own, so that they can be tried one after the other.
@@ -45,7 +69,8 @@ static bool default_dir(bool memory, const char *suffix, char *dir, size_t dir_b
     return dir[0] != '\0';
 }
 
-enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why)
+enum err dev_configure(int argc, char **argv, const struct dev_kind *flagged,
+                       struct dev_config *ret, char *why)
 {
     char dir[SETTING_TEXT_BYTES_MAX] = "", cells[SETTING_TEXT_BYTES_MAX] = "";
     struct dev_names names;
@@ -65,21 +90,20 @@ enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why)
         settings_take_arguments(settings, sizeof settings / sizeof settings[0], argc, argv, why);
     if (e != ERR_OK)
         return e;
-    if (byzantine &&
-        (memory || cells[0] != '\0' || (members != 0 && members != BYZANTINE_MEMBERS))) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES,
-                       "%s: a Byzantine cell has five members on disk, and processes of its own",
-                       memory             ? "--memory"
-                       : cells[0] != '\0' ? "--cells"
-                                          : "--members");
+    const struct dev_kind *kind = byzantine ? flagged : &paxos;
+    struct dev_config c = {.kind = kind,
+                           .tls = tls || kind->needs_tls,
+                           .memory = memory,
+                           .port = (uint16_t)port,
+                           .zookeeper_port = (uint16_t)zookeeper,
+                           .members_count = (uint32_t)members};
+    memcpy(c.cells, cells, sizeof cells);
+    const char *refusal = kind->refusal != NULL ? kind->refusal(&c) : NULL;
+    if (refusal != NULL) {
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s", refusal);
         return ERR_INVALID;
     }
-    if (byzantine && zookeeper != 0) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES,
-                       "--zookeeper: a Byzantine cell does not serve ZooKeeper's protocol");
-        return ERR_INVALID;
-    }
-    const char *suffix = byzantine ? "-byzantine" : cells[0] != '\0' ? "-cells" : "";
+    const char *suffix = cells[0] != '\0' ? "-cells" : kind->dir_suffix;
     if (dir[0] == '\0' && !default_dir(memory, suffix, dir, sizeof dir)) {
         (void)snprintf(why, SETTINGS_WHY_BYTES,
                        "--dir is missing, and neither XDG_STATE_HOME nor HOME is an absolute path");
@@ -96,14 +120,8 @@ enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why)
     }
     if (dev_names_parse(cells, &names, why) != ERR_OK)
         return ERR_INVALID;
-    memcpy(ret->cells, cells, sizeof cells);
-    memcpy(ret->dir, dir, strlen(dir) + 1);
-    ret->tls = tls || byzantine;
-    ret->byzantine = byzantine;
-    ret->memory = memory;
-    ret->port = (uint16_t)port;
-    ret->zookeeper_port = (uint16_t)zookeeper;
-    ret->members_count = (uint32_t)members;
+    memcpy(c.dir, dir, strlen(dir) + 1);
+    *ret = c;
     return ERR_OK;
 }
 
@@ -276,55 +294,23 @@ static void stop_all(struct dev_cell *c)
     }
 }
 
-static bool may_run(const struct dev_member *m)
-{
-    return m->pid != 0 || m->external;
-}
-
 static uint32_t quorum(const struct dev_cell *c)
 {
-    return c->byzantine ? BYZANTINE_MEMBERS - 1 : c->members_count / 2 + 1;
+    return c->kind->quorum != 0 ? c->kind->quorum : c->members_count / 2 + 1;
 }
 
 static bool majority_may_run(const struct dev_cell *c)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < c->members_count; i++)
-        count += may_run(&c->members[i]);
+        count += dev_may_run(&c->members[i]);
     return count >= quorum(c);
-}
-
-static bool anybody_serves(const struct dev_cell *c, const char *cell)
-{
-    for (uint32_t i = 0; i < c->members_count; i++) {
-        if (may_run(&c->members[i]) && probe_serves(c->members[i].address, cell, c->tls, PROBE_MS))
-            return true;
-    }
-    return false;
-}
-
-static bool quorum_is_led(const struct dev_cell *c)
-{
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < c->members_count; i++)
-        count += may_run(&c->members[i]) && probe_is_led(c->members[i].address, PROBE_MS);
-    return count >= quorum(c);
-}
-
-/* The first *served_count cells have served already. */
-static bool all_cells_serve(const struct dev_cell *c, uint32_t *served_count)
-{
-    if (c->byzantine)
-        return quorum_is_led(c);
-    while (*served_count < c->names.count && anybody_serves(c, c->names.list[*served_count]))
-        ++*served_count;
-    return c->names.count > 0 ? *served_count == c->names.count : anybody_serves(c, NULL);
 }
 
 static bool all_serve(const struct dev_cell *c, uint32_t *served_count)
 {
-    return all_cells_serve(c, served_count) &&
-           (c->zookeeper_port == 0 || dev_relay_serves(c, PROBE_MS));
+    return c->kind->serves(c, served_count) &&
+           (c->zookeeper_port == 0 || dev_relay_serves(c, DEV_PROBE_MS));
 }
 
 /* *ret_stop: a signal asked for the end. */
@@ -343,7 +329,7 @@ static int wait_ready(struct dev_cell *c, bool *ret_stop)
             return COORDD_EXIT_OTHER;
         if (!majority_may_run(c)) {
             (void)fprintf(stderr, "coordd dev: fewer than %s of the members are running\n",
-                          c->byzantine ? "four" : "a majority");
+                          c->kind->quorum_text);
             return COORDD_EXIT_OTHER;
         }
         if (clock_now_ns() > end_ns) {

@@ -25,19 +25,43 @@
 
 enum {
     DEV_MEMBERS_DEFAULT = 5,
+    DEV_PROBE_MS = 500,        /* for one member to answer */
     DEV_PATH_BYTES_MAX = 4096, /* as PATH_MAX */
 };
 
+struct cert_store;
+struct dev_cell;
+struct dev_config;
+
+/* What differs between the kinds of cell. */
+struct dev_kind {
+    bool byzantine; /* stored in the plan, the directories and the certificates */
+    bool needs_tls;
+    bool user_is_operator; /* the first user's certificate says so */
+    const char *dir_suffix, *plan_line;
+    const char *other_kind; /* the advice for a directory that holds the other kind */
+    uint32_t quorum;        /* 0: a majority */
+    const char *quorum_text;
+    /* The first *served_count cells have served already. */
+    bool (*serves)(const struct dev_cell *c, uint32_t *served_count);
+    /* May be NULL. Returns NULL, or why this kind cannot have these options. */
+    const char *(*refusal)(const struct dev_config *config);
+    bool (*finish_certs)(struct cert_store *s); /* may be NULL */
+};
+
 struct dev_config {
+    const struct dev_kind *kind; /* constant */
     char dir[DEV_PATH_BYTES_MAX];
     uint16_t port;           /* 0: that of the cell in `dir`, or ENDPOINTS_DEV_PORT */
     uint32_t members_count;  /* 0: that of the cell in `dir`, or DEV_MEMBERS_DEFAULT */
     uint16_t zookeeper_port; /* 0: no relay for ZooKeeper's clients */
-    bool tls, memory, byzantine;
+    bool tls, memory;
     char cells[SETTING_TEXT_BYTES_MAX]; /* names with commas; empty: those in `dir`, or one cell */
 };
 
-MUST_USE enum err dev_configure(int argc, char **argv, struct dev_config *ret, char *why);
+/* `flagged` is the kind that --byzantine selects. */
+MUST_USE enum err dev_configure(int argc, char **argv, const struct dev_kind *flagged,
+                                struct dev_config *ret, char *why);
 /* Until SIGTERM or SIGINT; returns the exit status. */
 int dev_run(const struct dev_config *config, const struct store_options *storage);
 

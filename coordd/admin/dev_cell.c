@@ -230,8 +230,7 @@ static int write_plan(const struct dev_cell *c, const char *path)
                 cell, c->port, c->members_count) > 0;
     if (c->memory)
         written = fputs("memory = 1\n", file) >= 0 && written;
-    if (c->byzantine)
-        written = fputs("byzantine = 1\n", file) >= 0 && written;
+    written = fputs(c->kind->plan_line, file) >= 0 && written;
     if (c->cells[0] != '\0')
         written = fprintf(file, "cells = %s\n", c->cells) > 0 && written;
     written = fflush(file) == 0 && written;
@@ -274,9 +273,9 @@ static int read_plan(struct dev_cell *c, const char *path, bool *ret_found)
     }
     if (!config_parse_cell(cell, c->id))
         return complain(path, "cell: expected 32 hexadecimal digits");
-    if (byzantine != c->byzantine) {
-        (void)fprintf(stderr, "coordd dev: %s holds a %s --byzantine, or use another directory\n",
-                      c->dir, byzantine ? "Byzantine cell; give" : "Paxos cell; leave out");
+    if (byzantine != c->kind->byzantine) {
+        (void)fprintf(stderr, "coordd dev: %s holds %s, or use another directory\n", c->dir,
+                      c->kind->other_kind);
         return COORDD_EXIT_MISMATCH;
     }
     if (memory != c->memory) {
@@ -481,7 +480,7 @@ int dev_cell_plan(struct dev_cell *c, const struct dev_config *config)
     memset(c, 0, sizeof *c);
     c->tls = config->tls;
     c->memory = config->memory;
-    c->byzantine = config->byzantine;
+    c->kind = config->kind;
     memcpy(c->cells, config->cells, sizeof c->cells);
     c->port = config->port;
     c->zookeeper_port = config->zookeeper_port;
@@ -534,7 +533,7 @@ static int initialise(const struct dev_cell *c, uint32_t cell, const struct stor
     struct store_identity identity;
     identify(c, cell, &identity);
     identity.members_count = c->members_count;
-    identity.byzantine = c->byzantine;
+    identity.byzantine = c->kind->byzantine;
     for (uint32_t i = 0; i < c->members_count; i++) {
         identity.members[i].id = c->members[i].id;
         memcpy(identity.members[i].address, c->members[i].address, REPLICA_ADDRESS_BYTES_MAX + 1);

@@ -32,7 +32,13 @@ struct dev_member {
     pid_t pid;                       /* 0: not running as our child */
 };
 
+static inline bool dev_may_run(const struct dev_member *m)
+{
+    return m->pid != 0 || m->external;
+}
+
 struct dev_cell {
+    const struct dev_kind *kind; /* constant */
     char executable[DEV_PATH_BYTES_MAX];
     char dir[DEV_PATH_BYTES_MAX]; /* absolute */
     uint16_t port;
@@ -42,7 +48,7 @@ struct dev_cell {
     uint16_t zookeeper_port;
     uint32_t members_count;
     uint32_t processes_count; /* in `members`: the relay follows them */
-    bool tls, memory, byzantine;
+    bool tls, memory;
     bool founded;       /* `members` is the stored member list, and nothing is initialised */
     char state_mib[24]; /* of the memory, a part for each member */
     struct dev_member members[REPLICA_MEMBERS_MAX + 1];

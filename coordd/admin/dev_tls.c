@@ -12,11 +12,11 @@
 #include "coordd/host/exit_codes.h"
 #include "tools/cert/store.h"
 
-static bool provide(struct cert_store *s, const char *name)
+static bool provide(struct cert_store *s, const char *name, bool is_operator)
 {
     char folder[PATH_MAX];
     const struct cert_entry *old = cert_store_find(s, name);
-    const struct cert_order order = {.is_operator = s->byzantine && strcmp(name, "dev") == 0};
+    const struct cert_order order = {.is_operator = is_operator};
     return (old != NULL && old->info.not_after > time(NULL)) ||
            cert_store_issue(s, name, &order, folder);
 }
@@ -35,7 +35,7 @@ static bool provide_member(struct cert_store *s, const struct dev_member *m)
 {
     char target[48];
     (void)snprintf(target, sizeof target, "../certs/member-%u", m->id);
-    return provide(s, strrchr(target, '/') + 1) && link_to(s, target, m->dir, "tls") &&
+    return provide(s, strrchr(target, '/') + 1, false) && link_to(s, target, m->dir, "tls") &&
            link_to(s, "../crl.pem", m->dir, "tls/crl.pem");
 }
 
@@ -46,11 +46,11 @@ int dev_cell_secure(const struct dev_cell *c)
     (void)snprintf(dir, sizeof dir, "%s/certs", c->dir);
     (void)snprintf(user, sizeof user, "%s/dev", dir);
     bool ok = cert_store_open(&s, dir, true);
-    s.byzantine = c->byzantine;
-    ok = ok && provide(&s, "ca") && provide(&s, "dev");
+    s.byzantine = c->kind->byzantine;
+    ok = ok && provide(&s, "ca", false) && provide(&s, "dev", c->kind->user_is_operator);
     for (uint32_t i = 0; ok && i < c->members_count; i++)
         ok = c->members[i].external || provide_member(&s, &c->members[i]);
-    ok = ok && (!c->byzantine || cert_store_pin(&s));
+    ok = ok && (c->kind->finish_certs == NULL || c->kind->finish_certs(&s));
     if (ok && dev_quote(user, quoted, sizeof quoted))
         (void)printf("export COORD_TLS=%s\n", quoted);
     else

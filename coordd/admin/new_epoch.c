@@ -115,15 +115,10 @@ int new_epoch_plan(struct new_epoch *n, const char *address)
                           : refuse(n, COORDD_EXIT_CORRUPT, "the state is damaged: %s", broken);
 }
 
-int new_epoch_announce(const struct new_epoch *n, const char *lost_writes)
+int new_epoch_promise(const struct new_epoch *n, const char *first_loss, const char *last_loss)
 {
     const struct state *state = n->salvage.state;
     bool clone = n->config->clone[0] != '\0';
-    if (!n->identity.byzantine)
-        say("This machine's clock shows %s.", say_time(n->time_s * MS_PER_SECOND).text);
-    if (!n->identity.byzantine && n->record.list.epoch > n->time_s)
-        say("An earlier clock may have been ahead, so the epoch leaps to %s.",
-            say_time(n->record.list.epoch * MS_PER_SECOND).text);
     say("Promised:");
     say("  - a consistent state of %" PRIu64 " nodes, in epoch %" PRIu64, state_nodes_count(state),
         n->record.list.epoch);
@@ -134,7 +129,7 @@ int new_epoch_announce(const struct new_epoch *n, const char *lost_writes)
         say("  - no client is served for %g s after the start, so that earlier leases run out",
             (double)n->config->wait_ms / MS_PER_SECOND);
     say("Lost:");
-    say("  - %s", lost_writes);
+    say("  - %s", first_loss);
     say("  - all sessions (%" PRIu64 "), held locks (%" PRIu64 ") and ephemeral nodes (%" PRIu64
         ")",
         n->losses.sessions_count, n->losses.locks_count, n->losses.ephemerals_count);
@@ -142,8 +137,8 @@ int new_epoch_announce(const struct new_epoch *n, const char *lost_writes)
         say("  - the sequencers of kept locks (%" PRIu64 "); these locks stay, and get new ones",
             n->losses.kept_count);
     say("  - the event history: resumed watches get RESYNC");
-    if (!n->identity.byzantine)
-        say("  - redundancy, until other members have joined with empty directories");
+    if (last_loss != NULL)
+        say("  - %s", last_loss);
     if (!clone) {
         say("Not promised:");
         say("  - earlier servers that still run keep serving their clients: stop them first");
@@ -155,6 +150,16 @@ int new_epoch_announce(const struct new_epoch *n, const char *lost_writes)
         return COORDD_EXIT_OK;
     return say_error(COORDD_EXIT_OTHER, "cannot print the plan: %s; nothing was changed",
                      strerror(errno));
+}
+
+int new_epoch_announce(const struct new_epoch *n, const char *lost_writes)
+{
+    say("This machine's clock shows %s.", say_time(n->time_s * MS_PER_SECOND).text);
+    if (n->record.list.epoch > n->time_s)
+        say("An earlier clock may have been ahead, so the epoch leaps to %s.",
+            say_time(n->record.list.epoch * MS_PER_SECOND).text);
+    return new_epoch_promise(n, lost_writes,
+                             "redundancy, until other members have joined with empty directories");
 }
 
 /* ---- the files ---- */
@@ -263,9 +268,9 @@ static void advise(const struct new_epoch *n)
             "operator's in every cell that trusts its CA.");
 }
 
-int new_epoch_report(const struct new_epoch *n, enum store_result result, const char *why)
+int new_epoch_finish(const struct new_epoch *n, enum store_result result, const char *why)
 {
-    char cell[2 * REPLICA_CELL_ID_BYTES + 1], warning[SETTINGS_WHY_BYTES];
+    char warning[SETTINGS_WHY_BYTES];
     const char *dir = n->config->dir;
     if (result != STORE_OK)
         return say_error(exit_for_store(result), "%s: %s%s", store_result_text(result), why,
@@ -274,12 +279,16 @@ int new_epoch_report(const struct new_epoch *n, enum store_result result, const 
                                                   : "; nothing was changed");
     if (!access_restrict(dir, warning, sizeof warning))
         (void)say_error(COORDD_EXIT_OK, "warning: %s", warning);
+    return COORDD_EXIT_OK;
+}
+
+int new_epoch_report(const struct new_epoch *n, enum store_result result, const char *why)
+{
+    char cell[2 * REPLICA_CELL_ID_BYTES + 1];
+    int status = new_epoch_finish(n, result, why);
+    if (status != COORDD_EXIT_OK)
+        return status;
     hex_encode(n->identity.cell, sizeof n->identity.cell, cell);
-    if (n->identity.byzantine) {
-        say("Done: member %u of Byzantine cell %s (%s), epoch %" PRIu64 ".", n->identity.self, cell,
-            n->identity.cell_name, n->record.list.epoch);
-        return COORDD_EXIT_OK;
-    }
     say("Done: member %u at %s is the only voter of cell %s (%s), epoch %" PRIu64 ".",
         n->identity.self, n->record.list.members[0].address, cell, n->identity.cell_name,
         n->record.list.epoch);

@@ -32,11 +32,15 @@ struct new_epoch {
 int new_epoch_plan(struct new_epoch *n, const char *address);
 struct backup_info;
 void new_epoch_name_backup(const struct epoch_config *c, const struct backup_info *info);
-/* Prints the promises and the losses; `lost_writes` is the first of the losses. */
+/* Prints the promises and the losses; `last_loss` may be NULL. */
+int new_epoch_promise(const struct new_epoch *n, const char *first_loss, const char *last_loss);
+/* The same after new_epoch_plan, with the clock and the loss of the other members. */
 int new_epoch_announce(const struct new_epoch *n, const char *lost_writes);
 /* The context is the struct new_epoch. */
 stage_fill new_epoch_fill;
-/* Reports the result of writing the directory. */
+/* Takes the result of writing the directory: reports a failure, or restricts the access. */
+int new_epoch_finish(const struct new_epoch *n, enum store_result result, const char *why);
+/* The same after new_epoch_plan; it also names the only voter and the next steps. */
 int new_epoch_report(const struct new_epoch *n, enum store_result result, const char *why);
 
 int restore_run(const struct epoch_config *config, const struct store_options *storage);

@@ -13,6 +13,7 @@
 #include "coordd/admin/init.h"
 #include "coordd/admin/new_epoch.h"
 #include "coordd/admin/verify.h"
+#include "coordd/byzantine/host/dev.h"
 #include "coordd/byzantine/host/join.h"
 #include "coordd/byzantine/host/restore.h"
 #include "coordd/byzantine/host/server.h"
@@ -226,7 +227,7 @@ static int run_dev(int argc, char **argv, const struct host_parts *parts)
 {
     struct dev_config config;
     char why[SETTINGS_WHY_BYTES];
-    if (dev_configure(argc, argv, &config, why) != ERR_OK)
+    if (dev_configure(argc, argv, &byzantine_dev, &config, why) != ERR_OK)
         return wrong_usage(why);
     return dev_run(&config, parts->storage);
 }

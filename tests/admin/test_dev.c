@@ -18,7 +18,7 @@ static enum err take(const char *line)
     for (char *w = strtok_r(copy, " ", &rest); w != NULL; w = strtok_r(NULL, " ", &rest))
         words[count++] = w;
     why[0] = '\0';
-    return dev_configure(count, words, &config, why);
+    return dev_configure(count, words, NULL, &config, why);
 }
 
 static void test_dev__takes_a_directory_and_a_port(void)

@@ -189,14 +189,19 @@ static int restore(struct new_epoch *n, const struct byzantine_restore *c,
     if (!info->is_plain)
         say("Warning: member %u made this backup alone, and nobody has confirmed it.",
             info->member);
-    status = new_epoch_announce(n, "all writes after the backup, although they were acknowledged");
+    status =
+        new_epoch_promise(n, "all writes after the backup, although they were acknowledged", NULL);
     if (status == COORDD_EXIT_OK)
-        status = new_epoch_report(
+        status = new_epoch_finish(
             n, stage_create(c->common.dir, new_epoch_fill, n, why, sizeof why), why);
+    if (status != COORDD_EXIT_OK)
+        return status;
+    char cell[2 * REPLICA_CELL_ID_BYTES + 1];
+    hex_encode(n->identity.cell, sizeof n->identity.cell, cell);
     hex_encode(&term->start, FINGERPRINT_BYTES, fingerprint);
-    if (status == COORDD_EXIT_OK)
-        say("Next: restore the other members. All five must print the fingerprint %s.",
-            fingerprint);
+    say("Done: member %u of Byzantine cell %s (%s), epoch %" PRIu64 ".", n->identity.self, cell,
+        n->identity.cell_name, c->epoch);
+    say("Next: restore the other members. All five must print the fingerprint %s.", fingerprint);
     return status;
 }
 
