@@ -200,9 +200,18 @@ void record_keep(struct store *s, uint32_t level, struct slice bytes);
 
 #define ITEMS_SCHEMA \
     "CREATE TABLE item (key INTEGER PRIMARY KEY, checksum INTEGER NOT NULL, value BLOB NOT NULL);"
-int items_prepare(struct store *s);
-/* Both inside a transaction. The first also marks a new log.db as Byzantine. */
-int items_create(sqlite3 *db);
+
+/* What the kind of the cell adds to a log.db. */
+struct log_layout {
+    const char *schema; /* of further tables */
+    int tables_count;
+    const char *why_no_repair; /* NULL: the other members can replace a damaged log */
+    /* NULL without such tables. `create` runs in the first transaction. */
+    int (*create)(sqlite3 *db);
+    int (*prepare)(struct store *s);
+};
+const struct log_layout *log_layout_of(const struct store_identity *identity);
+/* Inside a transaction. */
 int items_put(struct store *s, uint64_t key, const struct blob *bytes);
 
 /* ---- joining.c ---- */

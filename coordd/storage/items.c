@@ -7,7 +7,8 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
 
-int items_create(sqlite3 *db)
+/* Also marks the new log.db as Byzantine. */
+static int create(sqlite3 *db)
 {
     char sql[48];
     int rc = database_execute(db, ITEMS_SCHEMA);
@@ -16,7 +17,7 @@ int items_create(sqlite3 *db)
     return rc == SQLITE_OK ? database_execute(db, sql) : rc;
 }
 
-int items_prepare(struct store *s)
+static int prepare(struct store *s)
 {
     const struct database_statement all[] = {
         {&s->put_item, "INSERT OR REPLACE INTO item (key, checksum, value) VALUES (?, ?, ?)"},
@@ -24,6 +25,20 @@ int items_prepare(struct store *s)
     };
 
     return database_prepare(&s->database, all, sizeof all / sizeof all[0]);
+}
+
+const struct log_layout *log_layout_of(const struct store_identity *identity)
+{
+    static const struct log_layout plain = {.schema = ""};
+    static const struct log_layout with_items = {
+        .schema = ITEMS_SCHEMA,
+        .tables_count = 1,
+        .why_no_repair = "a member of a Byzantine cell must not forget its votes",
+        .create = create,
+        .prepare = prepare,
+    };
+
+    return identity->byzantine ? &with_items : &plain;
 }
 
 int items_put(struct store *s, uint64_t key, const struct blob *bytes)

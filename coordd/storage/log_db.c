@@ -26,8 +26,9 @@ int log_prepare(struct store *s)
         {&s->trim, "DELETE FROM log WHERE slot > ? AND slot <= ?"},
     };
     int rc = database_prepare(&s->database, all, sizeof all / sizeof all[0]);
+    const struct log_layout *layout = log_layout_of(&s->identity);
 
-    return rc == SQLITE_OK && s->identity.byzantine ? items_prepare(s) : rc;
+    return rc == SQLITE_OK && layout->prepare != NULL ? layout->prepare(s) : rc;
 }
 
 void log_drop_statements(struct store *s)

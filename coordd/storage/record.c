@@ -59,7 +59,7 @@ int record_load(struct store *s, bool *sound)
     int64_t tables;
     int rc = database_ask_number(db, "SELECT count(*) FROM sqlite_schema", &tables);
 
-    if (rc != SQLITE_OK || tables <= LEVEL_FIRST_TABLES + s->identity.byzantine)
+    if (rc != SQLITE_OK || tables <= LEVEL_FIRST_TABLES + log_layout_of(&s->identity)->tables_count)
         return rc;
     rc = database_ask(db, "SELECT level, checksum, value FROM membership WHERE zero = 0", take_row,
                       s);

@@ -211,10 +211,11 @@ static enum store_result take_stock(struct store *s, const char *directory,
         r = schema_load_numbers(s);
     if (r != STORE_OK)
         return r;
-    if (store_is_alone(s) || s->identity.byzantine) {
-        store_say(d->why, sizeof d->why, "%s is damaged, and %s", d->kind->file,
-                  s->identity.byzantine ? "a member of a Byzantine cell must not forget its votes"
-                                        : "the cell has no other member");
+    const char *refusal = log_layout_of(&s->identity)->why_no_repair;
+    if (refusal == NULL && store_is_alone(s))
+        refusal = "the cell has no other member";
+    if (refusal != NULL) {
+        store_say(d->why, sizeof d->why, "%s is damaged, and %s", d->kind->file, refusal);
         return STORE_CORRUPT;
     }
     rc = log_prepare(s);

@@ -102,9 +102,10 @@ static int create_identity(sqlite3 *db, const struct store_identity *identity)
 static int create_tables(sqlite3 *db, const struct store_identity *identity)
 {
     int rc = database_execute(db, SCHEMA);
+    const struct log_layout *layout = log_layout_of(identity);
 
-    if (rc == SQLITE_OK && identity->byzantine)
-        rc = items_create(db);
+    if (rc == SQLITE_OK && layout->create != NULL)
+        rc = layout->create(db);
     if (rc == SQLITE_OK)
         rc = create_identity(db, identity);
     return rc == SQLITE_OK ? create_members(db, identity) : rc;
@@ -349,7 +350,7 @@ enum store_result schema_load_numbers(struct store *s)
 static int check_tables(struct store *s, bool *sound)
 {
     char expected[sizeof SCHEMA + sizeof ITEMS_SCHEMA + sizeof RECORD_SCHEMA];
-    snprintf(expected, sizeof expected, "%s%s%s", SCHEMA, s->identity.byzantine ? ITEMS_SCHEMA : "",
+    snprintf(expected, sizeof expected, "%s%s%s", SCHEMA, log_layout_of(&s->identity)->schema,
              s->level == 0 ? "" : RECORD_SCHEMA);
     struct slice rest = slice_of_string(expected);
     sqlite3_stmt *row;
