@@ -23,7 +23,8 @@ static void begin_by_itself(struct replica *r)
 
 void hand_over_tick(struct replica *r)
 {
-    if (!r->service.handing_over && paxos_should_yield(r->paxos) && status_in_contact(&r->service))
+    if (!r->service.handing_over && paxos_should_yield(r->paxos) && r->service.leading &&
+        paxos_in_contact(r->paxos, r->service.now_ns))
         begin_by_itself(r);
     if (r->service.handing_over)
         service_queue_hand_over(&r->service);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "coordd/service/inner.h"
+#include "coordd/service/status_paxos.h"
 #include "coordd/state/path.h"
 #include "coordd/state/zookeeper/zookeeper.h"
 #include "libcoord/base/check.h"

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "coordd/service/inner.h"
+#include "coordd/service/status_paxos.h"
 #include "libcoord/base/check.h"
 
 static bool may(const struct client_stream *s, size_t length, uint32_t times)

@@ -5,6 +5,7 @@
 #include "coordd/service/access.h"
 #include "coordd/service/audit.h"
 #include "coordd/service/inner.h"
+#include "coordd/service/status_paxos.h"
 #include "coordd/service/zookeeper/zookeeper.h"
 #include "libcoord/base/check.h"
 

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "coordd/service/inner.h"
+#include "coordd/service/status_paxos.h"
 #include "libcoord/base/check.h"
 
 static struct force_slot *slot_of(struct service *sv, uint64_t session)

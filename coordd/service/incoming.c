@@ -3,6 +3,7 @@
 
 #include "coordd/service/access.h"
 #include "coordd/service/inner.h"
+#include "coordd/service/status_paxos.h"
 #include "coordd/service/zookeeper/zookeeper.h"
 #include "coordd/state/epoch.h"
 #include "coordd/state/scan.h"

@@ -3,7 +3,7 @@
  *   service.c   the entry points of service.h
  *   budget.h    limits the work of a round
  *   term.c      the beginning and the end of a leader's term
- *   status.c    the read-only status of the replica: a header of its own
+ *   status.c    the read-only status of the replica: status.h and status_paxos.h
  *   status_answer.c  the status and the member list, as clients get them
  *   admin.c     requests about members and levels, until the replica has decided them
  *   access.c    denies reads and other requests by the access lists: a header of its own

@@ -2,6 +2,7 @@
 #include "coordd/service/keeps.h"
 
 #include "coordd/service/inner.h"
+#include "coordd/service/status_paxos.h"
 
 enum { ROUNDING_MS = 3 }; /* of the wall times that are compared */
 

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "coordd/service/inner.h"
+#include "coordd/service/status_paxos.h"
 #include "libcoord/base/check.h"
 
 int64_t leases_clock_ns(const struct service *sv)

@@ -4,6 +4,7 @@
  * costs no message and no timer. It counts among the server's streams, which are bounded. A member
  * that stays without a leader may be cut off itself, and sends its clients to another. */
 #include "coordd/service/inner.h"
+#include "coordd/service/status_paxos.h"
 
 /* 0: no leader is known. */
 static uint64_t present_term(const struct service *sv)

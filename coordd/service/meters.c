@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "coordd/service/inner.h"
+#include "coordd/service/status_paxos.h"
 #include "coordd/service/zookeeper/zookeeper.h"
 #include "coordd/state/acl.h"
 #include "coordd/state/quota.h"

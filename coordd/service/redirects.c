@@ -5,6 +5,7 @@
  * knows one, but not as long as they are patient. If this member becomes the leader, it serves the
  * messages that it has kept. Whoever is redirected says all of it again. */
 #include "coordd/service/inner.h"
+#include "coordd/service/status_paxos.h"
 #include "libcoord/base/units.h"
 
 /* Whom we follow leads no longer, or we shall hear so, if our link to it is down. */

@@ -3,6 +3,7 @@
  * That lease lapses between the heartbeats of an idle cell. KeepAlives wait for the next heartbeat,
  * so idle sessions cause no rounds. They do not queue behind their stream's deferred requests. */
 #include "coordd/service/inner.h"
+#include "coordd/service/status_paxos.h"
 
 /* What was taken by force stops the answers that renew, so that the holder's
  * belief runs out even if it does not listen. */

@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "coordd/service/status_paxos.h"
 #include "libcoord/base/check.h"
 
 enum { WHY_BYTES_MAX = 200, MIB_BYTES = 1024 * 1024 };

@@ -2,6 +2,7 @@
 #include "coordd/service/service.h"
 
 #include "coordd/service/inner.h"
+#include "coordd/service/status_paxos.h"
 #include "coordd/service/zookeeper/zookeeper.h"
 #include "libcoord/base/check.h"
 

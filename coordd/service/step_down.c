@@ -6,6 +6,7 @@
 #include "coordd/service/access.h"
 #include "coordd/service/audit.h"
 #include "coordd/service/inner.h"
+#include "coordd/service/status_paxos.h"
 #include "libcoord/base/check.h"
 
 /* Of all delays. What goes beyond is left out: the next leader begins those anew. An entry

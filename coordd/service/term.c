@@ -4,6 +4,7 @@
  * begins only when the one before is cleared. The state does not change while a term begins,
  * because nothing is proposed. */
 #include "coordd/service/inner.h"
+#include "coordd/service/status_paxos.h"
 
 static bool load_sessions(struct service *sv)
 {

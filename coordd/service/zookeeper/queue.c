@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "coordd/service/status_paxos.h"
 #include "coordd/service/zookeeper/inner.h"
 #include "libcoord/base/check.h"
 

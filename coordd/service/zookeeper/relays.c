@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "coordd/service/audit.h"
+#include "coordd/service/status_paxos.h"
 #include "coordd/service/wire.h"
 #include "coordd/service/zookeeper/inner.h"
 #include "coordd/state/acl.h"

@@ -4,6 +4,7 @@
  * reply that set its watch. A read that a write has passed (queue.c) is served while the entry is
  * applied, just before that write. Its reply leaves, and its watch is set, at that place of the
  * merge. It needs no lease, because a quorum accepted the write after the read had arrived. */
+#include "coordd/service/status_paxos.h"
 #include "coordd/service/zookeeper/inner.h"
 #include "coordd/state/path.h"
 

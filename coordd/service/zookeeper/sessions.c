@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "coordd/service/audit.h"
+#include "coordd/service/status_paxos.h"
 #include "coordd/service/zookeeper/inner.h"
 #include "coordd/state/acl.h"
 #include "libcoord/base/check.h"

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "coordd/service/status_paxos.h"
 #include "coordd/service/zookeeper/inner.h"
 #include "libcoord/base/check.h"
 
