@@ -13,6 +13,7 @@ int exit_for_store(enum store_result result)
     case STORE_CORRUPT:
         return COORDD_EXIT_CORRUPT;
     case STORE_FOREIGN:
+    case STORE_OTHER_FORMAT:
         return COORDD_EXIT_FOREIGN;
     case STORE_NOT_INITIALISED:
         return COORDD_EXIT_NOT_INITIALISED;

@@ -64,7 +64,7 @@ static enum store_result open_all(struct checkpoint *c, const char *directory,
 
     /* Its header is destroyed, or another program's: it has no business here. What a
      * later version of ours has written stays as it is. */
-    if (r == STORE_FOREIGN && strstr(d->why, "has format") == NULL)
+    if (r == STORE_FOREIGN)
         r = STORE_CORRUPT;
     if (r == STORE_OK)
         r = about_load(c, d->db, &c->slot, &c->about);

@@ -52,7 +52,7 @@ static enum store_result check_header(struct database *d, sqlite3_file *file, co
     if (version < d->kind->version || version > latest) {
         store_say(d->why, sizeof d->why, "%s has format %u; this version supports formats up to %u",
                   path, version, latest);
-        return STORE_FOREIGN;
+        return STORE_OTHER_FORMAT;
     }
     if (!header_is_sound(header)) {
         store_say(d->why, sizeof d->why, "%s: its header is damaged", path);

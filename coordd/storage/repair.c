@@ -307,7 +307,8 @@ enum store_result repair_go_on(const char *directory, const struct store_options
     r = judge_repaired(directory, options, &n, why, why_bytes);
     if (r == STORE_OK)
         return put_in_place(directory, &n, why, why_bytes);
-    if ((r != STORE_CORRUPT && r != STORE_FOREIGN) || !directory_has(n.wal))
+    if ((r != STORE_CORRUPT && r != STORE_FOREIGN && r != STORE_OTHER_FORMAT) ||
+        !directory_has(n.wal))
         return r;
     /* Damaged in its turn; but the old one is as it was, and can be repaired again. */
     r = directory_remove(n.repaired, why, why_bytes);

@@ -24,6 +24,7 @@ const char *store_result_text(enum store_result r)
     case STORE_CORRUPT:
         return "the data is damaged";
     case STORE_FOREIGN:
+    case STORE_OTHER_FORMAT:
         return "the database has an unknown format";
     case STORE_NOT_INITIALISED:
         return "the directory is not initialised";

@@ -19,7 +19,8 @@ enum store_result {
     STORE_FULL,    /* no space: rolled back, nothing of this call is there; may be tried again */
     STORE_FAILED,  /* an error of the disk, or an outcome nobody knows: end the process */
     STORE_CORRUPT, /* what is there was not what was written; store_repair may help */
-    STORE_FOREIGN, /* a database, but not one of ours, or of a later version */
+    STORE_FOREIGN, /* a database, but not one of ours */
+    STORE_OTHER_FORMAT, /* ours, but in a format that this version does not read */
     STORE_NOT_INITIALISED,
     STORE_EXISTS,         /* initialise: there is one already */
     STORE_LOCKED,         /* another process has the directory */

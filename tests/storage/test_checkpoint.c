@@ -348,7 +348,8 @@ static void test_checkpoint__a_flipped_bit_in_a_page_is_never_read_as_data(void)
         r = read_all(&f);
         tried++;
         found += r != STORE_OK;
-        CU_ASSERT_TRUE(r == STORE_OK || r == STORE_CORRUPT || (r == STORE_FOREIGN && at < 100));
+        CU_ASSERT_TRUE(r == STORE_OK || r == STORE_CORRUPT ||
+                       (r == STORE_OTHER_FORMAT && at < 100));
         fixture_execute(&f, "state.db", "SELECT 1");
         fixture_flip(&f, "state.db", at, (unsigned)(at % 8));
     }
@@ -420,7 +421,7 @@ static void test_checkpoint__one_of_a_later_version_is_left_alone(void)
 
     write_two(&f);
     fixture_execute(&f, "state.db", "PRAGMA user_version=2");
-    CU_ASSERT_EQUAL(read_all(&f), STORE_FOREIGN);
+    CU_ASSERT_EQUAL(read_all(&f), STORE_OTHER_FORMAT);
     CU_ASSERT_PTR_NOT_NULL(strstr(f.why, "format 2"));
     fixture_remove(&f);
 }

@@ -122,7 +122,7 @@ static void test_checkpoint_damage__a_bit_anywhere_is_found_or_never_needed(void
             outcomes[go_on(&f, c)]++;
             continue;
         }
-        CU_ASSERT(r == STORE_CORRUPT || r == STORE_MISMATCH || r == STORE_FOREIGN);
+        CU_ASSERT(r == STORE_CORRUPT || r == STORE_MISMATCH || r == STORE_OTHER_FORMAT);
         outcomes[FOUND]++;
     }
     printf("%llu harmless, %llu found, %llu found later; ", (unsigned long long)outcomes[HARMLESS],

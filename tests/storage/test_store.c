@@ -194,7 +194,7 @@ static void test_store__a_later_format_is_left_alone(void)
     fixture_make(&f);
     store_close(fixture_start(&f));
     fixture_execute(&f, "log.db", "PRAGMA user_version=99");
-    CU_ASSERT_EQUAL(open_result(&f), STORE_FOREIGN);
+    CU_ASSERT_EQUAL(open_result(&f), STORE_OTHER_FORMAT);
     CU_ASSERT_PTR_NOT_NULL(strstr(f.why, "format 99"));
     fixture_remove(&f);
 }

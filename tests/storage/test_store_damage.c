@@ -120,11 +120,11 @@ static enum outcome try(struct fixture *f)
         }
         store_close(s);
     }
-    CU_ASSERT(r == STORE_CORRUPT || r == STORE_FOREIGN);
+    CU_ASSERT(r == STORE_CORRUPT || r == STORE_FOREIGN || r == STORE_OTHER_FORMAT);
     if (r == STORE_CORRUPT)
         r = store_repair(f->directory, &f->options, f->why, sizeof f->why);
     if (r != STORE_OK) {
-        CU_ASSERT(r == STORE_CORRUPT || r == STORE_FOREIGN);
+        CU_ASSERT(r == STORE_CORRUPT || r == STORE_FOREIGN || r == STORE_OTHER_FORMAT);
         CU_ASSERT(f->why[0] != '\0');
         return REFUSED;
     }

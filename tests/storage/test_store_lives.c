@@ -251,7 +251,7 @@ static bool recover(struct lives *l)
     snprintf(l->why, sizeof l->why, "%s: %s", store_result_text(r), l->f.why);
     if (r == STORE_CORRUPT)
         r = repair(l);
-    l->refused = r == STORE_CORRUPT || r == STORE_FOREIGN;
+    l->refused = r == STORE_CORRUPT || r == STORE_FOREIGN || r == STORE_OTHER_FORMAT;
     return r == STORE_OK ? rejoin(l) : l->refused;
 }
 
