@@ -8,25 +8,17 @@
 #include <pthread.h>
 #include <sqlite3.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "coordd/os/pending_io.h"
+#include "coordd/storage/vfs_layer.h"
 #include "libcoord/base/check.h"
 
 enum { NAME_BYTES = 64 };
 
-/* Lives as long as the process: SQLite keeps the pointer. */
-struct disk_vfs {
-    sqlite3_vfs base; /* first: SQLite's pointer is ours */
-    sqlite3_vfs *real;
-    char name[NAME_BYTES];
-};
-
 struct disk_file {
-    sqlite3_file base;
-    sqlite3_file *real; /* lies behind this struct */
+    struct layer_file layer;
     uint64_t unsynced_bytes;
 };
 
@@ -65,11 +57,6 @@ static void note(int error)
 {
     last_error = error;
     errors++;
-}
-
-static sqlite3_file *real_of(sqlite3_file *file)
-{
-    return ((struct disk_file *)file)->real;
 }
 
 /* ---- what may fail ---- */
@@ -147,31 +134,6 @@ static int disk_file_size(sqlite3_file *file, sqlite3_int64 *ret)
 
 /* ---- passed on ---- */
 
-static int disk_lock(sqlite3_file *file, int kind)
-{
-    return real_of(file)->pMethods->xLock(real_of(file), kind);
-}
-
-static int disk_unlock(sqlite3_file *file, int kind)
-{
-    return real_of(file)->pMethods->xUnlock(real_of(file), kind);
-}
-
-static int disk_check_reserved_lock(sqlite3_file *file, int *ret)
-{
-    return real_of(file)->pMethods->xCheckReservedLock(real_of(file), ret);
-}
-
-static int disk_file_control(sqlite3_file *file, int op, void *argument)
-{
-    return real_of(file)->pMethods->xFileControl(real_of(file), op, argument);
-}
-
-static int disk_sector_size(sqlite3_file *file)
-{
-    return real_of(file)->pMethods->xSectorSize(real_of(file));
-}
-
 static int disk_device_characteristics(sqlite3_file *file)
 {
     return real_of(file)->pMethods->xDeviceCharacteristics(real_of(file));
@@ -198,24 +160,19 @@ static int disk_shm_unmap(sqlite3_file *file, int remove)
 }
 
 /* A file has shared memory if the real one has. None has mmap, which nobody uses. */
-#define METHODS_OF_VERSION(version)                                                             \
-    {                                                                                           \
-        .iVersion = (version), .xClose = disk_close, .xRead = disk_read, .xWrite = disk_write,  \
-        .xTruncate = disk_truncate, .xSync = disk_sync, .xFileSize = disk_file_size,            \
-        .xLock = disk_lock, .xUnlock = disk_unlock,                                             \
-        .xCheckReservedLock = disk_check_reserved_lock, .xFileControl = disk_file_control,      \
-        .xSectorSize = disk_sector_size, .xDeviceCharacteristics = disk_device_characteristics, \
-        .xShmMap = disk_shm_map, .xShmLock = disk_shm_lock, .xShmBarrier = disk_shm_barrier,    \
-        .xShmUnmap = disk_shm_unmap,                                                            \
+#define METHODS_OF_VERSION(version)                                                              \
+    {                                                                                            \
+        .iVersion = (version), .xClose = disk_close, .xRead = disk_read, .xWrite = disk_write,   \
+        .xTruncate = disk_truncate, .xSync = disk_sync, .xFileSize = disk_file_size,             \
+        .xLock = layer_lock, .xUnlock = layer_unlock,                                            \
+        .xCheckReservedLock = layer_check_reserved_lock, .xFileControl = layer_file_control,     \
+        .xSectorSize = layer_sector_size, .xDeviceCharacteristics = disk_device_characteristics, \
+        .xShmMap = disk_shm_map, .xShmLock = disk_shm_lock, .xShmBarrier = disk_shm_barrier,     \
+        .xShmUnmap = disk_shm_unmap,                                                             \
     }
 static const sqlite3_io_methods METHODS[] = {METHODS_OF_VERSION(1), METHODS_OF_VERSION(2)};
 
 /* ---- the VFS ---- */
-
-static sqlite3_vfs *vfs_under(sqlite3_vfs *vfs)
-{
-    return ((struct disk_vfs *)vfs)->real;
-}
 
 /* SQLite's VFS tries to open for reading what it cannot make, and so tells of the second
  * error only. 0: it can be made, and is. */
@@ -244,84 +201,19 @@ static int open_real(sqlite3_vfs *real, sqlite3_filename name, sqlite3_file *fil
     return *ret_error != 0 ? rc : real->xOpen(real, name, file, flags, ret_flags);
 }
 
-static int disk_open(sqlite3_vfs *vfs, sqlite3_filename name, sqlite3_file *file, int flags,
+static int disk_open(sqlite3_vfs *real, sqlite3_filename name, sqlite3_file *file, int flags,
                      int *ret_flags)
 {
-    struct disk_file *f = (struct disk_file *)file;
     int error = 0, rc;
 
-    memset(f, 0, sizeof *f);
-    f->real = (sqlite3_file *)(f + 1);
-    f->real->pMethods = NULL;
     uint32_t io = pending_io_begin(IO_METADATA, 0);
-    rc = open_real(vfs_under(vfs), name, f->real, flags, ret_flags, &error);
+    rc = open_real(real, name, real_of(file), flags, ret_flags, &error);
     pending_io_end(io);
-    if (f->real->pMethods != NULL) /* then it wants to be closed, even if it failed */
-        f->base.pMethods = &METHODS[f->real->pMethods->iVersion >= 2];
+    if (real_of(file)->pMethods != NULL) /* then it wants to be closed, even if it failed */
+        file->pMethods = &METHODS[real_of(file)->pMethods->iVersion >= 2];
     if (rc != SQLITE_OK)
         note(error);
     return (rc & 0xff) == SQLITE_CANTOPEN && disk_is_full(error) ? SQLITE_FULL : rc;
-}
-
-static int disk_delete(sqlite3_vfs *vfs, const char *name, int sync_directory)
-{
-    return vfs_under(vfs)->xDelete(vfs_under(vfs), name, sync_directory);
-}
-
-static int disk_access(sqlite3_vfs *vfs, const char *name, int flags, int *ret)
-{
-    return vfs_under(vfs)->xAccess(vfs_under(vfs), name, flags, ret);
-}
-
-static int disk_full_pathname(sqlite3_vfs *vfs, const char *name, int bytes, char *ret)
-{
-    return vfs_under(vfs)->xFullPathname(vfs_under(vfs), name, bytes, ret);
-}
-
-static int disk_randomness(sqlite3_vfs *vfs, int bytes, char *ret)
-{
-    return vfs_under(vfs)->xRandomness(vfs_under(vfs), bytes, ret);
-}
-
-static int disk_sleep(sqlite3_vfs *vfs, int microseconds)
-{
-    return vfs_under(vfs)->xSleep(vfs_under(vfs), microseconds);
-}
-
-static int disk_current_time(sqlite3_vfs *vfs, double *ret)
-{
-    return vfs_under(vfs)->xCurrentTime(vfs_under(vfs), ret);
-}
-
-static int disk_last_error(sqlite3_vfs *vfs, int bytes, char *ret)
-{
-    return vfs_under(vfs)->xGetLastError(vfs_under(vfs), bytes, ret);
-}
-
-static const char *register_before(sqlite3_vfs *real, const char *name)
-{
-    struct disk_vfs *vfs = check_calloc(1, sizeof *vfs);
-
-    vfs->real = real;
-    (void)snprintf(vfs->name, sizeof vfs->name, "%s", name);
-    vfs->base = (sqlite3_vfs){
-        .iVersion = 1,
-        .szOsFile = (int)sizeof(struct disk_file) + real->szOsFile,
-        .mxPathname = real->mxPathname,
-        .zName = vfs->name,
-        .xOpen = disk_open,
-        .xDelete = disk_delete,
-        .xAccess = disk_access,
-        .xFullPathname = disk_full_pathname,
-        .xRandomness = disk_randomness,
-        .xSleep = disk_sleep,
-        .xCurrentTime = disk_current_time,
-        .xGetLastError = disk_last_error,
-    };
-    if (sqlite3_vfs_register(&vfs->base, 0) == SQLITE_OK)
-        return vfs->name;
-    free(vfs);
-    return NULL;
 }
 
 const char *disk_vfs(const char *under)
@@ -329,13 +221,14 @@ const char *disk_vfs(const char *under)
     static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
     const char *ret = NULL;
     char name[NAME_BYTES];
-    sqlite3_vfs *real, *known;
+    sqlite3_vfs *real;
 
     CHECK(pthread_mutex_lock(&mutex) == 0);
     real = sqlite3_vfs_find(under);
     if (real != NULL && snprintf(name, sizeof name, "coord-disk-%s", real->zName) < NAME_BYTES) {
-        known = sqlite3_vfs_find(name);
-        ret = known != NULL ? known->zName : register_before(real, name);
+        if (sqlite3_vfs_find(name) != NULL ||
+            layer_register(name, real, sizeof(struct disk_file), disk_open) == SQLITE_OK)
+            ret = sqlite3_vfs_find(name)->zName;
     }
     CHECK(pthread_mutex_unlock(&mutex) == 0);
     return ret;

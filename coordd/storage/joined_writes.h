@@ -15,7 +15,7 @@
  * for full. */
 enum { JOINED_WRITES_BYTES = 120 * 1024 };
 
-/* Registers it as `name`, borrowed for ever, before `under` (NULL: SQLite's default).
+/* Registers it as `name` before `under` (NULL: SQLite's default).
  * Returns an SQLite result code. */
 int joined_writes_register(const char *name, const char *under);
 
