@@ -67,7 +67,7 @@ static void end_call(struct pass_seat *s, const struct unary_result *result)
     if (result->answered)
         resolver_confirm(s->resolver);
     else /* gRPC wraps the system's reason in three others */
-        set_why(s, strstr(result->why, "Connection refused") ? "nobody listens" : result->why);
+        set_why(s, result->refused ? "nobody listens" : result->why);
     unary_free(s->call);
     s->call = NULL;
 }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "coordd/rpc/call.h"
 #include "coordd/rpc/link.h"
 #include "coordd/rpc/tls_dial.h"
 #include "libcoord/base/avl.h"
@@ -51,8 +52,7 @@ static void link_on_greeted(struct rpc_tag *tag, bool ok)
 
 static bool is_refused(const char *details)
 {
-    /* There is no code for it; tests/rpc pins the words. */
-    return strstr(details, "Connection refused") != NULL || strstr(details, CELL_DOWN_TEXT) != NULL;
+    return rpc_failure_of(details).refused || strstr(details, CELL_DOWN_TEXT) != NULL;
 }
 
 /* Then a rejected call back is the other side of a mismatch that is logged already. */

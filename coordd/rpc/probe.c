@@ -2,7 +2,6 @@
 #define _GNU_SOURCE
 #include "coordd/rpc/probe.h"
 
-#include <grpc/byte_buffer_reader.h>
 #include <grpc/grpc.h>
 #include <netdb.h>
 #include <signal.h>
@@ -10,9 +9,8 @@
 #include <string.h>
 
 #include "coord/v1/coord.pb-c.h"
-#include "coordd/rpc/internal.h"
+#include "coordd/rpc/call.h"
 #include "coordd/rpc/tls_dial.h"
-#include "libcoord/base/check.h"
 
 struct exchange {
     const char *cell_name, *cell_id; /* borrowed; the id counts first. Both NULL: the first cell */
@@ -33,63 +31,6 @@ static grpc_byte_buffer *request_bytes(const Coord__V1__ExecuteRequest *request)
     grpc_byte_buffer *bytes = grpc_raw_byte_buffer_create(&slice, 1);
     grpc_slice_unref(slice);
     return bytes;
-}
-
-static Coord__V1__Answer *unpack_answer(grpc_byte_buffer *message)
-{
-    grpc_byte_buffer_reader reader;
-    if (message == NULL || !grpc_byte_buffer_reader_init(&reader, message))
-        return NULL;
-    grpc_slice bytes = grpc_byte_buffer_reader_readall(&reader);
-    grpc_byte_buffer_reader_destroy(&reader);
-    Coord__V1__Answer *answer =
-        coord__v1__answer__unpack(NULL, GRPC_SLICE_LENGTH(bytes), GRPC_SLICE_START_PTR(bytes));
-    grpc_slice_unref(bytes);
-    return answer;
-}
-
-static void ask(grpc_call *call, grpc_completion_queue *queue, struct exchange *x)
-{
-    grpc_metadata_array initial, trailing;
-    grpc_metadata_array_init(&initial);
-    grpc_metadata_array_init(&trailing);
-    grpc_byte_buffer *request = request_bytes(&x->request), *answer = NULL;
-    grpc_status_code status = GRPC_STATUS_UNKNOWN;
-    grpc_slice details = grpc_empty_slice();
-    grpc_op ops[6] = {
-        {.op = GRPC_OP_SEND_INITIAL_METADATA},  {.op = GRPC_OP_SEND_MESSAGE},
-        {.op = GRPC_OP_SEND_CLOSE_FROM_CLIENT}, {.op = GRPC_OP_RECV_INITIAL_METADATA},
-        {.op = GRPC_OP_RECV_MESSAGE},           {.op = GRPC_OP_RECV_STATUS_ON_CLIENT},
-    };
-    ops[1].data.send_message.send_message = request;
-    ops[3].data.recv_initial_metadata.recv_initial_metadata = &initial;
-    ops[4].data.recv_message.recv_message = &answer;
-    ops[5].data.recv_status_on_client.trailing_metadata = &trailing;
-    ops[5].data.recv_status_on_client.status = &status;
-    ops[5].data.recv_status_on_client.status_details = &details;
-    const char *cell = x->cell_id != NULL ? x->cell_id : x->cell_name;
-    grpc_metadata choice = {
-        .key = grpc_slice_from_static_string(x->cell_id != NULL ? "coord-cell" : "coord-cell-name"),
-        .value = grpc_slice_from_copied_string(cell != NULL ? cell : "")};
-    ops[0].data.send_initial_metadata.count = cell != NULL;
-    ops[0].data.send_initial_metadata.metadata = &choice;
-    CHECK(grpc_call_start_batch(call, ops, 6, NULL, NULL) == GRPC_CALL_OK);
-    /* The call's deadline ends it; no other is needed here. */
-    (void)grpc_completion_queue_next(queue, gpr_inf_future(GPR_CLOCK_MONOTONIC), NULL);
-
-    x->answer = status == GRPC_STATUS_OK ? unpack_answer(answer) : NULL;
-    (void)snprintf(x->error, sizeof x->error, "%.*s", (int)GRPC_SLICE_LENGTH(details),
-                   (const char *)GRPC_SLICE_START_PTR(details));
-    /* gRPC has no status code for it; tests/e2e/members/test_join.py pins the words. */
-    x->connected = strstr(x->error, "failed to connect") == NULL;
-    x->wrong_cell = status == GRPC_STATUS_FAILED_PRECONDITION;
-    x->unauthenticated = status == GRPC_STATUS_UNAUTHENTICATED;
-    grpc_byte_buffer_destroy(request);
-    grpc_byte_buffer_destroy(answer);
-    grpc_slice_unref(details);
-    grpc_slice_unref(choice.value);
-    grpc_metadata_array_destroy(&initial);
-    grpc_metadata_array_destroy(&trailing);
 }
 
 /* NULL: see x->error. */
@@ -115,16 +56,21 @@ static grpc_channel *open_channel(const struct address *address, struct exchange
 static void exchange_on(grpc_channel *channel, struct exchange *x)
 {
     grpc_completion_queue *queue = grpc_completion_queue_create_for_next(NULL);
-    gpr_timespec deadline = gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
-                                         gpr_time_from_millis(x->timeout_ms, GPR_TIMESPAN));
-    grpc_call *call = grpc_channel_create_call(
-        channel, NULL, GRPC_PROPAGATE_DEFAULTS, queue,
-        grpc_slice_from_static_string("/coord.v1.Coord/Execute"), NULL, deadline, NULL);
-
-    ask(call, queue, x);
-
-    grpc_call_unref(call);
-    grpc_channel_destroy(channel);
+    struct rpc_call c = {.method = "/coord.v1.Coord/Execute",
+                         .cell_key = x->cell_id != NULL ? "coord-cell" : "coord-cell-name",
+                         .cell = x->cell_id != NULL ? x->cell_id : x->cell_name,
+                         .timeout_ms = x->timeout_ms,
+                         .request = request_bytes(&x->request)};
+    struct slice answer;
+    rpc_call_start(&c, channel, queue, NULL);
+    /* The call's deadline ends it; no other is needed here. */
+    (void)grpc_completion_queue_next(queue, gpr_inf_future(GPR_CLOCK_MONOTONIC), NULL);
+    if (rpc_call_finish(&c, &answer, x->error, sizeof x->error))
+        x->answer = coord__v1__answer__unpack(NULL, answer.length, answer.data);
+    x->connected = !rpc_failure_of(x->error).unconnected;
+    x->wrong_cell = c.status == GRPC_STATUS_FAILED_PRECONDITION;
+    x->unauthenticated = c.status == GRPC_STATUS_UNAUTHENTICATED;
+    rpc_call_release(&c);
     rpc_queue_destroy(queue);
 }
 

@@ -1,11 +1,10 @@
 /* unary.c - see unary.h. */
 #include "coordd/rpc/unary.h"
 
-#include <grpc/byte_buffer_reader.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "coordd/rpc/internal.h"
+#include "coordd/rpc/call.h"
 #include "coordd/rpc/tls_dial.h"
 #include "libcoord/base/avl.h"
 #include "libcoord/base/check.h"
@@ -14,48 +13,27 @@ struct unary {
     struct rpc_tag tag;
     struct port_cell *cell; /* borrowed */
     struct address to;
-    const char *method;
-    bool ended, abandoned;
+    bool ended, answered, abandoned;
     char why[TLS_WHY_BYTES];
-    /* All owned. */
-    struct tls_dial *dial;
-    grpc_channel *channel;
-    grpc_call *call;
-    grpc_byte_buffer *request, *reply;
-    grpc_metadata_array initial, trailing;
-    grpc_status_code status;
-    grpc_slice details, answer;
+    struct tls_dial *dial; /* owned */
+    struct rpc_call out;
+    struct slice answer; /* borrowed from `out` */
 };
 
 static void destroy(struct unary *u)
 {
     tls_dial_cancel(u->dial);
-    if (u->call != NULL) {
-        grpc_call_unref(u->call);
-        grpc_channel_destroy(u->channel);
-    }
-    grpc_byte_buffer_destroy(u->request);
-    grpc_byte_buffer_destroy(u->reply);
-    grpc_metadata_array_destroy(&u->initial);
-    grpc_metadata_array_destroy(&u->trailing);
-    grpc_slice_unref(u->details);
-    grpc_slice_unref(u->answer);
+    rpc_call_release(&u->out);
     free(u);
 }
 
 static void call_ended(struct rpc_tag *tag, bool ok)
 {
     struct unary *u = container_of(tag, struct unary, tag);
-    grpc_byte_buffer_reader reader;
     (void)ok; /* a status always "succeeds" */
     u->cell->port->calls_out--;
     u->ended = true;
-    (void)snprintf(u->why, sizeof u->why, "%.*s", (int)GRPC_SLICE_LENGTH(u->details),
-                   (const char *)GRPC_SLICE_START_PTR(u->details));
-    if (u->reply != NULL && grpc_byte_buffer_reader_init(&reader, u->reply)) {
-        u->answer = grpc_byte_buffer_reader_readall(&reader);
-        grpc_byte_buffer_reader_destroy(&reader);
-    }
+    u->answered = rpc_call_finish(&u->out, &u->answer, u->why, sizeof u->why);
     if (u->abandoned)
         destroy(u);
 }
@@ -65,31 +43,10 @@ static void start_call(struct unary *u, grpc_channel *channel)
 {
     struct port *port = u->cell->port;
     char target[ADDRESS_TARGET_BYTES_MAX];
-    gpr_timespec deadline = gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
-                                         gpr_time_from_millis(UNARY_TIMEOUT_MS, GPR_TIMESPAN));
-    grpc_metadata cell = {.key = grpc_slice_from_static_string("coord-cell"),
-                          .value = grpc_slice_from_copied_string(u->cell->id_text)};
     address_target(&u->to, target, sizeof target);
-    u->channel = channel != NULL ? channel : rpc_plain_channel(target);
-    u->call =
-        grpc_channel_create_call(u->channel, NULL, GRPC_PROPAGATE_DEFAULTS, port->queue,
-                                 grpc_slice_from_static_string(u->method), NULL, deadline, NULL);
-    const grpc_op ops[] = {
-        {.op = GRPC_OP_SEND_INITIAL_METADATA,
-         .data.send_initial_metadata = {.count = 1, .metadata = &cell}},
-        {.op = GRPC_OP_SEND_MESSAGE, .data.send_message.send_message = u->request},
-        {.op = GRPC_OP_SEND_CLOSE_FROM_CLIENT},
-        {.op = GRPC_OP_RECV_INITIAL_METADATA,
-         .data.recv_initial_metadata.recv_initial_metadata = &u->initial},
-        {.op = GRPC_OP_RECV_MESSAGE, .data.recv_message.recv_message = &u->reply},
-        {.op = GRPC_OP_RECV_STATUS_ON_CLIENT,
-         .data.recv_status_on_client = {.trailing_metadata = &u->trailing,
-                                        .status = &u->status,
-                                        .status_details = &u->details}},
-    };
     port->calls_out++;
-    rpc_start_batch(u->call, ops, sizeof ops / sizeof ops[0], &u->tag);
-    grpc_slice_unref(cell.value);
+    rpc_call_start(&u->out, channel != NULL ? channel : rpc_plain_channel(target), port->queue,
+                   &u->tag);
 }
 
 static void wake(void *port)
@@ -105,11 +62,11 @@ struct unary *unary_begin(struct port_cell *cell, const struct address *to, uint
     *u = (struct unary){.tag.done = call_ended,
                         .cell = cell,
                         .to = *to,
-                        .method = method,
-                        .request = rpc_message_of(request),
-                        .status = GRPC_STATUS_UNAVAILABLE,
-                        .details = grpc_empty_slice(),
-                        .answer = grpc_empty_slice()};
+                        .out = {.method = method,
+                                .cell_key = "coord-cell",
+                                .cell = cell->id_text,
+                                .timeout_ms = UNARY_TIMEOUT_MS,
+                                .request = rpc_message_of(request)}};
     if (tls != NULL)
         u->dial = tls_dial_begin(tls, to, seat, wake, cell->port);
     else
@@ -134,10 +91,10 @@ bool unary_poll(struct unary *u, struct unary_result *ret)
     if (u->dial != NULL && tls_dial_is_done(u->dial))
         end_dial(u);
     if (u->ended)
-        *ret = (struct unary_result){
-            .answered = u->status == GRPC_STATUS_OK && u->reply != NULL,
-            .answer = slice_of(GRPC_SLICE_START_PTR(u->answer), GRPC_SLICE_LENGTH(u->answer)),
-            .why = u->why};
+        *ret = (struct unary_result){.answered = u->answered,
+                                     .refused = rpc_failure_of(u->why).refused,
+                                     .answer = u->answer,
+                                     .why = u->why};
     return u->ended;
 }
 
@@ -146,8 +103,8 @@ void unary_free(struct unary *u)
     if (u == NULL)
         return;
     u->abandoned = true;
-    if (u->call != NULL && !u->ended)
-        (void)grpc_call_cancel(u->call, NULL);
+    if (u->out.call != NULL && !u->ended)
+        (void)grpc_call_cancel(u->out.call, NULL);
     else
         destroy(u);
 }

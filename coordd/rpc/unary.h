@@ -13,6 +13,7 @@ struct unary;
 
 struct unary_result {
     bool answered;
+    bool refused;        /* nobody listens */
     struct slice answer; /* borrowed until unary_free */
     const char *why;     /* likewise; if it was not answered */
 };
