@@ -1,56 +1,9 @@
-/* engine.h - the replica that a host runs: that of Paxos, or that of a Byzantine cell.
- *
- * Each function but `refusal` is the one of coordd/replica/replica.h with the same name. */
+/* engine.h - makes the replica that a host runs. */
 #ifndef COORD_HOST_ENGINE_H
 #define COORD_HOST_ENGINE_H
 
-#include "coordd/replica/figures.h"
+#include "coordd/replica/engine.h"
 #include "coordd/settings/config.h"
-
-struct engine {
-    struct replica *paxos; /* owned; NULL in a Byzantine cell */
-
-    void (*free)(struct engine *e);
-    enum err (*load_checkpoint)(struct engine *e, uint64_t slot, struct slice about,
-                                const char **ret_why);
-    enum err (*load_record)(struct engine *e, struct slice key, struct slice value);
-    enum err (*load_checkpoint_end)(struct engine *e);
-    enum err (*load_entry)(struct engine *e, const struct log_entry *entry);
-    void (*load_positions)(struct engine *e, struct slice bytes, bool copied); /* may be NULL */
-    int (*loaded)(struct engine *e, int64_t now_ns); /* the result is as that of engine_new */
-
-    /* May be NULL. Sees each STREAM_MESSAGE before anybody else. Returns NULL, or why the
-     * principal may not send it. */
-    const char *(*refusal)(const struct replica_event *event);
-    void (*step)(struct engine *e, const struct replica_event *event, struct effects *out);
-    void (*want_checkpoint)(struct engine *e);
-    void (*report_backups)(struct engine *e, const struct backup_status *status);
-    void (*report_transport)(struct engine *e, const struct transport_status *status);
-    bool (*add_revocations)(struct engine *e, struct slice entry);
-    const struct revocations *(*revocations)(struct engine *e);
-
-    void (*view)(const struct engine *e, int64_t now_ns, struct replica_view *ret);
-    void (*figures)(const struct engine *e, struct replica_figures *ret);
-    const struct state *(*state)(const struct engine *e);
-    const struct cell_config *(*members)(const struct engine *e);
-    /* May be NULL. The key that a link to this member needs; it changes with EFFECT_MEMBERS. */
-    const uint8_t *(*key_of)(const struct engine *e, uint32_t id);
-};
-
-static inline void engine_view(const struct engine *e, int64_t now_ns, struct replica_view *ret)
-{
-    e->view(e, now_ns, ret);
-}
-
-static inline const struct state *engine_state(const struct engine *e)
-{
-    return e->state(e);
-}
-
-static inline const struct cell_config *engine_members(const struct engine *e)
-{
-    return e->members(e);
-}
 
 /* All borrowed for the call. */
 struct engine_start {

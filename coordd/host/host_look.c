@@ -5,7 +5,6 @@
 #include "coordd/host/host_inner.h"
 #include "coordd/host/vitals.h"
 #include "coordd/os/clock.h"
-#include "coordd/replica/member_admin.h"
 #include "coordd/state/acl.h"
 
 /* The listening sockets do not follow `coordctl member move`. */
@@ -18,8 +17,8 @@ static void notice_move(struct host *h)
         (void)snprintf(h->listed_at_start, sizeof h->listed_at_start, "%s", self->address);
     bool displaced = strcmp(self->address, h->listed_at_start) != 0 &&
                      strcmp(self->address, h->config->listen) != 0;
-    if (h->loaded.engine->paxos != NULL)
-        member_admin_set_displaced(h->loaded.engine->paxos, displaced);
+    if (h->loaded.engine->set_displaced != NULL)
+        h->loaded.engine->set_displaced(h->loaded.engine, displaced);
     if (displaced)
         LOG_WARNING("listen", log_text("listed", self->address),
                     log_text("bound", port_addresses(h->driver.port)->bound),
@@ -37,7 +36,7 @@ static void report_transport(struct host *h)
     h->transport.machine_context = h->driver.journal;
     if (h->reloader != NULL)
         reloader_look(h->reloader, &h->revocations, &h->transport);
-    h->loaded.engine->report_transport(h->loaded.engine, &h->transport);
+    h->loaded.engine->config->transport = &h->transport;
 }
 
 /* A restored member is easily started without the settings of the old ones. */

@@ -85,8 +85,10 @@ void figures_of_service(const struct service *sv, struct replica_figures *ret)
     }
 }
 
-void replica_figures(const struct replica *r, struct replica_figures *ret)
+void replica_figures(const struct engine *e, struct replica_figures *ret)
 {
+    const struct replica *r = replica_of(e);
+
     figures_of_service(&r->service, ret);
     ret->leads = r->service.leading;
     ret->elections = r->counts.elections;

@@ -10,7 +10,7 @@
 #include "coordd/state/state.h"
 #include "libcoord/base/histogram.h"
 
-struct replica;
+struct engine;
 struct service;
 
 struct peer_figures {
@@ -47,7 +47,7 @@ struct replica_figures {
 };
 
 /* Between steps. */
-void replica_figures(const struct replica *r, struct replica_figures *ret);
+void replica_figures(const struct engine *e, struct replica_figures *ret);
 /* The figures of clients, the state and backups. All others are set to 0. */
 void figures_of_service(const struct service *sv, struct replica_figures *ret);
 

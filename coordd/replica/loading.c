@@ -1,9 +1,10 @@
 /* loading.c - a replica at its start: the saved state first, then the log. */
 #include "coordd/replica/inner.h"
 
-enum err replica_load_checkpoint(struct replica *r, uint64_t slot, struct slice about,
+enum err replica_load_checkpoint(struct engine *e, uint64_t slot, struct slice about,
                                  const char **ret_why)
 {
+    struct replica *r = replica_of(e);
     struct checkpoint_about *c = &r->loading;
 
     *ret_why = "the checkpoint's metadata is damaged";
@@ -15,13 +16,15 @@ enum err replica_load_checkpoint(struct replica *r, uint64_t slot, struct slice 
     return ERR_OK;
 }
 
-enum err replica_load_record(struct replica *r, struct slice key, struct slice value)
+enum err replica_load_record(struct engine *e, struct slice key, struct slice value)
 {
-    return state_load_record(r->state, key, value);
+    return state_load_record(replica_of(e)->state, key, value);
 }
 
-enum err replica_load_checkpoint_end(struct replica *r)
+enum err replica_load_checkpoint_end(struct engine *e)
 {
+    struct replica *r = replica_of(e);
+
     if (state_loaded(r->state) != ERR_OK || !checkpoint_is_of(&r->snapshots, &r->loading, r->state))
         return ERR_INVALID;
     checkpoint_loaded(&r->snapshots, &r->loading);
@@ -30,18 +33,19 @@ enum err replica_load_checkpoint_end(struct replica *r)
     return ERR_OK;
 }
 
-enum err replica_load_entry(struct replica *r, const struct log_entry *entry)
+enum err replica_load_entry(struct engine *e, const struct log_entry *entry)
 {
-    enum err e = paxos_load(r->paxos, entry);
+    struct replica *r = replica_of(e);
+    enum err error = paxos_load(r->paxos, entry);
 
-    if (e == ERR_OK)
+    if (error == ERR_OK)
         replica_apply_chosen(r);
-    return e;
+    return error;
 }
 
-void replica_load_positions(struct replica *r, struct slice bytes, bool copied)
+void replica_load_positions(struct engine *e, struct slice bytes, bool copied)
 {
-    paxos_load_positions(r->paxos, bytes, copied);
+    paxos_load_positions(replica_of(e)->paxos, bytes, copied);
 }
 
 void replica_loaded(struct replica *r, int64_t now_ns)

@@ -285,8 +285,10 @@ static void prefer_leader(struct replica *r, const struct member_survey *s)
 
 /* ---- a leader that was moved but not restarted ---- */
 
-void member_admin_set_displaced(struct replica *r, bool displaced)
+void member_admin_set_displaced(struct engine *e, bool displaced)
 {
+    struct replica *r = replica_of(e);
+
     r->admin.displaced = displaced;
     r->admin.due_ns = 0;
 }

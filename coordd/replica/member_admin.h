@@ -10,6 +10,7 @@
 
 #include "coordd/replica/member_policy.h"
 
+struct engine;
 struct replica;
 struct paxos_event;
 
@@ -43,7 +44,7 @@ void member_admin_asked(struct replica *r);
 /* At any member; either id may be 0. */
 void member_admin_leader_changed(struct replica *r, uint32_t before, uint32_t now);
 /* From the host, which knows where it listens. A displaced leader hands over. */
-void member_admin_set_displaced(struct replica *r, bool displaced);
+void member_admin_set_displaced(struct engine *e, bool displaced);
 
 void member_admin_begin_leading(struct replica *r);
 void member_admin_tick(struct replica *r);

@@ -54,6 +54,7 @@ enum err replica_new(const struct replica_config *config, const struct replica_d
         return ERR_INVALID;
     r = check_calloc(1, sizeof *r);
     r->config = *config;
+    r->engine.config = &r->config;
     r->config.epoch = paxos_members(paxos)->epoch;
     if (r->config.version == NULL)
         r->config.version = "";
@@ -91,11 +92,6 @@ void replica_free(struct replica *r)
 }
 
 /* ---- what others ask ---- */
-
-void replica_report_transport(struct replica *r, const struct transport_status *status)
-{
-    r->config.transport = status;
-}
 
 const struct state *replica_state(const struct replica *r)
 {
@@ -288,7 +284,7 @@ static void peer_message(struct replica *r, const struct replica_event *e)
         if (known && message.kind == MESSAGE_STATE_HASH)
             divergence_message(r, envelope.from, &message);
         else if (known && message.kind == MESSAGE_REVOCATIONS)
-            (void)replica_add_revocations(r, blob_slice(message.records));
+            (void)replica_add_revocations(&r->engine, blob_slice(message.records));
         else if (known)
             saving_message(r, envelope.from, &message);
         message_release(&message);

@@ -22,7 +22,19 @@
 #include "coordd/contract/view.h"
 #include "libcoord/base/err.h"
 
+struct engine;
 struct replica;
+
+/* A replica begins with its engine (coordd/replica/engine.h). */
+static inline struct engine *replica_engine(struct replica *r)
+{
+    return (struct engine *)r;
+}
+
+static inline struct replica *replica_of(const struct engine *e)
+{
+    return (struct replica *)(uintptr_t)e;
+}
 
 /* ERR_INVALID if the configuration is not sound; *ret_why is then a constant
  * that names the field. */
@@ -37,16 +49,16 @@ void replica_free(struct replica *r);
  * replica without a checkpoint at or above its log's floor has lost its state: it
  * keeps its promise and its log, applies and leads nothing, and is brought up by the
  * others. */
-MUST_USE enum err replica_load_checkpoint(struct replica *r, uint64_t slot, struct slice about,
+MUST_USE enum err replica_load_checkpoint(struct engine *e, uint64_t slot, struct slice about,
                                           const char **ret_why);
-MUST_USE enum err replica_load_record(struct replica *r, struct slice key, struct slice value);
-MUST_USE enum err replica_load_checkpoint_end(struct replica *r);
+MUST_USE enum err replica_load_record(struct engine *e, struct slice key, struct slice value);
+MUST_USE enum err replica_load_checkpoint_end(struct engine *e);
 /* Then the log behind max(checkpoint, floor). ERR_INVALID if the entry does not join on to the one
  * before (the log has a gap). */
-MUST_USE enum err replica_load_entry(struct replica *r, const struct log_entry *entry);
+MUST_USE enum err replica_load_entry(struct engine *e, const struct log_entry *entry);
 /* The bytes of the last EFFECT_SAVE_POSITIONS, if any; `copied`: the directory has been copied
  * since. */
-void replica_load_positions(struct replica *r, struct slice bytes, bool copied);
+void replica_load_positions(struct engine *e, struct slice bytes, bool copied);
 void replica_loaded(struct replica *r, int64_t now_ns);
 
 /* One event. *out is cleared first. Cannot fail. */
@@ -55,17 +67,14 @@ void replica_step(struct replica *r, const struct replica_event *event, struct e
 void replica_view(const struct replica *r, int64_t now_ns, struct replica_view *ret);
 
 /* Between steps. The next step begins a checkpoint, unless one holds all that is applied. */
-void replica_want_checkpoint(struct replica *r);
-/* Borrowed; it may change between steps. */
-void replica_report_backups(struct replica *r, const struct backup_status *status);
-void replica_report_transport(struct replica *r, const struct transport_status *status);
+void replica_want_checkpoint(struct engine *e);
 
 struct revocations;
 /* Between steps, and a step should follow. The entry (coordd/state/revocations.h) is copied and
  * goes to the whole cell. False: there is no room for it. */
-bool replica_add_revocations(struct replica *r, struct slice entry);
+bool replica_add_revocations(struct engine *e, struct slice entry);
 /* All lists that this replica knows; borrowed until the next call or step. */
-const struct revocations *replica_revocations(struct replica *r);
+const struct revocations *replica_revocations(struct engine *e);
 
 struct state;
 struct paxos;

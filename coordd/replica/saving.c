@@ -94,14 +94,11 @@ static void cut(struct replica *r)
         paxos_step(r->paxos, &e, &r->owed);
 }
 
-void replica_want_checkpoint(struct replica *r)
+void replica_want_checkpoint(struct engine *e)
 {
-    checkpoint_want(&r->snapshots, paxos_applied(r->paxos), paxos_applied(r->paxos));
-}
+    struct replica *r = replica_of(e);
 
-void replica_report_backups(struct replica *r, const struct backup_status *status)
-{
-    r->config.backups = status;
+    checkpoint_want(&r->snapshots, paxos_applied(r->paxos), paxos_applied(r->paxos));
 }
 
 /* ---- transfers ---- */

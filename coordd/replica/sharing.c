@@ -6,8 +6,9 @@
 #include "coordd/replica/inner.h"
 #include "coordd/replica/peer_codec.h"
 
-bool replica_add_revocations(struct replica *r, struct slice entry)
+bool replica_add_revocations(struct engine *e, struct slice entry)
 {
+    struct replica *r = replica_of(e);
     enum revocation_verdict verdict =
         revocations_add(&r->sharing.known, entry, state_time_ms(r->state), NULL);
 
@@ -21,11 +22,13 @@ static void read_state(struct replica *r)
     const struct revocations *stored = state_revocations(r->state);
 
     for (uint32_t i = 0; i < stored->count; i++)
-        (void)replica_add_revocations(r, stored->list[i]->entry);
+        (void)replica_add_revocations(&r->engine, stored->list[i]->entry);
 }
 
-const struct revocations *replica_revocations(struct replica *r)
+const struct revocations *replica_revocations(struct engine *e)
 {
+    struct replica *r = replica_of(e);
+
     if (r->sharing.known.changes == 0)
         read_state(r); /* before the first step */
     return &r->sharing.known;
@@ -112,7 +115,7 @@ void sharing_step(struct replica *r)
         s->state_changes = state_changes;
         s->look_at_ns = 0;
         /* The next start must know the list before it has heard which entries are chosen. */
-        replica_want_checkpoint(r);
+        replica_want_checkpoint(&r->engine);
     }
     if (r->now_ns < s->look_at_ns)
         return;

@@ -270,14 +270,15 @@ static void load_checkpoint(struct cell *c)
 
     if (image == NULL)
         return;
-    DEMAND(replica_load_checkpoint(c->replica, image->slot, blob_slice(image->about), &why) ==
-           ERR_OK);
+    DEMAND(replica_load_checkpoint(replica_engine(c->replica), image->slot,
+                                   blob_slice(image->about), &why) == ERR_OK);
     for (struct avl_node *at = avl_first(&image->records); at != NULL; at = avl_next(at)) {
         const struct image_record *record = container_of(at, struct image_record, by_key);
 
-        DEMAND(replica_load_record(c->replica, record->key, record->value) == ERR_OK);
+        DEMAND(replica_load_record(replica_engine(c->replica), record->key, record->value) ==
+               ERR_OK);
     }
-    DEMAND(replica_load_checkpoint_end(c->replica) == ERR_OK);
+    DEMAND(replica_load_checkpoint_end(replica_engine(c->replica)) == ERR_OK);
 }
 
 /* The log is loaded behind it. */
@@ -296,7 +297,7 @@ static void start(struct cell *c)
     DEMAND(replica_new(&c->config, &c->durable, &c->replica, &why) == ERR_OK);
     load_checkpoint(c);
     for (uint32_t i = (uint32_t)base_of(c); i < c->rows_count; i++)
-        DEMAND(replica_load_entry(c->replica, &c->rows[i]) == ERR_OK);
+        DEMAND(replica_load_entry(replica_engine(c->replica), &c->rows[i]) == ERR_OK);
     replica_loaded(c->replica, c->now_ns);
     memset(c->streams, 0, sizeof c->streams);
     cell_step(c, (struct replica_event){.kind = REPLICA_EVENT_TIME});

@@ -184,7 +184,7 @@ int liar_new(const struct engine_start *start, struct engine **ret)
     if (status != COORDD_EXIT_OK || liar_plan[start->config->self] == 0)
         return status;
     l->honest = **ret;
-    l->replica = byzantine_server_of(*ret)->replica;
+    l->replica = bft_replica_of(*ret);
     l->self = start->config->self - 1;
     l->lies = liar_plan[start->config->self];
     prng_init(&l->random, start->config->seed);

@@ -103,7 +103,7 @@ static void start(struct bench *b)
     }
     CHECK(replica_new(&config, &b->durable, &b->replica, &why) == ERR_OK);
     for (int i = 0; i < BENCH_ROWS_MAX && b->rows[i].value != NULL; i++)
-        CHECK(replica_load_entry(b->replica, &b->rows[i]) == ERR_OK);
+        CHECK(replica_load_entry(replica_engine(b->replica), &b->rows[i]) == ERR_OK);
     replica_loaded(b->replica, b->now_ns);
     step(b, &e);
 }

@@ -184,14 +184,15 @@ enum err cell_load_saved(const struct image *image, struct replica *r)
 
     if (image == NULL)
         return ERR_OK;
-    if (replica_load_checkpoint(r, image->slot, blob_slice(image->about), &why) != ERR_OK)
+    if (replica_load_checkpoint(replica_engine(r), image->slot, blob_slice(image->about), &why) !=
+        ERR_OK)
         return ERR_INVALID;
     for (struct avl_node *at = avl_first(&image->records); at != NULL; at = avl_next(at)) {
         const struct image_record *record = container_of(at, struct image_record, by_key);
 
-        CHECK(replica_load_record(r, record->key, record->value) == ERR_OK);
+        CHECK(replica_load_record(replica_engine(r), record->key, record->value) == ERR_OK);
     }
-    return replica_load_checkpoint_end(r);
+    return replica_load_checkpoint_end(replica_engine(r));
 }
 
 struct replica_config cell_config(const struct cell *c, int i)
@@ -218,7 +219,7 @@ void cell_start(struct cell *c, int i)
     CHECK(cell_load_saved(m->saver.durable, m->replica) == ERR_OK);
     slot = saver_slot(&m->saver) > m->durable.floor ? saver_slot(&m->saver) : m->durable.floor;
     for (; slot < m->durable.last_slot; slot++)
-        CHECK(replica_load_entry(m->replica, &m->rows[slot]) == ERR_OK);
+        CHECK(replica_load_entry(replica_engine(m->replica), &m->rows[slot]) == ERR_OK);
     replica_loaded(m->replica, c->now_ns);
     m->applied = 0;
     cell_step(c, i, &e);

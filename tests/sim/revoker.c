@@ -41,7 +41,7 @@ static void offer(struct sim *s, struct server *n)
     revocation_encode(&entry, series, rank, UINT64_MAX, slice_of_string("list"));
     s->journal.counts[COUNT_REVOCATION_LISTS]++;
     journal_trace(&s->journal, "%" PRIu32 " reads list %d of CA %d", n->id, rank[0], series[0]);
-    (void)replica_add_revocations(n->replica, buffer_slice(&entry));
+    (void)replica_add_revocations(replica_engine(n->replica), buffer_slice(&entry));
     buffer_release(&entry);
     server_take(n, &(struct server_input){.kind = REPLICA_EVENT_TIME});
 }
@@ -75,8 +75,8 @@ bool revoker_is_done(const struct sim *s, char *why, size_t why_bytes)
         first = first == NULL ? n : first;
         bool stores = replica_members(n->replica)->level >= LEVEL_BOUNDS;
         for (uint8_t series = 0; series < REVOKER_SERIES; series++) {
-            uint8_t known = rank_in(replica_revocations(n->replica), series);
-            uint8_t others = rank_in(replica_revocations(first->replica), series);
+            uint8_t known = rank_in(replica_revocations(replica_engine(n->replica)), series);
+            uint8_t others = rank_in(replica_revocations(replica_engine(first->replica)), series);
             if (known == others && known >= s->revoker.stored[series] &&
                 stored_rank(n, series) == (stores ? known : 0))
                 continue;

@@ -12,13 +12,13 @@ static bool load_checkpoint(struct server *n)
     const char *why = "a record does not fit";
     if (image == NULL)
         return true;
-    bool good =
-        replica_load_checkpoint(n->replica, image->slot, blob_slice(image->about), &why) == ERR_OK;
+    bool good = replica_load_checkpoint(replica_engine(n->replica), image->slot,
+                                        blob_slice(image->about), &why) == ERR_OK;
     for (struct avl_node *at = avl_first(&image->records); good && at != NULL; at = avl_next(at)) {
         const struct image_record *r = container_of(at, struct image_record, by_key);
-        good = replica_load_record(n->replica, r->key, r->value) == ERR_OK;
+        good = replica_load_record(replica_engine(n->replica), r->key, r->value) == ERR_OK;
     }
-    good = good && replica_load_checkpoint_end(n->replica) == ERR_OK;
+    good = good && replica_load_checkpoint_end(replica_engine(n->replica)) == ERR_OK;
     if (!good)
         journal_fail(&n->sim->journal, VERDICT_SAFETY,
                      "member %" PRIu32 " cannot load its own checkpoint of slot %" PRIu64 ": %s",
@@ -60,7 +60,7 @@ static bool load_paxos(struct server *n)
         base = n->disk.rows_count; /* none of them is there */
     for (uint64_t slot = base + 1; slot <= n->disk.rows_count; slot++) {
         const struct log_entry *row = disk_row(&n->disk, slot);
-        if (row == NULL || replica_load_entry(n->replica, row) != ERR_OK) {
+        if (row == NULL || replica_load_entry(replica_engine(n->replica), row) != ERR_OK) {
             journal_fail(&s->journal, VERDICT_SAFETY,
                          "member %" PRIu32 " cannot load slot %" PRIu64 " of its own log", n->id,
                          slot);
@@ -71,7 +71,7 @@ static bool load_paxos(struct server *n)
                   n->disk.rows_count, n->disk.durable.promised);
     journal_mix(&s->journal, 1, n->id);
     if (n->positions != NULL)
-        replica_load_positions(n->replica, blob_slice(n->positions), false);
+        replica_load_positions(replica_engine(n->replica), blob_slice(n->positions), false);
     replica_loaded(n->replica, clock_local(&n->clock, s->now_ns));
     server_list_peers(n);
     return true;

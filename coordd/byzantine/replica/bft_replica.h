@@ -60,7 +60,19 @@ struct bft_replica_config {
     struct bft_key founders[BFT_MEMBERS]; /* the keys of the first term, member 1 first */
 };
 
+struct engine;
 struct bft_replica;
+
+/* A replica begins with its engine (coordd/replica/engine.h). */
+static inline struct engine *bft_replica_engine(struct bft_replica *r)
+{
+    return (struct engine *)r;
+}
+
+static inline struct bft_replica *bft_replica_of(const struct engine *e)
+{
+    return (struct bft_replica *)(uintptr_t)e;
+}
 
 /* config->members must be the five members. durable->items are copied. A machine that replaces
  * another has a `joined_slot` in the list of durable->record, and its own key among the founders.
@@ -71,12 +83,11 @@ MUST_USE enum err bft_replica_new(const struct replica_config *config,
                                   const char **ret_why);
 void bft_replica_free(struct bft_replica *r);
 
-MUST_USE enum err bft_replica_load_checkpoint(struct bft_replica *r, uint64_t slot,
-                                              struct slice about, const char **ret_why);
-MUST_USE enum err bft_replica_load_record(struct bft_replica *r, struct slice key,
-                                          struct slice value);
-MUST_USE enum err bft_replica_load_checkpoint_end(struct bft_replica *r);
-MUST_USE enum err bft_replica_load_entry(struct bft_replica *r, const struct log_entry *entry);
+MUST_USE enum err bft_replica_load_checkpoint(struct engine *e, uint64_t slot, struct slice about,
+                                              const char **ret_why);
+MUST_USE enum err bft_replica_load_record(struct engine *e, struct slice key, struct slice value);
+MUST_USE enum err bft_replica_load_checkpoint_end(struct engine *e);
+MUST_USE enum err bft_replica_load_entry(struct engine *e, const struct log_entry *entry);
 /* If the stored items are damaged, the first step has an EFFECT_HALT. */
 void bft_replica_loaded(struct bft_replica *r, int64_t now_ns);
 
@@ -86,22 +97,19 @@ void bft_replica_step(struct bft_replica *r, const struct replica_event *event,
 /* `ballot` is the view. `serving` and `led`: it takes part in links, and its view is open. */
 void bft_replica_view(const struct bft_replica *r, int64_t now_ns, struct replica_view *ret);
 struct replica_figures;
-void bft_replica_figures(const struct bft_replica *r, struct replica_figures *ret);
+void bft_replica_figures(const struct engine *e, struct replica_figures *ret);
 
-void bft_replica_want_checkpoint(struct bft_replica *r);
-void bft_replica_report_backups(struct bft_replica *r, const struct backup_status *status);
-void bft_replica_report_transport(struct bft_replica *r, const struct transport_status *status);
+void bft_replica_want_checkpoint(struct engine *e);
 
 struct revocations;
 /* The list stays on this server: a liar must not revoke certificates at the others. */
-bool bft_replica_add_revocations(struct bft_replica *r, struct slice entry);
-const struct revocations *bft_replica_revocations(struct bft_replica *r);
+bool bft_replica_add_revocations(struct engine *e, struct slice entry);
+const struct revocations *bft_replica_revocations(struct engine *e);
 
 /* Borrowed until the next step, for inspection only. */
 struct state;
 const struct state *bft_replica_state(const struct bft_replica *r);
 const struct cell_config *bft_replica_members(const struct bft_replica *r);
-const struct bft_key *bft_replica_keys(const struct bft_replica *r); /* five, of the present term */
 /* The host must link only with the owners of these five keys. They change with EFFECT_MEMBERS. */
 const struct bft_key *bft_replica_peers(const struct bft_replica *r);
 const struct bft_term *bft_replica_term(const struct bft_replica *r);

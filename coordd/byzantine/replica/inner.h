@@ -19,6 +19,7 @@
 #include "coordd/byzantine/replica/catch_up.h"
 #include "coordd/byzantine/replica/input.h"
 #include "coordd/byzantine/replica/succession.h"
+#include "coordd/replica/engine.h"
 #include "coordd/service/link.h"
 #include "coordd/snapshot/snapshots.h"
 #include "coordd/state/revocations.h"
@@ -109,6 +110,7 @@ struct status_room {
 };
 
 struct bft_replica {
+    struct engine engine; /* first */
     struct replica_config config;
     struct bft_replica_config bft_config;
     uint32_t self; /* from 0 */

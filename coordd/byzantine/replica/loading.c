@@ -94,6 +94,7 @@ enum err bft_replica_new(const struct replica_config *config,
     }
     r = check_calloc(1, sizeof *r);
     r->config = *config;
+    r->engine.config = &r->config;
     r->config.version = config->version != NULL ? config->version : "";
     r->config.state_encoding = STATE_ENCODING;
     r->config.distrusts_clocks = false; /* reads never rest on a clock */
@@ -143,9 +144,11 @@ void bft_replica_free(struct bft_replica *r)
 
 /* ---- the checkpoint ---- */
 
-enum err bft_replica_load_checkpoint(struct bft_replica *r, uint64_t slot, struct slice about,
+enum err bft_replica_load_checkpoint(struct engine *e, uint64_t slot, struct slice about,
                                      const char **ret_why)
 {
+    struct bft_replica *r = bft_replica_of(e);
+
     if (!checkpoint_read_about(about, &r->loading) || r->loading.slot != slot) {
         *ret_why = "the checkpoint's metadata is damaged";
         return ERR_INVALID;
@@ -154,13 +157,15 @@ enum err bft_replica_load_checkpoint(struct bft_replica *r, uint64_t slot, struc
     return ERR_OK;
 }
 
-enum err bft_replica_load_record(struct bft_replica *r, struct slice key, struct slice value)
+enum err bft_replica_load_record(struct engine *e, struct slice key, struct slice value)
 {
-    return state_load_record(r->state, key, value);
+    return state_load_record(bft_replica_of(e)->state, key, value);
 }
 
-enum err bft_replica_load_checkpoint_end(struct bft_replica *r)
+enum err bft_replica_load_checkpoint_end(struct engine *e)
 {
+    struct bft_replica *r = bft_replica_of(e);
+
     if (state_loaded(r->state) != ERR_OK ||
         !checkpoint_is_of(&r->snapshots, &r->loading, r->state) || !adopt_term(r))
         return ERR_INVALID;
@@ -172,8 +177,10 @@ enum err bft_replica_load_checkpoint_end(struct bft_replica *r)
 
 /* ---- the log ---- */
 
-enum err bft_replica_load_entry(struct bft_replica *r, const struct log_entry *entry)
+enum err bft_replica_load_entry(struct engine *e, const struct log_entry *entry)
 {
+    struct bft_replica *r = bft_replica_of(e);
+
     found_unless_loaded(r);
     return r->applied < r->storing.floor || apply_entry(r, entry) ? ERR_OK : ERR_INVALID;
 }

@@ -96,30 +96,24 @@ void bft_replica_step(struct bft_replica *r, const struct replica_event *event, 
 
 /* ---- what the host asks between steps ---- */
 
-void bft_replica_want_checkpoint(struct bft_replica *r)
+void bft_replica_want_checkpoint(struct engine *e)
 {
+    struct bft_replica *r = bft_replica_of(e);
+
     checkpoint_want(&r->snapshots, r->applied, r->applied);
 }
 
-void bft_replica_report_backups(struct bft_replica *r, const struct backup_status *status)
+bool bft_replica_add_revocations(struct engine *e, struct slice entry)
 {
-    r->config.backups = status;
-}
+    struct bft_replica *r = bft_replica_of(e);
 
-void bft_replica_report_transport(struct bft_replica *r, const struct transport_status *status)
-{
-    r->config.transport = status;
-}
-
-bool bft_replica_add_revocations(struct bft_replica *r, struct slice entry)
-{
     return revocations_add(&r->revocations, entry, state_time_ms(r->state), NULL) !=
            REVOCATION_NO_ROOM;
 }
 
-const struct revocations *bft_replica_revocations(struct bft_replica *r)
+const struct revocations *bft_replica_revocations(struct engine *e)
 {
-    return &r->revocations;
+    return &bft_replica_of(e)->revocations;
 }
 
 const struct state *bft_replica_state(const struct bft_replica *r)
@@ -130,11 +124,6 @@ const struct state *bft_replica_state(const struct bft_replica *r)
 const struct cell_config *bft_replica_members(const struct bft_replica *r)
 {
     return &r->host.members;
-}
-
-const struct bft_key *bft_replica_keys(const struct bft_replica *r)
-{
-    return r->term.keys;
 }
 
 const struct bft_key *bft_replica_peers(const struct bft_replica *r)

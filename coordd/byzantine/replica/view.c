@@ -58,8 +58,9 @@ void bft_replica_view(const struct bft_replica *r, int64_t now_ns, struct replic
     state_hash(r->state, ret->state_hash);
 }
 
-void bft_replica_figures(const struct bft_replica *r, struct replica_figures *ret)
+void bft_replica_figures(const struct engine *e, struct replica_figures *ret)
 {
+    const struct bft_replica *r = bft_replica_of(e);
     struct bft_status s = bft_replica_agreement(r);
     uint32_t alive = alive_members(r);
 
@@ -67,7 +68,9 @@ void bft_replica_figures(const struct bft_replica *r, struct replica_figures *re
     ret->leads = is_open(&s) && bft_leader_of(s.view) == r->self;
     ret->epoch = r->host.members.epoch;
     ret->level = r->host.members.level;
-    ret->elections = s.view;
+    ret->byzantine = true;
+    ret->elections = ret->view = s.view;
+    ret->liars = s.convicted;
     ret->leader_changes = r->views_count;
     ret->checkpoints = r->storing.checkpoints_count;
     ret->snapshots = r->catch_up.fetching.installed_count;

@@ -62,7 +62,7 @@ struct backups *backups_new(struct driver *driver, const struct store *store,
     b->download = backup_download_new(&b->host);
     driver->intercept = intercept;
     driver->intercept_context = b;
-    driver->engine->report_backups(driver->engine, &b->status);
+    driver->engine->config->backups = &b->status;
     if (config->backup.dir[0] == '\0')
         return b;
     b->schedule = backup_schedule_new(&b->host, &config->backup);
@@ -77,7 +77,7 @@ void backups_free(struct backups *b)
     if (b == NULL)
         return;
     b->host.driver->intercept = NULL;
-    b->host.driver->engine->report_backups(b->host.driver->engine, NULL);
+    b->host.driver->engine->config->backups = NULL;
     backup_schedule_free(b->schedule);
     backup_download_free(b->download);
     free(b);

@@ -236,18 +236,20 @@ static void load(struct machine *m)
     const char *why;
 
     if (image != NULL) {
-        CHECK(bft_replica_load_checkpoint(m->replica, image->slot, blob_slice(image->about),
-                                          &why) == ERR_OK);
+        CHECK(bft_replica_load_checkpoint(bft_replica_engine(m->replica), image->slot,
+                                          blob_slice(image->about), &why) == ERR_OK);
         for (struct avl_node *at = avl_first(&image->records); at != NULL; at = avl_next(at)) {
             const struct image_record *record = container_of(at, struct image_record, by_key);
 
-            CHECK(bft_replica_load_record(m->replica, record->key, record->value) == ERR_OK);
+            CHECK(bft_replica_load_record(bft_replica_engine(m->replica), record->key,
+                                          record->value) == ERR_OK);
         }
-        CHECK(bft_replica_load_checkpoint_end(m->replica) == ERR_OK);
+        CHECK(bft_replica_load_checkpoint_end(bft_replica_engine(m->replica)) == ERR_OK);
     }
     for (uint64_t slot = saver_slot(&m->saver) + 1; slot <= m->disk.rows_count; slot++)
         CHECK(slot <= m->disk.durable.floor ||
-              bft_replica_load_entry(m->replica, disk_row(&m->disk, slot)) == ERR_OK);
+              bft_replica_load_entry(bft_replica_engine(m->replica), disk_row(&m->disk, slot)) ==
+                  ERR_OK);
 }
 
 void machine_start(struct fleet *f, struct machine *m)

@@ -225,14 +225,14 @@ static void load_checkpoint(struct solo *s, const struct image *image)
 {
     const char *why;
 
-    CHECK(bft_replica_load_checkpoint(s->replica, image->slot, blob_slice(image->about), &why) ==
-          ERR_OK);
+    CHECK(bft_replica_load_checkpoint(bft_replica_engine(s->replica), image->slot,
+                                      blob_slice(image->about), &why) == ERR_OK);
     for (struct avl_node *at = avl_first(&image->records); at != NULL; at = avl_next(at)) {
         const struct image_record *r = container_of(at, struct image_record, by_key);
 
-        CHECK(bft_replica_load_record(s->replica, r->key, r->value) == ERR_OK);
+        CHECK(bft_replica_load_record(bft_replica_engine(s->replica), r->key, r->value) == ERR_OK);
     }
-    CHECK(bft_replica_load_checkpoint_end(s->replica) == ERR_OK);
+    CHECK(bft_replica_load_checkpoint_end(bft_replica_engine(s->replica)) == ERR_OK);
 }
 
 static void start(struct solo *s)
@@ -249,7 +249,8 @@ static void start(struct solo *s)
     if (s->saver.durable != NULL)
         load_checkpoint(s, s->saver.durable);
     for (uint64_t slot = saver_slot(&s->saver) + 1; slot <= s->disk.rows_count; slot++)
-        CHECK(bft_replica_load_entry(s->replica, disk_row(&s->disk, slot)) == ERR_OK);
+        CHECK(bft_replica_load_entry(bft_replica_engine(s->replica), disk_row(&s->disk, slot)) ==
+              ERR_OK);
     bft_replica_loaded(s->replica, s->now_ns);
     solo_pass(s, 0);
 }
@@ -271,7 +272,7 @@ struct solo *solo_new(void)
 void solo_restart(struct solo *s, bool from_checkpoint)
 {
     if (from_checkpoint) {
-        bft_replica_want_checkpoint(s->replica);
+        bft_replica_want_checkpoint(bft_replica_engine(s->replica));
         solo_pass(s, 0);
     }
     bft_replica_free(s->replica);

@@ -24,20 +24,21 @@ static bool load(struct server *n, struct bft_replica *r)
     bool good = true;
 
     if (image != NULL) {
-        good =
-            bft_replica_load_checkpoint(r, image->slot, blob_slice(image->about), &why) == ERR_OK;
+        good = bft_replica_load_checkpoint(bft_replica_engine(r), image->slot,
+                                           blob_slice(image->about), &why) == ERR_OK;
         for (struct avl_node *at = avl_first(&image->records); good && at; at = avl_next(at)) {
             const struct image_record *record = container_of(at, struct image_record, by_key);
 
-            good = bft_replica_load_record(r, record->key, record->value) == ERR_OK;
+            good = bft_replica_load_record(bft_replica_engine(r), record->key, record->value) ==
+                   ERR_OK;
         }
-        good = good && bft_replica_load_checkpoint_end(r) == ERR_OK;
+        good = good && bft_replica_load_checkpoint_end(bft_replica_engine(r)) == ERR_OK;
     } else if (n->sim->swarm.history_bytes != 0) {
         limit_history(bft_replica_state(r), n->sim->swarm.history_bytes);
     }
     for (uint64_t slot = saver_slot(&n->saver) + 1; good && slot <= n->disk.rows_count; slot++)
         good = slot <= n->disk.durable.floor ||
-               bft_replica_load_entry(r, disk_row(&n->disk, slot)) == ERR_OK;
+               bft_replica_load_entry(bft_replica_engine(r), disk_row(&n->disk, slot)) == ERR_OK;
     return good;
 }
 

@@ -1,0 +1,56 @@
+/* engine.h - a replica as its host sees it: that of Paxos, or that of a Byzantine cell.
+ *
+ * Each replica begins with this table. replica.h describes the functions of the same names. */
+#ifndef COORD_REPLICA_ENGINE_H
+#define COORD_REPLICA_ENGINE_H
+
+#include "coordd/replica/figures.h"
+#include "coordd/replica/replica.h"
+
+struct engine {
+    /* The replica's own. Between steps the host may set `backups` and `transport`. */
+    struct replica_config *config;
+    void *context; /* of whoever made the replica */
+
+    void (*free)(struct engine *e);
+    enum err (*load_checkpoint)(struct engine *e, uint64_t slot, struct slice about,
+                                const char **ret_why);
+    enum err (*load_record)(struct engine *e, struct slice key, struct slice value);
+    enum err (*load_checkpoint_end)(struct engine *e);
+    enum err (*load_entry)(struct engine *e, const struct log_entry *entry);
+    void (*load_positions)(struct engine *e, struct slice bytes, bool copied); /* may be NULL */
+    int (*loaded)(struct engine *e, int64_t now_ns); /* returns an exit status */
+
+    /* May be NULL. Sees each STREAM_MESSAGE before anybody else. Returns NULL, or why the
+     * principal may not send it. */
+    const char *(*refusal)(const struct replica_event *event);
+    void (*step)(struct engine *e, const struct replica_event *event, struct effects *out);
+    void (*want_checkpoint)(struct engine *e);
+    void (*set_displaced)(struct engine *e, bool displaced); /* may be NULL */
+    bool (*add_revocations)(struct engine *e, struct slice entry);
+    const struct revocations *(*revocations)(struct engine *e);
+
+    void (*view)(const struct engine *e, int64_t now_ns, struct replica_view *ret);
+    void (*figures)(const struct engine *e, struct replica_figures *ret);
+    const struct state *(*state)(const struct engine *e);
+    const struct cell_config *(*members)(const struct engine *e);
+    /* May be NULL. The key that a link to this member needs; it changes with EFFECT_MEMBERS. */
+    const uint8_t *(*key_of)(const struct engine *e, uint32_t id);
+};
+
+static inline void engine_view(const struct engine *e, int64_t now_ns, struct replica_view *ret)
+{
+    e->view(e, now_ns, ret);
+}
+
+static inline const struct state *engine_state(const struct engine *e)
+{
+    return e->state(e);
+}
+
+static inline const struct cell_config *engine_members(const struct engine *e)
+{
+    return e->members(e);
+}
+
+#endif
