@@ -42,8 +42,8 @@ static void report_transport(struct host *h)
 /* A restored member is easily started without the settings of the old ones. */
 static void warn_if_exposed(struct host *h)
 {
-    bool exposed = h->config->tls.mode != TLS_REQUIRE && !host_identity(h)->byzantine &&
-                   acl_any(engine_state(h->loaded.engine));
+    bool exposed =
+        port_tls_mode(h->driver.port) != TLS_REQUIRE && acl_any(engine_state(h->loaded.engine));
     if (exposed && !h->exposed)
         LOG_WARNING("tls",
                     log_text("text", "the state has access lists, but this member accepts "

@@ -73,6 +73,7 @@ void port_flush(struct port *port);
 /* Those that count towards connections_max. */
 uint32_t port_client_connections(const struct port *port);
 uint32_t port_client_connections_max(const struct port *port);
+enum tls_mode port_tls_mode(const struct port *port);
 /* Accepted TCP connections without TLS, those of members included. */
 uint32_t port_plain_connections(const struct port *port);
 /* Those of a principal, for transport_status. */

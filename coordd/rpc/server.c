@@ -368,3 +368,8 @@ uint32_t port_connections_of(const void *port, const char *principal)
 {
     return connections_of(&((const struct port *)port)->counts, principal);
 }
+
+enum tls_mode port_tls_mode(const struct port *port)
+{
+    return tls_mode(port->admission.tls);
+}
