@@ -72,7 +72,7 @@ int restore_run(const struct epoch_config *config, const struct store_options *s
     if (status != COORDD_EXIT_OK)
         return status;
     const char *unusable = salvage_init(&n.salvage, state, backup_file_info(file)->about);
-    if (state_term(state).length > 0)
+    if (state_key_set(state).length > 0)
         status = say_error(COORDD_EXIT_MISMATCH,
                            "%s is a backup of a Byzantine cell; restore it with --byzantine",
                            config->file);

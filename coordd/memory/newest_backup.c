@@ -74,7 +74,7 @@ static bool load(const struct serve_config *config, const char *name, struct new
     (void)snprintf(ret->path, sizeof ret->path, "%s/%.*s", config->backup.dir,
                    BACKUP_PREFIX_BYTES + 32, name);
     if (verify_open_backup(ret->path, "verify", &ret->file, &ret->state, why) == STORE_OK &&
-        state_term(ret->state).length == 0 &&
+        state_key_set(ret->state).length == 0 &&
         memcmp(backup_file_info(ret->file)->cell, config->cell, sizeof config->cell) == 0)
         return true;
     LOG_ERROR("backup", log_text("file", ret->path), log_text("text", why),

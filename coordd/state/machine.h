@@ -80,7 +80,7 @@ struct state {
 
 static inline bool is_byzantine(const struct state *s)
 {
-    return s->links.term.length != 0;
+    return s->links.key_set.length != 0;
 }
 
 static inline bool has_acls(const struct state *s)

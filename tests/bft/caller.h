@@ -29,7 +29,7 @@ struct input caller_attaching(struct caller *c);
 struct input caller_asking(struct caller *c, Coord__V1__Request *requests, size_t count);
 /* Sends it as its client would; an Open or Attach on a new stream. */
 void caller_send(struct caller *c, const struct input *in);
-/* Four servers are its witnesses, who had applied this slot, or the last one. */
+/* It has the receipts of four servers that had applied this slot, or the last one. */
 void decide_as_of(struct solo *s, const struct input *in, uint64_t applied);
 void decide(struct solo *s, const struct input *in);
 /* The items of the reports that have come since the last call. */

@@ -93,7 +93,7 @@ struct bft_block block_behind(struct world *w, const struct bft_ref *parent, uin
         .time_ms = (uint64_t)world_wall_ms(w),
         .body = view != parent->view ? blob_new(0) : keys_body(value)};
 
-    bft_block_sign(&w->keys[bft_leader_of(view)].term, &block);
+    bft_block_sign(&w->keys[bft_leader_of(view)].key_set, &block);
     return block;
 }
 
@@ -102,7 +102,7 @@ struct bft_statement statement_of(struct world *w, uint32_t member, enum bft_sta
 {
     struct bft_statement s = {.kind = kind, .member = member, .ref = *ref};
 
-    bft_statement_sign(&w->keys[member].term, &s);
+    bft_statement_sign(&w->keys[member].key_set, &s);
     return s;
 }
 

@@ -23,7 +23,7 @@ enum { /* masks of message kinds */
 struct world *script_begin(uint32_t liars, uint32_t absent);
 /* The same, and runs until view 1 is open. */
 struct world *script_open(uint32_t liars, uint32_t absent);
-/* The same, with inputs that need witnesses. */
+/* The same, with inputs that need receipts. */
 struct world *script_open_witnessed(uint32_t liars);
 /* Asserts that no checker has failed, and frees the world. */
 void script_end(struct world *w);

@@ -155,7 +155,7 @@ static void test_agreement__a_block_from_the_future_waits_for_its_time(void)
     struct bft_block block = block_behind(w, &opening, 1, 7);
 
     block.time_ms += BFT_VOTE_AHEAD_MS + 200;
-    bft_block_sign(&w->keys[1].term, &block);
+    bft_block_sign(&w->keys[1].key_set, &block);
     tell_block(w, BFT_ALL, &block);
     world_run(w, 190);
     CU_ASSERT_EQUAL(w->nodes[0].disk.record.voted.slot, 1);
@@ -180,19 +180,19 @@ static void test_agreement__two_false_clocks_do_not_move_the_wall_time(void)
 
 static void test_agreement__signatures_of_another_term_count_for_nothing(void)
 {
-    static const struct bft_origin others[] = {{.epoch = 1, .term = 2},
-                                               {.epoch = 2, .term = 1},
-                                               {.epoch = 1, .term = 1, .cell = {1}},
-                                               {.epoch = 1, .term = 1, .slot = 1},
-                                               {.epoch = 1, .term = 1, .start = {{1}}}};
+    static const struct bft_origin others[] = {{.epoch = 1, .key_set = 2},
+                                               {.epoch = 2, .key_set = 1},
+                                               {.epoch = 1, .key_set = 1, .cell = {1}},
+                                               {.epoch = 1, .key_set = 1, .slot = 1},
+                                               {.epoch = 1, .key_set = 1, .start = {{1}}}};
     struct world *w = script_open(0, 0);
     struct keys k;
 
     keys_init(&k, 0);
-    CU_ASSERT_TRUE(bft_certificate_verify(&k.term, &w->nodes[0].disk.record.high));
+    CU_ASSERT_TRUE(bft_certificate_verify(&k.key_set, &w->nodes[0].disk.record.high));
     for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
-        keys_begin_term(&k, &others[i]);
-        CU_ASSERT_FALSE(bft_certificate_verify(&k.term, &w->nodes[0].disk.record.high));
+        keys_begin_key_set(&k, &others[i]);
+        CU_ASSERT_FALSE(bft_certificate_verify(&k.key_set, &w->nodes[0].disk.record.high));
     }
     script_end(w);
 }
@@ -200,7 +200,7 @@ static void test_agreement__signatures_of_another_term_count_for_nothing(void)
 static void test_agreement__a_proof_needs_commits_of_four_members_that_cover_its_block(void)
 {
     struct world *w = script_begin(0, BFT_ALL);
-    const struct bft_term *t = &w->keys[0].term;
+    const struct bft_key_set *t = &w->keys[0].key_set;
     struct bft_ref ref = {.view = 3, .slot = 9}, later = {.view = 3, .slot = 11};
     struct bft_proof p = {.certificate = certificate_by(w, BFT_ALL & ~M0, &ref)};
 

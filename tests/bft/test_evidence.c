@@ -14,7 +14,7 @@ static void expect_convicted(struct world *w, uint32_t liar)
 
         CU_ASSERT_EQUAL(status_of(w, i).convicted, 1u << liar);
         CU_ASSERT_TRUE_FATAL(bytes != NULL && world_decode(w, bytes, &m));
-        CU_ASSERT_TRUE(bft_evidence_verify(&w->keys[i].term, &m.evidence));
+        CU_ASSERT_TRUE(bft_evidence_verify(&w->keys[i].key_set, &m.evidence));
         CU_ASSERT_EQUAL(bft_evidence_accused(&m.evidence), liar);
         bft_message_release(&m);
     }
@@ -65,9 +65,9 @@ static void test_evidence__a_change_below_a_commit_convicts_its_sender(void)
     struct world *w = script_open(M4, 0);
     struct bft_message m = {
         .kind = BFT_MESSAGE_CHANGE,
-        .change = {.member = 4, .view = 5, .high.ref = w->keys[0].term.genesis}};
+        .change = {.member = 4, .view = 5, .high.ref = w->keys[0].key_set.genesis}};
 
-    bft_change_sign(&w->keys[4].term, &m.change);
+    bft_change_sign(&w->keys[4].key_set, &m.change);
     tell(w, 4, M0, &m);
     expect_convicted(w, 4);
     script_end(w);
@@ -88,7 +88,7 @@ static void test_evidence__a_member_that_was_down_gets_it_later(void)
 static void test_evidence__what_an_honest_member_may_sign_proves_nothing(void)
 {
     struct world *w = script_begin(0, BFT_ALL);
-    const struct bft_term *t = &w->keys[0].term;
+    const struct bft_key_set *t = &w->keys[0].key_set;
     struct bft_ref ref = {.view = 3, .slot = 9}, rival = {.view = 3, .slot = 9, .block = {{1}}};
     struct bft_evidence e = {.first = statement_of(w, 2, BFT_VOTE, &ref)};
     struct bft_change change = {.member = 2, .view = 3, .high.ref = {.view = 2, .slot = 5}};
@@ -105,7 +105,7 @@ static void test_evidence__what_an_honest_member_may_sign_proves_nothing(void)
     e.second = statement_of(w, 2, BFT_VOTE, &rival);
     CU_ASSERT_FALSE(bft_evidence_verify(t, &e));
     e.first = statement_of(w, 2, BFT_COMMIT, &ref); /* after its CHANGE into that view */
-    bft_change_sign(&w->keys[2].term, &change);
+    bft_change_sign(&w->keys[2].key_set, &change);
     e.second = bft_change_statement(&change);
     CU_ASSERT_FALSE(bft_evidence_verify(t, &e));
     e.block = block_behind(w, &ref, 3, 7);

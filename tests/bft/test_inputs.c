@@ -1,24 +1,24 @@
-/* test_inputs.c - inputs need witnesses. Inputs 1 and 9 are the first two of one stream; input 8
- * needs four witnesses. */
+/* test_inputs.c - inputs need receipts. Inputs 1 and 9 are the first two of one stream; input 8
+ * needs four receipts. */
 #include "tests/bft/script.h"
 
-/* A body with one input, and a WITNESS of each of `members`. */
+/* A body with one input, and a receipt of each of `members`. */
 static struct blob *vouched(const struct keys *keys, uint32_t members, uint64_t value,
                             uint64_t wall_ms)
 {
     struct blob *input = keys_body(value), *bytes;
     struct slice inputs[] = {blob_slice(input)};
-    struct witness witnesses[BFT_MEMBERS];
-    struct body b = {.inputs_count = 1, .inputs = inputs, .witnesses = witnesses};
+    struct receipt receipts[BFT_MEMBERS];
+    struct body b = {.inputs_count = 1, .inputs = inputs, .receipts = receipts};
     struct bft_hash hash;
 
-    input_hash(&keys[0].term, inputs[0], &hash);
+    input_hash(&keys[0].key_set, inputs[0], &hash);
     for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
         if (!has(members, m))
             continue;
-        witnesses[b.witnesses_count] = (struct witness){
+        receipts[b.receipts_count] = (struct receipt){
             .member = m, .wall_ms = wall_ms, .hashes = slice_of(&hash, sizeof hash)};
-        witness_sign(&keys[m].term, &witnesses[b.witnesses_count++]);
+        receipt_sign(&keys[m].key_set, &receipts[b.receipts_count++]);
     }
     bytes = body_encode(&b);
     blob_unref(input);
@@ -28,7 +28,7 @@ static struct blob *vouched(const struct keys *keys, uint32_t members, uint64_t 
 static bool is_valid(struct world *w, struct blob *body, uint64_t time_ms)
 {
     struct bft_block block = {.body = body, .time_ms = time_ms};
-    bool valid = body_is_valid(&w->keys[0].term, witnessed_classify, &block);
+    bool valid = body_is_valid(&w->keys[0].key_set, witnessed_classify, &block);
 
     blob_unref(body);
     return valid;
@@ -62,7 +62,7 @@ static void test_inputs__a_witness_of_an_earlier_term_counts_for_nothing(void)
 
     for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
         keys_init(&old[m], m);
-        keys_begin_term(&old[m], &(struct bft_origin){.epoch = 1, .term = 0});
+        keys_begin_key_set(&old[m], &(struct bft_origin){.epoch = 1, .key_set = 0});
     }
     CU_ASSERT_FALSE(is_valid(w, vouched(old, BFT_ALL, 1, 50), 50));
     script_end(w);
@@ -117,13 +117,13 @@ static void test_inputs__a_witness_from_the_future_raises_the_block_time_or_is_i
     uint64_t wall_ms = (uint64_t)world_wall_ms(w);
 
     submit(w, M1 | M2, 1);
-    hand(w, 4, BFT_ALL, vouched(w->keys, M4, 1, wall_ms + WITNESS_AHEAD_MS + 100));
+    hand(w, 4, BFT_ALL, vouched(w->keys, M4, 1, wall_ms + RECEIPT_AHEAD_MS + 100));
     world_run(w, 40);
     CU_ASSERT_EQUAL(appliers(w, 1), 0);
-    hand(w, 4, BFT_ALL, vouched(w->keys, M4, 1, wall_ms + WITNESS_AHEAD_MS - 100));
+    hand(w, 4, BFT_ALL, vouched(w->keys, M4, 1, wall_ms + RECEIPT_AHEAD_MS - 100));
     world_run(w, 40);
     CU_ASSERT_EQUAL_FATAL(appliers(w, 1), BFT_ALL);
-    CU_ASSERT_EQUAL(w->applied[2]->block.time_ms, wall_ms + WITNESS_AHEAD_MS - 100);
+    CU_ASSERT_EQUAL(w->applied[2]->block.time_ms, wall_ms + RECEIPT_AHEAD_MS - 100);
     script_end(w);
 }
 
@@ -183,7 +183,7 @@ static bool any_bytes(struct slice input, struct input_class *ret)
 {
     struct reader r = reader_of(input);
 
-    *ret = (struct input_class){.witnesses = 3, .among = BFT_ALL, .stream = reader_u64(&r)};
+    *ret = (struct input_class){.receipts = 3, .among = BFT_ALL, .stream = reader_u64(&r)};
     return !r.failed;
 }
 
@@ -209,7 +209,7 @@ static void test_inputs__own_inputs_have_bounds_and_only_short_ones_are_relayed(
 {
     static const size_t lengths[] = {8, INPUT_BYTES_MAX};
     static const size_t limits[] = {INPUTS_HELD_MAX, INPUTS_HELD_BYTES_MAX / INPUT_BYTES_MAX};
-    static const size_t per_tick[] = {WITNESS_HASHES_MAX, 0};
+    static const size_t per_tick[] = {RECEIPT_HASHES_MAX, 0};
     struct world *w = script_open(0, 0);
     struct blob *input = blob_new(INPUT_BYTES_MAX + 1);
 
@@ -217,7 +217,7 @@ static void test_inputs__own_inputs_have_bounds_and_only_short_ones_are_relayed(
     for (int i = 0; i < 2; i++) {
         size_t relayed = 0, taken = 0;
         struct inputs *p =
-            inputs_new(&w->keys[0].term, 0, w->nodes[0].bft,
+            inputs_new(&w->keys[0].key_set, 0, w->nodes[0].bft,
                        &(struct inputs_host){&relayed, any_bytes, first, count_sent});
 
         CU_ASSERT_EQUAL(inputs_receive(p, blob_slice(input), 0), INPUTS_MALFORMED);
@@ -240,7 +240,7 @@ static void count_short(void *context, uint32_t members, struct blob *bytes)
 
     (void)members;
     CU_ASSERT_TRUE_FATAL(body_decode(blob_slice(bytes), &b));
-    *(uint32_t *)context += b.witnesses[0].shortage == SHORTAGE_DISK;
+    *(uint32_t *)context += b.receipts[0].shortage == SHORTAGE_DISK;
     body_release(&b);
 }
 
@@ -249,11 +249,11 @@ static void test_inputs__the_first_witness_of_a_new_term_names_the_shortage(void
     struct world *w = script_open(0, 0);
     uint32_t count = 0;
     const struct inputs_host host = {&count, any_bytes, first, count_short};
-    struct inputs *old = inputs_new(&w->keys[0].term, 0, w->nodes[0].bft, &host);
-    struct inputs *p = inputs_new(&w->keys[0].term, 0, w->nodes[0].bft, &host);
+    struct inputs *old = inputs_new(&w->keys[0].key_set, 0, w->nodes[0].bft, &host);
+    struct inputs *p = inputs_new(&w->keys[0].key_set, 0, w->nodes[0].bft, &host);
 
     inputs_set_shortage(old, SHORTAGE_DISK);
-    for (uint64_t value = 0; value < WITNESS_HASHES_MAX; value++)
+    for (uint64_t value = 0; value < RECEIPT_HASHES_MAX; value++)
         CU_ASSERT_EQUAL(inputs_receive(old, slice_of(&value, sizeof value), 0), INPUTS_TAKEN);
     inputs_take_over(p, old, 0);
     CU_ASSERT_EQUAL(count, 2);
@@ -283,12 +283,12 @@ static void note_relayed(void *context, uint32_t members, struct blob *bytes)
 static void claim(struct world *w, struct inputs *p, uint32_t member, struct slice input)
 {
     struct bft_hash hash = {0};
-    struct witness witness = {.member = member, .hashes = slice_of(&hash, sizeof hash)};
+    struct receipt receipt = {.member = member, .hashes = slice_of(&hash, sizeof hash)};
     struct blob *bytes;
 
-    input_hash(&w->keys[member].term, input, &hash);
-    witness_sign(&w->keys[member].term, &witness);
-    bytes = body_encode(&(struct body){.witnesses_count = 1, .witnesses = &witness});
+    input_hash(&w->keys[member].key_set, input, &hash);
+    receipt_sign(&w->keys[member].key_set, &receipt);
+    bytes = body_encode(&(struct body){.receipts_count = 1, .receipts = &receipt});
     inputs_take(p, member, blob_slice(bytes), 0);
     blob_unref(bytes);
 }
@@ -302,7 +302,7 @@ static void test_inputs__a_liar_cannot_keep_the_offers_of_two_members_apart(void
 
     for (uint32_t m = 0; m < 2; m++) {
         struct inputs *p =
-            inputs_new(&w->keys[m].term, m, w->nodes[m].bft,
+            inputs_new(&w->keys[m].key_set, m, w->nodes[m].bft,
                        &(struct inputs_host){relayed[m], any_bytes, first, note_relayed});
 
         for (uint64_t i = 0; i < DUE; i++) {
@@ -331,10 +331,10 @@ static void test_inputs__only_the_leaders_own_witness_needs_no_signature(void)
     struct body b;
 
     CU_ASSERT_TRUE_FATAL(body_decode(blob_slice(genuine), &b));
-    b.witnesses[1].signature = (struct bft_signature){0};
+    b.receipts[1].signature = (struct bft_signature){0};
     block.body = body_encode(&b);
     for (block.ref.view = 1; block.ref.view <= BFT_MEMBERS; block.ref.view++)
-        CU_ASSERT_EQUAL(body_is_valid(&w->keys[0].term, witnessed_classify, &block),
+        CU_ASSERT_EQUAL(body_is_valid(&w->keys[0].key_set, witnessed_classify, &block),
                         block.ref.view == 1);
     body_release(&b);
     blob_unref(block.body);
@@ -364,7 +364,7 @@ static bool as_class(struct slice input, struct input_class *ret)
     return true;
 }
 
-/* Member 1 leads, and members 2 and 3 are its other witnesses. */
+/* Member 1 leads, and members 2 and 3 sign the other receipts. */
 static void make_ready(struct world *w, struct inputs *p, uint32_t party, uint64_t stream,
                        uint64_t number)
 {
@@ -393,7 +393,7 @@ static uint64_t next_block(struct world *w, struct inputs *p)
 
         (void)as_class(b.inputs[i], &class);
         streams = 10 * streams + class.stream % 10;
-        input_hash(&w->keys[1].term, b.inputs[i], &hash);
+        input_hash(&w->keys[1].key_set, b.inputs[i], &hash);
         inputs_applied(p, &hash, i > 0);
     }
     body_release(&b);
@@ -405,7 +405,7 @@ static void test_inputs__a_flood_of_streams_delays_neither_an_over_nor_another_p
 {
     struct world *w = script_open(0, 0);
     size_t ignored = 0;
-    struct inputs *p = inputs_new(&w->keys[1].term, 1, w->nodes[1].bft,
+    struct inputs *p = inputs_new(&w->keys[1].key_set, 1, w->nodes[1].bft,
                                   &(struct inputs_host){&ignored, as_class, first, count_sent});
 
     for (uint64_t i = 0; i < 100; i++)
@@ -423,7 +423,7 @@ static void test_inputs__the_streams_of_one_principal_take_turns(void)
 {
     struct world *w = script_open(0, 0);
     size_t ignored = 0;
-    struct inputs *p = inputs_new(&w->keys[1].term, 1, w->nodes[1].bft,
+    struct inputs *p = inputs_new(&w->keys[1].key_set, 1, w->nodes[1].bft,
                                   &(struct inputs_host){&ignored, as_class, first, count_sent});
 
     for (uint64_t number = 0; number < 100; number++)

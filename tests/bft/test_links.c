@@ -363,21 +363,21 @@ static void test_links__a_write_lacks_space_if_two_of_its_witnesses_say_so(void)
 static void test_links__a_leader_cannot_make_up_a_shortage(void)
 {
     struct solo *s = solo_new();
-    const struct bft_term *term = bft_replica_term(s->replica);
+    const struct bft_key_set *key_set = bft_replica_key_set(s->replica);
     struct bft_hash input = {{1}}, earlier = {{2}};
-    struct witness witnesses[] = {
+    struct receipt receipts[] = {
         {.member = 1, .shortage = SHORTAGE_DISK, .hashes = slice_of(&input, sizeof input)},
         {.member = 1, .shortage = SHORTAGE_MEMORY, .hashes = slice_of(&input, sizeof input)},
         {.member = 2, .shortage = SHORTAGE_DISK, .hashes = slice_of(&earlier, sizeof earlier)},
         {.member = 0, .hashes = slice_of(&input, sizeof input)},
     };
-    struct body b = {.witnesses = witnesses, .witnesses_count = 4};
+    struct body b = {.receipts = receipts, .receipts_count = 4};
 
     CU_ASSERT_EQUAL(body_shortage(&b, &input), SHORTAGE_NONE);
-    witness_sign(term, &witnesses[3]);
-    CU_ASSERT_TRUE(witness_verify(term, &witnesses[3]));
-    witnesses[3].shortage = SHORTAGE_DISK;
-    CU_ASSERT_FALSE(witness_verify(term, &witnesses[3]));
+    receipt_sign(key_set, &receipts[3]);
+    CU_ASSERT_TRUE(receipt_verify(key_set, &receipts[3]));
+    receipts[3].shortage = SHORTAGE_DISK;
+    CU_ASSERT_FALSE(receipt_verify(key_set, &receipts[3]));
     solo_free(s);
 }
 

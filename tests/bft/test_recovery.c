@@ -114,7 +114,7 @@ static void test_recovery__a_member_votes_again_after_it_installed_a_state(void)
     script_end(w);
 }
 
-static void expect_refused(const struct bft_term *t, const struct bft_stored *stored,
+static void expect_refused(const struct bft_key_set *t, const struct bft_stored *stored,
                            const char *word)
 {
     struct bft *b = NULL;
@@ -139,12 +139,12 @@ static void test_recovery__a_member_that_lost_part_of_its_store_does_not_start(v
     block = blob_slice(d->blocks[0].bytes);
     cut = slice_of(block.data, block.length - 1);
     keys_init(&k, 0);
-    expect_refused(&k.term, &(struct bft_stored){record, NULL, 0}, "missing");
-    expect_refused(&k.term, &(struct bft_stored){record, &cut, 1}, "damaged");
-    expect_refused(&k.term, &(struct bft_stored){slice_of(NULL, 0), &block, 1}, "damaged");
-    expect_refused(&k.term, &(struct bft_stored){block, &block, 1}, "damaged");
-    keys_begin_term(&k, &(struct bft_origin){.epoch = 1, .term = 2});
-    expect_refused(&k.term, &(struct bft_stored){record, &block, 1}, "another");
+    expect_refused(&k.key_set, &(struct bft_stored){record, NULL, 0}, "missing");
+    expect_refused(&k.key_set, &(struct bft_stored){record, &cut, 1}, "damaged");
+    expect_refused(&k.key_set, &(struct bft_stored){slice_of(NULL, 0), &block, 1}, "damaged");
+    expect_refused(&k.key_set, &(struct bft_stored){block, &block, 1}, "damaged");
+    keys_begin_key_set(&k, &(struct bft_origin){.epoch = 1, .key_set = 2});
+    expect_refused(&k.key_set, &(struct bft_stored){record, &block, 1}, "another");
     script_end(w);
 }
 

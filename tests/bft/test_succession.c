@@ -25,9 +25,9 @@ static void end(struct fleet *f)
     CU_ASSERT_PTR_NULL(failure);
 }
 
-static uint64_t term_of(const struct fleet *f, uint32_t machine)
+static uint64_t key_set_of(const struct fleet *f, uint32_t machine)
 {
-    return f->machines[machine].replica->term.number;
+    return f->machines[machine].replica->key_set.number;
 }
 
 static void work(struct fleet *f)
@@ -82,7 +82,7 @@ static bool tells_decision(struct fleet *f, const struct machine *to, const stru
     return tells;
 }
 
-/* ---- the change of term ---- */
+/* ---- the change of key set ---- */
 
 static void test_succession__a_lost_machine_is_replaced_and_the_sessions_stay(void)
 {
@@ -91,7 +91,7 @@ static void test_succession__a_lost_machine_is_replaced_and_the_sessions_stay(vo
     work(f);
     machine_crash(f, &f->machines[OLD]);
     fleet_replace(f, fleet_join(f, OLD), EVERYBODY);
-    AWAIT(f, f->term.number == 2 && machine_is_ready(f, &f->machines[NEW]));
+    AWAIT(f, f->key_set.number == 2 && machine_is_ready(f, &f->machines[NEW]));
     CU_ASSERT_TRUE(machine_has_session(&f->machines[NEW], 1));
     CU_ASSERT_STRING_EQUAL(bft_replica_members(f->machines[A].replica)->members[OLD].address,
                            "sim:6");
@@ -110,13 +110,13 @@ static void test_succession__the_replaced_machine_stops_serving_and_is_linked_wi
     struct machine *old = &f->machines[OLD];
 
     fleet_replace(f, fleet_join(f, OLD), EVERYBODY);
-    AWAIT(f, term_of(f, OLD) == 2);
+    AWAIT(f, key_set_of(f, OLD) == 2);
     expect_service(f);
     restart(f, OLD);
     fleet_run(f, 1000);
     CU_ASSERT_FALSE(is_serving(old->replica) || old->has_halted);
     CU_ASSERT_EQUAL(old->linked, 0);
-    CU_ASSERT_EQUAL(old->replica->applied, f->term.slot);
+    CU_ASSERT_EQUAL(old->replica->applied, f->key_set.slot);
     end(f);
 }
 
@@ -127,7 +127,7 @@ static struct blob *decide_nothing(struct fleet *f, const struct machine *from,
     return tells_decision(f, to, frame) ? NULL : frame;
 }
 
-/* Leaves a block undecided that ends the term, and behind it one that opens session 1. */
+/* Leaves a block undecided that ends the key set, and behind it one that opens session 1. */
 static struct fleet *propose_behind_the_end(void)
 {
     struct fleet *f = fleet_new(1);
@@ -138,7 +138,7 @@ static struct fleet *propose_behind_the_end(void)
     fleet_run(f, 80);
     (void)fleet_open_session(f);
     fleet_run(f, 80);
-    CU_ASSERT_EQUAL(f->term.number, 1);
+    CU_ASSERT_EQUAL(f->key_set.number, 1);
     return f;
 }
 
@@ -148,10 +148,10 @@ static void test_succession__a_block_behind_the_end_is_void_and_its_input_is_dec
     const struct machine *a = &f->machines[A];
 
     f->tamper = NULL;
-    AWAIT(f, term_of(f, A) == 2);
+    AWAIT(f, key_set_of(f, A) == 2);
     CU_ASSERT_TRUE(a->replica->succession.ending.count > 1);
     CU_ASSERT_FALSE(machine_has_session(a, 1));
-    CU_ASSERT_EQUAL(a->disk.rows_count, f->term.slot);
+    CU_ASSERT_EQUAL(a->disk.rows_count, f->key_set.slot);
     AWAIT(f, machine_has_session(a, 1));
     expect_service(f);
     end(f);
@@ -163,14 +163,14 @@ static void test_succession__a_crash_between_the_last_block_and_the_next_term_lo
     struct machine *a = &f->machines[A];
 
     f->tamper = NULL;
-    while (term_of(f, A) == 1)
+    while (key_set_of(f, A) == 1)
         fleet_run(f, MACHINES_TICK_MS);
-    a->disk.committing = 0; /* nothing of the write that begins the term is kept */
+    a->disk.committing = 0; /* nothing of the write that begins the key set is kept */
     machine_crash(f, a);
     a->keys.members[OLD] = f->keys[OLD]; /* it was given the new members.pem too */
     machine_start(f, a);
-    CU_ASSERT_EQUAL(term_of(f, A), 2);
-    CU_ASSERT_EQUAL(a->replica->applied, f->term.slot);
+    CU_ASSERT_EQUAL(key_set_of(f, A), 2);
+    CU_ASSERT_EQUAL(a->replica->applied, f->key_set.slot);
     expect_service(f);
     end(f);
 }
@@ -183,7 +183,7 @@ static void test_succession__a_new_machine_stores_its_term_before_a_state(void)
     newcomer->disk_hangs = true;
     fleet_replace(f, newcomer, EVERYBODY);
     fleet_run(f, 2000);
-    CU_ASSERT_EQUAL(term_of(f, NEW), 2);
+    CU_ASSERT_EQUAL(key_set_of(f, NEW), 2);
     CU_ASSERT_EQUAL(saver_slot(&newcomer->saver), 0);
     newcomer->disk_hangs = false;
     expect_service(f);
@@ -199,18 +199,18 @@ static void test_succession__the_end_needs_all_four_stayers_as_witnesses(void)
 
     fleet_replace(f, newcomer, EVERYBODY & ~(1u << SLOW));
     fleet_run(f, 3000);
-    CU_ASSERT_EQUAL(f->term.number, 1);
+    CU_ASSERT_EQUAL(f->key_set.number, 1);
     CU_ASSERT_EQUAL(bft_status(f->machines[A].replica->bft).view, 1);
     fleet_replace(f, newcomer, 1u << SLOW);
-    AWAIT(f, f->term.number == 2);
+    AWAIT(f, f->key_set.number == 2);
     end(f);
 }
 
-/* The others go on in the new term, until A and B have neither its log nor its recent roots. A
+/* The others go on in the new key set, until A and B have neither its log nor its recent roots. A
  * restart ends the transfer that holds a log back. */
 static void forget_the_end(struct fleet *f)
 {
-    AWAIT(f, f->term.number == 2 && machine_is_ready(f, &f->machines[NEW]));
+    AWAIT(f, f->key_set.number == 2 && machine_is_ready(f, &f->machines[NEW]));
     for (int i = 0; i < 2; i++) {
         work(f);
         for (uint32_t m = A; m <= LIAR; m++)
@@ -218,9 +218,9 @@ static void forget_the_end(struct fleet *f)
                 restart(f, m);
         AWAIT(f, machine_is_ready(f, &f->machines[A]) && machine_is_ready(f, &f->machines[B]));
     }
-    CU_ASSERT_TRUE(f->machines[A].disk.durable.floor > f->term.slot);
-    CU_ASSERT_TRUE(f->machines[B].disk.durable.floor > f->term.slot);
-    CU_ASSERT_EQUAL(term_of(f, SLOW), 1);
+    CU_ASSERT_TRUE(f->machines[A].disk.durable.floor > f->key_set.slot);
+    CU_ASSERT_TRUE(f->machines[B].disk.durable.floor > f->key_set.slot);
+    CU_ASSERT_EQUAL(key_set_of(f, SLOW), 1);
 }
 
 static struct blob *slow_sees_no_decision(struct fleet *f, const struct machine *from,
@@ -244,7 +244,7 @@ static void test_succession__two_members_with_cut_logs_prove_the_end_to_a_slow_o
     end(f);
 }
 
-/* It can still witness. */
+/* It can still sign receipts. */
 static struct blob *slow_is_deaf(struct fleet *f, const struct machine *from,
                                  const struct machine *to, struct blob *frame)
 {
@@ -253,7 +253,7 @@ static struct blob *slow_is_deaf(struct fleet *f, const struct machine *from,
     return to->index == SLOW ? NULL : frame;
 }
 
-/* The term ends far ahead of SLOW. */
+/* The key set ends far ahead of SLOW. */
 static struct fleet *leave_slow_behind(fleet_tamper *at_the_end)
 {
     struct fleet *f = fleet_new(1);
@@ -282,7 +282,7 @@ static void test_succession__the_old_machine_gives_the_third_root_while_the_new_
     struct fleet *f = leave_slow_behind(slow_is_deaf);
 
     f->machines[NEW].is_isolated = true;
-    AWAIT(f, term_of(f, A) == 2 && term_of(f, B) == 2);
+    AWAIT(f, key_set_of(f, A) == 2 && key_set_of(f, B) == 2);
     fall_silent(f);
     f->machines[NEW].is_isolated = false;
     f->tamper = NULL;
@@ -302,7 +302,7 @@ static void test_succession__a_slow_member_passes_the_proof_on_to_the_old_machin
     struct fleet *f = leave_slow_behind(old_sees_no_decision);
 
     forget_the_end(f);
-    CU_ASSERT_EQUAL(term_of(f, OLD), 1);
+    CU_ASSERT_EQUAL(key_set_of(f, OLD), 1);
     fall_silent(f);
     f->tamper = NULL;
     expect_service(f);
@@ -327,7 +327,7 @@ static void test_succession__a_member_that_has_skipped_past_the_end_turns_to_the
     forget_the_end(f);
     f->tamper = slow_gets_no_state;
     AWAIT(f, machine_is_ready(f, &f->machines[NEW]) &&
-                 f->machines[SLOW].disk.durable.floor > f->term.slot);
+                 f->machines[SLOW].disk.durable.floor > f->key_set.slot);
     fall_silent(f);
     f->tamper = NULL;
     expect_service(f);
@@ -343,7 +343,7 @@ static void test_succession__a_second_directory_of_one_key_has_no_vote_and_stops
         struct machine *m = &f->machines[wiped];
 
         fleet_replace(f, fleet_join(f, OLD), EVERYBODY);
-        AWAIT(f, f->term.number == 2);
+        AWAIT(f, f->key_set.number == 2);
         expect_service(f);
         restart(f, A);
         machine_wipe(f, m);
@@ -369,20 +369,20 @@ static void test_succession__two_members_ignore_a_second_directory_that_does_not
     end(f);
 }
 
-/* Names a later term, and another directory for the receiver. */
+/* Names a later key set, and another directory for the receiver. */
 static struct blob *false_hello(const struct machine *from, const struct machine *to)
 {
-    struct term term = from->replica->term;
+    struct key_set key_set = from->replica->key_set;
     struct buffer body = BUFFER_INIT;
     struct blob *frame;
 
-    term.number++;
-    term.slot += 1000;
-    term.incarnations[to->seat] = to->incarnation;
+    key_set.number++;
+    key_set.slot += 1000;
+    key_set.incarnations[to->seat] = to->incarnation;
     buffer_put_u64(&body, from->incarnation);
     buffer_put(&body, &to->replica->succession.peers.keys[to->seat], BFT_KEY_BYTES);
     buffer_put_u64(&body, to->incarnation + 1);
-    term_encode(&term, &body);
+    key_set_encode(&key_set, &body);
     frame = frame_new(from->replica, BFT_FRAME_HELLO, buffer_slice(&body));
     buffer_release(&body);
     return frame;
@@ -402,7 +402,7 @@ static void test_succession__two_liars_neither_invent_a_term_nor_stop_a_member(v
     f->machines[OLD].lies = f->machines[LIAR].lies = true;
     f->tamper = liars_greet_falsely;
     fleet_run(f, 5000);
-    CU_ASSERT_EQUAL_FATAL(f->term.number, 1);
+    CU_ASSERT_EQUAL_FATAL(f->key_set.number, 1);
     expect_service(f);
     end(f);
 }
@@ -510,7 +510,7 @@ static void test_succession__only_an_operators_sound_request_is_witnessed(void)
     bad[5].member = 0;
     bad[6].member = 6;
     bad[7].key.len--;
-    bad[8].key = bft_binary(&f->term.keys[B], BFT_KEY_BYTES);
+    bad[8].key = bft_binary(&f->key_set.keys[B], BFT_KEY_BYTES);
     bad[9].incarnation = 0;
     for (int i = 0; i < 10; i++)
         CU_ASSERT_EQUAL(machine_ask(f, a, "operator:root", &bad[i]), COORD__V1__STATUS__INVALID);
@@ -601,8 +601,8 @@ static void test_succession__all_five_are_replaced_among_crashes_partitions_and_
             done = replace_among_faults(f, &f->machines[(first + i) % BFT_MEMBERS]);
         if (!done || f->failure != NULL)
             printf("seed %llu, term %llu\n", (unsigned long long)seed,
-                   (unsigned long long)f->term.number);
-        CU_ASSERT_TRUE(done && f->term.number == 6);
+                   (unsigned long long)f->key_set.number);
+        CU_ASSERT_TRUE(done && f->key_set.number == 6);
         CU_ASSERT_TRUE(!done || machine_has_session(&f->machines[f->count - 1], 1));
         end(f);
     }

@@ -5,7 +5,7 @@
 
 enum { SLACK_MS = 400, DELAY_MS = 3000 };
 
-static bool witnesses(struct solo *s, enum input_kind kind, uint32_t within_ms)
+static bool receipts(struct solo *s, enum input_kind kind, uint32_t within_ms)
 {
     s->relayed = 0;
     solo_pass(s, within_ms);
@@ -27,12 +27,12 @@ static void test_timers__beats_put_the_end_of_a_lease_off_and_writes_do_not(void
     struct caller c = caller_open(s, "user:a", 1);
 
     for (int i = 0; i < 3; i++) {
-        CU_ASSERT_FALSE(witnesses(s, INPUT_LEASE_OVER, TTL_MS));
+        CU_ASSERT_FALSE(receipts(s, INPUT_LEASE_OVER, TTL_MS));
         CU_ASSERT_EQUAL(caller_beat(&c), COORD__V1__STATUS__OK);
     }
     solo_pass(s, TTL_MS);
     (void)caller_write(&c, put_of(s, "/a", slice_of(NULL, 0)));
-    CU_ASSERT_TRUE_FATAL(witnesses(s, INPUT_LEASE_OVER, SLACK_MS));
+    CU_ASSERT_TRUE_FATAL(receipts(s, INPUT_LEASE_OVER, SLACK_MS));
     decide(s, &s->over);
     CU_ASSERT_EQUAL(caller_beat(&c), COORD__V1__STATUS__EXPIRED);
     (void)caller_hear(&c);
@@ -45,7 +45,7 @@ static void test_timers__after_its_over_a_server_gives_no_ok_until_the_next_link
     struct solo *s = solo_new();
     struct caller c = caller_open(s, "user:a", 1);
 
-    CU_ASSERT_TRUE_FATAL(witnesses(s, INPUT_LEASE_OVER, TTL_MS + SLACK_MS));
+    CU_ASSERT_TRUE_FATAL(receipts(s, INPUT_LEASE_OVER, TTL_MS + SLACK_MS));
     CU_ASSERT_EQUAL(caller_beat(&c), NO_ANSWER);
     CU_ASSERT_FALSE(caller_attach(&c)->opened->held);
     CU_ASSERT_EQUAL(caller_beat(&c), COORD__V1__STATUS__OK);
@@ -57,7 +57,7 @@ static void test_timers__after_its_over_a_server_gives_no_ok_until_the_next_link
 static void test_timers__an_over_needs_four_witnesses(void)
 {
     struct solo *s = solo_new();
-    const struct bft_term *term = bft_replica_term(s->replica);
+    const struct bft_key_set *key_set = bft_replica_key_set(s->replica);
     struct buffer bytes = BUFFER_INIT;
 
     for (enum input_kind kind = INPUT_LEASE_OVER; kind <= INPUT_DELAY_OVER; kind++) {
@@ -68,7 +68,7 @@ static void test_timers__an_over_needs_four_witnesses(void)
             struct bft_block block = {.time_ms = solo_wall_ms(s),
                                       .body = solo_body(s, buffer_slice(&bytes), members, 0)};
 
-            CU_ASSERT_EQUAL(bft_block_is_valid(term, &block), members == 15);
+            CU_ASSERT_EQUAL(bft_block_is_valid(key_set, &block), members == 15);
             blob_unref(block.body);
         }
     }
@@ -89,7 +89,7 @@ static void test_timers__no_link_renews_a_session_whose_lock_is_revoked(void)
     CU_ASSERT_EQUAL(caller_beat(&other), COORD__V1__STATUS__OK);
     CU_ASSERT_EQUAL(caller_beat(&c), COORD__V1__STATUS__NOT_HELD);
     CU_ASSERT_TRUE(caller_attach(&c)->opened->held);
-    CU_ASSERT_TRUE(witnesses(s, INPUT_LEASE_OVER, SLACK_MS));
+    CU_ASSERT_TRUE(receipts(s, INPUT_LEASE_OVER, SLACK_MS));
     decide(s, &over);
     CU_ASSERT_FALSE(state_session_exists(state_of(s), c.session));
     solo_free(s);
@@ -103,10 +103,10 @@ static void test_timers__a_restarted_server_gives_no_ok_for_an_earlier_renewal(v
 
         solo_restart(s, from_checkpoint);
         for (int i = 0; i < 2; i++) { /* it still hears them, and keeps its OVER back */
-            CU_ASSERT_FALSE(witnesses(s, INPUT_LEASE_OVER, TTL_MS));
+            CU_ASSERT_FALSE(receipts(s, INPUT_LEASE_OVER, TTL_MS));
             CU_ASSERT_EQUAL(caller_beat(&c), NO_ANSWER);
         }
-        CU_ASSERT_TRUE(witnesses(s, INPUT_LEASE_OVER, TTL_MS + SLACK_MS));
+        CU_ASSERT_TRUE(receipts(s, INPUT_LEASE_OVER, TTL_MS + SLACK_MS));
         (void)caller_attach(&c);
         CU_ASSERT_EQUAL(caller_beat(&c), COORD__V1__STATUS__OK);
         solo_free(s);
@@ -125,7 +125,7 @@ static void test_timers__waiting_messages_of_clients_do_not_keep_a_dead_session_
 
         caller_send(&hog, &in);
     }
-    CU_ASSERT_TRUE(witnesses(s, INPUT_LEASE_OVER, TTL_MS));
+    CU_ASSERT_TRUE(receipts(s, INPUT_LEASE_OVER, TTL_MS));
     solo_free(s);
 }
 
@@ -146,10 +146,10 @@ static void test_timers__a_lock_delay_is_witnessed_as_over_after_its_full_length
     struct state_delay delay;
 
     decide(s, &(struct input){.kind = INPUT_LEASE_OVER, .session = c.session, .renewal = c.link});
-    CU_ASSERT_FALSE(witnesses(s, INPUT_DELAY_OVER, DELAY_MS - 1));
+    CU_ASSERT_FALSE(receipts(s, INPUT_DELAY_OVER, DELAY_MS - 1));
     solo_restart(s, false);
-    CU_ASSERT_FALSE(witnesses(s, INPUT_DELAY_OVER, DELAY_MS - 1));
-    CU_ASSERT_TRUE_FATAL(witnesses(s, INPUT_DELAY_OVER, SLACK_MS));
+    CU_ASSERT_FALSE(receipts(s, INPUT_DELAY_OVER, DELAY_MS - 1));
+    CU_ASSERT_TRUE_FATAL(receipts(s, INPUT_DELAY_OVER, SLACK_MS));
     s->over.path = slice_of_string("/a");
     s->over.generation++;
     decide(s, &s->over);
@@ -157,7 +157,7 @@ static void test_timers__a_lock_delay_is_witnessed_as_over_after_its_full_length
     s->over.generation--;
     decide(s, &s->over);
     CU_ASSERT_FALSE(state_delay_at(state_of(s), s->over.path, &delay));
-    CU_ASSERT_FALSE(witnesses(s, INPUT_DELAY_OVER, DELAY_MS));
+    CU_ASSERT_FALSE(receipts(s, INPUT_DELAY_OVER, DELAY_MS));
     solo_free(s);
 }
 
@@ -175,8 +175,8 @@ static void test_timers__a_kept_lock_counts_from_the_time_of_its_block(void)
     clock.clock_ms = UINT64_C(1) << 50; /* the client's word counts for nothing */
     CU_ASSERT_EQUAL(caller_write(&c, WRITE_OF(s, KEEP, keep)), COORD__V1__STATUS__OK);
     CU_ASSERT_EQUAL(state_keep_clock(state_of(s)).clock_ms, solo_wall_ms(s));
-    CU_ASSERT_FALSE(witnesses(s, INPUT_KEPT_OVER, 1000));
-    CU_ASSERT_TRUE_FATAL(witnesses(s, INPUT_KEPT_OVER, SLACK_MS));
+    CU_ASSERT_FALSE(receipts(s, INPUT_KEPT_OVER, 1000));
+    CU_ASSERT_TRUE_FATAL(receipts(s, INPUT_KEPT_OVER, SLACK_MS));
     decide(s, &s->over);
     CU_ASSERT_EQUAL(state_keeps_count(state_of(s)), 0);
     solo_free(s);

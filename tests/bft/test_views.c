@@ -139,7 +139,7 @@ static void test_views__two_liars_cannot_hide_a_block_with_five_votes(void)
     step_down(w, BFT_ALL);
     m.change.tail[m.change.tail_count++] = block_behind(w, &m.change.high.ref, 1, 7);
     for (m.change.member = 1; m.change.member < BFT_MEMBERS; m.change.member += 3) {
-        bft_change_sign(&w->keys[m.change.member].term, &m.change);
+        bft_change_sign(&w->keys[m.change.member].key_set, &m.change);
         tell(w, m.change.member, M2, &m);
     }
     world_run(w, 50);
@@ -183,7 +183,7 @@ static void test_views__a_block_ahead_of_time_does_not_hold_up_the_next_view(voi
     struct bft_block block = block_behind(w, &opening, 1, 7);
 
     block.time_ms += BFT_VOTE_AHEAD_MS - 100;
-    bft_block_sign(&w->keys[1].term, &block);
+    bft_block_sign(&w->keys[1].key_set, &block);
     tell_block(w, BFT_ALL, &block);
     node_crash(&w->nodes[1]);
     submit(w, BFT_ALL, 1);
@@ -235,7 +235,7 @@ static void test_views__an_opening_block_needs_four_changes_and_their_choice(voi
     CU_ASSERT_FALSE(gets_a_vote(w, &bad));
     bad = m;
     bad.new_view.changes[3].view = 3;
-    bft_change_sign(&w->keys[bad.new_view.changes[3].member].term, &bad.new_view.changes[3]);
+    bft_change_sign(&w->keys[bad.new_view.changes[3].member].key_set, &bad.new_view.changes[3]);
     CU_ASSERT_FALSE(gets_a_vote(w, &bad));
     bad = m;
     bad.new_view.opening = block_behind(w, &w->applied[1]->block.ref, 2, 0);
@@ -259,8 +259,8 @@ static void test_views__a_chosen_tail_must_be_present_valid_and_timely(void)
         *c = (struct bft_change){.member = 2, .view = 2, .high = m.new_view.changes[0].high};
         c->tail[c->tail_count++] = block_behind(w, &c->high.ref, 1, flaw == INVALID ? 0 : 7);
         c->tail[0].time_ms += BFT_TAIL_AHEAD_MS + (flaw == TOO_FAR_AHEAD ? 100 : 0) - 50;
-        bft_block_sign(&w->keys[1].term, &c->tail[0]);
-        bft_change_sign(&w->keys[2].term, c);
+        bft_block_sign(&w->keys[1].key_set, &c->tail[0]);
+        bft_change_sign(&w->keys[2].key_set, c);
         if (flaw == NO_BODY) {
             blob_unref(c->tail[0].body);
             c->tail[0].body = NULL;
@@ -342,8 +342,8 @@ static void test_views__a_tail_may_have_only_a_time_that_three_clocks_lately_sho
         m.change.high = w->nodes[0].disk.record.high;
         m.change.tail[m.change.tail_count++] = block_behind(w, &m.change.high.ref, 2, 7);
         m.change.tail[0].time_ms += w->plan.skew_ms;
-        bft_block_sign(&w->keys[2].term, &m.change.tail[0]);
-        bft_change_sign(&w->keys[2].term, &m.change);
+        bft_block_sign(&w->keys[2].key_set, &m.change.tail[0]);
+        bft_change_sign(&w->keys[2].key_set, &m.change);
         tell(w, 2, M3, &m);
         step_down(w, BFT_ALL);
         world_run(w, 20);

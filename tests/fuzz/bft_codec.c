@@ -14,7 +14,7 @@ const ProtobufCMessageDescriptor *fuzz_type(uint8_t op)
 }
 
 /* No input has the signatures that these need. */
-static void demand_forged(const struct bft_term *t, const struct bft_message *m)
+static void demand_forged(const struct bft_key_set *t, const struct bft_message *m)
 {
     if (m->kind == BFT_MESSAGE_PROPOSE)
         DEMAND(m->propose.body->length <= BFT_BODY_BYTES_MAX && !bft_block_verify(t, &m->propose));
@@ -28,7 +28,7 @@ static void demand_forged(const struct bft_term *t, const struct bft_message *m)
         DEMAND(!bft_evidence_verify(t, &m->evidence));
 }
 
-static void decode(const struct bft_term *t, struct arena *scratch, struct slice bytes)
+static void decode(const struct bft_key_set *t, struct arena *scratch, struct slice bytes)
 {
     struct bft_message m, again;
     struct blob *first, *second;
@@ -61,7 +61,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     while (fuzz_next(&rest, &part)) {
         uint8_t *bytes = fuzz_copy(part.bytes);
 
-        decode(&keys.term, &scratch, slice_of(bytes, part.bytes.length));
+        decode(&keys.key_set, &scratch, slice_of(bytes, part.bytes.length));
         free(bytes);
     }
     arena_release(&scratch);

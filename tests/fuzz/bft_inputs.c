@@ -1,4 +1,4 @@
-/* bft_inputs.c - inputs and WITNESSes from clients and liars, into one member.
+/* bft_inputs.c - inputs and receipts from clients and liars, into one member.
  *
  * An input's hash is its first byte, which also gives its stream and number. A signature is genuine
  * if its first byte is 0. */
@@ -59,7 +59,7 @@ static void send(void *context, uint32_t members, struct blob *bytes)
     body_release(&b);
 }
 
-static void play(const struct bft_term *t, struct inputs *p, const struct fuzz_part *part,
+static void play(const struct bft_key_set *t, struct inputs *p, const struct fuzz_part *part,
                  int64_t now_ns)
 {
     struct bft_block block = {.time_ms = part->arg, .body = blob_copy(part->bytes)};
@@ -71,7 +71,7 @@ static void play(const struct bft_term *t, struct inputs *p, const struct fuzz_p
         (void)inputs_receive(p, blob_slice(block.body), now_ns);
     blob_unref(block.body);
     while ((block.body = inputs_compose(p, &block.time_ms)) != NULL) {
-        DEMAND(block.time_ms <= WITNESS_AHEAD_MS && body_is_valid(t, classify, &block));
+        DEMAND(block.time_ms <= RECEIPT_AHEAD_MS && body_is_valid(t, classify, &block));
         blob_unref(block.body);
     }
 }
@@ -82,15 +82,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     uint64_t nexts[STREAMS] = {0}, applied = 0;
     int64_t now_ns = 0;
     struct fuzz_part part;
-    struct bft_term term;
+    struct bft_key_set key_set;
     struct inputs *p;
     struct bft *b;
     const char *why;
 
-    bft_term_init(&term, &(struct bft_functions){NULL, hash, sign, verify, NULL},
-                  &(struct bft_origin){0});
-    DEMAND(bft_new(&term, SELF, &(struct bft_stored){0}, &b, &why) == ERR_OK);
-    p = inputs_new(&term, SELF, b, &(struct inputs_host){nexts, classify, turn, send});
+    bft_key_set_init(&key_set, &(struct bft_functions){NULL, hash, sign, verify, NULL},
+                     &(struct bft_origin){0});
+    DEMAND(bft_new(&key_set, SELF, &(struct bft_stored){0}, &b, &why) == ERR_OK);
+    p = inputs_new(&key_set, SELF, b, &(struct inputs_host){nexts, classify, turn, send});
     while (fuzz_next(&rest, &part)) {
         if (part.op % OP_KINDS == OP_TIME)
             now_ns += ms_to_ns((int64_t)part.arg * 10);
@@ -98,7 +98,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             nexts[part.arg % STREAMS]++;
             applied++;
         }
-        play(&term, p, &part, now_ns);
+        play(&key_set, p, &part, now_ns);
         DEMAND(inputs_step(p, applied, now_ns) > now_ns);
     }
     DEMAND(inputs_step(p, applied, now_ns + ms_to_ns(INPUTS_OWN_MS + 1)) == NEVER_NS);

@@ -14,7 +14,7 @@ enum op { OP_MESSAGE, OP_STORED, OP_TIME, OP_INPUT, OP_RESTART, OP_INSTALL, OP_L
 enum { SELF = 2, ITEMS_MAX = 256, VOTES_MAX = 256 };
 
 struct member {
-    struct bft_term term;
+    struct bft_key_set key_set;
     struct bft *bft;
     struct arena scratch;
     struct bft_effects out;
@@ -67,7 +67,7 @@ static void check_sent(struct member *f, const struct blob *bytes)
 {
     struct bft_message m;
 
-    DEMAND(bft_decode(&f->term, &f->scratch, blob_slice(bytes), &m));
+    DEMAND(bft_decode(&f->key_set, &f->scratch, blob_slice(bytes), &m));
     if (m.kind == BFT_MESSAGE_STATEMENT && m.statement.kind == BFT_VOTE) {
         for (size_t i = 0; i < f->votes_count; i++)
             DEMAND(!bft_contradict(&f->votes[i], &m.statement));
@@ -141,7 +141,7 @@ static bool restart(struct member *f, struct slice record)
 
     for (size_t i = 0; i < f->items_count; i++)
         items[i] = blob_slice(f->items[i]);
-    if (bft_new(&f->term, SELF, &(struct bft_stored){record, items, f->items_count}, &b, &why) !=
+    if (bft_new(&f->key_set, SELF, &(struct bft_stored){record, items, f->items_count}, &b, &why) !=
         ERR_OK)
         return false;
     bft_free(f->bft);
@@ -207,8 +207,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct slice rest = slice_of(data, size);
     struct fuzz_part part;
 
-    bft_term_init(&f->term, &(struct bft_functions){NULL, hash, sign, verify, valid},
-                  &(struct bft_origin){0});
+    bft_key_set_init(&f->key_set, &(struct bft_functions){NULL, hash, sign, verify, valid},
+                     &(struct bft_origin){0});
     arena_init(&f->scratch, BFT_ARENA_BYTES_MAX);
     DEMAND(restart(f, slice_of(NULL, 0)));
     while (fuzz_next(&rest, &part))

@@ -13,7 +13,7 @@ enum op {
     OP_FRAME, /* `arg` has the peer and the kind */
     OP_TIME,
     OP_RESTART,
-    OP_SHORTAGE, /* `arg` has a member, and what its next WITNESSes say */
+    OP_SHORTAGE, /* `arg` has a member, and what its next receipts say */
     OP_KINDS
 };
 enum { STREAMS = 4 };

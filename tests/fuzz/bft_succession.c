@@ -1,16 +1,16 @@
-/* bft_succession.c - what two liars and an operator can send about terms, into a cell that has
- * replaced one machine and has another waiting. Bytes that are a term or an input have one
+/* bft_succession.c - what two liars and an operator can send about key sets, into a cell that has
+ * replaced one machine and has another waiting. Bytes that are a key set or an input have one
  * encoding. The fleet checks that the honest machines agree. */
 #include "coord/v1/bft.pb-c.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/sim/byzantine/machines.h"
 
-enum op { OP_HELLO, OP_ENDED_TERM, OP_ENDING, OP_REQUEST, OP_INPUT, OP_TIME, OP_KINDS };
+enum op { OP_HELLO, OP_ENDED_KEY_SET, OP_ENDING, OP_REQUEST, OP_INPUT, OP_TIME, OP_KINDS };
 enum { FIRST_LIAR = 0, LIARS = 2, REPLACED = 3, REQUEST_BYTES_MAX = 500 };
 
 const ProtobufCMessageDescriptor *fuzz_type(uint8_t op)
 {
-    if (op % OP_KINDS == OP_ENDED_TERM || op % OP_KINDS == OP_ENDING)
+    if (op % OP_KINDS == OP_ENDED_KEY_SET || op % OP_KINDS == OP_ENDING)
         return &coord__v1__bft__message__descriptor;
     return op % OP_KINDS == OP_REQUEST ? &coord__v1__replace_key__descriptor : NULL;
 }
@@ -18,11 +18,11 @@ const ProtobufCMessageDescriptor *fuzz_type(uint8_t op)
 static void decode(struct slice bytes)
 {
     struct buffer again = BUFFER_INIT;
-    struct term term;
+    struct key_set key_set;
     struct input in;
 
-    if (term_decode(bytes, &term)) {
-        term_encode(&term, &again);
+    if (key_set_decode(bytes, &key_set)) {
+        key_set_encode(&key_set, &again);
         DEMAND(slice_equal(bytes, buffer_slice(&again)));
     }
     buffer_clear(&again);
@@ -42,7 +42,7 @@ static void lie(struct fleet *f, struct machine *to, const struct fuzz_part *par
                                                      : BFT_FRAME_AGREEMENT,
                                    part->bytes);
 
-    if (op == OP_ENDED_TERM)
+    if (op == OP_ENDED_KEY_SET)
         memcpy(frame->data + 1, &to->replica->succession.ending.signing.genesis.block,
                BFT_FRAME_HEADER_BYTES - 1);
     machine_hear(f, to, FIRST_LIAR + part->arg / 16 % LIARS, frame);
@@ -89,7 +89,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     fleet_replace(f, fleet_join(f, REPLACED), UINT32_MAX);
     fleet_run(f, 100);
-    DEMAND(f->term.number == 2);
+    DEMAND(f->key_set.number == 2);
     (void)fleet_join(f, REPLACED + 1);
     f->machines[FIRST_LIAR].lies = f->machines[FIRST_LIAR + 1].lies = true;
     while (fuzz_next(&rest, &part)) {

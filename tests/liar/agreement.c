@@ -3,9 +3,9 @@
 
 enum { HOUR_MS = 3600 * 1000 };
 
-static const struct bft_term *term_of(const struct liar *l)
+static const struct bft_key_set *key_set_of(const struct liar *l)
 {
-    return bft_replica_term(l->replica);
+    return bft_replica_key_set(l->replica);
 }
 
 static void say(struct liar *l, uint32_t peer, const struct bft_message *m)
@@ -17,7 +17,7 @@ static struct bft_statement sign(struct liar *l, enum bft_statement_kind kind,
                                  const struct bft_ref *ref)
 {
     struct bft_statement s = {.kind = kind, .member = l->self, .ref = *ref};
-    bft_statement_sign(term_of(l), &s);
+    bft_statement_sign(key_set_of(l), &s);
     return s;
 }
 
@@ -46,7 +46,7 @@ static bool is_misled(const struct liar *l, uint32_t peer, const struct bft_ref 
 static void say_other_block(struct liar *l, uint32_t peer, struct bft_message *m,
                             struct bft_block *block)
 {
-    bft_block_sign(term_of(l), block);
+    bft_block_sign(key_set_of(l), block);
     say(l, peer, m);
     support(l, peer, &block->ref);
 }
@@ -111,8 +111,8 @@ static void slander(struct liar *l, uint32_t peer, const struct bft_statement *o
     m.evidence.first.member = (l->self + 1) % BFT_MEMBERS;
     m.evidence.second = m.evidence.first;
     m.evidence.second.ref = rival_of(&own->ref);
-    bft_statement_sign(term_of(l), &m.evidence.first);
-    bft_statement_sign(term_of(l), &m.evidence.second);
+    bft_statement_sign(key_set_of(l), &m.evidence.first);
+    bft_statement_sign(key_set_of(l), &m.evidence.second);
     say(l, peer, &m);
 }
 
@@ -134,8 +134,8 @@ static bool change_view(struct liar *l, uint32_t peer, struct bft_message *m)
         return true;
     struct bft_message stale = {
         .kind = BFT_MESSAGE_CHANGE,
-        .change = {.member = l->self, .view = own->view, .high.ref = term_of(l)->genesis}};
-    bft_change_sign(term_of(l), &stale.change);
+        .change = {.member = l->self, .view = own->view, .high.ref = key_set_of(l)->genesis}};
+    bft_change_sign(key_set_of(l), &stale.change);
     say(l, peer, &stale);
     return false;
 }
@@ -153,7 +153,7 @@ bool liar_agree(struct liar *l, uint32_t peer, struct slice body)
 {
     struct bft_message m;
     bool is_unchanged = true;
-    if (!bft_decode(term_of(l), &l->scratch, body, &m))
+    if (!bft_decode(key_set_of(l), &l->scratch, body, &m))
         return true;
     if (m.kind == BFT_MESSAGE_PROPOSE)
         is_unchanged = propose(l, peer, &m);

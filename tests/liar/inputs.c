@@ -1,4 +1,4 @@
-/* inputs.c - inputs that nobody has sent, and WITNESSes that are withheld. */
+/* inputs.c - inputs that nobody has sent, and receipts that are withheld. */
 #include "coord/v1/coord.pb-c.h"
 #include "coordd/byzantine/replica/input.h"
 #include "libcoord/base/units.h"
@@ -6,27 +6,27 @@
 
 enum { FORGE_EVERY_MS = 100, FORGED_TTL_MS = 2000, FLOOD_MESSAGES = 8 };
 
-/* A body with the input, and with WITNESSes that the liar has signed. */
+/* A body with the input, and with receipts that the liar has signed. */
 static struct blob *witnessed(struct liar *l, const struct input *in)
 {
-    const struct bft_term *term = bft_replica_term(l->replica);
-    struct witness witnesses[INPUT_OVER_WITNESSES];
+    const struct bft_key_set *key_set = bft_replica_key_set(l->replica);
+    struct receipt receipts[INPUT_OVER_RECEIPTS];
     struct buffer bytes = BUFFER_INIT;
     struct replica_view view;
     struct bft_hash hash;
     input_encode(in, &bytes);
     struct slice input = buffer_slice(&bytes);
-    input_hash(term, input, &hash);
+    input_hash(key_set, input, &hash);
     bft_replica_view(l->replica, l->event->now_ns, &view);
-    struct body body = {.inputs_count = 1, .inputs = &input, .witnesses = witnesses};
+    struct body body = {.inputs_count = 1, .inputs = &input, .receipts = receipts};
     /* In turn alone, repeated, and under other names. */
     uint64_t way = prng_below(&l->random, 3);
-    for (uint32_t i = 0; i < (way == 0 ? 1 : INPUT_OVER_WITNESSES); i++) {
-        witnesses[i] = (struct witness){.member = (l->self + (way == 2 ? i : 0)) % BFT_MEMBERS,
-                                        .applied = view.applied,
-                                        .wall_ms = (uint64_t)l->event->wall_ms - 1000,
-                                        .hashes = slice_of(&hash, sizeof hash)};
-        witness_sign(term, &witnesses[body.witnesses_count++]);
+    for (uint32_t i = 0; i < (way == 0 ? 1 : INPUT_OVER_RECEIPTS); i++) {
+        receipts[i] = (struct receipt){.member = (l->self + (way == 2 ? i : 0)) % BFT_MEMBERS,
+                                       .applied = view.applied,
+                                       .wall_ms = (uint64_t)l->event->wall_ms - 1000,
+                                       .hashes = slice_of(&hash, sizeof hash)};
+        receipt_sign(key_set, &receipts[body.receipts_count++]);
     }
     struct blob *encoded = body_encode(&body);
     buffer_release(&bytes);
@@ -73,20 +73,19 @@ static void tell_all(struct liar *l, struct blob *body)
     blob_unref(body);
 }
 
-/* As many WITNESSes as fit, each of which costs a check: the signature is that of another text. */
+/* As many receipts as fit, each of which costs a check: the signature is that of another text. */
 static struct blob *flood(struct liar *l)
 {
-    static struct witness witnesses[BODY_WITNESSES_MAX];
-    static struct bft_hash hashes[BODY_WITNESSES_MAX];
-    struct witness w = {.member = l->self, .hashes = slice_of(hashes, sizeof *hashes)};
-    witness_sign(bft_replica_term(l->replica), &w);
+    static struct receipt receipts[BODY_RECEIPTS_MAX];
+    static struct bft_hash hashes[BODY_RECEIPTS_MAX];
+    struct receipt w = {.member = l->self, .hashes = slice_of(hashes, sizeof *hashes)};
+    receipt_sign(bft_replica_key_set(l->replica), &w);
     prng_fill(&l->random, hashes, sizeof hashes);
-    for (uint32_t i = 0; i < BODY_WITNESSES_MAX; i++) {
+    for (uint32_t i = 0; i < BODY_RECEIPTS_MAX; i++) {
         w.hashes = slice_of(&hashes[i], sizeof *hashes);
-        witnesses[i] = w;
+        receipts[i] = w;
     }
-    return body_encode(
-        &(struct body){.witnesses_count = BODY_WITNESSES_MAX, .witnesses = witnesses});
+    return body_encode(&(struct body){.receipts_count = BODY_RECEIPTS_MAX, .receipts = receipts});
 }
 
 void liar_forge(struct liar *l)
@@ -124,8 +123,8 @@ bool liar_has_over(struct slice bytes)
     return found;
 }
 
-/* A WITNESS does not show what it is for, so none is sent. */
-bool liar_witness(struct liar *l)
+/* A receipt does not show what it is for, so none is sent. */
+bool liar_receipt(struct liar *l)
 {
     return !liar_tells(l, LIE_OVER_NEVER);
 }

@@ -130,7 +130,7 @@ static bool is_sent_unchanged(struct liar *l, uint32_t peer, const struct blob *
     memcpy(l->header, frame->data, sizeof l->header);
     if (frame->data[0] == BFT_FRAME_CATCH_UP)
         return liar_of_state(l, peer, body);
-    return frame->data[0] == BFT_FRAME_AGREEMENT ? liar_agree(l, peer, body) : liar_witness(l);
+    return frame->data[0] == BFT_FRAME_AGREEMENT ? liar_agree(l, peer, body) : liar_receipt(l);
 }
 
 static void pass_on(struct liar *l, struct effect *e)

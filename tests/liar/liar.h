@@ -106,7 +106,7 @@ void liar_send_stream(struct liar *l, uint64_t stream, struct blob *bytes);
 /* Each gets what the honest replica sends, and returns whether that is to leave unchanged. */
 bool liar_agree(struct liar *l, uint32_t peer, struct slice body);
 bool liar_of_state(struct liar *l, uint32_t peer, struct slice body);
-bool liar_witness(struct liar *l);
+bool liar_receipt(struct liar *l);
 bool liar_reply(struct liar *l, uint64_t stream, struct blob *bytes);
 
 /* In each step. */
@@ -114,7 +114,7 @@ void liar_forge(struct liar *l);
 void liar_hear_client(struct liar *l);
 void twin_step(struct liar *l);
 
-/* A body with an input that only the liar has witnessed. */
+/* A body with an input that only the liar has vouched for. */
 struct blob *liar_forged_body(struct liar *l);
 /* A client has shown that this session lives. */
 void liar_end_lease(struct liar *l, uint64_t session);

@@ -30,7 +30,7 @@ static void lose_two_links(bool byzantine)
 
     lab_init(&l);
     if (byzantine)
-        state_set_term(l.state, slice_of_string("term"));
+        state_set_key_set(l.state, slice_of_string("term"));
     uint64_t holder = lab_open(&l, 1), s = lab_open(&l, 2);
     for (int i = 0; i <= LINES; i++) {
         CU_ASSERT_EQUAL(lab_create(&l, 0, lock_path(i), ""), ERR_OK);

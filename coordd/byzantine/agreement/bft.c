@@ -6,14 +6,14 @@
 
 /* ---- life ---- */
 
-enum err bft_new(const struct bft_term *term, uint32_t self, const struct bft_stored *stored,
+enum err bft_new(const struct bft_key_set *key_set, uint32_t self, const struct bft_stored *stored,
                  struct bft **ret, const char **ret_why)
 {
     struct bft *b = check_calloc(1, sizeof *b);
     const char *why;
 
     CHECK(self < BFT_MEMBERS);
-    b->term = *term;
+    b->key_set = *key_set;
     b->self = b->fetch_from = self;
     b->view_ns = b->commit_at_ns = NEVER_NS;
     arena_init(&b->scratch, BFT_ARENA_BYTES_MAX);
@@ -141,7 +141,7 @@ static void take_message(struct bft *b, uint32_t from, const struct bft_message 
         break;
     case BFT_MESSAGE_CERTIFICATE:
         if (bft_outranks(&m->certificate.ref, &b->record.high.ref) &&
-            bft_certificate_verify(&b->term, &m->certificate))
+            bft_certificate_verify(&b->key_set, &m->certificate))
             bft_take_certificate(b, &m->certificate);
         break;
     case BFT_MESSAGE_CHANGE:
@@ -179,7 +179,7 @@ static void dispatch(struct bft *b, const struct bft_event *e)
         break;
     case BFT_EVENT_MESSAGE:
         CHECK(e->member < BFT_MEMBERS && e->member != b->self);
-        if (bft_decode(&b->term, &b->scratch, e->bytes, &m)) {
+        if (bft_decode(&b->key_set, &b->scratch, e->bytes, &m)) {
             take_message(b, e->member, &m);
             bft_message_release(&m);
         }

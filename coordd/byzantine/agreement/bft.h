@@ -1,4 +1,4 @@
-/* bft.h - one member's part in Byzantine agreement on a log of opaque blocks, for one term.
+/* bft.h - one member's part in Byzantine agreement on a log of opaque blocks, for one key set.
  *
  * Five members stay safe with two liars, and decide with one liar or one member down. README.md has
  * the rules. The host authenticates the sender of each message; the network may lose, repeat and
@@ -98,7 +98,7 @@ static inline bool bft_is_obsolete(const struct bft_ref *block, const struct bft
     return block->slot <= decided->slot || block->view < decided->view;
 }
 
-/* What the host has stored for this term; all empty at its start. */
+/* What the host has stored for this key set; all empty at its start. */
 struct bft_stored {
     struct slice record;
     const struct slice *items; /* undecided blocks and evidence, in any order */
@@ -107,9 +107,9 @@ struct bft_stored {
 
 struct bft;
 
-/* ERR_INVALID if `stored` is damaged, incomplete or of another term; *ret_why is then a constant.
- * Such a member has forgotten its votes, and must not take part with this key. */
-MUST_USE enum err bft_new(const struct bft_term *term, uint32_t self,
+/* ERR_INVALID if `stored` is damaged, incomplete or of another key set; *ret_why is then a
+ * constant. Such a member has forgotten its votes, and must not take part with this key. */
+MUST_USE enum err bft_new(const struct bft_key_set *key_set, uint32_t self,
                           const struct bft_stored *stored, struct bft **ret, const char **ret_why);
 void bft_free(struct bft *b);
 
@@ -123,13 +123,13 @@ bool bft_await(struct bft *b, uint64_t key, struct blob *input, int64_t now_ns);
 /* Between steps. The input is applied, or needs no decision any more. */
 void bft_settle(struct bft *b, uint64_t key);
 
-/* ---- for a host that serves the log of a term that has ended ---- */
+/* ---- for a host that serves the log of a key set that has ended ---- */
 
 /* Which entries answer a FETCH, given f->after < decided. Returns whether it goes backwards. */
 bool bft_fetch_range(const struct bft_fetch *f, uint64_t decided, uint64_t *ret_first,
                      uint64_t *ret_last);
 /* The message for these entries, slots rising; or NULL. Resets `scratch`. */
-struct blob *bft_fetch_answer(const struct bft_term *t, struct arena *scratch,
+struct blob *bft_fetch_answer(const struct bft_key_set *t, struct arena *scratch,
                               const struct slice *entries, uint32_t count, bool backwards);
 
 /* ---- status ---- */

@@ -265,7 +265,7 @@ static bool take_ref(struct bft_ref *ref, const Coord__V1__Bft__Ref *p)
 
 enum body { BODY_NEEDED, BODY_OPTIONAL };
 
-static bool take_block(const struct bft_term *t, struct bft_block *block,
+static bool take_block(const struct bft_key_set *t, struct bft_block *block,
                        const Coord__V1__Bft__Block *p, enum body body)
 {
     block->body = NULL;
@@ -326,7 +326,7 @@ static bool take_alive(struct bft_alive *a, const Coord__V1__Bft__Alive *p)
     return true;
 }
 
-static bool take_change(const struct bft_term *t, struct bft_change *c,
+static bool take_change(const struct bft_key_set *t, struct bft_change *c,
                         const Coord__V1__Bft__Change *p, enum body body)
 {
     c->tail_count = 0;
@@ -342,7 +342,7 @@ static bool take_change(const struct bft_term *t, struct bft_change *c,
            take_exactly(&c->signature, BFT_SIGNATURE_BYTES, p->signature);
 }
 
-static bool take_new_view(const struct bft_term *t, struct bft_new_view *v,
+static bool take_new_view(const struct bft_key_set *t, struct bft_new_view *v,
                           const Coord__V1__Bft__NewView *p)
 {
     v->changes_count = 0;
@@ -374,7 +374,7 @@ static bool take_proof(struct bft_proof *proof, const Coord__V1__Bft__Proof *p)
     return take_certificate(&proof->certificate, p->certificate);
 }
 
-static bool take_fetched(const struct bft_term *t, struct bft_fetched *f,
+static bool take_fetched(const struct bft_key_set *t, struct bft_fetched *f,
                          const Coord__V1__Bft__Fetched *p)
 {
     f->blocks_count = 0;
@@ -387,7 +387,7 @@ static bool take_fetched(const struct bft_term *t, struct bft_fetched *f,
     return !f->has_proof || take_proof(&f->proof, p->proof);
 }
 
-static bool take_evidence(const struct bft_term *t, struct bft_evidence *e,
+static bool take_evidence(const struct bft_key_set *t, struct bft_evidence *e,
                           const Coord__V1__Bft__Evidence *p)
 {
     *e = (struct bft_evidence){0};
@@ -412,7 +412,7 @@ static bool take_record(struct bft_record *r, const Coord__V1__Bft__Record *p)
            take_ref(&r->decided, p->decided);
 }
 
-static bool take_message(const struct bft_term *t, struct bft_message *m,
+static bool take_message(const struct bft_key_set *t, struct bft_message *m,
                          const Coord__V1__Bft__Message *p)
 {
     m->kind = (enum bft_message_kind)p->body_case;
@@ -446,7 +446,7 @@ static bool take_message(const struct bft_term *t, struct bft_message *m,
     return false;
 }
 
-bool bft_decode(const struct bft_term *t, struct arena *scratch, struct slice bytes,
+bool bft_decode(const struct bft_key_set *t, struct arena *scratch, struct slice bytes,
                 struct bft_message *ret)
 {
     const Coord__V1__Bft__Message *p;

@@ -101,7 +101,7 @@ struct bft_message {
 /* Both reset `scratch`, an arena of BFT_ARENA_BYTES_MAX. The encoder only borrows the blobs. */
 struct blob *bft_encode(struct arena *scratch, const struct bft_message *m);
 /* If true, *ret holds references until bft_message_release. If false, it holds none. */
-bool bft_decode(const struct bft_term *t, struct arena *scratch, struct slice bytes,
+bool bft_decode(const struct bft_key_set *t, struct arena *scratch, struct slice bytes,
                 struct bft_message *ret);
 void bft_message_release(struct bft_message *m);
 void bft_change_release(struct bft_change *c);

@@ -53,7 +53,7 @@ struct bft_input {
 enum bft_chain { BFT_CHAIN_WHOLE, BFT_CHAIN_LACKING, BFT_CHAIN_FOREIGN };
 
 struct bft {
-    struct bft_term term;
+    struct bft_key_set key_set;
     uint32_t self;
     struct arena scratch;
     struct bft_effects *out; /* of the step under way */

@@ -14,7 +14,7 @@ static void commit(struct bft *b)
     if (high->view != b->record.view || !bft_outranks(high, &own->ref))
         return;
     *own = (struct bft_statement){.kind = BFT_COMMIT, .member = b->self, .ref = *high};
-    bft_statement_sign(&b->term, own);
+    bft_statement_sign(&b->key_set, own);
     m.kind = BFT_MESSAGE_STATEMENT;
     m.statement = *own;
     bft_send(b, bft_others(b), &m);
@@ -56,7 +56,7 @@ void bft_take_commit(struct bft *b, const struct bft_statement *statement)
 
     bft_compare(b, statement, &peer->last_change);
     if (bft_outranks(&statement->ref, &peer->commit.ref) &&
-        bft_statement_verify(&b->term, statement)) {
+        bft_statement_verify(&b->key_set, statement)) {
         peer->commit = *statement;
         b->recount = true;
     }
@@ -182,11 +182,11 @@ void bft_install(struct bft *b, struct slice entry)
     struct bft_message m;
     const struct bft_ref *ref = &m.fetched.blocks[0].ref;
 
-    if (!bft_decode(&b->term, &b->scratch, entry, &m))
+    if (!bft_decode(&b->key_set, &b->scratch, entry, &m))
         return;
     if (m.kind == BFT_MESSAGE_FETCHED && m.fetched.blocks_count == 1 && m.fetched.has_proof &&
         !bft_outranks(ref, &m.fetched.proof.certificate.ref) &&
-        bft_proof_verify(&b->term, &m.fetched.proof)) {
+        bft_proof_verify(&b->key_set, &m.fetched.proof)) {
         if (ref->slot > b->record.decided.slot) {
             bft_take_certificate(b, &m.fetched.proof.certificate);
             set_decided(b, ref);

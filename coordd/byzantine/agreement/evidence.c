@@ -26,7 +26,7 @@ static void convict(struct bft *b, const struct bft_evidence *e)
 
 void bft_take_evidence(struct bft *b, const struct bft_evidence *e)
 {
-    if (!is_convicted(b, bft_evidence_accused(e)) && bft_evidence_verify(&b->term, e))
+    if (!is_convicted(b, bft_evidence_accused(e)) && bft_evidence_verify(&b->key_set, e))
         convict(b, e);
 }
 
@@ -47,7 +47,7 @@ void bft_compare_blocks(struct bft *b, const struct bft_block *first,
 
 bool bft_judge_body(struct bft *b, const struct bft_block *block)
 {
-    if (bft_block_is_valid(&b->term, block))
+    if (bft_block_is_valid(&b->key_set, block))
         return true;
     if (!is_convicted(b, bft_leader_of(block->ref.view)))
         convict(b, &(struct bft_evidence){.block = *block});

@@ -55,7 +55,7 @@ void bft_take_fetched(struct bft *b, const struct bft_fetched *f)
 
     if (f->has_proof) {
         if (proven->slot <= decided || proven->slot > decided + BFT_CHAIN_MAX ||
-            !bft_proof_verify(&b->term, &f->proof))
+            !bft_proof_verify(&b->key_set, &f->proof))
             return;
         want = (struct bft_fetch){.slot = proven->slot, .block = proven->block, .decided = true};
     }
@@ -65,7 +65,7 @@ void bft_take_fetched(struct bft *b, const struct bft_fetched *f)
         if (block->ref.slot != want.slot || !bft_same_hash(&block->ref.block, &want.block))
             continue;
         /* The hash does not cover the signature, which a later CHANGE may need. */
-        if (!bft_block_verify(&b->term, block) || !bft_pool_add(b, block, want.decided))
+        if (!bft_block_verify(&b->key_set, block) || !bft_pool_add(b, block, want.decided))
             break;
         want.slot--;
         want.block = block->parent;
@@ -116,7 +116,7 @@ static void read_log(struct bft *b, uint32_t from, const struct bft_fetch *f)
     uint64_t decided = b->durable.decided.slot;
     struct bft_effect *e;
 
-    if (peer->reading || decided <= f->after || f->after < b->term.genesis.slot)
+    if (peer->reading || decided <= f->after || f->after < b->key_set.genesis.slot)
         return;
     peer->reading = true;
     e = bft_emit(b, BFT_EFFECT_READ);
@@ -155,7 +155,7 @@ static bool add_entry(struct bft_fetched *answer, const struct bft_fetched *entr
     return true;
 }
 
-struct blob *bft_fetch_answer(const struct bft_term *t, struct arena *scratch,
+struct blob *bft_fetch_answer(const struct bft_key_set *t, struct arena *scratch,
                               const struct slice *entries, uint32_t count, bool backwards)
 {
     struct bft_message m, entry;
@@ -182,7 +182,7 @@ void bft_take_entries(struct bft *b, const struct bft_event *e)
 
     CHECK(e->member < BFT_MEMBERS && b->peers[e->member].reading);
     b->peers[e->member].reading = false;
-    answer = bft_fetch_answer(&b->term, &b->scratch, e->entries, e->entries_count,
+    answer = bft_fetch_answer(&b->key_set, &b->scratch, e->entries, e->entries_count,
                               b->peers[e->member].read_backwards);
     if (answer != NULL)
         bft_send_bytes(b, 1u << e->member, answer);

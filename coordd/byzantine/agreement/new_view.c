@@ -28,7 +28,7 @@ static bool verify_change(struct bft *b, const struct bft_change *c)
 {
     struct bft_peer *peer = &b->peers[c->member];
 
-    if (!bft_change_verify(&b->term, c))
+    if (!bft_change_verify(&b->key_set, c))
         return false;
     peer->last_change = bft_change_statement(c);
     bft_compare(b, &peer->commit, &peer->last_change);
@@ -93,7 +93,7 @@ void bft_send_change(struct bft *b)
             return;
         m.change.tail[m.change.tail_count++] = *block;
     }
-    bft_change_sign(&b->term, &m.change);
+    bft_change_sign(&b->key_set, &m.change);
     if (bft_leader(b) == b->self)
         bft_take_change(b, &m.change);
     else
@@ -131,7 +131,7 @@ static void lead(struct bft *b)
         .parent = choice.block->block,
         .time_ms = bft_wall_ms(b),
         .body = blob_new(0)};
-    bft_block_sign(&b->term, &v->opening);
+    bft_block_sign(&b->key_set, &v->opening);
     b->proposed = v->opening.ref;
     b->new_view = bft_encode(&b->scratch, &m);
     bft_send_bytes(b, bft_others(b), b->new_view);
@@ -163,7 +163,7 @@ void bft_take_new_view(struct bft *b, const struct bft_new_view *v)
 
     bft_compare_blocks(b, &b->opening, opening);
     if (!opening->ref.opening || opening->ref.view < b->record.view ||
-        opening->ref.view == b->opening.ref.view || !bft_block_verify(&b->term, opening) ||
+        opening->ref.view == b->opening.ref.view || !bft_block_verify(&b->key_set, opening) ||
         !bft_judge_body(b, opening))
         return;
     for (uint32_t i = 0; i < v->changes_count; i++) {

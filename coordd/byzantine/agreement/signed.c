@@ -38,7 +38,7 @@ static void begin(struct text *t, uint8_t tag)
     put_u8(t, tag);
 }
 
-static void begin_ranked(struct text *text, const struct bft_term *t, uint8_t tag,
+static void begin_ranked(struct text *text, const struct bft_key_set *t, uint8_t tag,
                          const struct bft_ref *ref)
 {
     begin(text, tag);
@@ -48,16 +48,16 @@ static void begin_ranked(struct text *text, const struct bft_term *t, uint8_t ta
     put_u8(text, ref->opening);
 }
 
-void bft_term_init(struct bft_term *t, const struct bft_functions *functions,
-                   const struct bft_origin *origin)
+void bft_key_set_init(struct bft_key_set *t, const struct bft_functions *functions,
+                      const struct bft_origin *origin)
 {
     struct text text;
 
-    *t = (struct bft_term){*functions, {.slot = origin->slot, .opening = true}};
+    *t = (struct bft_key_set){*functions, {.slot = origin->slot, .opening = true}};
     begin(&text, BFT_TAG_GENESIS);
     put(&text, origin->cell, sizeof origin->cell);
     put_u64(&text, origin->epoch);
-    put_u64(&text, origin->term);
+    put_u64(&text, origin->key_set);
     put_u64(&text, origin->slot);
     put(&text, &origin->start, BFT_HASH_BYTES);
     functions->hash(functions->context, slice_of(text.bytes, text.length), &t->genesis.block);
@@ -65,7 +65,7 @@ void bft_term_init(struct bft_term *t, const struct bft_functions *functions,
 
 /* ---- statements ---- */
 
-static struct slice text_of(const struct bft_term *t, const struct bft_statement *s,
+static struct slice text_of(const struct bft_key_set *t, const struct bft_statement *s,
                             struct text *text)
 {
     begin_ranked(text, t, (uint8_t)s->kind, &s->ref);
@@ -78,14 +78,14 @@ static struct slice text_of(const struct bft_term *t, const struct bft_statement
     return slice_of(text->bytes, text->length);
 }
 
-void bft_statement_sign(const struct bft_term *t, struct bft_statement *s)
+void bft_statement_sign(const struct bft_key_set *t, struct bft_statement *s)
 {
     struct text text;
 
     t->functions.sign(t->functions.context, text_of(t, s, &text), &s->signature);
 }
 
-bool bft_statement_verify(const struct bft_term *t, const struct bft_statement *s)
+bool bft_statement_verify(const struct bft_key_set *t, const struct bft_statement *s)
 {
     struct text text;
 
@@ -95,7 +95,7 @@ bool bft_statement_verify(const struct bft_term *t, const struct bft_statement *
 
 /* ---- blocks ---- */
 
-void bft_block_hash(const struct bft_term *t, struct bft_block *block)
+void bft_block_hash(const struct bft_key_set *t, struct bft_block *block)
 {
     const struct bft_functions *f = &t->functions;
     struct text text;
@@ -117,7 +117,7 @@ struct bft_statement bft_block_statement(const struct bft_block *block)
                                   .signature = block->signature};
 }
 
-void bft_block_sign(const struct bft_term *t, struct bft_block *block)
+void bft_block_sign(const struct bft_key_set *t, struct bft_block *block)
 {
     struct bft_statement s;
 
@@ -127,14 +127,14 @@ void bft_block_sign(const struct bft_term *t, struct bft_block *block)
     block->signature = s.signature;
 }
 
-bool bft_block_verify(const struct bft_term *t, const struct bft_block *block)
+bool bft_block_verify(const struct bft_key_set *t, const struct bft_block *block)
 {
     struct bft_statement s = bft_block_statement(block);
 
     return block->ref.view > 0 && bft_statement_verify(t, &s);
 }
 
-bool bft_block_is_valid(const struct bft_term *t, const struct bft_block *block)
+bool bft_block_is_valid(const struct bft_key_set *t, const struct bft_block *block)
 {
     if (block->ref.opening)
         return block->body->length == 0;
@@ -149,7 +149,7 @@ struct bft_statement bft_certificate_vote(const struct bft_certificate *c, uint3
         .kind = BFT_VOTE, .member = member, .ref = c->ref, .signature = c->signatures[member]};
 }
 
-bool bft_certificate_verify(const struct bft_term *t, const struct bft_certificate *c)
+bool bft_certificate_verify(const struct bft_key_set *t, const struct bft_certificate *c)
 {
     if (c->ref.view == 0)
         return c->voters == 0 && bft_same_ref(&c->ref, &t->genesis);
@@ -176,7 +176,7 @@ bool bft_commit_covers(const struct bft_statement *commit, const struct bft_ref 
            commit->ref.slot >= certified->slot;
 }
 
-bool bft_proof_verify(const struct bft_term *t, const struct bft_proof *p)
+bool bft_proof_verify(const struct bft_key_set *t, const struct bft_proof *p)
 {
     uint32_t committers = 0;
 
@@ -205,7 +205,7 @@ struct bft_statement bft_change_statement(const struct bft_change *c)
                                   .signature = c->signature};
 }
 
-void bft_change_sign(const struct bft_term *t, struct bft_change *c)
+void bft_change_sign(const struct bft_key_set *t, struct bft_change *c)
 {
     struct bft_statement s = bft_change_statement(c);
 
@@ -213,7 +213,7 @@ void bft_change_sign(const struct bft_term *t, struct bft_change *c)
     c->signature = s.signature;
 }
 
-bool bft_change_verify(const struct bft_term *t, const struct bft_change *c)
+bool bft_change_verify(const struct bft_key_set *t, const struct bft_change *c)
 {
     struct bft_statement s = bft_change_statement(c);
     const struct bft_ref *parent = &c->high.ref;
@@ -250,7 +250,7 @@ uint32_t bft_evidence_accused(const struct bft_evidence *e)
     return e->block.body != NULL ? bft_leader_of(e->block.ref.view) : e->first.member;
 }
 
-bool bft_evidence_verify(const struct bft_term *t, const struct bft_evidence *e)
+bool bft_evidence_verify(const struct bft_key_set *t, const struct bft_evidence *e)
 {
     if (e->block.body != NULL)
         return bft_block_verify(t, &e->block) && !bft_block_is_valid(t, &e->block);

@@ -1,7 +1,7 @@
 /* signed.h - blocks, and what members sign about them.
  *
- * Every check here rests on the signed data and the term alone, so all honest members judge alike.
- * The host passes in hashing and signing as functions. */
+ * Every check here rests on the signed data and the key set alone, so all honest members judge
+ * alike. The host passes in hashing and signing as functions. */
 #ifndef COORD_BFT_SIGNED_H
 #define COORD_BFT_SIGNED_H
 
@@ -47,7 +47,7 @@ struct bft_block {
 /* All four must be deterministic in what they accept, and must not call back into this folder's
  * step. */
 struct bft_functions {
-    void *context; /* borrowed while the term is in use */
+    void *context; /* borrowed while the key set is in use */
     void (*hash)(void *context, struct slice text, struct bft_hash *ret); /* collision resistant */
     void (*sign)(void *context, struct slice text, struct bft_signature *ret);
     bool (*verify)(void *context, uint32_t member, struct slice text,
@@ -57,15 +57,15 @@ struct bft_functions {
     bool (*valid)(void *context, const struct bft_block *block);
 };
 
-/* What a term starts from. A term lasts while the five keys stay the same. */
+/* What a key set starts from. It lasts until one of the five keys is replaced. */
 struct bft_origin {
     uint8_t cell[16];
-    uint64_t epoch, term;
-    uint64_t slot;         /* the last one before the term */
+    uint64_t epoch, key_set;
+    uint64_t slot;         /* the last one before the key set */
     struct bft_hash start; /* covers the five keys and the state at `slot` */
 };
 
-struct bft_term {
+struct bft_key_set {
     struct bft_functions functions;
     struct bft_ref genesis; /* the only block of view 0; every signature covers it */
 };
@@ -84,7 +84,7 @@ struct bft_statement {
 
 /* Every signed or hashed text starts with BFT_DOMAIN and a tag: a statement's kind, or these. */
 #define BFT_DOMAIN "coord-bft"
-enum { BFT_TAG_BLOCK = 16, BFT_TAG_GENESIS = 17, BFT_TAG_WITNESS = 18 };
+enum { BFT_TAG_BLOCK = 16, BFT_TAG_GENESIS = 17, BFT_TAG_RECEIPT = 18 };
 
 /* Four or five votes. The genesis block needs none. */
 struct bft_certificate {
@@ -148,36 +148,37 @@ static inline bool bft_is_child(const struct bft_block *child, const struct bft_
            (child->ref.opening ? child->ref.view > parent->view : child->ref.view == parent->view);
 }
 
-void bft_term_init(struct bft_term *t, const struct bft_functions *functions,
-                   const struct bft_origin *origin);
+void bft_key_set_init(struct bft_key_set *t, const struct bft_functions *functions,
+                      const struct bft_origin *origin);
 
-void bft_statement_sign(const struct bft_term *t, struct bft_statement *s);
-bool bft_statement_verify(const struct bft_term *t, const struct bft_statement *s);
+void bft_statement_sign(const struct bft_key_set *t, struct bft_statement *s);
+bool bft_statement_verify(const struct bft_key_set *t, const struct bft_statement *s);
 
 /* Computes ref.block, and body_hash if there is a body. */
-void bft_block_hash(const struct bft_term *t, struct bft_block *block);
-void bft_block_sign(const struct bft_term *t, struct bft_block *block); /* hashes it first */
+void bft_block_hash(const struct bft_key_set *t, struct bft_block *block);
+void bft_block_sign(const struct bft_key_set *t, struct bft_block *block); /* hashes it first */
 struct bft_statement bft_block_statement(const struct bft_block *block);
-bool bft_block_verify(const struct bft_term *t, const struct bft_block *block); /* the signature */
-bool bft_block_is_valid(const struct bft_term *t, const struct bft_block *block); /* the body */
+bool bft_block_verify(const struct bft_key_set *t,
+                      const struct bft_block *block); /* the signature */
+bool bft_block_is_valid(const struct bft_key_set *t, const struct bft_block *block); /* the body */
 
 struct bft_statement bft_certificate_vote(const struct bft_certificate *c, uint32_t member);
-bool bft_certificate_verify(const struct bft_term *t, const struct bft_certificate *c);
+bool bft_certificate_verify(const struct bft_key_set *t, const struct bft_certificate *c);
 
 /* Whether the votes decide their block without COMMITs. */
 bool bft_decides_alone(const struct bft_certificate *c);
 /* A COMMIT also counts for the earlier certified blocks of its view. */
 bool bft_commit_covers(const struct bft_statement *commit, const struct bft_ref *certified);
-bool bft_proof_verify(const struct bft_term *t, const struct bft_proof *p);
+bool bft_proof_verify(const struct bft_key_set *t, const struct bft_proof *p);
 
 struct bft_statement bft_change_statement(const struct bft_change *c);
-void bft_change_sign(const struct bft_term *t, struct bft_change *c);
+void bft_change_sign(const struct bft_key_set *t, struct bft_change *c);
 /* Checks all signatures, and that the tail continues `high`. Ignores bodies. */
-bool bft_change_verify(const struct bft_term *t, const struct bft_change *c);
+bool bft_change_verify(const struct bft_key_set *t, const struct bft_change *c);
 
 /* Whether no honest member signs both. Ignores the signatures. */
 bool bft_contradict(const struct bft_statement *first, const struct bft_statement *second);
 uint32_t bft_evidence_accused(const struct bft_evidence *e);
-bool bft_evidence_verify(const struct bft_term *t, const struct bft_evidence *e);
+bool bft_evidence_verify(const struct bft_key_set *t, const struct bft_evidence *e);
 
 #endif

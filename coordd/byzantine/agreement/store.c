@@ -77,7 +77,7 @@ static bool load_record(struct bft *b, struct slice bytes)
     struct bft_message m;
     bool good;
 
-    if (!bft_decode(&b->term, &b->scratch, bytes, &m))
+    if (!bft_decode(&b->key_set, &b->scratch, bytes, &m))
         return false;
     good = m.kind == BFT_MESSAGE_RECORD && m.record.high.ref.view <= m.record.view &&
            m.record.voted.view <= m.record.view &&
@@ -93,7 +93,7 @@ static bool load_item(struct bft *b, struct slice bytes)
     struct bft_message m;
     bool good = false;
 
-    if (!bft_decode(&b->term, &b->scratch, bytes, &m))
+    if (!bft_decode(&b->key_set, &b->scratch, bytes, &m))
         return false;
     if (m.kind == BFT_MESSAGE_PROPOSE) {
         good = bft_is_obsolete(&m.propose.ref, &b->record.decided) ||
@@ -119,7 +119,7 @@ static void repeat_vote(struct bft *b, const struct bft_ref *ref)
 
 const char *bft_store_load(struct bft *b, const struct bft_stored *stored)
 {
-    const struct bft_ref *genesis = &b->term.genesis;
+    const struct bft_ref *genesis = &b->key_set.genesis;
     struct bft_record *r = &b->record;
 
     *r = (struct bft_record){

@@ -42,7 +42,7 @@ void bft_propose(struct bft *b, struct slice body, uint64_t time_ms_min)
                                    .parent = b->proposed.block,
                                    .time_ms = wall_ms > time_ms_min ? wall_ms : time_ms_min,
                                    .body = blob_copy(body)};
-    bft_block_sign(&b->term, &m.propose);
+    bft_block_sign(&b->key_set, &m.propose);
     b->proposed = m.propose.ref;
     keep_proposal(b, &m.propose);
     bft_send(b, bft_others(b), &m);
@@ -55,7 +55,7 @@ void bft_take_proposal(struct bft *b, const struct bft_block *block)
 
     bft_compare_blocks(b, known, block);
     if (block->ref.view == b->record.view && !block->ref.opening &&
-        bft_outranks(&block->ref, &known->ref) && bft_block_verify(&b->term, block) &&
+        bft_outranks(&block->ref, &known->ref) && bft_block_verify(&b->key_set, block) &&
         bft_judge_body(b, block))
         keep_proposal(b, block);
 }
@@ -169,7 +169,7 @@ void bft_take_vote(struct bft *b, const struct bft_statement *vote)
 
     bft_compare(b, known, vote);
     if (vote->ref.view > 0 && bft_outranks(&vote->ref, &known->ref) &&
-        bft_statement_verify(&b->term, vote))
+        bft_statement_verify(&b->key_set, vote))
         count_vote(b, vote);
 }
 
@@ -198,7 +198,7 @@ void bft_send_durable_votes(struct bft *b)
             continue;
         own->write = 0;
         m.statement = (struct bft_statement){.kind = BFT_VOTE, .member = b->self, .ref = own->ref};
-        bft_statement_sign(&b->term, &m.statement);
+        bft_statement_sign(&b->key_set, &m.statement);
         bft_send(b, bft_others(b), &m);
         count_vote(b, &m.statement);
     }

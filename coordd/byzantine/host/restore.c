@@ -8,7 +8,7 @@
 
 #include "coordd/admin/new_epoch.h"
 #include "coordd/admin/verify.h"
-#include "coordd/byzantine/replica/term.h"
+#include "coordd/byzantine/replica/key_set.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/os/clock.h"
 #include "coordd/os/random.h"
@@ -92,20 +92,20 @@ static void hash_record(void *digest, struct slice key, struct slice value)
 }
 
 /* Covers all that the five must have been given alike. */
-static void set_start(struct term *term, const struct byzantine_restore *c, const char *name,
+static void set_start(struct key_set *key_set, const struct byzantine_restore *c, const char *name,
                       const struct state *backup)
 {
     EVP_MD_CTX *digest = EVP_MD_CTX_new();
     struct buffer given = BUFFER_INIT;
     CHECK(digest != NULL && EVP_DigestInit_ex2(digest, EVP_sha256(), NULL));
     buffer_put_u64(&given, c->epoch);
-    buffer_put_u64(&given, term->slot);
+    buffer_put_u64(&given, key_set->slot);
     buffer_put_u32(&given, c->common.wait_ms);
     buffer_put_u8(&given, c->common.clone[0] != '\0');
-    buffer_put(&given, term->keys, sizeof term->keys);
+    buffer_put(&given, key_set->keys, sizeof key_set->keys);
     hash_record(digest, slice_of_string(name), buffer_slice(&given));
     state_records(backup, hash_record, digest);
-    CHECK(EVP_DigestFinal_ex(digest, term->start.bytes, NULL));
+    CHECK(EVP_DigestFinal_ex(digest, key_set->start.bytes, NULL));
     EVP_MD_CTX_free(digest);
     buffer_release(&given);
 }
@@ -149,39 +149,39 @@ static void list_members(struct new_epoch *n, const struct byzantine_restore *c,
 }
 
 static void plan(struct new_epoch *n, const struct byzantine_restore *c,
-                 const struct backup_info *info, struct term *term)
+                 const struct backup_info *info, struct key_set *key_set)
 {
     bool clone = c->common.clone[0] != '\0';
     struct buffer bytes = BUFFER_INIT;
     (void)snprintf(n->identity.cell_name, sizeof n->identity.cell_name, "%.*s",
                    REPLICA_CELL_NAME_BYTES_MAX, clone ? c->common.clone : info->name);
-    set_start(term, c, n->identity.cell_name, n->salvage.state);
-    memcpy(n->identity.cell, clone ? term->start.bytes : info->cell, sizeof n->identity.cell);
-    list_members(n, c, term->slot);
+    set_start(key_set, c, n->identity.cell_name, n->salvage.state);
+    memcpy(n->identity.cell, clone ? key_set->start.bytes : info->cell, sizeof n->identity.cell);
+    list_members(n, c, key_set->slot);
     n->losses =
         state_begin_epoch(n->salvage.state, &(struct epoch_terms){.epoch = c->epoch,
                                                                   .cell = n->identity.cell,
                                                                   .wait_ms = c->common.wait_ms});
-    term_encode(term, &bytes);
-    state_set_term(n->salvage.state, buffer_slice(&bytes));
+    key_set_encode(key_set, &bytes);
+    state_set_key_set(n->salvage.state, buffer_slice(&bytes));
     buffer_release(&bytes);
 }
 
 /* ---- the command ---- */
 
 static int restore(struct new_epoch *n, const struct byzantine_restore *c,
-                   const struct backup_info *info, struct term *term)
+                   const struct backup_info *info, struct key_set *key_set)
 {
     char why[SETTINGS_WHY_BYTES] = "", fingerprint[2 * FINGERPRINT_BYTES + 1];
     int status = epoch_config_check_cell(&c->common, c->common.file, info->cell, info->name);
-    if (status == COORDD_EXIT_OK && state_term(n->salvage.state).length == 0)
+    if (status == COORDD_EXIT_OK && state_key_set(n->salvage.state).length == 0)
         return say_error(COORDD_EXIT_MISMATCH,
                          "%s is a backup of a Paxos cell; restore it without --byzantine",
                          c->common.file);
     if (status != COORDD_EXIT_OK || (status = check_epoch(c, n->salvage.state)) != COORDD_EXIT_OK)
         return status;
-    term->slot = info->slot;
-    plan(n, c, info, term);
+    key_set->slot = info->slot;
+    plan(n, c, info, key_set);
     const char *broken = state_check(n->salvage.state);
     if (broken != NULL)
         return say_error(COORDD_EXIT_CORRUPT, "the state is damaged: %s", broken);
@@ -198,7 +198,7 @@ static int restore(struct new_epoch *n, const struct byzantine_restore *c,
         return status;
     char cell[2 * REPLICA_CELL_ID_BYTES + 1];
     hex_encode(n->identity.cell, sizeof n->identity.cell, cell);
-    hex_encode(&term->start, FINGERPRINT_BYTES, fingerprint);
+    hex_encode(&key_set->start, FINGERPRINT_BYTES, fingerprint);
     say("Done: member %u of Byzantine cell %s (%s), epoch %" PRIu64 ".", n->identity.self, cell,
         n->identity.cell_name, c->epoch);
     say("Next: restore the other members. All five must print the fingerprint %s.", fingerprint);
@@ -210,18 +210,18 @@ int byzantine_restore_run(const struct byzantine_restore *c, const struct store_
     struct new_epoch n = {.task = "restore", .config = &c->common, .storage = storage};
     char why[SETTINGS_WHY_BYTES + CERT_WHY_BYTES] = "";
     uint8_t points[BFT_MEMBERS][BFT_KEY_BYTES];
-    struct term term = {.number = 1};
+    struct key_set key_set = {.number = 1};
     struct backup_file *file;
     enum store_result result = stage_check_unused(c->common.dir, why, sizeof why);
     if (result != STORE_OK)
         return say_error(exit_for_store(result), "%s", why);
     if (!cert_read_members(c->keys, points, why))
         return say_error(COORDD_EXIT_TLS, "%s; --keys names the members.pem of the new cell", why);
-    memcpy(term.keys, points, sizeof term.keys);
+    memcpy(key_set.keys, points, sizeof key_set.keys);
     int status = verify_load_backup(c->common.file, "verify", &file, &n.salvage.state);
     if (status != COORDD_EXIT_OK)
         return status;
-    status = restore(&n, c, backup_file_info(file), &term);
+    status = restore(&n, c, backup_file_info(file), &key_set);
     salvage_release(&n.salvage);
     backup_file_close(file);
     return status;

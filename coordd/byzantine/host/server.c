@@ -20,7 +20,7 @@ static void free_server(struct engine *e)
     keys_free(keys);
 }
 
-/* Only now are the keys of the present term known. */
+/* Only now are the keys of the present key set known. */
 static int loaded(struct engine *e, int64_t now_ns)
 {
     struct bft_replica *r = bft_replica_of(e);

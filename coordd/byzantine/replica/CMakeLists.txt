@@ -12,8 +12,10 @@ add_library(coord_bft_replica STATIC
     hello.c
     input.c
     inputs.c
+    key_set.c
     loading.c
     pool.c
+    receipts.c
     replace.c
     replica.c
     reports.c
@@ -22,8 +24,6 @@ add_library(coord_bft_replica STATIC
     skipping.c
     storing.c
     succession.c
-    term.c
     view.c
-    witnessing.c
 )
 target_link_libraries(coord_bft_replica PUBLIC coord_bft coord_replica PRIVATE coord_flags)

@@ -1,7 +1,7 @@
 /* agreement.c - connects coordd/byzantine/agreement and the waiting inputs with the peers, the disk
  * and the state.
  *
- * WITNESSes are signed and blocks proposed only at the end of a round, so that one signature covers
+ * Receipts are signed and blocks proposed only at the end of a round, so that one signature covers
  * all that arrived in it. */
 #include "coordd/byzantine/replica/inner.h"
 #include "libcoord/base/check.h"
@@ -26,7 +26,7 @@ static void sign(void *context, struct slice text, struct bft_signature *ret)
     hash(r, text, &own->text);
 }
 
-/* Its own WITNESSes come back in blocks, and need no check. */
+/* Its own receipts come back in blocks, and need no check. */
 static bool has_signed(struct bft_replica *r, struct slice text, const struct bft_signature *s)
 {
     struct bft_hash of_text;
@@ -46,7 +46,7 @@ static bool verify(void *context, uint32_t member, struct slice text,
     const struct bft_crypto *c = &r->bft_config.crypto;
 
     return (member == r->self && has_signed(r, text, signature)) ||
-           c->verify(c->context, &r->term.keys[member], text, signature);
+           c->verify(c->context, &r->key_set.keys[member], text, signature);
 }
 
 static bool valid(void *context, const struct bft_block *block)
@@ -92,16 +92,16 @@ void agreement_frame(struct bft_replica *r, uint32_t member, struct slice frame)
 {
     struct reader in = reader_of(frame);
     uint8_t kind = reader_u8(&in);
-    struct slice term = reader_bytes(&in, BFT_FRAME_HEADER_BYTES - 1);
+    struct slice key_set = reader_bytes(&in, BFT_FRAME_HEADER_BYTES - 1);
     struct slice body = reader_bytes(&in, in.left);
     const struct hello *hello = &r->succession.hellos[member];
 
     if (kind == BFT_FRAME_HELLO) {
         hello_take(r, member, body);
-    } else if (in.failed || hello->is_impostor || ending_frame(r, member, kind, term, body)) {
+    } else if (in.failed || hello->is_impostor || ending_frame(r, member, kind, key_set, body)) {
         return;
-    } else if (memcmp(term.data, &r->signing.genesis.block, term.length) != 0) {
-        if (hello->term == r->term.number) /* else one of the two is catching up */
+    } else if (memcmp(key_set.data, &r->signing.genesis.block, key_set.length) != 0) {
+        if (hello->key_set == r->key_set.number) /* else one of the two is catching up */
             view_tell_of_peer(
                 r, member, "this peer has other keys or another epoch; its messages are ignored");
     } else if (kind == BFT_FRAME_AGREEMENT) {
@@ -186,8 +186,8 @@ void agreement_log_read(struct bft_replica *r, const struct replica_event *e)
                              .entries = entries};
 
     CHECK(e->entries_count <= BFT_FETCH_BLOCKS_MAX);
-    if (e->token >> TOKEN_KIND_BITS <= r->term.slot)
-        return; /* an earlier term has asked */
+    if (e->token >> TOKEN_KIND_BITS <= r->key_set.slot)
+        return; /* an earlier key set has asked */
     if (e->entries_count > 0 && e->entries[0].slot == e->token >> TOKEN_KIND_BITS)
         for (; read.entries_count < e->entries_count; read.entries_count++)
             entries[read.entries_count] = blob_slice(e->entries[read.entries_count].value);

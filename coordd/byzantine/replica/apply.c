@@ -238,14 +238,14 @@ static void begin_link(struct bft_replica *r, struct message *m, uint64_t id)
 
 /* ---- inputs ---- */
 
-static uint32_t count_witnesses(const struct body *b, const struct bft_hash *input,
-                                uint64_t applied_min)
+static uint32_t count_receipts(const struct body *b, const struct bft_hash *input,
+                               uint64_t applied_min)
 {
     uint32_t members = 0;
 
-    for (uint32_t i = 0; i < b->witnesses_count; i++)
-        if (b->witnesses[i].applied >= applied_min && witness_names(&b->witnesses[i], input))
-            members |= 1u << b->witnesses[i].member;
+    for (uint32_t i = 0; i < b->receipts_count; i++)
+        if (b->receipts[i].applied >= applied_min && receipt_names(&b->receipts[i], input))
+            members |= 1u << b->receipts[i].member;
     return bft_count(members);
 }
 
@@ -280,7 +280,7 @@ static bool run_input(struct bft_replica *r, const struct body *b, uint32_t inde
         return false;
     turn = input_turn_of(r->state, r->applied, &in);
     if (in.number != turn.next ||
-        (turn.applied_min > 0 && count_witnesses(b, hash, turn.applied_min) < INPUT_WITNESSES_MIN))
+        (turn.applied_min > 0 && count_receipts(b, hash, turn.applied_min) < INPUT_RECEIPTS_MIN))
         return false;
     if (in.kind <= INPUT_MESSAGE)
         run_client(r, &in, hash, index, body_shortage(b, hash));

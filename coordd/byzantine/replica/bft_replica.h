@@ -26,7 +26,7 @@
 
 enum {
     BFT_KEY_BYTES = 65, /* an uncompressed P-256 point */
-    /* A message between members is a frame: its kind, 8 bytes that name the term, and the body. */
+    /* A message between members is a frame: its kind, 8 bytes for the key set, and the body. */
     BFT_FRAME_HEADER_BYTES = 9,
     BFT_REPLICA_MESSAGE_BYTES_MAX = BFT_FRAME_HEADER_BYTES + BFT_MESSAGE_BYTES_MAX,
 };
@@ -44,7 +44,7 @@ struct bft_key {
     uint8_t bytes[BFT_KEY_BYTES];
 };
 
-/* Keys are arguments because they change with the term. A key may be malformed. */
+/* Keys are arguments because they change with the key set. A key may be malformed. */
 struct bft_crypto {
     void *context; /* borrowed until bft_replica_free */
     void (*hash)(void *context, struct slice text, struct bft_hash *ret); /* SHA-256 */
@@ -57,7 +57,7 @@ struct bft_crypto {
 
 struct bft_replica_config {
     struct bft_crypto crypto;
-    struct bft_key founders[BFT_MEMBERS]; /* the keys of the first term, member 1 first */
+    struct bft_key founders[BFT_MEMBERS]; /* the keys of the first key set, member 1 first */
 };
 
 struct engine;
@@ -112,7 +112,7 @@ const struct state *bft_replica_state(const struct bft_replica *r);
 const struct cell_config *bft_replica_members(const struct bft_replica *r);
 /* The host must link only with the owners of these five keys. They change with EFFECT_MEMBERS. */
 const struct bft_key *bft_replica_peers(const struct bft_replica *r);
-const struct bft_term *bft_replica_term(const struct bft_replica *r);
+const struct bft_key_set *bft_replica_key_set(const struct bft_replica *r);
 struct bft_status bft_replica_agreement(const struct bft_replica *r); /* members count from 0 */
 
 #endif

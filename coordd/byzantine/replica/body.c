@@ -10,15 +10,16 @@
 
 enum {
     MEMORY_BYTES_MAX = 2 * BFT_BODY_BYTES_MAX, /* for decoding one body */
-    SHORTAGE_WITNESSES = 2,
+    SHORTAGE_RECEIPTS = 2,
 };
 
-/* ---- witnesses ---- */
+/* ---- receipts ---- */
 
-static struct slice text_of(const struct bft_term *t, const struct witness *w, struct buffer *text)
+static struct slice text_of(const struct bft_key_set *t, const struct receipt *w,
+                            struct buffer *text)
 {
     buffer_put(text, BFT_DOMAIN, sizeof BFT_DOMAIN - 1);
-    buffer_put_u8(text, BFT_TAG_WITNESS);
+    buffer_put_u8(text, BFT_TAG_RECEIPT);
     buffer_put(text, &t->genesis.block, BFT_HASH_BYTES);
     buffer_put_u8(text, (uint8_t)w->member);
     buffer_put_u8(text, (uint8_t)w->shortage);
@@ -28,7 +29,7 @@ static struct slice text_of(const struct bft_term *t, const struct witness *w, s
     return buffer_slice(text);
 }
 
-void witness_sign(const struct bft_term *t, struct witness *w)
+void receipt_sign(const struct bft_key_set *t, struct receipt *w)
 {
     struct buffer text = BUFFER_INIT;
 
@@ -36,7 +37,7 @@ void witness_sign(const struct bft_term *t, struct witness *w)
     buffer_release(&text);
 }
 
-bool witness_verify(const struct bft_term *t, const struct witness *w)
+bool receipt_verify(const struct bft_key_set *t, const struct receipt *w)
 {
     struct buffer text = BUFFER_INIT;
     bool genuine =
@@ -46,7 +47,7 @@ bool witness_verify(const struct bft_term *t, const struct witness *w)
     return genuine;
 }
 
-bool witness_names(const struct witness *w, const struct bft_hash *input)
+bool receipt_names(const struct receipt *w, const struct bft_hash *input)
 {
     size_t low = 0, high = w->hashes.length / BFT_HASH_BYTES;
 
@@ -64,7 +65,7 @@ bool witness_names(const struct witness *w, const struct bft_hash *input)
     return false;
 }
 
-void input_hash(const struct bft_term *t, struct slice input, struct bft_hash *ret)
+void input_hash(const struct bft_key_set *t, struct slice input, struct bft_hash *ret)
 {
     t->functions.hash(t->functions.context, input, ret);
 }
@@ -74,16 +75,16 @@ void input_hash(const struct bft_term *t, struct slice input, struct bft_hash *r
 struct blob *body_encode(const struct body *b)
 {
     Coord__V1__Bft__Inputs p = COORD__V1__BFT__INPUTS__INIT;
-    Coord__V1__Bft__Witness *witnesses = check_calloc(b->witnesses_count, sizeof *witnesses);
+    Coord__V1__Bft__Witness *receipts = check_calloc(b->receipts_count, sizeof *receipts);
     struct blob *bytes;
 
     p.inputs = check_calloc(b->inputs_count, sizeof *p.inputs);
-    p.witnesses = (Coord__V1__Bft__Witness **)check_calloc(b->witnesses_count, sizeof(void *));
+    p.witnesses = (Coord__V1__Bft__Witness **)check_calloc(b->receipts_count, sizeof(void *));
     for (; p.n_inputs < b->inputs_count; p.n_inputs++)
         p.inputs[p.n_inputs] = bft_binary(b->inputs[p.n_inputs].data, b->inputs[p.n_inputs].length);
-    for (; p.n_witnesses < b->witnesses_count; p.n_witnesses++) {
-        const struct witness *from = &b->witnesses[p.n_witnesses];
-        Coord__V1__Bft__Witness *to = p.witnesses[p.n_witnesses] = &witnesses[p.n_witnesses];
+    for (; p.n_witnesses < b->receipts_count; p.n_witnesses++) {
+        const struct receipt *from = &b->receipts[p.n_witnesses];
+        Coord__V1__Bft__Witness *to = p.witnesses[p.n_witnesses] = &receipts[p.n_witnesses];
 
         coord__v1__bft__witness__init(to);
         to->member = from->member;
@@ -97,23 +98,23 @@ struct blob *body_encode(const struct body *b)
     CHECK(coord__v1__bft__inputs__pack(&p, bytes->data) == bytes->length);
     free(p.inputs);
     free((void *)p.witnesses);
-    free(witnesses);
+    free(receipts);
     return bytes;
 }
 
-static bool take_witness(struct witness *w, const Coord__V1__Bft__Witness *p)
+static bool take_receipt(struct receipt *w, const Coord__V1__Bft__Witness *p)
 {
     const uint8_t *hashes = p->hashes.data;
 
     if (p->member >= BFT_MEMBERS || p->shortage > SHORTAGE_MEMORY ||
         (p->applied | p->wall_ms) >= BFT_NUMBER_MAX || p->signature.len != BFT_SIGNATURE_BYTES ||
         p->hashes.len == 0 || p->hashes.len % BFT_HASH_BYTES != 0 ||
-        p->hashes.len / BFT_HASH_BYTES > WITNESS_HASHES_MAX)
+        p->hashes.len / BFT_HASH_BYTES > RECEIPT_HASHES_MAX)
         return false;
     for (size_t at = BFT_HASH_BYTES; at < p->hashes.len; at += BFT_HASH_BYTES)
         if (memcmp(hashes + at - BFT_HASH_BYTES, hashes + at, BFT_HASH_BYTES) >= 0)
             return false;
-    *w = (struct witness){.member = p->member,
+    *w = (struct receipt){.member = p->member,
                           .shortage = (enum shortage)p->shortage,
                           .applied = p->applied,
                           .wall_ms = p->wall_ms,
@@ -124,11 +125,11 @@ static bool take_witness(struct witness *w, const Coord__V1__Bft__Witness *p)
 
 static bool take_body(struct body *b, const Coord__V1__Bft__Inputs *p)
 {
-    if (p == NULL || p->n_inputs > BODY_INPUTS_MAX || p->n_witnesses > BODY_WITNESSES_MAX)
+    if (p == NULL || p->n_inputs > BODY_INPUTS_MAX || p->n_witnesses > BODY_RECEIPTS_MAX)
         return false;
     b->inputs = arena_try(&b->memory, (p->n_inputs + 1) * sizeof *b->inputs);
-    b->witnesses = arena_try(&b->memory, (p->n_witnesses + 1) * sizeof *b->witnesses);
-    if (b->inputs == NULL || b->witnesses == NULL)
+    b->receipts = arena_try(&b->memory, (p->n_witnesses + 1) * sizeof *b->receipts);
+    if (b->inputs == NULL || b->receipts == NULL)
         return false;
     for (size_t i = 0; i < p->n_inputs; i++) {
         if (p->inputs[i].len > INPUT_BYTES_MAX)
@@ -136,7 +137,7 @@ static bool take_body(struct body *b, const Coord__V1__Bft__Inputs *p)
         b->inputs[b->inputs_count++] = slice_of(p->inputs[i].data, p->inputs[i].len);
     }
     for (size_t i = 0; i < p->n_witnesses; i++)
-        if (!take_witness(&b->witnesses[b->witnesses_count++], p->witnesses[i]))
+        if (!take_receipt(&b->receipts[b->receipts_count++], p->witnesses[i]))
             return false;
     return true;
 }
@@ -160,15 +161,15 @@ void body_release(struct body *b)
     arena_release(&b->memory);
 }
 
-/* A leader can add any old WITNESS to a block, but not one that names this input. */
+/* A leader can add any old receipt to a block, but not one that names this input. */
 enum shortage body_shortage(const struct body *b, const struct bft_hash *input)
 {
     uint32_t members[SHORTAGE_MEMORY + 1] = {0};
 
-    for (const struct witness *w = b->witnesses; w < b->witnesses + b->witnesses_count; w++)
-        if (w->shortage != SHORTAGE_NONE && witness_names(w, input))
+    for (const struct receipt *w = b->receipts; w < b->receipts + b->receipts_count; w++)
+        if (w->shortage != SHORTAGE_NONE && receipt_names(w, input))
             members[w->shortage] |= 1u << w->member;
-    if (bft_count(members[SHORTAGE_DISK] | members[SHORTAGE_MEMORY]) < SHORTAGE_WITNESSES)
+    if (bft_count(members[SHORTAGE_DISK] | members[SHORTAGE_MEMORY]) < SHORTAGE_RECEIPTS)
         return SHORTAGE_NONE;
     return bft_count(members[SHORTAGE_DISK]) > bft_count(members[SHORTAGE_MEMORY])
                ? SHORTAGE_DISK
@@ -177,8 +178,8 @@ enum shortage body_shortage(const struct body *b, const struct bft_hash *input)
 
 /* ---- validity ---- */
 
-static bool is_witnessed(const struct bft_term *t, input_classify *classify, const struct body *b,
-                         struct slice input)
+static bool has_receipts(const struct bft_key_set *t, input_classify *classify,
+                         const struct body *b, struct slice input)
 {
     struct input_class class;
     struct bft_hash hash;
@@ -186,15 +187,15 @@ static bool is_witnessed(const struct bft_term *t, input_classify *classify, con
 
     if (!classify(input, &class))
         return false;
-    CHECK(class.witnesses >= INPUT_WITNESSES_MIN);
+    CHECK(class.receipts >= INPUT_RECEIPTS_MIN);
     input_hash(t, input, &hash);
-    for (uint32_t i = 0; i < b->witnesses_count; i++)
-        if (witness_names(&b->witnesses[i], &hash))
-            members |= 1u << b->witnesses[i].member;
-    return bft_count(members & class.among) >= class.witnesses;
+    for (uint32_t i = 0; i < b->receipts_count; i++)
+        if (receipt_names(&b->receipts[i], &hash))
+            members |= 1u << b->receipts[i].member;
+    return bft_count(members & class.among) >= class.receipts;
 }
 
-bool body_is_valid(const struct bft_term *t, input_classify *classify,
+bool body_is_valid(const struct bft_key_set *t, input_classify *classify,
                    const struct bft_block *block)
 {
     struct body b;
@@ -203,11 +204,11 @@ bool body_is_valid(const struct bft_term *t, input_classify *classify,
     if (!body_decode(blob_slice(block->body), &b))
         return false;
     for (uint32_t i = 0; valid && i < b.inputs_count; i++)
-        valid = is_witnessed(t, classify, &b, b.inputs[i]);
-    for (uint32_t i = 0; valid && i < b.witnesses_count; i++)
-        valid = b.witnesses[i].wall_ms <= block->time_ms &&
-                (b.witnesses[i].member == bft_leader_of(block->ref.view) ||
-                 witness_verify(t, &b.witnesses[i]));
+        valid = has_receipts(t, classify, &b, b.inputs[i]);
+    for (uint32_t i = 0; valid && i < b.receipts_count; i++)
+        valid = b.receipts[i].wall_ms <= block->time_ms &&
+                (b.receipts[i].member == bft_leader_of(block->ref.view) ||
+                 receipt_verify(t, &b.receipts[i]));
     body_release(&b);
     return valid;
 }

@@ -1,6 +1,6 @@
-/* body.h - the body of a block: inputs, and the WITNESSes that vouch for them.
+/* body.h - the body of a block: inputs, and the receipts that vouch for them.
  *
- * An input is opaque here. It needs at least three witnesses, so two liars cannot invent one. */
+ * An input is opaque here. It needs three members' receipts, so two liars cannot invent one. */
 #ifndef COORD_BFT_REPLICA_BODY_H
 #define COORD_BFT_REPLICA_BODY_H
 
@@ -8,12 +8,12 @@
 #include "libcoord/base/arena.h"
 
 enum {
-    INPUT_WITNESSES_MIN = 3,
-    INPUT_BYTES_MAX = BFT_BODY_BYTES_MAX - 64 * 1024, /* its WITNESSes fit beside it */
-    WITNESS_HASHES_MAX = 128,
-    WITNESS_BYTES_MAX = WITNESS_HASHES_MAX * BFT_HASH_BYTES + 128, /* encoded */
-    BODY_INPUTS_MAX = 1024, /* a body with more, or more WITNESSes, is malformed */
-    BODY_WITNESSES_MAX = 256,
+    INPUT_RECEIPTS_MIN = 3,
+    INPUT_BYTES_MAX = BFT_BODY_BYTES_MAX - 64 * 1024, /* its receipts fit beside it */
+    RECEIPT_HASHES_MAX = 128,
+    RECEIPT_BYTES_MAX = RECEIPT_HASHES_MAX * BFT_HASH_BYTES + 128, /* encoded */
+    BODY_INPUTS_MAX = 1024, /* a body with more, or more receipts, is malformed */
+    BODY_RECEIPTS_MAX = 256,
     /* A block's further inputs are skipped once it has done so much work (apply.c). A leader closes
      * its block at so many inputs and requests, which usually do less. */
     BLOCK_WORK_MAX = 8192,
@@ -23,10 +23,10 @@ enum {
 };
 
 struct input_class {
-    uint32_t witnesses, among; /* it needs so many of the members in this mask */
-    uint64_t stream, number;   /* a stream's inputs are applied in the order of their numbers */
-    uint32_t party;            /* below INPUT_PARTIES: whose share of the blocks it uses */
-    uint32_t requests;         /* at most so many are in it */
+    uint32_t receipts, among; /* it needs so many of the members in this mask */
+    uint64_t stream, number;  /* a stream's inputs are applied in the order of their numbers */
+    uint32_t party;           /* below INPUT_PARTIES: whose share of the blocks it uses */
+    uint32_t requests;        /* at most so many are in it */
 };
 
 /* Reads the input alone, never the state. False: it is malformed. */
@@ -35,7 +35,7 @@ typedef bool input_classify(struct slice input, struct input_class *ret);
 /* What a member lacks when it signs. Stored and sent. */
 enum shortage { SHORTAGE_NONE, SHORTAGE_DISK, SHORTAGE_MEMORY };
 
-struct witness {
+struct receipt {
     uint32_t member;
     enum shortage shortage;
     uint64_t applied, wall_ms;
@@ -43,16 +43,16 @@ struct witness {
     struct bft_signature signature;
 };
 
-void witness_sign(const struct bft_term *t, struct witness *w);
-bool witness_verify(const struct bft_term *t, const struct witness *w);
-bool witness_names(const struct witness *w, const struct bft_hash *input);
+void receipt_sign(const struct bft_key_set *t, struct receipt *w);
+bool receipt_verify(const struct bft_key_set *t, const struct receipt *w);
+bool receipt_names(const struct receipt *w, const struct bft_hash *input);
 
-void input_hash(const struct bft_term *t, struct slice input, struct bft_hash *ret);
+void input_hash(const struct bft_key_set *t, struct slice input, struct bft_hash *ret);
 
 struct body {
-    uint32_t inputs_count, witnesses_count;
+    uint32_t inputs_count, receipts_count;
     struct slice *inputs;
-    struct witness *witnesses;
+    struct receipt *receipts;
     struct arena memory; /* of a decoded body; holds all that it points to */
 };
 
@@ -60,14 +60,14 @@ struct blob *body_encode(const struct body *b);
 /* Checks bounds and no signature. If true, body_release must follow. */
 bool body_decode(struct slice bytes, struct body *ret);
 void body_release(struct body *b);
-/* What at least two of the input's witnesses lack. So one liar can neither cause a shortage, nor
+/* What at least two of the input's signers lack. So one liar can neither cause a shortage, nor
  * hide one that all others have. */
 enum shortage body_shortage(const struct body *b, const struct bft_hash *input);
 
-/* For bft_functions.valid: every WITNESS is genuine and no later than the block, and every input
- * is well-formed and has its witnesses. So no leader can set the cell's time back for an input.
- * The leader's own WITNESS needs no signature, because that of the block covers it. */
-bool body_is_valid(const struct bft_term *t, input_classify *classify,
+/* For bft_functions.valid: every receipt is genuine and no later than the block, and every input
+ * is well-formed and has its receipts. So no leader can set the cell's time back for an input.
+ * The leader's own receipt needs no signature, because that of the block covers it. */
+bool body_is_valid(const struct bft_key_set *t, input_classify *classify,
                    const struct bft_block *block);
 
 #endif

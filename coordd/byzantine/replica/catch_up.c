@@ -154,6 +154,6 @@ void catch_up_step(struct bft_replica *r)
     skipping_step(r);
     roots_compare(r);
     fetching_step(r);
-    if (r->lost && !catch_up_needs_state(r) && r->term.number != 0)
+    if (r->lost && !catch_up_needs_state(r) && r->key_set.number != 0)
         follow_log(r);
 }

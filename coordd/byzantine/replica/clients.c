@@ -212,7 +212,7 @@ static bool take_later(struct bft_replica *r, struct caller *c, const Coord__V1_
     struct input in = input_of(c, INPUT_MESSAGE, m);
 
     if (c->link->id != 0 && m->number <= c->link->number && m->number > 0)
-        return true; /* three others were its witnesses */
+        return true; /* three others signed receipts for it */
     buffer_clear(&r->scratch);
     input_encode(&in, &r->scratch);
     return receive(r, c);

@@ -15,22 +15,22 @@ enum {
 
 void draft_begin(struct draft *d)
 {
-    d->body = (struct body){.inputs = d->inputs, .witnesses = d->witnesses};
+    d->body = (struct body){.inputs = d->inputs, .receipts = d->receipts};
     d->bytes = d->requests = 0;
 }
 
 static bool draft_has_room(const struct draft *d, const struct entry *e)
 {
     return d->body.inputs_count < BODY_INPUTS_MAX &&
-           d->body.witnesses_count + BFT_MEMBERS <= BODY_WITNESSES_MAX &&
+           d->body.receipts_count + BFT_MEMBERS <= BODY_RECEIPTS_MAX &&
            d->bytes + e->bytes->length + INPUT_FRAME_BYTES +
-                   (size_t)BFT_MEMBERS * WITNESS_BYTES_MAX <=
+                   (size_t)BFT_MEMBERS * RECEIPT_BYTES_MAX <=
                BFT_BODY_BYTES_MAX;
 }
 
 void draft_add(struct draft *d, const struct entry *e, uint32_t members, uint32_t first)
 {
-    uint32_t needed = e->class.witnesses;
+    uint32_t needed = e->class.receipts;
 
     d->inputs[d->body.inputs_count++] = blob_slice(e->bytes);
     d->bytes += e->bytes->length + INPUT_FRAME_BYTES;
@@ -41,12 +41,12 @@ void draft_add(struct draft *d, const struct entry *e, uint32_t members, uint32_
         if ((members >> m & 1) == 0)
             continue;
         needed--;
-        while (at < d->body.witnesses_count &&
-               d->witnesses[at].hashes.data != e->testimonies[m]->hashes)
+        while (at < d->body.receipts_count &&
+               d->receipts[at].hashes.data != e->testimonies[m]->hashes)
             at++;
-        if (at == d->body.witnesses_count) {
-            d->witnesses[d->body.witnesses_count++] = e->testimonies[m]->witness;
-            d->bytes += WITNESS_BYTES_MAX;
+        if (at == d->body.receipts_count) {
+            d->receipts[d->body.receipts_count++] = e->testimonies[m]->receipt;
+            d->bytes += RECEIPT_BYTES_MAX;
         }
     }
 }
@@ -83,10 +83,9 @@ static void give_place(struct inputs *p, struct entry *e)
     *finish = e->start + 1 + e->class.requests + e->bytes->length / REQUEST_COST_BYTES;
 }
 
-static uint32_t usable_witnesses(const struct inputs *p, const struct entry *e,
-                                 uint64_t applied_min)
+static uint32_t usable_receipts(const struct inputs *p, const struct entry *e, uint64_t applied_min)
 {
-    return entry_witnesses(e, applied_min, pool_usable_until_ms(p));
+    return entry_receipts(e, applied_min, pool_usable_until_ms(p));
 }
 
 /* Queues the input if it can be proposed now. */
@@ -98,7 +97,7 @@ static void consider(struct inputs *p, struct avl *queue, struct entry *e)
         return;
     turn = pool_turn_of(p, e);
     if (!is_next(p, e, turn.next) ||
-        bft_count(usable_witnesses(p, e, turn.applied_min)) < e->class.witnesses)
+        bft_count(usable_receipts(p, e, turn.applied_min)) < e->class.receipts)
         return;
     if (e->ticket == 0)
         give_place(p, e);
@@ -112,7 +111,7 @@ static void take(struct inputs *p, struct avl *queue, struct entry *e)
     e->proposed = avl_insert(&p->proposed, &e->by_number, &e->class, entry_by_number) == NULL;
     if (!e->proposed)
         return;
-    draft_add(&p->draft, e, usable_witnesses(p, e, pool_turn_of(p, e).applied_min), p->self);
+    draft_add(&p->draft, e, usable_receipts(p, e, pool_turn_of(p, e).applied_min), p->self);
     for (struct avl_node *at = avl_next(&e->by_turn); at != NULL; at = avl_next(at)) {
         struct entry *later = container_of(at, struct entry, by_turn);
 
@@ -156,8 +155,8 @@ struct blob *inputs_compose(struct inputs *p, uint64_t *ret_time_ms)
     p->to_compose = d->body.inputs_count > 0;
     if (!p->to_compose)
         return NULL;
-    for (uint32_t i = 0; i < d->body.witnesses_count; i++)
-        time_ms = d->witnesses[i].wall_ms > time_ms ? d->witnesses[i].wall_ms : time_ms;
+    for (uint32_t i = 0; i < d->body.receipts_count; i++)
+        time_ms = d->receipts[i].wall_ms > time_ms ? d->receipts[i].wall_ms : time_ms;
     *ret_time_ms = time_ms;
     return body_encode(&d->body);
 }

@@ -1,38 +1,38 @@
-/* ending.c - the end of a term.
+/* ending.c - the end of a key set.
  *
  * Agreement does not know that a block is the last, and may decide later ones with it. Those are
  * never logged or applied, but the last block's proof may name one. So they are kept with it, as
- * items, until the next term ends.
+ * items, until the next key set ends.
  *
- * A member that is still in that term gets answers to its ALIVE and FETCH, as if it went on. */
+ * A member that is still in that key set gets answers to its ALIVE and FETCH, as if it went on. */
 #include "coordd/byzantine/replica/inner.h"
 #include "libcoord/base/check.h"
 
 _Static_assert(ITEM_ENDING + ENDING_ENTRIES_MAX <= ITEM_BLOCKS, "the keys do not overlap");
 
-static bool is_of_present_term(const struct bft_replica *r)
+static bool is_of_present_key_set(const struct bft_replica *r)
 {
     const struct ending *e = &r->succession.ending;
 
-    return e->count > 0 && e->term.number == r->term.number;
+    return e->count > 0 && e->key_set.number == r->key_set.number;
 }
 
-static bool ends(const struct bft_replica *r, const struct term *term, uint64_t slot,
-                 const struct blob *bytes, struct term *ret_next)
+static bool ends(const struct bft_replica *r, const struct key_set *key_set, uint64_t slot,
+                 const struct blob *bytes, struct key_set *ret_next)
 {
     struct body body;
     bool found;
 
     if (!body_decode(blob_slice(bytes), &body))
         return false;
-    found = term_after(term, &r->bft_config.crypto, slot, &body, ret_next);
+    found = key_set_after(key_set, &r->bft_config.crypto, slot, &body, ret_next);
     body_release(&body);
     return found;
 }
 
 /* ---- keeping it ---- */
 
-static void begin(struct bft_replica *r, const struct term *next)
+static void begin(struct bft_replica *r, const struct key_set *next)
 {
     struct ending *e = &r->succession.ending;
 
@@ -40,20 +40,20 @@ static void begin(struct bft_replica *r, const struct term *next)
         blob_unref(e->entries[--e->count]);
         storing_item(r, ITEM_ENDING + e->count, NULL);
     }
-    e->term = r->term;
+    e->key_set = r->key_set;
     e->signing = r->signing;
     e->next = *next;
-    term_store(r, ITEM_ENDED_TERM, &e->term);
+    key_set_store(r, ITEM_ENDED_KEY_SET, &e->key_set);
 }
 
 /* True unless the entry belongs into the log too. */
 static bool keep(struct bft_replica *r, const struct bft_effect *entry)
 {
     struct ending *e = &r->succession.ending;
-    struct term next;
+    struct key_set next;
 
-    if (!is_of_present_term(r)) {
-        if (!ends(r, &r->term, entry->ref.slot, entry->body, &next))
+    if (!is_of_present_key_set(r)) {
+        if (!ends(r, &r->key_set, entry->ref.slot, entry->body, &next))
             return false;
         begin(r, &next);
     }
@@ -70,7 +70,7 @@ bool ending_takes(struct bft_replica *r, const struct bft_effect *e)
     if (s->is_over)
         return e->kind != BFT_EFFECT_SEND;
     if (e->kind == BFT_EFFECT_APPLY)
-        s->is_over = is_of_present_term(r) && e->ref.slot == s->ending.next.slot;
+        s->is_over = is_of_present_key_set(r) && e->ref.slot == s->ending.next.slot;
     return e->kind == BFT_EFFECT_STORE_ENTRY && keep(r, e);
 }
 
@@ -113,8 +113,8 @@ bool ending_load(struct bft_replica *r, const struct stored_item *item)
 {
     struct ending *e = &r->succession.ending;
 
-    if (item->key == ITEM_ENDED_TERM)
-        return term_decode(blob_slice(item->bytes), &e->term);
+    if (item->key == ITEM_ENDED_KEY_SET)
+        return key_set_decode(blob_slice(item->bytes), &e->key_set);
     if (item->key == ITEM_ENDED_ROOT)
         return load_root(e, blob_slice(item->bytes));
     if (item->key != ITEM_ENDING + (uint64_t)e->count || e->count == ENDING_ENTRIES_MAX)
@@ -131,13 +131,13 @@ bool ending_loaded(struct bft_replica *r)
 
     if (e->count == 0)
         return true;
-    term_signing(r, &e->term, &e->signing);
+    key_set_signing(r, &e->key_set, &e->signing);
     if (!bft_decode(&e->signing, &r->arena, blob_slice(e->entries[0]), &m))
         return false;
     good = m.kind == BFT_MESSAGE_FETCHED && m.fetched.blocks_count == 1 &&
-           ends(r, &e->term, m.fetched.blocks[0].ref.slot, m.fetched.blocks[0].body, &e->next);
+           ends(r, &e->key_set, m.fetched.blocks[0].ref.slot, m.fetched.blocks[0].body, &e->next);
     bft_message_release(&m);
-    r->succession.is_over = good && is_of_present_term(r);
+    r->succession.is_over = good && is_of_present_key_set(r);
     return good;
 }
 
@@ -149,8 +149,8 @@ static uint64_t last_slot(const struct ending *e)
 }
 
 /* Takes the bytes over; NULL: nothing. */
-static void send_in_term(struct bft_replica *r, uint32_t member, enum bft_frame_kind kind,
-                         struct blob *bytes)
+static void send_in_key_set(struct bft_replica *r, uint32_t member, enum bft_frame_kind kind,
+                            struct blob *bytes)
 {
     struct effect *e;
 
@@ -182,12 +182,12 @@ static void take_fetch(struct bft_replica *r, uint32_t member, const struct bft_
     struct slice entries[BFT_FETCH_BLOCKS_MAX];
     struct effect *log;
 
-    if (read->is_under_way || f->after >= last_slot(e) || f->after < e->term.slot)
+    if (read->is_under_way || f->after >= last_slot(e) || f->after < e->key_set.slot)
         return;
-    read->term = e->term.number;
+    read->key_set = e->key_set.number;
     read->backwards = bft_fetch_range(f, last_slot(e), &read->first_slot, &read->last_slot);
     if (read->first_slot >= e->next.slot) {
-        send_in_term(r, member, BFT_FRAME_AGREEMENT, answer(r, read, entries, 0));
+        send_in_key_set(r, member, BFT_FRAME_AGREEMENT, answer(r, read, entries, 0));
         return;
     }
     read->is_under_way = true;
@@ -209,16 +209,16 @@ bool ending_log_read(struct bft_replica *r, const struct replica_event *event)
         return false;
     read = &e->reads[member];
     read->is_under_way = false;
-    if (read->term != e->term.number)
+    if (read->key_set != e->key_set.number)
         return true;
     for (; count < event->entries_count && event->entries[count].slot == read->first_slot + count;
          count++)
         entries[count] = blob_slice(event->entries[count].value);
     if (read->first_slot + count > read->last_slot || read->first_slot + count == e->next.slot) {
-        send_in_term(r, member, BFT_FRAME_AGREEMENT, answer(r, read, entries, count));
+        send_in_key_set(r, member, BFT_FRAME_AGREEMENT, answer(r, read, entries, count));
     } else { /* the log is cut */
         *read = (struct ending_read){.first_slot = e->next.slot, .last_slot = last_slot(e)};
-        send_in_term(r, member, BFT_FRAME_ENDING, answer(r, read, entries, 0));
+        send_in_key_set(r, member, BFT_FRAME_ENDING, answer(r, read, entries, 0));
     }
     return true;
 }
@@ -234,12 +234,12 @@ static void take_message(struct bft_replica *r, uint32_t member, struct slice bo
         take_fetch(r, member, &m.fetch);
     } else if (m.kind == BFT_MESSAGE_ALIVE && m.alive.decided < e->next.slot) {
         m.alive = (struct bft_alive){.decided = last_slot(e), .wall_ms = bft_wall_ms(r->bft)};
-        send_in_term(r, member, BFT_FRAME_AGREEMENT, bft_encode(&r->arena, &m));
+        send_in_key_set(r, member, BFT_FRAME_AGREEMENT, bft_encode(&r->arena, &m));
     }
     bft_message_release(&m);
 }
 
-/* The replaced machine may lack only the proof, and no member of the next term links with it. A
+/* The replaced machine may lack only the proof, and no member of the next key set links with it. A
  * member that is too far behind to use the proof needs that machine's root, so it passes it on.
  *
  * The receivers take an unsigned message for this server's word. So only a checked proof leaves. */

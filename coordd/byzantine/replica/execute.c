@@ -70,10 +70,10 @@ static void give_evidence(struct bft_replica *r, const struct caller *c, uint32_
         return;
     }
     lie.member = member;
-    lie.term = r->term.number;
+    lie.term = r->key_set.number;
     lie.evidence = bft_binary(evidence->data, evidence->length);
     lie.genesis = bft_binary(&r->signing.genesis.block, BFT_HASH_BYTES);
-    lie.key = bft_binary(&r->term.keys[member - 1], BFT_KEY_BYTES);
+    lie.key = bft_binary(&r->key_set.keys[member - 1], BFT_KEY_BYTES);
     answer.body_case = COORD__V1__ANSWER__BODY_LIE;
     answer.lie = &lie;
     link_execute_answer(&r->service, c->stream, &answer);

@@ -57,12 +57,12 @@ static struct transfer_view view_of(const struct bft_replica *r)
 /* ---- attempts ---- */
 
 /* Of a recent slot, even peers that have restarted know the root. But a replaced machine has only
- * the state at the end of its term, so every second attempt accepts that. */
+ * the state at the end of its key set, so every second attempt accepts that. */
 static void need_recent(struct bft_replica *r)
 {
     uint64_t logged = bft_status(r->bft).logged;
 
-    if (r->succession.peers.number != r->term.number &&
+    if (r->succession.peers.number != r->key_set.number &&
         r->catch_up.fetching.needs > r->storing.floor)
         logged = 0;
     r->catch_up.fetching.needs = logged > r->storing.floor ? logged : r->storing.floor;
@@ -254,7 +254,7 @@ void fetching_step(struct bft_replica *r)
     struct fetching *f = &r->catch_up.fetching;
 
     transfer_expire(&r->snapshots);
-    if (!catch_up_needs_state(r) || r->storing.is_term_unwritten)
+    if (!catch_up_needs_state(r) || r->storing.is_key_set_unwritten)
         return;
     if (f->needs == 0) /* it has started without a state */
         need_recent(r);

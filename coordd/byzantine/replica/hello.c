@@ -1,10 +1,10 @@
-/* hello.c - what members tell each other of their terms and data directories.
+/* hello.c - what members tell each other of their key sets and data directories.
  *
  *   the sender's incarnation (8); the key (65) and the incarnation (8) that it has for the
- *   receiver, 0 if it has none; its term (term.h)
+ *   receiver, 0 if it has none; its key set (key_set.h)
  *
- * A HELLO is the first frame of a link. It is unsigned, and counts whatever term its header names.
- * An honest server with a new directory is thus refused before it can vote. */
+ * A HELLO is the first frame of a link. It is unsigned, and counts whatever key set its header
+ * names. An honest server with a new directory is thus refused before it can vote. */
 #include "coordd/byzantine/replica/inner.h"
 
 enum {
@@ -16,7 +16,7 @@ enum {
 
 void hello_send(struct bft_replica *r, uint32_t members)
 {
-    const struct term *peers = &r->succession.peers;
+    const struct key_set *peers = &r->succession.peers;
     struct buffer body = BUFFER_INIT;
 
     for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
@@ -26,7 +26,7 @@ void hello_send(struct bft_replica *r, uint32_t members)
         buffer_put_u64(&body, r->config.incarnation);
         buffer_put(&body, &peers->keys[m], BFT_KEY_BYTES);
         buffer_put_u64(&body, peers->incarnations[m]);
-        term_encode(&r->term, &body);
+        key_set_encode(&r->key_set, &body);
         frame_send(r, 1u << m, BFT_FRAME_HELLO, buffer_slice(&body));
     }
     buffer_release(&body);
@@ -42,19 +42,19 @@ void hello_step(struct bft_replica *r)
 
 /* ---- directories ---- */
 
-/* No term names a founder's directory, so it is the first that is met. One that was started with
+/* No key set names a founder's directory, so it is the first that is met. One that was started with
  * the wrong keys or epoch may be made again. */
 static void judge_directory(struct bft_replica *r, uint32_t member, uint64_t incarnation,
-                            const struct term *term)
+                            const struct key_set *key_set)
 {
     struct succession *s = &r->succession;
     uint64_t *bound = &s->peers.incarnations[member];
     struct hello *h = &s->hellos[member];
 
-    if (*bound == 0 && incarnation != 0 && term->number != 0 &&
-        bft_same_hash(&term->start, &s->peers.start)) {
+    if (*bound == 0 && incarnation != 0 && key_set->number != 0 &&
+        bft_same_hash(&key_set->start, &s->peers.start)) {
         *bound = incarnation;
-        term_store(r, ITEM_PEERS, &s->peers);
+        key_set_store(r, ITEM_PEERS, &s->peers);
     }
     h->is_impostor = *bound != 0 && *bound != incarnation;
     if (h->is_impostor)
@@ -79,7 +79,7 @@ static void judge_own_directory(struct bft_replica *r, uint32_t member, struct s
                   "`coordctl member replace`";
 }
 
-/* ---- terms ---- */
+/* ---- key sets ---- */
 
 static bool is_stalled(struct bft_replica *r)
 {
@@ -90,23 +90,23 @@ static bool is_stalled(struct bft_replica *r)
         s->behind_ns = r->now_ns;
         s->behind_slot = decided;
     }
-    return r->term.number == 0 || r->now_ns - s->behind_ns >= ms_to_ns(STALLED_MS);
+    return r->key_set.number == 0 || r->now_ns - s->behind_ns >= ms_to_ns(STALLED_MS);
 }
 
-static void follow(struct bft_replica *r, uint32_t member, const struct term *term)
+static void follow(struct bft_replica *r, uint32_t member, const struct key_set *key_set)
 {
     const struct succession *s = &r->succession;
-    uint64_t named = term->incarnations[r->self];
+    uint64_t named = key_set->incarnations[r->self];
     uint32_t count = 0;
 
     for (uint32_t m = 0; m < BFT_MEMBERS; m++)
         count += !s->hellos[m].is_impostor &&
                  bft_same_hash(&s->hellos[m].digest, &s->hellos[member].digest);
-    if (count < CONFIRMATIONS_MIN || term->number <= r->term.number ||
+    if (count < CONFIRMATIONS_MIN || key_set->number <= r->key_set.number ||
         (named != r->config.incarnation && (named != 0 || s->joins)) || !is_stalled(r))
         return;
-    storing_cut(r, term->slot);
-    succession_enter(r, term);
+    storing_cut(r, key_set->slot);
+    succession_enter(r, key_set);
     catch_up_lose(r);
 }
 
@@ -118,13 +118,13 @@ void hello_take(struct bft_replica *r, uint32_t member, struct slice body)
     struct slice own_key = reader_bytes(&in, BFT_KEY_BYTES);
     uint64_t own_incarnation = reader_u64(&in);
     struct slice encoded = reader_bytes(&in, in.left);
-    struct term term;
+    struct key_set key_set;
 
-    if (in.failed || !term_decode(encoded, &term))
+    if (in.failed || !key_set_decode(encoded, &key_set))
         return;
-    h->term = term.number;
+    h->key_set = key_set.number;
     r->signing.functions.hash(r->signing.functions.context, encoded, &h->digest);
-    judge_directory(r, member, incarnation, &term);
+    judge_directory(r, member, incarnation, &key_set);
     judge_own_directory(r, member, own_key, own_incarnation);
-    follow(r, member, &term);
+    follow(r, member, &key_set);
 }

@@ -1,11 +1,11 @@
 /* inner.h - struct bft_replica and the functions that the files of this folder share; private.
  *
  *   replica.c    the step
- *   loading.c    the start: term, checkpoint, log and items
+ *   loading.c    the start: key set, checkpoint, log and items
  *   agreement.c  connects coordd/byzantine/agreement and inputs.h with the peers
  *   storing.c    writes, checkpoints and cutting the log
  *   catch_up.h   roots and state transfer, in four files
- *   succession.h terms, and replacing a machine, in four files
+ *   succession.h key sets, and replacing a machine, in four files
  *   apply.c      decided blocks become commands
  *   serving.c    the steps of the service, and the timers' inputs
  *   clients.c    what comes in on clients' streams
@@ -55,7 +55,7 @@ struct stored_block {
 struct storing {
     struct effects next, writing;
     bool next_agrees, writing_agrees; /* it has a write of coordd/byzantine/agreement */
-    bool is_term_unwritten;           /* a state fetched now could be ahead of the stored term */
+    bool is_key_set_unwritten;        /* a state fetched now could be ahead of the stored key set */
     uint64_t sequence;
     int64_t retry_at_ns; /* of `writing`, which found no space; else NEVER_NS */
     uint64_t floor;
@@ -119,8 +119,8 @@ struct bft_replica {
     struct effects *out; /* of the step under way */
     int64_t now_ns, wall_ms;
 
-    struct term term;
-    struct bft_term signing;
+    struct key_set key_set;
+    struct bft_key_set signing;
     struct own_signature signed_lately[OWN_SIGNATURES_KEPT];
     uint64_t signed_count;
     struct bft *bft; /* NULL until all is loaded */
@@ -168,12 +168,12 @@ void agreement_functions(struct bft_replica *r, struct bft_functions *ret);
 /* NULL, or why it cannot start. */
 const char *agreement_begin(struct bft_replica *r, const struct bft_stored *stored);
 void agreement_end(struct bft_replica *r);
-/* For a new r->term. The server witnesses its waiting inputs again. */
+/* For a new r->key_set. The server vouches for its waiting inputs again. */
 void agreement_restart(struct bft_replica *r);
 void agreement_step(struct bft_replica *r, struct bft_event event);
 void agreement_frame(struct bft_replica *r, uint32_t member, struct slice frame);
 void agreement_log_read(struct bft_replica *r, const struct replica_event *e);
-/* When all that has arrived is read: sends WITNESSes and proposes. */
+/* When all that has arrived is read: sends receipts and proposes. */
 void agreement_end_round(struct bft_replica *r);
 int64_t agreement_wake_at(const struct bft_replica *r, bool round_has_ended);
 struct blob *frame_new(const struct bft_replica *r, enum bft_frame_kind kind, struct slice body);

@@ -1,7 +1,7 @@
 /* input.c - see input.h. */
 #include "coordd/byzantine/replica/input.h"
 
-#include "coordd/byzantine/replica/term.h"
+#include "coordd/byzantine/replica/key_set.h"
 #include "coordd/state/epoch.h"
 #include "coordd/state/keep.h"
 #include "coordd/state/path.h"
@@ -48,7 +48,7 @@ void input_encode(const struct input *in, struct buffer *bytes)
         buffer_put(bytes, in->path.data, in->path.length);
         break;
     case INPUT_REPLACE:
-        buffer_put_u64(bytes, in->term);
+        buffer_put_u64(bytes, in->key_set);
         buffer_put_u8(bytes, (uint8_t)in->member);
         buffer_put_u64(bytes, in->incarnation);
         buffer_put(bytes, in->key.data, in->key.length);
@@ -95,13 +95,13 @@ static bool take_fields(struct reader *r, struct input *in)
         in->path = reader_bytes(r, r->left);
         return !r->failed && path_check(in->path, &limits_hard, &why) == ERR_OK;
     case INPUT_REPLACE:
-        in->term = reader_u64(r);
+        in->key_set = reader_u64(r);
         in->member = reader_u8(r);
         in->incarnation = reader_u64(r);
         in->key = reader_bytes(r, BFT_KEY_BYTES);
         in->address = reader_bytes(r, r->left);
         return in->member < BFT_MEMBERS && in->incarnation != 0 &&
-               term_check_address(in->address) == NULL;
+               key_set_check_address(in->address) == NULL;
     }
     return false;
 }
@@ -154,7 +154,7 @@ bool input_class_of(struct slice input, struct input_class *ret)
     if (is_from_client(in.kind)) {
         uint32_t party = input_party_of(in.principal);
 
-        *ret = (struct input_class){.witnesses = INPUT_WITNESSES_MIN,
+        *ret = (struct input_class){.receipts = INPUT_RECEIPTS_MIN,
                                     .among = BFT_ALL,
                                     .stream = input_stream_of(party, in.tag),
                                     .number = in.number,
@@ -162,12 +162,12 @@ bool input_class_of(struct slice input, struct input_class *ret)
                                     .requests = (uint32_t)scan_count_delimited(in.request)};
         return true;
     }
-    *ret = (struct input_class){.witnesses = INPUT_OVER_WITNESSES,
+    *ret = (struct input_class){.receipts = INPUT_OVER_RECEIPTS,
                                 .among = BFT_ALL,
                                 .stream = stream_of(PARTY_OF_SERVERS, input),
                                 .party = PARTY_OF_SERVERS};
-    if (in.kind == INPUT_REPLACE) { /* so no member is ever two terms behind */
-        ret->witnesses = BFT_MEMBERS - 1;
+    if (in.kind == INPUT_REPLACE) { /* so no member is ever two key sets behind */
+        ret->receipts = BFT_MEMBERS - 1;
         ret->among &= ~(1u << in.member);
     }
     return true;
@@ -175,7 +175,7 @@ bool input_class_of(struct slice input, struct input_class *ret)
 
 /* ---- turns ---- */
 
-/* Against replays, the witnesses must have seen the session's latest link. */
+/* Against replays, the signers of its receipts must have seen the session's latest link. */
 static struct input_turn turn_to_begin(const struct state *s, const struct state_link *latest)
 {
     uint64_t id = latest != NULL ? latest->id : state_links_floor(s);
@@ -200,10 +200,10 @@ static bool is_due(const struct state *s, const struct input *in)
     const struct state_link *l = state_link(s, in->session);
     const struct keep_end *kept = state_keep_of(s, in->session);
     struct state_delay delay;
-    struct term term;
+    struct key_set key_set;
 
     if (in->kind == INPUT_REPLACE)
-        return term_decode(state_term(s), &term) && term_refusal(&term, in) == NULL;
+        return key_set_decode(state_key_set(s), &key_set) && key_set_refusal(&key_set, in) == NULL;
     if (in->kind == INPUT_DELAY_OVER)
         return state_delay_at(s, in->path, &delay) && delay.instance == in->instance &&
                delay.generation == in->generation;

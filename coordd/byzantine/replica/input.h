@@ -7,7 +7,7 @@
  *   LEASE_OVER    session, renewal
  *   KEPT_OVER     session, ends_ms
  *   DELAY_OVER    instance, generation, path
- *   REPLACE       term, member (1; from 0), incarnation, key (65), address
+ *   REPLACE       key set, member (1; from 0), incarnation, key (65), address
  *
  * Numbers have 8 bytes, little-endian. The principal has its length in front; a request, path or
  * address is the rest. A request is a SessionRequest, as its client packed it. Pure. */
@@ -21,9 +21,9 @@ enum {
     INPUT_REQUEST_BYTES_MAX = 1900 * 1024, /* a longer one ends its link */
     INPUT_REQUESTS_MAX = 16384,            /* likewise; an input is applied whole */
     INPUT_PRINCIPAL_BYTES_MAX = 255,
-    /* Four, so that an honest server that has witnessed an OVER is among any four that answer a
+    /* Four, so that an honest server that has vouched for an OVER is among any four that answer a
      * Beat. */
-    INPUT_OVER_WITNESSES = 4,
+    INPUT_OVER_RECEIPTS = 4,
 };
 
 /* Stored and sent. */
@@ -44,7 +44,7 @@ struct input {
     struct slice principal;
     uint64_t session, link, number;
     uint64_t renewal, ends_ms, instance, generation;
-    uint64_t term, incarnation;
+    uint64_t key_set, incarnation;
     uint32_t member;
     struct slice request, path, key, address;
 };

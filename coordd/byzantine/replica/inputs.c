@@ -38,7 +38,7 @@ static enum inputs_answer receive(struct inputs *p, struct slice input, bool off
         return INPUTS_MALFORMED;
     if (pool_is_spent(p, input, &class))
         return INPUTS_TAKEN;
-    input_hash(p->term, input, &hash);
+    input_hash(p->key_set, input, &hash);
     if ((e = pool_find(p, &hash)) != NULL && entry_is_held(e, p->self)) {
         e->holds[p->self].since_ns = now_ns;
         return INPUTS_TAKEN;
@@ -51,9 +51,9 @@ static enum inputs_answer receive(struct inputs *p, struct slice input, bool off
     pool_fill(p, e, input, &class);
     e->relay_at_ns = now_ns + ms_to_ns(BFT_FORWARD_MS);
     e->relay_pause_ms = BFT_RESEND_MS;
-    witnessing_add(p, &hash);
-    if (p->batch_count == WITNESS_HASHES_MAX)
-        witnessing_tell_leader(p);
+    receipts_add(p, &hash);
+    if (p->batch_count == RECEIPT_HASHES_MAX)
+        receipts_tell_leader(p);
     return INPUTS_TAKEN;
 }
 
@@ -109,15 +109,15 @@ void inputs_applied(struct inputs *p, const struct bft_hash *input, bool skipped
 /* What bft forwards to the leader is a body with this one input. */
 static void await(struct inputs *p, struct entry *e, uint64_t applied_min, uint64_t wall_ms)
 {
-    uint32_t members = pool_portable_witnesses(p, e, applied_min, wall_ms + TIMED_AHEAD_MS);
+    uint32_t members = pool_portable_receipts(p, e, applied_min, wall_ms + TIMED_AHEAD_MS);
     struct blob *bytes;
 
-    if (e->key != 0 && bft_count(pool_portable_witnesses(
-                           p, e, applied_min, pool_usable_until_ms(p))) < e->class.witnesses) {
-        bft_settle(p->bft, e->key); /* its WITNESSes have become too old, or lie ahead */
+    if (e->key != 0 && bft_count(pool_portable_receipts(
+                           p, e, applied_min, pool_usable_until_ms(p))) < e->class.receipts) {
+        bft_settle(p->bft, e->key); /* its receipts have become too old, or lie ahead */
         e->key = 0;
     }
-    if (e->key != 0 || bft_count(members) < e->class.witnesses)
+    if (e->key != 0 || bft_count(members) < e->class.receipts)
         return;
     draft_begin(&p->draft);
     draft_add(&p->draft, e, members, p->self);
@@ -154,12 +154,12 @@ int64_t inputs_step(struct inputs *p, uint64_t applied, int64_t now_ns)
     }
     p->applied = applied;
     if (now_ns >= p->vouch_at_ns || now_ns >= p->tick_at_ns)
-        witnessing_tell_leader(p);
+        receipts_tell_leader(p);
     if (now_ns >= p->tick_at_ns) {
         p->tick_at_ns = now_ns + ms_to_ns(TICK_MS);
         p->to_await = true;
         pool_expire(p);
-        witnessing_relay(p);
+        receipts_relay(p);
     }
     if (p->to_await)
         search_ready(p);
@@ -170,12 +170,12 @@ int64_t inputs_step(struct inputs *p, uint64_t applied, int64_t now_ns)
 
 /* ---- life ---- */
 
-struct inputs *inputs_new(const struct bft_term *term, uint32_t self, struct bft *bft,
+struct inputs *inputs_new(const struct bft_key_set *key_set, uint32_t self, struct bft *bft,
                           const struct inputs_host *host)
 {
     struct inputs *p = check_calloc(1, sizeof *p);
 
-    p->term = term;
+    p->key_set = key_set;
     p->self = self;
     p->bft = bft;
     p->host = *host;

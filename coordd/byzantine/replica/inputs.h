@@ -1,13 +1,13 @@
-/* inputs.h - collects witnesses for the inputs that wait at one member, and builds blocks of them.
+/* inputs.h - collects receipts for the inputs that wait at one member, and builds blocks of them.
  *
  * A member tells the leader which inputs it has received. If one is not applied after 50 ms, it
- * sends a new WITNESS to all, with the input if that is short. An input that has its witnesses, and
+ * sends a new receipt to all, with the input if that is short. An input that has its receipts, and
  * whose turn it is, is passed to bft_await.
  *
- * An input stays while some member holds it, by having sent it or a WITNESS for it. Each member's
+ * An input stays while some member holds it, by having sent it or a receipt for it. Each member's
  * holdings have their own bound, so a liar displaces only its own.
  *
- * Pure. One struct serves one term. */
+ * Pure. One struct serves one key set. */
 #ifndef COORD_BFT_REPLICA_INPUTS_H
 #define COORD_BFT_REPLICA_INPUTS_H
 
@@ -24,13 +24,13 @@ enum {
     INPUTS_BACKED_MAX = (BFT_MEMBERS - 1) * INPUTS_OFFERED_MAX,
     /* A longer input reaches a leader that lacks it only by bft_await. */
     INPUT_RELAYED_BYTES_MAX = 1024,
-    WITNESS_AHEAD_MS = 5000, /* a WITNESS further ahead of wall time is ignored */
+    RECEIPT_AHEAD_MS = 5000, /* a receipt further ahead of wall time is ignored */
 };
 
 /* What the applied state says of an input. */
 struct input_turn {
     uint64_t next;        /* the number of its stream's next input; lower ones are spent */
-    uint64_t applied_min; /* only WITNESSes that had applied this slot count */
+    uint64_t applied_min; /* only receipts of members that had applied this slot count */
 };
 
 struct inputs_host {
@@ -43,8 +43,8 @@ struct inputs_host {
 
 struct inputs;
 
-/* `term` and `bft` are borrowed until inputs_free. Call all functions between bft's steps. */
-struct inputs *inputs_new(const struct bft_term *term, uint32_t self, struct bft *bft,
+/* `key_set` and `bft` are borrowed until inputs_free. Call all functions between bft's steps. */
+struct inputs *inputs_new(const struct bft_key_set *key_set, uint32_t self, struct bft *bft,
                           const struct inputs_host *host);
 void inputs_free(struct inputs *p);
 
@@ -57,9 +57,9 @@ enum inputs_answer inputs_receive(struct inputs *p, struct slice input, int64_t 
  * INPUTS_BACKED_MAX for an offer that a peer holds too. There a lower hash displaces the highest.
  * So all work on the same ones, whatever a liar says that it holds. */
 enum inputs_answer inputs_offer(struct inputs *p, struct slice input, int64_t now_ns);
-/* Receives what the member vouches for in `old`, which is of the term before. */
+/* Receives what the member vouches for in `old`, which is of the key set before. */
 void inputs_take_over(struct inputs *p, const struct inputs *old, int64_t now_ns);
-/* Its next WITNESSes say so. */
+/* Its next receipts say so. */
 void inputs_set_shortage(struct inputs *p, enum shortage shortage);
 /* The member stops vouching for the inputs of this stream. */
 void inputs_withdraw(struct inputs *p, uint64_t stream);
@@ -74,7 +74,7 @@ int64_t inputs_step(struct inputs *p, uint64_t applied, int64_t now_ns);
 /* While bft may propose: the next body, or NULL. *ret_time_ms goes into BFT_EVENT_PROPOSE. */
 struct blob *inputs_compose(struct inputs *p, uint64_t *ret_time_ms);
 
-/* Whether inputs_step has a WITNESS to send, or an input has become ready. */
+/* Whether inputs_step has a receipt to send, or an input has become ready. */
 bool inputs_have_news(const struct inputs *p);
 size_t inputs_count(const struct inputs *p);
 

@@ -4,16 +4,16 @@
 #include "coordd/byzantine/replica/inner.h"
 #include "libcoord/base/check.h"
 
-/* ---- terms ---- */
+/* ---- key sets ---- */
 
-/* Enough to decode the log; succession_loaded sets the term of the votes. */
-static bool adopt_term(struct bft_replica *r)
+/* Enough to decode the log; succession_loaded sets the key set of the votes. */
+static bool adopt_key_set(struct bft_replica *r)
 {
-    struct term term;
+    struct key_set key_set;
 
-    if (!term_decode(state_term(r->state), &term))
+    if (!key_set_decode(state_key_set(r->state), &key_set))
         return false;
-    term_signing(r, &term, &r->signing);
+    key_set_signing(r, &key_set, &r->signing);
     return true;
 }
 
@@ -21,16 +21,16 @@ static bool adopt_term(struct bft_replica *r)
 static void found_unless_loaded(struct bft_replica *r)
 {
     const struct bft_crypto *crypto = &r->bft_config.crypto;
-    struct term first = {.number = 1};
+    struct key_set first = {.number = 1};
 
-    if (state_term(r->state).length > 0)
+    if (state_key_set(r->state).length > 0)
         return;
     memcpy(first.keys, r->bft_config.founders, sizeof first.keys);
     crypto->hash(crypto->context, slice_of(first.keys, sizeof first.keys), &first.start);
     buffer_clear(&r->scratch);
-    term_encode(&first, &r->scratch);
-    state_set_term(r->state, buffer_slice(&r->scratch));
-    CHECK(adopt_term(r));
+    key_set_encode(&first, &r->scratch);
+    state_set_key_set(r->state, buffer_slice(&r->scratch));
+    CHECK(adopt_key_set(r));
 }
 
 /* ---- life ---- */
@@ -167,7 +167,7 @@ enum err bft_replica_load_checkpoint_end(struct engine *e)
     struct bft_replica *r = bft_replica_of(e);
 
     if (state_loaded(r->state) != ERR_OK ||
-        !checkpoint_is_of(&r->snapshots, &r->loading, r->state) || !adopt_term(r))
+        !checkpoint_is_of(&r->snapshots, &r->loading, r->state) || !adopt_key_set(r))
         return ERR_INVALID;
     checkpoint_loaded(&r->snapshots, &r->loading);
     r->applied = r->loading.slot;
@@ -220,7 +220,7 @@ void bft_replica_loaded(struct bft_replica *r, int64_t now_ns)
         r->halt = agreement_begin(r, &stored);
     if (r->halt == NULL && r->applied > bft_status(r->bft).decided.slot)
         r->halt = "the record of votes is older than the state: this member may vote twice";
-    r->lost = r->halt != NULL || r->term.number == 0 || r->applied < r->storing.floor ||
+    r->lost = r->halt != NULL || r->key_set.number == 0 || r->applied < r->storing.floor ||
               r->applied < bft_status(r->bft).decided.slot;
     free(items);
     forget_items(r);

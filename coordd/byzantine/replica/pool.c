@@ -169,32 +169,32 @@ struct input_turn pool_turn_of(const struct inputs *p, const struct entry *e)
 
 uint64_t pool_usable_until_ms(const struct inputs *p)
 {
-    return bft_wall_ms(p->bft) + (WITNESS_AHEAD_MS + BFT_VOTE_AHEAD_MS) / 2;
+    return bft_wall_ms(p->bft) + (RECEIPT_AHEAD_MS + BFT_VOTE_AHEAD_MS) / 2;
 }
 
-uint32_t entry_witnesses(const struct entry *e, uint64_t applied_min, uint64_t until_ms)
+uint32_t entry_receipts(const struct entry *e, uint64_t applied_min, uint64_t until_ms)
 {
     uint32_t members = 0;
 
     for (uint32_t m = 0; m < BFT_MEMBERS; m++)
-        if (e->testimonies[m] != NULL && e->testimonies[m]->witness.wall_ms <= until_ms &&
-            e->testimonies[m]->witness.applied >= applied_min)
+        if (e->testimonies[m] != NULL && e->testimonies[m]->receipt.wall_ms <= until_ms &&
+            e->testimonies[m]->receipt.applied >= applied_min)
             members |= 1u << m;
     return members & e->class.among;
 }
 
-uint32_t pool_portable_witnesses(const struct inputs *p, const struct entry *e,
-                                 uint64_t applied_min, uint64_t until_ms)
+uint32_t pool_portable_receipts(const struct inputs *p, const struct entry *e, uint64_t applied_min,
+                                uint64_t until_ms)
 {
     const struct testimony *own = e->testimonies[p->self];
 
-    return entry_witnesses(e, applied_min, until_ms) &
+    return entry_receipts(e, applied_min, until_ms) &
            ~(own != NULL && !own->is_signed ? 1u << p->self : 0);
 }
 
 void pool_judge(struct inputs *p, struct entry *e)
 {
-    if (e->bytes == NULL || bft_count(entry_witnesses(e, 0, UINT64_MAX)) < e->class.witnesses)
+    if (e->bytes == NULL || bft_count(entry_receipts(e, 0, UINT64_MAX)) < e->class.receipts)
         return;
     if (list_empty(&e->in_ready)) {
         list_append(&p->ready, &e->in_ready);

@@ -2,7 +2,7 @@
  *
  *   inputs.c      what the member receives, the step, and which inputs time the leader
  *   pool.c        the entries, and who holds them
- *   witnessing.c  the member's WITNESSes, and its peers'
+ *   receipts.c    the member's receipts, and its peers'
  *   composing.c   bodies, and which inputs the leader proposes */
 #ifndef COORD_BFT_REPLICA_POOL_H
 #define COORD_BFT_REPLICA_POOL_H
@@ -12,14 +12,14 @@
 #include "libcoord/base/list.h"
 #include "libcoord/base/units.h"
 
-/* The leader is timed only by WITNESSes that it accepts although its wall time differs. */
+/* The leader is timed only by receipts that it accepts although its wall time differs. */
 enum { TIMED_AHEAD_MS = 2000 };
 
-/* A verified or own WITNESS, shared by the inputs that it names. */
+/* A verified or own receipt, shared by the inputs that it names. */
 struct testimony {
     uint32_t references;
     bool is_signed; /* else it is the own, and counts only in an own block */
-    struct witness witness;
+    struct receipt receipt;
     uint8_t hashes[];
 };
 
@@ -57,11 +57,11 @@ struct draft {
     struct body body;
     size_t bytes, requests; /* an input counts as a request too */
     struct slice inputs[BODY_INPUTS_MAX];
-    struct witness witnesses[BODY_WITNESSES_MAX];
+    struct receipt receipts[BODY_RECEIPTS_MAX];
 };
 
 struct inputs {
-    const struct bft_term *term;
+    const struct bft_key_set *key_set;
     struct bft *bft;
     struct inputs_host host;
     uint32_t self;
@@ -69,7 +69,7 @@ struct inputs {
     uint64_t applied, last_key;
     enum shortage shortage;
     struct avl entries;
-    struct list ready; /* with bytes and enough witnesses, in the order in which they got them */
+    struct list ready; /* with bytes and enough receipts, in the order in which they got them */
     struct avl turns;  /* the same, by stream, number and hash */
     struct holdings held[BFT_MEMBERS];
     struct avl offers;         /* by hash */
@@ -78,7 +78,7 @@ struct inputs {
     struct avl proposed;
     uint64_t tickets_count, served;            /* served: the highest `start` that was applied */
     uint64_t finishes[INPUT_PARTIES];          /* the earliest `start` of a party's next input */
-    struct bft_hash batch[WITNESS_HASHES_MAX]; /* for the next own WITNESS; rising */
+    struct bft_hash batch[RECEIPT_HASHES_MAX]; /* for the next own receipt; rising */
     uint32_t batch_count;
     struct draft draft;
 };
@@ -87,12 +87,12 @@ struct inputs {
 avl_compare entry_by_offer;  /* the key is a hash */
 avl_compare entry_by_number; /* the key is a struct input_class */
 bool entry_is_held(const struct entry *e, uint32_t member);
-/* The members whose WITNESS counts for the input, and is no later than this time. */
-uint32_t entry_witnesses(const struct entry *e, uint64_t applied_min, uint64_t until_ms);
-/* The same, of the WITNESSes that count in any leader's block. */
-uint32_t pool_portable_witnesses(const struct inputs *p, const struct entry *e,
-                                 uint64_t applied_min, uint64_t until_ms);
-/* A block with a later WITNESS might get no votes. Clocks were set back since it was filed. */
+/* The members whose receipt counts for the input, and is no later than this time. */
+uint32_t entry_receipts(const struct entry *e, uint64_t applied_min, uint64_t until_ms);
+/* The same, of the receipts that count in any leader's block. */
+uint32_t pool_portable_receipts(const struct inputs *p, const struct entry *e, uint64_t applied_min,
+                                uint64_t until_ms);
+/* A block with a later receipt might get no votes. Clocks were set back since it was filed. */
 uint64_t pool_usable_until_ms(const struct inputs *p);
 void testimony_unref(struct testimony *t);
 struct entry *pool_find(const struct inputs *p, const void *hash);
@@ -102,20 +102,20 @@ void pool_let_go(struct inputs *p, struct entry *e, uint32_t member); /* may dro
 void pool_drop(struct inputs *p, struct entry *e);
 void pool_fill(struct inputs *p, struct entry *e, struct slice input,
                const struct input_class *class);
-void pool_judge(struct inputs *p, struct entry *e); /* after it has got a WITNESS */
+void pool_judge(struct inputs *p, struct entry *e); /* after it has got a receipt */
 bool pool_is_spent(const struct inputs *p, struct slice input, const struct input_class *class);
 struct input_turn pool_turn_of(const struct inputs *p, const struct entry *e);
 void pool_enforce_bounds(struct inputs *p);
 void pool_expire(struct inputs *p);
 
-/* witnessing.c */
-void witnessing_add(struct inputs *p, const struct bft_hash *hash); /* to the batch */
-void witnessing_tell_leader(struct inputs *p);
-void witnessing_relay(struct inputs *p);
+/* receipts.c */
+void receipts_add(struct inputs *p, const struct bft_hash *hash); /* to the batch */
+void receipts_tell_leader(struct inputs *p);
+void receipts_relay(struct inputs *p);
 
 /* composing.c */
 void draft_begin(struct draft *d);
-/* Adds the input, and as many WITNESSes of `members` as it needs, beginning with `first`. */
+/* Adds the input, and as many receipts of `members` as it needs, beginning with `first`. */
 void draft_add(struct draft *d, const struct entry *e, uint32_t members, uint32_t first);
 
 #endif

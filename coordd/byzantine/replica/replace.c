@@ -1,4 +1,4 @@
-/* replace.c - an operator asks this server to witness the end of its term. */
+/* replace.c - an operator asks this server to vouch for the end of its key set. */
 #include "coordd/byzantine/replica/inner.h"
 #include "coordd/contract/audit_entry.h"
 #include "coordd/state/who.h"
@@ -28,10 +28,10 @@ static const char *flaw_of(const struct bft_replica *r, const Coord__V1__Replace
         return "incarnation: is missing";
     if (is_taken(r, m->member - 1, m->address))
         return "address: another member has it";
-    return term_check_address(slice_of_string(m->address));
+    return key_set_check_address(slice_of_string(m->address));
 }
 
-/* The request is repeated until the term has ended, and is recorded once. */
+/* The request is repeated until the key set has ended, and is recorded once. */
 static void audit(struct bft_replica *r, const char *principal, const Coord__V1__ReplaceKey *m)
 {
     struct bft_hash hash;
@@ -48,18 +48,18 @@ static void audit(struct bft_replica *r, const char *principal, const Coord__V1_
 }
 
 /* NULL, or why not. */
-static const char *witness(struct bft_replica *r, const char *principal,
-                           const Coord__V1__ReplaceKey *m)
+static const char *vouch(struct bft_replica *r, const char *principal,
+                         const Coord__V1__ReplaceKey *m)
 {
     const struct input in = {.kind = INPUT_REPLACE,
-                             .term = m->term,
+                             .key_set = m->term,
                              .member = m->member - 1,
                              .incarnation = m->incarnation,
                              .key = slice_of(m->key.data, m->key.len),
                              .address = slice_of_string(m->address)};
     const char *why = flaw_of(r, m);
 
-    if (why != NULL || (why = term_refusal(&r->term, &in)) != NULL)
+    if (why != NULL || (why = key_set_refusal(&r->key_set, &in)) != NULL)
         return why;
     buffer_clear(&r->scratch);
     input_encode(&in, &r->scratch);
@@ -77,9 +77,9 @@ void replace_request(struct bft_replica *r, uint64_t stream, const char *princip
         link_execute_refuse(&r->service, stream, ERR_PERMISSION,
                             "only an operator can replace a member; see `coordctl cert user "
                             "--operator`");
-    else if (!is_serving(r) || m->term > r->term.number)
+    else if (!is_serving(r) || m->term > r->key_set.number)
         link_execute_refuse(&r->service, stream, ERR_UNAVAILABLE, "this server is catching up");
-    else if (m->term == r->term.number && (why = witness(r, principal, m)) != NULL)
+    else if (m->term == r->key_set.number && (why = vouch(r, principal, m)) != NULL)
         link_execute_refuse(&r->service, stream, ERR_INVALID, why);
     else
         link_execute_status(&r->service, stream);

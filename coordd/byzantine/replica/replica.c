@@ -48,7 +48,7 @@ static void dispatch(struct bft_replica *r, const struct replica_event *e)
             storing_event(r, e);
         break;
     case REPLICA_EVENT_STREAM_MESSAGE:
-        /* It reads the clock: a WITNESS must not be older than its input. */
+        /* It reads the clock: a receipt must not be older than its input. */
         agreement_step(r, (struct bft_event){.kind = BFT_EVENT_TIME});
         /* fall through */
     case REPLICA_EVENT_STREAM_OPENED:
@@ -131,7 +131,7 @@ const struct bft_key *bft_replica_peers(const struct bft_replica *r)
     return r->succession.peers.keys;
 }
 
-const struct bft_term *bft_replica_term(const struct bft_replica *r)
+const struct bft_key_set *bft_replica_key_set(const struct bft_replica *r)
 {
     return &r->signing;
 }

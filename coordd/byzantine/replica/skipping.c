@@ -2,7 +2,7 @@
  *
  * The proof shows that the block is decided, whoever sent it. Three peers must have cut their logs,
  * because skipping costs the state. They must also have reached the block: a liar may hold a proof
- * of one behind the end of a term, which no honest server logs. */
+ * of one behind the end of a key set, which no honest server logs. */
 #include "coordd/byzantine/replica/inner.h"
 
 enum { ASK_EVERY_MS = 300 }; /* while three peers are ahead */
@@ -101,7 +101,7 @@ static void skip(struct bft_replica *r, const struct tip *tip)
     skipping_forget(r);
 }
 
-/* It chooses at the end of a round, so that a liar gains nothing by answering first. A new term
+/* It chooses at the end of a round, so that a liar gains nothing by answering first. A new key set
  * begins behind all tips of the old one. */
 void skipping_step(struct bft_replica *r)
 {

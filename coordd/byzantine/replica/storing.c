@@ -68,7 +68,7 @@ void storing_forget_votes(struct bft_replica *r)
         storing_item(r, ITEM_EVIDENCE + m, NULL);
     storing_item(r, ITEM_RECORD, NULL);
     r->storing.next_agrees = r->storing.writing_agrees = false;
-    r->storing.is_term_unwritten = true;
+    r->storing.is_key_set_unwritten = true;
 }
 
 void storing_take(struct bft_replica *r, const struct bft_effect *e)
@@ -127,7 +127,7 @@ static void write_next(struct bft_replica *r)
 static void written(struct bft_replica *r)
 {
     effects_clear(&r->storing.writing);
-    r->storing.is_term_unwritten &= !r->storing.writing_agrees;
+    r->storing.is_key_set_unwritten &= !r->storing.writing_agrees;
     if (r->storing.writing_agrees)
         agreement_step(r, (struct bft_event){.kind = BFT_EVENT_STORED});
 }

@@ -4,35 +4,35 @@
 
 static const char damaged[] = "a stored term is damaged, so this member may vote twice";
 
-/* ---- terms ---- */
+/* ---- key sets ---- */
 
-void term_signing(struct bft_replica *r, const struct term *term, struct bft_term *ret)
+void key_set_signing(struct bft_replica *r, const struct key_set *key_set, struct bft_key_set *ret)
 {
     struct bft_origin origin = {.epoch = r->host.members.epoch,
-                                .term = term->number,
-                                .slot = term->slot,
-                                .start = term->start};
+                                .key_set = key_set->number,
+                                .slot = key_set->slot,
+                                .start = key_set->start};
     struct bft_functions functions;
 
     memcpy(origin.cell, r->config.cell, sizeof origin.cell);
     agreement_functions(r, &functions);
-    bft_term_init(ret, &functions, &origin);
+    bft_key_set_init(ret, &functions, &origin);
 }
 
-static struct blob *encoded(const struct term *term)
+static struct blob *encoded(const struct key_set *key_set)
 {
     struct buffer bytes = BUFFER_INIT;
     struct blob *blob;
 
-    term_encode(term, &bytes);
+    key_set_encode(key_set, &bytes);
     blob = blob_copy(buffer_slice(&bytes));
     buffer_release(&bytes);
     return blob;
 }
 
-void term_store(struct bft_replica *r, uint64_t key, const struct term *term)
+void key_set_store(struct bft_replica *r, uint64_t key, const struct key_set *key_set)
 {
-    struct blob *bytes = encoded(term);
+    struct blob *bytes = encoded(key_set);
 
     storing_item(r, key, bytes);
     blob_unref(bytes);
@@ -40,21 +40,21 @@ void term_store(struct bft_replica *r, uint64_t key, const struct term *term)
 
 bool succession_is_replaced(const struct bft_replica *r)
 {
-    uint64_t named = r->term.incarnations[r->self];
+    uint64_t named = r->key_set.incarnations[r->self];
 
     return named != 0 && named != r->config.incarnation;
 }
 
 bool succession_has_seat(const struct bft_replica *r)
 {
-    return r->term.number != 0 && !succession_is_replaced(r);
+    return r->key_set.number != 0 && !succession_is_replaced(r);
 }
 
 /* ---- the machines that it links with ---- */
 
 static void list_peers(struct bft_replica *r)
 {
-    const struct term *peers = &r->succession.peers;
+    const struct key_set *peers = &r->succession.peers;
     struct cell_config *list = &r->host.members;
 
     list->version = peers->number != 0 ? peers->number - 1 : 1;
@@ -68,7 +68,7 @@ static void list_peers(struct bft_replica *r)
 static void take_up_peers(struct bft_replica *r)
 {
     struct succession *s = &r->succession;
-    struct term peers = r->term;
+    struct key_set peers = r->key_set;
 
     for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
         if (memcmp(&peers.keys[m], &s->peers.keys[m], BFT_KEY_BYTES) != 0)
@@ -77,7 +77,7 @@ static void take_up_peers(struct bft_replica *r)
             peers.incarnations[m] = s->peers.incarnations[m];
     }
     s->peers = peers;
-    term_store(r, ITEM_PEERS, &peers);
+    key_set_store(r, ITEM_PEERS, &peers);
     list_peers(r);
     (void)effects_add(r->out, EFFECT_MEMBERS);
 }
@@ -89,17 +89,17 @@ static bool load_item(struct bft_replica *r, const struct stored_item *item)
 {
     struct succession *s = &r->succession;
     struct slice bytes = blob_slice(item->bytes);
-    struct term first;
+    struct key_set first;
     bool good;
 
-    if (item->key == ITEM_TERM) {
-        good = term_decode(bytes, &r->term);
+    if (item->key == ITEM_KEY_SET) {
+        good = key_set_decode(bytes, &r->key_set);
     } else if (item->key == ITEM_PEERS) {
-        good = s->peers_stored = term_decode(bytes, &s->peers);
+        good = s->peers_stored = key_set_decode(bytes, &s->peers);
     } else if (item->key == ITEM_FOUNDERS) {
-        if ((good = term_decode(bytes, &first)))
+        if ((good = key_set_decode(bytes, &first)))
             memcpy(r->bft_config.founders, first.keys, sizeof first.keys);
-    } else if (item->key == ITEM_ENDED_TERM || item->key == ITEM_ENDED_ROOT ||
+    } else if (item->key == ITEM_ENDED_KEY_SET || item->key == ITEM_ENDED_ROOT ||
                (item->key >= ITEM_ENDING && item->key < ITEM_BLOCKS)) {
         good = ending_load(r, item);
     } else {
@@ -128,21 +128,21 @@ void succession_init(struct bft_replica *r)
 void succession_loaded(struct bft_replica *r)
 {
     struct succession *s = &r->succession;
-    struct term founders = {0};
+    struct key_set founders = {0};
 
     memcpy(founders.keys, r->bft_config.founders, sizeof founders.keys);
     if (s->joins && !s->peers_stored)
         s->peers = founders;
-    if (r->term.number == 0 && s->joins) {
-        r->term = founders;
-    } else if (r->term.number == 0) {
-        CHECK(term_decode(state_term(r->state), &r->term));
-        s->peers = r->term;
-        term_store(r, ITEM_FOUNDERS, &founders);
-        term_store(r, ITEM_TERM, &r->term);
-        term_store(r, ITEM_PEERS, &s->peers);
+    if (r->key_set.number == 0 && s->joins) {
+        r->key_set = founders;
+    } else if (r->key_set.number == 0) {
+        CHECK(key_set_decode(state_key_set(r->state), &r->key_set));
+        s->peers = r->key_set;
+        key_set_store(r, ITEM_FOUNDERS, &founders);
+        key_set_store(r, ITEM_KEY_SET, &r->key_set);
+        key_set_store(r, ITEM_PEERS, &s->peers);
     }
-    term_signing(r, &r->term, &r->signing);
+    key_set_signing(r, &r->key_set, &r->signing);
     list_peers(r);
     if (!ending_loaded(r))
         r->halt = damaged;
@@ -158,16 +158,16 @@ void succession_release(struct bft_replica *r)
 
 /* ---- the change ---- */
 
-void succession_enter(struct bft_replica *r, const struct term *term)
+void succession_enter(struct bft_replica *r, const struct key_set *key_set)
 {
     struct succession *s = &r->succession;
 
-    r->term = *term;
+    r->key_set = *key_set;
     s->is_over = false;
     s->behind_ns = NEVER_NS;
-    term_signing(r, term, &r->signing);
+    key_set_signing(r, key_set, &r->signing);
     storing_forget_votes(r);
-    term_store(r, ITEM_TERM, term);
+    key_set_store(r, ITEM_KEY_SET, key_set);
     hello_send(r, BFT_ALL);
     agreement_restart(r);
     skipping_forget(r);
@@ -175,7 +175,7 @@ void succession_enter(struct bft_replica *r, const struct term *term)
         serving_release(r);
         serving_init(r);
     }
-    effects_note(r->out, NOTE_ADMIN, term->number,
+    effects_note(r->out, NOTE_ADMIN, key_set->number,
                  succession_is_replaced(r)
                      ? "this machine is replaced; keep it running until `coordctl member replace` "
                        "has ended"
@@ -184,17 +184,17 @@ void succession_enter(struct bft_replica *r, const struct term *term)
 
 bool succession_apply(struct bft_replica *r, const struct body *body)
 {
-    struct term term;
+    struct key_set key_set;
     struct blob *bytes;
     bool may_end = false;
 
     for (uint32_t i = 0; i < body->inputs_count; i++)
         may_end |= input_replaces(body->inputs[i]);
-    if (!may_end || !term_decode(state_term(r->state), &term) ||
-        !term_after(&term, &r->bft_config.crypto, r->applied, body, &term))
+    if (!may_end || !key_set_decode(state_key_set(r->state), &key_set) ||
+        !key_set_after(&key_set, &r->bft_config.crypto, r->applied, body, &key_set))
         return false;
-    bytes = encoded(&term);
-    state_set_term(r->state, blob_slice(bytes));
+    bytes = encoded(&key_set);
+    state_set_key_set(r->state, blob_slice(bytes));
     blob_unref(bytes);
     return true;
 }
@@ -205,8 +205,8 @@ void succession_step(struct bft_replica *r)
 
     if (s->is_over)
         succession_enter(r, &s->ending.next);
-    if (s->peers.number != r->term.number && succession_has_seat(r) &&
-        (!r->lost || (s->peers.number != 0 && r->storing.floor > r->term.slot)))
+    if (s->peers.number != r->key_set.number && succession_has_seat(r) &&
+        (!r->lost || (s->peers.number != 0 && r->storing.floor > r->key_set.slot)))
         take_up_peers(r);
     hello_step(r);
 }

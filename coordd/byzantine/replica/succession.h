@@ -1,25 +1,25 @@
-/* succession.h - how a server passes from one term to the next (README.md has the rules); private.
+/* succession.h - how a server passes from one key set to the next; private.
  *
- * A server has three terms, which differ only while it catches up:
- *   r->term      that of its votes. It changes when the last block is durable, or on the word of
+ * A server has three key sets, which differ only while it catches up:
+ *   r->key_set   that of its votes. It changes when the last block is durable, or on the word of
  *                three peers.
  *   the state's  changes when that block is applied.
  *   `peers`      the machines that it links with. The replaced one stays among them while this
- *                server needs a state and could use that of the term's last slot: the third root
+ *                server needs a state and could use that of the key set's last slot: the third root
  *                may have to come from there.
  *
- *   succession.c  the change of term, and what is stored for it
- *   ending.c      keeps the end of the last term, and serves members that are still in it
- *   hello.c       what members tell each other of their terms and data directories
+ *   succession.c  the change of key set, and what is stored for it
+ *   ending.c      keeps the end of the last key set, and serves members that are still in it
+ *   hello.c       what members tell each other of their key sets and data directories
  *   replace.c     the operator's request
  *
- * Invariants: the log has no block behind the end of its term. The stored votes, blocks and
- * evidence are of the stored term. */
+ * Invariants: the log has no block behind the end of its key set. The stored votes, blocks and
+ * evidence are of the stored key set. */
 #ifndef COORD_BFT_REPLICA_SUCCESSION_H
 #define COORD_BFT_REPLICA_SUCCESSION_H
 
 #include "coord/v1/coord.pb-c.h"
-#include "coordd/byzantine/replica/term.h"
+#include "coordd/byzantine/replica/key_set.h"
 #include "coordd/state/byzantine/root.h"
 
 enum {
@@ -29,74 +29,74 @@ enum {
 
 /* Keys of stored items; inner.h has the others. */
 enum {
-    ITEM_TERM = 2,
+    ITEM_KEY_SET = 2,
     ITEM_PEERS = 3,
-    ITEM_FOUNDERS = 4, /* the first term; members.pem changes with each new key */
-    ITEM_ENDED_TERM = 5,
+    ITEM_FOUNDERS = 4, /* the first key set; members.pem changes with each new key */
+    ITEM_ENDED_KEY_SET = 5,
     ITEM_ENDED_ROOT = 6,
     ITEM_ENDING = 256, /* plus the index of an entry */
 };
 
 struct ending_read {
     bool is_under_way, backwards;
-    uint64_t term, first_slot, last_slot;
+    uint64_t key_set, first_slot, last_slot;
 };
 
-/* The last block of a term, and the later ones that its proof needs. */
+/* The last block of a key set, and the later ones that its proof needs. */
 struct ending {
-    struct term term;
-    struct bft_term signing;
-    struct term next;
+    struct key_set key_set;
+    struct bft_key_set signing;
+    struct key_set next;
     struct blob *entries[ENDING_ENTRIES_MAX]; /* owned; from next.slot on */
-    uint32_t count;                           /* 0: this server has seen no term end */
+    uint32_t count;                           /* 0: this server has seen no key set end */
     struct ending_read reads[BFT_MEMBERS];
-    uint64_t root_slot; /* 0: it has applied no term's last block */
+    uint64_t root_slot; /* 0: it has applied no key set's last block */
     struct lthash_digest root;
 };
 
 /* What a peer said last. */
 struct hello {
-    uint64_t term;
-    struct bft_hash digest; /* of that term */
+    uint64_t key_set;
+    struct bft_hash digest; /* of that key set */
     bool is_impostor;       /* it has the member's key, but another data directory */
     bool refuses;           /* it says the same of this server */
 };
 
 struct succession {
-    bool joins;        /* the directory was made by `coordd join` */
-    struct term peers; /* with the founders' incarnations that this server has met */
+    bool joins;           /* the directory was made by `coordd join` */
+    struct key_set peers; /* with the founders' incarnations that this server has met */
     bool peers_stored;
-    bool is_over;            /* the last block of r->term is durable */
-    struct bft_hash audited; /* the last REPLACE that it has witnessed */
+    bool is_over;            /* the last block of r->key_set is durable */
+    struct bft_hash audited; /* the last REPLACE that it has vouched for */
     struct ending ending;
     struct hello hellos[BFT_MEMBERS];
     int64_t hello_at_ns;
-    uint64_t behind_slot; /* it has known of a later term, and decided no more than this, ... */
+    uint64_t behind_slot; /* it has known of a later key set, and decided no more than this, ... */
     int64_t behind_ns;    /* ... since then; NEVER_NS: it knows of none */
 };
 
 /* succession.c */
 /* Before the checkpoint is loaded. Takes its items out of r->items. */
 void succession_init(struct bft_replica *r);
-/* After the log. Sets r->term and r->signing. */
+/* After the log. Sets r->key_set and r->signing. */
 void succession_loaded(struct bft_replica *r);
 void succession_release(struct bft_replica *r);
-/* False for a machine that has been replaced, or has not learned its term yet. */
+/* False for a machine that has been replaced, or has not learned its key set yet. */
 bool succession_has_seat(const struct bft_replica *r);
 bool succession_is_replaced(const struct bft_replica *r);
-/* Begins agreement in a later term. */
-void succession_enter(struct bft_replica *r, const struct term *term);
-/* After the inputs of a block. True: the state's term has ended. */
+/* Begins agreement in a later key set. */
+void succession_enter(struct bft_replica *r, const struct key_set *key_set);
+/* After the inputs of a block. True: the state's key set has ended. */
 bool succession_apply(struct bft_replica *r, const struct body *body);
 void succession_step(struct bft_replica *r);
-void term_store(struct bft_replica *r, uint64_t key, const struct term *term);
-void term_signing(struct bft_replica *r, const struct term *term, struct bft_term *ret);
+void key_set_store(struct bft_replica *r, uint64_t key, const struct key_set *key_set);
+void key_set_signing(struct bft_replica *r, const struct key_set *key_set, struct bft_key_set *ret);
 
 /* ending.c */
 bool ending_load(struct bft_replica *r, const struct stored_item *item); /* false: damaged */
 bool ending_loaded(struct bft_replica *r);
-/* Sees every effect of coordd/byzantine/agreement first. True: it lies behind the end of the term,
- * and is void. */
+/* Sees every effect of coordd/byzantine/agreement first. True: it lies behind the end of the key
+ * set, and is void. */
 bool ending_takes(struct bft_replica *r, const struct bft_effect *e);
 void ending_keep_root(struct bft_replica *r);
 /* False: the frame is not about an end. */

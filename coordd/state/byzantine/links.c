@@ -1,4 +1,4 @@
-/* links.c - see links.h. The key of a link is its session's id; that of the term is empty. */
+/* links.c - see links.h. The key of a link is its session's id; that of the key set is empty. */
 #include "coordd/state/byzantine/links.h"
 
 #include <stdlib.h>
@@ -82,21 +82,21 @@ static void changed(struct state *s, struct record *r)
 
 /* ---- for the replica ---- */
 
-void state_set_term(struct state *s, struct slice term)
+void state_set_key_set(struct state *s, struct slice key_set)
 {
-    CHECK(term.length > 0 && term.length <= TERM_BYTES_MAX);
+    CHECK(key_set.length > 0 && key_set.length <= KEY_SET_BYTES_MAX);
     if (!is_byzantine(s)) { /* room for the answers that would be late (session.h) */
         s->limits.session_window *= 2;
         ledger_touch(&s->ledger, &s->record);
     }
-    buffer_clear(&s->links.term);
-    buffer_put(&s->links.term, term.data, term.length);
+    buffer_clear(&s->links.key_set);
+    buffer_put(&s->links.key_set, key_set.data, key_set.length);
     changed(s, &s->links.record);
 }
 
-struct slice state_term(const struct state *s)
+struct slice state_key_set(const struct state *s)
 {
-    return buffer_slice(&s->links.term);
+    return buffer_slice(&s->links.key_set);
 }
 
 const struct state_link *state_link(const struct state *s, uint64_t session)
@@ -198,7 +198,7 @@ void links_put_value(const struct state *s, const struct record *r, struct buffe
 
     if (r == &s->links.record) {
         buffer_put_u64(value, s->links.floor);
-        buffer_put(value, s->links.term.data, s->links.term.length);
+        buffer_put(value, s->links.key_set.data, s->links.key_set.length);
         return;
     }
     l = &container_of(r, struct link, record)->value;
@@ -210,15 +210,15 @@ void links_put_value(const struct state *s, const struct record *r, struct buffe
     buffer_put_u8(value, l->ended);
 }
 
-static struct record *load_term(struct state *s, struct slice value)
+static struct record *load_key_set(struct state *s, struct slice value)
 {
     struct reader r = reader_of(value);
 
     s->links.floor = reader_u64(&r);
-    if (r.failed || r.left == 0 || r.left > TERM_BYTES_MAX)
+    if (r.failed || r.left == 0 || r.left > KEY_SET_BYTES_MAX)
         return NULL;
     value = reader_bytes(&r, r.left);
-    buffer_put(&s->links.term, value.data, value.length);
+    buffer_put(&s->links.key_set, value.data, value.length);
     return &s->links.record;
 }
 
@@ -231,7 +231,7 @@ struct record *links_load(struct state *s, struct slice key, struct slice value)
     uint8_t ended;
 
     if (key.length == 0)
-        return load_term(s, value);
+        return load_key_set(s, value);
     l.id = reader_u64(&r);
     l.number = reader_u64(&r);
     l.renewal = reader_u64(&r);
@@ -275,5 +275,5 @@ void links_free_all(struct state *s)
 {
     for (struct avl_node *first; (first = avl_first(&s->links.by_session)) != NULL;)
         detach(s, container_of(first, struct link, by_session));
-    buffer_release(&s->links.term);
+    buffer_release(&s->links.key_set);
 }

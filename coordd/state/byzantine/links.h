@@ -1,4 +1,4 @@
-/* links.h - what only the state of a Byzantine cell has: its term, and each session's link
+/* links.h - what only the state of a Byzantine cell has: its key set, and each session's link
  * (coordd/byzantine/replica/README.md).
  *
  * Such a state keeps nothing outside its records, because servers that loaded it at different
@@ -7,7 +7,7 @@
  *
  * The functions that change the state are called between two state_apply.
  *
- * Invariants: there are links only if there is a term. No two have one nonce. A link that is not
+ * Invariants: there are links only if there is a key set. No two have one nonce. A link that is not
  * ended belongs to the session with its nonce; an ended one has no session. */
 #ifndef COORD_STATE_LINKS_H
 #define COORD_STATE_LINKS_H
@@ -19,7 +19,7 @@
 enum {
     LINK_TAG_BYTES = 16,
     LINKS_ENDED_MAX = 16384, /* then the lowest is forgotten, and raises the floor */
-    TERM_BYTES_MAX = 4096,
+    KEY_SET_BYTES_MAX = 4096,
 };
 
 /* The latest link of a session. Link ids rise. */
@@ -32,17 +32,17 @@ struct state_link {
 };
 
 struct session_links {
-    struct record record; /* of the term and the floor; it exists once there is a term */
-    struct buffer term;
+    struct record record; /* of the key set and the floor; it exists once there is a key set */
+    struct buffer key_set;
     uint64_t floor;
     struct avl by_session, by_nonce, ended; /* `ended` is ordered by link id */
 };
 
 /* ---- for the replica; results are borrowed until the next change ---- */
 
-/* The term is opaque here, and not empty. The first call makes a new state Byzantine. */
-void state_set_term(struct state *s, struct slice term);
-struct slice state_term(const struct state *s); /* empty in a Paxos cell */
+/* The key set is opaque here, and not empty. The first call makes a new state Byzantine. */
+void state_set_key_set(struct state *s, struct slice key_set);
+struct slice state_key_set(const struct state *s); /* empty in a Paxos cell */
 
 /* Both return NULL if there is none. */
 const struct state_link *state_link(const struct state *s, uint64_t session);
@@ -68,7 +68,7 @@ void links_put_value(const struct state *s, const struct record *r, struct buffe
 struct record *links_load(struct state *s, struct slice key, struct slice value);
 /* NULL, or the broken invariant. */
 const char *links_check(const struct state *s);
-void links_forget_all(struct state *s); /* for a new epoch; the term stays */
+void links_forget_all(struct state *s); /* for a new epoch; the key set stays */
 void links_free_all(struct state *s);
 
 #endif

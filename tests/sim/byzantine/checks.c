@@ -224,7 +224,7 @@ void check_applied(struct node *n, const struct bft_effect *e)
     w->applied[e->ref.slot] = k;
     if (bft_count(w->plan.liars) >= 3)
         return;
-    if (!bft_block_is_valid(&w->keys[n->member].term, &block))
+    if (!bft_block_is_valid(&w->keys[n->member].key_set, &block))
         world_fail(w, VERDICT_SAFETY, "member %u applies the invalid block " RANK, n->member,
                    RANK_OF(e->ref));
     if (e->time_ms > (uint64_t)world_wall_ms(w) + w->plan.skew_ms + BFT_TAIL_AHEAD_MS)

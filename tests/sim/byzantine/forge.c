@@ -37,7 +37,7 @@ static struct bft_statement sign(struct world *w, uint32_t liar, enum bft_statem
     struct bft_statement s = {.kind = kind, .member = liar, .ref = *ref};
 
     CHECK(has(w->plan.liars, liar));
-    bft_statement_sign(&w->keys[liar].term, &s);
+    bft_statement_sign(&w->keys[liar].key_set, &s);
     return s;
 }
 
@@ -90,7 +90,7 @@ static struct bft_block child_of(struct world *w, const struct bft_ref *parent, 
     else
         block.body = block.ref.opening ? blob_new(0) : keys_body(NOISE + ++w->gang.noise);
     CHECK(has(w->plan.liars, bft_leader_of(view)));
-    bft_block_sign(&w->keys[bft_leader_of(view)].term, &block);
+    bft_block_sign(&w->keys[bft_leader_of(view)].key_set, &block);
     return block;
 }
 
@@ -113,7 +113,8 @@ void forge_change(struct world *w, uint32_t liar, uint64_t view, struct bft_chan
     const struct known *k = some_block(w);
     const struct bft_ref *end = &ret->high.ref;
 
-    *ret = (struct bft_change){.member = liar, .view = view, .high.ref = w->keys[0].term.genesis};
+    *ret =
+        (struct bft_change){.member = liar, .view = view, .high.ref = w->keys[0].key_set.genesis};
     if ((often(&w->random, 40) || !borrow_high(w, view, &ret->high)) && k != NULL &&
         k->block.ref.view < view &&
         (bft_count(k->votes.voters | w->plan.liars) >= 4 || liar_tells(w, LIE_SHORT_CERTIFICATE)))
@@ -124,7 +125,7 @@ void forge_change(struct world *w, uint32_t liar, uint64_t view, struct bft_chan
             end = &ret->tail[ret->tail_count++].ref;
         }
     }
-    bft_change_sign(&w->keys[liar].term, ret);
+    bft_change_sign(&w->keys[liar].key_set, ret);
 }
 
 /* From any CHANGEs at hand. Sometimes there are too few, or the opening block ignores them. */

@@ -46,9 +46,9 @@ static bool valid(void *context, const struct bft_block *block)
     return true;
 }
 
-void keys_begin_term(struct keys *k, const struct bft_origin *origin)
+void keys_begin_key_set(struct keys *k, const struct bft_origin *origin)
 {
-    bft_term_init(&k->term, &(struct bft_functions){k, hash, sign, verify, valid}, origin);
+    bft_key_set_init(&k->key_set, &(struct bft_functions){k, hash, sign, verify, valid}, origin);
 }
 
 void keys_init(struct keys *k, uint32_t member)
@@ -56,7 +56,7 @@ void keys_init(struct keys *k, uint32_t member)
     k->own = member;
     for (uint32_t m = 0; m < BFT_MEMBERS; m++)
         k->members[m] = m;
-    keys_begin_term(k, &(struct bft_origin){.epoch = 1, .term = 1});
+    keys_begin_key_set(k, &(struct bft_origin){.epoch = 1, .key_set = 1});
 }
 
 static bool verify_by_key(void *context, const struct bft_key *key, struct slice text,

@@ -9,14 +9,14 @@
 
 struct keys {
     uint64_t own;                  /* the number of the key that signs */
-    uint64_t members[BFT_MEMBERS]; /* the keys of the term */
-    struct bft_term term;          /* points to this struct, which must not move */
+    uint64_t members[BFT_MEMBERS]; /* the keys of the key set */
+    struct bft_key_set key_set;    /* points to this struct, which must not move */
 };
 
 /* Term 1 from slot 0, in which member m has key m. */
 void keys_init(struct keys *k, uint32_t member);
 /* With k->own and k->members set. */
-void keys_begin_term(struct keys *k, const struct bft_origin *origin);
+void keys_begin_key_set(struct keys *k, const struct bft_origin *origin);
 
 /* For a whole replica that signs with k->own. A public key holds its number. */
 struct bft_replica_config keys_replica_config(struct keys *k);

@@ -88,7 +88,7 @@ static uint32_t equivocate(struct node *n, uint32_t members, struct bft_message 
     }
     own->original = block->ref.block;
     block->time_ms = forge_time_ms(w) + 1;
-    bft_block_sign(&w->keys[n->member].term, block);
+    bft_block_sign(&w->keys[n->member].key_set, block);
     own->other = block->ref.block;
     liar_say(w, n->member, side, m);
     forge_votes(w, &block->ref, side);

@@ -28,13 +28,13 @@ static bool has_key(const struct bft_key *key, const struct machine *m)
 
 bool machine_is_member(const struct fleet *f, const struct machine *m)
 {
-    return has_key(&f->term.keys[m->seat], m);
+    return has_key(&f->key_set.keys[m->seat], m);
 }
 
 bool machine_is_ready(const struct fleet *f, const struct machine *m)
 {
     return m->replica != NULL && is_serving(m->replica) &&
-           m->replica->succession.peers.number == f->term.number;
+           m->replica->succession.peers.number == f->key_set.number;
 }
 
 static void check(struct fleet *f, const struct machine *m)
@@ -42,11 +42,13 @@ static void check(struct fleet *f, const struct machine *m)
     const struct bft_replica *r = m->replica;
     uint64_t hash[2];
 
-    if (r->term.number > f->term.number)
-        f->term = r->term;
-    if (r->term.number == f->term.number && !bft_same_hash(&r->term.start, &f->term.start))
+    if (r->key_set.number > f->key_set.number)
+        f->key_set = r->key_set;
+    if (r->key_set.number == f->key_set.number &&
+        !bft_same_hash(&r->key_set.start, &f->key_set.start))
         fail(f, "two honest machines differ in a term");
-    if (r->term.number != 0 && machine_is_member(f, m) && r->term.number + 1 < f->term.number)
+    if (r->key_set.number != 0 && machine_is_member(f, m) &&
+        r->key_set.number + 1 < f->key_set.number)
         fail(f, "a member is two terms behind");
     if (r->lost)
         return;
@@ -426,7 +428,7 @@ Coord__V1__ReplaceKey fleet_request(const struct fleet *f, const struct machine 
     key = keys_replica_config(&keys).founders[newcomer->seat];
     (void)snprintf(address, sizeof address, "sim:%u", newcomer->index + 1);
     m.member = newcomer->seat + 1;
-    m.term = f->term.number;
+    m.term = f->key_set.number;
     m.key = bft_binary(&key, sizeof key);
     m.address = address;
     m.incarnation = newcomer->incarnation;

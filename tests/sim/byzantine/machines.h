@@ -1,8 +1,8 @@
-/* machines.h - simulates the machines of a Byzantine cell over several terms.
+/* machines.h - simulates the machines of a Byzantine cell over several key sets.
  *
  * Each runs the real replica on the simulator's disk. Two are linked while each has pinned the
  * other's key. After every step, the honest ones must have equal states behind equal slots, and
- * none may be two terms behind. Seats count from 0. */
+ * none may be two key sets behind. Seats count from 0. */
 #ifndef TESTS_SIM_BYZANTINE_MACHINES_H
 #define TESTS_SIM_BYZANTINE_MACHINES_H
 
@@ -48,7 +48,7 @@ struct fleet {
     fleet_tamper *tamper;  /* may be NULL */
     uint64_t (*hashes)[2]; /* owned; of the state, by slot; zeros: not seen */
     uint64_t hashes_count, streams_count, sessions_count;
-    struct term term; /* the latest of any honest machine */
+    struct key_set key_set; /* the latest of any honest machine */
     const char *failure;
     struct arena scratch;
 };
@@ -67,9 +67,9 @@ void machine_crash(struct fleet *f, struct machine *m);
 void machine_wipe(struct fleet *f, struct machine *m);
 /* A frame from this seat, whether or not the two are linked. */
 void machine_hear(struct fleet *f, struct machine *m, uint32_t seat, const struct blob *frame);
-/* Whether the latest term names it. */
+/* Whether the latest key set names it. */
 bool machine_is_member(const struct fleet *f, const struct machine *m);
-/* It serves, in the latest term. */
+/* It serves, in the latest key set. */
 bool machine_is_ready(const struct fleet *f, const struct machine *m);
 
 /* Sends a new Open to all machines, and returns its number. */

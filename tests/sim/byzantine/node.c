@@ -380,7 +380,7 @@ void node_start(struct node *n)
     for (uint32_t m = 0; m < BFT_MEMBERS; m++)
         if (d->evidence[m] != NULL)
             items[stored.items_count++] = blob_slice(d->evidence[m]);
-    if (bft_new(&n->world->keys[n->member].term, n->member, &stored, &n->bft, &why) != ERR_OK) {
+    if (bft_new(&n->world->keys[n->member].key_set, n->member, &stored, &n->bft, &why) != ERR_OK) {
         world_fail(n->world, VERDICT_SAFETY, "member %u cannot start: %s", n->member, why);
         return;
     }

@@ -140,9 +140,10 @@ struct slice solo_pack(struct solo *s, const ProtobufCMessage *m)
 
 /* ---- the other four ---- */
 
-static struct bft_term signing_as(const struct solo *s, uint32_t member)
+static struct bft_key_set signing_as(const struct solo *s, uint32_t member)
 {
-    return (struct bft_term){s->keys[member].term.functions, bft_replica_term(s->replica)->genesis};
+    return (struct bft_key_set){s->keys[member].key_set.functions,
+                                bft_replica_key_set(s->replica)->genesis};
 }
 
 void solo_tell(struct solo *s, uint32_t peer, uint8_t kind, struct slice body)
@@ -150,7 +151,7 @@ void solo_tell(struct solo *s, uint32_t peer, uint8_t kind, struct slice body)
     struct buffer frame = BUFFER_INIT;
 
     buffer_put_u8(&frame, kind);
-    buffer_put(&frame, &bft_replica_term(s->replica)->genesis.block, BFT_FRAME_HEADER_BYTES - 1);
+    buffer_put(&frame, &bft_replica_key_set(s->replica)->genesis.block, BFT_FRAME_HEADER_BYTES - 1);
     buffer_put(&frame, body.data, body.length);
     solo_step(s, (struct replica_event){.kind = REPLICA_EVENT_PEER_MESSAGE,
                                         .peer = peer,
@@ -160,22 +161,22 @@ void solo_tell(struct solo *s, uint32_t peer, uint8_t kind, struct slice body)
 
 struct blob *solo_body(struct solo *s, struct slice input, uint32_t members, uint64_t applied)
 {
-    struct witness witnesses[BFT_MEMBERS];
-    struct body b = {.inputs_count = 1, .inputs = &input, .witnesses = witnesses};
+    struct receipt receipts[BFT_MEMBERS];
+    struct body b = {.inputs_count = 1, .inputs = &input, .receipts = receipts};
     struct bft_hash hash;
 
-    input_hash(bft_replica_term(s->replica), input, &hash);
+    input_hash(bft_replica_key_set(s->replica), input, &hash);
     for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
-        struct bft_term term = signing_as(s, m);
+        struct bft_key_set key_set = signing_as(s, m);
 
         if ((members >> m & 1) == 0)
             continue;
-        witnesses[b.witnesses_count] = (struct witness){.member = m,
-                                                        .shortage = s->shortages[m],
-                                                        .applied = applied,
-                                                        .wall_ms = solo_wall_ms(s),
-                                                        .hashes = slice_of(&hash, sizeof hash)};
-        witness_sign(&term, &witnesses[b.witnesses_count++]);
+        receipts[b.receipts_count] = (struct receipt){.member = m,
+                                                      .shortage = s->shortages[m],
+                                                      .applied = applied,
+                                                      .wall_ms = solo_wall_ms(s),
+                                                      .hashes = slice_of(&hash, sizeof hash)};
+        receipt_sign(&key_set, &receipts[b.receipts_count++]);
     }
     return body_encode(&b);
 }
@@ -184,15 +185,15 @@ static struct bft_statement statement_of(const struct solo *s, uint32_t member,
                                          enum bft_statement_kind kind)
 {
     struct bft_statement statement = {.kind = kind, .member = member, .ref = s->last};
-    struct bft_term term = signing_as(s, member);
+    struct bft_key_set key_set = signing_as(s, member);
 
-    bft_statement_sign(&term, &statement);
+    bft_statement_sign(&key_set, &statement);
     return statement;
 }
 
 void solo_decide(struct solo *s, struct blob *body)
 {
-    struct bft_term leader = signing_as(s, bft_leader_of(1));
+    struct bft_key_set leader = signing_as(s, bft_leader_of(1));
     struct bft_message m = {.kind = BFT_MESSAGE_FETCHED,
                             .fetched = {.blocks_count = 1, .has_proof = true}};
     struct bft_proof *proof = &m.fetched.proof;
@@ -264,7 +265,7 @@ struct solo *solo_new(void)
     disk_init(&s->disk, NULL, NULL);
     arena_init(&s->memory, SIZE_MAX);
     start(s);
-    s->last = bft_replica_term(s->replica)->genesis;
+    s->last = bft_replica_key_set(s->replica)->genesis;
     solo_decide(s, blob_new(0));
     return s;
 }

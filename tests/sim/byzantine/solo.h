@@ -50,7 +50,7 @@ void *solo_take(struct solo *s, uint64_t stream, const ProtobufCMessageDescripto
 /* Packed into s->memory. */
 struct slice solo_pack(struct solo *s, const ProtobufCMessage *m);
 
-/* A body with one WITNESS of each of these members, who had applied this slot. */
+/* A body with one receipt of each of these members, who had applied this slot. */
 struct blob *solo_body(struct solo *s, struct slice input, uint32_t members, uint64_t applied);
 /* Decides the body as the next block, valid or not. Takes its reference. */
 void solo_decide(struct solo *s, struct blob *body);

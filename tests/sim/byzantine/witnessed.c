@@ -1,7 +1,7 @@
-/* witnessed.c - runs in which inputs need witnesses (coordd/byzantine/replica).
+/* witnessed.c - runs in which inputs need receipts (coordd/byzantine/replica).
  *
  * The inputs form STREAMS streams that are applied in order. Those of the last stream need four
- * witnesses, as the end of a lease would. No client sends a value from NOISE on. */
+ * receipts, as the end of a lease would. No client sends a value from NOISE on. */
 #include "tests/sim/byzantine/world.h"
 
 enum { STREAMS = 8 };
@@ -11,7 +11,7 @@ bool witnessed_classify(struct slice input, struct input_class *ret)
     struct reader r = reader_of(input);
     uint64_t value = reader_u64(&r), stream = value >= NOISE ? value : (value - 1) % STREAMS;
 
-    *ret = (struct input_class){.witnesses = stream == STREAMS - 1 ? 4 : 3,
+    *ret = (struct input_class){.receipts = stream == STREAMS - 1 ? 4 : 3,
                                 .among = BFT_ALL,
                                 .stream = stream,
                                 .number = value >= NOISE ? 0 : (value - 1) / STREAMS,
@@ -27,7 +27,7 @@ bool witnessed_needs_four(uint64_t value)
 
 bool witnessed_is_valid(void *context, const struct bft_block *block)
 {
-    return body_is_valid(&((const struct keys *)context)->term, witnessed_classify, block);
+    return body_is_valid(&((const struct keys *)context)->key_set, witnessed_classify, block);
 }
 
 /* ---- the host ---- */
@@ -60,7 +60,7 @@ static void send(void *context, uint32_t members, struct blob *bytes)
         return;
     }
     network_send(n->world, n->member, n, members, KIND_INPUTS, bytes, 0);
-    CHECK(body_decode(blob_slice(bytes), &b) && b.witnesses_count == 1);
+    CHECK(body_decode(blob_slice(bytes), &b) && b.receipts_count == 1);
     body_release(&b);
     blob_unref(g->vouched[n->member]);
     g->vouched[n->member] = blob_ref(bytes);
@@ -68,7 +68,7 @@ static void send(void *context, uint32_t members, struct blob *bytes)
 
 void witnessed_start(struct node *n)
 {
-    n->inputs = inputs_new(&n->world->keys[n->member].term, n->member, n->bft,
+    n->inputs = inputs_new(&n->world->keys[n->member].key_set, n->member, n->bft,
                            &(struct inputs_host){n, witnessed_classify, turn, send});
 }
 
@@ -108,7 +108,7 @@ uint64_t witnessed_apply(struct node *n, const struct blob *body, uint64_t time_
         if (!witnessed_classify(b.inputs[i], &class))
             continue;
         if (!n->lies && bft_count(n->world->plan.liars) < 3)
-            check_input(n->world, value, class.witnesses, time_ms);
+            check_input(n->world, value, class.receipts, time_ms);
         if (value < NOISE && class.number == next_of(applied, class.stream))
             applied |= UINT64_C(1) << (value - 1);
     }
@@ -118,35 +118,35 @@ uint64_t witnessed_apply(struct node *n, const struct blob *body, uint64_t time_
 
 /* ---- lies ---- */
 
-/* An input that no client has sent, or only to some members. It has the liars' WITNESSes, some of
+/* An input that no client has sent, or only to some members. It has the liars' receipts, some of
  * them twice, and the latest ones of honest members, which mostly name other inputs. */
 struct blob *witnessed_forge(struct world *w)
 {
     struct blob *input =
         keys_body(often(&w->random, 50) ? NOISE : between(&w->random, 1, INPUTS_MAX));
     struct slice inputs[] = {blob_slice(input)};
-    struct witness witnesses[2 * BFT_MEMBERS];
-    struct body b = {.inputs_count = 1, .inputs = inputs, .witnesses = witnesses};
+    struct receipt receipts[2 * BFT_MEMBERS];
+    struct body b = {.inputs_count = 1, .inputs = inputs, .receipts = receipts};
     struct body honest[BFT_MEMBERS] = {0};
     struct bft_hash hash;
     struct blob *bytes;
 
     tally(w, TALLY_FORGED_INPUT);
-    input_hash(&w->keys[0].term, inputs[0], &hash);
+    input_hash(&w->keys[0].key_set, inputs[0], &hash);
     for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
-        struct witness own = {.member = m,
+        struct receipt own = {.member = m,
                               .applied = w->gang.noise++,
                               .wall_ms = forge_time_ms(w),
                               .hashes = slice_of(&hash, sizeof hash)};
 
         if (has(w->plan.liars, m) || often(&w->random, 10)) {
             /* In an honest member's name, the signature is false. */
-            witness_sign(&w->keys[has(w->plan.liars, m) ? m : forge_liar(w)].term, &own);
+            receipt_sign(&w->keys[has(w->plan.liars, m) ? m : forge_liar(w)].key_set, &own);
             for (uint32_t copies = between(&w->random, 1, 2); copies > 0; copies--)
-                witnesses[b.witnesses_count++] = own;
+                receipts[b.receipts_count++] = own;
         } else if (w->gang.vouched[m] != NULL && often(&w->random, 50)) {
             CHECK(body_decode(blob_slice(w->gang.vouched[m]), &honest[m]));
-            witnesses[b.witnesses_count++] = honest[m].witnesses[0];
+            receipts[b.receipts_count++] = honest[m].receipts[0];
         }
     }
     bytes = body_encode(&b);

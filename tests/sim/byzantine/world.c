@@ -33,7 +33,7 @@ struct world *world_new(const struct plan *plan, uint64_t seed, FILE *trace,
     for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
         keys_init(&w->keys[m], m);
         if (plan->witnessed)
-            w->keys[m].term.functions.valid = witnessed_is_valid;
+            w->keys[m].key_set.functions.valid = witnessed_is_valid;
         add_node(w, m, false);
     }
     for (uint32_t m = 0; m < BFT_MEMBERS; m++)
@@ -112,5 +112,5 @@ int64_t world_wall_ms(const struct world *w)
 
 bool world_decode(struct world *w, const struct blob *bytes, struct bft_message *ret)
 {
-    return bft_decode(&w->keys[0].term, &w->scratch, blob_slice(bytes), ret);
+    return bft_decode(&w->keys[0].key_set, &w->scratch, blob_slice(bytes), ret);
 }

@@ -75,7 +75,7 @@ enum weather {
 
 struct plan {
     enum weather weather;
-    bool witnessed;         /* inputs need witnesses */
+    bool witnessed;         /* inputs need receipts */
     uint32_t liars, absent; /* masks of members; the absent one never starts */
     uint32_t lies;          /* a mask of enum lie */
     uint32_t lie_percent;
@@ -107,7 +107,7 @@ struct node {
     uint32_t member;
     bool lies, twin;       /* the twin is the liar's second process */
     struct bft *bft;       /* owned; NULL: down */
-    struct inputs *inputs; /* owned; only in witnessed runs */
+    struct inputs *inputs; /* owned; only in runs with receipts */
     uint64_t life;         /* queued work of an earlier life is void */
     int64_t wake_ns, skew_ms;
     struct disk disk;
@@ -139,7 +139,7 @@ struct gang {
     int64_t clock_ms;                  /* added to the times that they send */
     struct blob *heard[HEARD_MAX];     /* owned; for replays */
     struct blob *changes[BFT_MEMBERS]; /* owned; each honest member's last */
-    struct blob *vouched[BFT_MEMBERS]; /* owned; each honest member's last WITNESS */
+    struct blob *vouched[BFT_MEMBERS]; /* owned; each honest member's last receipt */
     struct variant variants[BFT_WINDOW];
     uint64_t noise;
 };

@@ -16,7 +16,7 @@ bool catching_up_can_spare(const struct cell *c)
             n->disk.rows_count + BFT_TAIL_MAX < c->sim.truth.prefix)
             return false;
     }
-    return c->replacing.term == 0;
+    return c->replacing.key_set == 0;
 }
 
 static void on_loss(void *object, const struct queue_item *item)

@@ -26,7 +26,7 @@ enum cell_tally {
     CELL_REPLAY, /* a leader proposes old inputs, and new ones out of turn */
     CELL_FORGE,
     CELL_OVER_AT_ONCE,
-    CELL_NO_WITNESS,
+    CELL_NO_RECEIPT,
     CELL_NO_REPORT,
     CELL_FALSE_REPORT,
     CELL_SURPLUS_REPORT,
@@ -96,15 +96,15 @@ struct judge {
 };
 
 #define OPERATOR_STREAM (UINT64_C(1) << 40) /* and above: no channel, and no answer is read */
-enum { TERMS_MAX = 8 };                     /* then the operator stops */
+enum { KEY_SETS_MAX = 8 };                  /* then the operator stops */
 
 struct replacing {
-    uint64_t term; /* that the operator is ending; 0: none */
+    uint64_t key_set; /* that the operator is ending; 0: none */
     uint32_t member;
     uint64_t streams_count;
-    uint64_t ends[TERMS_MAX], ends_count; /* the last slots, as the judge finds them */
-    struct bft_term terms[TERMS_MAX];     /* as the first honest member has begun them */
-    uint64_t terms_count;
+    uint64_t ends[KEY_SETS_MAX], ends_count;   /* the last slots, as the judge finds them */
+    struct bft_key_set key_sets[KEY_SETS_MAX]; /* as the first honest member has begun them */
+    uint64_t key_sets_count;
 };
 
 struct juror {
@@ -197,10 +197,10 @@ void catching_up_check(struct cell *c, struct server *n); /* after each step of 
 void replacing_begin(struct cell *c);
 void replacing_see(struct cell *c,
                    const struct server *n); /* after each step of an honest member */
-bool replacing_judge(struct cell *c, const struct input *in); /* whether it ends the term */
+bool replacing_judge(struct cell *c, const struct input *in); /* whether it ends the key set */
 /* NULL: no honest member has begun it. */
-const struct bft_term *replacing_term_of(struct cell *c, uint64_t slot);
-/* Whether the slot lies behind the end of the server's term. */
+const struct bft_key_set *replacing_key_set_of(struct cell *c, uint64_t slot);
+/* Whether the slot lies behind the end of the server's key set. */
 bool replacing_voids(const struct cell *c, const struct server *n, uint64_t slot);
 
 /* liar_client.c */

@@ -13,7 +13,7 @@
 enum { SETTLED_MS = 20000 }; /* after the faults, for every client to have a link that lasts */
 
 struct decided {
-    const struct bft_term *term;
+    const struct bft_key_set *key_set;
     struct body body;
     uint32_t index;
     struct input in;
@@ -49,17 +49,17 @@ static bool is_held(const struct model *m, uint64_t session)
     return model_session(m, session)->killed;
 }
 
-/* Two of the input's witnesses lack space. */
+/* Two of the input's signers lack space. */
 static bool is_short(const struct decided *d)
 {
     struct bft_hash hash;
     uint32_t members = 0;
 
-    input_hash(d->term, d->body.inputs[d->index], &hash);
-    for (uint32_t i = 0; i < d->body.witnesses_count; i++) {
-        const struct witness *w = &d->body.witnesses[i];
+    input_hash(d->key_set, d->body.inputs[d->index], &hash);
+    for (uint32_t i = 0; i < d->body.receipts_count; i++) {
+        const struct receipt *w = &d->body.receipts[i];
 
-        if (witness_names(w, &hash) && w->shortage != SHORTAGE_NONE)
+        if (receipt_names(w, &hash) && w->shortage != SHORTAGE_NONE)
             members |= 1u << w->member;
     }
     return bft_count(members) >= 2;
@@ -96,11 +96,11 @@ static bool has_seen(const struct decided *d, const struct judged_link *latest)
     struct bft_hash hash;
     uint32_t members = 0;
 
-    input_hash(d->term, d->body.inputs[d->index], &hash);
-    for (uint32_t i = 0; i < d->body.witnesses_count; i++) {
-        const struct witness *w = &d->body.witnesses[i];
+    input_hash(d->key_set, d->body.inputs[d->index], &hash);
+    for (uint32_t i = 0; i < d->body.receipts_count; i++) {
+        const struct receipt *w = &d->body.receipts[i];
 
-        if (witness_names(w, &hash) && input_link_id(w->applied + 1, 0) > latest->id)
+        if (receipt_names(w, &hash) && input_link_id(w->applied + 1, 0) > latest->id)
             members |= 1u << w->member;
     }
     return bft_count(members) >= 3;
@@ -215,10 +215,10 @@ static bool apply_over(struct cell *c, const struct input *in)
     return true;
 }
 
-static void decide(struct cell *c, const struct bft_term *term, const struct bft_block *block)
+static void decide(struct cell *c, const struct bft_key_set *key_set, const struct bft_block *block)
 {
     struct judge *j = &c->judge;
-    struct decided d = {.term = term};
+    struct decided d = {.key_set = key_set};
     uint64_t slot = ++c->sim.truth.prefix;
 
     c->sim.truth.open = true;
@@ -255,17 +255,17 @@ void judge_write(struct server *n, const struct disk_job *job)
     for (uint32_t i = 0; i < job->entries_count && !is_liar(c, n->index); i++) {
         const struct bft_block *block = &m.fetched.blocks[0];
         uint64_t slot = job->entries[i].slot;
-        const struct bft_term *term = replacing_term_of(c, slot);
+        const struct bft_key_set *key_set = replacing_key_set_of(c, slot);
 
-        if (term == NULL) {
+        if (key_set == NULL) {
             journal_fail(&c->sim.journal, VERDICT_SAFETY,
                          "member %u logs slot %" PRIu64 " behind the end of its term", n->id, slot);
             return;
         }
-        CHECK(bft_decode(term, &c->scratch, blob_slice(job->entries[i].value), &m));
+        CHECK(bft_decode(key_set, &c->scratch, blob_slice(job->entries[i].value), &m));
         CHECK(slot == block->ref.slot && slot <= c->sim.truth.prefix + 1);
         if (slot > c->sim.truth.prefix)
-            decide(c, term, block);
+            decide(c, key_set, block);
         else if (!bft_same_hash(&c->judge.slots[slot].block, &block->ref.block))
             journal_fail(&c->sim.journal, VERDICT_SAFETY,
                          "honest members have different blocks in slot %" PRIu64, slot);

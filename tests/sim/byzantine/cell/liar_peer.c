@@ -40,15 +40,15 @@ void gang_release(struct gang *g)
 }
 
 /* It claims to have applied everything. */
-static struct witness vouch(struct cell *c, const struct bft_replica *r, uint32_t liar,
+static struct receipt vouch(struct cell *c, const struct bft_replica *r, uint32_t liar,
                             const struct bft_hash *input)
 {
-    struct bft_term term = r->signing;
-    struct witness w = {
+    struct bft_key_set key_set = r->signing;
+    struct receipt w = {
         .member = liar, .applied = r->applied + 1000000, .hashes = slice_of(input, sizeof *input)};
 
-    term.functions = c->keys[liar].term.functions;
-    witness_sign(&term, &w);
+    key_set.functions = c->keys[liar].key_set.functions;
+    receipt_sign(&key_set, &w);
     return w;
 }
 
@@ -59,7 +59,7 @@ struct scheme {
     uint32_t sources_count;
     struct slice inputs[CHOSEN_MAX];
     struct bft_hash hashes[CHOSEN_MAX];
-    struct witness witnesses[CHOSEN_MAX * BFT_MEMBERS];
+    struct receipt receipts[CHOSEN_MAX * BFT_MEMBERS];
     struct body body;
     uint64_t time_ms;
 };
@@ -70,35 +70,35 @@ static void add_source(struct scheme *s, const struct blob *body)
         CHECK(body_decode(blob_slice(body), &s->sources[s->sources_count++]));
 }
 
-/* Adds the input if the liars and the sources are witnesses enough. */
+/* Adds the input if the liars and the sources give enough receipts. */
 static void add_input(struct cell *c, const struct bft_replica *r, struct scheme *s,
                       struct slice input)
 {
     struct bft_hash *hash = &s->hashes[s->body.inputs_count];
-    uint32_t count = s->body.witnesses_count, members = c->gang.members;
+    uint32_t count = s->body.receipts_count, members = c->gang.members;
     struct input_class class;
 
     input_hash(&r->signing, input, hash);
     for (uint32_t m = 0; m < BFT_MEMBERS; m++)
         if (is_liar(c, m))
-            s->witnesses[count++] = vouch(c, r, m, hash);
+            s->receipts[count++] = vouch(c, r, m, hash);
     for (uint32_t i = 0; i < s->sources_count; i++) {
-        for (uint32_t k = 0; k < s->sources[i].witnesses_count; k++) {
-            const struct witness *w = &s->sources[i].witnesses[k];
+        for (uint32_t k = 0; k < s->sources[i].receipts_count; k++) {
+            const struct receipt *w = &s->sources[i].receipts[k];
 
-            if ((members >> w->member & 1) != 0 || !witness_names(w, hash) ||
-                !witness_verify(&r->signing, w))
+            if ((members >> w->member & 1) != 0 || !receipt_names(w, hash) ||
+                !receipt_verify(&r->signing, w))
                 continue;
             members |= 1u << w->member;
-            s->witnesses[count++] = *w;
+            s->receipts[count++] = *w;
             s->time_ms = w->wall_ms > s->time_ms ? w->wall_ms : s->time_ms;
         }
     }
     CHECK(input_class_of(input, &class));
-    if (bft_count(members & class.among) < class.witnesses)
+    if (bft_count(members & class.among) < class.receipts)
         return;
     s->inputs[s->body.inputs_count++] = input;
-    s->body.witnesses_count = count;
+    s->body.receipts_count = count;
 }
 
 void liar_propose(struct server *n)
@@ -106,7 +106,7 @@ void liar_propose(struct server *n)
     struct cell *c = cell_of(n->sim);
     struct bft_replica *r = n->other;
     const struct gang *g = &c->gang;
-    struct scheme s = {.body = {.inputs = s.inputs, .witnesses = s.witnesses}};
+    struct scheme s = {.body = {.inputs = s.inputs, .receipts = s.receipts}};
 
     if (!bft_status(r->bft).may_propose || !often(&c->random, 15) || !tells(c, CELL_REPLAY))
         return;
@@ -139,10 +139,10 @@ void liar_propose(struct server *n)
 static void spread_input(struct cell *c, const struct server *n, const struct input *in)
 {
     const struct bft_replica *r = n->other;
-    struct witness witnesses[BFT_MEMBERS];
+    struct receipt receipts[BFT_MEMBERS];
     struct buffer bytes = BUFFER_INIT;
     struct slice input;
-    struct body b = {.inputs_count = 1, .inputs = &input, .witnesses = witnesses};
+    struct body b = {.inputs_count = 1, .inputs = &input, .receipts = receipts};
     struct bft_hash hash;
     struct blob *body, *frame;
 
@@ -151,7 +151,7 @@ static void spread_input(struct cell *c, const struct server *n, const struct in
     input_hash(&r->signing, input, &hash);
     for (uint32_t m = 0; m < BFT_MEMBERS; m++)
         if (is_liar(c, m))
-            witnesses[b.witnesses_count++] = vouch(c, r, m, &hash);
+            receipts[b.receipts_count++] = vouch(c, r, m, &hash);
     body = body_encode(&b);
     buffer_clear(&bytes);
     buffer_put_u8(&bytes, BFT_FRAME_INPUTS);
@@ -207,7 +207,7 @@ static void forge_replacement(struct cell *c, const struct server *n)
 
     spread_input(c, n,
                  &(struct input){.kind = INPUT_REPLACE,
-                                 .term = ((const struct bft_replica *)n->other)->term.number,
+                                 .key_set = ((const struct bft_replica *)n->other)->key_set.number,
                                  .member = between(&c->random, 0, BFT_MEMBERS - 1),
                                  .incarnation = 1,
                                  .key = slice_of(&key, sizeof key),
@@ -277,7 +277,7 @@ bool liar_to_peer(struct server *n, const struct effect *e)
     bool to_victim = (c->gang.victims >> (e->peer - 1) & 1) != 0;
 
     if ((to_victim && tells(c, CELL_MUTE)) ||
-        (e->bytes->data[0] == BFT_FRAME_INPUTS && tells(c, CELL_NO_WITNESS)))
+        (e->bytes->data[0] == BFT_FRAME_INPUTS && tells(c, CELL_NO_RECEIPT)))
         return false;
     if (!to_victim || !tells(c, CELL_SLOW))
         return true;

@@ -113,7 +113,7 @@ static struct blob *false_tip(struct server *n, struct catch_up_message m)
     struct blob *entry, *frame;
 
     if (m.bytes.length == 0 || !tells(c, CELL_FALSE_TIP) ||
-        !bft_decode(bft_replica_term(n->other), &c->scratch, m.bytes, &tip))
+        !bft_decode(bft_replica_key_set(n->other), &c->scratch, m.bytes, &tip))
         return NULL;
     tip.fetched.blocks[0].time_ms++;
     entry = bft_encode(&c->scratch, &tip);

@@ -1,7 +1,7 @@
 /* replacing.c - an operator replaces machines while the clients work.
  *
- * The old machine runs until the honest stayers have the state of the next term. Its successor then
- * takes its place in the network, with an empty disk, and is honest. ../machines.h has both at
+ * The old machine runs until the honest stayers have the state of the next key set. Its successor
+ * then takes its place in the network, with an empty disk, and is honest. ../machines.h has both at
  * once. */
 #include <inttypes.h>
 
@@ -11,33 +11,34 @@
 
 enum { ROUND_MS = 200, BEGINS_PERCENT = 15, KEY_FORM = 4 /* its first byte */ };
 
-/* ---- terms ---- */
+/* ---- key sets ---- */
 
-static uint64_t key_for(uint64_t term)
+static uint64_t key_for(uint64_t key_set)
 {
-    return KEY_FORM | term << 8;
+    return KEY_FORM | key_set << 8;
 }
 
-static uint64_t incarnation_for(uint64_t term)
+static uint64_t incarnation_for(uint64_t key_set)
 {
-    return 1000 + term;
+    return 1000 + key_set;
 }
 
-const struct bft_term *replacing_term_of(struct cell *c, uint64_t slot)
+const struct bft_key_set *replacing_key_set_of(struct cell *c, uint64_t slot)
 {
     const struct replacing *p = &c->replacing;
     uint64_t ended = 0;
 
     while (ended < p->ends_count && p->ends[ended] < slot)
         ended++;
-    return ended < p->terms_count ? &p->terms[ended] : NULL;
+    return ended < p->key_sets_count ? &p->key_sets[ended] : NULL;
 }
 
 bool replacing_voids(const struct cell *c, const struct server *n, uint64_t slot)
 {
-    uint64_t term = ((const struct bft_replica *)n->other)->term.number;
+    uint64_t key_set = ((const struct bft_replica *)n->other)->key_set.number;
 
-    return term >= 1 && term <= c->replacing.ends_count && slot > c->replacing.ends[term - 1];
+    return key_set >= 1 && key_set <= c->replacing.ends_count &&
+           slot > c->replacing.ends[key_set - 1];
 }
 
 void replacing_see(struct cell *c, const struct server *n)
@@ -45,23 +46,23 @@ void replacing_see(struct cell *c, const struct server *n)
     const struct bft_replica *r = n->other;
     struct replacing *p = &c->replacing;
 
-    if (r->term.number > p->ends_count + 1 ||
-        (r->term.number > 1 && r->term.slot != p->ends[r->term.number - 2]))
+    if (r->key_set.number > p->ends_count + 1 ||
+        (r->key_set.number > 1 && r->key_set.slot != p->ends[r->key_set.number - 2]))
         journal_fail(&c->sim.journal, VERDICT_SAFETY, "member %u is in a term that the log lacks",
                      n->id);
-    else if (r->term.number == p->terms_count + 1)
-        p->terms[p->terms_count++] =
-            (struct bft_term){c->keys[0].term.functions, r->signing.genesis};
+    else if (r->key_set.number == p->key_sets_count + 1)
+        p->key_sets[p->key_sets_count++] =
+            (struct bft_key_set){c->keys[0].key_set.functions, r->signing.genesis};
 }
 
 bool replacing_judge(struct cell *c, const struct input *in)
 {
     struct replacing *p = &c->replacing;
 
-    if (in->term != p->ends_count + 1)
+    if (in->key_set != p->ends_count + 1)
         return false;
-    if (p->term != in->term || in->member != p->member ||
-        in->incarnation != incarnation_for(in->term + 1)) {
+    if (p->key_set != in->key_set || in->member != p->member ||
+        in->incarnation != incarnation_for(in->key_set + 1)) {
         journal_fail(&c->sim.journal, VERDICT_SAFETY, "a term ends without the operator");
         return false;
     }
@@ -74,7 +75,7 @@ bool replacing_judge(struct cell *c, const struct input *in)
 static void ask_all(struct cell *c)
 {
     struct replacing *p = &c->replacing;
-    struct keys keys = {.members = {key_for(p->term + 1)}};
+    struct keys keys = {.members = {key_for(p->key_set + 1)}};
     struct bft_replica_config config = keys_replica_config(&keys);
     Coord__V1__ReplaceKey m = COORD__V1__REPLACE_KEY__INIT;
     Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
@@ -82,10 +83,10 @@ static void ask_all(struct cell *c)
     struct blob *bytes;
 
     m.member = p->member + 1;
-    m.term = p->term;
+    m.term = p->key_set;
     m.key = bft_binary(&config.founders[0], BFT_KEY_BYTES);
     m.address = c->sim.servers[0].config.members[p->member].address;
-    m.incarnation = incarnation_for(p->term + 1);
+    m.incarnation = incarnation_for(p->key_set + 1);
     request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_REPLACE_KEY;
     request.replace_key = &m;
     bytes = blob_new(coord__v1__execute_request__get_packed_size(&request));
@@ -108,7 +109,7 @@ static bool stayers_are_ready(const struct cell *c)
         const struct bft_replica *r = c->sim.servers[m].other;
 
         if (m != c->replacing.member && !is_liar(c, m) &&
-            (r == NULL || r->succession.peers.number <= c->replacing.term))
+            (r == NULL || r->succession.peers.number <= c->replacing.key_set))
             return false;
     }
     return true;
@@ -124,13 +125,13 @@ static void exchange(struct cell *c, struct server *n)
     disk_release(&n->disk);
     disk_init(&n->disk, old.on_write, old.context);
     saver_lose(&n->saver);
-    n->config.incarnation = incarnation_for(p->term + 1);
+    n->config.incarnation = incarnation_for(p->key_set + 1);
     disk_mark_joining(&n->disk, n->id, n->config.incarnation);
-    c->keys[n->index].own = c->keys[n->index].members[n->index] = key_for(p->term + 1);
+    c->keys[n->index].own = c->keys[n->index].members[n->index] = key_for(p->key_set + 1);
     c->tallies[CELL_REPLACED]++;
     c->tallies[CELL_LIARS_REPLACED] += is_liar(c, n->index);
     c->gang.members &= ~(1u << n->index);
-    p->term = 0;
+    p->key_set = 0;
     server_start(n);
 }
 
@@ -142,13 +143,13 @@ static void on_round(void *object, const struct queue_item *item)
 
     (void)item;
     sim_after(&c->sim, sim_around_ms(&c->random, ROUND_MS), on_round, c, 0, 0, 0, NULL);
-    if (p->term == 0 && c->sim.phase == PHASE_FAULTS && p->ends_count + 1 < TERMS_MAX &&
+    if (p->key_set == 0 && c->sim.phase == PHASE_FAULTS && p->ends_count + 1 < KEY_SETS_MAX &&
         catching_up_can_spare(c) && often(&c->random, BEGINS_PERCENT)) {
-        p->term = p->ends_count + 1;
+        p->key_set = p->ends_count + 1;
         p->member = between(&c->random, 0, BFT_MEMBERS - 1);
-    } else if (p->term > p->ends_count && c->sim.phase == PHASE_FAULTS) {
+    } else if (p->key_set > p->ends_count && c->sim.phase == PHASE_FAULTS) {
         ask_all(c);
-    } else if (p->term != 0 && p->term == p->ends_count && server_is_up(old) &&
+    } else if (p->key_set != 0 && p->key_set == p->ends_count && server_is_up(old) &&
                stayers_are_ready(c)) {
         exchange(c, old);
     }

@@ -1,8 +1,8 @@
-/* witnessing.c - signs and sends a member's WITNESSes, and checks those of its peers. */
+/* receipts.c - signs and sends a member's receipts, and checks those of its peers. */
 #include "coordd/byzantine/replica/pool.h"
 #include "libcoord/base/check.h"
 
-/* Each WITNESS in a block costs every member a check. So the next one waits this long, or until a
+/* Each receipt in a block costs every member a check. So the next one waits this long, or until a
  * block is applied, and names all that has arrived meanwhile. */
 enum { GATHER_MS = 4 };
 
@@ -13,12 +13,12 @@ static bool leads(const struct inputs *p)
     return bft_leader_of(bft_status(p->bft).view) == p->self;
 }
 
-static bool is_news(const struct inputs *p, const struct entry *e, const struct witness *w)
+static bool is_news(const struct inputs *p, const struct entry *e, const struct receipt *w)
 {
     const struct testimony *known = e != NULL ? e->testimonies[w->member] : NULL;
 
-    return known == NULL || !known->is_signed || known->witness.applied < w->applied ||
-           known->witness.wall_ms > pool_usable_until_ms(p);
+    return known == NULL || !known->is_signed || known->receipt.applied < w->applied ||
+           known->receipt.wall_ms > pool_usable_until_ms(p);
 }
 
 static bool has_enough(const struct inputs *p, const struct entry *e)
@@ -28,13 +28,13 @@ static bool has_enough(const struct inputs *p, const struct entry *e)
     if (e == NULL || list_empty(&e->in_ready))
         return false;
     applied_min = pool_turn_of(p, e).applied_min;
-    return bft_count(leads(p) ? entry_witnesses(e, applied_min, until_ms)
-                              : pool_portable_witnesses(p, e, applied_min, until_ms)) >=
-           e->class.witnesses;
+    return bft_count(leads(p) ? entry_receipts(e, applied_min, until_ms)
+                              : pool_portable_receipts(p, e, applied_min, until_ms)) >=
+           e->class.receipts;
 }
 
-/* Only such a WITNESS is worth the check of its signature. */
-static bool is_needed(const struct inputs *p, const struct witness *w)
+/* Only such a receipt is worth the check of its signature. */
+static bool is_needed(const struct inputs *p, const struct receipt *w)
 {
     for (size_t at = 0; at < w->hashes.length; at += BFT_HASH_BYTES) {
         const struct entry *e = pool_find(p, w->hashes.data + at);
@@ -45,17 +45,17 @@ static bool is_needed(const struct inputs *p, const struct witness *w)
     return false;
 }
 
-/* An unchecked WITNESS only says that its sender holds the inputs. */
+/* An unchecked receipt only says that its sender holds the inputs. */
 enum proof { UNCHECKED, UNSIGNED, SIGNED };
 
-static void file_witness(struct inputs *p, uint32_t from, const struct witness *w, enum proof proof)
+static void file_receipt(struct inputs *p, uint32_t from, const struct receipt *w, enum proof proof)
 {
     struct testimony *t = check_malloc(sizeof *t + w->hashes.length);
 
     t->references = 1;
     t->is_signed = proof == SIGNED;
-    t->witness = *w;
-    t->witness.hashes.data = memcpy(t->hashes, w->hashes.data, w->hashes.length);
+    t->receipt = *w;
+    t->receipt.hashes.data = memcpy(t->hashes, w->hashes.data, w->hashes.length);
     for (size_t at = 0; at < w->hashes.length; at += BFT_HASH_BYTES) {
         struct entry *e =
             from == p->self ? pool_find(p, t->hashes + at) : pool_find_or_add(p, t->hashes + at);
@@ -74,7 +74,7 @@ static void file_witness(struct inputs *p, uint32_t from, const struct witness *
 
 /* ---- the member's own ---- */
 
-void witnessing_add(struct inputs *p, const struct bft_hash *hash)
+void receipts_add(struct inputs *p, const struct bft_hash *hash)
 {
     uint32_t at = 0;
 
@@ -94,9 +94,9 @@ void inputs_set_shortage(struct inputs *p, enum shortage shortage)
 /* Signs the batch, and sends it with the inputs of the draft. The leader signs none for itself. */
 static void vouch(struct inputs *p, uint32_t members)
 {
-    struct witness *w = &p->draft.witnesses[p->draft.body.witnesses_count++];
+    struct receipt *w = &p->draft.receipts[p->draft.body.receipts_count++];
 
-    *w = (struct witness){.member = p->self,
+    *w = (struct receipt){.member = p->self,
                           .shortage = p->shortage,
                           .applied = p->applied,
                           .wall_ms = bft_wall_ms(p->bft),
@@ -105,17 +105,17 @@ static void vouch(struct inputs *p, uint32_t members)
     if (members != 0) {
         struct blob *bytes;
 
-        witness_sign(p->term, w);
+        receipt_sign(p->key_set, w);
         bytes = body_encode(&p->draft.body);
         p->vouch_at_ns = p->now_ns + ms_to_ns(GATHER_MS);
         p->host.send(p->host.context, members, bytes);
         blob_unref(bytes);
     }
-    file_witness(p, p->self, w, members != 0 ? SIGNED : UNSIGNED);
+    file_receipt(p, p->self, w, members != 0 ? SIGNED : UNSIGNED);
     p->batch_count = 0;
 }
 
-void witnessing_tell_leader(struct inputs *p)
+void receipts_tell_leader(struct inputs *p)
 {
     if (p->batch_count > 0) {
         draft_begin(&p->draft);
@@ -124,7 +124,7 @@ void witnessing_tell_leader(struct inputs *p)
 }
 
 /* One message in a tick. What was sent goes to the end of the list, so all get their turn. */
-void witnessing_relay(struct inputs *p)
+void receipts_relay(struct inputs *p)
 {
     struct list *head = &p->held[p->self].list, *at = head->next;
 
@@ -135,13 +135,13 @@ void witnessing_relay(struct inputs *p)
         at = at->next;
         if (p->now_ns < e->relay_at_ns)
             continue;
-        if (p->batch_count == WITNESS_HASHES_MAX)
+        if (p->batch_count == RECEIPT_HASHES_MAX)
             break;
         e->relay_at_ns = p->now_ns + ms_to_ns(e->relay_pause_ms);
         e->relay_pause_ms = ns_min(2 * e->relay_pause_ms, BFT_REPEAT_MS_MAX);
         list_remove(&e->holds[p->self].in_member);
         list_append(head, &e->holds[p->self].in_member);
-        witnessing_add(p, &e->hash);
+        receipts_add(p, &e->hash);
         if (e->bytes->length <= INPUT_RELAYED_BYTES_MAX)
             draft_add(&p->draft, e, 0, p->self);
     }
@@ -159,15 +159,15 @@ void inputs_take(struct inputs *p, uint32_t from, struct slice bytes, int64_t no
     p->now_ns = now_ns;
     if (!body_decode(bytes, &b))
         return;
-    for (uint32_t i = 0; i < b.witnesses_count; i++) {
-        const struct witness *w = &b.witnesses[i];
+    for (uint32_t i = 0; i < b.receipts_count; i++) {
+        const struct receipt *w = &b.receipts[i];
 
-        if (w->wall_ms > bft_wall_ms(p->bft) + WITNESS_AHEAD_MS)
+        if (w->wall_ms > bft_wall_ms(p->bft) + RECEIPT_AHEAD_MS)
             continue;
         if (!is_needed(p, w))
-            file_witness(p, from, w, UNCHECKED);
-        else if (witness_verify(p->term, w))
-            file_witness(p, from, w, SIGNED);
+            file_receipt(p, from, w, UNCHECKED);
+        else if (receipt_verify(p->key_set, w))
+            file_receipt(p, from, w, SIGNED);
         else
             break; /* no honest member sends a false one, and each costs a check */
         pool_enforce_bounds(p);
@@ -177,7 +177,7 @@ void inputs_take(struct inputs *p, uint32_t from, struct slice bytes, int64_t no
         struct bft_hash hash;
         struct entry *e;
 
-        input_hash(p->term, b.inputs[i], &hash);
+        input_hash(p->key_set, b.inputs[i], &hash);
         if ((e = pool_find(p, &hash)) == NULL || !p->host.classify(b.inputs[i], &class))
             continue;
         if (pool_is_spent(p, b.inputs[i], &class))

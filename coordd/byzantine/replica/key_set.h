@@ -1,0 +1,38 @@
+/* key_set.h - the five machines that agree on a part of the log, and the input that replaces one.
+ *
+ * The next key set follows from this one and one block, so a server without a state knows it too.
+ *
+ *   number (8), slot (8), start (32), and for each member: key (65), incarnation (8), address
+ *
+ * Little-endian; an address has its length (4) in front. Pure. */
+#ifndef COORD_BFT_REPLICA_KEY_SET_H
+#define COORD_BFT_REPLICA_KEY_SET_H
+
+#include "coordd/byzantine/replica/bft_replica.h"
+#include "coordd/byzantine/replica/body.h"
+
+struct input;
+
+struct key_set {
+    uint64_t number;       /* from 1; 0: a new machine has not learned its key set yet */
+    uint64_t slot;         /* the last one before it */
+    struct bft_hash start; /* covers the keys, and all earlier key sets */
+    struct bft_key keys[BFT_MEMBERS];
+    /* 0 and "" for a founder. */
+    uint64_t incarnations[BFT_MEMBERS];
+    char addresses[BFT_MEMBERS][CELL_ADDRESS_BYTES_MAX + 1];
+};
+
+void key_set_encode(const struct key_set *key_set, struct buffer *bytes);
+/* Reads a liar's bytes. */
+bool key_set_decode(struct slice bytes, struct key_set *ret);
+
+/* NULL, or why the text cannot be a member's address. */
+const char *key_set_check_address(struct slice text);
+/* NULL if this INPUT_REPLACE ends the key set; else why not. */
+const char *key_set_refusal(const struct key_set *key_set, const struct input *in);
+/* Whether the block of `slot` ends the key set, by the first input that does. *ret is the next. */
+bool key_set_after(const struct key_set *key_set, const struct bft_crypto *crypto, uint64_t slot,
+                   const struct body *body, struct key_set *ret);
+
+#endif
