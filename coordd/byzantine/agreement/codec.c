@@ -1,4 +1,7 @@
-/* codec.c - see codec.h. */
+/* codec.c - see codec.h.
+ *
+ * A message is taken whole or not at all, so no rule acts on a count or a member that is out of
+ * range. */
 #include "coordd/byzantine/agreement/codec.h"
 
 #include "coord/v1/bft.pb-c.h"

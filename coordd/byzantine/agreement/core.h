@@ -1,4 +1,7 @@
-/* core.h - struct bft and the functions that the files of this folder share; private. */
+/* core.h - struct bft and the functions that the files of this folder share; private.
+ *
+ * What a peer says is kept in a place of its own, so a liar counts once and displaces no honest
+ * member's word. */
 #ifndef COORD_BFT_CORE_H
 #define COORD_BFT_CORE_H
 

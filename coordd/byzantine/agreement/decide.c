@@ -1,4 +1,9 @@
-/* decide.c - COMMITs, proofs and decisions (rules 3 and 4 of README.md). */
+/* decide.c - COMMITs, proofs and decisions (rules 3 and 4 of README.md).
+ *
+ * A certified block is decided by four COMMITs or, unless it opens a view, by five VOTEs. Four
+ * VOTEs are too few: two may be lies, and the next view may hear only one honest voter. A member
+ * commits only a durable certificate of its present view, so all its later CHANGEs cover that
+ * block. Any four CHANGEs include one of an honest committer. */
 #include "coordd/byzantine/agreement/core.h"
 #include "libcoord/base/check.h"
 

@@ -1,4 +1,7 @@
-/* signed.c - see signed.h. Defines the bytes that are hashed and signed. */
+/* signed.c - see signed.h. Defines the bytes that are hashed and signed.
+ *
+ * A signed text has its kind and the hash of view 0 (rule 1 of README.md). So a signature counts
+ * for no other kind of statement, and in no other cell, epoch or key set. */
 #include "coordd/byzantine/agreement/signed.h"
 
 #include "libcoord/base/check.h"

@@ -1,7 +1,8 @@
 /* store.c - what is written, and what is read back at a start.
  *
  * `record` runs ahead of `durable`. Votes, COMMITs, CHANGEs and decisions leave only when `durable`
- * covers them. What changes during one write forms the next. */
+ * covers them: a member that forgot one in a crash could contradict it, and would be one more
+ * liar. What changes during one write forms the next. */
 #include "coordd/byzantine/agreement/core.h"
 #include "libcoord/base/check.h"
 

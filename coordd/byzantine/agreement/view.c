@@ -1,5 +1,8 @@
 /* view.c - when a member leaves its view, and what time it is (rules 6, 7 and 10 of README.md).
  *
+ * A member joins the suspicion of two others, so one liar cannot depose an honest leader. Wall time
+ * is the median of five clocks, so two liars cannot move it outside the honest ones.
+ *
  * Only liveness rests on the suspicions: a member may enter any later view at any time. */
 #include "coordd/byzantine/agreement/core.h"
 
