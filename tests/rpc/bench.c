@@ -18,13 +18,6 @@ enum {
 };
 #define SCHEME "ipv4:"
 
-static int64_t now_ns(void)
-{
-    struct timespec now;
-    CHECK(clock_gettime(CLOCK_BOOTTIME, &now) == 0);
-    return (int64_t)now.tv_sec * NS_PER_S + now.tv_nsec;
-}
-
 static void on_event(void *context, struct replica_event *event)
 {
     struct server *s = context;
@@ -189,7 +182,7 @@ static void bench_round(struct bench *b)
 {
     for (unsigned i = 0; i < b->servers_count; i++) {
         if (b->servers[i]->port != NULL)
-            port_poll(b->servers[i]->port, now_ns() + ms_to_ns(ROUND_MS));
+            port_poll(b->servers[i]->port, clock_now_ns() + ms_to_ns(ROUND_MS));
     }
     for (unsigned i = 0; i < b->clients_count; i++)
         client_pump(b->clients[i]);
@@ -197,9 +190,9 @@ static void bench_round(struct bench *b)
 
 bool bench_until(struct bench *b, bool (*done)(void *context), void *context)
 {
-    int64_t end_ns = now_ns() + ms_to_ns(BENCH_WAIT_MS_MAX);
+    int64_t end_ns = clock_now_ns() + ms_to_ns(BENCH_WAIT_MS_MAX);
     while (!done(context)) {
-        if (now_ns() > end_ns)
+        if (clock_now_ns() > end_ns)
             return false;
         bench_round(b);
     }
@@ -208,7 +201,7 @@ bool bench_until(struct bench *b, bool (*done)(void *context), void *context)
 
 void bench_for_ms(struct bench *b, int ms)
 {
-    int64_t end_ns = now_ns() + ms_to_ns(ms);
-    while (now_ns() < end_ns)
+    int64_t end_ns = clock_now_ns() + ms_to_ns(ms);
+    while (clock_now_ns() < end_ns)
         bench_round(b);
 }

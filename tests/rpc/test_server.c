@@ -11,6 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "coordd/os/clock.h"
 #include "coordd/rpc/probe.h"
 #include "tests/rpc/bench.h"
 #include "tests/support/runner.h"
@@ -239,13 +240,6 @@ static void test_server__takes_connections_again_after_it_had_no_descriptor(void
     fixture_close(f);
 }
 
-static int64_t now_ns(void)
-{
-    struct timespec now;
-    (void)clock_gettime(CLOCK_BOOTTIME, &now);
-    return (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
-}
-
 static void *wake_later(void *port)
 {
     struct timespec wait = {.tv_nsec = 50 * 1000 * 1000};
@@ -261,14 +255,14 @@ static void test_server__another_thread_can_wake_it(void)
     server_open(&s, 1, 7);
     for (int i = 0; i < 3; i++) {
         pthread_t thread;
-        int64_t before_ns = now_ns();
+        int64_t before_ns = clock_now_ns();
         CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, wake_later, s.port), 0);
         port_poll(s.port, before_ns + 8 * INT64_C(1000000000));
-        int64_t took_ns = now_ns() - before_ns;
+        int64_t took_ns = clock_now_ns() - before_ns;
         CU_ASSERT_TRUE(took_ns > 40 * 1000 * 1000);
         ASSERT_IN_TIME(took_ns < 4 * INT64_C(1000000000));
         CU_ASSERT_EQUAL(pthread_join(thread, NULL), 0);
-        port_poll(s.port, now_ns()); /* the second wake, if it was one */
+        port_poll(s.port, clock_now_ns()); /* the second wake, if it was one */
     }
     server_close(&s);
 }
@@ -277,9 +271,9 @@ static void test_server__returns_at_the_deadline(void)
 {
     struct server s;
     server_open(&s, 1, 7);
-    int64_t before_ns = now_ns();
+    int64_t before_ns = clock_now_ns();
     port_poll(s.port, before_ns + 30 * 1000 * 1000);
-    int64_t took_ns = now_ns() - before_ns;
+    int64_t took_ns = clock_now_ns() - before_ns;
     CU_ASSERT_TRUE(took_ns >= 29 * 1000 * 1000);
     ASSERT_IN_TIME(took_ns < 2 * INT64_C(1000000000));
     server_close(&s);
