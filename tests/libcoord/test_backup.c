@@ -18,15 +18,15 @@ struct received {
 static struct cell cell;
 static uint64_t min_revision, min_slot; /* of the last request */
 
-__typeof__(call_ask_all) __real_call_ask_all, __wrap_call_ask_all;
-coord_error __wrap_call_ask_all(struct call *c, const Coord__V1__ExecuteRequest *request,
-                                const char *const *addresses, size_t count, int64_t timeout_ms)
+__typeof__(call_ask_one) __real_call_ask_one, __wrap_call_ask_one;
+coord_error __wrap_call_ask_one(struct call *c, const Coord__V1__ExecuteRequest *request,
+                                const char *address, int64_t timeout_ms, call_step *next)
 {
     if (request->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_BACKUP) {
         min_revision = request->backup->min_revision;
         min_slot = request->backup->min_slot;
     }
-    return __real_call_ask_all(c, request, addresses, count, timeout_ms);
+    return __real_call_ask_one(c, request, address, timeout_ms, next);
 }
 
 static bool on_piece(void *context, const coord_backup_piece *piece)

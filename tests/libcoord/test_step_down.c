@@ -29,18 +29,20 @@ const Coord__V1__Answer *__wrap_call_reply(const struct call *c, size_t i, const
     return loses_answer ? NULL : __real_call_reply(c, i, ret_why);
 }
 
-__typeof__(call_ask_all) __real_call_ask_all, __wrap_call_ask_all;
-coord_error __wrap_call_ask_all(struct call *c, const Coord__V1__ExecuteRequest *request,
-                                const char *const *addresses, size_t count, int64_t timeout_ms)
+__typeof__(call_ask_one) __real_call_ask_one, __wrap_call_ask_one;
+coord_error __wrap_call_ask_one(struct call *c, const Coord__V1__ExecuteRequest *request,
+                                const char *address, int64_t timeout_ms, call_step *next)
 {
     const char *why;
     loses_answer = stays_cut_off && hand_overs > 0;
     refuses =
         refusals_left > 0 && request->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN;
     refusals_left -= refuses;
-    if (loses_answer || refuses)
+    if (loses_answer || refuses) {
+        call_then(c, next);
         return COORD_OK;
-    coord_error e = __real_call_ask_all(c, request, addresses, count, timeout_ms);
+    }
+    coord_error e = __real_call_ask_one(c, request, address, timeout_ms, next);
     if (e != COORD_OK || request->request_case != COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN)
         return e;
     const Coord__V1__Answer *a = __real_call_reply(c, 0, &why);
@@ -90,6 +92,7 @@ static void test_step_down__an_unknown_outcome_is_not_a_timeout(void)
 static uint32_t leader_of(coord_client *client)
 {
     uint32_t leader = 0;
+    loses_answer = refuses = false;
     for (int64_t end_ms = now_ms() + DEADLINE_MS; leader == 0 && now_ms() < end_ms;) {
         coord_status *status;
         CU_ASSERT_EQUAL_FATAL(coord_status_get(client, DEADLINE_MS, &status), COORD_OK);

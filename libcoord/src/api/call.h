@@ -191,17 +191,21 @@ void calls_flush(struct call_group *g);
 /* ---- requests outside a session (exchange.c) ---- */
 
 /* These succeed even if no server answers; call_reply has the outcome until the next of them. */
+coord_error call_ask_one(struct call *c, const Coord__V1__ExecuteRequest *request,
+                         const char *address, int64_t timeout_ms, call_step *next);
 coord_error call_ask_all(struct call *c, const Coord__V1__ExecuteRequest *request,
-                         const char *const *addresses, size_t count, int64_t timeout_ms);
+                         const struct address_list *list, uint32_t first, int64_t timeout_ms,
+                         call_step *next);
+/* The search has the call's deadline, and by default the client's patience. */
 coord_error call_ask_first(struct call *c, const Coord__V1__ExecuteRequest *request,
-                           const struct unary_search *search);
+                           struct unary_search search, call_step *next);
 /* The answer of the i-th address, or NULL and the reason. */
 const Coord__V1__Answer *call_reply(const struct call *c, size_t i, const char **ret_why);
 /* After call_ask_all: the member of a Byzantine cell that gave the i-th answer, or 0. */
 uint32_t call_reply_member(const struct call *c, size_t i);
 /* The address that answered call_ask_first; valid until the client closes. */
 const char *call_replier(const struct call *c);
-coord_error call_pause(struct call *c, int64_t pause_ms);
+coord_error call_pause(struct call *c, int64_t pause_ms, call_step *next); /* `next` may be NULL */
 /* The call no longer waits for it. The group's mutex is held. */
 void exchange_abandon(struct exchange *x);
 void exchange_unref(struct exchange *x);

@@ -1,6 +1,7 @@
 /* exchange.c - a call's requests outside a session, and its pauses.
  *
  * An exchange owns the buffers that io/unary.h fills, so a cancelled call can end at once. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "libcoord/base/check.h"
@@ -55,8 +56,10 @@ static void on_done(void *context)
 }
 
 /* After COORD_OK, c->exchange is new and the group's mutex is held. */
-static coord_error begin(struct call *c, size_t count)
+static coord_error begin(struct call *c, size_t count, call_step *next)
 {
+    if (next != NULL)
+        call_then(c, next);
     CHECK(count <= CLIENT_SESSION_ADDRESSES_MAX);
     exchange_unref(c->exchange);
     c->exchange = NULL;
@@ -79,32 +82,45 @@ static coord_error begin(struct call *c, size_t count)
 }
 
 coord_error call_ask_all(struct call *c, const Coord__V1__ExecuteRequest *request,
-                         const char *const *addresses, size_t count, int64_t timeout_ms)
+                         const struct address_list *list, uint32_t first, int64_t timeout_ms,
+                         call_step *next)
 {
-    coord_error e = begin(c, count);
+    const size_t count = list->count - first;
+    coord_error e = begin(c, count, next);
     if (e != COORD_OK)
         return e;
     struct exchange *x = c->exchange;
     for (size_t i = 0; i < count; i++)
-        x->replies[i].address = x->addresses[i] = check_strdup(addresses[i]);
+        x->replies[i].address = x->addresses[i] = check_strdup(list->list[first + i]);
     x->unary = unary_all_begin(c->client, request, x->replies, count, timeout_ms, on_done, x);
     return call_wait_unlock(c);
 }
 
-coord_error call_ask_first(struct call *c, const Coord__V1__ExecuteRequest *request,
-                           const struct unary_search *search)
+coord_error call_ask_one(struct call *c, const Coord__V1__ExecuteRequest *request,
+                         const char *address, int64_t timeout_ms, call_step *next)
 {
-    coord_error e = begin(c, 0);
+    struct address_list one = {.count = 1};
+    (void)snprintf(one.list[0], sizeof one.list[0], "%s", address);
+    return call_ask_all(c, request, &one, 0, timeout_ms, next);
+}
+
+coord_error call_ask_first(struct call *c, const Coord__V1__ExecuteRequest *request,
+                           struct unary_search search, call_step *next)
+{
+    search.deadline_ns = c->deadline_ns;
+    if (search.patience_ms == 0)
+        search.patience_ms = client_patience_ms(c->client);
+    coord_error e = begin(c, 0, next);
     if (e != COORD_OK)
         return e;
     struct exchange *x = c->exchange;
-    x->unary = unary_first_begin(c->client, request, search, &x->found, on_done, x);
+    x->unary = unary_first_begin(c->client, request, &search, &x->found, on_done, x);
     return call_wait_unlock(c);
 }
 
-coord_error call_pause(struct call *c, int64_t pause_ms)
+coord_error call_pause(struct call *c, int64_t pause_ms, call_step *next)
 {
-    coord_error e = begin(c, 0);
+    coord_error e = begin(c, 0, next);
     if (e != COORD_OK)
         return e;
     c->exchange->unary = unary_pause_begin(c->client, deadline_of(pause_ms), on_done, c->exchange);

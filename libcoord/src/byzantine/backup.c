@@ -53,7 +53,7 @@ static coord_error release(struct call *c, coord_error e)
 static coord_error ask_all(struct call *c, const Coord__V1__ExecuteRequest *q, call_step *next)
 {
     const struct download *d = c->state;
-    return byzantine_ask_all(c, q, &d->addresses, download_survey_wait_ms(c), next);
+    return call_ask_all(c, q, &d->addresses, 0, download_survey_wait_ms(c), next);
 }
 
 /* ---- the sources ---- */

@@ -14,16 +14,6 @@ enum { OWN_WARNINGS_MAX = 8 }; /* of one member; the rest is left out */
 
 typedef Coord__V1__MemberStatus status;
 
-coord_error byzantine_ask_all(struct call *c, const Coord__V1__ExecuteRequest *request,
-                              const struct address_list *list, int64_t wait_ms, call_step *next)
-{
-    const char *addresses[CLIENT_SESSION_ADDRESSES_MAX];
-    for (uint32_t i = 0; i < list->count; i++)
-        addresses[i] = list->list[i];
-    call_then(c, next);
-    return call_ask_all(c, request, addresses, list->count, wait_ms);
-}
-
 /* ---- status ---- */
 
 #define FIGURE(name, value)               \
@@ -135,15 +125,6 @@ static void add_verdicts(coord_status *s, const struct agreed_status *t)
     }
 }
 
-static call_step surveyed;
-
-static coord_error survey_all(struct call *c)
-{
-    struct survey *survey = c->state;
-    survey_round_begins(survey);
-    return byzantine_ask_all(c, unary_status_request(), &survey->asked, survey->wait_ms, surveyed);
-}
-
 /* A replaced machine may still run. It keeps its key set, and its successor takes its place. */
 static bool add_latest(struct agreed_status *t, uint32_t id, const Coord__V1__Answer *answer)
 {
@@ -183,7 +164,7 @@ static coord_error surveyed(struct call *c, coord_error e)
         (void)snprintf(survey->why[i], sizeof survey->why[i], "%s", why);
     }
     if (c->tries++ == 0 && ask_more(survey, &t))
-        return survey_all(c);
+        return survey_ask(c, surveyed);
     if (agreed_cell(&t) != NULL)
         client_raise_epoch(c->client, agreed_cell(&t)->epoch);
     struct consensus k;
@@ -207,7 +188,7 @@ coord_error byzantine_status(struct call *c, int64_t wait_ms)
 {
     survey_begin(c, wait_ms);
     c->tries = 0;
-    return survey_all(c);
+    return survey_ask(c, surveyed);
 }
 
 static coord_error take_list(struct call *c, coord_error e)
@@ -292,9 +273,8 @@ static coord_error leader_known(struct call *c, coord_error e)
                     "the members of a Byzantine cell lead in turn, and member %u is next", m.to);
     request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN;
     request.step_down = &m;
-    return byzantine_ask_all(c, &request, &survey->asked,
-                             unary_wait_ms(c->deadline_ns, client_patience_ms(c->client)),
-                             suspected);
+    return call_ask_all(c, &request, &survey->asked, 0,
+                        unary_wait_ms(c->deadline_ns, client_patience_ms(c->client)), suspected);
 }
 
 coord_error byzantine_step_down(struct call *c, uint32_t to)

@@ -18,9 +18,7 @@ coord_error byzantine_replace(struct call *c, uint32_t id, const uint8_t *key, c
 
 /* ---- parts of such calls ---- */
 
-coord_error byzantine_ask_all(struct call *c, const Coord__V1__ExecuteRequest *request,
-                              const struct address_list *list, int64_t wait_ms, call_step *next);
-/* Afterwards: an answer whose status and message three members share, or NULL. */
+/* After call_ask_all: an answer whose status and message three members share, or NULL. */
 const Coord__V1__Answer *byzantine_verdict(const struct call *c, uint32_t asked_count);
 
 #endif

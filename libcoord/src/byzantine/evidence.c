@@ -25,8 +25,8 @@ static coord_error ask_all(struct call *c, const Coord__V1__ExecuteRequest *requ
                            call_step *next)
 {
     const struct inquiry *q = c->state;
-    return byzantine_ask_all(c, request, &q->addresses,
-                             unary_wait_ms(c->deadline_ns, client_patience_ms(c->client)), next);
+    return call_ask_all(c, request, &q->addresses, 0,
+                        unary_wait_ms(c->deadline_ns, client_patience_ms(c->client)), next);
 }
 
 /* ---- the result ---- */

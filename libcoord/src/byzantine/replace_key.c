@@ -35,8 +35,7 @@ static coord_error ask_all(struct call *c, const Coord__V1__ExecuteRequest *requ
 {
     const struct replacement *r = c->state;
     int64_t patience_ms = ns_max(ASK_MS, client_patience_ms(c->client));
-    return byzantine_ask_all(c, request, &r->asked, unary_wait_ms(c->deadline_ns, patience_ms),
-                             next);
+    return call_ask_all(c, request, &r->asked, 0, unary_wait_ms(c->deadline_ns, patience_ms), next);
 }
 
 static coord_error give_up(const struct call *c, coord_error e)
@@ -53,8 +52,7 @@ static coord_error try_again(struct call *c, const char *why)
     if (!r->is_retry || unary_wait_ms(c->deadline_ns, 1) > 0)
         (void)snprintf(r->why, sizeof r->why, "%s", why);
     r->is_retry = true;
-    call_then(c, ask_status);
-    return call_pause(c, PAUSE_MS);
+    return call_pause(c, PAUSE_MS, ask_status);
 }
 
 /* ---- the request ---- */

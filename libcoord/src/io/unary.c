@@ -154,7 +154,9 @@ static void judge(struct leg *l)
     Coord__V1__Answer *a = coord__v1__answer__unpack(NULL, l->answer.length, l->answer.data);
     if (a != NULL && a->body_case == COORD__V1__ANSWER__BODY_MEMBER && !u->search.finds_cell)
         client_learn_status(u->client, a->member);
-    const char *refused = a != NULL ? u->search.refuses(a) : "the server sent an invalid answer";
+    const char *refused = a == NULL                   ? "the server sent an invalid answer"
+                          : u->search.refuses != NULL ? u->search.refuses(a)
+                                                      : NULL;
     if (a != NULL && a->epoch != 0 && !u->search.finds_cell)
         client_learn_epoch(u->client, a->epoch);
     char outdated[DETAIL_BYTES];

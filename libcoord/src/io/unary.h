@@ -31,7 +31,7 @@ struct unary_search {
     int64_t deadline_ns; /* of the whole search */
     int64_t patience_ms; /* for each server */
     uint32_t first;      /* index into the client's endpoints, modulo their count */
-    /* Returns NULL if the answer is acceptable, else the reason. */
+    /* Returns NULL if the answer is acceptable, else the reason. Without it, any is. */
     const char *(*refuses)(const Coord__V1__Answer *answer);
     const char *only; /* the one address to ask instead of the endpoints, or NULL */
     bool finds_cell;  /* does not wait for the cell to be found */

@@ -5,12 +5,6 @@
 #include "libcoord/src/ops/member_list.h"
 #include "libcoord/src/ops/ops.h"
 
-struct question {
-    Coord__V1__ExecuteRequest request;
-    Coord__V1__Read read;
-    Coord__V1__GetStatus status;
-};
-
 static coord_busy *copy_busy(Coord__V1__Activity__Busy *const *from, size_t count)
 {
     coord_busy *list = check_calloc(count, sizeof *list);
@@ -95,19 +89,15 @@ static coord_error ask(struct call *c, coord_client *client, int64_t deadline_ms
         e = check_kind(client);
     if (e != COORD_OK)
         return e;
-    struct question *q = call_state(c, sizeof *q);
-    *q = (struct question){COORD__V1__EXECUTE_REQUEST__INIT, COORD__V1__READ__INIT,
-                           COORD__V1__GET_STATUS__INIT};
-    q->status.activity = true;
-    q->read.op_case = COORD__V1__READ__OP_STATUS;
-    q->read.status = &q->status;
-    q->request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
-    q->request.read = &q->read;
-    const struct unary_search search = {.deadline_ns = c->deadline_ns,
-                                        .patience_ms = client_patience_ms(client),
-                                        .refuses = refuses};
-    call_then(c, answered);
-    return call_ask_first(c, &q->request, &search);
+    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
+    Coord__V1__Read read = COORD__V1__READ__INIT;
+    Coord__V1__GetStatus status = COORD__V1__GET_STATUS__INIT;
+    status.activity = true;
+    read.op_case = COORD__V1__READ__OP_STATUS;
+    read.status = &status;
+    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
+    request.read = &read;
+    return call_ask_first(c, &request, (struct unary_search){.refuses = refuses}, answered);
 }
 
 coord_error coord_activity_get(coord_client *client, int64_t deadline_ms,

@@ -28,8 +28,7 @@ static coord_error ask(struct call *c, const Coord__V1__ExecuteRequest *request,
                        call_step *next)
 {
     const struct download *d = c->state;
-    call_then(c, next);
-    return call_ask_all(c, request, &d->sources[d->current].address, 1, wait_ms);
+    return call_ask_one(c, request, d->sources[d->current].address, wait_ms, next);
 }
 
 static coord_error cancelled(void)
@@ -42,8 +41,7 @@ coord_error download_retry(struct call *c, call_step *next, int64_t pause_ms)
     const struct download *d = c->state;
     if (!d->callback(d->context, &(coord_backup_piece){0}))
         return cancelled();
-    call_then(c, next);
-    return call_pause(c, pause_ms);
+    return call_pause(c, pause_ms, next);
 }
 
 /* ---- choosing a member ---- */
@@ -205,12 +203,8 @@ static coord_error surveyed(struct call *c, coord_error e)
 static coord_error survey(struct call *c)
 {
     const struct download *d = c->state;
-    const char *addresses[CLIENT_SESSION_ADDRESSES_MAX];
-    size_t count = 0;
-    for (uint32_t i = d->asked_count; i < d->addresses.count; i++)
-        addresses[count++] = d->addresses.list[i];
-    call_then(c, surveyed);
-    return call_ask_all(c, unary_status_request(), addresses, count, download_survey_wait_ms(c));
+    return call_ask_all(c, unary_status_request(), &d->addresses, d->asked_count,
+                        download_survey_wait_ms(c), surveyed);
 }
 
 static coord_error begin_survey(struct call *c, coord_error e)
@@ -329,10 +323,8 @@ static coord_error take_piece(struct call *c, coord_error e)
         return end_source(c, ERR_UNAVAILABLE, why);
     if (!deliver(d, &piece))
         return end_source(c, ERR_CANCELLED, NULL);
-    if (piece.data.len == 0) {
-        call_then(c, ask_piece);
-        return call_pause(c, POLL_MS);
-    }
+    if (piece.data.len == 0)
+        return call_pause(c, POLL_MS, ask_piece);
     d->file_bytes = piece.file_bytes;
     return d->check != NULL ? download_check_root(c) : download_go_on(c);
 }

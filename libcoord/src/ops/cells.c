@@ -68,21 +68,17 @@ static coord_error ask(struct call *c)
     static Coord__V1__ListCells cells = COORD__V1__LIST_CELLS__INIT;
     Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
     struct census *census = c->state;
-    const char *addresses[CLIENT_SESSION_ADDRESSES_MAX];
     bool of_old = census->first == census->asked.count;
     const struct address_list *list = of_old ? &census->old : &census->asked;
-    size_t count = 0;
-    for (uint32_t i = of_old ? census->old_first : census->first; i < list->count; i++)
-        addresses[count++] = list->list[i];
-    if (count == 0)
+    uint32_t first = of_old ? census->old_first : census->first;
+    if (first == list->count)
         return census->listing->count > 0 ? COORD_OK
                                           : fail(COORD_ERR_UNAVAILABLE, "%s", census->why);
     census->asks_old = of_old;
     request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_CELLS;
     request.cells = &cells;
-    call_then(c, asked);
-    return call_ask_all(c, of_old ? unary_any_status_request() : &request, addresses, count,
-                        unary_wait_ms(c->deadline_ns, census->wait_ms));
+    return call_ask_all(c, of_old ? unary_any_status_request() : &request, list, first,
+                        unary_wait_ms(c->deadline_ns, census->wait_ms), asked);
 }
 
 static coord_error asked(struct call *c, coord_error e)

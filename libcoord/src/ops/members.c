@@ -192,16 +192,6 @@ static const char *is_no_verdict(const Coord__V1__Answer *a)
     return client_status_of(a) == ERR_NOT_LEADER ? "does not lead" : NULL;
 }
 
-static coord_error ask(struct call *c, const Coord__V1__ExecuteRequest *request,
-                       const char *(*refuses)(const Coord__V1__Answer *), call_step *next)
-{
-    const struct unary_search search = {.deadline_ns = c->deadline_ns,
-                                        .patience_ms = client_patience_ms(c->client),
-                                        .refuses = refuses};
-    call_then(c, next);
-    return call_ask_first(c, request, &search);
-}
-
 static coord_error give_up(const struct call *c, coord_error e)
 {
     const struct inquiry *q = c->state;
@@ -218,8 +208,7 @@ static coord_error try_again(struct call *c, const char *why)
     if (!q->retried || q->sent || unary_wait_ms(c->deadline_ns, 1) > 0)
         (void)snprintf(q->why, sizeof q->why, "%s", why);
     q->retried = true;
-    call_then(c, probe);
-    return call_pause(c, PAUSE_MS);
+    return call_pause(c, PAUSE_MS, probe);
 }
 
 static coord_error requested(struct call *c, coord_error e)
@@ -297,7 +286,7 @@ static coord_error probed(struct call *c, coord_error e)
     request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_ADMIN;
     request.admin = &q->admin;
     q->sent = true;
-    return ask(c, &request, is_no_verdict, requested);
+    return call_ask_first(c, &request, (struct unary_search){.refuses = is_no_verdict}, requested);
 }
 
 static coord_error probe(struct call *c, coord_error e)
@@ -306,8 +295,10 @@ static coord_error probe(struct call *c, coord_error e)
         e = COORD_ERR_TIMEOUT;
     if (e == COORD_OK && client_has_cell(c->client) && client_is_byzantine(c->client))
         return ask_byzantine(c);
-    return e != COORD_OK ? give_up(c, e)
-                         : ask(c, unary_status_request(), member_is_no_leader, probed);
+    return e != COORD_OK
+               ? give_up(c, e)
+               : call_ask_first(c, unary_status_request(),
+                                (struct unary_search){.refuses = member_is_no_leader}, probed);
 }
 
 /* ---- the calls ---- */

@@ -31,16 +31,6 @@ struct sessionless {
 
 static call_step probe, requested;
 
-static coord_error ask(struct call *c, const Coord__V1__ExecuteRequest *request,
-                       struct unary_search search, call_step *next)
-{
-    search.deadline_ns = c->deadline_ns;
-    if (search.patience_ms == 0)
-        search.patience_ms = client_patience_ms(c->client);
-    call_then(c, next);
-    return call_ask_first(c, request, &search);
-}
-
 coord_error op_check_leader_is_trusted(const struct coord_client *client)
 {
     if (client_is_byzantine(client))
@@ -56,14 +46,7 @@ static coord_error try_again(struct call *c, coord_error failure, const char *wh
         q->failure = failure;
         (void)snprintf(q->why, sizeof q->why, "%s", why);
     }
-    call_then(c, probe);
-    return call_pause(c, PAUSE_MS);
-}
-
-static const char *refuses_nothing(const Coord__V1__Answer *a)
-{
-    (void)a;
-    return NULL;
+    return call_pause(c, PAUSE_MS, probe);
 }
 
 /* To the server that answered last. */
@@ -75,8 +58,7 @@ static coord_error send_request(struct call *c)
     CHECK(request != NULL);
     q->sends_left--;
     coord_error e =
-        ask(c, request, (struct unary_search){.only = call_replier(c), .refuses = refuses_nothing},
-            requested);
+        call_ask_first(c, request, (struct unary_search){.only = call_replier(c)}, requested);
     coord__v1__execute_request__free_unpacked(request, NULL);
     return e;
 }
@@ -124,9 +106,9 @@ static coord_error probe(struct call *c, coord_error e)
         return fail(q->failure, "%s", q->why);
     q->probe_ms = ns_min(ns_max(2 * q->probe_ms, PROBE_MS + 3 * (int64_t)c->client->round_trip_ms),
                          client_patience_ms(c->client));
-    return ask(c, unary_status_request(),
-               (struct unary_search){.patience_ms = q->probe_ms, .refuses = member_is_no_leader},
-               probed);
+    return call_ask_first(
+        c, unary_status_request(),
+        (struct unary_search){.patience_ms = q->probe_ms, .refuses = member_is_no_leader}, probed);
 }
 
 coord_error op_ask_leader(struct call *c, const Coord__V1__ExecuteRequest *request, bool writes)

@@ -40,8 +40,7 @@ static coord_error asked(struct call *c, coord_error e)
         return ask(c, COORD_OK);
     if (now_ns() - s->first_ns >= ms_to_ns(REPEAT_MS))
         return fail(COORD_ERR_UNAVAILABLE, "%s", why);
-    call_then(c, ask);
-    return call_pause(c, REPEAT_PAUSE_MS);
+    return call_pause(c, REPEAT_PAUSE_MS, ask);
 }
 
 static coord_error ask(struct call *c, coord_error e)
@@ -51,19 +50,13 @@ static coord_error ask(struct call *c, coord_error e)
         return e;
     if (c->session != NULL && coord_session_state_now(c->session) == COORD_SESSION_EXPIRED)
         return fail(COORD_ERR_EXPIRED, "the session expired");
-    const struct unary_search search = {
-        .deadline_ns = c->deadline_ns,
-        .patience_ms = client_patience_ms(c->client),
-        .first = (uint32_t)s->first_ns,
-        .refuses = has_no_state,
-    };
+    const struct unary_search search = {.first = (uint32_t)s->first_ns, .refuses = has_no_state};
     Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
     request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
     request.read = coord__v1__read__unpack(NULL, s->length, s->read);
     CHECK(request.read != NULL);
     s->round_ns = now_ns();
-    call_then(c, asked);
-    e = call_ask_first(c, &request, &search);
+    e = call_ask_first(c, &request, search, asked);
     coord__v1__read__free_unpacked(request.read, NULL);
     return e;
 }

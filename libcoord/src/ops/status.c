@@ -310,23 +310,12 @@ static void conclude(struct survey *survey)
     warn_of_revocations(s);
 }
 
-void survey_round_begins(struct survey *survey)
-{
-    survey->asked_wall_ms = kernel_unix_ms();
-}
-
-static call_step asked;
-
-static coord_error ask(struct call *c)
+coord_error survey_ask(struct call *c, call_step *next)
 {
     struct survey *survey = c->state;
-    const char *addresses[CLIENT_SESSION_ADDRESSES_MAX];
-    size_t count = 0;
-    survey_round_begins(survey);
-    for (uint32_t i = survey->first; i < survey->asked.count; i++)
-        addresses[count++] = survey->asked.list[i];
-    call_then(c, asked);
-    return call_ask_all(c, unary_status_request(), addresses, count, survey->wait_ms);
+    survey->asked_wall_ms = kernel_unix_ms();
+    return call_ask_all(c, unary_status_request(), &survey->asked, survey->first, survey->wait_ms,
+                        next);
 }
 
 /* Only the highest epoch counts: the same id can mean different servers in two epochs. */
@@ -379,7 +368,7 @@ static coord_error asked(struct call *c, coord_error e)
         if (status->members[i].role == NULL)
             (void)address_list_add(&survey->asked, status->members[i].address);
     if (++c->tries < ROUNDS && survey->first < survey->asked.count)
-        return ask(c);
+        return survey_ask(c, asked);
     return survey_end(c);
 }
 
@@ -417,7 +406,7 @@ static coord_error begin_survey(struct call *c, int64_t deadline_ms)
     if (client_is_byzantine(c->client))
         return byzantine_status(c, deadline_ms);
     survey_begin(c, deadline_ms);
-    return ask(c);
+    return survey_ask(c, asked);
 }
 
 static coord_error cell_awaited(struct call *c, coord_error e)
@@ -430,12 +419,6 @@ static coord_error cell_awaited(struct call *c, coord_error e)
     return begin_survey(c, ns_max(0, unary_wait_ms(c->deadline_ns, INT64_MAX)));
 }
 
-static const char *refuses_none(const Coord__V1__Answer *answer)
-{
-    (void)answer;
-    return NULL;
-}
-
 static coord_error get(struct call *c, coord_client *client, int64_t deadline_ms)
 {
     coord_error e = call_begin_client(c, client, deadline_ms);
@@ -444,11 +427,7 @@ static coord_error get(struct call *c, coord_client *client, int64_t deadline_ms
     if (client_has_cell(client))
         return begin_survey(c, deadline_ms);
     /* A round of the survey would give up before the deadline; a search waits for the cell. */
-    const struct unary_search search = {.deadline_ns = c->deadline_ns,
-                                        .patience_ms = client_patience_ms(client),
-                                        .refuses = refuses_none};
-    call_then(c, cell_awaited);
-    return call_ask_first(c, unary_status_request(), &search);
+    return call_ask_first(c, unary_status_request(), (struct unary_search){0}, cell_awaited);
 }
 
 coord_error coord_status_get(coord_client *client, int64_t deadline_ms, coord_status **ret_status)

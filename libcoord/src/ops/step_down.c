@@ -36,9 +36,8 @@ static call_step probe;
 static coord_error ask(struct call *c, const Coord__V1__ExecuteRequest *request, call_step *next)
 {
     const struct hand_over *h = c->state;
-    const char *address = h->address;
-    call_then(c, next);
-    return call_ask_all(c, request, &address, 1, unary_wait_ms(c->deadline_ns, LEADER_WAIT_MS));
+    return call_ask_one(c, request, h->address, unary_wait_ms(c->deadline_ns, LEADER_WAIT_MS),
+                        next);
 }
 
 static const Coord__V1__Answer *reply(struct call *c)
@@ -63,9 +62,8 @@ static coord_error give_up(struct call *c, coord_error e)
 
 static coord_error try_again(struct call *c)
 {
-    call_then(c, probe);
     /* The first member mostly names the leader. */
-    return ++c->tries > 1 ? call_pause(c, LEADER_PAUSE_MS) : COORD_OK;
+    return ++c->tries > 1 ? call_pause(c, LEADER_PAUSE_MS, probe) : probe(c, COORD_OK);
 }
 
 static bool refuses_heir(const Coord__V1__Answer *refusal)

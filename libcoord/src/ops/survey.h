@@ -28,7 +28,7 @@ struct survey {
 
 /* Replaces c->state by a survey of the client's endpoints, and sets c->result.status. */
 void survey_begin(struct call *c, int64_t deadline_ms);
-void survey_round_begins(struct survey *survey);
+coord_error survey_ask(struct call *c, call_step *next); /* one round */
 /* The answer from asked.list[index]. */
 void survey_note(struct survey *survey, uint32_t index, const Coord__V1__MemberStatus *from);
 /* COORD_ERR_UNAVAILABLE if nobody has answered. */

@@ -82,7 +82,7 @@ static void retry_later(coord_keeper *k)
     struct call *c = call_new(on_done, k);
     c->essential = true;
     coord_error e = call_begin_client(c, k->client, COORD_FOREVER);
-    if (call_run(c, e != COORD_OK ? e : call_pause(c, RETRY_MS)) == COORD_OK)
+    if (call_run(c, e != COORD_OK ? e : call_pause(c, RETRY_MS, NULL)) == COORD_OK)
         atomic_fetch_add(&k->references, 1);
 }
 
