@@ -9,6 +9,25 @@
 
 enum turn { TURN_NONE, TURN_WAITS, TURN_HAS };
 
+/* How a session reaches its cell: by one stream to the leader (driver.c), by five streams
+ * (byzantine/streams.c), or by none (ops/sessionless.c). The last has only `submit`, and its pure
+ * session is never stepped. session.mutex is held, except for the first two functions. */
+struct session_transport {
+    coord_error (*submit)(struct call *c, struct client_event *event);
+    void (*release)(struct coord_session *s); /* or NULL */
+    void (*locate)(struct coord_session *s);  /* tells the pure session where the servers are */
+    void (*obey)(struct coord_session *s, const struct client_effect *e); /* about the link */
+    /* The next event for the pure session. Its bytes are borrowed until the next call. */
+    bool (*next)(struct coord_session *s, struct client_event *ret);
+    /* Turns a member's answer to a Beat into the cell's, if there is a new one. NULL: each is. */
+    bool (*beat)(struct coord_session *s, uint32_t member, struct client_event *answer);
+    void (*tick)(struct coord_session *s); /* the timer has fired */
+    int64_t (*wake_at)(const struct coord_session *s);
+    /* Writes why a call has got no answer. Returns whether the link stands. */
+    bool (*explain)(const struct coord_session *s, char ret[DETAIL_BYTES]);
+};
+extern const struct session_transport leader_transport, byzantine_transport, sessionless_transport;
+
 struct coord_session {
     struct coord_client *client;
     atomic_uint references;
@@ -18,10 +37,9 @@ struct coord_session {
 
     pthread_mutex_t mutex;
     struct client_session *pure;
-    /* Of coord_sessionless_open: it takes all requests, and `pure` is never stepped. Constant. */
-    coord_error (*bypass)(struct call *c, const struct client_event *event);
+    const struct session_transport *transport; /* constant once the session has opened */
     struct client_effects out;
-    struct panel *panel; /* owned; in a Byzantine cell, where `stream` and `conn` stay NULL */
+    struct member_streams *streams; /* owned by byzantine_transport, which has no `stream` */
     struct stream *stream;
     struct conn *conn; /* of `stream`, or of the one that is to be made when it is our turn */
     bool located;      /* `pure` knows where the servers are */

@@ -33,6 +33,8 @@ void call_prefetch(const struct call *c);
 void calls_wake(struct list *calls);
 /* Runs the next steps and the callbacks of a list of results, and empties it. No lock is held. */
 void calls_resume(struct list *results);
+/* Hands a request to the pure session, and waits. No lock is held. */
+coord_error call_submit(struct call *c, struct client_event *event);
 
 /* The functions below need the group's mutex. */
 void call_answered(struct call *c, const struct client_effect *effect);

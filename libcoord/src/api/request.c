@@ -4,9 +4,6 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/api/call.h"
-#include "libcoord/src/byzantine/jury/jury.h"
-#include "libcoord/src/byzantine/panel.h"
-#include "libcoord/src/io/unreached.h"
 
 _Static_assert((int)COORD_OK == (int)ERR_OK && (int)COORD_ERR_INVALID == (int)ERR_INVALID &&
                    (int)COORD_ERR_EXPIRED == (int)ERR_EXPIRED &&
@@ -40,15 +37,8 @@ static void explain_unanswered(struct coord_session *s, struct call *c)
 {
     if (call_is_cancelled(c))
         (void)snprintf(c->detail, sizeof c->detail, "cancelled; the call may still be applied");
-    else if (s->panel != NULL ? !panel_stands(s->panel) : s->stream == NULL || s->begins)
-        unreached_explain(s->client, s->why, c->detail);
-    else if (c->queues)
+    else if (s->transport->explain(s, c->detail) && c->queues)
         (void)snprintf(c->detail, sizeof c->detail, "the lock was not granted before the timeout");
-    else if (s->panel != NULL)
-        unreached_explain(s->client, "", c->detail);
-    else
-        (void)snprintf(c->detail, sizeof c->detail, "the leader at %.200s did not answer in time",
-                       s->conn->text);
 }
 
 static void explain(struct coord_session *s, struct call *c, const struct client_effect *e)
@@ -132,28 +122,12 @@ static bool reads_own_answer(const struct call *c, const struct client_event *ev
            !s->begins && list_empty(&s->calls.waiters);
 }
 
-static size_t request_bytes(const struct client_event *event)
-{
-    const ProtobufCMessage *m = event->write != NULL   ? &event->write->base
-                                : event->read != NULL  ? &event->read->base
-                                : event->watch != NULL ? &event->watch->base
-                                                       : NULL;
-    return m != NULL ? protobuf_c_message_get_packed_size(m) : 0;
-}
-
 /* A cancelled call sends nothing more, except a release, which the application cannot repeat. */
-static coord_error submit(struct call *c, struct client_event *event, call_take *take)
+coord_error call_submit(struct call *c, struct client_event *event)
 {
     struct coord_session *s = c->session;
     event->token = (uint64_t)(uintptr_t)c;
     event->deadline_ns = c->deadline_ns;
-    c->take = take;
-    if (s->bypass != NULL)
-        return s->bypass(c, event);
-    if (client_is_byzantine(s->client) && request_bytes(event) > JURY_CALL_BYTES_MAX)
-        return fail(COORD_ERR_TOO_LARGE,
-                    "request: is larger than a Byzantine cell's limit of %d bytes",
-                    JURY_CALL_BYTES_MAX);
     c->cached = event->kind == CLIENT_EVENT_SUBMIT_READ && event->read->cache;
     c->queues = event->kind == CLIENT_EVENT_SUBMIT_WRITE &&
                 event->write->op_case == COORD__V1__WRITE__OP_ACQUIRE &&
@@ -174,6 +148,12 @@ static coord_error submit(struct call *c, struct client_event *event, call_take 
     if (refusal != COORD_OK)
         call_give_up(c);
     return call_wait_unlock(c);
+}
+
+static coord_error submit(struct call *c, struct client_event *event, call_take *take)
+{
+    c->take = take;
+    return c->session->transport->submit(c, event);
 }
 
 coord_error call_write(struct call *c, const Coord__V1__Write *write, call_take *take)

@@ -7,6 +7,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/byzantine/jury/agreed_status.h"
+#include "libcoord/src/ops/download.h"
 #include "libcoord/src/ops/member_list.h"
 #include "libcoord/src/ops/survey.h"
 
@@ -80,6 +81,7 @@ static status own_word(const status *said, uint32_t id, struct consensus *k,
     m.n_tls_warnings = m.n_tls_warnings < OWN_WARNINGS_MAX ? m.n_tls_warnings : OWN_WARNINGS_MAX;
     m.list_version = m.level_rise_ms = m.auto_after_ms = 0;
     m.configuration = 0;
+    m.byzantine = NULL;
     m.memory = m.crowded = m.level_hold = false;
     m.level = (uint32_t)agreed_floor(t, level_of);
     m.epoch_wait_ms = agreed_floor(t, wait_of);
@@ -184,7 +186,8 @@ static coord_error surveyed(struct call *c, coord_error e)
     return e;
 }
 
-coord_error byzantine_status(struct call *c, int64_t wait_ms)
+/* Three members agree on what it says of the cell. A member's row is its own word. */
+static coord_error byzantine_status(struct call *c, int64_t wait_ms)
 {
     survey_begin(c, wait_ms);
     c->tries = 0;
@@ -277,9 +280,20 @@ static coord_error leader_known(struct call *c, coord_error e)
                         unary_wait_ms(c->deadline_ns, client_patience_ms(c->client)), suspected);
 }
 
-coord_error byzantine_step_down(struct call *c, uint32_t to)
+static coord_error byzantine_step_down(struct call *c, uint32_t to)
 {
     c->flags = to;
     call_then(c, leader_known);
     return byzantine_status(c, ns_max(0, unary_wait_ms(c->deadline_ns, INT64_MAX) / 2));
 }
+
+const struct cell_kind byzantine_cell = {
+    .transport = &byzantine_transport,
+    .status = byzantine_status,
+    .step_down = byzantine_step_down,
+    .backup = download_check_begin,
+    .silence = "the Byzantine cell did not answer",
+    .low_level = "a Byzantine cell cannot raise its level",
+    .no_sessionless = "a Byzantine cell serves no request without a session",
+    .no_activity = "a Byzantine cell reports no activity",
+};

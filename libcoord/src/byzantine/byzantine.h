@@ -5,12 +5,8 @@
 
 #include "libcoord/src/ops/ops.h"
 
-/* Sets c->result.status. What it says of the cell, three members agree on. A member's row is its
- * own word. */
-coord_error byzantine_status(struct call *c, int64_t wait_ms);
-/* Sets c->result.members to the list of such a status. */
+/* Sets c->result.members to the list that three members agree on. */
 coord_error byzantine_members(struct call *c);
-coord_error byzantine_step_down(struct call *c, uint32_t to);
 
 enum { BYZANTINE_KEY_BYTES = 65 };
 /* replace_key.c; as coord_members_change describes it. The arguments may lie in c->state. */

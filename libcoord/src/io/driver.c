@@ -9,10 +9,14 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/clock/lease_clock.h"
-#include "libcoord/src/byzantine/panel.h"
 #include "libcoord/src/inner.h"
 #include "libcoord/src/io/unreached.h"
 #include "libcoord/src/witness/witness.h"
+
+static bool has_link(const struct coord_session *s)
+{
+    return s->transport->obey != NULL;
+}
 
 struct coord_session *session_ref(struct coord_session *s)
 {
@@ -28,7 +32,8 @@ void session_unref(struct coord_session *s)
     CHECK(s->stream == NULL && list_empty(&s->calls.waiters) && list_empty(&s->orphans));
     client_effects_release(&s->out);
     client_session_free(s->pure);
-    panel_free(s->panel);
+    if (s->transport->release != NULL)
+        s->transport->release(s);
     free(s->throttled);
     witness_free(s->witness);
     pthread_mutex_destroy(&s->mutex);
@@ -55,7 +60,7 @@ void session_watch_link(struct coord_session *s, struct coord_watch *w)
     CHECK(avl_insert(&s->watches, &w->by_id, &w->id, by_watch_id) == NULL);
 }
 
-/* ---- effects ---- */
+/* ---- one stream to the leader ---- */
 
 static void drop(struct coord_session *s)
 {
@@ -73,8 +78,6 @@ static void drop(struct coord_session *s)
 
 static void leave(struct coord_session *s)
 {
-    if (s->panel != NULL)
-        panel_leave(s->panel);
     drop(s);
     turn_over(s);
 }
@@ -103,6 +106,100 @@ static void connect_to(struct coord_session *s, const struct client_effect *e)
     (void)snprintf(s->why, sizeof s->why, "%.200s: invalid server address", e->address);
     s->link_failed = true;
 }
+
+static void locate(struct coord_session *s)
+{
+    struct coord_client *c = s->client;
+    const char *endpoints[CLIENT_SESSION_ADDRESSES_MAX], *ignored;
+    uint64_t term = lookout_term(&c->lookout, &ignored);
+    pthread_mutex_lock(&c->mutex);
+    for (uint32_t i = 0; i < c->endpoints->count; i++)
+        endpoints[i] = c->endpoints->list[i];
+    struct client_session_config config = {
+        .round_trip_ms = c->round_trip_ms,
+        .endpoints = endpoints,
+        .endpoints_count = c->endpoints->count,
+        .learned_count = c->endpoints->count - c->given_count,
+        .leader = c->leader != NULL ? c->leader->text : NULL,
+        .term = term,
+    };
+    client_session_locate(s->pure, &config);
+    pthread_mutex_unlock(&c->mutex);
+}
+
+static void obey(struct coord_session *s, const struct client_effect *e)
+{
+    if (e->silent_since_ns != 0 && s->stream != NULL)
+        conn_doubt(s->conn, s->channel, e->silent_since_ns);
+    if (e->kind == CLIENT_EFFECT_CONNECT)
+        connect_to(s, e);
+    else if (e->kind == CLIENT_EFFECT_DISCONNECT)
+        leave(s);
+    else if (e->kind == CLIENT_EFFECT_SEND && s->stream != NULL && e->link == s->link)
+        stream_send(s->stream, buffer_slice(&e->bytes));
+    else if (e->kind == CLIENT_EFFECT_KEEPALIVE && s->conn != NULL)
+        conn_beat(s->conn, buffer_slice(&e->bytes));
+}
+
+static bool next(struct coord_session *s, struct client_event *ret)
+{
+    if (!s->link_made && !s->link_failed)
+        return false;
+    *ret = (struct client_event){
+        .kind = s->link_made ? CLIENT_EVENT_LINK_UP : CLIENT_EVENT_LINK_DOWN,
+        .link = s->link,
+        .alone = s->alone,
+        .proxied = s->link_made && s->conn->is_proxy,
+    };
+    s->link_made = s->link_failed = false;
+    return true;
+}
+
+static void lose_stream(struct coord_session *s, const char *why)
+{
+    (void)snprintf(s->why, sizeof s->why, "%.80s: %.160s", s->conn->text, why);
+    leave(s);
+    session_step(s, &(struct client_event){.kind = CLIENT_EVENT_LINK_DOWN, .link = s->link});
+}
+
+static void tick(struct coord_session *s)
+{
+    if (s->stream == NULL && s->conn != NULL && !s->closed) {
+        make_stream(s); /* it may be our turn */
+    } else if (s->begins && s->connect_until_ns <= now_ns()) {
+        s->connect_until_ns = NEVER_NS;
+        if (!stream_has_server(s->stream))
+            lose_stream(s, stream_overdue(s->stream));
+    }
+}
+
+static int64_t wake_at(const struct coord_session *s)
+{
+    return s->begins ? s->connect_until_ns : NEVER_NS;
+}
+
+static bool explain(const struct coord_session *s, char ret[DETAIL_BYTES])
+{
+    bool stands = s->stream != NULL && !s->begins;
+    if (stands)
+        (void)snprintf(ret, DETAIL_BYTES, "the leader at %.200s did not answer in time",
+                       s->conn->text);
+    else
+        unreached_explain(s->client, s->why, ret);
+    return stands;
+}
+
+const struct session_transport leader_transport = {
+    .submit = call_submit,
+    .locate = locate,
+    .obey = obey,
+    .next = next,
+    .tick = tick,
+    .wake_at = wake_at,
+    .explain = explain,
+};
+
+/* ---- effects ---- */
 
 static coord_session_state public_state(enum client_session_state state)
 {
@@ -210,24 +307,12 @@ static void orphan_free(struct orphan *o)
 
 static void carry_out(struct coord_session *s, struct client_effect *e)
 {
-    if (s->panel != NULL && panel_obey(s->panel, e))
-        return;
-    if (e->silent_since_ns != 0 && s->stream != NULL)
-        conn_doubt(s->conn, s->channel, e->silent_since_ns);
     switch (e->kind) {
     case CLIENT_EFFECT_CONNECT:
-        connect_to(s, e);
-        break;
     case CLIENT_EFFECT_DISCONNECT:
-        leave(s);
-        break;
     case CLIENT_EFFECT_SEND:
-        if (s->stream != NULL && e->link == s->link)
-            stream_send(s->stream, buffer_slice(&e->bytes));
-        break;
     case CLIENT_EFFECT_KEEPALIVE:
-        if (s->conn != NULL)
-            conn_beat(s->conn, buffer_slice(&e->bytes));
+        s->transport->obey(s, e);
         break;
     case CLIENT_EFFECT_ANSWER:
         /* The pure session answers each token once, so the call is still there. */
@@ -245,34 +330,6 @@ static void carry_out(struct coord_session *s, struct client_effect *e)
     case CLIENT_EFFECT_LATE_GRANT:
         break;
     }
-}
-
-/* Tells the pure session where the servers are. Until then it does not connect. */
-static void locate(struct coord_session *s)
-{
-    struct coord_client *c = s->client;
-    const char *endpoints[CLIENT_SESSION_ADDRESSES_MAX], *ignored;
-    uint64_t term = lookout_term(&c->lookout, &ignored);
-    pthread_mutex_lock(&c->mutex);
-    for (uint32_t i = 0; i < c->endpoints->count; i++)
-        endpoints[i] = c->endpoints->list[i];
-    struct client_session_config config = {
-        .round_trip_ms = c->round_trip_ms,
-        .endpoints = endpoints,
-        .endpoints_count = c->endpoints->count,
-        .learned_count = c->endpoints->count - c->given_count,
-        .leader = c->leader != NULL ? c->leader->text : NULL,
-        .term = term,
-    };
-    if (client_is_byzantine(c)) {
-        s->panel = panel_new(s);
-        endpoints[0] = PANEL_ENDPOINT;
-        config.endpoints_count = 1;
-        config.learned_count = 0;
-    }
-    client_session_locate(s->pure, &config);
-    pthread_mutex_unlock(&c->mutex);
-    s->located = true;
 }
 
 static void set_renews(struct coord_session *s, bool renews)
@@ -295,8 +352,11 @@ static void set_looks_out(struct coord_session *s, bool looks_out)
 
 static void step(struct coord_session *s, struct client_event *event)
 {
-    if (!s->located && client_has_cell(s->client))
-        locate(s);
+    if (!s->located && client_has_cell(s->client)) { /* until then it does not connect */
+        s->transport = client_kind(s->client)->transport;
+        s->transport->locate(s);
+        s->located = true;
+    }
     event->now_ns = now_ns();
     event->epoch = atomic_load(&s->client->epoch);
     client_session_step(s->pure, event, &s->out);
@@ -321,7 +381,7 @@ static void step(struct coord_session *s, struct client_event *event)
     if (s->out.attached && s->conn != NULL)
         lookout_attached(&s->client->lookout, client_session_term(s->pure), s->conn);
     set_renews(s, s->out.renews);
-    set_looks_out(s, s->out.looks_out && s->panel == NULL);
+    set_looks_out(s, s->out.looks_out && s->transport == &leader_transport);
     for (uint32_t i = 0; i < s->out.count; i++) {
         if (i + 1 < s->out.count && s->out.list[i + 1].kind == CLIENT_EFFECT_ANSWER)
             call_prefetch((struct call *)(uintptr_t)s->out.list[i + 1].token);
@@ -341,22 +401,10 @@ static int64_t next_step_ns(const struct coord_session *s)
 
 void session_settle(struct coord_session *s)
 {
-    for (struct client_event event; s->panel != NULL && panel_next(s->panel, &event);)
+    for (struct client_event event; s->transport->next(s, &event);)
         step(s, &event);
-    while (s->link_made || s->link_failed) {
-        struct client_event link = {
-            .kind = s->link_made ? CLIENT_EVENT_LINK_UP : CLIENT_EVENT_LINK_DOWN,
-            .link = s->link,
-            .alone = s->alone,
-            .proxied = s->link_made && s->conn->is_proxy,
-        };
-        s->link_made = s->link_failed = false;
-        step(s, &link);
-    }
     int64_t wake_ns = ns_min(next_step_ns(s), calls_stepped(&s->calls));
-    if (s->panel != NULL)
-        wake_ns = ns_min(wake_ns, panel_wake_at(s->panel));
-    session_wake_at(s, s->begins ? ns_min(wake_ns, s->connect_until_ns) : wake_ns);
+    session_wake_at(s, ns_min(wake_ns, s->transport->wake_at(s)));
     commands_stepped(s);
     for (struct orphan *o; (o = take_orphan(s)) != NULL; orphan_free(o))
         lock_let_go(s, o->path, o->handle); /* a step of its own */
@@ -365,7 +413,7 @@ void session_settle(struct coord_session *s)
 /* Whoever calls it sees to it that callbacks run. */
 static void step_quietly(struct coord_session *s, struct client_event *event)
 {
-    if (s->closed || s->bypass != NULL)
+    if (s->closed || !has_link(s))
         return;
     step(s, event);
     session_settle(s);
@@ -382,28 +430,14 @@ void session_look(struct coord_session *s)
     session_step(s, &(struct client_event){.kind = CLIENT_EVENT_LOOK});
 }
 
-static void lose_stream(struct coord_session *s, const char *why)
-{
-    (void)snprintf(s->why, sizeof s->why, "%.80s: %.160s", s->conn->text, why);
-    leave(s);
-    session_step(s, &(struct client_event){.kind = CLIENT_EVENT_LINK_DOWN, .link = s->link});
-}
-
 /* ---- the timer ---- */
 
 static void on_timer(struct timer *timer)
 {
     struct coord_session *s = container_of(timer, struct coord_session, timer);
     pthread_mutex_lock(&s->mutex);
-    if (s->panel != NULL) {
-        panel_tick(s->panel);
-    } else if (s->stream == NULL && s->conn != NULL && !s->closed) {
-        make_stream(s); /* it may be our turn */
-    } else if (s->begins && s->connect_until_ns <= now_ns()) {
-        s->connect_until_ns = NEVER_NS;
-        if (!stream_has_server(s->stream))
-            lose_stream(s, stream_overdue(s->stream));
-    }
+    if (has_link(s))
+        s->transport->tick(s);
     struct client_event event = {.kind = CLIENT_EVENT_TIME, .late_ns = timer->late_ns};
     event.term = lookout_term(&s->client->lookout, &event.address);
     session_step(s, &event);
@@ -522,7 +556,7 @@ void session_keepalive(struct coord_client *c, const Coord__V1__KeepAliveReply *
         };
         pthread_mutex_lock(&s->mutex);
         drop_obsolete_timer(s);
-        if (member == 0 || (s->panel != NULL && panel_beat(s->panel, member, &event)))
+        if (s->transport->beat == NULL || s->transport->beat(s, member, &event))
             session_step(s, &event);
         pthread_mutex_unlock(&s->mutex);
         session_unref(s);
@@ -542,7 +576,8 @@ bool session_abandon(struct coord_session *s)
     witness_dismiss(s->witness);
     set_renews(s, false);
     set_looks_out(s, false);
-    leave(s);
+    if (has_link(s))
+        s->transport->obey(s, &(struct client_effect){.kind = CLIENT_EFFECT_DISCONNECT});
     pthread_mutex_lock(&s->client->mutex);
     if (s->id != 0)
         avl_remove(&s->client->by_id, &s->by_id);

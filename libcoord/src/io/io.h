@@ -249,7 +249,16 @@ void discover_explain(struct coord_client *c, char ret[DETAIL_BYTES]);
 
 /* ---- client (client.c) ---- */
 
-enum cell_kind { CELL_KIND_UNKNOWN, CELL_KIND_PAXOS, CELL_KIND_BYZANTINE };
+/* What differs between the kinds of cell. Each function goes on with a call that has begun. */
+struct cell_kind {
+    const struct session_transport *transport;
+    coord_error (*status)(struct call *c, int64_t wait_ms);
+    coord_error (*step_down)(struct call *c, uint32_t to);
+    coord_error (*backup)(struct call *c);
+    const char *silence, *low_level; /* what a timeout means; why a feature level is missing */
+    const char *no_sessionless, *no_activity; /* why it refuses these calls, or NULL */
+};
+extern const struct cell_kind paxos_cell, byzantine_cell;
 
 /* Counted by the application and by each session: handles may outlive it, if
  * only to be freed. */
@@ -271,7 +280,7 @@ struct coord_client {
     atomic_bool closing;
     atomic_uint interrupters_count; /* in coord_session_interrupt, which uses the engine */
     _Atomic enum discovery_state discovery;
-    _Atomic enum cell_kind kind;               /* set once, before the first answer of any server */
+    const struct cell_kind *_Atomic kind;      /* set once, before the first answer of any server */
     atomic_int_least64_t refresh_ns;           /* status_poll.c: none begins before */
     char undiscovered[DETAIL_BYTES];           /* why the last round failed */
     char wanted_name[CELL_NAME_BYTES_MAX + 1]; /* constant; "": any cell */
@@ -315,9 +324,14 @@ static inline bool client_has_cell(const struct coord_client *c)
 {
     return atomic_load(&c->discovery) == DISCOVERY_FOUND;
 }
+static inline const struct cell_kind *client_kind(const struct coord_client *c)
+{
+    const struct cell_kind *kind = atomic_load(&c->kind);
+    return kind != NULL ? kind : &paxos_cell;
+}
 static inline bool client_is_byzantine(const struct coord_client *c)
 {
-    return atomic_load(&c->kind) == CELL_KIND_BYZANTINE;
+    return atomic_load(&c->kind) == &byzantine_cell;
 }
 /* Another process opened it, of which this one came. */
 static inline bool client_is_inherited(const struct coord_client *c)

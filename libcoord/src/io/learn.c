@@ -18,8 +18,7 @@ static void add(struct coord_client *c, struct learned *l, uint32_t id, const ch
 
 bool client_admit_kind(struct coord_client *c, bool byzantine)
 {
-    enum cell_kind known = CELL_KIND_UNKNOWN,
-                   kind = byzantine ? CELL_KIND_BYZANTINE : CELL_KIND_PAXOS;
+    const struct cell_kind *known = NULL, *kind = byzantine ? &byzantine_cell : &paxos_cell;
     return atomic_compare_exchange_strong(&c->kind, &known, kind) || known == kind;
 }
 

@@ -91,9 +91,7 @@ void unreached_explain(struct coord_client *client, const char *last_failure,
                        member, c->text,
                        is_recent(c->failure_ns) ? c->failure : "no answer in time");
     } else {
-        (void)snprintf(ret, DETAIL_BYTES, "%s in time%s%.200s",
-                       client_is_byzantine(client) ? "the Byzantine cell did not answer"
-                                                   : "no leader answered",
+        (void)snprintf(ret, DETAIL_BYTES, "%s in time%s%.200s", client_kind(client)->silence,
                        last_failure[0] != '\0' ? ": " : "", last_failure);
     }
     pthread_mutex_unlock(&client->mutex);

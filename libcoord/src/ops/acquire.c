@@ -88,8 +88,7 @@ static coord_error granted(struct call *c, coord_error e)
     /* Servers that do not know the option cannot name it. A semaphore falls back to its recipe. */
     if (e == COORD_ERR_UNSUPPORTED && strstr(coord_error_detail(), "unknown field") != NULL)
         return fail(e, "a transient lock needs feature level 5, and %s",
-                    client_is_byzantine(c->client) ? "a Byzantine cell cannot raise its level"
-                                                   : "the server runs an older release");
+                    client_kind(c->client)->low_level);
     if (e != COORD_OK)
         return e;
     call_then(c, release_unless_safe);

@@ -58,18 +58,11 @@ static const char *refuses(const Coord__V1__Answer *a)
                : why;
 }
 
-static coord_error check_kind(const coord_client *client)
-{
-    return client_is_byzantine(client)
-               ? fail(COORD_ERR_UNSUPPORTED, "a Byzantine cell reports no activity")
-               : COORD_OK;
-}
-
 static coord_error answered(struct call *c, coord_error e)
 {
     const char *why;
     if (e == COORD_OK)
-        e = check_kind(c->client);
+        e = op_unless(client_kind(c->client)->no_activity);
     if (e != COORD_OK)
         return e;
     const Coord__V1__Answer *a = call_reply(c, 0, &why);
@@ -86,7 +79,7 @@ static coord_error ask(struct call *c, coord_client *client, int64_t deadline_ms
 {
     coord_error e = call_begin_client(c, client, deadline_ms);
     if (e == COORD_OK)
-        e = check_kind(client);
+        e = op_unless(client_kind(client)->no_activity);
     if (e != COORD_OK)
         return e;
     Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;

@@ -367,6 +367,11 @@ static coord_error try_source(struct call *c, coord_error e)
     return d->stale || d->check != NULL ? ask_piece(c, e) : ask_position(c, e);
 }
 
+coord_error op_backup(struct call *c)
+{
+    return begin_survey(c, COORD_OK);
+}
+
 static coord_error backup(struct call *c, coord_client *client, bool stale,
                           coord_backup_callback *callback, void *context, int64_t deadline_ms)
 {
@@ -382,7 +387,7 @@ static coord_error backup(struct call *c, coord_client *client, bool stale,
     d->stale = stale;
     coord__v1__backup_request__init(&d->request);
     d->request.id = ((uint64_t)getpid() << 40 ^ (uint64_t)now_ns()) | 1;
-    return client_is_byzantine(client) ? download_check_begin(c) : begin_survey(c, COORD_OK);
+    return client_kind(client)->backup(c);
 }
 
 coord_error coord_backup(coord_client *client, bool stale, coord_backup_callback *callback,

@@ -1,4 +1,4 @@
-/* download.h - the state of coord_backup, which backup.c and backup_byzantine.c share. */
+/* download.h - the state of coord_backup, which backup.c and byzantine/backup.c share. */
 #ifndef LIBCOORD_OPS_DOWNLOAD_H
 #define LIBCOORD_OPS_DOWNLOAD_H
 
@@ -43,7 +43,7 @@ coord_error download_begin(struct call *c); /* once `sources` are known */
 coord_error download_go_on(struct call *c); /* behind a piece */
 coord_error download_fail_source(struct call *c, const char *why);
 
-/* backup_byzantine.c */
+/* byzantine/backup.c */
 coord_error download_check_begin(struct call *c);      /* in place of the survey */
 void download_check_restart(struct download_check *k); /* for each source */
 /* From then on, a source that says it is busy has failed. */

@@ -34,10 +34,15 @@ coord_error read_options_check(const coord_read_options *o, coord_freshness *ret
 
 /* cached.c: a Get from the cache, or one that fills it. */
 coord_error op_cached(struct call *c, call_take *take);
-/* sessionless.c: a coord_session.bypass. */
-coord_error op_sessionless(struct call *c, const struct client_event *event);
-/* COORD_ERR_UNSUPPORTED in a Byzantine cell. */
-coord_error op_check_leader_is_trusted(const struct coord_client *client);
+/* For a refusal of struct cell_kind. */
+static inline coord_error op_unless(const char *refusal)
+{
+    return refusal != NULL ? fail(COORD_ERR_UNSUPPORTED, "%s", refusal) : COORD_OK;
+}
+/* status.c, step_down.c and backup.c: the calls of paxos_cell. */
+coord_error op_status(struct call *c, int64_t wait_ms);
+coord_error op_step_down(struct call *c, uint32_t to);
+coord_error op_backup(struct call *c);
 /* Sends the request to the leader. Unless it `writes`, it is sent again if no answer comes. */
 coord_error op_ask_leader(struct call *c, const Coord__V1__ExecuteRequest *request, bool writes);
 /* stale.c: asks any server. Uses c->state. */

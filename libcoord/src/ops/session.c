@@ -96,6 +96,7 @@ static struct coord_session *session_new(struct coord_client *client,
     list_init(&s->orphans);
     s->watches = (struct avl)AVL_INIT;
     client_effects_init(&s->out);
+    s->transport = &leader_transport; /* idle until the kind of the cell is known */
     s->pure = pure_new(options, origin);
     if (origin->session != 0) { /* so that no handle is one that was used before */
         uint32_t high = 0;
@@ -233,8 +234,6 @@ static coord_error opened(struct call *c, coord_error e)
 {
     struct coord_session *s = c->session;
     pthread_mutex_lock(&s->mutex);
-    if (s->panel != NULL) /* such a cell takes no report of a death */
-        witness_dismiss(s->witness);
     if (e == COORD_OK)
         witness_brief(s->witness, s);
     else
@@ -322,11 +321,11 @@ coord_error coord_sessionless_open(coord_client *client, coord_session **ret_ses
         return fail_null(client == NULL ? "client" : "ret_session");
     coord_error e = check_call(client, 0);
     if (e == COORD_OK)
-        e = op_check_leader_is_trusted(client);
+        e = op_unless(client_kind(client)->no_sessionless);
     if (e != COORD_OK)
         return e;
     struct coord_session *s = session_new(client, session_options_or_default(NULL), &new_session);
-    s->bypass = op_sessionless;
+    s->transport = &sessionless_transport;
     s->state = COORD_SESSION_ENDED;
     if (!add_to_client(s)) {
         session_unref(s);

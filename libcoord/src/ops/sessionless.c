@@ -31,13 +31,6 @@ struct sessionless {
 
 static call_step probe, requested;
 
-coord_error op_check_leader_is_trusted(const struct coord_client *client)
-{
-    if (client_is_byzantine(client))
-        return fail(COORD_ERR_UNSUPPORTED, "a Byzantine cell serves no request without a session");
-    return COORD_OK;
-}
-
 static coord_error try_again(struct call *c, coord_error failure, const char *why)
 {
     struct sessionless *q = c->sessionless;
@@ -87,7 +80,7 @@ static coord_error probed(struct call *c, coord_error e)
     struct sessionless *q = c->sessionless;
     const char *why;
     if (e == COORD_OK)
-        e = op_check_leader_is_trusted(c->client);
+        e = op_unless(client_kind(c->client)->no_sessionless);
     if (e != COORD_OK)
         return e;
     if (call_reply(c, 0, &why) == NULL || unary_wait_ms(c->deadline_ns, 1) <= 0)
@@ -130,7 +123,7 @@ static bool is_administrative(const Coord__V1__Write *w)
            w->op_case == COORD__V1__WRITE__OP_SET_QUOTA;
 }
 
-coord_error op_sessionless(struct call *c, const struct client_event *event)
+static coord_error submit(struct call *c, struct client_event *event)
 {
     Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
     if (event->kind == CLIENT_EVENT_CLOSE)
@@ -146,3 +139,5 @@ coord_error op_sessionless(struct call *c, const struct client_event *event)
     }
     return op_ask_leader(c, &request, event->kind == CLIENT_EVENT_SUBMIT_WRITE);
 }
+
+const struct session_transport sessionless_transport = {.submit = submit};

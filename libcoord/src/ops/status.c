@@ -14,7 +14,6 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/epoch.h"
 #include "libcoord/clock/lease_clock.h"
-#include "libcoord/src/byzantine/byzantine.h"
 #include "libcoord/src/io/reason.h"
 #include "libcoord/src/ops/member_list.h"
 #include "libcoord/src/ops/survey.h"
@@ -332,7 +331,7 @@ void survey_note(struct survey *survey, uint32_t index, const Coord__V1__MemberS
         survey->awaited_by_leader = false;
         survey->named_leader = 0;
     }
-    if (s->list == NULL && from->byzantine != NULL && !survey->counts_voices)
+    if (s->list == NULL && from->byzantine != NULL)
         survey_warn(s, "tls",
                     "this is a Byzantine cell, and without a certificate each line is one "
                     "server's word; set COORD_TLS, and name all five endpoints");
@@ -395,17 +394,14 @@ void survey_begin(struct call *c, int64_t deadline_ms)
     survey->wait_ms = client_patience_ms(client);
     if (deadline_ms != COORD_FOREVER && deadline_ms < survey->wait_ms)
         survey->wait_ms = deadline_ms;
-    survey->counts_voices = client_is_byzantine(client);
     client_endpoints(client, &survey->asked);
     survey->status = check_calloc(1, sizeof *survey->status);
     c->result.status = survey->status;
 }
 
-static coord_error begin_survey(struct call *c, int64_t deadline_ms)
+coord_error op_status(struct call *c, int64_t wait_ms)
 {
-    if (client_is_byzantine(c->client))
-        return byzantine_status(c, deadline_ms);
-    survey_begin(c, deadline_ms);
+    survey_begin(c, wait_ms);
     return survey_ask(c, asked);
 }
 
@@ -416,7 +412,7 @@ static coord_error cell_awaited(struct call *c, coord_error e)
         return e;
     if (call_reply(c, 0, &why) == NULL)
         return fail(COORD_ERR_UNAVAILABLE, "%s", why);
-    return begin_survey(c, ns_max(0, unary_wait_ms(c->deadline_ns, INT64_MAX)));
+    return client_kind(c->client)->status(c, ns_max(0, unary_wait_ms(c->deadline_ns, INT64_MAX)));
 }
 
 static coord_error get(struct call *c, coord_client *client, int64_t deadline_ms)
@@ -425,7 +421,7 @@ static coord_error get(struct call *c, coord_client *client, int64_t deadline_ms
     if (e != COORD_OK)
         return e;
     if (client_has_cell(client))
-        return begin_survey(c, deadline_ms);
+        return client_kind(c->client)->status(c, deadline_ms);
     /* A round of the survey would give up before the deadline; a search waits for the cell. */
     return call_ask_first(c, unary_status_request(), (struct unary_search){0}, cell_awaited);
 }

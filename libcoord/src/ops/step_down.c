@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/byzantine/byzantine.h"
 #include "libcoord/src/io/unreached.h"
+#include "libcoord/src/ops/ops.h"
 
 enum {
     LEADER_WAIT_MS = 3000, /* for one server */
@@ -158,8 +158,8 @@ static coord_error probed(struct call *c, coord_error e)
     struct hand_over *h = c->state;
     if (e != COORD_OK)
         return give_up(c, e);
-    if (client_is_byzantine(c->client))
-        return byzantine_step_down(c, h->to);
+    if (client_is_byzantine(c->client)) /* found out only now */
+        return byzantine_cell.step_down(c, h->to);
     const Coord__V1__Answer *a = reply(c);
     const char *next = "";
     if (a != NULL && client_is_past(c->client, a)) {
@@ -190,19 +190,20 @@ static coord_error probe(struct call *c, coord_error e)
     return e != COORD_OK ? give_up(c, e) : ask(c, unary_status_request(), probed);
 }
 
-static coord_error step_down(struct call *c, coord_client *client, uint32_t to, int64_t deadline_ms)
+coord_error op_step_down(struct call *c, uint32_t to)
 {
-    coord_error e = call_begin_client(c, client, deadline_ms);
-    if (e != COORD_OK)
-        return e;
-    if (client_is_byzantine(client))
-        return byzantine_step_down(c, to);
     struct hand_over *h = call_state(c, sizeof *h);
     struct address_list endpoints;
-    client_endpoints(client, &endpoints);
+    client_endpoints(c->client, &endpoints);
     h->to = to;
     (void)snprintf(h->address, sizeof h->address, "%s", endpoints.list[0]);
     return probe(c, COORD_OK);
+}
+
+static coord_error step_down(struct call *c, coord_client *client, uint32_t to, int64_t deadline_ms)
+{
+    coord_error e = call_begin_client(c, client, deadline_ms);
+    return e != COORD_OK ? e : client_kind(client)->step_down(c, to);
 }
 
 coord_error coord_step_down(coord_client *client, uint32_t to, int64_t deadline_ms)

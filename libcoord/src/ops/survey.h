@@ -21,7 +21,6 @@ struct survey {
     } answers[CLIENT_SESSION_ADDRESSES_MAX]; /* of each asked; zero if it did not answer */
     int64_t asked_wall_ms;                   /* when the current round began */
     bool awaited_by_leader;
-    bool counts_voices;    /* the certificates are of a Byzantine cell */
     uint32_t named_leader; /* by the member with the highest rank */
     struct rank named_rank, leader_rank;
 };

@@ -1,9 +1,7 @@
-/* panel.c - see panel.h.
+/* streams.c - a session's transport to a Byzantine cell. The jury makes one link of its streams.
  *
  * A link has a stream to each endpoint of the client. Who speaks on it shows in the certificate.
  * Beats go to the same addresses, also where the stream has broken, and between two links. */
-#include "libcoord/src/byzantine/panel.h"
-
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -11,6 +9,7 @@
 #include "libcoord/src/byzantine/jury/jury.h"
 #include "libcoord/src/byzantine/status_poll.h"
 #include "libcoord/src/io/unreached.h"
+#include "libcoord/src/witness/witness.h"
 
 /* A server that leaves so much unread loses its stream. */
 enum { UNSENT_BYTES_MAX = JURY_HELD_BYTES_MAX };
@@ -22,30 +21,32 @@ struct seat {
     uint32_t channel;
 };
 
-struct panel {
-    struct coord_session *session; /* owns the panel */
+struct member_streams {
+    struct coord_session *session; /* the owner */
     struct jury *jury;             /* owned */
-    enum { PANEL_IDLE, PANEL_WAITS_FOR_TURN, PANEL_DIALLED, PANEL_BEGINS, PANEL_STANDS } state;
+    enum { LINK_IDLE, LINK_WAITS_FOR_TURN, LINK_DIALLED, LINK_BEGINS, LINK_STANDS } state;
     struct seat seats[CLIENT_SESSION_ADDRESSES_MAX];
     uint32_t seats_count, dialled_count; /* the latter stays after the link, with each `conn` */
     const struct conn *failed;           /* whose stream of this link ended last, or NULL */
 };
 
-struct panel *panel_new(struct coord_session *s)
+static void locate(struct coord_session *s)
 {
-    struct panel *p = check_calloc(1, sizeof *p);
-    p->session = s;
-    p->jury = jury_new(s->client->round_trip_ms);
-    return p;
+    const struct client_session_config config = {.round_trip_ms = s->client->round_trip_ms,
+                                                 .endpoints = (const char *[]){"byzantine"},
+                                                 .endpoints_count = 1};
+    s->streams = check_calloc(1, sizeof *s->streams);
+    s->streams->session = s;
+    s->streams->jury = jury_new(config.round_trip_ms);
+    client_session_locate(s->pure, &config);
+    witness_dismiss(s->witness); /* such a cell takes no report of a death */
 }
 
-void panel_free(struct panel *p)
+static void release(struct coord_session *s)
 {
-    if (p == NULL)
-        return;
-    CHECK(p->seats_count == 0);
-    jury_free(p->jury);
-    free(p);
+    CHECK(s->streams->seats_count == 0);
+    jury_free(s->streams->jury);
+    free(s->streams);
 }
 
 /* ---- streams ---- */
@@ -59,7 +60,7 @@ static void vacate(struct seat *seat)
     conn_leave(seat->conn);
 }
 
-static void lose(struct panel *p, struct seat *seat, const char *why)
+static void lose(struct member_streams *p, struct seat *seat, const char *why)
 {
     if (why != NULL) {
         unreached_note_failure(seat->conn, why);
@@ -69,7 +70,7 @@ static void lose(struct panel *p, struct seat *seat, const char *why)
     vacate(seat);
 }
 
-static struct seat *seat_of(struct panel *p, const struct stream *stream)
+static struct seat *seat_of(struct member_streams *p, const struct stream *stream)
 {
     for (struct seat *seat = p->seats; seat < p->seats + p->seats_count; seat++)
         if (seat->stream == stream)
@@ -83,7 +84,7 @@ static void on_message(void *owner, struct stream *stream, struct slice bytes)
     struct list answered;
     list_init(&answered);
     pthread_mutex_lock(&s->mutex);
-    struct panel *p = s->panel;
+    struct member_streams *p = s->streams;
     struct seat *seat = seat_of(p, stream);
     if (seat != NULL) {
         conn_heard(seat->conn, seat->channel);
@@ -101,20 +102,20 @@ static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, 
 {
     struct coord_session *s = owner;
     pthread_mutex_lock(&s->mutex);
-    struct seat *seat = seat_of(s->panel, stream);
+    struct seat *seat = seat_of(s->streams, stream);
     if (seat != NULL) {
         if (outcome == H2_UNAUTHENTICATED)
             conn_refused(seat->conn, seat->channel, why);
         if (outcome != H2_OK)
             status_poll_refresh(s->client);
-        lose(s->panel, seat, outcome != H2_OK ? why : NULL);
+        lose(s->streams, seat, outcome != H2_OK ? why : NULL);
         session_look(s);
     }
     pthread_mutex_unlock(&s->mutex);
     session_unref(s);
 }
 
-static void dial(struct panel *p)
+static void dial(struct member_streams *p)
 {
     static const struct stream_calls calls = {
         .message = on_message,
@@ -139,10 +140,10 @@ static void dial(struct panel *p)
     random_fill(tag, sizeof tag);
     jury_open(p->jury, tag, p->seats_count);
     p->failed = NULL;
-    p->state = PANEL_DIALLED;
+    p->state = LINK_DIALLED;
 }
 
-static void send_all(struct panel *p)
+static void send_all(struct member_streams *p)
 {
     for (struct slice bytes; jury_outgoing(p->jury, now_ns(), &bytes);) {
         for (struct seat *seat = p->seats; seat < p->seats + p->seats_count; seat++) {
@@ -155,7 +156,7 @@ static void send_all(struct panel *p)
 }
 
 /* A connection that was silent since `silent_since_ns` is replaced; 0: none is. */
-static void hang_up(struct panel *p, int64_t silent_since_ns)
+static void hang_up(struct member_streams *p, int64_t silent_since_ns)
 {
     send_all(p);
     for (struct seat *seat = p->seats; seat < p->seats + p->seats_count; seat++) {
@@ -167,23 +168,18 @@ static void hang_up(struct panel *p, int64_t silent_since_ns)
         status_poll_refresh(p->session->client);
     jury_close(p->jury);
     p->seats_count = 0;
-    p->state = PANEL_IDLE;
-}
-
-void panel_leave(struct panel *p)
-{
-    hang_up(p, 0);
+    p->state = LINK_IDLE;
 }
 
 /* ---- the pure session ---- */
 
-bool panel_obey(struct panel *p, const struct client_effect *e)
+static void obey(struct coord_session *s, const struct client_effect *e)
 {
-    struct coord_session *s = p->session;
+    struct member_streams *p = s->streams;
     if (e->kind == CLIENT_EFFECT_CONNECT) {
         hang_up(p, e->silent_since_ns);
         s->link = e->link;
-        p->state = PANEL_WAITS_FOR_TURN;
+        p->state = LINK_WAITS_FOR_TURN;
         dial(p);
     } else if (e->kind == CLIENT_EFFECT_DISCONNECT) {
         hang_up(p, e->silent_since_ns);
@@ -194,13 +190,10 @@ bool panel_obey(struct panel *p, const struct client_effect *e)
     } else if (e->kind == CLIENT_EFFECT_KEEPALIVE) {
         for (struct seat *seat = p->seats; seat < p->seats + p->dialled_count; seat++)
             conn_beat_member(seat->conn, buffer_slice(&e->bytes));
-    } else {
-        return false;
     }
-    return true;
 }
 
-static void give_up(struct panel *p, const struct jury_result *down)
+static void give_up(struct member_streams *p, const struct jury_result *down)
 {
     struct coord_session *s = p->session;
     char failure[DETAIL_BYTES];
@@ -215,13 +208,13 @@ static void give_up(struct panel *p, const struct jury_result *down)
     turn_over(s);
 }
 
-bool panel_next(struct panel *p, struct client_event *ret)
+static bool next(struct coord_session *s, struct client_event *ret)
 {
-    struct coord_session *s = p->session;
+    struct member_streams *p = s->streams;
     struct jury_result r;
     *ret = (struct client_event){.kind = CLIENT_EVENT_LINK_UP, .link = s->link, .of_jury = true};
-    if (p->state == PANEL_DIALLED) {
-        p->state = PANEL_BEGINS;
+    if (p->state == LINK_DIALLED) {
+        p->state = LINK_BEGINS;
         return true;
     }
     do {
@@ -237,33 +230,60 @@ bool panel_next(struct panel *p, struct client_event *ret)
         ret->kind = CLIENT_EVENT_LINK_DOWN;
         return true;
     }
-    if (p->state == PANEL_BEGINS)
+    if (p->state == LINK_BEGINS)
         turn_over(s);
-    p->state = PANEL_STANDS;
+    p->state = LINK_STANDS;
     ret->kind = CLIENT_EVENT_MESSAGE;
     ret->bytes = r.bytes;
     return true;
 }
 
-bool panel_beat(struct panel *p, uint32_t member, struct client_event *answer)
+static bool beat(struct coord_session *s, uint32_t member, struct client_event *answer)
 {
-    answer->stamp = jury_beat(p->jury, member, answer->status, answer->stamp);
+    answer->stamp = jury_beat(s->streams->jury, member, answer->status, answer->stamp);
     return answer->stamp != 0;
 }
 
-void panel_tick(struct panel *p)
+static void tick(struct coord_session *s)
 {
-    if (p->state == PANEL_WAITS_FOR_TURN)
-        dial(p);
-    jury_time(p->jury, now_ns());
+    if (s->streams->state == LINK_WAITS_FOR_TURN)
+        dial(s->streams);
+    jury_time(s->streams->jury, now_ns());
 }
 
-int64_t panel_wake_at(const struct panel *p)
+static int64_t wake_at(const struct coord_session *s)
 {
-    return jury_wake_at(p->jury);
+    return jury_wake_at(s->streams->jury);
 }
 
-bool panel_stands(const struct panel *p)
+static bool explain(const struct coord_session *s, char ret[DETAIL_BYTES])
 {
-    return p->state == PANEL_STANDS;
+    bool stands = s->streams->state == LINK_STANDS; /* four members have answered on this link */
+    unreached_explain(s->client, stands ? "" : s->why, ret);
+    return stands;
 }
+
+static coord_error submit(struct call *c, struct client_event *event)
+{
+    const ProtobufCMessage *m = event->write != NULL   ? &event->write->base
+                                : event->read != NULL  ? &event->read->base
+                                : event->watch != NULL ? &event->watch->base
+                                                       : NULL;
+    if (m != NULL && protobuf_c_message_get_packed_size(m) > JURY_CALL_BYTES_MAX)
+        return fail(COORD_ERR_TOO_LARGE,
+                    "request: is larger than a Byzantine cell's limit of %d bytes",
+                    JURY_CALL_BYTES_MAX);
+    return call_submit(c, event);
+}
+
+const struct session_transport byzantine_transport = {
+    .submit = submit,
+    .release = release,
+    .locate = locate,
+    .obey = obey,
+    .next = next,
+    .beat = beat,
+    .tick = tick,
+    .wake_at = wake_at,
+    .explain = explain,
+};
