@@ -204,6 +204,8 @@ static void test_findings__a_warning_of_the_library_gets_its_check(void)
     char file[] = "member 3: /srv/new epoch/tls/crl.pem is damaged";
     now.status.warnings = (char *[]){link, lists, file};
     now.status.warning_kinds = (const char *[]){"network", "tls", "tls"};
+    now.status.warning_members = (uint32_t[]){2, 0, 3};
+    now.status.warning_remedies = (const char *[]){NULL, strstr(lists, "copy"), NULL};
     now.status.warnings_count = 3;
     expect("network:2 tls:0 tls:3");
 }

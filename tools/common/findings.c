@@ -204,16 +204,14 @@ static void check_versions(struct findings *f, const coord_status *s)
     }
 }
 
-/* The library's warnings end with their remedy, if they have one. */
-static void check_warning(struct findings *f, const char *kind, const char *text)
+static void check_warning(struct findings *f, const coord_status *s, size_t i)
 {
-    const char *end = text + strlen(text);
-    uint32_t member = strncmp(text, "member ", 7) == 0 ? (uint32_t)strtoul(text + 7, NULL, 10) : 0;
-    for (const char *at = text; (at = strstr(at, "; ")) != NULL; at++)
-        end = at;
+    const char *kind = s->warning_kinds[i], *text = s->warnings[i],
+               *remedy = s->warning_remedies[i];
+    size_t length = strlen(text) - (remedy != NULL ? strlen("; ") + strlen(remedy) : 0);
     findings_remedy(
-        findings_add(f, WARNING, kind, member, "%.*s", (int)(end - text), text), "%s",
-        *end != '\0' ? end + 2
+        findings_add(f, WARNING, kind, s->warning_members[i], "%.*s", (int)length, text), "%s",
+        remedy != NULL ? remedy
         : strcmp(kind, "network") == 0
             ? "repair the network between the members; if its address has changed: coordctl "
               "member move ID HOST:PORT"
@@ -448,7 +446,7 @@ void findings_of_status(struct findings *f, const coord_status *status, const co
     if (earlier != NULL)
         check_clocks(f, list, earlier->list);
     for (size_t i = 0; i < status->warnings_count; i++)
-        check_warning(f, status->warning_kinds[i], status->warnings[i]);
+        check_warning(f, status, i);
     check_zones(f, list);
 }
 

@@ -127,6 +127,9 @@ typedef struct coord_status {
     size_t cut_off_count; /* voters that answer here, are not crowded, and are cut off */
     /* For each warning: "address", "network", "state" or "tls". Later releases may add kinds. */
     const char **warning_kinds;
+    uint32_t *warning_members; /* for each warning: the member that it is about, or 0 */
+    const char *
+        *warning_remedies; /* for each: its last part, behind "; ", or NULL if it has none */
 } coord_status;
 /* Asks every member for its status; needs no session. Free the result with coord_status_free.
  * Returns COORD_ERR_UNAVAILABLE if none answers within @deadline_ms. */

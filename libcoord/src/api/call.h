@@ -203,8 +203,7 @@ coord_error call_ask_first(struct call *c, const Coord__V1__ExecuteRequest *requ
 const Coord__V1__Answer *call_reply(const struct call *c, size_t i, const char **ret_why);
 /* After call_ask_all: the member of a Byzantine cell that gave the i-th answer, or 0. */
 uint32_t call_reply_member(const struct call *c, size_t i);
-/* The address that answered call_ask_first; valid until the client closes. */
-const char *call_replier(const struct call *c);
+const struct unary_found *call_found(const struct call *c); /* after call_ask_first */
 coord_error call_pause(struct call *c, int64_t pause_ms, call_step *next); /* `next` may be NULL */
 /* The call no longer waits for it. The group's mutex is held. */
 void exchange_abandon(struct exchange *x);

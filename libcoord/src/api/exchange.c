@@ -139,7 +139,7 @@ uint32_t call_reply_member(const struct call *c, size_t i)
     return c->exchange->replies[i].member;
 }
 
-const char *call_replier(const struct call *c)
+const struct unary_found *call_found(const struct call *c)
 {
-    return c->exchange->found.address;
+    return &c->exchange->found;
 }

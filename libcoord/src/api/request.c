@@ -1,6 +1,5 @@
 /* request.c - sends a call's request through the session, and explains the outcome. */
 #include <stdio.h>
-#include <string.h>
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/api/call.h"
@@ -15,9 +14,7 @@ static const char incomplete[] = "the server's answer is incomplete";
 /* This library gives each request a kind, so a server that finds none does not know it. */
 static const char *message_of(const Coord__V1__Answer *a)
 {
-    const char *colon = strchr(a->message, ':');
-    return client_status_of(a) == ERR_INVALID && colon != NULL &&
-                   strcmp(colon, ": has no kind") == 0
+    return client_status_of(a) == ERR_INVALID && has_cause(a->message, CAUSE_UNKNOWN_REQUEST)
                ? "the server runs an older release, which does not know this request"
                : a->message;
 }

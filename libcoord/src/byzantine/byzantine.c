@@ -91,20 +91,18 @@ static status own_word(const status *said, uint32_t id, struct consensus *k,
 }
 
 static const struct {
-    const char *kind, *text;
+    const char *kind, *text, *remedy;
 } absences[] = {
-    [ABSENCE_OTHER_CELL] =
-        {"address",
-         "names another cell or epoch than the others; restore it like them, or replace it"},
+    [ABSENCE_OTHER_CELL] = {"address", "names another cell or epoch than the others",
+                            "restore it like them, or replace it"},
     [ABSENCE_OTHER_START] =
         {"state",
-         "takes no part, because it began with another members.pem or backup than the others; "
+         "takes no part, because it began with another members.pem or backup than the others",
          "delete its directory, and make it again with their files"},
-    [ABSENCE_NO_STATE] =
-        {"state", "takes no part until it has fetched the state; if this lasts, read its log"},
-    [ABSENCE_CUT_OFF] =
-        {"network", "runs, but three members have no link to it; repair the network, or look for "
-                    "`link-rejected` in its log"},
+    [ABSENCE_NO_STATE] = {"state", "takes no part until it has fetched the state",
+                          "if this lasts, read its log"},
+    [ABSENCE_CUT_OFF] = {"network", "runs, but three members have no link to it",
+                         "repair the network, or look for `link-rejected` in its log"},
 };
 
 static void add_verdicts(coord_status *s, const struct agreed_status *t)
@@ -121,7 +119,8 @@ static void add_verdicts(coord_status *s, const struct agreed_status *t)
         m->lied = agreed_liar(t, id);
         if (absence == ABSENCE_NONE)
             continue;
-        survey_warn(s, absences[absence].kind, "member %u %s", id, absences[absence].text);
+        survey_warn(s, absences[absence].kind, id, absences[absence].remedy, "member %u %s", id,
+                    absences[absence].text);
         m->ready = false;
         s->cut_off_count += !m->lied; /* a liar is not counted on anyway */
     }

@@ -233,8 +233,7 @@ static const char *overdue(const struct channel *c)
 {
     if (c->dial != NULL)
         return dial_overdue(c->dial);
-    return is_connected(c) && !c->h2.ready ? "connected, but no answer in time"
-                                           : "no answer in time";
+    return is_connected(c) && !c->h2.ready ? "connected, but " NO_ANSWER : NO_ANSWER;
 }
 
 static const char *check_silence(struct channel *c)

@@ -174,8 +174,7 @@ const char *dial_advance(struct dial *d, int *ret_fd)
 
 const char *dial_overdue(const struct dial *d)
 {
-    return d->attempts_count == 0 ? "resolving the name: no answer in time"
-                                  : "connecting: no answer in time";
+    return d->attempts_count == 0 ? "resolving the name: " NO_ANSWER : "connecting: " NO_ANSWER;
 }
 
 void dial_free(struct dial *d)

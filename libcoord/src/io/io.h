@@ -302,6 +302,7 @@ struct coord_client {
     int64_t named_leader_ns;
     char epoch_refusal[DETAIL_BYTES]; /* unreached.c */
     int64_t epoch_refusal_ns;
+    bool epoch_waits;               /* the cause of that refusal; else the server is outdated */
     char tls_refusal[DETAIL_BYTES]; /* unreached.c */
     int64_t tls_refusal_ns;
     _Atomic uint64_t epoch; /* the highest seen; written under the mutex */

@@ -14,7 +14,7 @@ const char *reason_of_errno(int error)
     case ENETUNREACH:
         return "no route to host";
     case ETIMEDOUT:
-        return "no answer in time";
+        return NO_ANSWER;
     case ECONNRESET:
     case EPIPE:
         return "connection closed by the server";

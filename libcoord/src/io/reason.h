@@ -3,6 +3,7 @@
 #define COORD_REASON_H
 
 #include "libcoord/base/bytes.h"
+#include "libcoord/base/cause.h"
 
 enum { DETAIL_BYTES = 256 }; /* of coord_error_detail, with the NUL */
 

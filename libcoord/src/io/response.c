@@ -107,7 +107,7 @@ bool response_end(const struct response *r, char why[DETAIL_BYTES])
     if (r->grpc_status == STATUS_UNIMPLEMENTED)
         return refuse(why, "not a Coord server: it does not know the method");
     if (r->grpc_status == STATUS_DEADLINE_EXCEEDED)
-        return refuse(why, "no answer in time");
+        return refuse(why, NO_ANSWER);
     if (r->grpc_status != 0 && r->text != NULL)
         return refuse(why, "%s", r->text);
     if (r->grpc_status != 0)

@@ -170,6 +170,7 @@ static void judge(struct leg *l)
     }
     if (refused != NULL) {
         conn_misled(l->conn, l->channel);
+        u->found->invalid_count += a != NULL && client_status_of(a) == ERR_INVALID;
         reason_add(u->found->why, l->conn->text, refused);
         coord__v1__answer__free_unpacked(a, NULL);
         return;

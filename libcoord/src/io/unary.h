@@ -41,6 +41,7 @@ struct unary_found {
     const char *address;       /* of the server that answered; valid until the client closes */
     char why[DETAIL_BYTES];    /* if there was none */
     uint32_t refusals_count;   /* calls that ended as H2_UNAUTHENTICATED */
+    uint32_t invalid_count;    /* refused answers with ERR_INVALID */
     uint32_t unknown_count;    /* servers that lack the cell that the client names */
     char cells[DETAIL_BYTES];  /* the names that the last of them has */
 };

@@ -25,10 +25,11 @@ void unreached_note_leader(struct coord_client *client, const char *address)
 static void note_epoch_refusal(const struct conn *c, const char *why)
 {
     struct coord_client *client = c->client;
-    bool waits =
-        is_recent(client->epoch_refusal_ns) && strstr(client->epoch_refusal, EPOCH_WAITS) != NULL;
-    if (strstr(why, EPOCH_WAITS) == NULL && (waits || strstr(why, EPOCH_OUTDATED) == NULL))
+    bool waits = has_cause(why, CAUSE_EPOCH_WAITS);
+    bool waited = is_recent(client->epoch_refusal_ns) && client->epoch_waits;
+    if (!waits && (waited || !has_cause(why, CAUSE_OUTDATED)))
         return;
+    client->epoch_waits = waits;
     (void)snprintf(client->epoch_refusal, DETAIL_BYTES, "%.80s: %.160s", c->text, why);
     client->epoch_refusal_ns = now_ns();
 }
@@ -59,7 +60,7 @@ void unreached_note_outdated(struct conn *c, char ret[DETAIL_BYTES])
 
 void unreached_last_failure(const struct conn *c, char ret[DETAIL_BYTES])
 {
-    (void)snprintf(ret, DETAIL_BYTES, "no answer in time");
+    (void)snprintf(ret, DETAIL_BYTES, NO_ANSWER);
     if (c == NULL)
         return;
     pthread_mutex_lock(&c->client->mutex);
@@ -88,8 +89,7 @@ void unreached_explain(struct coord_client *client, const char *last_failure,
             (void)snprintf(member, sizeof member, "member %u", c->member);
         (void)snprintf(ret, DETAIL_BYTES,
                        "%s leads, but its address %.100s cannot be reached from here: %.70s",
-                       member, c->text,
-                       is_recent(c->failure_ns) ? c->failure : "no answer in time");
+                       member, c->text, is_recent(c->failure_ns) ? c->failure : NO_ANSWER);
     } else {
         (void)snprintf(ret, DETAIL_BYTES, "%s in time%s%.200s", client_kind(client)->silence,
                        last_failure[0] != '\0' ? ": " : "", last_failure);

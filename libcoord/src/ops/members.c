@@ -218,7 +218,8 @@ static coord_error requested(struct call *c, coord_error e)
     if (e != COORD_OK)
         return give_up(c, e);
     const Coord__V1__Answer *a = call_reply(c, 0, &why);
-    if (a == NULL && q->admin.op_case == COORD__V1__ADMIN__OP_HOLD && strstr(why, old_server))
+    if (a == NULL && q->admin.op_case == COORD__V1__ADMIN__OP_HOLD &&
+        call_found(c)->invalid_count > 0)
         return fail(COORD_ERR_UNSUPPORTED,
                     "every server that answers %s, which has no feature "
                     "levels; upgrade one server first",

@@ -50,8 +50,8 @@ static coord_error send_request(struct call *c)
         coord__v1__execute_request__unpack(NULL, q->length, q->request);
     CHECK(request != NULL);
     q->sends_left--;
-    coord_error e =
-        call_ask_first(c, request, (struct unary_search){.only = call_replier(c)}, requested);
+    coord_error e = call_ask_first(
+        c, request, (struct unary_search){.only = call_found(c)->address}, requested);
     coord__v1__execute_request__free_unpacked(request, NULL);
     return e;
 }
@@ -84,8 +84,8 @@ static coord_error probed(struct call *c, coord_error e)
     if (e != COORD_OK)
         return e;
     if (call_reply(c, 0, &why) == NULL || unary_wait_ms(c->deadline_ns, 1) <= 0)
-        return try_again(c, COORD_ERR_TIMEOUT, why[0] != '\0' ? why : "no answer in time");
-    const struct conn *server = conn_get(c->client, call_replier(c));
+        return try_again(c, COORD_ERR_TIMEOUT, why[0] != '\0' ? why : NO_ANSWER);
+    const struct conn *server = conn_get(c->client, call_found(c)->address);
     q->sends_left = server != NULL && server->is_proxy ? PROXY_SENDS_MAX : 1;
     return send_request(c);
 }

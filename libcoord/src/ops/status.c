@@ -9,12 +9,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/base/epoch.h"
 #include "libcoord/clock/lease_clock.h"
-#include "libcoord/src/io/reason.h"
 #include "libcoord/src/ops/member_list.h"
 #include "libcoord/src/ops/survey.h"
 
@@ -157,6 +154,8 @@ static void status_release(coord_status *s)
     free(s->members);
     free(s->warnings);
     free(s->warning_kinds);
+    free(s->warning_members);
+    free(s->warning_remedies);
     free(s->awaited);
     free(s->cell_name);
     *s = (coord_status){0};
@@ -193,18 +192,26 @@ static void sort_voters_first(coord_status *s)
           by_id);
 }
 
-void survey_warn(coord_status *s, const char *kind, const char *format, ...)
+void survey_warn(coord_status *s, const char *kind, uint32_t member, const char *remedy,
+                 const char *format, ...)
 {
     char text[WARNING_BYTES];
     va_list arguments;
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    size_t at = s->warnings_count++;
+    size_t at = s->warnings_count++, end = strlen(text);
+    if (remedy != NULL)
+        (void)snprintf(text + end, sizeof text - end, "; %s", remedy);
     s->warnings = check_realloc(s->warnings, (at + 1) * sizeof *s->warnings);
     s->warning_kinds = check_realloc(s->warning_kinds, (at + 1) * sizeof *s->warning_kinds);
+    s->warning_members = check_realloc(s->warning_members, (at + 1) * sizeof *s->warning_members);
+    s->warning_remedies =
+        check_realloc(s->warning_remedies, (at + 1) * sizeof *s->warning_remedies);
     s->warnings[at] = check_strdup(text);
     s->warning_kinds[at] = kind;
+    s->warning_members[at] = member;
+    s->warning_remedies[at] = strlen(text) >= end + 2 ? s->warnings[at] + end + 2 : NULL;
 }
 
 static void warn_if_misplaced(coord_status *s, uint32_t id, const char *address)
@@ -212,11 +219,13 @@ static void warn_if_misplaced(coord_status *s, uint32_t id, const char *address)
     const coord_member_info *own = member_list_find(s->list, id);
     if (own == NULL || strcmp(own->address, address) == 0)
         return;
+    char remedy[WARNING_BYTES];
+    (void)snprintf(remedy, sizeof remedy, "start it at %s", own->address);
     for (size_t i = 0; i < s->list->count; i++)
         if (strcmp(s->list->members[i]->address, address) == 0)
-            survey_warn(s, "address",
-                        "member %u answers at %s, the address of member %u; start it at %s", id,
-                        address, s->list->members[i]->id, own->address);
+            survey_warn(s, "address", id, remedy,
+                        "member %u answers at %s, the address of member %u", id, address,
+                        s->list->members[i]->id);
 }
 
 static void warn_of_addresses(const struct survey *survey)
@@ -225,9 +234,9 @@ static void warn_of_addresses(const struct survey *survey)
     for (uint32_t i = 0; i < survey->asked.count; i++) {
         if (survey->answers[i].epoch == s->list->epoch)
             warn_if_misplaced(s, survey->answers[i].id, survey->asked.list[i]);
-        else if (survey->answers[i].id != 0 || strstr(survey->why[i], EPOCH_OUTDATED) != NULL)
-            survey_warn(s, "address",
-                        "%s still runs in an earlier epoch and may serve other clients; stop it",
+        else if (survey->answers[i].id != 0 || has_cause(survey->why[i], CAUSE_OUTDATED))
+            survey_warn(s, "address", 0, "stop it",
+                        "%s still runs in an earlier epoch and may serve other clients",
                         survey->asked.list[i]);
     }
 }
@@ -239,7 +248,7 @@ static void warn_of_cut_off_members(coord_status *s)
         const coord_member_info *listed = member_list_find(s->list, m->id);
         if (m->pid == 0 || listed == NULL || listed->alive || listed->silent_ms < CUT_OFF_MS)
             continue;
-        survey_warn(s, "network",
+        survey_warn(s, "network", m->id, NULL,
                     "member %u runs, but has not answered the leader for %" PRIu64 " s", m->id,
                     listed->silent_ms / 1000);
         s->cut_off_count += i < s->members_count && !m->crowded;
@@ -261,15 +270,14 @@ static void warn_of_revocations(coord_status *s)
         const coord_member_info *m = s->list->members[i];
         if (m->revocations_hash[0] == '\0' && m->has_certificate && model->revoked_count > 0)
             survey_warn(
-                s, "tls",
-                "member %u runs an older program, which gets no revocation list from the cell; "
-                "make sure that it has crl.pem",
+                s, "tls", m->id, "make sure that it has crl.pem",
+                "member %u runs an older program, which gets no revocation list from the cell",
                 m->id);
         else if (m->revocations_hash[0] != '\0' &&
                  strcmp(m->revocations_hash, model->revocations_hash) != 0)
-            survey_warn(s, "tls",
+            survey_warn(s, "tls", 0, "if this lasts, copy the newest crl.pem to both",
                         "the revocation lists of members %u and %u differ (%" PRIu64 " and %" PRIu64
-                        " entries); if this lasts, copy the newest crl.pem to both",
+                        " entries)",
                         m->id, model->id, m->revoked_count, model->revoked_count);
     }
 }
@@ -317,6 +325,16 @@ coord_error survey_ask(struct call *c, call_step *next)
                         next);
 }
 
+/* A server sends its warning and the remedy as one sentence. */
+static void take_tls_warning(coord_status *s, uint32_t id, const char *text)
+{
+    const char *end = text + strlen(text);
+    for (const char *at = text; (at = strstr(at, "; ")) != NULL; at++)
+        end = at;
+    survey_warn(s, "tls", id, *end != '\0' ? end + 2 : NULL, "member %u: %.*s", id,
+                (int)(end - text), text);
+}
+
 /* Only the highest epoch counts: the same id can mean different servers in two epochs. */
 void survey_note(struct survey *survey, uint32_t index, const Coord__V1__MemberStatus *from)
 {
@@ -332,12 +350,12 @@ void survey_note(struct survey *survey, uint32_t index, const Coord__V1__MemberS
         survey->named_leader = 0;
     }
     if (s->list == NULL && from->byzantine != NULL)
-        survey_warn(s, "tls",
+        survey_warn(s, "tls", 0, "set COORD_TLS, and name all five endpoints",
                     "this is a Byzantine cell, and without a certificate each line is one "
-                    "server's word; set COORD_TLS, and name all five endpoints");
+                    "server's word");
     bool is_new = member_of(s, from->id)->role == NULL; /* it may have two addresses */
     for (size_t i = 0; is_new && i < from->n_tls_warnings; i++)
-        survey_warn(s, "tls", "member %u: %s", from->id, from->tls_warnings[i]);
+        take_tls_warning(s, from->id, from->tls_warnings[i]);
     note_member(survey, from);
 }
 

@@ -66,18 +66,14 @@ static coord_error try_again(struct call *c)
     return ++c->tries > 1 ? call_pause(c, LEADER_PAUSE_MS, probe) : probe(c, COORD_OK);
 }
 
-static bool refuses_heir(const Coord__V1__Answer *refusal)
-{
-    return strncmp(refusal->message, "to:", 3) == 0;
-}
-
 /* The caller gets this reason rather than a timeout. */
 static bool refuses_heir_for_good(struct call *c, const Coord__V1__Answer *refusal)
 {
     enum { LAST_TRY_MS = 4 * LEADER_PAUSE_MS };
     struct hand_over *h = c->state;
-    return refuses_heir(refusal) && (++h->heir_tries_count >= HEIR_TRIES_MAX ||
-                                     unary_wait_ms(c->deadline_ns, LAST_TRY_MS) < LAST_TRY_MS);
+    return has_cause(refusal->message, CAUSE_SUCCESSOR) &&
+           (++h->heir_tries_count >= HEIR_TRIES_MAX ||
+            unary_wait_ms(c->deadline_ns, LAST_TRY_MS) < LAST_TRY_MS);
 }
 
 static coord_error requested(struct call *c, coord_error e)
@@ -97,7 +93,9 @@ static coord_error requested(struct call *c, coord_error e)
     if (status != ERR_UNAVAILABLE || !h->has_peers || refuses_heir_for_good(c, answer))
         return status == ERR_NOT_LEADER ? try_again(c) : call_take_answer(c, answer, NULL);
     (void)snprintf(h->why, sizeof h->why, "%.80s: %.160s", h->address,
-                   refuses_heir(answer) ? answer->message : "it has no contact with a majority");
+                   has_cause(answer->message, CAUSE_SUCCESSOR)
+                       ? answer->message
+                       : "it has no contact with a majority");
     if (!h->repeated) {
         h->refuser = h->asked;
         h->asked = 0;

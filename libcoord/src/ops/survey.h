@@ -32,8 +32,9 @@ coord_error survey_ask(struct call *c, call_step *next); /* one round */
 void survey_note(struct survey *survey, uint32_t index, const Coord__V1__MemberStatus *from);
 /* COORD_ERR_UNAVAILABLE if nobody has answered. */
 coord_error survey_end(struct call *c);
-/* `kind` is a constant; see coord_status. */
-__attribute__((format(printf, 3, 4))) void survey_warn(coord_status *s, const char *kind,
+/* `kind` is a constant, and `remedy` may be NULL; see coord_status. */
+__attribute__((format(printf, 5, 6))) void survey_warn(coord_status *s, const char *kind,
+                                                       uint32_t member, const char *remedy,
                                                        const char *format, ...);
 
 #endif

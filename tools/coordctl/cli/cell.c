@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "libcoord/base/cause.h"
 #include "tools/common/memory.h"
 #include "tools/common/paths.h"
 #include "tools/common/reader.h"
@@ -172,12 +173,6 @@ static void print_standing(const struct cell *cell)
     coord_status_free(status);
 }
 
-/* The library reports a refused certificate with the same code as a timeout. */
-static bool is_about_tls(const char *detail)
-{
-    return strstr(detail, " certificate") != NULL || strstr(detail, " TLS") != NULL;
-}
-
 int cell_refused_with(const struct cell *cell, const char *subject, coord_error error,
                       const char *detail)
 {
@@ -187,7 +182,8 @@ int cell_refused_with(const struct cell *cell, const char *subject, coord_error 
     if (error == COORD_ERR_PERMISSION && strstr(detail, coord_error_text(error)) == NULL)
         text_message("%s%s%s: %s", subject, subject[0] != '\0' ? ": " : "", coord_error_text(error),
                      detail);
-    else if (error == COORD_ERR_UNAVAILABLE && cell->client == NULL && is_about_tls(detail))
+    else if (error == COORD_ERR_UNAVAILABLE && cell->client == NULL &&
+             has_cause(detail, CAUSE_CERTIFICATE))
         print_reason(subject, "cannot connect to the cell", detail);
     else
         print_reason(subject, coord_error_text(error), detail);
@@ -222,7 +218,7 @@ static coord_error open_client(struct cell *cell, int64_t connect_ms)
     options.cell = cell->name;
     coord_error error = coord_client_open(cell->endpoints, &options, &cell->client);
     if (error == COORD_ERR_UNAVAILABLE && connect_ms < cell->deadline_ms &&
-        strstr(coord_error_detail(), "no answer in time") != NULL) { /* it may be far away */
+        has_cause(coord_error_detail(), CAUSE_NO_ANSWER)) { /* it may be far away */
         options.connect_timeout_ms = cell->deadline_ms - connect_ms;
         error = coord_client_open(cell->endpoints, &options, &cell->client);
     }

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "libcoord/base/cause.h"
 #include "libcoord/base/units.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
@@ -90,7 +91,7 @@ static int force_step_down(struct cell *cell, const struct arguments *a)
     if (code != EXIT_DONE)
         return code;
     coord_error error = hand_over(cell, a, &before, &now);
-    if (error == COORD_ERR_UNAVAILABLE && strncmp(coord_error_detail(), "to:", 3) == 0)
+    if (error == COORD_ERR_UNAVAILABLE && has_cause(coord_error_detail(), CAUSE_SUCCESSOR))
         text_message("step-down: --%s", coord_error_detail());
     else if (error != COORD_OK)
         return cell_refused(cell, "step-down", error);
