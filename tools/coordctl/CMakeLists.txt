@@ -17,12 +17,13 @@ add_library(coordctl_parts STATIC
     cli/typed.c
     cli/usage.c
     commands/acl.c
+    commands/byzantine/evidence.c
+    commands/byzantine/member_key.c
     commands/cell/agreement.c
     commands/cell/backup.c
     commands/cell/cells.c
     commands/cell/console.c
     commands/cell/doctor.c
-    commands/cell/evidence.c
     commands/cell/status.c
     commands/cell/step_down.c
     commands/cell/top.c
@@ -51,7 +52,6 @@ add_library(coordctl_parts STATIC
     commands/lock/locks_tree.c
     commands/lock/options.c
     commands/member/member.c
-    commands/member/member_key.c
     commands/member/member_show.c
     commands/member/member_wait.c
     commands/node/list.c

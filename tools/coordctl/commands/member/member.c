@@ -7,7 +7,7 @@
 #include "tools/common/text.h"
 #include "tools/common/units.h"
 #include "tools/coordctl/cli/command.h"
-#include "tools/coordctl/commands/member/member_key.h"
+#include "tools/coordctl/commands/byzantine/member_key.h"
 #include "tools/coordctl/commands/member/member_show.h"
 #include "tools/coordctl/commands/member/member_wait.h"
 

@@ -1,7 +1,7 @@
 /* member_key.c - see member_key.h. The cell stores nothing before the key set ends, so this process
  * repeats the request. */
 #define _GNU_SOURCE
-#include "tools/coordctl/commands/member/member_key.h"
+#include "tools/coordctl/commands/byzantine/member_key.h"
 
 #include <inttypes.h>
 #include <poll.h>

@@ -1,6 +1,6 @@
 /* member_key.h - `member replace --cert` gives a member of a Byzantine cell a new machine. */
-#ifndef COORDCTL_COMMANDS_MEMBER_MEMBER_KEY_H
-#define COORDCTL_COMMANDS_MEMBER_MEMBER_KEY_H
+#ifndef COORDCTL_COMMANDS_BYZANTINE_MEMBER_KEY_H
+#define COORDCTL_COMMANDS_BYZANTINE_MEMBER_KEY_H
 
 #include "tools/coordctl/cli/command.h"
 
