@@ -97,10 +97,9 @@ static bool encode(FILE *file, const struct pem_file *f)
 {
     (void)setvbuf(file, NULL, _IONBF, 0);
     if (f->kind == PEM_KIND_MEMBERS) {
-        EVP_PKEY *const *keys = f->object;
         bool ok = true;
-        for (int i = 0; ok && i < CERT_BYZANTINE_MEMBERS; i++)
-            ok = crypto.PEM_write_PUBKEY(file, keys[i]);
+        for (EVP_PKEY *const *key = f->object; ok && *key != NULL; key++)
+            ok = crypto.PEM_write_PUBKEY(file, *key);
         return ok;
     }
     if (f->kind == PEM_KIND_KEY)

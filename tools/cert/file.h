@@ -7,8 +7,7 @@
 
 #include "tools/cert/crypto.h"
 
-/* The object of PEM_KIND_MEMBERS is an array of five EVP_PKEY pointers. pem_read does not take it.
- */
+/* The object of PEM_KIND_MEMBERS is an array of keys that ends with NULL. Not for pem_read. */
 enum pem_kind { PEM_KIND_CERT, PEM_KIND_KEY, PEM_KIND_CRL, PEM_KIND_MEMBERS };
 
 __attribute__((format(printf, 2, 3))) void cert_explain(char why[CERT_WHY_BYTES],

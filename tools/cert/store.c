@@ -8,7 +8,6 @@
 #include <fcntl.h>
 #include <fts.h>
 #include <sys/file.h>
-#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -41,14 +40,6 @@ static int by_name(const FTSENT **a, const FTSENT **b)
     return strverscmp((*a)->fts_name, (*b)->fts_name);
 }
 
-static bool is_pinned(const struct cert_store *s)
-{
-    char path[PATH_MAX], why[CERT_WHY_BYTES];
-    struct stat about;
-    return cert_path(path, s->dir, "members.pem", why) && stat(path, &about) == 0 &&
-           S_ISREG(about.st_mode);
-}
-
 bool cert_store_open(struct cert_store *s, const char *dir, bool create)
 {
     *s = (struct cert_store){.dir = dir, .lock = -1};
@@ -64,7 +55,7 @@ bool cert_store_open(struct cert_store *s, const char *dir, bool create)
         if (at->fts_info == FTS_D)
             add_entry(s, at->fts_path);
     (void)fts_close(walk);
-    s->byzantine |= is_pinned(s);
+    s->byzantine |= cert_store_is_pinned(s);
     return true;
 }
 
@@ -197,22 +188,6 @@ static bool issue_ca(struct cert_store *s, const struct cert_entry *old, struct 
     return cert_issue(NULL, s->ca, &spec, s->why);
 }
 
-/* A member's key signs its votes, so a new one replaces the member. */
-static bool fit_byzantine(struct cert_store *s, const char *name, const struct cert_entry *old,
-                          bool new_key, struct cert_spec *spec)
-{
-    if (spec->member > CERT_BYZANTINE_MEMBERS)
-        return cert_fail(s->why, "a Byzantine cell has the members 1 to 5, and no %s", name);
-    if (old == NULL && !new_key && is_pinned(s))
-        return cert_fail(s->why,
-                         "%s has no folder %s with the member's key: copy it back, or make a key "
-                         "for a new machine with 'coordctl cert renew --new-key'",
-                         s->dir, name);
-    spec->byzantine = true;
-    spec->keep_key = old != NULL && !new_key;
-    return true;
-}
-
 bool cert_store_issue(struct cert_store *s, const char *name, const struct cert_order *order,
                       char ret_folder[PATH_MAX])
 {
@@ -224,7 +199,7 @@ bool cert_store_issue(struct cert_store *s, const char *name, const struct cert_
         .is_operator = order->is_operator || (old != NULL && old->info.is_operator),
         .not_after = time(NULL) + (order->days != 0 ? order->days : usual_days) * CERT_DAY_SECONDS,
     };
-    if (s->byzantine && spec.member != 0 && !fit_byzantine(s, name, old, order->new_key, &spec))
+    if (!cert_store_fit_key(s, name, old, order->new_key, &spec))
         return false;
     if (ca != NULL && ca->damage != NULL)
         return cert_fail(s->why, "%s", ca->damage);
@@ -259,19 +234,6 @@ static bool copy_list_to_members(struct cert_store *s, const char *left_out)
     return ok;
 }
 
-static bool has_pinned_key(struct cert_store *s, const char *cert_file, bool *ret)
-{
-    uint8_t key[CERT_KEY_BYTES], pinned[CERT_BYZANTINE_MEMBERS][CERT_KEY_BYTES];
-    char path[PATH_MAX];
-    if (!cert_path(path, s->dir, "members.pem", s->why) ||
-        !cert_read_members(path, pinned, s->why) || !cert_read_key(cert_file, key, s->why))
-        return false;
-    *ret = false;
-    for (size_t i = 0; i < CERT_BYZANTINE_MEMBERS; i++)
-        *ret |= memcmp(key, pinned[i], sizeof key) == 0;
-    return true;
-}
-
 bool cert_store_issued(struct cert_store *s, const char *name, enum cert_visit visit,
                        uint32_t *ret_count)
 {
@@ -292,7 +254,7 @@ bool cert_store_issued(struct cert_store *s, const char *name, enum cert_visit v
         if (!ok || !has_name(&info, name))
             continue;
         bool stays = false;
-        ok = visit != CERT_REVOKE_OLD_KEYS || has_pinned_key(s, path, &stays);
+        ok = visit != CERT_REVOKE_OLD_KEYS || cert_store_pins_key(s, path, &stays);
         if (ok && !stays) {
             count++;
             ok = visit == CERT_COUNT || cert_revoke(s->ca, path, s->crl, s->why);

@@ -42,9 +42,6 @@ struct cert_order {
 /* Makes or replaces the certificate of a name. The CA keeps its key. */
 bool cert_store_issue(struct cert_store *s, const char *name, const struct cert_order *order,
                       char ret_folder[PATH_MAX]);
-/* Writes members.pem into the directory and into each member's folder. A member whose folder was
- * moved away keeps the key that the old file names. */
-bool cert_store_pin(struct cert_store *s);
 
 enum cert_visit {
     CERT_COUNT,
@@ -54,5 +51,18 @@ enum cert_visit {
 /* Counts the certificates ever issued for a name, and revokes them if asked. */
 bool cert_store_issued(struct cert_store *s, const char *name, enum cert_visit visit,
                        uint32_t *ret_count);
+
+/* ---- byzantine/members.c ---- */
+
+/* What only one kind of cell allows. */
+enum cert_wish { WISH_MEMBER, WISH_OPERATOR, WISH_NEW_KEY, WISH_OLD_KEYS, WISH_RENEWAL };
+bool cert_store_allows(struct cert_store *s, enum cert_wish wish, const char *name);
+/* Writes members.pem into the directory and into each member's folder. A member whose folder was
+ * moved away keeps the key that the old file names. */
+bool cert_store_pin(struct cert_store *s);
+bool cert_store_is_pinned(const struct cert_store *s);
+bool cert_store_pins_key(struct cert_store *s, const char *cert_file, bool *ret);
+bool cert_store_fit_key(struct cert_store *s, const char *name, const struct cert_entry *old,
+                        bool new_key, struct cert_spec *spec);
 
 #endif

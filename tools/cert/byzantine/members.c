@@ -1,6 +1,7 @@
 /* members.c - the public keys of a Byzantine cell's members, and members.pem, which pins them. */
 #define _GNU_SOURCE
 #include <openssl/core_names.h>
+#include <sys/stat.h>
 
 #include "tools/cert/file.h"
 #include "tools/cert/store.h"
@@ -88,7 +89,7 @@ bool cert_read_members(const char *file, uint8_t ret[CERT_BYZANTINE_MEMBERS][CER
 
 bool cert_store_pin(struct cert_store *s)
 {
-    EVP_PKEY *keys[MEMBERS] = {0};
+    EVP_PKEY *keys[MEMBERS + 1] = {0};
     struct pem_file files[1 + MEMBERS] = {0};
     size_t count = 1;
     bool ok = cert_path(files[0].path, s->dir, "members.pem", s->why);
@@ -110,4 +111,66 @@ bool cert_store_pin(struct cert_store *s)
     ok = ok && pem_write(files, count, s->why);
     free_keys(keys);
     return ok;
+}
+
+bool cert_store_is_pinned(const struct cert_store *s)
+{
+    char path[PATH_MAX], why[CERT_WHY_BYTES];
+    struct stat about;
+    return cert_path(path, s->dir, "members.pem", why) && stat(path, &about) == 0 &&
+           S_ISREG(about.st_mode);
+}
+
+/* A member's key signs its votes, so a new one replaces the member. */
+bool cert_store_fit_key(struct cert_store *s, const char *name, const struct cert_entry *old,
+                        bool new_key, struct cert_spec *spec)
+{
+    if (!s->byzantine || spec->member == 0)
+        return true;
+    if (spec->member > MEMBERS)
+        return cert_fail(s->why, "a Byzantine cell has the members 1 to 5, and no %s", name);
+    if (old == NULL && !new_key && cert_store_is_pinned(s))
+        return cert_fail(s->why,
+                         "%s has no folder %s with the member's key: copy it back, or make a key "
+                         "for a new machine with 'coordctl cert renew --new-key'",
+                         s->dir, name);
+    spec->byzantine = true;
+    spec->keep_key = old != NULL && !new_key;
+    return true;
+}
+
+bool cert_store_pins_key(struct cert_store *s, const char *cert_file, bool *ret)
+{
+    uint8_t key[CERT_KEY_BYTES], pinned[MEMBERS][CERT_KEY_BYTES];
+    char path[PATH_MAX];
+    if (!cert_path(path, s->dir, "members.pem", s->why) ||
+        !cert_read_members(path, pinned, s->why) || !cert_read_key(cert_file, key, s->why))
+        return false;
+    *ret = false;
+    for (size_t i = 0; i < MEMBERS; i++)
+        *ret |= memcmp(key, pinned[i], sizeof key) == 0;
+    return true;
+}
+
+bool cert_store_allows(struct cert_store *s, enum cert_wish wish, const char *name)
+{
+    const struct cert_entry *old = cert_store_find(s, name);
+    bool has_pin = s->byzantine && cert_member_number(name, "member-") != 0;
+    if (wish == WISH_MEMBER && s->byzantine)
+        return cert_fail(s->why, "a Byzantine cell keeps the members 1 to 5; 'coordctl cert "
+                                 "renew --new-key' makes the key for a new machine");
+    if (wish == WISH_OPERATOR && !s->byzantine)
+        return cert_fail(s->why,
+                         "--operator: %s is not of a Byzantine cell; in other cells a member's "
+                         "folder is the operator's",
+                         s->dir);
+    if (wish == WISH_NEW_KEY && !has_pin)
+        return cert_fail(s->why, "--new-key is for a member of a Byzantine cell; the CA keeps "
+                                 "its key, and all others get a new one anyway");
+    if (wish == WISH_OLD_KEYS && !has_pin)
+        return cert_fail(s->why, "--old-keys is for a member of a Byzantine cell");
+    if (wish == WISH_RENEWAL && old != NULL && old->info.byzantine && old->info.revoked)
+        return cert_fail(
+            s->why, "%s was revoked, and a renewal would admit its key again; use --new-key", name);
+    return true;
 }

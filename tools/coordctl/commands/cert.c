@@ -118,18 +118,26 @@ static int pin_members(struct job *j)
     return cert_store_pin(&j->store) ? EXIT_DONE : complain(EXIT_REFUSED, "%s", j->store.why);
 }
 
-static int make_all(struct job *j)
+static int make_cell(struct job *j, const struct member_ids *members)
 {
-    static const struct member_ids five = {.list = {1, 2, 3, 4, 5}, .count = 5};
-    if (j->store.count > 0 || j->store.byzantine)
+    if (j->store.count > 0 || cert_store_is_pinned(&j->store))
         return complain(EXIT_REFUSED,
                         "%s already holds certificates; 'coordctl cert member' adds a member",
                         j->store.dir);
-    bool byzantine = j->store.byzantine = option_is_set(j->a, &option_byzantine);
     int code = issue(j, "ca", 0);
-    if (code == EXIT_DONE)
-        code = issue_members(j, byzantine ? &five : option_ids(j->a, &option_members));
-    return code == EXIT_DONE && byzantine ? pin_members(j) : code;
+    return code == EXIT_DONE ? issue_members(j, members) : code;
+}
+
+static int make_all(struct job *j)
+{
+    return make_cell(j, option_ids(j->a, &option_members));
+}
+
+static int make_five(struct job *j)
+{
+    j->store.byzantine = true;
+    int code = make_cell(j, &(struct member_ids){.list = {1, 2, 3, 4, 5}, .count = 5});
+    return code == EXIT_DONE ? pin_members(j) : code;
 }
 
 static int make_member(struct job *j)
@@ -137,9 +145,8 @@ static int make_member(struct job *j)
     struct member_ids members = {0};
     if (!units_parse_ids(j->name, &members))
         return complain(EXIT_USAGE, "'%.64s' is not a list of distinct member ids", j->name);
-    if (j->store.byzantine)
-        return complain(EXIT_REFUSED, "a Byzantine cell keeps the members 1 to 5; 'coordctl cert "
-                                      "renew --new-key' makes the key for a new machine");
+    if (!cert_store_allows(&j->store, WISH_MEMBER, j->name))
+        return complain(EXIT_REFUSED, "%s", j->store.why);
     return issue_members(j, &members);
 }
 
@@ -155,17 +162,9 @@ static int make_user(struct job *j)
         wrong = "is too long: the limit for an operator is 246 bytes";
     if (wrong != NULL)
         return complain(EXIT_USAGE, "the name '%.64s' %s", j->name, wrong);
-    if (is_operator && !j->store.byzantine)
-        return complain(EXIT_REFUSED,
-                        "--operator: %s is not of a Byzantine cell; in other cells a member's "
-                        "folder is the operator's",
-                        j->store.dir);
+    if (is_operator && !cert_store_allows(&j->store, WISH_OPERATOR, j->name))
+        return complain(EXIT_REFUSED, "%s", j->store.why);
     return issue_first(j, j->name);
-}
-
-static bool is_byzantine_member(const struct job *j)
-{
-    return j->store.byzantine && cert_member_number(j->name, "member-") != 0;
 }
 
 static int visit_issued(struct job *j, enum cert_visit visit, uint32_t *ret_count)
@@ -187,15 +186,12 @@ static int renew(struct job *j)
     uint32_t count;
     bool is_ca = strcmp(j->name, "ca") == 0 && cert_store_find(&j->store, "ca") != NULL;
     bool new_key = option_is_set(j->a, &option_new_key);
-    if (new_key && !is_byzantine_member(j))
-        return complain(EXIT_REFUSED, "--new-key is for a member of a Byzantine cell; the CA keeps "
-                                      "its key, and all others get a new one anyway");
+    if (new_key && !cert_store_allows(&j->store, WISH_NEW_KEY, j->name))
+        return complain(EXIT_REFUSED, "%s", j->store.why);
     int code = is_ca ? EXIT_DONE : visit_issued(j, CERT_COUNT, &count);
     const struct cert_entry *old = cert_store_find(&j->store, j->name); /* as before the renewal */
-    if (code == EXIT_DONE && old != NULL && old->info.byzantine && old->info.revoked && !new_key)
-        return complain(EXIT_REFUSED,
-                        "%s was revoked, and a renewal would admit its key again; use --new-key",
-                        j->name);
+    if (code == EXIT_DONE && !new_key && !cert_store_allows(&j->store, WISH_RENEWAL, j->name))
+        return complain(EXIT_REFUSED, "%s", j->store.why);
     if (code == EXIT_DONE)
         code = issue(j, j->name, option_number(j->a, &option_days));
     if (code == EXIT_DONE && new_key)
@@ -210,8 +206,8 @@ static int revoke_all(struct job *j)
 {
     uint32_t count;
     bool old_keys = option_is_set(j->a, &option_old_keys);
-    if (old_keys && !is_byzantine_member(j))
-        return complain(EXIT_REFUSED, "--old-keys is for a member of a Byzantine cell");
+    if (old_keys && !cert_store_allows(&j->store, WISH_OLD_KEYS, j->name))
+        return complain(EXIT_REFUSED, "%s", j->store.why);
     int code = visit_issued(j, old_keys ? CERT_REVOKE_OLD_KEYS : CERT_REVOKE, &count);
     if (code != EXIT_DONE)
         return code;
@@ -257,10 +253,11 @@ static int show(struct job *j)
 static int open_store(struct job *j, int (*work)(struct job *j))
 {
     const char *dir = j->a->operands[0];
-    bool opened = cert_store_open(&j->store, dir, work == make_all);
+    bool is_new = work == make_all || work == make_five;
+    bool opened = cert_store_open(&j->store, dir, is_new);
     if (!opened)
         text_message("%s", j->store.why);
-    if (work == make_all || work == show || access(j->store.ca, F_OK) == 0 || errno != ENOENT ||
+    if (is_new || work == show || access(j->store.ca, F_OK) == 0 || errno != ENOENT ||
         j->store.ca[0] == '\0')
         return opened ? EXIT_DONE : EXIT_REFUSED;
     return complain(EXIT_REFUSED,
@@ -297,12 +294,13 @@ static int run(struct cell *cell, const struct arguments *a, int (*work)(struct 
 static int certs_new(struct cell *cell, const struct arguments *a)
 {
     bool has_members = option_ids(a, &option_members)->count > 0;
-    if (has_members && option_is_set(a, &option_byzantine))
+    if (!option_is_set(a, &option_byzantine))
+        return has_members ? run(cell, a, make_all)
+                           : complain(EXIT_USAGE, "cert new: --members is missing");
+    if (has_members)
         return complain(EXIT_USAGE,
                         "cert new: a Byzantine cell has the members 1 to 5; omit --members");
-    if (!has_members && !option_is_set(a, &option_byzantine))
-        return complain(EXIT_USAGE, "cert new: --members is missing");
-    return run(cell, a, make_all);
+    return run(cell, a, make_five);
 }
 
 static int certs_user(struct cell *cell, const struct arguments *a)
