@@ -51,14 +51,14 @@ static void test_agreed_status__two_liars_decide_nothing_however_often_they_answ
     CU_ASSERT_FALSE(agreed_status_add(&t, 6, &lie.answer));
     for (uint32_t member = 1; member <= 3; member++) {
         CU_ASSERT_PTR_NULL(agreed_cell(&t));
-        CU_ASSERT_PTR_NULL(agreed_status_address(&t, 2));
+        CU_ASSERT_PTR_NULL(agreed_address(&t, 2));
         CU_ASSERT_EQUAL(agreed_leader(&t), 0);
         CU_ASSERT_FALSE(agreed_liar(&t, 1) || agreed_liar(&t, 5));
         CU_ASSERT(agreed_floor(&t, revision_of) <= 2);
         CU_ASSERT(agreed_status_add(&t, member, word(&truth, false)));
     }
     CU_ASSERT_PTR_EQUAL(agreed_cell(&t), &truth.status);
-    CU_ASSERT_PTR_EQUAL(agreed_status_address(&t, 2), true_text);
+    CU_ASSERT_PTR_EQUAL(agreed_address(&t, 2), true_text);
     CU_ASSERT_EQUAL(agreed_leader(&t), 2);
     CU_ASSERT(agreed_liar(&t, 5) && !agreed_liar(&t, 1));
     CU_ASSERT_EQUAL(agreed_floor(&t, revision_of), 2);

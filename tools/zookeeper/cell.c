@@ -33,21 +33,16 @@ static coord_error execute(struct call *c, coord_client *client, const struct op
 coord_error cell_write(coord_client *client, const struct options *o, Coord__V1__Write *write,
                        bool repeats)
 {
-    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
-    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_WRITE;
-    request.write = write;
-    return execute(&(struct call){.is_async = false}, client, o, &request, repeats);
+    return execute(&(struct call){.is_async = false}, client, o, EXECUTE_OF(WRITE, write, write),
+                   repeats);
 }
 
 coord_error cell_make_tree(coord_client *client, const struct options *o, bool importing)
 {
     Coord__V1__ZooKeeperInit init = COORD__V1__ZOO_KEEPER_INIT__INIT;
-    Coord__V1__Write write = COORD__V1__WRITE__INIT;
     init.path = unconst(o->root);
     init.importing = importing;
-    write.op_case = COORD__V1__WRITE__OP_ZOOKEEPER_INIT;
-    write.zookeeper_init = &init;
-    return cell_write(client, o, &write, !importing);
+    return cell_write(client, o, WRITE_OF(ZOOKEEPER_INIT, zookeeper_init, &init), !importing);
 }
 
 struct look {
@@ -71,15 +66,9 @@ static coord_error look_at(coord_client *client, const struct options *o, const 
                            struct look *ret)
 {
     Coord__V1__GetStat stat = COORD__V1__GET_STAT__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
-    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
     stat.path = unconst(path);
-    read.op_case = COORD__V1__READ__OP_STAT;
-    read.stat = &stat;
-    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
-    request.read = &read;
     *ret = (struct look){.call = {.is_async = false, .take = take_look}};
-    return execute(&ret->call, client, o, &request, true);
+    return execute(&ret->call, client, o, EXECUTE_OF(READ, read, READ_OF(STAT, stat, &stat)), true);
 }
 
 /* The cell refuses such a tree too. This names the outer one, if the principal may see it. */

@@ -243,13 +243,10 @@ static coord_error take_roots(struct call *c, coord_error e)
 
 static coord_error ask_root(struct call *c, coord_error e)
 {
-    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
     Coord__V1__GetRoot get = COORD__V1__GET_ROOT__INIT;
     const struct download *d = c->state;
     get.slot = d->check->file.header.slot;
-    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_ROOT;
-    request.root = &get;
-    return e != COORD_OK ? e : ask_all(c, &request, take_roots);
+    return e != COORD_OK ? e : ask_all(c, EXECUTE_OF(ROOT, root, &get), take_roots);
 }
 
 coord_error download_check_root(struct call *c)

@@ -51,7 +51,7 @@ static void find_consensus(struct consensus *k, const struct coord_client *clien
     k->cell.leader = agreed_leader(t);
     for (uint32_t i = 0; i < JURY_MEMBERS; i++) {
         Coord__V1__MemberInfo *m = k->list[i] = &k->members[i];
-        const char *address = agreed_status_address(t, i + 1);
+        const char *address = agreed_address(t, i + 1);
         *m = (Coord__V1__MemberInfo)COORD__V1__MEMBER_INFO__INIT;
         m->id = i + 1;
         m->role = COORD__V1__MEMBER_INFO__ROLE__VOTER;
@@ -142,7 +142,7 @@ static bool ask_more(struct survey *survey, const struct agreed_status *t)
     const uint64_t key_set = agreed_floor(t, key_set_of);
     uint32_t before = survey->asked.count;
     for (uint32_t id = 1; id <= JURY_MEMBERS; id++) {
-        const char *address = agreed_status_address(t, id);
+        const char *address = agreed_address(t, id);
         if ((t->of[id - 1] == NULL || key_set_of(t->of[id - 1]) < key_set) && address != NULL)
             (void)address_list_add(&survey->asked, address);
     }
@@ -259,7 +259,6 @@ static coord_error suspected(struct call *c, coord_error e)
 static coord_error leader_known(struct call *c, coord_error e)
 {
     Coord__V1__StepDown m = COORD__V1__STEP_DOWN__INIT;
-    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
     const struct survey *survey = c->state;
     const uint32_t leader = survey->named_leader, to = c->flags;
     coord_status_free(unconst(c->result.status));
@@ -273,9 +272,7 @@ static coord_error leader_known(struct call *c, coord_error e)
     if (to != 0 && to != m.to)
         return fail(COORD_ERR_UNSUPPORTED,
                     "the members of a Byzantine cell lead in turn, and member %u is next", m.to);
-    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN;
-    request.step_down = &m;
-    return call_ask_all(c, &request, &survey->asked, 0,
+    return call_ask_all(c, EXECUTE_OF(STEP_DOWN, step_down, &m), &survey->asked, 0,
                         unary_wait_ms(c->deadline_ns, client_patience_ms(c->client)), suspected);
 }
 

@@ -177,7 +177,6 @@ static bool learn_key(struct inquiry *q, const struct agreed_status *t)
 
 static coord_error take_statuses(struct call *c, coord_error e)
 {
-    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
     Coord__V1__GetEvidence get = COORD__V1__GET_EVIDENCE__INIT;
     struct inquiry *q = c->state;
     struct agreed_status t = {0};
@@ -190,9 +189,7 @@ static coord_error take_statuses(struct call *c, coord_error e)
         return fail(COORD_ERR_UNAVAILABLE, "no three members name the same key of member %u",
                     q->member);
     get.member = q->member;
-    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_EVIDENCE;
-    request.evidence = &get;
-    return ask_all(c, &request, take_proofs);
+    return ask_all(c, EXECUTE_OF(EVIDENCE, evidence, &get), take_proofs);
 }
 
 static coord_error inquire(struct call *c, coord_client *client, uint32_t member,

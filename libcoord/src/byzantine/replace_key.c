@@ -87,13 +87,10 @@ static coord_error requested(struct call *c, coord_error e)
 static coord_error send_request(struct call *c, uint64_t key_set, uint64_t incarnation)
 {
     struct replacement *r = c->state;
-    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
     r->request.term = key_set;
     r->request.incarnation = incarnation;
     r->sent = true;
-    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_REPLACE_KEY;
-    request.replace_key = &r->request;
-    return ask_all(c, &request, requested);
+    return ask_all(c, EXECUTE_OF(REPLACE_KEY, replace_key, &r->request), requested);
 }
 
 /* ---- what the members say ---- */
@@ -124,7 +121,7 @@ static coord_member_list *list_of(const struct replacement *r, const struct agre
     status cell = COORD__V1__MEMBER_STATUS__INIT;
     const uint64_t key_set = agreed_floor(t, key_set_of);
     for (uint32_t i = 0; i < JURY_MEMBERS; i++) {
-        const char *address = agreed_status_address(t, i + 1);
+        const char *address = agreed_address(t, i + 1);
         pointers[i] = &members[i];
         members[i] = (Coord__V1__MemberInfo)COORD__V1__MEMBER_INFO__INIT;
         members[i].id = i + 1;
@@ -151,7 +148,7 @@ static coord_error invite(struct call *c, const struct agreed_status *t)
     char text[JOIN_TOKEN_TEXT_BYTES];
     CHECK(hex_decode(c->client->cell, token.cell, sizeof token.cell));
     for (uint32_t id = 1; id <= JURY_MEMBERS; id++) {
-        const char *address = id == token.id ? r->address : agreed_status_address(t, id);
+        const char *address = id == token.id ? r->address : agreed_address(t, id);
         if (address == NULL)
             return try_again(c, "no three members agree on the members' addresses");
         (void)snprintf(token.addresses[token.addresses_count++], JOIN_TOKEN_ADDRESS_BYTES, "%s",
@@ -168,7 +165,7 @@ static coord_error invite(struct call *c, const struct agreed_status *t)
 static coord_error conclude(struct call *c, const struct agreed_status *t)
 {
     const struct replacement *r = c->state;
-    const char *address = agreed_status_address(t, r->request.member);
+    const char *address = agreed_address(t, r->request.member);
     if (address == NULL)
         return try_again(c, "no three members agree on the member's address");
     if (agreed_floor(t, key_set_of) == 1 || strcmp(address, r->address) != 0)
@@ -185,8 +182,8 @@ static bool ask_more(struct replacement *r, const struct agreed_status *t)
 {
     uint32_t before = r->asked.count;
     for (uint32_t id = 1; id <= JURY_MEMBERS; id++)
-        if (t->of[id - 1] == NULL && agreed_status_address(t, id) != NULL)
-            (void)address_list_add(&r->asked, agreed_status_address(t, id));
+        if (t->of[id - 1] == NULL && agreed_address(t, id) != NULL)
+            (void)address_list_add(&r->asked, agreed_address(t, id));
     return r->asked.count > before;
 }
 
@@ -209,7 +206,7 @@ static coord_error heard(struct call *c, coord_error e)
     if (admitted >= AGREED_QUORUM)
         return conclude(c, &t);
     for (uint32_t id = 1; id <= JURY_MEMBERS; id++) {
-        const char *taken = id != r->request.member ? agreed_status_address(&t, id) : NULL;
+        const char *taken = id != r->request.member ? agreed_address(&t, id) : NULL;
         if (taken != NULL && strcmp(taken, r->address) == 0)
             return fail(COORD_ERR_INVALID, "%.200s is the address of member %u", taken, id);
     }

@@ -55,7 +55,7 @@ static void learn_addresses(const struct status_poll *r)
     pthread_mutex_lock(&c->mutex);
     c->endpoints->count = c->given_count;
     for (uint32_t member = 1; member <= JURY_MEMBERS; member++) {
-        const char *address = agreed_status_address(&r->agreed, member);
+        const char *address = agreed_address(&r->agreed, member);
         if ((r->given_members >> member & 1) == 0 && address != NULL &&
             address_parse_endpoint(address, &parsed))
             (void)address_list_add(c->endpoints, address);

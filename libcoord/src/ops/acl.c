@@ -17,7 +17,6 @@ static coord_error set(struct call *c, coord_session *session, const char *path,
 {
     Coord__V1__AclEntry items[COORD_ACL_ENTRIES_MAX], *pointers[COORD_ACL_ENTRIES_MAX];
     Coord__V1__Acl m = COORD__V1__ACL__INIT;
-    Coord__V1__Write write = COORD__V1__WRITE__INIT;
     coord_error e = call_begin_path(c, session, path, deadline_ms);
     if (e != COORD_OK)
         return e;
@@ -40,10 +39,8 @@ static coord_error set(struct call *c, coord_session *session, const char *path,
     m.entries = pointers;
     m.n_entries = count;
     m.revision = if_revision;
-    write.op_case = COORD__V1__WRITE__OP_SET_ACL;
-    write.set_acl = &m;
     c->in_order = c->is_async;
-    return call_write(c, &write, NULL);
+    return call_write(c, WRITE_OF(SET_ACL, set_acl, &m), NULL);
 }
 
 coord_error coord_acl_set(coord_session *session, const char *path, const coord_acl_entry *entries,
@@ -97,7 +94,6 @@ static coord_error get(struct call *c, coord_session *session, const char *path,
                        bool subtree, int64_t deadline_ms)
 {
     Coord__V1__GetAcl m = COORD__V1__GET_ACL__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
     coord_error e = call_begin_path(c, session, path, deadline_ms);
     if (e == COORD_OK && who != NULL) {
         e = check_who(who);
@@ -105,9 +101,7 @@ static coord_error get(struct call *c, coord_session *session, const char *path,
     }
     m.path = c->path;
     m.subtree = subtree;
-    read.op_case = COORD__V1__READ__OP_ACL;
-    read.acl = &m;
-    return e == COORD_OK ? call_read(c, &read, take_listing) : e;
+    return e == COORD_OK ? call_read(c, READ_OF(ACL, acl, &m), take_listing) : e;
 }
 
 coord_error coord_acl_get(coord_session *session, const char *path, const char *who,

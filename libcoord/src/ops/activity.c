@@ -82,15 +82,10 @@ static coord_error ask(struct call *c, coord_client *client, int64_t deadline_ms
         e = op_unless(client_kind(client)->no_activity);
     if (e != COORD_OK)
         return e;
-    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
     Coord__V1__GetStatus status = COORD__V1__GET_STATUS__INIT;
     status.activity = true;
-    read.op_case = COORD__V1__READ__OP_STATUS;
-    read.status = &status;
-    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
-    request.read = &read;
-    return call_ask_first(c, &request, (struct unary_search){.refuses = refuses}, answered);
+    return call_ask_first(c, EXECUTE_OF(READ, read, READ_OF(STATUS, status, &status)),
+                          (struct unary_search){.refuses = refuses}, answered);
 }
 
 coord_error coord_activity_get(coord_client *client, int64_t deadline_ms,

@@ -142,7 +142,6 @@ static coord_error ask_leader(struct call *c)
     if (d->current == d->sources_count)
         return fail(COORD_ERR_TIMEOUT,
                     "no leader confirmed the current revision; only a stale backup is possible");
-    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
     Coord__V1__Read read = COORD__V1__READ__INIT;
     Coord__V1__GetStat stat = COORD__V1__GET_STAT__INIT;
     char root[] = "/";
@@ -150,9 +149,7 @@ static coord_error ask_leader(struct call *c)
     read.freshness = COORD__V1__FRESHNESS__QUORUM;
     read.op_case = COORD__V1__READ__OP_STAT;
     read.stat = &stat;
-    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
-    request.read = &read;
-    return ask(c, &request, download_survey_wait_ms(c), leader_answered);
+    return ask(c, EXECUTE_OF(READ, read, &read), download_survey_wait_ms(c), leader_answered);
 }
 
 /* Servers from before a restore may still run. False if this status is from one of them. */
@@ -246,12 +243,9 @@ static coord_error source_ended(struct call *c, coord_error e)
 static coord_error send_request(struct call *c, bool close, call_step *next)
 {
     struct download *d = c->state;
-    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
     d->request.offset = d->seal.bytes;
     d->request.close = close;
-    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_BACKUP;
-    request.backup = &d->request;
-    return ask(c, &request, close ? CLOSE_MS : d->wait_ms, next);
+    return ask(c, EXECUTE_OF(BACKUP, backup, &d->request), close ? CLOSE_MS : d->wait_ms, next);
 }
 
 /* `why` is given for ERR_UNAVAILABLE. */

@@ -66,7 +66,6 @@ static call_step asked;
 static coord_error ask(struct call *c)
 {
     static Coord__V1__ListCells cells = COORD__V1__LIST_CELLS__INIT;
-    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
     struct census *census = c->state;
     bool of_old = census->first == census->asked.count;
     const struct address_list *list = of_old ? &census->old : &census->asked;
@@ -75,10 +74,8 @@ static coord_error ask(struct call *c)
         return census->listing->count > 0 ? COORD_OK
                                           : fail(COORD_ERR_UNAVAILABLE, "%s", census->why);
     census->asks_old = of_old;
-    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_CELLS;
-    request.cells = &cells;
-    return call_ask_all(c, of_old ? unary_any_status_request() : &request, list, first,
-                        unary_wait_ms(c->deadline_ns, census->wait_ms), asked);
+    return call_ask_all(c, of_old ? unary_any_status_request() : EXECUTE_OF(CELLS, cells, &cells),
+                        list, first, unary_wait_ms(c->deadline_ns, census->wait_ms), asked);
 }
 
 static coord_error asked(struct call *c, coord_error e)

@@ -41,13 +41,10 @@ static coord_error listed(struct call *c, coord_error e)
 coord_error op_children(struct call *c)
 {
     Coord__V1__List m = COORD__V1__LIST__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
     m.path = c->path;
     m.contents = true;
-    read.op_case = COORD__V1__READ__OP_LIST;
-    read.list = &m;
     call_then(c, listed);
-    return call_read(c, &read, take_children);
+    return call_read(c, READ_OF(LIST, list, &m), take_children);
 }
 
 static coord_error get(struct call *c, coord_session *session, const char *path,

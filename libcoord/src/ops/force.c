@@ -89,12 +89,9 @@ static coord_error kill_session(struct call *c, coord_session *session, uint64_t
     if (id == 0)
         return fail(COORD_ERR_INVALID, "id: must not be 0");
     Coord__V1__KillSession m = COORD__V1__KILL_SESSION__INIT;
-    Coord__V1__Write write = COORD__V1__WRITE__INIT;
     m.session = id;
-    write.op_case = COORD__V1__WRITE__OP_KILL_SESSION;
-    write.kill_session = &m;
     c->in_order = c->is_async;
-    return call_write(c, &write, NULL);
+    return call_write(c, WRITE_OF(KILL_SESSION, kill_session, &m), NULL);
 }
 
 coord_error coord_session_kill(coord_session *session, uint64_t id, int64_t deadline_ms)

@@ -31,7 +31,6 @@ static coord_error ask(struct call *c, coord_session *session, const char *path,
                        const coord_history_page *after, int64_t deadline_ms)
 {
     Coord__V1__GetHistory m = COORD__V1__GET_HISTORY__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
     coord_error e = call_begin(c, session, deadline_ms);
     if (e == COORD_OK)
         e = path_take(c->client, "path", path, &c->path);
@@ -43,9 +42,7 @@ static coord_error ask(struct call *c, coord_session *session, const char *path,
         m.after_revision = after->last_revision;
         m.after_index = after->last_index;
     }
-    read.op_case = COORD__V1__READ__OP_HISTORY;
-    read.history = &m;
-    return call_read(c, &read, take_page);
+    return call_read(c, READ_OF(HISTORY, history, &m), take_page);
 }
 
 coord_error coord_history(coord_session *session, const char *path, bool subtree,

@@ -119,13 +119,10 @@ static coord_error release(struct call *c, coord_session *session, const char *s
                            int64_t deadline_ms)
 {
     Coord__V1__ReleaseKept m = COORD__V1__RELEASE_KEPT__INIT;
-    Coord__V1__Write write = COORD__V1__WRITE__INIT;
     coord_error e = begin_kept(c, session, sequencer, deadline_ms);
     m.path = c->path;
     m.sequencer = unconst(sequencer);
-    write.op_case = COORD__V1__WRITE__OP_RELEASE_KEPT;
-    write.release_kept = &m;
-    return e == COORD_OK ? call_write(c, &write, NULL) : e;
+    return e == COORD_OK ? call_write(c, WRITE_OF(RELEASE_KEPT, release_kept, &m), NULL) : e;
 }
 
 coord_error coord_kept_release(coord_session *session, const char *sequencer, int64_t deadline_ms)

@@ -48,14 +48,11 @@ static coord_error read_page(struct call *c, const char *path, const char *after
     if (e != COORD_OK)
         return e;
     Coord__V1__List m = COORD__V1__LIST__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
     m.path = c->path;
     if (after != NULL)
         m.after = unconst(after);
     m.limit = limit;
-    read.op_case = COORD__V1__READ__OP_LIST;
-    read.list = &m;
-    return op_read(c, &read, freshness, take_children);
+    return op_read(c, READ_OF(LIST, list, &m), freshness, take_children);
 }
 
 static coord_error list(struct call *c, coord_session *session, const char *path, const char *after,
@@ -213,15 +210,12 @@ static coord_error list_locks(struct call *c, coord_session *session, const char
     if (e != COORD_OK)
         return e;
     Coord__V1__ListLocks m = COORD__V1__LIST_LOCKS__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
     m.path = c->path;
     if (behind != NULL)
         m.after = behind;
     m.limit = limit;
-    read.op_case = COORD__V1__READ__OP_LOCKS;
-    read.locks = &m;
     c->state = behind;
-    return call_read(c, &read, take_locks);
+    return call_read(c, READ_OF(LOCKS, locks, &m), take_locks);
 }
 
 coord_error coord_locks(coord_session *session, const char *path, const char *after, uint32_t limit,
@@ -308,12 +302,9 @@ static coord_error list_sessions(struct call *c, coord_session *session, uint64_
     if (e != COORD_OK)
         return e;
     Coord__V1__ListSessions m = COORD__V1__LIST_SESSIONS__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
     m.after = after;
     m.limit = limit;
-    read.op_case = COORD__V1__READ__OP_SESSIONS;
-    read.sessions = &m;
-    return call_read(c, &read, take_sessions);
+    return call_read(c, READ_OF(SESSIONS, sessions, &m), take_sessions);
 }
 
 coord_error coord_sessions(coord_session *session, uint64_t after, uint32_t limit,
@@ -361,16 +352,13 @@ static coord_error probe_session(struct call *c, coord_session *session, uint64_
     if (id == 0)
         return fail(COORD_ERR_INVALID, "id: must not be 0");
     Coord__V1__ListSessions m = COORD__V1__LIST_SESSIONS__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
     struct probe *p = call_state(c, sizeof *p);
     p->id = id;
     m.after = id - 1;
     m.limit = 1;
     m.probes = true;
-    read.op_case = COORD__V1__READ__OP_SESSIONS;
-    read.sessions = &m;
     call_then(c, probed);
-    return call_read(c, &read, take_probe);
+    return call_read(c, READ_OF(SESSIONS, sessions, &m), take_probe);
 }
 
 coord_error coord_session_exists(coord_session *session, uint64_t id, int64_t deadline_ms)

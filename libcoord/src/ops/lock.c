@@ -172,11 +172,8 @@ static coord_error check(struct call *c, coord_session *session, const char *seq
     if (e != COORD_OK)
         return e;
     Coord__V1__CheckSequencer m = COORD__V1__CHECK_SEQUENCER__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
     m.sequencer = (char *)(uintptr_t)sequencer;
-    read.op_case = COORD__V1__READ__OP_CHECK;
-    read.check = &m;
-    return call_read(c, &read, NULL);
+    return call_read(c, READ_OF(CHECK, check, &m), NULL);
 }
 
 coord_error coord_check_sequencer(coord_session *session, const char *sequencer,

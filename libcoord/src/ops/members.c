@@ -283,11 +283,9 @@ static coord_error probed(struct call *c, coord_error e)
                         "program; upgrade it, then run `coordctl level raise`",
                         a->member->id);
     }
-    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
-    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_ADMIN;
-    request.admin = &q->admin;
     q->sent = true;
-    return call_ask_first(c, &request, (struct unary_search){.refuses = is_no_verdict}, requested);
+    return call_ask_first(c, EXECUTE_OF(ADMIN, admin, &q->admin),
+                          (struct unary_search){.refuses = is_no_verdict}, requested);
 }
 
 static coord_error probe(struct call *c, coord_error e)

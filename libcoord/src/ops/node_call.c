@@ -100,12 +100,9 @@ coord_error op_get(struct call *c, coord_freshness freshness)
     if (freshness == COORD_CACHED)
         return op_cached(c, take_content);
     Coord__V1__Get m = COORD__V1__GET__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
     m.path = op_path(c);
     m.instance = c->node != NULL ? c->node->instance : 0;
-    read.op_case = COORD__V1__READ__OP_GET;
-    read.get = &m;
-    return op_read(c, &read, freshness, take_content);
+    return op_read(c, READ_OF(GET, get, &m), freshness, take_content);
 }
 
 coord_error op_stat(struct call *c, coord_freshness freshness)
@@ -113,24 +110,18 @@ coord_error op_stat(struct call *c, coord_freshness freshness)
     if (freshness == COORD_CACHED)
         return op_cached(c, take_stat);
     Coord__V1__GetStat m = COORD__V1__GET_STAT__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
     m.path = op_path(c);
     m.instance = c->node != NULL ? c->node->instance : 0;
-    read.op_case = COORD__V1__READ__OP_STAT;
-    read.stat = &m;
-    return op_read(c, &read, freshness, take_stat);
+    return op_read(c, READ_OF(STAT, stat, &m), freshness, take_stat);
 }
 
 coord_error op_first_lock(struct call *c, uint64_t session, call_take *take)
 {
     Coord__V1__ListLocks m = COORD__V1__LIST_LOCKS__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
     m.path = op_path(c);
     m.session = session;
     m.limit = 1;
-    read.op_case = COORD__V1__READ__OP_LOCKS;
-    read.locks = &m;
-    return call_read(c, &read, take);
+    return call_read(c, READ_OF(LOCKS, locks, &m), take);
 }
 
 /* ---- writing ---- */
@@ -180,15 +171,12 @@ coord_error op_put(struct call *c, struct slice content, const coord_write_optio
 {
     Coord__V1__Condition condition = condition_of(o);
     Coord__V1__Put m = COORD__V1__PUT__INIT;
-    Coord__V1__Write write = COORD__V1__WRITE__INIT;
     m.path = op_path(c);
     m.content = message_data(content);
     m.create = (o->flags & COORD_CREATE) != 0;
     m.parents = (o->flags & COORD_PARENTS) != 0;
     m.condition = unless_empty(&condition);
-    write.op_case = COORD__V1__WRITE__OP_PUT;
-    write.put = &m;
-    return call_write(c, &write, take_any_stat);
+    return call_write(c, WRITE_OF(PUT, put, &m), take_any_stat);
 }
 
 static bool take_name(struct call *c, const Coord__V1__Answer *answer)
@@ -202,27 +190,21 @@ static bool take_name(struct call *c, const Coord__V1__Answer *answer)
 coord_error op_create(struct call *c, struct slice content, const coord_write_options *o)
 {
     Coord__V1__Create m = COORD__V1__CREATE__INIT;
-    Coord__V1__Write write = COORD__V1__WRITE__INIT;
     m.path = op_path(c);
     m.content = message_data(content);
     m.ephemeral = (o->flags & COORD_EPHEMERAL) != 0;
     m.parents = (o->flags & COORD_PARENTS) != 0;
     m.sequential = (o->flags & COORD_SEQUENTIAL) != 0;
     m.sequencer = sequencer_of(o);
-    write.op_case = COORD__V1__WRITE__OP_CREATE;
-    write.create = &m;
-    return call_write(c, &write, m.sequential ? take_name : take_any_stat);
+    return call_write(c, WRITE_OF(CREATE, create, &m), m.sequential ? take_name : take_any_stat);
 }
 
 coord_error op_delete(struct call *c, const coord_write_options *o, uint64_t handle)
 {
     Coord__V1__Condition condition = condition_of(o);
     Coord__V1__Delete m = COORD__V1__DELETE__INIT;
-    Coord__V1__Write write = COORD__V1__WRITE__INIT;
     m.path = op_path(c);
     m.condition = unless_empty(&condition);
     m.handle = handle;
-    write.op_case = COORD__V1__WRITE__OP_DELETE;
-    write.delete_ = &m;
-    return call_write(c, &write, NULL);
+    return call_write(c, WRITE_OF(DELETE, delete_, &m), NULL);
 }

@@ -6,6 +6,17 @@
 #include "libcoord/src/api/call.h"
 #include "libcoord/src/api/options.h"
 
+/* A message that holds only `body`, as its `field`. It lasts until the end of the block. */
+#define ENVELOPE(Type, type, ...) \
+    (&(Coord__V1__##Type){PROTOBUF_C_MESSAGE_INIT(&coord__v1__##type##__descriptor), __VA_ARGS__})
+#define READ_OF(CASE, field, body) \
+    ENVELOPE(Read, read, .op_case = COORD__V1__READ__OP_##CASE, .field = (body))
+#define WRITE_OF(CASE, field, body) \
+    ENVELOPE(Write, write, .op_case = COORD__V1__WRITE__OP_##CASE, .field = (body))
+#define EXECUTE_OF(CASE, field, body)         \
+    ENVELOPE(ExecuteRequest, execute_request, \
+             .request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_##CASE, .field = (body))
+
 /* ---- nodes (node_call.c) ---- */
 
 call_take take_stat;     /* the answer must have a stat */

@@ -28,7 +28,6 @@ static coord_error set(struct call *c, coord_session *session, const char *path,
 {
     Coord__V1__QuotaLimit items[LIMITS_MAX], *pointers[LIMITS_MAX];
     Coord__V1__Quota m = COORD__V1__QUOTA__INIT;
-    Coord__V1__Write write = COORD__V1__WRITE__INIT;
     coord_error e = call_begin(c, session, deadline_ms);
     if (e == COORD_OK)
         e = take_subject(c, path, who, &m.path, &m.who);
@@ -46,10 +45,8 @@ static coord_error set(struct call *c, coord_session *session, const char *path,
     }
     m.limits = pointers;
     m.n_limits = count;
-    write.op_case = COORD__V1__WRITE__OP_SET_QUOTA;
-    write.set_quota = &m;
     c->in_order = c->is_async;
-    return call_write(c, &write, NULL);
+    return call_write(c, WRITE_OF(SET_QUOTA, set_quota, &m), NULL);
 }
 
 coord_error coord_quota_set(coord_session *session, const char *path, const char *who,
@@ -119,13 +116,10 @@ static coord_error list(struct call *c, coord_session *session, const char *path
                         int64_t deadline_ms)
 {
     Coord__V1__GetQuotas m = COORD__V1__GET_QUOTAS__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
     coord_error e = call_begin(c, session, deadline_ms);
     if (e == COORD_OK)
         e = take_subject(c, path, who, &m.path, &m.who);
-    read.op_case = COORD__V1__READ__OP_QUOTA;
-    read.quota = &m;
-    return e == COORD_OK ? call_read(c, &read, take_listing) : e;
+    return e == COORD_OK ? call_read(c, READ_OF(QUOTA, quota, &m), take_listing) : e;
 }
 
 coord_error coord_quotas(coord_session *session, const char *path, const char *who,

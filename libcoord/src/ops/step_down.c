@@ -131,16 +131,13 @@ static coord_error leader_found(struct call *c, const Coord__V1__MemberStatus *s
     if (h->hand_overs_count == HAND_OVERS_MAX)
         return fail(COORD_ERR_UNAVAILABLE, "member %u stepped down, but was elected again", leader);
     Coord__V1__StepDown m = COORD__V1__STEP_DOWN__INIT;
-    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
     /* Either the refuser or this member led when the call began. */
     m.to = h->to == 0 && h->refuser != 0 && leader != h->refuser ? third_voter(status, h->refuser)
                                                                  : h->to;
-    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN;
-    request.step_down = &m;
     h->repeated = h->asked != 0 && !h->confirmed;
     h->confirmed = false;
     h->asked = leader;
-    return ask(c, &request, requested);
+    return ask(c, EXECUTE_OF(STEP_DOWN, step_down, &m), requested);
 }
 
 static const char *leader_named_by(const Coord__V1__MemberStatus *m)

@@ -301,16 +301,13 @@ static coord_error commit(struct call *c, coord_txn *t, int64_t deadline_ms)
     for (size_t i = 0; i < t->changes_count; i++)
         changes[i] = &t->changes[i]->change;
     Coord__V1__Transaction m = COORD__V1__TRANSACTION__INIT;
-    Coord__V1__Write write = COORD__V1__WRITE__INIT;
     m.checks = checks;
     m.n_checks = t->checks_count;
     m.changes = changes;
     m.n_changes = t->changes_count;
-    write.op_case = COORD__V1__WRITE__OP_TRANSACTION;
-    write.transaction = &m;
     c->in_order = c->is_async;
     c->takes_refusals = true;
-    return call_write(c, &write, take_done);
+    return call_write(c, WRITE_OF(TRANSACTION, transaction, &m), take_done);
 }
 
 coord_error coord_txn_commit(coord_txn *txn, int64_t deadline_ms, coord_txn_result **ret_result)

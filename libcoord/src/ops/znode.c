@@ -39,7 +39,6 @@ static coord_error ask(struct call *c, coord_session *session, const char *path,
                        const coord_read_options *options, int64_t deadline_ms)
 {
     Coord__V1__GetStat m = COORD__V1__GET_STAT__INIT;
-    Coord__V1__Read read = COORD__V1__READ__INIT;
     coord_freshness freshness = COORD_LEASE;
     coord_error e = call_begin(c, session, deadline_ms);
     if (e == COORD_OK)
@@ -49,10 +48,8 @@ static coord_error ask(struct call *c, coord_session *session, const char *path,
     if (e != COORD_OK)
         return e;
     m.path = c->path;
-    read.op_case = COORD__V1__READ__OP_STAT;
-    read.stat = &m;
     call_then(c, answered);
-    return op_read(c, &read, freshness, take_znode);
+    return op_read(c, READ_OF(STAT, stat, &m), freshness, take_znode);
 }
 
 coord_error coord_znode_get(coord_session *session, const char *path,

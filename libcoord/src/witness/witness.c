@@ -186,15 +186,13 @@ static bool await_orphans(const struct watcher *w)
 
 static coord_error report_once(struct watcher *w, coord_client *client, int64_t deadline_ms)
 {
-    Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;
     Coord__V1__ReportDeath death = COORD__V1__REPORT_DEATH__INIT;
     death.session = w->brief.session;
     death.secret = (ProtobufCBinaryData){sizeof w->brief.secret, w->brief.secret};
-    request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_DEATH;
-    request.death = &death;
     struct call c = {.is_async = false};
     coord_error e = call_begin_client(&c, client, deadline_ms);
-    return call_run(&c, e != COORD_OK ? e : op_ask_leader(&c, &request, false));
+    return call_run(&c,
+                    e != COORD_OK ? e : op_ask_leader(&c, EXECUTE_OF(DEATH, death, &death), false));
 }
 
 /* Until the session is gone, since the leader may die before the expiry is chosen. */

@@ -80,7 +80,7 @@ static bool backs_address(const status *one, const status *other, uint32_t membe
     return a != NULL && b != NULL && strcmp(a, b) == 0;
 }
 
-const char *agreed_status_address(const struct agreed_status *t, uint32_t member)
+const char *agreed_address(const struct agreed_status *t, uint32_t member)
 {
     const status *m = backed(t, backs_address, member);
     return m != NULL ? address_in(m, member) : NULL;

@@ -23,7 +23,7 @@ bool agreed_same_cell(const Coord__V1__MemberStatus *a, const Coord__V1__MemberS
 /* A status whose cell id, name and epoch three share; or NULL. Its other fields may be lies. */
 const Coord__V1__MemberStatus *agreed_cell(const struct agreed_status *t);
 /* NULL, 0 or false unless three agree. */
-const char *agreed_status_address(const struct agreed_status *t, uint32_t member);
+const char *agreed_address(const struct agreed_status *t, uint32_t member);
 uint32_t agreed_leader(const struct agreed_status *t);
 bool agreed_liar(const struct agreed_status *t, uint32_t member);
 
