@@ -15,6 +15,7 @@ struct process {
     pid_t pid, group, session; /* in our namespace */
     uint64_t start_ticks;      /* since boot; 0 if /proc hides it */
     bool is_dead;              /* all its threads have ended */
+    bool is_guardian;          /* set by descendants_find */
 };
 
 struct census {

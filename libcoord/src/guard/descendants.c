@@ -7,6 +7,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "libcoord/src/guard/process.h"
+
 static bool has_children(void)
 {
     siginfo_t info;
@@ -26,7 +28,7 @@ void descendants_find(struct descendants *d, pid_t session, pid_t spared_group, 
         census_add_matching(c, getsid, session);
     size_t kept = 0;
     for (size_t i = 0; census_at(c, i) != NULL; i++) {
-        const struct process p = *census_at(c, i);
+        struct process p = *census_at(c, i);
         bool is_child = p.listed_parent == c->self.listed;
         if (p.pid == c->self.pid || p.group == spared_group || (p.is_dead && !is_child))
             continue;
@@ -34,6 +36,9 @@ void descendants_find(struct descendants *d, pid_t session, pid_t spared_group, 
             if (is_child && is_ending)
                 kill(p.pid, SIGCONT);
             d->are_dead &= !is_child;
+            p.is_guardian = true;
+            if (getsid(pid_at_depth(p.listed_parent, c->depth)) == session) /* not a daemon's */
+                *census_at(c, kept++) = p;
             continue;
         }
         if (p.session == session)
@@ -50,7 +55,7 @@ void descendants_signal(const struct descendants *d, int number, pid_t skipped)
 {
     const struct process *p;
     for (size_t i = 0; (p = census_at(&d->census, i)) != NULL; i++) {
-        if (p->group == skipped || p->pid == skipped)
+        if (p->is_guardian || p->group == skipped || p->pid == skipped)
             continue;
         if (number == SIGKILL && descendant_owns_group(p))
             kill(-p->group, number);

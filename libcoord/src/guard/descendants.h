@@ -10,15 +10,15 @@
 #include "libcoord/src/guard/census.h"
 
 struct descendants {
-    struct census census; /* parents first, without nested guardians */
-    bool are_dead;        /* with nested guardians; false while that is uncertain */
+    struct census census; /* parents first, without the commands of nested guardians */
+    bool are_dead;        /* false while that is uncertain */
 };
 
 /* For a subreaper that reaps its children between calls. census_release follows.
  * `spared_group` is left out with its descendants; -1: none. With `is_ending`, stopped nested
  * guardians are continued. */
 void descendants_find(struct descendants *d, pid_t session, pid_t spared_group, bool is_ending);
-/* Signals all but the process and the group `skipped`; -1: all. */
+/* Signals all but nested guardians, and the process and the group `skipped`; -1: none. */
 void descendants_signal(const struct descendants *d, int number, pid_t skipped);
 /* Whether its whole group may be killed. On a terminal it could have joined a stranger's. */
 bool descendant_owns_group(const struct process *p);

@@ -38,7 +38,7 @@ static struct group_tie *tie_for(struct group_ties *ties, pid_t group)
 
 /* When we die, the kernel closes one end of the pipe, and signals the owner of the other. The
  * owner is the group itself, never a later one with its number. */
-bool group_dies_with_us(struct group_ties *ties, pid_t group)
+bool group_tie_to_us(struct group_ties *ties, pid_t group, int signal_number)
 {
     struct group_tie *t = tie_for(ties, group);
     if (t == NULL)
@@ -47,7 +47,8 @@ bool group_dies_with_us(struct group_ties *ties, pid_t group)
     bool ok = true;
     for (int i = 0; ok && i < 2; i++)
         ok = fcntl(t->ends[i], F_SETOWN, -group) == 0 &&
-             fcntl(t->ends[i], F_SETSIG, SIGKILL) == 0 && fcntl(t->ends[i], F_SETFL, O_ASYNC) == 0;
+             fcntl(t->ends[i], F_SETSIG, signal_number) == 0 &&
+             fcntl(t->ends[i], F_SETFL, O_ASYNC) == 0;
     return ok;
 }
 

@@ -20,9 +20,9 @@ struct group_ties {
     } list[GROUP_TIES_MAX];
     size_t count;
 };
-/* Makes the kernel kill the group when this process ends, which must not fork afterwards. A
+/* Makes the kernel signal the group when this process ends, which must not fork afterwards. A
  * parent-death signal reaches one process only, and is lost if another of its threads calls exec.
  * False if the system refuses. */
-bool group_dies_with_us(struct group_ties *ties, pid_t group);
+bool group_tie_to_us(struct group_ties *ties, pid_t group, int signal_number);
 
 #endif

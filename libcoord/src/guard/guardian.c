@@ -90,7 +90,8 @@ static void ask_all_to_end(const struct guardian *g)
     census_release(&d.census);
 }
 
-/* So the kernel ends them even if the holder and its witness are killed with us. */
+/* So the kernel ends them even if the holder and its witness are killed with us. A nested
+ * guardian is continued instead, and ends its own command. */
 static void tie_new_groups(struct guardian *g, int64_t now)
 {
     struct descendants d;
@@ -98,7 +99,7 @@ static void tie_new_groups(struct guardian *g, int64_t now)
     descendants_find(&d, getsid(0), -1, false);
     for (size_t i = 0; (p = census_at(&d.census, i)) != NULL; i++)
         if (p->group != g->child && descendant_owns_group(p))
-            (void)group_dies_with_us(&g->ties, p->group);
+            (void)group_tie_to_us(&g->ties, p->group, p->is_guardian ? SIGCONT : SIGKILL);
     census_release(&d.census);
     g->tie_ms = (int)ns_min(2 * (int64_t)g->tie_ms, TIE_MS_MAX);
     g->tie_ns = now + ms_to_ns(g->tie_ms / 2); /* an order may save us the next wake-up */
@@ -317,7 +318,7 @@ _Noreturn static void run(char **argv)
     if (g.child < 0)
         guardian_fail(-g.child);
     say(g.child); /* first: if we are killed, the holder ends the rest of its group */
-    (void)group_dies_with_us(&g.ties, g.child); /* otherwise the parent-death signal has to do */
+    (void)group_tie_to_us(&g.ties, g.child, SIGKILL); /* else the parent-death signal has to do */
     if (may_start(&g))
         child_go(go);
     while (go_on(&g)) {

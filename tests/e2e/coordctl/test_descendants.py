@@ -104,8 +104,9 @@ class Commands(WithWork):
             os.kill(self.guardian, signal.SIGKILL)
             cell.until(lambda: not cell.is_alive(self.work), 5, "the work is dead")
 
-    def test_the_kernel_stands_in_for_all_three(self):
-        self.begin("echo pid $$; read; " + UNDER_TIMEOUT, (*SHORT, "--no-witness"))
+    def begin_seen(self, script):
+        """Returns once the guardian has tied one more group."""
+        self.begin("echo pid $$; read; " + script, (*SHORT, "--no-witness"))
 
         def tied_ends():
             return cell.run(["sh", "-c", f"cat /proc/{self.guardian}/fdinfo/*"]).stdout.count("flags:\t0202")
@@ -113,6 +114,17 @@ class Commands(WithWork):
         self.tell(self.holder, "")
         self.adopt(self.holder.line(1))
         cell.until(lambda: tied_ends() == before + 2, 5, "the guardian has seen the group")
+
+    def test_the_kernel_continues_a_stopped_nested_guardian(self):
+        self.begin_seen(f"exec {cell.COORDCTL} lock --ttl 60s /stopped -- {WORK}")
+        nested, = children(self.work)
+        for pid in self.adopt(f"pid {nested}"), self.holder.process.pid:
+            pause(pid)
+        os.kill(self.guardian, signal.SIGKILL)
+        self.assert_next_is_alone()
+
+    def test_the_kernel_stands_in_for_all_three(self):
+        self.begin_seen(UNDER_TIMEOUT)
         self.holder.signal(signal.SIGSTOP)
         os.kill(self.guardian, signal.SIGKILL)
         self.assert_next_is_alone()
