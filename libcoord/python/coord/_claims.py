@@ -227,7 +227,8 @@ class Claim:
             await wait(call, self.connection.settings.timeout)
             result, error = call.result, call.error()
             if error is not None or result is None:
-                raise error or errors.MaybeApplied("the cell did not answer in time; the lock is released")
+                raise error or errors.MaybeApplied("the cell did not answer in time; the lock is "
+                                                   "released if it does before close()")
             self.check()
             self.drop()
             return Sequencer(text_of(result.sequencer))
@@ -235,7 +236,7 @@ class Claim:
             if self.keeping is call:
                 if not self.is_lost():
                     self.lose("keep() did not finish")
-                _background.start(self._undo_keep(call))
+                self.connection.start_chore(self._undo_keep(call))
             raise
 
     async def _undo_keep(self, call: Call) -> None:

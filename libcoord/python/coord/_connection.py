@@ -21,7 +21,7 @@ from ._admission import Admission
 from ._listeners import Announcer, Listeners
 from ._native import ffi, lib
 from ._values import STATES, SessionState, c_ms, c_text
-from ._waiting import Mailbox, Wait, end_of, mutex, process, run, wait_in_thread, without_mutex
+from ._waiting import Mailbox, Wait, end_of, left_until, mutex, process, run, wait_in_thread, without_mutex
 
 R = TypeVar("R")
 
@@ -118,6 +118,7 @@ class Connection:
         self.handles: weakref.WeakSet[Resident] = weakref.WeakSet()  # of watches and observers
         self.admission = Admission()
         self._announcer = Announcer(listeners)
+        self._chores: set[Mailbox] = set()  # each is sealed when its job is done
         self._closed = False
 
     def open(self) -> None:
@@ -276,6 +277,26 @@ class Connection:
 
     # ---- closing ----
 
+    def start_chore(self, job: _background.Job) -> None:
+        """A background job that cleans up what the end of the session would leave behind."""
+        async def chore(done: Mailbox) -> None:
+            try:
+                await job
+            finally:
+                self._chores.discard(done)
+                done.seal()
+        self._chores.add(done := Mailbox())
+        _background.start(chore(done))
+
+    async def wind_up(self, wait: Wait) -> None:
+        """Waits for the chores, and begins the close even after an interrupt."""
+        end = end_of(CLOSE_MS / 1000)
+        try:
+            for done in () if self.closed else tuple(self._chores):
+                await wait(done, left_until(end))
+        finally:
+            self.begin_close()
+
     def begin_close(self) -> None:
         """The background thread does the rest."""
         self._closed = True
@@ -285,7 +306,7 @@ class Connection:
         """Releases the locks, ends the session and frees the client. Any number may call it."""
         if self.inherited:
             return
-        self.begin_close()
+        await self.wind_up(wait)
         self._review()
         with mutex:
             keeper, self.keeper = self.keeper, ffi.NULL
@@ -311,7 +332,7 @@ def _close_all() -> None:
     _exiting = True
     remaining = list(connections)
     for connection in remaining:
-        connection.begin_close()
+        run(connection.wind_up(wait_in_thread))
     for connection in remaining:
         run(connection.close(wait_in_thread))
     run(_background.rested(wait_in_thread))

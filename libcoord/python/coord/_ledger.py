@@ -139,14 +139,14 @@ class Ledger:
         return [entry for entry in tuple(self.entries) if entry.in_block]
 
     def block_of(self, caller: Caller, frame: types.FrameType | None) -> Entry | None:
-        """The block that ends, if that is known."""
-        process()
+        """The block that ends, if that is known. ExitStack.push ends an acquire() like a block."""
         blocks = self._blocks()
-        if len(blocks) == 1:
+        if len(blocks) == len(self.entries) == 1:
             return blocks[0]
         known = ([entry for entry in blocks if frame is not None and entry.frame is frame]
-                 or [entry for entry in blocks if caller in entry.callers])
-        return known[-1] if known else None
+                 or [entry for entry in blocks if caller in entry.callers]
+                 or [entry for entry in self._of(caller) if not entry.is_superseded])
+        return known[-1] if known else blocks[0] if len(blocks) == 1 else None
 
     def count_exit(self) -> None:
         """One of the blocks has ended. All stay held until all have, and a loss concerns each."""

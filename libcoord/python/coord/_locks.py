@@ -99,12 +99,15 @@ class BaseLock:
         return Entry(Claim(self._cell, self._wish, callers[-1].runner), callers)
 
     def _block(self, frame: types.FrameType | None, *asker: Caller) -> Entry:
-        entry = self._pinned
-        if entry is not None and not entry.in_block and entry in self._ledger.entries:
-            entry.claim.check()  # the block takes over what grant() has acquired
-            entry.callers = (self._caller(), *asker)
-        else:
-            entry = self._entry(self._ledger, *asker)
+        if (entry := self._pinned) is not None:
+            process()
+            with mutex:
+                if not entry.in_block and entry in self._ledger.entries:
+                    entry.claim.check()  # the block takes over what grant() has acquired
+                    entry.callers = (self._caller(), *asker)
+                    entry.begin_block(frame)
+                    return entry
+        entry = self._entry(self._ledger, *asker)
         entry.begin_block(frame)
         return entry
 
@@ -113,7 +116,7 @@ class BaseLock:
         return None if timeout == -1 else timeout  # as threading.Lock
 
     async def _take(self, ledger: Ledger, entry: Entry, timeout: float | None) -> None:
-        if entry is self._pinned:
+        if entry.claim.sequencers:  # taken over
             return
         self._request = self._request or self._wish.request(self._cell._settings.timeout)
         try:
@@ -139,6 +142,10 @@ class BaseLock:
         return True
 
     # ---- releasing ----
+
+    def _ending(self, frame: types.FrameType | None) -> Entry | None:
+        process()
+        return self._pinned or self._ledger.block_of(self._caller(), frame)
 
     async def _exit(self, entry: Entry | None, raised: BaseException | None) -> None:
         try:

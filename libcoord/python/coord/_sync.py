@@ -3,7 +3,8 @@
 import functools
 import inspect
 import sys
-from collections.abc import Callable
+from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Generator
+from contextlib import AsyncContextDecorator, ContextDecorator
 from typing import Any, ParamSpec, TypeVar
 
 from ._callers import this_thread
@@ -20,6 +21,15 @@ from .errors import Error
 T = TypeVar("T")
 P = ParamSpec("P")
 Opened = TypeVar("Opened", bound=BaseCell | BaseFeed[Any] | BaseRegistration)
+
+_TOO_LATE = ("the body of a generator or an async function would run after the release; "
+             "use `with` inside it, or coord.aio")
+_UNFINISHED = Awaitable, Generator, AsyncGenerator, ContextDecorator, AsyncContextDecorator
+
+
+def _suspends(function: object) -> bool:
+    return (inspect.iscoroutinefunction(function) or inspect.isgeneratorfunction(function)
+            or inspect.isasyncgenfunction(function))
 
 
 def _opened(thing: Opened) -> Opened:
@@ -81,26 +91,31 @@ class Lock(BaseLock):
     def __exit__(self, kind: object, raised: BaseException | None, traceback: object) -> None:
         entry = None
         try:
-            entry = self._ledger.block_of(this_thread(), sys._getframe().f_back)
+            entry = self._ending(sys._getframe().f_back)
             run(self._exit(entry, raised))
         except Error:
             raise
         except BaseException:
-            if entry := entry or self._ledger.block_of(this_thread(), sys._getframe().f_back):
+            if entry := entry or self._ending(sys._getframe().f_back):
                 self._ledger.discard(entry)
             raise
 
     def __call__(self, function: Callable[P, T]) -> Callable[P, T]:
         """As a decorator, it holds the lock during each call."""
-        if (inspect.iscoroutinefunction(function) or inspect.isgeneratorfunction(function)
-                or inspect.isasyncgenfunction(function)):
-            raise TypeError("the body of a generator or an async function would run after the "
-                            "release; use `with` inside it, or coord.aio")
+        if _suspends(function):
+            raise TypeError(_TOO_LATE)
+        # Another decorator may or may not run such a body to its end. Only the result tells.
+        unfinished: tuple[type, ...] = _UNFINISHED if _suspends(inspect.unwrap(function)) else (Coroutine,)
 
         @functools.wraps(function)
         def locked(*arguments: P.args, **options: P.kwargs) -> T:
             with self:
-                return function(*arguments, **options)
+                result = function(*arguments, **options)
+            if not isinstance(result, unfinished):
+                return result
+            if isinstance(result, Coroutine):
+                result.close()
+            raise TypeError(_TOO_LATE)
         return locked
 
 

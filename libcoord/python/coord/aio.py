@@ -147,7 +147,7 @@ class Lock(BaseLock):
     @_notes_caller
     def __aexit__(self, kind: object, raised: BaseException | None,
                   traceback: object) -> Coroutine[Any, Any, None]:
-        entry = self._ledger.block_of(this_task(), sys._getframe().f_back)
+        entry = self._ending(sys._getframe().f_back)
         _entered.set(tuple(pair for pair in _entered.get() if pair[1] is not entry))
         if entry is not None:
             stop, entry.stop_cancelling = entry.stop_cancelling, None

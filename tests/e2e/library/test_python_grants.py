@@ -4,8 +4,11 @@
 import asyncio
 import concurrent.futures
 import contextlib
+import functools
 import multiprocessing.pool
 import operator
+import sys
+import threading
 import time
 
 import cell
@@ -57,6 +60,38 @@ class Rule(Scene):
             self.assertRaises(coord.MaybeApplied, grant.keep, 3600)
         self.assertRaises(coord.LockLost, grant.release)
         self.await_no_claim(self.path)
+
+    def test_a_cancelled_keep_is_undone_before_the_cell_closes(self):
+        for end in "await c.close()", "pass":
+            self.ends_well(self.program(f"""
+                async def main():
+                    global c
+                    c = await coord.aio.connect()
+                    grants = [await c.lock(f"{self.path}/{{n}}", shared=n > 9).grant() for n in range(20)]
+                    keeps = [asyncio.create_task(grant.keep(3600)) for grant in grants]
+                    await asyncio.sleep(0)
+                    for keep in keeps:
+                        keep.cancel()
+                    await asyncio.wait(keeps)
+                    {end}
+                asyncio.run(main())"""))
+            self.await_no_claim(self.path)
+
+    def test_a_decorator_refuses_a_wrapped_body_that_would_run_after_the_release(self):
+        def generator():
+            yield self.lock.locked()
+
+        async def coroutine():
+            return self.lock.locked()
+
+        def wrapped(function, consume=lambda result: result):
+            return functools.wraps(function)(lambda: consume(function()))
+        for late in (wrapped(generator), wrapped(coroutine), lambda: coroutine(),
+                     contextlib.contextmanager(generator)):
+            self.assertRaisesRegex(TypeError, "after the release", self.lock(late))
+        self.assertTrue(self.lock(wrapped(coroutine, asyncio.run))())
+        self.assertTrue(self.lock(wrapped(generator, next))())
+        self.assertTrue(next(self.lock(lambda: (each for each in [self.lock.locked()]))()))
 
     def test_what_an_outage_loses_is_released_after_its_lock_delay(self):
         c = self.connect(ttl=2, lets_go_late=True)
@@ -172,6 +207,34 @@ class Sharing(Scene):
         self.assertEqual(len(permits.holders()), 2)
         stacks[0].close()
         self.await_no_claim(self.path)
+
+    def test_an_exit_stack_releases_what_was_pushed_and_not_the_block_of_another(self):
+        permits = self.c.semaphore(self.path, 2)
+        other = self.in_pool(self.enterContext, permits)
+        for take in lambda: permits.acquire() and permits, lambda: self.in_pool(permits.grant):
+            with contextlib.ExitStack() as stack:
+                stack.push(take())
+            self.assertEqual([each.path for each in permits.holders()], [other.sequencer.path])
+
+    def test_only_one_block_takes_over_a_grant(self):
+        grant, entered = self.c.lock(self.path, timeout=0).grant(), []
+
+        def enter():
+            with contextlib.suppress(coord.LockHeld):
+                entered.append(grant.__enter__())
+
+        def switch(frame, event, _):
+            if event == "call" and frame.f_code.co_name == "begin_block":
+                rival.start()
+                rival.join(0.2)  # it may have to wait for this thread
+        rival = threading.Thread(target=enter)
+        sys.setprofile(switch)
+        try:
+            enter()
+        finally:
+            sys.setprofile(None)
+        rival.join()
+        self.assertEqual(len(entered), 1)
 
     def test_with_wait_for_the_loser_is_told(self):
         async def job(lock, inside, leave):
