@@ -341,6 +341,7 @@ void node_stat(const struct node *node, const char *path, Coord__V1__Stat *stat)
     stat->owner_session = node->ephemeral == NULL ? 0 : node->ephemeral->owner->id;
     if (node->znode != NULL)
         stat->zookeeper = (Coord__V1__ZooKeeperStat *)&in_a_tree;
+    stat->transient = node->transient;
     if (node->lock != NULL) {
         stat->lock_mode = lock_mode(node->lock);
         stat->lock_holders_count = node->lock->holders_count + lock_is_headed(node->lock);

@@ -63,5 +63,6 @@ size_t stat_pack(const struct node *node, struct slice path, uint8_t *out)
     }
     if (node->znode != NULL) /* an empty message */
         at = varint_put(varint_put(at, 18 << 3 | WIRE_DELIMITED), 0);
+    at = put_number(at, 19, node->transient);
     return (size_t)(at - out);
 }

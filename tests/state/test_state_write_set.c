@@ -60,7 +60,7 @@ static void look(const struct state *s, const char *path, struct buffer *ret)
     stat->lock_generation = stat->modified_revision = stat->modified_ms = 0;
     stat->lock_mode = COORD__V1__LOCK_MODE__LOCK_NONE;
     stat->lock_holders_count = stat->lock_waiters_count = 0;
-    stat->lock_delayed = false;
+    stat->lock_delayed = stat->transient = false;
     coord__v1__stat__pack(stat, buffer_extend(ret, coord__v1__stat__get_packed_size(stat)));
     buffer_put(ret, content.data, content.length);
     coord__v1__stat__free_unpacked(stat, NULL);

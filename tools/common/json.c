@@ -108,6 +108,8 @@ void json_add_stat(cJSON *object, const coord_stat *stat)
     json_add_u64(object, "lock_holders_count", stat->lock_holders_count);
     json_add_u64(object, "lock_waiters_count", stat->lock_waiters_count);
     json_add_bool(object, "lock_delayed", stat->lock_delayed);
+    if (stat->transient)
+        json_add_bool(object, "transient", true);
 }
 
 char *json_format(cJSON *object, bool line)

@@ -363,6 +363,7 @@ typedef struct coord_stat {
     uint32_t lock_holders_count, lock_waiters_count;
     bool lock_delayed; /* unavailable for the lock delay of an expired session */
     bool zookeeper;    /* in a ZooKeeper tree; see coord_znode_get() */
+    bool transient;    /* it goes with its last lock; a lock field, so false in a cached read */
 } coord_stat;
 
 enum {

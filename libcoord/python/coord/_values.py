@@ -61,6 +61,7 @@ class Stat:
     lock_holders_count: int
     lock_waiters_count: int
     lock_delayed: bool
+    transient: bool = False
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -27,6 +27,7 @@ void stat_take(coord_stat *ret, const Coord__V1__Stat *stat)
         .lock_waiters_count = stat->lock_waiters_count,
         .lock_delayed = stat->lock_delayed,
         .zookeeper = stat->zookeeper != NULL,
+        .transient = stat->transient,
     };
 }
 

@@ -67,6 +67,9 @@ class Recipes(unittest.TestCase):
             self.assertNotIn("gone", self.cell.ok("ls", "/"), kind)
         self.cell.ok("unlock", self.cell.ok("lock", "--transient", "--keep", "1h", "/gone/kept").strip())
         self.begin("--transient", "/gone/forced").line()
+        self.assertRegex(self.cell.ok("stat", "/gone"), "kind +transient")
+        self.assertIn("transient", self.cell.ok("ls", "-l", "/gone"))
+        self.assertTrue(self.cell.json("stat", "/gone/forced")["transient"])
         self.cell.ok("unlock", "--force", "/gone/forced")
         self.assertNotIn("gone", self.cell.ok("ls", "/"))
 

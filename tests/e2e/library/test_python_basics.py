@@ -70,7 +70,7 @@ class Basics(package.Connected):
                      c.lock("/orders/1", "/orders/2", transient=True),
                      c.semaphore("/orders/1", 2, transient=True), c.elect("/orders/1", "me", transient=True)):
             with lock:
-                self.assertTrue(c.exists("/orders/1"))
+                self.assertTrue(c.stat("/orders/1").transient)
             self.assertFalse(c.exists("/orders"))
         c.unlock(c.lock("/orders/1", transient=True).grant().keep(60))
         self.assertFalse(c.exists("/orders"))

@@ -39,7 +39,8 @@ static void add_details(struct table *t, const char *name, const coord_stat *sta
 {
     char modified[UNITS_TIME_BYTES];
     units_format_time(stat->modified_ms, modified);
-    table_add(t, "%s", stat->owner_session != 0 ? "ephemeral" : "permanent");
+    const char *unowned = stat->transient ? "transient" : "permanent";
+    table_add(t, "%s", stat->owner_session != 0 ? "ephemeral" : unowned);
     table_add(t, "%" PRIu32, stat->content_bytes);
     table_add(t, "%" PRIu32, stat->children_count);
     table_add(t, "%" PRIu64, stat->content_generation);

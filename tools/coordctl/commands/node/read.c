@@ -82,7 +82,7 @@ static void print_stat(const char *path, const coord_stat *stat)
     if (stat->owner_session != 0)
         printf("kind                 ephemeral, of session %" PRIu64 "\n", stat->owner_session);
     else
-        printf("kind                 permanent\n");
+        printf("kind                 %s\n", stat->transient ? "transient" : "permanent");
     printf("content              %" PRIu32 " bytes, checksum %016" PRIx64 "\n", stat->content_bytes,
            stat->content_checksum);
     printf("children             %" PRIu32 "\n", stat->children_count);
