@@ -8,6 +8,7 @@ import os
 import re
 import subprocess
 import sys
+import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
@@ -15,9 +16,14 @@ ROOT = os.path.dirname(os.path.dirname(HERE))
 
 def files(root, suffixes=None):
     """Paths below root, sorted: tracked and new ones, no links, none that git ignores."""
-    listed = subprocess.run(
-        ["git", "-C", root, "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
-        check=True, stdout=subprocess.PIPE, encoding="utf-8").stdout
+    git = ["git", "-C", root]
+    with tempfile.TemporaryDirectory() as empty:
+        if not os.path.exists(os.path.join(root, ".git")):  # an unpacked archive
+            git += ["--git-dir", empty, "--work-tree", "."]
+            subprocess.run([*git, "init", "--quiet"], check=True)
+        listed = subprocess.run(
+            [*git, "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
+            check=True, stdout=subprocess.PIPE, encoding="utf-8").stdout
     paths = sorted(set(listed.split("\0")) - {""})
     return [path for path in paths
             if (suffixes is None or path.endswith(suffixes))
