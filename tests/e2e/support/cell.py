@@ -11,11 +11,13 @@ Each folder of tests/e2e has a link to this file. `import cell` there makes the 
 support/ importable, and the tests of the other folders.
 """
 
+import atexit
 import contextlib
 import glob
 import json
 import os
 import random
+import shlex
 import shutil
 import signal
 import socket
@@ -38,11 +40,24 @@ processes_with = processes.processes_with
 state_of = processes.state_of
 stays = processes.stays
 
-HERE = os.path.join(E2E, "support")
-ROOT = os.path.dirname(os.path.dirname(E2E))
+
+def _plain(folder: str) -> str:
+    """The folder, or a link to it if a shell or LD_PRELOAD would split its name."""
+    if shlex.quote(folder) == folder:
+        return folder
+    top, owner = tempfile.mkdtemp(prefix="coord-link-"), os.getpid()
+    atexit.register(lambda: shutil.rmtree(top) if os.getpid() == owner else None)
+    os.chmod(top, 0o755)
+    os.symlink(folder, top + "/to")
+    return top + "/to"
+
+
+ROOT = _plain(os.path.dirname(os.path.dirname(E2E)))
+HERE = os.path.join(ROOT, "tests", "e2e", "support")
 _RELEASE, _TEST = (os.path.join(ROOT, "build", preset, "bin") for preset in ("release", "test"))
 _IS_BENCHMARK = os.path.dirname(os.path.abspath(sys.argv[0])).endswith("tests/bench")
 BIN = os.path.abspath(os.environ.get("COORD_BIN", _RELEASE if _IS_BENCHMARK else _TEST))
+BIN = os.path.join(_plain(os.path.dirname(BIN)), os.path.basename(BIN))
 TEST_BIN = _TEST if os.path.realpath(BIN) == os.path.realpath(_RELEASE) else BIN
 HELPERS = os.path.join(os.path.dirname(TEST_BIN), "tests")
 BENCH = os.path.join(TEST_BIN, "coord-bench")
