@@ -29,6 +29,7 @@ enum {
     REST_POLL_MS_MAX = 320, /* for what does not die of SIGKILL */
     TIE_MS_MIN = 20,        /* between searches for new process groups; doubles */
     TIE_MS_MAX = 500,
+    LEAVE_MS = 250, /* after the command's exit: a daemon calls setsid, a filter writes its rest */
 };
 
 struct guardian {
@@ -42,6 +43,7 @@ struct guardian {
     bool ended;      /* the child; its group may live */
     bool dead;       /* all of the group: its number may be another's */
     int code;        /* once it ended */
+    int64_t ask_ns;  /* once it ended: when the rest gets SIGTERM; NEVER_NS afterwards */
     int64_t rest_ns; /* once it ended: when the rest is killed */
     int poll_ms;     /* so long until we look again whether all are dead */
     struct group_ties ties;
@@ -150,11 +152,10 @@ static void see_end(struct guardian *g, int64_t now)
         /* Before it is reaped: its number cannot be anybody else's yet. */
         if (g->killing)
             kill(-g->child, SIGKILL);
-        else
-            ask_all_to_end(g);
         waitpid(g->child, &status, 0);
         g->code = child_code(status);
-        g->rest_ns = now + (int64_t)CHILD_REST_MS * NS_PER_MS;
+        g->ask_ns = WIFEXITED(status) && !g->lost ? now + ms_to_ns(LEAVE_MS) : now;
+        g->rest_ns = NEVER_NS;
         g->ended = true;
     }
     child_reap_others(g->ended ? 0 : g->child); /* orphans of the command */
@@ -183,6 +184,11 @@ static bool go_on(struct guardian *g)
     see_end(g, now);
     if (!g->killing && is_over(g))
         return false;
+    if (g->ended && !g->killing && now >= g->ask_ns) {
+        ask_all_to_end(g);
+        g->ask_ns = NEVER_NS;
+        g->rest_ns = now + ms_to_ns(CHILD_REST_MS);
+    }
     if (!g->lost && now >= g->order.term_ns) {
         g->lost = true;
         ask_all_to_end(g);

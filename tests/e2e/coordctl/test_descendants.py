@@ -7,6 +7,7 @@ import contextlib
 import os
 import signal
 import subprocess
+import time
 
 import cell
 from processes import children, pause
@@ -152,6 +153,13 @@ class Commands(WithWork):
         self.assertTrue(cell.is_alive(self.work))
         os.kill(self.work, signal.SIGKILL)
         self.assert_next_is_alone()
+
+    def test_a_daemon_has_time_to_leave_after_the_commands_exit(self):
+        self.begin("sleep 100 & echo pid $!; read")
+        began = time.monotonic()
+        self.tell(self.holder, "")
+        cell.until(lambda: not cell.is_alive(self.work), 20, "the work is dead")
+        self.assertGreaterEqual(time.monotonic() - began, 0.25)
 
     def test_a_daemon_delays_no_release(self):
         self.begin(f"setsid {WORK} & read")
