@@ -117,6 +117,17 @@ bool requests_enter(struct service *sv, struct client_stream *s, uint64_t seq,
     return true;
 }
 
+/* The answer has no revision, because it may overtake the events of a resumed watch. */
+static void turn_away(struct service *sv, struct client_stream *s, uint64_t seq, enum err e,
+                      char *why)
+{
+    Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
+
+    answer.status = (Coord__V1__Status)e;
+    answer.message = why;
+    streams_answer_message(sv, s, seq, false, &answer);
+}
+
 static void gather(struct service *sv, struct client_stream *s, uint64_t seq,
                    Coord__V1__Command *command, uint64_t origin)
 {
@@ -134,7 +145,7 @@ static void gather(struct service *sv, struct client_stream *s, uint64_t seq,
     if (e == ERR_OK && command->op_case == COORD__V1__COMMAND__OP_RELEASE)
         leases_on_release(sv, s->session, command->release->handle);
     if (e != ERR_OK)
-        streams_answer_status(sv, s, seq, false, (Coord__V1__Status)e, why);
+        turn_away(sv, s, seq, e, why);
     else if (!blocked_take(sv, s, seq, command, origin) &&
              !requests_enter(sv, s, seq, command, origin))
         streams_answer_status(sv, s, seq, false, COORD__V1__STATUS__THROTTLED,
