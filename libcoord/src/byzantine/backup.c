@@ -29,7 +29,6 @@ struct download_check {
     uint8_t cell[CELL_ID_BYTES];
     char name[PLAIN_BACKUP_NAME_BYTES];
     uint64_t epoch, state_bytes;
-    int64_t began_ns;
 
     /* Of the source in use. */
     struct plain_backup_reader file;
@@ -54,6 +53,12 @@ static coord_error ask_all(struct call *c, const Coord__V1__ExecuteRequest *q, c
 {
     const struct download *d = c->state;
     return call_ask_all(c, q, &d->addresses, 0, download_survey_wait_ms(c), next);
+}
+
+static int64_t allowed_ns(const struct download_check *k, uint64_t sent_bytes)
+{
+    return ms_to_ns(GRACE_MS + (int64_t)(k->state_bytes / PREPARED_BYTES_PER_MS) +
+                    (int64_t)(sent_bytes / SENT_BYTES_PER_MS));
 }
 
 /* ---- the sources ---- */
@@ -106,7 +111,7 @@ static coord_error surveyed(struct call *c, coord_error e)
     (void)snprintf(d->check->name, sizeof d->check->name, "%s", cell->cell_name);
     d->check->epoch = cell->epoch;
     d->check->state_bytes = agreed_floor(&t, bytes_of);
-    d->check->began_ns = now_ns();
+    d->busy_until_ns = now_ns() + JURY_MEMBERS * allowed_ns(d->check, 0);
     for (uint32_t id = 1; id <= JURY_MEMBERS; id++)
         if (t.of[id - 1] != NULL)
             d->sources[d->sources_count++] =
@@ -126,33 +131,17 @@ static coord_error survey(struct call *c, coord_error e)
     return ask_all(c, unary_status_request(), surveyed);
 }
 
-coord_error download_check_begin(struct call *c)
-{
-    struct download *d = c->state;
-    d->check = check_calloc(1, sizeof *d->check);
-    call_then(c, release);
-    return survey(c, COORD_OK);
-}
-
 /* ---- the file ---- */
 
-void download_check_restart(struct download_check *k)
+static coord_error begin_source(struct call *c, coord_error e)
 {
+    const struct download *d = c->state;
+    struct download_check *k = d->check;
     plain_backup_release(&k->file);
     k->sum = (struct lthash){0};
     k->has_root = false;
     k->since_ns = now_ns();
-}
-
-static int64_t allowed_ns(const struct download_check *k, uint64_t sent_bytes)
-{
-    return ms_to_ns(GRACE_MS + (int64_t)(k->state_bytes / PREPARED_BYTES_PER_MS) +
-                    (int64_t)(sent_bytes / SENT_BYTES_PER_MS));
-}
-
-bool download_check_has_waited(const struct download_check *k)
-{
-    return now_ns() - k->began_ns > JURY_MEMBERS * allowed_ns(k, 0);
+    return download_ask_piece(c, e);
 }
 
 static bool add_record(void *check, struct slice key, struct slice value)
@@ -174,7 +163,8 @@ static const char *flaw_of_header(const struct download *d)
     return h->slot < d->request.min_slot ? "the backup lacks acknowledged writes" : NULL;
 }
 
-const char *download_check_piece(struct download *d, Coord__V1__BackupPiece *p)
+/* NULL, or why the source has failed. Replaces what the piece says of the file. */
+static const char *check_piece(struct download *d, Coord__V1__BackupPiece *p)
 {
     struct download_check *k = d->check;
     if (now_ns() - k->since_ns > allowed_ns(k, d->seal.bytes))
@@ -249,9 +239,25 @@ static coord_error ask_root(struct call *c, coord_error e)
     return e != COORD_OK ? e : ask_all(c, EXECUTE_OF(ROOT, root, &get), take_roots);
 }
 
-coord_error download_check_root(struct call *c)
+static coord_error check_root(struct call *c)
 {
     const struct download *d = c->state;
     d->check->root_until_ns = now_ns() + ms_to_ns(ROOT_WAIT_MS);
     return d->check->has_root ? judge(c) : ask_root(c, COORD_OK);
+}
+
+static coord_error take_piece(struct call *c, Coord__V1__BackupPiece *p)
+{
+    const char *why = check_piece(c->state, p);
+    return why != NULL ? download_fail_source(c, why) : download_deliver(c, p, check_root);
+}
+
+coord_error download_check_begin(struct call *c)
+{
+    static const struct download_steps steps = {.begin = begin_source, .take = take_piece};
+    struct download *d = c->state;
+    d->steps = &steps;
+    d->check = check_calloc(1, sizeof *d->check);
+    call_then(c, release);
+    return survey(c, COORD_OK);
 }

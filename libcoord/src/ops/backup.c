@@ -20,7 +20,7 @@ enum {
     SURVEY_ROUNDS = 2,
 };
 
-static call_step begin_survey, try_source, ask_position, ask_piece;
+static call_step begin_survey, try_source, ask_position;
 static coord_error survey(struct call *c);
 static coord_error ask_leader(struct call *c);
 
@@ -286,10 +286,22 @@ coord_error download_go_on(struct call *c)
 {
     const struct download *d = c->state;
     if (d->seal.bytes < d->file_bytes)
-        return ask_piece(c, COORD_OK);
+        return download_ask_piece(c, COORD_OK);
     if (!seal_matches(&d->seal))
         return end_source(c, ERR_UNAVAILABLE, "the downloaded file has a wrong checksum");
     return end_source(c, ERR_OK, NULL);
+}
+
+coord_error download_deliver(struct call *c, const Coord__V1__BackupPiece *p,
+                             coord_error (*next)(struct call *c))
+{
+    struct download *d = c->state;
+    if (!deliver(d, p))
+        return end_source(c, ERR_CANCELLED, NULL);
+    if (p->data.len == 0)
+        return call_pause(c, POLL_MS, download_ask_piece);
+    d->file_bytes = p->file_bytes;
+    return next(c);
 }
 
 static coord_error take_piece(struct call *c, coord_error e)
@@ -306,24 +318,17 @@ static coord_error take_piece(struct call *c, coord_error e)
     if (status == ERR_PERMISSION &&
         (d->sources[d->current].leads || d->failed_count + 1 == d->sources_count))
         return fail(COORD_ERR_PERMISSION, "permission denied: %s", a->message);
-    if (status == ERR_THROTTLED && (d->check == NULL || !download_check_has_waited(d->check)))
+    if (status == ERR_THROTTLED && now_ns() <= d->busy_until_ns)
         return end_source(c, ERR_THROTTLED, NULL);
     if (status == ERR_INVALID || status == ERR_UNSUPPORTED)
         return end_source(c, ERR_UNSUPPORTED, NULL);
     if (status != ERR_OK || a->body_case != COORD__V1__ANSWER__BODY_BACKUP)
         return end_source(c, ERR_UNAVAILABLE, a->message);
     Coord__V1__BackupPiece piece = *a->backup;
-    if (d->check != NULL && (why = download_check_piece(d, &piece)) != NULL)
-        return end_source(c, ERR_UNAVAILABLE, why);
-    if (!deliver(d, &piece))
-        return end_source(c, ERR_CANCELLED, NULL);
-    if (piece.data.len == 0)
-        return call_pause(c, POLL_MS, ask_piece);
-    d->file_bytes = piece.file_bytes;
-    return d->check != NULL ? download_check_root(c) : download_go_on(c);
+    return d->steps->take(c, &piece);
 }
 
-static coord_error ask_piece(struct call *c, coord_error e)
+coord_error download_ask_piece(struct call *c, coord_error e)
 {
     return e != COORD_OK ? e : send_request(c, false, take_piece);
 }
@@ -339,7 +344,7 @@ static coord_error take_position(struct call *c, coord_error e)
     if (m == NULL)
         return end_source(c, ERR_UNAVAILABLE, why);
     if (m->applied >= d->request.min_slot)
-        return ask_piece(c, COORD_OK);
+        return download_ask_piece(c, COORD_OK);
     if (now_ns() >= d->lags_until_ns)
         return end_source(c, ERR_UNAVAILABLE, "the member has not caught up with the leader");
     return download_retry(c, ask_position, POLL_MS);
@@ -348,6 +353,8 @@ static coord_error take_position(struct call *c, coord_error e)
 static coord_error ask_position(struct call *c, coord_error e)
 {
     const struct download *d = c->state;
+    if (d->stale)
+        return download_ask_piece(c, e);
     return e != COORD_OK ? e : ask(c, unary_status_request(), d->wait_ms, take_position);
 }
 
@@ -356,13 +363,20 @@ static coord_error try_source(struct call *c, coord_error e)
     struct download *d = c->state;
     d->seal = (struct seal){0};
     d->lags_until_ns = now_ns() + ms_to_ns(CATCH_UP_MS);
-    if (d->check != NULL)
-        download_check_restart(d->check);
-    return d->stale || d->check != NULL ? ask_piece(c, e) : ask_position(c, e);
+    return d->steps->begin(c, e);
+}
+
+static coord_error believe(struct call *c, Coord__V1__BackupPiece *p)
+{
+    return download_deliver(c, p, download_go_on);
 }
 
 coord_error op_backup(struct call *c)
 {
+    static const struct download_steps steps = {.begin = ask_position, .take = believe};
+    struct download *d = c->state;
+    d->steps = &steps;
+    d->busy_until_ns = NEVER_NS;
     return begin_survey(c, COORD_OK);
 }
 

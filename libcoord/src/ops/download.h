@@ -14,7 +14,14 @@ struct backup_source {
     bool leads, follows, failed;
 };
 
+/* What the kind of the cell does with a source. */
+struct download_steps {
+    call_step *begin; /* leads to download_ask_piece */
+    coord_error (*take)(struct call *c, Coord__V1__BackupPiece *p); /* leads to download_deliver */
+};
+
 struct download {
+    const struct download_steps *steps;
     coord_backup_callback *callback;
     void *context;
     int64_t wait_ms; /* for one answer */
@@ -29,6 +36,7 @@ struct download {
     uint32_t current;             /* index of the source in use */
     uint32_t failed_count, old_count;
     int64_t lags_until_ns;        /* the source in use must catch up by then */
+    int64_t busy_until_ns;        /* later, a source that says it is busy has failed */
     struct seal seal;             /* of the file so far */
     uint64_t file_bytes;          /* as the source says */
     struct download_check *check; /* owned; only in a Byzantine cell */
@@ -40,16 +48,14 @@ struct download {
 int64_t download_survey_wait_ms(const struct call *c);
 coord_error download_retry(struct call *c, call_step *next, int64_t pause_ms);
 coord_error download_begin(struct call *c); /* once `sources` are known */
+call_step download_ask_piece;
+/* Gives the piece to the application. `next` follows one that has data. */
+coord_error download_deliver(struct call *c, const Coord__V1__BackupPiece *p,
+                             coord_error (*next)(struct call *c));
 coord_error download_go_on(struct call *c); /* behind a piece */
 coord_error download_fail_source(struct call *c, const char *why);
 
 /* byzantine/backup.c */
-coord_error download_check_begin(struct call *c);      /* in place of the survey */
-void download_check_restart(struct download_check *k); /* for each source */
-/* From then on, a source that says it is busy has failed. */
-bool download_check_has_waited(const struct download_check *k);
-/* NULL, or why the source has failed. Replaces what the piece says of the file. */
-const char *download_check_piece(struct download *d, Coord__V1__BackupPiece *p);
-coord_error download_check_root(struct call *c); /* in place of download_go_on */
+coord_error download_check_begin(struct call *c); /* in place of the survey */
 
 #endif
