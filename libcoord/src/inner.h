@@ -17,6 +17,7 @@ struct session_transport {
     void (*release)(struct coord_session *s); /* or NULL */
     void (*locate)(struct coord_session *s);  /* tells the pure session where the servers are */
     void (*obey)(struct coord_session *s, const struct client_effect *e); /* about the link */
+    void (*follow)(struct coord_session *s); /* acts on what a step has learned of the leader */
     /* The next event for the pure session. Its bytes are borrowed until the next call. */
     bool (*next)(struct coord_session *s, struct client_event *ret);
     /* Turns a member's answer to a Beat into the cell's, if there is a new one. NULL: each is. */

@@ -205,10 +205,22 @@ static coord_error take_list(struct call *c, coord_error e)
     return e;
 }
 
-coord_error byzantine_members(struct call *c)
+static coord_error ask_members(struct call *c, const Coord__V1__Admin *change, const uint8_t *key,
+                               const char *address)
 {
-    call_then(c, take_list);
-    return byzantine_status(c, ns_max(0, unary_wait_ms(c->deadline_ns, INT64_MAX)));
+    if (change == NULL) { /* the list that three members agree on */
+        call_then(c, take_list);
+        return byzantine_status(c, ns_max(0, unary_wait_ms(c->deadline_ns, INT64_MAX)));
+    }
+    if (key != NULL)
+        return byzantine_replace(c, change->replace->id, key, address);
+    if (change->op_case == COORD__V1__ADMIN__OP_REPLACE)
+        return fail(COORD_ERR_UNSUPPORTED,
+                    "a Byzantine cell needs the new machine's key and "
+                    "address; `coordctl member replace` takes --cert and --address");
+    return fail(COORD_ERR_UNSUPPORTED,
+                "a Byzantine cell keeps its five members, their roles and its feature level; "
+                "`coordctl member replace` gives a member another machine or address");
 }
 
 /* ---- step-down ---- */
@@ -288,6 +300,12 @@ const struct cell_kind byzantine_cell = {
     .status = byzantine_status,
     .step_down = byzantine_step_down,
     .backup = download_check_begin,
+    .members = ask_members,
+    /* A hostile message grows sixty times when it is unpacked. */
+    .answer_bytes_max = 4 << 20,
+    .status_bytes_max = 64 << 10,
+    .beats_bytes_max = 2 << 20,
+    .addresses_max = 0, /* status_poll.c takes them from three equal answers */
     .silence = "the Byzantine cell did not answer",
     .low_level = "a Byzantine cell cannot raise its level",
     .no_sessionless = "a Byzantine cell serves no request without a session",

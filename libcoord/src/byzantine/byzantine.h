@@ -5,9 +5,6 @@
 
 #include "libcoord/src/ops/ops.h"
 
-/* Sets c->result.members to the list that three members agree on. */
-coord_error byzantine_members(struct call *c);
-
 enum { BYZANTINE_KEY_BYTES = 65 };
 /* replace_key.c; as coord_members_change describes it. The arguments may lie in c->state. */
 coord_error byzantine_replace(struct call *c, uint32_t id, const uint8_t *key, const char *address);

@@ -276,11 +276,17 @@ static coord_error submit(struct call *c, struct client_event *event)
     return call_submit(c, event);
 }
 
+static void follow(struct coord_session *s)
+{
+    (void)s; /* it has a stream to each member, whoever leads */
+}
+
 const struct session_transport byzantine_transport = {
     .submit = submit,
     .release = release,
     .locate = locate,
     .obey = obey,
+    .follow = follow,
     .next = next,
     .beat = beat,
     .tick = tick,

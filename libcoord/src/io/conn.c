@@ -19,7 +19,7 @@ enum { REFUSAL_KEPT_MS = 1000 };
 /* A proxy's channel that missed the leader is replaced at this age: early if there is no other way
  * to the leader. One on which sessions begin as well is kept: its streams are balanced. */
 enum { MISLED_KEPT_MS = 1000, MISLED_KEPT_MS_MIN = 10, LED_KEPT_MS = 500 };
-/* Of a Byzantine server's KeepAlive stream: larger messages are ignored, and so is a larger queue.
+/* Of a Byzantine server's KeepAlive stream: Beats are dropped while more is queued.
  * A stream that has ended is not opened again for a moment. */
 enum { MEMBER_BEATS_BYTES_MAX = 2 * 1024 * 1024, MEMBER_PAUSE_MS = 100 };
 
@@ -284,7 +284,7 @@ static void keepalive_message(void *owner, struct stream *stream, struct slice b
         c->keepalive_heard_ns = now_ns();
     }
     pthread_mutex_unlock(&c->mutex);
-    if (stream_member(stream) != 0 && bytes.length > MEMBER_BEATS_BYTES_MAX)
+    if (bytes.length > client_kind(c->client)->beats_bytes_max)
         return;
     /* An answer is good whichever stream it comes on: it bears its stamp. */
     Coord__V1__KeepAliveReply *reply =

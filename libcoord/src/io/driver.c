@@ -189,10 +189,29 @@ static bool explain(const struct coord_session *s, char ret[DETAIL_BYTES])
     return stands;
 }
 
+static void set_looks_out(struct coord_session *s, bool looks_out)
+{
+    if (looks_out && !s->looks_out)
+        lookout_join(&s->client->lookout, s->conn);
+    else if (!looks_out && s->looks_out)
+        lookout_leave(&s->client->lookout);
+    s->looks_out = looks_out;
+}
+
+static void follow(struct coord_session *s)
+{
+    if (s->out.named_leader != NULL && s->stream != NULL)
+        conn_misled(s->conn, s->channel);
+    if (s->out.attached && s->conn != NULL)
+        lookout_attached(&s->client->lookout, client_session_term(s->pure), s->conn);
+    set_looks_out(s, s->out.looks_out);
+}
+
 const struct session_transport leader_transport = {
     .submit = call_submit,
     .locate = locate,
     .obey = obey,
+    .follow = follow,
     .next = next,
     .tick = tick,
     .wake_at = wake_at,
@@ -341,15 +360,6 @@ static void set_renews(struct coord_session *s, bool renews)
     s->renews = renews;
 }
 
-static void set_looks_out(struct coord_session *s, bool looks_out)
-{
-    if (looks_out && !s->looks_out)
-        lookout_join(&s->client->lookout, s->conn);
-    else if (!looks_out && s->looks_out)
-        lookout_leave(&s->client->lookout);
-    s->looks_out = looks_out;
-}
-
 static void step(struct coord_session *s, struct client_event *event)
 {
     if (!s->located && client_has_cell(s->client)) { /* until then it does not connect */
@@ -376,12 +386,8 @@ static void step(struct coord_session *s, struct client_event *event)
     }
     if (s->out.named_leader != NULL)
         unreached_note_leader(s->client, s->out.named_leader);
-    if (s->out.named_leader != NULL && s->stream != NULL)
-        conn_misled(s->conn, s->channel);
-    if (s->out.attached && s->conn != NULL)
-        lookout_attached(&s->client->lookout, client_session_term(s->pure), s->conn);
     set_renews(s, s->out.renews);
-    set_looks_out(s, s->out.looks_out && s->transport == &leader_transport);
+    s->transport->follow(s);
     for (uint32_t i = 0; i < s->out.count; i++) {
         if (i + 1 < s->out.count && s->out.list[i + 1].kind == CLIENT_EFFECT_ANSWER)
             call_prefetch((struct call *)(uintptr_t)s->out.list[i + 1].token);

@@ -249,12 +249,20 @@ void discover_explain(struct coord_client *c, char ret[DETAIL_BYTES]);
 
 /* ---- client (client.c) ---- */
 
+enum { LEARNED_MAX = CLIENT_SESSION_ADDRESSES_MAX - CLIENT_SESSION_ENDPOINTS_MAX };
+
 /* What differs between the kinds of cell. Each function goes on with a call that has begun. */
 struct cell_kind {
     const struct session_transport *transport;
     coord_error (*status)(struct call *c, int64_t wait_ms);
     coord_error (*step_down)(struct call *c, uint32_t to);
     coord_error (*backup)(struct call *c);
+    /* Without `change` it reads the list. `key` may be NULL. The arguments lie in c->state. */
+    coord_error (*members)(struct call *c, const Coord__V1__Admin *change, const uint8_t *key,
+                           const char *address);
+    /* The most that the client takes from one server: a larger message is not unpacked. */
+    size_t answer_bytes_max, status_bytes_max, beats_bytes_max;
+    uint32_t addresses_max;          /* of its member list */
     const char *silence, *low_level; /* what a timeout means; why a feature level is missing */
     const char *no_sessionless, *no_activity; /* why it refuses these calls, or NULL */
 };

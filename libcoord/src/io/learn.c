@@ -1,8 +1,6 @@
 /* learn.c - keeps a client's endpoints up to date with the cell's member list. */
 #include "libcoord/src/inner.h"
 
-enum { LEARNED_MAX = CLIENT_SESSION_ADDRESSES_MAX - CLIENT_SESSION_ENDPOINTS_MAX };
-
 struct learned {
     struct conn *conns[LEARNED_MAX];
     uint32_t ids[LEARNED_MAX], count;
@@ -11,7 +9,7 @@ struct learned {
 /* Skips an invalid address, such as the empty one of an invited member. */
 static void add(struct coord_client *c, struct learned *l, uint32_t id, const char *address)
 {
-    if (l->count < LEARNED_MAX && !client_is_byzantine(c) &&
+    if (l->count < client_kind(c)->addresses_max &&
         (l->conns[l->count] = conn_get(c, address)) != NULL)
         l->ids[l->count++] = id;
 }

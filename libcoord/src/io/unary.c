@@ -16,9 +16,6 @@ enum {
     SERVERS_MAX = CLIENT_SESSION_ADDRESSES_MAX,
     NEXT_MS = 250, /* a search waits so long for one server before it also asks the next */
     SENDS_MAX = 3, /* of a request that the server refuses unseen */
-    /* From a Byzantine server. A hostile message grows sixty times when it is unpacked. */
-    MEMBER_ANSWER_BYTES_MAX = 4 * 1024 * 1024,
-    MEMBER_STATUS_BYTES_MAX = 64 * 1024,
 };
 
 /* The call to one server. */
@@ -41,10 +38,9 @@ struct unary {
     atomic_bool cancelled;
     unary_done *done;
     unary_suffices *suffices; /* may be NULL */
-    size_t member_bytes_max;
     void *context;
     struct buffer request;
-    bool for_any_cell;
+    bool for_any_cell, asks_status;
     struct unary_search search;
     /* A pause has neither. */
     struct unary_reply *replies;
@@ -336,7 +332,9 @@ static void on_message(void *owner, struct stream *stream, struct slice bytes)
     struct leg *l = owner;
     struct unary *u = l->unary;
     pthread_mutex_lock(&u->mutex);
-    bool too_large = stream_member(stream) != 0 && bytes.length > u->member_bytes_max;
+    const struct cell_kind *kind = client_kind(u->client);
+    bool too_large =
+        bytes.length > (u->asks_status ? kind->status_bytes_max : kind->answer_bytes_max);
     if (l->stream == stream && (l->has_answer || too_large)) {
         leg_end(l, too_large ? "the server's answer is too large"
                              : "the server sent more than one answer");
@@ -410,8 +408,7 @@ static struct unary *begin(struct unary *u, struct coord_client *client,
     if (request != NULL) {
         u->for_any_cell = request->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_CELLS ||
                           request == unary_any_status_request();
-        u->member_bytes_max =
-            request == unary_status_request() ? MEMBER_STATUS_BYTES_MAX : MEMBER_ANSWER_BYTES_MAX;
+        u->asks_status = request == unary_status_request();
         size_t length = coord__v1__execute_request__get_packed_size(request);
         coord__v1__execute_request__pack(request, buffer_extend(&u->request, length));
     }

@@ -238,22 +238,6 @@ static bool leader_is_older(const Coord__V1__MemberStatus *leader)
     return false;
 }
 
-static coord_error ask_byzantine(struct call *c)
-{
-    const struct inquiry *q = c->state;
-    if (!q->changes)
-        return byzantine_members(c);
-    if (q->has_key)
-        return byzantine_replace(c, q->ids[0], q->key, q->address);
-    if (q->admin.op_case == COORD__V1__ADMIN__OP_REPLACE)
-        return fail(COORD_ERR_UNSUPPORTED,
-                    "a Byzantine cell needs the new machine's key and "
-                    "address; `coordctl member replace` takes --cert and --address");
-    return fail(COORD_ERR_UNSUPPORTED,
-                "a Byzantine cell keeps its five members, their roles and its feature level; "
-                "`coordctl member replace` gives a member another machine or address");
-}
-
 static coord_error probed(struct call *c, coord_error e)
 {
     struct inquiry *q = c->state;
@@ -261,10 +245,8 @@ static coord_error probed(struct call *c, coord_error e)
     if (e != COORD_OK)
         return give_up(c, e);
     const Coord__V1__Answer *a = call_reply(c, 0, &why);
-    if (!client_has_cell(c->client) || (a == NULL && unary_wait_ms(c->deadline_ns, 1) <= 0))
+    if (a == NULL && unary_wait_ms(c->deadline_ns, 1) <= 0)
         return try_again(c, why); /* nothing can be sent */
-    if (client_is_byzantine(c->client))
-        return ask_byzantine(c);
     if (q->has_key)
         return fail(COORD_ERR_UNSUPPORTED, "only a Byzantine cell takes the new machine's key");
     if (q->admin.op_case != COORD__V1__ADMIN__OP_HOLD) { /* any member takes a hold */
@@ -288,16 +270,31 @@ static coord_error probed(struct call *c, coord_error e)
                           (struct unary_search){.refuses = is_no_verdict}, requested);
 }
 
+coord_error op_members(struct call *c, const Coord__V1__Admin *change, const uint8_t *key,
+                       const char *address)
+{
+    (void)change, (void)key, (void)address; /* the later steps read the inquiry */
+    return call_ask_first(c, unary_status_request(),
+                          (struct unary_search){.refuses = member_is_no_leader}, probed);
+}
+
+static coord_error cell_awaited(struct call *c, coord_error e)
+{
+    const char *why;
+    return e == COORD_OK && call_reply(c, 0, &why) == NULL ? try_again(c, why) : probe(c, e);
+}
+
 static coord_error probe(struct call *c, coord_error e)
 {
+    const struct inquiry *q = c->state;
     if (e == COORD_OK && unary_wait_ms(c->deadline_ns, 1) <= 0)
         e = COORD_ERR_TIMEOUT;
-    if (e == COORD_OK && client_has_cell(c->client) && client_is_byzantine(c->client))
-        return ask_byzantine(c);
-    return e != COORD_OK
-               ? give_up(c, e)
-               : call_ask_first(c, unary_status_request(),
-                                (struct unary_search){.refuses = member_is_no_leader}, probed);
+    if (e != COORD_OK)
+        return give_up(c, e);
+    if (!client_has_cell(c->client)) /* any request waits for it */
+        return call_ask_first(c, unary_status_request(), (struct unary_search){0}, cell_awaited);
+    return client_kind(c->client)->members(c, q->changes ? &q->admin : NULL,
+                                           q->has_key ? q->key : NULL, q->address);
 }
 
 /* ---- the calls ---- */

@@ -50,9 +50,11 @@ static inline coord_error op_unless(const char *refusal)
 {
     return refusal != NULL ? fail(COORD_ERR_UNSUPPORTED, "%s", refusal) : COORD_OK;
 }
-/* status.c, step_down.c and backup.c: the calls of paxos_cell. */
+/* status.c, step_down.c, members.c and backup.c: the calls of paxos_cell. */
 coord_error op_status(struct call *c, int64_t wait_ms);
 coord_error op_step_down(struct call *c, uint32_t to);
+coord_error op_members(struct call *c, const Coord__V1__Admin *change, const uint8_t *key,
+                       const char *address);
 coord_error op_backup(struct call *c);
 /* Sends the request to the leader. Unless it `writes`, it is sent again if no answer comes. */
 coord_error op_ask_leader(struct call *c, const Coord__V1__ExecuteRequest *request, bool writes);

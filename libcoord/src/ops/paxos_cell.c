@@ -6,6 +6,11 @@ const struct cell_kind paxos_cell = {
     .status = op_status,
     .step_down = op_step_down,
     .backup = op_backup,
+    .members = op_members,
+    .answer_bytes_max = CLIENT_SESSION_MESSAGE_BYTES_MAX,
+    .status_bytes_max = CLIENT_SESSION_MESSAGE_BYTES_MAX,
+    .beats_bytes_max = CLIENT_SESSION_MESSAGE_BYTES_MAX,
+    .addresses_max = LEARNED_MAX,
     .silence = "no leader answered",
     .low_level = "the server runs an older release",
 };
