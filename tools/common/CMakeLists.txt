@@ -6,6 +6,7 @@ add_library(coord_common STATIC
     graph.c
     json.c
     json_forms.c
+    kind.c
     memory.c
     mirror.c
     paths.c

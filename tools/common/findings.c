@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "tools/common/json_forms.h"
+#include "tools/common/kind.h"
 #include "tools/common/memory.h"
 #include "tools/common/roster.h"
 #include "tools/common/standing.h"
@@ -115,31 +116,18 @@ static int failures_tolerated(const coord_status *s, const coord_status *earlier
 
 static void check_service(struct findings *f, const coord_status *s, const coord_status *earlier)
 {
+    const struct kind *kind = kind_of(s->list);
     char text[STANDING_BYTES];
     if (!standing_serves(s)) {
         standing_text(s, text);
-        findings_remedy(
-            findings_add(f, CRITICAL, "leader", 0, "%s", text),
-            leads_out_of_sight(s, earlier, s->unreachable_leader) ? REPAIR_THE_WAY
-            : s->list->byzantine
-                ? "start the missing members with " FINDINGS_START
-                  ", or repair the network; if two are lost for good, restore a backup"
-            : s->list->memory
-                ? "start the missing servers, or repair the network; if a majority has rebooted, "
-                  "stop a survivor, run 'coordd recover --force --dir DIR' and start it again"
-                : "start the missing members with " FINDINGS_START ", or repair the "
-                  "network; if a majority is lost for good, see 'coordd recover --help'");
+        findings_remedy(findings_add(f, CRITICAL, "leader", 0, "%s", text), "%s",
+                        leads_out_of_sight(s, earlier, s->unreachable_leader) ? REPAIR_THE_WAY
+                                                                              : kind->stopped);
     } else if (s->members_count > 1 && failures_tolerated(s, earlier) <= 0) {
-        findings_remedy(
-            findings_add(f, CRITICAL, "majority", 0,
-                         "one more failure stops the cell of %zu voters", s->members_count),
-            s->list->byzantine
-                ? "bring back the member that takes no part, or replace the one that lied"
-            : s->members_count != 2
-                ? "bring back the members that 'coordctl member ls' shows as silent"
-            : s->list->memory ? "run three seats; to add one, reboot all with a longer "
-                                "--members, which founds the cell anew"
-                              : "add a third voter: coordctl member add");
+        findings_remedy(findings_add(f, CRITICAL, "majority", 0,
+                                     "one more failure stops the cell of %zu voters",
+                                     s->members_count),
+                        "%s", s->members_count == 2 ? kind->pair : kind->fragile);
     }
     if (s->list->epoch_wait_ms != 0)
         findings_remedy(findings_add(f, WARNING, "epoch", 0,
@@ -221,18 +209,16 @@ static void check_warning(struct findings *f, const coord_status *s, size_t i)
 /* ---- one member ---- */
 
 /* The command that gives a member's place to another machine. A memory cell has none. */
-static const char *replacement(const coord_member_list *list, uint32_t id, const char *option,
+static const char *replacement(const coord_member_list *list, uint32_t id, bool force,
                                char ret[REPLACEMENT_BYTES])
 {
     const coord_member_info *m = roster_find(list, id);
     if (list->memory && m != NULL)
         snprintf(ret, REPLACEMENT_BYTES, "stop it, and start another machine with --seat %u",
                  m->seat);
-    else if (list->byzantine)
-        snprintf(ret, REPLACEMENT_BYTES,
-                 "coordctl member replace %u --cert FILE --address HOST:PORT", id);
     else
-        snprintf(ret, REPLACEMENT_BYTES, "coordctl member replace %u%s", id, option);
+        snprintf(ret, REPLACEMENT_BYTES, "coordctl member replace %u%s", id,
+                 force ? kind_of(list)->replace_running : kind_of(list)->replace_silent);
     return ret;
 }
 
@@ -255,7 +241,7 @@ static void check_role(struct findings *f, const coord_status *s, const coord_st
             list->memory
                 ? "start it with its usual 'coordd serve --memory'; if the machine is faulty: %s"
                 : "start it with " FINDINGS_START "; if its data is lost: %s",
-            replacement(list, m->id, "", how));
+            replacement(list, m->id, false, how));
     else if (strcmp(m->role, "quarantined") == 0)
         findings_remedy(
             findings_add(
@@ -278,7 +264,7 @@ static void check_honesty(struct findings *f, const coord_member_list *list,
         findings_remedy(findings_add(f, CRITICAL, "liar", m->id,
                                      "member %u has lied, and three members hold the proof", m->id),
                         "take its machine off the network; then: %s",
-                        replacement(list, m->id, "", how));
+                        replacement(list, m->id, false, how));
 }
 
 static void check_lag(struct findings *f, const coord_member_list *list, const coord_member_info *m,
@@ -291,7 +277,7 @@ static void check_lag(struct findings *f, const coord_member_list *list, const c
                                      m->behind,
                                      m->transfer_bytes != 0 ? ", and is receiving a snapshot" : ""),
                         "check its disk and network; if it does not catch up: %s",
-                        replacement(list, m->id, " --force", how));
+                        replacement(list, m->id, true, how));
 }
 
 static void check_machine(struct findings *f, const coord_member_list *list,
@@ -309,13 +295,12 @@ static void check_machine(struct findings *f, const coord_member_list *list,
                          v->disk_bytes >> 20),
             "free space beside its data directory, or delete nodes: coordctl rm -r PATH");
     if (v->sync_us > FINDINGS_SYNC_US)
-        findings_remedy(findings_add(f, WARNING, "disk-latency", m->id,
-                                     "the disk of member %u is slow: a log commit takes %" PRIu64
-                                     " ms",
-                                     m->id, v->sync_us / 1000),
-                        "%sgive it a disk of its own, or a faster one: %s",
-                        leads ? "run 'coordctl step-down'; then " : "",
-                        replacement(list, m->id, " --force", how));
+        findings_remedy(
+            findings_add(f, WARNING, "disk-latency", m->id,
+                         "the disk of member %u is slow: a log commit takes %" PRIu64 " ms", m->id,
+                         v->sync_us / 1000),
+            "%sgive it a disk of its own, or a faster one: %s",
+            leads ? "run 'coordctl step-down'; then " : "", replacement(list, m->id, true, how));
     if (v->files_percent >= FINDINGS_FILES_PERCENT)
         findings_remedy(findings_add(f, WARNING, "descriptors", m->id,
                                      "member %u uses about %u %% of its %u file descriptors; near "

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "tools/common/kind.h"
 #include "tools/common/roster.h"
 
 __attribute__((format(printf, 2, 3))) static void add(char *text, const char *format, ...)
@@ -32,14 +33,14 @@ static size_t reached_count(const coord_status *status)
 
 size_t standing_quorum(const coord_status *status)
 {
-    return status->list->byzantine ? 4 : status->members_count / 2 + 1;
+    size_t majority = status->members_count / 2 + 1, least = kind_of(status->list)->working_min;
+    return majority > least ? majority : least;
 }
 
 /* Three members of a Byzantine cell may name a leader that can decide nothing. */
 static bool lacks_four(const coord_status *status)
 {
-    return status->list->byzantine &&
-           reached_count(status) < standing_quorum(status) + status->cut_off_count;
+    return reached_count(status) < kind_of(status->list)->working_min + status->cut_off_count;
 }
 
 bool standing_serves(const coord_status *status)
