@@ -129,12 +129,16 @@ static inline void *unconst(const void *p)
 
 void detail_clear(void);
 __attribute__((format(printf, 1, 2))) void detail_set(const char *format, ...);
+void detail_set_cause(unsigned value); /* until the detail changes */
 /* If the detail is empty, sets it to the error's text. */
 void detail_default(coord_error error);
 /* Sets a detail that is never empty, and yields the error, which is evaluated twice. A macro, so
  * that static analyzers see the result. */
 #define fail(error, ...) (detail_set(__VA_ARGS__), detail_default(error), (error))
 #define fail_null(name)  fail(COORD_ERR_INVALID, "%s: is NULL", name)
+/* The same with a cause of api/cause.h. */
+#define fail_for(cause, error, ...) \
+    ((void)fail(error, __VA_ARGS__), detail_set_cause(cause), (error))
 
 /* ---- arguments (path.c) ---- */
 

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/src/api/cause.h"
 #include "libcoord/src/session/session.h"
 #include "tests/libcoord/clients.h"
 #include "tests/support/runner.h"
@@ -88,6 +89,16 @@ static void test_detail__explains_a_failure_to_open(void)
           "session");
 }
 
+static void test_detail__has_the_cause_of_the_last_refusal_only(void)
+{
+    coord_node *node;
+    FAILS(coord_open(session, "/none/a", COORD_CREATE, DEADLINE_MS, &node), COORD_ERR_NO_NODE,
+          "parent");
+    CU_ASSERT_EQUAL(detail_cause(), CAUSE_NO_PARENT);
+    FAILS(coord_delete(session, "/parent", NULL, DEADLINE_MS), COORD_ERR_NO_NODE, "node");
+    CU_ASSERT_EQUAL(detail_cause(), 0);
+}
+
 static void test_detail__names_the_limit(void)
 {
     static char large[1024 * 1024 + 1];
@@ -109,6 +120,7 @@ int main(int argc, char **argv)
         TEST(test_detail__is_empty_after_a_call_that_found_no_node_at_first),
         TEST(test_detail__explains_timeouts),
         TEST(test_detail__explains_a_failure_to_open),
+        TEST(test_detail__has_the_cause_of_the_last_refusal_only),
         TEST(test_detail__names_the_limit),
     };
     int result = EXIT_FAILURE;

@@ -243,7 +243,7 @@ static void resume(struct call *c)
     coord_error e = c->status;
     c->is_resumed = true;
     __builtin_prefetch(c->path, 1); /* for free() */
-    e = run_steps(c, e == COORD_OK ? e : fail(e, "%s", c->detail));
+    e = run_steps(c, e == COORD_OK ? e : fail_for(c->cause, e, "%s", c->detail));
     if (e == CALL_PENDING)
         return;
     conclude(c, e);

@@ -103,6 +103,7 @@ struct call {
     bool queues;               /* for a lock */
     uint64_t behind;           /* the last event before the answer, which is delivered first */
     coord_error status;
+    unsigned cause; /* beside `detail` */
 
     /* call_new does not clear the fields from here on: they are almost half of the struct. */
     char detail[DETAIL_BYTES];
@@ -159,6 +160,8 @@ coord_error call_let_go(struct call *c, const Coord__V1__Write *write);
 coord_error call_close(struct call *c);
 /* The outcome of an answer that did not come through one of these. */
 coord_error call_take_answer(struct call *c, const Coord__V1__Answer *answer, call_take *take);
+/* The cause of a refusal, or 0. No other function searches the message of an answer. */
+unsigned answer_cause(const Coord__V1__Answer *a);
 /* COORD_ERR_INTERNAL: a successful answer lacks the data. */
 coord_error call_odd_answer(void);
 
@@ -203,6 +206,7 @@ coord_error call_ask_first(struct call *c, const Coord__V1__ExecuteRequest *requ
 const Coord__V1__Answer *call_reply(const struct call *c, size_t i, const char **ret_why);
 /* After call_ask_all: the member of a Byzantine cell that gave the i-th answer, or 0. */
 uint32_t call_reply_member(const struct call *c, size_t i);
+unsigned call_reply_cause(const struct call *c, size_t i);  /* after call_ask_all */
 const struct unary_found *call_found(const struct call *c); /* after call_ask_first */
 coord_error call_pause(struct call *c, int64_t pause_ms, call_step *next); /* `next` may be NULL */
 /* The call no longer waits for it. The group's mutex is held. */

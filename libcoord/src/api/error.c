@@ -6,6 +6,7 @@
 #include "libcoord/src/inner.h"
 
 static _Thread_local char detail[DETAIL_BYTES];
+static _Thread_local unsigned cause;
 
 const char *coord_error_text(coord_error error)
 {
@@ -22,8 +23,19 @@ const char *coord_error_detail(void)
     return detail;
 }
 
+unsigned detail_cause(void)
+{
+    return cause;
+}
+
+void detail_set_cause(unsigned value)
+{
+    cause = value;
+}
+
 void detail_clear(void)
 {
+    cause = 0;
     detail[0] = '\0';
 }
 
@@ -39,4 +51,5 @@ void detail_set(const char *format, ...)
     va_start(arguments, format);
     (void)vsnprintf(detail, sizeof detail, format, arguments);
     va_end(arguments);
+    cause = 0;
 }

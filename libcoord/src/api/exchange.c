@@ -139,6 +139,11 @@ uint32_t call_reply_member(const struct call *c, size_t i)
     return c->exchange->replies[i].member;
 }
 
+unsigned call_reply_cause(const struct call *c, size_t i)
+{
+    return c->exchange->replies[i].cause;
+}
+
 const struct unary_found *call_found(const struct call *c)
 {
     return &c->exchange->found;

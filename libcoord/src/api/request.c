@@ -1,5 +1,6 @@
 /* request.c - sends a call's request through the session, and explains the outcome. */
 #include <stdio.h>
+#include <string.h>
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/api/call.h"
@@ -11,10 +12,27 @@ _Static_assert((int)COORD_OK == (int)ERR_OK && (int)COORD_ERR_INVALID == (int)ER
 
 static const char incomplete[] = "the server's answer is incomplete";
 
+/* Released servers send these words, so they are fixed. */
+unsigned answer_cause(const Coord__V1__Answer *a)
+{
+    switch (client_status_of(a)) {
+    case ERR_INVALID:
+        return strstr(a->message, ": has no kind") != NULL ? CAUSE_UNKNOWN_REQUEST : 0;
+    case ERR_UNSUPPORTED:
+        return strstr(a->message, "unknown field") != NULL ? CAUSE_UNKNOWN_FIELD : 0;
+    case ERR_NO_NODE:
+        return strcmp(a->message, "path: no such parent") == 0 ? CAUSE_NO_PARENT : 0;
+    case ERR_UNAVAILABLE:
+        return strncmp(a->message, "to:", 3) == 0 ? CAUSE_SUCCESSOR : 0;
+    default:
+        return 0;
+    }
+}
+
 /* This library gives each request a kind, so a server that finds none does not know it. */
 static const char *message_of(const Coord__V1__Answer *a)
 {
-    return client_status_of(a) == ERR_INVALID && has_cause(a->message, CAUSE_UNKNOWN_REQUEST)
+    return answer_cause(a) == CAUSE_UNKNOWN_REQUEST
                ? "the server runs an older release, which does not know this request"
                : a->message;
 }
@@ -77,7 +95,7 @@ coord_error call_take_answer(struct call *c, const Coord__V1__Answer *answer, ca
     coord_error e = (coord_error)client_status_of(answer);
     c->result.revision = answer->revision;
     if (e != COORD_OK)
-        return fail(e, "%s", message_of(answer));
+        return fail_for(answer_cause(answer), e, "%s", message_of(answer));
     return take == NULL || take(c, answer) ? COORD_OK : call_odd_answer();
 }
 
@@ -91,6 +109,7 @@ void call_answered(struct call *c, const struct client_effect *e)
     c->result.revision = answer->revision;
     if (status != COORD_OK) {
         explain(s, c, e);
+        c->cause = answer_cause(answer);
         if (c->takes_refusals && e->answer != NULL)
             (void)c->take(c, answer);
     } else if (c->take != NULL && !c->take(c, answer)) {

@@ -40,6 +40,7 @@ void call_wait_begin(struct call *c)
 {
     struct call_group *g = c->group;
     c->detail[0] = '\0';
+    c->cause = 0;
     c->behind = 0;
     list_append(c->wait == WAIT_CONDITION ? &g->conditions : &g->waiters, &c->link);
     if (c->is_async && c->steps_count > 0 && !c->is_listed) {
@@ -70,7 +71,7 @@ coord_error call_wait_unlock(struct call *c)
         CHECK(sem_destroy(&c->woken) == 0);
         dispatch_await(&c->client->dispatch, c->behind, c->deadline_ns);
     }
-    return c->status == COORD_OK ? COORD_OK : fail(c->status, "%s", c->detail);
+    return c->status == COORD_OK ? COORD_OK : fail_for(c->cause, c->status, "%s", c->detail);
 }
 
 void call_wait_end(struct call *c, coord_error e)
@@ -101,8 +102,10 @@ coord_error call_requeue(struct call *c, coord_error e)
     if (!c->is_async)
         return e;
     c->status = e;
-    if (e != COORD_OK)
+    if (e != COORD_OK) {
         (void)snprintf(c->detail, sizeof c->detail, "%s", coord_error_detail());
+        c->cause = detail_cause();
+    }
     list_append(&c->group->results, &c->link);
     calls_flush(c->group);
     return CALL_PENDING;

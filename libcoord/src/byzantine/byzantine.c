@@ -163,6 +163,7 @@ static coord_error surveyed(struct call *c, coord_error e)
         else if (why[0] == '\0')
             why = "the server sent an invalid answer";
         (void)snprintf(survey->why[i], sizeof survey->why[i], "%s", why);
+        survey->causes[i] = call_reply_cause(c, i);
     }
     if (c->tries++ == 0 && ask_more(survey, &t))
         return survey_ask(c, surveyed);

@@ -31,21 +31,26 @@ static bool hear(void *context, size_t i)
     return r->done != NULL && agreed_cell(&r->agreed) != NULL;
 }
 
-static void explain(const struct status_poll *r, char why[DETAIL_BYTES])
+/* Returns the causes of the reasons that it names. */
+static unsigned explain(const struct status_poll *r, char why[DETAIL_BYTES])
 {
     uint32_t count = agreed_status_count(&r->agreed);
+    unsigned cause = 0;
     char reasons[DETAIL_BYTES] = "";
     if (count >= AGREED_QUORUM) {
         (void)snprintf(why, DETAIL_BYTES,
                        "no three servers of the Byzantine cell agree on its id, name and epoch");
-        return;
+        return 0;
     }
-    for (uint32_t i = 0; i < r->asked.count; i++)
+    for (uint32_t i = 0; i < r->asked.count; i++) {
         if (!r->replies[i].answered)
             reason_add(reasons, r->asked.list[i], r->replies[i].why);
+        cause |= r->replies[i].cause;
+    }
     (void)snprintf(why, DETAIL_BYTES,
                    "only %u of the Byzantine cell's five servers answered; %.190s", count,
                    r->asked.count < JURY_MEMBERS ? "name all five as endpoints" : reasons);
+    return r->asked.count < JURY_MEMBERS ? 0 : cause;
 }
 
 static void learn_addresses(const struct status_poll *r)
@@ -68,12 +73,13 @@ static void on_done(void *context)
     struct status_poll *r = context;
     const Coord__V1__MemberStatus *cell = agreed_cell(&r->agreed);
     char why[DETAIL_BYTES] = "";
+    unsigned cause = 0;
     if (cell != NULL)
         client_raise_epoch(r->client, cell->epoch);
     else
-        explain(r, why);
+        cause = explain(r, why);
     if (r->done != NULL) {
-        r->done(r->context, cell, why);
+        r->done(r->context, cell, why, cause);
     } else {
         if (cell != NULL)
             learn_addresses(r);

@@ -9,7 +9,8 @@
 
 /* `cell` is NULL, and `why` says so, unless three members agree on id, name and epoch. Its other
  * fields may be lies. Both are borrowed. Called like unary_done. */
-typedef void status_poll_done(void *context, const Coord__V1__MemberStatus *cell, const char *why);
+typedef void status_poll_done(void *context, const Coord__V1__MemberStatus *cell, const char *why,
+                              unsigned cause);
 /* For discovery. It ends with the third equal answer. */
 void status_poll_begin(struct coord_client *c, int64_t timeout_ms, status_poll_done *done,
                        void *context);

@@ -60,10 +60,10 @@ static void vacate(struct seat *seat)
     conn_leave(seat->conn);
 }
 
-static void lose(struct member_streams *p, struct seat *seat, const char *why)
+static void lose(struct member_streams *p, struct seat *seat, const char *why, unsigned cause)
 {
     if (why != NULL) {
-        unreached_note_failure(seat->conn, why);
+        unreached_note_failure(seat->conn, why, cause);
         p->failed = seat->conn;
     }
     jury_lose(p->jury, (uint32_t)(seat - p->seats));
@@ -108,7 +108,7 @@ static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, 
             conn_refused(seat->conn, seat->channel, why);
         if (outcome != H2_OK)
             status_poll_refresh(s->client);
-        lose(s->streams, seat, outcome != H2_OK ? why : NULL);
+        lose(s->streams, seat, outcome != H2_OK ? why : NULL, stream_cause(stream));
         session_look(s);
     }
     pthread_mutex_unlock(&s->mutex);
@@ -148,7 +148,7 @@ static void send_all(struct member_streams *p)
     for (struct slice bytes; jury_outgoing(p->jury, now_ns(), &bytes);) {
         for (struct seat *seat = p->seats; seat < p->seats + p->seats_count; seat++) {
             if (seat->stream != NULL && stream_unsent_bytes(seat->stream) > UNSENT_BYTES_MAX)
-                lose(p, seat, "the server does not read its stream");
+                lose(p, seat, "the server does not read its stream", 0);
             if (seat->stream != NULL)
                 stream_send(seat->stream, bytes);
         }
@@ -223,7 +223,7 @@ static bool next(struct coord_session *s, struct client_event *ret)
             return false;
         }
         if (r.kind == JURY_DROP)
-            lose(p, &p->seats[r.stream], "the server broke the protocol, or has two addresses");
+            lose(p, &p->seats[r.stream], "the server broke the protocol, or has two addresses", 0);
     } while (r.kind == JURY_DROP);
     if (r.kind == JURY_DOWN) {
         give_up(p, &r);

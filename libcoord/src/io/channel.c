@@ -41,6 +41,7 @@ struct channel {
     pthread_mutex_t mutex;
     bool task_queued, released;
     const char *closed; /* why; NULL while it is open */
+    unsigned cause;     /* beside `closed` */
     struct dial *dial;  /* owned, while it connects */
     struct wire wire;
     struct h2 h2;
@@ -122,6 +123,8 @@ static void on_end(struct h2_call *call, enum h2_outcome outcome, const char *wh
     const struct tls *tls = s->channel->wire.tls;
     s->outcome = tls != NULL && tls->rejected ? H2_UNAUTHENTICATED : outcome;
     s->why = check_strdup(why);
+    if (s->channel->closed != NULL)
+        call->cause = s->channel->cause;
     s->ending.run = deliver_end;
     poller_post(s->channel->poller, &s->ending);
 }
@@ -190,6 +193,7 @@ static void settle(struct channel *c, const char *failure)
         failure = "the connection is not needed";
     if (failure != NULL) {
         c->closed = failure;
+        c->cause |= c->wire.cause | (c->wire.tls != NULL ? c->wire.tls->cause : 0);
         dial_free(c->dial);
         c->dial = NULL;
         timer_cancel(&c->timer);
@@ -246,8 +250,10 @@ static const char *check_silence(struct channel *c)
     }
     if (c->pinged_ns != 0)
         at_ns = c->pinged_ns + ms_to_ns(PING_TIMEOUT_MS);
-    if (at_ns <= now)
+    if (at_ns <= now) {
+        c->cause = CAUSE_NO_ANSWER;
         return overdue(c);
+    }
     timer_set(&c->timer, at_ns);
     return NULL;
 }
@@ -267,6 +273,8 @@ static const char *advance_connect(struct channel *c)
     if (c->dial == NULL)
         c->dial = dial_new(c->poller, &c->timer, &c->server->address, c->server->lookup);
     const char *failure = dial_advance(c->dial, &fd);
+    if (failure != NULL)
+        c->cause = dial_cause(c->dial);
     if (fd < 0)
         return failure;
     dial_free(c->dial);
@@ -411,6 +419,11 @@ size_t stream_unsent_bytes(struct stream *s)
 uint32_t stream_member(const struct stream *s)
 {
     return s->channel->member;
+}
+
+unsigned stream_cause(const struct stream *s)
+{
+    return s->call.cause;
 }
 
 bool stream_has_server(struct stream *s)

@@ -45,6 +45,8 @@ void stream_send(struct stream *s, struct slice bytes);
 size_t stream_unsent_bytes(struct stream *s);
 /* N if the certificate is of member N of a Byzantine cell; else 0. Only once a message has come. */
 uint32_t stream_member(const struct stream *s);
+/* In `end`: the cause beside `why`, or 0. */
+unsigned stream_cause(const struct stream *s);
 /* Whether its channel has ever been ready. */
 bool stream_has_server(struct stream *s);
 /* The reason for an owner that stops waiting now; a constant. */

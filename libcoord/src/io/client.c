@@ -191,10 +191,10 @@ static coord_error client_open(const char *endpoints, const coord_client_options
     discover_begin(c, waits ? deadline_of(o.connect_timeout_ms) : NEVER_NS);
     if (waits && !discover_wait(c)) {
         char why[DETAIL_BYTES];
-        discover_explain(c, why);
+        unsigned cause = discover_explain(c, why);
         e = c->is_unknown ? COORD_ERR_INVALID : COORD_ERR_UNAVAILABLE;
         client_close(c);
-        return fail(e, "%s", why);
+        return fail_for(cause, e, "%s", why);
     }
     *ret_client = c;
     return COORD_OK;

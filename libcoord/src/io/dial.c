@@ -172,6 +172,11 @@ const char *dial_advance(struct dial *d, int *ret_fd)
     return now_ns() < deadline_ns ? NULL : dial_overdue(d);
 }
 
+unsigned dial_cause(const struct dial *d)
+{
+    return d->pending_count > 0 || d->error == ETIMEDOUT ? CAUSE_NO_ANSWER : 0;
+}
+
 const char *dial_overdue(const struct dial *d)
 {
     return d->attempts_count == 0 ? "resolving the name: " NO_ANSWER : "connecting: " NO_ANSWER;

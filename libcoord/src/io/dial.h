@@ -16,6 +16,7 @@ struct dial *dial_new(struct poller *poller, struct timer *timer, const struct e
 /* Returns NULL, or why it has failed. *ret_fd is the connected socket, which the caller takes, or
  * -1 if there is none yet. */
 const char *dial_advance(struct dial *d, int *ret_fd);
+unsigned dial_cause(const struct dial *d); /* of that failure */
 /* The reason for a caller that stops waiting now. */
 const char *dial_overdue(const struct dial *d);
 /* Accepts NULL. */

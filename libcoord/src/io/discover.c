@@ -134,12 +134,16 @@ static void retry_or_fail(struct discovery *d)
     bool is_unknown = is_refused(d, d->found.unknown_count);
     pthread_mutex_lock(&c->mutex);
     c->is_unknown = is_unknown;
-    if (d->found.unknown_count > c->given_count / 2)
+    if (d->found.unknown_count > c->given_count / 2) {
         describe_unknown(c->wanted_name, d->found.cells, c->undiscovered);
-    else if (d->found.refusals_count > 0)
+        c->undiscovered_cause = 0;
+    } else if (d->found.refusals_count > 0) {
         memcpy(c->undiscovered, c->tls_refusal, DETAIL_BYTES);
-    else if (d->found.why[0] != '\0')
+        c->undiscovered_cause = d->found.cause & CAUSE_CERTIFICATE;
+    } else if (d->found.why[0] != '\0') {
         memcpy(c->undiscovered, d->found.why, DETAIL_BYTES);
+        c->undiscovered_cause = d->found.cause;
+    }
     pthread_mutex_unlock(&c->mutex);
     if (is_unknown || is_refused(d, d->found.refusals_count) || left_ns < least_ns ||
         atomic_load(&c->closing)) {
@@ -161,7 +165,8 @@ static void poll_status(struct discovery *d)
                       on_status_poll, d);
 }
 
-static void on_status_poll(void *context, const Coord__V1__MemberStatus *cell, const char *why)
+static void on_status_poll(void *context, const Coord__V1__MemberStatus *cell, const char *why,
+                           unsigned cause)
 {
     struct discovery *d = context;
     struct coord_client *c = d->client;
@@ -172,6 +177,7 @@ static void on_status_poll(void *context, const Coord__V1__MemberStatus *cell, c
         finish(d);
     } else if (cell == NULL || cell->cell.len != CELL_ID_BYTES) {
         (void)snprintf(d->found.why, sizeof d->found.why, "%s", why);
+        d->found.cause = cause;
         retry_or_fail(d);
     } else {
         learn_cell(d, cell);
@@ -228,10 +234,12 @@ bool discover_wait(struct coord_client *c)
     return client_has_cell(c);
 }
 
-void discover_explain(struct coord_client *c, char ret[DETAIL_BYTES])
+unsigned discover_explain(struct coord_client *c, char ret[DETAIL_BYTES])
 {
     pthread_mutex_lock(&c->mutex);
     (void)snprintf(ret, DETAIL_BYTES, "%s",
                    c->undiscovered[0] != '\0' ? c->undiscovered : "no server answered in time");
+    unsigned cause = c->undiscovered_cause;
     pthread_mutex_unlock(&c->mutex);
+    return cause;
 }

@@ -506,7 +506,7 @@ static void stream_end(void *owner, struct stream *stream, enum h2_outcome outco
     pthread_mutex_lock(&s->mutex);
     if (s->stream == stream) {
         if (outcome != H2_OK)
-            unreached_note_failure(s->conn, why);
+            unreached_note_failure(s->conn, why, stream_cause(stream));
         if (outcome == H2_UNAUTHENTICATED)
             conn_refused(s->conn, s->channel, why);
         else

@@ -260,6 +260,7 @@ static void on_end_of_stream(struct h2 *h, int32_t id)
     enum h2_outcome failure = status == STATUS_UNAUTHENTICATED ? H2_UNAUTHENTICATED
                               : status == STATUS_UNIMPLEMENTED ? H2_UNIMPLEMENTED
                                                                : H2_FAILED;
+    call->cause = response_cause(&call->response);
     finish(h, call, response_end(&call->response, why) ? H2_OK : failure, why);
 }
 

@@ -32,6 +32,7 @@ struct h2_call {
     size_t sent_bytes;     /* of the first one */
     bool deferred;         /* nghttp2 found the queue empty */
     bool widened;          /* its window was raised for a large message */
+    unsigned cause;        /* once the server has ended it */
     struct response response;
 };
 

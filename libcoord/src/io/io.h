@@ -184,6 +184,7 @@ struct conn {
     struct lookup *lookup;      /* owned; NULL unless the address has a host name */
     uint32_t member;            /* client.mutex: its id, or 0 */
     char failure[DETAIL_BYTES]; /* client.mutex: unreached.c */
+    unsigned failure_cause;
     int64_t failure_ns;
 };
 /* NULL if the address is none, or there are too many. */
@@ -244,8 +245,8 @@ enum discovery_state { DISCOVERY_RUNS, DISCOVERY_FOUND, DISCOVERY_FAILED };
 void discover_begin(struct coord_client *c, int64_t deadline_ns);
 /* Blocks until it has ended, and returns whether the cell was found. */
 bool discover_wait(struct coord_client *c);
-/* Writes why the cell has not been found. */
-void discover_explain(struct coord_client *c, char ret[DETAIL_BYTES]);
+/* Writes why the cell has not been found, and returns the cause. */
+unsigned discover_explain(struct coord_client *c, char ret[DETAIL_BYTES]);
 
 /* ---- client (client.c) ---- */
 
@@ -288,9 +289,10 @@ struct coord_client {
     atomic_bool closing;
     atomic_uint interrupters_count; /* in coord_session_interrupt, which uses the engine */
     _Atomic enum discovery_state discovery;
-    const struct cell_kind *_Atomic kind;      /* set once, before the first answer of any server */
-    atomic_int_least64_t refresh_ns;           /* status_poll.c: none begins before */
-    char undiscovered[DETAIL_BYTES];           /* why the last round failed */
+    const struct cell_kind *_Atomic kind; /* set once, before the first answer of any server */
+    atomic_int_least64_t refresh_ns;      /* status_poll.c: none begins before */
+    char undiscovered[DETAIL_BYTES];      /* why the last round failed */
+    unsigned undiscovered_cause;
     char wanted_name[CELL_NAME_BYTES_MAX + 1]; /* constant; "": any cell */
     bool is_unknown; /* discovery failed, as most servers lack that cell */
     /* Constant once client_has_cell, and not to be read before. */

@@ -3,7 +3,10 @@
 #define COORD_REASON_H
 
 #include "libcoord/base/bytes.h"
-#include "libcoord/base/cause.h"
+#include "libcoord/base/epoch.h"
+#include "libcoord/src/api/cause.h"
+
+#define NO_ANSWER "no answer in time"
 
 enum { DETAIL_BYTES = 256 }; /* of coord_error_detail, with the NUL */
 

@@ -114,3 +114,17 @@ bool response_end(const struct response *r, char why[DETAIL_BYTES])
         return refuse(why, "the server ended the call with gRPC status %d", r->grpc_status);
     return r->prefix_bytes == 0 || refuse(why, "the server ended the call inside a message");
 }
+
+/* Released servers send these words, so they are fixed. */
+unsigned response_cause(const struct response *r)
+{
+    const char *text = r->text != NULL && r->grpc_status > 0 ? r->text : "";
+    if (r->grpc_status == STATUS_DEADLINE_EXCEEDED)
+        return CAUSE_NO_ANSWER;
+    if (r->grpc_status == STATUS_UNAUTHENTICATED &&
+        (strstr(text, "certificate") != NULL || strstr(text, "TLS") != NULL))
+        return CAUSE_CERTIFICATE;
+    if (strstr(text, EPOCH_WAITS) != NULL)
+        return CAUSE_EPOCH_WAITS;
+    return strstr(text, EPOCH_OUTDATED) != NULL ? CAUSE_OUTDATED : 0;
+}

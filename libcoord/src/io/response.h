@@ -28,5 +28,7 @@ bool response_data(struct response *r, struct slice *data, char why[DETAIL_BYTES
 bool response_take(struct response *r, struct buffer *ret);
 /* The server has ended the stream. Returns false, and why, unless the call succeeded. */
 bool response_end(const struct response *r, char why[DETAIL_BYTES]);
+/* Then: the cause of its failure, or 0. */
+unsigned response_cause(const struct response *r);
 
 #endif

@@ -10,7 +10,8 @@
 
 #define BYZANTINE_NAME "coord-byzantine"
 
-#define set_failure(t, ...) ((void)snprintf((t)->failure, DETAIL_BYTES, __VA_ARGS__))
+#define set_failure(t, ...) \
+    ((t)->cause = CAUSE_CERTIFICATE, (void)snprintf((t)->failure, DETAIL_BYTES, __VA_ARGS__))
 
 static const char *certificate_fault(long error)
 {
@@ -62,6 +63,7 @@ static void note_result(struct tls *t, int result)
     long verified = libssl.SSL_get_verify_result(t->ssl);
     if (kind == SSL_ERROR_ZERO_RETURN) {
         set_failure(t, "%s", reason_of_errno(ECONNRESET));
+        t->cause = 0;
     } else if (verified != X509_V_OK) {
         reject_certificate(t, verified);
     } else if (!t->established && ERR_GET_REASON(error) == SSL_R_WRONG_VERSION_NUMBER) {

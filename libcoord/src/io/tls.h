@@ -17,6 +17,7 @@ struct tls {
     uint32_t member;            /* then: N if the server is member N of a Byzantine cell; else 0 */
     bool rejected;              /* it failed, and another attempt would fail in the same way */
     char failure[DETAIL_BYTES]; /* "" while it works */
+    unsigned cause;             /* beside `failure` */
 };
 
 /* Begins the handshake. `folder` is borrowed; `endpoint` is the address that was dialled. */

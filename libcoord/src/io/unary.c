@@ -179,18 +179,19 @@ static void judge(struct leg *l)
 }
 
 /* `failure` is NULL if it has an answer. */
-static void leg_end(struct leg *l, const char *failure)
+static void leg_end(struct leg *l, const char *failure, unsigned cause)
 {
     struct unary *u = l->unary;
     if (failure == NULL) {
         conn_heard(l->conn, l->channel);
     } else if (l->conn != NULL) {
         conn_failed(l->conn);
-        unreached_note_failure(l->conn, failure);
+        unreached_note_failure(l->conn, failure, cause);
     }
     if (u->replies != NULL) {
         struct unary_reply *reply = &u->replies[l - u->legs];
         (void)snprintf(reply->why, sizeof reply->why, "%s", failure != NULL ? failure : "");
+        reply->cause = cause;
         reply->answered = failure == NULL;
         if (reply->answered) {
             reply->answer = l->answer;
@@ -203,6 +204,7 @@ static void leg_end(struct leg *l, const char *failure)
         judge(l);
     } else {
         reason_add(u->found->why, l->conn->text, failure);
+        u->found->cause |= cause;
         if (strncmp(failure, CELL_UNKNOWN_TEXT, strlen(CELL_UNKNOWN_TEXT)) == 0)
             note_unknown_cell(u->found, failure + strlen(CELL_UNKNOWN_TEXT));
     }
@@ -227,7 +229,7 @@ static void leg_begin(struct unary *u, int64_t now)
     if (l->conn != NULL)
         leg_send(l);
     else
-        leg_end(l, "invalid server address");
+        leg_end(l, "invalid server address", 0);
 }
 
 /* ---- all servers; the mutex is held ---- */
@@ -279,7 +281,7 @@ static int64_t advance(struct unary *u)
     for (struct leg *l = u->legs; l < u->legs + u->begun_count; l++) {
         if (l->stream != NULL && l->deadline_ns <= now) {
             conn_unanswered(l->conn, l->channel);
-            leg_end(l, stream_overdue(l->stream));
+            leg_end(l, stream_overdue(l->stream), CAUSE_NO_ANSWER);
         }
     }
     while (u->begun_count < u->legs_count && u->next_ns <= now)
@@ -296,10 +298,10 @@ static int64_t advance(struct unary *u)
 static void explain_rest(struct unary *u)
 {
     if (u->found != NULL && !u->planned)
-        discover_explain(u->client, u->found->why);
+        u->found->cause = discover_explain(u->client, u->found->why);
     for (uint32_t i = 0; u->replies != NULL && i < u->legs_count; i++)
         if (!u->replies[i].answered && u->replies[i].why[0] == '\0')
-            unreached_last_failure(u->legs[i].conn, u->replies[i].why);
+            u->replies[i].cause = unreached_last_failure(u->legs[i].conn, u->replies[i].why);
 }
 
 /* In the polling thread. Unlocks. */
@@ -336,8 +338,10 @@ static void on_message(void *owner, struct stream *stream, struct slice bytes)
     bool too_large =
         bytes.length > (u->asks_status ? kind->status_bytes_max : kind->answer_bytes_max);
     if (l->stream == stream && (l->has_answer || too_large)) {
-        leg_end(l, too_large ? "the server's answer is too large"
-                             : "the server sent more than one answer");
+        leg_end(l,
+                too_large ? "the server's answer is too large"
+                          : "the server sent more than one answer",
+                0);
         advance_or_finish(u);
         return;
     }
@@ -365,7 +369,7 @@ static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, 
             why = l->has_answer ? NULL : "the server ended the call without an answer";
         else if (outcome == H2_UNAUTHENTICATED)
             leg_refused(l, why);
-        leg_end(l, why);
+        leg_end(l, why, stream_cause(stream));
         advance_or_finish(u);
     }
     unary_release(u);

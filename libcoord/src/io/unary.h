@@ -15,6 +15,7 @@ struct unary_reply {
     bool answered;
     uint32_t member; /* then: as from stream_member */
     char why[DETAIL_BYTES];
+    unsigned cause;
 };
 /* Unpacks the answer and releases the reply's buffer. To be freed; NULL if there was none. */
 Coord__V1__Answer *unary_answer(struct unary_reply *reply);
@@ -40,6 +41,7 @@ struct unary_found {
     Coord__V1__Answer *answer; /* to be freed; NULL if there was none */
     const char *address;       /* of the server that answered; valid until the client closes */
     char why[DETAIL_BYTES];    /* if there was none */
+    unsigned cause;            /* of all calls that failed */
     uint32_t refusals_count;   /* calls that ended as H2_UNAUTHENTICATED */
     uint32_t invalid_count;    /* refused answers with ERR_INVALID */
     uint32_t unknown_count;    /* servers that lack the cell that the client names */

@@ -22,24 +22,25 @@ void unreached_note_leader(struct coord_client *client, const char *address)
 }
 
 /* After a restore most endpoints are dead, and their failures would hide the reason. */
-static void note_epoch_refusal(const struct conn *c, const char *why)
+static void note_epoch_refusal(const struct conn *c)
 {
     struct coord_client *client = c->client;
-    bool waits = has_cause(why, CAUSE_EPOCH_WAITS);
+    bool waits = c->failure_cause == CAUSE_EPOCH_WAITS;
     bool waited = is_recent(client->epoch_refusal_ns) && client->epoch_waits;
-    if (!waits && (waited || !has_cause(why, CAUSE_OUTDATED)))
+    if (!waits && (waited || c->failure_cause != CAUSE_OUTDATED))
         return;
     client->epoch_waits = waits;
-    (void)snprintf(client->epoch_refusal, DETAIL_BYTES, "%.80s: %.160s", c->text, why);
+    (void)snprintf(client->epoch_refusal, DETAIL_BYTES, "%.80s: %.160s", c->text, c->failure);
     client->epoch_refusal_ns = now_ns();
 }
 
-void unreached_note_failure(struct conn *c, const char *why)
+void unreached_note_failure(struct conn *c, const char *why, unsigned cause)
 {
     pthread_mutex_lock(&c->client->mutex);
     (void)snprintf(c->failure, sizeof c->failure, "%s", why);
     c->failure_ns = now_ns();
-    note_epoch_refusal(c, why);
+    c->failure_cause = cause;
+    note_epoch_refusal(c);
     pthread_mutex_unlock(&c->client->mutex);
 }
 
@@ -55,18 +56,22 @@ void unreached_note_outdated(struct conn *c, char ret[DETAIL_BYTES])
 {
     (void)snprintf(ret, DETAIL_BYTES, EPOCH_OUTDATED_FORMAT, UINT64_C(1),
                    atomic_load(&c->client->epoch));
-    unreached_note_failure(c, ret);
+    unreached_note_failure(c, ret, CAUSE_OUTDATED);
 }
 
-void unreached_last_failure(const struct conn *c, char ret[DETAIL_BYTES])
+unsigned unreached_last_failure(const struct conn *c, char ret[DETAIL_BYTES])
 {
+    unsigned cause = CAUSE_NO_ANSWER;
     (void)snprintf(ret, DETAIL_BYTES, NO_ANSWER);
     if (c == NULL)
-        return;
+        return cause;
     pthread_mutex_lock(&c->client->mutex);
-    if (is_recent(c->failure_ns))
+    if (is_recent(c->failure_ns)) {
         (void)snprintf(ret, DETAIL_BYTES, "%s", c->failure);
+        cause = c->failure_cause;
+    }
     pthread_mutex_unlock(&c->client->mutex);
+    return cause;
 }
 
 void unreached_explain(struct coord_client *client, const char *last_failure,

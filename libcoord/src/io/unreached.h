@@ -8,13 +8,13 @@
 /* Another server named this address as the leader's; "" if it knows no leader. */
 void unreached_note_leader(struct coord_client *client, const char *address);
 /* A call or stream to this server failed. */
-void unreached_note_failure(struct conn *c, const char *why);
+void unreached_note_failure(struct conn *c, const char *why, unsigned cause);
 /* The same, for a certificate or its absence. This reason is reported before others. */
 void unreached_note_refusal(struct conn *c, const char *why);
 /* The server answered from an earlier epoch, as only one of 0.1.0 does. Also returns the reason. */
 void unreached_note_outdated(struct conn *c, char ret[DETAIL_BYTES]);
-/* Writes why this server failed last. Accepts NULL. */
-void unreached_last_failure(const struct conn *c, char ret[DETAIL_BYTES]);
+/* Writes why this server failed last, and returns the cause. Accepts NULL. */
+unsigned unreached_last_failure(const struct conn *c, char ret[DETAIL_BYTES]);
 /* Writes why no leader answered; `last_failure` may be "". */
 void unreached_explain(struct coord_client *client, const char *last_failure,
                        char ret[DETAIL_BYTES]);

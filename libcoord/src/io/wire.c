@@ -24,8 +24,10 @@ static const char *socket_read(struct wire *w, size_t most, struct slice *ret)
     ssize_t got = recv(w->source.fd, w->poller->scratch, most, MSG_DONTWAIT);
     if (got == 0)
         return reason_of_errno(ECONNRESET);
-    if (got < 0 && errno != EAGAIN && errno != EINTR)
+    if (got < 0 && errno != EAGAIN && errno != EINTR) {
+        w->cause = errno == ETIMEDOUT ? CAUSE_NO_ANSWER : 0;
         return reason_of_errno(errno);
+    }
     *ret = slice_of(w->poller->scratch, got > 0 ? (size_t)got : 0);
     return NULL;
 }
@@ -67,10 +69,12 @@ static const char *read_encrypted(struct wire *w, struct slice *ret)
     if (t->failure[0] != '\0')
         return t->failure;
     const char *failure = socket_read(w, POLLER_READ_BYTES - TLS_RECORD_BYTES_MAX, ret);
+    if (failure != NULL && !t->established) {
+        w->cause = CAUSE_CERTIFICATE;
+        return "connection closed in the TLS handshake: does the server have tls = off?";
+    }
     if (failure != NULL)
-        return t->established
-                   ? failure
-                   : "connection closed in the TLS handshake: does the server have tls = off?";
+        return failure;
     ret->length = tls_decrypt(t, w->poller->scratch, ret->length);
     send_sealed(w);
     return t->failure[0] != '\0' ? t->failure : NULL;

@@ -15,6 +15,7 @@ struct wire {
     bool full;         /* the last write was short: `ready` is also called when there is room */
     bool lent;         /* `ready` is not called for input */
     bool has_borrower; /* until wire_return, also after a recall */
+    unsigned cause;    /* beside the failure of wire_read, unless `tls` has failed */
 };
 
 /* Takes the socket and `tls`. Returns 0 or an errno value; either way wire_close follows. */

@@ -86,7 +86,7 @@ static coord_error release_unless_safe(struct call *c, coord_error e)
 static coord_error granted(struct call *c, coord_error e)
 {
     /* Servers that do not know the option cannot name it. A semaphore falls back to its recipe. */
-    if (e == COORD_ERR_UNSUPPORTED && has_cause(coord_error_detail(), CAUSE_UNKNOWN_FIELD))
+    if (e == COORD_ERR_UNSUPPORTED && (detail_cause() & CAUSE_UNKNOWN_FIELD) != 0)
         return fail(e, "a transient lock needs feature level 5, and %s",
                     client_kind(c->client)->low_level);
     if (e != COORD_OK)

@@ -187,7 +187,7 @@ static const char old_server[] = "runs release 0.1.0";
 
 static const char *is_no_verdict(const Coord__V1__Answer *a)
 {
-    if (client_status_of(a) == ERR_INVALID && strcmp(a->message, "request: has no kind") == 0)
+    if (answer_cause(a) == CAUSE_UNKNOWN_REQUEST)
         return old_server;
     return client_status_of(a) == ERR_NOT_LEADER ? "does not lead" : NULL;
 }

@@ -234,7 +234,7 @@ static void warn_of_addresses(const struct survey *survey)
     for (uint32_t i = 0; i < survey->asked.count; i++) {
         if (survey->answers[i].epoch == s->list->epoch)
             warn_if_misplaced(s, survey->answers[i].id, survey->asked.list[i]);
-        else if (survey->answers[i].id != 0 || has_cause(survey->why[i], CAUSE_OUTDATED))
+        else if (survey->answers[i].id != 0 || survey->causes[i] == CAUSE_OUTDATED)
             survey_warn(s, "address", 0, "stop it",
                         "%s still runs in an earlier epoch and may serve other clients",
                         survey->asked.list[i]);
@@ -369,6 +369,7 @@ static void note_replies(const struct call *c, struct survey *survey)
             survey_note(survey, i, a->member);
         } else {
             (void)snprintf(survey->why[i], sizeof survey->why[i], "%s", why);
+            survey->causes[i] = call_reply_cause(c, i - survey->first);
         }
     }
 }

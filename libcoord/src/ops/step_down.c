@@ -71,7 +71,7 @@ static bool refuses_heir_for_good(struct call *c, const Coord__V1__Answer *refus
 {
     enum { LAST_TRY_MS = 4 * LEADER_PAUSE_MS };
     struct hand_over *h = c->state;
-    return has_cause(refusal->message, CAUSE_SUCCESSOR) &&
+    return answer_cause(refusal) == CAUSE_SUCCESSOR &&
            (++h->heir_tries_count >= HEIR_TRIES_MAX ||
             unary_wait_ms(c->deadline_ns, LAST_TRY_MS) < LAST_TRY_MS);
 }
@@ -93,9 +93,8 @@ static coord_error requested(struct call *c, coord_error e)
     if (status != ERR_UNAVAILABLE || !h->has_peers || refuses_heir_for_good(c, answer))
         return status == ERR_NOT_LEADER ? try_again(c) : call_take_answer(c, answer, NULL);
     (void)snprintf(h->why, sizeof h->why, "%.80s: %.160s", h->address,
-                   has_cause(answer->message, CAUSE_SUCCESSOR)
-                       ? answer->message
-                       : "it has no contact with a majority");
+                   answer_cause(answer) == CAUSE_SUCCESSOR ? answer->message
+                                                           : "it has no contact with a majority");
     if (!h->repeated) {
         h->refuser = h->asked;
         h->asked = 0;
@@ -126,8 +125,9 @@ static coord_error leader_found(struct call *c, const Coord__V1__MemberStatus *s
                     h->asked, leader);
     }
     if (h->confirmed && h->to != 0)
-        return fail(COORD_ERR_UNAVAILABLE,
-                    "to: member %u did not take over, and member %u leads again", h->to, leader);
+        return fail_for(CAUSE_SUCCESSOR, COORD_ERR_UNAVAILABLE,
+                        "to: member %u did not take over, and member %u leads again", h->to,
+                        leader);
     if (h->hand_overs_count == HAND_OVERS_MAX)
         return fail(COORD_ERR_UNAVAILABLE, "member %u stepped down, but was elected again", leader);
     Coord__V1__StepDown m = COORD__V1__STEP_DOWN__INIT;

@@ -15,6 +15,7 @@ struct survey {
     int64_t wait_ms;                                      /* for a round */
     coord_status *status;                                 /* borrowed from the result */
     char why[CLIENT_SESSION_ADDRESSES_MAX][DETAIL_BYTES]; /* of each asked; "" if it answered */
+    unsigned causes[CLIENT_SESSION_ADDRESSES_MAX];        /* beside `why` */
     struct {
         uint32_t id;
         uint64_t epoch;

@@ -71,6 +71,7 @@ class Three(unittest.TestCase):
     def test_the_unix_socket_serves_only_who_names_it(self) -> None:
         done = cell.run([cell.COORDCTL, "--endpoints", self.own.endpoints, "status"])
         self.assertIn(WANTS_TLS, done.stderr)
+        self.assertIn("cannot connect to the cell", done.stderr)
         local = f"unix-abstract:coord-127.0.0.1-{self.own.followers()[0].port}"
         self.assertIn("member:", cell.run([cell.COORDCTL, "--endpoints", local, "session", "ls"]).stdout)
 

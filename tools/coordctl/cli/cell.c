@@ -12,7 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "libcoord/base/cause.h"
+#include "libcoord/src/api/cause.h"
 #include "tools/common/memory.h"
 #include "tools/common/paths.h"
 #include "tools/common/reader.h"
@@ -183,7 +183,7 @@ int cell_refused_with(const struct cell *cell, const char *subject, coord_error 
         text_message("%s%s%s: %s", subject, subject[0] != '\0' ? ": " : "", coord_error_text(error),
                      detail);
     else if (error == COORD_ERR_UNAVAILABLE && cell->client == NULL &&
-             has_cause(detail, CAUSE_CERTIFICATE))
+             (detail_cause() & CAUSE_CERTIFICATE) != 0)
         print_reason(subject, "cannot connect to the cell", detail);
     else
         print_reason(subject, coord_error_text(error), detail);
@@ -218,7 +218,7 @@ static coord_error open_client(struct cell *cell, int64_t connect_ms)
     options.cell = cell->name;
     coord_error error = coord_client_open(cell->endpoints, &options, &cell->client);
     if (error == COORD_ERR_UNAVAILABLE && connect_ms < cell->deadline_ms &&
-        has_cause(coord_error_detail(), CAUSE_NO_ANSWER)) { /* it may be far away */
+        (detail_cause() & CAUSE_NO_ANSWER) != 0) { /* it may be far away */
         options.connect_timeout_ms = cell->deadline_ms - connect_ms;
         error = coord_client_open(cell->endpoints, &options, &cell->client);
     }

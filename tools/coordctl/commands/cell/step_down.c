@@ -2,8 +2,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "libcoord/base/cause.h"
 #include "libcoord/base/units.h"
+#include "libcoord/src/api/cause.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
@@ -91,7 +91,7 @@ static int force_step_down(struct cell *cell, const struct arguments *a)
     if (code != EXIT_DONE)
         return code;
     coord_error error = hand_over(cell, a, &before, &now);
-    if (error == COORD_ERR_UNAVAILABLE && has_cause(coord_error_detail(), CAUSE_SUCCESSOR))
+    if (error == COORD_ERR_UNAVAILABLE && (detail_cause() & CAUSE_SUCCESSOR) != 0)
         text_message("step-down: --%s", coord_error_detail());
     else if (error != COORD_OK)
         return cell_refused(cell, "step-down", error);

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcoord/base/cause.h"
+#include "libcoord/src/api/cause.h"
 #include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
@@ -189,7 +189,7 @@ static int explain(const struct copy *c, const struct cell *cell, size_t failed,
         refuse(path, "the node has a new or unreadable child; nothing was written");
     else if (error == COORD_ERR_EPHEMERAL)
         refuse(path, "the target or its parent is ephemeral");
-    else if (error == COORD_ERR_NO_NODE && has_cause(coord_error_detail(), CAUSE_NO_PARENT))
+    else if (error == COORD_ERR_NO_NODE && (detail_cause() & CAUSE_NO_PARENT) != 0)
         refuse(path, "no such parent; -p creates it");
     else
         cell_refused(cell, path, error);

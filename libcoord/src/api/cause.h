@@ -1,0 +1,24 @@
+/* cause.h - codes for the causes that the protocol and the public API carry only in words.
+ *
+ * A cause is set where the failure is known, or where a server's text arrives, and travels beside
+ * the message. They are bits, since a search of several servers can fail for several causes. */
+#ifndef LIBCOORD_CAUSE_H
+#define LIBCOORD_CAUSE_H
+
+enum {
+    /* Of a call to one server. Of the public functions, only coord_client_open reports them. */
+    CAUSE_NO_ANSWER = 1 << 0,
+    CAUSE_CERTIFICATE = 1 << 1, /* or another failure of TLS */
+    CAUSE_EPOCH_WAITS = 1 << 2,
+    CAUSE_OUTDATED = 1 << 3,
+    /* Of a server's refusal. */
+    CAUSE_UNKNOWN_REQUEST = 1 << 4,
+    CAUSE_UNKNOWN_FIELD = 1 << 5,
+    CAUSE_NO_PARENT = 1 << 6,
+    CAUSE_SUCCESSOR = 1 << 7, /* the member that a step-down names */
+};
+
+/* The causes beside this thread's coord_error_detail, or 0. Not exported. */
+unsigned detail_cause(void);
+
+#endif
