@@ -97,9 +97,10 @@ static void list_applied(struct replica *r)
 
 /* ---- the level ---- */
 
+/* An older leader may have let clients cache what the new level changes without telling them. */
 static void store_level(struct replica *r)
 {
-    if (paxos_level_stored(r->paxos) >= r->config.level)
+    if (paxos_level_stored(r->paxos) >= r->config.level || r->service.caches.unknown_count > 0)
         return;
     note(r, "the feature level rises: older programs can no longer serve in this cell");
     tell_paxos(r, PAXOS_EVENT_RAISE);

@@ -42,6 +42,12 @@ bool semaphore_names_permit(struct slice path)
     return !path_is_root(path) && permit_of_name(path_name(path)).limit != 0;
 }
 
+bool semaphore_has_permits(const struct node *node)
+{
+    const struct node *first = node_child_above(node, slice_of_string(PERMIT_PREFIX));
+    return first != NULL && permit_of_name(node_name(first)).limit != 0;
+}
+
 enum err semaphore_check(const Coord__V1__Acquire *c, const struct checking *k)
 {
     char longest[PATH_BYTES];

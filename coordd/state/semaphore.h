@@ -32,6 +32,7 @@ void semaphore_admit(struct step *step);
 /* By the limit of the first applicant. */
 bool semaphore_is_full(const struct state *s, const struct lock *gate);
 bool semaphore_names_permit(struct slice path);
+bool semaphore_has_permits(const struct node *node);
 /* Of the admissions that follow when this lock, a gate or a permit, becomes free. */
 uint64_t semaphore_weight_of_leaving(const struct lock *lock);
 

@@ -185,12 +185,37 @@ static void test_caches__who_is_sent_a_state_knows_the_barrier_before_it(void)
     send_snapshot(true);
 }
 
+static void test_caches__the_level_does_not_rise_under_copies_from_an_older_leader(void)
+{
+    struct cell *c = cell_new();
+
+    c->config.level = LEVEL_BOUNDS;
+    c->config.level_after_ms = 1;
+    cell_start_all(c);
+    int leader = cell_leader(c);
+    struct cell_session reader = cell_session(c, leader, 1);
+    (void)keep(c, &reader); /* the log then says that it caches */
+    cell_run(c, 300);
+    c->config.level = LEVEL_LATEST;
+    for (int i = 0; i < CELL_MEMBERS; i++) {
+        cell_crash(c, i);
+        cell_start(c, i);
+    }
+    const struct paxos *p = replica_paxos(c->members[cell_leader(c)].replica);
+    cell_run(c, CACHE_LEASE_MS / 2);
+    CU_ASSERT_EQUAL(paxos_level_stored(p), LEVEL_BOUNDS);
+    cell_run(c, CACHE_LEASE_MS);
+    CU_ASSERT_EQUAL(paxos_level_stored(p), LEVEL_LATEST);
+    cell_free(c);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_caches__what_a_deposed_leader_had_alone_changes_no_copy),
         TEST(test_caches__nor_does_it_when_all_begin_from_checkpoints),
         TEST(test_caches__who_is_sent_a_state_knows_the_barrier_before_it),
+        TEST(test_caches__the_level_does_not_rise_under_copies_from_an_older_leader),
     };
 
     return run_suite("caches_reigns", cases, sizeof cases / sizeof cases[0], argc, argv);

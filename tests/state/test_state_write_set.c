@@ -342,12 +342,49 @@ static void test_write_set__a_lock_that_passes_on_touches_the_node_if_a_content_
     lab_release(&l);
 }
 
+static struct text touched_by_acquire(const struct lab *l, uint32_t permits, bool transient)
+{
+    Coord__V1__Command c = COORD__V1__COMMAND__INIT;
+    Coord__V1__Acquire acquire = COORD__V1__ACQUIRE__INIT;
+    acquire.path = (char *)(uintptr_t) "/a";
+    acquire.permits = permits;
+    acquire.transient = transient;
+    c.op_case = COORD__V1__COMMAND__OP_ACQUIRE;
+    c.acquire = &acquire;
+    return touched(l, &c);
+}
+
+static void test_write_set__only_the_first_request_for_a_permit_is_a_change(void)
+{
+    struct lab l;
+    lab_init(&l);
+    uint64_t session = lab_open(&l, 1);
+    CU_ASSERT_STRING_EQUAL(touched_by_acquire(&l, 2, false).text, "/a /");
+    CU_ASSERT_EQUAL(lab_permit(&l, session, 1, "/a", 2, true), ERR_OK);
+    CU_ASSERT_EQUAL(lab_release_lock(&l, session, 1, "/a/permit-1-of-2"), ERR_OK);
+    CU_ASSERT_STRING_EQUAL(touched_by_acquire(&l, 2, false).text, "/a? /?");
+    CU_ASSERT_TRUE(state_follows_locks(l.state, slice_of_string("/a")));
+    lab_release(&l);
+}
+
+static void test_write_set__waiting_for_a_transient_lock_is_no_change(void)
+{
+    struct lab l;
+    lab_init(&l);
+    l.transient = true;
+    CU_ASSERT_EQUAL(lab_acquire(&l, lab_open(&l, 1), 1, "/a"), ERR_OK);
+    CU_ASSERT_STRING_EQUAL(touched_by_acquire(&l, 0, true).text, "/a? /?");
+    lab_release(&l);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_write_set__no_copy_outlives_what_it_shows),
         TEST(test_write_set__what_is_made_touches_what_it_is_made_in),
         TEST(test_write_set__a_lock_that_passes_on_touches_the_node_if_a_content_waits),
+        TEST(test_write_set__only_the_first_request_for_a_permit_is_a_change),
+        TEST(test_write_set__waiting_for_a_transient_lock_is_no_change),
     };
     return run_suite("state_write_set", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -105,7 +105,7 @@ static inline void touch(const struct touching *t, struct slice path, bool now)
     t->touch(t->context, path, now);
 }
 
-void touch_made(const struct touching *t, struct slice path, bool parents); /* node.c */
+void touch_made(const struct touching *t, struct slice path, bool parents, bool now); /* node.c */
 void touch_removed(const struct touching *t, struct slice path);
 void touch_lock(const struct touching *t, struct slice path, bool clears);
 void touch_session(struct touching *t, uint64_t id, bool ends);

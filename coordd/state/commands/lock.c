@@ -311,16 +311,25 @@ static enum err may_acquire(struct step *step, const Coord__V1__Acquire *c)
 
 /* ---- write sets ---- */
 
+static bool follows_locks_already(const struct state *s, const Coord__V1__Acquire *c)
+{
+    const struct node *node = node_find(s, slice_of_string(c->path));
+    return node != NULL && (c->transient ? node->transient : semaphore_has_permits(node));
+}
+
 /* It sets the content now or with a later grant. It also names the nodes for which it makes
  * state_follows_locks true. */
 static void touch_acquire(const struct touching *t, const Coord__V1__Acquire *c)
 {
+    struct slice path = slice_of_string(c->path);
     if (c->on_grant_case == COORD__V1__ACQUIRE__ON_GRANT_CONTENT)
-        touch(t, slice_of_string(c->path), true);
-    if (makes_node(c))
-        touch_made(t, slice_of_string(c->path), true);
-    if (c->transient)
-        touch_removed(t, slice_of_string(c->path));
+        touch(t, path, true);
+    if (!makes_node(c))
+        return;
+    bool now = !follows_locks_already(t->state, c);
+    touch_made(t, path, true, now);
+    if (c->transient && now)
+        touch_removed(t, path);
 }
 
 static void touch_release(const struct touching *t, const Coord__V1__Release *c)

@@ -321,9 +321,9 @@ static void touch_parents(const struct touching *t, struct slice parent, bool ch
     }
 }
 
-void touch_made(const struct touching *t, struct slice path, bool parents)
+void touch_made(const struct touching *t, struct slice path, bool parents, bool now)
 {
-    touch(t, path, true);
+    touch(t, path, now);
     if (!path_is_root(path))
         touch_parents(t, path_parent(path), node_find(t->state, path) == NULL, parents);
 }
@@ -340,14 +340,14 @@ static void touch_create(const struct touching *t, const Coord__V1__Create *c)
     if (c->sequential)
         touch_sequential(t, path, c->parents);
     else
-        touch_made(t, path, c->parents);
+        touch_made(t, path, c->parents, true);
 }
 
 static void touch_put(const struct touching *t, const Coord__V1__Put *c)
 {
     struct slice path = slice_of_string(c->path);
     if (c->create)
-        touch_made(t, path, c->parents);
+        touch_made(t, path, c->parents, true);
     else
         touch(t, path, true);
 }
