@@ -15,7 +15,7 @@
 enum {
     REDIAL_MS_MIN = 50,
     REDIAL_MS_MAX = 200,
-    STABLE_MS = 1000,          /* a link that stood this long was a good one */
+    STABLE_MS = 1000,          /* the break of a link that stood this long is news */
     REDIAL_REJECTED_MS = 2000, /* a wrong cell does not mend itself quickly */
 };
 
@@ -66,16 +66,16 @@ static bool has_refused_lately(const struct rpc *rpc, int64_t now_ns)
 }
 
 /* A dialled link that counted has ended: when is the next attempt, and what is
- * told? After a link that held the next one is made at once, for whether anybody
- * listens is worth knowing; one that breaks as soon as it stands waits longer
- * each time. */
+ * told? After a link that outlasted the longest pause the next one is made at once, because any
+ * pause costs a leader its followers. One that breaks sooner waits longer each time. */
 static void peer_lost(struct peer *p, const struct link *l, const char *details)
 {
     int64_t now_ns = rpc_now_ns();
-    if (l->up && now_ns - l->up_since_ns >= ms_to_ns(STABLE_MS)) {
+    int64_t stood_ns = l->up ? now_ns - l->up_since_ns : 0;
+    if (stood_ns >= ms_to_ns(REDIAL_MS_MAX))
         p->backoff_ms = 0;
+    if (stood_ns >= ms_to_ns(STABLE_MS))
         p->noted[0] = '\0';
-    }
     p->due_ns = now_ns + ms_to_ns(p->backoff_ms);
     p->backoff_ms = p->backoff_ms == 0 ? REDIAL_MS_MIN : p->backoff_ms * 2;
     if (p->backoff_ms > REDIAL_MS_MAX)

@@ -185,6 +185,31 @@ static void test_links__a_member_that_went_is_refused_and_comes_back(void)
     server_close(&f->two);
 }
 
+static bool two_down(void *context)
+{
+    return server_link(&((struct fixture *)context)->two, 1) != REPLICA_LINK_UP;
+}
+
+static void test_links__resets_a_moment_apart_do_not_lengthen_the_pause(void)
+{
+    struct fixture *f = fixture_open();
+    uint32_t backoff_ms[2];
+    add_server(f, &f->one, 1, CELL);
+    add_server(f, &f->two, 2, CELL);
+    for (int i = 0; i < 2; i++) {
+        struct peer *p = peer_find(f->two.rpc, 1);
+        CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, both_up, f));
+        bench_for_ms(&f->bench, 250);
+        link_break(p->link);
+        CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, two_down, f));
+        CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, both_up, f));
+        backoff_ms[i] = p->backoff_ms;
+    }
+    CU_ASSERT_EQUAL(backoff_ms[1], backoff_ms[0]);
+    server_close(&f->one);
+    server_close(&f->two);
+}
+
 static bool rejected(void *context)
 {
     struct fixture *f = context;
@@ -553,6 +578,7 @@ int main(int argc, char **argv)
         TEST(test_links__nothing_is_kept_back_whatever_came_before),
         TEST(test_links__window_updates_leave_with_messages),
         TEST(test_links__a_member_that_went_is_refused_and_comes_back),
+        TEST(test_links__resets_a_moment_apart_do_not_lengthen_the_pause),
         TEST(test_links__a_member_of_another_cell_is_refused_on_both_sides),
         TEST(test_links__strangers_are_refused_with_a_reason),
         TEST(test_links__a_second_call_of_a_peer_replaces_the_first),
