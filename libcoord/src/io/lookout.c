@@ -13,6 +13,7 @@ enum {
     PAUSE_MS = 10,
     FREE_FAILURES = 1,
     DOUBLINGS_MAX = 12,
+    SECOND_POST_ENDPOINTS = 5, /* a smaller cell does not survive two losses */
 };
 
 static struct coord_client *client_of(struct lookout *l)
@@ -22,42 +23,54 @@ static struct coord_client *client_of(struct lookout *l)
 
 /* ---- the mutex is held ---- */
 
-static int64_t backed_off_ns(const struct lookout *l, int64_t ms)
+static int64_t backed_off_ns(const struct lookout_post *p, int64_t ms)
 {
-    int64_t doublings = ns_max((int64_t)l->failures_count - FREE_FAILURES, 0);
-    return l->since_ns + (ms_to_ns(ms) << ns_min(doublings, DOUBLINGS_MAX));
+    int64_t doublings = ns_max((int64_t)p->failures_count - FREE_FAILURES, 0);
+    return p->since_ns + (ms_to_ns(ms) << ns_min(doublings, DOUBLINGS_MAX));
 }
 
-static void hang_up(struct lookout *l)
+static void hang_up(struct lookout *l, struct lookout_post *p)
 {
-    if (l->stream == NULL)
+    if (p->stream == NULL)
         return;
-    stream_drop(l->stream);
-    l->stream = NULL;
-    conn_leave(l->follower);
-    if (l->follower != l->leader)
-        conn_close_if_unused(l->follower);
+    stream_drop(p->stream);
+    p->stream = NULL;
+    conn_leave(p->follower);
+    if (p->follower != l->leader)
+        conn_close_if_unused(p->follower);
 }
 
-static void pass_over(struct lookout *l)
+static void pass_over(struct lookout *l, struct lookout_post *p)
 {
-    bool settled = l->stream != NULL && stream_has_server(l->stream) &&
-                   now_ns() - l->since_ns >= ms_to_ns(SETTLED_MS);
-    hang_up(l);
-    l->failures_count = settled ? 1 : l->failures_count + 1;
-    l->since_ns = now_ns();
+    bool settled = p->stream != NULL && stream_has_server(p->stream) &&
+                   now_ns() - p->since_ns >= ms_to_ns(SETTLED_MS);
+    hang_up(l, p);
+    p->failures_count = settled ? 1 : p->failures_count + 1;
+    p->since_ns = now_ns();
     l->turn++;
 }
 
+static bool is_asked_by_other(const struct lookout *l, const struct lookout_post *p,
+                              const struct conn *c)
+{
+    const struct lookout_post *other = &l->posts[p == l->posts ? 1 : 0];
+    return other->stream != NULL && other->follower == c;
+}
+
 /* A proxy's connection may end at the leader. NULL if there is no other server. */
-static struct conn *choose_follower(struct lookout *l)
+static struct conn *choose_follower(struct lookout *l, const struct lookout_post *p)
 {
     struct address_list endpoints;
     struct conn *failed = NULL;
+    if (p->stream != NULL && p->follower != l->leader)
+        return p->follower;
     client_endpoints(client_of(l), &endpoints);
+    if (p != l->posts && endpoints.count < SECOND_POST_ENDPOINTS)
+        return NULL;
     for (uint32_t i = 0; i < endpoints.count; i++, l->turn++) {
         struct conn *c = conn_get(client_of(l), endpoints.list[l->turn % endpoints.count]);
-        if (c == NULL || c == l->leader || c == l->awaited || c->is_proxy)
+        if (c == NULL || c == l->leader || c == l->awaited || c->is_proxy ||
+            is_asked_by_other(l, p, c))
             continue;
         if (!conn_failed_lately(c))
             return c;
@@ -70,7 +83,7 @@ static void on_message(void *owner, struct stream *stream, struct slice bytes);
 static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, const char *why);
 
 /* The new stream begins before the old one ends, so that they can share a connection. */
-static void ask(struct lookout *l)
+static void ask(struct lookout *l, struct lookout_post *p)
 {
     uint8_t packed[32];
     static const struct stream_calls calls = {.method = "/coord.v1.Coord/KeepAlive",
@@ -79,45 +92,49 @@ static void ask(struct lookout *l)
                                               .end = on_end};
     Coord__V1__KeepAliveRequest request = COORD__V1__KEEP_ALIVE_REQUEST__INIT;
     Coord__V1__AwaitLeader await = COORD__V1__AWAIT_LEADER__INIT;
-    struct conn *follower = choose_follower(l);
+    struct conn *follower = choose_follower(l, p);
     if (follower == NULL) {
-        pass_over(l);
+        pass_over(l, p);
         return;
     }
     struct stream *stream = conn_quiet_stream(follower, &calls, l);
-    hang_up(l);
-    l->follower = follower;
-    l->stream = stream;
-    l->since_ns = now_ns();
-    await.after_term = l->term;
+    hang_up(l, p);
+    p->follower = follower;
+    p->stream = stream;
+    p->since_ns = now_ns();
+    await.after_term = p->after_term = l->term;
     request.await_leader = &await;
     stream_send(stream, slice_of(packed, coord__v1__keep_alive_request__pack(&request, packed)));
 }
 
 /* When the next follower is asked, or the present one is given up. */
-static int64_t due_ns(struct lookout *l)
+static int64_t due_ns(struct lookout *l, const struct lookout_post *p)
 {
-    if (l->stream == NULL)
-        return backed_off_ns(l, PAUSE_MS);
-    if (stream_has_server(l->stream))
+    if (p->stream == NULL)
+        return backed_off_ns(p, PAUSE_MS);
+    if (stream_has_server(p->stream))
         return NEVER_NS;
-    return backed_off_ns(l, CONNECT_MS + 3 * (int64_t)client_of(l)->round_trip_ms);
+    return backed_off_ns(p, CONNECT_MS + 3 * (int64_t)client_of(l)->round_trip_ms);
 }
 
 static void advance(struct lookout *l)
 {
     int64_t until_ns = l->sessions_count > 0 ? NEVER_NS : l->wanted_until_ns;
     if (l->closed || until_ns <= now_ns()) {
-        hang_up(l);
+        for (struct lookout_post *p = l->posts; p < l->posts + LOOKOUT_POSTS; p++)
+            hang_up(l, p);
         return;
     }
-    if (due_ns(l) <= now_ns()) {
-        if (l->stream == NULL)
-            ask(l);
-        else
-            pass_over(l);
+    for (struct lookout_post *p = l->posts; p < l->posts + LOOKOUT_POSTS; p++) {
+        if (due_ns(l, p) <= now_ns()) {
+            if (p->stream == NULL)
+                ask(l, p);
+            else
+                pass_over(l, p);
+        }
+        until_ns = ns_min(until_ns, due_ns(l, p));
     }
-    timer_set(&l->timer, ns_min(until_ns, due_ns(l)));
+    timer_set(&l->timer, until_ns);
 }
 
 static void set_leader(struct lookout *l, uint64_t term, struct conn *leader)
@@ -125,7 +142,8 @@ static void set_leader(struct lookout *l, uint64_t term, struct conn *leader)
     l->term = term;
     l->leader = leader;
     l->awaited = NULL;
-    l->failures_count = 0;
+    for (struct lookout_post *p = l->posts; p < l->posts + LOOKOUT_POSTS; p++)
+        p->failures_count = 0;
 }
 
 static void tell_sessions(struct coord_client *c)
@@ -135,19 +153,21 @@ static void tell_sessions(struct coord_client *c)
     pthread_mutex_unlock(&c->mutex);
 }
 
-static void take_answer(struct lookout *l, const Coord__V1__Redirect *r)
+static void take_answer(struct lookout *l, struct lookout_post *p, const Coord__V1__Redirect *r)
 {
     struct conn *leader =
-        r != NULL && r->term > l->term ? conn_get(client_of(l), r->address) : NULL;
+        r != NULL && r->term > p->after_term ? conn_get(client_of(l), r->address) : NULL;
     if (leader == NULL) {
-        pass_over(l);
+        pass_over(l, p);
         return;
     }
-    if (l->leader != NULL && l->leader != leader)
-        conn_failed(l->leader);
-    set_leader(l, r->term, leader);
-    tell_sessions(client_of(l));
-    ask(l);
+    if (r->term > l->term) {
+        if (l->leader != NULL && l->leader != leader)
+            conn_failed(l->leader);
+        set_leader(l, r->term, leader);
+        tell_sessions(client_of(l));
+    }
+    ask(l, p);
 }
 
 /* ---- the polling thread ---- */
@@ -155,9 +175,12 @@ static void take_answer(struct lookout *l, const Coord__V1__Redirect *r)
 static void answered(struct lookout *l, const struct stream *stream, const Coord__V1__Redirect *r)
 {
     pthread_mutex_lock(&l->mutex);
-    if (l->stream == stream) {
-        take_answer(l, r);
-        advance(l);
+    for (struct lookout_post *p = l->posts; p < l->posts + LOOKOUT_POSTS; p++) {
+        if (p->stream == stream) {
+            take_answer(l, p, r);
+            advance(l);
+            break;
+        }
     }
     pthread_mutex_unlock(&l->mutex);
 }
@@ -211,7 +234,7 @@ void lookout_attached(struct lookout *l, uint64_t term, struct conn *leader)
     pthread_mutex_lock(&l->mutex);
     if (term != l->term && l->term != 0)
         tell_sessions(client_of(l));
-    if (term != l->term || l->failures_count > FREE_FAILURES) {
+    if (term != l->term || l->posts[0].failures_count > FREE_FAILURES) {
         set_leader(l, term, leader);
         if (l->sessions_count > 0 && !l->closed)
             timer_set(&l->timer, 0);
@@ -241,7 +264,7 @@ void lookout_close(struct lookout *l)
 {
     pthread_mutex_lock(&l->mutex);
     l->closed = true;
-    hang_up(l);
+    advance(l);
     timer_cancel(&l->timer);
     pthread_mutex_unlock(&l->mutex);
 }

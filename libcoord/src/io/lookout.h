@@ -1,8 +1,8 @@
-/* lookout.h - a client's one stream to a follower, on which it learns of the next leader.
+/* lookout.h - a client's streams to followers, on which it learns of the next leader.
  *
- * It stands while any session looks out (session/session_lookout.c). All sessions of the client
+ * They stand while any session looks out (session/session_lookout.c). All sessions of the client
  * get the news with their next TIME. Any thread may call these functions, also under
- * session.mutex; only the polling thread opens the stream. */
+ * session.mutex; only the polling thread opens a stream. */
 #ifndef LIBCOORD_LOOKOUT_H
 #define LIBCOORD_LOOKOUT_H
 
@@ -12,6 +12,17 @@
 
 struct coord_client;
 
+/* A cell of five survives the loss of its leader and one follower, so two are asked. */
+enum { LOOKOUT_POSTS = 2 };
+
+struct lookout_post {
+    struct stream *stream;   /* owned, or NULL */
+    struct conn *follower;   /* of `stream`; borrowed */
+    uint64_t after_term;     /* of its request */
+    uint32_t failures_count; /* streams in a row that ended soon, and without news */
+    int64_t since_ns;        /* when the last stream began or failed */
+};
+
 struct lookout {
     pthread_mutex_t mutex;
     struct timer timer;
@@ -20,13 +31,10 @@ struct lookout {
     int64_t wanted_until_ns; /* if there are none */
     uint64_t term;           /* 0: unknown */
     /* The servers are borrowed from the client, and may be NULL. */
-    struct conn *leader;     /* of that term */
-    struct conn *awaited;    /* by the session that began to look out last */
-    struct conn *follower;   /* of `stream` */
-    struct stream *stream;   /* owned, or NULL */
-    uint32_t turn;           /* in the client's endpoints */
-    uint32_t failures_count; /* streams in a row that ended soon, and without news */
-    int64_t since_ns;        /* when the last stream began or failed */
+    struct conn *leader;  /* of that term */
+    struct conn *awaited; /* by the session that began to look out last */
+    uint32_t turn;        /* in the client's endpoints */
+    struct lookout_post posts[LOOKOUT_POSTS];
 };
 
 void lookout_init(struct coord_client *c);

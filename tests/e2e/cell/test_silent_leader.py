@@ -38,12 +38,26 @@ class SilentLeader(unittest.TestCase):
             self.assertLess(time.monotonic() - began, TOLD_S)
             cell.check_speed("the event, s", time.monotonic() - began, 1)
 
-    def test_a_waiter_has_a_second_connection_only_until_it_holds_the_lock(self):
+    def test_watchers_follow_although_a_follower_falls_silent_too(self):
+        self.own.ok("put", "/key", "0")
+        watchers = [self.begin("watch", "/key") for _ in range(16)]  # each follower is asked by some
+        for watcher in watchers:
+            watcher.line()
+        cell.until(lambda: min(map(sockets, watchers)) > 1, 10, "followers are asked")
+        for server in self.own.leader(), self.own.followers()[0]:
+            server.pause()
+        began = time.monotonic()
+        self.own.ok("put", "/key", "1")
+        for watcher in watchers:
+            watcher.line(1)
+        self.assertLess(time.monotonic() - began, TOLD_S)
+
+    def test_a_waiter_asks_two_followers_only_until_it_holds_the_lock(self):
         holder = self.begin("lock", "/lock", "--no-witness")
         holder.line()
         waiter = self.begin("lock", "/lock", "--no-witness")
         self.own.wait_in_line("/lock")
-        cell.until(lambda: (sockets(holder), sockets(waiter)) == (1, 2), 10, "a follower is asked")
+        cell.until(lambda: (sockets(holder), sockets(waiter)) == (1, 3), 10, "followers are asked")
         self.own.leader().pause()
         began = time.monotonic()
         holder.process.terminate()
