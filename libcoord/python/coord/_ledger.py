@@ -70,6 +70,11 @@ class Ledger:
                                      + "; call grant() for each permit" * bool(claim.wish.limit))
             elif callers[-1] in entry.callers and not entry.in_block and claim.is_lost():
                 claim.drop()
+            elif claim.is_told and not entry.in_block and any(
+                    former.runner is callers[-1].runner for former in entry.callers):
+                entry.is_superseded = True  # by a later job of the pool's thread
+                if not claim.lingers:
+                    claim.drop()
 
     def add(self, entry: Entry) -> None:
         with mutex:
@@ -127,6 +132,7 @@ class Ledger:
         if lost := next((entry for entry in entries if entry.claim.is_lost()), None):
             for entry in entries:  # they stay held until each has had a release
                 entry.twin = lost.claim
+            self._limit_doubt(entries)
             return lost
         if any(entry.is_seen or entry.in_block for entry in entries):
             raise errors.Invalid(_SEVERAL)
@@ -134,6 +140,16 @@ class Ledger:
             for entry in entries:
                 entry.callers = ()
         return entries[0]
+
+    def _limit_doubt(self, entries: list[Entry]) -> None:
+        """A program that has seen a loss and acquired again may never release the lost grant."""
+        def end() -> None:
+            for entry in entries:
+                self.discard(entry)
+        *formers, latest = entries
+        if not latest.in_block and all(each.is_superseded and each.claim.is_told for each in formers):
+            latest.is_superseded = True
+            latest.claim.doubt(end)
 
     def _blocks(self) -> list[Entry]:
         return [entry for entry in tuple(self.entries) if entry.in_block]

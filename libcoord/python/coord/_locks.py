@@ -23,7 +23,7 @@ class BaseLost:
         self._claim = claim
 
     def is_set(self) -> bool:
-        return self._claim.is_lost()
+        return self._claim.tell()
 
     __bool__ = is_set
 
@@ -33,7 +33,7 @@ class BaseLost:
         while not claim.is_lost() and time.monotonic() < end and not claim.connection.inherited:
             lease_end = end_of(claim.safe_ms() / 1000 or None)
             await claim.cell._wait(claim.lost, left_until(min(end, lease_end)))
-        return claim.is_lost()
+        return claim.tell()
 
 
 class BaseLock:
@@ -73,7 +73,9 @@ class BaseLock:
     @property
     def safe_for(self) -> float:
         """Seconds from now for which the lock is certainly held; 0 if it is not held."""
-        return self._claim().safe_ms() / 1000 if self._ledger.last is not None else 0.0
+        if self._ledger.last is None or (claim := self._claim()).tell():
+            return 0.0
+        return claim.safe_ms() / 1000
 
     def check(self) -> None:
         """Raises LockLost if the lock was lost."""

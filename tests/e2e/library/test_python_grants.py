@@ -10,6 +10,7 @@ import operator
 import sys
 import threading
 import time
+import unittest.mock
 
 import cell
 import package
@@ -177,6 +178,32 @@ class Sharing(Scene):
             self.assertFalse(self.lock.locked())
         lead()
         self.in_pool(lead)
+
+    def test_a_pool_that_acquires_again_need_not_release_what_it_lost(self):
+        self.enterContext(unittest.mock.patch("coord._claims.DOUBT_S", 0, create=True))
+        lock = self.connect(ttl=2).lock(self.path)
+        for _ in range(2):
+            self.in_pool(lock.acquire)
+            self.force(lock)
+        self.in_pool(lock.acquire)
+        self.in_pool(lock.check)
+        self.c.check_sequencer(lock.sequencer)
+        lost, free_from = lock.lost, time.monotonic() + lock.safe_for
+        self.assertRaises(coord.LockLost, self.in_pool, lock.release)  # it may be a stale one
+        self.assertTrue(lost)
+        self.assertTrue(self.in_pool(lock.acquire, True, WAIT_S))
+        self.assertGreater(time.monotonic(), free_from - 0.01)
+        self.in_pool(lock.release)
+        self.assertFalse(lock.locked())
+
+    def test_a_loss_that_the_program_has_not_seen_is_not_hidden_by_the_next_grant(self):
+        self.in_pool(self.lock.acquire)
+        self.cell.ok("unlock", "--force", self.path)
+        self.await_no_claim(self.path)
+        lost = self.in_pool(lambda: self.lock.acquire() and self.lock.lost)
+        self.assertRaisesRegex(coord.Invalid, "several", self.lock.check)
+        self.assertRaises(coord.LockLost, self.lock.release)
+        self.assertFalse(lost)
 
     def test_permits_are_only_counted_until_the_program_tells_them_apart(self):
         permits = self.c.semaphore(self.path, 2)
