@@ -42,19 +42,8 @@ struct copy {
     uint64_t number; /* of its Invalidate; 0: none was sent */
 };
 
-static int by_session(const void *key, const struct avl_node *node)
-{
-    uint64_t a = *(const uint64_t *)key, b = container_of(node, struct cacher, by_session)->session;
-
-    return (a > b) - (a < b);
-}
-
-static int by_path(const void *key, const struct avl_node *node)
-{
-    const struct cached *c = container_of(node, struct cached, by_path);
-
-    return slice_compare(*(const struct slice *)key, slice_of(c->path, c->length));
-}
+AVL_BY_NUMBER(by_session, struct cacher, by_session, session)
+AVL_BY_SLICE(by_path, struct cached, by_path, slice_of(element->path, element->length))
 
 static int by_name(const void *key, const struct avl_node *node)
 {

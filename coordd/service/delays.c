@@ -9,12 +9,7 @@
 #include "coordd/state/epoch.h"
 #include "libcoord/base/check.h"
 
-static int by_path(const void *key, const struct avl_node *node)
-{
-    const struct delay *d = container_of(node, struct delay, by_path);
-
-    return slice_compare(*(const struct slice *)key, slice_of(d->path, d->length));
-}
+AVL_BY_SLICE(by_path, struct delay, by_path, slice_of(element->path, element->length))
 
 static int by_deadline(const void *key, const struct avl_node *node)
 {

@@ -40,12 +40,7 @@ int64_t leases_clock_reaches(const struct service *sv, int64_t clock_ns)
     return stands ? NEVER_NS : clock_ns + sv->stalled_ns;
 }
 
-static int by_session(const void *key, const struct avl_node *node)
-{
-    uint64_t a = *(const uint64_t *)key, b = container_of(node, struct lease, by_session)->session;
-
-    return (a > b) - (a < b);
-}
+AVL_BY_NUMBER(by_session, struct lease, by_session, session)
 
 static int by_deadline(const void *key, const struct avl_node *node)
 {

@@ -42,12 +42,7 @@ enum {
     EVENT_NOT_ELECTED = 9,
 };
 
-static int by_id(const void *key, const struct avl_node *node)
-{
-    uint64_t a = *(const uint64_t *)key, b = container_of(node, struct client_stream, by_id)->id;
-
-    return (a > b) - (a < b);
-}
+AVL_BY_NUMBER(by_id, struct client_stream, by_id, id)
 
 struct client_stream *streams_find(const struct service *sv, uint64_t id)
 {

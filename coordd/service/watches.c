@@ -38,12 +38,7 @@ static int by_path(const void *key, const struct avl_node *node)
     return order != 0 ? order : strcmp(k->principal, w->principal);
 }
 
-static int by_id(const void *key, const struct avl_node *node)
-{
-    uint64_t a = *(const uint64_t *)key, b = container_of(node, struct watch, by_id)->id;
-
-    return (a > b) - (a < b);
-}
+AVL_BY_NUMBER(by_id, struct watch, by_id, id)
 
 static struct watched *watched_of(struct service *sv, const struct watch *watch, struct slice path)
 {

@@ -315,11 +315,7 @@ struct written {
     struct slice path;
 };
 
-static int by_path(const void *key, const struct avl_node *node)
-{
-    return slice_compare(*(const struct slice *)key,
-                         container_of(node, struct written, by_path)->path);
-}
+AVL_BY_SLICE(by_path, struct written, by_path, element->path)
 
 /* All events of a revision at once. It may have tens of thousands, and each watch asks of each. */
 static void judge_revision(const struct state *s, const struct past *past, uint32_t first,

@@ -19,11 +19,7 @@ void ledger_init(struct ledger *l)
                          .scratch = BUFFER_INIT};
 }
 
-static int compare_removed(const void *key, const struct avl_node *node)
-{
-    const struct slice *k = key;
-    return slice_compare(*k, container_of(node, struct ledger_removed, by_key)->key);
-}
+AVL_BY_SLICE(compare_removed, struct ledger_removed, by_key, element->key)
 
 static void free_removed(struct avl *of, struct ledger_removed *removed)
 {

@@ -13,11 +13,7 @@ struct change {
     const struct record *record; /* NULL: removed */
 };
 
-static int compare_changes(const void *key, const struct avl_node *node)
-{
-    return slice_compare(*(const struct slice *)key,
-                         container_of(node, struct change, by_key)->key);
-}
+AVL_BY_SLICE(compare_changes, struct change, by_key, element->key)
 
 static size_t gather_list(const struct state *s, const struct ledger_list *list,
                           struct change *changes, struct buffer *keys)

@@ -40,16 +40,8 @@ struct lock *lock_next_in_tree(const struct lock *lock)
     return of_path(avl_next(&lock->by_path));
 }
 
-static int compare_seq(const void *key, const struct avl_node *a)
-{
-    return compare_numbers(*(const uint64_t *)key, container_of(a, struct claim, by_seq)->seq);
-}
-
-static int compare_handle(const void *key, const struct avl_node *a)
-{
-    return compare_numbers(*(const uint64_t *)key,
-                           container_of(a, struct claim, by_handle)->handle);
-}
+AVL_BY_NUMBER(compare_seq, struct claim, by_seq, seq)
+AVL_BY_NUMBER(compare_handle, struct claim, by_handle, handle)
 
 struct claim *claim_of_seq(const struct session *session, uint64_t seq)
 {

@@ -6,20 +6,14 @@
 
 #include "libcoord/base/check.h"
 
-static int compare_id(const void *key, const struct avl_node *a)
-{
-    return compare_numbers(*(const uint64_t *)key, container_of(a, struct session, by_id)->id);
-}
+AVL_BY_NUMBER(compare_id, struct session, by_id, id)
 
 static int compare_nonce(const void *key, const struct avl_node *a)
 {
     return memcmp(key, container_of(a, struct session, by_nonce)->nonce, STATE_NONCE_BYTES);
 }
 
-static int compare_seq(const void *key, const struct avl_node *a)
-{
-    return compare_numbers(*(const uint64_t *)key, container_of(a, struct kept, by_seq)->seq);
-}
+AVL_BY_NUMBER(compare_seq, struct kept, by_seq, seq)
 
 struct session *sessions_find(const struct state *s, uint64_t id)
 {

@@ -26,6 +26,21 @@ struct avl {
 /* Compares `key` with the key of `node`, in this order, as strcmp does. */
 typedef int avl_compare(const void *key, const struct avl_node *node);
 
+/* These define the avl_compare `name` for elements of `type` that are linked through `link`. The
+ * key is their uint64_t `field`, or a slice that the expression `bytes` takes from `element`. */
+#define AVL_BY_NUMBER(name, type, link, field)                                            \
+    static int name(const void *key, const struct avl_node *linked)                       \
+    {                                                                                     \
+        uint64_t a = *(const uint64_t *)key, b = container_of(linked, type, link)->field; \
+        return a < b ? -1 : a > b;                                                        \
+    }
+#define AVL_BY_SLICE(name, type, link, bytes)                       \
+    static int name(const void *key, const struct avl_node *linked) \
+    {                                                               \
+        const type *element = container_of(linked, type, link);     \
+        return slice_compare(*(const struct slice *)key, bytes);    \
+    }
+
 struct avl_node *avl_find(const struct avl *t, const void *key, avl_compare *compare);
 /* The first element whose key is >= key (at_least) or > key (above), or NULL. */
 struct avl_node *avl_at_least(const struct avl *t, const void *key, avl_compare *compare);

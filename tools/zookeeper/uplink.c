@@ -18,12 +18,7 @@ enum {
     GIVE_UP_MS = 5000,                  /* likewise, even if no other member leads */
 };
 
-static int by_number(const void *key, const struct avl_node *node)
-{
-    uint64_t a = *(const uint64_t *)key,
-             b = container_of(node, struct connection, by_number)->number;
-    return a < b ? -1 : a > b;
-}
+AVL_BY_NUMBER(by_number, struct connection, by_number, number)
 
 static struct uplink *find(const struct relay *r, bool vacant)
 {

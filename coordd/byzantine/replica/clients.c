@@ -14,12 +14,7 @@ enum {
 
 /* ---- life ---- */
 
-static int by_stream(const void *key, const struct avl_node *node)
-{
-    uint64_t a = *(const uint64_t *)key, b = container_of(node, struct caller, by_stream)->stream;
-
-    return (a > b) - (a < b);
-}
+AVL_BY_NUMBER(by_stream, struct caller, by_stream, stream)
 
 static struct caller *find(const struct bft_replica *r, uint64_t stream)
 {

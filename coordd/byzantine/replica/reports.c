@@ -13,12 +13,7 @@ static int by_input(const void *key, const struct avl_node *node)
     return memcmp(key, &container_of(node, struct served_link, by_input)->input, BFT_HASH_BYTES);
 }
 
-static int by_id(const void *key, const struct avl_node *node)
-{
-    uint64_t a = *(const uint64_t *)key, b = container_of(node, struct served_link, by_id)->id;
-
-    return (a > b) - (a < b);
-}
+AVL_BY_NUMBER(by_id, struct served_link, by_id, id)
 
 static struct served_link *find(const struct bft_replica *r, uint64_t id)
 {

@@ -12,22 +12,8 @@
 
 enum { OUT_KEPT_BYTES = 512 }; /* an idle connection keeps no larger buffer */
 
-static int compare(uint64_t a, uint64_t b)
-{
-    return (a > b) - (a < b);
-}
-
-static int by_number(const void *key, const struct avl_node *node)
-{
-    return compare(*(const uint64_t *)key,
-                   container_of(node, struct zk_connection, by_number)->number);
-}
-
-static int by_session(const void *key, const struct avl_node *node)
-{
-    return compare(*(const uint64_t *)key,
-                   container_of(node, struct zk_connection, by_session)->session);
-}
+AVL_BY_NUMBER(by_number, struct zk_connection, by_number, number)
+AVL_BY_NUMBER(by_session, struct zk_connection, by_session, session)
 
 struct zk_connection *zk_connection_find(const struct zk_relay *relay, uint64_t number)
 {

@@ -27,12 +27,7 @@ struct zk_watch {
     uint8_t kinds;
 };
 
-static int name_by_path(const void *key, const struct avl_node *node)
-{
-    const struct zk_name *name = container_of(node, struct zk_name, by_path);
-
-    return slice_compare(*(const struct slice *)key, slice_of(name->path, name->length));
-}
+AVL_BY_SLICE(name_by_path, struct zk_name, by_path, slice_of(element->path, element->length))
 
 static int watch_by_path(const void *key, const struct avl_node *node)
 {

@@ -13,11 +13,7 @@ struct link {
     struct state_link value;
 };
 
-static int by_session(const void *key, const struct avl_node *node)
-{
-    return compare_numbers(*(const uint64_t *)key,
-                           container_of(node, struct link, by_session)->value.session);
-}
+AVL_BY_NUMBER(by_session, struct link, by_session, value.session)
 
 static int by_nonce(const void *key, const struct avl_node *node)
 {

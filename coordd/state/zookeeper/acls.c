@@ -124,11 +124,7 @@ bool zk_acl_allows(const struct zk_acl *acl, struct zk_identities who, uint32_t 
 
 /* ---- sharing ---- */
 
-static int by_bytes(const void *key, const struct avl_node *node)
-{
-    const struct zk_acl *acl = container_of(node, struct zk_acl, by_bytes);
-    return slice_compare(*(const struct slice *)key, slice_of(acl->bytes, acl->length));
-}
+AVL_BY_SLICE(by_bytes, struct zk_acl, by_bytes, slice_of(element->bytes, element->length))
 
 static bool is_valid(struct slice bytes)
 {

@@ -4,11 +4,7 @@
 #include "coordd/state/zookeeper/inner.h"
 #include "libcoord/base/check.h"
 
-static int by_serial(const void *key, const struct avl_node *node)
-{
-    return compare_numbers(*(const uint64_t *)key,
-                           container_of(node, struct znode, by_serial)->serial);
-}
+AVL_BY_NUMBER(by_serial, struct znode, by_serial, serial)
 
 static bool is_reapable(const struct znode_fields *fields)
 {

@@ -43,12 +43,7 @@ void session_unref(struct coord_session *s)
 
 /* ---- watches ---- */
 
-static int by_watch_id(const void *key, const struct avl_node *node)
-{
-    uint64_t a = *(const uint64_t *)key;
-    uint64_t b = container_of(node, struct coord_watch, by_id)->id;
-    return a < b ? -1 : a > b;
-}
+AVL_BY_NUMBER(by_watch_id, struct coord_watch, by_id, id)
 
 struct coord_watch *session_watch(struct coord_session *s, uint64_t id)
 {
@@ -237,12 +232,7 @@ static coord_session_state public_state(enum client_session_state state)
     return COORD_SESSION_EXPIRED;
 }
 
-static int by_session_id(const void *key, const struct avl_node *node)
-{
-    uint64_t a = *(const uint64_t *)key;
-    uint64_t b = container_of(node, struct coord_session, by_id)->id;
-    return a < b ? -1 : a > b;
-}
+AVL_BY_NUMBER(by_session_id, struct coord_session, by_id, id)
 
 struct coord_session *client_session_of(struct coord_client *c, uint64_t id)
 {

@@ -20,12 +20,7 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/session/session_internal.h"
 
-static int by_id(const void *key, const struct avl_node *node)
-{
-    uint64_t a = *(const uint64_t *)key;
-    uint64_t b = container_of(node, struct client_watch, node)->id;
-    return a < b ? -1 : a > b;
-}
+AVL_BY_NUMBER(by_id, struct client_watch, node, id)
 
 static struct client_watch *watch_find(const struct client_session *s, uint64_t id)
 {
