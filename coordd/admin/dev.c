@@ -99,25 +99,17 @@ enum err dev_configure(int argc, char **argv, const struct dev_kind *flagged,
                            .members_count = (uint32_t)members};
     memcpy(c.cells, cells, sizeof cells);
     const char *refusal = kind->refusal != NULL ? kind->refusal(&c) : NULL;
-    if (refusal != NULL) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s", refusal);
-        return ERR_INVALID;
-    }
+    if (refusal != NULL)
+        return settings_refuse(why, "%s", refusal);
     const char *suffix = cells[0] != '\0' ? "-cells" : kind->dir_suffix;
-    if (dir[0] == '\0' && !default_dir(memory, suffix, dir, sizeof dir)) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES,
-                       "--dir is missing, and neither XDG_STATE_HOME nor HOME is an absolute path");
-        return ERR_INVALID;
-    }
-    if (memory && members > MEMORY_SEATS_MAX) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "--members: a memory cell has at most %d seats",
-                       MEMORY_SEATS_MAX);
-        return ERR_INVALID;
-    }
-    if (strlen(dir) >= sizeof ret->dir) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "--dir: too long");
-        return ERR_INVALID;
-    }
+    if (dir[0] == '\0' && !default_dir(memory, suffix, dir, sizeof dir))
+        return settings_refuse(
+            why, "--dir is missing, and neither XDG_STATE_HOME nor HOME is an absolute path");
+    if (memory && members > MEMORY_SEATS_MAX)
+        return settings_refuse(why, "--members: a memory cell has at most %d seats",
+                               MEMORY_SEATS_MAX);
+    if (strlen(dir) >= sizeof ret->dir)
+        return settings_refuse(why, "--dir: too long");
     if (dev_names_parse(cells, &names, why) != ERR_OK)
         return ERR_INVALID;
     memcpy(c.dir, dir, strlen(dir) + 1);

@@ -92,10 +92,8 @@ enum err dev_names_parse(const char *text, struct dev_names *ret, char *why)
             wrong = "the cell named local must be the first";
         else if (ret->count == CONFIG_CELLS_MAX)
             wrong = "a process serves at most 32 cells";
-        if (wrong != NULL) {
-            (void)snprintf(why, SETTINGS_WHY_BYTES, "--cells: %s", wrong);
-            return ERR_INVALID;
-        }
+        if (wrong != NULL)
+            return settings_refuse(why, "--cells: %s", wrong);
         memcpy(ret->list[ret->count++], name, strlen(name) + 1);
     }
     return ERR_OK;

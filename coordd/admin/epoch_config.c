@@ -8,12 +8,6 @@
 #include "coordd/os/say.h"
 #include "coordd/state/epoch.h"
 
-static enum err refuse(char *why, const char *text)
-{
-    (void)snprintf(why, SETTINGS_WHY_BYTES, "%s", text);
-    return ERR_INVALID;
-}
-
 /* Each command has two settings of its own. */
 static enum err parse(int argc, char **argv, const struct setting own[2], struct epoch_config *c,
                       char *why)
@@ -40,11 +34,11 @@ static enum err parse(int argc, char **argv, const struct setting own[2], struct
     if (e != ERR_OK)
         return e;
     if (c->dir[0] == '\0')
-        return refuse(why, "--dir is missing");
+        return settings_refuse(why, "--dir is missing");
     if (c->first && c->after != 0)
-        return refuse(why, "--first and --after cannot be combined");
+        return settings_refuse(why, "--first and --after cannot be combined");
     if (no_wait && wait_ms != 0)
-        return refuse(why, "--wait and --no-wait cannot be combined");
+        return settings_refuse(why, "--wait and --no-wait cannot be combined");
     if (wait_ms == 0 && !no_wait && c->clone[0] == '\0') /* a clone has had no clients */
         wait_ms = LIMIT_SESSION_TTL_MAX_MS;
     c->wait_ms = (uint32_t)wait_ms;
@@ -59,9 +53,9 @@ enum err config_restore(int argc, char **argv, struct epoch_config *ret, char *w
     if (parse(argc, argv, own, ret, why) != ERR_OK)
         return ERR_INVALID;
     if (ret->address[0] == '\0')
-        return refuse(why, "--address is missing");
+        return settings_refuse(why, "--address is missing");
     if (ret->file[0] == '\0')
-        return refuse(why, "the backup file is missing");
+        return settings_refuse(why, "the backup file is missing");
     return config_check_name("--clone", ret->clone, why);
 }
 
@@ -71,7 +65,7 @@ enum err config_recover(int argc, char **argv, struct epoch_config *ret, char *w
                                   {.key = "force", .kind = SETTING_FLAG, .value = &ret->force}};
     if (parse(argc, argv, own, ret, why) != ERR_OK)
         return ERR_INVALID;
-    return ret->look != ret->force ? ERR_OK : refuse(why, "give either --look or --force");
+    return ret->look != ret->force ? ERR_OK : settings_refuse(why, "give either --look or --force");
 }
 
 int epoch_config_check_cell(const struct epoch_config *c, const char *source,

@@ -70,12 +70,11 @@ static enum err take_duration(const struct setting *s, const char *where, const 
         return ERR_OK;
     }
     const struct unit *low = largest_unit(s->low), *high = largest_unit(s->high);
-    (void)snprintf(why, SETTINGS_WHY_BYTES,
-                   "%s%s: expected %sa duration from %" PRIu64 "%s to %" PRIu64
-                   "%s, such as 15m or 6h, not '%.64s'",
-                   where, key, s->kind == SETTING_DELAY ? "never, or " : "", s->low / low->ms,
-                   low->name, s->high / high->ms, high->name, value);
-    return ERR_INVALID;
+    return settings_refuse(why,
+                           "%s%s: expected %sa duration from %" PRIu64 "%s to %" PRIu64
+                           "%s, such as 15m or 6h, not '%.64s'",
+                           where, key, s->kind == SETTING_DELAY ? "never, or " : "",
+                           s->low / low->ms, low->name, s->high / high->ms, high->name, value);
 }
 
 /* A mistyped name would silently become a new folder. A name that exists is taken as it is. */
@@ -86,24 +85,19 @@ static enum err check_path(const char *where, const char *key, const char *path,
     if ((stray == NULL && !wants_expansion) || access(path, F_OK) == 0)
         return ERR_OK;
     if (stray != NULL)
-        (void)snprintf(why, SETTINGS_WHY_BYTES,
-                       "%s%s: the name contains %s; remove it, or create the folder first", where,
-                       key, stray);
-    else
-        (void)snprintf(why, SETTINGS_WHY_BYTES,
-                       "%s%s: '%c' is not expanded in '%.64s'; write the full path", where, key,
-                       path[0], path);
-    return ERR_INVALID;
+        return settings_refuse(why,
+                               "%s%s: the name contains %s; remove it, or create the folder first",
+                               where, key, stray);
+    return settings_refuse(why, "%s%s: '%c' is not expanded in '%.64s'; write the full path", where,
+                           key, path[0], path);
 }
 
 /* `where` and `key` name the place for the error. */
 static enum err take(const struct setting *s, const char *where, const char *key, const char *value,
                      char *why)
 {
-    if (value[0] == '\0') {
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s%s: a value is missing", where, key);
-        return ERR_INVALID;
-    }
+    if (value[0] == '\0')
+        return settings_refuse(why, "%s%s: a value is missing", where, key);
     if (s->kind == SETTING_DELAY && strcasecmp(value, "never") == 0) {
         *(uint64_t *)s->value = SETTING_NEVER;
         return ERR_OK;
@@ -113,10 +107,8 @@ static enum err take(const struct setting *s, const char *where, const char *key
     if (s->kind == SETTING_PATH && check_path(where, key, value, why) != ERR_OK)
         return ERR_INVALID;
     if (s->kind == SETTING_TEXT || s->kind == SETTING_PATH || s->kind == SETTING_OPERAND) {
-        if (strlen(value) >= SETTING_TEXT_BYTES_MAX) {
-            (void)snprintf(why, SETTINGS_WHY_BYTES, "%s%s: too long", where, key);
-            return ERR_INVALID;
-        }
+        if (strlen(value) >= SETTING_TEXT_BYTES_MAX)
+            return settings_refuse(why, "%s%s: too long", where, key);
         memcpy(s->value, value, strlen(value) + 1);
         return ERR_OK;
     }
@@ -124,17 +116,13 @@ static enum err take(const struct setting *s, const char *where, const char *key
         *(bool *)s->value = strcmp(value, "1") == 0;
         if (*(bool *)s->value || strcmp(value, "0") == 0)
             return ERR_OK;
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s%s: expected 0 or 1, not '%.64s'", where, key,
-                       value);
-        return ERR_INVALID;
+        return settings_refuse(why, "%s%s: expected 0 or 1, not '%.64s'", where, key, value);
     }
     uint64_t number;
-    if (!units_parse_u64(value, &number) || number < s->low || number > s->high) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES,
-                       "%s%s: expected a number from %" PRIu64 " to %" PRIu64 ", not '%.64s'",
-                       where, key, s->low, s->high, value);
-        return ERR_INVALID;
-    }
+    if (!units_parse_u64(value, &number) || number < s->low || number > s->high)
+        return settings_refuse(
+            why, "%s%s: expected a number from %" PRIu64 " to %" PRIu64 ", not '%.64s'", where, key,
+            s->low, s->high, value);
     memcpy(s->value, &number, sizeof number);
     return ERR_OK;
 }
@@ -147,8 +135,7 @@ static enum err take_operand(const struct setting *settings, size_t count, const
         if (s->kind == SETTING_OPERAND && is_first(settings, s, given))
             return take(s, "", s->key, argument, why);
     }
-    (void)snprintf(why, SETTINGS_WHY_BYTES, "unexpected argument '%.64s'", argument);
-    return ERR_INVALID;
+    return settings_refuse(why, "unexpected argument '%.64s'", argument);
 }
 
 enum err settings_take_arguments(const struct setting *settings, size_t count, int argc,
@@ -172,27 +159,19 @@ enum err settings_take_arguments(const struct setting *settings, size_t count, i
             key[length] = '\0';
             s = find(settings, count, key);
         }
-        if (s == NULL) {
-            (void)snprintf(why, SETTINGS_WHY_BYTES, "unknown option %.64s", argument);
-            return ERR_INVALID;
-        }
-        if (!is_first(settings, s, &given)) {
-            (void)snprintf(why, SETTINGS_WHY_BYTES, "--%s is given twice", key);
-            return ERR_INVALID;
-        }
-        if (s->kind == SETTING_FLAG && equals != NULL) {
-            (void)snprintf(why, SETTINGS_WHY_BYTES, "--%s takes no value", key);
-            return ERR_INVALID;
-        }
+        if (s == NULL)
+            return settings_refuse(why, "unknown option %.64s", argument);
+        if (!is_first(settings, s, &given))
+            return settings_refuse(why, "--%s is given twice", key);
+        if (s->kind == SETTING_FLAG && equals != NULL)
+            return settings_refuse(why, "--%s takes no value", key);
         if (s->kind == SETTING_FLAG) {
             *(bool *)s->value = true;
             continue;
         }
         /* What looks like an option is one: a value like that is written behind a "=". */
-        if (equals == NULL && (++i == argc || strncmp(argv[i], "--", 2) == 0)) {
-            (void)snprintf(why, SETTINGS_WHY_BYTES, "%s: a value is missing", argument);
-            return ERR_INVALID;
-        }
+        if (equals == NULL && (++i == argc || strncmp(argv[i], "--", 2) == 0))
+            return settings_refuse(why, "%s: a value is missing", argument);
         enum err e = take(s, "--", key, equals == NULL ? argv[i] : equals + 1, why);
         if (e != ERR_OK)
             return e;
@@ -203,51 +182,37 @@ enum err settings_take_arguments(const struct setting *settings, size_t count, i
 static enum err take_line(const struct setting *settings, size_t count, const char *path,
                           unsigned number, char *line, uint64_t *given, char *why)
 {
-    if (strlen(line) >= LINE_BYTES_MAX) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s:%u: line too long", path, number);
-        return ERR_INVALID;
-    }
+    if (strlen(line) >= LINE_BYTES_MAX)
+        return settings_refuse(why, "%s:%u: line too long", path, number);
     struct settings_line parsed;
     const char *wrong = settings_line_parse(line, &parsed), *key = parsed.key;
     if (key == NULL && wrong == NULL)
         return ERR_OK;
-    if (key == NULL) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s:%u: %s", path, number, wrong);
-        return ERR_INVALID;
-    }
+    if (key == NULL)
+        return settings_refuse(why, "%s:%u: %s", path, number, wrong);
     const struct setting *s = find(settings, count, key);
-    if (s == NULL || !s->in_file) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s:%u: %s '%.64s'", path, number,
-                       s == NULL ? "unknown key" : "only allowed on the command line:", key);
-        return ERR_INVALID;
-    }
-    if (s->value == NULL) {
-        (void)snprintf(
-            why, SETTINGS_WHY_BYTES,
+    if (s == NULL || !s->in_file)
+        return settings_refuse(
+            why, "%s:%u: %s '%.64s'", path, number,
+            s == NULL ? "unknown key" : "only allowed on the command line:", key);
+    if (s->value == NULL)
+        return settings_refuse(
+            why,
             "%s:%u: %s holds for all cells of the process; give it as an option or in --config",
             path, number, key);
-        return ERR_INVALID;
-    }
-    if (!is_first(settings, s, given)) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s:%u: %s is given twice", path, number, key);
-        return ERR_INVALID;
-    }
+    if (!is_first(settings, s, given))
+        return settings_refuse(why, "%s:%u: %s is given twice", path, number, key);
     char where[SETTINGS_WHY_BYTES / 2];
     (void)snprintf(where, sizeof where, "%s:%u: ", path, number);
-    if (wrong != NULL) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s%s: %s", where, key, wrong);
-        return ERR_INVALID;
-    }
+    if (wrong != NULL)
+        return settings_refuse(why, "%s%s: %s", where, key, wrong);
     if (s->kind != SETTING_PATH)
         text_normalise(parsed.value);
     else if (!parsed.quoted)
         wrong = settings_line_bare_path(parsed.value);
-    if (wrong != NULL && access(parsed.value, F_OK) != 0) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES,
-                       "%s%s: '%.64s' %s; if that is the name, put it in quotes", where, key,
-                       parsed.value, wrong);
-        return ERR_INVALID;
-    }
+    if (wrong != NULL && access(parsed.value, F_OK) != 0)
+        return settings_refuse(why, "%s%s: '%.64s' %s; if that is the name, put it in quotes",
+                               where, key, parsed.value, wrong);
     return take(s, where, key, parsed.value, why);
 }
 

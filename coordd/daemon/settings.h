@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include "libcoord/base/err.h"
 
@@ -17,6 +18,10 @@ enum {
     SETTINGS_WHY_BYTES = 512,
     SETTINGS_MAX = 64, /* in one table */
 };
+
+/* Formats the reason into `why`, and is ERR_INVALID. */
+#define settings_refuse(why, ...) \
+    ((void)snprintf(why, SETTINGS_WHY_BYTES, __VA_ARGS__), ERR_INVALID)
 
 enum setting_kind {
     SETTING_TEXT,     /* char[SETTING_TEXT_BYTES_MAX] */

@@ -65,16 +65,11 @@ static enum err parse_member(const char *item, struct replica_member *ret, char 
     const char *equals = item + digits + strspn(item + digits, " \t");
     const char *where = *equals == '=' ? equals + 1 + strspn(equals + 1, " \t") : "";
     if (digits == 0 || id == 0 || id > MEMBER_ID_MAX || !address_parse(where, &address) ||
-        strlen(where) > REPLICA_ADDRESS_BYTES_MAX) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "--members: expected ID=HOST:PORT, not '%.64s'",
-                       item);
-        return ERR_INVALID;
-    }
-    if (address_is_mistyped(&address)) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES,
-                       "--members: '%.64s' is not a valid IP address or host name", address.host);
-        return ERR_INVALID;
-    }
+        strlen(where) > REPLICA_ADDRESS_BYTES_MAX)
+        return settings_refuse(why, "--members: expected ID=HOST:PORT, not '%.64s'", item);
+    if (address_is_mistyped(&address))
+        return settings_refuse(why, "--members: '%.64s' is not a valid IP address or host name",
+                               address.host);
     memset(ret, 0, sizeof *ret);
     ret->id = (uint32_t)id;
     memcpy(ret->address, where, strlen(where) + 1);
@@ -89,33 +84,25 @@ static enum err parse_members(char *rest, struct replica_member *ret, uint32_t *
     struct replica_member members[REPLICA_MEMBERS_MAX];
     uint32_t count = 0;
     while (rest != NULL && *(rest = text_trim(rest)) != '\0') {
-        if (count == REPLICA_MEMBERS_MAX) {
-            (void)snprintf(why, SETTINGS_WHY_BYTES, "--members: more than %d members",
-                           REPLICA_MEMBERS_MAX);
-            return ERR_INVALID;
-        }
+        if (count == REPLICA_MEMBERS_MAX)
+            return settings_refuse(why, "--members: more than %d members", REPLICA_MEMBERS_MAX);
         struct replica_member m;
         enum err e = parse_member(text_trim(strsep(&rest, ",\n")), &m, why);
         if (e != ERR_OK)
             return e;
         uint32_t place = count;
         for (uint32_t i = 0; i < count; i++) {
-            if (members[i].id == m.id || strcmp(members[i].address, m.address) == 0) {
-                (void)snprintf(why, SETTINGS_WHY_BYTES,
-                               "--members: the %s in %" PRIu32 "=%s is used twice",
-                               members[i].id == m.id ? "id" : "address", m.id, m.address);
-                return ERR_INVALID;
-            }
+            if (members[i].id == m.id || strcmp(members[i].address, m.address) == 0)
+                return settings_refuse(why, "--members: the %s in %" PRIu32 "=%s is used twice",
+                                       members[i].id == m.id ? "id" : "address", m.id, m.address);
         }
         for (; place > 0 && members[place - 1].id > m.id; place--)
             members[place] = members[place - 1];
         members[place] = m;
         count++;
     }
-    if (count == 0) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "--members: the list is empty");
-        return ERR_INVALID;
-    }
+    if (count == 0)
+        return settings_refuse(why, "--members: the list is empty");
     memcpy(ret, members, count * sizeof members[0]);
     *ret_count = count;
     return ERR_OK;
@@ -133,24 +120,19 @@ enum err config_parse_members(const char *text, struct replica_member *ret, uint
 
 static enum err missing(const char *option, char *why)
 {
-    (void)snprintf(why, SETTINGS_WHY_BYTES, "%s is missing", option);
-    return ERR_INVALID;
+    return settings_refuse(why, "%s is missing", option);
 }
 
 static enum err wrong_cell(char *why)
 {
-    (void)snprintf(why, SETTINGS_WHY_BYTES, "--cell: expected 32 hexadecimal digits");
-    return ERR_INVALID;
+    return settings_refuse(why, "--cell: expected 32 hexadecimal digits");
 }
 
 enum err config_check_name(const char *what, const char *name, char *why)
 {
-    if (!cell_name_is_valid(name, REPLICA_CELL_NAME_BYTES_MAX)) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES,
-                       "%s: expected at most %d letters, digits, dashes, dots", what,
-                       REPLICA_CELL_NAME_BYTES_MAX);
-        return ERR_INVALID;
-    }
+    if (!cell_name_is_valid(name, REPLICA_CELL_NAME_BYTES_MAX))
+        return settings_refuse(why, "%s: expected at most %d letters, digits, dashes, dots", what,
+                               REPLICA_CELL_NAME_BYTES_MAX);
     return ERR_OK;
 }
 
@@ -176,8 +158,7 @@ static enum err take_audit(const char *text, struct serve_config *c, char *why)
     c->audits_writes = strcmp(text, "all") == 0;
     if (c->audits_writes || strcmp(text, "admin") == 0)
         return ERR_OK;
-    (void)snprintf(why, SETTINGS_WHY_BYTES, "audit: expected admin or all, not '%.64s'", text);
-    return ERR_INVALID;
+    return settings_refuse(why, "audit: expected admin or all, not '%.64s'", text);
 }
 
 static enum err take_log_format(const char *text, struct serve_config *c, char *why)
@@ -185,8 +166,7 @@ static enum err take_log_format(const char *text, struct serve_config *c, char *
     c->log_style = strcmp(text, "json") == 0 ? LOG_STYLE_JSON : LOG_STYLE_TEXT;
     if (c->log_style == LOG_STYLE_JSON || strcmp(text, "text") == 0)
         return ERR_OK;
-    (void)snprintf(why, SETTINGS_WHY_BYTES, "log_format: expected text or json, not '%.64s'", text);
-    return ERR_INVALID;
+    return settings_refuse(why, "log_format: expected text or json, not '%.64s'", text);
 }
 
 enum err config_init(int argc, char **argv, struct init_config *ret, char *why)
@@ -224,16 +204,12 @@ enum err config_init(int argc, char **argv, struct init_config *ret, char *why)
     if (e != ERR_OK)
         return e;
     if (c.byzantine && (c.members_count != BYZANTINE_MEMBERS ||
-                        c.members[BYZANTINE_MEMBERS - 1].id != BYZANTINE_MEMBERS)) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES,
-                       "--members: a Byzantine cell has five members, with the ids 1 to 5");
-        return ERR_INVALID;
-    }
+                        c.members[BYZANTINE_MEMBERS - 1].id != BYZANTINE_MEMBERS))
+        return settings_refuse(why,
+                               "--members: a Byzantine cell has five members, with the ids 1 to 5");
     c.id = (uint32_t)id;
-    if (!is_member(&c, c.id)) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "--id: %" PRIu32 " is not among --members", c.id);
-        return ERR_INVALID;
-    }
+    if (!is_member(&c, c.id))
+        return settings_refuse(why, "--id: %" PRIu32 " is not among --members", c.id);
     *ret = c;
     return ERR_OK;
 }
@@ -280,9 +256,7 @@ static enum err take_tls(const char *mode, const char *members, struct tls_confi
             return tls_members_parse(members, &c->members, why) ? ERR_OK : ERR_INVALID;
         }
     }
-    (void)snprintf(why, SETTINGS_WHY_BYTES, "tls: expected off, allow or require, not '%.64s'",
-                   mode);
-    return ERR_INVALID;
+    return settings_refuse(why, "tls: expected off, allow or require, not '%.64s'", mode);
 }
 
 static enum err check_listen(const char *key, const char *text, char *why)
@@ -290,8 +264,7 @@ static enum err check_listen(const char *key, const char *text, char *why)
     struct address address;
     if (text[0] == '\0' || address_parse(text, &address))
         return ERR_OK;
-    (void)snprintf(why, SETTINGS_WHY_BYTES, "%s: expected host:port, not '%.64s'", key, text);
-    return ERR_INVALID;
+    return settings_refuse(why, "%s: expected host:port, not '%.64s'", key, text);
 }
 
 static bool is_same_file(const char *a, const char *b)
@@ -399,12 +372,10 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
     if (check_listen("listen", c.listen, why) != ERR_OK ||
         check_listen("metrics_listen", c.metrics_listen, why) != ERR_OK)
         return ERR_INVALID;
-    if (heartbeat_ms != 0 && lease_ms != 0 && heartbeat_ms >= lease_ms) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES,
-                       "heartbeat_ms: expected less than lease_ms, %" PRIu64 ", not %" PRIu64,
-                       lease_ms, heartbeat_ms);
-        return ERR_INVALID;
-    }
+    if (heartbeat_ms != 0 && lease_ms != 0 && heartbeat_ms >= lease_ms)
+        return settings_refuse(
+            why, "heartbeat_ms: expected less than lease_ms, %" PRIu64 ", not %" PRIu64, lease_ms,
+            heartbeat_ms);
     c.id = (uint32_t)id;
     c.seat = (uint32_t)seat;
     c.level_hold = c.level_after_ms == SETTING_NEVER;
@@ -485,10 +456,8 @@ static enum err parse_token(char *text, struct join_config *c, char *why)
     if (wrong == NULL && c->serve.has_cell &&
         memcmp(c->serve.cell, c->token.cell, sizeof c->token.cell) != 0)
         wrong = "cell: the token is for another cell";
-    if (wrong != NULL) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s", wrong);
-        return ERR_INVALID;
-    }
+    if (wrong != NULL)
+        return settings_refuse(why, "%s", wrong);
     for (uint32_t i = 0; i < c->token.addresses_count; i++) {
         if (config_check_address("an address in the token", c->token.addresses[i], true, why) !=
             ERR_OK)

@@ -40,12 +40,9 @@ enum err config_cells_read(int argc, char **argv, struct config_cells *ret, char
     struct config_cells c = {.count = 0};
     for (int at = 0; at < argc; at++)
         c.count += dir_words(argc, argv, at) > 0;
-    if (c.count > CONFIG_CELLS_MAX) {
-        (void)snprintf(why, SETTINGS_WHY_BYTES,
-                       "--dir is given %u times; a process serves at most %d cells", c.count,
-                       CONFIG_CELLS_MAX);
-        return ERR_INVALID;
-    }
+    if (c.count > CONFIG_CELLS_MAX)
+        return settings_refuse(why, "--dir is given %u times; a process serves at most %d cells",
+                               c.count, CONFIG_CELLS_MAX);
     c.count += c.count == 0; /* config_serve says what is missing */
     c.cells = check_calloc(c.count, sizeof *c.cells);
     c.words = check_calloc((size_t)c.count * (size_t)argc + 1, sizeof *c.words);

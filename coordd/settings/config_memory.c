@@ -22,12 +22,6 @@ void config_memory_rows(struct memory_settings *given, struct setting rows[MEMOR
     memcpy(rows, all, sizeof all);
 }
 
-static enum err refuse(char *why, const char *text)
-{
-    (void)snprintf(why, SETTINGS_WHY_BYTES, "%s", text);
-    return ERR_INVALID;
-}
-
 static enum err take_seats(const char *text, uint32_t seat, struct memory_config *c, char *why)
 {
     struct replica_member seats[REPLICA_MEMBERS_MAX];
@@ -35,7 +29,7 @@ static enum err take_seats(const char *text, uint32_t seat, struct memory_config
     if (config_parse_members(text, seats, &count, why) != ERR_OK)
         return ERR_INVALID;
     if (count > MEMORY_SEATS_MAX)
-        return refuse(why, "--members: a memory cell has at most 7 seats");
+        return settings_refuse(why, "--members: a memory cell has at most 7 seats");
     c->seats_count = c->own = count;
     for (uint32_t i = 0; i < count; i++) {
         if (config_check_address("--members", seats[i].address, false, why) != ERR_OK)
@@ -46,8 +40,7 @@ static enum err take_seats(const char *text, uint32_t seat, struct memory_config
     }
     if (c->own < count)
         return ERR_OK;
-    (void)snprintf(why, SETTINGS_WHY_BYTES, "--seat: %u is not among --members", seat);
-    return ERR_INVALID;
+    return settings_refuse(why, "--seat: %u is not among --members", seat);
 }
 
 enum err config_memory_take(const struct memory_settings *given, bool shared,
@@ -59,18 +52,21 @@ enum err config_memory_take(const struct memory_settings *given, bool shared,
     /* Beside other cells, the process's options may be meant for those. */
     if (!given->memory)
         return has_any && !shared
-                   ? refuse(why, "--members, --name, --wait and --no-wait need --memory; a cell on "
-                                 "disk is created with `coordd init`")
+                   ? settings_refuse(
+                         why, "--members, --name, --wait and --no-wait need --memory; a cell on "
+                              "disk is created with `coordd init`")
                    : ERR_OK;
     if (c->id != 0)
-        return refuse(why, "--id: a member of a memory cell has a new id after each reboot; give "
-                           "--seat instead");
+        return settings_refuse(
+            why, "--id: a member of a memory cell has a new id after each reboot; give "
+                 "--seat instead");
     if (c->seat == 0 || !c->has_cell || given->members[0] == '\0')
-        return refuse(why, c->seat == 0   ? "--memory needs --seat"
-                           : !c->has_cell ? "--memory needs --cell"
-                                          : "--memory needs --members");
+        return settings_refuse(why, "%s",
+                               c->seat == 0   ? "--memory needs --seat"
+                               : !c->has_cell ? "--memory needs --cell"
+                                              : "--memory needs --members");
     if (given->no_wait && given->wait_ms != 0)
-        return refuse(why, "--wait and --no-wait cannot be combined");
+        return settings_refuse(why, "--wait and --no-wait cannot be combined");
     if (config_check_name("--name", name, why) != ERR_OK ||
         take_seats(given->members, c->seat, &c->memory, why) != ERR_OK)
         return ERR_INVALID;

@@ -21,12 +21,6 @@ enum { CLOCK_SKEW_S = 60, FINGERPRINT_BYTES = 8 };
 
 /* ---- the arguments ---- */
 
-static enum err refuse(char *why, const char *text)
-{
-    (void)snprintf(why, SETTINGS_WHY_BYTES, "%s", text);
-    return ERR_INVALID;
-}
-
 enum err byzantine_restore_parse(int argc, char **argv, struct byzantine_restore *ret, char *why)
 {
     struct epoch_config *c = &ret->common;
@@ -61,13 +55,14 @@ enum err byzantine_restore_parse(int argc, char **argv, struct byzantine_restore
                                               "old servers have stopped, and give all five that"
                                             : NULL;
     if (missing != NULL)
-        return refuse(why, missing);
+        return settings_refuse(why, "%s", missing);
     if (no_wait && wait_ms != 0)
-        return refuse(why, "--wait and --no-wait cannot be combined");
+        return settings_refuse(why, "--wait and --no-wait cannot be combined");
     if (config_parse_members(members, ret->members, &ret->members_count, why) != ERR_OK)
         return ERR_INVALID;
     if (ret->members_count != BFT_MEMBERS || ret->members[BFT_MEMBERS - 1].id != BFT_MEMBERS)
-        return refuse(why, "--members: a Byzantine cell has five members, with the ids 1 to 5");
+        return settings_refuse(why,
+                               "--members: a Byzantine cell has five members, with the ids 1 to 5");
     c->wait_ms = wait_ms != 0 || no_wait || c->clone[0] != '\0' ? (uint32_t)wait_ms
                                                                 : LIMIT_SESSION_TTL_MAX_MS;
     if (ret->keys[0] == '\0')
