@@ -16,6 +16,8 @@ void text_write_lines(FILE *out, const void *data, size_t length);
 __attribute__((format(printf, 1, 2))) void text_line(const char *format, ...);
 /* The same on standard error, after "coordctl: ". Names a lookalike (lookalike.h) in the line. */
 __attribute__((format(printf, 1, 2))) void text_message(const char *format, ...);
+/* Prints the message, and is the exit code. */
+#define text_fail(code, ...) (text_message(__VA_ARGS__), (code))
 
 /* One word for sh, in single quotes if it needs them. The caller frees it. */
 char *text_for_shell(const char *text);

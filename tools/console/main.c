@@ -48,17 +48,13 @@ static int serve(struct api *api, uint16_t port, bool as_json)
 {
     struct http http = {.api = api, .port = port};
     struct problem why;
-    if (!pulse_accepts(api->client, api->root, &why)) {
-        text_message("%s", why.text);
-        return EXIT_USAGE;
-    }
+    if (!pulse_accepts(api->client, api->root, &why))
+        return text_fail(EXIT_USAGE, "%s", why.text);
     sigset_t ending = ending_signals();
     signal(SIGPIPE, SIG_IGN);
     pthread_sigmask(SIG_BLOCK, &ending, NULL);
-    if (!http_start(&http, &why)) {
-        text_message("console: %s", why.text);
-        return EXIT_REFUSED;
-    }
+    if (!http_start(&http, &why))
+        return text_fail(EXIT_REFUSED, "console: %s", why.text);
     announce(&http, as_json);
     (void)sigwait(&ending, &(int){0});
     pthread_sigmask(SIG_UNBLOCK, &ending, NULL); /* a second one does not wait */
@@ -71,10 +67,8 @@ int main(int argc, char **argv)
 {
     uint64_t port, deadline_ms;
     if (argc != 6 || !units_parse_u64(argv[1], &port) || port > UINT16_MAX ||
-        !units_parse_u64(argv[2], &deadline_ms) || deadline_ms > UNITS_DURATION_MS_MAX) {
-        text_message("start the console with 'coordctl console'");
-        return EXIT_USAGE;
-    }
+        !units_parse_u64(argv[2], &deadline_ms) || deadline_ms > UNITS_DURATION_MS_MAX)
+        return text_fail(EXIT_USAGE, "start the console with 'coordctl console'");
     struct api api = {.root = argv[3],
                       .deadline_ms = (int64_t)deadline_ms,
                       .writable = strcmp(argv[4], "write") == 0,

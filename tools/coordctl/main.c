@@ -33,12 +33,11 @@ static int locate_cell(const struct command *c, struct arguments *a)
     /* An empty variable is a script's mistake, which must not lead it to another cell. */
     if (a->endpoints != NULL && a->endpoints[0] == '\0')
         return usage_error(c, "no endpoints given: use --endpoints or set COORD_ENDPOINTS");
-    if (a->endpoints == NULL && (a->endpoints = local_cell_find()) == NULL) {
-        text_message("no endpoints given, and no cell answers on 127.0.0.1:%d; start one with "
-                     "'coordd dev', or use --endpoints or set COORD_ENDPOINTS",
-                     ENDPOINTS_DEV_PORT);
-        return EXIT_USAGE;
-    }
+    if (a->endpoints == NULL && (a->endpoints = local_cell_find()) == NULL)
+        return text_fail(EXIT_USAGE,
+                         "no endpoints given, and no cell answers on 127.0.0.1:%d; start one with "
+                         "'coordd dev', or use --endpoints or set COORD_ENDPOINTS",
+                         ENDPOINTS_DEV_PORT);
     const char *wrong = units_check_endpoints(a->endpoints);
     if (wrong != NULL) {
         char why[ARGUMENTS_WHY_BYTES];

@@ -103,10 +103,8 @@ static bool print_group(const char *word, FILE *out)
 
 int usage_error(const struct command *c, const char *why)
 {
-    if (c == NULL) {
-        text_message("%s; see 'coordctl --help'", why);
-        return EXIT_USAGE;
-    }
+    if (c == NULL)
+        return text_fail(EXIT_USAGE, "%s; see 'coordctl --help'", why);
     text_message("%s: %s", c->name, why);
     print_usage(c, stderr);
     return EXIT_USAGE;
@@ -141,8 +139,7 @@ static int no_command(bool in_shell, const char *word, const char *next, bool he
     if (!in_shell)
         return usage_error(NULL, why);
     const char *advice = shell_advice(word);
-    text_message("%s; %s", why, advice != NULL ? advice : "see 'help'");
-    return EXIT_USAGE;
+    return text_fail(EXIT_USAGE, "%s; %s", why, advice != NULL ? advice : "see 'help'");
 }
 
 static void print_shell_overview(const struct topic *builtins, FILE *out)

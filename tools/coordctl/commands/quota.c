@@ -204,10 +204,8 @@ static int change(struct cell *cell, const struct arguments *a, const coord_quot
         return code;
     coord_error error = coord_quota_set(cell->session, path_of(a), option_text(a, &option_who),
                                         limits, count, a->deadline_ms);
-    if (error == COORD_ERR_NO_NODE) {
-        text_message("%s: no such quota", subject_of(a));
-        return EXIT_REFUSED;
-    }
+    if (error == COORD_ERR_NO_NODE)
+        return text_fail(EXIT_REFUSED, "%s: no such quota", subject_of(a));
     if (error != COORD_OK)
         return cell_refused(cell, subject_of(a), error);
     return a->format == OUTPUT_JSON ? quota_list(cell, a) : EXIT_DONE;
@@ -219,15 +217,12 @@ static int quota_set(struct cell *cell, const struct arguments *a)
     uint32_t count = 0, given = 0;
     for (uint32_t i = option_text(a, &option_who) == NULL; i < a->operands_count; i++) {
         const char *why = parse_limit(a, a->operands[i], &given, &limits[count++]);
-        if (why != NULL) {
-            text_message("quota set: '%.64s': %s", a->operands[i], why);
-            return EXIT_USAGE;
-        }
+        if (why != NULL)
+            return text_fail(EXIT_USAGE, "quota set: '%.64s': %s", a->operands[i], why);
     }
     if (count > 0)
         return change(cell, a, limits, count);
-    text_message("quota set: give PATH or --who, and a limit such as nodes=10000");
-    return EXIT_USAGE;
+    return text_fail(EXIT_USAGE, "quota set: give PATH or --who, and a limit such as nodes=10000");
 }
 
 static bool has_limit(const coord_quota_listing *listing, uint32_t kind)

@@ -59,10 +59,8 @@ static int run_kill(struct cell *cell, const struct arguments *a)
     const char *name = a->operands[0];
     uint64_t number;
     if (!units_parse_u64(name + (name[0] == '%'), &number) || number == 0 ||
-        number > SHELL_JOBS_MAX || shell_of(cell)->jobs[number - 1] == NULL) {
-        text_message("kill: there is no job '%.64s'; 'jobs' lists them", name);
-        return EXIT_REFUSED;
-    }
+        number > SHELL_JOBS_MAX || shell_of(cell)->jobs[number - 1] == NULL)
+        return text_fail(EXIT_REFUSED, "kill: there is no job '%.64s'; 'jobs' lists them", name);
     jobs_stop(shell_of(cell), (size_t)number - 1);
     return EXIT_DONE;
 }
@@ -80,10 +78,9 @@ static int run_wait(struct cell *cell, const struct arguments *a)
 static int run_sleep(struct cell *cell, const struct arguments *a)
 {
     int64_t left_ms;
-    if (!units_parse_duration_ms(a->operands[0], &left_ms)) {
-        text_message("sleep: '%.64s' is not a duration such as 250ms, 5s or 2m", a->operands[0]);
-        return EXIT_USAGE;
-    }
+    if (!units_parse_duration_ms(a->operands[0], &left_ms))
+        return text_fail(EXIT_USAGE, "sleep: '%.64s' is not a duration such as 250ms, 5s or 2m",
+                         a->operands[0]);
     for (int64_t end_ms = signals_now_ms() + left_ms;
          left_ms > 0 && !shell_is_cancelled(shell_of(cell)); left_ms = end_ms - signals_now_ms())
         shell_wait(shell_of(cell), -1, left_ms, true);
@@ -116,10 +113,8 @@ static int run_history(struct cell *cell, const struct arguments *a)
 static int run_exit(struct cell *cell, const struct arguments *a)
 {
     uint64_t code = 0;
-    if (a->operands_count > 0 && (!units_parse_u64(a->operands[0], &code) || code > UINT8_MAX)) {
-        text_message("exit: '%.64s' is not a number from 0 to 255", a->operands[0]);
-        return EXIT_USAGE;
-    }
+    if (a->operands_count > 0 && (!units_parse_u64(a->operands[0], &code) || code > UINT8_MAX))
+        return text_fail(EXIT_USAGE, "exit: '%.64s' is not a number from 0 to 255", a->operands[0]);
     shell_of(cell)->exits = true;
     return (int)code;
 }

@@ -348,10 +348,9 @@ int editor_open(struct shell *sh)
 {
     /* Debian's name of the library, and that of other distributions. */
     if (!symbols_load("libedit.so.2", FUNCTIONS(SYMBOL_NAME), &libedit) &&
-        !symbols_load("libedit.so.0", FUNCTIONS(SYMBOL_NAME), &libedit)) {
-        text_message("the interactive shell needs libedit (Debian: libedit2): %s", dlerror());
-        return EXIT_REFUSED;
-    }
+        !symbols_load("libedit.so.0", FUNCTIONS(SYMBOL_NAME), &libedit))
+        return text_fail(EXIT_REFUSED, "the interactive shell needs libedit (Debian: libedit2): %s",
+                         dlerror());
     struct editor *e = sh->editor = memory_resize(NULL, 1, sizeof(*e));
     *e = (struct editor){.shell = sh, .out = screen_stream(), .history = libedit.history_init()};
     e->terminal = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0);

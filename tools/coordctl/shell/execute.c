@@ -72,16 +72,12 @@ static int run_command(struct shell *sh, struct statement **statement)
                                  "a shell command takes neither & nor connection options")
                    : s->command->run(&sh->cell, a);
     if (acquires && !s->words.background && a->endpoints == NULL && a->cell == NULL &&
-        a->operands_count > 0 && held_has(sh, a->operands[0])) {
-        text_message("%s: this shell already holds the lock", a->operands[0]);
-        return EXIT_REFUSED;
-    }
+        a->operands_count > 0 && held_has(sh, a->operands[0]))
+        return text_fail(EXIT_REFUSED, "%s: this shell already holds the lock", a->operands[0]);
     /* As on the command line, `rm -r /app/$UNSET` must not delete /app. */
     if (!sh->interactive && s->incomplete_path != NULL &&
-        (is_named(s, "rm") || is_named(s, "mv") || is_named(s, "put"))) {
-        text_message("%s: the path has an empty component", s->incomplete_path);
-        return EXIT_USAGE;
-    }
+        (is_named(s, "rm") || is_named(s, "mv") || is_named(s, "put")))
+        return text_fail(EXIT_USAGE, "%s: the path has an empty component", s->incomplete_path);
     if (needs_child(s))
         return run_child(sh, statement);
     if (a->ttl_ms != sh->defaults.ttl_ms)

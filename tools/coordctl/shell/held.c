@@ -93,17 +93,15 @@ static void forget(struct shell *sh, struct held **at)
 
 int held_release(struct shell *sh, const char *path)
 {
-    if (path == NULL && sh->held_count != 1) {
-        text_message("unlock: PATH is missing; this shell holds %zu locks", sh->held_count);
-        return EXIT_USAGE;
-    }
+    if (path == NULL && sh->held_count != 1)
+        return text_fail(EXIT_USAGE, "unlock: PATH is missing; this shell holds %zu locks",
+                         sh->held_count);
     struct held **at = path != NULL ? find(sh, path) : &sh->held;
-    if (*at == NULL) {
-        text_message("%s: this shell does not hold the lock; give the sequencer of a kept "
-                     "lock ('locks --json' shows it), or use --force",
-                     path);
-        return EXIT_REFUSED;
-    }
+    if (*at == NULL)
+        return text_fail(EXIT_REFUSED,
+                         "%s: this shell does not hold the lock; give the sequencer of a kept "
+                         "lock ('locks --json' shows it), or use --force",
+                         path);
     coord_error error = let_go(*at, sh->cell.deadline_ms);
     int code = error == COORD_OK ? EXIT_DONE : cell_refused((*at)->cell, (*at)->path, error);
     forget(sh, at);

@@ -52,10 +52,8 @@ static int start_process(const struct shell *sh, struct job *j, struct launch *l
 {
     int ends[2];
     if (sh->interactive) {
-        if (pipe2(ends, O_CLOEXEC) != 0) {
-            text_message("the job cannot start: %s", strerror(errno));
-            return EXIT_REFUSED;
-        }
+        if (pipe2(ends, O_CLOEXEC) != 0)
+            return text_fail(EXIT_REFUSED, "the job cannot start: %s", strerror(errno));
         j->output = ends[0];
         fcntl(j->output, F_SETFL, O_NONBLOCK);
         for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++)
@@ -74,10 +72,9 @@ int jobs_start(struct shell *sh, struct statement **s, struct launch *launch)
     size_t index = 0;
     while (index < SHELL_JOBS_MAX && sh->jobs[index] != NULL)
         index++;
-    if (index == SHELL_JOBS_MAX) {
-        text_message("there are %d jobs already; end one with 'kill'", SHELL_JOBS_MAX);
-        return EXIT_REFUSED;
-    }
+    if (index == SHELL_JOBS_MAX)
+        return text_fail(EXIT_REFUSED, "there are %d jobs already; end one with 'kill'",
+                         SHELL_JOBS_MAX);
     struct job *j = memset(memory_resize(NULL, 1, sizeof(*j)), 0, offsetof(struct job, pending));
     j->output = -1;
     int code = launch != NULL ? start_process(sh, j, launch)

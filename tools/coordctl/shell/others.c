@@ -44,10 +44,9 @@ int others_find(struct shell *sh, const char *path, int64_t deadline_ms, struct 
         shell_wait(sh, -1, NAMING_LOOK_MS, false);
     if (*ret != NULL || (*ret = others_known(sh, path)) != NULL)
         return EXIT_DONE;
-    if (sh->others_count == SHELL_OTHERS_MAX) {
-        text_message("%s: a shell works in at most %d cells", path, SHELL_OTHERS_MAX + 1);
-        return EXIT_REFUSED;
-    }
+    if (sh->others_count == SHELL_OTHERS_MAX)
+        return text_fail(EXIT_REFUSED, "%s: a shell works in at most %d cells", path,
+                         SHELL_OTHERS_MAX + 1);
     struct cell *cell = memory_resize(NULL, 1, sizeof(*cell));
     cell_init(cell, &sh->defaults);
     cell_choose(cell, path);

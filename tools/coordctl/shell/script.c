@@ -34,10 +34,8 @@ int script_open(struct shell *sh)
     const char *name = option_text(&sh->defaults, &option_script);
     bool is_stdin = name == NULL || input_is_standard(name);
     int fd = is_stdin ? STDIN_FILENO : open(name, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        text_message("%s: %s", name, strerror(errno));
-        return EXIT_REFUSED;
-    }
+    if (fd < 0)
+        return text_fail(EXIT_REFUSED, "%s: %s", name, strerror(errno));
     sh->script = memory_resize(NULL, 1, sizeof(*sh->script));
     *sh->script = (struct script){
         .name = is_stdin ? "standard input" : name, .fd = fd, .data = memory_copy("", 0)};

@@ -153,10 +153,8 @@ int shell_run(const struct arguments *a)
                            option_text(a, &option_script) == NULL && isatty(STDIN_FILENO),
                        .link.mutex = PTHREAD_MUTEX_INITIALIZER};
     sh.wake_fd = process_catch_signals(sh.interactive);
-    if (sh.wake_fd < 0) {
-        text_message("the shell cannot start: %s", strerror(errno));
-        return EXIT_REFUSED;
-    }
+    if (sh.wake_fd < 0)
+        return text_fail(EXIT_REFUSED, "the shell cannot start: %s", strerror(errno));
     if (sh.interactive)
         screen_use_utf8();
     sh.colours = sh.interactive && screen_has_colours();

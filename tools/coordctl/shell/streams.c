@@ -125,8 +125,7 @@ static int read_pasted_input(struct shell *sh, struct streams *streams)
     fputc('\n', screen_stream());
     if (stored && lseek(STDIN_FILENO, 0, SEEK_SET) == 0)
         return code;
-    text_message("standard input: the text is too large");
-    return EXIT_USAGE;
+    return text_fail(EXIT_USAGE, "standard input: the text is too large");
 }
 
 static bool may_read_terminal(const struct statement *s)

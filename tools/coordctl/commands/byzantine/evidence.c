@@ -52,19 +52,15 @@ static int show_evidence(struct cell *cell, const struct arguments *a)
 {
     const char *id = a->operands[0];
     coord_evidence *evidence;
-    if (strlen(id) != 1 || id[0] < '1' || id[0] > '5') {
-        text_message("evidence: ID: a Byzantine cell has the members 1 to 5");
-        return EXIT_USAGE;
-    }
+    if (strlen(id) != 1 || id[0] < '1' || id[0] > '5')
+        return text_fail(EXIT_USAGE, "evidence: ID: a Byzantine cell has the members 1 to 5");
     int code = cell_need_client(cell);
     if (code != EXIT_DONE)
         return code;
     coord_error error =
         coord_evidence_get(cell->client, (uint32_t)(id[0] - '0'), a->deadline_ms, &evidence);
-    if (error == COORD_ERR_NO_NODE) {
-        text_message("evidence: %s", coord_error_detail());
-        return EXIT_REFUSED;
-    }
+    if (error == COORD_ERR_NO_NODE)
+        return text_fail(EXIT_REFUSED, "evidence: %s", coord_error_detail());
     if (error != COORD_OK)
         return cell_refused(cell, "evidence", error);
     (a->format == OUTPUT_JSON ? print_json : print_text)(evidence);

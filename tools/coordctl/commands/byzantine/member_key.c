@@ -87,8 +87,7 @@ static int refused(struct cell *cell, coord_error error)
 {
     if (error == COORD_ERR_PERMISSION || cell_exit_code(error) == EXIT_UNREACHABLE)
         return cell_refused(cell, name, error);
-    text_message("%s: %s", name, coord_error_detail());
-    return EXIT_REFUSED;
+    return text_fail(EXIT_REFUSED, "%s: %s", name, coord_error_detail());
 }
 
 int member_replace_key(struct cell *cell, const struct key_change *k)

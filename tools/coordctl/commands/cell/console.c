@@ -49,9 +49,10 @@ static int console(struct cell *cell, const struct arguments *a)
         free(beside);
     }
     execvp(PROGRAM, argv);
-    text_message("console: cannot run " PROGRAM ", which belongs beside coordctl or in PATH: %s",
-                 strerror(errno));
-    return EXIT_REFUSED;
+    return text_fail(EXIT_REFUSED,
+                     "console: cannot run " PROGRAM
+                     ", which belongs beside coordctl or in PATH: %s",
+                     strerror(errno));
 }
 
 static const struct command rows[] = {

@@ -83,10 +83,8 @@ static coord_error hand_over(struct cell *cell, const struct arguments *a, uint3
 static int force_step_down(struct cell *cell, const struct arguments *a)
 {
     uint32_t before = 0, now = 0;
-    if (option_number(a, &option_to) > UINT32_MAX) {
-        text_message("step-down: --to: there is no such member");
-        return EXIT_USAGE;
-    }
+    if (option_number(a, &option_to) > UINT32_MAX)
+        return text_fail(EXIT_USAGE, "step-down: --to: there is no such member");
     int code = cell_need_client(cell);
     if (code != EXIT_DONE)
         return code;

@@ -183,10 +183,8 @@ static int top(struct cell *cell, const struct arguments *a)
         .fills_screen =
             count == 0 && a->format == OUTPUT_TABLE && isatty(STDOUT_FILENO) && !screen_is_dumb()};
     struct problem why;
-    if (!pulse_accepts(cell->client, t.pulse.path, &why)) {
-        text_message("%s", why.text);
-        return EXIT_USAGE;
-    }
+    if (!pulse_accepts(cell->client, t.pulse.path, &why))
+        return text_fail(EXIT_USAGE, "%s", why.text);
     pulse_take(&t.pulse);
     if (t.fills_screen)
         enter_screen(&t);

@@ -28,8 +28,7 @@ struct copy {
 
 static int refuse(const char *path, const char *why)
 {
-    text_message("%s: %s", path, why);
-    return EXIT_REFUSED;
+    return text_fail(EXIT_REFUSED, "%s: %s", path, why);
 }
 
 static int check_operands(const struct copy *c)
@@ -78,10 +77,11 @@ static int check_nodes(struct copy *c)
         text_message("ephemeral nodes skipped: %zu", skipped);
     if (c->nodes.count <= COPY_NODES_MAX && bytes <= COPY_BYTES_MAX)
         return EXIT_DONE;
-    text_message("%s: %zu nodes with %zu bytes are too large for one transaction; the limit is %d "
-                 "nodes and %d bytes; use export and import",
-                 c->from, c->nodes.count, bytes, COPY_NODES_MAX, COPY_BYTES_MAX);
-    return EXIT_REFUSED;
+    return text_fail(
+        EXIT_REFUSED,
+        "%s: %zu nodes with %zu bytes are too large for one transaction; the limit is %d "
+        "nodes and %d bytes; use export and import",
+        c->from, c->nodes.count, bytes, COPY_NODES_MAX, COPY_BYTES_MAX);
 }
 
 static int check_list(const struct copy *c, const char *path)

@@ -52,10 +52,8 @@ static int load(struct import *m)
     const char *file = m->a->operands_count > 0 ? m->a->operands[0] : "-";
     struct problem why;
     size_t length;
-    if (m->a->operands_count == 0 && isatty(STDIN_FILENO)) {
-        text_message("import: FILE is missing");
-        return EXIT_USAGE;
-    }
+    if (m->a->operands_count == 0 && isatty(STDIN_FILENO))
+        return text_fail(EXIT_USAGE, "import: FILE is missing");
     char *data = input_read(file, JSONL_FILE_BYTES_MAX, &length);
     if (data == NULL) {
         if (file[0] == '/')
@@ -127,9 +125,8 @@ static int check_sizes(const struct import *m)
         const struct item *item = &m->nodes.items[i];
         if (m->actions[i] > UPDATE || item->length <= NODES_CONTENT_BYTES_MAX)
             continue;
-        text_message("%s: the content has %zu bytes; the limit is %d", item->path, item->length,
-                     NODES_CONTENT_BYTES_MAX);
-        return EXIT_USAGE;
+        return text_fail(EXIT_USAGE, "%s: the content has %zu bytes; the limit is %d", item->path,
+                         item->length, NODES_CONTENT_BYTES_MAX);
     }
     return EXIT_DONE;
 }
@@ -143,9 +140,9 @@ static int check_conflicts(const struct import *m)
                          m->actions[i] == OWNED ? "as an ephemeral node" : "with other content");
     if (conflicts == 0)
         return EXIT_DONE;
-    text_message("%zu conflict%s; nothing was written%s", conflicts, conflicts == 1 ? "" : "s",
-                 m->counts[CONFLICT] > 0 ? "; use --overwrite or --skip-existing" : "");
-    return EXIT_REFUSED;
+    return text_fail(EXIT_REFUSED, "%zu conflict%s; nothing was written%s", conflicts,
+                     conflicts == 1 ? "" : "s",
+                     m->counts[CONFLICT] > 0 ? "; use --overwrite or --skip-existing" : "");
 }
 
 static coord_error add_write(coord_txn *txn, const struct item *item, bool is_top)

@@ -215,10 +215,8 @@ static int force_resign(struct cell *cell, const struct arguments *a)
 {
     const char *path = a->operands_count > 0 ? a->operands[0] : getenv("COORD_LOCK_PATH");
     const char *sequencer = option_text(a, &option_if_seq);
-    if (path == NULL || path[0] == '\0') {
-        text_message("resign: PATH is missing, and COORD_LOCK_PATH is not set");
-        return EXIT_USAGE;
-    }
+    if (path == NULL || path[0] == '\0')
+        return text_fail(EXIT_USAGE, "resign: PATH is missing, and COORD_LOCK_PATH is not set");
     if (a->operands_count == 0 && sequencer == NULL)
         sequencer = getenv("COORD_LOCK_SEQUENCER");
     int code = cell_need_session_or_none(cell);
@@ -291,8 +289,7 @@ static int kill_session(struct cell *cell, const struct arguments *a, uint64_t i
         /* The listing hides the sessions of others. An id that no session has tests the right. */
         if (coord_session_kill(cell->session, UINT64_MAX, a->deadline_ms) == COORD_ERR_PERMISSION)
             return cell_refused(cell, subject, COORD_ERR_PERMISSION);
-        text_message("%s: no such session", subject);
-        return EXIT_REFUSED;
+        return text_fail(EXIT_REFUSED, "%s: no such session", subject);
     }
     if (error == COORD_OK)
         error = coord_session_kill(cell->session, id, a->deadline_ms);
@@ -318,17 +315,14 @@ static int kill_session(struct cell *cell, const struct arguments *a, uint64_t i
 static int force_session_kill(struct cell *cell, const struct arguments *a)
 {
     uint64_t id;
-    if (!units_parse_u64(a->operands[0], &id) || id == 0) {
-        text_message("session kill: ID '%.64s' is not a positive integer", a->operands[0]);
-        return EXIT_USAGE;
-    }
+    if (!units_parse_u64(a->operands[0], &id) || id == 0)
+        return text_fail(EXIT_USAGE, "session kill: ID '%.64s' is not a positive integer",
+                         a->operands[0]);
     int code = cell_need_session_or_none(cell);
     if (code != EXIT_DONE)
         return code;
-    if (id == coord_session_id(cell->session)) {
-        text_message("session kill: cannot kill this command's own session");
-        return EXIT_REFUSED;
-    }
+    if (id == coord_session_id(cell->session))
+        return text_fail(EXIT_REFUSED, "session kill: cannot kill this command's own session");
     char *subject = memory_join("session ", a->operands[0], "");
     code = kill_session(cell, a, id, subject);
     free(subject);

@@ -140,8 +140,7 @@ int hold_not_acquired(const struct cell *cell, const char *path, coord_error err
 {
     switch (error) {
     case COORD_ERR_CANCELLED:
-        text_message("%s: interrupted before the lock was acquired", path);
-        return EXIT_NOT_ACQUIRED;
+        return text_fail(EXIT_NOT_ACQUIRED, "%s: interrupted before the lock was acquired", path);
     case COORD_ERR_TIMEOUT:
         return refuse_naming_holder(cell, path, "not acquired: ", detail);
     case COORD_ERR_LOCK_HELD:
@@ -150,8 +149,7 @@ int hold_not_acquired(const struct cell *cell, const char *path, coord_error err
     case COORD_ERR_INSTANCE_GONE:
     case COORD_ERR_THROTTLED:
     case COORD_ERR_NOT_HELD: /* any more: taken by force before we had it */
-        text_message("%s: not acquired: %s", path, coord_error_text(error));
-        return EXIT_NOT_ACQUIRED;
+        return text_fail(EXIT_NOT_ACQUIRED, "%s: not acquired: %s", path, coord_error_text(error));
     default:
         return cell_refused_with(cell, path, error, detail);
     }

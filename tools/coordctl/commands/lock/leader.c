@@ -115,11 +115,9 @@ static int follow(struct cell *cell, struct follower *f)
         pthread_mutex_unlock(&f->mutex);
         if (broken)
             return EXIT_REFUSED;
-        if (atomic_load(&cell->session_lost)) {
-            text_message("%s: the session expired; stopped following the election",
-                         f->a->operands[0]);
-            return EXIT_LOST;
-        }
+        if (atomic_load(&cell->session_lost))
+            return text_fail(EXIT_LOST, "%s: the session expired; stopped following the election",
+                             f->a->operands[0]);
         if (signals_is_end(signals_wait(-1)))
             return EXIT_DONE;
     }

@@ -138,12 +138,11 @@ static int lock_hold(struct cell *cell, const struct arguments *a)
     if (code != EXIT_DONE)
         return code;
     const char *other = path_elsewhere(cell, a);
-    if (other != NULL) {
-        text_message(
+    if (other != NULL)
+        return text_fail(
+            EXIT_USAGE,
             "lock: %s and %s are in different cells; run one 'coordctl lock' under the other", path,
             other);
-        return EXIT_USAGE;
-    }
     struct lock_self self = {.session = cell->session, .arguments = a, .options = hold_options(a)};
     struct holding holding = {&self, path, lock_acquire, lock_held, lock_release, NULL};
     if (a->operands_count > 1 || option_number(a, &option_limit) != 0)

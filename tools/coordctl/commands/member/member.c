@@ -198,9 +198,9 @@ static int report(const struct change *c, enum output_format format)
         puts("accepted; the leader carries the change out when the members are ready");
     if (output_flush() || c->list->token == NULL)
         return EXIT_DONE;
-    text_message("the token cannot be written; run 'coordctl member cancel %" PRIu32 "'",
-                 c->newcomer);
-    return EXIT_REFUSED;
+    return text_fail(EXIT_REFUSED,
+                     "the token cannot be written; run 'coordctl member cancel %" PRIu32 "'",
+                     c->newcomer);
 }
 
 /* A moved leader still listens at its old address while clients, this one too, are sent to the new
@@ -249,8 +249,7 @@ static int submit(struct cell *cell, const struct arguments *a, struct change *c
     if (error == COORD_ERR_PERMISSION)
         return cell_refused(cell, c->name, error);
     if (error != COORD_OK) { /* the leader's refusal is a whole sentence */
-        text_message("%s: %s", c->name, coord_error_detail());
-        return EXIT_REFUSED;
+        return text_fail(EXIT_REFUSED, "%s: %s", c->name, coord_error_detail());
     }
     c->newcomer = c->request.spare != 0 ? c->request.spare : c->list->invited;
     bool waits = should_wait(a, c);
@@ -266,8 +265,7 @@ static int submit(struct cell *cell, const struct arguments *a, struct change *c
 
 static int refuse(const char *name, const char *text, const char *why)
 {
-    text_message("%s: '%.64s'%s", name, text, why);
-    return EXIT_USAGE;
+    return text_fail(EXIT_USAGE, "%s: '%.64s'%s", name, text, why);
 }
 
 static int run(struct cell *cell, const struct arguments *a, const char *name,

@@ -162,9 +162,9 @@ static int choose_cell(struct cell *cell, const char *file, const struct txn_scr
         } else if (naming == NULL) {
             naming = p->path;
         } else if (strcmp(name, first) != 0) {
-            text_message("%s:%" PRIu32 ": a transaction cannot span two cells, %s and %s", file,
-                         p->line, first, name);
-            return EXIT_USAGE;
+            return text_fail(EXIT_USAGE,
+                             "%s:%" PRIu32 ": a transaction cannot span two cells, %s and %s", file,
+                             p->line, first, name);
         }
     }
     if (naming != NULL && !has_plain && cell->client == NULL)
@@ -200,10 +200,8 @@ static int txn_run(struct cell *cell, const struct arguments *a)
         return EXIT_REFUSED;
     char *text = encoding_to_utf8(saved, length, &length, &cause);
     free(saved);
-    if (text == NULL) {
-        text_message("%s: %s", input_name(option_text(a, &option_file)), cause);
-        return EXIT_USAGE;
-    }
+    if (text == NULL)
+        return text_fail(EXIT_USAGE, "%s: %s", input_name(option_text(a, &option_file)), cause);
     int code = EXIT_USAGE;
     if (txn_script_parse(&script, text, length, &line, why))
         code = run(cell, a, &script);

@@ -183,19 +183,15 @@ static int stay(const struct cell *cell, const char *path)
     for (;;) {
         if (signals_is_end(signals_wait(-1)))
             return EXIT_DONE;
-        if (atomic_load(&cell->session_lost)) {
-            text_message("%s: lost: the session expired", path);
-            return EXIT_LOST;
-        }
+        if (atomic_load(&cell->session_lost))
+            return text_fail(EXIT_LOST, "%s: lost: the session expired", path);
     }
 }
 
 static int node_create(struct cell *cell, const struct arguments *a)
 {
-    if (a->instead != NULL && strcmp(a->instead, "--") == 0) {
-        text_message("create: VALUE is missing after --");
-        return EXIT_USAGE;
-    }
+    if (a->instead != NULL && strcmp(a->instead, "--") == 0)
+        return text_fail(EXIT_USAGE, "create: VALUE is missing after --");
     size_t length;
     char *content = content_of(a, "", &length);
     if (content == NULL)

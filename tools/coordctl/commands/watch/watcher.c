@@ -264,10 +264,9 @@ static int follow(struct cell *cell, const struct arguments *a, struct watcher *
             return code;
         if (watcher_pending(w) > 0)
             continue;
-        if (atomic_load(&cell->session_lost)) {
-            text_message("%s: the session expired; the watch has ended", a->operands[0]);
-            return EXIT_LOST;
-        }
+        if (atomic_load(&cell->session_lost))
+            return text_fail(EXIT_LOST, "%s: the session expired; the watch has ended",
+                             a->operands[0]);
         if (w->resynced && has_lost_right(cell, w))
             return cell_refused(cell, a->operands[0], COORD_ERR_PERMISSION);
         w->told = signals_is_end(signals_wait(w->resynced ? 0 : -1));
