@@ -4,7 +4,6 @@ A grant has one rule: every end but its own release sets `lost`, and a lost gran
 
 import dataclasses
 import logging
-from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from . import _background, errors
@@ -19,8 +18,6 @@ if TYPE_CHECKING:
 
 # A function of the library, and its arguments between the session and the timeout.
 Request = tuple[Any, tuple[object, ...]]
-
-DOUBT_S = 10.0  # at least so long a grant stays held after a release that may not have been its own
 
 _REVOKED = "it was taken by force"
 _LAPSED = "the cell did not renew the lease in time"
@@ -68,7 +65,7 @@ class Claim:
         self.reason = ""  # of the loss
         self.lost = Mailbox()
         self.keeping: Call | None = None  # it has taken the handle
-        self.lingers = False  # it is lost, and its holder gets time to stop
+        self.lingers = False  # it is lost, and waits for its lock delay
         self.is_told = False  # the program has seen the loss
 
     def __str__(self) -> str:
@@ -154,9 +151,9 @@ class Claim:
         is_news, self.reason = not self.reason, self.reason or reason
         self.lost.seal()
         self.ticket.leave()
-        if reason == _LAPSED and (self.wish.delay or self.lingers):
+        if reason == _LAPSED and self.wish.delay:
             if not self.lingers:
-                _background.start(self._linger(self.wish.delay, self.drop))
+                _background.start(self._linger())
                 self.lingers = True
         # With lets_go_late the lease is not renewed until the release, so a lapse follows.
         elif reason != _REVOKED or not self.connection.settings.lets_go_late:
@@ -167,19 +164,10 @@ class Claim:
         _background.log(logging.INFO if self.connection.closed else logging.WARNING,
                         "%s: the lock was lost: %s", str(self), self.reason)
 
-    def doubt(self, end: Callable[[], None]) -> None:
-        """It is lost now, and `end` releases it when no holder may rely on it any more."""
-        self.is_told = True
-        if ms := self.safe_ms():
-            self.reason, self.lingers = "a release() may have meant it, or a lost grant before it", True
-            self._lose(_LAPSED)
-            self._log_loss()
-        _background.start(self._linger(max(DOUBT_S, ms / 1000) + self.wish.delay, end))
-
-    async def _linger(self, seconds: float, end: Callable[[], None]) -> None:
+    async def _linger(self) -> None:
         """A release has no lock delay, but the holder may still be at work."""
-        await _background.wait(self.connection.closing, seconds)
-        end()
+        await _background.wait(self.connection.closing, self.wish.delay)
+        self.drop()
 
     def is_lost(self) -> bool:
         return not self.safe_ms() and bool(self.reason)

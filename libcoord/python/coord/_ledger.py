@@ -23,6 +23,8 @@ class Entry:
     """A grant, until the program ends it. A lost one stays, so that its release finds it."""
 
     in_block = False
+    on_stack = False  # an ExitStack began its block, and may be handed to another caller
+    may_be_pushed = False  # it counts as a block, unless a release() shows that it is none
     frame: types.FrameType | None = None  # of a block that another thread or task may resume
     stop_cancelling: Callable[[], bool] | None = None  # of a block under asyncio
     is_seen = False  # the program can tell it from the others
@@ -35,6 +37,7 @@ class Entry:
 
     def begin_block(self, frame: types.FrameType | None) -> None:
         self.in_block = True
+        self.on_stack = frame is not None and frame.f_globals.get("__name__") == "contextlib"
         self.frame = frame if frame is not None and frame.f_code.co_flags & _SUSPENDS else None
 
     def claim_for(self, caller: Caller) -> Claim:
@@ -132,7 +135,6 @@ class Ledger:
         if lost := next((entry for entry in entries if entry.claim.is_lost()), None):
             for entry in entries:  # they stay held until each has had a release
                 entry.twin = lost.claim
-            self._limit_doubt(entries)
             return lost
         if any(entry.is_seen or entry.in_block for entry in entries):
             raise errors.Invalid(_SEVERAL)
@@ -140,16 +142,6 @@ class Ledger:
             for entry in entries:
                 entry.callers = ()
         return entries[0]
-
-    def _limit_doubt(self, entries: list[Entry]) -> None:
-        """A program that has seen a loss and acquired again may never release the lost grant."""
-        def end() -> None:
-            for entry in entries:
-                self.discard(entry)
-        *formers, latest = entries
-        if not latest.in_block and all(each.is_superseded and each.claim.is_told for each in formers):
-            latest.is_superseded = True
-            latest.claim.doubt(end)
 
     def _blocks(self) -> list[Entry]:
         return [entry for entry in tuple(self.entries) if entry.in_block]
@@ -160,8 +152,11 @@ class Ledger:
         if len(blocks) == len(self.entries) == 1:
             return blocks[0]
         known = ([entry for entry in blocks if frame is not None and entry.frame is frame]
-                 or [entry for entry in blocks if caller in entry.callers]
-                 or [entry for entry in self._of(caller) if not entry.is_superseded])
+                 or [entry for entry in blocks if caller in entry.callers])
+        if not known and (known := [entry for entry in self._of(caller) if not entry.is_superseded]):
+            if any(entry.on_stack for entry in blocks):  # the caller may have been handed that stack
+                known[-1].in_block = known[-1].may_be_pushed = True
+                return None
         return known[-1] if known else blocks[0] if len(blocks) == 1 else None
 
     def count_exit(self) -> None:

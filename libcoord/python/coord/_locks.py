@@ -182,7 +182,7 @@ class BaseLock:
             with mutex:
                 entry = self._to_release(caller)
                 concern = entry.claim_for(caller)
-                if not entry.in_block:
+                if not entry.in_block or entry.may_be_pushed:
                     self._ledger.remove(entry)
             await entry.claim.release(self._cell._wait)
             concern.check()

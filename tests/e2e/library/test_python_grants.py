@@ -10,7 +10,6 @@ import operator
 import sys
 import threading
 import time
-import unittest.mock
 
 import cell
 import package
@@ -179,22 +178,20 @@ class Sharing(Scene):
         lead()
         self.in_pool(lead)
 
-    def test_a_pool_that_acquires_again_need_not_release_what_it_lost(self):
-        self.enterContext(unittest.mock.patch("coord._claims.DOUBT_S", 0, create=True))
-        lock = self.connect(ttl=2).lock(self.path)
+    def test_a_pool_that_acquires_again_sees_its_new_grant_and_stale_releases_spare_it(self):
+        lock = self.lock
         for _ in range(2):
             self.in_pool(lock.acquire)
             self.force(lock)
         self.in_pool(lock.acquire)
         self.in_pool(lock.check)
-        self.c.check_sequencer(lock.sequencer)
-        lost, free_from = lock.lost, time.monotonic() + lock.safe_for
-        self.assertRaises(coord.LockLost, self.in_pool, lock.release)  # it may be a stale one
-        self.assertTrue(lost)
-        self.assertTrue(self.in_pool(lock.acquire, True, WAIT_S))
-        self.assertGreater(time.monotonic(), free_from - 0.01)
-        self.in_pool(lock.release)
-        self.assertFalse(lock.locked())
+        sequencer, lost = lock.sequencer, lock.lost
+        for _ in range(2):
+            self.assertRaises(coord.LockLost, self.in_pool, lock.release)
+            self.assertFalse(lost)
+            self.c.check_sequencer(sequencer)
+        self.assertRaises(coord.LockLost, self.in_pool, lock.release)
+        self.await_no_claim(self.path)
 
     def test_a_loss_that_the_program_has_not_seen_is_not_hidden_by_the_next_grant(self):
         self.in_pool(self.lock.acquire)
@@ -242,6 +239,16 @@ class Sharing(Scene):
             with contextlib.ExitStack() as stack:
                 stack.push(take())
             self.assertEqual([each.path for each in permits.holders()], [other.sequencer.path])
+
+    def test_an_exit_stack_of_another_does_not_release_the_callers_permit(self):
+        permits, stack = self.c.semaphore(self.path, 2), contextlib.ExitStack()
+        self.in_pool(stack.enter_context, permits)
+        permits.acquire()
+        own = permits.sequencer
+        stack.close()
+        self.c.check_sequencer(own)
+        permits.release()
+        self.await_no_claim(self.path)
 
     def test_only_one_block_takes_over_a_grant(self):
         grant, entered = self.c.lock(self.path, timeout=0).grant(), []
