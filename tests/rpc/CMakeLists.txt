@@ -4,16 +4,11 @@ target_link_libraries(coord_rpc_bench
     PUBLIC coord_rpc coord_base coord_cert coord_grpc
     PRIVATE coord_flags coord_runner)
 
-coord_test(test_byzantine_names LIBS coord_rpc_bench)
-coord_test(test_cells LIBS coord_rpc_bench)
-coord_test(test_door LIBS coord_rpc_bench)
-coord_test(test_tls LIBS coord_rpc_bench)
-coord_test(test_stream LIBS coord_rpc_bench)
-coord_test(test_slow_readers LIBS coord_rpc_bench)
-coord_test(test_links LIBS coord_rpc_bench)
-coord_carry_grpc(rpc-test_links) # with the small read buffers of coordd
-coord_test(test_members_first LIBS coord_rpc_bench)
-coord_test(test_server LIBS coord_rpc_bench)
-coord_test(test_health LIBS coord_rpc_bench)
+# They carry gRPC as coordd does: with small read buffers, and without Abseil's deadlock detection.
+# On Debian 13 that detection can change errno after a connect, and gRPC then fails the client.
+foreach(module byzantine_names cells door tls stream slow_readers links members_first server health)
+    coord_test(test_${module} LIBS coord_rpc_bench)
+    coord_carry_grpc(rpc-test_${module})
+endforeach()
 coord_test(test_self_test LIBS coord_rpc)
 target_link_options(rpc-test_self_test PRIVATE -Wl,--wrap=grpc_call_get_peer)

@@ -9,7 +9,7 @@
 enum {
     BENCH_SERVERS_MAX = 4,
     BENCH_CLIENTS_MAX = 4,
-    BENCH_WAIT_MS_MAX = 60000, /* only ends a test that hangs; a starved one takes over 10 s */
+    BENCH_WAIT_MS_MAX = 60000, /* only ends a test that hangs */
     BENCH_EVENTS_MAX = 4096,
     BENCH_TEXT_BYTES = 160,
     BENCH_NOBODY = 4,
