@@ -5,7 +5,7 @@
  *   coord-seat         the speaker's seat, decimal; absent: its id
  *   coord-incarnation  of the speaker's data directory, 16 hexadecimal digits
  *   coord-epoch        decimal; absent: 1. From a client: the highest that it has seen
- *   coord-list         the version of the speaker's member list, decimal; absent: 0
+ *   coord-list         the version of the speaker's member list, decimal; 0.2 and 0.3 read it
  *   coord-target       whom the dialler thinks it reached, decimal
  *
  * Until it has founded the cell, the dialler adds what `coordd init` was given:
@@ -160,11 +160,6 @@ uint32_t greeting_seat(const grpc_metadata_array *metadata)
 uint32_t greeting_target(const grpc_metadata_array *metadata)
 {
     return metadata_member(metadata, "coord-target");
-}
-
-uint64_t greeting_list_version(const grpc_metadata_array *metadata)
-{
-    return metadata_number(metadata, "coord-list", 0);
 }
 
 static bool is_cell(const char *text)

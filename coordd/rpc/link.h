@@ -90,7 +90,6 @@ bool greeting_agrees(const struct rpc *rpc, const grpc_metadata_array *metadata,
 uint32_t greeting_member(const grpc_metadata_array *metadata);
 uint32_t greeting_seat(const grpc_metadata_array *metadata);
 uint32_t greeting_target(const grpc_metadata_array *metadata);
-uint64_t greeting_list_version(const grpc_metadata_array *metadata);
 /* Is it the answer of member `id` of our cell and epoch? */
 bool greeting_is_from(const struct rpc *rpc, const grpc_metadata_array *metadata, uint32_t id);
 

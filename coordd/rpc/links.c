@@ -15,11 +15,10 @@
  *   it has given the old one up.
  * - LINK_UP is told when the acceptor has answered, LINK_REFUSED when nobody
  *   listens at the address, LINK_DOWN otherwise; each only when it changes.
- * - A higher id cannot dial a member that it no longer lists, or lists at an old address. So the
- *   lower id calls back when it has had no link for a while. A listed member's call is accepted
- *   only if there is no link, and its listed address may be wrong. Calling back is a method of
- *   its own, which release 0.1 refuses without a log line, and its failures are not reported as
- *   link events.
+ * - A higher id cannot dial a member that it no longer lists, or whose address is old or does not
+ *   resolve. So the lower id calls back when it has had no link for a while. Calling back is a
+ *   method of its own, which release 0.1 refuses without a log line, and its failures are not
+ *   reported as link events.
  * - A channel lives for one attempt: core's own back-off would hide from us
  *   when and why an attempt failed. */
 #include <inttypes.h>
@@ -72,19 +71,10 @@ static uint32_t judge_caller(struct rpc *rpc, const grpc_metadata_array *metadat
     return 0;
 }
 
-static bool wants_call_back(const struct peer *p, const grpc_metadata_array *metadata)
+/* A link that the peer opened does not count: the peer has given it up. */
+static bool has_dialled(const struct peer *p)
 {
-    if (p->link != NULL && p->link->up)
-        return p->link->channel == NULL; /* the caller has given up its earlier call */
-    const struct cell_member *m = cell_find(&p->rpc->members, p->id);
-    if (m != NULL && m->moved)
-        return true; /* it may still listen at its old address */
-    /* Founders may know each other by different addresses (NAT, wildcards). A member that joined
-     * has only those of the list, which need not work from here. */
-    const struct cell_member *self = cell_find(&p->rpc->members, p->rpc->self);
-    if (self != NULL && self->joined_slot != 0)
-        return true;
-    return p->resolver == NULL || greeting_list_version(metadata) != p->rpc->members.version;
+    return p->link != NULL && p->link->up && p->link->channel != NULL;
 }
 
 static void link_on_accepted_end(struct rpc_tag *tag, bool ok)
@@ -135,7 +125,7 @@ static struct peer *admit_call(struct rpc *rpc, grpc_call *call,
         rpc_refuse_call(rpc, call, GRPC_STATUS_FAILED_PRECONDITION, why);
     } else if (p == NULL) {
         rpc_refuse_call(rpc, call, GRPC_STATUS_RESOURCE_EXHAUSTED, "too many unlisted members");
-    } else if (call_back && !wants_call_back(p, metadata)) {
+    } else if (call_back && has_dialled(p)) {
         rpc_refuse_call(rpc, call, GRPC_STATUS_ALREADY_EXISTS, "the higher id dials");
     } else {
         return p;

@@ -490,12 +490,11 @@ static void test_links__a_moved_member_calls_back_and_is_then_dialled_at_its_new
     close_both(f);
 }
 
-static void test_links__a_moved_member_calls_back_from_its_old_address(void)
+static void test_links__a_member_calls_back_if_its_listed_address_does_not_work(void)
 {
     struct fixture *f = fixture_open();
     struct cell_config before = list_without(3), moved = before;
     move_member(&moved, 1, 3);
-    moved.members[0].moved = true;
     add_server_with(f, &f->one, 1, &before);
     rpc_set_members(f->one.rpc, &moved);
     add_server_with(f, &f->two, 2, &moved);
@@ -587,7 +586,7 @@ int main(int argc, char **argv)
         TEST(test_links__a_guest_becomes_a_member_and_leaves_after_its_last_message),
         TEST(test_links__guests_are_bounded_and_leave_room_for_all_members),
         TEST(test_links__a_moved_member_calls_back_and_is_then_dialled_at_its_new_address),
-        TEST(test_links__a_moved_member_calls_back_from_its_old_address),
+        TEST(test_links__a_member_calls_back_if_its_listed_address_does_not_work),
         TEST(test_links__another_epoch_is_refused),
         TEST(test_links__a_paced_peer_gets_half_of_the_time_and_loses_nothing),
         TEST(test_links__a_peer_stays_paced_while_clients_wait),

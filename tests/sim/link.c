@@ -66,9 +66,7 @@ static bool finds(const struct sim *s, uint32_t server, uint32_t peer)
 static bool can_call_back(const struct sim *s, uint32_t low, uint32_t high)
 {
     const struct server *caller = &s->servers[low], *called = &s->servers[high];
-    return finds(s, low, high) && server_knows_lists(caller) && server_knows_lists(called) &&
-           (called->peer_ports[low] != caller->id /* unlisted or moved */ ||
-            replica_members(caller->replica)->version != replica_members(called->replica)->version);
+    return finds(s, low, high) && server_knows_lists(caller) && server_knows_lists(called);
 }
 
 static bool is_wanted(const struct sim *s, uint32_t low, uint32_t high)
