@@ -75,13 +75,14 @@ enum err dev_configure(int argc, char **argv, const struct dev_kind *flagged,
     char dir[SETTING_TEXT_BYTES_MAX] = "", cells[SETTING_TEXT_BYTES_MAX] = "";
     struct dev_names names;
     uint64_t port = 0, members = 0, zookeeper = 0;
-    bool tls = false, memory = false, byzantine = false;
+    bool tls = false, memory = false, byzantine = false, all_addresses = false;
     const struct setting settings[] = {
         {.key = "dir", .kind = SETTING_PATH, .value = dir},
         {.key = "cells", .kind = SETTING_TEXT, .value = cells},
         {.key = "tls", .kind = SETTING_FLAG, .value = &tls},
         {.key = "memory", .kind = SETTING_FLAG, .value = &memory},
         {.key = "byzantine", .kind = SETTING_FLAG, .value = &byzantine},
+        {.key = "all_addresses", .kind = SETTING_FLAG, .value = &all_addresses},
         {"port", SETTING_NUMBER, false, &port, 1, UINT16_MAX - REPLICA_MEMBERS_MAX},
         {"members", SETTING_NUMBER, false, &members, 1, REPLICA_MEMBERS_MAX},
         {"zookeeper", SETTING_NUMBER, false, &zookeeper, 1, UINT16_MAX},
@@ -94,6 +95,7 @@ enum err dev_configure(int argc, char **argv, const struct dev_kind *flagged,
     struct dev_config c = {.kind = kind,
                            .tls = tls || kind->needs_tls,
                            .memory = memory,
+                           .all_addresses = all_addresses,
                            .port = (uint16_t)port,
                            .zookeeper_port = (uint16_t)zookeeper,
                            .members_count = (uint32_t)members};

@@ -55,7 +55,7 @@ struct dev_config {
     uint16_t port;           /* 0: that of the cell in `dir`, or ENDPOINTS_DEV_PORT */
     uint32_t members_count;  /* 0: that of the cell in `dir`, or DEV_MEMBERS_DEFAULT */
     uint16_t zookeeper_port; /* 0: no relay for ZooKeeper's clients */
-    bool tls, memory;
+    bool tls, memory, all_addresses;
     char cells[SETTING_TEXT_BYTES_MAX]; /* names with commas; empty: those in `dir`, or one cell */
 };
 

@@ -155,6 +155,13 @@ static void add_memory_options(struct words *w, const struct dev_cell *c, uint32
     add_option(w, "--name", first.cell_name);
 }
 
+static void add_listen(struct words *w, const struct dev_cell *c, const struct dev_member *m)
+{
+    char any[sizeof "0.0.0.0:65535"];
+    (void)snprintf(any, sizeof any, "0.0.0.0%.6s", strrchr(m->address, ':'));
+    add_option(w, "--listen", c->all_addresses ? any : m->address);
+}
+
 /* The relay is installed beside this program. */
 static struct words relay_words(const struct dev_cell *c, const struct dev_member *relay)
 {
@@ -163,7 +170,7 @@ static struct words relay_words(const struct dev_cell *c, const struct dev_membe
     (void)snprintf(text, sizeof text, "%.*s/coord-zookeeper",
                    (int)(strrchr(c->executable, '/') - c->executable), c->executable);
     add_option(&w, text, "serve");
-    add_option(&w, "--listen", relay->address);
+    add_listen(&w, c, relay);
     text[0] = '\0';
     for (uint32_t i = 0; i < c->members_count; i++)
         (void)snprintf(text + strlen(text), sizeof text - strlen(text), "%s%s", i == 0 ? "" : ",",
@@ -188,6 +195,8 @@ static struct words member_words(const struct dev_cell *c, const struct dev_memb
         add_option(&w, "--dir", dir);
         free(dir);
     }
+    if (c->all_addresses)
+        add_listen(&w, c, m);
     if (c->memory)
         add_memory_options(&w, c, m->id);
     else
@@ -477,6 +486,7 @@ int dev_cell_plan(struct dev_cell *c, const struct dev_config *config)
     bool made[DEV_PATH_BYTES_MAX] = {false};
     memset(c, 0, sizeof *c);
     c->tls = config->tls;
+    c->all_addresses = config->all_addresses;
     c->memory = config->memory;
     c->kind = config->kind;
     memcpy(c->cells, config->cells, sizeof c->cells);

@@ -48,7 +48,7 @@ struct dev_cell {
     uint16_t zookeeper_port;
     uint32_t members_count;
     uint32_t processes_count; /* in `members`: the relay follows them */
-    bool tls, memory;
+    bool tls, memory, all_addresses;
     bool founded;       /* `members` is the stored member list, and nothing is initialised */
     char state_mib[24]; /* of the memory, a part for each member */
     struct dev_member members[REPLICA_MEMBERS_MAX + 1];

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "libcoord/base/plain_backup.h"
+#include "libcoord/system/ending.h"
 
 static const int endings[] = {SIGINT, SIGTERM, SIGHUP};
 enum { ENDINGS_COUNT = sizeof endings / sizeof endings[0], PIECE_BYTES = 64 << 10 };
@@ -23,7 +24,7 @@ static char copy_path[PATH_MAX]; /* for the signal handler */
 static void on_ending(int number)
 {
     (void)unlink(copy_path);
-    (void)raise(number);
+    ending_by_signal(number);
 }
 
 /* Other data than a backup is cut after its first bytes: they suffice for the refusal. */
@@ -51,10 +52,10 @@ static enum store_result open_copy(int from, struct backup_file **ret, char *why
     if (directory == NULL || directory[0] == '\0')
         directory = "/tmp";
     (void)snprintf(copy_path, sizeof copy_path, "%s/.coordd-XXXXXX", directory);
-    const struct sigaction deleting = {.sa_handler = on_ending, .sa_flags = (int)SA_RESETHAND};
+    const struct sigaction deleting = {.sa_handler = on_ending};
     struct sigaction before[ENDINGS_COUNT];
     for (size_t i = 0; i < ENDINGS_COUNT; i++)
-        if (sigaction(endings[i], NULL, &before[i]) == 0 && before[i].sa_handler == SIG_DFL)
+        if (sigaction(endings[i], NULL, &before[i]) == 0 && before[i].sa_handler != SIG_IGN)
             (void)sigaction(endings[i], &deleting, NULL);
     enum store_result r = STORE_FAILED;
     int to = mkostemp(copy_path, O_CLOEXEC);

@@ -13,15 +13,16 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
 #include "libcoord/base/tls_key.h"
+#include "libcoord/system/tls_path.h"
 
 struct file {
-    char path[PATH_MAX + sizeof "/cert.pem"];
+    char path[TLS_PATH_BYTES];
     char *why; /* borrowed */
 };
 
-static void file_name(struct file *f, const char *dir, const char *name, char *why)
+static void file_name(struct file *f, const char *dir, enum tls_file which, char *why)
 {
-    (void)snprintf(f->path, sizeof f->path, "%s/%s", dir, name);
+    (void)tls_path(dir, which, f->path);
     f->why = why;
 }
 
@@ -41,11 +42,10 @@ uint64_t tls_file_version(uint64_t seed, const char *path)
 
 uint64_t tls_files_version(const char *dir)
 {
-    static const char *const names[] = {"ca.pem", "cert.pem", "key.pem", "crl.pem"};
     uint64_t version = 0;
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+    for (enum tls_file i = 0; i < TLS_FILES_COUNT; i++) {
         struct file f;
-        file_name(&f, dir, names[i], NULL);
+        file_name(&f, dir, i, NULL);
         version = tls_file_version(version, f.path);
     }
     return version;
@@ -163,9 +163,9 @@ static bool read_key(const struct file *f, SSL_CTX *context)
 bool tls_files_read(SSL_CTX *context, const char *dir, char *why)
 {
     struct file ca, cert, key;
-    file_name(&ca, dir, "ca.pem", why);
-    file_name(&cert, dir, "cert.pem", why);
-    file_name(&key, dir, "key.pem", why);
+    file_name(&ca, dir, TLS_FILE_CA, why);
+    file_name(&cert, dir, TLS_FILE_CERT, why);
+    file_name(&key, dir, TLS_FILE_KEY, why);
     return read_blocks(&ca, "certificate", take_ca, context) &&
            read_blocks(&cert, "certificate", take_own, context) && read_key(&key, context);
 }
@@ -263,7 +263,7 @@ SSL_CTX *tls_files_context(const char *dir, const struct tls_members *members, u
         ERR_clear_error();
         return NULL;
     }
-    file_name(&cert, dir, "cert.pem", why);
+    file_name(&cert, dir, TLS_FILE_CERT, why);
     bool usable = tls_files_read(context, dir, why) &&
                   check_chain(&cert, context, X509_PURPOSE_SSL_CLIENT) &&
                   check_name(&cert, context, members, self) &&
@@ -299,7 +299,7 @@ STACK_OF(X509_CRL) * tls_files_revocations(const char *dir, char *why)
     struct file f;
     STACK_OF(X509_CRL) *lists = sk_X509_CRL_new_null();
     CHECK(lists != NULL);
-    file_name(&f, dir, "crl.pem", why);
+    file_name(&f, dir, TLS_FILE_CRL, why);
     if (access(f.path, F_OK) != 0 && errno == ENOENT)
         return lists;
     _Static_assert(TLS_FILE_LISTS_MAX == 256, "named in the message");

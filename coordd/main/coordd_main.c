@@ -121,6 +121,7 @@ static const char help_dev[] =
     "    A later start reuses the cell in DIR, with its port and members.\n"
     "    --dir DIR              default: $XDG_STATE_HOME or ~/.local/state, + /coord/dev\n"
     "    --port PORT            default: 7400, where coordctl looks without endpoints\n"
+    "    --all-addresses        listen on 0.0.0.0, for a container's published ports\n"
     "    --members N            number of members (default: 5)\n"
     "    --cells NAME,NAME,...  several cells; each member is one process for all\n"
     "                           (the default DIR then ends in -cells)\n"

@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <string.h>
 
+#include "libcoord/system/ending.h"
 #include "tools/common/text.h"
 #include "tools/common/units.h"
 #include "tools/console/http.h"
@@ -69,6 +70,7 @@ int main(int argc, char **argv)
     if (argc != 6 || !units_parse_u64(argv[1], &port) || port > UINT16_MAX ||
         !units_parse_u64(argv[2], &deadline_ms) || deadline_ms > UNITS_DURATION_MS_MAX)
         return text_fail(EXIT_USAGE, "start the console with 'coordctl console'");
+    ending_prepare();
     struct api api = {.root = argv[3],
                       .deadline_ms = (int64_t)deadline_ms,
                       .writable = strcmp(argv[4], "write") == 0,

@@ -12,6 +12,7 @@
 
 #include "libcoord/base/endpoints.h"
 #include "libcoord/base/lookalike.h"
+#include "libcoord/system/ending.h"
 #include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/common/units.h"
@@ -142,6 +143,7 @@ __attribute__((constructor(101))) static void open_standard_streams(void)
 int main(int argc, char **argv)
 {
     coord_guardian_main(argc, argv);
+    ending_prepare();
     if (argc > 2 && strcmp(argv[1], "__complete") == 0)
         return complete_main(argc - 2, argv + 2);
 

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "libcoord/system/ending.h"
 #include "tools/zookeeper/options.h"
 
 static const char help_serve[] =
@@ -101,6 +102,7 @@ int main(int argc, char **argv)
         if (fcntl(fd, F_GETFD) < 0 && open("/dev/null", O_RDWR) < 0)
             return EXIT_REFUSED;
     (void)signal(SIGPIPE, SIG_IGN);
+    ending_prepare();
     if (argc < 2) {
         print_help(COMMANDS_COUNT, stderr);
         return EXIT_USAGE;

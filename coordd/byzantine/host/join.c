@@ -18,16 +18,17 @@
 #include "coordd/os/random.h"
 #include "coordd/rpc/probe.h"
 #include "libcoord/base/units.h"
+#include "libcoord/system/tls_path.h"
 #include "tools/cert/cert.h"
 
 enum { MEMBERS = CERT_BYZANTINE_MEMBERS, EQUAL_MIN = 3, ASK_MS = 5000, PAUSE_MS = 200 };
 
 bool join_is_byzantine(const struct join_config *config)
 {
-    char dir[SECURITY_DIR_BYTES], path[sizeof dir + sizeof "/cert.pem"], why[CERT_WHY_BYTES];
+    char dir[SECURITY_DIR_BYTES], path[TLS_PATH_BYTES], why[CERT_WHY_BYTES];
     struct cert_info info;
     security_dir(&config->serve, dir);
-    (void)snprintf(path, sizeof path, "%s/cert.pem", dir);
+    (void)tls_path(dir, TLS_FILE_CERT, path);
     return cert_read(path, NULL, &info, why) && info.byzantine;
 }
 

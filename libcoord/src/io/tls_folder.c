@@ -13,6 +13,7 @@
 #include "libcoord/base/tls_key.h"
 #include "libcoord/src/inner.h"
 #include "libcoord/src/io/libssl.h"
+#include "libcoord/system/tls_path.h"
 
 enum {
     FILE_MIB_MAX = 16, /* a larger file is refused */
@@ -22,16 +23,13 @@ enum {
     OPEN_PAUSE_MS = 50,
 };
 
-enum file_kind { FILE_CA, FILE_CERT, FILE_KEY, FILE_CRL, FILES_COUNT };
-static const char *const file_names[] = {"ca.pem", "cert.pem", "key.pem", "crl.pem"};
-
 struct file {
     uint8_t *data; /* owned, mapped with length + 1 bytes; NULL if there is no such file */
     size_t length;
 };
 
 struct file_set {
-    struct file files[FILES_COUNT];
+    struct file files[TLS_FILES_COUNT];
     SSL_CTX *context; /* owned; has all but the key */
 };
 
@@ -44,20 +42,22 @@ struct tls_folder {
 
 static char no_password[] = ""; /* keeps OpenSSL from asking at the terminal */
 
-static bool refuse(struct tls_folder *f, enum file_kind kind, const char *why)
+static bool refuse(struct tls_folder *f, enum tls_file kind, const char *why)
 {
-    (void)snprintf(f->why, sizeof f->why, "%.140s/%s: %s", f->path, file_names[kind], why);
+    char path[TLS_PATH_BYTES];
+    (void)snprintf(f->why, sizeof f->why, "%.140s/%s: %s", f->path, tls_path(f->path, kind, path),
+                   why);
     return false;
 }
 
 /* ---- reading ---- */
 
-static const char *read_content(int fd, enum file_kind kind, struct file *ret)
+static const char *read_content(int fd, enum tls_file kind, struct file *ret)
 {
     struct stat about;
     if (fstat(fd, &about) != 0 || !S_ISREG(about.st_mode))
         return "is not a regular file";
-    if (kind == FILE_KEY && (about.st_mode & S_IRWXO) != 0)
+    if (kind == TLS_FILE_KEY && (about.st_mode & S_IRWXO) != 0)
         return "is open to other users; run chmod 600 on it";
     size_t length = (size_t)about.st_size;
     if (length > (size_t)FILE_MIB_MAX << 20)
@@ -75,13 +75,13 @@ static const char *read_content(int fd, enum file_kind kind, struct file *ret)
     return (size_t)got == length ? NULL : "changed while it was read";
 }
 
-static bool read_file(struct tls_folder *f, enum file_kind kind, struct file *ret)
+static bool read_file(struct tls_folder *f, enum tls_file kind, struct file *ret)
 {
-    char path[PATH_MAX + 1]; /* a truncated path is too long for open */
-    (void)snprintf(path, sizeof path, "%s/%s", f->path, file_names[kind]);
+    char path[TLS_PATH_BYTES];
+    (void)tls_path(f->path, kind, path);
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
     if (fd < 0)
-        return (errno == ENOENT && kind != FILE_CA) || refuse(f, kind, strerror(errno));
+        return (errno == ENOENT && kind != TLS_FILE_CA) || refuse(f, kind, strerror(errno));
     const char *why = read_content(fd, kind, ret);
     (void)close(fd);
     return why == NULL || refuse(f, kind, why);
@@ -96,7 +96,7 @@ static bool file_equal(const struct file *a, const struct file *b)
 
 static void file_set_release(struct file_set *set)
 {
-    for (int i = 0; i < FILES_COUNT; i++)
+    for (int i = 0; i < TLS_FILES_COUNT; i++)
         if (set->files[i].data != NULL)
             (void)munmap(set->files[i].data, set->files[i].length + 1);
     if (!libssl_is_exiting())
@@ -142,10 +142,10 @@ static EVP_PKEY *parse_key(const struct file *file)
     return key;
 }
 
-static bool add_next(SSL_CTX *context, enum file_kind kind, BIO *bio)
+static bool add_next(SSL_CTX *context, enum tls_file kind, BIO *bio)
 {
     X509_STORE *store = libssl.SSL_CTX_get_cert_store(context);
-    if (kind == FILE_CRL) {
+    if (kind == TLS_FILE_CRL) {
         X509_CRL *crl = libssl.PEM_read_bio_X509_CRL(bio, NULL, NULL, no_password);
         bool added = crl != NULL && libssl.X509_STORE_add_crl(store, crl);
         libssl.X509_CRL_free(crl);
@@ -155,7 +155,7 @@ static bool add_next(SSL_CTX *context, enum file_kind kind, BIO *bio)
     if (cert == NULL)
         return false;
     bool added;
-    if (kind == FILE_CA)
+    if (kind == TLS_FILE_CA)
         added = libssl.X509_STORE_add_cert(store, cert);
     else if (libssl.SSL_CTX_get0_certificate(context) == NULL)
         added = libssl.SSL_CTX_use_certificate(context, cert);
@@ -165,7 +165,7 @@ static bool add_next(SSL_CTX *context, enum file_kind kind, BIO *bio)
     return added;
 }
 
-static bool add_all(struct tls_folder *f, const struct file_set *set, enum file_kind kind)
+static bool add_all(struct tls_folder *f, const struct file_set *set, enum tls_file kind)
 {
     if (set->files[kind].data == NULL)
         return true;
@@ -179,21 +179,22 @@ static bool add_all(struct tls_folder *f, const struct file_set *set, enum file_
         return refuse(f, kind, "its key or signature is too weak, or of an unknown type");
     return (any && ERR_GET_REASON(error) == PEM_R_NO_START_LINE) ||
            refuse(f, kind,
-                  kind == FILE_CRL ? "is incomplete, or not a revocation list in PEM format"
-                                   : "is incomplete, or not a certificate in PEM format");
+                  kind == TLS_FILE_CRL ? "is incomplete, or not a revocation list in PEM format"
+                                       : "is incomplete, or not a certificate in PEM format");
 }
 
 /* A client may have no certificate, but one that had a certificate never goes on without it. */
 static bool check_key(struct tls_folder *f, const struct file_set *set)
 {
-    bool has_cert = set->files[FILE_CERT].data != NULL, has_key = set->files[FILE_KEY].data != NULL;
-    if (!has_cert && !has_key && f->current.files[FILE_CERT].data == NULL)
+    bool has_cert = set->files[TLS_FILE_CERT].data != NULL,
+         has_key = set->files[TLS_FILE_KEY].data != NULL;
+    if (!has_cert && !has_key && f->current.files[TLS_FILE_CERT].data == NULL)
         return true;
     if (!has_cert || !has_key)
-        return refuse(f, has_cert ? FILE_KEY : FILE_CERT, strerror(ENOENT));
-    EVP_PKEY *key = parse_key(&set->files[FILE_KEY]);
+        return refuse(f, has_cert ? TLS_FILE_KEY : TLS_FILE_CERT, strerror(ENOENT));
+    EVP_PKEY *key = parse_key(&set->files[TLS_FILE_KEY]);
     if (key == NULL)
-        return refuse(f, FILE_KEY, "is incomplete, encrypted, or not a key in PEM format");
+        return refuse(f, TLS_FILE_KEY, "is incomplete, encrypted, or not a key in PEM format");
     char group[TLS_KEY_GROUP_BYTES] = "";
     (void)libssl.EVP_PKEY_get_group_name(key, group, sizeof group, NULL);
     bool supported = tls_key_is_supported(libssl.EVP_PKEY_get0_type_name(key), group);
@@ -201,8 +202,8 @@ static bool check_key(struct tls_folder *f, const struct file_set *set)
     libssl.EVP_PKEY_free(key);
     erase_traces();
     if (!supported)
-        return refuse(f, FILE_KEY, TLS_KEY_UNSUPPORTED);
-    return fits || refuse(f, FILE_KEY, "the key does not match cert.pem");
+        return refuse(f, TLS_FILE_KEY, TLS_KEY_UNSUPPORTED);
+    return fits || refuse(f, TLS_FILE_KEY, "the key does not match cert.pem");
 }
 
 static bool parse(struct tls_folder *f, struct file_set *set)
@@ -219,15 +220,15 @@ static bool parse(struct tls_folder *f, struct file_set *set)
     /* ca.pem may hold an intermediate CA without its root. */
     libssl.X509_STORE_set_flags(libssl.SSL_CTX_get_cert_store(set->context),
                                 X509_V_FLAG_PARTIAL_CHAIN);
-    return add_all(f, set, FILE_CA) && add_all(f, set, FILE_CERT) && add_all(f, set, FILE_CRL) &&
-           check_key(f, set);
+    return add_all(f, set, TLS_FILE_CA) && add_all(f, set, TLS_FILE_CERT) &&
+           add_all(f, set, TLS_FILE_CRL) && check_key(f, set);
 }
 
 static bool refresh(struct tls_folder *f)
 {
     struct file_set fresh = {0};
     bool ok = true, same = true;
-    for (enum file_kind kind = 0; ok && kind < FILES_COUNT; kind++) {
+    for (enum tls_file kind = 0; ok && kind < TLS_FILES_COUNT; kind++) {
         ok = read_file(f, kind, &fresh.files[kind]);
         same = same && file_equal(&fresh.files[kind], &f->current.files[kind]);
     }
@@ -246,7 +247,7 @@ static bool refresh(struct tls_folder *f)
 /* If a later connection has found renewed files, this handshake fails and is tried again. */
 static int on_certificate_request(SSL *ssl, void *context)
 {
-    const struct file *file = &((struct tls_folder *)context)->current.files[FILE_KEY];
+    const struct file *file = &((struct tls_folder *)context)->current.files[TLS_FILE_KEY];
     if (file->data == NULL)
         return 1;
     EVP_PKEY *key = parse_key(file);

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "libcoord/system/ending.h"
 #include "tools/common/memory.h"
 #include "tools/common/stream.h"
 #include "tools/common/text.h"
@@ -22,8 +23,7 @@ static char temporary[PATH_MAX + 32]; /* for the signal handler */
 static void delete_and_end(int number)
 {
     (void)unlink(temporary);
-    (void)signal(number, SIG_DFL);
-    (void)raise(number);
+    ending_by_signal(number);
 }
 
 static void handle_signals(void)

@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "libcoord/system/ending.h"
 #include "tools/common/disk.h"
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
@@ -24,7 +25,7 @@ static void notify_and_end(int number)
 {
     ssize_t written = write(STDERR_FILENO, notice, strlen(notice));
     (void)written;
-    (void)raise(number);
+    ending_by_signal(number);
 }
 
 static const char *variable_or(const char *name, const char *otherwise)
