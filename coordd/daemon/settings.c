@@ -216,8 +216,7 @@ static enum err take_line(const struct setting *settings, size_t count, const ch
     return take(s, where, key, parsed.value, why);
 }
 
-/* The caller frees *ret, also after a failure. */
-static enum err read_text(const char *path, char **ret, char *why)
+enum err settings_read_text(const char *path, char **ret, char *why)
 {
     FILE *file = fopen(path, "re");
     if (file == NULL) {
@@ -247,7 +246,7 @@ enum err settings_take_file(const struct setting *settings, size_t count, const 
 {
     char *text = NULL;
     uint64_t given = 0;
-    enum err result = read_text(path, &text, why);
+    enum err result = settings_read_text(path, &text, why);
     char *rest = text;
     for (unsigned number = 1; result == ERR_OK && rest != NULL; number++)
         result = take_line(settings, count, path, number, settings_line_next(&rest), &given, why);

@@ -48,5 +48,7 @@ MUST_USE enum err settings_take_arguments(const struct setting *settings, size_t
 /* ERR_NO_NODE if there is no such file. */
 MUST_USE enum err settings_take_file(const struct setting *settings, size_t count, const char *path,
                                      char *why);
+/* A text file of up to 1 MiB, as UTF-8. The caller frees *ret, also after a failure. */
+MUST_USE enum err settings_read_text(const char *path, char **ret, char *why);
 
 #endif

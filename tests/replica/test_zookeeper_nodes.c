@@ -136,7 +136,7 @@ static void test_zookeeper__acls_are_judged_for_each_node_and_connection(void)
     relayed_ask(r, 1, ZK_OP_SET_ACL, "siissi", "/p", 1, ZK_ADMIN, "digest", "ann:hash", -1);
     relayed_ask(r, 1, ZK_OP_GET_ACL, "s", "/p");
     relayed_ask(r, 1, ZK_OP_SET_ACL, "sii", "/p", 0, -1);
-    relayed_ask(r, 1, ZK_OP_SET_ACL, "siissi", "/p", 1, ZK_ALL, "sasl", "ann", -1);
+    relayed_ask(r, 1, ZK_OP_SET_ACL, "siissi", "/p", 1, ZK_ALL, "sasl", "a@b@c", -1);
     relayed_ask(r, 1, ZK_OP_SET_ACL, "siissi", "/p", 1, ZK_ALL, "ip", "10.1.2.3/33", -1);
     HEARS(r, 1, "v0 c1 a1; [16:digest:ann:hash] v0 c1 a1; -114; -114; -114");
     GET(r, 2, "/p", false);

@@ -29,7 +29,7 @@ enum {
     SECRET_BYTES = 16,
     WARNINGS_MAX = 20, /* in a second; more are only counted */
 
-    HANDSHAKE_MS = 10000, /* for the client's, and for the leader's answer */
+    HANDSHAKE_MS = 10000, /* for the client's, for the leader's answer, and for SASL */
     HELD_MS = 1000,       /* for a leader to appear; then the client tries its next server */
     LINGER_MS = 5000,     /* for the last answers to come, to be taken, and for the client's end */
 };
@@ -118,6 +118,7 @@ static void connection_free(struct connection *c)
     list_remove(&c->link);
     buffer_release(&c->in);
     buffer_release(&c->out);
+    acceptor_end(&c->exchange);
     free(c->subject);
     free(c);
 }
@@ -224,6 +225,56 @@ static void pass_auth(struct connection *c, uint8_t *frame, size_t bytes)
     explicit_bzero(frame, bytes);
 }
 
+static struct acceptor_step take_token(struct connection *c, int32_t opcode, struct reader body)
+{
+    struct slice token = jute_bytes(&body);
+    if (opcode != JUTE_OP_SASL)
+        return (struct acceptor_step){.failure = "SASL is required, and the client did not use it"};
+    if (body.failed || c->has_sasl_id)
+        return (struct acceptor_step){.failure = "SASL: a token is truncated, or follows the end"};
+    if (c->exchange == NULL)
+        set_deadline(c, HANDSHAKE_MS);
+    return acceptor_take(&c->exchange, token);
+}
+
+/* The leader sends the reply, so that it keeps its place among the others. */
+static void pass_sasl(struct connection *c, const uint8_t *frame, size_t bytes)
+{
+    struct reader r = reader_of(slice_of(frame + JUTE_INT_BYTES, bytes - JUTE_INT_BYTES));
+    Coord__V1__ZooKeeperSasl reply = COORD__V1__ZOO_KEEPER_SASL__INIT;
+    Coord__V1__ZooKeeperAuth auth = COORD__V1__ZOO_KEEPER_AUTH__INIT;
+    Coord__V1__ZooKeeperUp item = COORD__V1__ZOO_KEEPER_UP__INIT;
+    auth.xid = jute_int(&r);
+    int32_t opcode = jute_int(&r);
+    struct acceptor_step step = take_token(c, opcode, r);
+    Coord__V1__ZooKeeperId id = identity_of("sasl", step.id);
+    Coord__V1__ZooKeeperId super = identity_of("super", ""), *identities[] = {&id, &super};
+    if (step.failure != NULL)
+        reply.error = c->relay->options->sasl_required ? JUTE_SASL_REQUIRED : JUTE_AUTH_FAILED;
+    reply.token = (ProtobufCBinaryData){step.token.length, unconst(step.token.data)};
+    reply.null_token = step.token.data == NULL;
+    auth.sasl = &reply;
+    auth.failed = true;
+    auth.identities = identities;
+    auth.n_identities = step.is_super ? 2 : step.id[0] != '\0';
+    item.auth = &auth;
+    uplink_put(c, &item);
+    count_request(c, 0);
+    if (step.failure != NULL) {
+        end_input(c, CAUSE_SASL, step.failure);
+    } else if (auth.n_identities > 0) {
+        c->has_sasl_id = true;
+        acceptor_end(&c->exchange);
+        set_deadline(c, 0);
+    }
+}
+
+static bool is_for_sasl(const struct connection *c, int32_t opcode)
+{
+    return opcode == JUTE_OP_SASL || (c->relay->options->sasl_required && !c->has_sasl_id &&
+                                      (opcode != JUTE_OP_PING || c->exchange == NULL));
+}
+
 static void pass_frames(struct connection *c, size_t from, size_t to)
 {
     Coord__V1__ZooKeeperUp item = COORD__V1__ZOO_KEEPER_UP__INIT;
@@ -240,12 +291,16 @@ static void pass_requests(struct connection *c)
     for (size_t bytes; !c->takes_no_more && has_window(c) && (bytes = frame_at(c, at)) > 0;
          at += bytes) {
         uint8_t *frame = c->in.data + at;
-        if (bytes < OPCODE + JUTE_INT_BYTES || jute_int_at(frame + OPCODE) != JUTE_OP_AUTH) {
+        int32_t opcode = bytes >= OPCODE + JUTE_INT_BYTES ? jute_int_at(frame + OPCODE) : 0;
+        if (opcode != JUTE_OP_AUTH && !is_for_sasl(c, opcode)) {
             count_request(c, bytes);
             continue;
         }
         pass_frames(c, from, at);
-        pass_auth(c, frame, bytes);
+        if (opcode == JUTE_OP_AUTH)
+            pass_auth(c, frame, bytes);
+        else
+            pass_sasl(c, frame, bytes);
         from = at + bytes;
     }
     pass_frames(c, from, at);
@@ -433,6 +488,8 @@ static void on_timer(struct timer *timer)
         connection_cut(c, CAUSE_BAD_INPUT, "no handshake within 10 s");
     else if (c->phase == PHASE_OPENING)
         connection_close(c, CAUSE_NO_LEADER, "the leader did not answer the handshake");
+    else if (c->phase == PHASE_OPEN && c->exchange != NULL)
+        connection_close(c, CAUSE_SASL, "SASL: the exchange did not end within 10 s");
     else if (c->phase <= PHASE_OPEN)
         connection_close(c, CAUSE_NO_LEADER, ""); /* leader.c logs the reason */
     else

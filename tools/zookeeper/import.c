@@ -81,7 +81,7 @@ static bool is_masked(const Coord__V1__ZooKeeperAcl *entry)
 static bool is_served(const char *scheme)
 {
     return strcmp(scheme, "world") == 0 || strcmp(scheme, "digest") == 0 ||
-           strcmp(scheme, "ip") == 0 || strcmp(scheme, "x509") == 0;
+           strcmp(scheme, "ip") == 0 || strcmp(scheme, "x509") == 0 || strcmp(scheme, "sasl") == 0;
 }
 
 /* These two return why the node cannot be imported, or NULL. */
@@ -107,7 +107,7 @@ static const char *read_acl(struct import *im, struct reader *body, Coord__V1__Z
         node->acl[node->n_acl] = entry;
         im->batch_bytes += ACL_ENTRY_BYTES_MIN;
         if (!is_served(entry->scheme))
-            return "its ACL has sasl or another scheme that is not served; change it with setAcl";
+            return "its ACL has a scheme that is not served; change it with setAcl";
         if (is_masked(entry))
             return survey_unreadable;
     }

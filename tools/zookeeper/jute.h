@@ -5,7 +5,9 @@
 
 #include "libcoord/base/bytes.h"
 
-enum { JUTE_INT_BYTES = 4, JUTE_XID_EVENT = -1, JUTE_OP_AUTH = 100 };
+enum { JUTE_INT_BYTES = 4, JUTE_XID_EVENT = -1 };
+enum { JUTE_OP_PING = 11, JUTE_OP_AUTH = 100, JUTE_OP_SASL = 102 };
+enum { JUTE_AUTH_FAILED = -115, JUTE_SASL_REQUIRED = -124 };
 
 static inline int32_t jute_int_at(const uint8_t *at)
 {

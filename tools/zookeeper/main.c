@@ -19,6 +19,12 @@ static const char help_serve[] =
     "    --config FILE          settings as `key = value`; options take precedence\n"
     "    --connections N        limit on clients' connections (default: 10000)\n"
     "    --super-digest ID      USER:HASH of the user who passes every ACL\n"
+    "    --sasl-users FILE      serve DIGEST-MD5; FILE has lines of USER:PASSWORD\n"
+    "    --sasl-keytab FILE     serve Kerberos with the keys in FILE\n"
+    "    --sasl-remove-host     hbase/host@REALM has the id hbase@REALM\n"
+    "    --sasl-remove-realm    ids lack the default realm\n"
+    "    --sasl-super ID,...    SASL ids that pass every ACL\n"
+    "    --sasl-required        refuse clients that do not authenticate by SASL\n"
     "    --client-tls DIR       accept only TLS, with ca.pem, cert.pem, key.pem and\n"
     "                           optionally crl.pem from DIR\n"
     "    --client-auth need|want|none\n"
@@ -40,6 +46,8 @@ static const char help_import[] =
     "    their ACLs, versions and sequence counters. Stop all its writers first.\n"
     "    With CHROOT, copy only that subtree; it becomes the tree's /.\n"
     "    --digest-file FILE     lines of USER:PASSWORD to authenticate with\n"
+    "    --sasl-file FILE       one line of USER:PASSWORD, for DIGEST-MD5\n"
+    "    --kerberos NAME/HOST   use the ticket of kinit for this server's principal\n"
     "    --source-tls DIR       use TLS, with ca.pem, cert.pem and key.pem from "
     "DIR\n" HELP_DEADLINE;
 

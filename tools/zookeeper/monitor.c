@@ -26,6 +26,7 @@ const char *cause_name(enum cause cause)
     static const char *const names[CAUSES_COUNT] = {
         [CAUSE_CLIENT] = "client", [CAUSE_BAD_INPUT] = "bad_input", [CAUSE_TLS] = "tls",
         [CAUSE_LIMIT] = "limit",   [CAUSE_NO_LEADER] = "no_leader", [CAUSE_LEADER] = "leader",
+        [CAUSE_SASL] = "sasl",
     };
     return names[cause];
 }

@@ -11,6 +11,7 @@ enum cause {
     CAUSE_CLIENT,    /* it hung up, closed its session, or asked a four-letter word */
     CAUSE_BAD_INPUT, /* no frame, or no handshake in time */
     CAUSE_TLS,
+    CAUSE_SASL,
     CAUSE_LIMIT,
     CAUSE_NO_LEADER,
     CAUSE_LEADER, /* the leader closed it */

@@ -49,12 +49,20 @@ static size_t list_settings(enum command command, struct options *o, struct sett
         {SERVE, {"listen", SETTING_TEXT, true, o->listen, 0, 0}},
         {SERVE, {"connections", SETTING_NUMBER, true, &o->connections, 1, CONNECTIONS_MAX}},
         {SERVE, {"super_digest", SETTING_TEXT, true, o->super_digest, 0, 0}},
+        {SERVE, {"sasl_users", SETTING_PATH, true, o->sasl_users, 0, 0}},
+        {SERVE, {"sasl_keytab", SETTING_PATH, true, o->sasl_keytab, 0, 0}},
+        {SERVE, {"sasl_super", SETTING_TEXT, true, o->sasl_super, 0, 0}},
+        {SERVE, {"sasl_required", SETTING_FLAG, true, &o->sasl_required, 0, 0}},
+        {SERVE, {"sasl_remove_host", SETTING_FLAG, true, &o->sasl_remove_host, 0, 0}},
+        {SERVE, {"sasl_remove_realm", SETTING_FLAG, true, &o->sasl_remove_realm, 0, 0}},
         {SERVE, {"client_tls", SETTING_PATH, true, o->client_tls, 0, 0}},
         {SERVE, {"client_auth", SETTING_TEXT, true, o->client_auth, 0, 0}},
         {SERVE, {"metrics_listen", SETTING_TEXT, true, o->metrics_listen, 0, 0}},
         {SERVE, {"log_format", SETTING_TEXT, true, o->log_format, 0, 0}},
         {INIT | IMPORT, {"deadline", SETTING_DURATION, false, &o->deadline_ms, 1, DEADLINE_MS_MAX}},
         {IMPORT, {"digest_file", SETTING_PATH, false, o->digest_file, 0, 0}},
+        {IMPORT, {"sasl_file", SETTING_PATH, false, o->sasl_file, 0, 0}},
+        {IMPORT, {"kerberos", SETTING_TEXT, false, o->kerberos, 0, 0}},
         {IMPORT, {"source_tls", SETTING_PATH, false, o->source_tls, 0, 0}},
         {IMPORT, {"HOST:PORT", SETTING_OPERAND, false, o->source, 0, 0}},
         {INIT | IMPORT, {"PATH", SETTING_OPERAND, false, o->root, 0, 0}},
@@ -95,6 +103,11 @@ static const char *flaw_of_serve(const struct options *o)
     if (o->super_digest[0] != '\0' && !auth_is_digest(o->super_digest))
         return "--super-digest: expected USER:HASH, where HASH is the SHA-1 of USER:PASSWORD in "
                "base64";
+    if (o->sasl_keytab[0] == '\0' && (o->sasl_remove_host || o->sasl_remove_realm))
+        return "--sasl-remove-host and --sasl-remove-realm need --sasl-keytab";
+    if (o->sasl_keytab[0] == '\0' && o->sasl_users[0] == '\0' &&
+        (o->sasl_required || o->sasl_super[0] != '\0'))
+        return "--sasl-required and --sasl-super need --sasl-users or --sasl-keytab";
     if (o->client_auth[0] == '\0')
         return NULL;
     if (!is(o->client_auth, "need") && !is(o->client_auth, "want") && !is(o->client_auth, "none"))
@@ -108,6 +121,11 @@ static const char *flaw_of(enum command command, const struct options *o)
     if (command == COMMAND_IMPORT && !is_address(o->source))
         return "expected one ZooKeeper server as HOST:PORT or HOST:PORT/CHROOT, and then the path "
                "of the new tree";
+    if (o->kerberos[0] != '\0' && o->sasl_file[0] != '\0')
+        return "give either --kerberos or --sasl-file";
+    if (o->kerberos[0] != '\0' &&
+        (strchr(o->kerberos, '/') == NULL || strchr(o->kerberos, '@') != NULL))
+        return "--kerberos: expected the server's principal without its realm, as zookeeper/HOST";
     if (!is_root(o->root))
         return "expected the tree as a path inside the cell and below its root, such as /zk";
     if (o->endpoints[0] == '\0' && (variable == NULL || variable[0] == '\0'))

@@ -17,9 +17,10 @@ struct options {
     /* serve */
     option_text config, listen, metrics_listen, log_format, super_digest, client_tls, client_auth;
     uint64_t connections;
-    bool init;
+    option_text sasl_users, sasl_keytab, sasl_super;
+    bool init, sasl_required, sasl_remove_host, sasl_remove_realm;
     /* import */
-    option_text source, chroot, digest_file, source_tls;
+    option_text source, chroot, digest_file, sasl_file, kerberos, source_tls;
 };
 
 /* False, with `why` (SETTINGS_WHY_BYTES), for a usage error. */

@@ -12,6 +12,7 @@
 #include "libcoord/src/io/io.h"
 #include "tools/zookeeper/monitor.h"
 #include "tools/zookeeper/options.h"
+#include "tools/zookeeper/sasl/acceptor.h"
 #include "tools/zookeeper/security.h"
 #include "tools/zookeeper/socket.h"
 
@@ -52,6 +53,9 @@ struct connection {
     struct buffer in, out; /* `in` has less than a frame and a read; credit bounds `out` */
     size_t written_bytes;  /* of `out` */
     bool takes_no_more;    /* it closes when the requests that were passed on are answered */
+
+    struct sasl_conn *exchange; /* owned; NULL unless a SASL exchange is under way */
+    bool has_sasl_id;
 
     struct uplink *uplink; /* borrowed; NULL before PHASE_OPENING and after PHASE_OPEN */
     struct avl_node by_number;

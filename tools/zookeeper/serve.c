@@ -97,6 +97,7 @@ static void on_second(struct timer *timer)
 {
     struct relay *r = container_of(timer, struct relay, second);
     connections_end_warnings(r);
+    acceptor_reload();
     if (r->security != NULL)
         reload_certificates(r);
     timer_set(timer, now_ns() + NS_PER_S);
@@ -186,6 +187,11 @@ static int prepare(struct relay *r)
         LOG_ERROR("client_tls", log_text("text", why));
         return EXIT_TLS;
     }
+    char sasl_why[SETTINGS_WHY_BYTES];
+    if (!acceptor_start(o, sasl_why)) {
+        LOG_ERROR("sasl", log_text("text", sasl_why));
+        return EXIT_USAGE;
+    }
     coord_error e = cell_open(o, true, &r->client);
     if (e != COORD_OK) {
         LOG_ERROR("cell", log_text("text", coord_error_detail()));
@@ -217,6 +223,7 @@ int serve_run(const struct options *o)
     monitor_stop(r.monitor);
     coord_client_close(r.client);
     security_free(r.security);
+    acceptor_stop();
     relay_end();
     return status;
 }

@@ -14,6 +14,8 @@
 #include "coordd/daemon/address.h"
 #include "libcoord/src/io/reason.h"
 #include "tools/zookeeper/jute.h"
+#include "tools/zookeeper/passwords.h"
+#include "tools/zookeeper/sasl/login.h"
 #include "tools/zookeeper/security.h"
 
 enum {
@@ -120,6 +122,10 @@ static bool next_reply(struct source_server *s, int32_t xid, int32_t *ret_error,
     int64_t zxid = jute_long(ret);
     *ret_error = jute_int(ret);
     s->zxid = zxid > s->zxid ? zxid : s->zxid;
+    if (*ret_error == JUTE_SASL_REQUIRED)
+        return source_fail(
+            s, EXIT_REFUSED,
+            "the server requires a valid SASL login; see --sasl-file and --kerberos");
     return (found == xid && !ret->failed) ||
            source_fail(s, EXIT_REFUSED, "the server's reply belongs to no request");
 }
@@ -208,37 +214,31 @@ static bool add_digest(struct source_server *s, const char *secret)
            (error == 0 || source_fail(s, EXIT_REFUSED, "the server refuses the scheme digest"));
 }
 
-/* No message quotes a line: it holds a password. */
-static bool add_digests(struct source_server *s, FILE *file, const char *name)
+bool source_trade_token(struct source_server *s, struct slice token, struct slice *ret)
 {
-    char *line = NULL;
-    size_t room = 0;
-    for (int number = 1; s->status == 0 && getline(&line, &room, file) > 0; number++) {
-        line[strcspn(line, "\r\n")] = '\0';
-        if (number > DIGESTS_MAX)
-            (void)source_fail(s, EXIT_USAGE, "%s has more than %d lines", name, DIGESTS_MAX);
-        else if (strchr(line, ':') != NULL)
-            (void)add_digest(s, line);
-        else if (line[0] != '\0')
-            (void)source_fail(s, EXIT_USAGE, "%s:%d: expected USER:PASSWORD", name, number);
-    }
-    if (ferror(file))
-        (void)source_fail(s, EXIT_USAGE, "%s: %s", name, strerror(errno));
-    free(line);
-    return s->status == 0;
+    struct buffer frame = request_of(++s->asked_xid, JUTE_OP_SASL);
+    struct reader reply;
+    int32_t error;
+    jute_put_bytes(&frame, token);
+    put_frame(s, &frame);
+    if (!source_answer(s, &error, &reply))
+        return false;
+    *ret = jute_bytes(&reply);
+    return error == 0 || source_fail(s, EXIT_REFUSED, "the server refuses the SASL login");
 }
 
 bool source_open(struct source_server *s, const struct options *o)
 {
-    FILE *digests = NULL;
+    struct passwords digests = {0};
+    char why[SETTINGS_WHY_BYTES];
     *s = (struct source_server){.socket.fd = -1, .timeout_ms = (int)o->deadline_ms};
-    if (o->digest_file[0] != '\0' && (digests = fopen(o->digest_file, "re")) == NULL)
-        return source_fail(s, EXIT_USAGE, "%s: %s", o->digest_file, strerror(errno));
-    bool open = dial(s, o) && shake_hands(s);
-    if (digests != NULL) {
-        open = open && add_digests(s, digests, o->digest_file);
-        (void)fclose(digests);
-    }
+    bool open = o->digest_file[0] == '\0' ||
+                passwords_read(o->digest_file, DIGESTS_MAX, &digests, why) ||
+                source_fail(s, EXIT_USAGE, "%s", why);
+    open = open && dial(s, o) && shake_hands(s) && login_run(s, o);
+    for (size_t i = 0; open && i < digests.count; i++)
+        open = add_digest(s, digests.lines[i]);
+    passwords_release(&digests);
     return open;
 }
 

@@ -35,6 +35,8 @@ void source_close(struct source_server *s);
 void source_ask(struct source_server *s, enum source_op op, const char *path);
 /* The reply to the oldest unanswered read. Its body is valid until the next call. */
 bool source_answer(struct source_server *s, int32_t *ret_error, struct reader *ret_body);
+/* One step of SASL. The server's token is valid until the next call. */
+bool source_trade_token(struct source_server *s, struct slice token, struct slice *ret);
 /* Notes the first failure. Returns false. */
 __attribute__((format(printf, 3, 4))) bool source_fail(struct source_server *s, int status,
                                                        const char *format, ...);

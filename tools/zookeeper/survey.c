@@ -37,7 +37,8 @@ bool znode_stat_equal(const struct znode_stat *a, const struct znode_stat *b)
            a->children_count == b->children_count;
 }
 
-const char survey_unreadable[] = "no right to read it and its whole ACL; see --digest-file";
+const char survey_unreadable[] =
+    "no right to read it and its whole ACL; see --digest-file, --sasl-file and --kerberos";
 
 void survey_refuse(struct survey *v, const char *path, const char *why)
 {

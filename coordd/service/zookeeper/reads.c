@@ -455,7 +455,9 @@ static void refuse(struct service *sv, struct zk_connection *c, const struct zk_
 
     zk_put_empty_reply(&c->out, q->xid, 0, authenticates ? ZK_AUTH_FAILED : ZK_UNIMPLEMENTED);
     zk_queue_answered(sv, c);
-    zk_connection_finish(sv, c, authenticates ? "SASL is not served" : "the opcode is unknown");
+    zk_connection_finish(sv, c,
+                         authenticates ? "SASL needs a relay of release 0.4 or later"
+                                       : "the opcode is unknown");
 }
 
 void zk_answer_read(struct service *sv, struct zk_connection *c, struct zk_request *q)

@@ -226,13 +226,25 @@ void zk_identities_release(struct zk_connection *c)
 void zk_answer_auth(struct service *sv, struct zk_connection *c, const struct zk_request *r)
 {
     Coord__V1__ZooKeeperAuth *m = coord__v1__zoo_keeper_auth__unpack(NULL, r->length, r->body);
-    bool passed;
+    const char *why = "authentication failed";
 
     CHECK(m != NULL); /* it was packed here */
-    passed = !m->failed && zk_identities_add(c, m->identities, m->n_identities);
-    zk_put_empty_reply(&c->out, m->xid, 0, passed ? ZK_OK : ZK_AUTH_FAILED);
+    const Coord__V1__ZooKeeperSasl *sasl = m->sasl;
+    enum zk_error e = m->failed ? ZK_AUTH_FAILED : ZK_OK;
+    if (sasl != NULL && status_members(sv)->level < LEVEL_TRANSIENT)
+        why = "SASL needs feature level 5; see `coordctl level`";
+    else if (sasl != NULL)
+        e = (enum zk_error)sasl->error;
+    if (e == ZK_OK && !zk_identities_add(c, m->identities, m->n_identities))
+        e = ZK_AUTH_FAILED;
+    size_t begin = zk_begin_reply(&c->out, m->xid, 0, e);
+    if (sasl != NULL) {
+        zk_put_int(&c->out, sasl->null_token || e != ZK_OK ? -1 : (int32_t)sasl->token.len);
+        buffer_put(&c->out, sasl->token.data, e == ZK_OK ? sasl->token.len : 0);
+    }
+    zk_end_frame(&c->out, begin);
     coord__v1__zoo_keeper_auth__free_unpacked(m, NULL);
     zk_queue_answered(sv, c);
-    if (!passed)
-        zk_connection_finish(sv, c, "authentication failed");
+    if (e != ZK_OK)
+        zk_connection_finish(sv, c, why);
 }

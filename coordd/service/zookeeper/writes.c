@@ -69,7 +69,8 @@ static bool add_entry(struct building *b, part_message *part, struct zk_acl_entr
     acl_message *m;
 
     budget_spend(&b->sv->budget, WORK_LOOK + part->n_acl / 4);
-    if (!zk_acl_entry_is_valid(e.scheme, e.id))
+    if (!zk_acl_entry_is_valid(e.scheme, e.id) ||
+        (zk_is_sasl(e.scheme) && status_members(b->sv)->level < LEVEL_TRANSIENT))
         return false;
     for (size_t i = 0; i < part->n_acl; i++) {
         m = part->acl[i];
@@ -99,7 +100,8 @@ static bool add_own_entries(struct building *b, part_message *part, uint32_t per
         const Coord__V1__ZooKeeperId *id = b->c->who.list[i];
         struct zk_acl_entry e = {perms, slice_of_string(id->scheme), slice_of_string(id->id)};
 
-        if (strcmp(id->scheme, "digest") != 0 && strcmp(id->scheme, "x509") != 0)
+        if (strcmp(id->scheme, "digest") != 0 && strcmp(id->scheme, "x509") != 0 &&
+            !zk_is_sasl(e.scheme))
             continue;
         if (!add_entry(b, part, e, text_bytes))
             return false;
@@ -145,7 +147,7 @@ static enum zk_error build_acl(struct building *b, part_message *part, const str
     if (!valid)
         zk_warn(b->sv, b->c,
                 "an ACL needs 1 to 256 valid entries, in 64 KiB, of the schemes world, auth, "
-                "digest, ip or x509");
+                "digest, ip, x509 or, from feature level 5 on, sasl");
     return valid ? ZK_OK : ZK_INVALID_ACL;
 }
 

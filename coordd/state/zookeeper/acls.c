@@ -62,6 +62,22 @@ static bool is_digest(struct slice id)
     return hash_at < id.length && memchr(id.data + hash_at, ':', id.length - hash_at) == NULL;
 }
 
+bool zk_is_sasl(struct slice scheme)
+{
+    return is(scheme, "sasl");
+}
+
+/* An id with a realm has the form NAME[/HOST]@REALM. */
+static bool is_principal(struct slice id)
+{
+    size_t at = length_before(id, '@'), slash = length_before(id, '/');
+    for (size_t i = 0; at < id.length && i < id.length; i++) {
+        if ((id.data[i] == '@' && i != at) || (id.data[i] == '/' && (i != slash || i > at)))
+            return false;
+    }
+    return id.data != NULL;
+}
+
 bool zk_acl_entry_is_valid(struct slice scheme, struct slice id)
 {
     struct network network;
@@ -69,6 +85,8 @@ bool zk_acl_entry_is_valid(struct slice scheme, struct slice id)
         return is(id, "anyone");
     if (is(scheme, "ip"))
         return parse_network(id, &network);
+    if (zk_is_sasl(scheme))
+        return is_principal(id) && text_is_utf8(id);
     if (is(scheme, "digest"))
         return is_digest(id) && text_is_utf8(id);
     return is(scheme, "x509") && length_before(id, '=') < id.length && text_is_utf8(id);

@@ -72,6 +72,7 @@ bool zk_acl_next(struct reader *r, struct zk_acl_entry *ret);
 bool zk_acl_allows(const struct zk_acl *acl, struct zk_identities who, uint32_t perms);
 /* Whether an ACL may have this entry. The scheme `auth` is replaced before. */
 bool zk_acl_entry_is_valid(struct slice scheme, struct slice id);
+bool zk_is_sasl(struct slice scheme); /* such an entry needs feature level 5 */
 /* A digest's user, without the colon and the hash. */
 struct slice zk_digest_user(struct slice id);
 

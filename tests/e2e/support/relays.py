@@ -109,14 +109,14 @@ def hosts(relays: Sequence[Relay]) -> str:
 
 
 @contextlib.contextmanager
-def real_zookeeper(*settings: str) -> Iterator[int]:
+def real_zookeeper(*settings: str, java: Sequence[str] = ()) -> Iterator[int]:
     """The port of one empty server of Debian's ZooKeeper, with these further lines of zoo.cfg."""
     port = cell.free_ports(1)
     with tempfile.TemporaryDirectory(prefix="coord-zookeeper-") as folder:
         with open(f"{folder}/zoo.cfg", "w", encoding="utf-8") as file:
             print(f"dataDir={folder}", "clientPortAddress=127.0.0.1", f"clientPort={port}", "maxClientCnxns=0",
                   "maxSessionTimeout=60000", "admin.enableServer=false", *settings, sep="\n", file=file)
-        with cell.Running(["java", "-XX:TieredStopAtLevel=1", "-Dzookeeper.extendedTypesEnabled=true",
+        with cell.Running(["java", "-XX:TieredStopAtLevel=1", "-Dzookeeper.extendedTypesEnabled=true", *java,
                            "-cp", "/usr/share/java/zookeeper.jar",
                            "org.apache.zookeeper.server.ZooKeeperServerMain", file.name]):
             cell.until(lambda: "Mode: " in word(port, "srvr"), 30, "ZooKeeper serves")

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """A cell answers random requests exactly as Debian's ZooKeeper does (transcript.py).
 
 `tests/run all` compares 100,000 requests with a running ZooKeeper; COORD_TEST_SEED moves the seeds.
@@ -6,17 +6,20 @@ The long tier needs no Java: it compares the first seeds with digests of ZooKeep
 After a change to the generator, the full test prints the new digests."""
 
 import hashlib
+import pathlib
 import unittest
 
 import cell
 import jute
 import random_requests as ops
+import realm
 import relays
 import transcript
 from random_requests import request
 
 REQUESTS = 1000  # of each seed
 SEEDS = 100
+SASL_USERS = ("ann", "bob", "boss")
 RECORDED = ["20120fce94c6aa2b", "e6afaada9dd28663", "6abd3da4fa9ed981", "fcb3880b12f0990e", "9cf0f4c7ede63efa"]
 
 
@@ -38,6 +41,26 @@ def outside_the_folders(port):
         request(ops.DESCENDANTS, "/"), request(ops.DESCENDANTS, "/zookeeper"),
         request(jute.CREATE, "/", b"", everybody, jute.SEQUENTIAL | jute.EPHEMERAL)])
     script.end(session, [])
+    return script.lines()
+
+
+def with_sasl(port):
+    """Two users, a superuser and a stranger, at nodes with valid and invalid `sasl` ids."""
+    script = transcript.Transcript(port)
+    sessions = [script.open() for _ in range(4)]
+    for session, user in zip(sessions, SASL_USERS):
+        realm.log_in(session.client, user, "word")
+    ids = ("ann", "bob", "Ann", "", "a/b/c", "ann@R", "a/b@R", "@", "a@b@c", "a/b/c@R", "a@R/b", "größe")
+    acls = [[(perms, *who)] for perms in (jute.ALL, 1) for who in (("auth", ""), *(("sasl", each) for each in ids))]
+    for index, acl in enumerate(acls):
+        path = f"/sasl{index}"
+        script.exchange(sessions[0], [request(jute.CREATE, path, b"", acl, 0)])
+        for session in reversed(sessions):
+            script.exchange(session, [
+                request(ops.WHO_AM_I), request(jute.GET, path, False), request(jute.GET_ACL, path),
+                request(jute.SET, path, b"new", -1), request(jute.CREATE, path + "/", b"", acls[0], jute.SEQUENTIAL)])
+    for session in sessions:
+        session.client.close()
     return script.lines()
 
 
@@ -64,7 +87,9 @@ class Reaping:
 class Differential(unittest.TestCase):
     def setUp(self):
         own = self.enterContext(cell.Cell(cell.sized(1, 3), options=cell.STEADY))
-        self.port = self.enterContext(relays.serving(own))[0].port
+        self.top = own.top
+        users = realm.users_file(own.top, "".join(f"{user}:word\n" for user in SASL_USERS))
+        self.port = self.enterContext(relays.serving(own, 1, "--sasl-users", users, "--sasl-super", "boss"))[0].port
 
     def test_the_first_seeds_get_the_answers_that_zookeeper_gave(self):
         for seed, recorded in enumerate(RECORDED):
@@ -85,6 +110,16 @@ class Differential(unittest.TestCase):
             self.fail("\n\n".join([f"{name}, {text}" for name, text in found.items() if text][:5]))
         if first == 0:
             self.assertEqual(digests[:len(RECORDED)], RECORDED)
+
+    @cell.full_only
+    def test_sasl_identities_have_the_same_rights(self):
+        jaas = pathlib.Path(self.top, "jaas.conf")
+        jaas.write_text("Server { org.apache.zookeeper.server.auth.DigestLoginModule required "
+                        + " ".join(f'user_{user}="word"' for user in SASL_USERS) + "; };")
+        reference = self.enterContext(relays.real_zookeeper(
+            "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider", "superUser=boss",
+            java=[f"-Djava.security.auth.login.config={jaas}"]))
+        self.assertIsNone(transcript.difference(with_sasl(reference), with_sasl(self.port)))
 
     @cell.full_only
     def test_both_delete_the_same_containers_and_ttl_nodes(self):

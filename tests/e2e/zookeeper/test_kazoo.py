@@ -9,6 +9,7 @@ import sys
 import unittest
 
 import cell
+import realm
 import relays
 
 sys.dont_write_bytecode = True
@@ -16,10 +17,10 @@ import kazoo.testing.harness
 import kazoo.tests
 import pytest
 
-WITH_A_SERVER = 385  # of kazoo 2.8.0, without the unserved ones
-UNSERVED = ("TestReconfig", "test_sasl", "TestReadOnlyMode", "test_build")
+WITH_A_SERVER = 391  # of kazoo 2.8.0, without the unserved ones
+UNSERVED = ("TestReconfig", "TestReadOnlyMode", "test_build")
 # These wait for conditions, and not for a time.
-QUICK = "test_client.py and (TestClientTransactions or test_create or test_delete or test_get_ or test_set_)"
+QUICK = "test_sasl or test_client.py and (TestClientTransactions or test_create or test_delete or test_get_ or test_set_)"
 
 
 class Member:
@@ -76,7 +77,8 @@ def confine(three):
 class Kazoo(unittest.TestCase):
     def test_its_suite_passes(self):
         own = self.enterContext(cell.Cell(cell.sized(1, 3), options=cell.STEADY))
-        three = self.enterContext(relays.serving(own, 3))
+        three = self.enterContext(relays.serving(own, 3, "--sasl-users", realm.users_file(own.top, "jaasuser:jaas_password"),
+                                                 "--sasl-keytab", self.enterContext(realm.Realm(own.top)).keytab))
         confine(three)
         ensemble, selection = Ensemble(map(Member, three)), Selection()
         kazoo.testing.harness.get_global_cluster = lambda: ensemble
@@ -84,12 +86,13 @@ class Kazoo(unittest.TestCase):
         folder = os.path.dirname(kazoo.tests.__file__)
         wanted = os.environ.get("KAZOO_TESTS", cell.sized(QUICK, ""))
         os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
-        status = pytest.main([os.path.join(folder, "test_client.py") if wanted == QUICK else folder,
+        files = [f"{folder}/test_{name}.py" for name in ("client", "sasl")] if wanted == QUICK else [folder]
+        status = pytest.main([*files,
                               "--rootdir", folder, "-k", wanted, "-q", "--tb=short", "--disable-warnings",
                               "-p", "no:cacheprovider", *(["--assert=plain"] if wanted == QUICK else [])],
                              [selection])
         self.assertEqual((status, selection.others), (0, set()))
-        self.assertGreaterEqual(len(selection.passed), {"": WITH_A_SERVER, QUICK: 40}.get(wanted, 1))
+        self.assertGreaterEqual(len(selection.passed), {"": WITH_A_SERVER, QUICK: 46}.get(wanted, 1))
 
 
 if __name__ == "__main__":

@@ -113,12 +113,12 @@ class FromRelay(unittest.TestCase):
         self.assertIn("imported 3 nodes", self.run_import(address=f"127.0.0.1:{self.port}/app").stdout)
         self.assertEqual([self.cell.ok("get", self.root + path).strip() for path in ("", "/a/b")], ["/app", "/app/a/b"])
 
-    def test_every_node_with_a_sasl_acl_is_named(self):
+    def test_every_node_with_an_unknown_scheme_is_named(self):
         for path in "/one", "/two":
             self.source.create(path, b"", [(jute.ALL, "world", "anyone"), (1, "ip", "10.0.0.1")])
-        with meddler(self.port, replace=(sized("ip") + sized("10.0.0.1"), sized("sasl") + sized("hadoop"))) as address:
+        with meddler(self.port, replace=(sized("ip") + sized("10.0.0.1"), sized("ldap") + sized("hadoop"))) as address:
             done = self.run_import(address=address)
-        self.assertEqual((done.returncode, re.findall(r"(/\w+): its ACL has sasl", done.stderr)), (1, ["/one", "/two"]))
+        self.assertEqual((done.returncode, re.findall(r"(/\w+): its ACL has a scheme", done.stderr)), (1, ["/one", "/two"]))
 
     def test_nodes_that_it_cannot_take_are_named(self):
         self.source.create("/masked", b"", [(jute.ALL, "auth", ""), (1, "world", "anyone")])

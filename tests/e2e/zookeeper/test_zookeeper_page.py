@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Plays docs/use/zookeeper.md, and `coordd dev --zookeeper`."""
 
 import os
@@ -10,6 +10,7 @@ import socket
 
 import cell
 import manual
+import realm
 import relays
 from jute import Client
 
@@ -47,6 +48,14 @@ class ZooKeeper(manual.Page):
         root.create("/kept", b"data")
         self.follow("Move from ZooKeeper")
         self.assertEqual(own.ok("get", "/moved/kept").strip(), "data")
+
+    def test_sasl(self):
+        relays.init(self.scene(cell.Cell(1, options=cell.STEADY)))
+        port = cell.free_ports(1)
+        self.names["a:2181"] = f"127.0.0.1:{port}"
+        self.follow("SASL")
+        kafka = realm.log_in(self.enterContext(Client(port)), "kafka", "kafka-secret")
+        self.assertEqual(kafka.acl(kafka.create("/own", b"", [(31, "auth", "")])), [(31, "sasl", "kafka")])
 
     def test_every_option_is_on_the_page(self):
         page = pathlib.Path(cell.ROOT, "docs", self.PAGE).read_text()
