@@ -63,7 +63,7 @@ def licences(carried: Iterable[pathlib.Path]) -> dict[str, bytes]:
         package = _package_of(library)
         terms = pathlib.Path("/usr/share/doc", package.partition(":")[0], "copyright")
         if not package or not terms.exists():
-            print(f"coord: no licence was found for {library}; add it before you pass the wheel on",
+            print(f"coord: no licence was found for {library}; add it before you pass the result on",
                   file=sys.stderr)
             continue
         files[f"{terms.parent.name}.copyright"] = text = terms.read_bytes()
