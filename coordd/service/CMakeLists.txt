@@ -37,6 +37,9 @@ add_library(coord_service STATIC
     zookeeper/audit.c
     zookeeper/codec.c
     zookeeper/connections.c
+    zookeeper/levels.c
+    zookeeper/listings.c
+    zookeeper/long_reply.c
     zookeeper/queue.c
     zookeeper/reads.c
     zookeeper/reap.c

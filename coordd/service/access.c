@@ -11,7 +11,7 @@ static bool is_path(const char *path)
 {
     const char *why;
 
-    return path_check(slice_of_string(path), &limits_hard, &why) == ERR_OK;
+    return path_check(slice_of_string(path), &limits_of_trees, &why) == ERR_OK;
 }
 
 bool access_denies(struct service *sv, struct client_stream *s, uint64_t seq, const char *op,

@@ -72,7 +72,7 @@ void activity_sample_path(struct service *sv, uint64_t session, const char *prin
 
     if (session != 0)
         vote(&a->sessions[session % (ACTIVITY_SLOTS - 1)], session, a->weight, principal);
-    if (length > 0 && length <= STATE_PATH_BYTES_HARD) {
+    if (length > 0 && length <= LIMIT_PATH_BYTES) {
         uint64_t key = hash_bytes(0, slice_of(path, length));
 
         vote(&a->paths[key % ACTIVITY_SLOTS], key, a->weight, path);

@@ -44,14 +44,14 @@
 #include "libcoord/base/units.h"
 
 enum {
-    PRINCIPAL_BYTES_MAX = 255,                     /* longer ones are cut */
-    STREAM_WATCHES_MAX = 4096,                     /* beyond it QUOTA */
-    STREAM_DEFERRED_MAX = 4096,                    /* requests that wait; beyond it THROTTLED */
-    STREAM_DEFERRED_BYTES_MAX = 1024 * 1024,       /* of them; beyond it THROTTLED */
-    DEFERRED_BYTES_MAX = 64 * 1024 * 1024,         /* of all streams, as they are kept; likewise */
-    STREAM_BLOCKED_MAX = 2048,                     /* writes blocked; beyond it THROTTLED */
-    BLOCKED_BYTES_MAX = 64 * 1024 * 1024,          /* of all streams; likewise */
-    WATCH_BYTES_MAX = STATE_PATH_BYTES_HARD + 128, /* of the asking for one, about */
+    PRINCIPAL_BYTES_MAX = 255,                /* longer ones are cut */
+    STREAM_WATCHES_MAX = 4096,                /* beyond it QUOTA */
+    STREAM_DEFERRED_MAX = 4096,               /* requests that wait; beyond it THROTTLED */
+    STREAM_DEFERRED_BYTES_MAX = 1024 * 1024,  /* of them; beyond it THROTTLED */
+    DEFERRED_BYTES_MAX = 64 * 1024 * 1024,    /* of all streams, as they are kept; likewise */
+    STREAM_BLOCKED_MAX = 2048,                /* writes blocked; beyond it THROTTLED */
+    BLOCKED_BYTES_MAX = 64 * 1024 * 1024,     /* of all streams; likewise */
+    WATCH_BYTES_MAX = LIMIT_PATH_BYTES + 128, /* of the asking for one, about */
     /* Of messages that wait with an Attach or behind it: room for the asking for every
      * watch that a session may have, which a client sends right behind. */
     STREAM_ATTACH_BYTES_MAX = STREAM_WATCHES_MAX * WATCH_BYTES_MAX,

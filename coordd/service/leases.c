@@ -9,6 +9,7 @@
 
 #include "coordd/service/inner.h"
 #include "coordd/service/status_paxos.h"
+#include "coordd/service/zookeeper/zookeeper.h"
 #include "libcoord/base/check.h"
 
 int64_t leases_clock_ns(const struct service *sv)
@@ -139,11 +140,10 @@ void leases_ended(struct service *sv, uint64_t session)
         streams_end(sv, s, STREAM_STATUS_OK, "the session has ended");
 }
 
-/* The leader before handed over what is left of this lease. */
-static void shorten(struct service *sv, struct lease *l, uint32_t left_ms)
+static void set_left(struct service *sv, struct lease *l, uint32_t left_ms)
 {
     avl_remove(&sv->deadlines, &l->by_deadline);
-    l->deadline_ns = leases_clock_ns(sv) + ms_to_ns(left_ms < l->ttl_ms ? left_ms : l->ttl_ms);
+    l->deadline_ns = leases_clock_ns(sv) + ms_to_ns(left_ms);
     avl_insert(&sv->deadlines, &l->by_deadline, l, by_deadline);
 }
 
@@ -152,8 +152,12 @@ void leases_begin(struct service *sv, const struct state_session *session)
     uint32_t left_ms;
 
     leases_opened(sv, session->session, session->ttl_ms);
-    if (state_lease_handed_over(sv->state, session->session, &left_ms))
-        shorten(sv, leases_find(sv, session->session), left_ms);
+    if (session->zookeeper)
+        left_ms = zookeeper_return_ms(session->ttl_ms);
+    else if (!state_lease_handed_over(sv->state, session->session, &left_ms) ||
+             left_ms > session->ttl_ms)
+        return;
+    set_left(sv, leases_find(sv, session->session), left_ms);
 }
 
 bool leases_end(struct service *sv)

@@ -2,22 +2,11 @@
 #include <stdio.h>
 
 #include "coordd/service/inner.h"
+#include "coordd/service/zookeeper/zookeeper.h"
 #include "coordd/state/quota.h"
-#include "coordd/state/zookeeper/zookeeper.h"
 
 _Static_assert((int)QUOTA_SHARES_LEVEL == (int)LEVEL_BOUNDS, "the state does not see consensus");
 _Static_assert((int)STATE_STOPS_LEVEL == (int)LEVEL_TRANSIENT, "likewise");
-
-static bool imports_sasl(const Coord__V1__ZooKeeperImport *import)
-{
-    for (size_t i = 0; i < import->n_nodes; i++) {
-        for (size_t k = 0; k < import->nodes[i]->n_acl; k++) {
-            if (zk_is_sasl(slice_of_string(import->nodes[i]->acl[k]->scheme)))
-                return true;
-        }
-    }
-    return false;
-}
 
 uint32_t level_needed(const Coord__V1__Command *command)
 {
@@ -28,7 +17,7 @@ uint32_t level_needed(const Coord__V1__Command *command)
         (command->acquire->transient || command->acquire->permits != 0))
         return LEVEL_TRANSIENT;
     if (command->op_case == COORD__V1__COMMAND__OP_ZOOKEEPER_IMPORT &&
-        imports_sasl(command->zookeeper_import))
+        zookeeper_import_is_large(command->zookeeper_import))
         return LEVEL_TRANSIENT;
     return command_traits(command)->level;
 }
@@ -39,6 +28,9 @@ void level_stamp(const struct service *sv, Coord__V1__Command *command)
         command->answered_above = command->answered_below = 0;
     else if (quota_needs_level(command))
         command->level = LEVEL_BOUNDS;
+    else if (command->op_case == COORD__V1__COMMAND__OP_DELETE ||
+             command->op_case == COORD__V1__COMMAND__OP_ZOOKEEPER_IMPORT)
+        zookeeper_stamp(sv, command);
 }
 
 /* The first server that is not known to support the level; 0: none. */

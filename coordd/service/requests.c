@@ -132,9 +132,9 @@ static void gather(struct service *sv, struct client_stream *s, uint64_t seq,
                    Coord__V1__Command *command, uint64_t origin)
 {
     char why[WHY_BYTES_MAX] = "";
-    enum err e = state_check_command(command, why, sizeof why);
 
     level_stamp(sv, command);
+    enum err e = state_check_command(command, why, sizeof why);
     sv->activity.writes++;
     if (e == ERR_OK && activity_is_due(&sv->activity))
         activity_sample(sv, s, &command->base, command->op_case);

@@ -28,7 +28,7 @@ enum {
     ACL_ENTRIES_MAX = 256,           /* of one list; beyond it TOO_LARGE */
     ACL_BYTES_MAX = 2 * 1024 * 1024, /* of all, so that they fit into one answer; beyond it QUOTA */
     ACL_OVERHEAD_BYTES = 32,         /* counted for each list and entry, besides its text */
-    ACL_WHY_BYTES = STATE_PRINCIPAL_BYTES_MAX + STATE_PATH_BYTES_HARD + 128,
+    ACL_WHY_BYTES = STATE_PRINCIPAL_BYTES_MAX + LIMIT_PATH_BYTES + 128,
 };
 
 struct acl_entry {
@@ -70,6 +70,8 @@ bool acl_allows(const struct state *s, const char *principal, struct slice path,
 const struct acl *acl_top_of_admin(const struct state *s, const char *principal, struct slice path);
 /* Whether it may read `top` or any path below it. */
 bool acl_reads_within(const struct state *s, const char *principal, struct slice top);
+/* Changes when the set of paths at or below `top` that it may read does. */
+uint64_t acl_hash_readable(const struct state *s, const char *principal, struct slice top);
 /* The message of a denial. It is stored with a session's answers, so it must never change. */
 void acl_explain(struct acl_verdict v, const char *principal, enum acl_right needed,
                  char why[ACL_WHY_BYTES]);

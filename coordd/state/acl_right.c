@@ -77,6 +77,18 @@ bool acl_reads_within(const struct state *s, const char *principal, struct slice
     return reads;
 }
 
+uint64_t acl_hash_readable(const struct state *s, const char *principal, struct slice top)
+{
+    uint64_t hash = acl_allows(s, principal, top, ACL_READ);
+    for (const struct acl *list = NULL; (list = acl_within(s, top, list)) != NULL;) {
+        if (list->path.length > top.length &&
+            acl_allows(s, principal, list->path, ACL_READ) !=
+                acl_allows(s, principal, path_parent(list->path), ACL_READ))
+            hash = hash_bytes(hash, list->path);
+    }
+    return hash;
+}
+
 const char *acl_right_name(enum acl_right right)
 {
     static const char *const names[] = {"none", "read", "lock", "write", "admin", "admin"};

@@ -220,7 +220,7 @@ static bool take_event(struct reader *r, struct past *past)
     kind &= (uint8_t) ~(BEGINS | flags);
     if (r->failed || kind < STATE_EVENT_CREATED ||
         (kind > STATE_EVENT_LOCK_FREE && kind != STATE_EVENT_ACL) ||
-        path_check(path, &limits_hard, &why) != ERR_OK || (past->events_count == 0 && !begins))
+        path_check(path, &limits_of_trees, &why) != ERR_OK || (past->events_count == 0 && !begins))
         return false;
     put_event(past, begins ? past->revisions_count : past->revisions_count - 1, kind, path);
     /* In a Paxos cell the record then lacks its canonical encoding, which state_check finds. */

@@ -50,7 +50,9 @@ static const char *check_node(const struct state *s, const struct node *node)
     const struct content *content = node->content;
     if (content != NULL) {
         HOLDS(content->node == node && content->length > 0, "content: node");
-        HOLDS(content->length <= STATE_CONTENT_BYTES_HARD, "content: too large");
+        HOLDS(content->length <=
+                  (node->znode != NULL ? &limits_of_trees : &limits_hard)->content_bytes,
+              "content: too large");
         HOLDS(content->checksum == hash_bytes(0, node_content(node)), "content: checksum");
     }
     HOLDS(node->lock == NULL || node->lock->node == node, "node: lock of another");
@@ -65,7 +67,8 @@ static const char *check_children(const struct node *node)
     for (struct avl_node *a = avl_first(&node->children); a != NULL; a = avl_next(a)) {
         const struct node *child = container_of(a, struct node, sibling);
         HOLDS(child->parent == node, "child: parent");
-        HOLDS(path_check_component(node_name(child), &limits_hard, &why) == ERR_OK, "child: name");
+        HOLDS(path_check_component(node_name(child), &limits_of_trees, &why) == ERR_OK,
+              "child: name");
         HOLDS(before == NULL || slice_compare(node_name(before), node_name(child)) < 0,
               "children: order");
         HOLDS(child->instance <= node->children_generation, "child: younger than parent's change");

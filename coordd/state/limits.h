@@ -29,5 +29,7 @@ struct limits {
 
 extern const struct limits limits_of_a_new_cell;
 extern const struct limits limits_hard;
+/* Of paths and contents in a ZooKeeper tree, from ZK_LARGE_LEVEL on. No node exceeds them. */
+extern const struct limits limits_of_trees;
 
 #endif

@@ -98,7 +98,7 @@ static bool take_path(struct slice key, struct buffer *path)
 {
     const char *why;
     path_from_key(path, key);
-    return path_check(buffer_slice(path), &limits_hard, &why) == ERR_OK &&
+    return path_check(buffer_slice(path), &limits_of_trees, &why) == ERR_OK &&
            path_is_root(buffer_slice(path)) == (key.length == 0);
 }
 
@@ -160,7 +160,7 @@ static struct record *load_node(struct state *s, struct slice key, struct slice 
 static struct record *load_content(struct state *s, struct slice key, struct slice value)
 {
     struct node *node = find_node(s, after_kind(key));
-    if (node == NULL || value.length == 0 || value.length > STATE_CONTENT_BYTES_HARD)
+    if (node == NULL || value.length == 0 || value.length > ZK_DATA_BYTES_MAX)
         return NULL;
     node_attach_content(node, value);
     return &node->content->record;

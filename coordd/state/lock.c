@@ -126,7 +126,7 @@ static struct lock *lock_of(struct state *s, struct node *node)
 {
     if (node->lock != NULL)
         return node->lock;
-    char path[STATE_PATH_BYTES_HARD + 1];
+    char path[LIMIT_PATH_BYTES + 1];
     struct slice name = node_path(node, path);
     struct lock *lock = check_calloc(1, sizeof *lock + name.length + 1);
     lock->node = node;

@@ -66,10 +66,10 @@ struct node *node_find(const struct state *s, struct slice path)
 
 static struct node *allocate(struct slice name)
 {
-    CHECK(name.length <= UINT8_MAX);
+    CHECK(name.length <= STATE_PATH_BYTES_HARD);
     struct node *node = check_calloc(1, sizeof *node + name.length);
     record_init(&node->record, RECORD_NODE);
-    node->name_length = (uint8_t)name.length;
+    node->name_length = (uint16_t)name.length;
     if (name.length > 0)
         memcpy(node->name, name.data, name.length);
     return node;
@@ -363,7 +363,7 @@ struct node *node_next(const struct node *node)
     return NULL;
 }
 
-/* A tree may be broad and is at most LIMIT_PATH_LEVELS deep: go down to a leaf,
+/* A tree may be broad and is at most ZK_PATH_LEVELS_MAX deep: go down to a leaf,
  * take it off, and go on from its parent. */
 void node_free_all(struct state *s)
 {

@@ -49,9 +49,9 @@ struct node {
     /* Side by side, for a search among many siblings waits for memory. */
     struct avl_node sibling; /* in parent's children */
     uint32_t transient_children;
-    uint16_t seen;  /* see seen.h */
-    bool transient; /* see transient.h */
-    uint8_t name_length;
+    uint16_t name_length;
+    unsigned seen : 15; /* see seen.h */
+    bool transient : 1; /* see transient.h */
     uint8_t name[];
 };
 

@@ -13,7 +13,7 @@
 #include "libcoord/base/tally.h"
 
 enum {
-    WHY_BYTES = STATE_PATH_BYTES_HARD + 160,
+    WHY_BYTES = LIMIT_PATH_BYTES + 160,
     /* One part in so many of the lists and quotas is for the admins of the root. The admin of a
      * subtree can split it, and so get several shares. */
     ROOT_RESERVE_PART = 16,

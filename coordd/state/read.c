@@ -49,7 +49,11 @@ static uint64_t lease_left_ms(const struct reading *r, uint64_t session)
 
 static enum err check_path(struct reading *r, const char *path)
 {
-    return path_check(slice_of_string(path), &r->state->limits, &r->why);
+    enum err e = path_check(slice_of_string(path), &r->state->limits, &r->why);
+    if (e != ERR_TOO_LARGE || !zk_path_is_long(r->state, slice_of_string(path)))
+        return e;
+    r->why = "";
+    return ERR_OK;
 }
 
 static enum err find(struct reading *r, const char *path, uint64_t instance,
@@ -146,7 +150,9 @@ static enum err read_list(struct reading *r, const Coord__V1__List *list)
     const struct node *node;
     enum err e = find(r, list->path, list->instance, &node);
     if (e == ERR_OK && *list->after != '\0' &&
-        path_check_component(slice_of_string(list->after), &r->state->limits, &r->why) != ERR_OK)
+        path_check_component(slice_of_string(list->after),
+                             node->znode != NULL ? &limits_of_trees : &r->state->limits,
+                             &r->why) != ERR_OK)
         e = no(r, ERR_INVALID, "after: not a name");
     if (e != ERR_OK)
         return e;

@@ -41,7 +41,7 @@ void seen_keep(const struct state *s, struct slice path, struct node *node)
     if (node->parent == NULL)
         return;
     *place = node;
-    node->seen = (uint16_t)(place - s->seen + 1);
+    node->seen = (unsigned)(place - s->seen + 1) % (2u * NODES_SEEN);
 }
 
 static bool is_kept(const struct state *s, const struct node *node)

@@ -10,7 +10,7 @@
 #include "coordd/state/path.h"
 #include "libcoord/base/permit.h"
 
-enum { PATH_BYTES = STATE_PATH_BYTES_HARD + PERMIT_NAME_BYTES, WHY_BYTES = PATH_BYTES + 80 };
+enum { PATH_BYTES = LIMIT_PATH_BYTES + PERMIT_NAME_BYTES, WHY_BYTES = PATH_BYTES + 80 };
 
 /* ---- names ---- */
 

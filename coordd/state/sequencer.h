@@ -13,8 +13,7 @@
 struct claim;
 
 enum {
-    SEQUENCER_BYTES_MAX =
-        2 * STATE_CELL_ID_BYTES + 1 + 20 + 1 + 1 + 1 + 20 + 1 + STATE_PATH_BYTES_HARD,
+    SEQUENCER_BYTES_MAX = 2 * STATE_CELL_ID_BYTES + 1 + 20 + 1 + 1 + 1 + 20 + 1 + LIMIT_PATH_BYTES,
 };
 
 struct sequencer {

@@ -316,8 +316,10 @@ bool state_session_next(const struct state *s, uint64_t after, struct state_sess
         session = sessions_above(s, session->id);
     if (session == NULL)
         return false;
-    *ret = (struct state_session){
-        .session = session->id, .ttl_ms = session->ttl_ms, .caches = session->caches};
+    *ret = (struct state_session){.session = session->id,
+                                  .ttl_ms = session->ttl_ms,
+                                  .caches = session->caches,
+                                  .zookeeper = session->zookeeper};
     return true;
 }
 

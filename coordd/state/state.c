@@ -168,7 +168,7 @@ bool state_lock_holder(const struct state *s, struct slice path, uint64_t *ret_s
 bool state_stat(const struct state *s, struct slice path, struct buffer *stat)
 {
     const char *why;
-    if (path_check(path, &limits_hard, &why) != ERR_OK)
+    if (path_check(path, &limits_of_trees, &why) != ERR_OK)
         return false;
     const struct node *node = node_find(s, path);
     if (node == NULL)

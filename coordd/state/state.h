@@ -31,7 +31,7 @@ enum {
 /* What no cell can ever allow, whatever its replicated limits. */
 enum {
     STATE_CONTENT_BYTES_HARD = 1024 * 1024,
-    STATE_PATH_BYTES_HARD = 1024,
+    STATE_PATH_BYTES_HARD = 16000, /* in a ZooKeeper tree; elsewhere LIMIT_PATH_BYTES */
     STATE_HOST_BYTES_MAX = 255,
     STATE_PRINCIPAL_BYTES_MAX = 1024,
     STATE_COMPARED_MAX = 16, /* members in one comparison */
@@ -114,6 +114,7 @@ struct zk_result;
 /* In a ZooKeeper tree (zookeeper/zookeeper.h): the ACLs when the event happened. Else NULL. */
 struct state_event_acls {
     const struct zk_acl *node, *parent;
+    uint64_t czxid; /* of the node */
 };
 
 struct state_event {
@@ -295,6 +296,7 @@ struct state_session {
     uint64_t session;
     uint32_t ttl_ms;
     bool caches; /* proto BeginCaching */
+    bool zookeeper;
 };
 /* Sessions with a lease, in the order of their ids; false when there is none above `after`. */
 bool state_session_next(const struct state *s, uint64_t after, struct state_session *ret);

@@ -7,7 +7,7 @@
 
 bool transient_is_in_use(const struct state *s, const struct node *node)
 {
-    char buffer[STATE_PATH_BYTES_HARD + 1];
+    char buffer[LIMIT_PATH_BYTES + 1];
     struct slice path = node_path(node, buffer);
     const struct lock *first = lock_at_least(s, path);
     return first != NULL && path_within(lock_path(first), path);

@@ -146,6 +146,7 @@ void detail_default(coord_error error);
  * Otherwise INVALID, with `name` in the detail. */
 coord_error path_take(const struct coord_client *client, const char *name, const char *path,
                       char **ret);
+void path_note_listed(struct coord_client *client, const char *path);
 /* A server ends the stream that sends any other string. */
 bool is_utf8(const char *text);
 coord_error check_deadline(int64_t deadline_ms);

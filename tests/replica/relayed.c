@@ -157,10 +157,16 @@ static void take_item(struct relayed *r, const Coord__V1__ZooKeeperDown *item)
 {
     struct relayed_connection *c = &r->connections[item->connection];
 
-    for (struct reader all = reader_of(slice_of(item->frames.data, item->frames.len));
-         all.left > 0;) {
-        struct reader frame = reader_of(zk_take_bytes(&all));
+    struct buffer rest = BUFFER_INIT;
 
+    buffer_put(&c->input, item->frames.data, item->frames.len);
+    for (struct reader all = reader_of(buffer_slice(&c->input)); all.left > 0;) {
+        struct reader before = all, frame = reader_of(zk_take_bytes(&all));
+
+        if (all.failed) {
+            buffer_put(&rest, before.at, before.left);
+            break;
+        }
         say(&c->text, c->text.length > 0 ? "; " : "");
         if (c->is_established)
             take_reply(c, &frame);
@@ -168,6 +174,8 @@ static void take_item(struct relayed *r, const Coord__V1__ZooKeeperDown *item)
             take_handshake(c, &frame);
         CU_ASSERT(reader_done(&frame));
     }
+    buffer_release(&c->input);
+    c->input = rest;
     c->unread_bytes += (uint32_t)item->frames.len;
     if (item->close)
         say(&c->text, c->text.length > 0 ? "; closed" : "closed");
@@ -362,8 +370,10 @@ void relayed_free(struct relayed *r)
 {
     CU_ASSERT_PTR_NULL(state_check(relayed_state(r)));
     cell_free(r->cell);
-    for (int n = 0; n < RELAYED_CONNECTIONS; n++)
+    for (int n = 0; n < RELAYED_CONNECTIONS; n++) {
         buffer_release(&r->connections[n].text);
+        buffer_release(&r->connections[n].input);
+    }
     buffer_release(&r->out);
     free(r);
 }

@@ -19,8 +19,8 @@
 enum { RELAYED_CONNECTIONS = 8, RELAYED_SOON_MS = 80 };
 
 struct relayed_connection {
-    struct buffer text;
-    uint64_t session, zxid; /* the latter of its last reply */
+    struct buffer text, input; /* the latter has the start of a frame */
+    uint64_t session, zxid;    /* the latter of its last reply */
     uint8_t password[ZK_PASSWORD_BYTES];
     bool is_established, reads_nothing;
     uint32_t unread_bytes;

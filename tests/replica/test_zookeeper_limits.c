@@ -256,13 +256,47 @@ static void test_zookeeper__counts_and_listings_leave_out_what_a_list_hides(void
     relayed_free(r);
 }
 
+static void test_zookeeper__a_list_that_leaves_the_relay_its_view_disturbs_no_connection(void)
+{
+    struct relayed *r = relayed_new(1);
+
+    EXISTS(r, 1, "/a", true);
+    HEARS(r, 1, "-101");
+    set_list(r, "/zk", "anyone");
+    set_list(r, "/", "user:other");
+    set_list(r, "/zk/a", "anyone");
+    CU_ASSERT_FALSE_FATAL(r->cell->streams[r->stream].closed);
+    CREATE(r, 1, "/a", "", 0);
+    HEARS(r, 1, "!1 /a; /a");
+    set_list(r, "/zk", "user:other");
+    CU_ASSERT(r->cell->streams[r->stream].closed);
+    relayed_free(r);
+}
+
+static void test_zookeeper__a_session_has_its_whole_timeout_after_a_hand_over(void)
+{
+    struct relayed *r = relayed_new(3);
+    int before = cell_leader(r->cell);
+
+    relayed_connect(r, 2, 0, TIMEOUT_MS);
+    relayed_connect(r, 3, 0, 5000);
+    relayed_run(r, TIMEOUT_MS / 2);
+    service_begin_hand_over(&r->cell->members[before].replica->service, 0, 0);
+    relayed_run(r, 3900);
+    CU_ASSERT_NOT_EQUAL(cell_leader(r->cell), before);
+    CU_ASSERT_EQUAL(zk_counts(relayed_state(r)).sessions, 3);
+    relayed_run(r, 1000);
+    CU_ASSERT_EQUAL(zk_counts(relayed_state(r)).sessions, 2);
+    relayed_free(r);
+}
+
 /* ---- work ---- */
 
 /* The reads look small when they come. By the time that they are served, their directory has
- * outgrown the largest reply. */
+ * grown to 4 MB. */
 static void test_zookeeper__reads_between_writes_that_grow_do_not_hold_up_the_leader(void)
 {
-    enum { MULTIS = 8, CREATES = 2250, NAME_BYTES = 240, READS = 10, REPLY_WORK = 80 * 1000 };
+    enum { MULTIS = 7, CREATES = 2250, NAME_BYTES = 240, READS = 10, REPLY_WORK = 80 * 1000 };
     struct relayed *r = relayed_new(1);
     struct buffer parts = BUFFER_INIT;
     char path[NAME_BYTES + sizeof "/d/"] = "/d/";
@@ -428,6 +462,30 @@ static void test_zookeeper__a_multi_read_ends_after_a_few_turns(void)
     relayed_free(r);
 }
 
+static void test_zookeeper__a_long_listing_takes_many_turns_and_leaves_out_hidden_children(void)
+{
+    enum { MULTIS = 25, PARTS = 8000 };
+    struct relayed *r = relayed_new(1);
+    struct buffer part = BUFFER_INIT;
+
+    for (int i = 0; i < MULTIS; i++) {
+        frames_put(&part, "hssoi", ZK_OP_CREATE, "/", "", SEQUENTIAL);
+        (void)repeated(r, ZK_OP_MULTI, &part, PARTS);
+    }
+    set_list(r, "/zk/0000150001", "user:other");
+    relayed_dial(r, 0, "/zk");
+    relayed_connect(r, 2, 1, TIMEOUT_MS);
+    relayed_run(r, 1000);
+    relayed_note_work(r);
+    LIST(r, 2, "/", false);
+    relayed_run(r, 1000);
+    const char *heard = relayed_heard(r, 2);
+    CU_ASSERT(strstr(heard, ",0000150000,0000150002,") && strstr(heard, "199999,zookeeper]"));
+    CU_ASSERT(r->most_work < 3 * WORK_TURN);
+    CU_ASSERT(totals(r)->long_bytes == 0 && totals(r)->listings.count == 0);
+    relayed_free(r);
+}
+
 static void watch_tree(struct relayed *r, bool value)
 {
     struct cell_session s = cell_session(r->cell, 0, 1);
@@ -507,6 +565,9 @@ int main(int argc, char **argv)
         TEST(test_zookeeper__a_principal_leaves_watches_for_the_next),
         TEST(test_zookeeper__watches_are_restored_whoever_came_back_first),
         TEST(test_zookeeper__a_principal_leaves_connections_for_the_next),
+        TEST(test_zookeeper__a_list_that_leaves_the_relay_its_view_disturbs_no_connection),
+        TEST(test_zookeeper__a_session_has_its_whole_timeout_after_a_hand_over),
+        TEST(test_zookeeper__a_long_listing_takes_many_turns_and_leaves_out_hidden_children),
     };
     return run_suite("zookeeper limits", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -85,7 +85,7 @@ static void test_zookeeper__bad_paths_and_modes_get_their_errors_and_change_noth
                                       "/\xf0\x9f\x98\x80"};
     struct relayed *r = relayed_new(1);
     uint64_t before = state_revision(relayed_state(r));
-    char long_name[300] = "/";
+    char long_name[ZK_PATH_BYTES] = "/";
 
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         CREATE(r, 1, bad[i], "", 0);
@@ -93,7 +93,7 @@ static void test_zookeeper__bad_paths_and_modes_get_their_errors_and_change_noth
         GET(r, 1, bad[i], true);
         HEARS(r, 1, "-8; -8; -101");
     }
-    memset(long_name + 1, 'n', 256);
+    memset(long_name + 1, 'n', STATE_PATH_BYTES_HARD - strlen("/zk"));
     CREATE(r, 1, long_name, "", 0);
     GET(r, 1, long_name, false);
     GET(r, 1, "/../a", false);
@@ -260,7 +260,7 @@ static void test_zookeeper__the_cells_access_lists_apply_and_a_change_ends_the_s
     relayed_free(r);
 }
 
-static void test_zookeeper__a_reply_above_four_mib_is_refused(void)
+static void test_zookeeper__a_reply_above_four_mib_leaves_in_pieces(void)
 {
     enum { LARGE_BYTES = 1000 * 1000 };
     struct relayed *r = relayed_new(1);
@@ -271,7 +271,7 @@ static void test_zookeeper__a_reply_above_four_mib_is_refused(void)
                 ZK_OP_GET_DATA, "/l", false, ZK_OP_GET_DATA, "/l", false, ZK_OP_GET_DATA, "/l",
                 false, ZK_OP_GET_DATA, "/l", false);
     GET(r, 1, "/l", false);
-    HEARS(r, 1, "/l; -5; #1000000 v0 c0 a0");
+    CU_ASSERT_PTR_NOT_NULL(strstr(relayed_heard(r, 1), ", #1000000 v0 c0 a0}; #1000000 v0 c0 a0"));
     free(large);
     relayed_free(r);
 }
@@ -323,7 +323,7 @@ int main(int argc, char **argv)
         TEST(test_zookeeper__native_writes_count_and_are_watched),
         TEST(test_zookeeper__the_cells_quotas_apply),
         TEST(test_zookeeper__the_cells_access_lists_apply_and_a_change_ends_the_stream),
-        TEST(test_zookeeper__a_reply_above_four_mib_is_refused),
+        TEST(test_zookeeper__a_reply_above_four_mib_leaves_in_pieces),
         TEST(test_zookeeper__a_multi_that_would_hold_up_the_leader_is_refused),
     };
     return run_suite("zookeeper nodes", cases, sizeof cases / sizeof cases[0], argc, argv);

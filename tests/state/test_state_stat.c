@@ -12,7 +12,7 @@
 
 static bool same(const struct node *node)
 {
-    char path[STATE_PATH_BYTES_HARD + 1];
+    char path[LIMIT_PATH_BYTES + 1];
     uint8_t by_hand[STAT_BYTES_MAX], by_library[STAT_BYTES_MAX];
     struct slice name = node_path(node, path);
     Coord__V1__Stat stat;
@@ -53,7 +53,7 @@ static void test_stat__is_what_the_library_would_write(void)
 static void test_stat__fits_its_bound(void)
 {
     struct lab l;
-    char path[STATE_PATH_BYTES_HARD + 1] = "";
+    char path[LIMIT_PATH_BYTES + 1] = "";
     lab_init(&l);
     for (int i = 0; i < 8; i++) {
         path[128 * i] = '/';

@@ -397,7 +397,7 @@ static void test_sequential__names_rise_in_the_whole_cell(void)
 static void test_sequential__the_whole_name_is_within_the_limits(void)
 {
     struct lab l;
-    char path[STATE_PATH_BYTES_HARD + 2];
+    char path[LIMIT_PATH_BYTES + 2];
     lab_init(&l);
     memset(path, 'x', sizeof path);
     path[0] = '/';
@@ -407,7 +407,7 @@ static void test_sequential__the_whole_name_is_within_the_limits(void)
     path[1 + 236] = '\0';
     CU_ASSERT_EQUAL(create_next(&l, 0, path), ERR_TOO_LARGE);
     path[1 + 236] = 'x';
-    path[STATE_PATH_BYTES_HARD + 1] = '\0';
+    path[LIMIT_PATH_BYTES + 1] = '\0';
     CU_ASSERT_EQUAL(create_next(&l, 0, path), ERR_TOO_LARGE);
     CU_ASSERT_EQUAL(create_next(&l, 0, ""), ERR_INVALID);
     CU_ASSERT_EQUAL(create_next(&l, 0, "x"), ERR_INVALID);

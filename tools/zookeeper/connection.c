@@ -138,13 +138,15 @@ static void buffer_drop(struct buffer *b, size_t length)
 static size_t frame_at(struct connection *c, size_t at)
 {
     size_t left = c->in.length - at;
-    int32_t most = c->phase == PHASE_OPEN ? FRAME_BYTES_MAX : HANDSHAKE_BYTES_MAX;
+    int32_t most =
+        c->phase == PHASE_OPEN ? (int32_t)c->relay->options->frame_bytes_max : HANDSHAKE_BYTES_MAX;
     int32_t length = left >= JUTE_INT_BYTES ? jute_int_at(c->in.data + at) : 0;
     if (length < 0 || length > most) {
         char why[DETAIL_BYTES];
         if (c->phase == PHASE_OPEN)
-            (void)snprintf(why, sizeof why, "a frame of %" PRId32 " bytes; the limit is %d", length,
-                           FRAME_BYTES_MAX);
+            (void)snprintf(why, sizeof why,
+                           "a frame of %" PRId32 " bytes; the limit is %d (--max-buffer)", length,
+                           (int)most);
         else
             (void)snprintf(why, sizeof why, "%s",
                            length >> 16 == 0x1603 ? "the client uses TLS; see --client-tls"
@@ -185,6 +187,17 @@ static Coord__V1__ZooKeeperId identity_of(const char *scheme, const char *id)
     return identity;
 }
 
+static void negotiate_timeout(const struct options *o, uint8_t *handshake, size_t bytes)
+{
+    enum { TIMEOUT = 4 * JUTE_INT_BYTES }; /* behind the length, a version and a zxid */
+    if (bytes < TIMEOUT + JUTE_INT_BYTES)
+        return;
+    int32_t asked = jute_int_at(handshake + TIMEOUT);
+    int32_t low = (int32_t)o->timeout_min_ms, high = (int32_t)o->timeout_max_ms;
+    uint32_t given = htonl((uint32_t)(asked < low ? low : asked > high ? high : asked));
+    memcpy(handshake + TIMEOUT, &given, sizeof given);
+}
+
 static void pass_handshake(struct connection *c, struct uplink *u)
 {
     uint8_t secret[SECRET_BYTES];
@@ -192,6 +205,7 @@ static void pass_handshake(struct connection *c, struct uplink *u)
     Coord__V1__ZooKeeperId x509 = identity_of("x509", c->subject), *identities[] = {&x509};
     Coord__V1__ZooKeeperOpen open = COORD__V1__ZOO_KEEPER_OPEN__INIT;
     Coord__V1__ZooKeeperUp item = COORD__V1__ZOO_KEEPER_UP__INIT;
+    negotiate_timeout(c->relay->options, c->in.data, bytes);
     random_fill(secret, sizeof secret);
     open.address = c->address;
     open.random = (ProtobufCBinaryData){sizeof secret, secret};
@@ -338,8 +352,10 @@ static void greet(struct connection *c)
 static void count_answers(struct connection *c, const Coord__V1__ZooKeeperDown *item)
 {
     struct counters *all = &c->relay->counters;
-    for (size_t at = 0; at + JUTE_INT_BYTES <= item->frames.len; c->sent_count++, all->sent_count++)
+    size_t at = c->frame_rest_bytes;
+    for (; at + JUTE_INT_BYTES <= item->frames.len; c->sent_count++, all->sent_count++)
         at += JUTE_INT_BYTES + (size_t)(uint32_t)jute_int_at(item->frames.data + at);
+    c->frame_rest_bytes = at > item->frames.len ? at - item->frames.len : 0;
     c->answered_count += item->answered;
     c->unanswered_bytes -= item->answered_bytes;
     all->unanswered_count -= item->answered;

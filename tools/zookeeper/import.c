@@ -14,8 +14,7 @@
 
 enum {
     BATCH_NODES_MAX = 500,
-    BATCH_BYTES = 256 * 1024, /* a fuller batch is sent; one more node keeps it below 2 MiB */
-    DATA_BYTES_MAX = 1024 * 1024 - 1, /* more can exist only with a raised jute.maxbuffer */
+    BATCH_BYTES = 256 * 1024, /* a fuller batch is sent; one more node keeps it below 4 MiB */
     ACL_ENTRY_BYTES_MIN = 12,
 };
 
@@ -117,8 +116,8 @@ static const char *read_acl(struct import *im, struct reader *body, Coord__V1__Z
 static const char *read_data(struct import *im, struct reader *body, Coord__V1__ZooKeeperNode *node)
 {
     struct slice data = jute_bytes(body);
-    if (data.length > DATA_BYTES_MAX)
-        return "it has 1 MiB of data or more";
+    if (data.length > ZK_DATA_BYTES_MAX)
+        return "it has more than 3 MiB of data";
     node->null_data = data.data == NULL;
     node->data = (ProtobufCBinaryData){data.length, (uint8_t *)keep(im, data)};
     im->data_bytes += data.length;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "coordd/os/text.h"
+#include "coordd/state/zookeeper/zookeeper.h"
 #include "libcoord/base/address.h"
 #include "libcoord/base/check.h"
 #include "tools/zookeeper/auth.h"
@@ -14,6 +15,8 @@
 enum {
     CONNECTIONS_DEFAULT = 10000,
     CONNECTIONS_MAX = 1000000,
+    FRAME_BYTES_MIN = 1024,
+    TIMEOUT_MIN_MS_DEFAULT = 4000, /* ZooKeeper's; clients pause before they reconnect */
     DEADLINE_MS_DEFAULT = 10000,
     DEADLINE_MS_MAX = 24 * 60 * 60 * 1000,
 };
@@ -48,6 +51,15 @@ static size_t list_settings(enum command command, struct options *o, struct sett
         {SERVE, {"init", SETTING_FLAG, true, &o->init, 0, 0}},
         {SERVE, {"listen", SETTING_TEXT, true, o->listen, 0, 0}},
         {SERVE, {"connections", SETTING_NUMBER, true, &o->connections, 1, CONNECTIONS_MAX}},
+        {SERVE,
+         {"max_buffer", SETTING_NUMBER, true, &o->frame_bytes_max, FRAME_BYTES_MIN,
+          ZK_DATA_BYTES_MAX}},
+        {SERVE,
+         {"min_session_timeout", SETTING_DURATION, true, &o->timeout_min_ms,
+          LIMIT_SESSION_TTL_MIN_MS, LIMIT_SESSION_TTL_MAX_MS}},
+        {SERVE,
+         {"max_session_timeout", SETTING_DURATION, true, &o->timeout_max_ms,
+          LIMIT_SESSION_TTL_MIN_MS, LIMIT_SESSION_TTL_MAX_MS}},
         {SERVE, {"super_digest", SETTING_TEXT, true, o->super_digest, 0, 0}},
         {SERVE, {"sasl_users", SETTING_PATH, true, o->sasl_users, 0, 0}},
         {SERVE, {"sasl_keytab", SETTING_PATH, true, o->sasl_keytab, 0, 0}},
@@ -100,6 +112,8 @@ static const char *flaw_of_serve(const struct options *o)
         return "--metrics-listen: expected HOST:PORT";
     if (!is(o->log_format, "text") && !is(o->log_format, "json"))
         return "--log-format: expected text or json";
+    if (o->timeout_min_ms > o->timeout_max_ms)
+        return "--max-session-timeout is below --min-session-timeout, whose default is 4s";
     if (o->super_digest[0] != '\0' && !auth_is_digest(o->super_digest))
         return "--super-digest: expected USER:HASH, where HASH is the SHA-1 of USER:PASSWORD in "
                "base64";
@@ -149,6 +163,9 @@ bool options_read(enum command command, int argc, char **argv, struct options *r
     *ret = (struct options){.listen = "127.0.0.1:2181",
                             .log_format = "text",
                             .connections = CONNECTIONS_DEFAULT,
+                            .frame_bytes_max = ZK_FRAME_BYTES_USUAL,
+                            .timeout_min_ms = TIMEOUT_MIN_MS_DEFAULT,
+                            .timeout_max_ms = LIMIT_SESSION_TTL_MAX_MS,
                             .deadline_ms = DEADLINE_MS_DEFAULT};
     if (command == COMMAND_SERVE)
         memcpy(ret->root, "/zk", sizeof "/zk");

@@ -16,7 +16,7 @@ struct options {
     uint64_t deadline_ms;
     /* serve */
     option_text config, listen, metrics_listen, log_format, super_digest, client_tls, client_auth;
-    uint64_t connections;
+    uint64_t connections, frame_bytes_max, timeout_min_ms, timeout_max_ms;
     option_text sasl_users, sasl_keytab, sasl_super;
     bool init, sasl_required, sasl_remove_host, sasl_remove_realm;
     /* import */

@@ -17,8 +17,7 @@
 #include "tools/zookeeper/socket.h"
 
 enum {
-    FRAME_BYTES_MAX = 1024 * 1024 - 1, /* without its length; a larger one ends the connection */
-    UPLINK_CONNECTIONS_MAX = 256,      /* then another uplink is opened */
+    UPLINK_CONNECTIONS_MAX = 256, /* then another uplink is opened */
     WORD_BYTES = 4,
 };
 
@@ -62,7 +61,8 @@ struct connection {
     uint64_t number, session;
     uint64_t passed_count, answered_count, sent_count;
     size_t unanswered_bytes, uncredited_bytes;
-    uint64_t timed_number; /* in the order of passed_count; 0: no request is being timed */
+    size_t frame_rest_bytes; /* of a reply that comes in pieces */
+    uint64_t timed_number;   /* in the order of passed_count; 0: no request is being timed */
     int64_t timed_ns;
     uint64_t probe; /* of PHASE_ASKING */
 };

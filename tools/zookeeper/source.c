@@ -100,7 +100,7 @@ static bool next_frame(struct source_server *s, struct reader *ret)
         int32_t length = left >= JUTE_INT_BYTES ? jute_int_at(s->in.data + s->taken_bytes) : 0;
         if (length < 0 || length > SOURCE_REPLY_BYTES_MAX)
             return source_fail(s, EXIT_REFUSED, "%s%s",
-                               s->has_session ? "a reply is above 256 MiB"
+                               s->has_session ? "a reply is above 1 GiB"
                                               : "the answer is not ZooKeeper's",
                                advice(s));
         if (left >= JUTE_INT_BYTES + (size_t)length) {

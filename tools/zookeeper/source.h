@@ -8,7 +8,7 @@
 enum {
     /* Callers keep at most so many reads unanswered. */
     SOURCE_AHEAD_MAX = 128,
-    SOURCE_REPLY_BYTES_MAX = 256 * 1024 * 1024, /* a larger one fails */
+    SOURCE_REPLY_BYTES_MAX = 1024 * 1024 * 1024, /* as a cell serves; a larger one fails */
     SOURCE_WHY_BYTES = 1024,
 };
 

@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "coordd/state/state.h"
+#include "coordd/state/zookeeper/zookeeper.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/utf8.h"
 #include "tools/zookeeper/jute.h"
 
-_Static_assert(LIMIT_COMPONENT_BYTES == 255 && LIMIT_PATH_BYTES == 1024 && LIMIT_PATH_LEVELS == 64,
+_Static_assert(STATE_PATH_BYTES_HARD == 16000 && ZK_PATH_LEVELS_MAX == 256,
                "named in the messages");
 
 struct znode_stat znode_stat_read(struct reader *r)
@@ -90,12 +90,10 @@ static void add_child(struct survey *v, const char *parent, struct slice name, c
     if (name.length == 0 || !utf8_is_text(name.data, name.length) ||
         memchr(name.data, '/', name.length) != NULL)
         flaw = "its name is invalid";
-    else if (name.length > LIMIT_COMPONENT_BYTES)
-        flaw = "its name is longer than 255 bytes";
-    else if (strlen(root) + strlen(in_tree) > LIMIT_PATH_BYTES)
-        flaw = "with the tree's root, its path is longer than 1,024 bytes";
-    else if (levels_of(root) + levels_of(in_tree) > LIMIT_PATH_LEVELS)
-        flaw = "with the tree's root, its path has more than 64 levels";
+    else if (strlen(root) + strlen(in_tree) > STATE_PATH_BYTES_HARD)
+        flaw = "with the tree's root, its path is longer than 16,000 bytes";
+    else if (levels_of(root) + levels_of(in_tree) > ZK_PATH_LEVELS_MAX)
+        flaw = "with the tree's root, its path has more than 256 levels";
     else if (v->chroot_bytes > 0 && strcmp(in_tree, "/zookeeper") == 0)
         flaw = "every tree has a /zookeeper of its own; import without the chroot";
     if (flaw != NULL)
@@ -111,8 +109,11 @@ static bool take_listing(struct survey *v, struct source_server *s, size_t i, co
 {
     struct reader body;
     int32_t error;
-    if (!source_answer(s, &error, &body))
+    if (!source_answer(s, &error, &body)) {
+        if (s->status == EXIT_REFUSED)
+            survey_refuse(v, v->nodes[i].path, "it cannot be listed");
         return false;
+    }
     if (error == SOURCE_NO_NODE && i == 0)
         return source_fail(s, EXIT_REFUSED, "it has no node %s", v->nodes[0].path);
     if (error != 0) {

@@ -9,7 +9,6 @@
 #include <time.h>
 
 #include "coordd/daemon/usage.h"
-#include "coordd/state/state.h"
 #include "libcoord/base/check.h"
 #include "tools/zookeeper/relay.h"
 
@@ -118,7 +117,7 @@ static void say_conf(const struct relay *r, FILE *out)
                   "clientPort=%d\nsecureClientPort=%d\nmaxClientCnxns=0\nminSessionTimeout=%d\n"
                   "maxSessionTimeout=%d\nserverId=0\n",
                   r->security == NULL ? port : -1, r->security == NULL ? -1 : port,
-                  LIMIT_SESSION_TTL_MIN_MS, LIMIT_SESSION_TTL_MAX_MS);
+                  (int)r->options->timeout_min_ms, (int)r->options->timeout_max_ms);
 }
 
 static void say_ruok(const struct relay *r, FILE *out)
@@ -139,7 +138,7 @@ static const struct word {
 } words[] = {
     {"ruok", say_ruok, false}, {"isro", say_isro, false}, {"envi", say_envi, false},
     {"srvr", say_srvr, true},  {"stat", say_stat, true},  {"mntr", say_mntr, true},
-    {"conf", say_conf, false},
+    {"conf", say_conf, true},
 };
 
 static const struct word *find(const uint8_t *word)
@@ -176,7 +175,7 @@ void word_answer(const struct relay *r, const uint8_t *word, struct buffer *out)
                       "%.4s is not served; try ruok, isro, envi, conf, srvr, stat or mntr.\n",
                       (const char *)word);
     else if (w->needs_figures && uplink_any(r) == NULL)
-        (void)fputs("This relay is not currently serving requests\n", stream);
+        (void)fputs("This ZooKeeper instance is not currently serving requests\n", stream);
     else
         w->say(r, stream);
     CHECK(fclose(stream) == 0);

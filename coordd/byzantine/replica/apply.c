@@ -88,7 +88,7 @@ static void run_over(struct bft_replica *r, const struct input *in)
     Coord__V1__ExpireSession lease = COORD__V1__EXPIRE_SESSION__INIT;
     Coord__V1__ExpireKept kept = COORD__V1__EXPIRE_KEPT__INIT;
     Coord__V1__EndLockDelay delay = COORD__V1__END_LOCK_DELAY__INIT;
-    char path[STATE_PATH_BYTES_HARD + 1] = "";
+    char path[LIMIT_PATH_BYTES + 1] = "";
 
     if (in->kind == INPUT_LEASE_OVER) {
         lease.session = in->session;

@@ -11,8 +11,6 @@
 #include "coordd/state/zookeeper/zookeeper.h"
 
 enum {
-    ZK_FRAME_BYTES_MAX = 1048575,         /* of a request; beyond it the connection is closed */
-    ZK_REPLY_BYTES_MAX = 4 * 1024 * 1024, /* beyond it MARSHALLINGERROR */
     ZK_LENGTH_BYTES = 4,
     ZK_HEADER_BYTES = 8, /* of a request */
     ZK_PASSWORD_BYTES = 16,

@@ -84,11 +84,18 @@ static void list_as_unsent(struct service *sv, struct zk_connection *c)
         list_append(&sv->zookeeper->dirty, &c->relay->dirty);
 }
 
-void zk_connection_wrote(struct service *sv, struct zk_connection *c)
+void zk_connection_wrote_piece(struct service *sv, struct zk_connection *c)
 {
     budget_spend(&sv->budget, WORK_ITEM + (c->out.length - c->counted_bytes) / WORK_BYTES);
     recount(sv, c);
     list_as_unsent(sv, c);
+}
+
+void zk_connection_wrote(struct service *sv, struct zk_connection *c)
+{
+    if (c->long_reply != NULL)
+        zk_long_reply_defer(sv, c);
+    zk_connection_wrote_piece(sv, c);
     if (c->uncredited_bytes + c->out.length >= ZK_UNCREDITED_BYTES_MAX)
         zk_connection_close(sv, c, "the client reads too slowly");
     else if (sv->zookeeper->held_bytes > ZK_HELD_BYTES_MAX &&
@@ -100,6 +107,11 @@ void zk_connection_sent(struct service *sv, struct zk_connection *c, size_t byte
 {
     c->uncredited_bytes += bytes;
     c->out.length -= bytes;
+    c->piece_bytes = 0;
+    if (c->long_reply != NULL) {
+        zk_connection_wake(sv, c);
+        sv->budget.unfinished = true;
+    }
     recount(sv, c);
     list_remove(&c->unsent);
     if (c->out.length > 0) {
@@ -120,6 +132,7 @@ void zk_connection_finish(struct service *sv, struct zk_connection *c, const cha
     if (c->session != 0)
         avl_remove(&sv->zookeeper->sessions, &c->by_session);
     list_remove(&c->turn);
+    zk_long_reply_free(sv, c);
     zk_queue_clear(sv, c);
     zk_watches_uncount(sv, c);
     list_as_unsent(sv, c);
@@ -128,6 +141,7 @@ void zk_connection_finish(struct service *sv, struct zk_connection *c, const cha
 static void drop_output(struct service *sv, struct zk_connection *c)
 {
     buffer_release(&c->out);
+    c->piece_bytes = 0;
     recount(sv, c);
 }
 

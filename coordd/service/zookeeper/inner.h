@@ -28,6 +28,12 @@ enum {
     ZK_ALL_PASSED_BYTES_MAX = 8 * 1024 * 1024,
     /* What they really come to, in one entry. Beyond it a read that has grown is not served. */
     ZK_PREPARED_BYTES_MAX = 32 * 1024 * 1024,
+    ZK_WHOLE_BYTES_MAX = 4 * 1024 * 1024, /* a larger reply leaves in pieces, ... */
+    ZK_LISTED_BYTES_MAX = 128 * 1024,     /* ... and a larger listing is also built so */
+    /* Of a reply, without and with such listings; beyond them MARSHALLINGERROR. */
+    ZK_BUILT_BYTES_MAX = 32 * 1024 * 1024,
+    ZK_REPLY_BYTES_MAX = 1024 * 1024 * 1024,
+    ZK_LONG_BYTES_MAX = 512 * 1024 * 1024, /* that all replies in pieces hold */
 };
 
 /* The kinds of watches that a connection has on a path. */
@@ -46,13 +52,14 @@ struct zk_relay {
     struct list unsent;           /* of connections with something to send */
     size_t unsent_bytes;
     size_t watches_count;
-    uint64_t *used;        /* by its principal; borrowed from zookeeper.tallies */
-    struct buffer opening; /* the numbers of connections whose OpenSession is on its way */
-    bool begun;            /* the stream was told that the tree is served */
-    uint64_t probe;        /* not answered yet; 0: none */
-    uint64_t wait_round;   /* as in zk_request, of `begun` or the probe */
-    struct slice root;     /* in `text` */
-    char text[];           /* with a NUL */
+    uint64_t *used;               /* by its principal; borrowed from zookeeper.tallies */
+    struct buffer opening;        /* the numbers of connections whose OpenSession is on its way */
+    bool begun;                   /* the stream was told that the tree is served */
+    uint64_t view, view_revision; /* acl_hash_readable of the tree, and when that last held */
+    uint64_t probe;               /* not answered yet; 0: none */
+    uint64_t wait_round;          /* as in zk_request, of `begun` or the probe */
+    struct slice root;            /* in `text` */
+    char text[];                  /* with a NUL */
 };
 
 enum zk_request_kind {
@@ -109,6 +116,8 @@ struct zk_connection {
     uint64_t first_number;               /* earlier writes came on another connection */
     uint64_t attached_slot;              /* ... and are applied with this */
 
+    struct zk_long_reply *long_reply; /* owned; NULL unless one is leaving */
+    size_t piece_bytes;               /* of it, at the start of `out` */
     struct buffer out;
     size_t counted_bytes;                    /* of `out`: in the sums */
     size_t uncredited_bytes;                 /* that have left */
@@ -130,6 +139,7 @@ struct zk_delivery {
     size_t name_length;             /* of the path whose watches are visited; 0: not begun */
     struct zk_watch *watch;         /* the next of them; NULL: none is left */
     uint64_t serial;                /* of the event that clients get */
+    uint64_t listing;               /* the serial of the last that has seen the event */
     struct list *relay;             /* the next that an event about trees is looked at for */
 };
 
@@ -147,6 +157,10 @@ struct zookeeper {
     uint64_t applied, round;
     bool lease_valid, look, queue_is_full;
     int64_t retry_at_ns;
+
+    struct avl listings; /* that are under way, by path and serial */
+    uint64_t last_listing;
+    size_t long_bytes;
 
     struct avl names; /* of watched paths */
     size_t watches_count, watches_bytes, recursive_count;
@@ -189,6 +203,8 @@ void zk_warn(struct service *sv, const struct zk_connection *c, const char *limi
 /* May its principal, which holds `own`, take more if `free_after` then stays free? */
 bool zk_share_allows(const struct service *sv, const struct zk_relay *relay, uint64_t own,
                      int64_t free_after);
+/* Whether its principal may read the same paths as when it began. */
+bool zk_relay_keeps_view(const struct service *sv, struct zk_relay *relay);
 void zk_relay_serve(struct service *sv, struct zk_relay *relay);
 void zk_relay_flush(struct service *sv, struct zk_relay *relay);
 
@@ -200,6 +216,8 @@ struct zk_connection *zk_connection_of_session(const struct service *sv, uint64_
 void zk_connection_bind(struct service *sv, struct zk_connection *c, uint64_t session);
 /* After something was put into c->out. It may close the connection. */
 void zk_connection_wrote(struct service *sv, struct zk_connection *c);
+/* The same for a piece of a long reply. */
+void zk_connection_wrote_piece(struct service *sv, struct zk_connection *c);
 /* So many bytes at the start of c->out have left. */
 void zk_connection_sent(struct service *sv, struct zk_connection *c, size_t bytes);
 void zk_connection_wake(struct service *sv, struct zk_connection *c);
@@ -236,12 +254,50 @@ void zk_answer_read(struct service *sv, struct zk_connection *c, struct zk_reque
 size_t zk_read_estimate(const struct service *sv, const struct zk_connection *c,
                         const struct zk_request *r);
 /* For a read with an estimate: its reply by the state as it is, and later the watch that it set.
- * Returns the bytes that were built, which an error may have replaced. */
+ * Returns the bytes that were built, which an error may have replaced. SIZE_MAX: the reply has
+ * grown too large to be prepared. */
 size_t zk_read_into(struct service *sv, struct zk_connection *c, struct zk_request *r,
                     struct buffer *out);
 void zk_read_set_watch(struct service *sv, struct zk_connection *c, const struct zk_request *r);
 /* Whether the cell's access lists let the relay's principal read the path. */
 bool zk_lists_allow(struct service *sv, const struct zk_connection *c, struct slice path);
+
+/* listings.c. Both kinds leave out the children that an access list hides. */
+struct zk_listing {
+    struct avl_node by_path;
+    struct list place; /* in its reply */
+    struct zk_connection *c;
+    uint64_t serial, zxid;
+    size_t at;           /* in the reply's text */
+    size_t bytes, count; /* of the whole listing */
+    size_t missing_count;
+    struct buffer path, last_name;
+    struct buffer deleted; /* encoded names, of which ... */
+    size_t deleted_at;     /* ... these have left */
+};
+size_t zk_listing_bytes(const struct znode *z); /* at most */
+void zk_list_at_once(struct service *sv, const struct zk_connection *c, const struct znode *z,
+                     struct slice path, struct buffer *out);
+struct zk_listing *zk_listing_new(struct service *sv, struct zk_connection *c,
+                                  const struct znode *z, struct slice path);
+/* Adds about so many bytes to c->out. True at the end. It may close the connection. */
+bool zk_listing_go_on(struct service *sv, struct zk_listing *l, size_t bytes);
+void zk_listing_free(struct service *sv, struct zk_listing *l);
+void zk_listings_free(struct service *sv, struct list *listings);
+/* False: the budget did not suffice. */
+bool zk_listings_see(struct service *sv, const struct state_event *event);
+
+/* long_reply.c. All but the first and the last may close the connection. */
+/* Takes the listings, and the reply that is new in c->out. */
+void zk_long_reply_begin(struct service *sv, struct zk_connection *c, struct list *listings);
+/* Moves what is new in c->out behind the reply. */
+void zk_long_reply_defer(struct service *sv, struct zk_connection *c);
+void zk_long_reply_hold(struct service *sv, struct zk_connection *c, size_t bytes);
+void zk_long_reply_go_on(struct service *sv, struct zk_connection *c);
+void zk_long_reply_free(struct service *sv, struct zk_connection *c);
+
+/* levels.c */
+bool zk_has_large_level(const struct service *sv);
 
 /* writes.c */
 bool zk_is_write(int32_t opcode);

@@ -91,7 +91,8 @@ void zk_queue_frames(struct service *sv, struct zk_connection *c, struct slice f
     for (struct reader r = reader_of(frames); r.left > 0 && c->closed == NULL;) {
         struct slice frame = zk_take_bytes(&r);
 
-        if (r.failed || frame.length < ZK_HEADER_BYTES || frame.length > ZK_FRAME_BYTES_MAX) {
+        if (r.failed || frame.length < ZK_HEADER_BYTES || frame.length > ZK_DATA_BYTES_MAX ||
+            (frame.length > ZK_FRAME_BYTES_USUAL && !zk_has_large_level(sv))) {
             (void)add(sv, c, ZK_BAD_FRAME, 0, 0);
             return;
         }
@@ -196,7 +197,8 @@ static enum halt meter(struct service *sv, struct zk_connection *c, struct zk_re
 
 static enum halt may_go_on(struct service *sv, struct zk_connection *c, struct zk_request *r)
 {
-    if (r == NULL || c->uncredited_bytes + c->out.length >= ZK_UNCREDITED_BYTES_WAIT)
+    if (r == NULL || c->long_reply != NULL ||
+        c->uncredited_bytes + c->out.length >= ZK_UNCREDITED_BYTES_WAIT)
         return HALT_QUIET;
     if (!budget_left(&sv->budget))
         return HALT_TURN;
@@ -211,7 +213,8 @@ static enum halt answer_first(struct service *sv, struct zk_connection *c)
     if (r == NULL || r->kind == ZK_WRITES || c->is_opening)
         return HALT_QUIET;
     if (r->kind == ZK_BAD_FRAME) {
-        zk_connection_finish(sv, c, "a frame is cut off, or larger than 1048575 bytes");
+        zk_connection_finish(sv, c,
+                             "a frame is cut off, or too large; 1 MiB needs feature level 5");
         return HALT_QUIET;
     }
     if ((halt = may_go_on(sv, c, r)) != GOES_ON)
@@ -287,6 +290,10 @@ void zk_queue_advance(struct service *sv, struct zk_connection *c)
     if (!c->relay->begun)
         return;
     c->has_had_turn = false;
+    if (c->long_reply != NULL && c->relay->unsent_bytes >= ZK_UNSENT_BYTES_WAIT)
+        reads = HALT_WAITS;
+    else if (c->long_reply != NULL)
+        zk_long_reply_go_on(sv, c);
     while (reads == GOES_ON && c->closed == NULL)
         reads = answer_first(sv, c);
     while (writes == GOES_ON && c->closed == NULL)

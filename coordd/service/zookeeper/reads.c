@@ -18,7 +18,9 @@ struct reading {
     struct service *sv;
     struct zk_connection *c;
     struct buffer *out;
-    size_t begin; /* of the reply in `out` */
+    size_t begin;         /* of the reply in `out` */
+    struct list listings; /* that fill its gaps later, ... */
+    size_t listed_bytes;  /* ... with so much */
     uint64_t work_before;
     uint8_t watch;
     char room[ZK_PATH_BYTES];
@@ -26,9 +28,20 @@ struct reading {
     const struct znode *z;
 };
 
+/* A read that a write has passed is built in the middle of an entry. */
+static bool may_be_long(const struct reading *r)
+{
+    return r->out == &r->c->out;
+}
+
+static bool is_long(const struct reading *r)
+{
+    return !list_empty(&r->listings) || r->out->length - r->begin > ZK_WHOLE_BYTES_MAX;
+}
+
 static bool is_too_large(const struct reading *r)
 {
-    return r->out->length - r->begin > ZK_LENGTH_BYTES + ZK_REPLY_BYTES_MAX;
+    return r->out->length - r->begin > ZK_BUILT_BYTES_MAX || r->listed_bytes > ZK_REPLY_BYTES_MAX;
 }
 
 static bool takes_too_long(const struct reading *r)
@@ -135,42 +148,25 @@ static const struct acl *next_list_below(const struct reading *r, const struct a
     return list;
 }
 
-/* Only a list of its own hides a child of a readable node. Lists and children have the same order,
- * so *list moves along. */
-static bool is_listed(const struct reading *r, struct slice name, const struct acl **list)
-{
-    for (; *list != NULL; *list = next_list_below(r, *list)) {
-        struct slice path = (*list)->path;
-        size_t skipped = r->path.length + 1;
-        int order = path_compare(slice_of(path.data + skipped, path.length - skipped), name);
-
-        budget_spend(&r->sv->budget, WORK_LOOK);
-        if (order >= 0)
-            return order > 0 || zk_lists_allow(r->sv, r->c, path);
-    }
-    return true;
-}
-
 static enum zk_error get_children(struct reading *r, const struct zk_op *op)
 {
     enum zk_error e = find(r, op->path, ZK_READ);
-    const struct znode *child = NULL;
-    size_t count_at = r->out->length;
-    int32_t count = 0;
 
     if (e != ZK_OK)
         return e;
-    const struct acl *list = next_list_below(r, NULL);
+    size_t bytes = zk_listing_bytes(r->z);
 
-    zk_put_int(r->out, 0);
-    while ((child = zk_next_child(r->z, child)) != NULL && !is_too_large(r)) {
-        budget_spend(&r->sv->budget, WORK_LOOK);
-        if (is_listed(r, zk_name_of(child), &list)) {
-            zk_put_bytes(r->out, zk_name_of(child));
-            count++;
-        }
+    if (bytes <= (may_be_long(r) ? ZK_LISTED_BYTES_MAX : ZK_WHOLE_BYTES_MAX)) {
+        zk_list_at_once(r->sv, r->c, r->z, r->path, r->out);
+    } else {
+        struct zk_listing *l = zk_listing_new(r->sv, r->c, r->z, r->path);
+
+        zk_put_int(r->out, (int32_t)l->count);
+        l->at = r->out->length;
+        list_append(&r->listings, &l->place);
+        r->listed_bytes += l->bytes;
+        budget_spend(&r->sv->budget, WORK_SEND);
     }
-    zk_set_int(r->out, count_at, count);
     if (op->opcode == ZK_OP_GET_CHILDREN2)
         put_stat(r);
     return promise_watch(r, op, ZK_WATCH_CHILDREN, e);
@@ -367,21 +363,32 @@ size_t zk_read_into(struct service *sv, struct zk_connection *c, struct zk_reque
     r.begin = zk_begin_reply(out, q->xid, zxid, ZK_OK);
     r.work_before = sv->budget.work;
     r.watch = 0;
+    r.listed_bytes = 0;
+    list_init(&r.listings);
     e = dispatch(&r, q);
     if (is_too_large(&r)) {
-        zk_warn(sv, c, "the limit is 4 MiB for a reply");
+        zk_warn(sv, c, "the limit is 32 MiB for a reply, and 1 GiB for its large listings");
         e = ZK_MARSHALLING_ERROR;
         r.watch = 0;
     }
     q->watch = r.watch;
     sv->activity.reads += q->opcode != ZK_OP_PING;
     built_bytes = out->length - r.begin;
+    if (is_long(&r) && !may_be_long(&r)) {
+        zk_listings_free(sv, &r.listings);
+        return SIZE_MAX;
+    }
     if (e != ZK_OK) {
+        zk_listings_free(sv, &r.listings);
         budget_spend(&sv->budget, built_bytes / WORK_BYTES);
         discard_from(out, r.begin);
         (void)zk_begin_reply(out, q->xid, zxid, e);
     }
     zk_end_frame(out, r.begin);
+    if (is_long(&r)) {
+        zk_set_int(out, r.begin, (int32_t)(built_bytes + r.listed_bytes - ZK_LENGTH_BYTES));
+        zk_long_reply_begin(sv, c, &r.listings);
+    }
     return built_bytes;
 }
 
@@ -417,7 +424,7 @@ size_t zk_read_estimate(const struct service *sv, const struct zk_connection *c,
     char room[ZK_PATH_BYTES];
     struct slice path;
     struct zk_stat stat = {0};
-    const struct znode *z;
+    const struct znode *z = NULL;
 
     /* A passed read counts for the quota only when it is delivered, after the next was judged. */
     if (zk_watches_have_quota(sv, c) && asks_for_watch(q))
@@ -434,7 +441,7 @@ size_t zk_read_estimate(const struct service *sv, const struct zk_connection *c,
     if (q->opcode == ZK_OP_GET_DATA)
         return SMALL_BYTES + stat.data_bytes + c->largest_bytes;
     return SMALL_BYTES + (size_t)stat.children_count * (ZK_LENGTH_BYTES + LIMIT_COMPONENT_BYTES) +
-           c->ordered_bytes;
+           (z != NULL ? zk_names_bytes_of(z) : 0) + c->ordered_bytes;
 }
 
 /* ---- at the head of the queue ---- */

@@ -124,6 +124,27 @@ static bool lists_refuse(struct service *sv, const struct zk_relay *relay)
     return true;
 }
 
+/* Most streams are like the one before them. */
+static uint64_t view_of(const struct service *sv, const struct zk_relay *relay)
+{
+    if (relay->place.previous != &sv->zookeeper->relays) {
+        const struct zk_relay *before = container_of(relay->place.previous, struct zk_relay, place);
+
+        if (before->view_revision == state_revision(sv->state) && before->used == relay->used &&
+            slice_equal(before->root, relay->root))
+            return before->view;
+    }
+    return acl_hash_readable(sv->state, relay->stream->principal, relay->root);
+}
+
+bool zk_relay_keeps_view(const struct service *sv, struct zk_relay *relay)
+{
+    if (relay->view_revision != state_revision(sv->state) && relay->view != view_of(sv, relay))
+        return false;
+    relay->view_revision = state_revision(sv->state);
+    return true;
+}
+
 /* False: the stream has ended. */
 static bool begin(struct service *sv, struct zk_relay *relay)
 {
@@ -145,6 +166,8 @@ static bool begin(struct service *sv, struct zk_relay *relay)
     if (s->closing)
         return false;
     relay->begun = true;
+    relay->view = view_of(sv, relay);
+    relay->view_revision = state_revision(sv->state);
     status_tell_members(sv, s);
     for (struct avl_node *at = avl_first(&relay->connections); at != NULL; at = avl_next(at))
         zk_connection_wake(sv, container_of(at, struct zk_connection, by_number));
@@ -230,7 +253,7 @@ static void take_item(struct service *sv, struct zk_connection *c,
     c->uncredited_bytes -= item->credit < c->uncredited_bytes ? item->credit : c->uncredited_bytes;
     if (item->close)
         zk_connection_drop(sv, c);
-    else if (c->requests_count > 0)
+    else if (c->requests_count > 0 || c->long_reply != NULL)
         zk_connection_wake(sv, c);
 }
 
@@ -284,6 +307,8 @@ static size_t item_frames_length(const struct zk_connection *c)
 {
     struct reader r = reader_of(buffer_slice(&c->out));
 
+    if (c->piece_bytes > 0)
+        return c->piece_bytes;
     if (c->out.length <= ITEM_BYTES)
         return c->out.length;
     while (c->out.length - r.left < ITEM_BYTES)

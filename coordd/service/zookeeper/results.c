@@ -32,12 +32,15 @@ void zookeeper_before_write(void *service, const Coord__V1__ZooKeeperWrite *writ
             return;
         if (r->kind == ZK_WRITES)
             continue;
-        if (zk->prepared_bytes > ZK_PREPARED_BYTES_MAX &&
-            zk_read_estimate(sv, c, r) > r->passed_bytes) {
+        bool fits = zk->prepared_bytes <= ZK_PREPARED_BYTES_MAX ||
+                    zk_read_estimate(sv, c, r) <= r->passed_bytes;
+        size_t bytes = fits ? zk_read_into(sv, c, r, &r->prepared) : SIZE_MAX;
+
+        if (bytes == SIZE_MAX) {
             zk_connection_close(sv, c, "the replies to reads among writes are too large");
             return;
         }
-        zk->prepared_bytes += zk_read_into(sv, c, r, &r->prepared);
+        zk->prepared_bytes += bytes;
     }
 }
 
@@ -73,9 +76,11 @@ static void answer_write(struct service *sv, struct zk_connection *c,
         zk_connection_wake(sv, c);
 }
 
-/* Connections have been judged by the old access lists, and their watches may be on a lost tree. */
-static bool end_relays(struct service *sv, struct slice path, const char *why)
+/* When nodes appear or vanish without events, clients must reconnect and restore their watches.
+ * Rights to write need no such step, because each write is judged by itself. */
+static bool end_relays(struct service *sv, const struct state_event *event, const char *why)
 {
+    struct slice path = event->path;
     struct zookeeper *zk = sv->zookeeper;
     struct zk_delivery *d = &zk->delivery;
 
@@ -85,7 +90,8 @@ static bool end_relays(struct service *sv, struct slice path, const char *why)
         if (!budget_take(&sv->budget, WORK_LOOK))
             return false;
         d->relay = d->relay->next;
-        if (relay->begun && (path_within(path, relay->root) || path_within(relay->root, path)))
+        if (relay->begun && (path_within(path, relay->root) || path_within(relay->root, path)) &&
+            (event->kind != STATE_EVENT_ACL || !zk_relay_keeps_view(sv, relay)))
             streams_end(sv, relay->stream, STREAM_STATUS_UNAVAILABLE, why);
     }
     d->relay = NULL;
@@ -95,19 +101,19 @@ static bool end_relays(struct service *sv, struct slice path, const char *why)
 static bool tell_event(struct service *sv, const struct state_event *event)
 {
     if (event->kind == STATE_EVENT_ACL)
-        return end_relays(sv, event->path, "an access list of the tree has changed");
+        return end_relays(sv, event, "an access list has changed what the relay may read");
     if (event->zookeeper.node == NULL)
         return true;
     if (event->kind == STATE_EVENT_DELETED && event->zookeeper.parent == NULL)
-        return end_relays(sv, event->path, "the tree was deleted");
-    return zk_watches_tell(sv, event);
+        return end_relays(sv, event, "the tree was deleted");
+    return zk_listings_see(sv, event) && zk_watches_tell(sv, event);
 }
 
 static bool tell_events_until(struct service *sv, uint32_t end)
 {
     struct zk_delivery *d = &sv->zookeeper->delivery;
 
-    for (; d->event < end; d->event++) {
+    for (; d->event < end; d->event++, d->listing = 0) {
         if (!tell_event(sv, &sv->delivery.said->events[d->event]))
             return false;
     }

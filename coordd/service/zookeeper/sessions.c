@@ -19,6 +19,14 @@ bool zk_session_renew(struct service *sv, const struct zk_connection *c)
     return renewals_renew(sv, l) == COORD__V1__STATUS__OK;
 }
 
+/* Java's client pauses for up to 2 s before it reconnects. */
+uint32_t zookeeper_return_ms(uint32_t timeout_ms)
+{
+    enum { RETURN_MS_MIN = 4000 };
+
+    return timeout_ms > RETURN_MS_MIN ? timeout_ms : RETURN_MS_MIN;
+}
+
 void zookeeper_session_lost(struct service *sv, uint64_t session)
 {
     struct zk_connection *c = sv->zookeeper == NULL ? NULL : zk_connection_of_session(sv, session);
@@ -231,7 +239,7 @@ void zk_answer_auth(struct service *sv, struct zk_connection *c, const struct zk
     CHECK(m != NULL); /* it was packed here */
     const Coord__V1__ZooKeeperSasl *sasl = m->sasl;
     enum zk_error e = m->failed ? ZK_AUTH_FAILED : ZK_OK;
-    if (sasl != NULL && status_members(sv)->level < LEVEL_TRANSIENT)
+    if (sasl != NULL && !zk_has_large_level(sv))
         why = "SASL needs feature level 5; see `coordctl level`";
     else if (sasl != NULL)
         e = (enum zk_error)sasl->error;

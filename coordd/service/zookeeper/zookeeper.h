@@ -22,6 +22,13 @@ void zookeeper_session_opened(struct service *sv, struct client_stream *s, struc
 void zookeeper_stream_ended(struct service *sv, struct client_stream *s);
 size_t zookeeper_watches_count(const struct client_stream *s);
 
+/* ---- a native client's command ---- */
+
+/* Whether it has what only feature level 5 allows. */
+bool zookeeper_import_is_large(const Coord__V1__ZooKeeperImport *import);
+/* Gives a Delete or an import the limits of trees, if it needs them. */
+void zookeeper_stamp(const struct service *sv, Coord__V1__Command *command);
+
 /* ---- an entry ---- */
 
 /* For state_output.zookeeper.before_write. */
@@ -31,6 +38,11 @@ bool zookeeper_deliver(struct service *sv);
 void zookeeper_audit_write(struct service *sv, const struct state_audit *applied);
 /* It has ended, or is being ended by force. */
 void zookeeper_session_lost(struct service *sv, uint64_t session);
+
+/* ---- a new leader ---- */
+
+/* How long it waits for the client of such a session, whatever was handed over. */
+uint32_t zookeeper_return_ms(uint32_t timeout_ms);
 
 /* ---- a step ---- */
 

@@ -28,7 +28,7 @@ static bool let_in(struct step *step, struct lock *lock, bool *content_changed)
 
 static void tell(struct step *step, const struct node *node, bool resigned, bool elected)
 {
-    char buffer[STATE_PATH_BYTES_HARD + 1];
+    char buffer[LIMIT_PATH_BYTES + 1];
     struct slice path = node_path(node, buffer);
     bool held = node->lock != NULL && node->lock->holders_count > 0;
     if (resigned || elected)

@@ -242,11 +242,11 @@ static enum err check_condition(const Coord__V1__Condition *condition, const str
 /* Judged with its suffix: "/queue/" will do, for a name that is nothing else. */
 static enum err check_sequential(const char *path, const struct checking *k)
 {
-    char name[STATE_PATH_BYTES_HARD + COMMAND_SUFFIX_BYTES];
+    char name[LIMIT_PATH_BYTES + COMMAND_SUFFIX_BYTES];
     struct slice given = slice_of_string(path);
     if (given.length == 0)
         return no(k, ERR_INVALID, "path: empty");
-    if (given.length > STATE_PATH_BYTES_HARD)
+    if (given.length > LIMIT_PATH_BYTES)
         return no(k, ERR_TOO_LARGE, "path: too long");
     memcpy(name, given.data, given.length);
     memset(name + given.length, '0', COMMAND_SUFFIX_BYTES);
@@ -274,7 +274,7 @@ static enum err check_put(const Coord__V1__Put *c, const struct checking *k)
 
 static enum err check_delete(const Coord__V1__Delete *c, const struct checking *k)
 {
-    enum err e = check_path(c->path, k);
+    enum err e = path_check(slice_of_string(c->path), zk_limits_of(k->command), &k->refusal->why);
     if (e != ERR_OK)
         return e;
     if (path_is_root(slice_of_string(c->path)))

@@ -40,4 +40,8 @@ void znode_write(struct step *step, struct node *node, ProtobufCBinaryData data,
                  struct znode_fields fields);
 void znode_delete(struct step *step, struct node *node, struct slice path);
 
+MUST_USE enum err zk_path_join_within(const struct limits *limits, struct slice root,
+                                      struct slice path, char room[ZK_PATH_BYTES],
+                                      struct slice *ret);
+
 #endif

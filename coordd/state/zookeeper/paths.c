@@ -4,11 +4,34 @@
 #include "coordd/state/zookeeper/inner.h"
 #include "libcoord/base/utf8.h"
 
-const char zk_path_limits[] = "the limit is 255 bytes for a name, and 1024 bytes and 64 levels for "
-                              "a path with the tree's root";
+const struct limits limits_of_trees = {.content_bytes = ZK_DATA_BYTES_MAX,
+                                       .path_bytes = STATE_PATH_BYTES_HARD,
+                                       .component_bytes = STATE_PATH_BYTES_HARD,
+                                       .path_levels = ZK_PATH_LEVELS_MAX};
+
+const char zk_path_limits[] = "a path has up to 16000 bytes and 256 levels; below feature level 5, "
+                              "1024 and 64, and a name 255";
+
+const struct limits *zk_limits_of(const Coord__V1__Command *c)
+{
+    return c->level >= ZK_LARGE_LEVEL ? &limits_of_trees : &limits_hard;
+}
+
+bool zk_path_is_long(const struct state *s, struct slice path)
+{
+    const char *why;
+    return zk_any(s) && path_check(path, &limits_hard, &why) == ERR_TOO_LARGE &&
+           path_check(path, &limits_of_trees, &why) == ERR_OK && zk_covers(s, path);
+}
 
 enum err zk_path_join(struct slice root, struct slice path, char room[ZK_PATH_BYTES],
                       struct slice *ret)
+{
+    return zk_path_join_within(&limits_of_trees, root, path, room, ret);
+}
+
+enum err zk_path_join_within(const struct limits *limits, struct slice root, struct slice path,
+                             char room[ZK_PATH_BYTES], struct slice *ret)
 {
     const char *why;
     if (path.length == 0 || path.data[0] != '/')
@@ -19,7 +42,7 @@ enum err zk_path_join(struct slice root, struct slice path, char room[ZK_PATH_BY
     memcpy(room, root.data, root.length);
     memcpy(room + root.length, path.data, length - root.length);
     room[length] = '\0';
-    enum err e = path_check(slice_of(room, length), &limits_hard, &why);
+    enum err e = path_check(slice_of(room, length), limits, &why);
     if (e == ERR_OK)
         *ret = slice_of(room, length);
     return e;

@@ -77,6 +77,17 @@ uint64_t zk_descendants_of(const struct znode *z)
     return z->descendants_count;
 }
 
+uint64_t zk_names_bytes_of(const struct znode *z)
+{
+    return z->names_bytes;
+}
+
+const struct znode *zk_child_above(const struct znode *z, struct slice name)
+{
+    const struct node *child = node_child_above(z->node, name);
+    return child == NULL ? NULL : child->znode;
+}
+
 const struct znode *zk_next_child(const struct znode *z, const struct znode *previous)
 {
     const struct avl_node *next =

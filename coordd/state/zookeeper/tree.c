@@ -42,8 +42,8 @@ static enum err judge_room(struct step *step, const char *path, struct slice res
     char room[ZK_PATH_BYTES];
     struct slice deepest, component;
     uint64_t missing = 0;
-    if (zk_path_join(slice_of_string(path), slice_of_string(deepest_built_in), room, &deepest) !=
-        ERR_OK)
+    if (zk_path_join_within(&limits_hard, slice_of_string(path), slice_of_string(deepest_built_in),
+                            room, &deepest) != ERR_OK)
         return step_refuse(step, ERR_TOO_LARGE, "path: leaves no room for /zookeeper/config");
     while (path_next(&rest, &component))
         missing++;
@@ -114,7 +114,7 @@ static void touch_init(struct touching *t, const Coord__V1__ZooKeeperInit *c)
 
 static enum err refuse_node(struct step *step, enum err e, const char *path, const char *why)
 {
-    char text[ZK_PATH_BYTES + 100];
+    char text[LIMIT_PATH_BYTES + 101];
     (void)snprintf(text, sizeof text, "%s: %s", path, why);
     return step_refuse(step, e, step_keep_text(step, slice_of_string(text)));
 }
@@ -132,7 +132,8 @@ static enum err import_node(struct step *step, struct slice root, const Coord__V
     struct state *s = step->state;
     char room[ZK_PATH_BYTES];
     struct slice path;
-    enum err e = zk_path_join(root, slice_of_string(c->path), room, &path);
+    enum err e = zk_path_join_within(zk_limits_of(step->command), root, slice_of_string(c->path),
+                                     room, &path);
     if (e == ERR_TOO_LARGE)
         return refuse_node(step, e, c->path, "the path or a name in it is too long");
     if (e != ERR_OK)
@@ -220,6 +221,7 @@ static enum err command_import(struct step *step, const Coord__V1__ZooKeeperImpo
 static enum err check_import(const Coord__V1__ZooKeeperImport *c, const struct checking *k)
 {
     size_t bytes = 0;
+    bool is_large = k->command->level >= ZK_LARGE_LEVEL;
     _Static_assert(IMPORT_NODES_MAX == 1000 && IMPORT_BYTES_MAX == 2 << 20, "named in a message");
     for (size_t i = 0; i < c->n_nodes; i++) {
         const Coord__V1__ZooKeeperNode *node = c->nodes[i];
@@ -229,9 +231,12 @@ static enum err check_import(const Coord__V1__ZooKeeperImport *c, const struct c
             if (has_unknown(&node->acl[j]->base))
                 return no(k, ERR_UNSUPPORTED, "acl: has an unknown field");
         }
-        if (node->data.len > STATE_CONTENT_BYTES_HARD)
-            return no(k, ERR_TOO_LARGE, "data: the limit is 1 MiB for a node");
-        bytes += node->data.len;
+        if (node->data.len > zk_limits_of(k->command)->content_bytes)
+            return no(k, ERR_TOO_LARGE,
+                      is_large ? "data: the limit is 3 MiB for a node"
+                               : "data: the limit is 1 MiB for a node");
+        if (!is_large || i + 1 < c->n_nodes) /* the last may be larger than all */
+            bytes += node->data.len;
     }
     if (c->n_nodes > IMPORT_NODES_MAX || bytes > IMPORT_BYTES_MAX)
         return no(k, ERR_TOO_LARGE, "nodes: the limit is 1000 with 2 MiB of data in one request");

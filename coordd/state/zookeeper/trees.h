@@ -12,6 +12,7 @@
 #include "libcoord/base/avl.h"
 
 struct arena;
+struct limits;
 struct node;
 
 struct zk_trees {
@@ -42,6 +43,8 @@ struct znode {
     struct znode_fields fields;
     /* In memory only. */
     uint64_t descendants_count;
+    uint64_t names_bytes; /* of its children */
+    uint32_t path_bytes;
     uint64_t serial; /* not 0: it is in `reapable` */
     struct avl_node by_serial;
 };
@@ -73,6 +76,8 @@ const char *zk_check_all(const struct state *s);
 
 /* ---- others ---- */
 
+/* By the level that the leader gave the command. */
+const struct limits *zk_limits_of(const Coord__V1__Command *c);
 /* Events and the undo log borrow ACLs, so these outlive their last node until the next batch. */
 void zk_free_unused_acls(struct state *s);
 Coord__V1__ZooKeeperStat *znode_describe(const struct znode *z, struct arena *arena);

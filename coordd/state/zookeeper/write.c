@@ -36,7 +36,8 @@ struct place {
 
 static enum err locate(const struct writing *w, struct slice path, struct place *p)
 {
-    enum err e = zk_path_join(w->root, path, p->room, &p->path);
+    enum err e =
+        zk_path_join_within(zk_limits_of(w->step->command), w->root, path, p->room, &p->path);
     if (e == ERR_TOO_LARGE)
         w->step->why = zk_path_limits;
     p->node = e == ERR_OK ? node_find(w->step->state, p->path) : NULL;
@@ -327,18 +328,18 @@ static enum err command_write(struct step *step, const Coord__V1__ZooKeeperWrite
     return result->error == ZK_OK ? ERR_OK : ERR_INVALID; /* only the audit log looks at it */
 }
 
-static bool is_well_formed(const Coord__V1__ZooKeeperPart *c)
+static bool is_well_formed(const Coord__V1__ZooKeeperPart *c, const struct limits *limits)
 {
     bool fails = (uint32_t)c->kind > COORD__V1__ZOO_KEEPER_PART__KIND__SET_ACL;
     return !has_unknown(&c->base) && fails == (c->error != 0) &&
-           c->data.len <= STATE_CONTENT_BYTES_HARD && c->ttl_ms <= ZK_TTL_MS_MAX &&
+           c->data.len <= limits->content_bytes && c->ttl_ms <= ZK_TTL_MS_MAX &&
            (c->ephemeral != 0) + (c->container != 0) + (c->ttl_ms != 0) <= 1;
 }
 
 static enum err check_write(const Coord__V1__ZooKeeperWrite *c, const struct checking *k)
 {
     for (size_t i = 0; i < c->n_parts; i++) {
-        if (!is_well_formed(c->parts[i]))
+        if (!is_well_formed(c->parts[i], zk_limits_of(k->command)))
             return no(k, ERR_INVALID, "parts: one is malformed");
     }
     return check_path(c->root, k);

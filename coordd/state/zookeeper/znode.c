@@ -46,6 +46,8 @@ static void count(struct state *s, struct node *node, int by)
         s->zookeeper.ephemerals_count += (uint64_t)by;
         node->ephemeral->owner->znodes_weight += (uint64_t)by * weight_of(node);
     }
+    if (node->parent->znode != NULL)
+        node->parent->znode->names_bytes += (uint64_t)by * node->name_length;
     for (struct node *above = node->parent; above->znode != NULL; above = above->parent)
         above->znode->descendants_count += (uint64_t)by;
     set_listed(&s->zookeeper, node->znode, by > 0 && is_reapable(&node->znode->fields));
@@ -56,6 +58,8 @@ static struct znode *attach(struct state *s, struct node *node, const struct zno
     struct znode *z = check_calloc(1, sizeof *z);
     record_init(&z->record, RECORD_ZNODE);
     z->node = node;
+    for (const struct node *n = node; n->parent != NULL; n = n->parent)
+        z->path_bytes += 1u + n->name_length;
     z->fields = *fields;
     zk_acl_hold(fields->acl);
     node->znode = z;
@@ -151,7 +155,7 @@ struct state_event_acls znode_acls(const struct node *node)
 {
     const struct znode *parent = node->parent->znode;
     return (struct state_event_acls){node->znode->fields.acl,
-                                     parent == NULL ? NULL : parent->fields.acl};
+                                     parent == NULL ? NULL : parent->fields.acl, node->instance};
 }
 
 uint64_t znode_quota_bytes(const struct node *node)
@@ -172,10 +176,12 @@ void znode_put_value(const struct znode *z, struct buffer *value)
     buffer_put(value, z->fields.acl->bytes, z->fields.acl->length);
 }
 
-/* The ACL counts for each node that shares it, as it does in a checkpoint. */
+/* The ACL counts for each node that shares it, as it does in a checkpoint. So does a long path,
+ * which is the key of up to three records. */
 uint64_t znode_bytes(const struct znode *z)
 {
-    return sizeof *z + z->fields.acl->length;
+    return sizeof *z + z->fields.acl->length +
+           (z->path_bytes > LIMIT_PATH_BYTES ? 3 * z->path_bytes : 0);
 }
 
 struct record *znode_load(struct state *s, struct node *node, struct slice value)
@@ -195,9 +201,20 @@ struct record *znode_load(struct state *s, struct node *node, struct slice value
 
 /* ---- invariants ---- */
 
+static bool is_too_long_outside(const struct node *node)
+{
+    size_t bytes = 0, levels = 0;
+    for (const struct node *n = node; n->parent != NULL; n = n->parent, levels++)
+        bytes += 1u + n->name_length;
+    return node->name_length > LIMIT_COMPONENT_BYTES || bytes > LIMIT_PATH_BYTES ||
+           levels > LIMIT_PATH_LEVELS;
+}
+
 static const char *check_place(const struct node *node)
 {
     bool below_tree = node->parent != NULL && node->parent->znode != NULL;
+    if (!below_tree && is_too_long_outside(node))
+        return "zookeeper: a long path outside the trees";
     if (node->znode == NULL) {
         if (node->ephemeral != NULL && node->ephemeral->owner->zookeeper)
             return "zookeeper: a session owns a node outside the trees";
@@ -212,7 +229,7 @@ static const char *check_znode(const struct node *node)
 {
     const struct znode *z = node->znode;
     uint8_t flags = z->fields.flags;
-    uint64_t descendants = 0;
+    uint64_t descendants = 0, names_bytes = 0;
     if (flags >= 2 * ZNODE_CONTAINER || (flags & (ZNODE_ROOT | ZNODE_IMPORTING)) == ZNODE_IMPORTING)
         return "zookeeper: flags";
     if ((flags & ZNODE_NULL_DATA) != 0 && node->content != NULL)
@@ -223,7 +240,10 @@ static const char *check_znode(const struct node *node)
     for (const struct avl_node *a = avl_first(&node->children); a != NULL; a = avl_next(a)) {
         const struct znode *child = container_of(a, struct node, sibling)->znode;
         descendants += child == NULL ? 0 : 1 + child->descendants_count;
+        names_bytes += container_of(a, struct node, sibling)->name_length;
     }
+    if (z->names_bytes != names_bytes)
+        return "zookeeper: the bytes of the children's names";
     return z->node == node && z->descendants_count == descendants ? NULL : "zookeeper: descendants";
 }
 

@@ -30,8 +30,13 @@ enum zk_error {
 enum {
     /* Of a session's nodes, which all go in one step; beyond it SYSTEMERROR. */
     ZK_EPHEMERALS_WEIGHT_MAX = 4 * 1024 * 1024,
-    ZK_ACL_ENTRIES_MAX = 256,     /* of a node; beyond it INVALIDACL */
-    ZK_ACL_BYTES_MAX = 64 * 1024, /* of its schemes and ids together; likewise */
+    ZK_ACL_ENTRIES_MAX = 256,       /* of a node; beyond it INVALIDACL */
+    ZK_ACL_BYTES_MAX = 64 * 1024,   /* of its schemes and ids together; likewise */
+    ZK_FRAME_BYTES_USUAL = 1048575, /* ZooKeeper's default limit for a request */
+    /* Below this feature level, a tree has the limits of the cell, and no `sasl` ACL. */
+    ZK_LARGE_LEVEL = 5,
+    ZK_DATA_BYTES_MAX = 3 * 1024 * 1024, /* of a node or a request; it must fit into a message */
+    ZK_PATH_LEVELS_MAX = 256,
     ZK_PATH_BYTES = STATE_PATH_BYTES_HARD + 1,
 };
 #define ZK_TTL_MS_MAX ((INT64_C(1) << 40) - 1)
@@ -42,6 +47,8 @@ enum {
  * it. */
 MUST_USE enum err zk_path_join(struct slice root, struct slice path, char room[ZK_PATH_BYTES],
                                struct slice *ret);
+/* Whether the path is valid only because it lies in a tree. */
+bool zk_path_is_long(const struct state *s, struct slice path);
 /* For the log, because the protocol has no text for ERR_TOO_LARGE. */
 extern const char zk_path_limits[];
 /* The client's path of one at or below the root. */
@@ -104,6 +111,8 @@ struct slice zk_data_of(const struct znode *z); /* `data` is NULL for null data 
 struct slice zk_name_of(const struct znode *z);
 struct slice zk_path_of(const struct znode *z, char room[ZK_PATH_BYTES]);
 uint64_t zk_descendants_of(const struct znode *z);
+uint64_t zk_names_bytes_of(const struct znode *z);                            /* of its children */
+const struct znode *zk_child_above(const struct znode *z, struct slice name); /* or NULL */
 /* These two return the one behind `previous`, or with NULL the first. */
 const struct znode *zk_next_child(const struct znode *z, const struct znode *previous);
 const struct znode *zk_next_ephemeral(const struct state *s, uint64_t session,

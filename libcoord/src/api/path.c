@@ -11,6 +11,7 @@
 #include "libcoord/src/inner.h"
 
 enum { PATH_BYTES_MAX = 1024, COMPONENT_BYTES_MAX = 255, LEVELS_MAX = 64 };
+enum { TREE_PATH_BYTES_MAX = 16000 };
 
 static const char *component_wrong(const char *at, size_t length)
 {
@@ -53,6 +54,19 @@ static const char *path_wrong(const char *path)
     return NULL;
 }
 
+/* Paths in a ZooKeeper tree may be longer. A client that walks one must be able to name them. */
+void path_note_listed(struct coord_client *client, const char *path)
+{
+    if (path_wrong(path) != NULL)
+        atomic_store(&client->has_listed_long_path, true);
+}
+
+static bool is_for_the_cell(const struct coord_client *client, const char *path)
+{
+    return path[0] == '/' && atomic_load(&client->has_listed_long_path) &&
+           strlen(path) <= TREE_PATH_BYTES_MAX && is_utf8(path);
+}
+
 coord_error path_take(const struct coord_client *client, const char *name, const char *path,
                       char **ret)
 {
@@ -74,7 +88,7 @@ coord_error path_take(const struct coord_client *client, const char *name, const
         path = cell[length] == '\0' ? "/" : cell + length;
     }
     const char *wrong = path_wrong(path);
-    if (wrong != NULL)
+    if (wrong != NULL && !is_for_the_cell(client, path))
         return fail(COORD_ERR_INVALID, "%s: %s", name, wrong);
     *ret = check_strdup(path);
     return COORD_OK;

@@ -294,7 +294,8 @@ struct coord_client {
     char undiscovered[DETAIL_BYTES];      /* why the last round failed */
     unsigned undiscovered_cause;
     char wanted_name[CELL_NAME_BYTES_MAX + 1]; /* constant; "": any cell */
-    bool is_unknown; /* discovery failed, as most servers lack that cell */
+    bool is_unknown;                  /* discovery failed, as most servers lack that cell */
+    atomic_bool has_listed_long_path; /* from then on the cell judges the length of paths */
     /* Constant once client_has_cell, and not to be read before. */
     char cell[2 * CELL_ID_BYTES + 1];
     char cell_name[CELL_NAME_BYTES_MAX + 1];

@@ -19,7 +19,7 @@ static bool take_children(struct call *c, const Coord__V1__Answer *answer)
     all->revision = answer->revision;
     for (size_t i = 0; i < all->count; i++) {
         coord_child *child = &all->entries[i];
-        child->name = name_of(from->children[i]->path);
+        child->name = name_of(c, from->children[i]);
         child->length = from->contents[i].len;
         child->content = check_strndup((const char *)from->contents[i].data, child->length);
         stat_take(&child->stat, from->children[i]);

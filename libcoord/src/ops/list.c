@@ -13,8 +13,11 @@ static char *copy(const char *s)
 
 /* ---- children ---- */
 
-char *name_of(const char *path)
+char *name_of(const struct call *c, const Coord__V1__Stat *child)
 {
+    const char *path = child->path;
+    if (child->zookeeper)
+        path_note_listed(c->client, path);
     const char *slash = strrchr(path, '/');
     return copy(slash != NULL ? slash + 1 : path);
 }
@@ -30,7 +33,7 @@ static bool take_children(struct call *c, const Coord__V1__Answer *answer)
     l->revision = answer->revision;
     l->more = from->more;
     for (size_t i = 0; i < l->count; i++) {
-        l->entries[i].name = name_of(from->children[i]->path);
+        l->entries[i].name = name_of(c, from->children[i]);
         stat_take(&l->entries[i].stat, from->children[i]);
     }
     c->result.listing = l;

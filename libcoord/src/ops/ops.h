@@ -71,7 +71,7 @@ coord_error op_session_close(struct call *c);
 /* list.c */
 call_take take_locks;
 /* The last component; to be freed. */
-char *name_of(const char *path);
+char *name_of(const struct call *c, const Coord__V1__Stat *child);
 
 /* ---- locks (lock.c, acquire.c, release.c) ---- */
 

@@ -122,7 +122,7 @@ class Crowded(contextlib.ExitStack):
         before = [server.said() for server in self.cell.servers]
         began = time.monotonic()
         outcome = Outcome(elections=-event.elections)
-        event.play(self)
+        getattr(self, event.play.__name__)()
         outcome.lost, outcome.jeopardy = self.ask()
         outcome.lost += self.bystander.process.poll() is not None
         outcome.seconds = time.monotonic() - began
@@ -199,9 +199,9 @@ EVENTS = (Event("fill", Crowded.fill), Event("write-list", Crowded.write_and_lis
 
 
 def play(dimension: Dimension, names: list[str], members: int = 5,
-         options: tuple[str, ...] = ()) -> Iterator[tuple[str, Outcome]]:
+         options: tuple[str, ...] = (), kind: type[Crowded] = Crowded) -> Iterator[tuple[str, Outcome]]:
     """Fills a new cell, and plays the named events in the order of EVENTS."""
-    with Crowded(dimension, members, options) as crowded:
+    with kind(dimension, members, options) as crowded:
         for event in EVENTS:
             if event.name == "fill" or event.name in names:
                 yield event.name, crowded.play(event)

@@ -175,6 +175,20 @@ class Client(Wire):
     def delete(self, path: str) -> None:
         self.call(DELETE, sized(path) + number(-1))
 
+    def multi(self, parts: Sequence[tuple[int, bytes]], op: int = MULTI) -> Reply:
+        """The reply is at the first part's header. Raises Refused if that part has failed."""
+        reply = self.call(op, b"".join(struct.pack(">i?i", kind, False, -1) + body for kind, body in parts)
+                          + struct.pack(">i?i", -1, True, -1))
+        if reply.data.startswith(number(-1), reply.at):
+            raise Refused(reply.take("i?ii")[3])
+        return reply
+
+    def fill(self, paths: Sequence[str], flags: int = 0) -> None:
+        """Creates many empty nodes whose paths have one length."""
+        step, rest = min(1000, 900_000 // len(paths[0])), sized(b"") + acl_of(OPEN) + number(flags)
+        for first in range(0, len(paths), step):
+            self.multi([(CREATE, sized(path) + rest) for path in paths[first:first + step]])
+
     def get(self, path: str, watch: bool = False) -> tuple[bytes | None, Stat]:
         reply = self.call(GET, sized(path) + bytes([watch]))
         return reply.buffer(), reply.stat()

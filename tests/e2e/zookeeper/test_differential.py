@@ -44,6 +44,21 @@ def outside_the_folders(port):
     return script.lines()
 
 
+def large(port):
+    """Long and deep paths with watches, and replies of 5 and 12 MB."""
+    script, everybody = transcript.Transcript(port), list(jute.OPEN)
+    session, top = script.open(), "/" + "long" * 2048
+    script.exchange(session, [request(jute.CREATE, top, bytes(1_000_000), everybody, 0), request(ops.ADD_WATCH, top, ops.RECURSIVE)])
+    for path, flags in [(top + "/d" * n, 0) for n in range(1, 100)] + [(top + "/" + "ü" * 3500, jute.SEQUENTIAL | (n < 9)) for n in range(700)]:
+        script.exchange(session, [request(jute.CREATE, path, b"", everybody, flags)])
+    get, listing, deep = request(jute.GET, top, False), request(jute.CHILDREN, top, False), top + "/d" * 99
+    for asked in (request(ops.CHILDREN_STAT, top, False), ops.multi(ops.MULTI_READ, [*[get] * 6, listing, get]),
+                  request(ops.EPHEMERALS, top), request(jute.SET, deep, b"x", 0), request(jute.DELETE, deep, 1)):
+        script.exchange(session, [asked])
+    script.end(session, [])
+    return [f"{line[:80]} {digest([line])}" for line in script.lines()]
+
+
 def with_sasl(port):
     """Two users, a superuser and a stranger, at nodes with valid and invalid `sasl` ids."""
     script = transcript.Transcript(port)
@@ -101,6 +116,7 @@ class Differential(unittest.TestCase):
         reference = self.enterContext(relays.real_zookeeper("forceSync=no"))
         first = cell.SEED
         found = {"root": transcript.difference(outside_the_folders(reference), outside_the_folders(self.port))}
+        found["large"] = transcript.difference(large(reference), large(self.port))
         digests = []
         for seed in range(first, first + SEEDS):
             theirs = transcript.of_seed(reference, seed, REQUESTS)

@@ -130,9 +130,9 @@ class Commands(Case):
 class Refusals(Case):
     def test_the_leaders_log_names_a_limit_that_zookeeper_does_not_have(self):
         client, leader = self.client(), own.servers[0]
-        for path, acl, flags, error, limit in (("/" + "n" * 250, jute.OPEN, jute.SEQUENTIAL, -8, "255 bytes for a name"),
+        for path, acl, flags, error, limit in (("/" + "n" * 15990, jute.OPEN, jute.SEQUENTIAL, -8, "16000 bytes"),
                                                ("/plugin", [(jute.ALL, "key", "hbase")], 0, -114, "schemes world"),
-                                               ("/level" * 200, jute.OPEN, 0, -8, "1024 bytes")):
+                                               ("/level" * 256, jute.OPEN, 0, -8, "256 levels")):
             before = leader.said().count(limit)
 
             def is_logged():  # it logs one a second

@@ -133,9 +133,9 @@ class FromRelay(unittest.TestCase):
         done = self.run_import()
         self.assertEqual((done.returncode, re.findall(r"(/\w+): no right", done.stderr)), (1, ["/masked"]))
 
-        self.source.create("/" + "n" * 250)
+        self.source.create("/" + "n" * 15500)
         self.root = f"/{'r' * 200}" * 4
-        self.assertRegex(self.run_import("--digest-file", str(self.digests)).stderr, "/n{250}: .* longer than 1,024 bytes")
+        self.assertRegex(self.run_import("--digest-file", str(self.digests)).stderr, "/n{15500}: .* longer than 16,000 bytes")
 
     def test_a_change_during_it_leaves_a_tree_that_serves_nobody(self):
         def change_slowly():

@@ -11,7 +11,7 @@
 #include "tools/common/json.h"
 #include "tools/common/walk.h"
 
-enum { TABLE_COLUMNS_MAX = 12, TABLE_CELL_BYTES_MAX = 2048 };
+enum { TABLE_COLUMNS_MAX = 12, TABLE_CELL_BYTES_MAX = 17 * 1024 /* holds any path */ };
 
 /* Rows of cells; every column is as wide as its widest cell. */
 struct table {

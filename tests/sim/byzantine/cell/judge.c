@@ -191,7 +191,7 @@ static bool apply_over(struct cell *c, const struct input *in)
     Coord__V1__ExpireSession lease = COORD__V1__EXPIRE_SESSION__INIT;
     Coord__V1__ExpireKept kept = COORD__V1__EXPIRE_KEPT__INIT;
     Coord__V1__EndLockDelay delay = COORD__V1__END_LOCK_DELAY__INIT;
-    char path[STATE_PATH_BYTES_HARD + 1] = "";
+    char path[LIMIT_PATH_BYTES + 1] = "";
 
     lease.session = kept.session = in->session;
     if (in->kind == INPUT_LEASE_OVER) {
