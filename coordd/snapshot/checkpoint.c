@@ -30,7 +30,7 @@ enum {
     RECORD_BYTES_GUESSED = 32, /* so few changes as fill a step are handed over at once */
     PATIENCE_TURNS = 3,        /* what there was at first, so often over: hand all over */
     RECORD_WORK = 3,           /* see service/budget.h */
-    BYTES_PER_WORK = 512,
+    BYTES_PER_WORK = 128,
     RETRY_MS = 5000,       /* when there was no space */
     LOW_EVERY_MS = 5000,   /* while the disk is full: so that what was deleted gives way */
     LOW_KEEP_SLOTS = 1000, /* in the log, then, with so many */
