@@ -6,6 +6,8 @@
 
 #include "coordd/contract/member.h"
 
+enum { LEVEL_AFTER_MS_DEFAULT = 60 * 60 * 1000 };
+
 /* Of scheduled backups; the replica only repeats it in status answers. */
 struct backup_status {
     uint64_t every_ms; /* 0: no schedule */

@@ -1,10 +1,9 @@
 /* member_level.c - decides when the feature level may rise; see member_policy.h. */
 #include <stdio.h>
 
+#include "coordd/contract/config.h"
 #include "coordd/replica/member_policy.h"
 #include "libcoord/base/units.h"
-
-enum { LEVEL_AFTER_MS_DEFAULT = 60 * 60 * 1000 };
 
 /* Servers that are not known to support the level. */
 static uint32_t below(const struct member_survey *s, uint32_t level)

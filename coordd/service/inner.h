@@ -504,6 +504,9 @@ bool epoch_wait_refuses(struct service *sv, struct client_stream *s);
 uint32_t level_needed(const Coord__V1__Command *command);
 /* Tells the state which rules apply to the command. */
 void level_stamp(const struct service *sv, Coord__V1__Command *command);
+/* The same for a rule that the client asks for in its Write. */
+void level_stamp_write(const struct service *sv, const Coord__V1__Write *write,
+                       Coord__V1__Command *command);
 /* ERR_UNSUPPORTED if the cell is below the level; `why` then says what holds it back. */
 MUST_USE enum err level_check(const struct service *sv, uint32_t level, char *why,
                               size_t why_bytes);

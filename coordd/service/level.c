@@ -33,6 +33,14 @@ void level_stamp(const struct service *sv, Coord__V1__Command *command)
         zookeeper_stamp(sv, command);
 }
 
+void level_stamp_write(const struct service *sv, const Coord__V1__Write *write,
+                       Coord__V1__Command *command)
+{
+    if (write->stops_admissions && command->op_case == COORD__V1__COMMAND__OP_ACQUIRE &&
+        status_members(sv)->level >= LEVEL_TRANSIENT)
+        command->level = LEVEL_TRANSIENT;
+}
+
 /* The first server that is not known to support the level; 0: none. */
 static uint32_t first_below(const struct service *sv, uint32_t level, struct paxos_peer *peer)
 {

@@ -108,14 +108,14 @@ void link_attach(struct service *sv, uint64_t id, uint64_t session, struct slice
 
 /* ---- requests ---- */
 
-static const char *unsupported(const Coord__V1__Command *c)
+static const char *unsupported(const struct service *sv, const Coord__V1__Command *c)
 {
     if (c->op_case == COORD__V1__COMMAND__OP_ZOOKEEPER_INIT ||
         c->op_case == COORD__V1__COMMAND__OP_ZOOKEEPER_IMPORT)
         return "a Byzantine cell does not serve ZooKeeper's protocol";
     /* All servers must answer alike, so these are the words of 0.3.0. The library names the cause.
      */
-    if (level_needed(c) > LEVEL_BOUNDS)
+    if (level_needed(c) > status_members(sv)->level)
         return "op: has an unknown field";
     for (size_t i = 0; c->op_case == COORD__V1__COMMAND__OP_SET_QUOTA && i < c->set_quota->n_limits;
          i++) {
@@ -154,9 +154,9 @@ bool link_write(struct service *sv, uint64_t id, const Coord__V1__SessionRequest
         why = "seq: must be at least 1 in a write";
     } else if (!command_of_write(command, q->write)) {
         why = "write: has no kind";
-    } else if (unsupported(command) != NULL) {
+    } else if (unsupported(sv, command) != NULL) {
         e = ERR_UNSUPPORTED;
-        why = unsupported(command);
+        why = unsupported(sv, command);
     } else {
         e = state_check_command(command, flaw, sizeof flaw);
     }
@@ -165,8 +165,10 @@ bool link_write(struct service *sv, uint64_t id, const Coord__V1__SessionRequest
         why = full;
     }
     sv->activity.writes++;
-    if (e == ERR_OK)
+    if (e == ERR_OK) {
+        level_stamp_write(sv, q->write, command);
         level_stamp(sv, command);
+    }
     if (s != NULL && e == ERR_OK && activity_is_due(&sv->activity))
         activity_sample(sv, s, &command->base, command->op_case);
     if (s != NULL && e != ERR_OK)
@@ -314,6 +316,16 @@ void link_execute_answer(struct service *sv, uint64_t stream, const Coord__V1__A
 void link_execute_status(struct service *sv, uint64_t stream)
 {
     status_answer(sv, streams_find(sv, stream), 0, 0);
+}
+
+bool link_execute_denies_admin(struct service *sv, uint64_t stream, const Coord__V1__Admin *request)
+{
+    struct client_stream *s = streams_find(sv, stream);
+
+    if (access_denies(sv, s, 0, "admin", "/", ACL_NAMED_ADMIN))
+        return true;
+    audit_admin(sv, s->principal, request, 0);
+    return false;
 }
 
 bool link_execute_denies_step_down(struct service *sv, uint64_t stream, uint32_t to)

@@ -17,8 +17,11 @@
 /* The replica, as the service sees it in place of consensus (status.h). */
 struct link_host {
     struct cell_config members;
-    uint32_t linked; /* a mask by place */
-    void *context;   /* borrowed */
+    uint32_t linked;                           /* a mask by place */
+    uint32_t program_levels[CELL_MEMBERS_MAX]; /* by place; 0: no link */
+    uint32_t stored_level;
+    bool holds_level;
+    void *context; /* borrowed */
     void (*view)(void *context, struct replica_view *ret);
     /* The result is borrowed until the next call. */
     Coord__V1__ByzantineStatus *(*status)(void *context);
@@ -69,5 +72,8 @@ void link_execute_answer(struct service *sv, uint64_t stream, const Coord__V1__A
 void link_execute_status(struct service *sv, uint64_t stream);
 /* True: the principal lacks the right to step down, and the request is answered. */
 bool link_execute_denies_step_down(struct service *sv, uint64_t stream, uint32_t to);
+/* The same for an Admin request. */
+bool link_execute_denies_admin(struct service *sv, uint64_t stream,
+                               const Coord__V1__Admin *request);
 
 #endif

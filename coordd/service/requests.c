@@ -180,9 +180,7 @@ void requests_write(struct service *sv, struct client_stream *s, uint64_t seq,
     command.answered_above = m->answered_above;
     command.answered_below = m->answered_below;
     command.principal = s->principal;
-    if (write->stops_admissions && command.op_case == COORD__V1__COMMAND__OP_ACQUIRE &&
-        status_members(sv)->level >= LEVEL_TRANSIENT)
-        command.level = LEVEL_TRANSIENT;
+    level_stamp_write(sv, write, &command);
     gather(sv, s, seq, &command, 0);
 }
 

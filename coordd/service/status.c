@@ -18,12 +18,13 @@ void status_peer(const struct service *sv, uint32_t member, struct paxos_peer *r
             ret->silent_ns += sv->now_ns - ret->as_of_ns;
         return;
     }
-    bool linked = (sv->link_host->linked >> cell_place(status_members(sv), member) & 1) != 0;
+    int place = cell_place(status_members(sv), member);
+    bool linked = (sv->link_host->linked >> place & 1) != 0;
 
     *ret = (struct paxos_peer){.linked = linked,
                                .alive = linked,
                                .ready = linked,
-                               .level = linked ? status_members(sv)->level : 0};
+                               .level = sv->link_host->program_levels[place]};
 }
 
 const char *status_role_text(enum paxos_role role)

@@ -25,12 +25,12 @@ void status_peer(const struct service *sv, uint32_t member, struct paxos_peer *r
 
 static inline uint32_t status_level_stored(const struct service *sv)
 {
-    return sv->link_host != NULL ? sv->link_host->members.level : paxos_level_stored(sv->paxos);
+    return sv->link_host != NULL ? sv->link_host->stored_level : paxos_level_stored(sv->paxos);
 }
 
 static inline bool status_level_on_hold(const struct service *sv)
 {
-    return sv->link_host == NULL && paxos_level_on_hold(sv->paxos);
+    return sv->link_host != NULL ? sv->link_host->holds_level : paxos_level_on_hold(sv->paxos);
 }
 
 /* 0 in the first epoch, so that it is left out of messages. */

@@ -12,7 +12,8 @@ foreach(module links timers)
     coord_test(test_${module} LIBS coord_bft_caller)
 endforeach()
 
-coord_test(test_succession LIBS coord_sim_machines)
-coord_test(test_transfers LIBS coord_sim_machines)
-coord_test(test_overload LIBS coord_sim_machines)
+foreach(module overload succession transfers upgrade)
+    coord_test(test_${module} LIBS coord_sim_machines)
+endforeach()
+
 coord_test(test_slowness LIBS coord_sim_byzantine)

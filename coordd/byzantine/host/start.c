@@ -28,7 +28,6 @@ int start_check_settings(const struct serve_config *s)
         {"firm_ms", s->firm_ms != 0},
         {"heartbeat_ms", s->heartbeat_ms != 0},
         {"trust_clocks", s->distrusts_clocks},
-        {"level_after", s->level_hold || s->level_after_ms != 0},
     };
     if (s->neighbours_count > 0)
         return refuse("--dir: a Byzantine cell needs a process of its own");

@@ -24,6 +24,7 @@ add_library(coord_bft_replica STATIC
     skipping.c
     storing.c
     succession.c
+    upgrade.c
     view.c
 )
 target_link_libraries(coord_bft_replica PUBLIC coord_bft coord_replica PRIVATE coord_flags)

@@ -107,6 +107,8 @@ void agreement_frame(struct bft_replica *r, uint32_t member, struct slice frame)
     } else if (kind == BFT_FRAME_AGREEMENT) {
         agreement_step(
             r, (struct bft_event){.kind = BFT_EVENT_MESSAGE, .member = member, .bytes = body});
+    } else if (kind == BFT_FRAME_LEVEL) {
+        upgrade_take(r, member, body);
     } else if (kind == BFT_FRAME_CATCH_UP) {
         catch_up_frame(r, member, body);
     } else if (kind == BFT_FRAME_INPUTS && !r->lost) {

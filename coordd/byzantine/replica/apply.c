@@ -257,6 +257,7 @@ static void run_client(struct bft_replica *r, const struct input *in, const stru
 
     if (in->principal.length > 0)
         memcpy(m.principal, in->principal.data, in->principal.length);
+    upgrade_adopt(r);
     arena_reset(&r->arena);
     m.request = apply_unpack(r, &coord__v1__session_request__descriptor, in->request);
     if (in->kind == INPUT_MESSAGE) {
@@ -284,6 +285,8 @@ static bool run_input(struct bft_replica *r, const struct body *b, uint32_t inde
         return false;
     if (in.kind <= INPUT_MESSAGE)
         run_client(r, &in, hash, index, body_shortage(b, hash));
+    else if (in.kind == INPUT_LEVEL)
+        state_set_level(r->state, in.level);
     else if (in.kind != INPUT_REPLACE) /* that takes effect behind its block */
         run_over(r, &in);
     return true;

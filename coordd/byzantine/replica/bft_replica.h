@@ -38,6 +38,7 @@ enum bft_frame_kind {
     BFT_FRAME_CATCH_UP = 3,  /* catch_up_codec.h */
     BFT_FRAME_HELLO = 9,     /* hello.c */
     BFT_FRAME_ENDING = 10,   /* as AGREEMENT; its proof is passed on; ending.c */
+    BFT_FRAME_LEVEL = 11,    /* upgrade.c */
 };
 
 struct bft_key {

@@ -101,11 +101,11 @@ static void dispatch(struct bft_replica *r, const struct caller *c, Coord__V1__E
         refuse(r, c, "a Byzantine cell takes writes only in a session");
         break;
     case COORD__V1__EXECUTE_REQUEST__REQUEST_ADMIN:
-        refuse(r, c,
-               m->admin->op_case == COORD__V1__ADMIN__OP_HOLD ||
-                       m->admin->op_case == COORD__V1__ADMIN__OP_RAISE_LEVEL
-                   ? "the feature level of a Byzantine cell is fixed"
-                   : "a Byzantine cell always has five members; one can only get a new key");
+        if (m->admin->op_case == COORD__V1__ADMIN__OP_HOLD ||
+            m->admin->op_case == COORD__V1__ADMIN__OP_RAISE_LEVEL)
+            upgrade_request(r, c->stream, m->admin);
+        else
+            refuse(r, c, "a Byzantine cell always has five members; one can only get a new key");
         break;
     case COORD__V1__EXECUTE_REQUEST__REQUEST_DEATH:
         refuse(r, c, "a Byzantine cell takes no report of a death; the session's lease runs out");

@@ -6,6 +6,7 @@
  *   storing.c    writes, checkpoints and cutting the log
  *   catch_up.h   roots and state transfer, in four files
  *   succession.h key sets, and replacing a machine, in four files
+ *   upgrade.h    the feature level
  *   apply.c      decided blocks become commands
  *   serving.c    the steps of the service, and the timers' inputs
  *   clients.c    what comes in on clients' streams
@@ -19,6 +20,7 @@
 #include "coordd/byzantine/replica/catch_up.h"
 #include "coordd/byzantine/replica/input.h"
 #include "coordd/byzantine/replica/succession.h"
+#include "coordd/byzantine/replica/upgrade.h"
 #include "coordd/replica/engine.h"
 #include "coordd/service/link.h"
 #include "coordd/snapshot/snapshots.h"
@@ -145,6 +147,7 @@ struct bft_replica {
     struct budget checkpoint_budget;
     struct catch_up catch_up;
     struct succession succession;
+    struct upgrade upgrade;
 
     struct link_host host;
     struct service service;
@@ -186,6 +189,8 @@ void storing_release(struct bft_replica *r);
 void storing_remember_block(struct bft_replica *r, uint64_t key, const struct bft_ref *ref);
 /* Joins the next write. Takes a reference of its own; NULL deletes the item. */
 void storing_item(struct bft_replica *r, uint64_t key, struct blob *bytes);
+/* Likewise for the member_record. Takes the reference over. */
+void storing_level(struct bft_replica *r, uint32_t level, struct blob *record);
 void storing_take(struct bft_replica *r, const struct bft_effect *e); /* BFT_EFFECT_STORE_* */
 void storing_cut(struct bft_replica *r, uint64_t floor); /* unless the log begins later */
 void storing_forget_votes(struct bft_replica *r);        /* with their blocks and the evidence */
@@ -213,6 +218,8 @@ void serving_leave(struct bft_replica *r);
 /* In place of serving_leave, with the stream LINK_STREAM open: appends what that was sent. */
 void serving_leave_direct(struct bft_replica *r, struct buffer *reply);
 void serving_forget(struct bft_replica *r, uint64_t stream);
+/* Vouches for an input of its own, if there is room. The caller repeats it while it is due. */
+void serving_offer(struct bft_replica *r, const struct input *in);
 void serving_tick(struct bft_replica *r, int64_t unread_ns);
 
 /* clients.c */

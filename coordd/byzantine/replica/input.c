@@ -47,6 +47,9 @@ void input_encode(const struct input *in, struct buffer *bytes)
         buffer_put_u64(bytes, in->generation);
         buffer_put(bytes, in->path.data, in->path.length);
         break;
+    case INPUT_LEVEL:
+        buffer_put_u32(bytes, in->level);
+        break;
     case INPUT_REPLACE:
         buffer_put_u64(bytes, in->key_set);
         buffer_put_u8(bytes, (uint8_t)in->member);
@@ -94,6 +97,9 @@ static bool take_fields(struct reader *r, struct input *in)
         in->generation = reader_u64(r);
         in->path = reader_bytes(r, r->left);
         return !r->failed && path_check(in->path, &limits_hard, &why) == ERR_OK;
+    case INPUT_LEVEL:
+        in->level = reader_u32(r);
+        return in->level <= LINKS_LEVEL_MAX;
     case INPUT_REPLACE:
         in->key_set = reader_u64(r);
         in->member = reader_u8(r);
@@ -170,6 +176,8 @@ bool input_class_of(struct slice input, struct input_class *ret)
         ret->receipts = BFT_MEMBERS - 1;
         ret->among &= ~(1u << in.member);
     }
+    if (in.kind == INPUT_LEVEL)
+        ret->receipts = BFT_MEMBERS;
     return true;
 }
 
@@ -202,6 +210,8 @@ static bool is_due(const struct state *s, const struct input *in)
     struct state_delay delay;
     struct key_set key_set;
 
+    if (in->kind == INPUT_LEVEL)
+        return in->level > state_level(s);
     if (in->kind == INPUT_REPLACE)
         return key_set_decode(state_key_set(s), &key_set) && key_set_refusal(&key_set, in) == NULL;
     if (in->kind == INPUT_DELAY_OVER)

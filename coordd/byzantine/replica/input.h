@@ -8,6 +8,7 @@
  *   KEPT_OVER     session, ends_ms
  *   DELAY_OVER    instance, generation, path
  *   REPLACE       key set, member (1; from 0), incarnation, key (65), address
+ *   LEVEL         level (4)
  *
  * Numbers have 8 bytes, little-endian. The principal has its length in front; a request, path or
  * address is the rest. A request is a SessionRequest, as its client packed it. Pure. */
@@ -35,6 +36,7 @@ enum input_kind {
     INPUT_KEPT_OVER = 5,
     INPUT_DELAY_OVER = 6,
     INPUT_REPLACE = 7,
+    INPUT_LEVEL = 8,
 };
 
 /* The slices are borrowed. */
@@ -45,7 +47,7 @@ struct input {
     uint64_t session, link, number;
     uint64_t renewal, ends_ms, instance, generation;
     uint64_t key_set, incarnation;
-    uint32_t member;
+    uint32_t member, level;
     struct slice request, path, key, address;
 };
 

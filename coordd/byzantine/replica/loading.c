@@ -110,6 +110,7 @@ enum err bft_replica_new(const struct replica_config *config,
             (struct stored_item){durable->items[i].key, blob_ref(durable->items[i].bytes)};
     storing_init(r, durable);
     succession_init(r);
+    upgrade_init(r, durable);
     catch_up_init(r);
     serving_init(r);
     *ret = r;
@@ -133,6 +134,7 @@ void bft_replica_free(struct bft_replica *r)
     catch_up_release(r);
     succession_release(r);
     storing_release(r);
+    blob_unref(r->upgrade.record);
     forget_items(r);
     revocations_release(&r->revocations);
     state_output_release(&r->said);
@@ -204,6 +206,7 @@ void bft_replica_loaded(struct bft_replica *r, int64_t now_ns)
     struct bft_stored stored = {.items = items};
 
     found_unless_loaded(r);
+    upgrade_adopt(r);
     succession_loaded(r);
     r->now_ns = now_ns;
     for (size_t i = 0; i < r->items_count; i++) {

@@ -13,6 +13,7 @@ static void on_link(struct bft_replica *r, const struct replica_event *e)
     r->host.linked = e->link == REPLICA_LINK_UP ? r->host.linked | bit : r->host.linked & ~bit;
     r->strangers &= ~bit;
     hello_send(r, r->host.linked & bit);
+    upgrade_link(r, e->peer - 1);
     transfer_link(&r->snapshots, e->peer);
 }
 
@@ -83,6 +84,7 @@ void bft_replica_step(struct bft_replica *r, const struct replica_event *event, 
     dispatch(r, event);
     succession_step(r);
     catch_up_step(r);
+    upgrade_step(r);
     if (event->kind != REPLICA_EVENT_PERSIST_FULL)
         storing_step(r);
     view_tell_changes(r);

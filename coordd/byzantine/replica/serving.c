@@ -6,12 +6,11 @@ enum { KEEPS_AGAIN_MS = 250 };
 
 /* ---- timers ---- */
 
-/* False: there is no room. The timer repeats it anyway. */
-static bool offer(struct bft_replica *r, const struct input *in)
+void serving_offer(struct bft_replica *r, const struct input *in)
 {
     buffer_clear(&r->scratch);
     input_encode(in, &r->scratch);
-    return inputs_offer(r->inputs, buffer_slice(&r->scratch), r->now_ns) == INPUTS_TAKEN;
+    (void)inputs_offer(r->inputs, buffer_slice(&r->scratch), r->now_ns);
 }
 
 static void timer_is_over(void *context, const Coord__V1__Command *command)
@@ -30,7 +29,7 @@ static void timer_is_over(void *context, const Coord__V1__Command *command)
         in.instance = command->end_lock_delay->instance;
         in.generation = command->end_lock_delay->generation;
     }
-    (void)offer(r, &in);
+    serving_offer(r, &in);
 }
 
 /* Times are rounded down, so the clock must be past an end. */
@@ -41,10 +40,9 @@ static void end_kept_locks(struct bft_replica *r)
     for (; end != NULL && end->ends_ms < bft_wall_ms(r->bft);
          end = state_keep_after(r->state, *end)) {
         r->keeps_at_ns = r->now_ns + ms_to_ns(KEEPS_AGAIN_MS);
-        if (!offer(r, &(struct input){.kind = INPUT_KEPT_OVER,
-                                      .session = end->session,
-                                      .ends_ms = end->ends_ms}))
-            return;
+        serving_offer(r, &(struct input){.kind = INPUT_KEPT_OVER,
+                                         .session = end->session,
+                                         .ends_ms = end->ends_ms});
     }
 }
 

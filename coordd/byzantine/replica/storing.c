@@ -38,6 +38,14 @@ void storing_item(struct bft_replica *r, uint64_t key, struct blob *bytes)
     e->bytes = bytes != NULL ? blob_ref(bytes) : NULL;
 }
 
+void storing_level(struct bft_replica *r, uint32_t level, struct blob *record)
+{
+    struct effect *e = effects_add(&r->storing.next, EFFECT_PERSIST_RECORD);
+
+    e->number = level;
+    e->bytes = record;
+}
+
 void storing_remember_block(struct bft_replica *r, uint64_t key, const struct bft_ref *ref)
 {
     struct storing *s = &r->storing;
@@ -126,6 +134,9 @@ static void write_next(struct bft_replica *r)
 
 static void written(struct bft_replica *r)
 {
+    for (uint32_t i = 0; i < r->storing.writing.count; i++)
+        if (r->storing.writing.list[i].kind == EFFECT_PERSIST_RECORD)
+            r->host.stored_level = (uint32_t)r->storing.writing.list[i].number;
     effects_clear(&r->storing.writing);
     r->storing.is_key_set_unwritten &= !r->storing.writing_agrees;
     if (r->storing.writing_agrees)

@@ -1,4 +1,5 @@
-/* links.c - see links.h. The key of a link is its session's id; that of the key set is empty. */
+/* links.c - see links.h. The key of a link is its session's id; that of the key set is empty, and
+ * that of the level is one zero. */
 #include "coordd/state/byzantine/links.h"
 
 #include <stdlib.h>
@@ -95,6 +96,25 @@ struct slice state_key_set(const struct state *s)
     return buffer_slice(&s->links.key_set);
 }
 
+uint32_t state_level(const struct state *s)
+{
+    return s->links.level != 0 ? s->links.level : LINKS_LEVEL_FIRST;
+}
+
+static struct record *set_level(struct state *s, uint32_t level)
+{
+    if (s->links.level == 0)
+        record_init(&s->links.level_record, RECORD_LINK);
+    s->links.level = level;
+    return &s->links.level_record;
+}
+
+void state_set_level(struct state *s, uint32_t level)
+{
+    CHECK(is_byzantine(s) && level > state_level(s) && level <= LINKS_LEVEL_MAX);
+    changed(s, set_level(s, level));
+}
+
 const struct state_link *state_link(const struct state *s, uint64_t session)
 {
     const struct link *l = find(s, session);
@@ -178,13 +198,17 @@ void links_walk(const struct state *s, void (*see)(void *context, const struct r
 {
     if (is_byzantine(s))
         see(context, &s->links.record);
+    if (s->links.level != 0)
+        see(context, &s->links.level_record);
     for (struct avl_node *at = avl_first(&s->links.by_session); at != NULL; at = avl_next(at))
         see(context, &container_of(at, struct link, by_session)->record);
 }
 
 void links_put_key(const struct state *s, const struct record *r, struct buffer *key)
 {
-    if (r != &s->links.record)
+    if (r == &s->links.level_record)
+        buffer_put_u8(key, 0);
+    else if (r != &s->links.record)
         record_put_number(key, container_of(r, struct link, record)->value.session);
 }
 
@@ -192,6 +216,10 @@ void links_put_value(const struct state *s, const struct record *r, struct buffe
 {
     const struct state_link *l;
 
+    if (r == &s->links.level_record) {
+        buffer_put_u32(value, s->links.level);
+        return;
+    }
     if (r == &s->links.record) {
         buffer_put_u64(value, s->links.floor);
         buffer_put(value, s->links.key_set.data, s->links.key_set.length);
@@ -218,6 +246,16 @@ static struct record *load_key_set(struct state *s, struct slice value)
     return &s->links.record;
 }
 
+static struct record *load_level(struct state *s, struct slice value)
+{
+    struct reader r = reader_of(value);
+    uint32_t level = reader_u32(&r);
+
+    if (!reader_done(&r) || !is_byzantine(s) || level <= state_level(s) || level > LINKS_LEVEL_MAX)
+        return NULL;
+    return set_level(s, level);
+}
+
 struct record *links_load(struct state *s, struct slice key, struct slice value)
 {
     struct reader r = reader_of(value);
@@ -228,6 +266,8 @@ struct record *links_load(struct state *s, struct slice key, struct slice value)
 
     if (key.length == 0)
         return load_key_set(s, value);
+    if (key.length == 1 && key.data[0] == 0)
+        return load_level(s, value);
     l.id = reader_u64(&r);
     l.number = reader_u64(&r);
     l.renewal = reader_u64(&r);

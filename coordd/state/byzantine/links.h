@@ -1,5 +1,5 @@
-/* links.h - what only the state of a Byzantine cell has: its key set, and each session's link
- * (coordd/byzantine/replica/README.md).
+/* links.h - what only the state of a Byzantine cell has: its key set, its level, and each session's
+ * link (coordd/byzantine/replica/README.md).
  *
  * Such a state keeps nothing outside its records, because servers that loaded it at different
  * times must give equal answers: a longer window in place of late answers, no timeline, and every
@@ -20,6 +20,8 @@ enum {
     LINK_TAG_BYTES = 16,
     LINKS_ENDED_MAX = 16384, /* then the lowest is forgotten, and raises the floor */
     KEY_SET_BYTES_MAX = 4096,
+    LINKS_LEVEL_FIRST = 4, /* the feature level of a state that names none */
+    LINKS_LEVEL_MAX = 5,   /* a state of a higher one is not loaded */
 };
 
 /* The latest link of a session. Link ids rise. */
@@ -35,6 +37,8 @@ struct session_links {
     struct record record; /* of the key set and the floor; it exists once there is a key set */
     struct buffer key_set;
     uint64_t floor;
+    struct record level_record; /* it exists once the level has risen, and stops older programs */
+    uint32_t level;             /* 0 until then */
     struct avl by_session, by_nonce, ended; /* `ended` is ordered by link id */
 };
 
@@ -43,6 +47,9 @@ struct session_links {
 /* The key set is opaque here, and not empty. The first call makes a new state Byzantine. */
 void state_set_key_set(struct state *s, struct slice key_set);
 struct slice state_key_set(const struct state *s); /* empty in a Paxos cell */
+
+uint32_t state_level(const struct state *s);
+void state_set_level(struct state *s, uint32_t level); /* a higher one */
 
 /* Both return NULL if there is none. */
 const struct state_link *state_link(const struct state *s, uint64_t session);

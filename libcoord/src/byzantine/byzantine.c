@@ -25,6 +25,7 @@ typedef Coord__V1__MemberStatus status;
 FIGURE(applied_of, m->applied)
 FIGURE(revision_of, m->revision)
 FIGURE(level_of, m->level)
+FIGURE(rise_of, m->level_rise_ms)
 FIGURE(wait_of, m->epoch_wait_ms)
 FIGURE(bytes_of, m->state_bytes)
 FIGURE(bytes_max_of, m->state_bytes_max)
@@ -57,6 +58,8 @@ static void find_consensus(struct consensus *k, const struct coord_client *clien
         m->role = COORD__V1__MEMBER_INFO__ROLE__VOTER;
         m->address = unconst(address != NULL ? address : reached_at[i]);
         m->alive = m->ready = t->of[i] != NULL;
+        m->program_level = m->alive ? t->of[i]->program_level : 0;
+        k->cell.level_hold |= m->alive && t->of[i]->level_hold; /* one member is enough for that */
         m->behind = m->alive && t->of[i]->applied < applied ? applied - t->of[i]->applied : 0;
     }
 }
@@ -79,10 +82,12 @@ static status own_word(const status *said, uint32_t id, struct consensus *k,
     m.n_list = JURY_MEMBERS;
     m.n_members = m.n_awaited = 0;
     m.n_tls_warnings = m.n_tls_warnings < OWN_WARNINGS_MAX ? m.n_tls_warnings : OWN_WARNINGS_MAX;
-    m.list_version = m.level_rise_ms = m.auto_after_ms = 0;
+    m.list_version = m.auto_after_ms = 0;
     m.configuration = 0;
     m.byzantine = NULL;
-    m.memory = m.crowded = m.level_hold = false;
+    m.memory = m.crowded = false;
+    m.level_hold = k->cell.level_hold;
+    m.level_rise_ms = m.level_hold ? 0 : agreed_floor(t, rise_of);
     m.level = (uint32_t)agreed_floor(t, level_of);
     m.epoch_wait_ms = agreed_floor(t, wait_of);
     m.state_bytes = agreed_floor(t, bytes_of);
@@ -213,6 +218,12 @@ static coord_error ask_members(struct call *c, const Coord__V1__Admin *change, c
         call_then(c, take_list);
         return byzantine_status(c, ns_max(0, unary_wait_ms(c->deadline_ns, INT64_MAX)));
     }
+    if (change->op_case == COORD__V1__ADMIN__OP_RAISE_LEVEL && change->raise_level->n_without > 0)
+        return fail(COORD_ERR_UNSUPPORTED, "the level of a Byzantine cell rises only with all five "
+                                           "members; replace one that is lost");
+    if (change->op_case == COORD__V1__ADMIN__OP_RAISE_LEVEL ||
+        change->op_case == COORD__V1__ADMIN__OP_HOLD)
+        return byzantine_level(c, change->op_case == COORD__V1__ADMIN__OP_HOLD);
     if (key != NULL)
         return byzantine_replace(c, change->replace->id, key, address);
     if (change->op_case == COORD__V1__ADMIN__OP_REPLACE)
@@ -220,7 +231,7 @@ static coord_error ask_members(struct call *c, const Coord__V1__Admin *change, c
                     "a Byzantine cell needs the new machine's key and "
                     "address; `coordctl member replace` takes --cert and --address");
     return fail(COORD_ERR_UNSUPPORTED,
-                "a Byzantine cell keeps its five members, their roles and its feature level; "
+                "a Byzantine cell keeps its five members and their roles; "
                 "`coordctl member replace` gives a member another machine or address");
 }
 
@@ -308,7 +319,7 @@ const struct cell_kind byzantine_cell = {
     .beats_bytes_max = 2 << 20,
     .addresses_max = 0, /* status_poll.c takes them from three equal answers */
     .silence = "the Byzantine cell did not answer",
-    .low_level = "a Byzantine cell cannot raise its level",
+    .low_level = "the Byzantine cell is below it; see `coordctl level`",
     .no_sessionless = "a Byzantine cell serves no request without a session",
     .no_activity = "a Byzantine cell reports no activity",
 };

@@ -13,5 +13,7 @@ coord_error byzantine_replace(struct call *c, uint32_t id, const uint8_t *key, c
 
 /* After call_ask_all: an answer whose status and message three members share, or NULL. */
 const Coord__V1__Answer *byzantine_verdict(const struct call *c, uint32_t asked_count);
+/* level.c: holds the feature level, or raises it. The result is the member list. */
+coord_error byzantine_level(struct call *c, bool holds);
 
 #endif

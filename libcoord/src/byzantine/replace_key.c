@@ -216,6 +216,11 @@ static coord_error heard(struct call *c, coord_error e)
                    agreed_same_cell(newcomer, agreed_cell(&t));
     if (answers && !has_key(r, newcomer))
         return fail(COORD_ERR_INVALID, "the new machine at %.200s has another key", r->address);
+    if (answers && newcomer->program_level < agreed_floor(&t, level_of))
+        return fail(
+            COORD_ERR_UNSUPPORTED,
+            "the program of the new machine at %.200s is too old for the cell's feature level",
+            r->address);
     if (answers)
         return send_request(c, agreed_floor(&t, key_set_of), newcomer->byzantine->incarnation);
     return r->sent ? try_again(c, "the new machine has stopped answering") : invite(c, &t);

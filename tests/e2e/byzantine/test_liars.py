@@ -161,7 +161,7 @@ class Features(Checks):
         self.assertEqual(len(self.cell.json(*member, "status")["members"]), 5)
 
     def test_what_such_a_cell_lacks_is_refused_by_name(self):
-        for command in (["member", "add", "--no-wait"], ["member", "remove", "3"], ["level", "raise"],
+        for command in (["member", "add", "--no-wait"], ["member", "remove", "3"], ["level", "raise", "--without", "3"],
                         ["quota", "set", "--who", "alice", "rate=5"],
                         ["quota", "set", "--who", "alice", "watches=5"]):
             done = self.cell.ctl(*command)

@@ -145,17 +145,17 @@ class Recipes(unittest.TestCase):
 
 
 class BelowLevel5(unittest.TestCase):
-    """In a Byzantine cell, the clients admit themselves."""
+    """In a Byzantine cell that holds its first level, the clients admit themselves."""
     begin, refused = Recipes.begin, Recipes.refused
     test_a_limit_admits_so_many_commands = Recipes.test_a_limit_admits_so_many_commands
 
     @classmethod
     def setUpClass(cls):
-        cls.cell = cls.enterClassContext(byzantine.Byzantine({}))
+        cls.cell = cls.enterClassContext(byzantine.Byzantine({}, ("--level-after", "never")))
 
     def test_a_transient_lock_is_refused_by_name(self):
         for kind in [], ["--limit", "2"]:
-            self.refused(1, "a transient lock needs feature level 5, and a Byzantine cell",
+            self.refused(1, "a transient lock needs feature level 5, and the Byzantine cell",
                          "--transient", *kind, "/refused", "--", "true")
         self.assertNotIn("refused", self.cell.ok("ls", "/"))
 

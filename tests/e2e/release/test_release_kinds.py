@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """What release 0.3 stored of several cells, a ZooKeeper tree, a memory cell and a Byzantine cell opens
-whole, and its relay, its Byzantine servers and its Python programs work beside this release."""
+whole, and its relay and its Python programs work beside this release."""
 
 import contextlib
 import json
@@ -88,19 +88,6 @@ class Programs(unittest.TestCase):
         with kinds.kazoo(old) as first, kinds.kazoo(new) as second:
             kinds.plant_tree(first)
             self.assertEqual(kinds.read_tree(first), kinds.read_tree(second))
-
-    def test_a_byzantine_cell_is_upgraded_server_by_server(self):
-        own = self.enterContext(byzantine.Byzantine(program=OLD.coordd))
-        holder = self.enterContext(cell.Running([OLD.coordctl, "lock", "--ttl", "60s", "/held"],
-                                                env=own.environment()))
-        sequencer, own.program = holder.line(), cell.COORDD
-        for server in own.servers:
-            self.assertEqual(server.stop(), 0)
-            own.start()
-            own.ok("lock", f"/new/{server.id}", "--", "true")
-            own.ok("lock", "--limit", "2", "/permits", "--", "true")
-            own.wait_agree()
-        self.assertEqual(own.ok("check", sequencer), "held\n")
 
     def test_its_python_tests_pass_with_either_package_and_either_server(self):
         """They stand for the programs that were written for it."""

@@ -50,6 +50,10 @@ static void check(struct fleet *f, const struct machine *m)
     if (r->key_set.number != 0 && machine_is_member(f, m) &&
         r->key_set.number + 1 < f->key_set.number)
         fail(f, "a member is two terms behind");
+    for (const struct machine *o = f->machines; o < f->machines + BFT_MEMBERS; o++)
+        if (f->level < state_level(r->state) && o->disk.level < m->level && !o->lies)
+            fail(f, "the level rises while an older program could open a founder's directory");
+    f->level = (uint32_t)ns_max(f->level, state_level(r->state));
     if (r->lost)
         return;
     for (; f->hashes_count <= r->applied; f->hashes_count++) {
@@ -262,7 +266,8 @@ void machine_start(struct fleet *f, struct machine *m)
                                     .members_count = BFT_MEMBERS,
                                     .checkpoint_slots = MACHINES_CUT_SLOTS,
                                     .log_keep_slots = MACHINES_CUT_SLOTS,
-                                    .level = LEVEL_LATEST,
+                                    .level = m->level,
+                                    .level_after_ms = MACHINES_LEVEL_AFTER_MS,
                                     .cell_name = "local"};
     const char *why;
 
@@ -304,13 +309,14 @@ void machine_wipe(struct fleet *f, struct machine *m)
     machine_start(f, m);
 }
 
-static struct machine *add(struct fleet *f, uint32_t seat)
+static struct machine *add(struct fleet *f, uint32_t seat, uint32_t level)
 {
     struct machine *m = &f->machines[f->count];
 
     CHECK(f->count < MACHINES_MAX);
     m->index = f->count++;
     m->seat = seat;
+    m->level = level;
     m->keys.own = f->keys[seat];
     memcpy(m->keys.members, f->keys, sizeof f->keys);
     make_directory(f, m);
@@ -321,19 +327,25 @@ static struct machine *add(struct fleet *f, uint32_t seat)
 struct machine *fleet_join(struct fleet *f, uint32_t seat)
 {
     f->keys[seat] = KEY_FORM | f->count << 8;
-    return add(f, seat);
+    return add(f, seat, LEVEL_LATEST);
 }
 
 struct fleet *fleet_new(uint64_t seed)
 {
+    return fleet_of_level(seed, LEVEL_LATEST);
+}
+
+struct fleet *fleet_of_level(uint64_t seed, uint32_t level)
+{
     struct fleet *f = check_calloc(1, sizeof *f);
 
     prng_init(&f->random, seed);
+    f->level = LEVEL_BOUNDS;
     arena_init(&f->scratch, BFT_ARENA_BYTES_MAX);
     for (uint32_t seat = 0; seat < BFT_MEMBERS; seat++)
         f->keys[seat] = KEY_FORM | seat << 8;
     for (uint32_t seat = 0; seat < BFT_MEMBERS; seat++)
-        (void)add(f, seat);
+        (void)add(f, seat, level);
     fleet_run(f, OPENING_MS);
     return f;
 }

@@ -11,11 +11,17 @@
 #include "tests/sim/disk.h"
 #include "tests/sim/saver.h"
 
-enum { MACHINES_MAX = 16, MACHINES_TICK_MS = 5, MACHINES_CUT_SLOTS = 4 };
+enum {
+    MACHINES_MAX = 16,
+    MACHINES_TICK_MS = 5,
+    MACHINES_CUT_SLOTS = 4,
+    MACHINES_LEVEL_AFTER_MS = 3000
+};
 
 struct machine {
     uint32_t index, seat;
     uint64_t incarnation;
+    uint32_t level;              /* of the program that it starts next */
     struct keys keys;            /* `members` is its members.pem */
     struct bft_replica *replica; /* owned; NULL: off */
     struct disk disk;
@@ -49,12 +55,15 @@ struct fleet {
     uint64_t (*hashes)[2]; /* owned; of the state, by slot; zeros: not seen */
     uint64_t hashes_count, streams_count, sessions_count;
     struct key_set key_set; /* the latest of any honest machine */
+    uint32_t level;         /* likewise */
     const char *failure;
     struct arena scratch;
 };
 
 /* Five founders that have opened the cell. */
 struct fleet *fleet_new(uint64_t seed);
+/* The same with programs of this feature level. */
+struct fleet *fleet_of_level(uint64_t seed, uint32_t level);
 /* Returns NULL, or the first broken invariant. */
 const char *fleet_free(struct fleet *f);
 void fleet_run(struct fleet *f, int64_t ms);

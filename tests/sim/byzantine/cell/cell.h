@@ -49,6 +49,7 @@ enum cell_tally {
     CELL_SKIPS,
     CELL_REPLACED,
     CELL_LIARS_REPLACED,
+    CELL_RISES,
     CELL_OWN_TALLIES,
 };
 
@@ -93,6 +94,7 @@ struct judge {
     uint64_t links_count;
     struct judged_slot *slots; /* owned; by slot, up to truth.prefix */
     uint64_t time_ms;
+    uint32_t level; /* 0: it has not risen */
 };
 
 #define OPERATOR_STREAM (UINT64_C(1) << 40) /* and above: no channel, and no answer is read */

@@ -86,6 +86,12 @@ static void apply_writes(struct cell *c, struct decided *d, uint64_t session,
         clock.clock_ms = c->judge.time_ms;
         if (command.op_case == COORD__V1__COMMAND__OP_KEEP)
             command.keep->clock = &clock;
+        if (command.op_case == COORD__V1__COMMAND__OP_ACQUIRE) {
+            if (c->judge.level == 0 &&
+                (command.acquire->transient || command.acquire->permits != 0))
+                continue;
+            command.level = m->requests[i]->write->stops_admissions ? c->judge.level : 0;
+        }
         if (!is_short(d) || command_allowed_when_full(&command))
             model_apply(&c->sim.model, &command);
     }
@@ -215,6 +221,15 @@ static bool apply_over(struct cell *c, const struct input *in)
     return true;
 }
 
+static bool raise_level(struct cell *c, uint32_t level)
+{
+    if (level <= c->judge.level)
+        return false;
+    c->judge.level = level;
+    c->tallies[CELL_RISES]++;
+    return true;
+}
+
 static void decide(struct cell *c, const struct bft_key_set *key_set, const struct bft_block *block)
 {
     struct judge *j = &c->judge;
@@ -235,6 +250,8 @@ static void decide(struct cell *c, const struct bft_key_set *key_set, const stru
         CHECK(input_decode(d.body.inputs[d.index], &d.in));
         if (d.in.kind == INPUT_REPLACE)
             counts = replacing_judge(c, &d.in);
+        else if (d.in.kind == INPUT_LEVEL)
+            counts = raise_level(c, d.in.level);
         else
             counts = d.in.kind <= INPUT_MESSAGE ? apply_client(c, &d) : apply_over(c, &d.in);
         c->tallies[CELL_SKIPPED] += !counts;

@@ -9,6 +9,8 @@
 #include "tests/sim/byzantine/cell/cell.h"
 #include "tests/sim/limit.h"
 
+enum { HELD_ONE_IN = 7 /* runs stay at their first level */, LEVEL_AFTER_MS = 1000 };
+
 struct first_report {
     struct avl_node by_place;
     uint64_t place[2]; /* the link, and how many came before */
@@ -45,10 +47,14 @@ static bool load(struct server *n, struct bft_replica *r)
 bool member_start(struct server *n)
 {
     struct bft_replica_config config = keys_replica_config(&cell_of(n->sim)->keys[n->index]);
+    struct replica_config own = n->config;
     struct bft_replica *r;
     const char *why;
 
-    CHECK(bft_replica_new(&n->config, &config, &n->disk.durable, &r, &why) == ERR_OK);
+    own.level = LEVEL_LATEST;
+    own.level_hold = n->sim->seed % HELD_ONE_IN == 0;
+    own.level_after_ms = LEVEL_AFTER_MS;
+    CHECK(bft_replica_new(&own, &config, &n->disk.durable, &r, &why) == ERR_OK);
     n->other = r;
     if (!load(n, r)) {
         journal_fail(&n->sim->journal, VERDICT_SAFETY, "member %u cannot load its disk", n->id);

@@ -36,6 +36,7 @@ static const char *const names[CELL_OWN_TALLIES] = {
     [CELL_SKIPS] = "members that skipped ahead",
     [CELL_REPLACED] = "machines replaced",
     [CELL_LIARS_REPLACED] = "liars among them",
+    [CELL_RISES] = "rises of the level",
     [CELL_LINKS] = "links begun",
     [CELL_DIRECT_READS] = "direct reads answered",
 };
@@ -69,7 +70,6 @@ static void adapt(struct swarm *w, struct prng *p, uint32_t liars)
     w->fault_ms = between(p, 4000, 12000);
     w->think_ms = spread(p, 40, 400);
     w->command_every_ms = w->program_every_ms = w->outage_every_ms = w->set_list_ppm = 0;
-    w->transient_ppm = 0;
     w->weight_execute = w->alone_ppm = w->distrusts_clocks = w->work_ns = w->burst = 0;
     w->rot_every_ms = w->lose_state_ppm = w->damage_log_ppm = 0;
     /* A member with a wrong bit counts as a liar. */

@@ -1,0 +1,90 @@
+#!/usr/bin/python3
+"""The feature level of a Byzantine cell: a rolling upgrade from release 0.3, and a new cell."""
+
+import concurrent.futures
+import subprocess
+import threading
+import unittest
+
+import cell
+import byzantine
+import release
+
+OLD = release.V0_3
+TRANSIENT = "lock", "--transient", "/order", "--", "true"
+
+
+class Upgrade(unittest.TestCase):
+    def refused(self, words, *arguments):
+        done = self.cell.ctl(*arguments)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn(words, done.stderr)
+
+    def restart(self, server, program):
+        self.assertEqual(server.stop(), 0)
+        self.cell.program = program
+        self.cell.start()
+        self.cell.ok("--deadline", "30s", "lock", "--limit", "2", "/permits", "--", "true")
+
+    def old_client(self, *arguments, **options):
+        return self.enterContext(cell.Running([OLD.coordctl, *arguments], env=self.cell.environment(), **options))
+
+    def count(self, shell, stop):
+        """Writes and reads in one session, and returns how often."""
+        turn = 0
+        while not stop.wait(0.02):
+            shell.process.stdin.write(f"put /count {turn}\nget /count\n".encode())
+            shell.process.stdin.flush()
+            self.assertEqual(shell.line(2 * turn + 1, 60), str(turn))
+            turn += 1
+        return turn
+
+    def test_an_old_cell_is_upgraded_under_load_and_raises_its_level(self):
+        OLD.build()
+        own = self.cell = self.enterContext(byzantine.Byzantine(program=OLD.coordd))
+        sequencer = self.old_client("lock", "--ttl", "30s", "/held").line()
+        shell = self.old_client("--ttl", "30s", "--deadline", "60s", stdin=subprocess.PIPE)
+        stop = threading.Event()
+        load = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(self.count, shell, stop)
+        self.addCleanup(stop.set)
+
+        self.restart(own.server(1), cell.COORDD)
+        self.assertIn("on hold", own.ok("level", "hold"))
+        for server in own.servers[1:]:
+            self.refused(f"member {server.id} runs an older program", "level", "raise")
+            self.refused("needs feature level 5", *TRANSIENT)
+            self.restart(server, cell.COORDD)
+        for program in OLD.coordd, cell.COORDD:
+            self.restart(own.server(1), program)
+        self.assertIn("level 4; all members support level 5; on hold", own.ok("level"))
+        self.assertEqual(own.ok("--deadline", "30s", "level", "raise"), "level 5\n")
+        own.ok(*TRANSIENT)
+        self.assertEqual(self.old_client("lock", "--limit", "2", "/permits", "--", "true").wait(), 0)
+
+        stop.set()
+        self.assertGreater(load.result(), 0)
+        self.assertEqual(own.ok("check", sequencer), "held\n")
+        own.wait_agree()
+        for server in own.servers:
+            self.assertNotIn("differs from", server.said())
+        own.server(1).stop()
+        own.server(1).start(program=OLD.coordd)
+        self.assertEqual(own.server(1).wait(), 12)
+
+    def test_a_new_cell_has_transient_locks_and_admits_to_semaphores(self):
+        own = self.cell = self.enterContext(byzantine.Byzantine())
+        cell.until(lambda: own.ok("level").startswith("level 5"), 20, "the five have met")
+        own.ok(*TRANSIENT)
+        self.assertNotIn("order", own.ok("ls", "/"))
+        self.enterContext(own.begin("lock", "--limit", "1", "/pool")).line()
+        self.enterContext(own.begin("lock", "--limit", "1", "/pool"))
+        own.wait_in_line("/pool")
+        own.ok("lock", "--wait", "20s", "/pool", "--", "true")  # a stop passes the waiter
+        self.refused("all five members", "level", "raise", "--without", "3")
+        own.ok("acl", "set", "/", "known=write")
+        own.tls = str(own.certs.user("bob"))
+        self.refused("admin", "level", "hold")
+
+
+if __name__ == "__main__":
+    cell.main()
