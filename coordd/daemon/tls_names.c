@@ -25,7 +25,8 @@ static uint32_t read_id(const char **text)
 /* Returns the rest of the text, or NULL. */
 static const char *read_member(const char *at, struct tls_member *m)
 {
-    m->id = read_id(&at);
+    m->id = *at == '*' ? TLS_ANY_MEMBER : read_id(&at);
+    at += m->id == TLS_ANY_MEMBER;
     at += strspn(at, BLANKS);
     if (m->id == 0 || *at++ != '=')
         return NULL;
@@ -39,6 +40,14 @@ static const char *read_member(const char *at, struct tls_member *m)
     return at + (*at == ',');
 }
 
+static const struct tls_member *find_member(const struct tls_members *members, uint32_t id)
+{
+    for (uint32_t i = 0; i < members->count; i++)
+        if (members->list[i].id == id)
+            return &members->list[i];
+    return NULL;
+}
+
 bool tls_members_parse(const char *text, struct tls_members *ret, char why[TLS_WHY_BYTES])
 {
     struct tls_members all = {.count = 0};
@@ -50,8 +59,9 @@ bool tls_members_parse(const char *text, struct tls_members *ret, char why[TLS_W
                            text);
             return false;
         }
-        if (all.count > 0 && tls_member_name(&all, m.id, m.name)) {
-            (void)snprintf(why, TLS_WHY_BYTES, "tls_members: the id %u is used twice", m.id);
+        if (find_member(&all, m.id) != NULL) {
+            (void)snprintf(why, TLS_WHY_BYTES, "tls_members: the id %.*s is used twice",
+                           (int)strcspn(text, "=" BLANKS), text);
             return false;
         }
         if (all.count == TLS_MEMBERS_MAX) {
@@ -75,11 +85,12 @@ bool tls_members_equal(const struct tls_members *a, const struct tls_members *b)
 
 bool tls_member_name(const struct tls_members *members, uint32_t id, char ret[TLS_NAME_BYTES])
 {
-    for (uint32_t i = 0; i < members->count; i++) {
-        if (members->list[i].id == id) {
-            memcpy(ret, members->list[i].name, TLS_NAME_BYTES);
-            return true;
-        }
+    const struct tls_member *m = find_member(members, id);
+    if (m == NULL)
+        m = find_member(members, TLS_ANY_MEMBER);
+    if (m != NULL) {
+        memcpy(ret, m->name, TLS_NAME_BYTES);
+        return true;
     }
     if (members->count == 0)
         (void)snprintf(ret, TLS_NAME_BYTES, MEMBER_PREFIX "%u", id);
@@ -116,8 +127,9 @@ static const char *copy_name(const ASN1_STRING *string, char ret[TLS_NAME_BYTES]
 static uint32_t member_named(const struct tls_members *members, const char *dns, uint32_t wanted)
 {
     for (const struct tls_member *m = members->list; m < members->list + members->count; m++) {
-        if ((wanted == 0 || m->id == wanted) && strcasecmp(m->name, dns) == 0)
-            return m->id;
+        if ((wanted == 0 || m->id == wanted || m->id == TLS_ANY_MEMBER) &&
+            strcasecmp(m->name, dns) == 0)
+            return wanted != 0 ? wanted : m->id;
     }
     if (members->count > 0 || strncmp(dns, MEMBER_PREFIX, strlen(MEMBER_PREFIX)) != 0)
         return 0;
@@ -207,7 +219,8 @@ const char *tls_principal_of(const struct tls_members *members, const X509 *cert
 {
     uint32_t id = tls_member_of(members, cert, 0);
     if (id != 0) {
-        (void)snprintf(ret, TLS_NAME_BYTES, "member:%u", id);
+        (void)snprintf(ret, TLS_NAME_BYTES, "member:%u",
+                       tls_member_of(members, cert, TLS_ANY_MEMBER) != 0 ? 0 : id);
         return NULL;
     }
     const char *flaw = copy_user_name(cert, ret);

@@ -10,6 +10,7 @@ enum {
     TLS_NAME_BYTES = 256, /* with the NUL; a longer name is refused */
     TLS_MEMBERS_MAX = 32,
     TLS_WHY_BYTES = 512,
+    TLS_ANY_MEMBER = 1 << 30, /* the id of *=NAME */
 };
 
 /* The setting tls_members. If it is empty, member N has the DNS name coord-member-N. Several ids
@@ -24,7 +25,7 @@ struct tls_members {
     bool byzantine;
 };
 
-/* 1=a.example,2=b.example; "" is the empty list. */
+/* 1=a.example,2=b.example, or *=NAME for all; "" is the empty list. */
 bool tls_members_parse(const char *text, struct tls_members *ret, char why[TLS_WHY_BYTES]);
 bool tls_members_equal(const struct tls_members *a, const struct tls_members *b);
 /* False if the list lacks the id. */
@@ -35,8 +36,9 @@ bool tls_member_name(const struct tls_members *members, uint32_t id, char ret[TL
 uint32_t tls_member_of(const struct tls_members *members, const X509 *cert, uint32_t wanted);
 /* Whether it is that of a member of a Byzantine cell. */
 bool tls_names_byzantine(const X509 *cert);
-/* member:N, else the only URI, else the CN. In a Byzantine cell, the DNS name coord-operator makes
- * that operator:NAME. Returns NULL, or a flaw such as "has no name". */
+/* member:N (member:0 for the name of all), else the only URI, else the CN. In a Byzantine cell, the
+ * DNS name coord-operator makes that operator:NAME. Returns NULL, or a flaw such as "has no name".
+ */
 const char *tls_principal_of(const struct tls_members *members, const X509 *cert,
                              char ret[TLS_NAME_BYTES]);
 

@@ -39,13 +39,15 @@ static void enqueue(struct admin_queue *q, const struct client_stream *s,
     q->asked = true;
 }
 
-/* A server that admits `anonymous` takes links from anybody too. */
+/* A server that admits `anonymous` takes links from anybody too. member:0 has the certificate
+ * that all seats share. */
 static bool denies_seat(struct service *sv, struct client_stream *s, uint32_t seat)
 {
     char owner[sizeof "member:4294967295"], why[PRINCIPAL_BYTES_MAX + 80];
 
     (void)snprintf(owner, sizeof owner, "member:%u", seat);
-    if (strcmp(s->principal, owner) == 0 || strcmp(s->principal, "anonymous") == 0)
+    if (strcmp(s->principal, owner) == 0 || strcmp(s->principal, "member:0") == 0 ||
+        strcmp(s->principal, "anonymous") == 0)
         return false;
     (void)snprintf(why, sizeof why, "seat %u needs the certificate of %s, not that of %s", seat,
                    owner, s->principal);
