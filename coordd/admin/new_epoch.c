@@ -75,9 +75,25 @@ static int choose_epoch(struct new_epoch *n, uint64_t *ret)
                       " s; correct the clock, or give --trust-clock if the cell's was wrong",
                       data_s - n->time_s + 1);
     *ret = trusted || ahead || may_have_waited(n) ? epoch_leap(last, n->time_s) : n->time_s;
-    if (*ret > EPOCH_MAX)
-        return refuse(n, COORDD_EXIT_OTHER,
-                      "this machine's clock or the last epoch is in the year 2242 or later");
+    return COORDD_EXIT_OK;
+}
+
+/* A founding without this backup would fall below a leap. So a small lead of the old counters is
+ * added to the epoch instead, and no client is served until the clock has caught up. */
+static int choose_founding_epoch(struct new_epoch *n, uint64_t *ret)
+{
+    uint64_t last = state_next_epoch_min(n->salvage.state) - 1;
+    *ret = n->time_s;
+    if (!state_is_ahead_of(n->salvage.state, n->written_ms) && last < n->time_s)
+        return COORDD_EXIT_OK;
+    uint64_t lead_s = last + 1 - n->written_ms / MS_PER_SECOND;
+    uint64_t wait_ms = lead_s * MS_PER_SECOND + LIMIT_SESSION_TTL_MIN_MS;
+    if (wait_ms > LIMIT_SESSION_TTL_MAX_MS || n->time_s + lead_s <= last) {
+        *ret = epoch_leap(last, n->time_s);
+    } else {
+        *ret += lead_s;
+        n->wait_ms = wait_ms > n->wait_ms ? (uint32_t)wait_ms : n->wait_ms;
+    }
     return COORDD_EXIT_OK;
 }
 
@@ -86,18 +102,24 @@ int new_epoch_plan(struct new_epoch *n, const char *address)
     int64_t wall_ms = clock_wall_ms();
     n->time_s = (uint64_t)wall_ms / MS_PER_SECOND + 1;
     n->begins_ns = clock_now_ns() + ms_to_ns(MS_PER_SECOND - wall_ms % MS_PER_SECOND);
-    struct epoch_terms terms = {
-        .time_s = n->time_s, .cell = n->identity.cell, .wait_ms = n->config->wait_ms};
+    struct epoch_terms terms = {.time_s = n->time_s, .cell = n->identity.cell};
     struct cell_config *list = &n->record.list;
-    int status = choose_epoch(n, &terms.epoch);
+    n->wait_ms = n->config->wait_ms;
+    int status =
+        n->is_founding ? choose_founding_epoch(n, &terms.epoch) : choose_epoch(n, &terms.epoch);
     if (status != COORDD_EXIT_OK)
         return status;
+    if (terms.epoch > EPOCH_MAX)
+        return refuse(n, COORDD_EXIT_OTHER,
+                      "this machine's clock or the last epoch is in the year 2242 or later");
+    terms.wait_ms = n->wait_ms;
     n->identity.incarnation = random_incarnation();
     if (n->seats_count > 0)
         n->salvage.next_id = 1; /* see member_open_seats */
     if (!salvage_list(&n->salvage, terms.epoch, n->identity.incarnation, address, list))
         return refuse(n, COORDD_EXIT_OTHER,
                       "the cell has used up its member ids or configurations");
+    list->memory = n->in_memory;
     if (n->seats_count > 0)
         member_open_seats(list, n->seats, n->seats_count, n->seat);
     else if (n->seat != 0 && list->level < LEVEL_BOUNDS)

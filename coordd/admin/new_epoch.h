@@ -18,11 +18,14 @@ struct new_epoch {
     uint64_t written_ms;            /* when the data was written, by the old cell's clock */
     struct store_identity identity; /* the cell's id and name; the plan adds the rest */
     uint32_t seat;                  /* of the new member; 0: its id */
-    struct replica_member seats[REPLICA_MEMBERS_MAX]; /* of a memory cell */
-    uint32_t seats_count;                             /* 0: a cell on disk */
+    struct replica_member seats[REPLICA_MEMBERS_MAX]; /* that are awaited */
+    uint32_t seats_count;
+    bool in_memory;
+    bool is_founding; /* a majority of the seats has confirmed the clock */
 
     uint64_t time_s;   /* the next full second of this machine's clock */
     int64_t begins_ns; /* that moment on the monotonic clock */
+    uint32_t wait_ms;  /* at least that of `config` */
     struct member_record record;
     struct epoch_losses losses;
     char why[SETTINGS_WHY_BYTES];

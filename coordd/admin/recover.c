@@ -118,6 +118,7 @@ static bool keep_seats(struct new_epoch *n, const struct cell_config *list,
         n->seats[n->seats_count].id = member_seat(m);
         memcpy(n->seats[n->seats_count++].address, m->address, sizeof m->address);
     }
+    n->in_memory = true;
     n->seat = self == NULL ? 0 : member_seat(self);
     return self != NULL && (n->config->seat == 0 || n->config->seat == n->seat);
 }

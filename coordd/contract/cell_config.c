@@ -55,8 +55,9 @@ uint32_t cell_awaited_seats(const struct cell_config *c)
 {
     uint32_t mask = 0;
 
-    for (uint32_t i = 0; c->memory && i < CELL_MEMBERS_MAX; i++)
-        if (c->members[i].pending == PENDING_PROMOTE)
+    for (uint32_t i = 0; i < CELL_MEMBERS_MAX; i++)
+        if (c->members[i].pending == PENDING_PROMOTE &&
+            (c->memory || c->members[i].invited_until_ms == INVITED_BY_FOUNDING))
             mask |= 1u << i;
     return mask;
 }

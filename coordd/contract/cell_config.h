@@ -46,6 +46,9 @@ enum member_pending {
     PENDING_DEMOTE = 3,
 };
 
+/* As invited_until_ms: a founding on disk has invited the seat, and it has not voted yet. */
+#define INVITED_BY_FOUNDING UINT64_MAX
+
 struct cell_member {
     uint32_t id;   /* 0: a free place */
     uint32_t seat; /* the number of its machine, from LEVEL_BOUNDS on; 0: its id */
@@ -90,7 +93,7 @@ static inline uint32_t member_seat(const struct cell_member *m)
 }
 
 uint32_t cell_seat(const struct cell_config *c, uint32_t id); /* `id` if it is not listed */
-/* The places that a memory cell waits for before it serves clients in a new epoch. */
+/* The places that a founding of seats waits for before the cell serves clients. */
 uint32_t cell_awaited_seats(const struct cell_config *c);
 
 static inline uint32_t mask_count(uint32_t mask)

@@ -106,6 +106,14 @@ const char *host_address(const struct host *h)
     return self == NULL ? "" : self->address;
 }
 
+bool host_set_seats(struct host *h, const struct listed_seats *seats)
+{
+    struct engine *e = h->loaded.engine;
+    if (e->set_seats != NULL)
+        e->set_seats(e, seats);
+    return e->set_seats != NULL;
+}
+
 bool host_is_removed(const struct host *h)
 {
     return h->driver.removed;

@@ -56,6 +56,8 @@ const struct cell_config *host_members(const struct host *h);
 const char *host_address(const struct host *h);
 /* A memory cell has removed this member. That is no fault: the host is to be closed. */
 bool host_is_removed(const struct host *h);
+/* The seats on disk that it fills as a leader. False: this kind of cell has none. */
+bool host_set_seats(struct host *h, const struct listed_seats *seats);
 /* Only before reloader_start. Later, host_step passes the lists to the reloader's thread. */
 void host_load_revocations(struct host *h, struct reloader *reloader);
 

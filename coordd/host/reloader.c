@@ -78,7 +78,7 @@ static void take_cell_lists(struct reloader *r)
 /* A pipe cannot be read twice. A Byzantine cell has no such setting. */
 static void read_members(struct reloader *r)
 {
-    struct tls_members members;
+    struct serve_config next;
     struct stat about;
     uint64_t version = tls_file_version(0, r->config->file);
     if (tls_is_byzantine(r->tls) || version == r->config_version ||
@@ -86,10 +86,10 @@ static void read_members(struct reloader *r)
         return;
     r->config_version = version;
     r->config_why[0] = '\0';
-    if (config_reread_tls_members(r->config, &members, r->config_why) != ERR_OK ||
-        tls_members_equal(&members, &r->members))
+    if (config_reread(r->config, &next, r->config_why) != ERR_OK ||
+        tls_members_equal(&next.tls.members, &r->members))
         return;
-    r->members = members;
+    r->members = next.tls.members;
     r->members_are_new = true;
 }
 

@@ -1,5 +1,9 @@
-# Memory cells: a server finds its way back into its seat, or founds the cell anew.
-add_library(coord_memory STATIC directory.c memory.c newest_backup.c pass.c)
+# Seats: a server finds its way back into its seat, or founds the cell anew.
+add_library(coord_memory STATIC build_date.c directory.c memory.c newest_backup.c pass.c review.c)
 target_link_libraries(coord_memory
     PUBLIC coord_admin coord_seat
     PRIVATE coord_flags Threads::Threads)
+
+string(TIMESTAMP build_s "%s" UTC) # or SOURCE_DATE_EPOCH
+math(EXPR build_day "${build_s} / 86400")
+set_source_files_properties(build_date.c PROPERTIES COMPILE_DEFINITIONS BUILD_DAY=${build_day})

@@ -10,11 +10,15 @@
 #include "coordd/admin/new_epoch.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/host/load.h"
+#include "coordd/memory/build_date.h"
 #include "coordd/memory/newest_backup.h"
+#include "coordd/os/clock.h"
 #include "coordd/os/log.h"
 #include "coordd/os/say.h"
 #include "coordd/storage/joining.h"
 #include "coordd/storage/memory_mark.h"
+
+enum { TRIAL_INCARNATION = 1 };
 
 static int conclude(enum store_result result, const char *why)
 {
@@ -23,21 +27,36 @@ static int conclude(enum store_result result, const char *why)
     return exit_for_store(result);
 }
 
+bool memory_directory_has_member(const struct serve_config *config)
+{
+    if (config->memory.in_memory)
+        return memory_mark_exists(config->dir) && memory_mark_has_member(config->dir);
+    return memory_mark_exists(config->dir) || stage_has_member(config->dir);
+}
+
 int memory_directory_clear(const struct serve_config *config)
 {
     char why[SETTINGS_WHY_BYTES] = "";
     struct joining trial;
-    enum store_result result = memory_mark_clear(config->dir, why, sizeof why);
-    if (result == STORE_OK)
-        result = stage_check_unused(config->dir, why, sizeof why);
-    if (result == STORE_EXISTS)
-        return load_check_kind(config); /* it has no mark by now */
+    enum store_result result =
+        config->memory.in_memory ? memory_mark_clear(config->dir, why, sizeof why) : STORE_OK;
     /* A failure after the rejoin would cost a member id at each start. */
     if (result == STORE_OK)
-        result = joining_begin(&trial, config->dir, 1, config->wal_bytes, why, sizeof why);
-    if (result == STORE_OK)
+        result = joining_begin(&trial, config->dir, TRIAL_INCARNATION, config->wal_bytes, why,
+                               sizeof why);
+    if (result == STORE_OK) {
+        trial.resumed = trial.incarnation != TRIAL_INCARNATION; /* else a crash has left it */
         joining_undo(&trial);
-    return conclude(result, why);
+        result = stage_check_unused(config->dir, why, sizeof why);
+    }
+    return result == STORE_EXISTS && config->memory.in_memory ? load_check_kind(config)
+                                                              : conclude(result, why);
+}
+
+static enum store_result mark_kind(const struct serve_config *config, char *why)
+{
+    return config->memory.in_memory ? memory_mark_set(config->dir, why, SETTINGS_WHY_BYTES)
+                                    : STORE_OK;
 }
 
 struct store_identity memory_identity(const struct serve_config *config)
@@ -67,7 +86,7 @@ int memory_directory_rejoin(const struct serve_config *config, const struct stor
     for (int i = 0; i < CELL_MEMBERS_MAX; i++)
         if (list->members[i].incarnation == incarnation)
             own.self = list->members[i].id;
-    enum store_result result = memory_mark_set(config->dir, why, sizeof why);
+    enum store_result result = mark_kind(config, why);
     if (result == STORE_OK)
         result = store_initialise_with(config->dir, &own, &record, 0, &options, why, sizeof why);
     if (result == STORE_OK)
@@ -81,23 +100,39 @@ int memory_directory_rejoin(const struct serve_config *config, const struct stor
 static void announce(const struct new_epoch *n, const struct newest_backup *b)
 {
     bool has_backup = b->file != NULL;
-    LOG_WARNING("founded", log_number("epoch", n->record.list.epoch),
-                log_text("from", has_backup ? b->path : "no backup"),
-                log_text("data_of", has_backup ? say_time(n->written_ms).text : "none"),
-                log_number("nodes", state_nodes_count(n->salvage.state)),
-                log_number("wait_ms", n->config->wait_ms),
-                log_text("lost", has_backup
-                                     ? "all writes after the backup, and all sessions and locks"
-                                     : "all earlier nodes, access lists, sessions and locks"));
+    LOG_WARNING(
+        "founded", log_number("epoch", n->record.list.epoch),
+        log_text("from", has_backup ? b->path : "no backup"),
+        log_text("data_of",
+                 has_backup ? say_time(backup_file_info(b->file)->time_ms).text : "none"),
+        log_number("nodes", state_nodes_count(n->salvage.state)), log_number("wait_ms", n->wait_ms),
+        log_text("lost", has_backup ? "all writes after the backup, and all sessions and locks"
+                                    : "all earlier nodes, access lists, sessions and locks"));
     LOG_WARNING("founded",
                 log_text("not_promised",
-                         "that writes outlive the memory of a majority of the seats; that fencing "
+                         "that writes outlive the data of a majority of the seats; that fencing "
                          "tokens rise if this clock is behind that of an earlier founder"));
-    if (n->config->wait_ms < LIMIT_SESSION_TTL_MAX_MS)
+    if (n->record.list.epoch > n->time_s + n->wait_ms / 1000)
+        LOG_WARNING("founded",
+                    log_text("text", "the backup is ahead of the clock, so the epoch leaps"),
+                    log_text("keep_a_backup_until", say_time(n->record.list.epoch * 1000).text),
+                    log_text("not_promised",
+                             "that fencing tokens rise at an earlier founding without a backup"));
+    if (n->wait_ms < LIMIT_SESSION_TTL_MAX_MS)
         LOG_WARNING("founded",
                     log_text("not_promised",
                              "that earlier leases have run out: a client whose lease "
                              "outlasts the wait may still believe that it holds a lock"));
+}
+
+/* The writer's clock may have been unset, or ahead. */
+static uint64_t written_ms(const struct newest_backup *b)
+{
+    uint64_t now_ms = (uint64_t)clock_wall_ms();
+    uint64_t ms = b->file != NULL ? backup_file_info(b->file)->time_ms : now_ms;
+    if (b->file != NULL && ms < build_date_ms() && ms < state_time_ms(b->state))
+        ms = state_time_ms(b->state);
+    return ms < now_ms ? ms : now_ms;
 }
 
 /* Takes the backup's state over. */
@@ -110,7 +145,9 @@ static int begin_epoch(const struct serve_config *config, const struct store_opt
     struct new_epoch n = {.task = "found",
                           .config = &terms,
                           .storage = &options,
-                          .written_ms = info != NULL ? info->time_ms : 0,
+                          .written_ms = written_ms(b),
+                          .is_founding = true,
+                          .in_memory = config->memory.in_memory,
                           .identity = memory_identity(config),
                           .seat = config->seat,
                           .seats_count = config->memory.seats_count};
@@ -123,11 +160,9 @@ static int begin_epoch(const struct serve_config *config, const struct store_opt
     n.salvage.stored_level = LEVEL_LATEST;
     const char *address = config->memory.seats[config->memory.own].address;
     if (unusable != NULL || new_epoch_plan(&n, address) != COORDD_EXIT_OK) {
-        /* The rest is advice for the options of `coordd restore`. */
-        const char *why = unusable != NULL ? unusable : n.why;
-        (void)snprintf(f->why, sizeof f->why, "%.*s", (int)strcspn(why, ";"), why);
+        (void)snprintf(f->why, sizeof f->why, "%s", unusable != NULL ? unusable : n.why);
     } else {
-        result = memory_mark_set(config->dir, n.why, sizeof n.why);
+        result = mark_kind(config, n.why);
         if (result == STORE_OK)
             result = stage_create(config->dir, new_epoch_fill, &n, n.why, sizeof n.why);
         f->done = result == STORE_OK;
@@ -143,9 +178,11 @@ int memory_directory_found(const struct serve_config *config, const struct store
 {
     struct newest_backup b;
     int status = COORDD_EXIT_OK;
-    if (!newest_backup_load(config, &b, f->why))
+    if (!newest_backup_load(config, &b, f->why)) {
+        f->backup.rank = SEAT_BACKUP_UNREAD;
         return status;
-    if (newest_backup_rank(&b) == f->backup)
+    }
+    if (!f->only_reads && !seat_backup_is_newer(f->backup, newest_backup_rank(&b)))
         status = begin_epoch(config, storage, &b, f);
     f->backup = newest_backup_rank(&b);
     newest_backup_release(&b);
@@ -155,8 +192,8 @@ int memory_directory_found(const struct serve_config *config, const struct store
 void memory_directory_warn_if_on_disk(const struct serve_config *config)
 {
     struct statfs about;
-    if (statfs(config->dir, &about) == 0 && about.f_type != TMPFS_MAGIC &&
-        about.f_type != RAMFS_MAGIC)
+    if (config->memory.in_memory && statfs(config->dir, &about) == 0 &&
+        about.f_type != TMPFS_MAGIC && about.f_type != RAMFS_MAGIC)
         LOG_WARNING("memory", log_text("dir", config->dir),
                     log_text("text", "the directory is not on tmpfs, so writes wait for its disk"),
                     log_text("so", "use a directory below /run or /dev/shm"));

@@ -1,4 +1,4 @@
-/* directory.h - checks and fills the directory of a memory cell's server. Every call blocks on the
+/* directory.h - checks and fills the directory of a server with a seat. Every call blocks on the
  * disk. Those that return an int return an exit status, and have logged a failure. */
 #ifndef COORD_MEMORY_DIRECTORY_H
 #define COORD_MEMORY_DIRECTORY_H
@@ -8,6 +8,8 @@
 
 /* The cell's id and name, from the settings. */
 struct store_identity memory_identity(const struct serve_config *config);
+/* On disk, any file of a member counts: damage must not pass for an empty directory. */
+bool memory_directory_has_member(const struct serve_config *config);
 /* Deletes what a member of a memory cell has left, and checks that a new one can be written. */
 int memory_directory_clear(const struct serve_config *config);
 /* Writes the member of `list` that has this incarnation. */
@@ -15,8 +17,9 @@ int memory_directory_rejoin(const struct serve_config *config, const struct stor
                             const struct cell_config *list, uint64_t incarnation);
 
 struct founding {
-    uint64_t backup;              /* the rank that was reported; set to that of the newest backup */
-    bool done;                    /* else the rank has changed, or see `why` */
+    struct seat_backup backup; /* as reported; set to the newest backup */
+    bool only_reads;
+    bool done;                    /* else the backup has changed, or see `why` */
     char why[SETTINGS_WHY_BYTES]; /* "", or an obstacle that may pass */
 };
 /* Writes the first voter of a new epoch. */

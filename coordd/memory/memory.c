@@ -6,16 +6,18 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "coordd/host/exit_codes.h"
 #include "coordd/memory/directory.h"
 #include "coordd/memory/pass.h"
+#include "coordd/memory/review.h"
 #include "coordd/os/clock.h"
 #include "coordd/os/log.h"
 #include "coordd/os/random.h"
 #include "coordd/os/scope.h"
 #include "coordd/os/thread.h"
-#include "coordd/storage/memory_mark.h"
+#include "coordd/replica/member_policy.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 
@@ -27,36 +29,34 @@ enum {
     STRANDED_MS = 1000, /* a member asks the seats after this time without a leader */
     TELL_FIRST_MS = 1000,
     TELL_EVERY_MS = 5000,
-    /* Two founders that are each this close to a majority differ by less than the default wait. */
-    CLOCK_SKEW_MS_MAX = 30 * 1000,
-    STOP_MS = 2000, /* for the task under way; after that the cell is abandoned */
+    REVIEW_MS = 1000, /* of the settings, and of an empty directory on disk */
+    REREAD_MS = 5000, /* of the backups, while another one would allow a founding */
+    STOP_MS = 2000,   /* for the task under way; after that the cell is abandoned */
     TEXT_BYTES = 700,
 };
-
-/* Reported until backup_dir has been read. That happens only when this seat would found. */
-#define BACKUP_UNKNOWN UINT64_MAX
 
 enum activity { PAUSING, ASKING, REJOINING, WORKING, ENDED };
 
 struct memory {
     /* All borrowed. */
     struct host *host;
-    const struct serve_config *config;
+    const struct serve_config *given;
     const struct store_options *storage;
     struct port *port;
     struct port_cell *cell;
     struct reloader *reloader;
     const char *listen;
 
+    struct serve_config config; /* `given`, with the seats as last read */
     struct scope scope;
     struct seat seat;
     struct pass pass;
     enum activity activity;
     uint32_t leader, pause_ms;
-    int64_t due_ns, led_ns, tell_ns;
+    int64_t due_ns, led_ns, tell_ns, review_ns, reread_ns;
     bool is_open; /* the host */
 
-    /* The task's thread owns the host and the last four fields while the activity is WORKING. */
+    /* The task's thread owns a closed host and the fields from `status` on while WORKING. */
     int (*task)(struct memory *m);
     pthread_t thread;
     atomic_bool task_done;
@@ -64,6 +64,8 @@ struct memory {
     bool is_loaded;
     struct rejoin_answer answer;
     struct founding founding;
+    struct review review;
+    bool has_new_settings, was_filled;
 };
 
 struct memory *memory_new(struct host *host, const struct serve_config *config,
@@ -71,10 +73,10 @@ struct memory *memory_new(struct host *host, const struct serve_config *config,
 {
     struct memory *m = check_calloc(1, sizeof *m);
     m->host = host;
-    m->config = config;
+    m->given = config;
+    m->config = *config;
     m->storage = storage;
     m->scope.cell = name;
-    m->seat = (struct seat){.count = config->memory.seats_count, .self = config->memory.own};
     m->activity = ENDED; /* until it is opened */
     return m;
 }
@@ -86,39 +88,75 @@ void memory_free(struct memory *m)
 
 /* ---- tasks: they return an exit status ---- */
 
+static bool list_seats(struct memory *m)
+{
+    const struct memory_config *c = &m->config.memory;
+    struct listed_seats seats = {.count = c->in_memory ? 0 : c->seats_count};
+    for (uint32_t i = 0; i < seats.count; i++)
+        seats.numbers[i] = c->seats[i].id;
+    return host_set_seats(m->host, &seats);
+}
+
+/* A cell from `coordd init` may not fit the settings. That must show before a directory is lost. */
+static int check_member(struct memory *m)
+{
+    const char *name = host_identity(m->host)->cell_name;
+    if (!list_seats(m))
+        LOG_ERROR("seats", log_text("text", "this kind of cell has no seats"),
+                  log_text("so", "serve it without --members"));
+    else if (!m->config.memory.in_memory && strcmp(name, m->config.memory.name) != 0)
+        LOG_ERROR("seats", log_text("text", "the directory's cell has another name"),
+                  log_text("name", name), log_text("so", "give that name with --name"));
+    else
+        return COORDD_EXIT_OK;
+    return COORDD_EXIT_MISMATCH;
+}
+
 static int load_member(struct memory *m)
 {
     int status = host_load(m->host);
+    if (status == COORDD_EXIT_OK)
+        status = check_member(m);
     m->is_loaded = status == COORDD_EXIT_OK;
     return status;
+}
+
+/* An operator may restore a backup beside the waiting server. The restore gets one more period to
+ * release the directory. */
+static int review(struct memory *m)
+{
+    m->has_new_settings = review_settings(&m->review, m->given, &m->config.memory);
+    bool was_filled = m->was_filled;
+    m->was_filled = !m->is_loaded && memory_directory_has_member(&m->config);
+    return was_filled && m->was_filled ? load_member(m) : COORDD_EXIT_OK;
 }
 
 static int clear(struct memory *m)
 {
     host_close(m->host);
     m->is_loaded = false;
-    return memory_directory_clear(m->config);
+    return memory_directory_clear(&m->config);
 }
 
 static int rejoin(struct memory *m)
 {
     int status =
-        memory_directory_rejoin(m->config, m->storage, &m->answer.list, m->seat.own.incarnation);
+        memory_directory_rejoin(&m->config, m->storage, &m->answer.list, m->seat.own.incarnation);
     return status == COORDD_EXIT_OK ? load_member(m) : status;
 }
 
 static int found(struct memory *m)
 {
-    int status = memory_directory_found(m->config, m->storage, &m->founding);
+    int status = memory_directory_found(&m->config, m->storage, &m->founding);
     return m->founding.done ? load_member(m) : status;
 }
 
 int memory_load(struct memory *m, bool *ret_empty)
 {
     struct scope *outer = scope_enter(&m->scope);
-    bool has_member = memory_mark_exists(m->config->dir) && memory_mark_has_member(m->config->dir);
-    int status = has_member ? load_member(m) : COORDD_EXIT_REMOVED;
-    if (status == COORDD_EXIT_REMOVED)
+    bool has_member = memory_directory_has_member(&m->config);
+    int status = has_member ? load_member(m) : COORDD_EXIT_OK;
+    if (!has_member || (status == COORDD_EXIT_REMOVED && m->config.memory.in_memory))
         status = clear(m);
     *ret_empty = !m->is_loaded;
     (void)scope_enter(outer);
@@ -150,6 +188,9 @@ static void begin_task(struct memory *m, int (*task)(struct memory *m))
     m->activity = WORKING;
     if (thread_start(&m->thread, "coordd-seat", run_task, m))
         return;
+    m->activity = PAUSING;
+    if (task == review)
+        return;
     LOG_ERROR("thread", log_text("text", "cannot create a thread"));
     end(m, COORDD_EXIT_OTHER);
 }
@@ -171,12 +212,12 @@ static void restart_times(struct memory *m)
 
 static void become_empty(struct memory *m)
 {
-    m->seat.own =
-        (struct seat_report){.phase = SEAT_EMPTY,
-                             .incarnation = random_incarnation(),
-                             .backup = m->config->backup.dir[0] != '\0' ? BACKUP_UNKNOWN : 0};
-    port_cell_explain(m->cell, "this server of a memory cell is empty, and looks for its leader");
-    LOG_INFO("empty", log_number("seat", m->config->seat), log_text("listen", m->listen));
+    m->seat.own = (struct seat_report){
+        .phase = SEAT_EMPTY,
+        .incarnation = random_incarnation(),
+        .backup.rank = m->config.backup.dir[0] != '\0' ? SEAT_BACKUP_UNREAD : 0};
+    port_cell_explain(m->cell, "this server is empty, and looks for its leader");
+    LOG_INFO("empty", log_number("seat", m->config.seat), log_text("listen", m->listen));
     restart_times(m);
     pause_for(m, 0);
 }
@@ -191,7 +232,7 @@ static int become_member(struct memory *m)
         .phase = self != NULL && self->role == MEMBER_LEARNER ? SEAT_LEARNER : SEAT_VOTER,
         .incarnation = own->incarnation,
         .epoch = list->epoch};
-    memory_directory_warn_if_on_disk(m->config);
+    memory_directory_warn_if_on_disk(&m->config);
     restart_times(m);
     pause_for(m, LOOK_MS);
     m->is_open = true;
@@ -222,6 +263,18 @@ static bool put_report(void *context, struct buffer *bytes)
     return true;
 }
 
+static void apply_settings(struct memory *m)
+{
+    const struct memory_config *c = &m->config.memory;
+    m->seat = (struct seat){.count = c->seats_count,
+                            .self = c->own,
+                            .founding = c->founding,
+                            .on_disk = !c->in_memory,
+                            .own = m->seat.own};
+    pass_release(&m->pass);
+    pass_init(&m->pass, &m->config, m->cell, put_report, m);
+}
+
 int memory_open(struct memory *m, struct port *port, struct port_cell *cell,
                 struct reloader *reloader, const char *listen)
 {
@@ -231,7 +284,7 @@ int memory_open(struct memory *m, struct port *port, struct port_cell *cell,
     m->cell = cell;
     m->reloader = reloader;
     m->listen = listen;
-    pass_init(&m->pass, m->config, cell, put_report, m);
+    apply_settings(m);
     if (m->is_loaded)
         status = become_member(m);
     else
@@ -247,8 +300,8 @@ static void wait_because(struct memory *m, const char *text, const char *so)
 {
     char explanation[RPC_WHY_BYTES];
     if (!m->is_open) {
-        (void)snprintf(explanation, sizeof explanation,
-                       "this server of a memory cell is empty, and waits: %.200s", text);
+        (void)snprintf(explanation, sizeof explanation, "this server is empty, and waits: %.200s",
+                       text);
         port_cell_explain(m->cell, explanation);
     }
     if (clock_now_ns() >= m->tell_ns) {
@@ -270,8 +323,8 @@ static void wait_for_seats(struct memory *m, uint32_t mask)
     pass_describe(&m->pass, mask, text, sizeof text);
     wait_because(m, mask != 0 ? text : "all seats are members, and none leads",
                  has_leader     ? "a new epoch serves clients when all seats have joined"
-                 : has_survivor ? "if a majority has lost its memory, stop a survivor and run "
-                                  "`coordd recover --force` on it, or reboot the survivors"
+                 : has_survivor ? "if a majority has lost its data, stop a survivor and run "
+                                  "`coordd recover --force` on it, or empty the survivors"
                                 : "the cell is founded when all seats are empty");
 }
 
@@ -284,26 +337,56 @@ static void give_up(struct memory *m, const char *why)
     begin_task(m, clear);
 }
 
-/* Fencing tokens start at the founder's time, and machines without disks often boot in 1970. */
-static void found_if_clock_agrees(struct memory *m)
+static void begin_founding(struct memory *m, bool only_reads)
 {
-    uint32_t agreeing = 0;
-    for (uint32_t i = 0; i < m->seat.count; i++) {
-        int64_t ahead_ms = m->pass.seats[i].clock_ahead_ms;
-        agreeing += ahead_ms >= -CLOCK_SKEW_MS_MAX && ahead_ms <= CLOCK_SKEW_MS_MAX;
-    }
-    if (2 * agreeing > m->seat.count) {
-        m->founding = (struct founding){.backup = m->seat.own.backup};
-        begin_task(m, found);
+    m->founding = (struct founding){.backup = m->seat.own.backup, .only_reads = only_reads};
+    begin_task(m, found);
+}
+
+/* A backup that is copied to this seat meanwhile may end the wait. */
+static void postpone_founding(struct memory *m, const char *text, const char *so)
+{
+    wait_because(m, text, so);
+    if (m->seat.founding != FOUNDING_NEVER && clock_now_ns() >= m->reread_ns)
+        begin_founding(m, true);
+}
+
+static void wait_for_clocks(struct memory *m, uint32_t mask)
+{
+    char text[TEXT_BYTES];
+    uint32_t i = m->seat.self;
+    while ((mask >> i & 1) == 0)
+        i = (i + 1) % m->seat.count;
+    (void)snprintf(
+        text, sizeof text, "seat %u %s, but its clock %s", m->config.memory.seats[i].id,
+        m->pass.reports[i].backup.rank != 0 ? "has the newest backup" : "could found the cell",
+        m->pass.reports[i].clock_unset ? "is not set: it is before this program's build date"
+                                       : "is not within 30 s of those of a majority of the seats");
+    postpone_founding(m, text, "the cell is founded when the clocks are set");
+}
+
+static void wait_for_operator(struct memory *m)
+{
+    const struct serve_config *c = &m->config;
+    char so[TEXT_BYTES];
+    if (m->seat.founding == FOUNDING_BACKUP) {
+        postpone_founding(
+            m, "all seats are empty, none has a backup, and founding = backup",
+            "copy a scheduled backup to a seat's backup_dir, or set founding = empty");
         return;
     }
-    m->seat.own.phase = SEAT_EMPTY;
-    wait_because(m, "this machine's clock is not within 30 s of those of a majority of the seats",
-                 "the cell is founded when the clocks are set");
+    (void)snprintf(
+        so, sizeof so,
+        "on one seat only, run `coordd restore --first --dir %.256s --seat %u --address %s "
+        "FILE`, with --after EPOCH for --first if an epoch began after the backup; or set founding "
+        "= empty",
+        c->dir, c->seat, c->memory.seats[c->memory.own].address);
+    postpone_founding(m, "all seats are empty, and founding = never", so);
 }
 
 static void decide(struct memory *m)
 {
+    static const char superseded[] = "the cell has a later epoch, or has lost all its voters";
     (void)look(m);
     struct seat_decision d = seat_decide(&m->seat, m->pass.reports);
     switch (d.move) {
@@ -319,14 +402,27 @@ static void decide(struct memory *m)
         pass_begin_rejoin(&m->pass, d.leader, m->seat.own.incarnation);
         break;
     case SEAT_FOUND:
-        found_if_clock_agrees(m);
+    case SEAT_READ_BACKUPS:
+        begin_founding(m, d.move == SEAT_READ_BACKUPS);
+        break;
+    case SEAT_WAIT_FOR_CLOCKS:
+        wait_for_clocks(m, d.mask);
+        break;
+    case SEAT_WAIT_FOR_OPERATOR:
+        wait_for_operator(m);
         break;
     case SEAT_GIVE_UP:
-        give_up(m, "the cell has a later epoch, or has lost all its voters");
+        give_up(m, superseded);
+        break;
+    case SEAT_RETIRE:
+        LOG_ERROR(
+            "removed", log_text("text", superseded), log_text("dir", m->config.dir),
+            log_text("so", "nothing was deleted; with an empty directory the server joins anew"));
+        end(m, COORDD_EXIT_REMOVED);
         break;
     case SEAT_TAKEN:
-        LOG_ERROR("memory", log_number("seat", m->config->seat),
-                  log_text("address", m->config->memory.seats[m->seat.self].address),
+        LOG_ERROR("memory", log_number("seat", m->config.seat),
+                  log_text("address", m->config.memory.seats[m->seat.self].address),
                   log_text("text", "the seat is taken: another server answers at its address"),
                   log_text("so", "nothing was changed; stop that server, or correct --seat"));
         end(m, COORDD_EXIT_REFUSED);
@@ -352,16 +448,33 @@ static void take_answer(struct memory *m)
     }
 }
 
+static void end_review(struct memory *m)
+{
+    m->review_ns = clock_now_ns() + ms_to_ns(REVIEW_MS);
+    pause_for(m, 0);
+    if (!m->has_new_settings)
+        return;
+    m->config.memory = m->review.read;
+    apply_settings(m);
+    if (m->is_loaded)
+        CHECK(list_seats(m));
+    LOG_INFO("seats", log_text("text", "reloaded the settings"),
+             log_number("count", m->seat.count));
+}
+
 static void end_task(struct memory *m)
 {
     CHECK(pthread_join(m->thread, NULL) == 0);
-    if (m->status == COORDD_EXIT_OK && m->is_loaded)
+    if (m->status == COORDD_EXIT_OK && m->is_loaded && !m->is_open)
         m->status = become_member(m);
     if (m->status != COORDD_EXIT_OK) {
         end(m, m->status);
     } else if (m->task == clear) {
         become_empty(m);
+    } else if (m->task == review) {
+        end_review(m);
     } else if (!m->is_loaded) {
+        m->reread_ns = clock_now_ns() + ms_to_ns(REREAD_MS);
         m->seat.own.phase = SEAT_EMPTY;
         m->seat.own.backup = m->founding.backup;
         if (m->founding.why[0] != '\0')
@@ -376,6 +489,9 @@ static void end_pause(struct memory *m, int64_t now_ns)
         restart_times(m);
     if (m->is_open && host_is_removed(m->host)) {
         give_up(m, "the cell has removed this member");
+    } else if (m->seat.on_disk && now_ns >= m->review_ns && m->seat.own.phase != SEAT_CLAIMING) {
+        m->review_ns = now_ns + ms_to_ns(REVIEW_MS);
+        begin_task(m, review);
     } else if (m->is_open && now_ns < m->led_ns + ms_to_ns(STRANDED_MS)) {
         pause_for(m, LOOK_MS);
     } else {

@@ -1,4 +1,4 @@
-/* memory.h - keeps one cell of the process in its seat of a memory cell.
+/* memory.h - keeps one cell of the process in its seat, in memory or on disk.
  *
  * It asks the other seats, carries out what rule/seat.h decides, and opens or closes the cell's
  * host accordingly. Between those moments the host is an ordinary one. Work on the directory runs

@@ -11,13 +11,13 @@
 #include <unistd.h>
 
 #include "coordd/admin/verify.h"
-#include "coordd/os/clock.h"
 #include "coordd/os/log.h"
 #include "coordd/state/byzantine/links.h"
 #include "libcoord/base/check.h"
 
 struct candidate {
     struct backup_name parts;
+    struct seat_backup holds; /* zero until the file has been opened */
     char name[sizeof((struct dirent *)NULL)->d_name];
 };
 
@@ -26,15 +26,12 @@ struct candidates {
     size_t count;
 };
 
-/* The latest epoch first. Within it the seats follow one another, each with its newest first. */
 static int newest_first(const void *a, const void *b)
 {
-    const struct backup_name *x = a, *y = b;
-    if (x->epoch != y->epoch)
-        return x->epoch > y->epoch ? -1 : 1;
-    if (x->seat != y->seat)
-        return x->seat < y->seat ? -1 : 1;
-    return (x->time_ms < y->time_ms) - (x->time_ms > y->time_ms);
+    const struct candidate *x = a, *y = b;
+    if (x->parts.epoch != y->parts.epoch)
+        return x->parts.epoch > y->parts.epoch ? -1 : 1;
+    return seat_backup_is_newer(y->holds, x->holds) - seat_backup_is_newer(x->holds, y->holds);
 }
 
 /* A missing parent is often a missing mount, as in backup_folder_create. */
@@ -52,7 +49,7 @@ static bool list_candidates(const struct serve_config *config, struct candidates
     if (listing == NULL)
         return is_new_folder(config->backup.dir);
     while (errno = 0, (entry = readdir(listing)) != NULL) {
-        struct candidate c;
+        struct candidate c = {0};
         if (!backup_name_parse(entry->d_name, config->cell, &c.parts))
             continue;
         (void)snprintf(c.name, sizeof c.name, "%s", entry->d_name);
@@ -67,14 +64,18 @@ static bool list_candidates(const struct serve_config *config, struct candidates
     return error == 0;
 }
 
-static bool load(const struct serve_config *config, const char *name, struct newest_backup *ret)
+/* Without `whole`, only the file is opened. */
+static bool load(const struct serve_config *config, const char *name, bool whole,
+                 struct newest_backup *ret)
 {
     char why[BACKUP_WHY_BYTES] = "it belongs to another cell";
     *ret = (struct newest_backup){0};
     (void)snprintf(ret->path, sizeof ret->path, "%s/%.*s", config->backup.dir,
                    BACKUP_PREFIX_BYTES + 32, name);
-    if (verify_open_backup(ret->path, "verify", &ret->file, &ret->state, why) == STORE_OK &&
-        state_key_set(ret->state).length == 0 &&
+    enum store_result result =
+        whole ? verify_open_backup(ret->path, "verify", &ret->file, &ret->state, why)
+              : backup_file_open(ret->path, &ret->file, why, sizeof why);
+    if (result == STORE_OK && (!whole || state_key_set(ret->state).length == 0) &&
         memcmp(backup_file_info(ret->file)->cell, config->cell, sizeof config->cell) == 0)
         return true;
     LOG_ERROR("backup", log_text("file", ret->path), log_text("text", why),
@@ -83,25 +84,22 @@ static bool load(const struct serve_config *config, const char *name, struct new
     return false;
 }
 
-/* Seats may share the folder, and their clocks differ, so revisions decide between the seats'
- * newest. A name with a time in the future comes from a wrong clock, and hides no other. */
+/* The times in the names come from clocks that differ and step, so the contents decide. */
 static void choose(const struct serve_config *config, const struct candidates *all,
                    struct newest_backup *best)
 {
-    struct backup_name found = {0};
-    for (const struct candidate *c = all->list;
-         c < all->list + all->count && c->parts.epoch >= found.epoch; c++) {
-        struct newest_backup next;
-        if (c->parts.seat == found.seat || !load(config, c->name, &next))
-            continue;
-        if (newest_backup_rank(&next) > newest_backup_rank(best)) {
+    struct candidate *end = all->list + all->count, *next = all->list;
+    while (next < end) {
+        struct candidate *first = next;
+        for (; next < end && next->parts.epoch == first->parts.epoch; next++) {
+            if (load(config, next->name, false, best))
+                next->holds = newest_backup_rank(best);
             newest_backup_release(best);
-            *best = next;
-        } else {
-            newest_backup_release(&next);
         }
-        if (c->parts.time_ms <= (uint64_t)clock_wall_ms())
-            found = c->parts;
+        qsort(first, (size_t)(next - first), sizeof *first, newest_first);
+        for (const struct candidate *c = first; c < next && c->holds.rank != 0; c++)
+            if (load(config, c->name, true, best))
+                return;
     }
 }
 
@@ -124,9 +122,12 @@ bool newest_backup_load(const struct serve_config *config, struct newest_backup 
     return listed && (all.count == 0 || ret->file != NULL);
 }
 
-uint64_t newest_backup_rank(const struct newest_backup *b)
+struct seat_backup newest_backup_rank(const struct newest_backup *b)
 {
-    return b->file == NULL ? 0 : backup_file_info(b->file)->revision + 1;
+    if (b->file == NULL)
+        return (struct seat_backup){0};
+    const struct backup_info *info = backup_file_info(b->file);
+    return (struct seat_backup){.rank = info->revision + 1, .slot = info->slot};
 }
 
 void newest_backup_release(struct newest_backup *b)

@@ -1,4 +1,4 @@
-/* newest_backup.h - finds the backup that a memory cell is founded from. Blocks on the disk. */
+/* newest_backup.h - finds the backup that empty seats found their cell from. Blocks on the disk. */
 #ifndef COORD_MEMORY_NEWEST_BACKUP_H
 #define COORD_MEMORY_NEWEST_BACKUP_H
 
@@ -17,8 +17,7 @@ struct newest_backup {
  * backups are damaged: founding without them would lose data. */
 MUST_USE bool newest_backup_load(const struct serve_config *config, struct newest_backup *ret,
                                  char *why);
-/* Higher is newer, also across epochs; 0 without a file. */
-uint64_t newest_backup_rank(const struct newest_backup *b);
+struct seat_backup newest_backup_rank(const struct newest_backup *b);
 void newest_backup_release(struct newest_backup *b);
 
 #endif

@@ -6,6 +6,7 @@
 
 #include "coord/v1/coord.pb-c.h"
 #include "coord/v1/replica.pb-c.h"
+#include "coordd/memory/build_date.h"
 #include "coordd/os/clock.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
@@ -27,6 +28,7 @@ void pass_init(struct pass *p, const struct serve_config *config, struct port_ce
         p->settings =
             hash_bytes(p->settings + c->seats[i].id, slice_of_string(c->seats[i].address));
     }
+    p->settings += 2 * (uint64_t)c->founding + !c->in_memory; /* 0 is what release 0.3 knows */
     unary_serve(cell, SEAT_METHOD, report, context);
 }
 
@@ -64,9 +66,7 @@ static void begin_call(struct pass *p, uint32_t index, const char *method, struc
 
 static void end_call(struct pass_seat *s, const struct unary_result *result)
 {
-    if (result->answered)
-        resolver_confirm(s->resolver);
-    else /* gRPC wraps the system's reason in three others */
+    if (!result->answered) /* gRPC wraps the system's reason in three others */
         set_why(s, result->refused ? "nobody listens" : result->why);
     unary_free(s->call);
     s->call = NULL;
@@ -81,7 +81,8 @@ void pass_put_report(const struct pass *p, const struct seat_report *own, struct
     m.incarnation = own->incarnation;
     m.settings = p->settings;
     m.seat = p->config->seat;
-    m.backup = own->backup;
+    m.backup = own->backup.rank;
+    m.backup_slot = own->backup.slot;
     m.epoch = own->epoch;
     m.leads = own->leads;
     m.wall_ms = (uint64_t)clock_wall_ms();
@@ -91,18 +92,21 @@ void pass_put_report(const struct pass *p, const struct seat_report *own, struct
 static void take_report(struct pass *p, uint32_t index, struct slice bytes)
 {
     Coord__V1__SeatReport *m = coord__v1__seat_report__unpack(NULL, bytes.length, bytes.data);
-    if (m == NULL || m->phase > SEAT_VOTER || m->incarnation == 0) {
+    if (m == NULL || m->phase > SEAT_VOTER || m->incarnation == 0 || m->wall_ms > INT64_MAX / 2) {
         set_why(&p->seats[index], "its answer is invalid");
     } else if (m->seat != p->config->memory.seats[index].id) {
         set_why(&p->seats[index], "the server at this address has another --seat");
     } else {
-        p->reports[index] = (struct seat_report){.phase = (enum seat_phase)m->phase,
-                                                 .differs = m->settings != p->settings,
-                                                 .leads = m->leads,
-                                                 .incarnation = m->incarnation,
-                                                 .epoch = m->epoch,
-                                                 .backup = m->backup};
-        p->seats[index].clock_ahead_ms = (int64_t)(m->wall_ms - (uint64_t)clock_wall_ms());
+        p->reports[index] =
+            (struct seat_report){.phase = (enum seat_phase)m->phase,
+                                 .differs = m->settings != p->settings,
+                                 .leads = m->leads,
+                                 .incarnation = m->incarnation,
+                                 .epoch = m->epoch,
+                                 .backup = {m->backup, m->backup_slot},
+                                 .clock_unset = m->wall_ms < build_date_ms(),
+                                 .clock_ahead_ms = (int64_t)m->wall_ms - clock_wall_ms()};
+        resolver_confirm(p->seats[index].resolver); /* not if two seats have swapped addresses */
     }
     coord__v1__seat_report__free_unpacked(m, NULL);
 }
@@ -145,9 +149,9 @@ void pass_describe(const struct pass *p, uint32_t mask, char *text, size_t text_
             (void)snprintf(text + length, text_bytes - length, "%sseat %u (%s): %s",
                            length == 0 ? "" : "; ", seat->id, seat->address,
                            r->phase == SEAT_SILENT ? p->seats[i].why
-                           : r->differs            ? "has other --members or another --name"
-                           : r->leads              ? "leads"
-                                                   : phases[r->phase]);
+                           : r->differs ? "has other --members, --name, --founding or --memory"
+                           : r->leads   ? "leads"
+                                        : phases[r->phase]);
     }
 }
 
@@ -164,6 +168,7 @@ void pass_begin_rejoin(struct pass *p, uint32_t leader, uint64_t incarnation)
     rejoin.incarnation = incarnation;
     rejoin.address = (char *)(uintptr_t)c->seats[c->own].address;
     rejoin.level = LEVEL_LATEST;
+    rejoin.on_disk = !c->in_memory;
     admin.op_case = COORD__V1__ADMIN__OP_REJOIN;
     admin.rejoin = &rejoin;
     request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_ADMIN;

@@ -1,4 +1,4 @@
-/* pass.h - asks the seats of a memory cell, on the network thread: all of them for their reports,
+/* pass.h - asks the seats of a cell, on the network thread: all of them for their reports,
  * or the leader to rejoin. One of the two is under way at a time. */
 #ifndef COORD_MEMORY_PASS_H
 #define COORD_MEMORY_PASS_H
@@ -13,7 +13,6 @@ enum { PASS_WHY_BYTES = 160 }; /* a longer reason is cut */
 struct pass_seat {
     struct resolver *resolver; /* owned */
     struct unary *call;        /* owned; NULL: none is under way */
-    int64_t clock_ahead_ms;    /* of ours, at its last report */
     char why[PASS_WHY_BYTES];  /* it was silent */
 };
 

@@ -7,6 +7,8 @@
 #include "coordd/replica/figures.h"
 #include "coordd/replica/replica.h"
 
+struct listed_seats;
+
 struct engine {
     /* The replica's own. Between steps the host may set `backups` and `transport`. */
     struct replica_config *config;
@@ -26,7 +28,8 @@ struct engine {
     const char *(*refusal)(const struct replica_event *event);
     void (*step)(struct engine *e, const struct replica_event *event, struct effects *out);
     void (*want_checkpoint)(struct engine *e);
-    void (*set_displaced)(struct engine *e, bool displaced); /* may be NULL */
+    void (*set_displaced)(struct engine *e, bool displaced);               /* may be NULL */
+    void (*set_seats)(struct engine *e, const struct listed_seats *seats); /* likewise */
     bool (*add_revocations)(struct engine *e, struct slice entry);
     const struct revocations *(*revocations)(struct engine *e);
 

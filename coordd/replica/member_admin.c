@@ -24,6 +24,7 @@ static void take_survey(const struct replica *r, struct member_survey *s)
     *s = (struct member_survey){.list = replica_members(r),
                                 .cell = slice_of(r->config.cell, sizeof r->config.cell),
                                 .self = r->config.self,
+                                .seats = r->admin.seats,
                                 .wall_ms = r->wall_ms < 0 ? 0 : (uint64_t)r->wall_ms,
                                 .answer_ms = (uint64_t)lease_ms(r) * ANSWER_LEASES,
                                 .program_level = r->config.level,
@@ -206,6 +207,12 @@ static void serve_requests(struct replica *r, const struct member_survey *s)
 
 /* ---- the plan ---- */
 
+void member_admin_set_seats(struct engine *e, const struct listed_seats *seats)
+{
+    replica_of(e)->admin.seats = *seats;
+    replica_of(e)->admin.due_ns = 0;
+}
+
 static void follow_plan(struct replica *r, const struct member_survey *s)
 {
     struct member_admin *a = &r->admin;
@@ -352,7 +359,7 @@ void member_admin_tick(struct replica *r)
         yield_to_reachable(r, &s);
     else
         prefer_leader(r, &s);
-    a->due_ns = s.list->level >= s.program_level && member_plan_is_idle(s.list) && !a->displaced
+    a->due_ns = s.list->level >= s.program_level && member_plan_is_idle(&s) && !a->displaced
                     ? NEVER_NS
                     : r->now_ns + ms_to_ns(PLAN_EVERY_MS);
 }

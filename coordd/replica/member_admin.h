@@ -36,6 +36,7 @@ struct member_admin {
     int64_t trial_since_ns;
     bool displaced;         /* the listed address may not reach this process */
     int64_t yield_after_ns; /* no hand-over to another moved member before this */
+    struct listed_seats seats;
     struct member_edit edit;
 };
 
@@ -45,6 +46,7 @@ void member_admin_asked(struct replica *r);
 void member_admin_leader_changed(struct replica *r, uint32_t before, uint32_t now);
 /* From the host, which knows where it listens. A displaced leader hands over. */
 void member_admin_set_displaced(struct engine *e, bool displaced);
+void member_admin_set_seats(struct engine *e, const struct listed_seats *seats);
 
 void member_admin_begin_leading(struct replica *r);
 void member_admin_tick(struct replica *r);

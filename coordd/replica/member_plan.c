@@ -11,7 +11,7 @@ static bool is_needless(const struct member_survey *s, const struct cell_member 
 {
     int holder = cell_place(s->list, m->replaces);
 
-    return s->list->memory && holder >= 0 && member_in(s->alive, holder);
+    return member_has_rejoined(s->list, m) && holder >= 0 && member_in(s->alive, holder);
 }
 
 /* Why the member leaves the list now, or NULL. */
@@ -21,9 +21,9 @@ static const char *reason_to_drop(const struct member_survey *s, const struct ce
 
     if (m->role == MEMBER_LEAVING)
         return "the new voters have taken over";
-    if (s->list->memory)
-        return is_needless(s, m) ? "the member in its seat still answers" : NULL;
-    if (m->role == MEMBER_INVITED && s->wall_ms >= m->invited_until_ms)
+    if (is_needless(s, m))
+        return "the member in its seat still answers";
+    if (m->role == MEMBER_INVITED && !s->list->memory && s->wall_ms >= m->invited_until_ms)
         return "its invitation has expired";
     if (m->role == MEMBER_LEARNER && successor >= 0 && member_in(s->ready, successor))
         return "its successor is ready";
@@ -84,7 +84,7 @@ static bool plan_pending(const struct member_survey *s, struct member_edit *edit
     static const enum member_role roles[] = {[PENDING_PROMOTE] = MEMBER_VOTER,
                                              [PENDING_REMOVE] = MEMBER_LEAVING,
                                              [PENDING_DEMOTE] = MEMBER_LEARNER};
-    uint32_t voters = member_future_voters(s->list);
+    uint32_t voters = member_future_voters(&edit->list);
     struct member_ids ids;
 
     if (voters == cell_mask(s->list, MEMBER_VOTER) || !can_take_over(s, voters))
@@ -95,6 +95,8 @@ static bool plan_pending(const struct member_survey *s, struct member_edit *edit
         if (m->pending != PENDING_NONE)
             m->role = roles[m->pending];
         m->pending = PENDING_NONE;
+        if (m->role == MEMBER_VOTER)
+            m->invited_until_ms = 0;
     }
     ids = member_ids(s->list, voters);
     member_conclude(edit, ERR_OK, "the voters change to %s", ids.text);
@@ -173,6 +175,36 @@ static enum member_plan plan_swap(const struct member_survey *s, struct member_e
     return plan;
 }
 
+/* ---- added seats ---- */
+
+/* The spares whose promotion would make exactly the listed seats vote; 0 if there are none. */
+static uint32_t added_seats(const struct member_survey *s)
+{
+    uint32_t voters = cell_mask(s->list, MEMBER_VOTER), seated = 0;
+
+    for (uint32_t i = 0; i < s->seats.count; i++) {
+        int place = member_seat_holder(s->list, s->seats.numbers[i]);
+
+        if (place >= 0 && (member_in(voters, place) || is_spare(s->list, &s->list->members[place])))
+            seated |= 1u << place;
+    }
+    if (mask_count(seated) != s->seats.count || s->seats.count % 2 == 0 || (voters & ~seated) != 0)
+        return 0;
+    return member_future_voters(s->list) == voters ? seated & ~voters : 0;
+}
+
+static bool plan_growth(const struct member_survey *s, struct member_edit *edit)
+{
+    uint32_t added = added_seats(s);
+
+    if (added == 0 || ((added | cell_mask(s->list, MEMBER_VOTER)) & ~s->ready) != 0)
+        return false;
+    for (int i = 0; i < CELL_MEMBERS_MAX; i++)
+        if (member_in(added, i))
+            edit->list.members[i].pending = PENDING_PROMOTE;
+    return plan_pending(s, edit);
+}
+
 /* ---- the plan ---- */
 
 enum member_plan member_plan_voters(const struct member_survey *s, struct member_edit *edit)
@@ -180,7 +212,7 @@ enum member_plan member_plan_voters(const struct member_survey *s, struct member
     member_edit_init(edit, s->list);
     if (s->list->configuration >= CELL_CONFIGURATION_MAX)
         return PLAN_NOTHING;
-    if (plan_replacement(s, edit) || plan_pending(s, edit))
+    if (plan_replacement(s, edit) || plan_pending(s, edit) || plan_growth(s, edit))
         return PLAN_VOTERS;
     return plan_swap(s, edit);
 }
@@ -205,8 +237,10 @@ uint32_t member_preferred_leader(const struct member_survey *s)
     return best->id == s->self ? 0 : best->id;
 }
 
-bool member_plan_is_idle(const struct cell_config *list)
+bool member_plan_is_idle(const struct member_survey *s)
 {
+    const struct cell_config *list = s->list;
+
     for (int i = 0; i < CELL_MEMBERS_MAX; i++) {
         const struct cell_member *m = &list->members[i];
 
@@ -214,5 +248,5 @@ bool member_plan_is_idle(const struct cell_config *list)
             m->replaces != 0 || m->priority != 0)
             return false;
     }
-    return list->auto_after_ms == 0;
+    return list->auto_after_ms == 0 && added_seats(s) == 0;
 }

@@ -2,7 +2,7 @@
  *
  *   member_policy.c  queries and edits that the other files share
  *   member_rules.c   validates an operator's request and records it in the list
- *   member_seats.c   the same for seats, and for a server that rejoins a memory cell
+ *   member_seats.c   the same for seats, and for a server that asks for its seat
  *   member_plan.c    decides what the leader does next about the list
  *   member_level.c   decides when the feature level may rise
  *
@@ -24,6 +24,11 @@ enum {
     MEMBER_TEXT_BYTES = 512, /* a longer message is cut */
 };
 
+/* The numbers in a server's setting `members`, if its cell is on disk. */
+struct listed_seats {
+    uint32_t count, numbers[REPLICA_MEMBERS_MAX];
+};
+
 /* What the leader knows. Masks and arrays are by place in `list`. */
 struct member_survey {
     const struct cell_config *list; /* borrowed */
@@ -32,6 +37,7 @@ struct member_survey {
     uint64_t wall_ms;
     uint32_t program_level, stored_level;
     bool level_hold;
+    struct listed_seats seats;
     uint32_t linked, alive, ready, disk_low;
     uint32_t levels[CELL_MEMBERS_MAX]; /* of their programs; 0: not connected */
     int64_t level_since_ns[CELL_MEMBERS_MAX];
@@ -64,8 +70,8 @@ enum member_plan member_plan(const struct member_survey *s, struct member_edit *
 enum member_plan member_plan_voters(const struct member_survey *s, struct member_edit *edit);
 /* The id of a healthy voter that should lead instead, or 0. */
 uint32_t member_preferred_leader(const struct member_survey *s);
-/* True if neither of the two can find work until the list changes. */
-bool member_plan_is_idle(const struct cell_config *list);
+/* True if neither of the two can find work until the list or the seats change. */
+bool member_plan_is_idle(const struct member_survey *s);
 
 /* The voters that keep their vote if the level rises now. */
 uint32_t member_level_voters(const struct member_survey *s);
@@ -77,8 +83,9 @@ MUST_USE enum err member_level_check_raise(const struct member_survey *s,
 /* The time of the automatic rise, or NEVER_NS. `after_ms` 0: the default. */
 int64_t member_level_rise_at(const struct member_survey *s, uint64_t after_ms);
 
-/* Turns the first list of an epoch into that of a memory cell. Its one voter is in seat `own`, and
- * the other seats are invited and promoted together. Ids start again, at the seats' numbers. */
+/* Turns the first list of an epoch into that of a founding. Its one voter is in seat `own`, and
+ * the other seats are invited and promoted together. Ids start again, at the seats' numbers.
+ * The caller has set list->memory. */
 void member_open_seats(struct cell_config *list, const struct replica_member *seats, uint32_t count,
                        uint32_t own);
 
@@ -117,6 +124,11 @@ enum err member_set_address(struct member_edit *edit, struct cell_member *m, con
 /* For a member that joins. `seat` 0: its id. */
 enum err member_take_seat(const struct member_survey *s, struct member_edit *edit,
                           struct cell_member *m, uint32_t seat);
+bool member_seat_is_listed(const struct member_survey *s, uint32_t seat);
+/* The place of the member that has the seat or is invited to it, not of a successor; or -1. */
+int member_seat_holder(const struct cell_config *list, uint32_t seat);
+/* Whether it is a successor that asked for its seat itself, and not one that an operator named. */
+bool member_has_rejoined(const struct cell_config *list, const struct cell_member *m);
 enum err member_rejoin(const struct member_survey *s, const Coord__V1__MemberRejoin *q,
                        struct member_edit *edit);
 

@@ -344,6 +344,13 @@ static enum err change_roles(const struct member_survey *s, const Coord__V1__Mem
     if (q->n_ids == 0 || q->n_ids > CELL_MEMBERS_MAX)
         return member_conclude(edit, ERR_INVALID, "ids: must name 1 to %d members",
                                CELL_MEMBERS_MAX);
+    for (size_t i = 0; i < q->n_ids && pending == PENDING_DEMOTE; i++)
+        if (find(edit, q->ids[i]) != NULL &&
+            member_seat_is_listed(s, cell_seat(s->list, q->ids[i])))
+            return member_conclude(
+                edit, ERR_INVALID,
+                "member %u would be promoted again, because the setting `members` lists its seat",
+                q->ids[i]);
     for (size_t i = 0; i < q->n_ids && e == ERR_OK; i++)
         e = mark(edit, q->ids[i], pending, &marked);
     if (e == ERR_OK && member_future_voters(&edit->list) != member_future_voters(s->list))

@@ -1,4 +1,4 @@
-/* member_seats.c - the leader's rules for seats and for memory cells; see member_policy.h. */
+/* member_seats.c - the leader's rules for seats; see member_policy.h. */
 #include <string.h>
 
 #include "coordd/replica/member_policy.h"
@@ -30,17 +30,17 @@ enum err member_take_seat(const struct member_survey *s, struct member_edit *edi
     return ERR_OK;
 }
 
-/* ---- memory cells ---- */
+/* ---- founding ---- */
 
 void member_open_seats(struct cell_config *list, const struct replica_member *seats, uint32_t count,
                        uint32_t own)
 {
     struct cell_member *next = &list->members[1];
 
-    list->memory = true;
     list->level = list->level > LEVEL_BOUNDS ? list->level : LEVEL_BOUNDS;
     list->auto_after_ms = 0;
     list->members[0].id = own;
+    list->members[0].seat = list->memory ? 0 : own; /* so that a recovery keeps it */
     list->next_id = 0;
     for (const struct replica_member *seat = seats; seat < seats + count; seat++) {
         if (seat->id >= list->next_id)
@@ -51,12 +51,30 @@ void member_open_seats(struct cell_config *list, const struct replica_member *se
         *next = (struct cell_member){
             .id = seat->id, .role = MEMBER_INVITED, .pending = PENDING_PROMOTE};
         memcpy(next->address, seat->address, strlen(seat->address));
+        if (!list->memory) {
+            next->seat = seat->id;
+            next->invited_until_ms = INVITED_BY_FOUNDING;
+        }
         next++;
     }
 }
 
-/* The place of the member that has the seat or is invited to it, not of a successor; or -1. */
-static int find_holder(const struct cell_config *list, uint32_t seat)
+/* ---- rejoining ---- */
+
+bool member_seat_is_listed(const struct member_survey *s, uint32_t seat)
+{
+    for (uint32_t i = 0; i < s->seats.count; i++)
+        if (s->seats.numbers[i] == seat)
+            return true;
+    return false;
+}
+
+bool member_has_rejoined(const struct cell_config *list, const struct cell_member *m)
+{
+    return m->replaces != 0 && m->token_hash == 0 && member_seat(m) == cell_seat(list, m->replaces);
+}
+
+int member_seat_holder(const struct cell_config *list, uint32_t seat)
 {
     for (int i = 0; i < CELL_MEMBERS_MAX; i++) {
         const struct cell_member *m = &list->members[i];
@@ -80,56 +98,96 @@ static enum err check_room(const struct cell_config *list, struct member_edit *e
     return member_check_configurations(edit);
 }
 
-/* The newcomer replaces a voter. It takes the place of a member of its seat that has no vote. */
-static struct cell_member *add_newcomer(struct cell_config *list, int holder, int successor)
+/* The newcomer replaces a voter. It takes the place of a member of its seat that has no vote. In a
+ * seat without a holder it is a spare. */
+static struct cell_member *add_newcomer(struct cell_config *list, uint32_t seat, int holder,
+                                        int successor)
 {
-    const struct cell_member old = list->members[holder];
-    bool votes = old.role == MEMBER_VOTER;
-    int place = votes ? successor : holder;
+    const struct cell_member old = holder >= 0 ? list->members[holder] : (struct cell_member){0};
+    bool replaces = old.role == MEMBER_VOTER || successor >= 0;
+    int place = replaces ? successor : holder;
 
     if (place < 0)
         for (place = 0; list->members[place].id != 0;)
             place++;
     list->members[place] = (struct cell_member){.id = list->next_id++,
-                                                .seat = member_seat(&old),
+                                                .seat = seat,
                                                 .pending = old.pending,
-                                                .replaces = votes ? old.id : 0,
-                                                .priority = old.priority};
+                                                .replaces = replaces ? old.id : 0,
+                                                .priority = old.priority,
+                                                .invited_until_ms = old.invited_until_ms};
     memcpy(list->members[place].zone, old.zone, sizeof old.zone);
     return &list->members[place];
+}
+
+/* A rejoin must not disturb such a change. */
+static bool is_changing(const struct cell_config *list, const struct cell_member *m)
+{
+    int successor = member_successor(list, m->id);
+
+    if (successor >= 0)
+        m = &list->members[successor];
+    if (m->replaces != 0)
+        return !member_has_rejoined(list, m);
+    return m->role == MEMBER_LEAVING || (m->role == MEMBER_INVITED && m->token_hash != 0) ||
+           (m->role == MEMBER_VOTER && m->pending != PENDING_NONE);
+}
+
+/* The server asks again after ERR_UNAVAILABLE, and exits after the other errors. */
+static enum err check_rejoin(const struct member_survey *s, const Coord__V1__MemberRejoin *q,
+                             struct member_edit *edit)
+{
+    if ((bool)q->on_disk == s->list->memory)
+        return member_conclude(edit, ERR_INVALID, "%s",
+                               q->on_disk ? "this is a memory cell; serve it with --memory"
+                                          : "this cell is on disk, not a memory cell");
+    if (s->list->memory && member_seat_holder(s->list, q->seat) < 0)
+        return member_conclude(edit, ERR_NO_NODE, "the cell has no seat %u", q->seat);
+    if (q->on_disk && !member_seat_is_listed(s, q->seat))
+        return member_conclude(edit, ERR_UNAVAILABLE,
+                               "the leader's setting `members` lacks seat %u", q->seat);
+    if (s->list->level < LEVEL_BOUNDS)
+        return member_conclude(edit, ERR_UNAVAILABLE,
+                               "seats need feature level %d; run `coordctl level raise`",
+                               LEVEL_BOUNDS);
+    if (q->incarnation == 0)
+        return member_conclude(edit, ERR_INVALID, "incarnation: must not be 0");
+    for (int i = 0; i < CELL_MEMBERS_MAX; i++) {
+        const struct cell_member *m = &s->list->members[i];
+
+        if (member_seat(m) == q->seat && is_changing(s->list, m))
+            return member_conclude(
+                edit, ERR_UNAVAILABLE,
+                "a change of member %u in seat %u is pending; see `coordctl member ls`", m->id,
+                q->seat);
+    }
+    return member_check_program(s, q->level, edit);
 }
 
 enum err member_rejoin(const struct member_survey *s, const Coord__V1__MemberRejoin *q,
                        struct member_edit *edit)
 {
-    int holder = find_holder(s->list, q->seat);
+    enum err e = check_rejoin(s, q, edit);
 
-    if (!s->list->memory)
-        return member_conclude(edit, ERR_INVALID, "this cell is on disk, not a memory cell");
-    if (holder < 0)
-        return member_conclude(edit, ERR_NO_NODE, "the cell has no seat %u", q->seat);
-    if (q->incarnation == 0)
-        return member_conclude(edit, ERR_INVALID, "incarnation: must not be 0");
-    if (member_check_program(s, q->level, edit) != ERR_OK)
-        return ERR_UNSUPPORTED;
+    if (e != ERR_OK)
+        return e;
+    int holder = member_seat_holder(s->list, q->seat);
+    struct cell_member *m = holder >= 0 ? &edit->list.members[holder] : NULL;
+    int successor = m != NULL ? member_successor(s->list, m->id) : -1;
+    const struct cell_member *last = successor >= 0 ? &s->list->members[successor] : m;
 
-    struct cell_member *m = &edit->list.members[holder];
-    int successor = member_successor(s->list, m->id), last = successor >= 0 ? successor : holder;
-
-    if (s->list->members[last].incarnation == q->incarnation &&
-        s->list->members[last].role == MEMBER_LEARNER)
+    if (last != NULL && last->incarnation == q->incarnation && last->role == MEMBER_LEARNER)
         return ERR_OK;
     for (int i = 0; i < CELL_MEMBERS_MAX; i++)
         if ((i == holder || i == successor) && member_in(s->alive, i))
             return member_conclude(edit, ERR_UNAVAILABLE,
                                    "seat %u is taken: member %u (%s) still answers", q->seat,
                                    s->list->members[i].id, s->list->members[i].address);
-    if (m->role != MEMBER_INVITED) {
-        enum err e = check_room(s->list, edit);
-
+    if (m == NULL || m->role != MEMBER_INVITED) {
+        e = check_room(s->list, edit);
         if (e != ERR_OK)
             return e;
-        m = add_newcomer(&edit->list, holder, successor);
+        m = add_newcomer(&edit->list, q->seat, holder, successor);
     }
     if (member_set_address(edit, m, q->address) != ERR_OK)
         return ERR_INVALID;

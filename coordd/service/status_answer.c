@@ -81,7 +81,7 @@ static void describe_member(const struct service *sv, const struct cell_member *
     info->replaces = m->replaces;
     info->zone = (char *)(uintptr_t)m->zone;
     info->priority = m->priority;
-    info->invited_until_ms = m->invited_until_ms;
+    info->invited_until_ms = m->invited_until_ms == INVITED_BY_FOUNDING ? 0 : m->invited_until_ms;
     info->program_level = peer.level;
     if (!sv->leading)
         return;

@@ -2,5 +2,5 @@
 add_library(coord_settings STATIC
     config.c config_cells.c config_memory.c)
 target_link_libraries(coord_settings
-    PUBLIC coord_net coord_replica coord_storage
+    PUBLIC coord_net coord_replica coord_seat coord_storage
     PRIVATE coord_flags)

@@ -493,8 +493,7 @@ enum err config_join(int argc, char **argv, struct join_config *ret, char *why)
     return e;
 }
 
-enum err config_reread_tls_members(const struct serve_config *config, struct tls_members *ret,
-                                   char *why)
+enum err config_reread(const struct serve_config *config, struct serve_config *ret, char *why)
 {
     struct join_config c;
     enum err e = config->join_address != NULL
@@ -502,6 +501,6 @@ enum err config_reread_tls_members(const struct serve_config *config, struct tls
                      : parse_serve(config->argc, config->argv, NULL, 0,
                                    config->neighbours_count > 0, &c.serve, why);
     if (e == ERR_OK)
-        *ret = c.serve.tls.members;
+        *ret = c.serve;
     return e;
 }

@@ -90,8 +90,8 @@ MUST_USE enum err config_serve(int argc, char **argv, struct serve_config *ret, 
 MUST_USE enum err config_serve_shared(int argc, char **argv, struct serve_config *ret, char *why);
 MUST_USE enum err config_join(int argc, char **argv, struct join_config *ret, char *why);
 /* Reads the arguments and the file of a running server again. */
-MUST_USE enum err config_reread_tls_members(const struct serve_config *config,
-                                            struct tls_members *ret, char *why);
+MUST_USE enum err config_reread(const struct serve_config *config, struct serve_config *ret,
+                                char *why);
 
 /* A cell name and a HOST:PORT; `what` names the option in the error. */
 MUST_USE enum err config_check_name(const char *what, const char *name, char *why);

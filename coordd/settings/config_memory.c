@@ -1,8 +1,10 @@
 /* config_memory.c - see config_memory.h. */
+#define _GNU_SOURCE
 #include "coordd/settings/config_memory.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "coordd/settings/config.h"
 #include "coordd/state/state.h"
@@ -14,12 +16,43 @@ void config_memory_rows(struct memory_settings *given, struct setting rows[MEMOR
         {.key = "memory", .kind = SETTING_FLAG, .in_file = true, .value = &given->memory},
         {.key = "members", .kind = SETTING_TEXT, .in_file = true, .value = given->members},
         {.key = "name", .kind = SETTING_TEXT, .in_file = true, .value = given->name},
+        {.key = "founding", .kind = SETTING_TEXT, .in_file = true, .value = given->founding},
         {.key = "no_wait", .kind = SETTING_FLAG, .in_file = true, .value = &given->no_wait},
         {"wait", SETTING_DURATION, true, &given->wait_ms, LIMIT_SESSION_TTL_MIN_MS,
          LIMIT_SESSION_TTL_MAX_MS},
     };
     memset(given, 0, sizeof *given);
     memcpy(rows, all, sizeof all);
+}
+
+static enum err take_founding(const char *text, struct memory_config *c, char *why)
+{
+    static const char *const names[] = {
+        [FOUNDING_EMPTY] = "empty", [FOUNDING_BACKUP] = "backup", [FOUNDING_NEVER] = "never"};
+    for (c->founding = FOUNDING_EMPTY; c->founding <= FOUNDING_NEVER; c->founding++)
+        if (text[0] == '\0' || strcmp(text, names[c->founding]) == 0)
+            return ERR_OK;
+    return settings_refuse(why, "founding: expected empty, backup or never, not '%.64s'", text);
+}
+
+static enum err find_seat_by_name(struct memory_config *c, char *why)
+{
+    char name[REPLICA_ADDRESS_BYTES_MAX + 1] = "";
+    uint32_t found = 0;
+    (void)gethostname(name, sizeof name - 1);
+    size_t length = strcspn(name, ".");
+    for (uint32_t i = 0; i < c->seats_count; i++) {
+        const char *address = c->seats[i].address;
+        if (strcspn(address, ".:") == length && strncasecmp(address, name, length) == 0) {
+            c->own = i;
+            found++;
+        }
+    }
+    if (found == 1)
+        return ERR_OK;
+    return settings_refuse(why, "%s needs --seat: %s this machine's host name, %.*s",
+                           c->in_memory ? "--memory" : "--members",
+                           found == 0 ? "no seat has" : "several seats have", (int)length, name);
 }
 
 static enum err take_seats(const char *text, uint32_t seat, struct memory_config *c, char *why)
@@ -29,7 +62,7 @@ static enum err take_seats(const char *text, uint32_t seat, struct memory_config
     if (config_parse_members(text, seats, &count, why) != ERR_OK)
         return ERR_INVALID;
     if (count > MEMORY_SEATS_MAX)
-        return settings_refuse(why, "--members: a memory cell has at most 7 seats");
+        return settings_refuse(why, "--members: a cell has at most 7 seats");
     c->seats_count = c->own = count;
     for (uint32_t i = 0; i < count; i++) {
         if (config_check_address("--members", seats[i].address, false, why) != ERR_OK)
@@ -38,6 +71,8 @@ static enum err take_seats(const char *text, uint32_t seat, struct memory_config
         if (seats[i].id == seat)
             c->own = i;
     }
+    if (seat == 0)
+        return find_seat_by_name(c, why);
     if (c->own < count)
         return ERR_OK;
     return settings_refuse(why, "--seat: %u is not among --members", seat);
@@ -47,35 +82,36 @@ enum err config_memory_take(const struct memory_settings *given, bool shared,
                             struct serve_config *c, char *why)
 {
     const char *name = given->name[0] != '\0' ? given->name : "local";
-    bool has_any = given->members[0] != '\0' || given->name[0] != '\0' || given->no_wait ||
-                   given->wait_ms != 0;
+    bool has_founding = given->founding[0] != '\0', has_members = given->members[0] != '\0';
+    bool has_any = has_members || given->name[0] != '\0' || given->no_wait || given->wait_ms != 0;
     /* Beside other cells, the process's options may be meant for those. */
-    if (!given->memory)
-        return has_any && !shared
-                   ? settings_refuse(
-                         why, "--members, --name, --wait and --no-wait need --memory; a cell on "
-                              "disk is created with `coordd init`")
-                   : ERR_OK;
+    if (!given->memory && !has_founding && (shared || !has_any))
+        return ERR_OK;
+    if (!has_members)
+        return settings_refuse(why, "%s --members",
+                               given->memory ? "--memory needs"
+                                             : "--name, --founding, --wait and --no-wait need");
     if (c->id != 0)
-        return settings_refuse(
-            why, "--id: a member of a memory cell has a new id after each reboot; give "
-                 "--seat instead");
-    if (c->seat == 0 || !c->has_cell || given->members[0] == '\0')
-        return settings_refuse(why, "%s",
-                               c->seat == 0   ? "--memory needs --seat"
-                               : !c->has_cell ? "--memory needs --cell"
-                                              : "--memory needs --members");
+        return settings_refuse(why, "--id: a seat's member has a new id after each loss of its "
+                                    "directory; give --seat instead");
+    if (!c->has_cell)
+        return settings_refuse(why, "%s needs --cell", given->memory ? "--memory" : "--members");
+    c->memory.in_memory = given->memory;
     if (given->no_wait && given->wait_ms != 0)
         return settings_refuse(why, "--wait and --no-wait cannot be combined");
     if (config_check_name("--name", name, why) != ERR_OK ||
+        take_founding(given->founding, &c->memory, why) != ERR_OK ||
         take_seats(given->members, c->seat, &c->memory, why) != ERR_OK)
         return ERR_INVALID;
+    if (given->memory && c->memory.founding == FOUNDING_NEVER)
+        return settings_refuse(why, "founding: a memory cell with `never` could not begin");
+    c->seat = c->memory.seats[c->memory.own].id;
     memcpy(c->memory.name, name, strlen(name) + 1);
     c->memory.wait_ms = (uint32_t)given->wait_ms;
     if (given->wait_ms == 0 && !given->no_wait)
         c->memory.wait_ms = LIMIT_SESSION_TTL_MAX_MS;
     /* Files on tmpfs are memory too. */
-    if (c->wal_bytes == 0)
+    if (given->memory && c->wal_bytes == 0)
         c->wal_bytes = MIB;
     return ERR_OK;
 }

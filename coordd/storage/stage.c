@@ -170,13 +170,18 @@ enum store_result stage_delete(const char *directory, const char *last, char *wh
     return r;
 }
 
-enum store_result stage_check_unused(const char *directory, char *why, size_t why_bytes)
+bool stage_has_member(const char *directory)
 {
-    bool used = stage_pending(directory) || has(directory, JOINING_FILE);
+    bool used = stage_pending(directory);
 
     for (size_t i = 0; i < FILES_COUNT; i++)
         used |= has(directory, member_files[i]);
-    if (!used)
+    return used;
+}
+
+enum store_result stage_check_unused(const char *directory, char *why, size_t why_bytes)
+{
+    if (!stage_has_member(directory) && !has(directory, JOINING_FILE))
         return access_check(directory, why, why_bytes);
     store_say(why, why_bytes, "%s already holds the data of a member; use an empty directory",
               directory);

@@ -30,6 +30,8 @@ uint32_t stage_kept_number(const char *directory);
 
 /* Whether a replacement is committed but not finished. */
 bool stage_pending(const char *directory);
+/* Whether it holds any file of a member. */
+bool stage_has_member(const char *directory);
 /* Finishes it, if there is one. The caller holds the lock. */
 MUST_USE enum store_result stage_finish(const char *directory, char *why, size_t why_bytes);
 

@@ -1,1 +1,1 @@
-coord_test(test_model SOURCES model.c LIBS coord_seat coord_replica)
+coord_test(test_model SOURCES model.c model_cell.c LIBS coord_seat coord_replica)

@@ -4,225 +4,100 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "coordd/replica/member_policy.h"
 #include "libcoord/base/check.h"
+#include "tests/memory/model_cell.h"
 
-enum { BACKUP_UNKNOWN = 2 };
-enum stage { STAGE_ASKING, STAGE_FOUNDING, STAGE_REQUESTED, STAGE_ACCEPTED };
-
-static const struct replica_member seats[MODEL_SEATS_MAX] = {
-    {1, "a:1"}, {2, "b:1"}, {3, "c:1"}, {4, "d:1"}, {5, "e:1"}};
-
-/* ---- cells ---- */
-
-static int cell_index(const struct world *w, uint8_t epoch)
-{
-    for (int i = 0; i < MODEL_CELLS_MAX; i++)
-        if (w->cells[i].epoch == epoch)
-            return i;
-    return -1;
-}
-
-static bool runs(const struct world *w, const struct model_cell *c, int seat, uint8_t boot)
-{
-    return w->machines[seat].own.epoch == c->epoch && w->machines[seat].own.boot == boot;
-}
-
-/* Whether a majority of the voters run, and have at least this phase. */
-static bool has_majority(const struct world *w, const struct model_cell *c, enum seat_phase phase)
-{
-    int voters = 0, running = 0;
-
-    for (int i = 0; i < w->count; i++) {
-        voters += c->role[i] == MEMBER_VOTER;
-        running += c->role[i] == MEMBER_VOTER && runs(w, c, i, c->holder[i]) &&
-                   w->machines[i].own.phase >= phase;
-    }
-    return 2 * running > voters;
-}
-
-/* The index of the cell, or -1 unless it has a leader. */
-static int led_cell(const struct world *w, uint8_t epoch)
-{
-    int c = epoch == 0 ? -1 : cell_index(w, epoch);
-
-    return c >= 0 && has_majority(w, &w->cells[c], SEAT_VOTER) ? c : -1;
-}
-
-static bool leads(const struct world *w, int seat)
-{
-    const struct model_report *own = &w->machines[seat].own;
-
-    for (int i = 0; i < seat; i++)
-        if (w->machines[i].own.phase == SEAT_VOTER && w->machines[i].own.epoch == own->epoch)
-            return false;
-    return own->phase == SEAT_VOTER && led_cell(w, own->epoch) >= 0;
-}
-
-static void expand(const struct world *w, const struct model_cell *c, struct cell_config *list,
-                   struct member_survey *s)
-{
-    *list = (struct cell_config){.memory = true, .level = LEVEL_BOUNDS, .next_id = 100};
-    *s = (struct member_survey){.list = list};
-    for (uint32_t place = 0; place < 2u * w->count; place++) {
-        uint32_t i = place / 2;
-        bool holds = place % 2 == 0;
-        struct cell_member *m = &list->members[place];
-
-        if (!holds && c->successor[i] == 0)
-            continue;
-        m->id = 10 + place;
-        m->seat = seats[i].id;
-        m->role = holds ? c->role[i] : MEMBER_LEARNER;
-        m->pending = holds && m->role != MEMBER_VOTER ? PENDING_PROMOTE : PENDING_NONE;
-        m->replaces = holds ? 0 : m->id - 1;
-        m->incarnation = holds ? c->holder[i] : c->successor[i];
-        if (!runs(w, c, (int)i, (uint8_t)m->incarnation))
-            continue;
-        s->alive |= 1u << place;
-        s->ready |= (uint32_t)w->machines[i].has_state << place;
-    }
-}
-
-static void compress(const struct cell_config *list, struct model_cell *c)
-{
-    memset(c->successor, 0, sizeof c->successor);
-    for (const struct cell_member *m = list->members; m < list->members + CELL_MEMBERS_MAX; m++) {
-        uint32_t i = member_seat(m) - 1;
-
-        if (m->id == 0 || m->role == MEMBER_LEAVING)
-            continue;
-        if (m->replaces != 0) {
-            c->successor[i] = (uint8_t)m->incarnation;
-        } else {
-            c->holder[i] = (uint8_t)m->incarnation;
-            c->role[i] = (uint8_t)m->role;
-        }
-    }
-}
-
-/* *ret_accepted is set if the leader answers with a list. */
-static const char *rejoin(struct world *w, uint8_t epoch, int seat, uint8_t boot, bool deaf,
-                          bool *ret_accepted)
-{
-    Coord__V1__MemberRejoin q = COORD__V1__MEMBER_REJOIN__INIT;
-    Coord__V1__Admin request = COORD__V1__ADMIN__INIT;
-    struct cell_config list;
-    struct member_survey survey;
-    struct member_edit edit;
-    int c = led_cell(w, epoch);
-
-    if (c < 0)
-        return NULL;
-    expand(w, &w->cells[c], &list, &survey);
-    if (deaf)
-        survey.alive = 0;
-    q.seat = seats[seat].id;
-    q.incarnation = boot;
-    q.address = (char *)(uintptr_t)seats[seat].address;
-    request.op_case = COORD__V1__ADMIN__OP_REJOIN;
-    request.rejoin = &q;
-    if (member_request(&survey, &request, &edit) != ERR_OK)
-        return NULL;
-    for (const struct cell_member *m = list.members; m < list.members + CELL_MEMBERS_MAX; m++) {
-        const struct cell_member *after = cell_find(&edit.list, m->id);
-
-        if (after != NULL && m->incarnation != 0 && after->incarnation != m->incarnation)
-            return "a rebooted machine has the id of its earlier self";
-    }
-    if (cell_mask(&edit.list, MEMBER_VOTER) != cell_mask(&list, MEMBER_VOTER))
-        return "a rejoin has changed the voters";
-    compress(&edit.list, &w->cells[c]);
-    *ret_accepted = true;
-    return NULL;
-}
-
-static void plan(struct world *w, uint8_t epoch)
-{
-    struct cell_config list;
-    struct member_survey survey;
-    struct member_edit edit;
-    int c = led_cell(w, epoch);
-
-    if (c < 0)
-        return;
-    expand(w, &w->cells[c], &list, &survey);
-    if (member_plan(&survey, &edit) != PLAN_NOTHING)
-        compress(&edit.list, &w->cells[c]);
-}
-
-static bool is_founding(const struct world *w, const struct model_cell *c)
-{
-    for (int i = 0; i < w->count; i++)
-        if (c->role[i] != MEMBER_VOTER)
-            return true;
-    return false;
-}
-
-/* Forgets the cells without members, and notes which have served. */
-static const char *review_cells(struct world *w)
-{
-    int led = 0;
-
-    for (struct model_cell *c = w->cells; c < w->cells + MODEL_CELLS_MAX; c++) {
-        bool used = false;
-
-        for (int i = 0; c->epoch != 0 && i < w->count; i++)
-            used |= w->machines[i].own.epoch == c->epoch;
-        if (!used) {
-            memset(c, 0, sizeof *c);
-        } else if (has_majority(w, c, SEAT_VOTER)) {
-            c->served |= !is_founding(w, c);
-            led++;
-        }
-    }
-    return led > 1 ? "two cells have a leader" : NULL;
-}
+enum { BACKUP_UNKNOWN = 3 }; /* backups 1 and 2 have the same revision */
+enum clock { CLOCK_RIGHT, CLOCK_FAST, CLOCK_WRONG, CLOCK_UNSET };
 
 /* ---- machines ---- */
 
 static void become(struct machine *m, enum seat_phase phase, uint8_t epoch)
 {
-    *m = (struct machine){
-        .own = {.phase = phase, .boot = m->own.boot, .epoch = epoch, .backup = m->own.backup},
-        .has_state = phase == SEAT_VOTER};
+    *m = (struct machine){.own = {.phase = phase,
+                                  .boot = m->own.boot,
+                                  .epoch = epoch,
+                                  .backup = m->own.backup,
+                                  .clock = m->own.clock,
+                                  .listed = m->own.listed},
+                          .boots = m->boots,
+                          .has_state = phase == SEAT_VOTER};
 }
 
 static void become_empty(struct machine *m)
 {
-    CHECK(m->own.boot < UINT8_MAX);
-    m->own.boot++;
+    CHECK(m->boots < UINT8_MAX);
+    m->own.boot = ++m->boots;
     become(m, SEAT_EMPTY, 0);
 }
 
-static void begin_epoch(struct world *w, int seat)
+static void begin_epoch(struct world *w, int seat, bool invites)
 {
     struct machine *m = &w->machines[seat];
-    struct cell_config list = {.members = {{.role = MEMBER_VOTER, .incarnation = m->own.boot}}};
+    struct cell_config list = {.memory = !w->on_disk,
+                               .members = {{.role = MEMBER_VOTER, .incarnation = m->own.boot}}};
     struct model_cell *c = &w->cells[cell_index(w, 0)];
 
-    member_open_seats(&list, seats, w->count, seats[seat].id);
+    member_open_seats(&list, seats, invites ? m->own.listed : 0, seats[seat].id);
     c->epoch = ++w->epoch;
-    compress(&list, c);
+    take_list(&list, c);
     become(m, SEAT_VOTER, c->epoch);
 }
 
 static void answer(struct world *w, struct machine *m, int other)
 {
     m->asked |= 1u << other;
+    if (!is_up(&w->machines[other]))
+        return;
     m->pass[other] = w->machines[other].own;
     m->pass[other].leads = leads(w, other);
     if (m->pass[other].phase >= SEAT_LEARNER)
         m->pass[other].backup = 0;
 }
 
-static struct seat_report report_of(struct model_report r)
+static struct seat_report report_of(struct model_report r, const struct machine *asker)
 {
-    return (struct seat_report){.phase = r.phase,
-                                .leads = r.leads,
-                                .incarnation = r.boot,
-                                .epoch = r.epoch,
-                                .backup = r.backup};
+    static const int64_t ahead_ms[] = {0, 20000, 3600000, -1000000000000};
+
+    return (struct seat_report){
+        .phase = r.phase,
+        .leads = r.leads,
+        .incarnation = r.boot,
+        .epoch = r.epoch,
+        .differs = r.listed != asker->own.listed,
+        .clock_unset = r.clock == CLOCK_UNSET,
+        .clock_ahead_ms = ahead_ms[r.clock] - ahead_ms[asker->own.clock],
+        .backup = {r.backup == BACKUP_UNKNOWN ? SEAT_BACKUP_UNREAD : r.backup != 0, r.backup}};
+}
+
+static void leave(const struct world *w, struct machine *m)
+{
+    if (w->on_disk)
+        m->stage = STAGE_RETIRED;
+    else
+        become_empty(m);
+}
+
+/* S4 and S5, by the pass that the founder has seen. */
+static const char *check_founder(const struct world *w, const struct machine *m)
+{
+    int near = 0, right = 0;
+    bool has_better = false;
+
+    for (const struct model_report *r = m->pass; r < m->pass + m->own.listed; r++) {
+        if (r->backup > m->own.backup || r->backup == BACKUP_UNKNOWN)
+            return "the founder may lack the newest backup";
+        near += r->clock == m->own.clock || (r->clock <= CLOCK_FAST && m->own.clock <= CLOCK_FAST);
+        right += r->clock == CLOCK_RIGHT;
+        has_better |=
+            r->clock == CLOCK_RIGHT && m->own.clock != CLOCK_RIGHT && r->backup == m->own.backup;
+    }
+    if (m->own.clock == CLOCK_UNSET || 2 * near <= m->own.listed ||
+        (has_better && 2 * right > m->own.listed))
+        return "the founder has a bad clock";
+    if (w->founding == FOUNDING_NEVER || (w->founding == FOUNDING_BACKUP && m->own.backup == 0))
+        return "a cell is founded against the setting";
+    return NULL;
 }
 
 static const char *give_up(struct world *w, int seat)
@@ -234,23 +109,28 @@ static const char *give_up(struct world *w, int seat)
         return "a member gives up although its cell has a majority";
     if (m->own.phase == SEAT_VOTER && m->own.epoch == w->epoch)
         return "a survivor gives up the newest data";
-    become_empty(m);
+    leave(w, m);
     return NULL;
 }
 
 static const char *decide(struct world *w, int seat)
 {
     struct machine *m = &w->machines[seat];
-    struct seat s = {.count = w->count, .self = (uint32_t)seat, .own = report_of(m->own)};
+    struct seat s = {.count = m->own.listed,
+                     .founding = w->founding,
+                     .on_disk = w->on_disk,
+                     .self = (uint32_t)seat,
+                     .own = report_of(m->own, m)};
     struct seat_report pass[MODEL_SEATS_MAX];
 
     for (int i = 0; i < w->count; i++) {
         if (i == seat || (m->asked >> i & 1) == 0)
             answer(w, m, i);
-        pass[i] = report_of(m->pass[i]);
+        pass[i] = report_of(m->pass[i], m);
         s.seen[i] = m->seen[i];
     }
     struct seat_decision d = seat_decide(&s, pass);
+    const char *broken = d.move == SEAT_FOUND ? check_founder(w, m) : NULL;
 
     m->asked = 0;
     m->own.phase = (uint8_t)s.own.phase;
@@ -265,24 +145,24 @@ static const char *decide(struct world *w, int seat)
         m->stage = STAGE_FOUNDING;
     if (d.move == SEAT_TAKEN)
         return "a server takes its own seat for taken";
-    return d.move == SEAT_GIVE_UP ? give_up(w, seat) : NULL;
+    if (d.move == SEAT_READ_BACKUPS)
+        m->own.backup = (uint8_t)(seat % BACKUP_UNKNOWN);
+    if (d.move == SEAT_GIVE_UP && w->on_disk)
+        return "a directory on disk is deleted";
+    return d.move == SEAT_GIVE_UP || d.move == SEAT_RETIRE ? give_up(w, seat) : broken;
 }
 
-/* A server claims the newest backup until it has looked, and looks only when it would found. */
 static const char *found(struct world *w, int seat)
 {
-    if (w->machines[seat].own.backup == BACKUP_UNKNOWN) {
-        w->machines[seat].own.backup = seat % 2 == 1;
-        become(&w->machines[seat], SEAT_EMPTY, 0);
-        return NULL;
-    }
     for (int i = 0; i < w->count; i++) {
         if (w->machines[i].has_state)
             return "a cell is founded although a server has the state";
         if (i != seat && w->machines[i].stage == STAGE_FOUNDING)
             return "two servers found a cell";
     }
-    begin_epoch(w, seat);
+    begin_epoch(w, seat, true);
+    if (mask_count(w->cells[cell_index(w, w->epoch)].awaited) + 1 != w->machines[seat].own.listed)
+        return "a founder serves clients before the other seats vote";
     return NULL;
 }
 
@@ -301,6 +181,12 @@ static const char *proceed(struct world *w, int seat)
     switch ((enum stage)m->stage) {
     case STAGE_ASKING:
         return decide(w, seat);
+    case STAGE_DOWN:
+        stop_asking(m);
+        break;
+    case STAGE_RETIRED: /* an operator empties it */
+        become_empty(m);
+        break;
     case STAGE_FOUNDING:
         return found(w, seat);
     case STAGE_REQUESTED:
@@ -319,7 +205,7 @@ static const char *proceed(struct world *w, int seat)
 static void learn(struct world *w, int seat)
 {
     struct machine *m = &w->machines[seat];
-    int index = m->own.phase == SEAT_LEARNER ? cell_index(w, m->own.epoch) : -1;
+    int index = m->own.phase >= SEAT_LEARNER && is_up(m) ? cell_index(w, m->own.epoch) : -1;
     bool has_source = false;
 
     if (index < 0)
@@ -330,7 +216,7 @@ static void learn(struct world *w, int seat)
         has_source |= i != seat && w->machines[i].has_state && w->machines[i].own.epoch == c->epoch;
     if (c->holder[seat] != m->own.boot && c->successor[seat] != m->own.boot) {
         if (has_source)
-            become_empty(m);
+            leave(w, m);
     } else if (!m->has_state) {
         m->has_state = has_source;
     } else if (c->holder[seat] == m->own.boot && c->role[seat] == MEMBER_VOTER) {
@@ -349,6 +235,26 @@ static void reboot(struct world *w, int seat, uint8_t backup)
     }
     m->own.backup = backup ? BACKUP_UNKNOWN : 0;
     become_empty(m);
+}
+
+static void forget_pass(struct machine *m)
+{
+    m->asked = 0;
+    memset(m->pass, 0, sizeof m->pass);
+    memset(m->seen, 0, sizeof m->seen);
+}
+
+static void crash(struct world *w, uint8_t seat, bool unmounts)
+{
+    struct machine *m = &w->machines[seat];
+
+    if (unmounts) {
+        w->aside = m->own;
+        w->aside_seat = seat;
+        become_empty(m);
+    }
+    forget_pass(m);
+    m->stage = STAGE_DOWN;
 }
 
 static bool is_survivor(const struct world *w, int seat)
@@ -381,7 +287,26 @@ static const char *take(struct world *w, struct step step)
         learn(w, step.seat);
         break;
     case STEP_PLAN:
-        plan(w, m->own.epoch);
+        broken = plan(w, m->own.epoch);
+        break;
+    case STEP_LIST:
+        if (m->own.listed < w->count && m->own.phase != SEAT_CLAIMING) {
+            m->own.listed = w->count;
+            forget_pass(m);
+        }
+        break;
+    case STEP_CRASH:
+        w->crashes--;
+        crash(w, step.seat, step.other);
+        break;
+    case STEP_REMOUNT:
+        m->own.boot = w->aside.boot;
+        become(m, SEAT_VOTER, w->aside.epoch);
+        memset(&w->aside, 0, sizeof w->aside);
+        break;
+    case STEP_SKEW:
+        w->skews--;
+        m->own.clock = step.other;
         break;
     case STEP_LATE:
         broken = rejoin(w, w->late.epoch, w->late.seat, w->late.boot, step.other, &accepted);
@@ -399,8 +324,8 @@ static const char *take(struct world *w, struct step step)
         break;
     case STEP_RECOVER:
         w->recoveries--;
-        m->own.boot++;
-        begin_epoch(w, step.seat);
+        m->own.boot = ++m->boots;
+        begin_epoch(w, step.seat, !w->on_disk);
     }
     return broken != NULL ? broken : review_cells(w);
 }
@@ -450,6 +375,25 @@ static uint32_t asking_steps(const struct model *m, const struct world *w, uint8
     return count;
 }
 
+static uint32_t machine_steps(const struct world *w, uint8_t seat, struct step ret[])
+{
+    const struct model_report *own = &w->machines[seat].own;
+    uint32_t count = 0;
+
+    if (own->listed < w->count)
+        ret[count++] = (struct step){STEP_LIST, seat, 0};
+    if (w->crashes > 0 && own->phase >= SEAT_LEARNER)
+        ret[count++] = (struct step){STEP_CRASH, seat, 0};
+    if (w->crashes > 0 && own->phase == SEAT_VOTER)
+        ret[count++] = (struct step){STEP_CRASH, seat, 1};
+    /* No rule can know of a directory that is away while a later epoch begins. */
+    if (seat == w->aside_seat && led_cell(w, w->aside.epoch) >= 0)
+        ret[count++] = (struct step){STEP_REMOUNT, seat, 0};
+    for (uint8_t clock = CLOCK_FAST; w->skews > 0 && clock <= CLOCK_UNSET; clock++)
+        ret[count++] = (struct step){STEP_SKEW, seat, clock};
+    return count;
+}
+
 uint32_t model_steps(const struct model *m, const struct world *w, struct step ret[])
 {
     uint32_t count = 0;
@@ -463,7 +407,8 @@ uint32_t model_steps(const struct model *m, const struct world *w, struct step r
             ret[count++] = (struct step){STEP_PROCEED, i, 0};
         if (machine->stage >= STAGE_REQUESTED && w->losses > 0)
             ret[count++] = (struct step){STEP_LOSE, i, 0};
-        if (machine->own.phase == SEAT_LEARNER)
+        count += machine_steps(w, i, ret + count);
+        if (machine->own.phase == SEAT_LEARNER || (w->on_disk && machine->own.phase == SEAT_VOTER))
             ret[count++] = (struct step){STEP_LEARN, i, 0};
         if (leads(w, i))
             ret[count++] = (struct step){STEP_PLAN, i, 0};
@@ -478,15 +423,39 @@ uint32_t model_steps(const struct model *m, const struct world *w, struct step r
     return count;
 }
 
+/* A minority of wrong clocks stays, unless they have backups. */
+static void set_clocks(struct world *w)
+{
+    int wrong = 0;
+
+    for (struct machine *m = w->machines; m < w->machines + w->count; m++)
+        if (m->own.clock != CLOCK_RIGHT && (m->own.backup != 0 || 2 * ++wrong >= w->count))
+            m->own.clock = CLOCK_RIGHT;
+}
+
 const char *model_round(struct world *w)
 {
     const char *broken = NULL;
 
+    set_clocks(w);
     for (uint8_t i = 0; i < w->count; i++)
-        for (uint8_t kind = STEP_PROCEED; broken == NULL && kind <= STEP_PLAN; kind++)
+        for (uint8_t kind = STEP_PROCEED; broken == NULL && kind <= STEP_LIST; kind++)
             if (kind != STEP_PLAN || leads(w, i))
                 broken = take(w, (struct step){kind, i, 0});
     return broken;
+}
+
+static bool stays_spare(const struct world *w, const struct model_cell *c, int seat)
+{
+    return w->count % 2 == 0 && c->awaited == 0 && c->role[seat] == MEMBER_LEARNER;
+}
+
+static bool may_not_found(const struct world *w)
+{
+    for (const struct machine *m = w->machines; m < w->machines + w->count; m++)
+        if (m->own.phase != SEAT_EMPTY || (w->founding == FOUNDING_BACKUP && m->own.backup != 0))
+            return false;
+    return w->founding != FOUNDING_EMPTY;
 }
 
 bool model_all_vote(const struct world *w)
@@ -494,8 +463,8 @@ bool model_all_vote(const struct world *w)
     int c = led_cell(w, w->epoch);
 
     for (int i = 0; c >= 0 && i < w->count; i++)
-        if (w->machines[i].own.phase != SEAT_VOTER || w->cells[c].successor[i] != 0 ||
-            !runs(w, &w->cells[c], i, w->cells[c].holder[i]))
+        if ((w->machines[i].own.phase != SEAT_VOTER && !stays_spare(w, &w->cells[c], i)) ||
+            w->cells[c].successor[i] != 0 || !runs(w, &w->cells[c], i, w->cells[c].holder[i]))
             return false;
     return c >= 0;
 }
@@ -505,17 +474,24 @@ bool model_is_settled(const struct world *w)
     for (int i = 0; i < w->count; i++)
         if (is_survivor(w, i))
             return true;
-    return model_all_vote(w);
+    return model_all_vote(w) || may_not_found(w);
 }
 
 void model_begin(const struct model *m, struct world *w)
 {
     memset(w, 0, sizeof *w);
-    w->count = m->count;
-    for (int i = 0; i < w->count; i++)
+    w->count = m->count - m->added;
+    w->on_disk = m->on_disk;
+    for (int i = 0; i < m->count; i++) {
+        w->machines[i].own.listed = i < w->count ? w->count : m->count;
         become_empty(&w->machines[i]);
+    }
     for (int round = 0; m->running && !model_all_vote(w); round++)
         CHECK(model_round(w) == NULL && round < 100);
+    w->count = m->count;
+    w->founding = m->founding;
+    w->crashes = m->crashes;
+    w->skews = m->skews;
     w->reboots = m->reboots;
     w->losses = m->losses;
     w->recoveries = m->recoveries;
@@ -524,8 +500,9 @@ void model_begin(const struct model *m, struct world *w)
 void model_print(const struct world *w, struct step next)
 {
     static const char *const phases[] = {"silent", "empty", "claiming", "learner", "voter"};
-    static const char *const kinds[] = {"hears",         "proceeds", "learns",  "plans",
-                                        "is asked late", "loses",    "reboots", "is recovered"};
+    static const char *const kinds[] = {
+        "hears", "proceeds", "learns",  "plans",        "lists all seats", "is asked late",
+        "loses", "reboots",  "crashes", "is remounted", "gets clock",      "is recovered"};
 
     for (const struct machine *m = w->machines; m < w->machines + w->count; m++)
         printf("%8s boot %u epoch %u | ", phases[m->own.phase], m->own.boot, m->own.epoch);

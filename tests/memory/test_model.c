@@ -55,7 +55,7 @@ static const char *settle(struct search *s, struct world w)
     struct world path[ROUNDS_MAX];
     int rounds = 0;
 
-    w.reboots = w.losses = w.recoveries = 0;
+    w.reboots = w.losses = w.recoveries = w.crashes = w.skews = 0;
     for (; !model_is_settled(&w); rounds++) {
         for (int i = 0; i < rounds; i++)
             if (memcmp(&path[i], &w, sizeof w) == 0)
@@ -146,6 +146,33 @@ static void test_model__a_slow_seat_does_not_found_during_a_rolling_reboot(void)
                                     .rolling = true});
 }
 
+static void test_model__only_a_good_clock_founds_and_one_wrong_clock_blocks_nothing(void)
+{
+    check_all_worlds((struct model){"3 seats, clocks", 3, .skews = 2});
+}
+
+static void test_model__the_setting_founding_is_obeyed(void)
+{
+    check_all_worlds((struct model){"3 seats, only backups", 3, .reboots = 2, .backups = true,
+                                    .on_disk = true, .founding = FOUNDING_BACKUP});
+    check_all_worlds((struct model){"3 seats, never", 3, .reboots = 3, .running = true,
+                                    .on_disk = true, .founding = FOUNDING_NEVER});
+}
+
+static void test_model__kept_directories_return_and_are_never_deleted(void)
+{
+    check_all_worlds(
+        (struct model){"3 seats, on disk", 3, .crashes = 2, .recoveries = 1, .on_disk = true});
+}
+
+static void test_model__added_seats_vote_together(void)
+{
+    check_all_worlds((struct model){"3 to 5 seats", 5, .added = 2, .reboots = 1, .running = true,
+                                    .on_disk = true});
+    check_all_worlds((struct model){"3 to 4 seats", 4, .added = 1, .crashes = 1, .running = true,
+                                    .on_disk = true});
+}
+
 /* Each run has its own speeds, so that some machines and kinds of steps lag far behind. */
 static struct step pick(struct prng *p, const uint32_t seat_weights[],
                         const uint32_t kind_weights[], const struct step steps[], uint32_t count)
@@ -174,6 +201,10 @@ static const char *run_randomly(uint64_t seed, bool prints, struct world *w)
     m.count = (uint8_t)prng_between(&p, 1, MODEL_SEATS_MAX);
     m.running = prng_chance(&p, 1, 2);
     m.recoveries = (uint8_t)prng_below(&p, 3);
+    m.skews = (uint8_t)prng_below(&p, 3);
+    m.on_disk = prng_chance(&p, 1, 2);
+    m.crashes = m.on_disk ? 4 : 0;
+    m.added = m.on_disk ? (uint8_t)prng_below(&p, m.count) : 0;
     for (int i = 0; i < MODEL_SEATS_MAX; i++)
         seat_weights[i] = 1u << prng_below(&p, 5);
     for (int kind = 0; kind <= STEP_RECOVER; kind++)
@@ -214,6 +245,10 @@ int main(int argc, char **argv)
         TEST(test_model__a_founder_may_die_at_any_moment),
         TEST(test_model__survivors_hold_a_founding_up_until_they_are_recovered),
         TEST(test_model__a_slow_seat_does_not_found_during_a_rolling_reboot),
+        TEST(test_model__only_a_good_clock_founds_and_one_wrong_clock_blocks_nothing),
+        TEST(test_model__the_setting_founding_is_obeyed),
+        TEST(test_model__kept_directories_return_and_are_never_deleted),
+        TEST(test_model__added_seats_vote_together),
         TEST(test_model__random_paths_with_many_faults_keep_the_invariants),
     };
     return run_suite("model", cases, sizeof cases / sizeof cases[0], argc, argv);

@@ -73,7 +73,7 @@ static enum member_plan step(void)
 {
     enum member_plan plan = member_plan(&survey, &edit);
 
-    CU_ASSERT(plan == PLAN_NOTHING || !member_plan_is_idle(&list));
+    CU_ASSERT(plan == PLAN_NOTHING || !member_plan_is_idle(&survey));
     if (edit.changed)
         list = edit.list;
     return plan;
@@ -100,7 +100,7 @@ static void test_policy__a_successor_votes_when_it_is_ready(void)
     up(4);
     CU_ASSERT(step() == PLAN_VOTERS && have_role(MEMBER_VOTER, "1,2,4"));
     CU_ASSERT(have_role(MEMBER_LEAVING, "3"));
-    CU_ASSERT(step() == PLAN_LIST && cell_find(&list, 3) == NULL && member_plan_is_idle(&list));
+    CU_ASSERT(step() == PLAN_LIST && cell_find(&list, 3) == NULL && member_plan_is_idle(&survey));
     CU_ASSERT(is_no_op(REPLACE(.id = 3, .secret = SECRET(4))) && edit.invited == 4);
     CU_ASSERT(takes(ADD(5)) && cell_place(&list, 5) == 2);
 }
@@ -203,14 +203,14 @@ static void test_policy__pending_changes_are_made_and_cancelled_together(void)
     CU_ASSERT(step() == PLAN_NOTHING);
     CU_ASSERT(refuses(REMOVE(IDS(5)), ERR_INVALID, "promotion of member 5 is pending"));
     CU_ASSERT(refuses(REPLACE(.id = 2), ERR_INVALID, "member cancel 2"));
-    CU_ASSERT(takes(CANCEL(5)) && member_plan_is_idle(&list));
+    CU_ASSERT(takes(CANCEL(5)) && member_plan_is_idle(&survey));
     CU_ASSERT(takes(REPLACE(.id = 2, .secret = SECRET(6), .force = true)));
     CU_ASSERT(refuses(DEMOTE(IDS(2, 3)), ERR_INVALID, "member cancel 6"));
-    CU_ASSERT(takes(CANCEL(2)) && member_plan_is_idle(&list));
+    CU_ASSERT(takes(CANCEL(2)) && member_plan_is_idle(&survey));
     CU_ASSERT(takes(PROMOTE(IDS(4, 5))) && takes(DEMOTE(IDS(2, 3))));
     up(5);
     CU_ASSERT(step() == PLAN_VOTERS && have_role(MEMBER_VOTER, "1,4,5"));
-    CU_ASSERT(have_role(MEMBER_LEARNER, "2,3") && member_plan_is_idle(&list));
+    CU_ASSERT(have_role(MEMBER_LEARNER, "2,3") && member_plan_is_idle(&survey));
 }
 
 static void test_policy__an_automatic_swap_gives_no_zone_a_majority(void)
@@ -376,6 +376,26 @@ static void test_policy__a_rebooted_machine_is_a_new_member_in_its_seat(void)
     CU_ASSERT(refuses(REJOIN(2, 12, "h2:1"), ERR_QUOTA, "used all member ids up to 65535"));
 }
 
+static void test_policy__a_seat_on_disk_leaves_an_operators_change_alone(void)
+{
+    const Coord__V1__Admin *rejoin = REJOIN(3, 9, "h3:1");
+
+    rejoin->rejoin->on_disk = true;
+    begin(3, 0);
+    down(3, 0);
+    CU_ASSERT(refuses(rejoin, ERR_UNAVAILABLE, "lacks seat 3"));
+    survey.seats = (struct listed_seats){3, {1, 2, 3}};
+    CU_ASSERT(refuses(rejoin, ERR_UNAVAILABLE, "need feature level 4"));
+    list.level = LEVEL_BOUNDS;
+    CU_ASSERT(takes(REPLACE(.id = 3, .secret = SECRET(4))));
+    CU_ASSERT(refuses(rejoin, ERR_UNAVAILABLE, "a change of member 3"));
+    CU_ASSERT(takes(CANCEL(4)) && takes(rejoin) && survives_encoding());
+    up(3);
+    CU_ASSERT(step() == PLAN_LIST && have_role(MEMBER_LEARNER, "none"));
+    list.memory = true;
+    CU_ASSERT(refuses(rejoin, ERR_INVALID, "this is a memory cell"));
+}
+
 static void test_policy__a_member_that_answers_again_keeps_its_seat(void)
 {
     for (uint32_t is_ready = 0; is_ready < 2; is_ready++) {
@@ -409,6 +429,7 @@ int main(int argc, char **argv)
         TEST(test_policy__random_requests_keep_the_voters_odd_and_ready),
         TEST(test_policy__only_a_successor_shares_a_seat),
         TEST(test_policy__a_rebooted_machine_is_a_new_member_in_its_seat),
+        TEST(test_policy__a_seat_on_disk_leaves_an_operators_change_alone),
         TEST(test_policy__a_member_that_answers_again_keeps_its_seat),
     };
 

@@ -60,7 +60,7 @@ const char *roster_pending(const coord_member_info *m)
 static void add_health(const coord_member_list *list, const coord_member_info *m, char *text)
 {
     char time[UNITS_TIME_BYTES];
-    if (m->role == COORD_ROLE_INVITED && list->memory) {
+    if (m->role == COORD_ROLE_INVITED && m->invited_until_ms == 0) {
         add(text, ", ", "has not joined, and no client is served until it has");
     } else if (m->role == COORD_ROLE_INVITED) {
         units_format_time(m->invited_until_ms, time);

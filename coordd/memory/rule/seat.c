@@ -34,13 +34,65 @@ static int find_leader(const struct seat *s, const struct seat_report pass[])
     return best;
 }
 
-/* Backups differ from one boot to the next, so two servers can each take themselves for the
- * founder. Each claims before its second pass, and so at least one sees the other's claim. */
+bool seat_backup_is_newer(struct seat_backup a, struct seat_backup b)
+{
+    return a.rank != b.rank ? a.rank > b.rank : a.slot > b.slot;
+}
+
+/* The first seat of `mask` whose clock is so close to those of a majority, or -1. */
+static int find_good_clock(const struct seat *s, const struct seat_report pass[], uint32_t mask,
+                           int64_t skew_ms)
+{
+    for (uint32_t i = 0; i < s->count; i++) {
+        uint32_t agreeing = 0;
+
+        for (uint32_t k = 0; k < s->count; k++) {
+            int64_t ahead_ms = pass[k].clock_ahead_ms - pass[i].clock_ahead_ms;
+
+            agreeing += ahead_ms >= -skew_ms && ahead_ms <= skew_ms;
+        }
+        if ((mask >> i & 1) != 0 && !pass[i].clock_unset && 2 * agreeing > s->count)
+            return (int)i;
+    }
+    return -1;
+}
+
+/* All seats are empty. Fencing tokens will start at the founder's time. */
+static struct seat_decision choose_founder(const struct seat *s, const struct seat_report pass[])
+{
+    struct seat_backup newest = {0};
+    uint32_t holders = 0;
+
+    if (s->founding == FOUNDING_NEVER)
+        return (struct seat_decision){.move = SEAT_WAIT_FOR_OPERATOR};
+    if (s->own.backup.rank == SEAT_BACKUP_UNREAD)
+        return (struct seat_decision){.move = SEAT_READ_BACKUPS};
+    for (uint32_t i = 0; i < s->count; i++)
+        if (seat_backup_is_newer(pass[i].backup, newest))
+            newest = pass[i].backup;
+    for (uint32_t i = 0; i < s->count; i++)
+        if (!seat_backup_is_newer(newest, pass[i].backup))
+            holders |= 1u << i;
+    if (newest.rank == SEAT_BACKUP_UNREAD)
+        return wait_for(holders);
+    if (newest.rank == 0 && s->founding == FOUNDING_BACKUP)
+        return (struct seat_decision){.move = SEAT_WAIT_FOR_OPERATOR};
+    int founder = find_good_clock(s, pass, holders, SEAT_SKEW_MS_GOOD);
+
+    if (founder < 0)
+        founder = find_good_clock(s, pass, holders, SEAT_SKEW_MS_MAX);
+    if (founder < 0)
+        return (struct seat_decision){.move = SEAT_WAIT_FOR_CLOCKS, .mask = holders};
+    return founder == (int)s->self ? confirm(s, pass, SEAT_FOUND) : wait_for(1u << founder);
+}
+
+/* Backups and clocks differ from one boot to the next, so two servers can each take themselves for
+ * the founder. Each claims before its second pass, and so at least one sees the other's claim. */
 static struct seat_decision decide_empty(const struct seat *s, const struct seat_report pass[])
 {
     const struct seat_report *own = &pass[s->self];
     int leader = find_leader(s, pass);
-    uint32_t blocking = 0, founder = 0;
+    uint32_t blocking = 0;
 
     if (own->phase != SEAT_SILENT && own->incarnation != s->own.incarnation)
         return (struct seat_decision){.move = SEAT_TAKEN};
@@ -49,12 +101,8 @@ static struct seat_decision decide_empty(const struct seat *s, const struct seat
     for (uint32_t i = 0; i < s->count; i++) {
         if (!is_heard(&pass[i]) || (pass[i].phase > SEAT_EMPTY && i != s->self))
             blocking |= 1u << i;
-        if (pass[i].backup > pass[founder].backup)
-            founder = i;
     }
-    if (blocking != 0)
-        return wait_for(blocking);
-    return founder == s->self ? confirm(s, pass, SEAT_FOUND) : wait_for(1u << founder);
+    return blocking != 0 ? wait_for(blocking) : choose_founder(s, pass);
 }
 
 /* A learner whose voters are all gone would keep the others from founding for ever. */
@@ -80,6 +128,8 @@ struct seat_decision seat_decide(struct seat *s, const struct seat_report pass[]
     bool empty = s->own.phase < SEAT_LEARNER;
     struct seat_decision d = empty ? decide_empty(s, pass) : decide_member(s, pass);
 
+    if (d.move == SEAT_GIVE_UP && s->on_disk)
+        d.move = SEAT_RETIRE;
     memset(s->seen, 0, sizeof s->seen);
     for (uint32_t i = 0; d.move == SEAT_ASK_AGAIN && i < s->count; i++)
         s->seen[i] = pass[i].incarnation;

@@ -1,4 +1,4 @@
-/* seat.h - what a server of a memory cell does next, from the reports of all seats.
+/* seat.h - what a server with a seat does next, from the reports of all seats.
  *
  * A server asks all seats, itself included, and decides when each has answered or timed out. That
  * is one pass. The next pass begins after the decision.
@@ -8,10 +8,14 @@
  * An incarnation that has been a member never reports EMPTY again, and a voter never LEARNER. So
  * what two passes show of the same incarnations was true at one moment between them.
  *
- * Invariants (tests/memory/test_model.c; the reasons are in decision 43):
+ * Invariants (tests/memory/test_model.c; the reasons are in decisions 43 and 65):
  *   S1  a cell is founded only while no server has a vote or a state, and by one server.
  *   S2  a member gives up only if its cell has lost its voters or was superseded.
  *   S3  without further faults all seats come to vote, unless a survivor waits for an operator.
+ *   S4  the founder's clock is set, and agrees with those of a majority.
+ *   S5  the founder has the newest backup, and the setting `founding` allows the founding.
+ *   S6  no member's directory on disk is deleted.
+ *   S7  added seats vote together, when all have the state and the count is odd.
  *
  * Pure. */
 #ifndef COORD_MEMORY_RULE_SEAT_H
@@ -22,6 +26,25 @@
 
 /* Each seat may need two places in the member list. More are refused as a setting. */
 enum { SEATS_MAX = 7 };
+
+enum {
+    /* Two founders that are each this close to a majority differ by less than the default wait. */
+    SEAT_SKEW_MS_MAX = 30 * 1000,
+    SEAT_SKEW_MS_GOOD = 3000, /* such a founder is preferred */
+};
+
+/* What seats may do when all are empty. */
+enum seat_founding { FOUNDING_EMPTY, FOUNDING_BACKUP, FOUNDING_NEVER };
+
+/* Revisions rise across epochs. Some writes take a slot of the log, but no revision. */
+struct seat_backup {
+    uint64_t rank; /* the revision plus 1; 0: none; SEAT_BACKUP_UNREAD */
+    uint64_t slot;
+};
+/* Backups are read only when all seats are empty. */
+#define SEAT_BACKUP_UNREAD UINT64_MAX
+
+bool seat_backup_is_newer(struct seat_backup a, struct seat_backup b);
 
 /* The numbers are sent. */
 enum seat_phase {
@@ -37,13 +60,17 @@ struct seat_report {
     bool differs; /* its settings name other seats than ours */
     bool leads;
     uint64_t incarnation;
-    uint64_t epoch;  /* of a member */
-    uint64_t backup; /* of an empty server: higher is newer, 0 is none */
+    uint64_t epoch;            /* of a member */
+    struct seat_backup backup; /* the newest of an empty server */
+    bool clock_unset;
+    int64_t clock_ahead_ms; /* of the asker's */
 };
 
 /* Arrays and masks are by the index of a seat, in rising order of the seats' numbers. */
 struct seat {
     uint32_t count, self;
+    enum seat_founding founding;
+    bool on_disk;
     struct seat_report own;   /* what this server answers; seat_decide changes only its claim */
     uint64_t seen[SEATS_MAX]; /* the incarnations of the first of two passes, or zeros */
 };
@@ -54,7 +81,11 @@ enum seat_move {
     SEAT_REJOIN,    /* ask the leader in seat `leader` */
     SEAT_FOUND,     /* the claim must stay until the server is a voter, or has failed to found */
     SEAT_GIVE_UP,   /* delete the member's data, and begin with a new incarnation */
-    SEAT_TAKEN,     /* another server answers at this seat's address */
+    SEAT_RETIRE,    /* the same on disk: exit, and keep the data */
+    SEAT_READ_BACKUPS,
+    SEAT_WAIT_FOR_CLOCKS,   /* of the seats in `mask` */
+    SEAT_WAIT_FOR_OPERATOR, /* the setting `founding` forbids it */
+    SEAT_TAKEN,             /* another server answers at this seat's address */
 };
 
 struct seat_decision {

@@ -35,7 +35,10 @@ class Mistakes(unittest.TestCase):
                 (("--memory", *seat, *identity, "--members",
                   ",".join(f"{n}=h:{n}" for n in range(1, 9))), "at most 7 seats"),
                 ((*c.arguments(1), "--wait", "5s"), "cannot be combined"),
-                ((*seat, *members), "need --memory")):
+                ((*c.arguments(1), "--founding", "never"), "could not begin"),
+                ((*c.arguments(1), "--founding", "no"), "expected empty, backup or never"),
+                (("--no-wait",), "need --members"),
+                ((*seat, *members), "--members needs --cell")):
             self.refuses(c.server(1), arguments, 2, words)
         self.assertFalse(os.path.exists(c.server(1).directory))
 

@@ -6,23 +6,7 @@ import os
 import unittest
 
 import cell
-from memory_cell import MemoryCell
-
-WRONG_CLOCK = os.path.join(cell.HELPERS, "failing-clock.so")
-
-
-def says(server, words, times=1):
-    cell.until(lambda: server.said().count(words) >= times, cell.READY_S,
-               f"seat {server.id} says '{words}'")
-
-
-def grant(c):
-    return c.ok("lock", "/fenced", "--", "sh", "-c", "echo $COORD_LOCK_SEQUENCER").strip()
-
-
-def token(c):
-    """The fencing token of a new grant."""
-    return int(grant(c).split(":")[3])
+from memory_cell import MemoryCell, grant, says, token
 
 
 class Minorities(unittest.TestCase):
@@ -173,29 +157,6 @@ class TotalLoss(unittest.TestCase):
             c.own_options = {1: ("--backup-dir", folder)}
             c.reboot(*c.servers)
             self.assertEqual(c.ok("get", "/saved").strip(), "newest")
-
-    def test_a_missing_mount_or_a_wrong_clock_holds_the_founding_up(self):
-        c = MemoryCell(3)
-        self.addCleanup(c.close)
-        one, two, three = c.servers
-        mount = os.path.join(c.top, "mount")
-        c.own_options = {3: ("--backup-dir", f"{mount}/backups")}
-        one.start(*c.arguments(1), program=self.with_clock(c, -3600))
-        c.boot(two, three)
-        says(three, "cannot list the backups")
-        os.mkdir(mount)
-        says(one, "clock is not within 30 s")
-        self.assertNotIn(" founded epoch=", "".join(s.said() for s in c.servers))
-        c.reboot(one)
-
-    def with_clock(self, c, seconds):
-        path = os.path.join(c.top, "coordd-with-a-wrong-clock")
-        with open(path, "w", encoding="utf-8") as script:
-            script.write(f"#!/bin/sh\nASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0 "
-                         f"LD_PRELOAD='{WRONG_CLOCK}' COORD_FAILING_CLOCK={seconds} "
-                         f"exec '{cell.COORDD}' \"$@\"\n")
-        os.chmod(path, 0o755)
-        return path
 
 
 if __name__ == "__main__":

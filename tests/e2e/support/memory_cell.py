@@ -1,4 +1,4 @@
-"""A memory cell of real servers. A Server's `id` is its seat, and a reboot deletes its directory."""
+"""Cells of real servers with seats. A Server's `id` is its seat, and a reboot deletes its directory."""
 
 import json
 import os
@@ -7,6 +7,20 @@ from typing import Any
 
 import cell
 import secure
+
+
+def says(server: cell.Server, words: str, times: int = 1) -> None:
+    cell.until(lambda: server.said().count(words) >= times, cell.READY_S,
+               f"seat {server.id} says '{words}'")
+
+
+def grant(c: cell.Cell) -> str:
+    return str(c.ok("lock", "/fenced", "--", "sh", "-c", "echo $COORD_LOCK_SEQUENCER").strip())
+
+
+def token(c: cell.Cell) -> int:
+    """The fencing token of a new grant."""
+    return int(grant(c).split(":")[3])
 
 
 class MemoryCell(cell.Cell):
@@ -77,3 +91,24 @@ class MemoryCell(cell.Cell):
                     if m["role"] == "leader" and m["address"] == s.address]
         found: list[cell.Server] = cell.until(look, cell.READY_S, "a seat leads")
         return found[0]
+
+
+class DiskCell(MemoryCell):
+    """Seats on disk. All share one file of settings and, with TLS, one certificate."""
+
+    def init(self) -> None:
+        self.configure()
+
+    def configure(self, **more: str) -> None:
+        settings = {"cell": self.cell_id, "name": self.name, "reserve_mib": "0", "wal_mib": "1",
+                    "members": ",".join(f"{s.id}={s.address}" for s in self.servers)}
+        if self.certs is not None:
+            settings.update(tls="require", tls_dir=str(self.certs.dir / "member-1"),
+                            tls_members="*=coord-member-1")
+        with open(f"{self.top}/next.conf", "w", encoding="utf-8") as file:
+            file.writelines(f"{key} = {value}\n" for key, value in {**settings, **more}.items())
+        os.replace(f"{self.top}/next.conf", f"{self.top}/seats.conf")
+
+    def arguments(self, seat: int) -> tuple[str, ...]:
+        return ("--config", f"{self.top}/seats.conf", "--seat", str(seat), *self.options,
+                *self.own_options.get(seat, ()))

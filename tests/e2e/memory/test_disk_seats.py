@@ -1,0 +1,145 @@
+#!/usr/bin/env python3
+"""Seats on disk form a cell, replace a lost volume and grow, and delete no data."""
+
+import os
+import socket
+import unittest
+
+import cell
+import release
+from memory_cell import DiskCell, grant, says, token
+
+OLD = release.V0_3
+
+
+class Healing(unittest.TestCase):
+    def test_with_one_certificate_a_cell_heals_and_grows_under_a_held_lock(self):
+        with DiskCell(3, tls=True) as c, \
+                c.begin("lock", "--ttl", "60s", "/held", "--", "sh", "-c",
+                        "echo $COORD_LOCK_SEQUENCER; exec sleep 300") as holder:
+            sequencer = holder.line().strip()
+            c.kill_all()
+            c.start()
+            self.assertEqual(c.reboot(c.server(2)), {1: 1, 2: 4, 3: 3})
+
+            four, five = c.machine(), c.machine()
+            four.id, five.id = 4, 5
+            c.servers += [four, five]
+            c.configure()
+            c.boot(four)
+            says(four, " joined ")
+            self.assertEqual(len(c.voters()), 3)
+            c.start()
+            c.ok("check", sequencer)
+
+            self.assertIn("would be promoted again", c.ctl("member", "demote", "5", "6").stderr)
+            c.ok("member", "remove", "5", "6")
+            self.assertEqual([four.wait(), five.wait()], [cell.REMOVED] * 2)
+
+    def test_a_wrong_volume_costs_a_replacement_and_the_old_one_is_kept(self):
+        with DiskCell(3) as c:
+            server = c.server(3)
+            server.stop()
+            right, server.directory = server.directory, server.directory + "-wrong"
+            os.makedirs(f"{server.directory}/lost+found")
+            c.start()
+            server.stop()
+            server.directory = right
+            c.boot(server)
+            self.assertEqual(server.wait(), cell.REMOVED)
+
+            os.unlink(f"{right}/log.db")
+            c.boot(server)
+            self.assertNotEqual(server.wait(), 0)
+            self.assertTrue(os.path.exists(f"{right}/state.db"))
+            self.assertEqual(server.said().count(" joined "), 2)
+            server.process = None
+
+    def test_a_lost_majority_waits_for_a_recovery_and_the_other_survivor_exits(self):
+        with DiskCell(5) as c:
+            c.ok("put", "/kept", "1")
+            c.wait_agree()
+            *lost, other, survivor = c.servers
+            c.power_off(*lost)
+            c.boot(*lost)
+            says(lost[0], "coordd recover --force")
+            survivor.stop()
+            done = cell.run([cell.COORDD, "recover", "--force", "--no-wait", "--dir", survivor.directory])
+            self.assertEqual(done.returncode, 0, done.stderr)
+            c.boot(survivor)
+            self.assertEqual(other.wait(), cell.REMOVED)
+            self.assertTrue(os.path.exists(f"{other.directory}/log.db"))
+            c.reboot(other)
+            self.assertEqual(c.ok("get", "/kept").strip(), "1")
+
+    @unittest.skipIf(OLD.missing(), OLD.missing())
+    def test_a_cell_from_init_takes_up_seats_in_a_rolling_update(self):
+        OLD.build()
+        c = DiskCell(3)
+        self.addCleanup(c.close)
+        for server in c.servers:
+            cell.run([OLD.coordd, "init", "--dir", server.directory, "--id", str(server.id),
+                      "--cell", c.cell_id, "--name", c.name, "--members", c.members])
+            server.start(program=OLD.coordd)
+        c.wait_ready()
+        c.ok("put", "/kept", "1")
+        c.configure(founding="never")
+        for server in c.servers:
+            server.stop()
+            server.start(*c.arguments(server.id), "--name", "other")
+            self.assertEqual(server.wait(), 15)
+            c.start()
+        self.assertEqual(c.reboot(c.server(1)), {1: 4, 2: 2, 3: 3})
+        self.assertEqual(c.ok("get", "/kept").strip(), "1")
+
+
+class Founding(unittest.TestCase):
+    def test_a_second_founding_waits_and_repeats_no_token(self):
+        with DiskCell(3) as c:
+            sequencer, before = grant(c), token(c)
+            c.options = ("--wait", "2s")
+            c.reboot(*c.servers)
+            self.assertIn("wait_ms=2000", "".join(s.said() for s in c.servers))
+            self.assertGreater(token(c), before)
+            self.assertIn("earlier epoch", c.ctl("check", sequencer).stderr)
+
+    def test_with_never_the_seats_wait_for_the_restore_that_they_name(self):
+        with DiskCell(3) as c:
+            c.ok("put", "/saved", "1")
+            c.ok("backup", f"{c.top}/saved")
+            c.configure(founding="never")
+            c.power_off(*c.servers)
+            c.boot(*c.servers)
+            says(c.server(2), "`coordd restore")
+            words = c.server(2).said().split("`coordd restore")[1].split("FILE`")[0].split()
+            done = cell.run([cell.COORDD, "restore", "--no-wait", *words, f"{c.top}/saved"])
+            self.assertEqual(done.returncode, 0, done.stderr)
+            c.wait_seated()
+            self.assertEqual(c.ok("get", "/saved").strip(), "1")
+
+    def test_a_waiting_seat_follows_its_file(self):
+        c = DiskCell(1)
+        self.addCleanup(c.close)
+        c.configure(founding="backup")
+        c.boot(*c.servers)
+        says(c.server(1), "none has a backup")
+        c.configure(founding="emtpy")
+        says(c.server(1), "the earlier settings stay")
+        c.configure(founding="empty")
+        c.wait_seated()
+
+    def test_the_seat_comes_from_the_host_name(self):
+        """The server names its seat when it refuses a directory, and so looks no name up."""
+        host = socket.gethostname().split(".")[0]
+        with DiskCell(1) as c:
+            c.server(1).stop()
+            for members, words in ((f"1={host}x:1,2={host.upper()}.invalid:1", "not to seat 2"),
+                                   (f"1={host}:1,2={host}.invalid:1", "several seats have"),
+                                   (f"1=x{host}.{host}.invalid:1", "no seat has")):
+                done = cell.run([cell.COORDD, "serve", "--dir", c.server(1).directory,
+                                 "--cell", c.cell_id, "--members", members])
+                self.assertIn(words, done.stderr)
+
+
+if __name__ == "__main__":
+    cell.main()
