@@ -56,7 +56,7 @@ def summary(run):
         needed["lies told"] = 1
     else:
         needed["hand-offs by a witness"] = 1
-        needed["reboots" if run.options.memory else "members replaced"] = 1
+        needed["reboots" if run.options.seats else "members replaced"] = 1
     needed["kills of the leader"] = run.options.needed
     if run.network.can_cut:
         needed["cuts"] = run.options.needed

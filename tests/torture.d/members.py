@@ -19,7 +19,7 @@ LEADER_S = 20
 
 
 class Member(cell.Server):
-    id: int  # in a memory cell it changes with each reboot
+    id: int  # in a seat it changes with each loss of the directory
 
     def __init__(self, server, network, host):
         super().__init__(server.id, server.port, server.directory)
@@ -138,7 +138,7 @@ class Members(cell.Cell):
 
     servers: list[Member]
 
-    def __init__(self, network, top, small_disks, options=OPTIONS, memory=False):
+    def __init__(self, network, top, small_disks, options=OPTIONS, seats=None):
         super().__init__(options=options, top=top)
         self.network = network
         self.control = getattr(network, "count", 0)
@@ -148,9 +148,11 @@ class Members(cell.Cell):
         for server in self.servers:
             if server.id in small_disks:
                 server.mount_small_disk()
-            if memory:
-                server.own_options = ("--memory", "--no-wait", "--seat", str(server.seat), "--cell",
+            if seats:
+                server.own_options = ("--no-wait", "--seat", str(server.seat), "--cell",
                                       self.cell_id, "--name", self.name, "--members", self.members)
+            if seats == "memory":
+                server.own_options += ("--memory",)
 
     def init(self):
         if not self.servers[0].own_options:

@@ -1,5 +1,5 @@
-"""The faults of a memory cell (--memory). The other faults go on, and most of their kills become
-reboots, as long as a majority keeps its memory."""
+"""The faults of a cell with seats (--memory, --wipe). The other faults go on, and most of their kills
+become reboots, which empty the directory, as long as a majority keeps its data."""
 
 import json
 import os

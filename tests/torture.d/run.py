@@ -103,7 +103,7 @@ class Run:
         if self.options.byzantine:
             self.cell = ByzantineMembers(self.network, self.top, small_disks, self.random)
         else:
-            self.cell = Members(self.network, self.top, small_disks, memory=self.options.memory)
+            self.cell = Members(self.network, self.top, small_disks, seats=self.options.seats)
         self.cell.init()
         self.cell.start()
         self.probe = Probe(self.network.inside(self.cell.control, [PROBE, self.cell.endpoints]),
@@ -182,7 +182,7 @@ class Run:
 
     def start(self, *members):
         for member in members:
-            if self.options.memory and member.seat not in self.rebooted and self.random.random() < 0.8:
+            if self.options.seats and member.seat not in self.rebooted and self.random.random() < 0.8:
                 reboots.lose_memory(self, member)
             member.start(*self.cell.options)
         self.say("start", faults.names(members))
@@ -219,7 +219,7 @@ class Run:
             return self.random.choice(liars.fitting(due) if self.options.byzantine else due)
         if not deck:
             deck += faults.OTHERS + faults.KILLS[:2] + (faults.CUTS if self.network.can_cut else [])
-            if self.options.memory:
+            if self.options.seats:
                 deck[:] = [f for f in deck if f is not replacements.replace_a_member] + reboots.FAULTS
             if self.options.byzantine:
                 deck[:] = liars.fitting([f for f in deck if f.__module__ == faults.__name__]) + liars.FAULTS
@@ -235,7 +235,7 @@ class Run:
     def torture(self):
         # Of each kind that must not be missing one at the beginning; then as it falls.
         first = [faults.the_leader, faults.stop_the_leader, faults.full_disk]
-        first += ([reboots.all_in_turn, reboots.a_disturbed_reboot] if self.options.memory
+        first += ([reboots.all_in_turn, reboots.a_disturbed_reboot] if self.options.seats
                   else [liars.two_liars, liars.a_liar_and_a_fault, liars.a_liar] if self.options.byzantine
                   else [replacements.replace_a_member])
         if self.network.can_cut and not self.options.byzantine:
@@ -339,7 +339,7 @@ class Run:
                 self.judge_all_the_same(why)
             raise
         self.judge(self.clients.histories)
-        if self.options.memory and not reboots.tokens_rise_after_a_total_loss(self):
+        if self.options.seats and not reboots.tokens_rise_after_a_total_loss(self):
             raise Failed(ANOMALY, "ANOMALY epochs: the revision did not rise after a total loss")
 
 
