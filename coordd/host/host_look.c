@@ -70,6 +70,14 @@ uint64_t host_connection_quota(struct host *h, const char *principal)
     return connection_quotas_limit(h->connection_quotas, principal);
 }
 
+/* A spare in an added seat awaits none: the next seat may start only when this one is ready. */
+static bool awaits_vote(const struct cell_config *list, const struct host_counters *c)
+{
+    const struct cell_member *self = cell_find(list, c->self);
+    return self == NULL || self->role == MEMBER_LEAVING || self->replaces != 0 ||
+           self->pending == PENDING_PROMOTE || c->view.applied < list->voters_slot;
+}
+
 struct host_counters host_counters(const struct host *h)
 {
     struct host_counters c = {.fault = h->driver.fault};
@@ -78,10 +86,7 @@ struct host_counters host_counters(const struct host *h)
     c.open = true;
     c.self = h->driver.self;
     engine_view(h->loaded.engine, clock_now_ns(), &c.view);
-    const struct cell_config *list = host_members(h);
-    const struct cell_member *self = cell_find(list, c.self);
-    c.awaits_vote = list->memory && (self == NULL || self->role != MEMBER_VOTER ||
-                                     c.view.applied < list->voters_slot);
+    c.awaits_vote = h->config->memory.seats_count > 0 && awaits_vote(host_members(h), &c);
     c.rpc = rpc_counters(h->driver.rpc);
     c.events_count = h->driver.events_count;
     c.load_ms = h->loaded.took_ms;
