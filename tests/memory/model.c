@@ -64,7 +64,7 @@ static struct seat_report report_of(struct model_report r, const struct machine 
         .leads = r.leads,
         .incarnation = r.boot,
         .epoch = r.epoch,
-        .differs = r.listed != asker->own.listed,
+        .differs = r.phase != SEAT_SILENT && r.listed != asker->own.listed,
         .clock_unset = r.clock == CLOCK_UNSET,
         .clock_ahead_ms = ahead_ms[r.clock] - ahead_ms[asker->own.clock],
         .backup = {r.backup == BACKUP_UNKNOWN ? SEAT_BACKUP_UNREAD : r.backup != 0, r.backup}};
