@@ -109,7 +109,11 @@ uint64_t memory_bytes(const char *root)
  * third is for queues, caches and the allocator. */
 uint64_t memory_for_state(const char *root)
 {
-    return memory_bytes(root) / 3;
+    enum { SERVER_BYTES = 100 << 20, STATE_BYTES_MIN = 4 << 20 }; /* the first: without a state */
+    uint64_t bytes = memory_bytes(root);
+    if (bytes < SERVER_BYTES + 3 * STATE_BYTES_MIN)
+        return bytes == 0 ? 0 : STATE_BYTES_MIN;
+    return (bytes - SERVER_BYTES) / 3;
 }
 
 /* As many TLS connections with a session as fit into a quarter. The most is enough for each session

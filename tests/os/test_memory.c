@@ -84,6 +84,7 @@ static void test_memory__a_state_at_the_default_limit_leaves_room_for_a_snapshot
     put("/proc/meminfo", machine);
     CU_ASSERT(memory_for_state(top) > 0);
     CU_ASSERT(memory_for_state(top) * 193 / 78 < memory_bytes(top));
+    CU_ASSERT(3 * memory_for_state(top) + (100 << 20) <= memory_bytes(top));
     end();
 }
 
