@@ -201,7 +201,7 @@ static struct words member_words(const struct dev_cell *c, const struct dev_memb
         add_memory_options(&w, c, m->id);
     else
         add_option(&w, "--reserve-mib", "4"); /* all members are in one file system */
-    if (cells_count(c) == 1) /* ... and on one machine; several cells have a low default */
+    if (cells_count(c) == 1) /* ... and on one machine; further cells have a low default */
         add_option(&w, "--state-mib", c->state_mib);
     if (c->tls)
         add_option(&w, "--tls", "require");

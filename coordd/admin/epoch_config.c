@@ -23,6 +23,8 @@ static enum err parse(int argc, char **argv, const struct setting own[2], struct
         {.key = "first", .kind = SETTING_FLAG, .value = &c->first},
         {.key = "no_wait", .kind = SETTING_FLAG, .value = &no_wait},
         {.key = "trust_clock", .kind = SETTING_FLAG, .value = &c->trusts_clock},
+        {.key = "tls_dir", .kind = SETTING_PATH, .value = c->tls_dir},
+        {.key = "old_stopped", .kind = SETTING_FLAG, .value = &c->old_stopped},
         {"seat", SETTING_NUMBER, false, &c->seat, 1, CELL_ID_MAX},
         {"after", SETTING_NUMBER, false, &c->after, 1, EPOCH_MAX},
         {"wait", SETTING_DURATION, false, &wait_ms, LIMIT_SESSION_TTL_MIN_MS,

@@ -12,6 +12,8 @@ struct epoch_config {
     uint64_t after, seat;
     uint32_t wait_ms; /* 0: no wait */
     bool first, trusts_clock, look, force;
+    char tls_dir[SETTING_TEXT_BYTES_MAX]; /* these two are for old_servers.h */
+    bool old_stopped;
 };
 
 /* As the functions of config.h. */

@@ -13,6 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "coordd/admin/old_servers.h"
 #include "coordd/contract/chunk.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/os/clock.h"
@@ -176,6 +177,9 @@ int new_epoch_promise(const struct new_epoch *n, const char *first_loss, const c
 
 int new_epoch_announce(const struct new_epoch *n, const char *lost_writes)
 {
+    int status = old_servers_check(n, &n->salvage.list);
+    if (status != COORDD_EXIT_OK)
+        return status;
     say("This machine's clock shows %s.", say_time(n->time_s * MS_PER_SECOND).text);
     if (n->record.list.epoch > n->time_s)
         say("An earlier clock may have been ahead, so the epoch leaps to %s.",

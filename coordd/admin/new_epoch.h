@@ -37,7 +37,8 @@ struct backup_info;
 void new_epoch_name_backup(const struct epoch_config *c, const struct backup_info *info);
 /* Prints the promises and the losses; `last_loss` may be NULL. */
 int new_epoch_promise(const struct new_epoch *n, const char *first_loss, const char *last_loss);
-/* The same after new_epoch_plan, with the clock and the loss of the other members. */
+/* The same after new_epoch_plan, with the clock and the loss of the other members. It first asks
+ * the old servers (old_servers.h). */
 int new_epoch_announce(const struct new_epoch *n, const char *lost_writes);
 /* The context is the struct new_epoch. */
 stage_fill new_epoch_fill;

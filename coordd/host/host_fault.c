@@ -4,6 +4,7 @@
 
 #include "coordd/host/exit_codes.h"
 #include "coordd/host/host_inner.h"
+#include "coordd/host/host_watch.h"
 #include "coordd/os/log.h"
 #include "coordd/os/thread.h"
 
@@ -32,6 +33,12 @@ const char *host_fault_text(int status)
         return "it has halted, because going on would be unsafe";
     case COORDD_EXIT_REMOVED:
         return "the member was removed";
+    case COORDD_EXIT_NOT_INITIALISED:
+        return "its directory is empty or missing";
+    case COORDD_EXIT_NO_ADDRESS:
+        return "it lists this member at another address";
+    case COORDD_EXIT_LOCKED:
+        return "its directory is in use, or has stayed open after a fault";
     default:
         return "see the server's log";
     }
@@ -122,4 +129,13 @@ void host_go_down(struct host *h)
             "down", log_text("text", reason), log_number("status", (uint64_t)h->driver.fault),
             log_text("so",
                      "the other cells go on; this one returns when the process is restarted"));
+}
+
+void host_watch(struct host *h, void (*work)(void *context), void *context)
+{
+    struct scope *outer = scope_enter(&h->scope);
+    uint32_t io = pending_io_begin(IO_METADATA, 0);
+    work(context);
+    pending_io_end(io);
+    (void)scope_enter(outer);
 }

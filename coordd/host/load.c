@@ -239,16 +239,19 @@ static int open_checkpoint(struct loading *l)
 }
 
 /* Checking a snapshot blocks the network thread for about 1 us a node. In a shared process that
- * must stay well below the neighbours' leases. */
+ * must stay well below the neighbours' leases. The default cell may have been alone before, so it
+ * only gives up what the others get. */
 static uint64_t state_bytes_max(const struct serve_config *set)
 {
     const uint64_t shared_bytes_max = 32 * MIB;
     if (set->state_bytes_max != STATE_BYTES_AUTO)
         return set->state_bytes_max;
-    uint64_t bytes = memory_for_state("") / (set->neighbours_count + 1);
+    uint64_t all = memory_for_state(""), bytes = all / (set->neighbours_count + 1);
+    if (!set->is_guest && bytes > shared_bytes_max)
+        bytes = all - set->neighbours_count * shared_bytes_max;
     if (set->memory.in_memory)
         bytes /= 3; /* the files on tmpfs take nearly twice as much again */
-    if (set->neighbours_count > 0 && (bytes == 0 || bytes > shared_bytes_max))
+    if (set->is_guest && (bytes == 0 || bytes > shared_bytes_max))
         return shared_bytes_max;
     return bytes;
 }
@@ -376,6 +379,26 @@ static int load_positions(struct loading *l)
 
 /* ---- all of them ---- */
 
+/* The smallest limit of the members holds for the whole cell. A cell that has filled this limit
+ * is over it by the writes that were under way, and must start so that nodes can be deleted. */
+static int check_limit(const struct serve_config *set, const struct engine *engine)
+{
+    struct replica_view view;
+    uint64_t limit = state_bytes_max(set);
+    engine_view(engine, clock_now_ns(), &view);
+    if (limit == 0 || view.state_bytes < limit)
+        return COORDD_EXIT_OK;
+    bool refuses = set->state_bytes_max == STATE_BYTES_AUTO && set->neighbours_count > 0 &&
+                   view.state_bytes > limit + limit / 8;
+    LOG_ERROR(
+        "limit", log_text("text", "the cell holds more than its limit on this server"),
+        log_number("state_mib", view.state_bytes / MIB), log_number("limit_mib", limit / MIB),
+        log_text("so", refuses
+                           ? "it is not started; set state_mib in its coordd.conf"
+                           : "it refuses writes until nodes are deleted or state_mib is raised"));
+    return refuses ? COORDD_EXIT_OTHER : COORDD_EXIT_OK;
+}
+
 static int load_all(struct loading *l)
 {
     int status = load_check_kind(l->config);
@@ -419,7 +442,7 @@ int load_directory(const struct serve_config *config, const struct host_parts *p
         return fail_store(result, store_why(ret->store));
     status = ret->engine->loaded(ret->engine, clock_now_ns());
     ret->took_ms = (uint64_t)((clock_now_ns() - begin_ns) / NS_PER_MS);
-    return status;
+    return status == COORDD_EXIT_OK ? check_limit(config, ret->engine) : status;
 }
 
 void loaded_release(struct loaded *l)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "coord/v1/coord.pb-c.h"
+#include "coordd/main/default_cell.h"
 
 enum {
     REQUEST_TAG =
@@ -40,16 +41,15 @@ static void add_cell(Coord__V1__CellListing *listing, Coord__V1__ServedCell *row
                      struct process_cell *c)
 {
     const struct host_counters counters = host_counters(c->host);
-    const char *role = counters.open         ? counters.view.role
-                       : counters.fault != 0 ? "down"
-                                             : "waiting";
+    const char *reason = cell_down_reason(c);
+    const char *role = counters.open ? counters.view.role : reason != NULL ? "down" : "waiting";
     coord__v1__served_cell__init(row);
     row->name = c->name;
     row->id = (ProtobufCBinaryData){c->is_known ? sizeof c->id : 0, c->id};
     row->member = counters.open ? counters.self : c->self;
     row->role = (char *)(uintptr_t)role;
-    if (counters.fault != 0)
-        row->reason = (char *)(uintptr_t)host_fault_text(counters.fault);
+    if (reason != NULL)
+        row->reason = (char *)(uintptr_t)reason;
     if (counters.open)
         add_addresses(listing, host_members(c->host));
     listing->cells[listing->n_cells++] = row;
@@ -66,8 +66,10 @@ bool cell_listing_intercept(void *process, struct rpc *rpc, const struct replica
     Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
     listing.cells = pointers;
     listing.addresses = addresses;
-    for (uint32_t i = 0; i < p->count; i++)
-        add_cell(&listing, &rows[i], &p->cells[i]);
+    for (int pass = 0; pass < 2; pass++) /* the default cell comes first */
+        for (uint32_t i = 0; i < p->count; i++)
+            if (cell_is_shown(&p->cells[i]) && default_cell_is(&p->cells[i]) == (pass == 0))
+                add_cell(&listing, &rows[i], &p->cells[i]);
     answer.body_case = COORD__V1__ANSWER__BODY_CELLS;
     answer.cells = &listing;
     struct blob *packed = blob_new(coord__v1__answer__get_packed_size(&answer));

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "coordd/admin/cell_command.h"
 #include "coordd/admin/dev.h"
 #include "coordd/admin/init.h"
 #include "coordd/admin/new_epoch.h"
@@ -28,6 +29,8 @@
     "    --cell HEX|NAME        refuse the data of another cell\n"                      \
     "    --seat N               keep the certificate of seat N (default: the new id)\n" \
     "    --wait TIME, --no-wait wait for old leases before serving (default: 60s)\n"    \
+    "    --tls-dir DIR          to ask old servers whether they still run the cell\n"   \
+    "    --old-stopped          do not ask them\n"                                      \
     "    --trust-clock          accept a clock that is behind the time of the data\n"
 
 static const char help_init[] =
@@ -42,8 +45,11 @@ static const char help_init[] =
 static const char help_serve[] =
     "coordd serve --dir DIR [--dir DIR]...\n"
     "    Run the member until SIGTERM or Ctrl-C. With several directories, serve up to\n"
-    "    32 cells on one port; DIR/coordd.conf then overrides the options for its cell.\n"
+    "    32 cells on one port; DIR/coordd.conf overrides the options for its cell.\n"
     "    --config FILE          read `key = value` lines; options override the file\n"
+    "    --cells-dir FOLDER     also serve each directory in it, as soon as it appears\n"
+    "    --default-cell NAME    for clients that name none (default: as at the last\n"
+    "                           start, and at first the cell of the first --dir)\n"
     "    --listen HOST:PORT     listen here (default: this member's own address)\n"
     "    --id N, --cell HEX     refuse a directory of another member or cell\n"
     "    --members LIST         the seats of a cell that forms and heals itself, with\n"
@@ -78,11 +84,17 @@ static const char help_serve[] =
     "    --reserve-mib N        space reserved for a full disk; 0: none\n"
     "                           (default: 64, at most a sixteenth of the file system)\n"
     "    --state-mib N          memory limit of the state; 0: none\n"
-    "                           (default: a third of the available memory)\n"
+    "                           (default: a third of the memory above 100 MiB)\n"
     "    --checkpoint-frames N  move the write-ahead log into log.db after N pages\n"
     "    --checkpoint-slots N   save the state after N log entries,\n"
     "    --checkpoint-bytes N   or after N bytes of values\n"
     "    --log-keep-slots N     log entries kept after they are saved in the state\n";
+
+static const char help_cell[] =
+    "coordd cell start|stop|remove --dir DIR\n"
+    "    Start or stop one of a server's several cells, also for later restarts.\n"
+    "    remove also sets its data aside, so that init, join or restore can use DIR.\n"
+    "    --timeout TIME         give up if the server does not answer (default: 30s)\n";
 
 static const char help_join[] =
     "coordd join --dir DIR --address HOST:PORT TOKEN\n"
@@ -182,6 +194,16 @@ static int run_serve(int argc, char **argv, const struct host_parts *parts)
     return status;
 }
 
+static int run_cell(int argc, char **argv, const struct host_parts *parts)
+{
+    struct cell_command command;
+    char why[SETTINGS_WHY_BYTES];
+    (void)parts;
+    if (cell_command_parse(argc, argv, &command, why) != ERR_OK)
+        return wrong_usage(why);
+    return cell_command_run(&command);
+}
+
 static int run_join(int argc, char **argv, const struct host_parts *parts)
 {
     struct join_config config;
@@ -259,6 +281,7 @@ static const struct subcommand {
 } subcommands[] = {
     {"init", help_init, run_init},
     {"serve", help_serve, run_serve},
+    {"cell", help_cell, run_cell},
     {"join", help_join, run_join},
     {"set-addresses", help_set_addresses, run_set_addresses},
     {"restore", help_restore, run_restore},

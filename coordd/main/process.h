@@ -2,15 +2,33 @@
 #ifndef COORD_MAIN_PROCESS_H
 #define COORD_MAIN_PROCESS_H
 
+#include <pthread.h>
 #include <stdatomic.h>
 
+#include "coordd/admin/cell_files.h"
 #include "coordd/memory/memory.h"
+#include "coordd/settings/config_cells.h"
 
+typedef void keeper_errand(void *context);
+
+/* A thread of keeper.h. */
+struct keeper {
+    pthread_t thread;
+    bool is_started;
+    atomic_bool has_ended;
+    keeper_errand *_Atomic errand; /* that it waits for */
+};
+
+/* One directory. It gets a new host and new settings at each start. */
 struct process_cell {
-    const struct serve_config *config; /* borrowed */
-    struct host *host;                 /* owned */
-    struct port_cell *place;           /* borrowed from the port */
-    bool is_known;                     /* the next two are set */
+    struct process *process;     /* borrowed */
+    char *dir;                   /* owned */
+    bool is_found;               /* in cells_dir, and not given as --dir */
+    _Atomic enum cell_wish wish; /* that is in force */
+    struct serve_config *config; /* owned */
+    struct host *host;           /* owned */
+    struct port_cell *place;     /* borrowed from the port */
+    bool is_known;               /* the next two are set */
     uint8_t id[REPLICA_CELL_ID_BYTES];
     char name[REPLICA_CELL_NAME_BYTES_MAX + 1];
     uint32_t self; /* the member's id at the start; 0: not known */
@@ -23,26 +41,84 @@ struct process_cell {
     atomic_bool is_done;
     struct store_identity peeked;
     int status;
+    bool is_peeked, has_served;
+    bool is_closed;                 /* no thread uses the host, so it can be freed */
+    char recorded[CELL_FILE_BYTES]; /* the default cell, as the directory has it */
+
+    struct keeper keeper;
+    enum cell_wish next_wish;
+    struct serve_config *next_config; /* owned; for cell_renew */
+    bool had_member;                  /* at the last look */
 };
 
 struct process {
     const struct serve_config *config; /* borrowed; the first cell's */
     struct process_cell *cells;        /* owned */
-    uint32_t count;
+    atomic_uint count;                 /* only grows, up to PORT_CELLS_MAX */
+    pthread_mutex_t hosts_mutex; /* the door's thread uses the hosts, and cell_renew frees them */
+    const struct host_parts *parts; /* borrowed */
+    char default_name[CELL_FILE_BYTES];
+    uint32_t seat;
+    bool has_abandoned;        /* a thread may still use all of this */
     atomic_uint running_count; /* cells without a fault */
     const char *listen;        /* borrowed from the settings, or the next field */
     char listed[CELL_ADDRESS_BYTES_MAX + 1];
     struct tls *tls;           /* owned; NULL: off */
     struct reloader *reloader; /* owned; likewise */
     struct port *port;         /* owned */
+
+    char *cells_dir; /* owned; resolved. NULL: none */
+    struct keeper finder;
+    struct cell_path found;
+    bool is_full; /* the last directory that was found got no place */
+    atomic_bool is_ending;
+    int ending_fd; /* readable from then on */
 };
 
-/* Loads the cells, opens the port, and opens the hosts. Returns an exit status, and has logged a
- * failure. The caller takes the process apart in any case. */
-int process_start(struct process *p, const struct host_parts *parts);
+static inline bool process_is_shared(const struct process *p)
+{
+    return p->config->neighbours_count > 0;
+}
+
+/* Loads the `count` cells from p->config on, opens the port, and opens the hosts. Returns an exit
+ * status, and has logged a failure. The caller takes the process apart in any case. */
+int process_start(struct process *p, uint32_t count);
 
 /* Runs `task` for each cell without a fault, and waits until each is done or has one. Several cells
  * get a thread each, so that a hung disk holds up only its own. */
 void process_each(struct process *p, void (*task)(struct process_cell *cell));
+
+/* ---- cell.c. An int is an exit status, and failures have been logged. ---- */
+
+bool process_add(struct process *p, const struct serve_config *config);
+/* Replaces the host by an unloaded one with next_config. */
+bool cell_renew(struct process_cell *c);
+void cell_release(struct process_cell *c);
+
+/* These four wait for the disk. The first two set `status`. */
+void cell_read_settings(struct process_cell *c);
+void cell_load(struct process_cell *c);
+bool cell_peek(struct process_cell *c);
+void cell_close(struct process_cell *c);
+
+/* Two running cells differ in name and in id. */
+int cell_identify(struct process_cell *c, const struct store_identity *own);
+/* False if it was removed, or another directory has taken its cell over. */
+bool cell_is_shown(const struct process_cell *c);
+/* NULL unless it is down. */
+const char *cell_down_reason(const struct process_cell *c);
+
+/* While it is loaded. */
+const struct store_identity *cell_identity(struct process_cell *c);
+const char *cell_address(const struct process_cell *c);
+bool cell_is_at(const struct process_cell *c, const char *address);
+uint32_t cell_own_seat(const struct process_cell *c);
+int cell_check_address(const struct process_cell *c);
+int cell_check_seat(const struct process_cell *c);
+
+/* Tells the port of a change. */
+void cell_publish(struct process_cell *c);
+/* Does so too, and opens the host if it is loaded. */
+int cell_open(struct process_cell *c);
 
 #endif

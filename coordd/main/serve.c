@@ -7,12 +7,13 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/eventfd.h>
 #include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "coordd/host/exit_codes.h"
-#include "coordd/main/process.h"
+#include "coordd/main/keeper.h"
 #include "coordd/main/slow_rounds.h"
 #include "coordd/main/turns.h"
 #include "coordd/metrics/metrics.h"
@@ -104,10 +105,12 @@ static int64_t run_round(struct serve *s, int64_t until_ns)
 static void offer_metrics(struct serve *s)
 {
     const struct process *p = &s->process;
-    struct metrics_source source = {.port = p->port, .tls = p->tls, .cells_count = p->count};
+    struct metrics_source source = {.port = p->port, .tls = p->tls};
     for (uint32_t i = 0; i < p->count; i++) {
-        source.cells[i].host = p->cells[i].host;
-        source.cells[i].name = p->cells[i].name;
+        if (!cell_is_shown(&p->cells[i]))
+            continue;
+        source.cells[source.cells_count].host = p->cells[i].host;
+        source.cells[source.cells_count++].name = p->cells[i].name;
     }
     metrics_look(s->metrics, &source);
 }
@@ -121,6 +124,7 @@ static void run(struct serve *s)
             show_transfer(s);
         for (uint32_t i = 0; i < p->count; i++)
             host_look(p->cells[i].host);
+        keepers_look(p);
         if (s->metrics != NULL)
             offer_metrics(s);
         int64_t look_at_ns = clock_now_ns() + ms_to_ns(STOP_LOOK_MS);
@@ -139,42 +143,40 @@ static void run(struct serve *s)
 
 /* ---- beginning and end ---- */
 
-static void close_cell(struct process_cell *cell)
-{
-    host_close(cell->host);
-}
-
 /* The transactions under way are finished; nobody hears of them any more. Returns `status`, unless
  * a cell meets a fault meanwhile. */
 static int take_apart(struct process *p, int status)
 {
     int before[PORT_CELLS_MAX] = {0};
-    bool has_abandoned = false;
+    keepers_stop(p);
     for (uint32_t i = 0; i < p->count && p->cells[i].host != NULL; i++) {
         before[i] = host_fault(p->cells[i].host);
         memory_stop(p->cells[i].memory);
         host_disconnect(p->cells[i].host, "the server is stopping");
     }
     port_stop(p->port);
-    process_each(p, close_cell);
+    process_each(p, cell_close);
     for (uint32_t i = 0; i < p->count && p->cells[i].host != NULL; i++) {
         int fault = host_fault(p->cells[i].host);
-        has_abandoned |= fault != 0;
+        p->has_abandoned |= fault != 0;
         if (status == COORDD_EXIT_OK && fault != before[i])
             status = fault;
     }
-    if (has_abandoned) { /* its threads may still use all of this */
+    if (p->has_abandoned) { /* its threads may still use all of this */
         relay_flush();
         _exit(status);
     }
     for (uint32_t i = 0; i < p->count; i++) {
-        memory_free(p->cells[i].memory);
-        host_free(p->cells[i].host);
+        cell_release(&p->cells[i]);
+        config_cell_free(p->cells[i].next_config);
+        free(p->cells[i].dir);
     }
     port_free(p->port);
     reloader_free(p->reloader);
     tls_free(p->tls);
     free(p->cells);
+    free(p->cells_dir);
+    (void)close(p->ending_fd);
     return status;
 }
 
@@ -190,8 +192,9 @@ static void raise_file_limit(void)
 
 int serve_run(const struct serve_config *configs, uint32_t count, const struct host_parts *parts)
 {
-    struct serve s = {.process = {.config = configs, .count = count},
-                      .slow_rounds.limit_ns = ms_to_ns(configs->slow_round_ms)};
+    struct serve s = {
+        .process = {.config = configs, .parts = parts, .hosts_mutex = PTHREAD_MUTEX_INITIALIZER},
+        .slow_rounds.limit_ns = ms_to_ns(configs->slow_round_ms)};
     /* What core has to say about sockets is said here, in a line of our own. */
     (void)setenv("GRPC_VERBOSITY", "NONE", 0);
     raise_file_limit();
@@ -205,12 +208,13 @@ int serve_run(const struct serve_config *configs, uint32_t count, const struct h
         LOG_ERROR("thread", log_text("text", "cannot create a thread or a file descriptor"));
         return COORDD_EXIT_OTHER;
     }
-    s.process.cells = check_calloc(count, sizeof *s.process.cells);
-    for (uint32_t i = 0; i < count; i++)
-        s.process.cells[i].config = &configs[i];
-    int status = metrics_start(configs, &s.metrics); /* probes are answered during a long load */
+    s.process.cells = check_calloc(PORT_CELLS_MAX, sizeof *s.process.cells);
+    s.process.ending_fd = process_is_shared(&s.process) ? eventfd(0, EFD_CLOEXEC) : -1;
+    struct serve_config largest = *configs; /* cells may be added later */
+    largest.neighbours_count = process_is_shared(&s.process) ? PORT_CELLS_MAX - 1 : 0;
+    int status = metrics_start(&largest, &s.metrics); /* probes are answered during a long load */
     if (status == COORDD_EXIT_OK)
-        status = process_start(&s.process, parts);
+        status = process_start(&s.process, count);
     if (status == COORDD_EXIT_OK)
         run(&s);
     metrics_stop(s.metrics);

@@ -14,14 +14,13 @@
 #include <unistd.h>
 
 #include "coordd/byzantine/host/server.h"
-#include "coordd/daemon/address.h"
 #include "coordd/host/exit_codes.h"
+#include "coordd/host/host_watch.h"
 #include "coordd/host/security.h"
-#include "coordd/main/cell_listing.h"
-#include "coordd/main/process.h"
+#include "coordd/main/default_cell.h"
+#include "coordd/main/keeper.h"
 #include "coordd/os/log.h"
 #include "coordd/os/memory.h"
-#include "coordd/os/relay.h"
 #include "coordd/os/thread.h"
 #include "coordd/settings/config_cells.h"
 
@@ -67,200 +66,157 @@ void process_each(struct process *p, void (*task)(struct process_cell *cell))
 
 /* ---- the cells ---- */
 
-/* From any thread. There is no clean-up, because a fault allows none (host.h). */
-static void cell_ended(void *context, int status)
+/* What may have failed while the process ran must not keep it from starting again. */
+static int settle(struct process_cell *c, int status)
 {
-    struct process *p = context;
-    if (atomic_fetch_sub(&p->running_count, 1) > 1)
-        return;
-    relay_flush();
-    _exit(status);
-}
-
-static int make_hosts(struct process *p, const struct host_parts *parts)
-{
-    p->running_count = p->count;
-    for (struct process_cell *c = p->cells; c < p->cells + p->count; c++) {
-        c->host = host_new(&(struct host_options){.config = c->config,
-                                                  .parts = parts,
-                                                  .ended = cell_ended,
-                                                  .intercept = cell_listing_intercept,
-                                                  .context = p});
-        if (c->host == NULL)
-            return fail("thread", COORDD_EXIT_OTHER, "cannot create a thread");
-        if (c->config->memory.seats_count > 0)
-            c->memory =
-                memory_new(c->host, c->config, parts->storage, p->count > 1 ? c->name : NULL);
-    }
+    bool is_mistake = status == COORDD_EXIT_USAGE || status == COORDD_EXIT_LOCKED ||
+                      status == COORDD_EXIT_MISMATCH;
+    if (status == COORDD_EXIT_OK || c->process->count == 1 || (is_mistake && !c->is_found))
+        return status;
+    if (!c->is_closed)
+        cell_close(c);
+    c->is_loaded = false;
+    host_fail(c->host, status);
     return COORDD_EXIT_OK;
 }
 
-/* Returns an exit status: two cells of a process differ in name and in id. Clients say `local` for
- * the first cell, so no other may have that name. */
-static int identify(struct process *p, struct process_cell *c, const struct store_identity *own)
-{
-    c->self = own->self;
-    if (c->is_known && strcmp(c->name, own->cell_name) == 0 &&
-        memcmp(c->id, own->cell, sizeof c->id) == 0)
-        return COORDD_EXIT_OK;
-    for (const struct process_cell *other = p->cells; other < p->cells + p->count; other++) {
-        bool same_name = strcmp(other->name, own->cell_name) == 0;
-        if (other == c || !other->is_known ||
-            (!same_name && memcmp(other->id, own->cell, sizeof other->id) != 0))
-            continue;
-        LOG_ERROR("cells",
-                  log_text("text", same_name ? "two directories hold cells with the same name"
-                                             : "two directories hold cells with the same id"),
-                  log_text("name", own->cell_name), log_text("dir", other->config->dir),
-                  log_text("other_dir", c->config->dir),
-                  log_text("so", "give each cell its own --name and --cell in `coordd init`"));
-        return COORDD_EXIT_USAGE;
-    }
-    if (c != p->cells && strcmp(own->cell_name, "local") == 0) {
-        LOG_ERROR("cells",
-                  log_text("text", "the cell named local must be the first, because /ls/local "
-                                   "means the first cell"),
-                  log_text("dir", c->config->dir), log_text("so", "give this --dir first"));
-        return COORDD_EXIT_USAGE;
-    }
-    c->is_known = true;
-    memcpy(c->id, own->cell, sizeof c->id);
-    memcpy(c->name, own->cell_name, sizeof c->name);
-    if (p->count > 1)
-        host_set_name(c->host, c->name);
-    return COORDD_EXIT_OK;
-}
-
-static void peek(struct process_cell *c)
-{
-    if (c->memory != NULL) {
-        c->peeked = memory_identity(c->config);
-        c->status = COORDD_EXIT_OK;
-        return;
-    }
-    c->status = host_peek(c->host, &c->peeked) ? COORDD_EXIT_OK : COORDD_EXIT_OTHER;
-}
-
-/* Before anything is written. Why a directory cannot be read is found out by loading it. */
-static int peek_all(struct process *p)
+/* Runs `step` for each cell without a fault, until one fails the whole start. */
+static int settle_each(struct process *p, int (*step)(struct process_cell *c))
 {
     int status = COORDD_EXIT_OK;
-    process_each(p, peek);
-    for (struct process_cell *c = p->cells; c < p->cells + p->count && status == COORDD_EXIT_OK;
-         c++) {
-        if (host_fault(c->host) == 0 && c->status == COORDD_EXIT_OK)
-            status = identify(p, c, &c->peeked);
-    }
+    for (uint32_t i = 0; i < p->count && status == COORDD_EXIT_OK; i++)
+        if (host_fault(p->cells[i].host) == 0)
+            status = settle(&p->cells[i], step(&p->cells[i]));
     return status;
 }
 
-static bool is_fault(int status)
+static int configure(struct process_cell *c)
 {
-    return status == COORDD_EXIT_CORRUPT || status == COORDD_EXIT_DISK ||
-           status == COORDD_EXIT_FULL || status == COORDD_EXIT_REMOVED;
+    c->wish = CELL_RUN;
+    c->had_member = true;
+    if (!c->is_found)
+        return COORDD_EXIT_OK;
+    cell_read_settings(c);
+    return cell_renew(c) ? c->status : COORDD_EXIT_OTHER;
 }
 
-static void load(struct process_cell *c)
+static void read_files(void *cell)
 {
-    c->status = c->memory != NULL ? memory_load(c->memory, &c->is_empty) : host_load(c->host);
-    if (c->status != COORDD_EXIT_OK)
-        host_close(c->host);
+    struct process_cell *c = cell;
+    c->wish = cell_wish_of(c->dir);
+    c->had_member = cell_file_exists(c->dir, CELL_FILE_MEMBER);
+    c->has_served = cell_file_exists(c->dir, "audit.log");
+    (void)cell_file_read(c->dir, CELL_FILE_DEFAULT, c->recorded);
+}
+
+/* Before anything is written. Why a directory cannot be read is found out by loading it. */
+static void peek(struct process_cell *c)
+{
+    c->is_closed = false;
+    host_watch(c->host, read_files, c);
+    c->is_peeked = process_is_shared(c->process) && cell_peek(c);
+    c->is_closed = true;
+}
+
+static int identify_peeked(struct process_cell *c)
+{
+    return c->is_peeked ? cell_identify(c, &c->peeked) : COORDD_EXIT_OK;
+}
+
+static int identify_loaded(struct process_cell *c)
+{
+    c->is_loaded = c->status == COORDD_EXIT_OK && c->wish == CELL_RUN;
+    int status = c->is_loaded ? cell_identify(c, cell_identity(c)) : c->status;
+    return status == COORDD_EXIT_OK ? default_cell_admit(c) : status;
+}
+
+static void write_files(void *cell)
+{
+    default_cell_record(cell);
+}
+
+static void record(struct process_cell *c)
+{
+    if (c->is_loaded)
+        host_watch(c->host, write_files, c);
 }
 
 static int load_all(struct process *p)
 {
-    int status = COORDD_EXIT_OK;
-    process_each(p, load);
-    for (struct process_cell *c = p->cells; c < p->cells + p->count && status == COORDD_EXIT_OK;
-         c++) {
-        if (host_fault(c->host) != 0)
-            continue;
-        c->is_loaded = c->status == COORDD_EXIT_OK;
-        if (c->is_loaded && c->is_empty)
-            peek(c);
-        if (c->is_loaded)
-            status = identify(p, c, c->is_empty ? &c->peeked : host_identity(c->host));
-        else if (p->count > 1 && is_fault(c->status))
-            host_fail(c->host, c->status);
-        else
-            status = c->status;
-    }
+    int status = keepers_find_cells(p);
+    if (status == COORDD_EXIT_OK)
+        status = settle_each(p, configure);
+    if (status != COORDD_EXIT_OK)
+        return status;
+    process_each(p, peek);
+    status = settle_each(p, identify_peeked);
+    if (status == COORDD_EXIT_OK)
+        status = default_cell_choose(p);
+    if (status == COORDD_EXIT_OK)
+        status = settle_each(p, default_cell_admit);
+    if (status != COORDD_EXIT_OK)
+        return status;
+    process_each(p, cell_load);
+    status = settle_each(p, identify_loaded);
+    if (status == COORDD_EXIT_OK)
+        process_each(p, record);
     return status;
 }
 
 /* ---- the port ---- */
 
-static bool is_same_address(const char *a, const char *b)
+/* The cell that gives the process its address and seat, or NULL. One cell may have moved its
+ * member, so an address that this machine has comes first, and then that of the most cells. */
+static const struct process_cell *choose_first(const struct process *p)
 {
-    struct address x, y;
-    return address_parse(a, &x) && address_parse(b, &y) && address_matches(&x, &y);
+    const struct process_cell *best = NULL, *end = p->cells + p->count;
+    char why[RPC_WHY_BYTES];
+    uint32_t best_rank = 0;
+    for (const struct process_cell *c = p->cells; c < end; c++) {
+        uint32_t rank = 0, loaded_count = 0;
+        for (const struct process_cell *other = p->cells; c->is_loaded && other < end; other++) {
+            loaded_count += other->is_loaded;
+            rank += other->is_loaded && cell_is_at(other, cell_address(c));
+        }
+        if (rank < loaded_count && p->config->listen[0] == '\0' &&
+            port_try_listen(cell_address(c), why) == RPC_OK)
+            rank += PORT_CELLS_MAX;
+        if (rank > best_rank) {
+            best = c;
+            best_rank = rank;
+        }
+    }
+    return best;
 }
 
-static const char *address_of(const struct process_cell *c)
-{
-    const struct memory_config *m = &c->config->memory;
-    return c->is_empty ? m->seats[m->own].address : host_address(c->host);
-}
-
-static int choose_address(struct process *p, const struct process_cell *first)
+static void choose_address(struct process *p, const struct process_cell *first)
 {
     const char *given = p->config->join_address;
-    (void)snprintf(p->listed, sizeof p->listed, "%s", address_of(first));
+    (void)snprintf(p->listed, sizeof p->listed, "%s", cell_address(first));
     if (given != NULL && strcmp(given, p->listed) != 0)
         LOG_WARNING("listen", log_text("listed", p->listed),
                     log_text("text", "--address is ignored, because this member has joined "
                                      "already; change its address with `coordctl member move`"));
     p->listen = p->config->listen[0] != '\0' ? p->config->listen : p->listed;
-    for (const struct process_cell *c = first + 1; c < p->cells + p->count; c++) {
-        if (!c->is_loaded || p->listen != p->listed || is_same_address(address_of(c), p->listed))
-            continue;
-        LOG_ERROR(
-            "listen", log_text("text", "two cells list this server at different addresses"),
-            log_text(first->name, p->listed), log_text(c->name, address_of(c)),
-            log_text("so", "correct one with `coordctl member move`, or choose with --listen"));
-        return COORDD_EXIT_USAGE;
-    }
-    return COORDD_EXIT_OK;
 }
 
-static uint32_t seat_of(const struct process_cell *c)
+static int check_fit(struct process_cell *c)
 {
-    return c->is_empty ? c->config->seat
-                       : cell_seat(host_members(c->host), host_identity(c->host)->self);
-}
-
-/* One certificate names one seat. */
-static int check_seats(const struct process *p, const struct process_cell *first)
-{
-    for (const struct process_cell *c = first + 1; c < p->cells + p->count; c++) {
-        if (!c->is_loaded || seat_of(c) == seat_of(first))
-            continue;
-        LOG_ERROR(
-            "tls",
-            log_text("text",
-                     "two cells give this server different seats, but it has one certificate"),
-            log_number(first->name, seat_of(first)), log_number(c->name, seat_of(c)),
-            log_text("so",
-                     "give a restored or recovered cell the others' seat with `coordd recover "
-                     "--force --seat N --dir DIR`, or serve them in different processes"));
-        return COORDD_EXIT_USAGE;
-    }
-    return COORDD_EXIT_OK;
+    int status = c->is_loaded ? cell_check_address(c) : COORDD_EXIT_OK;
+    return c->is_loaded && status == COORDD_EXIT_OK ? cell_check_seat(c) : status;
 }
 
 /* Before the port opens, so that the revocations in the states hold for the first connection. */
 static int start_tls(struct process *p, const struct process_cell *first)
 {
-    int status = p->config->tls.mode == TLS_OFF ? COORDD_EXIT_OK : check_seats(p, first);
     const struct tls_config *tls = &p->config->tls;
     if (!first->is_empty && host_identity(first->host)->byzantine)
         tls = &byzantine_tls;
-    if (status == COORDD_EXIT_OK)
-        status = security_load(p->config, seat_of(first), tls, &p->tls);
+    int status = security_load(p->config, p->seat, tls, &p->tls);
     if (p->tls == NULL)
         return status;
     p->reloader = reloader_new(p->tls, p->config);
-    for (const struct process_cell *c = first; c < p->cells + p->count; c++) {
+    for (const struct process_cell *c = p->cells; c < p->cells + p->count; c++) {
         if (c->is_loaded && !c->is_empty)
             host_load_revocations(c->host, p->reloader);
     }
@@ -273,23 +229,27 @@ static int start_tls(struct process *p, const struct process_cell *first)
  * quota holds. */
 static uint64_t connection_quota(void *context, const char *principal)
 {
-    const struct process *p = context;
+    struct process *p = context;
     uint64_t most = 0;
+    (void)pthread_mutex_lock(&p->hosts_mutex);
     for (uint32_t i = 0; i < p->count; i++) {
         uint64_t quota = host_connection_quota(p->cells[i].host, principal);
-        if (quota > most && host_fault(p->cells[i].host) == 0)
+        if (quota > most && p->cells[i].wish == CELL_RUN && host_fault(p->cells[i].host) == 0)
             most = quota;
     }
+    (void)pthread_mutex_unlock(&p->hosts_mutex);
     return most;
 }
 
 static void take_refusal(void *context, const char *from, const char *who, const char *reason)
 {
-    const struct process *p = context;
+    struct process *p = context;
+    (void)pthread_mutex_lock(&p->hosts_mutex);
     for (uint32_t i = 0; i < p->count; i++) {
         if (host_audit_refusal(p->cells[i].host, from, who, reason))
             break;
     }
+    (void)pthread_mutex_unlock(&p->hosts_mutex);
     security_log_refusal(from, who, reason);
 }
 
@@ -313,13 +273,13 @@ static void warn_about_addresses(const char *listen, const struct rpc_addresses 
                                      "accepts connections on them when they appear"));
 }
 
-static int open_port(struct process *p, const struct process_cell *first)
+static int open_port(struct process *p)
 {
     char why[RPC_WHY_BYTES] = "";
     const struct port_options options = {
         .listen = p->listen,
-        .self = seat_of(first),
-        .cells_count = p->count,
+        .self = p->seat,
+        .cells_count = p->cells_dir != NULL ? PORT_CELLS_MAX : p->count,
         .tls = p->tls,
         .local_users = p->config->tls.local_users != 0,
         .connections_max = p->config->connections != 0 ? (uint32_t)p->config->connections
@@ -336,40 +296,26 @@ static int open_port(struct process *p, const struct process_cell *first)
     return COORDD_EXIT_OK;
 }
 
-static int open_cell(struct process *p, struct process_cell *c)
+int process_start(struct process *p, uint32_t count)
 {
-    c->place = port_add_cell(p->port, c->is_known ? c->id : NULL, c->name);
-    if (c->is_loaded && c->memory != NULL)
-        return memory_open(c->memory, p->port, c->place, p->reloader, p->listen);
-    if (c->is_loaded)
-        return host_open(c->host, p->port, c->place, p->reloader, p->listen);
-    const char *reason = host_fault_text(host_fault(c->host));
-    port_cell_set_down(c->place, reason);
-    LOG_ERROR("down", log_text("cell", c->name), log_text("text", reason),
-              log_text("dir", c->config->dir), log_text("so", "the other cells start without it"));
-    return COORDD_EXIT_OK;
-}
-
-int process_start(struct process *p, const struct host_parts *parts)
-{
-    int status = make_hosts(p, parts);
-    if (status == COORDD_EXIT_OK && p->count > 1)
-        status = peek_all(p);
-    if (status == COORDD_EXIT_OK)
-        status = load_all(p);
+    for (uint32_t i = 0; i < count; i++)
+        if (!process_add(p, &p->config[i]))
+            return COORDD_EXIT_OTHER;
+    int status = load_all(p);
     if (status != COORDD_EXIT_OK)
         return status;
-    const struct process_cell *first = p->cells;
-    while (!first->is_loaded && first < p->cells + p->count - 1)
-        first++;
-    if (!first->is_loaded)
-        return host_fault(first->host);
-    status = start_tls(p, first);
+    const struct process_cell *first = choose_first(p);
+    if (first == NULL)
+        return fail("cells", COORDD_EXIT_NOT_INITIALISED,
+                    "every cell is stopped, removed or down; see `coordd help cell`");
+    p->seat = cell_own_seat(first);
+    choose_address(p, first);
+    status = settle_each(p, check_fit);
     if (status == COORDD_EXIT_OK)
-        status = choose_address(p, first);
+        status = start_tls(p, first);
     if (status == COORDD_EXIT_OK)
-        status = open_port(p, first);
+        status = open_port(p);
     for (uint32_t i = 0; i < p->count && status == COORDD_EXIT_OK; i++)
-        status = open_cell(p, &p->cells[i]);
+        status = cell_open(&p->cells[i]);
     return status;
 }

@@ -1,9 +1,9 @@
 /* cells.c - the cells of a port: which one a call is for, and the life of a cell's struct rpc.
  *
  *   coord-cell       the cell's id; it decides if it is present
- *   coord-cell-name  the cell's name. "local" also means the first cell, and "*" any that is up
+ *   coord-cell-name  the cell's name. "local" also means the default cell, "*" any that is up
  *
- * A call with neither goes to the first cell, so that programs which know one cell keep working. */
+ * A call with neither goes to the default cell, and never to another in its place. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,6 +23,12 @@ struct port_cell *port_add_cell(struct port *port, const uint8_t *id, const char
     CHECK(port->cells_count < PORT_CELLS_MAX);
     struct port_cell *cell = &port->cells[port->cells_count++];
     cell->port = port;
+    port_cell_rename(cell, id, name);
+    return cell;
+}
+
+void port_cell_rename(struct port_cell *cell, const uint8_t *id, const char *name)
+{
     cell->has_id = id != NULL;
     if (id != NULL) {
         memcpy(cell->id, id, sizeof cell->id);
@@ -30,7 +36,16 @@ struct port_cell *port_add_cell(struct port *port, const uint8_t *id, const char
     }
     (void)snprintf(cell->name, sizeof cell->name, "%s", name);
     port_cell_explain(cell, "the server is starting");
-    return cell;
+}
+
+void port_cell_hide(struct port_cell *cell, bool is_hidden)
+{
+    cell->is_hidden = is_hidden;
+}
+
+void port_set_default(struct port *port, const char *name)
+{
+    port->default_name = name;
 }
 
 void port_cell_explain(struct port_cell *cell, const char *text)
@@ -62,13 +77,29 @@ static const grpc_slice *value_of(const grpc_metadata_array *metadata, const cha
     return NULL;
 }
 
+static bool is_named(const struct port_cell *c)
+{
+    return c->has_id && !c->is_hidden;
+}
+
+static struct port_cell *find_default(struct port *port)
+{
+    if (port->default_name == NULL || port->default_name[0] == '\0')
+        return port->cells;
+    for (struct port_cell *c = port->cells; c < port->cells + port->cells_count; c++) {
+        if (is_named(c) && strcmp(c->name, port->default_name) == 0)
+            return c;
+    }
+    return NULL;
+}
+
 static struct port_cell *find_by_id(struct port *port, grpc_slice id)
 {
     /* A lone cell refuses strangers itself, and logs those that claim to be members. */
     if (port->cells_count == 1)
         return port->cells;
     for (struct port_cell *c = port->cells; c < port->cells + port->cells_count; c++) {
-        if (c->has_id && rpc_slice_is(id, c->id_text))
+        if (is_named(c) && rpc_slice_is(id, c->id_text))
             return c;
     }
     return NULL;
@@ -78,10 +109,21 @@ static struct port_cell *find_by_name(struct port *port, grpc_slice name)
 {
     bool any = rpc_slice_is(name, "*");
     for (struct port_cell *c = port->cells; c < port->cells + port->cells_count; c++) {
-        if (any ? c->rpc != NULL : c->has_id && rpc_slice_is(name, c->name))
+        if (any ? c->rpc != NULL : is_named(c) && rpc_slice_is(name, c->name))
             return c;
     }
-    return any || rpc_slice_is(name, "local") ? port->cells : NULL;
+    return any ? port->cells : NULL;
+}
+
+/* Clients go on to the other servers, which may still have it. */
+static void refuse_default(struct port *port, grpc_call *call)
+{
+    char text[RPC_WHY_BYTES];
+    (void)snprintf(text, sizeof text,
+                   "the default cell %s is not on this server; name a cell, or change the server's "
+                   "default_cell",
+                   port->default_name);
+    port_refuse_call(port, call, GRPC_STATUS_UNAVAILABLE, text);
 }
 
 /* The caller's words are not repeated: they may be any bytes. */
@@ -91,8 +133,8 @@ static void refuse_unknown(struct port *port, grpc_call *call, bool by_id)
     bool has_unread = false;
     for (const struct port_cell *c = port->cells; c < port->cells + port->cells_count; c++) {
         size_t length = strlen(names);
-        has_unread |= !c->has_id;
-        if (c->has_id)
+        has_unread |= !c->has_id && !c->is_hidden;
+        if (is_named(c))
             (void)snprintf(names + length, sizeof names - length, "%s%s", length == 0 ? "" : ", ",
                            c->name);
     }
@@ -112,15 +154,18 @@ struct rpc *port_route(struct port *port, grpc_call *call, grpc_slice method,
 {
     const grpc_slice *id = value_of(metadata, "coord-cell");
     const grpc_slice *name = id != NULL ? NULL : value_of(metadata, "coord-cell-name");
-    struct port_cell *cell = port->cells;
+    bool is_default = id == NULL && (name == NULL || rpc_slice_is(*name, "local"));
+    struct port_cell *cell = is_default ? find_default(port) : NULL;
     if (id != NULL)
         cell = find_by_id(port, *id);
-    else if (name != NULL)
+    else if (!is_default)
         cell = find_by_name(port, *name);
     if (cell != NULL && id != NULL && rpc_slice_is(*id, cell->id_text) &&
         unary_answer(cell, call, method))
         return NULL;
-    if (cell == NULL)
+    if (cell == NULL && is_default)
+        refuse_default(port, call);
+    else if (cell == NULL)
         refuse_unknown(port, call, id != NULL);
     else if (cell->rpc == NULL && cell->has_id && id != NULL && !rpc_slice_is(*id, cell->id_text))
         port_refuse_call(port, call, GRPC_STATUS_UNAVAILABLE, "the server has another --cell");

@@ -77,7 +77,7 @@ struct stream;
 
 struct port_cell {
     struct port *port; /* borrowed */
-    bool has_id;
+    bool has_id, is_hidden;
     uint8_t id[REPLICA_CELL_ID_BYTES];
     char id_text[2 * REPLICA_CELL_ID_BYTES + 1];
     char name[REPLICA_CELL_NAME_BYTES_MAX + 1];
@@ -89,6 +89,7 @@ struct port_cell {
 };
 
 struct port {
+    const char *default_name;          /* borrowed; see port_set_default */
     grpc_completion_queue *queue;      /* owned */
     grpc_server *server;               /* owned */
     grpc_server_credentials *insecure; /* owned */

@@ -47,9 +47,16 @@ void port_stop(struct port *port);
 /* Stops it first, if that is still to do. Accepts NULL. */
 void port_free(struct port *port);
 
-/* Calls that name no cell go to the first one. `id` is NULL and `name` is empty if the cell's
+/* `id` is NULL and `name` is empty if the cell's
  * directory cannot be read. Both are copied. */
 struct port_cell *port_add_cell(struct port *port, const uint8_t *id, const char *name);
+/* The same for a place that has no rpc. */
+void port_cell_rename(struct port_cell *cell, const uint8_t *id, const char *name);
+/* No call finds a hidden cell. */
+void port_cell_hide(struct port_cell *cell, bool is_hidden);
+/* Calls that name no cell go to this one, or are refused. Without a name they go to the first.
+ * `name` is borrowed. */
+void port_set_default(struct port *port, const char *name);
 /* While the cell has no rpc, its calls are refused with UNAVAILABLE and this text. */
 void port_cell_explain(struct port_cell *cell, const char *text);
 /* The same for a cell that does not come back. Its peers treat it like a process that has ended. */

@@ -167,6 +167,25 @@ bool probe_is_led(const char *address, uint32_t timeout_ms)
     return is_led;
 }
 
+enum probe_sharing probe_shares(const char *address, const uint8_t cell[REPLICA_CELL_ID_BYTES],
+                                struct tls *tls, uint32_t timeout_ms)
+{
+    char id[2 * REPLICA_CELL_ID_BYTES + 1];
+    Coord__V1__ListCells list = COORD__V1__LIST_CELLS__INIT;
+    struct exchange x = {.cell_id = id,
+                         .request = COORD__V1__EXECUTE_REQUEST__INIT,
+                         .timeout_ms = timeout_ms,
+                         .tls = tls};
+    hex_encode(cell, REPLICA_CELL_ID_BYTES, id);
+    x.request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_CELLS;
+    x.request.cells = &list;
+    exchange(address, &x); /* only an open cell takes the call */
+    bool shares = x.answer != NULL && x.answer->body_case == COORD__V1__ANSWER__BODY_CELLS &&
+                  x.answer->cells->n_cells > 1;
+    coord__v1__answer__free_unpacked(x.answer, NULL);
+    return shares ? PROBE_SHARES : x.unauthenticated ? PROBE_UNTRUSTED : PROBE_NOT_SEEN;
+}
+
 static enum join_outcome because(enum join_outcome outcome, const char *text,
                                  struct join_answer *to)
 {

@@ -275,17 +275,18 @@ static bool is_same_file(const char *a, const char *b)
 
 /* A directory that cannot be read is not reported here: it is the fault of that cell alone. */
 static enum err take_cell_file(struct setting *settings, size_t count, const struct serve_config *c,
-                               char *why)
+                               bool shared, char *why)
 {
     static const char *const of_process[] = {
-        "listen",      "tls",           "tls_dir",        "tls_members", "local_users",
-        "connections", "slow_round_ms", "metrics_listen", "log_format"};
+        "listen",      "tls",         "tls_dir",       "tls_members",
+        "local_users", "connections", "slow_round_ms", "metrics_listen",
+        "log_format",  "cells_dir",   "default_cell"};
     char path[sizeof c->dir + sizeof "/coordd.conf"];
     struct stat about;
     (void)snprintf(path, sizeof path, "%s/coordd.conf", c->dir);
     if (stat(path, &about) != 0 || is_same_file(path, c->file))
         return ERR_OK;
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < count && shared; i++) {
         for (size_t k = 0; k < sizeof of_process / sizeof of_process[0]; k++)
             if (strcmp(settings[i].key, of_process[k]) == 0)
                 settings[i].value = NULL;
@@ -308,6 +309,8 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
     struct setting settings[SETTINGS_MAX] = {
         {.key = "dir", .kind = SETTING_PATH, .value = c.dir},
         {.key = "config", .kind = SETTING_PATH, .value = c.file},
+        {.key = "cells_dir", .kind = SETTING_PATH, .in_file = true, .value = c.cells_dir},
+        {.key = "default_cell", .kind = SETTING_TEXT, .in_file = true, .value = c.default_cell},
         {.key = "listen", .kind = SETTING_TEXT, .in_file = true, .value = c.listen},
         {.key = "cell", .kind = SETTING_TEXT, .in_file = true, .value = cell},
         {"level_after", SETTING_DELAY, true, &c.level_after_ms, 1, UINT64_C(365) * DAY_MS},
@@ -356,8 +359,14 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
         if (e == ERR_OK)
             e = settings_take_arguments(settings, count, argc, argv, why);
     }
-    if (e == ERR_OK && shared)
-        e = take_cell_file(settings, count, &c, why);
+    shared |= c.cells_dir[0] != '\0';
+    c.neighbours_count = shared;
+    if (e == ERR_OK && c.dir[0] != '\0')
+        e = take_cell_file(settings, count, &c, shared, why);
+    if (e == ERR_OK)
+        e = config_check_name("default_cell", c.default_cell, why);
+    if (e == ERR_OK && !shared && c.cells_dir[0] != '\0')
+        e = settings_refuse(why, "cells_dir: give it as an option or in --config");
     if (e != ERR_OK)
         return ERR_INVALID;
     if (c.dir[0] == '\0')
@@ -487,6 +496,8 @@ enum err config_join(int argc, char **argv, struct join_config *ret, char *why)
         e = config_check_address("--address", c.address, false, why);
     if (e == ERR_OK)
         e = parse_token(token, &c, why);
+    if (e == ERR_OK && c.serve.cells_dir[0] != '\0' && !c.only_prepares)
+        e = settings_refuse(why, "cells_dir: give --no-serve; `coordd serve` runs the cells");
     c.timeout_ms = (uint32_t)timeout_ms;
     if (e == ERR_OK)
         *ret = c;

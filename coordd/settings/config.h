@@ -37,7 +37,9 @@ struct tls_config {
 /* 0 in a number means: the default. */
 struct serve_config {
     char dir[SETTING_TEXT_BYTES_MAX];
-    uint32_t neighbours_count;           /* the other cells of the process */
+    uint32_t neighbours_count; /* the other cells; at least 1 with a cells_dir */
+    bool is_guest;             /* one of several, and not the default cell */
+    char cells_dir[SETTING_TEXT_BYTES_MAX], default_cell[SETTING_TEXT_BYTES_MAX]; /* or empty */
     char listen[SETTING_TEXT_BYTES_MAX]; /* empty: the member's own address */
     bool has_cell;                       /* the directory must be of this cell, if given */
     uint8_t cell[REPLICA_CELL_ID_BYTES];
@@ -86,7 +88,7 @@ MUST_USE enum err config_init(int argc, char **argv, struct init_config *ret, ch
 /* Sets only the directory and the members. */
 MUST_USE enum err config_set_addresses(int argc, char **argv, struct init_config *ret, char *why);
 MUST_USE enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why);
-/* For one of several cells: DIR/coordd.conf, if it exists, overrides the arguments. */
+/* For one of several cells, whose DIR/coordd.conf must leave the process's settings alone. */
 MUST_USE enum err config_serve_shared(int argc, char **argv, struct serve_config *ret, char *why);
 MUST_USE enum err config_join(int argc, char **argv, struct join_config *ret, char *why);
 /* Reads the arguments and the file of a running server again. */

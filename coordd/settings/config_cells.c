@@ -55,10 +55,42 @@ enum err config_cells_read(int argc, char **argv, struct config_cells *ret, char
             config_cells_release(&c);
             return e;
         }
-        c.cells[i].neighbours_count = c.count - 1;
     }
     *ret = c;
     return ERR_OK;
+}
+
+struct serve_config *config_cell_copy(const struct serve_config *config)
+{
+    struct serve_config *copy = memcpy(check_malloc(sizeof *copy), config, sizeof *copy);
+    copy->argv = check_calloc((size_t)config->argc + 1, sizeof *copy->argv);
+    for (int i = 0; i < config->argc; i++)
+        copy->argv[i] = check_strdup(config->argv[i]);
+    return copy;
+}
+
+struct serve_config *config_cell_read(const struct serve_config *first, const char *dir, char *why)
+{
+    char option[sizeof "--dir=" + SETTING_TEXT_BYTES_MAX];
+    char **words = check_calloc((size_t)first->argc + 1, sizeof *words);
+    int count = words_of_cell(first->argc, first->argv, CONFIG_CELLS_MAX, words);
+    struct serve_config config, *copy = NULL;
+    (void)snprintf(option, sizeof option, "--dir=%s", dir);
+    words[count++] = option;
+    if (config_serve_shared(count, words, &config, why) == ERR_OK)
+        copy = config_cell_copy(&config);
+    free(words);
+    return copy;
+}
+
+void config_cell_free(struct serve_config *config)
+{
+    if (config == NULL)
+        return;
+    for (int i = 0; i < config->argc; i++)
+        free(config->argv[i]);
+    free(config->argv);
+    free(config);
 }
 
 void config_cells_release(struct config_cells *c)

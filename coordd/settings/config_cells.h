@@ -16,4 +16,10 @@ struct config_cells {
 MUST_USE enum err config_cells_read(int argc, char **argv, struct config_cells *ret, char *why);
 void config_cells_release(struct config_cells *c);
 
+/* A copy that owns its arguments. */
+struct serve_config *config_cell_copy(const struct serve_config *config);
+/* Reads the arguments of `first` again, with another --dir. NULL, and `why`, if they are wrong. */
+struct serve_config *config_cell_read(const struct serve_config *first, const char *dir, char *why);
+void config_cell_free(struct serve_config *config);
+
 #endif

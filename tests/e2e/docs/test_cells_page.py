@@ -42,6 +42,10 @@ class Cells(manual.Page):
         self.follow("Members and backups")
         for part in own:
             cell.until(lambda: part.listed()[6]["ready"], 20, "the new member has caught up")
+        for server in own["search"].servers[1:]:
+            self.assertEqual(cell.run([cell.COORDD, "cell", "remove", "--dir", server.directory]).returncode, 0)
+        self.follow("Restoring one cell")
+        cell.until(lambda: own["search"].ctl("member", "ls").returncode == 0, 20, "the restored cell runs")
 
 
 class Memory(manual.Page):

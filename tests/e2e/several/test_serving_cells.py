@@ -27,9 +27,9 @@ class Serving(unittest.TestCase):
         own = self.machines("ab")
         a, b = (part.servers[0] for part in own)
 
-        def other(folder, cell_id, name, members=own.first.members):
+        def other(folder, cell_id, name):
             server = cell.Server(1, 0, os.path.join(own.top, folder))
-            server.init(cell_id, members, name)
+            server.init(cell_id, own.first.members, name)
             return server.directory
 
         def refused(code, text, *directories):
@@ -46,9 +46,6 @@ class Serving(unittest.TestCase):
         refused(2, "two directories hold cells with the same id", a.directory, same_id)
         refused(2, "at most 32 cells", *[a.directory] * 33)
         self.assertEqual(contents(own.top), before)
-        refused(11, "missing", a.directory, os.path.join(own.top, "missing"))
-        refused(2, "different addresses", a.directory,
-                other("far", "2" * 32, "far", f"1=127.0.0.1:{cell.free_ports(1)}"))
         pathlib.Path(b.directory, "coordd.conf").write_text("tls = require\n")
         refused(2, "coordd.conf:1: tls holds for all cells of the process", a.directory, b.directory)
 
@@ -56,7 +53,8 @@ class Serving(unittest.TestCase):
         own = self.machines("abcd")
         pathlib.Path(own["b"].servers[0].directory, "coordd.conf").write_text("state_mib = 5\n")
         own.start()
-        self.assertEqual([own[name].json("status")["state_bytes_max"] >> 20 for name in "ab"], [32, 5])
+        self.assertEqual([own[name].json("status")["state_bytes_max"] >> 20 for name in "cb"], [32, 5])
+        self.assertGreater(own["a"].json("status")["state_bytes_max"] >> 20, 32)
         self.assertLessEqual(os.path.getsize(os.path.join(own["a"].servers[0].directory, "reserve")), 16 << 20)
         for name in "abcd":
             self.assertIn(f" info started cell={name} member=1 cell_id={own[name].cell_id} ",

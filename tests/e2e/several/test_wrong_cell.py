@@ -80,7 +80,7 @@ class Order(unittest.TestCase):
         own.start()
         self.assertEqual(own.first.ctl("cell", "ls").stderr, "")
         own.first.servers[2].stop()
-        own.parts = dict(reversed(own.parts.items()))
+        own.options += ("--default-cell", "blue")
         own.launch(2)
         cell.until(lambda: "a client that names no cell" in own.first.ctl("cell", "ls").stderr, cell.READY_S,
                    "cell ls warns")

@@ -1,0 +1,52 @@
+/* old_servers.c - see old_servers.h. */
+#define _GNU_SOURCE
+#include "coordd/admin/old_servers.h"
+
+#include <stdlib.h>
+
+#include "coordd/host/exit_codes.h"
+#include "coordd/os/say.h"
+#include "coordd/rpc/probe.h"
+
+enum { ANSWER_MS_MAX = 2000 };
+
+static int check_server(const struct new_epoch *n, const char *address, struct tls *tls)
+{
+    enum probe_sharing sharing = probe_shares(address, n->identity.cell, tls, ANSWER_MS_MAX);
+    if (sharing == PROBE_SHARES)
+        return say_error(COORDD_EXIT_REFUSED,
+                         "%s still runs the cell %s, so a lock could have two holders; first run "
+                         "`coordd cell remove --dir DIR` there. Nothing was changed",
+                         address, n->identity.cell_name);
+    /* With TLS, a cell among several needs a seat. */
+    if (sharing == PROBE_UNTRUSTED && n->seat != 0)
+        return say_error(COORDD_EXIT_REFUSED,
+                         "%s is up, and tells only a member whether it still runs the cell; give "
+                         "this machine's --tls-dir, or --old-stopped. Nothing was changed",
+                         address);
+    return COORDD_EXIT_OK;
+}
+
+int old_servers_check(const struct new_epoch *n, const struct cell_config *list)
+{
+    static const struct tls_members of_coordctl;
+    const struct epoch_config *c = n->config;
+    char why[TLS_WHY_BYTES];
+    struct tls *tls = NULL;
+    int status = COORDD_EXIT_OK;
+    /* The members of a memory cell give way to a later epoch by themselves. */
+    if (c->old_stopped || c->clone[0] != '\0' || list->memory)
+        return status;
+    if (c->tls_dir[0] != '\0' && n->seat == 0)
+        return say_error(COORDD_EXIT_USAGE, "--tls-dir needs --seat");
+    if (c->tls_dir[0] != '\0' &&
+        (tls = tls_new(c->tls_dir, &of_coordctl, n->seat, false, why)) == NULL)
+        return say_error(COORDD_EXIT_TLS, "%s", why);
+    (void)setenv("GRPC_VERBOSITY", "NONE", 0);
+    for (uint32_t i = 0; i < CELL_MEMBERS_MAX; i++)
+        if ((cell_servers(list) >> i & 1) != 0 &&
+            check_server(n, list->members[i].address, tls) != COORDD_EXIT_OK)
+            status = COORDD_EXIT_REFUSED;
+    tls_free(tls);
+    return status;
+}

@@ -1,0 +1,254 @@
+/* cell.c - the steps in the life of one cell, at the start of its process or later. */
+#define _GNU_SOURCE
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "coordd/daemon/address.h"
+#include "coordd/host/exit_codes.h"
+#include "coordd/main/cell_listing.h"
+#include "coordd/main/default_cell.h"
+#include "coordd/os/relay.h"
+#include "libcoord/base/check.h"
+
+/* From any thread. There is no clean-up, because a fault allows none (host.h). */
+static void cell_ended(void *context, int status)
+{
+    struct process *p = context;
+    if (atomic_fetch_sub(&p->running_count, 1) > 1)
+        return;
+    relay_flush();
+    _exit(status);
+}
+
+void cell_release(struct process_cell *c)
+{
+    memory_free(c->memory);
+    host_free(c->host);
+    config_cell_free(c->config);
+}
+
+bool cell_renew(struct process_cell *c)
+{
+    struct process *p = c->process;
+    struct host *host = host_new(&(struct host_options){.config = c->next_config,
+                                                        .parts = p->parts,
+                                                        .ended = cell_ended,
+                                                        .intercept = cell_listing_intercept,
+                                                        .context = p});
+    if (host == NULL) {
+        LOG_ERROR("thread", log_text("text", "cannot create a thread"));
+        return false;
+    }
+    if (c->host == NULL || host_fault(c->host) != 0)
+        p->running_count++;
+    (void)pthread_mutex_lock(&p->hosts_mutex);
+    if (c->host == NULL || c->is_closed)
+        cell_release(c);
+    else
+        p->has_abandoned = true;
+    c->host = host;
+    (void)pthread_mutex_unlock(&p->hosts_mutex);
+    c->config = c->next_config;
+    c->next_config = NULL;
+    c->is_closed = true;
+    c->is_empty = false;
+    c->memory =
+        c->config->memory.seats_count == 0
+            ? NULL
+            : memory_new(host, c->config, p->parts->storage, process_is_shared(p) ? c->name : NULL);
+    return true;
+}
+
+bool process_add(struct process *p, const struct serve_config *config)
+{
+    struct process_cell *c = &p->cells[p->count];
+    c->process = p;
+    c->next_config = config_cell_copy(config);
+    if (!cell_renew(c))
+        return false;
+    c->dir = check_strdup(config->dir);
+    p->count++;
+    return true;
+}
+
+void cell_read_settings(struct process_cell *c)
+{
+    char why[SETTINGS_WHY_BYTES];
+    config_cell_free(c->next_config);
+    c->next_config = config_cell_read(c->process->config, c->dir, why);
+    c->status = c->next_config != NULL ? COORDD_EXIT_OK : COORDD_EXIT_USAGE;
+    if (c->next_config != NULL)
+        return;
+    LOG_ERROR("settings", log_text("dir", c->dir), log_text("text", why));
+    c->next_config = config_cell_copy(c->process->config);
+}
+
+/* ---- the directory ---- */
+
+bool cell_peek(struct process_cell *c)
+{
+    if (c->memory != NULL)
+        c->peeked = memory_identity(c->config);
+    return c->memory != NULL || host_peek(c->host, &c->peeked);
+}
+
+void cell_close(struct process_cell *c)
+{
+    host_close(c->host);
+    c->is_closed = host_fault(c->host) == 0;
+}
+
+void cell_load(struct process_cell *c)
+{
+    const struct process *p = c->process;
+    if (c->status != COORDD_EXIT_OK || c->wish != CELL_RUN)
+        return;
+    c->is_closed = false;
+    if (p->count > 1)
+        c->config->neighbours_count = p->count - 1;
+    c->config->is_guest = process_is_shared(p) && cell_peek(c) && p->default_name[0] != '\0'
+                              ? strcmp(c->peeked.cell_name, p->default_name) != 0
+                              : c != p->cells;
+    c->status = c->memory != NULL ? memory_load(c->memory, &c->is_empty) : host_load(c->host);
+    if (c->status != COORDD_EXIT_OK)
+        cell_close(c);
+}
+
+/* ---- its place among the others ---- */
+
+const struct store_identity *cell_identity(struct process_cell *c)
+{
+    return c->is_empty && cell_peek(c) ? &c->peeked : host_identity(c->host);
+}
+
+static bool is_wanted(const struct process_cell *c)
+{
+    return c->wish == CELL_RUN && host_fault(c->host) == 0;
+}
+
+static bool is_twin(const struct process_cell *c, const char *name, const uint8_t *id)
+{
+    return c->is_known && (strcmp(c->name, name) == 0 || memcmp(c->id, id, sizeof c->id) == 0);
+}
+
+int cell_identify(struct process_cell *c, const struct store_identity *own)
+{
+    const struct process *p = c->process;
+    c->self = own->self;
+    for (const struct process_cell *other = p->cells; other < p->cells + p->count; other++) {
+        if (other == c || !is_wanted(c) || !is_wanted(other) ||
+            !is_twin(other, own->cell_name, own->cell))
+            continue;
+        bool same_name = strcmp(other->name, own->cell_name) == 0;
+        LOG_ERROR("cells",
+                  log_text("text", same_name ? "two directories hold cells with the same name"
+                                             : "two directories hold cells with the same id"),
+                  log_text("name", own->cell_name), log_text("dir", other->config->dir),
+                  log_text("other_dir", c->config->dir),
+                  log_text("so", "give each cell its own --name and --cell in `coordd init`"));
+        return COORDD_EXIT_USAGE;
+    }
+    c->is_known = true;
+    memcpy(c->id, own->cell, sizeof c->id);
+    if (strcmp(c->name, own->cell_name) != 0) /* other threads may be logging it */
+        memcpy(c->name, own->cell_name, sizeof c->name);
+    if (process_is_shared(p))
+        host_set_name(c->host, c->name);
+    return COORDD_EXIT_OK;
+}
+
+bool cell_is_shown(const struct process_cell *c)
+{
+    const struct process *p = c->process;
+    if (is_wanted(c) || c->wish == CELL_REMOVE)
+        return c->wish != CELL_REMOVE;
+    for (const struct process_cell *other = p->cells; other < p->cells + p->count; other++)
+        if (c->is_known && is_twin(other, c->name, c->id) &&
+            (is_wanted(other) || (other > c && other->wish != CELL_REMOVE)))
+            return false;
+    return true;
+}
+
+const char *cell_down_reason(const struct process_cell *c)
+{
+    if (c->wish != CELL_RUN)
+        return "it was stopped with `coordd cell`";
+    return host_fault(c->host) != 0 ? host_fault_text(host_fault(c->host)) : NULL;
+}
+
+const char *cell_address(const struct process_cell *c)
+{
+    const struct memory_config *m = &c->config->memory;
+    return c->is_empty ? m->seats[m->own].address : host_address(c->host);
+}
+
+bool cell_is_at(const struct process_cell *c, const char *address)
+{
+    struct address x, y;
+    return strcmp(cell_address(c), address) == 0 ||
+           (address_parse(cell_address(c), &x) && address_parse(address, &y) &&
+            address_matches(&x, &y));
+}
+
+int cell_check_address(const struct process_cell *c)
+{
+    const struct process *p = c->process;
+    if (p->listen != p->listed || cell_is_at(c, p->listed))
+        return COORDD_EXIT_OK;
+    LOG_ERROR("listen", log_text("text", "two cells list this server at different addresses"),
+              log_text("listen", p->listed), log_text(c->name, cell_address(c)),
+              log_text("so", "serve this cell at its address, or choose with --listen"));
+    return COORDD_EXIT_NO_ADDRESS;
+}
+
+uint32_t cell_own_seat(const struct process_cell *c)
+{
+    return c->is_empty ? c->config->seat
+                       : cell_seat(host_members(c->host), host_identity(c->host)->self);
+}
+
+/* One certificate names one seat. */
+int cell_check_seat(const struct process_cell *c)
+{
+    const struct process *p = c->process;
+    if (p->config->tls.mode == TLS_OFF || cell_own_seat(c) == p->seat)
+        return COORDD_EXIT_OK;
+    LOG_ERROR(
+        "tls",
+        log_text("text", "two cells give this server different seats, but it has one certificate"),
+        log_number("seat", p->seat), log_number(c->name, cell_own_seat(c)),
+        log_text("so", "give a restored or recovered cell the others' seat with `coordd recover "
+                       "--force --seat N --dir DIR`, or serve them in different processes"));
+    return COORDD_EXIT_USAGE;
+}
+
+/* ---- the port ---- */
+
+void cell_publish(struct process_cell *c)
+{
+    struct process *p = c->process;
+    if (c->place == NULL)
+        c->place = port_add_cell(p->port, NULL, "");
+    port_cell_rename(c->place, c->is_known ? c->id : NULL, c->name);
+    if (cell_down_reason(c) != NULL)
+        port_cell_set_down(c->place, cell_down_reason(c));
+    for (const struct process_cell *each = p->cells; each < p->cells + p->count; each++)
+        if (each->place != NULL)
+            port_cell_hide(each->place, !cell_is_shown(each));
+    port_set_default(p->port, p->default_name);
+}
+
+int cell_open(struct process_cell *c)
+{
+    struct process *p = c->process;
+    cell_publish(c);
+    if (c->is_loaded && c->memory != NULL)
+        return memory_open(c->memory, p->port, c->place, p->reloader, p->listen);
+    if (c->is_loaded)
+        return host_open(c->host, p->port, c->place, p->reloader, p->listen);
+    if (cell_is_shown(c))
+        LOG_ERROR("down", log_text("cell", c->name), log_text("text", cell_down_reason(c)),
+                  log_text("dir", c->dir), log_text("so", "the other cells run without it"));
+    return COORDD_EXIT_OK;
+}
