@@ -117,6 +117,15 @@ class Http(unittest.TestCase):
         self.assertEqual(console.api("node", status=404, path=path)["error"], "NO_NODE")
         self.assertIn("path", console.api("node", status=400, path="relative")["text"])
 
+    def test_an_election_behind_many_locks_is_on_the_first_page(self):
+        console = Console(self, self.cell)
+        for group in "abc":
+            paths = [f"/crowd/{group}{n}" for n in range(40)]
+            self.enterContext(self.cell.begin("lock", *paths, "--", "sh", "-c", "echo held; exec sleep 600")).line()
+        self.enterContext(self.cell.begin("elect", "/crowd/z", "--value", "v")).line()
+        cell.until(lambda: [l["path"] for l in console.api("elections", path="/crowd")["locks"]] == ["/crowd/z"],
+                   20, "the election is shown")
+
     def test_locks_elections_and_sessions(self):
         console = Console(self, self.cell, "--write")
         holder = self.enterContext(self.cell.begin("lock", "/held/job"))
