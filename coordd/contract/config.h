@@ -33,7 +33,7 @@ struct transport_status {
     /* Likewise only shown. It never blocks. May be NULL. */
     void (*machine)(void *machine_context, struct machine_status *ret);
     void *machine_context; /* borrowed */
-    bool has_certificate;
+    bool has_certificate, certificate_fresh;
     int32_t certificate_days;
     char revocations_hash[17]; /* of the lists in force, in hexadecimal */
     uint64_t revoked_count;

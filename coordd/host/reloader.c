@@ -39,7 +39,7 @@ struct reloader {
     uint64_t config_version, shared_version;
     char config_why[SETTINGS_WHY_BYTES]; /* "" if the file could be read */
     bool has_bad_list;
-    int32_t days;
+    int32_t days; /* in the last warning; INT32_MAX: none is due */
 
     pthread_mutex_t mutex; /* for the rest */
     /* Slices, one behind the other: bodies for the thread, and entries for the replicas. Beyond
@@ -136,7 +136,7 @@ static void warn_of_expiry(struct reloader *r)
 {
     static const char advice[] = "renew it with `coordctl cert renew`; no restart is needed";
     char text[64];
-    int32_t days = tls_days_left(r->tls);
+    int32_t days = tls_ends_soon(r->tls) ? tls_days_left(r->tls) : INT32_MAX;
     if (days == r->days)
         return;
     r->days = days;
@@ -144,7 +144,7 @@ static void warn_of_expiry(struct reloader *r)
     if (days < 0)
         LOG_ERROR("tls", log_text("text", "this member's certificate has expired"),
                   log_text("so", advice));
-    else if (days < TLS_WARNING_DAYS)
+    else if (days != INT32_MAX)
         LOG_WARNING("tls", log_text("text", text), log_text("so", advice));
 }
 
@@ -264,6 +264,7 @@ void reloader_look(struct reloader *r, const struct reloader_cell *cell,
     (void)pthread_mutex_unlock(&r->mutex);
     warn_of_unlisted(r, cell, &report);
     status->has_certificate = true;
+    status->certificate_fresh = !tls_ends_soon(r->tls);
     status->certificate_days = tls_days_left(r->tls);
     (void)snprintf(status->revocations_hash, sizeof status->revocations_hash, "%016" PRIx64,
                    report.lists_hash);
@@ -280,7 +281,7 @@ struct reloader *reloader_new(struct tls *tls, const struct serve_config *config
     r->tls = tls;
     r->config = config;
     r->members = config->tls.members;
-    r->days = TLS_WARNING_DAYS;
+    r->days = INT32_MAX;
     r->wake = eventfd(0, EFD_CLOEXEC);
     CHECK(pthread_mutex_init(&r->mutex, NULL) == 0);
     return r;

@@ -3,6 +3,7 @@
 
 #include "coordd/daemon/page.h"
 #include "coordd/daemon/usage.h"
+#include "coordd/os/clock.h"
 
 enum { MS_PER_S = 1000 };
 
@@ -26,9 +27,12 @@ static void describe_process(struct page *p, const struct sample *s)
     gauge(p, "coord_connections_limit", s->connections_max, "The setting `connections`.");
     page_histogram(p, "coord_round_duration_seconds", &s->rounds,
                    "Rounds of the network thread, without its waits for input.");
-    if (s->certificate_end_s != 0)
-        gauge(p, "coord_certificate_expiry_timestamp_seconds", (uint64_t)s->certificate_end_s,
-              "Unix time at which the first certificate of this server's chain expires.");
+    if (s->certificate_end_s == 0)
+        return;
+    page_gauge(p, "coord_certificate_start_timestamp_seconds", (double)s->certificate_start_s,
+               "Unix time from which the certificate that expires first is valid.");
+    gauge(p, "coord_certificate_expiry_timestamp_seconds", (uint64_t)s->certificate_end_s,
+          "Unix time at which the first certificate of this server's chain expires.");
 }
 
 static void describe_role(struct page *p, const struct cell_sample *c)
@@ -38,6 +42,8 @@ static void describe_role(struct page *p, const struct cell_sample *c)
     gauge(p, "coord_member_id", c->host.self, "The id of this member.");
     gauge(p, "coord_is_leader", v->serving, "1 if this member leads and serves requests.");
     gauge(p, "coord_has_leader", v->led, "1 if it leads, or follows a leader with a majority.");
+    gauge(p, "coord_ready", v->fitness == FITNESS_COUNTS && !c->host.awaits_vote,
+          "1 if /readyz answers 200 for this cell.");
     gauge(p, "coord_quarantined", v->quarantined, "1 if its state differs from the majority's.");
     counter(p, "coord_elections_total", f->elections, "Times that this member became a candidate.");
     counter(p, "coord_leader_changes_total", f->leader_changes,
@@ -45,9 +51,12 @@ static void describe_role(struct page *p, const struct cell_sample *c)
     gauge(p, "coord_epoch", f->epoch, "The epoch, which rises with each restore or recovery.");
     gauge(p, "coord_feature_level", f->level, "The feature level of the cell.");
     gauge(p, "coord_voters", f->voters_count, "Voters in the member list.");
-    if (f->leads)
-        gauge(p, "coord_voters_alive", f->voters_alive,
-              "Voters that answer this leader, with itself.");
+    if (!f->leads)
+        return;
+    gauge(p, "coord_failures_tolerated",
+          f->failures_tolerated > 0 ? (uint64_t)f->failures_tolerated : 0,
+          "Further members that may fail without stopping the cell.");
+    gauge(p, "coord_voters_alive", f->voters_alive, "Voters that answer this leader, with itself.");
 }
 
 static void describe_peer(struct page *p, const struct peer_figures *peer, bool leads)
@@ -60,6 +69,9 @@ static void describe_peer(struct page *p, const struct peer_figures *peer, bool 
         return;
     gauge(page_with(p, "peer", id), "coord_peer_alive", peer->alive,
           "1 if the peer has answered this leader within two leases.");
+    if (peer->votes)
+        gauge(page_with(p, "peer", id), "coord_peer_in_quorum", peer->counts,
+              "1 if this voter counts towards the quorum.");
     gauge(page_with(p, "peer", id), "coord_peer_lag_slots", peer->behind,
           "Chosen slots that the peer has not confirmed to this leader.");
     page_histogram(page_with(p, "peer", id), "coord_peer_round_trip_seconds", &peer->round_trips,
@@ -115,6 +127,8 @@ static void describe_requests(struct page *p, const struct cell_sample *c)
     count_refused(p, "overload", f->refused_overload);
     count_refused(p, "quota", f->refused_quota);
     count_refused(p, "no_space", f->refused_space);
+    counter(p, "coord_request_errors_total", f->errors, "Answers with another status than OK.");
+    counter(p, "coord_requests_denied_total", f->denials, "Requests that lacked a right.");
     gauge(p, "coord_streams", c->host.rpc.streams_count, "Open streams and calls of clients.");
     counter(p, "coord_streams_refused_total", c->host.rpc.streams_refused,
             "Streams and calls that were refused.");
@@ -124,10 +138,17 @@ static void describe_state(struct page *p, const struct cell_sample *c)
 {
     const struct replica_figures *f = &c->figures;
     gauge(p, "coord_sessions", f->sessions, "Sessions, including those of kept locks.");
+    counter(p, "coord_sessions_expired_total", f->sessions_expired,
+            "Sessions that expired while this member served them.");
     gauge(p, "coord_watches", f->watches, "Watches that this member serves.");
     gauge(p, "coord_nodes", f->nodes, "Nodes in the tree.");
     gauge(p, "coord_lock_holders", f->locks.holders, "Holders of all locks.");
     gauge(p, "coord_lock_waiters", f->locks.waiters, "Waiters for all locks.");
+    int64_t waited_ms =
+        f->oldest_wait_since_ms == 0 ? 0 : clock_wall_ms() - (int64_t)f->oldest_wait_since_ms;
+    page_gauge(p, "coord_lock_oldest_wait_seconds",
+               waited_ms > 0 ? (double)waited_ms / MS_PER_S : 0,
+               "The age of the oldest wait for a lock or permit, apart from elections.");
     gauge(p, "coord_locks_delayed", f->locks.delayed, "Locks in the delay after a holder's death.");
     gauge(p, "coord_state_bytes", c->host.view.state_bytes, "The size of the state in memory.");
     if (c->host.view.state_bytes_max != 0)

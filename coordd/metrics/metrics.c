@@ -67,6 +67,7 @@ void metrics_look(struct metrics *m, const struct metrics_source *source)
     struct sample *s = m->sample;
     s->connections = port_client_connections(source->port);
     s->connections_max = port_client_connections_max(source->port);
+    s->certificate_start_s = source->tls == NULL ? 0 : tls_not_before(source->tls);
     s->certificate_end_s = source->tls == NULL ? 0 : tls_not_after(source->tls);
     s->rounds = m->rounds;
     s->cells_count = source->cells_count;
@@ -110,11 +111,11 @@ static const char *objection(const struct host_counters *c, bool of_readiness)
         return host_fault_text(c->fault);
     if (of_readiness && c->awaits_vote) /* the next reboot could take the majority */
         return "it does not vote yet";
-    if (!of_readiness || c->view.led)
+    if (!of_readiness)
         return NULL;
     if (!c->open)
         return "it has no state yet";
-    return c->view.cell_open ? "it has no leader with a majority" : "it is not founded yet";
+    return c->view.cell_open ? fitness_objection(c->view.fitness) : "it is not founded yet";
 }
 
 /* A restart for the fault of one cell would interrupt all others. So /healthz looks at a cell only

@@ -16,7 +16,7 @@ struct cell_sample {
 struct sample {
     int64_t start_ms; /* Unix time */
     uint64_t connections, connections_max;
-    int64_t certificate_end_s; /* Unix time; 0: no TLS */
+    int64_t certificate_start_s, certificate_end_s; /* Unix time; 0: no TLS */
     struct histogram rounds;
     uint32_t cells_count; /* 0 while the server starts */
     struct cell_sample cells[];

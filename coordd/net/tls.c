@@ -9,6 +9,7 @@
 #include "coordd/daemon/tls_files.h"
 #include "coordd/net/shim/connection.h"
 #include "libcoord/base/check.h"
+#include "libcoord/base/validity.h"
 
 struct tls {
     char *dir; /* owned */
@@ -18,10 +19,11 @@ struct tls {
     uint64_t lists_version; /* at the last check of the connections */
     /* Why those files are not in use; "" if they are. */
     char context_why[TLS_WHY_BYTES], lists_why[TLS_WHY_BYTES];
-    STACK_OF(X509) * chain;    /* owned: this member's certificate and its CAs */
-    STACK_OF(X509) * cas;      /* owned: those of ca.pem and of `chain` */
-    struct tls_lists *lists;   /* owned */
-    _Atomic int64_t not_after; /* UNIX time; the earliest of `chain` */
+    STACK_OF(X509) * chain;     /* owned: this member's certificate and its CAs */
+    STACK_OF(X509) * cas;       /* owned: those of ca.pem and of `chain` */
+    struct tls_lists *lists;    /* owned */
+    _Atomic int64_t not_after;  /* UNIX time; the earliest of `chain` */
+    _Atomic int64_t not_before; /* of the same certificate */
 
     pthread_mutex_t mutex; /* for the rest */
     SSL_CTX *context;      /* owned reference */
@@ -56,11 +58,15 @@ static void replace_context(struct tls *t, SSL_CTX *context, const struct tls_me
         SSL_CTX_free(context);
         return;
     }
-    int64_t end = INT64_MAX;
+    int64_t start = 0, end = INT64_MAX;
     for (int i = 0; i < sk_X509_num(chain); i++) {
         int64_t own = tls_seconds(X509_get0_notAfter(sk_X509_value(chain, i)));
-        end = own < end ? own : end;
+        if (own < end) {
+            start = tls_seconds(X509_get0_notBefore(sk_X509_value(chain, i)));
+            end = own;
+        }
     }
+    t->not_before = start;
     t->not_after = end;
     sk_X509_pop_free(t->chain, X509_free);
     t->chain = chain;
@@ -228,6 +234,16 @@ bool tls_is_byzantine(const struct tls *t)
 int64_t tls_not_after(struct tls *t)
 {
     return t->not_after;
+}
+
+int64_t tls_not_before(struct tls *t)
+{
+    return t->not_before;
+}
+
+bool tls_ends_soon(struct tls *t)
+{
+    return validity_ends_soon(t->not_before, t->not_after, time(NULL));
 }
 
 int32_t tls_days_left(struct tls *t)

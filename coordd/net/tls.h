@@ -45,7 +45,9 @@ enum tls_mode tls_mode(const struct tls *t);
 bool tls_is_byzantine(const struct tls *t);
 /* Whole days until this member's certificate or one of its CAs expires; negative after that. */
 int32_t tls_days_left(struct tls *t);
-int64_t tls_not_after(struct tls *t); /* the same as Unix time */
+int64_t tls_not_after(struct tls *t);  /* the same as Unix time */
+int64_t tls_not_before(struct tls *t); /* of the certificate that ends then */
+bool tls_ends_soon(struct tls *t);
 
 struct tls_socket *tls_begin(struct tls *t, int fd, bool accepts);
 /* After the handshake. Returns NULL, or the flaw of the peer's certificate, such as "is revoked".

@@ -7,6 +7,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "libcoord/base/validity.h"
+
 int64_t tls_seconds(const ASN1_TIME *time)
 {
     struct tm parts;
@@ -45,13 +47,13 @@ void tls_report_warn(struct tls_report *r, const char *format, ...)
     r->warnings_count += first == r->warnings_count;
 }
 
-static void warn_of_end(struct tls_report *r, const char *what, const X509_NAME *name, int64_t end,
-                        const char *advice)
+static void warn_of_end(struct tls_report *r, const char *what, const X509_NAME *name,
+                        int64_t start, int64_t end, const char *advice)
 {
     int32_t days = tls_days_until(end);
     if (days < 0)
         tls_report_warn(r, "%s %s has expired; %s", what, tls_name_of(name).text, advice);
-    else if (days < TLS_WARNING_DAYS)
+    else if (validity_ends_soon(start, end, time(NULL)))
         tls_report_warn(r, "%s %s expires in %d days; %s", what, tls_name_of(name).text, days,
                         advice);
 }
@@ -65,7 +67,7 @@ void tls_report_ca(struct tls_report *r, const X509 *ca, const STACK_OF(X509) * 
             EVP_PKEY_eq(X509_get0_pubkey(ca), X509_get0_pubkey(other)) == 1)
             return;
     }
-    warn_of_end(r, "the CA", X509_get_subject_name(ca), end,
+    warn_of_end(r, "the CA", X509_get_subject_name(ca), tls_seconds(X509_get0_notBefore(ca)), end,
                 "renew it, because the certificates that it signed end with it");
 }
 
@@ -73,7 +75,7 @@ void tls_report_list(struct tls_report *r, const X509_CRL *list)
 {
     int64_t begin = tls_seconds(X509_CRL_get0_lastUpdate(list));
     int64_t end = tls_seconds(X509_CRL_get0_nextUpdate(list));
-    if (end != 0 && (end - time(NULL)) * 4 < end - begin)
-        warn_of_end(r, "the revocation list of", X509_CRL_get_issuer(list), end,
+    if (end != 0)
+        warn_of_end(r, "the revocation list of", X509_CRL_get_issuer(list), begin, end,
                     "it stays in force, but later revocations need a new crl.pem");
 }

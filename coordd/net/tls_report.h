@@ -6,7 +6,7 @@
 
 #include "coordd/contract/config.h"
 
-enum { TLS_WARNING_DAYS = 30, TLS_DAY_S = 86400 };
+enum { TLS_DAY_S = 86400 };
 
 struct tls_report {
     uint64_t lists_hash, revoked_count;

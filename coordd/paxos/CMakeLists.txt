@@ -3,6 +3,7 @@ add_library(coord_paxos STATIC
     effects.c
     election.c
     follower.c
+    health.c
     hello.c
     leader.c
     learner.c

@@ -99,6 +99,7 @@ struct paxos {
     bool round_healthy;   /* whether that round may be granted */
     uint32_t round_lease_ms, round_firm_ms;
     struct paxos_announcement announcement;
+    struct pace pace;                       /* towards what was announced */
     uint32_t up_mask;                       /* links */
     int64_t now_ns;                         /* of the step under way */
     int64_t unlinked_ns[PAXOS_MEMBERS_MAX]; /* since when a link is down */
@@ -135,6 +136,11 @@ void set_link(struct paxos *p, uint32_t place, bool up, struct paxos_effects *ou
 void relinquish(struct paxos *p, uint32_t to, struct paxos_effects *out);
 /* start.c */
 void start_first_step(struct paxos *p, struct paxos_effects *out);
+/* health.c */
+void health_on_announcement(struct paxos *p, uint64_t chosen);
+void health_on_progress(struct paxos *p);
+void health_on_accepted(struct leader_peer *peer, const struct message *m, int64_t trip_ns);
+uint32_t health_unlinked(const struct paxos *p); /* a mask */
 /* hello.c */
 static inline bool hello_admits(const struct paxos *p, uint32_t place)
 {

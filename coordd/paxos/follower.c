@@ -162,6 +162,8 @@ static void send_accepted(struct paxos *p, bool gap, struct paxos_effects *out)
     m->held = acceptor_held_durable(&p->acceptor);
     m->round = p->round;
     m->gap = gap;
+    m->fitness = paxos_fitness(p, p->now_ns);
+    m->unlinked = health_unlinked(p);
     m->unlogged = !acceptor_logged(&p->acceptor, m->held);
     m->low = p->low || p->acceptor.full || learner_is_half_crowded(p);
     m->state_bytes_max = p->config.state_bytes_max;
@@ -246,7 +248,7 @@ void follower_on_accept(struct paxos *p, uint32_t from, const struct message *m,
         p->election.happy_until_ns = p->now_ns + ms_to_ns(m->lease_ms);
         p->election.probing = false;
         p->election.patience = 0;
-        p->announcement = (struct paxos_announcement){m->chosen, p->now_ns};
+        health_on_announcement(p, m->chosen);
     }
     gap = take_entries(p, m, out);
     note_crowded(p, out);

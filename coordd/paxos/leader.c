@@ -561,8 +561,7 @@ void leader_on_accepted(struct paxos *p, uint32_t from, const struct message *m,
         peer->answered_ns = ns_max(peer->answered_ns, sent_ns);
         peer->low = m->low;
         peer->granting = m->granted;
-        if (m->round > peer->answered_round)
-            histogram_add(&peer->round_trips, p->now_ns - sent_ns);
+        health_on_accepted(peer, m, p->now_ns - sent_ns);
         peer->fastest_ns = ns_min(peer->fastest_ns, p->now_ns - sent_ns);
         peer->answered_round = m->round > peer->answered_round ? m->round : peer->answered_round;
         if (m->granted)

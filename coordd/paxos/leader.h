@@ -60,6 +60,8 @@ struct leader_peer {
     bool low;              /* as it said last: its disk is full */
     uint64_t read_token;   /* of a read from the storage under way, 0: none */
     struct histogram round_trips; /* to the first answer in each round; only shown */
+    int64_t trip_ns;              /* the recent ones, smoothed */
+    uint32_t fitness, unlinked;   /* as it said last */
 };
 
 struct leader {

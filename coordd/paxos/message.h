@@ -53,6 +53,7 @@ struct message {
     uint64_t state_bytes_max;
     uint32_t chunk;
     uint32_t lease_ms, firm_ms;
+    uint32_t fitness, unlinked;
     bool done, healthy, granted, gap, low, lease, stranger, happy, copied, unlogged, no_majority;
     bool bid;                  /* of PROBE */
     struct log_entry *entries; /* each with a reference; who holds the struct owns them */

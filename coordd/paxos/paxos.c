@@ -217,6 +217,7 @@ static void on_persisted(struct paxos *p, const struct paxos_event *e, struct pa
 
     acceptor_persisted(&p->acceptor, e->sequence);
     p->disk_ns = p->now_ns;
+    health_on_progress(p);
     proposer_on_persisted(p, out);
     leader_on_persisted(p, out);
     follower_on_persisted(p, held_before, out);

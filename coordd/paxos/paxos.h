@@ -20,6 +20,7 @@
 #include "coordd/paxos/membership.h"
 #include "coordd/paxos/message.h"
 #include "libcoord/base/err.h"
+#include "libcoord/base/fitness.h"
 
 enum {
     PAXOS_WINDOW = 4, /* slots proposed and not yet chosen */
@@ -145,9 +146,13 @@ struct paxos_peer {
     int64_t silent_ns;                   /* in this reign, or since its link went down */
     int64_t as_of_ns;                    /* silent_ns counts up to this, the last step */
     uint64_t behind;                     /* slots */
+    int64_t trip_ns;                     /* the recent round trip */
     const struct histogram *round_trips; /* borrowed until the next step; or NULL */
 };
 void paxos_peer(const struct paxos *p, uint32_t id, struct paxos_peer *ret);
+enum fitness paxos_fitness(const struct paxos *p, int64_t now_ns);
+/* At the leader: what the members last said of themselves, by place. */
+struct mesh paxos_mesh(const struct paxos *p);
 /* An established leader may propose a list now: none is under way, and the level allows it. */
 bool paxos_can_change(const struct paxos *p);
 /* Every new voter of `next` is ready, and so is a majority of all its voters. */

@@ -162,6 +162,7 @@ static void describe_follower(const struct paxos *p, uint32_t place, struct paxo
     ret->as_of_ns = p->now_ns;
     ret->low = peer->low;
     ret->round_trips = &peer->round_trips;
+    ret->trip_ns = peer->trip_ns;
     ret->behind = p->acceptor.chosen > peer->held ? p->acceptor.chosen - peer->held : 0;
     ret->ready = ret->alive && ret->has_state && peer->held >= p->leader.barrier_slot &&
                  ret->behind <= PAXOS_READY_SLOTS && !(peer->low && peer->probing);

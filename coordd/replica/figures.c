@@ -2,11 +2,13 @@
 #include "coordd/replica/figures.h"
 
 #include "coordd/replica/inner.h"
+#include "coordd/state/lock.h"
 
 static void copy_members(const struct replica *r, struct replica_figures *f)
 {
     const struct cell_config *list = replica_members(r);
     uint32_t servers = cell_servers(list);
+    struct mesh mesh = paxos_mesh(r->paxos);
 
     f->epoch = list->epoch;
     f->level = list->level;
@@ -22,11 +24,16 @@ static void copy_members(const struct replica *r, struct replica_figures *f)
             continue;
         struct peer_figures *to = &f->peers[f->peers_count++];
 
-        *to = (struct peer_figures){
-            .id = m->id, .linked = peer.linked, .alive = peer.alive, .behind = peer.behind};
+        *to = (struct peer_figures){.id = m->id,
+                                    .linked = peer.linked,
+                                    .alive = peer.alive,
+                                    .votes = m->role == MEMBER_VOTER,
+                                    .counts = (mesh.counting >> i & 1) != 0,
+                                    .behind = peer.behind};
         if (peer.round_trips != NULL)
             to->round_trips = *peer.round_trips;
     }
+    f->failures_tolerated = mesh_failures_tolerated(&mesh, f->voters_count / 2 + 1);
 }
 
 static void copy_requests(const struct service *sv, struct replica_figures *f)
@@ -44,6 +51,9 @@ static void copy_requests(const struct service *sv, struct replica_figures *f)
     f->refused_overload = a->throttled - a->throttled_by_quota;
     f->refused_quota = a->throttled_by_quota;
     f->refused_space = a->no_space;
+    f->errors = a->errors;
+    f->denials = a->denials;
+    f->sessions_expired = a->sessions_expired;
 }
 
 /* A limit of 0 forbids something, and is not a quota that fills up. */
@@ -75,6 +85,7 @@ void figures_of_service(const struct service *sv, struct replica_figures *ret)
         .sessions = state_sessions_count(sv->state),
         .watches = sv->activity.watches,
         .locks = state_locks(sv->state),
+        .oldest_wait_since_ms = lock_oldest_wait_ms(sv->state),
     };
     copy_requests(sv, ret);
     copy_quotas(sv, ret);

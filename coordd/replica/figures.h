@@ -1,7 +1,7 @@
 /* figures.h - a copy of a replica's counters and gauges, for metrics.
  *
- * Nothing depends on them. Taking the copy visits the members and the quotas, but no session, node,
- * lock or watch. Counters start at 0 with the replica. Pure. */
+ * Nothing depends on them. Taking the copy visits the members, the quotas and locks with waiters,
+ * but no session, node or watch. Counters start at 0 with the replica. Pure. */
 #ifndef COORD_REPLICA_FIGURES_H
 #define COORD_REPLICA_FIGURES_H
 
@@ -17,7 +17,7 @@ struct peer_figures {
     uint32_t id;
     bool linked;
     /* Only if `leads`. The round trips are those of this term. */
-    bool alive;
+    bool alive, votes, counts;
     uint64_t behind;
     struct histogram round_trips;
 };
@@ -26,7 +26,8 @@ struct replica_figures {
     bool leads;
     uint64_t epoch, elections, leader_changes;
     uint32_t level, voters_count;
-    uint32_t voters_alive; /* only if `leads` */
+    uint32_t voters_alive;  /* only if `leads` */
+    int failures_tolerated; /* likewise */
     struct peer_figures peers[CELL_MEMBERS_MAX];
     uint32_t peers_count;
     bool byzantine; /* else the next two are 0 */
@@ -36,6 +37,8 @@ struct replica_figures {
     uint64_t reads, writes;
     struct histogram write_times, read_waits;
     uint64_t refused_overload, refused_quota, refused_space;
+    uint64_t errors, denials, sessions_expired;
+    uint64_t oldest_wait_since_ms; /* Unix time; 0: nobody waits */
 
     uint64_t nodes, sessions, watches;
     struct state_locks locks;

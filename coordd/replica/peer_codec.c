@@ -100,6 +100,8 @@ static void put_accepted(struct packed *p, const struct message *m)
     p->accepted.gap = m->gap;
     p->accepted.low = m->low;
     p->accepted.unlogged = m->unlogged;
+    p->accepted.fitness = m->fitness;
+    p->accepted.unlinked = m->unlinked;
     p->accepted.state_bytes_max = m->state_bytes_max;
     p->message.accepted = &p->accepted;
     p->message.body_case = COORD__V1__MESSAGE__BODY_ACCEPTED;
@@ -424,6 +426,8 @@ static bool take_message(struct message *m, const Coord__V1__Message *p)
         m->gap = p->accepted->gap;
         m->low = p->accepted->low;
         m->unlogged = p->accepted->unlogged;
+        m->fitness = p->accepted->fitness;
+        m->unlinked = p->accepted->unlinked;
         m->state_bytes_max = p->accepted->state_bytes_max;
         return true;
     case COORD__V1__MESSAGE__BODY_REFUSED:

@@ -39,8 +39,10 @@ struct activity {
     uint64_t watches;             /* at present */
     uint64_t throttled, no_space; /* requests that were refused before the log */
     uint64_t throttled_by_quota;  /* among the first */
-    struct histogram read_waits;  /* of the reads that were deferred */
-    uint64_t latencies_us;        /* the sum of the next field's durations */
+    uint64_t errors, denials;     /* answers other than OK; requests that lacked a right */
+    uint64_t sessions_expired;
+    struct histogram read_waits; /* of the reads that were deferred */
+    uint64_t latencies_us;       /* the sum of the next field's durations */
     uint64_t latencies[ACTIVITY_BUCKETS];
     int64_t applied_ns; /* of the entry that is being delivered */
 

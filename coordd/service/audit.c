@@ -21,6 +21,7 @@ void audit_denied(struct service *sv, const char *who, const char *op, const cha
 {
     struct buffer entry = audit_entry_begin("", "denied", who);
 
+    sv->activity.denials++;
     audit_entry_text(&entry, "op", op);
     audit_entry_text(&entry, "path", path);
     audit_entry_text(&entry, "list", list);

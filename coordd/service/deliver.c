@@ -247,6 +247,7 @@ void service_applied(struct service *sv, uint64_t slot, const struct state_outpu
 
         if (note->change == STATE_SESSION_OPENED)
             leases_opened(sv, note->session, note->ttl_ms);
+        sv->activity.sessions_expired += note->change == STATE_SESSION_EXPIRED;
         d->ends_sessions |=
             note->change == STATE_SESSION_EXPIRED || note->change == STATE_SESSION_ENDED;
     }

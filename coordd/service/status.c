@@ -64,6 +64,9 @@ void service_view(const struct service *sv, struct service_health health, int64_
     ret->lease_until_ns = paxos_lease_until(sv->paxos);
     ret->cell_open = paxos_open(sv->paxos);
     ret->led = ret->serving || (ret->cell_open && paxos_follows(sv->paxos, now_ns));
+    ret->fitness = ret->quarantined ? FITNESS_NO_STATE : paxos_fitness(sv->paxos, now_ns);
+    if (!ret->led && ret->fitness == FITNESS_COUNTS)
+        ret->fitness = FITNESS_NO_LEADER;
     for (uint32_t i = 0; !ret->cell_open && i < CELL_MEMBERS_MAX; i++)
         if (paxos_awaits(sv->paxos, status_members(sv)->members[i].id))
             ret->awaited[ret->awaited_count++] = status_members(sv)->members[i].id;

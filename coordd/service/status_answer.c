@@ -89,6 +89,7 @@ static void describe_member(const struct service *sv, const struct cell_member *
     info->silent_ms = (uint64_t)(peer.silent_ns / NS_PER_MS);
     info->alive = peer.alive;
     info->ready = peer.ready;
+    info->round_trip_us = (uint64_t)peer.trip_ns / 1000;
 }
 
 static void describe_cell(const struct service *sv, Coord__V1__MemberStatus *member,
@@ -130,6 +131,7 @@ static void describe_transport(const struct transport_status *t, Coord__V1__Memb
     member->plain_connections = t->plain_connections;
     member->has_certificate = t->has_certificate;
     member->certificate_days = t->certificate_days;
+    member->certificate_fresh = t->certificate_fresh;
     member->revocations_hash = (char *)(uintptr_t)t->revocations_hash;
     member->revoked_count = t->revoked_count;
     for (uint32_t i = 0; i < t->warnings_count; i++)
@@ -154,6 +156,23 @@ static void describe_machine(const struct service *sv, Coord__V1__Vitals *vitals
     vitals->files_percent = machine.files_percent;
 }
 
+static void describe_health(const struct service *sv, const struct replica_view *view,
+                            Coord__V1__MemberStatus *member, uint32_t unlinked[CELL_MEMBERS_MAX])
+{
+    member->fitness = view->fitness;
+    member->lease_ms = (uint32_t)(status_lease_ns(sv) / NS_PER_MS);
+    if (member->leader != 0 && member->leader != member->id && view->leader_heard_ns != 0)
+        member->leader_silent_ms = (uint64_t)((sv->now_ns - view->leader_heard_ns) / NS_PER_MS);
+    member->unlinked = unlinked;
+    for (size_t i = 0; i < member->n_members; i++) {
+        struct paxos_peer peer;
+
+        status_peer(sv, member->members[i]->id, &peer);
+        if (!peer.linked)
+            unlinked[member->n_unlinked++] = member->members[i]->id;
+    }
+}
+
 /* What this replica says of itself; no agreement is behind it. */
 static void send_status(struct service *sv, struct client_stream *s, uint64_t seq, uint32_t invited,
                         Coord__V1__Activity *activity)
@@ -167,6 +186,7 @@ static void send_status(struct service *sv, struct client_stream *s, uint64_t se
     struct infos infos;
     struct replica_view view;
     uint8_t hash[STATE_HASH_BYTES];
+    uint32_t unlinked[CELL_MEMBERS_MAX];
 
     service_view(sv, sv->health, sv->now_ns, &view);
     state_hash_put(view.state_hash, hash);
@@ -196,6 +216,7 @@ static void send_status(struct service *sv, struct client_stream *s, uint64_t se
     member.members = voters.pointers;
     member.invited = invited;
     member.epoch_wait_ms = epoch_wait_left_ms(sv);
+    describe_health(sv, &view, &member, unlinked);
     if (sv->config->level >= LEVEL_MEMBERS)
         describe_cell(sv, &member, &infos);
     if (sv->config->backups != NULL)

@@ -150,6 +150,7 @@ static struct slice for_client(struct service *sv, struct slice answer)
 
     if (answer.length == 0 || answer.data[0] != STATUS_TAG)
         return answer;
+    sv->activity.errors++;
     return state_reword_error(sv->state, answer, &sv->reworded);
 }
 

@@ -88,6 +88,20 @@ bool lock_is_free_for(const struct node *node, Coord__V1__LockMode mode, bool st
            (lock->waiters_count == (stops ? lock->applicants_count : 0) && can_join(lock, mode));
 }
 
+uint64_t lock_oldest_wait_ms(const struct state *s)
+{
+    uint64_t oldest = 0;
+    const struct list *at = s->contended.next;
+    for (uint32_t i = 0; at != &s->contended && i < LOCKS_EXAMINED_MAX; i++, at = at->next) {
+        struct claim_walk walk =
+            claim_walk_of(container_of(at, struct lock, contended), CLAIMS_WAITING);
+        const struct claim *first = claim_walk_next(&walk);
+        if (!first->sets_content && (oldest == 0 || first->since_ms < oldest))
+            oldest = first->since_ms;
+    }
+    return oldest;
+}
+
 bool lock_is_headed(const struct lock *lock)
 {
     return lock->applicants_count > 0 && lock->holders_count == 0 && lock->delay == NULL &&
@@ -134,6 +148,7 @@ static struct lock *lock_of(struct state *s, struct node *node)
     list_init(&lock->line);
     list_init(&lock->applicants);
     list_init(&lock->due);
+    list_init(&lock->contended);
     list_init(&lock->left);
     lock->path_length = (uint32_t)name.length;
     memcpy(lock->path, path, name.length + 1);
@@ -175,6 +190,10 @@ static void count(struct state *s, struct claim *claim, bool held, int by)
             claim->lock->kept_count += change;
     } else {
         claim->lock->waiters_count += change;
+        if (claim->lock->waiters_count == 0)
+            list_remove(&claim->lock->contended);
+        else if (list_empty(&claim->lock->contended))
+            list_append(&s->contended, &claim->lock->contended);
         s->waiters_count += (uint64_t)by;
         claim->session->waits_count += change;
         claim->session->tally->counts[USAGE_WAITS] += (uint64_t)by;

@@ -47,6 +47,7 @@ struct lock {
     uint32_t sharers_waiting;                 /* waiters in shared mode */
     uint32_t setters_waiting; /* waiters that set the content when they are let in */
     struct list due;          /* in s->gates_due */
+    struct list contended;    /* in s->contended, while it has waiters */
     /* Between lock_leave and lock_settled only. */
     struct list left; /* for whoever gathers such locks */
     bool vacated;     /* a holder left */
@@ -119,6 +120,11 @@ struct claim *claim_walk_next(struct claim_walk *walk); /* NULL at the end */
 struct claim *claim_of_seq(const struct session *session, uint64_t seq);
 struct claim *claim_of_handle(const struct session *session, uint64_t handle);
 struct claim *claim_above_handle(const struct session *session, uint64_t handle);
+
+/* When the oldest wait began, or 0. Candidates of elections wait by design, and do not count. It
+ * examines only the LOCKS_EXAMINED_MAX locks that have had waiters for longest. */
+enum { LOCKS_EXAMINED_MAX = 10000 };
+uint64_t lock_oldest_wait_ms(const struct state *s);
 
 struct slice lock_path(const struct lock *lock);
 /* In the tree's order: the first lock at or behind `path`, or behind it. */

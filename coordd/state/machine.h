@@ -57,6 +57,7 @@ struct state {
     uint64_t sharers_waiting;              /* the sum over all locks */
     uint64_t holders_count, waiters_count; /* likewise */
     uint64_t applicants_count;             /* likewise */
+    struct list contended;                 /* of struct lock; only for metrics */
     /* What lock_settled leaves to the end of the command; empty between commands. */
     struct list gates_due;  /* of struct lock: semaphore.h */
     struct buffer unlocked; /* paths: transient.h */

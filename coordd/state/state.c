@@ -33,6 +33,7 @@ struct state *state_new(const uint8_t cell[STATE_CELL_ID_BYTES])
     s->history.floor = FIRST_REVISION; /* of the root's making nobody is told */
     s->work = &s->own_work;
     list_init(&s->gates_due);
+    list_init(&s->contended);
     ledger_init(&s->ledger);
     /* No bound but those of a batch and of a session's end. */
     arena_init(&s->arena, SIZE_MAX);

@@ -57,6 +57,7 @@ struct cert_info {
     bool byzantine, is_operator;   /* as in cert_spec */
     int64_t not_before, not_after; /* the end is the earliest in the file */
     bool ends_with_ca;             /* that of an appended CA */
+    int64_t ending_since;          /* the start of the certificate that ends first */
 };
 /* `crl_file` may be NULL or not exist. */
 bool cert_read(const char *cert_file, const char *crl_file, struct cert_info *ret,

@@ -62,6 +62,7 @@ static void read_chain(const char *cert_file, struct cert_info *info)
         int64_t end = seconds_of(crypto.X509_getm_notAfter(cert));
         if (end < info->not_after) {
             info->not_after = end;
+            info->ending_since = seconds_of(crypto.X509_getm_notBefore(cert));
             info->ends_with_ca = true;
         }
         crypto.X509_free(cert);
@@ -86,6 +87,7 @@ bool cert_read(const char *cert_file, const char *crl_file, struct cert_info *re
             .not_before = seconds_of(crypto.X509_getm_notBefore(cert)),
             .not_after = seconds_of(crypto.X509_getm_notAfter(cert)),
         };
+        ret->ending_since = ret->not_before;
         read_names(cert, ret);
         read_chain(cert_file, ret);
     }

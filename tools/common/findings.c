@@ -15,6 +15,7 @@
 #include "tools/common/units.h"
 
 enum { WARNING = false, CRITICAL = true, BACKUP_SLACK_MS = 60 * 1000, REPLACEMENT_BYTES = 80 };
+enum { LEADER_SILENT_MS = 1000 };
 enum { HEARD_MS_MAX = 10500 }; /* the largest heartbeat_ms, and a round trip */
 
 #define REPAIR_THE_WAY                                                               \
@@ -91,43 +92,93 @@ static bool is_out_of_sight(const coord_status *s, const coord_status *earlier,
     return false;
 }
 
+/* The time since any follower heard the leader; 0 if none says. */
+static uint64_t leader_silent_ms(const coord_status *s)
+{
+    uint64_t least = 0;
+    for (size_t i = 0; i < s->list->count; i++) {
+        uint64_t own = s->list->members[i]->leader_silent_ms;
+        if (own != 0 && (least == 0 || own < least))
+            least = own;
+    }
+    return least;
+}
+
 bool findings_are_premature(const coord_status *s, const coord_status *earlier, uint64_t apart_ms)
 {
     for (const coord_member *m = s->members; m < s->members + s->servers_count; m++)
         if (is_out_of_sight(s, earlier, m) && roster_find(s->list, m->id)->silent_ms >= apart_ms)
             return true;
-    return false;
+    return s->unreachable_leader != 0 && leader_silent_ms(s) >= apart_ms;
 }
 
-/* Whether in both looks the others followed this member, which did not answer. */
+/* Whether the others still follow a leader that answers nobody. */
+static bool leader_hangs(const coord_status *s)
+{
+    return s->unreachable_leader != 0 && leader_silent_ms(s) > LEADER_SILENT_MS;
+}
+
+/* Whether in both looks the others heard and followed this member, which did not answer. */
 static bool leads_out_of_sight(const coord_status *s, const coord_status *earlier, uint32_t id)
 {
     return id != 0 && s->unreachable_leader == id && earlier != NULL &&
-           earlier->unreachable_leader == id;
+           earlier->unreachable_leader == id && !leader_hangs(s);
+}
+
+/* A network that fails does not accept a connection first. */
+static bool turns_away(const coord_member *m)
+{
+    return strstr(m->unreached, "closed") != NULL || strstr(m->unreached, "reset") != NULL;
+}
+
+static const char *way_to(const coord_status *s, uint32_t id)
+{
+    for (size_t i = 0; i < s->servers_count; i++)
+        if (s->members[i].id == id && turns_away(&s->members[i]))
+            return "make room for connections at that member";
+    return REPAIR_THE_WAY;
 }
 
 static int failures_tolerated(const coord_status *s, const coord_status *earlier)
 {
-    int count = standing_failures_tolerated(s);
+    uint32_t hidden = 0;
+    for (size_t i = 0; i < s->members_count && i < FITNESS_MEMBERS_MAX; i++)
+        hidden |= (uint32_t)is_out_of_sight(s, earlier, &s->members[i]) << i;
+    return standing_failures_tolerated(s, hidden);
+}
+
+static bool all_answer(const coord_status *s)
+{
     for (size_t i = 0; i < s->members_count; i++)
-        count += is_out_of_sight(s, earlier, &s->members[i]);
-    return count;
+        if (s->members[i].pid == 0)
+            return false;
+    return true;
 }
 
 static void check_service(struct findings *f, const coord_status *s, const coord_status *earlier)
 {
     const struct kind *kind = kind_of(s->list);
     char text[STANDING_BYTES];
-    if (!standing_serves(s)) {
+    if (leader_hangs(s)) {
+        findings_remedy(
+            findings_add(f, CRITICAL, "leader", 0,
+                         "member %u leads, but hangs: no member has heard it for %" PRIu64 " ms",
+                         s->unreachable_leader, leader_silent_ms(s)),
+            "kill its process, or wait until its lease ends");
+    } else if (!standing_serves(s)) {
         standing_text(s, text);
         findings_remedy(findings_add(f, CRITICAL, "leader", 0, "%s", text), "%s",
-                        leads_out_of_sight(s, earlier, s->unreachable_leader) ? REPAIR_THE_WAY
-                                                                              : kind->stopped);
+                        leads_out_of_sight(s, earlier, s->unreachable_leader)
+                            ? way_to(s, s->unreachable_leader)
+                            : kind->stopped);
     } else if (s->members_count > 1 && failures_tolerated(s, earlier) <= 0) {
         findings_remedy(findings_add(f, CRITICAL, "majority", 0,
                                      "one more failure stops the cell of %zu voters",
                                      s->members_count),
-                        "%s", s->members_count == 2 ? kind->pair : kind->fragile);
+                        "%s",
+                        s->members_count == 2 ? kind->pair
+                        : all_answer(s)       ? "stop no member until the other findings are mended"
+                                              : kind->fragile);
     }
     if (s->list->epoch_wait_ms != 0)
         findings_remedy(findings_add(f, WARNING, "epoch", 0,
@@ -227,7 +278,15 @@ static void check_role(struct findings *f, const coord_status *s, const coord_st
 {
     const coord_member_list *list = s->list;
     char how[REPLACEMENT_BYTES];
-    if (is_out_of_sight(s, earlier, m))
+    if ((is_out_of_sight(s, earlier, m) || leads_out_of_sight(s, earlier, m->id)) && turns_away(m))
+        findings_remedy(
+            findings_add(f, WARNING, "descriptors", m->id,
+                         "member %u at %s works, but closes new connections: it is probably out of "
+                         "file descriptors, or at its limit of connections",
+                         m->id, m->address),
+            "its log names the limit; restart it with a higher LimitNOFILE, 'ulimit -n' or "
+            "--connections");
+    else if (is_out_of_sight(s, earlier, m))
         findings_remedy(findings_add(f, WARNING, "reach", m->id,
                                      "member %u at %s answered the leader %" PRIu64
                                      " ms ago, but does not answer this machine%s%s",
@@ -312,7 +371,7 @@ static void check_machine(struct findings *f, const coord_member_list *list,
 
 static void check_certificate(struct findings *f, const coord_member_info *m)
 {
-    if (m->has_certificate && m->certificate_days < FINDINGS_CERTIFICATE_DAYS) {
+    if (m->certificate_ends_soon) {
         struct finding *found =
             m->certificate_days < 0
                 ? findings_add(f, CRITICAL, "certificate", m->id,
@@ -409,6 +468,62 @@ static void check_clocks(struct findings *f, const coord_member_list *list,
     }
 }
 
+/* ---- the quorum ---- */
+
+/* Whether another finding says already why the member does not count. */
+static bool is_explained(const coord_status *s, const coord_member *m)
+{
+    for (size_t i = 0; i < s->warnings_count; i++)
+        if (s->warning_members[i] == m->id && strcmp(s->warning_kinds[i], "tls") != 0)
+            return true;
+    return m->crowded || strcmp(m->role, "quarantined") == 0;
+}
+
+/* A round trip may include a commit. */
+static bool has_slow_link(const coord_member_info *m, uint64_t lease_ms)
+{
+    return m != NULL && m->alive && lease_ms != 0 &&
+           m->round_trip_us > m->vitals.sync_us + lease_ms * 1000 / FINDINGS_TRIPS_PER_LEASE;
+}
+
+static void check_links(struct findings *f, const coord_status *s, const coord_status *earlier)
+{
+    const struct mesh now = standing_mesh(s), before = standing_mesh(earlier);
+    for (uint32_t a = 0; a < FITNESS_MEMBERS_MAX; a++)
+        for (uint32_t b = a + 1; b < FITNESS_MEMBERS_MAX; b++)
+            if (mesh_is_cut(&now, a, b) && mesh_is_cut(&before, a, b))
+                findings_remedy(findings_add(f, WARNING, "network", s->members[a].id,
+                                             "members %u and %u have no link to each other",
+                                             s->members[a].id, s->members[b].id),
+                                "repair the network between %s and %s before you stop the leader",
+                                s->members[a].address, s->members[b].address);
+}
+
+void findings_of_quorum(struct findings *f, const coord_status *s, const coord_status *earlier)
+{
+    const coord_member_info *leader = roster_find(s->list, s->leader);
+    const uint32_t lease_ms = leader != NULL ? leader->lease_ms : 0;
+    for (const coord_member *m = s->members; m < s->members + s->members_count; m++) {
+        const coord_member_info *listed = roster_find(s->list, m->id);
+        if (listed != NULL && listed->unfit != NULL && !is_explained(s, m))
+            findings_remedy(
+                findings_add(f, WARNING, "quorum", m->id,
+                             "member %u does not count towards the quorum: %s", m->id,
+                             listed->unfit),
+                "stop no other member meanwhile; if this lasts, read its log and check its disk");
+        else if (has_slow_link(listed, lease_ms) &&
+                 has_slow_link(roster_find(earlier->list, m->id), lease_ms))
+            findings_remedy(
+                findings_add(f, WARNING, "link-latency", m->id,
+                             "the link to member %u is slow: a round trip takes %" PRIu64
+                             " ms, and the lease is %u ms",
+                             m->id, listed->round_trip_us / 1000, lease_ms),
+                "repair the network; if the distance is intended, restart the members with a "
+                "larger --lease-ms");
+    }
+    check_links(f, s, earlier);
+}
+
 void findings_of_status(struct findings *f, const coord_status *status, const coord_status *earlier,
                         int64_t now_unix_ms)
 {
@@ -428,8 +543,10 @@ void findings_of_status(struct findings *f, const coord_status *status, const co
         check_certificate(f, m);
         check_backup(f, m, now_unix_ms);
     }
-    if (earlier != NULL)
+    if (earlier != NULL) {
+        findings_of_quorum(f, status, earlier);
         check_clocks(f, list, earlier->list);
+    }
     for (size_t i = 0; i < status->warnings_count; i++)
         check_warning(f, status, i);
     check_zones(f, list);

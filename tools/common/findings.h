@@ -10,10 +10,10 @@ enum {
     FINDINGS_CLOCK_MS = 2000,
     FINDINGS_DISK_PERCENT = 90, /* in use, with less than FINDINGS_DISK_GIB free */
     FINDINGS_DISK_GIB = 5,
-    FINDINGS_FILES_PERCENT = 70, /* a low limit refuses clients from 75 % */
-    FINDINGS_QUOTA_PERCENT = 90, /* also of the state's limit */
-    FINDINGS_CERTIFICATE_DAYS = 30,
-    FINDINGS_TEXT_BYTES = 1536, /* a longer text is cut */
+    FINDINGS_FILES_PERCENT = 70,  /* a low limit refuses clients from 75 % */
+    FINDINGS_QUOTA_PERCENT = 90,  /* also of the state's limit */
+    FINDINGS_TRIPS_PER_LEASE = 3, /* a link that allows fewer is slow */
+    FINDINGS_TEXT_BYTES = 1536,   /* a longer text is cut */
 };
 
 /* A bare `coordd serve` would lack the settings of a packaged server, such as TLS. */
@@ -40,6 +40,9 @@ void findings_of_status(struct findings *f, const coord_status *status, const co
  * between them, but still takes it to be alive. It hangs, or its heartbeat is not due yet. */
 bool findings_are_premature(const coord_status *status, const coord_status *earlier,
                             uint64_t apart_ms);
+/* The part of findings_of_status on members that answer but do not count, and on links. */
+void findings_of_quorum(struct findings *f, const coord_status *status,
+                        const coord_status *earlier);
 void findings_of_cells(struct findings *f, const coord_cell_listing *listing);
 void findings_of_quotas(struct findings *f, const coord_quota_listing *listing);
 

@@ -183,6 +183,7 @@ static void add_listed(cJSON *member, const coord_member_info *m)
     json_add_u64(member, "backup_every_ms", m->backup_every_ms);
     json_add_text(member, "backup_error", m->backup_error);
     json_add_u64(member, "plain_connections", m->plain_connections);
+    json_add_text(member, "unfit", m->unfit != NULL ? m->unfit : "");
     cJSON_AddItemToObject(member, "certificate_days",
                           m->has_certificate ? cJSON_CreateNumber(m->certificate_days)
                                              : cJSON_CreateNull());
@@ -199,7 +200,7 @@ cJSON *status_json(const coord_status *status)
     json_add_u64(object, "revision", status->revision);
     json_add_u64(object, "leader", status->leader);
     json_add_u64(object, "unreachable_leader", status->unreachable_leader);
-    int tolerated = standing_failures_tolerated(status);
+    int tolerated = standing_failures_tolerated(status, 0);
     json_add_u64(object, "failures_tolerated", tolerated > 0 ? (uint64_t)tolerated : 0);
     json_add_u64(object, "state_bytes", status->state_bytes);
     json_add_u64(object, "state_bytes_max", status->state_bytes_max);

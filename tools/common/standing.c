@@ -48,19 +48,36 @@ bool standing_serves(const coord_status *status)
     return status->leader != 0 && status->awaited_count == 0 && !lacks_four(status);
 }
 
-static bool has_lied(const coord_status *status, const coord_member *m)
+static bool lacks_link(const coord_member_info *m, uint32_t to)
 {
-    const coord_member_info *listed = roster_find(status->list, m->id);
-    return listed != NULL && listed->lied;
+    for (size_t i = 0; i < sizeof m->unlinked / sizeof *m->unlinked; i++)
+        if (m->unlinked[i] == to)
+            return true;
+    return false;
 }
 
-int standing_failures_tolerated(const coord_status *status)
+struct mesh standing_mesh(const coord_status *status)
 {
-    int working = -(int)status->cut_off_count;
-    for (size_t i = 0; i < status->members_count; i++)
-        working += is_reached(&status->members[i]) && !status->members[i].crowded &&
-                   !has_lied(status, &status->members[i]);
-    return working - (int)standing_quorum(status);
+    struct mesh mesh = {0};
+    size_t count =
+        status->members_count < FITNESS_MEMBERS_MAX ? status->members_count : FITNESS_MEMBERS_MAX;
+    for (size_t i = 0; i < count; i++) {
+        const coord_member *m = &status->members[i];
+        const coord_member_info *listed = roster_find(status->list, m->id);
+        if (listed == NULL || !is_reached(m) || m->crowded || listed->lied || listed->unfit != NULL)
+            continue;
+        mesh.counting |= 1u << i;
+        for (size_t k = 0; k < count; k++)
+            mesh.unlinked[i] |= (uint32_t)lacks_link(listed, status->members[k].id) << k;
+    }
+    return mesh;
+}
+
+int standing_failures_tolerated(const coord_status *status, uint32_t also)
+{
+    struct mesh mesh = standing_mesh(status);
+    mesh.counting |= also;
+    return mesh_failures_tolerated(&mesh, (uint32_t)standing_quorum(status));
 }
 
 /* The members with the same reason as the one at `first`; nothing if that is another's turn. */

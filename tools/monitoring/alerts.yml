@@ -20,6 +20,17 @@ groups:
           summary: "Prometheus cannot scrape any server of the job {{ $labels.job }}."
           runbook_url: docs/operating.md#no-server-answers
 
+      # A server that has left service discovery has no `up` series. The alert lasts for a day.
+      - alert: CoordAllServersGone
+        expr: |
+          max by (job) (max_over_time(up{job=~"coord.*"}[1d]))
+            unless max by (job) (up{job=~"coord.*"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Service discovery lists no server of the job {{ $labels.job }} any more."
+          runbook_url: docs/operating.md#no-server-answers
+
       - alert: CoordMemberDown
         expr: max by (job, cell, peer) (coord_peer_alive) == 0
         for: 1m
@@ -28,10 +39,20 @@ groups:
           summary: "Member {{ $labels.peer }} of cell {{ $labels.cell }} does not answer the leader."
           runbook_url: docs/operating.md#a-server-is-down
 
+      - alert: CoordMemberNotReady
+        expr: max by (job, cell, peer) (coord_peer_in_quorum and coord_peer_alive == 1) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Member {{ $labels.peer }} of cell {{ $labels.cell }} answers, but does not count towards the quorum."
+          runbook_url: docs/operating.md#a-server-is-down
+
+      # The last two lines are for leaders of release 0.3.0.
       - alert: CoordNoFailureTolerated
         expr: |
           max by (job, cell) (
-            coord_voters_alive < coord_voters and coord_voters_alive - 1 <= coord_voters / 2
+            coord_failures_tolerated == 0 and coord_voters > 2
+              or coord_voters_alive < coord_voters and coord_voters_alive - 1 <= coord_voters / 2
               or coord_voters_alive < coord_voters and coord_byzantine_view)
         for: 1m
         labels: {severity: critical}
@@ -46,6 +67,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Cell {{ $labels.cell }} has no leader."
+          runbook_url: docs/operating.md#there-is-no-leader
+
+      - alert: CoordRelayHasNoLeader
+        expr: coord_zookeeper_has_leader == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The ZooKeeper relay {{ $labels.instance }} reaches no leader."
           runbook_url: docs/operating.md#there-is-no-leader
 
       - alert: CoordCellFailed
@@ -169,8 +198,11 @@ groups:
           runbook_url: docs/operating.md#backups-fail-or-are-old
 
       - alert: CoordCertificateExpires
-        expr: coord_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        expr: |
+          coord_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+            unless 4 * (coord_certificate_expiry_timestamp_seconds - time())
+              >= coord_certificate_expiry_timestamp_seconds - coord_certificate_start_timestamp_seconds
         labels: {severity: warning}
         annotations:
-          summary: "The certificate of {{ $labels.instance }} expires within 30 days."
+          summary: "The certificate of {{ $labels.instance }} expires soon."
           runbook_url: docs/operating.md#a-certificate-expires

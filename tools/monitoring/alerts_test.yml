@@ -313,3 +313,56 @@ tests:
       - expr: *firing
         eval_time: 20m
         exp_samples: [{labels: '{alertname="CoordCertificateExpires"}', value: 1}]
+
+  - name: of two short certificates, one is in its last quarter
+    interval: 1m
+    input_series:
+      - {series: 'coord_certificate_start_timestamp_seconds{instance="a"}', values: 0+0x20}
+      - {series: 'coord_certificate_expiry_timestamp_seconds{instance="a"}', values: 1590+0x20}
+      - {series: 'coord_certificate_start_timestamp_seconds{instance="b"}', values: 0+0x20}
+      - {series: 'coord_certificate_expiry_timestamp_seconds{instance="b"}', values: 1610+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordCertificateExpires"}', value: 1}]
+
+  - name: all servers of one job leave service discovery
+    interval: 1m
+    input_series:
+      - {series: 'up{job="coord"}', values: 1+0x5 stale}
+      - {series: 'up{job="coord-b",instance="a"}', values: 1+0x5 stale}
+      - {series: 'up{job="coord-b",instance="b"}', values: 1+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordAllServersGone"}', value: 1}]
+
+  - name: a relay has no leader
+    interval: 1m
+    input_series:
+      - {series: 'coord_zookeeper_has_leader', values: 0+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordRelayHasNoLeader"}', value: 1}]
+
+  - name: a member answers but does not count
+    interval: 1m
+    input_series:
+      - {series: 'coord_peer_alive', values: 1+0x20}
+      - {series: 'coord_peer_in_quorum', values: 0+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordMemberNotReady"}', value: 1}]
+
+  - name: all answer, but no failure is tolerated
+    interval: 1m
+    input_series:
+      - {series: 'coord_voters', values: 3+0x20}
+      - {series: 'coord_voters_alive', values: 3+0x20}
+      - {series: 'coord_failures_tolerated', values: 0+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordNoFailureTolerated"}', value: 1}]

@@ -158,6 +158,7 @@ struct bft_replica {
     struct revocations revocations;
     struct status_room status;
     uint64_t view_told, suspected_told, views_count;
+    struct pace paces[BFT_MEMBERS];
     uint32_t convicted_told;
 };
 

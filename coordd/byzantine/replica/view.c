@@ -30,6 +30,35 @@ static bool is_led(const struct bft_replica *r, const struct bft_status *s)
     return is_serving(r) && is_open(s) && bft_count(alive_members(r)) >= BFT_QUORUM;
 }
 
+/* The highest slot that two others have logged, so that a liar cannot make a member unready. */
+static uint64_t logged_by_two(const struct bft_replica *r)
+{
+    uint64_t first = 0, second = 0;
+
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
+        uint64_t slot = m == r->self ? 0 : bft_decided_at(r->bft, m);
+
+        if (slot > second)
+            second = slot < first ? slot : first;
+        if (slot > first)
+            first = slot;
+    }
+    return second;
+}
+
+/* A peer has longer, because its word arrives only with its next message. */
+static void note_paces(struct bft_replica *r, const struct bft_status *s)
+{
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
+        if (m != r->self)
+            pace_note(&r->paces[m], bft_decided_at(r->bft, m), s->logged, r->now_ns, SILENT_MS);
+        else if (is_led(r, s))
+            pace_note(&r->paces[m], s->logged, logged_by_two(r), r->now_ns, FITNESS_LAG_MS);
+        else
+            r->paces[m] = (struct pace){0};
+    }
+}
+
 void bft_replica_view(const struct bft_replica *r, int64_t now_ns, struct replica_view *ret)
 {
     struct bft_status s = bft_replica_agreement(r);
@@ -51,6 +80,10 @@ void bft_replica_view(const struct bft_replica *r, int64_t now_ns, struct replic
         .lost = r->lost,
         .serving = led && bft_leader_of(s.view) == r->self,
         .led = led,
+        .fitness = r->lost                                    ? FITNESS_NO_STATE
+                   : !led                                     ? FITNESS_NO_LEADER
+                   : pace_is_kept(&r->paces[r->self], now_ns) ? FITNESS_COUNTS
+                                                              : FITNESS_BEHIND,
         .cell_open = s.decided.slot > 0,
         .state_bytes = state_bytes(r->state),
         .state_bytes_max = r->config.state_bytes_max,
@@ -63,6 +96,7 @@ void bft_replica_figures(const struct engine *e, struct replica_figures *ret)
     const struct bft_replica *r = bft_replica_of(e);
     struct bft_status s = bft_replica_agreement(r);
     uint32_t alive = alive_members(r);
+    struct mesh mesh = {0};
 
     figures_of_service(&r->service, ret);
     ret->leads = is_open(&s) && bft_leader_of(s.view) == r->self;
@@ -78,14 +112,20 @@ void bft_replica_figures(const struct engine *e, struct replica_figures *ret)
     ret->voters_alive = bft_count(alive);
     for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
         uint64_t decided = r->bft != NULL ? bft_decided_at(r->bft, m) : 0;
+        bool counts =
+            ((alive & ~s.convicted) >> m & 1) != 0 && pace_is_kept(&r->paces[m], r->now_ns);
 
+        mesh.counting |= (uint32_t)counts << m;
         if (m != r->self)
             ret->peers[ret->peers_count++] =
                 (struct peer_figures){.id = m + 1,
                                       .linked = (r->host.linked >> m & 1) != 0,
                                       .alive = (alive >> m & 1) != 0,
+                                      .votes = true,
+                                      .counts = counts,
                                       .behind = decided < s.logged ? s.logged - decided : 0};
     }
+    ret->failures_tolerated = mesh_failures_tolerated(&mesh, BFT_QUORUM);
 }
 
 static const char *const suspicions[BFT_SUSPICION_MAX + 1] = {
@@ -125,6 +165,7 @@ void view_tell_changes(struct bft_replica *r)
 {
     struct bft_status s = bft_status(r->bft);
 
+    note_paces(r, &s);
     if (s.suspicion != BFT_TRUSTS && r->suspected_told != s.view) {
         r->suspected_told = s.view;
         effects_note(r->out, NOTE_WARNING, s.view, suspicions[s.suspicion]);

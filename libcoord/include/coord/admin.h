@@ -65,6 +65,13 @@ typedef struct coord_member_info {
     uint32_t seat; /* the number of its machine, which its certificate names; by default its id */
     coord_vitals vitals; /* only from coord_status_get */
     bool lied;           /* in a Byzantine cell: three members hold a proof that it has lied */
+    /* Since 0.4. */
+    bool certificate_ends_soon; /* in the last quarter of its life, and within 30 days */
+    const char *unfit; /* constant: why it answers but does not count towards the quorum, or NULL */
+    uint32_t unlinked[16];     /* the voters to which it has no link; the rest is 0 */
+    uint32_t lease_ms;         /* its setting, or 0 */
+    uint64_t leader_silent_ms; /* since it heard the leader that it follows */
+    uint64_t round_trip_us;    /* of the leader's recent messages to it, or 0 */
 } coord_member_info;
 typedef struct coord_member_list {
     coord_member_info **members; /* by id */

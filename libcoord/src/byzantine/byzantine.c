@@ -82,7 +82,7 @@ static status own_word(const status *said, uint32_t id, struct consensus *k,
     m.n_list = JURY_MEMBERS;
     m.n_members = m.n_awaited = 0;
     m.n_tls_warnings = m.n_tls_warnings < OWN_WARNINGS_MAX ? m.n_tls_warnings : OWN_WARNINGS_MAX;
-    m.list_version = m.auto_after_ms = 0;
+    m.list_version = m.auto_after_ms = m.leader_silent_ms = 0;
     m.configuration = 0;
     m.byzantine = NULL;
     m.memory = m.crowded = false;
@@ -127,6 +127,7 @@ static void add_verdicts(coord_status *s, const struct agreed_status *t)
         survey_warn(s, absences[absence].kind, id, absences[absence].remedy, "member %u %s", id,
                     absences[absence].text);
         m->ready = false;
+        m->unfit = "it takes no part";
         s->cut_off_count += !m->lied; /* a liar is not counted on anyway */
     }
 }

@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/base/fitness.h"
+#include "libcoord/base/validity.h"
 
 /* Servers of 0.1.0 report neither an epoch nor a level; both start at 1. */
 static uint32_t level_or_first(uint32_t level)
@@ -55,6 +57,7 @@ static void append(coord_member_list *list, const Coord__V1__MemberInfo *from)
         .silent_ms = from->silent_ms,
         .alive = from->alive,
         .ready = from->ready,
+        .round_trip_us = from->round_trip_us,
         .backup_error = check_strdup(""),
     };
     list->members = check_realloc(list->members, (list->count + 1) * sizeof(coord_member_info *));
@@ -75,6 +78,15 @@ static void note_own_report(coord_member_list *list, const Coord__V1__MemberStat
     m->plain_connections = from->plain_connections;
     m->certificate_days = from->certificate_days;
     m->has_certificate = from->has_certificate;
+    m->certificate_ends_soon = from->has_certificate && !from->certificate_fresh &&
+                               from->certificate_days < VALIDITY_WARNING_DAYS_MAX;
+    /* Each election leaves members without a leader for a moment. A survey finds those that stay
+     * so. */
+    m->unfit = from->fitness == FITNESS_NO_LEADER ? NULL : fitness_objection(from->fitness);
+    for (size_t i = 0; i < from->n_unlinked && i < sizeof m->unlinked / sizeof *m->unlinked; i++)
+        m->unlinked[i] = from->unlinked[i];
+    m->lease_ms = from->lease_ms;
+    m->leader_silent_ms = from->leader_silent_ms;
     m->revoked_count = from->revoked_count;
     (void)snprintf(m->revocations_hash, sizeof m->revocations_hash, "%s", from->revocations_hash);
     free(m->backup_error);
@@ -131,6 +143,11 @@ static void keep_own_report(coord_member_info *m, const coord_member_info *old)
     m->plain_connections = old->plain_connections;
     m->certificate_days = old->certificate_days;
     m->has_certificate = old->has_certificate;
+    m->certificate_ends_soon = old->certificate_ends_soon;
+    m->unfit = old->unfit;
+    m->lease_ms = old->lease_ms;
+    m->leader_silent_ms = old->leader_silent_ms;
+    memcpy(m->unlinked, old->unlinked, sizeof m->unlinked);
     m->revoked_count = old->revoked_count;
     m->vitals = old->vitals;
     memcpy(m->revocations_hash, old->revocations_hash, sizeof m->revocations_hash);

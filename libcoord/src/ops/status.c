@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/base/fitness.h"
 #include "libcoord/clock/lease_clock.h"
 #include "libcoord/src/ops/member_list.h"
 #include "libcoord/src/ops/survey.h"
@@ -245,13 +246,21 @@ static void warn_of_cut_off_members(coord_status *s)
 {
     for (size_t i = 0; i < s->servers_count; i++) {
         const coord_member *m = &s->members[i];
-        const coord_member_info *listed = member_list_find(s->list, m->id);
-        if (m->pid == 0 || listed == NULL || listed->alive || listed->silent_ms < CUT_OFF_MS)
+        coord_member_info *listed = member_list_find(s->list, m->id);
+        if (m->pid == 0 || listed == NULL)
             continue;
+        if (listed->unfit == NULL && listed->alive && !listed->ready &&
+            listed->lease_ms == 0) /* an older release does not judge itself */
+            listed->unfit = fitness_objection(FITNESS_BEHIND);
+        if (listed->alive || listed->silent_ms < CUT_OFF_MS)
+            continue;
+        s->cut_off_count += i < s->members_count && !m->crowded;
+        if (listed->unfit != NULL) /* it knows the cause better */
+            continue;
+        listed->unfit = fitness_objection(FITNESS_NO_LEADER);
         survey_warn(s, "network", m->id, NULL,
                     "member %u runs, but has not answered the leader for %" PRIu64 " s", m->id,
                     listed->silent_ms / 1000);
-        s->cut_off_count += i < s->members_count && !m->crowded;
     }
 }
 

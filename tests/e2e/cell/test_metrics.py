@@ -8,6 +8,7 @@ import json
 import pathlib
 import re
 import shutil
+import signal
 import socket
 import tempfile
 import time
@@ -140,12 +141,27 @@ class Values(Case):
                        f'coord_peer_lag_slots{{peer="{first.id}"}}',
                        f'coord_peer_round_trip_seconds_sum{{peer="{follower.id}"}}'):
             self.assertGreater(now[series], 0, series)
-        self.assertEqual(ask(follower.metrics, "/readyz")[:2], (200, "ok\n"))
+        cell.until(lambda: ask(follower.metrics, "/readyz")[:2] == (200, "ok\n"), 10, "it is ready")
 
         leader.kill()
         cell.until(lambda: ask(follower.metrics, "/readyz")[:2]
                    == (503, "cell test: it has no leader with a majority\n"), 10, "it is not ready")
         self.assertEqual(ask(follower.metrics, "/healthz")[:2], (200, "ok\n"))
+
+    def test_errors_denials_waits_and_expiries(self):
+        own = self.enterContext(Secured(1))
+        server, = own.servers
+        own.ok("acl", "set", "/", "alice=admin")
+        errors = scrape(server)["coord_request_errors_total"]
+        own.ctl("get", "/missing")
+        own.ctl(f"--tls-dir={own.certs.user('bob')}", "get", "/")
+        self.shows(server, {"coord_request_errors_total": errors + 2, "coord_requests_denied_total": 1})
+        holder = self.enterContext(own.begin("lock", "--ttl", "2s", "/a", "-o", "raw"))
+        holder.line()
+        self.enterContext(own.begin("lock", "/a"))
+        cell.until(lambda: 0.2 < scrape(server)["coord_lock_oldest_wait_seconds"] < 600, 10, "the wait ages")
+        holder.signal(signal.SIGSTOP)
+        self.shows(server, {"coord_sessions_expired_total": 1, "coord_lock_oldest_wait_seconds": 0})
 
     def test_the_cells_of_a_process_are_told_apart(self):
         top = self.enterContext(tempfile.TemporaryDirectory(prefix="coord-e2e-"))
@@ -249,7 +265,8 @@ class Names(Case):
         self.assertEqual(set(re.findall(f'"({NAME.pattern})"', code)), served)
         self.assertEqual(self.named_in("docs/operate/metrics.md"), served)
         self.assertEqual(self.named_in(MONITORING / "dashboard.json"), served)
-        self.assertEqual(self.named_in(MONITORING / "alerts.yml", "docs/operating.md") - served, set())
+        self.assertEqual(self.named_in(MONITORING / "alerts.yml", "docs/operating.md") - served,
+                         {"coord_zookeeper_has_leader"})
         self.assertTrue(json.loads((MONITORING / "dashboard.json").read_text())["panels"])
 
     def test_the_page_follows_the_format_and_the_conventions(self):

@@ -110,6 +110,51 @@ class Doctor(unittest.TestCase):
             idle.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0")
         self.assertIn("of its 400 file descriptors", self.finds("descriptors", 1)["cause"])
 
+    def test_a_member_without_descriptors_and_a_hung_leader_are_no_network_faults(self):
+        for server in self.prepare(3):
+            server.start("--lease-ms", "6000")
+        self.cell.wait_ready()
+        self.is_healthy()
+        leader, follower = self.cell.leader(), self.cell.followers()[0]
+        limits = resource.prlimit(follower.pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(follower.pid, resource.RLIMIT_NOFILE, (len(os.listdir(f"/proc/{follower.pid}/fd")), limits[1]))
+        self.finds("descriptors", follower.id)
+        resource.prlimit(follower.pid, resource.RLIMIT_NOFILE, limits)
+        self.is_healthy()
+        leader.pause()
+        findings = self.examine("--deadline", "1s")[1]
+        self.assertIn(("member", leader.id), [(f["check"], f["member"]) for f in findings])
+        self.assertNotIn("repair the network", str(findings))
+
+    def test_an_old_waiter_but_no_old_candidate(self):
+        server, = self.prepare()
+        with mock.patch.dict(os.environ, COORD_FAILING_CLOCK="-600",
+                             LD_PRELOAD=os.path.join(cell.HELPERS, "failing-clock.so")):
+            self.cell.start()
+        for words in ("lock", "/stuck"), ("elect", "/led", "--value", "v"):
+            for _ in range(2):
+                self.enterContext(self.cell.begin(*words))
+            self.cell.wait_in_line(words[1])
+        self.finds("clock", 1)
+        server.stop()
+        self.cell.start()
+        self.assertIn("unlock --force /stuck", self.finds("lock", 0)["remedy"])
+
+    def test_a_neighbour_without_a_majority_and_one_without_an_access_list(self):
+        server, = self.prepare()
+        certs = secure.Certs(self.cell.top)
+        operator = "--tls-dir", str(certs.dir / "member-1")
+        options = []
+        for digit, name, more in ("1", "open", ""), ("2", "dead", f",2=127.0.0.1:{cell.free_ports(1)}"):
+            options += "--dir", f"{self.cell.top}/{name}"
+            cell.Server(1, server.port, options[-1]).init(digit * 32, f"1={server.address}{more}", name)
+        server.start(*secure.REQUIRE, *operator, *options)
+        server.wait_started()
+        operator += "--cell", "test"
+        self.assertIn("cell dead", self.finds("cells", 0, *operator)["cause"])
+        self.cell.ok(*operator, "acl", "set", "/", "alice=admin")
+        self.assertIn("cell open has no", self.finds("acl", 0, *operator, also=["cells"])["cause"])
+
     def test_a_failing_backup(self):
         server, = self.prepare()
         folder = pathlib.Path(self.cell.top, "backups")
@@ -125,15 +170,15 @@ class Doctor(unittest.TestCase):
         server, = self.prepare()
         certs = secure.Certs(self.cell.top)
         alice = "--tls-dir", str(certs.user("alice"))
-        certs.ok("renew", "member-1", "--days", "5")
+        certs.age("member-1", 5)
         certs.install(1, server.directory)
         server.start(*secure.REQUIRE)
         server.wait_started()
         self.assertIn("cert renew DIR member-1", self.finds("certificate", 1, *alice)["remedy"])
-        certs.ok("renew", "member-1")
+        certs.ok("renew", "member-1", "--days", "7")  # short, but new
         shutil.rmtree(os.path.join(server.directory, "tls"))
         certs.install(1, server.directory)
-        self.finds("certificate", 0, "--tls-dir", str(certs.user("bob", "--days", "3")))
+        self.finds("certificate", 0, "--tls-dir", str(certs.custom("bob", "DNS:bob", (-10, 3))))
         expired = "--tls-dir", str(certs.custom("carol", "DNS:carol", (-9, -2))), "--deadline", "500ms"
         self.assertIn("has expired", self.finds("certificate", 0, *expired, code=69, also=["reach"])["cause"])
         pathlib.Path(server.directory, "tls/crl.pem").write_text("no list")

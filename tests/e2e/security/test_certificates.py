@@ -58,7 +58,12 @@ class Commands(unittest.TestCase):
         check = "-crl_check", "-CRLfile", self.dir / "crl.pem"
         shutil.copy(current, first)
         self.certs.ok("renew", "alice", "--days", "29")
+        self.certs.ok("show")  # it is short, but new
+        self.certs.age("member-1", 31)
+        self.certs.ok("show")
+        self.certs.age("member-1", 29)
         self.assertEqual(self.certs.run("show")[0], 1)
+        self.certs.ok("renew", "member-1")
         self.certs.ok("revoke", "alice")
         self.assertRegex(self.certs.ok("show"), "alice .* revoked")
         for file in first, current:
@@ -184,7 +189,7 @@ class Client(unittest.TestCase):
             "stat", "/").stderr, 10, "the client reports a server without TLS")
 
     def test_bad_files_are_named(self) -> None:
-        bob = self.certs.user("bob", "--days", "9")
+        bob = self.certs.age(self.certs.user("bob").name, 9)
         self.says(bob, 0, "expires in")
         shutil.copy(self.alice / "key.pem", bob)
         self.says(bob, 2, "key.pem: the key does not match")

@@ -42,7 +42,7 @@ class Closed(unittest.TestCase):
         alice = f"--tls-dir={self.certs.user('alice')}"
         with self.own.begin(alice, "lock", "/a", "-o", "raw") as holder:
             sequencer = holder.line()
-            self.certs.ok("renew", "member-1", "--days", "9")
+            self.certs.age("member-1", 9)
             self.certs.install(1, self.server.directory)
             cell.until(lambda: "member 1 expires in" in self.own.ctl("status").stdout, 10, "renewed")
             self.own.ok("check", sequencer)

@@ -95,7 +95,8 @@ class One(unittest.TestCase):
         self.server = self.own.servers[0]
 
     def test_bad_files_are_logged_while_running_and_end_a_start(self) -> None:
-        self.own.certs.ok("renew", "member-1", "--days", "9")
+        self.own.certs.ok("renew", "member-1")
+        self.own.certs.age("member-1", 9)
         shutil.copy(self.own.tls + "/key.pem", self.server.directory + "/tls")
         cell.until(lambda: "does not match" in self.server.said(), 10, "logged")
         self.own.ok("stat", "/")

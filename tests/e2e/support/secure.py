@@ -19,6 +19,27 @@ def openssl(*arguments: object) -> str:
     return str(done.stdout)
 
 
+def sign(request: pathlib.Path, ca: pathlib.Path, days: tuple[int, int], out: pathlib.Path) -> None:
+    """Issues a certificate that is valid between these days from now."""
+    start, end = (time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + 86400 * day)) for day in days)
+    with tempfile.TemporaryDirectory() as top:
+        pathlib.Path(top, "index").touch()
+        pathlib.Path(top, "conf").write_text(f"[own]\ndatabase={top}/index\nserial={top}/serial\npolicy=any\n"
+                                             "copy_extensions=copy\n[any]\ncommonName=optional\n")
+        openssl("ca", "-batch", "-notext", "-config", f"{top}/conf", "-name", "own", "-rand_serial", "-md", "sha256",
+                "-cert", ca / "cert.pem", "-keyfile", ca / "key.pem", "-startdate", start, "-enddate", end,
+                "-outdir", top, "-in", request, "-out", out)
+
+
+def age(folder: pathlib.Path, ca: pathlib.Path, days_left: int) -> pathlib.Path:
+    """Replaces the folder's certificate with one that is a year old."""
+    with tempfile.NamedTemporaryFile() as request:
+        openssl("x509", "-x509toreq", "-copy_extensions", "copy", "-in", folder / "cert.pem",
+                "-key", folder / "key.pem", "-out", request.name)
+        sign(pathlib.Path(request.name), ca, (-365, days_left), folder / "cert.pem")
+    return folder
+
+
 class Certs:
     """A directory of `coordctl cert`."""
 
@@ -40,6 +61,9 @@ class Certs:
     def user(self, name: str, *arguments: str) -> pathlib.Path:
         return pathlib.Path(self.ok("user", name, "-o", "raw", *arguments).strip())
 
+    def age(self, name: str, days_left: int) -> pathlib.Path:
+        return age(self.dir / name, self.dir / "ca", days_left)
+
     def install(self, number: int, directory: str) -> None:
         shutil.copytree(self.dir / f"member-{number}", os.path.join(directory, "tls"),
                         dirs_exist_ok=True)
@@ -48,19 +72,10 @@ class Certs:
         """A folder made by the openssl program, valid between these days from now."""
         folder = pathlib.Path(tempfile.mkdtemp(dir=self.dir.parent))
         shutil.copy(self.dir / "ca/ca.pem", folder)
-        (folder / "index").touch()
-        (folder / "conf").write_text(
-            f"[own]\ndatabase={folder}/index\nserial={folder}/serial\npolicy=any\n"
-            f"x509_extensions=leaf\n[any]\ncommonName=optional\n"
-            f"[leaf]\nsubjectAltName={alt_names}\nextendedKeyUsage=serverAuth,clientAuth\n")
-        start, end = (time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + 86400 * day))
-                      for day in days)
         openssl("req", "-newkey", "ed25519", "-nodes", "-subj", f"/CN={name}",
+                "-addext", f"subjectAltName={alt_names}", "-addext", "extendedKeyUsage=serverAuth,clientAuth",
                 "-keyout", folder / "key.pem", "-out", folder / "request")
-        openssl("ca", "-batch", "-config", folder / "conf", "-name", "own", "-rand_serial",
-                "-md", "sha256", "-cert", self.dir / "ca/cert.pem", "-keyfile", self.dir / "ca/key.pem",
-                "-startdate", start, "-enddate", end, "-outdir", folder,
-                "-in", folder / "request", "-out", folder / "cert.pem")
+        sign(folder / "request", self.dir / "ca", days, folder / "cert.pem")
         return folder
 
 
@@ -72,6 +87,8 @@ class Authority:
         self.cert = openssl("req", "-x509", *NEW_KEY, "-subj", f"/CN={name}", "-days", days,
                             "-keyout", self.dir / "key.pem", *(parent.signer() if parent else ()))
         (self.dir / "cert.pem").write_text(self.cert)
+        if parent and days < 30:  # then it is near its end
+            self.cert = (age(self.dir, parent.dir, days) / "cert.pem").read_text()
         (self.dir / "index").touch()
         (self.dir / "conf").write_text(
             f"[own]\ndatabase={self.dir}/index\ncrlnumber={self.dir}/number\n"

@@ -6,8 +6,6 @@
 
 #include "tools/common/problem.h"
 
-enum { EXPIRY_WARNING_DAYS = 30 };
-
 /* Whole days until this UNIX time; negative once it has passed. */
 int64_t expiry_days_left(int64_t not_after);
 /* Whether the certificate in $COORD_TLS or its chain ends soon; `why` then says when. */

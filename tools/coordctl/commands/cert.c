@@ -8,6 +8,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "libcoord/base/validity.h"
 #include "tools/cert/store.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
@@ -231,7 +232,8 @@ static int show_entry(struct job *j, const struct cert_entry *e)
     if (e->damage != NULL)
         return complain(EXIT_REFUSED, "%s", e->damage);
     int64_t days = expiry_days_left(e->info.not_after);
-    bool ends = days<EXPIRY_WARNING_DAYS, early = e->info.not_before> time(NULL);
+    bool ends = validity_ends_soon(e->info.ending_since, e->info.not_after, time(NULL));
+    bool early = e->info.not_before > time(NULL);
     char note[64] = "expired: renew it";
     if (days >= 0)
         snprintf(note, sizeof note, "%" PRId64 " days left%s", days, ends ? ": renew it" : "");
@@ -384,7 +386,8 @@ static const struct command rows[] = {
      .run = certs_revoke},
     {.name = "cert show",
      .summary = "show how long certificates remain valid",
-     .details = "Exits with 1 if one that is not revoked has fewer than 30 days left.\n",
+     .details = "Exits with 1 if one that is not revoked is in the last quarter of its life, and\n"
+                "has fewer than 30 days left.\n",
      .example = "cert show certs",
      .form = {.operands = "DIR", .operands_min = 1, .operands_max = 1},
      .is_local = true,

@@ -1,13 +1,18 @@
 /* doctor.c - doctor: examines the cell, and names each fault with its remedy. */
+#include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "libcoord/clock/lease_clock.h"
 #include "tools/common/findings.h"
+#include "tools/common/memory.h"
 #include "tools/common/pulse.h"
 #include "tools/common/reader.h"
 #include "tools/common/roster.h"
 #include "tools/common/standing.h"
 #include "tools/common/text.h"
+#include "tools/common/units.h"
+#include "tools/common/walk.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/expiry.h"
 #include "tools/coordctl/cli/output.h"
@@ -19,8 +24,11 @@ enum { SECOND_LOOK_MS = 300 };
 /* A silent server is reported already, so the list of cells does not wait long for it. */
 enum { CELLS_MS_MAX = 1000 };
 
-/* In a Paxos cell it opens no session, so it also works when the cell refuses writes. */
-static void check_quotas(struct cell *cell, struct findings *f)
+enum { OLD_WAIT_MS = 5 * 60 * 1000, OLD_WAITS_MAX = 10 /* further locks are not named */ };
+
+/* In a Paxos cell it opens no session, so it also works when the cell refuses writes. False if the
+ * cell serves no read. */
+static bool check_quotas(struct cell *cell, struct findings *f)
 {
     coord_quota_listing *listing;
     coord_error error = reader_open(cell->client, cell->deadline_ms, &cell->session);
@@ -34,17 +42,150 @@ static void check_quotas(struct cell *cell, struct findings *f)
             findings_add(f, true, "reads", 0, "the leader does not serve a read: %s",
                          coord_error_detail()),
             "look for overload with 'coordctl top', or move the leadership: coordctl step-down");
+        return false;
     }
+    return cell->session != NULL;
 }
 
-static void check_cells(struct cell *cell, struct findings *f)
+static bool is_election(const struct cell *cell, const coord_lock_info *lock)
 {
-    coord_cell_listing *listing = NULL;
-    if (coord_cells(cell->client,
-                    cell->deadline_ms < CELLS_MS_MAX ? cell->deadline_ms : CELLS_MS_MAX,
-                    &listing) == COORD_OK)
-        findings_of_cells(f, listing);
-    coord_cell_listing_free(listing);
+    void *value = NULL;
+    size_t length;
+    char *path = walk_address(lock->path);
+    coord_error error = coord_leader(cell->session, path, cell->deadline_ms, &value, &length, NULL);
+    free(path);
+    coord_free(value);
+    return error == COORD_OK;
+}
+
+static bool check_wait(struct cell *cell, struct findings *f, const coord_lock_info *lock,
+                       int64_t now_ms)
+{
+    int64_t waited_ms = lock->waiters_count > 0 ? now_ms - (int64_t)lock->waiters[0].since_ms : 0;
+    if (waited_ms < OLD_WAIT_MS || is_election(cell, lock))
+        return false;
+    char span[UNITS_TIME_BYTES], *word = text_for_shell(cell_spell(cell, lock->path));
+    units_format_span((uint64_t)waited_ms, span);
+    findings_remedy(findings_add(f, false, "lock", 0, "the first waiter for %s has waited for %s",
+                                 lock->path, span),
+                    "'coordctl locks' names the holder; if it is stuck: coordctl unlock --force %s",
+                    word);
+    free(word);
+    return true;
+}
+
+static void check_waits(struct cell *cell, struct findings *f, const coord_status *s)
+{
+    const coord_member_info *leader = roster_find(s->list, s->leader);
+    const int64_t now_ms = kernel_unix_ms() + (leader != NULL ? leader->vitals.clock_offset_ms : 0);
+    coord_lock_listing *page = NULL, *next;
+    for (size_t seen = 0, found = 0; seen < PULSE_LOCKS_MAX; seen += page->count) {
+        const char *after = page != NULL ? page->locks[page->count - 1].path : NULL;
+        if (coord_locks(cell->session, "/", after, 0, cell->deadline_ms, &next) != COORD_OK)
+            break;
+        coord_lock_listing_free(page);
+        page = next;
+        for (size_t i = 0; i < page->count && found < OLD_WAITS_MAX; i++)
+            found += check_wait(cell, f, &page->locks[i], now_ms);
+        if (!page->more || page->count == 0)
+            break;
+    }
+    coord_lock_listing_free(page);
+}
+
+enum guard { GUARD_UNKNOWN, GUARD_NONE, GUARD_LISTS };
+
+static enum guard guard_of(coord_client *client, int64_t deadline_ms)
+{
+    coord_session *reader;
+    coord_acl_listing *l = NULL;
+    if (reader_open(client, deadline_ms, &reader) != COORD_OK)
+        return GUARD_UNKNOWN;
+    coord_error error = coord_acls(reader, "/", deadline_ms, &l);
+    enum guard guard = error == COORD_ERR_PERMISSION        ? GUARD_LISTS
+                       : error != COORD_OK                  ? GUARD_UNKNOWN
+                       : l->count > 0 || l->by_list != NULL ? GUARD_LISTS
+                                                            : GUARD_NONE;
+    coord_acl_listing_free(l);
+    (void)coord_session_close(reader, deadline_ms);
+    return guard;
+}
+
+/* Reports a neighbour that does not serve, or tolerates no failure. */
+static enum guard check_neighbour(const struct cell *cell, const char *name, int64_t wait_ms,
+                                  struct findings *f)
+{
+    coord_client_options options = COORD_CLIENT_OPTIONS_INIT;
+    coord_client *client = NULL;
+    char why[STANDING_BYTES] = "no server answers for it";
+    bool serves = false;
+    options.connect_timeout_ms = wait_ms;
+    options.cell = name;
+    coord_error error = coord_client_open(cell->endpoints, &options, &client);
+    for (int look = 0; error == COORD_OK && look < 2 && why[0] != '\0'; look++) {
+        coord_status *s;
+        if (look > 0)
+            signals_sleep(SECOND_LOOK_MS);
+        if (coord_status_get(client, wait_ms, &s) != COORD_OK)
+            continue;
+        serves = standing_serves(s);
+        if (serves)
+            snprintf(why, sizeof why, "%s",
+                     s->members_count > 1 && standing_failures_tolerated(s, 0) <= 0
+                         ? "one more failure stops it"
+                         : "");
+        else
+            standing_text(s, why);
+        coord_status_free(s);
+    }
+    if (why[0] != '\0')
+        findings_remedy(
+            findings_add(f, true, "cells", 0, "cell %s on the same servers: %s", name, why),
+            "examine it: coordctl --cell %s doctor", name);
+    enum guard guard = serves ? guard_of(client, wait_ms) : GUARD_UNKNOWN;
+    coord_client_close(client);
+    return guard;
+}
+
+static bool is_first_of_name(const coord_cell_listing *l, size_t row)
+{
+    for (size_t i = 0; i < row; i++)
+        if (strcmp(l->cells[i]->name, l->cells[row]->name) == 0)
+            return false;
+    return l->cells[row]->name[0] != '\0';
+}
+
+/* A certificate is valid in all cells of a server, so lists in one are a reason to expect them in
+ * all. */
+static void check_cells(struct cell *cell, struct findings *f, const coord_status *s)
+{
+    const int64_t wait_ms = cell->deadline_ms < CELLS_MS_MAX ? cell->deadline_ms : CELLS_MS_MAX;
+    coord_cell_listing *l;
+    if (coord_cells(cell->client, wait_ms, &l) != COORD_OK)
+        return;
+    findings_of_cells(f, l);
+    enum guard *guards = NULL;
+    const char *guarded = NULL;
+    for (size_t i = 0; i < l->count; i++) {
+        const char *name = l->cells[i]->name;
+        guards = memory_grow(guards, i, sizeof *guards);
+        guards[i] = !is_first_of_name(l, i)           ? GUARD_UNKNOWN
+                    : strcmp(name, s->cell_name) != 0 ? check_neighbour(cell, name, wait_ms, f)
+                    : standing_serves(s)              ? guard_of(cell->client, wait_ms)
+                                                      : GUARD_UNKNOWN;
+        if (guards[i] == GUARD_LISTS)
+            guarded = name;
+    }
+    for (size_t i = 0; guarded != NULL && i < l->count; i++)
+        if (guards[i] == GUARD_NONE)
+            findings_remedy(
+                findings_add(
+                    f, false, "acl", 0,
+                    "cell %s has no access list, so every user of cell %s can change all its data",
+                    l->cells[i]->name, guarded),
+                "coordctl --cell %s acl set / NAME=admin", l->cells[i]->name);
+    free(guards);
+    coord_cell_listing_free(l);
 }
 
 /* No finding, since nothing is known to be wrong. */
@@ -93,11 +234,11 @@ static int examine(struct cell *cell, struct findings *f)
     if (code == EXIT_DONE) {
         findings_of_status(f, status, earlier, kernel_unix_ms());
         name_the_unexamined(status);
-        check_cells(cell, f);
+        check_cells(cell, f, status);
         if (!standing_serves(status))
             code = EXIT_NOT_SERVING;
-        else if (status->list->epoch_wait_ms == 0)
-            check_quotas(cell, f);
+        else if (status->list->epoch_wait_ms == 0 && check_quotas(cell, f))
+            check_waits(cell, f, status);
     }
     if (expiry_of_own(&own))
         findings_remedy(findings_add(f, false, "certificate", 0, "%s", own.text),
@@ -131,8 +272,9 @@ static int doctor(struct cell *cell, const struct arguments *a)
 static const struct command rows[] = {
     {.name = "doctor",
      .summary = "examine the cell, and name each fault with its remedy",
-     .details = "Checks members, versions, lag, disks, clocks, file descriptors, certificates,\n"
-                "revocation lists, backups, quotas and zones. It changes nothing, and prints\n"
+     .details = "Checks members, links, versions, lag, disks, clocks, file descriptors,\n"
+                "certificates, revocation lists, backups, quotas, zones, old waits for locks,\n"
+                "and the other cells of the same servers. It changes nothing, and prints\n"
                 "nothing into a pipe if the cell is healthy. Exits with 0 then, with 1 if it\n"
                 "finds something, with 70 if nobody leads, and with 69 if no server answers.\n",
      .example = "doctor",

@@ -8,13 +8,13 @@
 
 #include "libcoord/base/endpoints.h"
 #include "libcoord/clock/lease_clock.h"
+#include "tools/common/findings.h"
 #include "tools/common/memory.h"
 #include "tools/common/roster.h"
 #include "tools/common/standing.h"
 #include "tools/common/text.h"
 #include "tools/common/units.h"
 #include "tools/coordctl/cli/command.h"
-#include "tools/coordctl/cli/expiry.h"
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/cli/signals.h"
 #include "tools/coordctl/commands/cell/agreement.h"
@@ -60,7 +60,7 @@ static void warn_of_certificates(const coord_member_list *list)
         const coord_member_info *m = list->members[i];
         if (m->has_certificate && m->certificate_days < 0)
             text_line("warning: the certificate of member %u has expired; renew it", m->id);
-        else if (m->has_certificate && m->certificate_days < EXPIRY_WARNING_DAYS)
+        else if (m->certificate_ends_soon)
             text_line("warning: the certificate of member %u expires in %d days; renew it", m->id,
                       m->certificate_days);
     }
@@ -170,10 +170,15 @@ static void status_table(const coord_status *status)
     if (status->state_bytes_max != 0 && status->state_bytes >= status->state_bytes_max)
         puts("\nwarning: the state has reached its size limit; delete nodes or raise state_mib");
     if (standing_serves(status) && status->members_count > 1 &&
-        standing_failures_tolerated(status) == 0)
+        standing_failures_tolerated(status, 0) <= 0)
         printf(
             "\nwarning: only %zu of %zu members are available; one more failure stops the cell\n",
-            standing_quorum(status), status->members_count);
+            (size_t)__builtin_popcount(standing_mesh(status).counting), status->members_count);
+    struct findings quorum = {0};
+    findings_of_quorum(&quorum, status, status);
+    for (size_t i = 0; i < quorum.count; i++)
+        text_line("warning: %s", quorum.list[i].cause);
+    findings_release(&quorum);
     for (size_t i = 0; i < status->warnings_count; i++)
         text_line("warning: %s", status->warnings[i]);
     warn_of_certificates(status->list);
