@@ -107,9 +107,8 @@ enum err dev_configure(int argc, char **argv, const struct dev_kind *flagged,
     if (dir[0] == '\0' && !default_dir(memory, suffix, dir, sizeof dir))
         return settings_refuse(
             why, "--dir is missing, and neither XDG_STATE_HOME nor HOME is an absolute path");
-    if (memory && members > MEMORY_SEATS_MAX)
-        return settings_refuse(why, "--members: a memory cell has at most %d seats",
-                               MEMORY_SEATS_MAX);
+    if (memory && members > SEATS_MAX)
+        return settings_refuse(why, "--members: a memory cell has at most %d seats", SEATS_MAX);
     if (strlen(dir) >= sizeof ret->dir)
         return settings_refuse(why, "--dir: too long");
     if (dev_names_parse(cells, &names, why) != ERR_OK)

@@ -140,7 +140,7 @@ static void add_option(struct words *w, const char *option, const char *value)
 /* Several cells have their own ids and names in coordd.conf. */
 static void add_memory_options(struct words *w, const struct dev_cell *c, uint32_t seat)
 {
-    char text[MEMORY_SEATS_MAX * sizeof "1=127.0.0.1:65535,"] = "";
+    char text[SEATS_MAX * sizeof "1=127.0.0.1:65535,"] = "";
     struct store_identity first;
     add_option(w, "--memory", "--no-wait");
     for (uint32_t i = 1; i <= c->members_count; i++)

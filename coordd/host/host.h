@@ -96,7 +96,7 @@ struct host_counters {
     int fault; /* as host_fault */
     bool open; /* else the rest is zero */
     uint32_t self;
-    bool awaits_vote; /* a member of a memory cell that does not count in majorities yet */
+    bool awaits_vote; /* a seat that does not count in majorities yet */
     struct replica_view view;
     struct rpc_counters rpc;
     uint64_t events_count; /* that the replica was given since host_load */

@@ -86,7 +86,7 @@ struct host_counters host_counters(const struct host *h)
     c.open = true;
     c.self = h->driver.self;
     engine_view(h->loaded.engine, clock_now_ns(), &c.view);
-    c.awaits_vote = h->config->memory.seats_count > 0 && awaits_vote(host_members(h), &c);
+    c.awaits_vote = h->config->seating.seats_count > 0 && awaits_vote(host_members(h), &c);
     c.rpc = rpc_counters(h->driver.rpc);
     c.events_count = h->driver.events_count;
     c.load_ms = h->loaded.took_ms;

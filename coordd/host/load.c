@@ -99,7 +99,7 @@ static bool was_removed(const struct store *store)
 
 static int check_kind(const struct serve_config *config, bool is_memory)
 {
-    if (is_memory == config->memory.in_memory)
+    if (is_memory == config->seating.in_memory)
         return COORDD_EXIT_OK;
     LOG_ERROR("memory", log_text("dir", config->dir),
               log_text("text", is_memory ? "the directory belongs to a memory cell"
@@ -249,7 +249,7 @@ static uint64_t state_bytes_max(const struct serve_config *set)
     uint64_t all = memory_for_state(""), bytes = all / (set->neighbours_count + 1);
     if (!set->is_guest && bytes > shared_bytes_max)
         bytes = all - set->neighbours_count * shared_bytes_max;
-    if (set->memory.in_memory)
+    if (set->seating.in_memory)
         bytes /= 3; /* the files on tmpfs take nearly twice as much again */
     if (set->is_guest && (bytes == 0 || bytes > shared_bytes_max))
         return shared_bytes_max;
@@ -259,7 +259,7 @@ static uint64_t state_bytes_max(const struct serve_config *set)
 /* On tmpfs the reserve costs memory, so it is small. Without one, a full cell could not delete. */
 static uint64_t reserve_bytes(const struct serve_config *set)
 {
-    bool in_memory = set->memory.in_memory;
+    bool in_memory = set->seating.in_memory;
     if (set->reserve_bytes != RESERVE_BYTES_AUTO || (set->neighbours_count == 0 && !in_memory))
         return set->reserve_bytes;
     uint64_t bytes = reserve_divided_bytes(set->dir, set->neighbours_count + 1);

@@ -4,7 +4,7 @@ add_library(coord_main STATIC
     cell.c cell_listing.c coordd_main.c default_cell.c keeper.c serve.c slow_rounds.c startup.c turns.c)
 target_compile_definitions(coord_main PRIVATE COORD_VERSION="${COORD_VERSION}")
 target_link_libraries(coord_main
-    PUBLIC coord_memory
+    PUBLIC coord_seats
     PRIVATE coord_byzantine coord_metrics coord_flags Threads::Threads)
 
 add_executable(coordd main.c)

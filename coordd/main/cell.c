@@ -23,7 +23,7 @@ static void cell_ended(void *context, int status)
 
 void cell_release(struct process_cell *c)
 {
-    memory_free(c->memory);
+    seating_free(c->seating);
     host_free(c->host);
     config_cell_free(c->config);
 }
@@ -53,10 +53,10 @@ bool cell_renew(struct process_cell *c)
     c->next_config = NULL;
     c->is_closed = true;
     c->is_empty = false;
-    c->memory =
-        c->config->memory.seats_count == 0
-            ? NULL
-            : memory_new(host, c->config, p->parts->storage, process_is_shared(p) ? c->name : NULL);
+    c->seating = c->config->seating.seats_count == 0
+                     ? NULL
+                     : seating_new(host, c->config, p->parts->storage,
+                                   process_is_shared(p) ? c->name : NULL);
     return true;
 }
 
@@ -88,9 +88,9 @@ void cell_read_settings(struct process_cell *c)
 
 bool cell_peek(struct process_cell *c)
 {
-    if (c->memory != NULL)
-        c->peeked = memory_identity(c->config);
-    return c->memory != NULL || host_peek(c->host, &c->peeked);
+    if (c->seating != NULL)
+        c->peeked = seat_identity(c->config);
+    return c->seating != NULL || host_peek(c->host, &c->peeked);
 }
 
 void cell_close(struct process_cell *c)
@@ -110,7 +110,7 @@ void cell_load(struct process_cell *c)
     c->config->is_guest = process_is_shared(p) && cell_peek(c) && p->default_name[0] != '\0'
                               ? strcmp(c->peeked.cell_name, p->default_name) != 0
                               : c != p->cells;
-    c->status = c->memory != NULL ? memory_load(c->memory, &c->is_empty) : host_load(c->host);
+    c->status = c->seating != NULL ? seating_load(c->seating, &c->is_empty) : host_load(c->host);
     if (c->status != COORDD_EXIT_OK)
         cell_close(c);
 }
@@ -179,7 +179,7 @@ const char *cell_down_reason(const struct process_cell *c)
 
 const char *cell_address(const struct process_cell *c)
 {
-    const struct memory_config *m = &c->config->memory;
+    const struct seats_config *m = &c->config->seating;
     return c->is_empty ? m->seats[m->own].address : host_address(c->host);
 }
 
@@ -243,8 +243,8 @@ int cell_open(struct process_cell *c)
 {
     struct process *p = c->process;
     cell_publish(c);
-    if (c->is_loaded && c->memory != NULL)
-        return memory_open(c->memory, p->port, c->place, p->reloader, p->listen);
+    if (c->is_loaded && c->seating != NULL)
+        return seating_open(c->seating, p->port, c->place, p->reloader, p->listen);
     if (c->is_loaded)
         return host_open(c->host, p->port, c->place, p->reloader, p->listen);
     if (cell_is_shown(c))

@@ -45,7 +45,7 @@ static void step_down(void *cell)
 static void disconnect(void *cell)
 {
     struct process_cell *c = cell;
-    memory_stop(c->memory);
+    seating_stop(c->seating);
     host_disconnect(c->host, "the cell is stopping on this server");
     c->is_loaded = false;
     c->wish = CELL_STOP;

@@ -6,7 +6,7 @@
 #include <stdatomic.h>
 
 #include "coordd/admin/cell_files.h"
-#include "coordd/memory/memory.h"
+#include "coordd/seats/seating.h"
 #include "coordd/settings/config_cells.h"
 
 typedef void keeper_errand(void *context);
@@ -33,8 +33,8 @@ struct process_cell {
     char name[REPLICA_CELL_NAME_BYTES_MAX + 1];
     uint32_t self; /* the member's id at the start; 0: not known */
     bool is_loaded;
-    struct memory *memory; /* owned; NULL: a cell on disk */
-    bool is_empty;         /* a memory cell that counts as loaded, although its host is not */
+    struct seating *seating; /* owned; NULL: it has no seats */
+    bool is_empty;           /* a seat that counts as loaded, although its host is not */
 
     /* For process_each. The thread of a cell with a fault may still write them. */
     void (*task)(struct process_cell *cell);

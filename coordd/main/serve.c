@@ -81,8 +81,8 @@ static void show_transfer(struct serve *s)
 static int64_t step_cell(void *context, uint32_t cell, int64_t now_ns)
 {
     const struct process_cell *c = &((struct process *)context)->cells[cell];
-    if (c->memory != NULL)
-        memory_step(c->memory, now_ns);
+    if (c->seating != NULL)
+        seating_step(c->seating, now_ns);
     return host_step(c->host, now_ns);
 }
 
@@ -93,7 +93,7 @@ static int64_t run_round(struct serve *s, int64_t until_ns)
     struct process *p = &s->process;
     for (uint32_t i = 0; i < p->count; i++)
         until_ns = ns_min(ns_min(until_ns, host_wake_at_ns(p->cells[i].host)),
-                          memory_wake_at_ns(p->cells[i].memory));
+                          seating_wake_at_ns(p->cells[i].seating));
     port_poll(p->port, s->turns.is_behind ? 0 : until_ns);
     int64_t now_ns = turns_round(&s->turns, p->count, clock_now_ns(), step_cell, p);
     slow_rounds_count(&s->slow_rounds, port_woke_ns(p->port), now_ns);
@@ -151,7 +151,7 @@ static int take_apart(struct process *p, int status)
     keepers_stop(p);
     for (uint32_t i = 0; i < p->count && p->cells[i].host != NULL; i++) {
         before[i] = host_fault(p->cells[i].host);
-        memory_stop(p->cells[i].memory);
+        seating_stop(p->cells[i].seating);
         host_disconnect(p->cells[i].host, "the server is stopping");
     }
     port_stop(p->port);

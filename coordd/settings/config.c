@@ -348,10 +348,10 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
         count++;
     for (size_t i = 0; i < more_count; i++)
         settings[count++] = more[i];
-    struct memory_settings memory;
-    config_memory_rows(&memory, settings + count);
-    if (more_count == 0) /* nobody joins a memory cell with a token */
-        count += MEMORY_SETTINGS_COUNT;
+    struct seats_settings seating;
+    config_seats_rows(&seating, settings + count);
+    if (more_count == 0) /* nobody takes a seat with a token */
+        count += SEATS_SETTINGS_COUNT;
     enum err e = settings_take_arguments(settings, count, argc, argv, why);
     if (e == ERR_OK && c.file[0] != '\0') {
         e = settings_take_file(settings, count, c.file, why);
@@ -407,7 +407,7 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
     c.checkpoint_slots = (uint32_t)slots;
     c.checkpoint_bytes = bytes;
     c.log_keep_slots = (uint32_t)keep;
-    if (config_memory_take(&memory, shared, &c, why) != ERR_OK)
+    if (config_seats_take(&seating, shared, &c, why) != ERR_OK)
         return ERR_INVALID;
     *ret = c;
     return ERR_OK;

@@ -6,7 +6,7 @@
 #include "coordd/net/tls.h"
 #include "coordd/os/log.h"
 #include "coordd/replica/replica.h"
-#include "coordd/settings/config_memory.h"
+#include "coordd/settings/config_seats.h"
 #include "libcoord/base/join_token.h"
 
 enum { BYZANTINE_MEMBERS = 5 };
@@ -52,7 +52,7 @@ struct serve_config {
     uint32_t slow_round_ms;   /* 0: none is logged */
     uint32_t disk_timeout_ms; /* 0: no limit */
     struct backup_config backup;
-    struct memory_config memory;
+    struct seats_config seating;
     struct tls_config tls;
     char metrics_listen[SETTING_TEXT_BYTES_MAX]; /* empty: off */
     enum log_style log_style;

@@ -1,5 +1,5 @@
 /* model_cell.c - see model_cell.h. */
-#include "tests/memory/model_cell.h"
+#include "tests/seats/model_cell.h"
 
 #include <string.h>
 

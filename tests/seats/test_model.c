@@ -1,4 +1,4 @@
-/* test_model.c - checks the invariants of coordd/memory/rule/seat.h: in every reachable world of
+/* test_model.c - checks the invariants of coordd/seats/rule/seat.h: in every reachable world of
  * small models, and along random paths through larger ones. A failure prints its path. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,7 +7,7 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
 #include "libcoord/base/prng.h"
-#include "tests/memory/model.h"
+#include "tests/seats/model.h"
 #include "tests/support/runner.h"
 
 enum {

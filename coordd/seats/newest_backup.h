@@ -1,6 +1,6 @@
 /* newest_backup.h - finds the backup that empty seats found their cell from. Blocks on the disk. */
-#ifndef COORD_MEMORY_NEWEST_BACKUP_H
-#define COORD_MEMORY_NEWEST_BACKUP_H
+#ifndef COORD_SEATS_NEWEST_BACKUP_H
+#define COORD_SEATS_NEWEST_BACKUP_H
 
 #include "coordd/host/backup/backup_folder.h"
 #include "coordd/settings/config.h"

@@ -1,6 +1,6 @@
 /* directory.c - see directory.h. */
 #define _GNU_SOURCE
-#include "coordd/memory/directory.h"
+#include "coordd/seats/directory.h"
 
 #include <linux/magic.h>
 #include <stdio.h>
@@ -10,11 +10,11 @@
 #include "coordd/admin/new_epoch.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/host/load.h"
-#include "coordd/memory/build_date.h"
-#include "coordd/memory/newest_backup.h"
 #include "coordd/os/clock.h"
 #include "coordd/os/log.h"
 #include "coordd/os/say.h"
+#include "coordd/seats/build_date.h"
+#include "coordd/seats/newest_backup.h"
 #include "coordd/storage/joining.h"
 #include "coordd/storage/memory_mark.h"
 
@@ -27,19 +27,19 @@ static int conclude(enum store_result result, const char *why)
     return exit_for_store(result);
 }
 
-bool memory_directory_has_member(const struct serve_config *config)
+bool seat_directory_has_member(const struct serve_config *config)
 {
-    if (config->memory.in_memory)
+    if (config->seating.in_memory)
         return memory_mark_exists(config->dir) && memory_mark_has_member(config->dir);
     return memory_mark_exists(config->dir) || stage_has_member(config->dir);
 }
 
-int memory_directory_clear(const struct serve_config *config)
+int seat_directory_clear(const struct serve_config *config)
 {
     char why[SETTINGS_WHY_BYTES] = "";
     struct joining trial;
     enum store_result result =
-        config->memory.in_memory ? memory_mark_clear(config->dir, why, sizeof why) : STORE_OK;
+        config->seating.in_memory ? memory_mark_clear(config->dir, why, sizeof why) : STORE_OK;
     /* A failure after the rejoin would cost a member id at each start. */
     if (result == STORE_OK)
         result = joining_begin(&trial, config->dir, TRIAL_INCARNATION, config->wal_bytes, why,
@@ -49,21 +49,21 @@ int memory_directory_clear(const struct serve_config *config)
         joining_undo(&trial);
         result = stage_check_unused(config->dir, why, sizeof why);
     }
-    return result == STORE_EXISTS && config->memory.in_memory ? load_check_kind(config)
-                                                              : conclude(result, why);
+    return result == STORE_EXISTS && config->seating.in_memory ? load_check_kind(config)
+                                                               : conclude(result, why);
 }
 
 static enum store_result mark_kind(const struct serve_config *config, char *why)
 {
-    return config->memory.in_memory ? memory_mark_set(config->dir, why, SETTINGS_WHY_BYTES)
-                                    : STORE_OK;
+    return config->seating.in_memory ? memory_mark_set(config->dir, why, SETTINGS_WHY_BYTES)
+                                     : STORE_OK;
 }
 
-struct store_identity memory_identity(const struct serve_config *config)
+struct store_identity seat_identity(const struct serve_config *config)
 {
     struct store_identity own = {0};
     memcpy(own.cell, config->cell, sizeof own.cell);
-    memcpy(own.cell_name, config->memory.name, sizeof own.cell_name);
+    memcpy(own.cell_name, config->seating.name, sizeof own.cell_name);
     return own;
 }
 
@@ -75,10 +75,10 @@ static struct store_options options_of(const struct serve_config *config,
     return options;
 }
 
-int memory_directory_rejoin(const struct serve_config *config, const struct store_options *storage,
-                            const struct cell_config *list, uint64_t incarnation)
+int seat_directory_rejoin(const struct serve_config *config, const struct store_options *storage,
+                          const struct cell_config *list, uint64_t incarnation)
 {
-    struct store_identity own = memory_identity(config);
+    struct store_identity own = seat_identity(config);
     const struct store_options options = options_of(config, storage);
     const struct member_record record = {.level = list->level, .list = *list};
     char why[SETTINGS_WHY_BYTES] = "";
@@ -141,24 +141,24 @@ static int begin_epoch(const struct serve_config *config, const struct store_opt
 {
     const struct backup_info *info = b->file != NULL ? backup_file_info(b->file) : NULL;
     const struct store_options options = options_of(config, storage);
-    const struct epoch_config terms = {.wait_ms = config->memory.wait_ms};
+    const struct epoch_config terms = {.wait_ms = config->seating.wait_ms};
     struct new_epoch n = {.task = "found",
                           .config = &terms,
                           .storage = &options,
                           .written_ms = written_ms(b),
                           .is_founding = true,
-                          .in_memory = config->memory.in_memory,
-                          .identity = memory_identity(config),
+                          .in_memory = config->seating.in_memory,
+                          .identity = seat_identity(config),
                           .seat = config->seat,
-                          .seats_count = config->memory.seats_count};
+                          .seats_count = config->seating.seats_count};
     enum store_result result = STORE_OK;
-    memcpy(n.seats, config->memory.seats, sizeof config->memory.seats);
+    memcpy(n.seats, config->seating.seats, sizeof config->seating.seats);
     const char *unusable =
         salvage_init(&n.salvage, info != NULL ? b->state : state_new(config->cell),
                      info != NULL ? info->about : slice_of(NULL, 0));
     b->state = NULL;
     n.salvage.stored_level = LEVEL_LATEST;
-    const char *address = config->memory.seats[config->memory.own].address;
+    const char *address = config->seating.seats[config->seating.own].address;
     if (unusable != NULL || new_epoch_plan(&n, address) != COORDD_EXIT_OK) {
         (void)snprintf(f->why, sizeof f->why, "%s", unusable != NULL ? unusable : n.why);
     } else {
@@ -173,8 +173,8 @@ static int begin_epoch(const struct serve_config *config, const struct store_opt
     return conclude(result, n.why);
 }
 
-int memory_directory_found(const struct serve_config *config, const struct store_options *storage,
-                           struct founding *f)
+int seat_directory_found(const struct serve_config *config, const struct store_options *storage,
+                         struct founding *f)
 {
     struct newest_backup b;
     int status = COORDD_EXIT_OK;
@@ -189,10 +189,10 @@ int memory_directory_found(const struct serve_config *config, const struct store
     return status;
 }
 
-void memory_directory_warn_if_on_disk(const struct serve_config *config)
+void seat_directory_warn_if_on_disk(const struct serve_config *config)
 {
     struct statfs about;
-    if (config->memory.in_memory && statfs(config->dir, &about) == 0 &&
+    if (config->seating.in_memory && statfs(config->dir, &about) == 0 &&
         about.f_type != TMPFS_MAGIC && about.f_type != RAMFS_MAGIC)
         LOG_WARNING("memory", log_text("dir", config->dir),
                     log_text("text", "the directory is not on tmpfs, so writes wait for its disk"),

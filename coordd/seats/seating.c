@@ -1,6 +1,6 @@
-/* memory.c - see memory.h. */
+/* seating.c - see seating.h. */
 #define _GNU_SOURCE
-#include "coordd/memory/memory.h"
+#include "coordd/seats/seating.h"
 
 #include <poll.h>
 #include <stdatomic.h>
@@ -9,15 +9,15 @@
 #include <string.h>
 
 #include "coordd/host/exit_codes.h"
-#include "coordd/memory/directory.h"
-#include "coordd/memory/pass.h"
-#include "coordd/memory/review.h"
 #include "coordd/os/clock.h"
 #include "coordd/os/log.h"
 #include "coordd/os/random.h"
 #include "coordd/os/scope.h"
 #include "coordd/os/thread.h"
 #include "coordd/replica/member_policy.h"
+#include "coordd/seats/directory.h"
+#include "coordd/seats/pass.h"
+#include "coordd/seats/review.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 
@@ -37,7 +37,7 @@ enum {
 
 enum activity { PAUSING, ASKING, REJOINING, WORKING, ENDED };
 
-struct memory {
+struct seating {
     /* All borrowed. */
     struct host *host;
     const struct serve_config *given;
@@ -57,7 +57,7 @@ struct memory {
     bool is_open; /* the host */
 
     /* The task's thread owns a closed host and the fields from `status` on while WORKING. */
-    int (*task)(struct memory *m);
+    int (*task)(struct seating *m);
     pthread_t thread;
     atomic_bool task_done;
     int status;
@@ -68,10 +68,10 @@ struct memory {
     bool has_new_settings, was_filled;
 };
 
-struct memory *memory_new(struct host *host, const struct serve_config *config,
-                          const struct store_options *storage, const char *name)
+struct seating *seating_new(struct host *host, const struct serve_config *config,
+                            const struct store_options *storage, const char *name)
 {
-    struct memory *m = check_calloc(1, sizeof *m);
+    struct seating *m = check_calloc(1, sizeof *m);
     m->host = host;
     m->given = config;
     m->config = *config;
@@ -81,16 +81,16 @@ struct memory *memory_new(struct host *host, const struct serve_config *config,
     return m;
 }
 
-void memory_free(struct memory *m)
+void seating_free(struct seating *m)
 {
     free(m);
 }
 
 /* ---- tasks: they return an exit status ---- */
 
-static bool list_seats(struct memory *m)
+static bool list_seats(struct seating *m)
 {
-    const struct memory_config *c = &m->config.memory;
+    const struct seats_config *c = &m->config.seating;
     struct listed_seats seats = {.count = c->in_memory ? 0 : c->seats_count};
     for (uint32_t i = 0; i < seats.count; i++)
         seats.numbers[i] = c->seats[i].id;
@@ -98,13 +98,13 @@ static bool list_seats(struct memory *m)
 }
 
 /* A cell from `coordd init` may not fit the settings. That must show before a directory is lost. */
-static int check_member(struct memory *m)
+static int check_member(struct seating *m)
 {
     const char *name = host_identity(m->host)->cell_name;
     if (!list_seats(m))
         LOG_ERROR("seats", log_text("text", "this kind of cell has no seats"),
                   log_text("so", "serve it without --members"));
-    else if (!m->config.memory.in_memory && strcmp(name, m->config.memory.name) != 0)
+    else if (!m->config.seating.in_memory && strcmp(name, m->config.seating.name) != 0)
         LOG_ERROR("seats", log_text("text", "the directory's cell has another name"),
                   log_text("name", name), log_text("so", "give that name with --name"));
     else
@@ -112,7 +112,7 @@ static int check_member(struct memory *m)
     return COORDD_EXIT_MISMATCH;
 }
 
-static int load_member(struct memory *m)
+static int load_member(struct seating *m)
 {
     int status = host_load(m->host);
     if (status == COORDD_EXIT_OK)
@@ -123,40 +123,40 @@ static int load_member(struct memory *m)
 
 /* An operator may restore a backup beside the waiting server. The restore gets one more period to
  * release the directory. */
-static int review(struct memory *m)
+static int review(struct seating *m)
 {
-    m->has_new_settings = review_settings(&m->review, m->given, &m->config.memory);
+    m->has_new_settings = review_settings(&m->review, m->given, &m->config.seating);
     bool was_filled = m->was_filled;
-    m->was_filled = !m->is_loaded && memory_directory_has_member(&m->config);
+    m->was_filled = !m->is_loaded && seat_directory_has_member(&m->config);
     return was_filled && m->was_filled ? load_member(m) : COORDD_EXIT_OK;
 }
 
-static int clear(struct memory *m)
+static int clear(struct seating *m)
 {
     host_close(m->host);
     m->is_loaded = false;
-    return memory_directory_clear(&m->config);
+    return seat_directory_clear(&m->config);
 }
 
-static int rejoin(struct memory *m)
+static int rejoin(struct seating *m)
 {
     int status =
-        memory_directory_rejoin(&m->config, m->storage, &m->answer.list, m->seat.own.incarnation);
+        seat_directory_rejoin(&m->config, m->storage, &m->answer.list, m->seat.own.incarnation);
     return status == COORDD_EXIT_OK ? load_member(m) : status;
 }
 
-static int found(struct memory *m)
+static int found(struct seating *m)
 {
-    int status = memory_directory_found(&m->config, m->storage, &m->founding);
+    int status = seat_directory_found(&m->config, m->storage, &m->founding);
     return m->founding.done ? load_member(m) : status;
 }
 
-int memory_load(struct memory *m, bool *ret_empty)
+int seating_load(struct seating *m, bool *ret_empty)
 {
     struct scope *outer = scope_enter(&m->scope);
-    bool has_member = memory_directory_has_member(&m->config);
+    bool has_member = seat_directory_has_member(&m->config);
     int status = has_member ? load_member(m) : COORDD_EXIT_OK;
-    if (!has_member || (status == COORDD_EXIT_REMOVED && m->config.memory.in_memory))
+    if (!has_member || (status == COORDD_EXIT_REMOVED && m->config.seating.in_memory))
         status = clear(m);
     *ret_empty = !m->is_loaded;
     (void)scope_enter(outer);
@@ -165,7 +165,7 @@ int memory_load(struct memory *m, bool *ret_empty)
 
 static void *run_task(void *context)
 {
-    struct memory *m = context;
+    struct seating *m = context;
     (void)scope_enter(&m->scope);
     m->status = m->task(m);
     m->task_done = true;
@@ -173,7 +173,7 @@ static void *run_task(void *context)
     return NULL;
 }
 
-static void end(struct memory *m, int status)
+static void end(struct seating *m, int status)
 {
     m->activity = ENDED;
     host_fail(m->host, status);
@@ -181,7 +181,7 @@ static void end(struct memory *m, int status)
         port_cell_set_down(m->cell, host_fault_text(host_fault(m->host)));
 }
 
-static void begin_task(struct memory *m, int (*task)(struct memory *m))
+static void begin_task(struct seating *m, int (*task)(struct seating *m))
 {
     m->task = task;
     m->task_done = false;
@@ -197,20 +197,20 @@ static void begin_task(struct memory *m, int (*task)(struct memory *m))
 
 /* ---- phases ---- */
 
-static void pause_for(struct memory *m, uint32_t ms)
+static void pause_for(struct seating *m, uint32_t ms)
 {
     m->activity = PAUSING;
     m->due_ns = clock_now_ns() + ms_to_ns(ms);
 }
 
-static void restart_times(struct memory *m)
+static void restart_times(struct seating *m)
 {
     m->led_ns = clock_now_ns();
     m->tell_ns = m->led_ns + ms_to_ns(TELL_FIRST_MS);
     m->pause_ms = PAUSE_MS_MIN;
 }
 
-static void become_empty(struct memory *m)
+static void become_empty(struct seating *m)
 {
     m->seat.own = (struct seat_report){
         .phase = SEAT_EMPTY,
@@ -223,7 +223,7 @@ static void become_empty(struct memory *m)
 }
 
 /* A directory from before a restart may not have replayed its vote yet, so the list decides. */
-static int become_member(struct memory *m)
+static int become_member(struct seating *m)
 {
     const struct store_identity *own = host_identity(m->host);
     const struct cell_config *list = host_members(m->host);
@@ -232,7 +232,7 @@ static int become_member(struct memory *m)
         .phase = self != NULL && self->role == MEMBER_LEARNER ? SEAT_LEARNER : SEAT_VOTER,
         .incarnation = own->incarnation,
         .epoch = list->epoch};
-    memory_directory_warn_if_on_disk(&m->config);
+    seat_directory_warn_if_on_disk(&m->config);
     restart_times(m);
     pause_for(m, LOOK_MS);
     m->is_open = true;
@@ -240,7 +240,7 @@ static int become_member(struct memory *m)
 }
 
 /* Brings a member's report up to date. Returns whether its cell works. */
-static bool look(struct memory *m)
+static bool look(struct seating *m)
 {
     if (!m->is_open)
         return false;
@@ -255,7 +255,7 @@ static bool look(struct memory *m)
 
 static bool put_report(void *context, struct buffer *bytes)
 {
-    struct memory *m = context;
+    struct seating *m = context;
     if (host_fault(m->host) != 0)
         return false;
     (void)look(m);
@@ -263,9 +263,9 @@ static bool put_report(void *context, struct buffer *bytes)
     return true;
 }
 
-static void apply_settings(struct memory *m)
+static void apply_settings(struct seating *m)
 {
-    const struct memory_config *c = &m->config.memory;
+    const struct seats_config *c = &m->config.seating;
     m->seat = (struct seat){.count = c->seats_count,
                             .self = c->own,
                             .founding = c->founding,
@@ -275,8 +275,8 @@ static void apply_settings(struct memory *m)
     pass_init(&m->pass, &m->config, m->cell, put_report, m);
 }
 
-int memory_open(struct memory *m, struct port *port, struct port_cell *cell,
-                struct reloader *reloader, const char *listen)
+int seating_open(struct seating *m, struct port *port, struct port_cell *cell,
+                 struct reloader *reloader, const char *listen)
 {
     struct scope *outer = scope_enter(&m->scope);
     int status = COORDD_EXIT_OK;
@@ -296,7 +296,7 @@ int memory_open(struct memory *m, struct port *port, struct port_cell *cell,
 /* ---- moves ---- */
 
 /* Clients that come to an empty server are told the reason too. */
-static void wait_because(struct memory *m, const char *text, const char *so)
+static void wait_because(struct seating *m, const char *text, const char *so)
 {
     char explanation[RPC_WHY_BYTES];
     if (!m->is_open) {
@@ -312,7 +312,7 @@ static void wait_because(struct memory *m, const char *text, const char *so)
     m->pause_ms = m->pause_ms < PAUSE_MS_MAX / 2 ? 2 * m->pause_ms : PAUSE_MS_MAX;
 }
 
-static void wait_for_seats(struct memory *m, uint32_t mask)
+static void wait_for_seats(struct seating *m, uint32_t mask)
 {
     char text[TEXT_BYTES];
     bool has_survivor = false, has_leader = false;
@@ -328,7 +328,7 @@ static void wait_for_seats(struct memory *m, uint32_t mask)
                                 : "the cell is founded when all seats are empty");
 }
 
-static void give_up(struct memory *m, const char *why)
+static void give_up(struct seating *m, const char *why)
 {
     LOG_WARNING("emptying", log_text("text", why),
                 log_text("so", "this member's data is deleted, and the server joins anew"));
@@ -337,35 +337,35 @@ static void give_up(struct memory *m, const char *why)
     begin_task(m, clear);
 }
 
-static void begin_founding(struct memory *m, bool only_reads)
+static void begin_founding(struct seating *m, bool only_reads)
 {
     m->founding = (struct founding){.backup = m->seat.own.backup, .only_reads = only_reads};
     begin_task(m, found);
 }
 
 /* A backup that is copied to this seat meanwhile may end the wait. */
-static void postpone_founding(struct memory *m, const char *text, const char *so)
+static void postpone_founding(struct seating *m, const char *text, const char *so)
 {
     wait_because(m, text, so);
     if (m->seat.founding != FOUNDING_NEVER && clock_now_ns() >= m->reread_ns)
         begin_founding(m, true);
 }
 
-static void wait_for_clocks(struct memory *m, uint32_t mask)
+static void wait_for_clocks(struct seating *m, uint32_t mask)
 {
     char text[TEXT_BYTES];
     uint32_t i = m->seat.self;
     while ((mask >> i & 1) == 0)
         i = (i + 1) % m->seat.count;
     (void)snprintf(
-        text, sizeof text, "seat %u %s, but its clock %s", m->config.memory.seats[i].id,
+        text, sizeof text, "seat %u %s, but its clock %s", m->config.seating.seats[i].id,
         m->pass.reports[i].backup.rank != 0 ? "has the newest backup" : "could found the cell",
         m->pass.reports[i].clock_unset ? "is not set: it is before this program's build date"
                                        : "is not within 30 s of those of a majority of the seats");
     postpone_founding(m, text, "the cell is founded when the clocks are set");
 }
 
-static void wait_for_operator(struct memory *m)
+static void wait_for_operator(struct seating *m)
 {
     const struct serve_config *c = &m->config;
     char so[TEXT_BYTES];
@@ -380,11 +380,11 @@ static void wait_for_operator(struct memory *m)
         "on one seat only, run `coordd restore --first --dir %.256s --seat %u --address %s "
         "FILE`, with --after EPOCH for --first if an epoch began after the backup; or set founding "
         "= empty",
-        c->dir, c->seat, c->memory.seats[c->memory.own].address);
+        c->dir, c->seat, c->seating.seats[c->seating.own].address);
     postpone_founding(m, "all seats are empty, and founding = never", so);
 }
 
-static void decide(struct memory *m)
+static void decide(struct seating *m)
 {
     static const char superseded[] = "the cell has a later epoch, or has lost all its voters";
     (void)look(m);
@@ -422,14 +422,14 @@ static void decide(struct memory *m)
         break;
     case SEAT_TAKEN:
         LOG_ERROR("memory", log_number("seat", m->config.seat),
-                  log_text("address", m->config.memory.seats[m->seat.self].address),
+                  log_text("address", m->config.seating.seats[m->seat.self].address),
                   log_text("text", "the seat is taken: another server answers at its address"),
                   log_text("so", "nothing was changed; stop that server, or correct --seat"));
         end(m, COORDD_EXIT_REFUSED);
     }
 }
 
-static void take_answer(struct memory *m)
+static void take_answer(struct seating *m)
 {
     switch (m->answer.status) {
     case ERR_OK:
@@ -448,13 +448,13 @@ static void take_answer(struct memory *m)
     }
 }
 
-static void end_review(struct memory *m)
+static void end_review(struct seating *m)
 {
     m->review_ns = clock_now_ns() + ms_to_ns(REVIEW_MS);
     pause_for(m, 0);
     if (!m->has_new_settings)
         return;
-    m->config.memory = m->review.read;
+    m->config.seating = m->review.read;
     apply_settings(m);
     if (m->is_loaded)
         CHECK(list_seats(m));
@@ -462,7 +462,7 @@ static void end_review(struct memory *m)
              log_number("count", m->seat.count));
 }
 
-static void end_task(struct memory *m)
+static void end_task(struct seating *m)
 {
     CHECK(pthread_join(m->thread, NULL) == 0);
     if (m->status == COORDD_EXIT_OK && m->is_loaded && !m->is_open)
@@ -483,7 +483,7 @@ static void end_task(struct memory *m)
     }
 }
 
-static void end_pause(struct memory *m, int64_t now_ns)
+static void end_pause(struct seating *m, int64_t now_ns)
 {
     if (look(m))
         restart_times(m);
@@ -502,12 +502,12 @@ static void end_pause(struct memory *m, int64_t now_ns)
 
 /* ---- the loop ---- */
 
-int64_t memory_wake_at_ns(const struct memory *m)
+int64_t seating_wake_at_ns(const struct seating *m)
 {
     return m != NULL && m->activity == PAUSING ? m->due_ns : NEVER_NS;
 }
 
-void memory_step(struct memory *m, int64_t now_ns)
+void seating_step(struct seating *m, int64_t now_ns)
 {
     if (m->activity == ENDED || (m->activity == PAUSING && now_ns < m->due_ns))
         return;
@@ -525,7 +525,7 @@ void memory_step(struct memory *m, int64_t now_ns)
     (void)scope_enter(outer);
 }
 
-void memory_stop(struct memory *m)
+void seating_stop(struct seating *m)
 {
     if (m == NULL)
         return;

@@ -1,6 +1,6 @@
 # Seats: a server finds its way back into its seat, or founds the cell anew.
-add_library(coord_memory STATIC build_date.c directory.c memory.c newest_backup.c pass.c review.c)
-target_link_libraries(coord_memory
+add_library(coord_seats STATIC build_date.c directory.c seating.c newest_backup.c pass.c review.c)
+target_link_libraries(coord_seats
     PUBLIC coord_admin coord_seat
     PRIVATE coord_flags Threads::Threads)
 

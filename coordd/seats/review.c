@@ -1,11 +1,11 @@
 /* review.c - see review.h. */
 #define _GNU_SOURCE
-#include "coordd/memory/review.h"
+#include "coordd/seats/review.h"
 
 #include <string.h>
 #include <sys/stat.h>
 
-static bool are_equal(const struct memory_config *a, const struct memory_config *b)
+static bool are_equal(const struct seats_config *a, const struct seats_config *b)
 {
     bool equal =
         a->seats_count == b->seats_count && a->founding == b->founding && a->wait_ms == b->wait_ms;
@@ -15,10 +15,10 @@ static bool are_equal(const struct memory_config *a, const struct memory_config 
     return equal;
 }
 
-static enum err reread(const struct serve_config *config, struct memory_config *ret, char *why)
+static enum err reread(const struct serve_config *config, struct seats_config *ret, char *why)
 {
     struct serve_config next;
-    const struct memory_config *old = &config->memory, *c = &next.memory;
+    const struct seats_config *old = &config->seating, *c = &next.seating;
     if (config_reread(config, &next, why) != ERR_OK)
         return ERR_INVALID;
     if (c->seats_count == 0 || c->in_memory || next.seat != config->seat ||
@@ -31,9 +31,9 @@ static enum err reread(const struct serve_config *config, struct memory_config *
 }
 
 bool review_settings(struct review *r, const struct serve_config *config,
-                     const struct memory_config *current)
+                     const struct seats_config *current)
 {
-    const struct memory_config before = r->read;
+    const struct seats_config before = r->read;
     char why[SETTINGS_WHY_BYTES] = "";
     struct stat about;
     if (stat(config->file, &about) == 0 && !S_ISREG(about.st_mode))

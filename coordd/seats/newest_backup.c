@@ -1,6 +1,6 @@
 /* newest_backup.c - see newest_backup.h. */
 #define _GNU_SOURCE
-#include "coordd/memory/newest_backup.h"
+#include "coordd/seats/newest_backup.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -5,10 +5,10 @@
  * else takes steps of its own, in any order: each answer of a pass, the decision, a founding, a
  * rejoin request and its answer, a snapshot, and the news of a vote. A world has no pointers and no
  * padding, so it can be hashed. */
-#ifndef COORD_TESTS_MEMORY_MODEL_H
-#define COORD_TESTS_MEMORY_MODEL_H
+#ifndef COORD_TESTS_SEATS_MODEL_H
+#define COORD_TESTS_SEATS_MODEL_H
 
-#include "coordd/memory/rule/seat.h"
+#include "coordd/seats/rule/seat.h"
 
 enum { MODEL_SEATS_MAX = 5, MODEL_CELLS_MAX = MODEL_SEATS_MAX + 1, MODEL_STEPS_MAX = 128 };
 

@@ -1,24 +1,22 @@
 /* pass.c - see pass.h. */
-#include "coordd/memory/pass.h"
+#include "coordd/seats/pass.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "coord/v1/coord.pb-c.h"
 #include "coord/v1/replica.pb-c.h"
-#include "coordd/memory/build_date.h"
 #include "coordd/os/clock.h"
+#include "coordd/seats/build_date.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
 
 #define SEAT_METHOD "/coord.v1.Replica/Seat"
 
-_Static_assert((int)SEATS_MAX == (int)MEMORY_SEATS_MAX, "the settings bound the seats");
-
 void pass_init(struct pass *p, const struct serve_config *config, struct port_cell *cell,
                unary_handler *report, void *context)
 {
-    const struct memory_config *c = &config->memory;
+    const struct seats_config *c = &config->seating;
     *p = (struct pass){
         .config = config, .cell = cell, .settings = hash_bytes(0, slice_of_string(c->name))};
     for (uint32_t i = 0; i < c->seats_count; i++) {
@@ -59,7 +57,8 @@ static void begin_call(struct pass *p, uint32_t index, const char *method, struc
     const char *error = resolver_refresh(s->resolver, clock_now_ns());
     const struct address *address = resolver_next(s->resolver);
     if (address != NULL)
-        s->call = unary_begin(p->cell, address, p->config->memory.seats[index].id, method, request);
+        s->call =
+            unary_begin(p->cell, address, p->config->seating.seats[index].id, method, request);
     else if (error != NULL || s->why[0] == '\0')
         set_why(s, error != NULL ? error : "its name is being resolved");
 }
@@ -94,7 +93,7 @@ static void take_report(struct pass *p, uint32_t index, struct slice bytes)
     Coord__V1__SeatReport *m = coord__v1__seat_report__unpack(NULL, bytes.length, bytes.data);
     if (m == NULL || m->phase > SEAT_VOTER || m->incarnation == 0 || m->wall_ms > INT64_MAX / 2) {
         set_why(&p->seats[index], "its answer is invalid");
-    } else if (m->seat != p->config->memory.seats[index].id) {
+    } else if (m->seat != p->config->seating.seats[index].id) {
         set_why(&p->seats[index], "the server at this address has another --seat");
     } else {
         p->reports[index] =
@@ -114,7 +113,7 @@ static void take_report(struct pass *p, uint32_t index, struct slice bytes)
 void pass_begin(struct pass *p)
 {
     memset(p->reports, 0, sizeof p->reports);
-    for (uint32_t i = 0; i < p->config->memory.seats_count; i++)
+    for (uint32_t i = 0; i < p->config->seating.seats_count; i++)
         begin_call(p, i, SEAT_METHOD, slice_of_string(""));
 }
 
@@ -143,7 +142,7 @@ void pass_describe(const struct pass *p, uint32_t mask, char *text, size_t text_
     text[0] = '\0';
     for (uint32_t i = 0; mask >> i != 0; i++) {
         const struct seat_report *r = &p->reports[i];
-        const struct replica_member *seat = &p->config->memory.seats[i];
+        const struct replica_member *seat = &p->config->seating.seats[i];
         size_t length = strlen(text);
         if ((mask >> i & 1) != 0)
             (void)snprintf(text + length, text_bytes - length, "%sseat %u (%s): %s",
@@ -159,7 +158,7 @@ void pass_describe(const struct pass *p, uint32_t mask, char *text, size_t text_
 
 void pass_begin_rejoin(struct pass *p, uint32_t leader, uint64_t incarnation)
 {
-    const struct memory_config *c = &p->config->memory;
+    const struct seats_config *c = &p->config->seating;
     Coord__V1__MemberRejoin rejoin = COORD__V1__MEMBER_REJOIN__INIT;
     Coord__V1__Admin admin = COORD__V1__ADMIN__INIT;
     Coord__V1__ExecuteRequest request = COORD__V1__EXECUTE_REQUEST__INIT;

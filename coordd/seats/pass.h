@@ -1,11 +1,11 @@
 /* pass.h - asks the seats of a cell, on the network thread: all of them for their reports,
  * or the leader to rejoin. One of the two is under way at a time. */
-#ifndef COORD_MEMORY_PASS_H
-#define COORD_MEMORY_PASS_H
+#ifndef COORD_SEATS_PASS_H
+#define COORD_SEATS_PASS_H
 
-#include "coordd/memory/rule/seat.h"
 #include "coordd/net/resolver.h"
 #include "coordd/rpc/unary.h"
+#include "coordd/seats/rule/seat.h"
 #include "coordd/settings/config.h"
 
 enum { PASS_WHY_BYTES = 160 }; /* a longer reason is cut */

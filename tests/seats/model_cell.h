@@ -1,10 +1,10 @@
 /* model_cell.h - the cells of the model: their majorities, and what their leaders do. A returned
  * text is an invariant that was broken. */
-#ifndef COORD_TESTS_MEMORY_MODEL_CELL_H
-#define COORD_TESTS_MEMORY_MODEL_CELL_H
+#ifndef COORD_TESTS_SEATS_MODEL_CELL_H
+#define COORD_TESTS_SEATS_MODEL_CELL_H
 
 #include "coordd/replica/member_policy.h"
-#include "tests/memory/model.h"
+#include "tests/seats/model.h"
 
 enum stage {
     STAGE_ASKING,

@@ -1,6 +1,6 @@
-/* config_memory.c - see config_memory.h. */
+/* config_seats.c - see config_seats.h. */
 #define _GNU_SOURCE
-#include "coordd/settings/config_memory.h"
+#include "coordd/settings/config_seats.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -10,9 +10,9 @@
 #include "coordd/state/state.h"
 #include "libcoord/base/units.h"
 
-void config_memory_rows(struct memory_settings *given, struct setting rows[MEMORY_SETTINGS_COUNT])
+void config_seats_rows(struct seats_settings *given, struct setting rows[SEATS_SETTINGS_COUNT])
 {
-    const struct setting all[MEMORY_SETTINGS_COUNT] = {
+    const struct setting all[SEATS_SETTINGS_COUNT] = {
         {.key = "memory", .kind = SETTING_FLAG, .in_file = true, .value = &given->memory},
         {.key = "members", .kind = SETTING_TEXT, .in_file = true, .value = given->members},
         {.key = "name", .kind = SETTING_TEXT, .in_file = true, .value = given->name},
@@ -25,7 +25,7 @@ void config_memory_rows(struct memory_settings *given, struct setting rows[MEMOR
     memcpy(rows, all, sizeof all);
 }
 
-static enum err take_founding(const char *text, struct memory_config *c, char *why)
+static enum err take_founding(const char *text, struct seats_config *c, char *why)
 {
     static const char *const names[] = {
         [FOUNDING_EMPTY] = "empty", [FOUNDING_BACKUP] = "backup", [FOUNDING_NEVER] = "never"};
@@ -35,7 +35,7 @@ static enum err take_founding(const char *text, struct memory_config *c, char *w
     return settings_refuse(why, "founding: expected empty, backup or never, not '%.64s'", text);
 }
 
-static enum err find_seat_by_name(struct memory_config *c, char *why)
+static enum err find_seat_by_name(struct seats_config *c, char *why)
 {
     char name[REPLICA_ADDRESS_BYTES_MAX + 1] = "";
     uint32_t found = 0;
@@ -55,13 +55,13 @@ static enum err find_seat_by_name(struct memory_config *c, char *why)
                            found == 0 ? "no seat has" : "several seats have", (int)length, name);
 }
 
-static enum err take_seats(const char *text, uint32_t seat, struct memory_config *c, char *why)
+static enum err take_seats(const char *text, uint32_t seat, struct seats_config *c, char *why)
 {
     struct replica_member seats[REPLICA_MEMBERS_MAX];
     uint32_t count;
     if (config_parse_members(text, seats, &count, why) != ERR_OK)
         return ERR_INVALID;
-    if (count > MEMORY_SEATS_MAX)
+    if (count > SEATS_MAX)
         return settings_refuse(why, "--members: a cell has at most 7 seats");
     c->seats_count = c->own = count;
     for (uint32_t i = 0; i < count; i++) {
@@ -78,8 +78,8 @@ static enum err take_seats(const char *text, uint32_t seat, struct memory_config
     return settings_refuse(why, "--seat: %u is not among --members", seat);
 }
 
-enum err config_memory_take(const struct memory_settings *given, bool shared,
-                            struct serve_config *c, char *why)
+enum err config_seats_take(const struct seats_settings *given, bool shared, struct serve_config *c,
+                           char *why)
 {
     const char *name = given->name[0] != '\0' ? given->name : "local";
     bool has_founding = given->founding[0] != '\0', has_members = given->members[0] != '\0';
@@ -96,20 +96,20 @@ enum err config_memory_take(const struct memory_settings *given, bool shared,
                                     "directory; give --seat instead");
     if (!c->has_cell)
         return settings_refuse(why, "%s needs --cell", given->memory ? "--memory" : "--members");
-    c->memory.in_memory = given->memory;
+    c->seating.in_memory = given->memory;
     if (given->no_wait && given->wait_ms != 0)
         return settings_refuse(why, "--wait and --no-wait cannot be combined");
     if (config_check_name("--name", name, why) != ERR_OK ||
-        take_founding(given->founding, &c->memory, why) != ERR_OK ||
-        take_seats(given->members, c->seat, &c->memory, why) != ERR_OK)
+        take_founding(given->founding, &c->seating, why) != ERR_OK ||
+        take_seats(given->members, c->seat, &c->seating, why) != ERR_OK)
         return ERR_INVALID;
-    if (given->memory && c->memory.founding == FOUNDING_NEVER)
+    if (given->memory && c->seating.founding == FOUNDING_NEVER)
         return settings_refuse(why, "founding: a memory cell with `never` could not begin");
-    c->seat = c->memory.seats[c->memory.own].id;
-    memcpy(c->memory.name, name, strlen(name) + 1);
-    c->memory.wait_ms = (uint32_t)given->wait_ms;
+    c->seat = c->seating.seats[c->seating.own].id;
+    memcpy(c->seating.name, name, strlen(name) + 1);
+    c->seating.wait_ms = (uint32_t)given->wait_ms;
     if (given->wait_ms == 0 && !given->no_wait)
-        c->memory.wait_ms = LIMIT_SESSION_TTL_MAX_MS;
+        c->seating.wait_ms = LIMIT_SESSION_TTL_MAX_MS;
     /* Files on tmpfs are memory too. */
     if (given->memory && c->wal_bytes == 0)
         c->wal_bytes = MIB;

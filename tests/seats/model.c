@@ -1,11 +1,11 @@
 /* model.c - see model.h. */
-#include "tests/memory/model.h"
+#include "tests/seats/model.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "libcoord/base/check.h"
-#include "tests/memory/model_cell.h"
+#include "tests/seats/model_cell.h"
 
 enum { BACKUP_UNKNOWN = 3 }; /* backups 1 and 2 have the same revision */
 enum clock { CLOCK_RIGHT, CLOCK_FAST, CLOCK_WRONG, CLOCK_UNSET };

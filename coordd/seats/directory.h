@@ -1,20 +1,20 @@
 /* directory.h - checks and fills the directory of a server with a seat. Every call blocks on the
  * disk. Those that return an int return an exit status, and have logged a failure. */
-#ifndef COORD_MEMORY_DIRECTORY_H
-#define COORD_MEMORY_DIRECTORY_H
+#ifndef COORD_SEATS_DIRECTORY_H
+#define COORD_SEATS_DIRECTORY_H
 
 #include "coordd/settings/config.h"
 #include "coordd/storage/store.h"
 
 /* The cell's id and name, from the settings. */
-struct store_identity memory_identity(const struct serve_config *config);
+struct store_identity seat_identity(const struct serve_config *config);
 /* On disk, any file of a member counts: damage must not pass for an empty directory. */
-bool memory_directory_has_member(const struct serve_config *config);
+bool seat_directory_has_member(const struct serve_config *config);
 /* Deletes what a member of a memory cell has left, and checks that a new one can be written. */
-int memory_directory_clear(const struct serve_config *config);
+int seat_directory_clear(const struct serve_config *config);
 /* Writes the member of `list` that has this incarnation. */
-int memory_directory_rejoin(const struct serve_config *config, const struct store_options *storage,
-                            const struct cell_config *list, uint64_t incarnation);
+int seat_directory_rejoin(const struct serve_config *config, const struct store_options *storage,
+                          const struct cell_config *list, uint64_t incarnation);
 
 struct founding {
     struct seat_backup backup; /* as reported; set to the newest backup */
@@ -23,8 +23,8 @@ struct founding {
     char why[SETTINGS_WHY_BYTES]; /* "", or an obstacle that may pass */
 };
 /* Writes the first voter of a new epoch. */
-int memory_directory_found(const struct serve_config *config, const struct store_options *storage,
-                           struct founding *f);
-void memory_directory_warn_if_on_disk(const struct serve_config *config);
+int seat_directory_found(const struct serve_config *config, const struct store_options *storage,
+                         struct founding *f);
+void seat_directory_warn_if_on_disk(const struct serve_config *config);
 
 #endif

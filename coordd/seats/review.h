@@ -1,18 +1,18 @@
 /* review.h - rereads the settings of a seat on disk while its server runs. Blocks on the disk. */
-#ifndef COORD_MEMORY_REVIEW_H
-#define COORD_MEMORY_REVIEW_H
+#ifndef COORD_SEATS_REVIEW_H
+#define COORD_SEATS_REVIEW_H
 
 #include "coordd/settings/config.h"
 
 /* Begins as zero. */
 struct review {
-    struct memory_config read;    /* at the last call */
+    struct seats_config read;     /* at the last call */
     char why[SETTINGS_WHY_BYTES]; /* the last error that was logged */
 };
 
 /* True if r->read is to replace `current`. A file may be half written, so that takes two calls with
  * the same result. Invalid settings are logged and ignored. */
 bool review_settings(struct review *r, const struct serve_config *config,
-                     const struct memory_config *current);
+                     const struct seats_config *current);
 
 #endif

@@ -1,5 +1,5 @@
 /* seat.c - see seat.h. */
-#include "coordd/memory/rule/seat.h"
+#include "coordd/seats/rule/seat.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* build_date.h - a clock that shows a time before the program was built has not been set. */
-#ifndef COORD_MEMORY_BUILD_DATE_H
-#define COORD_MEMORY_BUILD_DATE_H
+#ifndef COORD_SEATS_BUILD_DATE_H
+#define COORD_SEATS_BUILD_DATE_H
 
 #include <stdint.h>
 

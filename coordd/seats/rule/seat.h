@@ -8,7 +8,7 @@
  * An incarnation that has been a member never reports EMPTY again, and a voter never LEARNER. So
  * what two passes show of the same incarnations was true at one moment between them.
  *
- * Invariants (tests/memory/test_model.c; the reasons are in decisions 43 and 65):
+ * Invariants (tests/seats/test_model.c; the reasons are in decisions 43 and 65):
  *   S1  a cell is founded only while no server has a vote or a state, and by one server.
  *   S2  a member gives up only if its cell has lost its voters or was superseded.
  *   S3  without further faults all seats come to vote, unless a survivor waits for an operator.
@@ -18,8 +18,8 @@
  *   S7  added seats vote together, when all have the state and the count is odd.
  *
  * Pure. */
-#ifndef COORD_MEMORY_RULE_SEAT_H
-#define COORD_MEMORY_RULE_SEAT_H
+#ifndef COORD_SEATS_RULE_SEAT_H
+#define COORD_SEATS_RULE_SEAT_H
 
 #include <stdbool.h>
 #include <stdint.h>

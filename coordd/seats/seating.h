@@ -1,0 +1,35 @@
+/* seating.h - keeps one cell of the process in its seat, in memory or on disk.
+ *
+ * It asks the other seats, carries out what rule/seat.h decides, and opens or closes the cell's
+ * host accordingly. Between those moments the host is an ordinary one. Work on the directory runs
+ * in a thread of its own, because the process may have other cells.
+ *
+ *   seating_new -> seating_load -> seating_open -> seating_step ... -> seating_stop -> seating_free
+ *
+ * The last two, and seating_wake_at_ns, accept NULL. */
+#ifndef COORD_SEATS_SEATING_H
+#define COORD_SEATS_SEATING_H
+
+#include "coordd/host/host.h"
+#include "coordd/seats/directory.h"
+
+struct seating;
+
+/* All are borrowed until seating_free. `name` is for log lines, and may be NULL. */
+struct seating *seating_new(struct host *host, const struct serve_config *config,
+                            const struct store_options *storage, const char *name);
+void seating_free(struct seating *m);
+
+/* In place of host_load. The host stays unloaded if the directory holds no member. */
+int seating_load(struct seating *m, bool *ret_empty);
+/* In place of host_open. */
+int seating_open(struct seating *m, struct port *port, struct port_cell *cell,
+                 struct reloader *reloader, const char *listen);
+
+int64_t seating_wake_at_ns(const struct seating *m);
+/* After each port_poll. A failure is a fault of the host. */
+void seating_step(struct seating *m, int64_t now_ns);
+/* Before host_disconnect. */
+void seating_stop(struct seating *m);
+
+#endif

@@ -1,0 +1,37 @@
+/* config_seats.h - the settings of a server with a seat, in memory or on disk. */
+#ifndef COORD_SETTINGS_CONFIG_SEATS_H
+#define COORD_SETTINGS_CONFIG_SEATS_H
+
+#include "coordd/contract/member.h"
+#include "coordd/daemon/settings.h"
+#include "coordd/seats/rule/seat.h"
+
+enum { SEATS_SETTINGS_COUNT = 6 };
+
+struct seats_config {
+    uint32_t seats_count;                   /* 0: it has none */
+    struct replica_member seats[SEATS_MAX]; /* by rising seat, which is in `id` */
+    uint32_t own;                           /* index of this server's seat */
+    char name[REPLICA_CELL_NAME_BYTES_MAX + 1];
+    uint32_t wait_ms; /* of a new epoch; 0: none */
+    enum seat_founding founding;
+    bool in_memory;
+};
+
+/* The values as they were given. */
+struct seats_settings {
+    bool memory, no_wait;
+    char members[SETTING_TEXT_BYTES_MAX], name[SETTING_TEXT_BYTES_MAX];
+    char founding[SETTING_TEXT_BYTES_MAX];
+    uint64_t wait_ms;
+};
+
+struct serve_config;
+
+/* Empties `given`, and writes the rows that fill it. */
+void config_seats_rows(struct seats_settings *given, struct setting rows[SEATS_SETTINGS_COUNT]);
+/* After all other settings. Sets c->seating, the seat, and the defaults that differ in memory. */
+MUST_USE enum err config_seats_take(const struct seats_settings *given, bool shared,
+                                    struct serve_config *c, char *why);
+
+#endif
