@@ -30,7 +30,7 @@ int default_cell_choose(struct process *p)
             return refuse(c, "the directories were served with different default cells");
     }
     if (p->default_name[0] == '\0' && served != NULL && first->is_known && !first->has_served &&
-        first->seating == NULL)
+        !first->config->seating.in_memory)
         return refuse(served,
                       "a new cell comes before one that has served, and would get its clients");
     return COORDD_EXIT_OK;
