@@ -45,9 +45,10 @@ struct channel {
     struct dial *dial;  /* owned, while it connects */
     struct wire wire;
     struct h2 h2;
-    uint32_t member;       /* as in struct tls; constant once a byte has arrived */
-    struct buffer out;     /* frames that the socket has not taken */
-    int64_t heard_ns;      /* of the last read, or of the connect */
+    uint32_t member;   /* as in struct tls; constant once a byte has arrived */
+    struct buffer out; /* frames that the socket has not taken */
+    int64_t heard_ns;  /* of the last read, or of the connect */
+    int64_t ready_ns;
     int64_t pinged_ns;     /* 0: no PING since then */
     uint32_t unsent_count; /* messages since the last flush */
     int64_t sent_ns;       /* of an application thread's last write; 0: none since then */
@@ -157,7 +158,11 @@ static void queue_task(struct channel *c)
         return;
     c->task_queued = true;
     atomic_fetch_add(&c->references, 1);
-    poller_post(c->poller, &c->task);
+    /* Hundreds of TLS handshakes at once would all time out, again and again. */
+    if (c->server->client->tls != NULL && c->dial == NULL && !is_connected(c))
+        poller_post_paced(c->poller, &c->task);
+    else
+        poller_post(c->poller, &c->task);
 }
 
 /* The answers of one read often cause as many new calls, and they leave together. */
@@ -220,6 +225,8 @@ static const char *take_input(struct channel *c, uint32_t events)
         h2_input(&c->h2, bytes);
         if (c->h2.ready)
             c->heard_ns = now_ns();
+        if (c->h2.ready && c->ready_ns == 0)
+            c->ready_ns = c->heard_ns;
         c->pinged_ns = c->sent_ns = 0;
     }
     return failure;
@@ -349,6 +356,14 @@ enum channel_state channel_state(struct channel *c)
         state = CHANNEL_OVER;
     pthread_mutex_unlock(&c->mutex);
     return state;
+}
+
+int64_t channel_ready_ns(struct channel *c)
+{
+    pthread_mutex_lock(&c->mutex);
+    int64_t ready_ns = c->ready_ns;
+    pthread_mutex_unlock(&c->mutex);
+    return ready_ns;
 }
 
 bool channel_has_room(struct channel *c, uint32_t *streams_max)

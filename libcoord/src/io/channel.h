@@ -22,6 +22,8 @@ enum channel_state {
 
 struct channel *channel_new(struct conn *server);
 enum channel_state channel_state(struct channel *c);
+/* When it became ready; 0: it has not. */
+int64_t channel_ready_ns(struct channel *c);
 /* Whether another stream can begin without waiting. *streams_max is the server's limit, or 0 for
  * none. It is updated if the server has named it on this channel. */
 bool channel_has_room(struct channel *c, uint32_t *streams_max);

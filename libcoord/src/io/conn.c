@@ -14,6 +14,8 @@
 /* A server takes at most 8,192 beats in one message, and one is not shorter than 24
  * bytes: an id, a secret of 16, a stamp, and what is around them. */
 enum { BEATS_BYTES_MAX = 8192 * 24 };
+/* A new connection is not given up for silence until so many times its TLS handshake has passed. */
+enum { TRUSTED_HANDSHAKES = 16, TRUSTED_MS_MAX = 60000 };
 /* A refused client costs a server at most one handshake in this time. */
 enum { REFUSAL_KEPT_MS = 1000 };
 /* A proxy's channel that missed the leader is replaced at this age: early if there is no other way
@@ -151,6 +153,15 @@ static bool stands(const struct conn *c)
     return c->channel != NULL && channel_state(c->channel) == CHANNEL_READY;
 }
 
+/* A slow TLS handshake shows a lack of CPU time, and the next one would add to it. */
+static bool is_old(const struct conn *c)
+{
+    int64_t took_ns =
+        c->client->tls != NULL ? channel_ready_ns(c->channel) - c->channel_since_ns : 0;
+    int64_t trusted_ns = ns_min(TRUSTED_HANDSHAKES * took_ns, ms_to_ns(TRUSTED_MS_MAX));
+    return now_ns() - c->channel_since_ns >= ns_max(ms_to_ns(CONN_TRUSTED_MS), trusted_ns);
+}
+
 /* A forwarder on the way may have lost its other side and still take all that is sent. A
  * PING finds out, but a lease may be over by then. Mostly it is the server that is
  * slow, and many connections would not help it: so not while it answers anybody, and not if
@@ -158,10 +169,9 @@ static bool stands(const struct conn *c)
  * mutex. */
 static void doubt(struct conn *c, uint32_t channel, int64_t since_ns)
 {
-    bool old = now_ns() - c->channel_since_ns >= ms_to_ns(CONN_TRUSTED_MS);
     if (c->channels_count != channel)
         return;
-    if (atomic_load(&c->heard_ns) < since_ns && (proxy_is_only_way(c) || (old && stands(c))))
+    if (atomic_load(&c->heard_ns) < since_ns && (proxy_is_only_way(c) || (stands(c) && is_old(c))))
         c->doubted = true;
     if (c->is_proxy && c->keepalive_heard_ns < since_ns)
         drop_keepalive(c); /* it may end at another server than the streams that are heard */

@@ -50,6 +50,7 @@ int poller_init(struct poller *p)
     CHECK(pthread_mutex_init(&p->guest_mutex, NULL) == 0);
     CHECK(pthread_mutex_init(&p->timers.mutex, NULL) == 0);
     list_init(&p->posted);
+    list_init(&p->paced);
     list_init(&p->running);
     p->scratch = check_malloc(POLLER_READ_BYTES);
     p->fd = descriptor_epoll();
@@ -119,15 +120,25 @@ void poller_wake(struct poller *p)
     CHECK(eventfd_write(p->wake.fd, 1) == 0);
 }
 
-void poller_post(struct poller *p, struct task *task)
+static void post(struct poller *p, struct list *queue, struct task *task)
 {
     pthread_mutex_lock(&p->mutex);
-    list_append(&p->posted, &task->link);
+    list_append(queue, &task->link);
     bool wakes = p->resting;
     p->resting = false;
     pthread_mutex_unlock(&p->mutex);
     if (wakes)
         poller_wake(p);
+}
+
+void poller_post(struct poller *p, struct task *task)
+{
+    post(p, &p->posted, task);
+}
+
+void poller_post_paced(struct poller *p, struct task *task)
+{
+    post(p, &p->paced, task);
 }
 
 void poller_post_from_signal(struct poller *p, struct task *task)
@@ -187,10 +198,10 @@ static void await_guest(struct poller *p)
 /* ---- polling ---- */
 
 /* Returns whether it rests: it does not while tasks are posted. */
-static bool set_resting(struct poller *p, bool wanted)
+static bool try_to_rest(struct poller *p)
 {
     pthread_mutex_lock(&p->mutex);
-    bool resting = wanted && list_empty(&p->posted);
+    bool resting = list_empty(&p->posted) && list_empty(&p->paced);
     p->resting = resting;
     pthread_mutex_unlock(&p->mutex);
     return resting;
@@ -198,20 +209,32 @@ static bool set_resting(struct poller *p, bool wanted)
 
 void poller_rest(struct poller *p)
 {
-    if (!set_resting(p, true))
+    if (!try_to_rest(p))
         poller_wake(p);
+}
+
+static void begin_round(struct poller *p)
+{
+    pthread_mutex_lock(&p->mutex);
+    struct list *first = list_first(&p->paced);
+    if (first != NULL) {
+        list_remove(first);
+        list_append(&p->posted, first);
+    }
+    p->resting = false;
+    pthread_mutex_unlock(&p->mutex);
 }
 
 void poller_poll(struct poller *p, bool wait)
 {
-    int timeout_ms = wait && set_resting(p, true) ? -1 : 0;
+    int timeout_ms = wait && try_to_rest(p) ? -1 : 0;
     if (timeout_ms != 0)
         atomic_store(&p->asleep, true);
     int count = epoll_wait(p->fd, p->events, POLLER_EVENTS_MAX, timeout_ms);
     CHECK(count >= 0 || errno == EINTR);
     if (timeout_ms != 0)
         await_guest(p);
-    (void)set_resting(p, false);
+    begin_round(p);
     p->events_count = count > 0 ? count : 0;
     p->events_done = 0;
     p->posted_due = count <= 0;

@@ -36,6 +36,7 @@ struct poller {
 
     pthread_mutex_t mutex;
     struct list posted; /* of struct task */
+    struct list paced;  /* likewise; each poll posts one */
     bool resting;       /* the next post must make `fd` readable */
 
     pthread_mutex_t guest_mutex; /* held from poller_enter to poller_leave */
@@ -58,7 +59,10 @@ void poller_release(struct poller *p);
 
 /* Runs the task once. It must not be queued already. */
 void poller_post(struct poller *p, struct task *task);
-/* The same, async-signal-safe. The task runs at the latest in poller_release. */
+/* The same for a task that causes much later work. Each poll runs one, so that what is begun also
+ * ends. */
+void poller_post_paced(struct poller *p, struct task *task);
+/* As poller_post, async-signal-safe. The task runs at the latest in poller_release. */
 void poller_post_from_signal(struct poller *p, struct task *task);
 /* Ends the present or the next wait. */
 void poller_wake(struct poller *p);
