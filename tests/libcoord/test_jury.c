@@ -249,6 +249,7 @@ static void expect_stall_after(int64_t ms)
 {
     begin_link();
     request(WRITE);
+    say("23", "ahead");
     pass(ms - 1);
     expect("send1");
     pass(1);
@@ -265,6 +266,17 @@ static void test_jury__the_stall_timeout_doubles_across_links_and_halves_in_calm
     expect_stall_after(JURY_STALL_MS_MAX / 2);
 }
 
+static void test_jury__a_slow_log_ends_a_link_only_after_the_longest_timeout(void)
+{
+    start();
+    open_link(5);
+    say("5", "invented");
+    pass(JURY_STALL_MS_MAX - 1);
+    expect("");
+    pass(1);
+    expect("down");
+}
+
 static void test_jury__large_messages_get_more_time_until_they_are_confirmed(void)
 {
     /* A request whose write has 1 MiB. */
@@ -275,9 +287,11 @@ static void test_jury__large_messages_get_more_time_until_they_are_confirmed(voi
         jury_request(jury, slice_of(large, sizeof large));
     drain();
     expect("send1 send2");
+    say("12", "done", .number = 1);
     CU_ASSERT_EQUAL(jury_wake_at(jury), now + ms_to_ns(3 * JURY_STALL_MS));
-    say("1234", "done", .number = 1);
+    say("34", "done", .number = 1);
     expect("done");
+    say("12", "ahead");
     CU_ASSERT_EQUAL(jury_wake_at(jury), now + ms_to_ns(2 * JURY_STALL_MS));
 }
 
@@ -291,6 +305,7 @@ static void test_jury__a_link_that_lost_a_member_long_ago_is_given_up_early(void
         pass(since_ms);
         request(WRITE);
         expect("send1");
+        say("23", "ahead");
         int64_t timeout_ms = since_ms == JURY_STALL_MS ? JURY_STALL_MS : 2 * JURY_STALL_MS;
         CU_ASSERT_EQUAL(jury_wake_at(jury), now + ms_to_ns(timeout_ms));
         pass(timeout_ms);
@@ -301,6 +316,7 @@ static void test_jury__a_link_that_lost_a_member_long_ago_is_given_up_early(void
     say("2345", "begun");
     pass(JURY_STALL_MS);
     request(WRITE);
+    say("23", "ahead");
     CU_ASSERT_EQUAL(jury_wake_at(jury), now + ms_to_ns(4 * JURY_STALL_MS));
 }
 
@@ -377,7 +393,8 @@ static void test_jury__a_read_does_not_pass_an_unconfirmed_write(void)
     request(READ);
     expect("send1 send2");
     say("1234", "", .number = 2);
-    (void)read_directly();
+    uint64_t direct = read_directly();
+    say("12", "ahead", .direct = direct);
     pass(JURY_STALL_MS);
     expect("down");
 }
@@ -410,6 +427,7 @@ int main(int argc, char **argv)
         TEST(test_jury__a_malformed_message_or_a_flood_costs_the_stream),
         TEST(test_jury__requests_behind_the_window_are_joined),
         TEST(test_jury__the_stall_timeout_doubles_across_links_and_halves_in_calm),
+        TEST(test_jury__a_slow_log_ends_a_link_only_after_the_longest_timeout),
         TEST(test_jury__large_messages_get_more_time_until_they_are_confirmed),
         TEST(test_jury__a_link_that_lost_a_member_long_ago_is_given_up_early),
         TEST(test_jury__two_members_ahead_start_the_timer_but_one_does_not),

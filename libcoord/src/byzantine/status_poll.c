@@ -7,7 +7,8 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/byzantine/jury/agreed_status.h"
 
-enum { REFRESH_PAUSE_MS = 250 };
+/* Between two refreshes. A slow cell makes all clients ask, and that must not slow it further. */
+enum { REFRESH_PAUSE_MS = 250, REFRESH_PAUSE_TRIPS = 8, TRIP_MS_MAX = 1000 };
 
 struct status_poll {
     struct coord_client *client;
@@ -18,6 +19,7 @@ struct status_poll {
     uint32_t given_members; /* a bit for each that answered at a given endpoint */
     status_poll_done *done; /* NULL for a refresh */
     void *context;
+    int64_t asked_ns, agreed_ns; /* the latter is NEVER_NS until three agree */
 };
 
 /* A refresh waits for all, to see which members the given endpoints lead to. */
@@ -28,6 +30,8 @@ static bool hear(void *context, size_t i)
     r->answers[i] = unary_answer(&r->replies[i]);
     if (agreed_status_add(&r->agreed, member, r->answers[i]) && i < r->client->given_count)
         r->given_members |= 1u << member;
+    if (agreed_cell(&r->agreed) != NULL)
+        r->agreed_ns = ns_min(r->agreed_ns, now_ns());
     return r->done != NULL && agreed_cell(&r->agreed) != NULL;
 }
 
@@ -81,9 +85,12 @@ static void on_done(void *context)
     if (r->done != NULL) {
         r->done(r->context, cell, why, cause);
     } else {
+        int64_t trip_ms =
+            cell == NULL ? 0 : ns_min((r->agreed_ns - r->asked_ns) / NS_PER_MS, TRIP_MS_MAX);
         if (cell != NULL)
             learn_addresses(r);
-        atomic_store(&r->client->refresh_ns, deadline_of(REFRESH_PAUSE_MS));
+        atomic_store(&r->client->refresh_ns,
+                     deadline_of(REFRESH_PAUSE_MS + REFRESH_PAUSE_TRIPS * trip_ms));
     }
     for (uint32_t i = 0; i < r->asked.count; i++)
         coord__v1__answer__free_unpacked(r->answers[i], NULL);
@@ -96,6 +103,8 @@ void status_poll_begin(struct coord_client *c, int64_t timeout_ms, status_poll_d
     struct status_poll *r = check_calloc(1, sizeof *r);
     r->client = c;
     r->done = done;
+    r->asked_ns = now_ns();
+    r->agreed_ns = NEVER_NS;
     r->context = context;
     client_endpoints(c, &r->asked);
     for (uint32_t i = 0; i < r->asked.count; i++)
@@ -108,5 +117,5 @@ void status_poll_refresh(struct coord_client *c)
 {
     int_least64_t due_ns = atomic_load(&c->refresh_ns);
     if (due_ns <= now_ns() && atomic_compare_exchange_strong(&c->refresh_ns, &due_ns, NEVER_NS))
-        status_poll_begin(c, CONN_SILENCE_MS + 3 * (int64_t)c->round_trip_ms, NULL, NULL);
+        status_poll_begin(c, client_patience_ms(c), NULL, NULL);
 }

@@ -155,12 +155,13 @@ static void send_all(struct member_streams *p)
     }
 }
 
-/* A connection that was silent since `silent_since_ns` is replaced; 0: none is. */
+/* A connection that was silent since `silent_since_ns` is replaced; 0: none is. Only Beats and the
+ * status poll show that: all else waits for the log, and handshakes would slow that further. */
 static void hang_up(struct member_streams *p, int64_t silent_since_ns)
 {
     send_all(p);
     for (struct seat *seat = p->seats; seat < p->seats + p->seats_count; seat++) {
-        if (silent_since_ns != 0)
+        if (silent_since_ns != 0 && p->state == LINK_STANDS)
             conn_doubt(seat->conn, seat->channel, silent_since_ns);
         vacate(seat);
     }
@@ -203,7 +204,7 @@ static void give_up(struct member_streams *p, const struct jury_result *down)
         (void)snprintf(s->why, sizeof s->why, "%.50s; %.60s: %.130s", down->why, p->failed->text,
                        failure);
     }
-    hang_up(p, down->stalled ? now_ns() - ms_to_ns(JURY_STALL_MS) : 0);
+    hang_up(p, 0);
     status_poll_refresh(s->client);
     turn_over(s);
 }

@@ -320,8 +320,14 @@ void client_link_attached(struct client_session *s)
     s->heard_ns = s->now_ns;
 }
 
+enum { JURY_BEAT_TIMEOUT_PART = 4 }; /* of the lease */
+
+/* A jury has no other server to turn to, and its next link costs five streams and a block. */
 static int64_t beat_timeout_ns(const struct client_session *s)
 {
+    if (s->has_jury)
+        return ms_to_ns(client_link_patience_ms(s, CLIENT_SESSION_BEGIN_TIMEOUT_MAX_MS,
+                                                JURY_BEAT_TIMEOUT_PART));
     return ms_to_ns(client_link_patience_ms(s, CLIENT_SESSION_BEAT_TIMEOUT_MS,
                                             CLIENT_SESSION_BEAT_TIMEOUT_PART));
 }
@@ -382,7 +388,8 @@ static int64_t silence_at(const struct client_session *s)
 {
     int64_t at = NEVER_NS;
     if (s->link == CLIENT_LINK_CONNECTING || s->link == CLIENT_LINK_BEGINNING)
-        at = s->link_since_ns + ms_to_ns(s->begin_timeout_ms);
+        at = s->link_since_ns + ms_to_ns(s->begin_timeout_ms) +
+             (s->has_jury ? beat_timeout_ns(s) : 0);
     else if (s->beat_since_ns != 0)
         at = s->beat_since_ns + beat_timeout_ns(s);
     if (s->echo_since_ns != 0)
@@ -439,6 +446,8 @@ static void ask_for_echo(struct client_session *s)
 static void beat(struct client_session *s)
 {
     int64_t retry_ms = CLIENT_SESSION_BEAT_RETRY_MS;
+    if (s->has_jury)
+        retry_ms = ns_max(retry_ms, beat_timeout_ns(s) / NS_PER_MS / 2);
     if (s->beat_since_ns == 0) {
         s->beat_since_ns = s->now_ns;
         s->excuses_count = 0;

@@ -18,7 +18,6 @@ enum {
     STALL_BYTES = 1024 * 1024, /* of unconfirmed messages, for which the timeout is given again */
 };
 
-static const char stalled[] = "no four servers gave the same answer";
 static const enum err beat_statuses[] = {ERR_OK, ERR_NOT_HELD, ERR_EXPIRED, ERR_CANCELLED};
 enum { BEAT_STATUSES = sizeof beat_statuses / sizeof beat_statuses[0] };
 
@@ -43,6 +42,7 @@ struct link {
     struct buffer request;   /* direct reads, until they are answered or go to the log */
     uint64_t direct;         /* their id while they bypass it; else 0 */
     int64_t waits_since_ns;  /* NEVER_NS: nothing is awaited */
+    bool lags;               /* two members have answered since then, and the fourth has not */
     int64_t broken_since_ns; /* when a stream that had spoken ended; or NEVER_NS */
 };
 
@@ -230,6 +230,7 @@ static struct jury_report keep_agreed(struct jury *j, struct slice bytes)
 static void end_direct(struct link *l)
 {
     l->direct = 0;
+    l->waits_since_ns = NEVER_NS;
     for (struct voice *v = l->voices; v < l->voices + JURY_MEMBERS; v++)
         if (fifo_bytes(&v->answer) > 0)
             fifo_pop(&v->answer);
@@ -248,7 +249,6 @@ static struct slice judge_direct(struct jury *j)
     if (report.slot == 0)
         return slice_of(NULL, 0);
     fifo_recycle(&l->request);
-    l->waits_since_ns = NEVER_NS;
     return report.reply;
 }
 
@@ -264,7 +264,6 @@ static struct slice hand_over(struct jury *j, struct slice bytes)
         l->name = report.link;
     }
     l->confirmed = report.number < l->sent ? report.number + 1 : l->sent;
-    l->waits_since_ns = NEVER_NS;
     end_direct(l); /* its answer might be older than this report's events */
     if (report.last)
         l->over = "the cell ended the link";
@@ -274,7 +273,13 @@ static struct slice hand_over(struct jury *j, struct slice bytes)
 /* One member that is ahead proves nothing: it may have invented its report. */
 static void note_waiting(struct link *l, uint32_t ahead_count, int64_t now_ns)
 {
-    if (l->confirmed < l->sent || l->direct != 0 || ahead_count >= 2)
+    if (l->waits_since_ns == NEVER_NS)
+        l->lags = false;
+    if (ahead_count >= 2 && !l->lags) {
+        l->lags = true;
+        l->waits_since_ns = now_ns;
+    }
+    if (l->confirmed < l->sent || l->direct != 0)
         l->waits_since_ns = ns_min(l->waits_since_ns, now_ns);
 }
 
@@ -293,6 +298,8 @@ static struct slice judge(struct jury *j, int64_t now_ns)
             l->over =
                 c.equal < c.given ? "no four servers agree" : "fewer than four servers answer";
         note_waiting(l, c.given, now_ns);
+        if (l->direct != 0)
+            note_waiting(l, count_voices(l, true).given, now_ns);
         break;
     }
     return reply;
@@ -320,7 +327,7 @@ bool jury_next(struct jury *j, int64_t now_ns, struct jury_result *ret)
     }
     if (l->over == NULL)
         return false;
-    *ret = (struct jury_result){.kind = JURY_DOWN, .why = l->over, .stalled = l->over == stalled};
+    *ret = (struct jury_result){.kind = JURY_DOWN, .why = l->over};
     jury_close(j);
     return true;
 }
@@ -348,6 +355,9 @@ int64_t jury_wake_at(const struct jury *j)
     if (j->link.waits_since_ns == NEVER_NS || j->link.over != NULL)
         return NEVER_NS;
     int64_t stall_ms = is_worn(&j->link) ? JURY_STALL_MS : j->stall_ms * timeouts_count(&j->link);
+    /* All wait for the log, and a new link would add to it. Beats find a dead connection. */
+    if (!j->link.lags)
+        stall_ms = ns_max(stall_ms, JURY_STALL_MS_MAX);
     return j->link.waits_since_ns +
            ms_to_ns(stall_ms + STALL_ROUND_TRIPS * (int64_t)j->round_trip_ms);
 }
@@ -357,7 +367,7 @@ int64_t jury_wake_at(const struct jury *j)
 void jury_time(struct jury *j, int64_t now_ns)
 {
     if (jury_wake_at(j) <= now_ns) {
-        j->link.over = stalled;
+        j->link.over = "no four servers gave the same answer";
         if (is_worn(&j->link))
             return;
         j->stall_ms = (uint32_t)ns_min(2 * (int64_t)j->stall_ms, JURY_STALL_MS_MAX);

@@ -62,7 +62,6 @@ struct jury_result {
     struct slice bytes; /* borrowed until the next jury_next */
     uint32_t stream;
     const char *why; /* a constant */
-    bool stalled;    /* the reason is the timeout */
 };
 bool jury_next(struct jury *j, int64_t now_ns, struct jury_result *ret);
 /* A SessionRequest for all streams, borrowed until the next jury_outgoing. */
