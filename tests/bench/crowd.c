@@ -95,6 +95,14 @@ static coord_error make_watch(coord_session *session, long number)
                             ignore_event, NULL, DEADLINE_MS, NULL, &watch);
 }
 
+static coord_error make_value_watch(coord_session *session, long number)
+{
+    coord_watch *watch;
+    (void)number;
+    return coord_watch_open(session, "/crowd/value", COORD_WATCH_CONTENT | COORD_WATCH_VALUE,
+                            ignore_event, NULL, DEADLINE_MS, NULL, &watch);
+}
+
 /* Every session caches /crowd/value and the same EACH - 1 others, which need not exist. */
 static coord_error make_copy(coord_session *session, long number)
 {
@@ -149,7 +157,8 @@ static const struct {
 } kinds[] = {
     {"waiters", make_waiter}, {"holders", make_holder},       {"watches", make_watch},
     {"copies", make_copy},    {"ephemerals", make_ephemeral}, {"children", make_child},
-    {"kept", make_kept},      {"lists", make_list},           {"sessions", NULL},
+    {"kept", make_kept},      {"lists", make_list},           {"values", make_value_watch},
+    {"sessions", NULL},
 };
 
 /* ---- many at once ---- */

@@ -30,6 +30,7 @@ class Dimension:
     each: int
     lease_s: int = 12
     as_team: bool = False  # with TLS; else as an operator, whom no list and no quota limits
+    value_bytes: int = 100  # of the node that is written beside it
 
     @property
     def count(self) -> int:
@@ -45,6 +46,7 @@ class Outcome:
     leader_ms: int = 0
     follower_cpu_ms: int = 0
     seconds: float = 0
+    probe_s: float = 0  # the slowest write of a new client; only in a Byzantine cell
     lost: int = 0  # sessions that expired or were not served
     jeopardy: int = 0  # times that a session's lease ran out at its client
 
@@ -76,10 +78,13 @@ class Crowded(contextlib.ExitStack):
     def __init__(self, dimension: Dimension, members: int = 5, options: tuple[str, ...] = ()):
         super().__init__()
         self.dimension = dimension
-        self.cell = secure.Secured(members) if dimension.as_team else cell.Cell(members)
+        self.cell = self.new_cell(members)
         self.cell.options += OPTIONS + options
         self.asked = 0
         self.crowd: cell.Running | None = None
+
+    def new_cell(self, members: int) -> cell.Cell:
+        return secure.Secured(members) if self.dimension.as_team else cell.Cell(members)
 
     def __enter__(self) -> "Crowded":
         with contextlib.ExitStack() as stack:
@@ -142,7 +147,8 @@ class Crowded(contextlib.ExitStack):
     def write_and_list(self) -> None:
         for turn in range(20):
             self.ok("put", "/crowd/secret", str(turn))
-        self.ok("put", "/crowd/value", "x" * 100)
+        for letter in "xyz":
+            self.ok("put", "/crowd/value", letter * self.dimension.value_bytes)
         for listing in (("ls", "-l", "/crowd/all"), ("locks",), ("session", "ls"), ("acl", "ls")):
             self.ok(*listing)
 
