@@ -12,7 +12,7 @@ foreach(module links timers)
     coord_test(test_${module} LIBS coord_bft_caller)
 endforeach()
 
-foreach(module overload succession transfers upgrade)
+foreach(module network overload succession transfers upgrade)
     coord_test(test_${module} LIBS coord_sim_machines)
 endforeach()
 

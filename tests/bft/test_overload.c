@@ -53,13 +53,12 @@ static uint64_t changes_with_blocks_of(int64_t apply_ms)
     return view;
 }
 
-/* The timeout has a bound and falls back, or a liar could keep it long by being slow. */
+/* The timeout follows the pauses of the servers, up to its bound. */
 static void test_overload__slow_blocks_cost_changes_of_leader_but_no_request(void)
 {
-    const int64_t longest_ms = BFT_TIMEOUT_MS << BFT_SLACK_MAX;
-    uint64_t changes = changes_with_blocks_of(longest_ms - 300);
+    const int64_t longest_ms = (int64_t)BFT_TIMEOUT_TRIPS * BFT_TRIP_MS_MAX;
 
-    CU_ASSERT_TRUE(changes > 0 && changes < 10);
+    CU_ASSERT_EQUAL(changes_with_blocks_of(longest_ms - 300), 0);
     CU_ASSERT_EQUAL(changes_with_blocks_of(longest_ms + 200), 10);
     CU_ASSERT_EQUAL(changes_with_blocks_of(BFT_TIMEOUT_MS - 100), 0);
 }

@@ -1,6 +1,7 @@
 add_library(coord_bft STATIC
     bft.c
     choice.c
+    clocks.c
     codec.c
     decide.c
     evidence.c

@@ -225,7 +225,7 @@ static int64_t resend_at(const struct bft *b)
     for (uint32_t i = 0; i < b->pool_count; i++)
         if (bft_outranks(&b->pool[i].block.ref, &b->record.high.ref))
             bytes += b->pool[i].block.body->length;
-    return b->resend_at_ns + ms_to_ns(bft_bulk_ms(bytes));
+    return b->resend_at_ns + ms_to_ns(ns_max(bft_bulk_ms(bytes), bft_trip_ms(b) - BFT_RESEND_MS));
 }
 
 static void resend(struct bft *b)
@@ -245,6 +245,7 @@ void bft_step(struct bft *b, const struct bft_event *event, struct bft_effects *
     b->wall_ms = event->wall_ms;
     if (!b->started)
         start(b);
+    bft_note_step(b);
     if (!bft_is_undecided(b)) {
         b->progress_ns = b->now_ns;
         b->resend_at_ns = b->now_ns + ms_to_ns(BFT_RESEND_MS);

@@ -21,6 +21,8 @@ enum {
     BFT_BYTES_PER_MS = 2048, /* what is large waits longer to be sent again, up to that bound */
     BFT_TIMEOUT_MS = 350,    /* doubles with each view that decides nothing ... */
     BFT_DOUBLINGS_MAX = 6,   /* ... at most so often */
+    BFT_TIMEOUT_TRIPS = 5,   /* it is at least so many round trips; an input needs two */
+    BFT_TRIP_MS_MAX = 1000,  /* a longer one counts as this */
     /* An open view that times out sooner doubles the timeout for good, at most BFT_SLACK_MAX
      * times. A view that lasts so long takes one such doubling back. */
     BFT_CALM_MS = 10000,
@@ -149,8 +151,12 @@ struct bft_status bft_status(const struct bft *b);
 uint32_t bft_heard_since(const struct bft *b, int64_t since_ns);
 /* The slot that a peer's last ALIVE called decided. */
 uint64_t bft_decided_at(const struct bft *b, uint32_t peer);
-/* The median of the five clocks, at the last step. */
+/* At the last step: the member's own clock, unless three clocks prove it wrong. */
 uint64_t bft_wall_ms(const struct bft *b);
+/* A time that three clocks have reached. The own clock stands in for that of a silent member. */
+uint64_t bft_passed_ms(const struct bft *b);
+/* What a round trip to a quorum has lately taken, or a pause of this member if that was longer. */
+int64_t bft_trip_ms(const struct bft *b);
 /* An encoded BFT_MESSAGE_EVIDENCE, borrowed until bft_free; or NULL. */
 const struct blob *bft_evidence_against(const struct bft *b, uint32_t member);
 

@@ -33,6 +33,7 @@ struct bft_alive {
     enum bft_suspicion suspicion;
     uint64_t decided, wall_ms;
     uint32_t convicted;
+    uint64_t stamps_ms[BFT_MEMBERS]; /* clocks.c; all 0 from release 0.3 */
 };
 
 struct bft_new_view {

@@ -10,6 +10,11 @@
 
 enum { BFT_UNAPPLIED_MAX = 2 * BFT_CHAIN_MAX }; /* decisions wait for the disk at this bound */
 
+/* The longest of this period, and of the one before. */
+struct bft_delay {
+    int64_t since_ns, longest_ms, before_ms;
+};
+
 /* Arrays of BFT_WINDOW are indexed by slot modulo that size, and a higher rank replaces a lower.
  * So a liar can displace only what it signed itself. */
 struct bft_peer {
@@ -22,6 +27,8 @@ struct bft_peer {
     bool heard;
     int64_t heard_ns;
     struct bft_alive alive;  /* the last */
+    uint64_t age_ms;         /* it was at most so old when it arrived */
+    struct bft_delay delay;  /* round trips; for the member itself, how late its steps come */
     uint64_t decided_before; /* alive.decided at this member's last ALIVE */
     bool reading;            /* its FETCH waits for the host */
     bool read_backwards;
@@ -186,6 +193,12 @@ void bft_view_progress(struct bft *b); /* a block was decided */
 void bft_view_step(struct bft *b);
 void bft_send_alive(struct bft *b);
 int64_t bft_view_wake_at(const struct bft *b);
+
+/* clocks.c */
+void bft_sort(uint64_t values[BFT_MEMBERS]);
+void bft_note_step(struct bft *b);
+void bft_put_clocks(const struct bft *b, struct bft_alive *alive);
+void bft_take_clocks(struct bft *b, uint32_t from); /* of its last ALIVE */
 bool bft_is_linked(const struct bft *b, uint32_t member);
 
 /* new_view.c */

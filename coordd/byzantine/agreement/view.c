@@ -1,7 +1,6 @@
-/* view.c - when a member leaves its view, and what time it is (rules 6, 7 and 10 of README.md).
+/* view.c - when a member leaves its view (rules 6 and 7 of README.md).
  *
- * A member joins the suspicion of two others, so one liar cannot depose an honest leader. Wall time
- * is the median of five clocks, so two liars cannot move it outside the honest ones.
+ * A member joins the suspicion of two others, so one liar cannot depose an honest leader.
  *
  * Only liveness rests on the suspicions: a member may enter any later view at any time. */
 #include "coordd/byzantine/agreement/core.h"
@@ -9,71 +8,7 @@
 enum {
     JOIN_COUNT = 2,  /* one of two is honest */
     LEAVE_COUNT = 3, /* two of three are honest, so all others join them */
-    LINKED_MS = 1000 /* a member that is silent for longer lends no clock and is not asked */
 };
-
-/* ---- time ---- */
-
-bool bft_is_linked(const struct bft *b, uint32_t member)
-{
-    const struct bft_peer *p = &b->peers[member];
-
-    return p->heard && b->now_ns - p->heard_ns <= ms_to_ns(LINKED_MS);
-}
-
-static uint64_t own_wall_ms(const struct bft *b)
-{
-    return (uint64_t)ns_min(ns_max(b->wall_ms, 0), (int64_t)(BFT_NUMBER_MAX / 2));
-}
-
-static void sort(uint64_t values[BFT_MEMBERS])
-{
-    for (uint32_t i = 1; i < BFT_MEMBERS; i++) {
-        uint64_t value = values[i];
-        uint32_t at = i;
-
-        for (; at > 0 && values[at - 1] > value; at--)
-            values[at] = values[at - 1];
-        values[at] = value;
-    }
-}
-
-static uint64_t median_ms(const struct bft *b, uint64_t of_silent_ms)
-{
-    uint64_t clocks[BFT_MEMBERS];
-
-    for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
-        const struct bft_peer *p = &b->peers[m];
-
-        clocks[m] = bft_is_linked(b, m)
-                        ? p->alive.wall_ms + (uint64_t)((b->now_ns - p->heard_ns) / NS_PER_MS)
-                        : of_silent_ms;
-    }
-    clocks[b->self] = own_wall_ms(b);
-    sort(clocks);
-    return clocks[BFT_MEMBERS / 2];
-}
-
-uint64_t bft_wall_ms(const struct bft *b)
-{
-    return median_ms(b, own_wall_ms(b));
-}
-
-/* No clock stands in for another here, because a wrong peak would last. */
-static void note_peak(struct bft *b)
-{
-    uint64_t reached_ms = median_ms(b, 0);
-
-    if (reached_ms >= b->peak_ms) {
-        b->peak_ms = reached_ms;
-        b->peak_ns = b->now_ns;
-    }
-    /* A leader could bring the peak's time into the next view, however late that comes. The
-     * timeout is added so that the others' peaks are old enough, too. */
-    if (b->now_ns >= b->peak_ns + ms_to_ns(BFT_PEAK_MS + BFT_TIMEOUT_MS) &&
-        b->opened_view == b->record.view && b->peak_ms > bft_wall_ms(b) + BFT_VOTE_AHEAD_MS)
-        bft_suspect(b, BFT_ASKED);
-}
 
 /* ---- ALIVE ---- */
 
@@ -85,8 +20,8 @@ void bft_send_alive(struct bft *b)
     m.alive = (struct bft_alive){.view = b->record.view,
                                  .suspicion = b->suspicion,
                                  .decided = b->durable.decided.slot,
-                                 .wall_ms = own_wall_ms(b),
                                  .convicted = b->convicted};
+    bft_put_clocks(b, &m.alive);
     bft_send(b, bft_others(b), &m);
     b->alive_at_ns = b->now_ns + ms_to_ns(BFT_ALIVE_MS);
     for (uint32_t i = 0; i < BFT_MEMBERS; i++)
@@ -103,7 +38,7 @@ void bft_take_alive(struct bft *b, uint32_t from, const struct bft_alive *alive)
     p->alive = *alive;
     p->view = alive->view > p->view ? alive->view : p->view;
     p->wants = wants > p->wants ? wants : p->wants;
-    note_peak(b);
+    bft_take_clocks(b, from);
 }
 
 /* ---- views ---- */
@@ -118,7 +53,10 @@ bool bft_is_undecided(const struct bft *b)
 
 static int64_t timeout_ns(const struct bft *b)
 {
-    return ms_to_ns((int64_t)BFT_TIMEOUT_MS << ns_min(b->doublings + b->slack, BFT_DOUBLINGS_MAX));
+    int64_t least_ms = (int64_t)BFT_TIMEOUT_MS
+                       << ns_min(b->doublings + b->slack, BFT_DOUBLINGS_MAX);
+
+    return ms_to_ns(ns_max(least_ms, BFT_TIMEOUT_TRIPS * bft_trip_ms(b)));
 }
 
 /* On overloaded machines every leader would decide a little and then be deposed. */
@@ -212,7 +150,7 @@ static void follow(struct bft *b)
 
     for (uint32_t m = 0; m < BFT_MEMBERS; m++)
         views[m] = b->peers[m].view;
-    sort(views);
+    bft_sort(views);
     bft_enter_view(b, views[BFT_MEMBERS - JOIN_COUNT]);
 }
 

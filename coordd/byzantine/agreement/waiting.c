@@ -22,8 +22,8 @@ static void enqueue(struct bft *b, struct bft_input *in, int64_t now_ns)
 
     b->lane_bytes[lane_of(in)] += in->bytes->length;
     in->since_ns = now_ns + ms_to_ns(ns_min(rounds * BFT_FORWARD_MS, BFT_QUEUED_MS_MAX));
-    in->forward_at_ns = now_ns + ms_to_ns(BFT_FORWARD_MS);
-    in->pause_ms = BFT_RESEND_MS;
+    in->forward_at_ns = now_ns + ms_to_ns(ns_max(BFT_FORWARD_MS, 3 * bft_trip_ms(b) / 2));
+    in->pause_ms = ns_max(BFT_RESEND_MS, bft_trip_ms(b));
     b->forward_at_ns = ns_min(b->forward_at_ns, in->forward_at_ns);
 }
 

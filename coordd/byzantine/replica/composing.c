@@ -122,7 +122,8 @@ static void take(struct inputs *p, struct avl *queue, struct entry *e)
     }
 }
 
-static void fill_draft(struct inputs *p)
+/* True: it is full. */
+static bool fill_draft(struct inputs *p)
 {
     struct avl queue = AVL_INIT;
 
@@ -133,9 +134,10 @@ static void fill_draft(struct inputs *p)
         struct entry *e = container_of(first, struct entry, by_place);
 
         if (p->draft.requests >= BLOCK_REQUESTS_PLANNED || !draft_has_room(&p->draft, e))
-            return;
+            return true;
         take(p, &queue, e);
     }
+    return false;
 }
 
 struct blob *inputs_compose(struct inputs *p, uint64_t *ret_time_ms)
@@ -144,14 +146,15 @@ struct blob *inputs_compose(struct inputs *p, uint64_t *ret_time_ms)
     uint64_t view = bft_status(p->bft).view, time_ms = 0;
     bool new_view = view != p->view;
 
-    if (!p->to_compose && !new_view)
+    if ((!p->to_compose || p->now_ns < p->compose_at_ns) && !new_view)
         return NULL;
     p->view = view;
     for (struct avl_node *n; new_view && (n = avl_first(&p->proposed)) != NULL;) {
         container_of(n, struct entry, by_number)->proposed = false;
         avl_remove(&p->proposed, n);
     }
-    fill_draft(p);
+    if (!fill_draft(p) && d->body.inputs_count > 0)
+        p->compose_at_ns = p->now_ns + pool_pause_ns(p);
     p->to_compose = d->body.inputs_count > 0;
     if (!p->to_compose)
         return NULL;

@@ -16,14 +16,66 @@ static bool has_room_for_client(const struct inputs *p, size_t length)
            own->bytes + length <= INPUTS_HELD_BYTES_MAX;
 }
 
-static bool make_room_for_offer(struct inputs *p, const struct bft_hash *hash, bool is_backed)
+static void vouch_for(struct inputs *p, const struct bft_hash *hash)
 {
-    if (p->offers.count < (is_backed ? INPUTS_BACKED_MAX : INPUTS_OFFERED_MAX))
+    receipts_add(p, hash);
+    if (p->batch_count == RECEIPT_HASHES_MAX)
+        receipts_tell_leader(p);
+}
+
+static uint64_t rank_of(const struct inputs *p, const struct bft_hash *hash)
+{
+    struct reader bytes = reader_of(slice_of(hash, sizeof *hash));
+
+    return reader_u64(&bytes) - p->turn_start;
+}
+
+static int by_rank(const void *key, const struct avl_node *node)
+{
+    const struct entry *a = key, *b = container_of(node, struct entry, by_offer);
+
+    if (a->rank != b->rank)
+        return a->rank < b->rank ? -1 : 1;
+    return memcmp(&a->hash, &b->hash, BFT_HASH_BYTES);
+}
+
+static struct entry *last_offer(const struct inputs *p)
+{
+    return container_of(avl_last(&p->offers), struct entry, by_offer);
+}
+
+static bool make_room_for_offer(struct inputs *p, const struct bft_hash *hash)
+{
+    if (p->offers.count < p->offers_max)
         return true;
-    if (entry_by_offer(hash, avl_last(&p->offers)) > 0)
+    if (p->turn_ends_ns == NEVER_NS)
+        p->turn_ends_ns = p->now_ns + ms_to_ns(INPUTS_TURN_MS + 2 * bft_trip_ms(p->bft));
+    if (rank_of(p, hash) >= last_offer(p)->rank)
         return false;
-    pool_let_go(p, container_of(avl_last(&p->offers), struct entry, by_offer), p->self);
+    pool_let_go(p, last_offer(p), p->self);
     return true;
+}
+
+/* The next turn begins behind the last offer of this one. */
+static void end_turn(struct inputs *p)
+{
+    if (p->now_ns < p->turn_ends_ns)
+        return;
+    p->turn_ends_ns = NEVER_NS;
+    if (p->offers.count > 0)
+        p->turn_start += last_offer(p)->rank + 1;
+    while (p->offers.count > 0)
+        pool_let_go(p, last_offer(p), p->self);
+}
+
+/* The receipt goes without the input's bytes, so it asks for none in return. */
+static void second(struct inputs *p, struct entry *e)
+{
+    if (e == NULL || !e->asked)
+        return;
+    e->asked = false;
+    p->batch_is_for_all = true;
+    vouch_for(p, &e->hash);
 }
 
 static enum inputs_answer receive(struct inputs *p, struct slice input, bool offered,
@@ -43,17 +95,20 @@ static enum inputs_answer receive(struct inputs *p, struct slice input, bool off
         e->holds[p->self].since_ns = now_ns;
         return INPUTS_TAKEN;
     }
-    if (offered ? !make_room_for_offer(p, &hash, e != NULL) : !has_room_for_client(p, input.length))
+    if (offered && !make_room_for_offer(p, &hash)) {
+        second(p, e);
+        return INPUTS_FULL;
+    }
+    if (!offered && !has_room_for_client(p, input.length))
         return INPUTS_FULL;
     e = pool_find_or_add(p, &hash);
     pool_hold(p, e, p->self);
-    e->offered = offered && avl_insert(&p->offers, &e->by_offer, &hash, entry_by_offer) == NULL;
+    e->rank = rank_of(p, &hash);
+    e->offered = offered && avl_insert(&p->offers, &e->by_offer, e, by_rank) == NULL;
     pool_fill(p, e, input, &class);
-    e->relay_at_ns = now_ns + ms_to_ns(BFT_FORWARD_MS);
-    e->relay_pause_ms = BFT_RESEND_MS;
-    receipts_add(p, &hash);
-    if (p->batch_count == RECEIPT_HASHES_MAX)
-        receipts_tell_leader(p);
+    e->relay_at_ns = now_ns + ms_to_ns(BFT_FORWARD_MS) + 6 * pool_pause_ns(p);
+    e->relay_pause_ms = ns_max(BFT_RESEND_MS, bft_trip_ms(p->bft));
+    vouch_for(p, &hash);
     return INPUTS_TAKEN;
 }
 
@@ -64,7 +119,14 @@ enum inputs_answer inputs_receive(struct inputs *p, struct slice input, int64_t 
 
 enum inputs_answer inputs_offer(struct inputs *p, struct slice input, int64_t now_ns)
 {
+    p->now_ns = now_ns;
+    end_turn(p);
     return receive(p, input, true, now_ns);
+}
+
+void inputs_limit_offers(struct inputs *p, size_t most)
+{
+    p->offers_max = most;
 }
 
 void inputs_take_over(struct inputs *p, const struct inputs *old, int64_t now_ns)
@@ -132,31 +194,35 @@ static void search_ready(struct inputs *p)
     uint64_t wall_ms = bft_wall_ms(p->bft);
     uint32_t due = 0;
 
-    for (struct list *at = p->ready.next; at != &p->ready;) {
+    for (struct list *at = p->ready.next; at != &p->ready && due < INPUTS_TIMED_MAX;) {
         struct entry *e = container_of(at, struct entry, in_ready);
         struct input_turn turn = pool_turn_of(p, e);
 
         at = at->next;
-        if (e->class.number < turn.next)
+        if (e->class.number < turn.next) {
             pool_drop(p, e);
-        else if (e->class.number == turn.next && due++ < BFT_WAITING_MAX)
+        } else if (e->class.number == turn.next) {
             await(p, e, turn.applied_min, wall_ms);
+            due += e->key != 0;
+        }
     }
     p->to_await = false;
 }
 
 int64_t inputs_step(struct inputs *p, uint64_t applied, int64_t now_ns)
 {
+    int64_t at_ns = NEVER_NS;
+
     p->now_ns = now_ns;
     if (applied != p->applied) {
         p->to_await = p->to_compose = true;
-        p->vouch_at_ns = now_ns;
+        p->vouch_at_ns = p->vouched_ns + pool_pause_ns(p);
     }
     p->applied = applied;
     if (now_ns >= p->vouch_at_ns || now_ns >= p->tick_at_ns)
         receipts_tell_leader(p);
     if (now_ns >= p->tick_at_ns) {
-        p->tick_at_ns = now_ns + ms_to_ns(TICK_MS);
+        p->tick_at_ns = now_ns + ns_max(ms_to_ns(TICK_MS), pool_pause_ns(p));
         p->to_await = true;
         pool_expire(p);
         receipts_relay(p);
@@ -164,8 +230,10 @@ int64_t inputs_step(struct inputs *p, uint64_t applied, int64_t now_ns)
     if (p->to_await)
         search_ready(p);
     if (p->batch_count > 0)
-        return ns_min(p->vouch_at_ns, p->tick_at_ns);
-    return p->entries.count > 0 ? p->tick_at_ns : NEVER_NS;
+        at_ns = p->vouch_at_ns;
+    if (p->compose_at_ns > now_ns)
+        at_ns = ns_min(at_ns, p->compose_at_ns);
+    return p->entries.count > 0 ? ns_min(at_ns, p->tick_at_ns) : at_ns;
 }
 
 /* ---- life ---- */
@@ -179,7 +247,9 @@ struct inputs *inputs_new(const struct bft_key_set *key_set, uint32_t self, stru
     p->self = self;
     p->bft = bft;
     p->host = *host;
-    p->tick_at_ns = p->vouch_at_ns = INT64_MIN;
+    p->tick_at_ns = p->vouch_at_ns = p->sweep_at_ns = p->vouched_ns = p->compose_at_ns = INT64_MIN;
+    p->turn_ends_ns = NEVER_NS;
+    p->offers_max = INPUTS_OFFERED_MAX;
     list_init(&p->ready);
     for (uint32_t m = 0; m < BFT_MEMBERS; m++)
         list_init(&p->held[m].list);

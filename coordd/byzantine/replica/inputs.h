@@ -21,7 +21,9 @@ enum {
     INPUTS_OWN_MS = 10000,    /* an input is dropped then, unless its client has repeated it */
     INPUTS_PEER_MS = 3000,    /* the same for a peer's holding */
     INPUTS_OFFERED_MAX = 512, /* see inputs_offer */
-    INPUTS_BACKED_MAX = (BFT_MEMBERS - 1) * INPUTS_OFFERED_MAX,
+    INPUTS_TURN_MS = 750,     /* likewise; two round trips are added */
+    INPUTS_TIMED_MAX =
+        256, /* the oldest that are ready time the leader; the others wait for that */
     /* A longer input reaches a leader that lacks it only by bft_await. */
     INPUT_RELAYED_BYTES_MAX = 1024,
     RECEIPT_AHEAD_MS = 5000, /* a receipt further ahead of wall time is ignored */
@@ -53,10 +55,13 @@ enum inputs_answer { INPUTS_TAKEN, INPUTS_MALFORMED, INPUTS_FULL };
 /* From a client. The member will vouch for it. */
 enum inputs_answer inputs_receive(struct inputs *p, struct slice input, int64_t now_ns);
 /* The same for a short input that the member makes, and repeats while it is due. Offers and
- * clients' inputs do not take each other's places. The bound is INPUTS_OFFERED_MAX, or
- * INPUTS_BACKED_MAX for an offer that a peer holds too. There a lower hash displaces the highest.
- * So all work on the same ones, whatever a liar says that it holds. */
+ * clients' inputs do not take each other's places. While more than INPUTS_OFFERED_MAX are due, they
+ * take turns in the order of their hashes. One without a place still gets a receipt whenever a peer
+ * has sent it. So a place at one honest member is enough, and offers that never get their receipts
+ * block no others. */
 enum inputs_answer inputs_offer(struct inputs *p, struct slice input, int64_t now_ns);
+/* In place of INPUTS_OFFERED_MAX, so that a simulation reaches the bound. At least 1. */
+void inputs_limit_offers(struct inputs *p, size_t most);
 /* Receives what the member vouches for in `old`, which is of the key set before. */
 void inputs_take_over(struct inputs *p, const struct inputs *old, int64_t now_ns);
 /* Its next receipts say so. */

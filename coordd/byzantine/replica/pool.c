@@ -5,16 +5,17 @@
 
 #include "libcoord/base/check.h"
 
+enum {
+    SWEEP_PAUSE_NS = 100000
+}; /* for each entry, so that sweeps take a fixed share of the time */
+
+enum { FEW_INPUTS = 16 }; /* each further one allows a pause of 1 ms */
+
 /* ---- entries ---- */
 
 static int by_hash(const void *key, const struct avl_node *node)
 {
     return memcmp(key, (const char *)node - offsetof(struct entry, by_hash), BFT_HASH_BYTES);
-}
-
-int entry_by_offer(const void *key, const struct avl_node *node)
-{
-    return memcmp(key, (const char *)node - offsetof(struct entry, by_offer), BFT_HASH_BYTES);
 }
 
 int entry_by_number(const void *key, const struct avl_node *node)
@@ -143,8 +144,25 @@ void pool_enforce_bounds(struct inputs *p)
     }
 }
 
+static void drop_spent(struct inputs *p)
+{
+    for (struct avl_node *at = avl_first(&p->entries); at != NULL;) {
+        struct entry *e = container_of(at, struct entry, by_hash);
+
+        at = avl_next(at);
+        if (e->bytes != NULL && pool_is_spent(p, blob_slice(e->bytes), &e->class))
+            pool_drop(p, e);
+    }
+    p->swept = p->applied;
+}
+
 void pool_expire(struct inputs *p)
 {
+    if (p->now_ns < p->sweep_at_ns)
+        return;
+    p->sweep_at_ns = p->now_ns + (int64_t)p->entries.count * SWEEP_PAUSE_NS;
+    if (p->swept != p->applied)
+        drop_spent(p);
     for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
         int64_t before_ns = p->now_ns - ms_to_ns(m == p->self ? INPUTS_OWN_MS : INPUTS_PEER_MS);
 
@@ -152,9 +170,7 @@ void pool_expire(struct inputs *p)
             struct hold *h = container_of(at, struct hold, in_member);
 
             at = at->next;
-            if (h->since_ns < before_ns ||
-                (h->entry->bytes != NULL &&
-                 pool_is_spent(p, blob_slice(h->entry->bytes), &h->entry->class)))
+            if (h->since_ns < before_ns)
                 pool_let_go(p, h->entry, m);
         }
     }
@@ -165,6 +181,13 @@ void pool_expire(struct inputs *p)
 struct input_turn pool_turn_of(const struct inputs *p, const struct entry *e)
 {
     return p->host.turn(p->host.context, blob_slice(e->bytes), &e->class);
+}
+
+int64_t pool_pause_ns(const struct inputs *p)
+{
+    int64_t crowd_ms = (int64_t)(p->held[p->self].count - p->offers.count) - FEW_INPUTS;
+
+    return crowd_ms <= 0 ? 0 : ms_to_ns(ns_min(crowd_ms, bft_trip_ms(p->bft) / 2));
 }
 
 uint64_t pool_usable_until_ms(const struct inputs *p)

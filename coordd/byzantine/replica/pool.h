@@ -44,7 +44,9 @@ struct entry {
     uint64_t start, ticket;   /* its place in the leader's queue; ticket 0: it has none yet */
     struct avl_node by_place; /* during inputs_compose */
     bool proposed;
-    bool offered; /* the own holding is of inputs_offer */
+    uint64_t rank; /* while `offered`: how far its hash lies behind the start of the turn */
+    bool asked;    /* a peer has sent its bytes since the last own offer */
+    bool offered;  /* the own holding is of inputs_offer */
 };
 
 struct holdings {
@@ -65,14 +67,17 @@ struct inputs {
     struct bft *bft;
     struct inputs_host host;
     uint32_t self;
-    int64_t now_ns, tick_at_ns, vouch_at_ns;
-    uint64_t applied, last_key;
+    int64_t now_ns, tick_at_ns, sweep_at_ns, vouch_at_ns, vouched_ns, compose_at_ns;
+    uint64_t applied, swept, last_key; /* swept: `applied` at the last search for spent inputs */
     enum shortage shortage;
     struct avl entries;
     struct list ready; /* with bytes and enough receipts, in the order in which they got them */
     struct avl turns;  /* the same, by stream, number and hash */
     struct holdings held[BFT_MEMBERS];
-    struct avl offers;         /* by hash */
+    struct avl offers; /* by rank and hash */
+    size_t offers_max;
+    uint64_t turn_start;       /* among the hashes */
+    int64_t turn_ends_ns;      /* NEVER_NS: every offer has found a place */
     bool to_await, to_compose; /* something has changed since the last search of `ready` */
     uint64_t view;             /* of `proposed` */
     struct avl proposed;
@@ -80,11 +85,11 @@ struct inputs {
     uint64_t finishes[INPUT_PARTIES];          /* the earliest `start` of a party's next input */
     struct bft_hash batch[RECEIPT_HASHES_MAX]; /* for the next own receipt; rising */
     uint32_t batch_count;
+    bool batch_is_for_all;
     struct draft draft;
 };
 
 /* pool.c */
-avl_compare entry_by_offer;  /* the key is a hash */
 avl_compare entry_by_number; /* the key is a struct input_class */
 bool entry_is_held(const struct entry *e, uint32_t member);
 /* The members whose receipt counts for the input, and is no later than this time. */
@@ -105,6 +110,9 @@ void pool_fill(struct inputs *p, struct entry *e, struct slice input,
 void pool_judge(struct inputs *p, struct entry *e); /* after it has got a receipt */
 bool pool_is_spent(const struct inputs *p, struct slice input, const struct input_class *class);
 struct input_turn pool_turn_of(const struct inputs *p, const struct entry *e);
+/* Between two receipts, relays or blocks. Each costs every member signatures, so a crowd in a slow
+ * cell gets fewer and larger ones. It is 0 while few inputs wait. */
+int64_t pool_pause_ns(const struct inputs *p);
 void pool_enforce_bounds(struct inputs *p);
 void pool_expire(struct inputs *p);
 

@@ -107,19 +107,21 @@ static void vouch(struct inputs *p, uint32_t members)
 
         receipt_sign(p->key_set, w);
         bytes = body_encode(&p->draft.body);
-        p->vouch_at_ns = p->now_ns + ms_to_ns(GATHER_MS);
+        p->vouched_ns = p->now_ns;
+        p->vouch_at_ns = p->now_ns + ns_max(ms_to_ns(GATHER_MS), pool_pause_ns(p));
         p->host.send(p->host.context, members, bytes);
         blob_unref(bytes);
     }
     file_receipt(p, p->self, w, members != 0 ? SIGNED : UNSIGNED);
     p->batch_count = 0;
+    p->batch_is_for_all = false;
 }
 
 void receipts_tell_leader(struct inputs *p)
 {
     if (p->batch_count > 0) {
         draft_begin(&p->draft);
-        vouch(p, 1u << bft_leader_of(bft_status(p->bft).view));
+        vouch(p, p->batch_is_for_all ? BFT_ALL : 1u << bft_leader_of(bft_status(p->bft).view));
     }
 }
 
@@ -151,6 +153,23 @@ void receipts_relay(struct inputs *p)
 
 /* ---- its peers' ---- */
 
+/* A forwarded input brings receipts that name hundreds of others. Mostly the leader has it already.
+ */
+static bool forwards_known(struct inputs *p, uint32_t from, const struct body *b)
+{
+    struct input_class class;
+    struct bft_hash hash;
+    struct entry *e;
+
+    if (b->inputs_count != 1 || b->receipts_count < INPUT_RECEIPTS_MIN)
+        return false;
+    input_hash(p->key_set, b->inputs[0], &hash);
+    if (!has_enough(p, e = pool_find(p, &hash)))
+        return p->host.classify(b->inputs[0], &class) && pool_is_spent(p, b->inputs[0], &class);
+    pool_hold(p, e, from);
+    return true;
+}
+
 void inputs_take(struct inputs *p, uint32_t from, struct slice bytes, int64_t now_ns)
 {
     struct body b;
@@ -159,6 +178,8 @@ void inputs_take(struct inputs *p, uint32_t from, struct slice bytes, int64_t no
     p->now_ns = now_ns;
     if (!body_decode(bytes, &b))
         return;
+    if (forwards_known(p, from, &b))
+        b.receipts_count = b.inputs_count = 0;
     for (uint32_t i = 0; i < b.receipts_count; i++) {
         const struct receipt *w = &b.receipts[i];
 
@@ -180,6 +201,7 @@ void inputs_take(struct inputs *p, uint32_t from, struct slice bytes, int64_t no
         input_hash(p->key_set, b.inputs[i], &hash);
         if ((e = pool_find(p, &hash)) == NULL || !p->host.classify(b.inputs[i], &class))
             continue;
+        e->asked = true;
         if (pool_is_spent(p, b.inputs[i], &class))
             pool_drop(p, e);
         else

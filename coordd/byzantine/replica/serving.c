@@ -37,7 +37,7 @@ static void end_kept_locks(struct bft_replica *r)
 {
     const struct keep_end *end = state_keep_after(r->state, (struct keep_end){0});
 
-    for (; end != NULL && end->ends_ms < bft_wall_ms(r->bft);
+    for (; end != NULL && end->ends_ms < bft_passed_ms(r->bft);
          end = state_keep_after(r->state, *end)) {
         r->keeps_at_ns = r->now_ns + ms_to_ns(KEEPS_AGAIN_MS);
         serving_offer(r, &(struct input){.kind = INPUT_KEPT_OVER,

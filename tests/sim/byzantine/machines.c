@@ -68,13 +68,26 @@ static void check(struct fleet *f, const struct machine *m)
 
 /* ---- steps ---- */
 
+static void send_letter(struct fleet *f, struct letter letter)
+{
+    f->letters = check_realloc(f->letters, (f->letters_count / 64 + 1) * 64 * sizeof *f->letters);
+    f->letters[f->letters_count++] = letter;
+}
+
 static void post(struct fleet *f, const struct machine *from, const struct effect *e)
 {
     for (uint32_t to = 0; to < f->count; to++) {
         if ((from->linked >> to & 1) == 0 || f->machines[to].seat + 1 != e->peer)
             continue;
-        f->letters = check_realloc(f->letters, (f->letters_count + 1) * sizeof *f->letters);
-        f->letters[f->letters_count++] = (struct letter){from->index, to, blob_ref(e->bytes)};
+        struct letter letter = {from->index, to, blob_ref(e->bytes)};
+
+        if (from->late_ms == 0) {
+            send_letter(f, letter);
+            continue;
+        }
+        f->late = check_realloc(f->late, (f->late_count / 64 + 1) * 64 * sizeof *f->late);
+        f->late[f->late_count++] =
+            (struct late_letter){letter, f->now_ns + ms_to_ns(from->late_ms)};
     }
 }
 
@@ -106,7 +119,7 @@ static void step(struct fleet *f, struct machine *m, struct replica_event event)
     if (m->replica == NULL || m->has_halted)
         return;
     event.now_ns = f->now_ns;
-    event.wall_ms = INT64_C(1700000000000) + f->now_ns / NS_PER_MS;
+    event.wall_ms = INT64_C(1700000000000) + f->now_ns / NS_PER_MS + m->skew_ms;
     bft_replica_step(m->replica, &event, &m->effects);
     m->wake_at_ns = m->effects.wake_at_ns;
     (void)disk_hand_over(&m->disk, m->effects.list, m->effects.count);
@@ -192,6 +205,19 @@ void machine_hear(struct fleet *f, struct machine *m, uint32_t seat, const struc
              .kind = REPLICA_EVENT_PEER_MESSAGE, .peer = seat + 1, .bytes = blob_slice(frame)});
 }
 
+static void send_late_letters(struct fleet *f)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < f->late_count; i++) {
+        if (f->late[i].due_ns <= f->now_ns)
+            send_letter(f, f->late[i].letter);
+        else
+            f->late[kept++] = f->late[i];
+    }
+    f->late_count = kept;
+}
+
 static void deliver(struct fleet *f)
 {
     struct letter *letters = f->letters;
@@ -221,6 +247,7 @@ void fleet_run(struct fleet *f, int64_t ms)
     for (int64_t until_ns = f->now_ns + ms_to_ns(ms); f->now_ns < until_ns;) {
         f->now_ns += ms_to_ns(MACHINES_TICK_MS);
         update_links(f, false);
+        send_late_letters(f);
         deliver(f);
         update_links(f, true);
         for (struct machine *m = f->machines; m < f->machines + f->count; m++) {
@@ -362,6 +389,9 @@ const char *fleet_free(struct fleet *f)
     }
     while (f->letters_count > 0)
         blob_unref(f->letters[--f->letters_count].frame);
+    while (f->late_count > 0)
+        blob_unref(f->late[--f->late_count].letter.frame);
+    free(f->late);
     free(f->letters);
     free(f->hashes);
     arena_release(&f->scratch);
@@ -428,6 +458,29 @@ bool machine_has_session(const struct machine *m, uint64_t number)
         m->replica != NULL ? state_link_of_nonce(m->replica->state, (const uint8_t *)nonce) : NULL;
 
     return l != NULL && !l->ended;
+}
+
+void fleet_beat(struct fleet *f, uint32_t machines, uint64_t first, uint64_t last)
+{
+    Coord__V1__KeepAliveRequest m = COORD__V1__KEEP_ALIVE_REQUEST__INIT;
+    Coord__V1__Beat *beats = check_calloc(last, sizeof *beats);
+
+    m.beats = (Coord__V1__Beat **)check_calloc(last, sizeof(void *));
+    for (uint64_t nonce[2] = {first}; nonce[0] <= last; nonce[0]++) {
+        const struct state_link *l =
+            state_link_of_nonce(f->machines[0].replica->state, (const uint8_t *)nonce);
+        Coord__V1__Beat *beat = &beats[m.n_beats];
+
+        coord__v1__beat__init(beat);
+        beat->session = l->session;
+        beat->secret = bft_binary(l->nonce, sizeof l->nonce);
+        m.beats[m.n_beats++] = beat;
+    }
+    for (uint32_t i = 0; i < f->count; i++)
+        if ((machines >> i & 1) != 0)
+            call(f, &f->machines[i], REPLICA_STREAM_KEEPALIVE, "user:ann", &m.base);
+    free((void *)m.beats);
+    free(beats);
 }
 
 Coord__V1__ReplaceKey fleet_request(const struct fleet *f, const struct machine *newcomer)

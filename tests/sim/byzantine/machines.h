@@ -28,6 +28,8 @@ struct machine {
     struct saver saver;
     struct effects effects;
     int64_t wake_at_ns;
+    int64_t skew_ms; /* of its wall clock */
+    int64_t late_ms; /* what it sends takes so long, and at least a tick */
     uint32_t linked; /* a mask of machines */
     bool lies, is_isolated, disk_hangs, has_halted;
     Coord__V1__Status answer; /* to its last Execute */
@@ -36,6 +38,11 @@ struct machine {
 struct letter {
     uint32_t from, to;
     struct blob *frame; /* owned */
+};
+
+struct late_letter {
+    struct letter letter;
+    int64_t due_ns;
 };
 
 struct fleet;
@@ -51,6 +58,8 @@ struct fleet {
     int64_t now_ns;
     struct letter *letters; /* owned; in the order of sending */
     size_t letters_count;
+    struct late_letter *late; /* owned; they join `letters` when they are due */
+    size_t late_count;
     fleet_tamper *tamper;  /* may be NULL */
     uint64_t (*hashes)[2]; /* owned; of the state, by slot; zeros: not seen */
     uint64_t hashes_count, streams_count, sessions_count;
@@ -86,6 +95,9 @@ uint64_t fleet_open_session(struct fleet *f);
 /* The same for the machines in this mask. The request is so many bytes longer. */
 uint64_t fleet_open_padded(struct fleet *f, uint32_t machines, size_t padding);
 bool machine_has_session(const struct machine *m, uint64_t number);
+
+/* The machines in this mask get a Beat of each session with a number from `first` to `last`. */
+void fleet_beat(struct fleet *f, uint32_t machines, uint64_t first, uint64_t last);
 
 /* The request that gives the newcomer its seat; its pointers are borrowed until the next call. */
 Coord__V1__ReplaceKey fleet_request(const struct fleet *f, const struct machine *newcomer);

@@ -7,6 +7,7 @@
  *   liar_peer.c    what liars tell other members
  *   liar_state.c   ... about roots, logs and states
  *   catching_up.c  lost checkpoints, and the checks of roots and transfers
+ *   distance.c     lying clocks, late links and half-cut-off crowds
  *   replacing.c    an operator replaces machines
  *   liar_client.c  what liars tell clients */
 #ifndef TESTS_SIM_BYZANTINE_CELL_CELL_H
@@ -50,6 +51,9 @@ enum cell_tally {
     CELL_REPLACED,
     CELL_LIARS_REPLACED,
     CELL_RISES,
+    CELL_FALSE_CLOCKS,
+    CELL_LATE,
+    CELL_CUT_OFF,
     CELL_OWN_TALLIES,
 };
 
@@ -109,6 +113,14 @@ struct replacing {
     uint64_t key_sets_count;
 };
 
+struct distance {
+    int64_t since_ns;
+    int64_t false_ms; /* of the liars' wall clocks */
+    uint32_t late_member, late_ms;
+    uint32_t reached; /* a mask of the members that the crowd reaches; 0: there is none */
+    uint32_t offers_max;
+};
+
 struct juror {
     struct jury *jury; /* owned; NULL between two sessions */
     uint64_t channels[BFT_MEMBERS];
@@ -130,6 +142,7 @@ struct cell {
     int64_t skews_ms[BFT_MEMBERS];
     struct gang gang;
     struct judge judge;
+    struct distance distance;
     struct replacing replacing;
     struct juror jurors[SIM_CLIENTS_MAX];
     struct told *told; /* owned */
@@ -194,6 +207,14 @@ void liar_of_state(struct server *n, struct effect *e); /* may change an EFFECT_
 void catching_up_begin(struct cell *c);
 bool catching_up_can_spare(const struct cell *c);         /* one member's state */
 void catching_up_check(struct cell *c, struct server *n); /* after each step of an honest member */
+
+/* distance.c */
+void distance_begin(struct cell *c);
+int64_t distance_skew_ms(const struct cell *c, uint32_t member);
+bool distance_delays(struct cell *c, struct server *n,
+                     const struct effect *e); /* then it sends it */
+bool distance_cuts_off(struct cell *c, uint32_t client, uint32_t member);
+void distance_check(struct cell *c, const struct server *n); /* after an honest member's round */
 
 /* replacing.c */
 void replacing_begin(struct cell *c);

@@ -32,7 +32,7 @@ static bool send_next(struct client *k)
     if (j->jury == NULL || !jury_outgoing(j->jury, host_now_ns(k->host), &bytes))
         return false;
     for (uint32_t m = 0; m < BFT_MEMBERS; m++)
-        if (j->channels[m] != 0)
+        if (j->channels[m] != 0 && !distance_cuts_off(cell_of(k->sim), k->index, m))
             channel_send_to_server(k->sim, j->channels[m], bytes);
     return true;
 }
@@ -131,7 +131,8 @@ void juror_effect(struct client *k, const struct client_effect *e)
         begin_link(k, e->link);
     } else if (e->kind == CLIENT_EFFECT_KEEPALIVE) {
         for (uint32_t m = 0; m < BFT_MEMBERS; m++)
-            host_keepalive(k->host, m, buffer_slice(&e->bytes));
+            if (!distance_cuts_off(cell_of(k->sim), k->index, m))
+                host_keepalive(k->host, m, buffer_slice(&e->bytes));
     } else if (j->jury != NULL && e->kind == CLIENT_EFFECT_SEND) {
         jury_request(j->jury, buffer_slice(&e->bytes));
     } else if (j->jury != NULL) {

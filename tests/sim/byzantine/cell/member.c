@@ -193,7 +193,7 @@ static bool review(struct cell *c, struct server *n, struct effect *e)
         check_sent(c, n, e);
     if (e->kind == EFFECT_SEND_STREAM && lies)
         return liar_to_client(n, e);
-    return e->kind != EFFECT_SEND_PEER || !lies || liar_to_peer(n, e);
+    return e->kind != EFFECT_SEND_PEER || (lies ? liar_to_peer(n, e) : !distance_delays(c, n, e));
 }
 
 void member_step(struct server *n, struct replica_event *event)
@@ -201,7 +201,8 @@ void member_step(struct server *n, struct replica_event *event)
     struct cell *c = cell_of(n->sim);
     uint32_t kept = 0;
 
-    event->wall_ms = INT64_C(1700000000000) + c->sim.now_ns / NS_PER_MS + c->skews_ms[n->index];
+    event->wall_ms =
+        INT64_C(1700000000000) + c->sim.now_ns / NS_PER_MS + distance_skew_ms(c, n->index);
     if (is_liar(c, n->index) && event->kind == REPLICA_EVENT_STREAM_MESSAGE &&
         event->stream < OPERATOR_STREAM)
         liar_hears_client(n, event);
@@ -225,6 +226,8 @@ void member_step(struct server *n, struct replica_event *event)
         replacing_see(c, n);
         catching_up_check(c, n);
         check_state(c, n);
+        if (event->kind == REPLICA_EVENT_TIME)
+            distance_check(c, n);
     }
     n->view.serving = n->view.leader == n->id; /* faults aim at it */
     if (bft_count(c->gang.members) < 3 &&

@@ -37,6 +37,9 @@ static const char *const names[CELL_OWN_TALLIES] = {
     [CELL_REPLACED] = "machines replaced",
     [CELL_LIARS_REPLACED] = "liars among them",
     [CELL_RISES] = "rises of the level",
+    [CELL_FALSE_CLOCKS] = "runs with lying clocks",
+    [CELL_LATE] = "messages on a late link",
+    [CELL_CUT_OFF] = "messages of half-cut-off clients",
     [CELL_LINKS] = "links begun",
     [CELL_DIRECT_READS] = "direct reads answered",
 };
@@ -170,6 +173,7 @@ void cell_run(uint64_t seed, int liars, FILE *trace, bool hash_trace, struct out
     begin(c, tallies);
     catching_up_begin(c);
     replacing_begin(c);
+    distance_begin(c);
     sim_play(&c->sim);
     end(c, ret);
 }

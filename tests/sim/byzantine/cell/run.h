@@ -6,7 +6,7 @@
 
 struct swarm;
 
-enum { CELL_TALLIES_MAX = 48 };
+enum { CELL_TALLIES_MAX = 56 };
 
 /* `liars` -1: drawn. `tallies` has room for CELL_TALLIES_MAX. */
 void cell_run(uint64_t seed, int liars, FILE *trace, bool hash_trace, struct outcome *ret,
