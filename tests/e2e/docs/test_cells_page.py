@@ -48,16 +48,30 @@ class Cells(manual.Page):
         cell.until(lambda: own["search"].ctl("member", "ls").returncode == 0, 20, "the restored cell runs")
 
 
-class Memory(manual.Page):
-    PAGE = "operate/memory.md"
-
-    def test_machines_without_disks(self):
+class ThreeMachines(manual.Page):
+    def name_machines(self, directory):
         port = cell.free_ports(3)
         for index, name in enumerate("abc"):
             self.names[f"{name}:7400"] = f"127.0.0.1:{port + index}"
-            self.names[f"{name} /run/coord"] = str(self.folder / name)
+            self.names[f"{name} {directory}"] = str(self.folder / name)
         self.endpoints = ",".join(self.names[f"{name}:7400"] for name in "abc")
+
+
+class Memory(ThreeMachines):
+    PAGE = "operate/memory.md"
+
+    def test_machines_without_disks(self):
+        self.name_machines("/run/coord")
         self.follow("Memory cells")
+
+
+class Seats(ThreeMachines):
+    PAGE = "operate/seats.md"
+
+    def test_a_cell_that_runs_itself(self):
+        self.name_machines("/var/lib/coord")
+        self.follow("Form a cell")
+        self.follow("Replace a disk")
 
 
 if __name__ == "__main__":
