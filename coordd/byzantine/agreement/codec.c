@@ -112,7 +112,9 @@ static Coord__V1__Bft__Alive *put_alive(struct arena *a, const struct bft_alive 
     p->decided = alive->decided;
     p->wall_ms = alive->wall_ms;
     p->convicted = alive->convicted;
-    p->n_stamps_ms = BFT_MEMBERS;
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+        if (alive->stamps_ms[m] != 0)
+            p->n_stamps_ms = BFT_MEMBERS;
     p->stamps_ms = (uint64_t *)(uintptr_t)alive->stamps_ms;
     return p;
 }
@@ -329,7 +331,7 @@ static bool take_alive(struct bft_alive *a, const Coord__V1__Bft__Alive *p)
     *a = (struct bft_alive){
         p->view, (enum bft_suspicion)p->suspicion, p->decided, p->wall_ms, p->convicted, {0}};
     for (size_t m = 0; m < p->n_stamps_ms; m++)
-        if (m == BFT_MEMBERS || (a->stamps_ms[m] = p->stamps_ms[m]) >= BFT_NUMBER_MAX)
+        if (p->n_stamps_ms != BFT_MEMBERS || (a->stamps_ms[m] = p->stamps_ms[m]) >= BFT_NUMBER_MAX)
             return false;
     return true;
 }
