@@ -158,11 +158,13 @@ bool probe_name(const struct join_token *token, uint32_t id, struct tls *tls, ui
     return fits;
 }
 
-bool probe_is_led(const char *address, uint32_t timeout_ms)
+bool probe_is_led(const char *address, bool awaits_level, uint32_t timeout_ms)
 {
     struct exchange x = {.timeout_ms = timeout_ms, .local = true};
     const Coord__V1__MemberStatus *m = ask_status(address, &x);
     bool is_led = m != NULL && strcmp(m->role, "waiting") != 0;
+    if (is_led && awaits_level)
+        is_led = m->level == m->program_level || m->level_hold || m->level_rise_ms != 0;
     coord__v1__answer__free_unpacked(x.answer, NULL);
     return is_led;
 }

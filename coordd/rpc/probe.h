@@ -15,8 +15,8 @@ enum { PROBE_TEXT_BYTES = 512 };
 bool probe_serves(const char *address, const char *cell, bool local, uint32_t timeout_ms);
 
 /* For a Byzantine cell, whose servers answer no such read: does the status on the server's UNIX
- * socket show an open view? */
-bool probe_is_led(const char *address, uint32_t timeout_ms);
+ * socket show an open view? With `awaits_level`, false while its feature level is about to rise. */
+bool probe_is_led(const char *address, bool awaits_level, uint32_t timeout_ms);
 
 /* For a Byzantine cell, whose token has the address of each member: the name that member `id` gives
  * the token's cell and epoch. */

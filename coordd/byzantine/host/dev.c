@@ -24,8 +24,12 @@ static const char *refusal(const struct dev_config *c)
 static bool quorum_is_led(const struct dev_cell *c, uint32_t *served_count)
 {
     uint32_t count = 0;
+    bool all_run = true;
     for (uint32_t i = 0; i < c->members_count; i++)
-        count += dev_may_run(&c->members[i]) && probe_is_led(c->members[i].address, DEV_PROBE_MS);
+        all_run &= dev_may_run(&c->members[i]);
+    for (uint32_t i = 0; i < c->members_count; i++)
+        count += dev_may_run(&c->members[i]) &&
+                 probe_is_led(c->members[i].address, all_run, DEV_PROBE_MS);
     *served_count = count >= c->kind->quorum;
     return *served_count == 1;
 }

@@ -27,6 +27,7 @@ class Dev(unittest.TestCase):
         return done.stdout
 
     def test_its_user_is_an_operator_and_the_cell_keeps_its_data_and_its_kind(self):
+        self.run_once("lock", "--transient", "/order", "--", "true")
         self.run_once("acl", "set", "/", "alice=read")
         self.assertIn("alice", self.run_once("acl", "get", "/"))
         done = cell.run([cell.COORDD, "dev", "--dir", f"{self.top}/coord/dev-byzantine"])
