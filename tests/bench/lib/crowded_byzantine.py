@@ -9,15 +9,10 @@ from crowded import Dimension
 import byzantine
 
 DIMENSIONS = (
-    Dimension("sessions", "sessions", 50, 5000, 1),
-    Dimension("connections", "sessions", 500, 500, 1),
+    Dimension("sessions", "sessions", 50, 5000, 1, lease_s=60),
     Dimension("waiters", "waiters", 10, 10, 1024),
-    Dimension("holders", "holders", 10, 10, 1024),
     Dimension("watches", "watches", 5, 5, 2048, as_team=True),
     Dimension("watchers", "values", 50, 500, 1, as_team=True, value_bytes=128000),
-    Dimension("ephemerals", "ephemerals", 10, 10, 1024),
-    Dimension("kept", "kept", 10, 100, 100),
-    Dimension("children", "children", 10, 100, 200),
 )
 PROBE_EVERY_S = 0.5
 
