@@ -4,6 +4,8 @@
 
 #include "coordd/settings/config.h"
 
+#include "coordd/storage/inspect.h"
+
 /* An empty text or a 0 was not given. */
 struct epoch_config {
     char dir[SETTING_TEXT_BYTES_MAX], address[SETTING_TEXT_BYTES_MAX];
@@ -14,6 +16,8 @@ struct epoch_config {
     bool first, trusts_clock, look, force;
     char tls_dir[SETTING_TEXT_BYTES_MAX]; /* these two are for old_servers.h */
     bool old_stopped;
+    /* Set by the caller of recover_run, for the directory of a Byzantine cell. */
+    int (*recover_other_kind)(const struct epoch_config *c, const struct inspection *old);
 };
 
 /* As the functions of config.h. */

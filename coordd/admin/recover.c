@@ -73,17 +73,9 @@ static enum store_result replay_log(struct recovery *r)
 
 static enum store_result load(struct recovery *r)
 {
-    const struct epoch_config *c = r->next.config;
-    enum store_result result = inspection_open(c->dir, c->force, &r->old, r->why, sizeof r->why);
-    if (result != STORE_OK)
-        return result;
-    if (store_identity(r->old.store)->byzantine)
-        return conclude(r, STORE_MISMATCH,
-                        "recover is refused in a Byzantine cell, because one member's data may be "
-                        "a lie; restore a backup");
     store_record(r->old.store, &r->record);
     store_durable(r->old.store, &r->durable);
-    result = load_state(r);
+    enum store_result result = load_state(r);
     return result == STORE_OK ? replay_log(r) : result;
 }
 
@@ -154,17 +146,26 @@ static int force(struct recovery *r)
     return new_epoch_report(n, result, r->why);
 }
 
+static int refuse(const struct recovery *r, enum store_result result)
+{
+    return say_error(exit_for_store(result), "%s: %s%s", r->next.config->dir, r->why,
+                     result == STORE_CORRUPT ? "; use another survivor or a backup" : "");
+}
+
 static int recover(struct recovery *r)
 {
     const struct epoch_config *c = r->next.config;
-    enum store_result result = load(r);
+    enum store_result result = inspection_open(c->dir, c->force, &r->old, r->why, sizeof r->why);
     if (result != STORE_OK)
-        return say_error(exit_for_store(result), "%s: %s%s", c->dir, r->why,
-                         result == STORE_CORRUPT ? "; use another survivor or a backup" : "");
+        return refuse(r, result);
     const struct store_identity *own = store_identity(r->old.store);
     int status = epoch_config_check_cell(c, c->dir, own->cell, own->cell_name);
     if (status != COORDD_EXIT_OK)
         return status;
+    if (own->byzantine)
+        return c->recover_other_kind(c, &r->old);
+    if ((result = load(r)) != STORE_OK)
+        return refuse(r, result);
     describe(r);
     if (c->force)
         return force(r);

@@ -43,7 +43,7 @@ uint64_t tls_file_version(uint64_t seed, const char *path)
 uint64_t tls_files_version(const char *dir)
 {
     uint64_t version = 0;
-    for (enum tls_file i = 0; i < TLS_FILES_COUNT; i++) {
+    for (enum tls_file i = 0; i <= TLS_FILE_CRL; i++) {
         struct file f;
         file_name(&f, dir, i, NULL);
         version = tls_file_version(version, f.path);

@@ -16,6 +16,7 @@
 #include "coordd/admin/verify.h"
 #include "coordd/byzantine/host/dev.h"
 #include "coordd/byzantine/host/join.h"
+#include "coordd/byzantine/host/recover.h"
 #include "coordd/byzantine/host/restore.h"
 #include "coordd/byzantine/host/server.h"
 #include "coordd/host/exit_codes.h"
@@ -125,7 +126,8 @@ static const char help_restore[] =
 static const char help_recover[] =
     "coordd recover --look|--force --dir DIR\n"
     "    After the loss of a majority: show what a stopped member has (--look), or\n"
-    "    make it the only voter in a new epoch (--force). Also takes --address.\n" EPOCH_OPTIONS;
+    "    make it the only voter in a new epoch (--force). Also takes --address.\n"
+    "    In a Byzantine cell, --force writes its data to DIR/recovered.backup.\n" EPOCH_OPTIONS;
 
 static const char help_dev[] =
     "coordd dev [--dir DIR] [--port PORT]\n"
@@ -244,6 +246,7 @@ static int run_recover(int argc, char **argv, const struct host_parts *parts)
     char why[SETTINGS_WHY_BYTES];
     if (config_recover(argc, argv, &config, why) != ERR_OK)
         return wrong_usage(why);
+    config.recover_other_kind = byzantine_recover;
     return recover_run(&config, parts->storage);
 }
 

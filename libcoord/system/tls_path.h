@@ -9,14 +9,24 @@
 #include <stdio.h>
 #include <unistd.h>
 
-enum tls_file { TLS_FILE_CA, TLS_FILE_CERT, TLS_FILE_KEY, TLS_FILE_CRL, TLS_FILES_COUNT };
+enum tls_file {
+    TLS_FILE_CA,
+    TLS_FILE_CERT,
+    TLS_FILE_KEY,
+    TLS_FILE_CRL,
+    TLS_FILE_PINS,
+    TLS_FILES_COUNT
+};
 enum { TLS_PATH_BYTES = PATH_MAX + 1 }; /* a truncated path is too long for open */
 
 /* Writes the path and returns the file's name. A missing file has Coord's name. */
 static inline const char *tls_path(const char *folder, enum tls_file file, char ret[TLS_PATH_BYTES])
 {
-    static const char *const names[TLS_FILES_COUNT][2] = {
-        {"ca.pem", "ca.crt"}, {"cert.pem", "tls.crt"}, {"key.pem", "tls.key"}, {"crl.pem", NULL}};
+    static const char *const names[TLS_FILES_COUNT][2] = {{"ca.pem", "ca.crt"},
+                                                          {"cert.pem", "tls.crt"},
+                                                          {"key.pem", "tls.key"},
+                                                          {"crl.pem", NULL},
+                                                          {"pins.pem", NULL}};
     for (int i = 0;; i++) {
         const char *name = names[file][i % 2];
         bool fits = snprintf(ret, TLS_PATH_BYTES, "%s/%s", folder, name) < TLS_PATH_BYTES;

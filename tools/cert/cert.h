@@ -32,10 +32,11 @@ struct cert_spec {
     bool is_operator;        /* a user with the DNS name coord-operator */
     const char *common_name; /* NULL: none */
     const char *dns[CERT_ALT_NAMES_MAX], *uris[CERT_ALT_NAMES_MAX];
-    bool server;        /* serverAuth besides clientAuth */
-    bool keep_key;      /* use the folder's key.pem instead of a new key */
-    int64_t not_before; /* UNIX time; 0: an hour ago, for clocks that are behind */
-    int64_t not_after;  /* UNIX time; 0: in CERT_DAYS or CERT_CA_DAYS */
+    bool server;         /* serverAuth besides clientAuth */
+    bool keep_key;       /* use the key of the folder's certificate; only a CA needs key.pem */
+    const char *request; /* NULL, or a file whose key is used */
+    int64_t not_before;  /* UNIX time; 0: an hour ago, for clocks that are behind */
+    int64_t not_after;   /* UNIX time; 0: in CERT_DAYS or CERT_CA_DAYS */
 };
 
 /* Creates `folder` and its parents, or replaces its three files. With `ca_folder` NULL the result
@@ -65,6 +66,10 @@ bool cert_read(const char *cert_file, const char *crl_file, struct cert_info *re
 
 /* The public key of the certificate in `cert_file`. It must be of P-256. */
 bool cert_read_key(const char *cert_file, uint8_t ret[CERT_KEY_BYTES], char why[CERT_WHY_BYTES]);
+bool cert_read_requested_key(const char *request, uint8_t ret[CERT_KEY_BYTES],
+                             char why[CERT_WHY_BYTES]);
+/* Writes request.pem for the folder's key.pem. Makes the folder and the key if they are missing. */
+bool cert_request(const char *folder, char why[CERT_WHY_BYTES]);
 /* A members.pem pins the keys of a Byzantine cell: five public keys, that of member 1 first. */
 bool cert_read_members(const char *file, uint8_t ret[CERT_BYZANTINE_MEMBERS][CERT_KEY_BYTES],
                        char why[CERT_WHY_BYTES]);

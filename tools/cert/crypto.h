@@ -29,7 +29,9 @@
     X(X509_get_subject_name) X(X509_getm_notAfter) X(X509_getm_notBefore) X(X509_new) \
     X(X509_set_issuer_name) X(X509_set_pubkey) X(X509_set_version) X(X509_sign) \
     X(a2i_GENERAL_NAME) X(EVP_PKEY_get_group_name) X(EVP_PKEY_get_octet_string_param) \
-    X(PEM_read_PUBKEY) X(PEM_write_PUBKEY) X(X509_get_pubkey)
+    X(PEM_read_PUBKEY) X(PEM_write_PUBKEY) X(X509_get_pubkey) X(PEM_read_X509_REQ) \
+    X(PEM_write_X509_REQ) X(X509_REQ_new) X(X509_REQ_free) X(X509_REQ_set_pubkey) \
+    X(X509_REQ_get_pubkey) X(X509_REQ_sign) X(X509_REQ_verify)
 /* clang-format on */
 
 extern struct crypto {

@@ -72,7 +72,8 @@ FILE *pem_open(const char *path, char why[CERT_WHY_BYTES])
 
 void *pem_read(const char *path, enum pem_kind kind, char why[CERT_WHY_BYTES])
 {
-    static const char *const nouns[] = {"certificate", "unencrypted key", "revocation list"};
+    static const char *const nouns[] = {"certificate", "unencrypted key", "revocation list",
+                                        "certificate request"};
     char no_password[] = "";
     FILE *file = pem_open(path, why);
     if (file == NULL)
@@ -83,6 +84,8 @@ void *pem_read(const char *path, enum pem_kind kind, char why[CERT_WHY_BYTES])
         object = crypto.PEM_read_PrivateKey(file, NULL, NULL, no_password);
     } else if (kind == PEM_KIND_CERT) {
         object = crypto.PEM_read_X509(file, NULL, NULL, no_password);
+    } else if (kind == PEM_KIND_REQUEST) {
+        object = crypto.PEM_read_X509_REQ(file, NULL, NULL, no_password);
     } else {
         object = crypto.PEM_read_X509_CRL(file, NULL, NULL, no_password);
     }
@@ -91,6 +94,29 @@ void *pem_read(const char *path, enum pem_kind kind, char why[CERT_WHY_BYTES])
     if (object == NULL)
         cert_explain(why, "%s holds no complete %s in PEM format", path, nouns[kind]);
     return object;
+}
+
+EVP_PKEY *pem_read_public_key(const char *path, enum pem_kind kind, char why[CERT_WHY_BYTES])
+{
+    void *object = pem_read(path, kind, why);
+    EVP_PKEY *key;
+    if (object == NULL)
+        return NULL;
+    if (kind == PEM_KIND_CERT) {
+        key = crypto.X509_get_pubkey(object);
+        crypto.X509_free(object);
+    } else {
+        key = crypto.X509_REQ_get_pubkey(object);
+        if (key != NULL && crypto.X509_REQ_verify(object, key) != 1) {
+            crypto.EVP_PKEY_free(key);
+            key = NULL;
+        }
+        crypto.X509_REQ_free(object);
+    }
+    if (key == NULL)
+        cert_explain(why, "%s has no readable public key%s", path,
+                     kind == PEM_KIND_CERT ? "" : " that has signed it");
+    return key;
 }
 
 static bool encode(FILE *file, const struct pem_file *f)
@@ -102,6 +128,8 @@ static bool encode(FILE *file, const struct pem_file *f)
             ok = crypto.PEM_write_PUBKEY(file, *key);
         return ok;
     }
+    if (f->kind == PEM_KIND_REQUEST)
+        return crypto.PEM_write_X509_REQ(file, f->object);
     if (f->kind == PEM_KIND_KEY)
         return crypto.PEM_write_PrivateKey(file, f->object, NULL, NULL, 0, NULL, NULL);
     return f->kind == PEM_KIND_CERT ? crypto.PEM_write_X509(file, f->object)

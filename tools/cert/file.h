@@ -8,7 +8,7 @@
 #include "tools/cert/crypto.h"
 
 /* The object of PEM_KIND_MEMBERS is an array of keys that ends with NULL. Not for pem_read. */
-enum pem_kind { PEM_KIND_CERT, PEM_KIND_KEY, PEM_KIND_CRL, PEM_KIND_MEMBERS };
+enum pem_kind { PEM_KIND_CERT, PEM_KIND_KEY, PEM_KIND_CRL, PEM_KIND_REQUEST, PEM_KIND_MEMBERS };
 
 __attribute__((format(printf, 2, 3))) void cert_explain(char why[CERT_WHY_BYTES],
                                                         const char *format, ...);
@@ -21,7 +21,7 @@ bool cert_is_absent(const char *path);
 
 /* For reading; or NULL. */
 FILE *pem_open(const char *path, char why[CERT_WHY_BYTES]);
-/* Returns an X509, EVP_PKEY or X509_CRL, which the caller frees; or NULL. */
+/* Returns an X509, EVP_PKEY, X509_CRL or X509_REQ, which the caller frees; or NULL. */
 void *pem_read(const char *path, enum pem_kind kind, char why[CERT_WHY_BYTES]);
 
 struct pem_file {
@@ -32,6 +32,10 @@ struct pem_file {
 };
 /* Writes all files before it renames the first, so a full disk changes nothing. */
 bool pem_write(struct pem_file *files, size_t count, char why[CERT_WHY_BYTES]);
+
+/* The public key of a certificate, or of a request that this key has signed; or NULL. The caller
+ * frees it. */
+EVP_PKEY *pem_read_public_key(const char *path, enum pem_kind kind, char why[CERT_WHY_BYTES]);
 
 struct cert_pair {
     X509 *cert;    /* owned */

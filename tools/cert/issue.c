@@ -106,18 +106,31 @@ static bool record(const char *ca_folder, const X509 *cert, uint64_t serial,
            cert_path(file.path, issued, name, why) && pem_write(&file, 1, why);
 }
 
-static bool save(const char *folder, const struct cert_pair *subject, const X509 *ca,
+static bool save(const char *folder, const struct cert_pair *subject, const X509 *ca, bool with_key,
                  char why[CERT_WHY_BYTES])
 {
     struct pem_file files[] = {
-        {.kind = PEM_KIND_CERT, .object = ca},
         {.kind = PEM_KIND_KEY, .object = subject->key},
+        {.kind = PEM_KIND_CERT, .object = ca},
         {.kind = PEM_KIND_CERT, .object = subject->cert},
     };
-    return cert_path(files[0].path, folder, "ca.pem", why) &&
-           cert_path(files[1].path, folder, "key.pem", why) &&
+    return cert_path(files[0].path, folder, "key.pem", why) &&
+           cert_path(files[1].path, folder, "ca.pem", why) &&
            cert_path(files[2].path, folder, "cert.pem", why) &&
-           pem_write(files, sizeof files / sizeof files[0], why);
+           pem_write(files + !with_key, sizeof files / sizeof files[0] - !with_key, why);
+}
+
+static bool take_key(struct cert_pair *subject, bool is_ca, const char *folder,
+                     const struct cert_spec *spec, char why[CERT_WHY_BYTES])
+{
+    char path[PATH_MAX];
+    if (is_ca)
+        return cert_pair_read(subject, folder, why);
+    if (spec->request != NULL)
+        subject->key = pem_read_public_key(spec->request, PEM_KIND_REQUEST, why);
+    else if (cert_path(path, folder, "cert.pem", why))
+        subject->key = pem_read_public_key(path, PEM_KIND_CERT, why);
+    return subject->key != NULL;
 }
 
 bool cert_issue(const char *ca_folder, const char *folder, const struct cert_spec *spec,
@@ -125,17 +138,18 @@ bool cert_issue(const char *ca_folder, const char *folder, const struct cert_spe
 {
     struct cert_pair ca = {0}, subject = {0};
     const struct cert_pair *issuer = ca_folder != NULL ? &ca : &subject;
+    bool makes_key = !spec->keep_key && spec->request == NULL;
     uint64_t serial = 0;
     if (!crypto_load(why))
         return false;
     /* The record comes first: every certificate that exists can be revoked. */
     bool ok = (ca_folder == NULL || cert_pair_read(&ca, ca_folder, why)) &&
-              (!spec->keep_key || cert_pair_read(&subject, folder, why)) &&
+              (makes_key || take_key(&subject, ca_folder == NULL, folder, spec, why)) &&
               (sign(&subject, issuer, spec, &serial) ||
                cert_fail(why, "OpenSSL cannot make the certificate for %s", folder)) &&
               cert_make_folder(folder, why) &&
               (ca_folder == NULL || record(ca_folder, subject.cert, serial, why)) &&
-              save(folder, &subject, issuer->cert, why);
+              save(folder, &subject, issuer->cert, makes_key, why);
     cert_pair_release(&ca);
     cert_pair_release(&subject);
     return ok;

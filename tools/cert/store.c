@@ -196,6 +196,7 @@ bool cert_store_issue(struct cert_store *s, const char *name, const struct cert_
     int64_t usual_days = is_ca ? CERT_CA_DAYS : CERT_DAYS;
     struct cert_spec spec = {
         .member = cert_member_number(name, "member-"),
+        .request = order->request,
         .is_operator = order->is_operator || (old != NULL && old->info.is_operator),
         .not_after = time(NULL) + (order->days != 0 ? order->days : usual_days) * CERT_DAY_SECONDS,
     };

@@ -35,9 +35,10 @@ const char *cert_check_user_name(const char *name);
 const struct cert_entry *cert_store_find(const struct cert_store *s, const char *name);
 
 struct cert_order {
-    uint32_t days;    /* 0: the default */
-    bool new_key;     /* for a member of a Byzantine cell, which otherwise keeps its key */
-    bool is_operator; /* an operator whose folder exists stays one without this */
+    uint32_t days;       /* 0: the default */
+    bool new_key;        /* for a member of a Byzantine cell, which otherwise keeps its key */
+    bool is_operator;    /* an operator whose folder exists stays one without this */
+    const char *request; /* NULL, or the file with a member's own key */
 };
 /* Makes or replaces the certificate of a name. The CA keeps its key. */
 bool cert_store_issue(struct cert_store *s, const char *name, const struct cert_order *order,
@@ -64,5 +65,12 @@ bool cert_store_is_pinned(const struct cert_store *s);
 bool cert_store_pins_key(struct cert_store *s, const char *cert_file, bool *ret);
 bool cert_store_fit_key(struct cert_store *s, const char *name, const struct cert_entry *old,
                         bool new_key, struct cert_spec *spec);
+
+/* ---- byzantine/request.c ---- */
+
+/* Checks that the member may have the key of order->request, and makes the store a Byzantine
+ * cell's. Counts the other members that have no key yet. */
+bool cert_store_admits(struct cert_store *s, const char *name, const struct cert_order *order,
+                       uint32_t *ret_missing_count);
 
 #endif

@@ -56,7 +56,7 @@ static bool valid(void *context, const struct bft_block *block)
 
 void agreement_functions(struct bft_replica *r, struct bft_functions *ret)
 {
-    *ret = (struct bft_functions){r, hash, sign, verify, valid};
+    *ret = (struct bft_functions){r, hash, sign, verify, valid, replace_wants_block};
 }
 
 /* ---- frames ---- */
@@ -125,7 +125,10 @@ static struct input_turn turn(void *context, struct slice input, const struct in
 
     (void)class;
     CHECK(input_decode(input, &in));
-    return input_turn_of(r->state, r->applied, &in);
+    struct input_turn due = input_turn_of(r->state, r->applied, &in);
+    if (!replace_is_asked(r, input, INPUTS_OWN_MS))
+        due.applied_min = UINT64_MAX; /* so no receipt counts */
+    return due;
 }
 
 static void send_inputs(void *context, uint32_t members, struct blob *bytes)

@@ -268,6 +268,13 @@ bool inputs_have_news(const struct inputs *p)
     return p->batch_count > 0 || p->to_await;
 }
 
+uint32_t inputs_lacking(const struct inputs *p, const struct bft_hash *input)
+{
+    const struct entry *e = pool_find(p, input);
+
+    return e == NULL ? 0 : e->class.among & ~entry_receipts(e, 0, UINT64_MAX);
+}
+
 size_t inputs_count(const struct inputs *p)
 {
     return p->entries.count;

@@ -81,6 +81,8 @@ struct blob *inputs_compose(struct inputs *p, uint64_t *ret_time_ms);
 
 /* Whether inputs_step has a receipt to send, or an input has become ready. */
 bool inputs_have_news(const struct inputs *p);
+/* The members whose receipt a waiting input still needs, as a mask. */
+uint32_t inputs_lacking(const struct inputs *p, const struct bft_hash *input);
 size_t inputs_count(const struct inputs *p);
 
 #endif

@@ -1,10 +1,42 @@
-/* replace.c - an operator asks this server to vouch for the end of its key set. */
+/* replace.c - an operator asks this server to vouch for the end of its key set.
+ *
+ * A liar can keep receipts for ever, and a lying leader can hold the blocks' time back. So a
+ * request expires on each server's own clock: first it is no longer proposed, and then it gets no
+ * vote. */
 #include "coordd/byzantine/replica/inner.h"
 #include "coordd/contract/audit_entry.h"
 #include "coordd/state/who.h"
 #include "libcoord/base/address.h"
 
 enum { POINT_UNCOMPRESSED = 4 }; /* SEC 1, section 2.3.3 */
+
+enum { VOTED_MS = 3 * INPUTS_OWN_MS };
+
+bool replace_is_asked(const struct bft_replica *r, struct slice input, int64_t within_ms)
+{
+    struct bft_hash hash;
+    struct input in;
+
+    if (!input_replaces(input) || !input_decode(input, &in))
+        return true;
+    const struct asking *last = &r->succession.asked[in.member];
+
+    input_hash(&r->signing, input, &hash);
+    return bft_same_hash(&hash, &last->input) && r->now_ns - last->at_ns <= ms_to_ns(within_ms);
+}
+
+bool replace_wants_block(void *replica, const struct bft_block *block)
+{
+    struct body body;
+    bool wanted = true;
+
+    if (!body_decode(blob_slice(block->body), &body))
+        return true; /* it has no input */
+    for (uint32_t i = 0; wanted && i < body.inputs_count; i++)
+        wanted = replace_is_asked(replica, body.inputs[i], VOTED_MS);
+    body_release(&body);
+    return wanted;
+}
 
 static bool is_taken(const struct bft_replica *r, uint32_t member, const char *text)
 {
@@ -34,14 +66,8 @@ static const char *flaw_of(const struct bft_replica *r, const Coord__V1__Replace
 /* The request is repeated until the key set has ended, and is recorded once. */
 static void audit(struct bft_replica *r, const char *principal, const Coord__V1__ReplaceKey *m)
 {
-    struct bft_hash hash;
-    struct buffer entry;
+    struct buffer entry = audit_entry_begin("", "member-replace", principal);
 
-    input_hash(&r->signing, buffer_slice(&r->scratch), &hash);
-    if (bft_same_hash(&hash, &r->succession.audited))
-        return;
-    r->succession.audited = hash;
-    entry = audit_entry_begin("", "member-replace", principal);
     audit_entry_number(&entry, "id", m->member);
     audit_entry_text(&entry, "address", m->address);
     audit_entry_end(&entry, AUDIT_CLASS_ADMIN, r->out);
@@ -63,8 +89,14 @@ static const char *vouch(struct bft_replica *r, const char *principal,
         return why;
     buffer_clear(&r->scratch);
     input_encode(&in, &r->scratch);
-    if (inputs_receive(r->inputs, buffer_slice(&r->scratch), r->now_ns) == INPUTS_TAKEN)
+    if (!replace_is_asked(r, buffer_slice(&r->scratch), VOTED_MS))
         audit(r, principal, m);
+    struct asking *last = &r->succession.asked[in.member];
+
+    input_hash(&r->signing, buffer_slice(&r->scratch), &last->input);
+    last->at_ns = r->now_ns;
+    (void)inputs_receive(r->inputs, buffer_slice(&r->scratch), r->now_ns);
+    r->succession.withholding = inputs_lacking(r->inputs, &last->input);
     return NULL;
 }
 
@@ -83,4 +115,5 @@ void replace_request(struct bft_replica *r, uint64_t stream, const char *princip
         link_execute_refuse(&r->service, stream, ERR_INVALID, why);
     else
         link_execute_status(&r->service, stream);
+    r->succession.withholding = 0;
 }

@@ -66,8 +66,12 @@ struct succession {
     bool joins;           /* the directory was made by `coordd join` */
     struct key_set peers; /* with the founders' incarnations that this server has met */
     bool peers_stored;
-    bool is_over;            /* the last block of r->key_set is durable */
-    struct bft_hash audited; /* the last REPLACE that it has vouched for */
+    bool is_over; /* the last block of r->key_set is durable */
+    struct asking {
+        struct bft_hash input;
+        int64_t at_ns;
+    } asked[BFT_MEMBERS]; /* an operator's last REPLACE of each member */
+    uint32_t withholding; /* a mask, while such a request is answered */
     struct ending ending;
     struct hello hellos[BFT_MEMBERS];
     int64_t hello_at_ns;
@@ -113,5 +117,8 @@ void hello_step(struct bft_replica *r);
 /* replace.c; within serving_enter */
 void replace_request(struct bft_replica *r, uint64_t stream, const char *principal,
                      const Coord__V1__ReplaceKey *m);
+/* False only for a REPLACE that no operator has sent to this server within that time. */
+bool replace_is_asked(const struct bft_replica *r, struct slice input, int64_t within_ms);
+bool replace_wants_block(void *replica, const struct bft_block *block);
 
 #endif

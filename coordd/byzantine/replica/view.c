@@ -149,6 +149,7 @@ Coord__V1__ByzantineStatus *view_status(void *replica)
     m->term = r->succession.peers.number;
     m->incarnation = r->config.incarnation;
     m->view = s.view;
+    m->withholding = r->succession.withholding;
     m->suspicion = (char *)(uintptr_t)suspicions[s.suspicion];
     m->genesis = bft_binary(&r->signing.genesis.block, BFT_HASH_BYTES);
     m->lied = r->status.lied;

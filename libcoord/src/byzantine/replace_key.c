@@ -57,12 +57,21 @@ static coord_error try_again(struct call *c, const char *why)
 
 /* ---- the request ---- */
 
+static uint32_t withholding_in(const Coord__V1__Answer *a)
+{
+    return a != NULL && a->body_case == COORD__V1__ANSWER__BODY_MEMBER &&
+                   a->member->byzantine != NULL
+               ? a->member->byzantine->withholding
+               : 0;
+}
+
 static coord_error requested(struct call *c, coord_error e)
 {
     const struct replacement *r = c->state;
     char why[DETAIL_BYTES] = "all four other members must witness the change, and one does not; "
                              "if it lies, replace it first";
     uint32_t confirmed = 1u << r->request.member;
+    uint32_t accusers[JURY_MEMBERS] = {0};
     if (e != COORD_OK)
         return give_up(c, e);
     const Coord__V1__Answer *verdict = byzantine_verdict(c, r->asked.count);
@@ -74,12 +83,20 @@ static coord_error requested(struct call *c, coord_error e)
         const Coord__V1__Answer *a = call_reply(c, i, &ignored);
         if (a != NULL && client_status_of(a) == ERR_OK)
             confirmed |= 1u << call_reply_member(c, i);
+        for (uint32_t m = 0; m < JURY_MEMBERS; m++)
+            accusers[m] |= (withholding_in(a) >> m & 1) << call_reply_member(c, i);
     }
+    for (uint32_t m = 0; m < JURY_MEMBERS; m++)
+        if (__builtin_popcount(accusers[m]) >= AGREED_QUORUM)
+            (void)snprintf(why, sizeof why,
+                           "all four other members must witness the change, and member %u refuses "
+                           "or is cut off; if it lies, replace it first",
+                           m + 1);
     for (uint32_t id = 1; id <= JURY_MEMBERS; id++)
         if ((confirmed >> id & 1) == 0)
             (void)snprintf(why, sizeof why,
                            "all four other members must witness the change, and member %u is "
-                           "down or catching up",
+                           "down, catching up or refuses",
                            id);
     return try_again(c, why);
 }

@@ -29,7 +29,8 @@
     X(SSL_add1_host) X(SSL_get0_peer_certificate) X(X509_check_host) \
     X(EVP_Digest) X(EVP_sha256) X(EVP_aes_256_ctr) X(EVP_CIPHER_CTX_new) X(EVP_CIPHER_CTX_free) \
     X(EVP_EncryptInit_ex) X(EVP_EncryptUpdate) X(EVP_MD_CTX_new) X(EVP_MD_CTX_free) \
-    X(EVP_DigestVerifyInit) X(EVP_DigestVerify) X(d2i_PUBKEY)
+    X(EVP_DigestVerifyInit) X(EVP_DigestVerify) X(d2i_PUBKEY) X(X509_get_X509_PUBKEY) \
+    X(i2d_X509_PUBKEY)
 /* clang-format on */
 
 extern struct libssl {

@@ -6,6 +6,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/byzantine/jury/jury.h"
+#include "libcoord/src/byzantine/pins.h"
 #include "libcoord/src/io/libssl.h"
 
 #define BYZANTINE_NAME "coord-byzantine"
@@ -127,6 +128,16 @@ static bool identify(struct tls *t)
     return !t->rejected;
 }
 
+static bool is_pinned(struct tls *t)
+{
+    struct slice pins = tls_folder_pins(t->folder);
+    t->rejected =
+        pins.data != NULL && !pins_admit(pins, libssl.SSL_get0_peer_certificate(t->ssl), t->member);
+    if (t->rejected)
+        set_failure(t, "pins.pem does not have this server's key; was a machine replaced?");
+    return !t->rejected;
+}
+
 static void advance_handshake(struct tls *t)
 {
     if (libssl_is_exiting()) {
@@ -135,7 +146,7 @@ static void advance_handshake(struct tls *t)
     }
     libssl.ERR_clear_error();
     int result = libssl.SSL_do_handshake(t->ssl);
-    t->established = result == 1 && identify(t);
+    t->established = result == 1 && identify(t) && is_pinned(t);
     if (result != 1)
         note_result(t, result);
     if (t->established || t->failure[0] != '\0')
@@ -186,6 +197,7 @@ static bool configure(struct tls *t)
 struct tls *tls_new(struct tls_folder *folder, const char *endpoint)
 {
     struct tls *t = check_calloc(1, sizeof *t);
+    t->folder = folder;
     t->server_name = expected_name(tls_folder_server_name(folder), endpoint);
     libssl_enter();
     if (libssl_is_exiting()) {

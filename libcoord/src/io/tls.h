@@ -9,11 +9,12 @@
 enum { TLS_RECORD_BYTES_MAX = 17 * 1024 }; /* with its overhead */
 
 struct tls {
-    struct ssl_st *ssl;         /* owned */
-    struct bio_st *in, *out;    /* owned by `ssl` */
-    char *server_name;          /* owned */
-    struct buffer sealed;       /* for the owner to send and remove */
-    bool established;           /* the handshake is over */
+    struct ssl_st *ssl;              /* owned */
+    struct bio_st *in, *out;         /* owned by `ssl` */
+    const struct tls_folder *folder; /* borrowed */
+    char *server_name;               /* owned */
+    struct buffer sealed;            /* for the owner to send and remove */
+    bool established;                /* the handshake is over */
     uint32_t member;            /* then: N if the server is member N of a Byzantine cell; else 0 */
     bool rejected;              /* it failed, and another attempt would fail in the same way */
     char failure[DETAIL_BYTES]; /* "" while it works */

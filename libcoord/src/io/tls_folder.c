@@ -11,6 +11,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/base/tls_key.h"
+#include "libcoord/src/byzantine/pins.h"
 #include "libcoord/src/inner.h"
 #include "libcoord/src/io/libssl.h"
 #include "libcoord/system/tls_path.h"
@@ -206,6 +207,20 @@ static bool check_key(struct tls_folder *f, const struct file_set *set)
     return fits || refuse(f, TLS_FILE_KEY, "the key does not match cert.pem");
 }
 
+static struct slice pins_of(const struct file_set *set)
+{
+    return slice_of(set->files[TLS_FILE_PINS].data, set->files[TLS_FILE_PINS].length);
+}
+
+/* Likewise, a client that had pins never goes on without them. */
+static bool check_pins(struct tls_folder *f, const struct file_set *set)
+{
+    const char *flaw = pins_of(set).data != NULL           ? pins_flaw(pins_of(set))
+                       : pins_of(&f->current).data != NULL ? strerror(ENOENT)
+                                                           : NULL;
+    return flaw == NULL || refuse(f, TLS_FILE_PINS, flaw);
+}
+
 static bool parse(struct tls_folder *f, struct file_set *set)
 {
     if (libssl_is_exiting()) {
@@ -221,7 +236,7 @@ static bool parse(struct tls_folder *f, struct file_set *set)
     libssl.X509_STORE_set_flags(libssl.SSL_CTX_get_cert_store(set->context),
                                 X509_V_FLAG_PARTIAL_CHAIN);
     return add_all(f, set, TLS_FILE_CA) && add_all(f, set, TLS_FILE_CERT) &&
-           add_all(f, set, TLS_FILE_CRL) && check_key(f, set);
+           add_all(f, set, TLS_FILE_CRL) && check_key(f, set) && check_pins(f, set);
 }
 
 static bool refresh(struct tls_folder *f)
@@ -264,6 +279,11 @@ SSL *tls_folder_connect(struct tls_folder *f)
     if (ssl != NULL)
         libssl.SSL_set_cert_cb(ssl, on_certificate_request, f);
     return ssl;
+}
+
+struct slice tls_folder_pins(const struct tls_folder *f)
+{
+    return pins_of(&f->current);
 }
 
 const char *tls_folder_path(const struct tls_folder *f)

@@ -1,4 +1,5 @@
-/* tls_folder.h - a client's TLS files: ca.pem, cert.pem, key.pem and optionally crl.pem.
+/* tls_folder.h - a client's TLS files: ca.pem, cert.pem, key.pem and optionally crl.pem and
+ * pins.pem.
  *
  * They are read for each connection. While they are unusable, as in the middle of a renewal, the
  * last usable set stays in force. The key is kept in pages that core files and child processes do
@@ -9,6 +10,8 @@
 #define LIBCOORD_TLS_FOLDER_H
 
 #include <coord/coord.h>
+
+#include "libcoord/base/bytes.h"
 
 struct tls_folder;
 
@@ -23,5 +26,7 @@ const char *tls_folder_path(const struct tls_folder *f); /* absolute */
 const char *tls_folder_server_name(const struct tls_folder *f);
 /* A new SSL with the current files, or NULL. The caller is inside libssl_enter. */
 struct ssl_st *tls_folder_connect(struct tls_folder *f);
+/* The current pins.pem; `data` is NULL if there is none. */
+struct slice tls_folder_pins(const struct tls_folder *f);
 
 #endif

@@ -33,10 +33,15 @@ class Page(manual.Page):
         run = self._run
 
         def start_the_others_too(step):
-            if step.command.startswith("coordd serve"):
+            if step.command.startswith("coordd init"):
                 for server in own.servers[1:]:
                     server.init(own.cell_id, own.members, "local", "--byzantine")
-                    shutil.copytree(self.folder / f"certs/member-{server.id}", f"{server.directory}/tls")
+                    request = own.ok("cert", "request", f"{server.directory}/tls", "-o", "raw").strip()
+                    shutil.copy(request, self.folder / f"request-{server.id}.pem")
+            if step.command.startswith("coordd serve"):
+                self.assertEqual([path.parent.name for path in self.folder.glob("certs/*/key.pem")], ["ca"])
+                for server in own.servers[1:]:
+                    shutil.copytree(self.folder / f"certs/member-{server.id}", f"{server.directory}/tls", dirs_exist_ok=True)
                     own.launch(server)
             return run(step)
         self._run = start_the_others_too
@@ -48,6 +53,7 @@ class Page(manual.Page):
         new = own.machine()
         self.names.update({"f:7400": new.address, "f /var/lib/coord": new.directory})
         self.follow("Replacing a machine")
+        self.follow("Two or more machines are lost")
 
 
 if __name__ == "__main__":

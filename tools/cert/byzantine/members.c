@@ -28,25 +28,27 @@ static bool point_of(const EVP_PKEY *key, const char *file, uint8_t ret[CERT_KEY
     return ok || cert_fail(why, "%s has a key that is not of the curve P-256", file);
 }
 
-static EVP_PKEY *key_of(const char *cert_file, char why[CERT_WHY_BYTES])
+static bool read_point(const char *file, enum pem_kind kind, uint8_t ret[CERT_KEY_BYTES],
+                       char why[CERT_WHY_BYTES])
 {
-    X509 *cert = pem_read(cert_file, PEM_KIND_CERT, why);
-    EVP_PKEY *key = cert == NULL ? NULL : crypto.X509_get_pubkey(cert);
-    if (cert != NULL && key == NULL)
-        cert_explain(why, "%s has no readable public key", cert_file);
-    crypto.X509_free(cert);
-    return key;
+    if (!crypto_load(why))
+        return false;
+    EVP_PKEY *key = pem_read_public_key(file, kind, why);
+    bool ok = key != NULL && point_of(key, file, ret, why);
+    crypto.EVP_PKEY_free(key);
+    crypto.ERR_clear_error();
+    return ok;
 }
 
 bool cert_read_key(const char *cert_file, uint8_t ret[CERT_KEY_BYTES], char why[CERT_WHY_BYTES])
 {
-    if (!crypto_load(why))
-        return false;
-    EVP_PKEY *key = key_of(cert_file, why);
-    bool ok = key != NULL && point_of(key, cert_file, ret, why);
-    crypto.EVP_PKEY_free(key);
-    crypto.ERR_clear_error();
-    return ok;
+    return read_point(cert_file, PEM_KIND_CERT, ret, why);
+}
+
+bool cert_read_requested_key(const char *request, uint8_t ret[CERT_KEY_BYTES],
+                             char why[CERT_WHY_BYTES])
+{
+    return read_point(request, PEM_KIND_REQUEST, ret, why);
 }
 
 /* free_keys follows in any case. */
@@ -101,7 +103,7 @@ bool cert_store_pin(struct cert_store *s)
         if (!ok || (has_old && cert_is_absent(cert)))
             continue;
         crypto.EVP_PKEY_free(keys[i]);
-        keys[i] = key_of(cert, s->why);
+        keys[i] = pem_read_public_key(cert, PEM_KIND_CERT, s->why);
         ok = keys[i] != NULL && cert_path(files[count++].path, folder, "members.pem", s->why);
     }
     for (size_t i = 0; i < count; i++) {
@@ -129,7 +131,7 @@ bool cert_store_fit_key(struct cert_store *s, const char *name, const struct cer
         return true;
     if (spec->member > MEMBERS)
         return cert_fail(s->why, "a Byzantine cell has the members 1 to 5, and no %s", name);
-    if (old == NULL && !new_key && cert_store_is_pinned(s))
+    if (old == NULL && !new_key && spec->request == NULL && cert_store_is_pinned(s))
         return cert_fail(s->why,
                          "%s has no folder %s with the member's key: copy it back, or make a key "
                          "for a new machine with 'coordctl cert renew --new-key'",

@@ -1,4 +1,4 @@
-/* cert.c - cert new, user, member, renew, revoke and show. They need no cell. */
+/* cert.c - cert new, user, member, request, sign, renew, revoke and show. They need no cell. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <inttypes.h>
@@ -26,6 +26,10 @@ static const struct option_row option_days = {
     .help = "days of validity (default 400), at most the CA's"};
 static const struct option_row option_byzantine = {
     .name = "byzantine", .kind = OPTION_SWITCH, .help = "for a Byzantine cell: members 1 to 5"};
+static const struct option_row option_ca_only = {
+    .name = "ca-only",
+    .kind = OPTION_SWITCH,
+    .help = "no members: 'cert sign' adds those of a Byzantine cell"};
 static const struct option_row option_operator = {
     .name = "operator", .kind = OPTION_SWITCH, .help = "an operator of a Byzantine cell"};
 static const struct option_row option_new_key = {
@@ -47,7 +51,8 @@ enum {
 
 struct job {
     const struct arguments *a;
-    const char *name; /* the second operand */
+    const char *name;    /* the second operand */
+    const char *request; /* of `cert sign` */
     struct cert_store store;
     struct table table;
     cJSON *array;
@@ -79,6 +84,7 @@ static int issue(struct job *j, const char *name, uint64_t days)
     char folder[PATH_MAX], text[PATH_MAX + 32];
     struct cert_info info;
     const struct cert_order order = {.days = (uint32_t)days,
+                                     .request = j->request,
                                      .new_key = option_is_set(j->a, &option_new_key),
                                      .is_operator = option_is_set(j->a, &option_operator)};
     if (!cert_store_issue(&j->store, name, &order, folder))
@@ -139,6 +145,22 @@ static int make_five(struct job *j)
     j->store.byzantine = true;
     int code = make_cell(j, &(struct member_ids){.list = {1, 2, 3, 4, 5}, .count = 5});
     return code == EXIT_DONE ? pin_members(j) : code;
+}
+
+static int sign(struct job *j)
+{
+    j->request = j->a->operands[2];
+    const struct cert_order order = {.new_key = option_is_set(j->a, &option_new_key),
+                                     .request = j->request};
+    uint32_t missing_count;
+    if (!cert_store_admits(&j->store, j->name, &order, &missing_count))
+        return complain(EXIT_REFUSED, "%s", j->store.why);
+    int code = issue(j, j->name, option_number(j->a, &option_days));
+    if (code != EXIT_DONE || missing_count == 0)
+        return code == EXIT_DONE ? pin_members(j) : code;
+    return complain(EXIT_DONE,
+                    "sign %" PRIu32 " more before you copy a folder; the last one adds members.pem",
+                    missing_count);
 }
 
 static int make_member(struct job *j)
@@ -296,6 +318,9 @@ static int run(struct cell *cell, const struct arguments *a, int (*work)(struct 
 static int certs_new(struct cell *cell, const struct arguments *a)
 {
     bool has_members = option_ids(a, &option_members)->count > 0;
+    if (option_is_set(a, &option_ca_only))
+        return has_members ? complain(EXIT_USAGE, "cert new: give either --ca-only or --members")
+                           : run(cell, a, make_all);
     if (!option_is_set(a, &option_byzantine))
         return has_members ? run(cell, a, make_all)
                            : complain(EXIT_USAGE, "cert new: --members is missing");
@@ -313,6 +338,29 @@ static int certs_user(struct cell *cell, const struct arguments *a)
 static int certs_member(struct cell *cell, const struct arguments *a)
 {
     return run(cell, a, make_member);
+}
+
+static int certs_request(struct cell *cell, const struct arguments *a)
+{
+    char text[PATH_MAX + CERT_WHY_BYTES];
+    (void)cell;
+    if (!cert_request(a->operands[0], text))
+        return complain(EXIT_REFUSED, "%s", text);
+    snprintf(text, sizeof text, "%s/request.pem", a->operands[0]);
+    if (a->format == OUTPUT_JSON) {
+        cJSON *object = cJSON_CreateObject();
+        json_add_text(object, "request", text);
+        json_finish(object, false, stdout);
+    } else {
+        text_line("%s%s", text,
+                  a->format == OUTPUT_RAW ? "" : "  send it to the CA; key.pem stays here");
+    }
+    return EXIT_DONE;
+}
+
+static int certs_sign(struct cell *cell, const struct arguments *a)
+{
+    return run(cell, a, sign);
 }
 
 static int certs_renew(struct cell *cell, const struct arguments *a)
@@ -338,7 +386,7 @@ static const struct command rows[] = {
      .form = {.operands = "DIR",
               .operands_min = 1,
               .operands_max = 1,
-              .options = {&option_members, &option_byzantine, &option_days}},
+              .options = {&option_members, &option_byzantine, &option_ca_only, &option_days}},
      .is_local = true,
      .run = certs_new},
     {.name = "cert user",
@@ -360,6 +408,24 @@ static const struct command rows[] = {
          {.operands = "DIR ID", .operands_min = 2, .operands_max = 2, .options = {&option_days}},
      .is_local = true,
      .run = certs_member},
+    {.name = "cert request",
+     .summary = "make a Byzantine member's key, and a request for the CA",
+     .details = "Run it on the member's machine. It keeps a key.pem that DIR has already.\n",
+     .example = "cert request /var/lib/coord/tls",
+     .form = {.operands = "DIR", .operands_min = 1, .operands_max = 1},
+     .is_local = true,
+     .run = certs_request},
+    {.name = "cert sign",
+     .summary = "make a Byzantine member's certificate from its request",
+     .details = "NAME is member-N. FILE is from 'cert request', or any PKCS #10 request for a key\n"
+                "of P-256; only its key is used. The fifth member completes members.pem.\n",
+     .example = "cert sign certs member-1 request.pem",
+     .form = {.operands = "DIR NAME FILE",
+              .operands_min = 3,
+              .operands_max = 3,
+              .options = {&option_new_key, &option_days}},
+     .is_local = true,
+     .run = certs_sign},
     {.name = "cert renew",
      .summary = "replace a certificate: same name, new key",
      .details = "NAME is a user's, member-N, or ca; the CA keeps its key. The old certificate\n"

@@ -1,0 +1,17 @@
+/* pins.h - pins.pem: the keys that a client accepts for each member, whatever the CA has signed.
+ *
+ * The file is one members.pem, or several in a row while a machine is replaced. Callers are inside
+ * libssl_enter. */
+#ifndef LIBCOORD_BYZANTINE_PINS_H
+#define LIBCOORD_BYZANTINE_PINS_H
+
+#include <openssl/types.h>
+
+#include "libcoord/base/bytes.h"
+
+/* NULL, or what is wrong with the file. */
+const char *pins_flaw(struct slice file);
+/* `member` is from the certificate; 0 for a server of an ordinary cell, which no file admits. */
+bool pins_admit(struct slice file, X509 *cert, uint32_t member);
+
+#endif
