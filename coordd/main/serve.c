@@ -210,9 +210,7 @@ int serve_run(const struct serve_config *configs, uint32_t count, const struct h
     }
     s.process.cells = check_calloc(PORT_CELLS_MAX, sizeof *s.process.cells);
     s.process.ending_fd = process_is_shared(&s.process) ? eventfd(0, EFD_CLOEXEC) : -1;
-    struct serve_config largest = *configs; /* cells may be added later */
-    largest.neighbours_count = process_is_shared(&s.process) ? PORT_CELLS_MAX - 1 : 0;
-    int status = metrics_start(&largest, &s.metrics); /* probes are answered during a long load */
+    int status = metrics_start(configs, &s.metrics); /* probes are answered during a long load */
     if (status == COORDD_EXIT_OK)
         status = process_start(&s.process, count);
     if (status == COORDD_EXIT_OK)

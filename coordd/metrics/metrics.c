@@ -118,6 +118,15 @@ static const char *objection(const struct host_counters *c, bool of_readiness)
     return c->view.cell_open ? fitness_objection(c->view.fitness) : "it is not founded yet";
 }
 
+/* A cell that is being added has no majority to lose, and waits for the other machines. */
+static bool is_being_added(const struct sample *s, const struct cell_sample *c)
+{
+    bool has_founded = false;
+    for (uint32_t i = 0; i < s->cells_count; i++)
+        has_founded |= s->cells[i].host.view.cell_open != 0;
+    return has_founded && c->host.open && !c->host.view.cell_open && c->host.view.awaited_count > 0;
+}
+
 /* A restart for the fault of one cell would interrupt all others. So /healthz looks at a cell only
  * if it is named. */
 static enum http_status probe(const struct sample *s, bool of_readiness, const char *name,
@@ -129,7 +138,7 @@ static enum http_status probe(const struct sample *s, bool of_readiness, const c
         return of_readiness ? HTTP_UNAVAILABLE : HTTP_OK;
     }
     for (const struct cell_sample *c = s->cells; c < s->cells + s->cells_count; c++) {
-        if (name != NULL ? strcmp(name, c->name) != 0 : !of_readiness)
+        if (name != NULL ? strcmp(name, c->name) != 0 : !of_readiness || is_being_added(s, c))
             continue;
         const char *why = objection(&c->host, of_readiness);
         if (why != NULL)
@@ -175,7 +184,7 @@ int metrics_start(const struct serve_config *config, struct metrics **ret)
         return COORDD_EXIT_OK;
     struct metrics *m = check_calloc(1, sizeof *m);
     CHECK(pthread_mutex_init(&m->mutex, NULL) == 0);
-    m->sample = check_calloc(1, sample_bytes(config->neighbours_count + 1));
+    m->sample = check_calloc(1, sample_bytes(config->neighbours_count > 0 ? PORT_CELLS_MAX : 1));
     m->sample->start_ms = clock_wall_ms();
     int status = http_start(config->metrics_listen, answer, m, &m->http);
     if (status == COORDD_EXIT_OK)

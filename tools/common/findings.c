@@ -581,7 +581,7 @@ void findings_of_cells(struct findings *f, const coord_cell_listing *l)
                 findings_add(f, WARNING, "cells", 0,
                              "a client that names no cell reaches %s through %s, but %s through %s",
                              a->name, a->address, b->name, b->address),
-                "restart one of them, so that all have the same first --dir");
+                "restart one of them, so that all have the same default_cell");
             return;
         }
     }

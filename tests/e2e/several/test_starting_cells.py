@@ -128,7 +128,7 @@ class Starting(unittest.TestCase):
         self.b.wait_ready()
         self.assertEqual(self.roles(), {"a": "leader", "b": "leader", "c": "down"})
 
-    def test_readiness_covers_added_and_stopped_cells(self):
+    def test_readiness_ignores_a_cell_that_is_being_added_but_not_a_stopped_one(self):
         self.start()
         self.server.stop()
         port = cell.free_ports(2)
@@ -142,10 +142,10 @@ class Starting(unittest.TestCase):
             with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port)) as connection:
                 connection.request("GET", "/readyz" + query)
                 return connection.getresponse().status
-        cell.until(lambda: status("?cell=b") == 200, 20, "the server is ready")
+        cell.until(lambda: status() == 200, 20, "the server is ready")
         self.assertEqual(status("?cell=c"), 503)
         self.coordd("cell", "stop", "--dir", self.dir)
-        self.assertEqual(status("?cell=b"), 503)
+        self.assertEqual(status(), 503)
 
     def test_a_default_limit_below_the_state_is_refused(self):
         self.start()
