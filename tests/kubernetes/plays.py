@@ -1,0 +1,197 @@
+"""Plays the page on Kubernetes. `run` starts this in namespaces of its own."""
+
+import contextlib
+import json
+import os
+import pathlib
+import re
+import shlex
+import tempfile
+import unittest
+
+import cell
+import node
+import release
+from cluster import Cluster
+from containers import must
+
+CHART = os.path.join(cell.ROOT, "tools/container/chart")
+IMAGE = "registry.example/coord"
+WAIT_S = 40
+
+
+class Plays(unittest.TestCase):
+    PAGE = "operate/kubernetes.md"
+
+    @classmethod
+    def documented(cls, heading):
+        page = pathlib.Path(cell.ROOT, "docs", cls.PAGE).read_text()
+        return re.search(rf"# {heading}\n.*?```sh\n(.*?)```", page, re.S)[1].replace("\\\n", "").splitlines()
+
+    @classmethod
+    def setUpClass(cls):
+        top = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="coord-kubernetes-")))
+        node.make_network(top)
+        (top / "storage.conf").write_text(f'[storage]\ndriver = "vfs"\nrunroot = "{top}/run"\ngraphroot = "{top}/images"\n')
+        os.environ.update(CONTAINERS_STORAGE_CONF=str(top / "storage.conf"), COORD_ENDPOINTS="coord:7400")
+        release.V0_3.build()
+        program, tag = cls.documented("Containers and Kubernetes")[0].split()
+        cls.images = {}
+        for name, programs in (tag, cell.BIN), (f"{IMAGE}:0.3.0", release.V0_3.bin):
+            must([program, name, "--engine", "buildah", "--build", os.path.dirname(programs)])
+            cls.images[name] = must(["buildah", "mount", must(["buildah", "from", "--pull-never", name]).strip()]).strip()
+        cls.images[f"{IMAGE}:NEW"] = cls.images[tag]
+        cls.cluster = cls.enterClassContext(Cluster(top))
+
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(contextlib.chdir(self.folder))
+        os.symlink(os.path.join(cell.ROOT, "tools"), "tools")
+        os.environ.pop("COORD_TLS", None)
+        self.addCleanup(self.sh, "helm uninstall --ignore-not-found coord; kubectl delete pods,pvc,secrets --all")
+        self.node = self.enterContext(node.Node(self.cluster, self.folder, self.images))
+        self.holder = None
+
+    def tearDown(self):
+        for log in sorted(self.folder.glob("*.log")):
+            print(f"--- {log.name}", *log.read_text().splitlines()[-12:], sep="\n")
+        self.assertIsNone(self.node.failure)
+
+    def sh(self, line):
+        if found := re.match(r"kubectl exec (?:-i )?(\S+) --", line):
+            line = shlex.join(self.node.pods[found[1]].inside()) + line[found.end():]
+        return must(["sh", "-ec", line], WAIT_S)
+
+    def follow(self, heading, installing=""):
+        for line in self.documented(heading):
+            self.sh(f"{line} {installing}" if line.startswith("helm install") else line)
+
+    def upgrade(self, values):
+        self.sh(f"helm upgrade coord {CHART} --reuse-values --set {values}")
+
+    def until(self, condition, what):
+        cell.until(lambda: self.node.failure or condition(), WAIT_S, what)
+        self.assertIsNone(self.node.failure)
+
+    def settle(self, count=5):
+        """Waits until all pods are ready. Returns the voters, and checks the lock."""
+        def is_ready():
+            with self.node.lock:
+                wanted = {pod["metadata"]["uid"] for pod in self.cluster.all("pods").values()}
+                return len(wanted) == count and wanted == {pod.uid for pod in self.node.pods.values() if pod.ready}
+        self.until(is_ready, "all pods are ready")
+        if self.holder:
+            self.sh(f"coordctl check {self.holder.line()}")
+            self.assertIsNone(self.holder.process.poll(), self.holder.complained())
+        voters = [m["id"] for m in json.loads(self.sh("coordctl member ls -o json"))["members"] if m["role"] == "voter"]
+        self.assertEqual(len(voters), count)
+        return set(voters)
+
+    def hold(self, ttl="12s"):
+        """Returns the fencing token."""
+        self.holder = self.enterContext(cell.Running([cell.COORDCTL, "--deadline", "90s", "lock", "--ttl", ttl, "/job"]))
+        return int(self.holder.line(seconds=WAIT_S).split(":")[3])
+
+    def lose_all(self):
+        with self.node.lock:
+            for pod in self.node.pods.values():
+                pod.process.kill()
+                pod.log.unlink()
+            self.sh("kubectl delete pvc,pods -l app.kubernetes.io/instance=coord")
+        old, self.holder = self.holder, None
+        return old
+
+    def test_the_api_server_accepts_the_manifests(self):
+        plain = pathlib.Path(CHART, "../coord.yaml")
+        self.assertEqual(self.sh(f"helm template coord {CHART} -n coord").split(), plain.read_text().split())
+        apply = "kubectl apply --dry-run=server --validate=strict --warnings-as-errors -f"
+        self.sh(f"helm lint --strict {CHART}; kubectl create namespace coord; {apply} {plain}")
+        self.sh(f"helm template no {CHART} --set tls.secret=1,backup.claim=b,storage.className=c,nodeSelector.a=b,"
+                f"priorityClassName=p,podAnnotations.a=b,tolerations[0].operator=Exists | {apply} -")
+        self.assertIn("checkpoint_bytes = 33554432\n", self.sh(f"helm template {CHART} --set-json settings.checkpoint_bytes=33554432"))
+        for wrong in "replicas=4", "founding=always", "cell=7", "settings.seat=1":
+            self.assertIn(wrong.split("=")[0] + ": ", cell.run(["helm", "template", CHART, "--set", wrong]).stderr)
+
+    def test_a_lock_is_held_through_a_secured_cells_life(self):
+        self.follow("TLS")
+        self.sh("coordctl cert user certs alice")
+        os.environ["COORD_TLS"] = f"{self.folder}/certs/alice"
+        self.node.names_late_s = 3
+        self.follow("Install", "--set replicas=3,tls.secret=coord-tls,settings.wait=2s")
+        self.hold()
+        self.follow("Grow")
+        voters = self.settle()
+        self.follow("Upgrade")
+        self.assertEqual(self.settle(), voters)
+
+        with self.node.lock:
+            self.node.wanted_numbers = {f"coord-{a}": self.node.pods[f"coord-{b}"].number for a, b in ((0, 4), (4, 0))}
+            self.sh("kubectl delete pod coord-0 coord-4")
+        self.assertEqual(self.settle(), voters)
+
+        self.sh("for i in $(seq 24); do head -c 250000 /dev/zero | coordctl put -p /bulk/$i -; done")
+        self.node.rates["coord-1"] = "6mbit"
+        self.follow("A lost volume")
+        self.sh("kubectl wait pdb/coord --for=jsonpath={.status.disruptionsAllowed}=0")
+        self.assertIsNone(self.cluster.ask("POST", "/pods/coord-2/eviction",
+                                           {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "coord-2"}}))
+        self.assertEqual(len(self.settle() - voters), 1)
+
+        self.sh("coordctl cert renew certs member-1 --new-key; kubectl create secret generic coord-tls --dry-run=client -o yaml "
+                "--from-file ca.crt=certs/member-1/ca.pem,tls.crt=certs/member-1/cert.pem,tls.key=certs/member-1/key.pem "
+                "| kubectl replace -f -")
+        new = pathlib.Path("certs/member-1/cert.pem").read_text()
+        for pod in list(self.node.pods.values()):
+            self.until(lambda: new in cell.run(["openssl", "s_client", "-connect", f"{pod.address}:7400"], input="").stdout,
+                       "the new certificate is served")
+        self.sh("kubectl delete pod coord-2")
+        self.settle()
+
+    def test_a_cell_of_the_last_release_takes_up_seats(self):
+        def command_of(pod):
+            if not pod.container["image"].endswith("0.3.0"):
+                return pod.container["command"]
+            members = re.search("members = (.*)", (pod.volumes["settings"] / "coordd.conf").read_text())[1]
+            must([release.V0_3.coordd, "init", "--dir", data := pod.volumes["data"] / "data", "--id", int(pod.name[-1]) + 1,
+                  "--cell", cell.CELL_ID, "--members", members])
+            must(["chown", "-R", "%d:%d" % pod.user, data])
+            return [*pod.container["command"][:4], "--listen", "0.0.0.0:7400", "--metrics-listen", "0.0.0.0:7480"]
+        self.node.command_of = command_of
+        self.follow("Install", f"--set image.tag=0.3.0,cell={cell.CELL_ID}")
+        self.hold()
+        self.follow("Upgrade")
+        self.assertEqual(self.settle(), {1, 2, 3, 4, 5})
+        self.follow("A lost volume")
+        self.assertEqual(self.settle(), {1, 3, 4, 5, 6})
+
+    def test_all_volumes_are_lost_under_each_founding(self):
+        def returns(old, token):
+            self.settle(3)
+            self.assertGreater(new := self.hold("4s"), token)
+            self.assertIsNotNone(old.process.poll(), "two holders")
+            return new
+        self.cluster.ask("POST", "/persistentvolumeclaims", {"metadata": {"name": "backups"}, "spec": {
+            "accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}}})
+        self.follow("Install", "--set replicas=3,settings.wait=5s")
+        token = self.hold("4s")
+        self.sh("kubectl exec coord-0 -- coordctl backup - > cell.backup")
+
+        old = self.lose_all()
+        self.until(lambda: sum("coordd restore" in log.read_text() for log in self.folder.glob("*.log")) == 3, "all wait")
+        self.assertFalse(any(pod.ready for pod in self.node.pods.values()))
+        self.follow("All volumes are lost")
+        token = returns(old, token)
+        self.assertEqual(self.sh("coordctl get /hello").strip(), "world")
+
+        self.upgrade("founding=empty")
+        token = returns(self.lose_all(), token)
+        self.assertNotIn("hello", self.sh("coordctl ls /; coordctl put /saved yes"))
+
+        self.upgrade("founding=backup,backup.claim=backups,settings.backup_every=2s --wait")
+        self.until(lambda: list(self.node.pods["coord-0"].volumes["backups"].glob("[!.]*.*")), "there is a backup")
+        returns(self.lose_all(), token)
+        self.assertEqual(self.sh("coordctl get /saved").strip(), "yes")
+
+
+if __name__ == "__main__":
+    cell.main()

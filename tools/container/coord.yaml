@@ -1,0 +1,164 @@
+---
+# Source: coord/templates/budget.yaml
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: "coord"
+  namespace: "coord"
+  labels:
+    app.kubernetes.io/name: coord
+    app.kubernetes.io/instance: "coord"
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: coord
+      app.kubernetes.io/instance: "coord"
+
+---
+# Source: coord/templates/settings.yaml
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: "coord"
+  namespace: "coord"
+  labels:
+    app.kubernetes.io/name: coord
+    app.kubernetes.io/instance: "coord"
+data:
+  coordd.conf: |
+    members = 1=coord-0.coord-members.coord.svc.cluster.local:7400,2=coord-1.coord-members.coord.svc.cluster.local:7400,3=coord-2.coord-members.coord.svc.cluster.local:7400,4=coord-3.coord-members.coord.svc.cluster.local:7400,5=coord-4.coord-members.coord.svc.cluster.local:7400
+    founding = empty
+    cell = ac8ba004fab264c721baba80b826a8eb
+    listen = 0.0.0.0:7400
+    metrics_listen = 0.0.0.0:7480
+
+---
+# Source: coord/templates/services.yaml
+apiVersion: v1
+kind: Service
+metadata:
+  name: "coord"
+  namespace: "coord"
+  labels:
+    app.kubernetes.io/name: coord
+    app.kubernetes.io/instance: "coord"
+spec:
+  selector:
+    app.kubernetes.io/name: coord
+    app.kubernetes.io/instance: "coord"
+  ports:
+    - {name: tcp-coord, port: 7400}
+---
+# Source: coord/templates/services.yaml
+apiVersion: v1
+kind: Service
+metadata:
+  name: coord-members
+  namespace: "coord"
+  labels:
+    app.kubernetes.io/name: coord
+    app.kubernetes.io/instance: "coord"
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true  # a member needs its peers to become ready
+  selector:
+    app.kubernetes.io/name: coord
+    app.kubernetes.io/instance: "coord"
+  ports:
+    - {name: tcp-coord, port: 7400}
+
+---
+# Source: coord/templates/members.yaml
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: "coord"
+  namespace: "coord"
+  labels:
+    app.kubernetes.io/name: coord
+    app.kubernetes.io/instance: "coord"
+spec:
+  replicas: 5
+  serviceName: coord-members
+  podManagementPolicy: Parallel  # no pod is ready alone
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: coord
+      app.kubernetes.io/instance: "coord"
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: coord
+        app.kubernetes.io/instance: "coord"
+      annotations:
+        checksum/settings: "0a8d2e9ab0370d588eb46473651b0ee414b21742cc60e4fac2295ff7e34782ef"
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: coord
+              app.kubernetes.io/instance: "coord"
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: coord
+              app.kubernetes.io/instance: "coord"
+      containers:
+        - name: coordd
+          image: "coord:0.4.0"
+          imagePullPolicy: IfNotPresent
+          command: [coordd, serve, --dir, /var/lib/coord/data, --config, /etc/coord/coordd.conf]
+          env:  # for `kubectl exec`
+            - {name: COORD_ENDPOINTS, value: "127.0.0.1:7400"}
+            - {name: TMPDIR, value: /var/lib/coord}
+          ports:
+            - {name: coord, containerPort: 7400}
+            - {name: metrics, containerPort: 7480}
+          startupProbe:  # a large state takes time to load
+            httpGet: {path: /healthz, port: metrics}
+            periodSeconds: 2
+            timeoutSeconds: 7
+            failureThreshold: 300
+          livenessProbe:
+            httpGet: {path: /healthz, port: metrics}
+            timeoutSeconds: 7
+          readinessProbe:
+            httpGet: {path: /readyz, port: metrics}
+            periodSeconds: 2
+            timeoutSeconds: 7
+            failureThreshold: 2
+          resources: {"limits":{"memory":"512Mi"},"requests":{"cpu":"250m","memory":"512Mi"}}
+          securityContext:
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+          terminationMessagePolicy: FallbackToLogsOnError
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/coord}
+            - {name: settings, mountPath: /etc/coord, readOnly: true}
+      volumes:
+        - name: settings
+          configMap: {name: "coord"}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: "4Gi"}
