@@ -110,7 +110,7 @@ static void describe(struct rescue *r, const struct store_identity *own)
     hex_encode(own->cell, sizeof own->cell, cell);
     hex_encode(hash.bytes, FINGERPRINT_BYTES, fingerprint);
     r->info = (struct backup_info){.member = own->self,
-                                   .level = LEVEL_BOUNDS,
+                                   .level = state_level(s),
                                    .epoch = bft_replica_members(r->replica)->epoch,
                                    .slot = r->info.slot,
                                    .revision = state_revision(s),
