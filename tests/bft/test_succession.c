@@ -623,15 +623,15 @@ static struct blob *hoard_receipts(struct fleet *f, const struct machine *from,
 }
 
 /* The liar adds its own receipt to the others' when the operator has long given up. B leads. */
-static void replace_late(uint32_t liar)
+static void test_succession__a_replacement_that_was_given_up_does_not_happen_later(void)
 {
     struct fleet *f = fleet_new(1);
     struct machine *newcomer = fleet_join(f, OLD);
 
-    f->machines[liar].lies = true;
+    f->machines[LIAR].lies = true;
     f->tamper = hoard_receipts;
-    fleet_replace(f, newcomer, BFT_ALL & ~(1u << liar));
-    fleet_run(f, 31000);
+    fleet_replace(f, newcomer, BFT_ALL & ~(1u << LIAR));
+    fleet_run(f, 15000);
     f->tamper = NULL;
     uint64_t view = bft_replica_agreement(f->machines[A].replica).view;
 
@@ -639,22 +639,16 @@ static void replace_late(uint32_t liar)
         machine_hear(f, &f->machines[B], LIAR, hoard[--hoard_count]);
         blob_unref(hoard[hoard_count]);
     }
-    fleet_replace(f, newcomer, 1u << liar);
+    fleet_replace(f, newcomer, 1u << LIAR);
     fleet_run(f, 2000);
     uint64_t session = fleet_open_session(f);
 
     AWAIT(f, machine_has_session(&f->machines[A], session));
     CU_ASSERT_EQUAL(f->key_set.number, 1);
-    CU_ASSERT(liar == B || bft_replica_agreement(f->machines[A].replica).view == view);
+    CU_ASSERT(bft_replica_agreement(f->machines[A].replica).view == view);
     fleet_replace(f, newcomer, BFT_ALL);
     AWAIT(f, f->key_set.number == 2);
     end(f);
-}
-
-static void test_succession__a_replacement_that_was_given_up_does_not_happen_later(void)
-{
-    replace_late(LIAR);
-    replace_late(B);
 }
 
 int main(int argc, char **argv)

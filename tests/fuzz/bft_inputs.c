@@ -87,7 +87,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct bft *b;
     const char *why;
 
-    bft_key_set_init(&key_set, &(struct bft_functions){NULL, hash, sign, verify, NULL, NULL},
+    bft_key_set_init(&key_set, &(struct bft_functions){NULL, hash, sign, verify, NULL},
                      &(struct bft_origin){0});
     DEMAND(bft_new(&key_set, SELF, &(struct bft_stored){0}, &b, &why) == ERR_OK);
     p = inputs_new(&key_set, SELF, b, &(struct inputs_host){nexts, classify, turn, send});

@@ -207,7 +207,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct slice rest = slice_of(data, size);
     struct fuzz_part part;
 
-    bft_key_set_init(&f->key_set, &(struct bft_functions){NULL, hash, sign, verify, valid, NULL},
+    bft_key_set_init(&f->key_set, &(struct bft_functions){NULL, hash, sign, verify, valid},
                      &(struct bft_origin){0});
     arena_init(&f->scratch, BFT_ARENA_BYTES_MAX);
     DEMAND(restart(f, slice_of(NULL, 0)));

@@ -55,9 +55,6 @@ struct bft_functions {
     /* Judges a body by the block alone, never by the state or a clock: a refusal is evidence
      * against the leader. Not called for opening blocks. */
     bool (*valid)(void *context, const struct bft_block *block);
-    /* May be NULL. Whether this member votes for a valid block now. Members may differ, so a
-     * refusal proves nothing against the leader. */
-    bool (*wanted)(void *context, const struct bft_block *block);
 };
 
 /* What a key set starts from. It lasts until one of the five keys is replaced. */

@@ -103,13 +103,6 @@ static const struct bft_block *candidate(const struct bft *b)
     return r->tail_count < BFT_TAIL_MAX ? proposal_behind(b, line_end(r)) : NULL;
 }
 
-static bool is_wanted(const struct bft *b, const struct bft_block *block)
-{
-    const struct bft_functions *f = &b->key_set.functions;
-
-    return block->ref.opening || f->wanted == NULL || f->wanted(f->context, block);
-}
-
 static bool cast(struct bft *b, const struct bft_block *block)
 {
     struct bft_record *r = &b->record;
@@ -119,7 +112,7 @@ static bool cast(struct bft *b, const struct bft_block *block)
         block->time_ms > bft_wall_ms(b) + BFT_VOTE_AHEAD_MS ||
         bft_pool_walk(b, block->ref.slot - 1, block->parent, false,
                       b->want.slot == 0 ? &b->want : &ignored) != BFT_CHAIN_WHOLE ||
-        !is_wanted(b, block) || !bft_pool_add(b, block, false))
+        !bft_pool_add(b, block, false))
         return false;
     if (!block->ref.opening && bft_is_child(block, line_end(r)))
         r->tail[r->tail_count++] = block->ref;

@@ -56,7 +56,7 @@ static bool valid(void *context, const struct bft_block *block)
 
 void agreement_functions(struct bft_replica *r, struct bft_functions *ret)
 {
-    *ret = (struct bft_functions){r, hash, sign, verify, valid, replace_wants_block};
+    *ret = (struct bft_functions){r, hash, sign, verify, valid};
 }
 
 /* ---- frames ---- */
@@ -126,7 +126,7 @@ static struct input_turn turn(void *context, struct slice input, const struct in
     (void)class;
     CHECK(input_decode(input, &in));
     struct input_turn due = input_turn_of(r->state, r->applied, &in);
-    if (!replace_is_asked(r, input, INPUTS_OWN_MS))
+    if (!replace_is_asked(r, input))
         due.applied_min = UINT64_MAX; /* so no receipt counts */
     return due;
 }

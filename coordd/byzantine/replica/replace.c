@@ -1,8 +1,7 @@
 /* replace.c - an operator asks this server to vouch for the end of its key set.
  *
- * A liar can keep receipts for ever, and a lying leader can hold the blocks' time back. So a
- * request expires on each server's own clock: first it is no longer proposed, and then it gets no
- * vote. */
+ * A liar can keep receipts for ever. So a server proposes and awaits a REPLACE only while the
+ * operator repeats it. */
 #include "coordd/byzantine/replica/inner.h"
 #include "coordd/contract/audit_entry.h"
 #include "coordd/state/who.h"
@@ -10,9 +9,7 @@
 
 enum { POINT_UNCOMPRESSED = 4 }; /* SEC 1, section 2.3.3 */
 
-enum { VOTED_MS = 3 * INPUTS_OWN_MS };
-
-bool replace_is_asked(const struct bft_replica *r, struct slice input, int64_t within_ms)
+bool replace_is_asked(const struct bft_replica *r, struct slice input)
 {
     struct bft_hash hash;
     struct input in;
@@ -22,20 +19,7 @@ bool replace_is_asked(const struct bft_replica *r, struct slice input, int64_t w
     const struct asking *last = &r->succession.asked[in.member];
 
     input_hash(&r->signing, input, &hash);
-    return bft_same_hash(&hash, &last->input) && r->now_ns - last->at_ns <= ms_to_ns(within_ms);
-}
-
-bool replace_wants_block(void *replica, const struct bft_block *block)
-{
-    struct body body;
-    bool wanted = true;
-
-    if (!body_decode(blob_slice(block->body), &body))
-        return true; /* it has no input */
-    for (uint32_t i = 0; wanted && i < body.inputs_count; i++)
-        wanted = replace_is_asked(replica, body.inputs[i], VOTED_MS);
-    body_release(&body);
-    return wanted;
+    return bft_same_hash(&hash, &last->input) && r->now_ns - last->at_ns <= ms_to_ns(INPUTS_OWN_MS);
 }
 
 static bool is_taken(const struct bft_replica *r, uint32_t member, const char *text)
@@ -89,7 +73,7 @@ static const char *vouch(struct bft_replica *r, const char *principal,
         return why;
     buffer_clear(&r->scratch);
     input_encode(&in, &r->scratch);
-    if (!replace_is_asked(r, buffer_slice(&r->scratch), VOTED_MS))
+    if (!replace_is_asked(r, buffer_slice(&r->scratch)))
         audit(r, principal, m);
     struct asking *last = &r->succession.asked[in.member];
 

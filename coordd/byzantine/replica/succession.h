@@ -117,8 +117,7 @@ void hello_step(struct bft_replica *r);
 /* replace.c; within serving_enter */
 void replace_request(struct bft_replica *r, uint64_t stream, const char *principal,
                      const Coord__V1__ReplaceKey *m);
-/* False only for a REPLACE that no operator has sent to this server within that time. */
-bool replace_is_asked(const struct bft_replica *r, struct slice input, int64_t within_ms);
-bool replace_wants_block(void *replica, const struct bft_block *block);
+/* False only for a REPLACE that no operator has sent to this server within INPUTS_OWN_MS. */
+bool replace_is_asked(const struct bft_replica *r, struct slice input);
 
 #endif

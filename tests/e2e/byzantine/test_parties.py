@@ -71,7 +71,11 @@ class Parties(unittest.TestCase):
         own.retired.append(new)
         new.join(own.invite(*words), *byzantine.SMALL, "--tls-dir", str(folder))
         new.wait_started()
-        cell.until(lambda: "member 5 refuses" in own.ctl("--deadline", "2s", "member", *words).stderr, 20, "it is named")
+
+        def is_named():
+            print(said := own.ctl("--deadline", "2s", "member", *words).stderr)
+            return "member 5 refuses" in said
+        cell.until(is_named, 20, "it is named")
 
     def test_two_survivors_give_up_their_data(self):
         own = self.enterContext(byzantine.Byzantine())

@@ -48,8 +48,7 @@ static bool valid(void *context, const struct bft_block *block)
 
 void keys_begin_key_set(struct keys *k, const struct bft_origin *origin)
 {
-    bft_key_set_init(&k->key_set, &(struct bft_functions){k, hash, sign, verify, valid, NULL},
-                     origin);
+    bft_key_set_init(&k->key_set, &(struct bft_functions){k, hash, sign, verify, valid}, origin);
 }
 
 void keys_init(struct keys *k, uint32_t member)
