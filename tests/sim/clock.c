@@ -37,6 +37,8 @@ int64_t clock_true(const struct clock *c, int64_t local_ns)
     int64_t passed = local_ns - c->base_local_ns;
     if (passed > INT64_MAX / (2 * PPM))
         return NEVER_NS; /* months: beyond any run */
+    if (passed < -INT64_MAX / (2 * PPM))
+        return 0; /* before any run */
     int64_t at = c->base_true_ns + passed * PPM / (PPM + c->ppm);
     while (clock_local(c, at) >= local_ns)
         at--;
