@@ -165,6 +165,8 @@ bool liar_agree(struct liar *l, uint32_t peer, struct slice body)
         is_unchanged = show_alive(l, peer, &m);
     else if (m.kind == BFT_MESSAGE_STATEMENT && m.statement.kind == BFT_VOTE)
         vote(l, peer, &m.statement);
+    else if (m.kind == BFT_MESSAGE_FORWARD) /* it has receipts too */
+        is_unchanged = liar_receipt(l);
     else if (m.kind == BFT_MESSAGE_EVIDENCE)
         is_unchanged = bft_evidence_accused(&m.evidence) != l->self;
     bft_message_release(&m);
