@@ -13,11 +13,12 @@ enum { ANSWER_MS_MAX = 2000 };
 static int check_server(const struct new_epoch *n, const char *address, struct tls *tls)
 {
     enum probe_sharing sharing = probe_shares(address, n->identity.cell, tls, ANSWER_MS_MAX);
-    if (sharing == PROBE_SHARES)
+    bool is_own = strcmp(address, cell_find(&n->record.list, n->identity.self)->address) == 0;
+    if (sharing == PROBE_SHARES || (sharing == PROBE_KEEPS && !is_own))
         return say_error(COORDD_EXIT_REFUSED,
-                         "%s still runs the cell %s, so a lock could have two holders; first run "
+                         "%s still %s the cell %s, so a lock could have two holders; first run "
                          "`coordd cell remove --dir DIR` there. Nothing was changed",
-                         address, n->identity.cell_name);
+                         address, sharing == PROBE_SHARES ? "runs" : "has", n->identity.cell_name);
     /* With TLS, a cell among several needs a seat. */
     if (sharing == PROBE_UNTRUSTED && n->seat != 0)
         return say_error(COORDD_EXIT_REFUSED,

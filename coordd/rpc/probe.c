@@ -169,6 +169,25 @@ bool probe_is_led(const char *address, bool awaits_level, uint32_t timeout_ms)
     return is_led;
 }
 
+/* Asks the server's default cell. */
+static bool is_listed_at(const char *address, const uint8_t *cell, const struct exchange *asked)
+{
+    struct exchange x = {
+        .request = asked->request, .timeout_ms = asked->timeout_ms, .tls = asked->tls};
+    bool listed = false;
+    exchange(address, &x);
+    if (x.answer != NULL && x.answer->body_case == COORD__V1__ANSWER__BODY_CELLS) {
+        for (size_t i = 0; i < x.answer->cells->n_cells; i++) {
+            const Coord__V1__ServedCell *row = x.answer->cells->cells[i];
+            listed |= row->member != 0 && strcmp(row->role, "down") == 0 &&
+                      slice_equal(slice_of(row->id.data, row->id.len),
+                                  slice_of(cell, REPLICA_CELL_ID_BYTES));
+        }
+    }
+    coord__v1__answer__free_unpacked(x.answer, NULL);
+    return listed;
+}
+
 enum probe_sharing probe_shares(const char *address, const uint8_t cell[REPLICA_CELL_ID_BYTES],
                                 struct tls *tls, uint32_t timeout_ms)
 {
@@ -185,7 +204,9 @@ enum probe_sharing probe_shares(const char *address, const uint8_t cell[REPLICA_
     bool shares = x.answer != NULL && x.answer->body_case == COORD__V1__ANSWER__BODY_CELLS &&
                   x.answer->cells->n_cells > 1;
     coord__v1__answer__free_unpacked(x.answer, NULL);
-    return shares ? PROBE_SHARES : x.unauthenticated ? PROBE_UNTRUSTED : PROBE_NOT_SEEN;
+    if (shares || x.unauthenticated)
+        return shares ? PROBE_SHARES : PROBE_UNTRUSTED;
+    return is_listed_at(address, cell, &x) ? PROBE_KEEPS : PROBE_NOT_SEEN;
 }
 
 static enum join_outcome because(enum join_outcome outcome, const char *text,

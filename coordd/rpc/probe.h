@@ -23,7 +23,12 @@ bool probe_is_led(const char *address, bool awaits_level, uint32_t timeout_ms);
 bool probe_name(const struct join_token *token, uint32_t id, struct tls *tls, uint32_t timeout_ms,
                 char ret[REPLICA_CELL_NAME_BYTES_MAX + 1], char why[PROBE_TEXT_BYTES]);
 
-enum probe_sharing { PROBE_NOT_SEEN, PROBE_SHARES, PROBE_UNTRUSTED };
+enum probe_sharing {
+    PROBE_NOT_SEEN,
+    PROBE_SHARES,
+    PROBE_KEEPS /* it is stopped or down */,
+    PROBE_UNTRUSTED
+};
 
 /* Does the server run a member of this cell beside other cells? `tls` may be NULL. */
 enum probe_sharing probe_shares(const char *address, const uint8_t cell[REPLICA_CELL_ID_BYTES],

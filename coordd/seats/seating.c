@@ -27,6 +27,7 @@ enum {
     OBSTACLE_MS = 2000, /* after a founding that was not possible */
     LOOK_MS = 100,      /* at a member's replica */
     STRANDED_MS = 1000, /* a member asks the seats after this time without a leader */
+    RIVALS_MS = 5000,   /* on disk, also with a leader: a majority of old volumes may return */
     TELL_FIRST_MS = 1000,
     TELL_EVERY_MS = 5000,
     REVIEW_MS = 1000, /* of the settings, and of an empty directory on disk */
@@ -53,7 +54,7 @@ struct seating {
     struct pass pass;
     enum activity activity;
     uint32_t leader, pause_ms;
-    int64_t due_ns, led_ns, tell_ns, review_ns, reread_ns;
+    int64_t due_ns, led_ns, tell_ns, review_ns, reread_ns, asked_ns;
     bool is_open; /* the host */
 
     /* The task's thread owns a closed host and the fields from `status` on while WORKING. */
@@ -223,7 +224,7 @@ static void become_empty(struct seating *m)
 }
 
 /* A directory from before a restart may not have replayed its vote yet, so the list decides. */
-static int become_member(struct seating *m)
+static void report_as_member(struct seating *m)
 {
     const struct store_identity *own = host_identity(m->host);
     const struct cell_config *list = host_members(m->host);
@@ -232,6 +233,18 @@ static int become_member(struct seating *m)
         .phase = self != NULL && self->role == MEMBER_LEARNER ? SEAT_LEARNER : SEAT_VOTER,
         .incarnation = own->incarnation,
         .epoch = list->epoch};
+}
+
+static void begin_asking(struct seating *m)
+{
+    m->activity = ASKING;
+    m->asked_ns = clock_now_ns();
+    pass_begin(&m->pass);
+}
+
+static int become_member(struct seating *m)
+{
+    report_as_member(m);
     seat_directory_warn_if_on_disk(&m->config);
     restart_times(m);
     pause_for(m, LOOK_MS);
@@ -285,10 +298,17 @@ int seating_open(struct seating *m, struct port *port, struct port_cell *cell,
     m->reloader = reloader;
     m->listen = listen;
     apply_settings(m);
-    if (m->is_loaded)
-        status = become_member(m);
-    else
+    if (!m->is_loaded) {
         become_empty(m);
+    } else if (m->seat.on_disk) { /* an old volume must not vote beside a later epoch */
+        report_as_member(m);
+        port_cell_explain(m->cell, "this server starts, and asks the seats for their epoch");
+        m->review_ns = clock_now_ns() + ms_to_ns(REVIEW_MS);
+        begin_asking(m);
+        port_wake(port);
+    } else {
+        status = become_member(m);
+    }
     (void)scope_enter(outer);
     return status;
 }
@@ -387,8 +407,15 @@ static void wait_for_operator(struct seating *m)
 static void decide(struct seating *m)
 {
     static const char superseded[] = "the cell has a later epoch, or has lost all its voters";
-    (void)look(m);
+    if (look(m))
+        restart_times(m);
     struct seat_decision d = seat_decide(&m->seat, m->pass.reports);
+    if (m->is_loaded && !m->is_open && d.move != SEAT_RETIRE) {
+        int status = become_member(m);
+        if (status != COORDD_EXIT_OK)
+            end(m, status);
+        return;
+    }
     switch (d.move) {
     case SEAT_WAIT:
         wait_for_seats(m, d.mask);
@@ -492,11 +519,11 @@ static void end_pause(struct seating *m, int64_t now_ns)
     } else if (m->seat.on_disk && now_ns >= m->review_ns && m->seat.own.phase != SEAT_CLAIMING) {
         m->review_ns = now_ns + ms_to_ns(REVIEW_MS);
         begin_task(m, review);
-    } else if (m->is_open && now_ns < m->led_ns + ms_to_ns(STRANDED_MS)) {
+    } else if (m->is_open && now_ns < m->led_ns + ms_to_ns(STRANDED_MS) &&
+               (!m->seat.on_disk || now_ns < m->asked_ns + ms_to_ns(RIVALS_MS))) {
         pause_for(m, LOOK_MS);
     } else {
-        m->activity = ASKING;
-        pass_begin(&m->pass);
+        begin_asking(m);
     }
 }
 

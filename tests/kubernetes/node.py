@@ -106,9 +106,9 @@ class Pod:
                 "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": str(ready)}]}}):
             self.ready = ready
 
-    def stop(self):
-        for pid in cell.processes.children(self.process.pid):
-            os.kill(pid, signal.SIGTERM)
+    def stop(self, how=signal.SIGTERM):
+        for pid in cell.processes.children(self.process.pid) if self.process.poll() is None else ():
+            os.kill(pid, how)
         self.process.wait(self.spec["terminationGracePeriodSeconds"])
 
 
@@ -141,8 +141,7 @@ class Node(contextlib.ExitStack):
                 self.failure = error
             over.wait()
             for pod in self.pods.values():
-                pod.process.kill()
-                pod.process.wait()
+                pod.stop(signal.SIGKILL)
         (thread := threading.Thread(target=run)).start()
         self.callback(thread.join)
         self.callback(over.set)

@@ -6,6 +6,7 @@ import os
 import pathlib
 import re
 import shlex
+import signal
 import tempfile
 import unittest
 
@@ -95,7 +96,7 @@ class Plays(unittest.TestCase):
     def lose_all(self):
         with self.node.lock:
             for pod in self.node.pods.values():
-                pod.process.kill()
+                pod.stop(signal.SIGKILL)
                 pod.log.unlink()
             self.sh("kubectl delete pvc,pods -l app.kubernetes.io/instance=coord")
         old, self.holder = self.holder, None
@@ -109,7 +110,7 @@ class Plays(unittest.TestCase):
         self.sh(f"helm template no {CHART} --set tls.secret=1,backup.claim=b,storage.className=c,nodeSelector.a=b,"
                 f"priorityClassName=p,podAnnotations.a=b,tolerations[0].operator=Exists | {apply} -")
         self.assertIn("checkpoint_bytes = 33554432\n", self.sh(f"helm template {CHART} --set-json settings.checkpoint_bytes=33554432"))
-        for wrong in "replicas=4", "founding=always", "cell=7", "settings.seat=1":
+        for wrong in "replicas=4", "founding=always", "founding=backup", "cell=7", "settings.seat=1":
             self.assertIn(wrong.split("=")[0] + ": ", cell.run(["helm", "template", CHART, "--set", wrong]).stderr)
 
     def test_a_lock_is_held_through_a_secured_cells_life(self):

@@ -72,6 +72,18 @@ class Healing(unittest.TestCase):
             c.reboot(other)
             self.assertEqual(c.ok("get", "/kept").strip(), "1")
 
+    def test_a_majority_of_old_volumes_does_not_serve_beside_a_later_epoch(self):
+        with DiskCell(3) as c:
+            c.wait_agree()
+            c.kill_all()
+            survivor, *old = c.servers
+            done = cell.run([cell.COORDD, "recover", "--force", "--no-wait", "--dir", survivor.directory])
+            self.assertEqual(done.returncode, 0, done.stderr)
+            c.boot(survivor)
+            survivor.wait_started()
+            c.boot(*old)
+            self.assertEqual([(server.wait(), server.has_started()) for server in old], [(cell.REMOVED, False)] * 2)
+
     @unittest.skipIf(OLD.missing(), OLD.missing())
     def test_a_cell_from_init_takes_up_seats_in_a_rolling_update(self):
         OLD.build()

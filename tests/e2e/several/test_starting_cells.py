@@ -86,6 +86,8 @@ class Starting(unittest.TestCase):
             self.coordd("recover", "--force", "--dir", self.dir, code=25)
             self.coordd("cell", "remove", "--dir", self.dir)
             self.assertIn(self.b.servers[1].address + " still runs", self.coordd(*restore, code=25))
+            self.coordd("cell", "stop", "--dir", self.b.servers[1].directory)
+            self.assertIn("still has", self.coordd(*restore, code=25))
             self.coordd("cell", "remove", "--dir", self.b.servers[1].directory)
             self.coordd(*restore)
             cell.until(lambda: self.b.ctl("get", "/who").stdout == "b\n", 30, "the restored cell serves")

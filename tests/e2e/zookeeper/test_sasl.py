@@ -74,7 +74,7 @@ class Sasl(unittest.TestCase):
         log_in(self.client(), steps=1).close()
         self.assertEnds("doesn't match", log_in, "ann", "wrong")
         for user in "gone", "#gone":
-            self.assertEnds("cause=sasl", log_in, user, "old")
+            self.assertEnds("user not found", log_in, user, "old")
         self.assertEnds("64 KiB", Client.call, jute.SASL, sized(bytes(65537)))
         self.assertEnds("truncated", Client.call, jute.SASL, jute.number(9))
         self.assertEnds("follows the end", lambda client: log_in(log_in(client)))

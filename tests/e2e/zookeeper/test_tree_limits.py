@@ -73,6 +73,11 @@ class Paths(Case):
         self.assertEqual(len(self.cell.ok("get", "/zk/large", "-o", "raw")), 3 * MIB - 100)
         self.assertEqual([self.cell.ctl("put", top + paths[0], "").returncode for top in ("", "/zk")], [2, 2])
         self.assertNotEqual(self.cell.ctl("cp", "-r", "/zk/d", "/copy").returncode, 0)
+        for depth in range(1, 20):
+            client.create(("/" + "w" * 250) * depth, b"v")
+        for _ in range(2):
+            done = self.cell.ctl("watch", "-r", "--once", "--render", self.cell.top + "/out", "/zk")
+            self.assertEqual((done.returncode, "too long for a file" in done.stderr), (0, True), done.stderr)
         self.cell.ok("rm", "-r", "/zk")
         self.assertNotIn("zk", self.cell.ok("ls", "/"))
 

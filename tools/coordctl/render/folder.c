@@ -34,9 +34,11 @@ static bool stays_inside(const char *path)
     return inside;
 }
 
-static bool is_writable_name(const char *name)
+static bool is_writable_name(const char *path, const char *name)
 {
-    return stays_inside(name) && strncmp(name, FOLDER_RESERVED, strlen(FOLDER_RESERVED)) != 0;
+    return strlen(name) <= NAME_MAX &&
+           strlen(path) + strlen(name) + sizeof "//" OWN_VALUE < PATH_MAX && stays_inside(name) &&
+           strncmp(name, FOLDER_RESERVED, strlen(FOLDER_RESERVED)) != 0;
 }
 
 /* ---- the manifest ---- */
@@ -106,7 +108,7 @@ static void recall(const struct tree *listed, int directory, const char *path, s
 {
     for (size_t i = 0; i < listed->count; i++) {
         const struct place at = {directory, listed->children[i].name};
-        if (!is_writable_name(at.name) || disk_type(at) == 0)
+        if (!is_writable_name(path, at.name) || disk_type(at) == 0)
             continue;
         char *child = tree_path(path, at.name);
         int below = disk_enter(at);
@@ -153,7 +155,7 @@ static bool plan(struct folder *f, const struct tree *node, int directory, const
     for (size_t i = 0; i < node->count; i++) {
         const struct tree *child = &node->children[i];
         const struct place at = {directory, child->name};
-        if (!child->exists || !is_writable_name(child->name)) {
+        if (!child->exists || !is_writable_name(path, child->name)) {
             f->skipped_count += child->exists;
         } else if (child->count > 0 || (child->length == 0 && disk_type(at) == S_IFDIR)) {
             char *child_path = tree_path(path, child->name);

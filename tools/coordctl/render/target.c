@@ -199,7 +199,8 @@ static bool install_folder(struct target *t, const struct site *s, const struct 
     bool ok = folder_open(&f, s->directory, t->source, &t->rights, why);
     *changed = ok && folder_plan(&f, node);
     if (f.skipped_count > t->skipped_count)
-        text_message("%s: names that start with " FOLDER_RESERVED " are reserved; skipped %zu",
+        text_message("%s: names that start with " FOLDER_RESERVED
+                     " are reserved; skipped %zu, with any that are too long for a file",
                      t->source, f.skipped_count);
     t->skipped_count = f.skipped_count;
     folder_sweep(&f);

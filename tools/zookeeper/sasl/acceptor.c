@@ -298,6 +298,8 @@ struct acceptor_step acceptor_take(sasl_conn_t **exchange, struct slice token)
                      : sasl_server_step(*exchange, token.length > 0 ? (const char *)token.data : "",
                                         (unsigned)token.length, &out, &out_length);
     if (result != SASL_CONTINUE && (result != SASL_OK || !name_client(*exchange, step.id))) {
+        if (result == SASL_NOUSER) /* Cyrus's own text does not say so */
+            the.why[0] = '\0';
         (void)complain_once(sasl_errstring(result, NULL, NULL));
         return (struct acceptor_step){.failure = the.why};
     }

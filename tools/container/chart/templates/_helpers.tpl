@@ -37,7 +37,9 @@ labels:
 {{- if regexMatch "[\r\n]" (print $key $value) }}
 {{- fail (printf "settings.%s: a setting has one line" $key) }}
 {{- end }}
+{{- if not (kindIs "invalid" $value) }}
 {{- $own = set $own $key (ternary $value (int64 $value) (kindIs "string" $value)) }}
+{{- end }}
 {{- end }}
 {{- range $key, $value := $own }}
 {{ $key }} = {{ $value }}

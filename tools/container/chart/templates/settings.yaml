@@ -10,6 +10,9 @@
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,51}$" .Release.Name) }}
 {{- fail "the name of the release must start with a letter, and have at most 52 characters and no dot" }}
 {{- end }}
+{{- if and (eq .Values.founding "backup") (not .Values.backup.claim) }}
+{{- fail "founding: backup needs backup.claim" }}
+{{- end }}
 {{- $members := list }}
 {{- range $i := until (int .Values.replicas) }}
 {{- $members = append $members (printf "%d=%s-%d.%s:7400" (add1 $i) $.Release.Name $i (include "coord.domain" $)) }}
