@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "coordd/admin/old_servers.h"
 
+#include <poll.h>
 #include <stdlib.h>
 
 #include "coordd/host/exit_codes.h"
@@ -9,11 +10,16 @@
 #include "coordd/rpc/probe.h"
 
 enum { ANSWER_MS_MAX = 2000 };
+enum { REMOVAL_MS = 500, REMOVAL_TRIES = 6 }; /* a server notices `cell remove` a little later */
 
 static int check_server(const struct new_epoch *n, const char *address, struct tls *tls)
 {
     enum probe_sharing sharing = probe_shares(address, n->identity.cell, tls, ANSWER_MS_MAX);
     bool is_own = strcmp(address, cell_find(&n->record.list, n->identity.self)->address) == 0;
+    for (int i = 0; i < REMOVAL_TRIES && sharing == PROBE_KEEPS && !is_own; i++) {
+        (void)poll(NULL, 0, REMOVAL_MS);
+        sharing = probe_shares(address, n->identity.cell, tls, ANSWER_MS_MAX);
+    }
     if (sharing == PROBE_SHARES || (sharing == PROBE_KEEPS && !is_own))
         return say_error(COORDD_EXIT_REFUSED,
                          "%s still %s the cell %s, so a lock could have two holders; first run "

@@ -138,7 +138,7 @@ class Plays(unittest.TestCase):
                                            {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "coord-2"}}))
         self.assertEqual(len(self.settle() - voters), 1)
 
-        self.sh("coordctl cert renew certs member-1 --new-key; kubectl create secret generic coord-tls --dry-run=client -o yaml "
+        self.sh("coordctl cert renew certs member-1; kubectl create secret generic coord-tls --dry-run=client -o yaml "
                 "--from-file ca.crt=certs/member-1/ca.pem,tls.crt=certs/member-1/cert.pem,tls.key=certs/member-1/key.pem "
                 "| kubectl replace -f -")
         new = pathlib.Path("certs/member-1/cert.pem").read_text()
