@@ -150,7 +150,7 @@ static void test_findings__a_memory_cell_gets_remedies_that_it_accepts(void)
     now.infos[1].seat = 7;
     now.infos[1].behind = earlier.infos[1].behind = 5000;
     now.infos[1].vitals.sync_us = 2 * FINDINGS_SYNC_US;
-    now.infos[1].has_certificate = true;
+    now.infos[1].has_certificate = now.infos[1].certificate_ends_soon = true;
     findings_of_status(&f, &now.status, &earlier.status, NOW_MS);
     for (size_t i = 0; i < f.count; i++) {
         CU_ASSERT_PTR_NULL(strstr(f.list[i].remedy, "member replace"));

@@ -86,6 +86,13 @@ static int loaded(struct engine *r, int64_t now_ns)
     return COORDD_EXIT_OK;
 }
 
+static void view(const struct engine *e, int64_t now_ns, struct replica_view *ret)
+{
+    (void)e;
+    (void)now_ns;
+    *ret = (struct replica_view){0};
+}
+
 static int new_teller(const struct engine_start *start, struct engine **ret)
 {
     const struct replica_durable *durable = start->durable;
@@ -98,6 +105,7 @@ static int new_teller(const struct engine_start *start, struct engine **ret)
                             .load_checkpoint_end = load_checkpoint_end,
                             .load_entry = load_entry,
                             .load_positions = load_positions,
+                            .view = view,
                             .loaded = loaded};
     tell(*ret, "new %d-%d%s", (int)durable->floor, (int)durable->last_slot,
          durable->log_damaged ? " without a log" : "");
