@@ -56,6 +56,7 @@ static void begin_call(struct pass *p, uint32_t index, const char *method, struc
     struct pass_seat *s = &p->seats[index];
     const char *error = resolver_refresh(s->resolver, clock_now_ns());
     const struct address *address = resolver_next(s->resolver);
+    s->calls_count += address != NULL;
     if (address != NULL)
         s->call =
             unary_begin(p->cell, address, p->config->seating.seats[index].id, method, request);
@@ -131,6 +132,17 @@ bool pass_poll(struct pass *p)
         complete &= s->call == NULL;
     }
     return complete;
+}
+
+bool pass_is_hasty(const struct pass *p)
+{
+    enum { CALLS_MIN = 4 };
+    for (uint32_t i = 0; i < p->config->seating.seats_count; i++) {
+        if (i != p->config->seating.own && p->reports[i].phase == SEAT_SILENT &&
+            p->seats[i].calls_count < CALLS_MIN)
+            return true;
+    }
+    return false;
 }
 
 void pass_describe(const struct pass *p, uint32_t mask, char *text, size_t text_bytes)

@@ -13,7 +13,8 @@ enum { PASS_WHY_BYTES = 160 }; /* a longer reason is cut */
 struct pass_seat {
     struct resolver *resolver; /* owned */
     struct unary *call;        /* owned; NULL: none is under way */
-    char why[PASS_WHY_BYTES];  /* it was silent */
+    uint32_t calls_count;
+    char why[PASS_WHY_BYTES]; /* it was silent */
 };
 
 struct pass {
@@ -34,6 +35,8 @@ void pass_put_report(const struct pass *p, const struct seat_report *own, struct
 void pass_begin(struct pass *p);
 /* True once `reports` is complete. */
 bool pass_poll(struct pass *p);
+/* Whether a silent seat may only lack its lookup, or a call at another address of its name. */
+bool pass_is_hasty(const struct pass *p);
 /* Lists the seats in `mask` and what they answered, for the log. */
 void pass_describe(const struct pass *p, uint32_t mask, char *text, size_t text_bytes);
 

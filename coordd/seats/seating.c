@@ -28,6 +28,7 @@ enum {
     LOOK_MS = 100,      /* at a member's replica */
     STRANDED_MS = 1000, /* a member asks the seats after this time without a leader */
     RIVALS_MS = 5000,   /* on disk, also with a leader: a majority of old volumes may return */
+    START_MS = 2000,    /* at most, for the names of the seats before a member opens */
     TELL_FIRST_MS = 1000,
     TELL_EVERY_MS = 5000,
     REVIEW_MS = 1000, /* of the settings, and of an empty directory on disk */
@@ -303,7 +304,7 @@ int seating_open(struct seating *m, struct port *port, struct port_cell *cell,
     } else if (m->seat.on_disk) { /* an old volume must not vote beside a later epoch */
         report_as_member(m);
         port_cell_explain(m->cell, "this server starts, and asks the seats for their epoch");
-        m->review_ns = clock_now_ns() + ms_to_ns(REVIEW_MS);
+        m->review_ns = clock_now_ns() + ms_to_ns(START_MS); /* a review opens it too */
         begin_asking(m);
         port_wake(port);
     } else {
@@ -411,7 +412,11 @@ static void decide(struct seating *m)
         restart_times(m);
     struct seat_decision d = seat_decide(&m->seat, m->pass.reports);
     if (m->is_loaded && !m->is_open && d.move != SEAT_RETIRE) {
-        int status = become_member(m);
+        int status = COORDD_EXIT_OK;
+        if (pass_is_hasty(&m->pass) && clock_now_ns() < m->review_ns)
+            pause_for(m, PAUSE_MS_MIN);
+        else
+            status = become_member(m);
         if (status != COORDD_EXIT_OK)
             end(m, status);
         return;

@@ -185,7 +185,7 @@ class Values(Case):
                             'coord_voters{cell="two"}': 2, 'coord_cell_failed{cell="#3"}': 1})
         self.assertEqual(ask(server.metrics, "/metrics").text.count("# TYPE coord_voters "), 1)
         self.assertEqual(ask(server.metrics, "/readyz")[:2],
-                         (503, "cell two: it is not founded yet\ncell #3: its data is damaged\n"))
+                         (503, "cell #3: its data is damaged\n"))
         self.assertEqual([ask(server.metrics, path).status for path in (
             "/readyz?cell=one", "/readyz?cell=two", "/readyz?cell=three", "/healthz", "/healthz?cell=two",
             "/healthz?cell=%233")], [200, 503, 404, 200, 200, 503])

@@ -308,6 +308,7 @@ class ShellNodes(unittest.TestCase):
         # Nobody leads, holds or is to be killed, or has lied; and no lock set the variable.
         codes = {"leader": 1, "resign": 1, "unlock": 1, "session kill": 1, "evidence": 1, "check": 2}
         names = [n for n in names if not n.startswith(("member", "level"))]  # see test_members.py
+        names.remove("cert sign")  # it needs a Byzantine cell's CA; see test_parties.py
         names.remove("doctor")  # its code depends on the machine; see test_doctor.py
         names.remove("console")  # it has no end; see test_console.py
         environment = self.cell.environment()

@@ -81,7 +81,9 @@ class Healing(unittest.TestCase):
             self.assertEqual(done.returncode, 0, done.stderr)
             c.boot(survivor)
             survivor.wait_started()
-            c.boot(*old)
+            for server in old:  # with names to look up, and with other settings than the survivor's
+                server.start("--cell", c.cell_id, "--name", c.name, "--seat", str(server.id), "--founding", "never",
+                             "--listen", server.address, "--members", c.members.replace("127.0.0.1", "localhost"))
             self.assertEqual([(server.wait(), server.has_started()) for server in old], [(cell.REMOVED, False)] * 2)
 
     @unittest.skipIf(OLD.missing(), OLD.missing())

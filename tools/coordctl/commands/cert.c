@@ -411,7 +411,7 @@ static const struct command rows[] = {
     {.name = "cert request",
      .summary = "make a Byzantine member's key, and a request for the CA",
      .details = "Run it on the member's machine. It keeps a key.pem that DIR has already.\n",
-     .example = "cert request /var/lib/coord/tls",
+     .example = "cert request tls",
      .form = {.operands = "DIR", .operands_min = 1, .operands_max = 1},
      .is_local = true,
      .run = certs_request},
