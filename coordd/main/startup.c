@@ -105,7 +105,7 @@ static void read_files(void *cell)
     struct process_cell *c = cell;
     c->wish = cell_wish_of(c->dir);
     c->had_member = cell_file_exists(c->dir, CELL_FILE_MEMBER);
-    c->has_served = cell_file_exists(c->dir, "audit.log");
+    c->has_served = cell_file_exists(c->dir, "state.db"); /* `coordd init` makes none */
     (void)cell_file_read(c->dir, CELL_FILE_DEFAULT, c->recorded);
 }
 

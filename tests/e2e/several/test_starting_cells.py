@@ -118,6 +118,15 @@ class Starting(unittest.TestCase):
             self.assertEqual(self.b.json("status")["state_bytes_max"], 5 << 20)
             self.b.servers[0].stop()
 
+    def test_a_new_first_cell_is_refused_although_the_old_one_has_no_audit_log(self):
+        self.start()
+        self.server.stop()
+        for name in ("audit.log", "default-cell"):  # as a follower that was alone in its process
+            pathlib.Path(self.dir, name).unlink(missing_ok=True)
+        self.coordd("init", "--dir", self.folder / "c", "--id", 1, "--cell", "c" * 32, "--name", "c",
+                    "--members", f"1={self.server.address}")
+        self.assertIn("--default-cell", self.coordd("serve", "--dir", self.folder / "c", "--dir", self.dir, code=2))
+
     def test_a_lost_disk_or_a_moved_member_keeps_only_its_cell_down(self):
         self.start()
         self.server.stop()
