@@ -12,7 +12,7 @@ foreach(module links timers)
     coord_test(test_${module} LIBS coord_bft_caller)
 endforeach()
 
-foreach(module network overload succession transfers upgrade)
+foreach(module giving_up network overload succession transfers upgrade)
     coord_test(test_${module} LIBS coord_sim_machines)
 endforeach()
 

@@ -368,7 +368,7 @@ static bool as_class(struct slice input, struct input_class *ret)
 static void make_ready(struct world *w, struct inputs *p, uint32_t party, uint64_t stream,
                        uint64_t number)
 {
-    const struct input_class class = {3, BFT_ALL, stream, number, party, 500};
+    const struct input_class class = {3, BFT_ALL, stream, number, party, 500, 0};
 
     CU_ASSERT_EQUAL(inputs_receive(p, slice_of(&class, sizeof class), 0), INPUTS_TAKEN);
     for (uint32_t m = 2; m <= 3; m++)

@@ -608,49 +608,6 @@ static void test_succession__all_five_are_replaced_among_crashes_partitions_and_
     }
 }
 
-enum { HOARD_MAX = 256 };
-static struct blob *hoard[HOARD_MAX];
-static uint32_t hoard_count;
-
-static struct blob *hoard_receipts(struct fleet *f, const struct machine *from,
-                                   const struct machine *to, struct blob *frame)
-{
-    (void)f;
-    (void)from;
-    if (to->lies && frame->data[0] == BFT_FRAME_INPUTS && hoard_count < HOARD_MAX)
-        hoard[hoard_count++] = blob_ref(frame);
-    return frame;
-}
-
-/* The liar adds its own receipt to the others' when the operator has long given up. B leads. */
-static void test_succession__a_replacement_that_was_given_up_does_not_happen_later(void)
-{
-    struct fleet *f = fleet_new(1);
-    struct machine *newcomer = fleet_join(f, OLD);
-
-    f->machines[LIAR].lies = true;
-    f->tamper = hoard_receipts;
-    fleet_replace(f, newcomer, BFT_ALL & ~(1u << LIAR));
-    fleet_run(f, 15000);
-    f->tamper = NULL;
-    uint64_t view = bft_replica_agreement(f->machines[A].replica).view;
-
-    while (hoard_count > 0) {
-        machine_hear(f, &f->machines[B], LIAR, hoard[--hoard_count]);
-        blob_unref(hoard[hoard_count]);
-    }
-    fleet_replace(f, newcomer, 1u << LIAR);
-    fleet_run(f, 2000);
-    uint64_t session = fleet_open_session(f);
-
-    AWAIT(f, machine_has_session(&f->machines[A], session));
-    CU_ASSERT_EQUAL(f->key_set.number, 1);
-    CU_ASSERT(bft_replica_agreement(f->machines[A].replica).view == view);
-    fleet_replace(f, newcomer, BFT_ALL);
-    AWAIT(f, f->key_set.number == 2);
-    end(f);
-}
-
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -673,7 +630,6 @@ int main(int argc, char **argv)
         TEST(test_succession__hellos_make_a_member_neither_write_nor_log_again_and_again),
         TEST(test_succession__only_an_operators_sound_request_is_witnessed),
         TEST(test_succession__all_five_are_replaced_among_crashes_partitions_and_a_liar),
-        TEST(test_succession__a_replacement_that_was_given_up_does_not_happen_later),
     };
 
     return run_suite("succession", cases, sizeof cases / sizeof cases[0], argc, argv);

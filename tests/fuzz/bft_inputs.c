@@ -39,8 +39,12 @@ static bool classify(struct slice input, struct input_class *ret)
 {
     uint8_t first = input.length > 0 ? input.data[0] : 0;
 
-    *ret = (struct input_class){3 + (first >> 7),     BFT_ALL,   first % STREAMS,
-                                first % 64 / STREAMS, first % 3, (uint32_t)input.length * 64};
+    *ret = (struct input_class){.receipts = 3 + (first >> 7),
+                                .among = BFT_ALL,
+                                .stream = first % STREAMS,
+                                .number = first % 64 / STREAMS,
+                                .party = first % 3,
+                                .requests = (uint32_t)input.length * 64};
     return first != 0;
 }
 

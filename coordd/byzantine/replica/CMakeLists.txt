@@ -1,6 +1,7 @@
 add_library(coord_bft_replica STATIC
     agreement.c
     apply.c
+    asking.c
     body.c
     catch_up.c
     catch_up_codec.c

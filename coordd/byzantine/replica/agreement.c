@@ -126,7 +126,7 @@ static struct input_turn turn(void *context, struct slice input, const struct in
     (void)class;
     CHECK(input_decode(input, &in));
     struct input_turn due = input_turn_of(r->state, r->applied, &in);
-    if (!replace_is_asked(r, input))
+    if (in.kind == INPUT_REPLACE && !asking_wants(r, &in, input))
         due.applied_min = UINT64_MAX; /* so no receipt counts */
     return due;
 }

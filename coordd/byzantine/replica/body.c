@@ -179,13 +179,13 @@ enum shortage body_shortage(const struct body *b, const struct bft_hash *input)
 /* ---- validity ---- */
 
 static bool has_receipts(const struct bft_key_set *t, input_classify *classify,
-                         const struct body *b, struct slice input)
+                         const struct body *b, struct slice input, uint64_t view)
 {
     struct input_class class;
     struct bft_hash hash;
     uint32_t members = 0;
 
-    if (!classify(input, &class))
+    if (!classify(input, &class) || (class.view != 0 && class.view != view))
         return false;
     CHECK(class.receipts >= INPUT_RECEIPTS_MIN);
     input_hash(t, input, &hash);
@@ -204,7 +204,7 @@ bool body_is_valid(const struct bft_key_set *t, input_classify *classify,
     if (!body_decode(blob_slice(block->body), &b))
         return false;
     for (uint32_t i = 0; valid && i < b.inputs_count; i++)
-        valid = has_receipts(t, classify, &b, b.inputs[i]);
+        valid = has_receipts(t, classify, &b, b.inputs[i], block->ref.view);
     for (uint32_t i = 0; valid && i < b.receipts_count; i++)
         valid = b.receipts[i].wall_ms <= block->time_ms &&
                 (b.receipts[i].member == bft_leader_of(block->ref.view) ||

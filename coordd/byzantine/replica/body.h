@@ -27,6 +27,7 @@ struct input_class {
     uint64_t stream, number;  /* a stream's inputs are applied in the order of their numbers */
     uint32_t party;           /* below INPUT_PARTIES: whose share of the blocks it uses */
     uint32_t requests;        /* at most so many are in it */
+    uint64_t view;            /* only a block of this view may have it; 0: any */
 };
 
 /* Reads the input alone, never the state. False: it is malformed. */

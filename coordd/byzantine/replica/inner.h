@@ -58,7 +58,7 @@ struct storing {
     struct effects next, writing;
     bool next_agrees, writing_agrees; /* it has a write of coordd/byzantine/agreement */
     bool is_key_set_unwritten;        /* a state fetched now could be ahead of the stored key set */
-    uint64_t sequence;
+    uint64_t sequence, written_count;
     int64_t retry_at_ns; /* of `writing`, which found no space; else NEVER_NS */
     uint64_t floor;
     struct stored_block *blocks; /* owned */

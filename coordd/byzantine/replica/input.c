@@ -20,6 +20,10 @@ static bool is_from_client(enum input_kind kind)
 
 void input_encode(const struct input *in, struct buffer *bytes)
 {
+    if (in->view != 0) {
+        buffer_put_u8(bytes, INPUT_IN_VIEW);
+        buffer_put_u64(bytes, in->view);
+    }
     buffer_put_u8(bytes, (uint8_t)in->kind);
     if (is_from_client(in->kind)) {
         buffer_put(bytes, in->tag, sizeof in->tag);
@@ -115,8 +119,16 @@ static bool take_fields(struct reader *r, struct input *in)
 bool input_decode(struct slice bytes, struct input *ret)
 {
     struct reader r = reader_of(bytes);
-    struct input in = {.kind = (enum input_kind)reader_u8(&r)};
+    struct input in = {0};
+    uint8_t kind = reader_u8(&r);
 
+    if (kind == INPUT_IN_VIEW) {
+        in.view = reader_u64(&r);
+        kind = reader_u8(&r);
+        if (in.view == 0 || kind != INPUT_REPLACE)
+            return false;
+    }
+    in.kind = (enum input_kind)kind;
     if (is_from_client(in.kind)) {
         take_bytes(&r, in.tag, sizeof in.tag);
         in.principal = reader_slice(&r);
@@ -171,7 +183,8 @@ bool input_class_of(struct slice input, struct input_class *ret)
     *ret = (struct input_class){.receipts = INPUT_OVER_RECEIPTS,
                                 .among = BFT_ALL,
                                 .stream = stream_of(PARTY_OF_SERVERS, input),
-                                .party = PARTY_OF_SERVERS};
+                                .party = PARTY_OF_SERVERS,
+                                .view = in.view};
     if (in.kind == INPUT_REPLACE) { /* so no member is ever two key sets behind */
         ret->receipts = BFT_MEMBERS - 1;
         ret->among &= ~(1u << in.member);

@@ -10,6 +10,8 @@
  *   REPLACE       key set, member (1; from 0), incarnation, key (65), address
  *   LEVEL         level (4)
  *
+ * A REPLACE with a view has INPUT_IN_VIEW (1) and that view in front of its kind.
+ *
  * Numbers have 8 bytes, little-endian. The principal has its length in front; a request, path or
  * address is the rest. A request is a SessionRequest, as its client packed it. Pure. */
 #ifndef COORD_BFT_REPLICA_INPUT_H
@@ -39,6 +41,8 @@ enum input_kind {
     INPUT_LEVEL = 8,
 };
 
+enum { INPUT_IN_VIEW = 128 }; /* no kind has this number */
+
 /* The slices are borrowed. */
 struct input {
     enum input_kind kind;
@@ -46,7 +50,7 @@ struct input {
     struct slice principal;
     uint64_t session, link, number;
     uint64_t renewal, ends_ms, instance, generation;
-    uint64_t key_set, incarnation;
+    uint64_t key_set, incarnation, view;
     uint32_t member, level;
     struct slice request, path, key, address;
 };
@@ -58,7 +62,7 @@ bool input_decode(struct slice bytes, struct input *ret);
 /* By the kind alone. */
 static inline bool input_replaces(struct slice bytes)
 {
-    return bytes.length > 0 && bytes.data[0] == INPUT_REPLACE;
+    return bytes.length > 0 && (bytes.data[0] == INPUT_REPLACE || bytes.data[0] == INPUT_IN_VIEW);
 }
 
 /* A link is named by the place of its Open or Attach in the log. */

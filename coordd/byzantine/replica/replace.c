@@ -1,26 +1,10 @@
-/* replace.c - an operator asks this server to vouch for the end of its key set.
- *
- * A liar can keep receipts for ever. So a server proposes and awaits a REPLACE only while the
- * operator repeats it. */
+/* replace.c - an operator asks this server to vouch for the end of its key set. */
 #include "coordd/byzantine/replica/inner.h"
 #include "coordd/contract/audit_entry.h"
 #include "coordd/state/who.h"
 #include "libcoord/base/address.h"
 
 enum { POINT_UNCOMPRESSED = 4 }; /* SEC 1, section 2.3.3 */
-
-bool replace_is_asked(const struct bft_replica *r, struct slice input)
-{
-    struct bft_hash hash;
-    struct input in;
-
-    if (!input_replaces(input) || !input_decode(input, &in))
-        return true;
-    const struct asking *last = &r->succession.asked[in.member];
-
-    input_hash(&r->signing, input, &hash);
-    return bft_same_hash(&hash, &last->input) && r->now_ns - last->at_ns <= ms_to_ns(INPUTS_OWN_MS);
-}
 
 static bool is_taken(const struct bft_replica *r, uint32_t member, const char *text)
 {
@@ -71,16 +55,8 @@ static const char *vouch(struct bft_replica *r, const char *principal,
 
     if (why != NULL || (why = key_set_refusal(&r->key_set, &in)) != NULL)
         return why;
-    buffer_clear(&r->scratch);
-    input_encode(&in, &r->scratch);
-    if (!replace_is_asked(r, buffer_slice(&r->scratch)))
+    if (asking_take(r, &in))
         audit(r, principal, m);
-    struct asking *last = &r->succession.asked[in.member];
-
-    input_hash(&r->signing, buffer_slice(&r->scratch), &last->input);
-    last->at_ns = r->now_ns;
-    (void)inputs_receive(r->inputs, buffer_slice(&r->scratch), r->now_ns);
-    r->succession.withholding = inputs_lacking(r->inputs, &last->input);
     return NULL;
 }
 

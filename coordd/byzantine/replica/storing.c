@@ -138,6 +138,7 @@ static void written(struct bft_replica *r)
         if (r->storing.writing.list[i].kind == EFFECT_PERSIST_RECORD)
             r->host.stored_level = (uint32_t)r->storing.writing.list[i].number;
     effects_clear(&r->storing.writing);
+    r->storing.written_count++;
     r->storing.is_key_set_unwritten &= !r->storing.writing_agrees;
     if (r->storing.writing_agrees)
         agreement_step(r, (struct bft_event){.kind = BFT_EVENT_STORED});

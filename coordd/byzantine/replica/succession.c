@@ -96,6 +96,8 @@ static bool load_item(struct bft_replica *r, const struct stored_item *item)
         good = key_set_decode(bytes, &r->key_set);
     } else if (item->key == ITEM_PEERS) {
         good = s->peers_stored = key_set_decode(bytes, &s->peers);
+    } else if (item->key == ITEM_ASKED_VIEW) {
+        good = asking_load(r, bytes);
     } else if (item->key == ITEM_FOUNDERS) {
         if ((good = key_set_decode(bytes, &first)))
             memcpy(r->bft_config.founders, first.keys, sizeof first.keys);
@@ -154,6 +156,7 @@ void succession_release(struct bft_replica *r)
 
     while (e->count > 0)
         blob_unref(e->entries[--e->count]);
+    asking_release(r);
 }
 
 /* ---- the change ---- */
@@ -167,6 +170,7 @@ void succession_enter(struct bft_replica *r, const struct key_set *key_set)
     s->behind_ns = NEVER_NS;
     key_set_signing(r, key_set, &r->signing);
     storing_forget_votes(r);
+    asking_forget(r);
     key_set_store(r, ITEM_KEY_SET, key_set);
     hello_send(r, BFT_ALL);
     agreement_restart(r);
@@ -203,6 +207,7 @@ void succession_step(struct bft_replica *r)
 {
     struct succession *s = &r->succession;
 
+    asking_step(r);
     if (s->is_over)
         succession_enter(r, &s->ending.next);
     if (s->peers.number != r->key_set.number && succession_has_seat(r) &&

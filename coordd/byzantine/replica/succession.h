@@ -12,6 +12,7 @@
  *   ending.c      keeps the end of the last key set, and serves members that are still in it
  *   hello.c       what members tell each other of their key sets and data directories
  *   replace.c     the operator's request
+ *   asking.c      the receipts for it, and their expiry
  *
  * Invariants: the log has no block behind the end of its key set. The stored votes, blocks and
  * evidence are of the stored key set. */
@@ -34,6 +35,7 @@ enum {
     ITEM_FOUNDERS = 4, /* the first key set; members.pem changes with each new key */
     ITEM_ENDED_KEY_SET = 5,
     ITEM_ENDED_ROOT = 6,
+    ITEM_ASKED_VIEW = 7,
     ITEM_ENDING = 256, /* plus the index of an entry */
 };
 
@@ -62,16 +64,28 @@ struct hello {
     bool refuses;           /* it says the same of this server */
 };
 
+/* An operator's last REPLACE of one member. */
+struct asked {
+    struct blob *input; /* owned; without a view. NULL: there is none */
+    int64_t until_ns;
+    struct bft_hash vouched; /* the input of this server's latest receipt, ... */
+    uint64_t view;           /* ... and its view */
+};
+
+struct asking {
+    struct asked requests[BFT_MEMBERS];
+    uint64_t stored_view, write; /* it is durable when so many writes are done */
+    uint64_t void_view;          /* 0, or the latest with receipts that were given up ... */
+    int64_t void_at_ns;          /* ... and when it must end */
+};
+
 struct succession {
     bool joins;           /* the directory was made by `coordd join` */
     struct key_set peers; /* with the founders' incarnations that this server has met */
     bool peers_stored;
     bool is_over; /* the last block of r->key_set is durable */
-    struct asking {
-        struct bft_hash input;
-        int64_t at_ns;
-    } asked[BFT_MEMBERS]; /* an operator's last REPLACE of each member */
-    uint32_t withholding; /* a mask, while such a request is answered */
+    struct asking asking;
+    uint32_t withholding; /* a mask, while an operator's request is answered */
     struct ending ending;
     struct hello hellos[BFT_MEMBERS];
     int64_t hello_at_ns;
@@ -117,7 +131,15 @@ void hello_step(struct bft_replica *r);
 /* replace.c; within serving_enter */
 void replace_request(struct bft_replica *r, uint64_t stream, const char *principal,
                      const Coord__V1__ReplaceKey *m);
-/* False only for a REPLACE that no operator has sent to this server within INPUTS_OWN_MS. */
-bool replace_is_asked(const struct bft_replica *r, struct slice input);
+
+/* asking.c */
+bool asking_load(struct bft_replica *r, struct slice item); /* false: damaged */
+void asking_release(struct bft_replica *r);
+void asking_forget(struct bft_replica *r); /* when a key set begins */
+/* An operator's REPLACE, without a view. False: it is a repetition. */
+bool asking_take(struct bft_replica *r, const struct input *in);
+/* Whether this server may propose or await this REPLACE now. */
+bool asking_wants(const struct bft_replica *r, const struct input *in, struct slice bytes);
+void asking_step(struct bft_replica *r);
 
 #endif

@@ -1,4 +1,4 @@
-add_library(coord_sim_cell STATIC catching_up.c distance.c judge.c juror.c liar_client.c liar_peer.c liar_state.c
+add_library(coord_sim_cell STATIC catching_up.c distance.c giving_up.c judge.c juror.c liar_client.c liar_peer.c liar_state.c
     member.c replacing.c run.c)
 target_link_libraries(coord_sim_cell PUBLIC coord_sim_keys coord_sim PRIVATE coord_flags)
 

@@ -9,6 +9,7 @@
  *   catching_up.c  lost checkpoints, and the checks of roots and transfers
  *   distance.c     lying clocks, late links and half-cut-off crowds
  *   replacing.c    an operator replaces machines
+ *   giving_up.c    ... or gives that up
  *   liar_client.c  what liars tell clients */
 #ifndef TESTS_SIM_BYZANTINE_CELL_CELL_H
 #define TESTS_SIM_BYZANTINE_CELL_CELL_H
@@ -50,6 +51,7 @@ enum cell_tally {
     CELL_SKIPS,
     CELL_REPLACED,
     CELL_LIARS_REPLACED,
+    CELL_GIVEN_UP,
     CELL_RISES,
     CELL_FALSE_CLOCKS,
     CELL_LATE,
@@ -104,8 +106,17 @@ struct judge {
 #define OPERATOR_STREAM (UINT64_C(1) << 40) /* and above: no channel, and no answer is read */
 enum { KEY_SETS_MAX = 8 };                  /* then the operator stops */
 
+/* An honest member's receipt for a REPLACE of the latest view, as the liars have heard it. */
+struct vouched {
+    struct blob *relay; /* owned; or NULL */
+    uint64_t key_set, view;
+    int64_t asked_ns; /* the operator's last request, on that member's clock */
+};
+
 struct replacing {
-    uint64_t key_set; /* that the operator is ending; 0: none */
+    struct vouched vouched[BFT_MEMBERS];
+    int64_t gives_up_ns; /* NEVER_NS: the liars take part */
+    uint64_t key_set;    /* that the operator is ending; 0: none */
     uint32_t member;
     uint64_t streams_count;
     uint64_t ends[KEY_SETS_MAX], ends_count;   /* the last slots, as the judge finds them */
@@ -220,11 +231,16 @@ void distance_check(struct cell *c, const struct server *n); /* after an honest 
 void replacing_begin(struct cell *c);
 void replacing_see(struct cell *c,
                    const struct server *n); /* after each step of an honest member */
-bool replacing_judge(struct cell *c, const struct input *in); /* whether it ends the key set */
+/* Whether it ends the key set, in a block of this view. */
+bool replacing_judge(struct cell *c, const struct input *in, uint64_t view);
 /* NULL: no honest member has begun it. */
 const struct bft_key_set *replacing_key_set_of(struct cell *c, uint64_t slot);
 /* Whether the slot lies behind the end of the server's key set. */
 bool replacing_voids(const struct cell *c, const struct server *n, uint64_t slot);
+
+/* giving_up.c; of honest members */
+void giving_up_overhear(struct cell *c, const struct server *n, struct slice relay);
+void giving_up_check(struct cell *c, const struct server *n, const struct replica_event *event);
 
 /* liar_client.c */
 void liar_hears_client(struct server *n, const struct replica_event *event);

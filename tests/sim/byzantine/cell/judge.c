@@ -249,7 +249,7 @@ static void decide(struct cell *c, const struct bft_key_set *key_set, const stru
 
         CHECK(input_decode(d.body.inputs[d.index], &d.in));
         if (d.in.kind == INPUT_REPLACE)
-            counts = replacing_judge(c, &d.in);
+            counts = replacing_judge(c, &d.in, block->ref.view);
         else if (d.in.kind == INPUT_LEVEL)
             counts = raise_level(c, d.in.level);
         else

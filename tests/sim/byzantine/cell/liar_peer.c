@@ -112,6 +112,12 @@ void liar_propose(struct server *n)
         return;
     for (uint32_t i = between(&c->random, 0, 2); i > 0; i--)
         add_source(&s, g->decided.bodies[between(&c->random, 0, HEARD_MAX - 1)]);
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
+        const struct vouched *v = &c->replacing.vouched[m];
+
+        if (v->key_set == r->key_set.number && v->view < bft_status(r->bft).view)
+            add_source(&s, v->relay);
+    }
     for (uint64_t back = 1; s.sources_count < SOURCES_MAX && back <= HEARD_MAX; back++)
         if (often(&c->random, 60))
             add_source(&s, g->relayed.bodies[(g->relayed.count - back) % HEARD_MAX]);

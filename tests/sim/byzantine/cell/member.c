@@ -185,10 +185,13 @@ static bool review(struct cell *c, struct server *n, struct effect *e)
     if (e->kind == EFFECT_SEND_PEER && lies)
         liar_of_state(n, e);
     if (e->kind == EFFECT_SEND_PEER && c->gang.members != 0 && !lies &&
-        e->bytes->data[0] == BFT_FRAME_INPUTS && is_liar(c, e->peer - 1))
-        liar_remember(c, &c->gang.relayed,
-                      slice_of(e->bytes->data + BFT_FRAME_HEADER_BYTES,
-                               e->bytes->length - BFT_FRAME_HEADER_BYTES));
+        e->bytes->data[0] == BFT_FRAME_INPUTS && is_liar(c, e->peer - 1)) {
+        struct slice relay = slice_of(e->bytes->data + BFT_FRAME_HEADER_BYTES,
+                                      e->bytes->length - BFT_FRAME_HEADER_BYTES);
+
+        liar_remember(c, &c->gang.relayed, relay);
+        giving_up_overhear(c, n, relay);
+    }
     if (e->kind == EFFECT_SEND_STREAM && !lies && !n->flipped)
         check_sent(c, n, e);
     if (e->kind == EFFECT_SEND_STREAM && lies)
@@ -224,6 +227,7 @@ void member_step(struct server *n, struct replica_event *event)
     bft_replica_view(n->other, event->now_ns, &n->view);
     if (!is_liar(c, n->index)) {
         replacing_see(c, n);
+        giving_up_check(c, n, event);
         catching_up_check(c, n);
         check_state(c, n);
         if (event->kind == REPLICA_EVENT_TIME)

@@ -10,6 +10,7 @@
 #include "tests/sim/byzantine/cell/cell.h"
 
 enum { ROUND_MS = 200, BEGINS_PERCENT = 15, KEY_FORM = 4 /* its first byte */ };
+enum { REFUSED_PERCENT = 30, PATIENCE_MS = 1000 };
 
 /* ---- key sets ---- */
 
@@ -55,7 +56,7 @@ void replacing_see(struct cell *c, const struct server *n)
             (struct bft_key_set){c->keys[0].key_set.functions, r->signing.genesis};
 }
 
-bool replacing_judge(struct cell *c, const struct input *in)
+bool replacing_judge(struct cell *c, const struct input *in, uint64_t view)
 {
     struct replacing *p = &c->replacing;
 
@@ -66,6 +67,8 @@ bool replacing_judge(struct cell *c, const struct input *in)
         journal_fail(&c->sim.journal, VERDICT_SAFETY, "a term ends without the operator");
         return false;
     }
+    if (in->view != 0 && in->view != view)
+        journal_fail(&c->sim.journal, VERDICT_SAFETY, "a term ends by receipts that were void");
     p->ends[p->ends_count++] = c->sim.truth.prefix;
     return true;
 }
@@ -92,6 +95,8 @@ static void ask_all(struct cell *c)
     bytes = blob_new(coord__v1__execute_request__get_packed_size(&request));
     (void)coord__v1__execute_request__pack(&request, bytes->data);
     for (struct server *n = c->sim.servers; n < c->sim.servers + BFT_MEMBERS; n++) {
+        if (p->gives_up_ns != NEVER_NS && is_liar(c, n->index))
+            continue;
         in.stream = OPERATOR_STREAM + ++p->streams_count;
         in.kind = REPLICA_EVENT_STREAM_OPENED;
         in.bytes = NULL;
@@ -147,7 +152,13 @@ static void on_round(void *object, const struct queue_item *item)
         catching_up_can_spare(c) && often(&c->random, BEGINS_PERCENT)) {
         p->key_set = p->ends_count + 1;
         p->member = between(&c->random, 0, BFT_MEMBERS - 1);
-    } else if (p->key_set > p->ends_count && c->sim.phase == PHASE_FAULTS) {
+        bool is_refused =
+            (c->gang.members & ~(1u << p->member)) != 0 && often(&c->random, REFUSED_PERCENT);
+
+        p->gives_up_ns = is_refused ? c->sim.now_ns + ms_to_ns(PATIENCE_MS) : NEVER_NS;
+        c->tallies[CELL_GIVEN_UP] += is_refused;
+    } else if (p->key_set > p->ends_count && c->sim.phase == PHASE_FAULTS &&
+               c->sim.now_ns < p->gives_up_ns) {
         ask_all(c);
     } else if (p->key_set != 0 && p->key_set == p->ends_count && server_is_up(old) &&
                stayers_are_ready(c)) {

@@ -36,6 +36,7 @@ static const char *const names[CELL_OWN_TALLIES] = {
     [CELL_SKIPS] = "members that skipped ahead",
     [CELL_REPLACED] = "machines replaced",
     [CELL_LIARS_REPLACED] = "liars among them",
+    [CELL_GIVEN_UP] = "replacements that liars refuse",
     [CELL_RISES] = "rises of the level",
     [CELL_FALSE_CLOCKS] = "runs with lying clocks",
     [CELL_LATE] = "messages on a late link",
@@ -155,6 +156,8 @@ static void end(struct cell *c, struct outcome *ret)
     sim_release(&c->sim);
     for (uint32_t i = 0; i < SIM_CLIENTS_MAX; i++)
         jury_free(c->jurors[i].jury);
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+        blob_unref(c->replacing.vouched[m].relay);
     members_release(c);
     judge_release(&c->judge);
     gang_release(&c->gang);

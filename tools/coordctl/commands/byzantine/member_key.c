@@ -85,6 +85,9 @@ static void name_delays(const struct key_change *k, const coord_member_list *lis
 
 static int refused(struct cell *cell, coord_error error)
 {
+    if (error == COORD_ERR_MAYBE_APPLIED)
+        text_message("keep the new machine running until the request has expired; see \"Giving a "
+                     "replacement up\" in the manual");
     if (error == COORD_ERR_PERMISSION || cell_exit_code(error) == EXIT_UNREACHABLE)
         return cell_refused(cell, name, error);
     return text_fail(EXIT_REFUSED, "%s: %s", name, coord_error_detail());
