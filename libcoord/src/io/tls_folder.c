@@ -81,6 +81,9 @@ static bool read_file(struct tls_folder *f, enum tls_file kind, struct file *ret
     char path[TLS_PATH_BYTES];
     (void)tls_path(f->path, kind, path);
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
+    if (fd < 0 && errno == ENOENT && kind == TLS_FILE_PINS) /* a wrong `ln -s` must not unpin */
+        return lstat(path, &(struct stat){0}) != 0 ||
+               refuse(f, kind, "is a link to a missing file");
     if (fd < 0)
         return (errno == ENOENT && kind != TLS_FILE_CA) || refuse(f, kind, strerror(errno));
     const char *why = read_content(fd, kind, ret);
