@@ -15,9 +15,10 @@
 #include "coordd/os/say.h"
 #include "coordd/state/byzantine/links.h"
 #include "libcoord/base/check.h"
+#include "libcoord/base/units.h"
 #include "tools/cert/cert.h"
 
-enum { CLOCK_SKEW_S = 60, FINGERPRINT_BYTES = 8 };
+enum { CLOCK_SKEW_S = 60, EPOCH_AGE_S_MAX = 3600, FINGERPRINT_BYTES = 8 };
 
 /* ---- the arguments ---- */
 
@@ -105,19 +106,42 @@ static void set_start(struct key_set *key_set, const struct byzantine_restore *c
     buffer_release(&given);
 }
 
+/* The backup cannot show the epochs that came after it. Only the present time is above them all. */
 static int check_epoch(const struct byzantine_restore *c, const struct state *state)
 {
     uint64_t now_s = (uint64_t)clock_wall_ms() / 1000, data_s = state_time_ms(state) / 1000;
-    if (c->epoch < state_next_epoch_min(state))
+    uint64_t last = state_next_epoch_min(state) - 1;
+    if (c->epoch <= last && last > now_s)
+        return say_error(COORDD_EXIT_USAGE,
+                         "the backup's epoch is ahead of this clock; if the clock is right, give "
+                         "all five --trust-clock --epoch %" PRIu64
+                         ", which leaves room for the lost numbers",
+                         epoch_leap(last, now_s));
+    if (c->epoch <= last)
         return say_error(COORDD_EXIT_USAGE,
                          "--epoch must be at least %" PRIu64 ", or numbers would be issued twice",
-                         state_next_epoch_min(state));
-    if (c->common.trusts_clock || (c->epoch >= data_s && c->epoch <= now_s + CLOCK_SKEW_S))
+                         last + 1);
+    if (c->common.trusts_clock)
         return COORDD_EXIT_OK;
-    return say_error(COORDD_EXIT_USAGE,
-                     "--epoch must be a Unix time between that of the backup (%" PRIu64
-                     ") and now (%" PRIu64 "); give --trust-clock if a clock was wrong",
-                     data_s, now_s);
+    if (c->epoch < data_s || c->epoch > now_s + CLOCK_SKEW_S)
+        return say_error(COORDD_EXIT_USAGE,
+                         "--epoch must be a Unix time between that of the backup (%" PRIu64
+                         ") and now (%" PRIu64 "); give --trust-clock if a clock was wrong",
+                         data_s, now_s);
+    if (c->epoch + EPOCH_AGE_S_MAX < now_s && c->common.clone[0] == '\0')
+        return say_error(COORDD_EXIT_USAGE,
+                         "--epoch is over an hour old, and that of an earlier restore would issue "
+                         "numbers twice; run `date +%%s` anew for all five, or give --trust-clock "
+                         "if it was taken for this restore");
+    return COORDD_EXIT_OK;
+}
+
+/* No number is issued before the epoch's second is over, so the next `date +%s` is higher. */
+static int64_t pause_ms(const struct byzantine_restore *c)
+{
+    if (c->common.trusts_clock || c->common.clone[0] != '\0')
+        return 0;
+    return ns_max((int64_t)(c->epoch + 1) * 1000 - c->common.wait_ms - clock_wall_ms(), 0);
 }
 
 static void list_members(struct new_epoch *n, const struct byzantine_restore *c, uint64_t slot)
@@ -128,7 +152,7 @@ static void list_members(struct new_epoch *n, const struct byzantine_restore *c,
     n->identity.incarnation = random_incarnation();
     n->identity.members_count = c->members_count;
     memcpy(n->identity.members, c->members, sizeof n->identity.members);
-    n->record.level = LEVEL_BOUNDS;
+    n->record.level = state_level(n->salvage.state);
     n->record.chosen = slot;
     *list = (struct cell_config){.epoch = c->epoch,
                                  .version = 1,
@@ -184,6 +208,10 @@ static int restore(struct new_epoch *n, const struct byzantine_restore *c,
     if (!info->is_plain)
         say("Warning: member %u made this backup alone, and nobody has confirmed it.",
             info->member);
+    int64_t ahead_ms = pause_ms(c);
+    n->begins_ns = clock_now_ns() + ms_to_ns(ahead_ms);
+    if (ahead_ms > 1000)
+        say("Waiting %" PRId64 " s, because the epoch is ahead of this clock.", ahead_ms / 1000);
     status =
         new_epoch_promise(n, "all writes after the backup, although they were acknowledged", NULL);
     if (status == COORDD_EXIT_OK)

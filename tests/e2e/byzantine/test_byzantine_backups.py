@@ -5,6 +5,7 @@ import glob
 import json
 import os
 import pathlib
+import re
 import time
 import unittest
 
@@ -14,9 +15,12 @@ import byzantine
 LARGE = "x" * 200_000  # three of them make a file of several pieces
 
 
-def restore(own, server, file, epoch, *options):
+def restore(own, server, file, epoch, *options, clock=0):
+    """The command's wall clock is `clock` seconds ahead."""
+    env = {**os.environ, "LD_PRELOAD": os.path.join(cell.HELPERS, "failing-clock.so"), "COORD_FAILING_CLOCK": str(clock),
+           "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
     return cell.run([cell.COORDD, "restore", "--byzantine", "--dir", server.directory, "--id", str(server.id),
-                     "--members", own.members, "--epoch", str(epoch), *options, file])
+                     "--members", own.members, "--epoch", str(epoch), *options, file], env=env)
 
 
 class Restored(byzantine.Byzantine):
@@ -99,6 +103,26 @@ class Backups(unittest.TestCase):
         done = cell.run([cell.COORDD, "restore", "--dir", server.directory, "--id", "1", "--epoch", "2", self.file])
         self.assertIn("--epoch needs --byzantine", done.stderr)
         self.assertFalse(os.path.exists(server.directory))
+
+    def attempt(self, name, file, epoch, *options, clock=0):
+        return restore(self.cell, cell.Server(1, 1, os.path.join(self.cell.top, name)), file, epoch,
+                       "--keys", self.cell.certs.dir / "members.pem", *options, clock=clock)
+
+    def test_a_later_restore_gets_a_higher_epoch(self):
+        epoch = int(time.time()) + 2
+        self.assertEqual(self.attempt("first", self.file, epoch, "--no-wait").returncode, 0)
+        self.assertGreater(int(time.time()), epoch)
+        self.assertIn("over an hour old", self.attempt("again", self.file, epoch, clock=7200).stderr)
+        self.assertEqual(self.attempt("late", self.file, epoch, "--trust-clock", clock=7200).returncode, 0)
+
+    def test_the_epoch_after_a_fast_clock_leaps(self):
+        last, fast = self.epoch + 86400, os.path.join(self.cell.top, "fast")
+        self.attempt("fast", self.file, last, clock=86400)
+        cell.run([cell.COORDD, "recover", "--force", "--dir", fast])
+        said = self.attempt("right", f"{fast}/recovered.backup", self.epoch).stderr
+        advised = int(re.findall(r"\d{10}", said)[0])
+        self.assertGreater(advised, last + 2 ** 20)
+        self.assertEqual(self.attempt("right", f"{fast}/recovered.backup", advised, "--trust-clock").returncode, 0)
 
     def test_members_of_two_epochs_name_the_remedy(self):
         new = Restored(self.file, self.epoch, epochs={2: self.epoch + 1})

@@ -2,8 +2,10 @@
 """The feature level of a Byzantine cell: a rolling upgrade from release 0.3, and a new cell."""
 
 import concurrent.futures
+import shutil
 import subprocess
 import threading
+import time
 import unittest
 
 import cell
@@ -68,6 +70,16 @@ class Upgrade(unittest.TestCase):
         for server in own.servers:
             self.assertNotIn("differs from", server.said())
         own.server(1).stop()
+        own.server(1).start(program=OLD.coordd)
+        self.assertEqual(own.server(1).wait(), 12)
+
+        directory, backup = own.server(1).directory, f"{own.top}/cell.backup"
+        own.ok("--deadline", "30s", "backup", backup)
+        own.kill_all()
+        shutil.rmtree(directory)
+        cell.run([cell.COORDD, "restore", "--byzantine", "--dir", directory, "--id", "1", "--epoch", str(int(time.time())),
+                  "--keys", own.certs.dir / "members.pem", "--members", own.members, backup])
+        own.certs.install(1, directory)
         own.server(1).start(program=OLD.coordd)
         self.assertEqual(own.server(1).wait(), 12)
 
