@@ -182,13 +182,12 @@ static void test_timers__a_kept_lock_counts_from_the_time_of_its_block(void)
     solo_free(s);
 }
 
-/* All peers have links, and those up to this id send an ALIVE. */
-static struct replica_view view_among(struct solo *s, uint32_t last)
+/* All peers have links, and those up to this id send an ALIVE, as release 0.3 does. */
+static void hear(struct solo *s, uint32_t last, uint64_t wall_ms)
 {
     struct bft_message m = {.kind = BFT_MESSAGE_ALIVE,
-                            .alive = {.view = s->last.view, .wall_ms = solo_wall_ms(s)}};
+                            .alive = {.view = s->last.view, .wall_ms = wall_ms}};
     struct blob *alive = bft_encode(&s->memory, &m);
-    struct replica_view view;
 
     for (uint32_t peer = 2; peer <= BFT_MEMBERS; peer++) {
         solo_step(s, (struct replica_event){
@@ -197,6 +196,23 @@ static struct replica_view view_among(struct solo *s, uint32_t last)
             solo_tell(s, peer, BFT_FRAME_AGREEMENT, blob_slice(alive));
     }
     blob_unref(alive);
+}
+
+/* Two of the three may lie, and the third may be late. */
+static void test_timers__messages_without_stamps_do_not_turn_the_time_back(void)
+{
+    struct solo *s = solo_new();
+
+    hear(s, 4, solo_wall_ms(s) - 10000);
+    CU_ASSERT_EQUAL(solo_receipt_ms(s), solo_wall_ms(s));
+    solo_free(s);
+}
+
+static struct replica_view view_among(struct solo *s, uint32_t last)
+{
+    struct replica_view view;
+
+    hear(s, last, solo_wall_ms(s));
     bft_replica_view(s->replica, s->now_ns, &view);
     return view;
 }
@@ -226,6 +242,7 @@ int main(int argc, char **argv)
         TEST(test_timers__a_server_that_is_behind_calls_no_new_session_expired),
         TEST(test_timers__a_lock_delay_is_witnessed_as_over_after_its_full_length),
         TEST(test_timers__a_kept_lock_counts_from_the_time_of_its_block),
+        TEST(test_timers__messages_without_stamps_do_not_turn_the_time_back),
         TEST(test_timers__a_follower_is_ready_among_four_whatever_it_suspects),
     };
 

@@ -152,10 +152,8 @@ void bft_take_clocks(struct bft *b, uint32_t from)
     struct bft_peer *p = &b->peers[from];
     int64_t trip_ms = (int64_t)own_stamp_ms(b) - (int64_t)p->alive.stamps_ms[b->self];
 
-    if (p->alive.stamps_ms[from] == 0) {
-        p->age_ms = 0; /* an older program */
-    } else if (p->alive.stamps_ms[b->self] == 0 || trip_ms < -BFT_ALIVE_MS) {
-        p->age_ms = BFT_NUMBER_MAX / 2; /* it has not heard this member lately */
+    if (p->alive.stamps_ms[b->self] == 0 || trip_ms < -BFT_ALIVE_MS) {
+        p->age_ms = BFT_NUMBER_MAX / 2; /* it has not heard this member, or sends no stamps */
     } else {
         p->age_ms = (uint64_t)ns_max(trip_ms, 0);
         note_delay(b, &p->delay, trip_ms);

@@ -234,7 +234,6 @@ static void take_message(struct bft_replica *r, uint32_t member, struct slice bo
         take_fetch(r, member, &m.fetch);
     } else if (m.kind == BFT_MESSAGE_ALIVE && m.alive.decided < e->next.slot) {
         m.alive = (struct bft_alive){.decided = last_slot(e), .wall_ms = bft_wall_ms(r->bft)};
-        m.alive.stamps_ms[r->self] = 1; /* without an echo, its age counts as unknown */
         send_in_key_set(r, member, BFT_FRAME_AGREEMENT, bft_encode(&r->arena, &m));
     }
     bft_message_release(&m);

@@ -17,7 +17,12 @@ uint64_t solo_work(const struct solo *s)
 
 uint64_t solo_wall_ms(const struct solo *s)
 {
-    return UINT64_C(1700000000000) + (uint64_t)(s->now_ns / NS_PER_MS);
+    return UINT64_C(1700000000000) + (uint64_t)(s->now_ns / NS_PER_MS + s->skew_ms);
+}
+
+uint64_t solo_receipt_ms(const struct solo *s)
+{
+    return bft_wall_ms(s->replica->bft);
 }
 
 static void overhear(struct solo *s, struct slice frame)

@@ -24,6 +24,7 @@ struct solo {
     struct saver saver;
     struct arena memory; /* for the caller's decoding, too; kept until solo_free */
     int64_t now_ns, wake_at_ns;
+    int64_t skew_ms;     /* of all five wall clocks */
     struct bft_ref last; /* decided */
     uint64_t streams_count;
     struct solo_stream streams[SOLO_STREAMS_MAX + 1]; /* by id */
@@ -40,7 +41,8 @@ void solo_restart(struct solo *s, bool from_checkpoint);
 void solo_step(struct solo *s, struct replica_event event);
 void solo_pass(struct solo *s, uint32_t ms);
 uint64_t solo_wall_ms(const struct solo *s);
-uint64_t solo_work(const struct solo *s); /* of its service so far (service/budget.h) */
+uint64_t solo_receipt_ms(const struct solo *s); /* the time that its next receipt would have */
+uint64_t solo_work(const struct solo *s);       /* of its service so far (service/budget.h) */
 
 /* Returns the stream's id. */
 uint64_t solo_open(struct solo *s, enum replica_stream_kind kind, const char *principal);
