@@ -8,6 +8,7 @@ import unittest
 
 import cell
 import byzantine
+import release
 
 LONG_S = 180
 
@@ -48,6 +49,17 @@ class Replace(unittest.TestCase):
         own.ok("--deadline", f"{LONG_S}s", "check", sequencer)
         holder.process.stdin.close()
         self.assertEqual(holder.wait(LONG_S), 0, holder.complained())
+
+    def test_a_machine_is_replaced_while_two_members_run_the_last_release(self):
+        release.V0_3.build()
+        own = self.enterContext(Replacing(program=release.V0_3.coordd))
+        own.program = cell.COORDD
+        for server in own.servers[:3]:
+            server.stop()
+            own.start()
+        own.replace(own.server(1))
+        own.ok("--deadline", f"{LONG_S}s", "put", "/after", "1")
+        self.assertEqual(own.term(), 2)
 
     def test_the_liar_is_replaced_and_its_successor_is_needed(self):
         own = self.enterContext(Replacing({2: "equivocate"}))

@@ -67,8 +67,12 @@ class Parties(unittest.TestCase):
         shutil.copy(pins, ordinary.tls)
         self.assertIn("pins.pem", ordinary.ctl("--deadline", "2s", "get", "/ready").stderr)
 
-    def test_a_member_that_withholds_its_receipt_is_named(self):
-        own = self.enterContext(byzantine.Byzantine({5: "over-never"}))
+    def test_a_member_that_withholds_its_receipt_is_named_and_the_request_expires(self):
+        own = self.enterContext(byzantine.Byzantine())
+        cell.until(lambda: own.ok("level").startswith("level 5"), 20, "the five have met")
+        own.server(5).stop()
+        own.liars[5] = "over-never"  # from the start, it would hold the level too
+        own.start()
         own.certs.ok("renew", "member-1", "--new-key")
         new, folder = own.machine(), own.certs.dir / "member-1"
         words = "replace", "1", "--cert", f"{folder}/cert.pem", "--address", new.address
@@ -80,6 +84,11 @@ class Parties(unittest.TestCase):
             print(said := own.ctl("--deadline", "2s", "member", *words).stderr)
             return "member 5 refuses" in said
         cell.until(is_named, 20, "it is named")
+        view = int(own.json("status")["byzantine"]["view"])
+        cell.until(lambda: int(own.json("status")["byzantine"]["view"]) > view, 60, "the request has expired with its view")
+        new.kill()
+        own.server(5).kill()
+        own.ok("--deadline", "60s", "put", "/after", "1")
 
     def test_two_survivors_give_up_their_data(self):
         own = self.enterContext(byzantine.Byzantine())

@@ -143,7 +143,7 @@ class OneVoter(unittest.TestCase):
         with cell.Running([sys.executable, os.path.join(cell.HERE, "narrow.py"),
                            f"{founder.port}:{port}"], stdin=subprocess.PIPE) as proxy:
             proxy.line()
-            proxy.process.stdin.write(b"800000\n")
+            proxy.process.stdin.write(b"800000 0\n")
             proxy.process.stdin.flush()
             self.new.join(self.token)
             cell.until(lambda: "percent=100" in self.new.said(), 30, "the transfer is complete")

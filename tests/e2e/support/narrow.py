@@ -4,7 +4,8 @@ Each member of a NarrowCell listens on a port of its own, and the others know th
 before it. What members say to each other and what clients say goes through these; each connection
 carries as much as was last told by narrow(), in each direction.
 
-    narrow.py PORT:PORT...    is the proxies: a line of its input is bytes a second, 0 for no bound
+    narrow.py PORT:PORT...    is the proxies: a line of its input is bytes a second (0 for no bound),
+                              and a delay in milliseconds
 """
 
 import asyncio
@@ -19,7 +20,7 @@ SOCKET_BYTES = 32768  # little waits in the kernel, as on a link that is narrow 
 class Link:
     """One direction of a connection."""
 
-    rate = 0  # of all
+    rate = delay_ms = 0  # of all
 
     def __init__(self):
         self.free_at = 0.0
@@ -34,16 +35,24 @@ class Link:
         await asyncio.sleep(self.free_at - now)
 
 
+def arrive(action, *arguments):
+    """The delay must not fall, or later bytes would overtake."""
+    if Link.delay_ms:
+        asyncio.get_running_loop().call_later(Link.delay_ms / 1000, action, *arguments)
+    else:
+        action(*arguments)
+
+
 async def pump(reader, writer):
     link = Link()
     try:
         while data := await reader.read(CHUNK_BYTES):
             await link.carry(len(data))
-            writer.write(data)
+            arrive(writer.write, data)
             await writer.drain()
     except OSError:
         pass
-    writer.close()
+    arrive(writer.close)
 
 
 def keep_little(writer):
@@ -76,7 +85,7 @@ async def main(pairs):
     await asyncio.get_running_loop().connect_read_pipe(
         lambda: asyncio.StreamReaderProtocol(lines), sys.stdin)
     while line := await lines.readline():
-        Link.rate = int(line)
+        Link.rate, Link.delay_ms = map(int, line.split())
 
 
 if __name__ == "__main__":
@@ -87,17 +96,17 @@ else:
     class NarrowCell(cell.Cell):
         """A cell whose links are as wide as any until narrow() is called."""
 
-        def __init__(self, members=5, **options):
-            super().__init__(members=members, **options)
-            first = cell.free_ports(members)
+        def __init__(self, *arguments, **options):
+            super().__init__(*arguments, **options)
+            first = cell.free_ports(len(self.servers))
             for i, server in enumerate(self.servers):
                 server.listen = f"127.0.0.1:{first + i}"
             pairs = [f"{s.port}:{first + i}" for i, s in enumerate(self.servers)]
             self.proxies = cell.Running([sys.executable, __file__, *pairs], stdin=subprocess.PIPE)
             self.proxies.line()
 
-        def narrow(self, bytes_a_second):
-            self.proxies.process.stdin.write(f"{bytes_a_second}\n".encode())
+        def narrow(self, bytes_a_second, delay_ms=0):
+            self.proxies.process.stdin.write(f"{bytes_a_second} {delay_ms}\n".encode())
             self.proxies.process.stdin.flush()
 
         def start(self):
