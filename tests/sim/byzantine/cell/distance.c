@@ -21,6 +21,9 @@ void distance_begin(struct cell *c)
     d->since_ns = ms_to_ns(between(&p, 500, 3000));
     if (often(&p, 60))
         d->false_ms = (often(&p, 70) ? -1 : 1) * (int64_t)spread(&p, 500, FALSE_MS_MAX);
+    /* Two liars' votes for a block far ahead would stop the cell long after they have mended. */
+    if (bft_count(c->gang.members) == 2)
+        d->false_ms = ns_min(d->false_ms, BFT_TAIL_AHEAD_MS);
     d->late_member = between(&p, 0, BFT_MEMBERS - 1);
     d->late_ms = often(&p, 40) ? spread(&p, 100, LATE_MS_MAX) : 0;
     for (bool has_crowd = often(&p, 25); has_crowd && bft_count(d->reached) < 2;)
