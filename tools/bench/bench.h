@@ -26,11 +26,13 @@ struct server {
 };
 struct servers {
     struct server list[SERVERS_MAX];
-    uint32_t count, leader; /* leader: an id, or 0 */
+    uint32_t count, leader;   /* leader: an id, or 0 */
+    uint64_t ballot, applied; /* of the leader */
 };
 void servers_find(void); /* opens a connection of its own */
 /* Who is there now; false if somebody does not answer, or nobody leads. */
 bool servers_look(struct servers *ret);
+void servers_report_election(void); /* whether there was one since servers_find() */
 void servers_report_rss(void);
 void servers_leave(void);
 /* Dies if it is no coordd of this machine. */
@@ -48,6 +50,9 @@ void report_memory(const char *of, const struct memory *before, uint32_t count);
 
 /* Dies unless it is COORD_OK. */
 void check(coord_error e, const char *what);
+
+/* Calls `each` with 0 to count - 1, from several threads, so that their writes share slots. */
+void in_parallel(uint32_t count, void (*each)(uint32_t));
 
 struct conn {
     coord_client *client;
@@ -70,6 +75,7 @@ void read_cached(void); /* cached.c */
 void write_throughput_1000(void);
 void write_throughput_100x1(void);
 void write_throughput(void);
+void write_beside_readers(void);
 void read_throughput(void);
 void read_throughput_1000(void);
 void read_throughput_100x1(void);

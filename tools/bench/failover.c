@@ -25,7 +25,7 @@ static void write_once(const char *path)
 
 static void write_on(const char *path)
 {
-    uint64_t until = clock_ns() + (uint64_t)WRITING_MS * NS_PER_MS;
+    uint64_t until = clock_ns() + (uint64_t)within_seconds(WRITING_MS) * NS_PER_MS;
     while (clock_ns() < until)
         write_once(path);
 }
@@ -65,7 +65,7 @@ static uint64_t kill_leader(const char *path)
         write_on(path);
     server_restart(now.leader);
     (void)look(BACK_MS);
-    sleep_ms(RESTARTED_MS);
+    sleep_ms(within_seconds(RESTARTED_MS));
     return took;
 }
 

@@ -7,16 +7,16 @@
 
 #include "tools/bench/bench.h"
 
-enum kind { WRITE, READ };
+enum kind { WRITE, READ, FIRST_WRITES /* and the other slots read */ };
 
 struct slot {
     struct conn *conn;
     uint64_t began_ns;
     unsigned random;
+    enum kind kind;
 };
 
 static struct {
-    enum kind kind;
     uint64_t until_ns;
     pthread_mutex_t mutex;
     pthread_cond_t changed;
@@ -29,9 +29,9 @@ static void on_done(void *context, const coord_result *result)
 {
     struct slot *slot = context;
     if (result->error != COORD_OK)
-        die("%s: %s: %s", flow.kind == WRITE ? "write" : "read", coord_error_name(result->error),
+        die("%s: %s: %s", slot->kind == WRITE ? "write" : "read", coord_error_name(result->error),
             result->detail);
-    if (flow.kind == READ && result->length != VALUE_BYTES)
+    if (slot->kind == READ && result->length != VALUE_BYTES)
         die("read %zu bytes", result->length);
     /* All callbacks of a connection run in one thread. */
     samples_add(&slot->conn->latencies, clock_ns() - slot->began_ns);
@@ -57,7 +57,7 @@ static void begin(struct slot *slot)
         return;
     }
     key_path((uint32_t)rand_r(&slot->random) % KEYS, path);
-    if (flow.kind == WRITE)
+    if (slot->kind == WRITE)
         e = coord_set_async(s, path, value, VALUE_BYTES, NULL, CALL_MS, on_done, slot);
     else
         e = coord_get_async(s, path, CALL_MS, on_done, slot);
@@ -67,12 +67,12 @@ static void begin(struct slot *slot)
 static void drive(enum kind kind, uint32_t clients, uint32_t count, double seconds)
 {
     struct slot *slots = allocate(count, sizeof *slots);
-    flow.kind = kind;
     flow.slots_left = count;
     flow.until_ns = clock_ns() + (uint64_t)(seconds * NS_PER_S);
     for (uint32_t i = 0; i < count; i++) {
         slots[i].conn = &conns[i % clients];
         slots[i].random = i + 1;
+        slots[i].kind = kind != FIRST_WRITES ? kind : i == 0 ? WRITE : READ;
         begin(&slots[i]);
     }
     pthread_mutex_lock(&flow.mutex);
@@ -85,13 +85,24 @@ static void drive(enum kind kind, uint32_t clients, uint32_t count, double secon
 static void many(enum kind kind, uint32_t clients, uint32_t inflight)
 {
     struct samples all = {.us = NULL};
+    struct servers before, after;
+    size_t operations = 0;
     keys_make();
     conns_open(clients);
+    drive(kind, clients, inflight, LEAD_IN_MS / 1000.0);
+    for (uint32_t i = 0; i < clients; i++)
+        conns[i].latencies.count = 0;
+    bool counts_slots = kind == WRITE && servers_look(&before);
     meter_start();
     drive(kind, clients, inflight, options.seconds);
     for (uint32_t i = 0; i < clients; i++)
+        operations += conns[i].latencies.count;
+    meter_stop(operations, true);
+    if (counts_slots && servers_look(&after) && after.applied > before.applied)
+        report("\"writes_per_slot\":%.1f,",
+               (double)operations / (double)(after.applied - before.applied));
+    for (uint32_t i = 0; i < (kind == FIRST_WRITES ? 1 : clients); i++)
         samples_move(&all, &conns[i].latencies);
-    meter_stop(all.count, true);
     report_shape(clients, inflight);
     report_latencies("", &all);
     samples_release(&all);
@@ -175,6 +186,11 @@ void write_throughput_1000(void)
 void write_throughput_100x1(void)
 {
     many(WRITE, 100, 100);
+}
+
+void write_beside_readers(void)
+{
+    many(FIRST_WRITES, READERS + 1, READERS + 1);
 }
 
 /* As told; as many as the connections, at least. */

@@ -75,7 +75,7 @@ void holders_kill(uint64_t (*succeed)(void))
         pthread_t killer;
         holder_start(&h);
         lease_ms = h.lease_ms;
-        h.lives_ms = LIVES_MS + (uint32_t)((uint64_t)lease_ms / 3 * i / count);
+        h.lives_ms = LIVES_MS + phase_ms(lease_ms / 3, i, count);
         if (pthread_create(&killer, NULL, kill_later, &h) != 0)
             die("cannot start a thread");
         uint64_t held_ns = succeed();

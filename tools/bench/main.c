@@ -19,6 +19,7 @@ static const struct workload {
     {"write-latency", write_latency, false, "1 connection, 2,000 writes one by one"},
     {"write-throughput-1000", write_throughput_1000, false, "10 connections, 100 writes each"},
     {"write-throughput-100x1", write_throughput_100x1, false, "100 connections, 1 write each"},
+    {"write-beside-readers", write_beside_readers, false, "1 writer beside 100 readers"},
     {"read-latency", read_latency, false, "1 connection, 2,000 reads one by one"},
     {"read-after-pause", read_after_pause, false, "1 connection, 50 reads 47 ms apart"},
     {"cached-read", read_cached, false, "1 connection, 2,000 batches of 1,000 cached reads"},
@@ -71,7 +72,7 @@ static void usage(FILE *out)
           "  --witness         the holder of holder-killed has a witness\n"
           "  --restart CMD     a shell command that starts server {id} again, and returns\n"
           "  --medium NAME     output label for the storage medium; default disk\n"
-          "  --rep N           output label for the repetition\n",
+          "  --rep N           the repetition; it shifts the moments of kills and stops\n",
           out);
 }
 
@@ -174,6 +175,7 @@ int main(int argc, char **argv)
         progress_start(w->name);
         w->run();
         progress_stop();
+        servers_report_election();
         report_end("coord", w->name, "leader");
     }
     servers_leave();

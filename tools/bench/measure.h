@@ -18,7 +18,9 @@ enum {
     LATENCY_COUNT = 2000,
     LATENCY_UNCOUNTED = 50,
     PAUSES_COUNT = 50,
-    PAUSE_MS = 47, /* before a read; not in step with a heartbeat */
+    PAUSE_MS = 47,    /* before a read; not in step with a heartbeat */
+    LEAD_IN_MS = 100, /* of untimed load on new connections */
+    READERS = 100,    /* beside one writer */
     HOLDERS_COUNT = 5,
     CYCLES_COUNT = 1000,
     CYCLES_UNCOUNTED = 20,
@@ -58,6 +60,9 @@ struct bench_options {
 };
 extern struct bench_options options;
 uint32_t count_or(uint32_t defined);
+uint32_t within_seconds(uint32_t ms); /* at most --seconds */
+/* When event i of count happens within a period. Each --rep shifts them all. */
+uint32_t phase_ms(uint32_t period_ms, uint32_t i, uint32_t count);
 double option_number(const char *option, const char *text, double max);
 const char *option_word(const char *option, const char *text);
 

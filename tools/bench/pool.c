@@ -1,5 +1,7 @@
 /* pool.c - connections with a session each, and the nodes that are written. */
 #define _GNU_SOURCE
+#include <stdatomic.h>
+
 #include "tools/bench/bench.h"
 
 /* A client of its own each, for sessions of one client would share a connection. */
@@ -11,22 +13,56 @@ void check(coord_error e, const char *what)
         die("%s: %s: %s", what, coord_error_name(e), coord_error_detail());
 }
 
+struct job {
+    void (*each)(uint32_t);
+    uint32_t count;
+    atomic_uint next;
+};
+
+static void *work(void *argument)
+{
+    struct job *job = argument;
+    for (uint32_t i; (i = atomic_fetch_add(&job->next, 1)) < job->count;)
+        job->each(i);
+    return NULL;
+}
+
+void in_parallel(uint32_t count, void (*each)(uint32_t))
+{
+    enum { THREADS_MAX = 32 };
+    pthread_t threads[THREADS_MAX];
+    struct job job = {.each = each, .count = count};
+    uint32_t started = 0;
+    for (; started < THREADS_MAX && started + 1 < count; started++)
+        if (pthread_create(&threads[started], NULL, work, &job) != 0)
+            die("cannot start a thread");
+    (void)work(&job);
+    while (started > 0)
+        pthread_join(threads[--started], NULL);
+}
+
+static void conn_open(uint32_t i)
+{
+    check(coord_client_open(options.endpoints, NULL, &conns[i].client), "connect");
+    check(coord_session_open(conns[i].client, NULL, &conns[i].session), "open a session");
+}
+
+static void conn_close(uint32_t i)
+{
+    check(coord_session_close(conns[i].session, CALL_MS), "close a session");
+    coord_client_close(conns[i].client);
+    samples_release(&conns[i].latencies);
+    conns[i] = (struct conn){.client = NULL};
+}
+
 void conns_open(uint32_t count)
 {
-    for (uint32_t i = 0; i < count; i++) {
-        check(coord_client_open(options.endpoints, NULL, &conns[i].client), "connect");
-        check(coord_session_open(conns[i].client, NULL, &conns[i].session), "open a session");
-    }
+    in_parallel(count, conn_open);
 }
 
 void conns_close(uint32_t count)
 {
-    for (uint32_t i = 0; i < count; i++) {
-        check(coord_session_close(conns[i].session, CALL_MS), "close a session");
-        coord_client_close(conns[i].client);
-        samples_release(&conns[i].latencies);
-        conns[i] = (struct conn){.client = NULL};
-    }
+    in_parallel(count, conn_close);
 }
 
 coord_node *node_open(coord_session *session, const char *path)

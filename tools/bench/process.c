@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "tools/bench/measure.h"
@@ -36,21 +37,11 @@ void process_named(int pid, const char *name)
 
 double process_cpu_s(int pid)
 {
-    enum { USER = 14, SYSTEM = 15 }; /* fields of proc(5) */
-    char line[4096];
-    FILE *f = open_proc(pid, "stat");
-    char *at = fgets(line, sizeof line, f) == NULL ? NULL : strrchr(line, ')');
-    (void)fclose(f);
-    unsigned long long ticks = 0;
-    int field = 2;
-    for (; at != NULL && field < SYSTEM; field++) {
-        at = strchr(at + 1, ' ');
-        if (at != NULL && field + 1 >= USER)
-            ticks += strtoull(at + 1, NULL, 10);
-    }
-    if (at == NULL)
-        die("/proc/%d/stat is not as expected", pid);
-    return (double)ticks / (double)sysconf(_SC_CLK_TCK);
+    clockid_t clock;
+    struct timespec used;
+    if (clock_getcpuclockid(pid, &clock) != 0 || clock_gettime(clock, &used) != 0)
+        die("process %d has no CPU clock: does that server run on this machine?", pid);
+    return (double)used.tv_sec + (double)used.tv_nsec / NS_PER_S;
 }
 
 uint64_t process_rss_kib(int pid)

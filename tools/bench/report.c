@@ -22,7 +22,7 @@ static size_t line_length;
 void samples_add(struct samples *s, uint64_t ns)
 {
     if (s->count == s->capacity) {
-        s->capacity = s->capacity == 0 ? 4096 : 2 * s->capacity;
+        s->capacity = s->capacity == 0 ? 64 : 2 * s->capacity;
         s->us = realloc(s->us, s->capacity * sizeof *s->us);
         if (s->us == NULL)
             die("out of memory");
@@ -144,7 +144,7 @@ void meter_stop(size_t operations, bool with_rate)
     report("\"seconds\":%.3f,\"ops\":%zu,", took, operations);
     if (with_rate)
         report("\"ops_per_s\":%.1f,", (double)operations / took);
-    report("\"server_cpu_s\":%.2f,\"client_cpu_s\":%.2f,\"server_rss_kib\":%llu,",
+    report("\"server_cpu_s\":%.4f,\"client_cpu_s\":%.4f,\"server_rss_kib\":%llu,",
            servers_cpu_s() - meter.servers_s, own, (unsigned long long)servers_rss_kib());
 }
 

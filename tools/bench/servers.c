@@ -23,6 +23,10 @@ bool servers_look(struct servers *ret)
     for (size_t i = 0; all && i < status->members_count; i++) {
         const coord_member *m = &status->members[i];
         all = m->pid != 0;
+        if (m->id == status->leader) {
+            ret->ballot = m->ballot;
+            ret->applied = m->applied;
+        }
         ret->list[ret->count++] = (struct server){.id = m->id, .pid = (int)m->pid};
     }
     coord_status_free(status);
@@ -32,12 +36,20 @@ bool servers_look(struct servers *ret)
 void servers_find(void)
 {
     check(coord_client_open(options.endpoints, NULL, &client), "the cell is not there");
-    for (int i = 0; i < 100 && !servers_look(&found); i++)
+    for (int i = 0; !servers_look(&found); i++) {
+        if (i == 100)
+            die("not all servers answer, or nobody leads");
         sleep_ms(50);
-    if (!servers_look(&found))
-        die("not all servers answer, or nobody leads");
+    }
     for (uint32_t i = 0; i < found.count; i++)
         process_check(found.list[i].pid);
+}
+
+void servers_report_election(void)
+{
+    struct servers now;
+    if (servers_look(&now))
+        report("\"election\":%s,", now.ballot != found.ballot ? "true" : "false");
 }
 
 void servers_leave(void)

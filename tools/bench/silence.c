@@ -64,8 +64,8 @@ void silences_measure(const struct silence_service *service)
     uint32_t count = count_or(SILENCES_COUNT);
     for (int i = 0; i < SILENCE_PARTS; i++)
         parts[i] = (struct part){.play = service->parts[i]};
-    for (uint64_t i = 0; i < count; i++) {
-        silence_once(parts, service->prepare(), IN_LINE_MS + (uint32_t)(RENEWAL_MS * i / count));
+    for (uint32_t i = 0; i < count; i++) {
+        silence_once(parts, service->prepare(), IN_LINE_MS + phase_ms(RENEWAL_MS, i, count));
         sleep_ms(RESTARTED_MS);
         service->finish();
     }

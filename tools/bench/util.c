@@ -69,6 +69,18 @@ uint32_t count_or(uint32_t defined)
     return options.count != 0 ? options.count : defined;
 }
 
+uint32_t within_seconds(uint32_t ms)
+{
+    return options.seconds * 1000 < ms ? (uint32_t)(options.seconds * 1000) : ms;
+}
+
+uint32_t phase_ms(uint32_t period_ms, uint32_t i, uint32_t count)
+{
+    /* Multiples of the golden ratio cover a period evenly, however many there are. */
+    uint64_t thousandths = (uint64_t)i * 1000 + options.repetition * 618 % 1000;
+    return (uint32_t)(period_ms * thousandths / 1000 / count);
+}
+
 double option_number(const char *option, const char *text, double max)
 {
     char *end;

@@ -9,6 +9,8 @@ enum {
 };
 
 static struct {
+    coord_watch *watches[WATCHES];
+    uint32_t clients;
     atomic_uint told;
     pthread_mutex_t mutex;
     pthread_cond_t changed;
@@ -43,18 +45,27 @@ static uint64_t wait_for_the_last(uint64_t began_ns)
     return at - began_ns;
 }
 
+static void watch_open(uint32_t i)
+{
+    check(coord_watch_open(conns[i % fanout.clients].session, "/bench/watched", COORD_WATCH_CONTENT,
+                           on_event, NULL, CALL_MS, NULL, &fanout.watches[i]),
+          "watch");
+}
+
+static void watch_close(uint32_t i)
+{
+    coord_watch_close(fanout.watches[i]);
+}
+
 /* The connections have the same number of watches each; one more writes. */
 static void fan_out(uint32_t clients, uint32_t writes, uint32_t pause_ms)
 {
-    static coord_watch *watches[WATCHES];
     struct samples issued = {.us = NULL}, acknowledged = {.us = NULL};
     conns_open(clients + 1);
     coord_node *node = node_open(conns[clients].session, "/bench/watched");
     struct memory before = memory_now();
-    for (uint32_t i = 0; i < WATCHES; i++)
-        check(coord_watch_open(conns[i % clients].session, "/bench/watched", COORD_WATCH_CONTENT,
-                               on_event, NULL, CALL_MS, NULL, &watches[i]),
-              "watch");
+    fanout.clients = clients;
+    in_parallel(WATCHES, watch_open);
     report_memory("watch", &before, WATCHES);
     meter_start();
     for (uint32_t i = 0; i < writes; i++) {
@@ -73,8 +84,7 @@ static void fan_out(uint32_t clients, uint32_t writes, uint32_t pause_ms)
     report_latencies("from_ack_", &acknowledged);
     samples_release(&issued);
     samples_release(&acknowledged);
-    for (uint32_t i = 0; i < WATCHES; i++)
-        coord_watch_close(watches[i]);
+    in_parallel(WATCHES, watch_close);
     coord_node_close(node);
     conns_close(clients + 1);
 }

@@ -13,7 +13,7 @@ import cell
 
 TIMED = {"write-throughput-1000": (10, 1000), "write-throughput-100x1": (100, 100),
          "read-throughput-1000": (10, 1000), "read-throughput-100x1": (100, 100),
-         "lock-contended": (50, 50)}
+         "lock-contended": (50, 50), "write-beside-readers": (101, 101)}
 COUNTED = {"write-latency": (1, 1), "read-latency": (1, 1), "lock-cycle": (1, 1),
            "read-after-pause": (1, 1),
            "election": (10, 10), "election-close": (10, 10)}
@@ -53,6 +53,12 @@ class Bench(unittest.TestCase):
                 self.assertGreater(result["ops"], 0)
                 self.assertAlmostEqual(result["ops_per_s"], result["ops"] / result["seconds"],
                                        delta=0.01 * result["ops_per_s"] + 1)
+
+    def test_a_lone_writer_has_a_slot_for_each_write_and_many_share_one(self):
+        alone = self.line("--clients", "1", "--inflight", "1", "write-throughput")
+        self.assertTrue(0 < alone["writes_per_slot"] <= 1, alone)
+        self.assertIs(alone["election"], False)
+        self.assertGreater(self.line("write-throughput-1000")["writes_per_slot"], 1)
 
     def test_workloads_of_a_count(self):
         for name, shape in COUNTED.items():
