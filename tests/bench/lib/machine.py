@@ -4,15 +4,13 @@ import contextlib
 import fcntl
 import os
 import resource
+import select
 import shlex
-import signal
 import subprocess
 import sys
 import tempfile
 import time
 
-QUIET_CORES = 0.3
-LOOK_S = 0.2
 LOCK_S = 1800  # for others that measure
 STOP_S = 15
 COMPLAINT_BYTES = 1000
@@ -59,17 +57,11 @@ def pids_in(folder):
                     yield pid
 
 
-def end(folder):
-    """Ends those servers, by force if they take too long."""
-    pids = list(pids_in(folder))
-    for number in (signal.SIGTERM, signal.SIGKILL):
-        for pid in pids:
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, number)
-        until = time.monotonic() + STOP_S
-        while pids and time.monotonic() < until:
-            pids = [pid for pid in pids if is_ours(pid, folder)]
-            time.sleep(0.05)
+def await_ends(pids: list[int]) -> None:
+    """Until all their threads have ended, and so their ports are free."""
+    for pid in pids:
+        with contextlib.suppress(ProcessLookupError), open(os.pidfd_open(pid), "rb", 0) as process:
+            select.select([process], [], [], STOP_S)
 
 
 def rss_kib(pid):
@@ -80,11 +72,17 @@ def rss_kib(pid):
     return 0
 
 
-def cpu_ticks(pid):
-    with contextlib.suppress(OSError), open(f"/proc/{pid}/stat", encoding="latin-1") as file:
-        fields = file.read().rpartition(")")[2].split()
-        return int(fields[11]) + int(fields[12])
-    return 0
+def cpu_s(folder: str) -> float:
+    """The CPU time of those servers, which the scheduler counts in nanoseconds."""
+    # These are the clock ids that clock_getcpuclockid(3) returns on Linux.
+    return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids_in(folder))
+
+
+def description() -> str:
+    with open("/proc/cpuinfo", encoding="latin-1") as file:
+        model = next((line.partition(":")[2].strip() for line in file
+                      if line.startswith("model name")), os.uname().machine)
+    return f"{len(os.sched_getaffinity(0))} CPUs ({model})"
 
 
 def busy_s():
@@ -103,22 +101,11 @@ class Foreign:
 
     def _own(self):
         children = resource.getrusage(resource.RUSAGE_CHILDREN)
-        return (sum(cpu_ticks(pid) for pid in pids_in(self.folder)) / CLOCK_TICK
-                + children.ru_utime + children.ru_stime)
+        return cpu_s(self.folder) + time.process_time() + children.ru_utime + children.ru_stime
 
     def cores(self):
         took = time.monotonic() - self.began
         return round(max(busy_s() - self.busy - (self._own() - self.own), 0) / took, 2)
-
-
-def wait_quiet(folder, seconds):
-    """Until others leave the machine alone for a moment, or at most so long."""
-    until = time.monotonic() + seconds
-    while time.monotonic() < until:
-        foreign = Foreign(folder)
-        time.sleep(LOOK_S)
-        if foreign.cores() < QUIET_CORES:
-            return
 
 
 def set_niceness(pid, niceness):

@@ -1,13 +1,15 @@
 """Before anything is measured: what is not there is installed and built."""
 
+import glob
 import os
-import subprocess
+import sys
 
 from machine import run, say
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
 RELEASE = os.path.join(ROOT, "build/release/bin")
 INSTALL_S = 900
+COMPARED = ("coordd", "coordctl", "coord_shared")  # targets
 BUILD_S = 1800
 OURS = ("coordd", "coordctl", "coord-bench")
 BUILD = os.path.join(ROOT, "tests/bench/peers/build")
@@ -29,10 +31,34 @@ def ours(folder, names=OURS):
         return
     if folder != RELEASE:
         raise RuntimeError(f"{folder} has no {' and no '.join(missing)}")
+    build(*names)
+
+
+def build(*names: str) -> None:
     say("building " + ", ".join(names))
     _install("build")
     run(["cmake", "--preset", "release"], BUILD_S, cwd=ROOT)
     run(["cmake", "--build", "--preset", "release", "--target", *names], BUILD_S, cwd=ROOT)
+
+
+def last_release() -> str:
+    """Builds it from the repository's history. Returns the folder of its programs."""
+    sys.path.append(os.path.join(ROOT, "tests/e2e/support"))
+    import release
+    last = release.ALL[-1]
+    if last.missing():
+        raise RuntimeError(f"{last.missing()}; use --release-bin, or leave it out of --against")
+    say(f"building release {last.version}")
+    last.build()
+    return os.path.join(last.optimised(*COMPARED), "bin")
+
+
+def generator(programs: str, path: str) -> None:
+    """Links this tree's coord-bench with the shared library of the build that has those programs."""
+    lib = os.path.join(os.path.dirname(programs), "lib")
+    run(["cc", "-std=c11", "-O2", "-g", f"-I{ROOT}", f"-I{ROOT}/libcoord/include", "-o", path,
+         *glob.glob(f"{glob.escape(ROOT)}/tools/bench/*.c"), f"{lib}/libcoord.so", "-pthread",
+         f"-Wl,--disable-new-dtags,-rpath,{lib}"], BUILD_S)
 
 
 def _sources(name):
@@ -51,13 +77,7 @@ def _is_built(name, folder):
 
 
 def peer(name, folder):
-    """True if it can be measured; if not, it is said why."""
-    try:
-        _install(base(name))
-        if not _is_built(base(name), folder):
-            say(f"building what loads {base(name)}")
-            run([BUILD, base(name), folder], BUILD_S)
-    except (RuntimeError, OSError, subprocess.TimeoutExpired) as e:
-        say(f"{name} is left out: {e}")
-        return False
-    return True
+    _install(name)
+    if not _is_built(name, folder):
+        say(f"building what loads {name}")
+        run([BUILD, name, folder], BUILD_S)

@@ -1,16 +1,21 @@
 """The services: five servers each, started fresh, loaded, and ended."""
 
+import contextlib
 import json
 import os
 import shlex
+import shutil
 import signal
+import socket
 import subprocess
 import time
+from collections.abc import Callable
 
 import health
 import tls
-from machine import STOP_S, end, pids_in, rss_kib, run
-from workloads import COLD_START, ETCD_TLS, OURS, OURS_TLS, WORKLOADS
+from machine import STOP_S, await_ends, cpu_s, pids_in, rss_kib, run
+from workloads import (BYZANTINE, CELLS, COLD_START, ETCD_TLS, IDLE, OURS_TLS, RELAYED, RELEASE,
+                       Workload)
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 CLUSTER = os.path.join(os.path.dirname(HERE), "peers", "cluster")
@@ -20,75 +25,88 @@ TCP_HOST = f"[::ffff:{HOST}]"
 MEMBERS = 5
 READY_S = 60
 LOAD_S = 300     # for one workload
-SETTLE_S = 2     # after a start
+RESUME_S = 15    # until paused servers serve again
+REST_S = 2.5     # until servers count as idle
+IDLE_S = 2       # how long they are then watched: one tick of ZooKeeper
+STARTED_S = 0.5  # until the memory of new servers is read
 POLL_S = 0.005
 WARMUP_S = 5
-JVM_WARMUP_S = 55  # five JVMs compile on the same CPUs
-REHEARSED = (("lock-contended", "spread"), ("lock-contended", "leader"), ("watch-fanout", "spread"),
-             ("election-close", "spread"), ("stale-read-throughput-1000x1", "leader"))
-RESUMED_S = 1    # of load after a pause
+RELAY = "coord-zookeeper"
 CELL = "0123456789abcdef0123456789abcdef"
+
+
+def wait_for(condition: Callable[[], object], what: str) -> None:
+    until = time.monotonic() + RESUME_S
+    while not condition():
+        if time.monotonic() > until:
+            raise RuntimeError(f"not within {RESUME_S} s: {what}")
+        time.sleep(POLL_S)
 
 
 class Service:
     """A folder of five servers, each with N.pid; and the program that loads them."""
 
-    def __init__(self, name, options, folder, repetition):
+    def __init__(self, name, options, folder):
         self.name, self.options, self.folder = name, options, folder
-        self.common = ["--medium", options.medium, "--rep", str(repetition)]
-        self.repetition = repetition
+        self.common = ["--medium", options.medium]
+        self.start_us = 0  # how long it took until all served
+        self.paused = False
 
-    def started(self, took_us):
-        """The line of the start; memory is looked at a little later."""
-        time.sleep(SETTLE_S)
-        each = [rss_kib(pid) for pid in pids_in(self.folder)]
-        if len(each) != MEMBERS:
-            raise RuntimeError(f"{self.name}: {len(each)} of {MEMBERS} servers are there")
-        return {"peer": self.name, "workload": COLD_START, "placement": "-",
-                "medium": self.options.medium, "rep": self.repetition, "clients": 0,
-                "inflight": 0, "ops": 1, "seconds": took_us / 1e6, "p50_us": took_us,
-                "server_rss_kib": sum(each), "rss_each_kib": each, "tries": 1}
-
-    def load(self, workload, placement):
-        text = run([*self.program(workload), *self.common, "--warmup", "0", "--restart",
-                    self.restart(), *self.placement(placement), *workload.command], LOAD_S)
-        return {**json.loads(text), "peer": self.name, "workload": workload.name}
+    def load(self, workload: Workload, placement: str, turn: int) -> dict:
+        if workload.name == COLD_START:
+            time.sleep(STARTED_S)
+            return {"p50_us": self.start_us,
+                    "server_rss_kib": sum(map(rss_kib, pids_in(self.folder)))}
+        if workload.name == IDLE:
+            time.sleep(REST_S)
+            began, before = time.monotonic(), cpu_s(self.folder)
+            time.sleep(IDLE_S)
+            return {"server_cpu_pct": 100 * (cpu_s(self.folder) - before) / (time.monotonic() - began)}
+        return json.loads(run([*self.program(workload), *self.common, "--rep", str(turn),
+                               "--warmup", "0", "--restart", self.restart(),
+                               *self.placement(placement), *workload.command], workload.limit_s))
 
     def warm_up(self, seconds=WARMUP_S):
-        run([*self.program(), *self.common, "--warmup", str(seconds), "warmup"], LOAD_S)
-
-    def warm_fully(self) -> None:
-        """Brings new servers to their full speed."""
-        self.warm_up()
+        """It also makes the keys."""
+        run([*self.program(), *self.common, "--warmup", str(seconds), "warmup"],
+            seconds + 2 * RESUME_S)
 
     def signal(self, number):
         for pid in pids_in(self.folder):
-            os.kill(pid, number)
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, number)
 
     def pause(self):
         """They keep what they have, and leave the machine to others."""
         self.signal(signal.SIGSTOP)
+        self.paused = True
 
     def resume(self):
         self.signal(signal.SIGCONT)
+        self.paused = False
 
     def stop(self):
         """Their data is thrown away, and etcd's orderly end takes seconds."""
-        self.signal(signal.SIGKILL)
-        end(self.folder)
+        if os.path.isdir(self.folder):
+            pids = list(pids_in(self.folder))
+            self.signal(signal.SIGKILL)
+            await_ends(pids)
+            shutil.rmtree(self.folder, ignore_errors=True)
 
 
 class Coord(Service):
-    def __init__(self, name, options, folder, repetition):
-        super().__init__(name, options, folder, repetition)
-        first = options.port + (MEMBERS if name == OURS_TLS else 0)
+    def __init__(self, name, options, folder, generator=""):
+        super().__init__(name, options, folder)
+        self.generator = generator or self._binary("coord-bench")
+        first = options.port + MEMBERS * CELLS.index(name)
         self.ports = range(first, first + MEMBERS)
+        self.endpoints = ",".join(f"{TCP_HOST}:{port}" for port in self.ports)
         self.user = ""  # the folder of the client's certificate
         self.again = os.path.join(folder, "start-member")
         self.children = []
 
     def _binary(self, name):
-        return os.path.join(self.options.bin, name)
+        return os.path.join(self.options.release_bin if self.name == RELEASE else self.options.bin, name)
 
     def _serve(self, number):
         return [self._binary("coordd"), "serve", "--dir", f"{self.folder}/{number}",
@@ -96,13 +114,14 @@ class Coord(Service):
 
     def _prepare(self):
         members = ",".join(f"{i + 1}={TCP_HOST}:{port}" for i, port in enumerate(self.ports))
+        kind = ["--byzantine"] if self.name == BYZANTINE else []
         os.makedirs(self.folder)
         for i in range(1, MEMBERS + 1):
             run([self._binary("coordd"), "init", "--dir", f"{self.folder}/{i}", "--id", str(i),
-                 "--cell", CELL, "--members", members], READY_S)
-        if self.name == OURS_TLS:
+                 "--cell", CELL, "--members", members, *kind], READY_S)
+        if self.name in (OURS_TLS, BYZANTINE):
             self.user = tls.for_coord(self._binary("coordctl"), f"{self.folder}/certs",
-                                      [f"{self.folder}/{i + 1}" for i in range(MEMBERS)])
+                                      [f"{self.folder}/{i + 1}" for i in range(MEMBERS)], *kind)
         program, folder = shlex.quote(self._binary("coordd")), shlex.quote(self.folder)
         with open(self.again, "w", encoding="utf-8") as file:
             file.write(f"cd {folder} || exit 1\n"
@@ -130,12 +149,21 @@ class Coord(Service):
                 raise RuntimeError(f"servers at {waiting} do not serve after {READY_S} s")
             if waiting:
                 time.sleep(POLL_S)
-        return self.started(int((time.monotonic() - began) * 1e6))
+        self.start_us = int((time.monotonic() - began) * 1e6)
+
+    def _client(self, program: str) -> list[str]:
+        return ["env", f"COORD_TLS={self.user}", program, "--endpoints", self.endpoints]
+
+    def _ctl(self, *arguments: str) -> str:
+        return run([*self._client(self._binary("coordctl")), *arguments], RESUME_S)
+
+    def resume(self):
+        """A pause outlasts the leader's lease. The election is over when a write succeeds."""
+        super().resume()
+        self._ctl("put", "/resumed", "x")
 
     def program(self, _workload=None):
-        endpoints = ",".join(f"{TCP_HOST}:{port}" for port in self.ports)
-        secure = ["env", f"COORD_TLS={self.user}"] if self.user else []
-        return [*secure, self._binary("coord-bench"), "--endpoints", endpoints]
+        return self._client(self.generator)
 
     def restart(self):
         return f"sh {shlex.quote(self.again)} {{id}}"
@@ -150,24 +178,68 @@ class Coord(Service):
             child.wait(STOP_S)
 
 
+class Relayed(Coord):
+    """A cell and five relays of ZooKeeper's protocol, which are its processes 6 to 10."""
+
+    @property
+    def relay_ports(self) -> list[int]:
+        return [port + MEMBERS for port in self.ports]
+
+    def _serve(self, number: int) -> list[str]:
+        if number <= MEMBERS:
+            return super()._serve(number)
+        return [self._binary(RELAY), "serve", "--endpoints", self.endpoints,
+                "--listen", f"{HOST}:{self.relay_ports[number - MEMBERS - 1]}"]
+
+    def start(self) -> None:
+        super().start()
+        run([self._binary(RELAY), "init", "/zk", "--endpoints", self.endpoints], READY_S)
+        for number in range(MEMBERS + 1, 2 * MEMBERS + 1):
+            self._spawn(number)
+        self.resume()
+
+    def _leader(self) -> int:
+        for member in json.loads(self._ctl("status", "-o", "json"))["members"]:
+            if member["role"] == "leader":
+                return member["id"]
+        raise RuntimeError("the cell has no leader")
+
+    @staticmethod
+    def _relays(port: int) -> bool:
+        with contextlib.suppress(OSError), socket.create_connection((HOST, port), RESUME_S) as s:
+            s.sendall(b"srvr")
+            return b"Mode: " in s.makefile("rb").read()
+        return False
+
+    def resume(self) -> None:
+        super().resume()
+        wait_for(lambda: all(map(self._relays, self.relay_ports)), "all relays serve")
+
+    def program(self, workload: Workload | None = None) -> list[str]:
+        return [os.path.join(self.options.peers_bin, "zookeeper-load"), "--pids", self.folder,
+                "--endpoints", ",".join(f"{HOST}:{port}" for port in self.relay_ports),
+                "--cell-leader", str(self._leader()), *(["--has-keys"] if workload else [])]
+
+
 class Peer(Service):
     def _loader(self, workload):
         """etcd's Go client takes CPU time from the servers; etcd-frames has no TLS or recipes."""
         frames = self.name == "etcd" and workload is not None and workload.reads_or_writes
-        return os.path.join(self.options.peers_bin,
-                            "etcd-frames" if frames else self.name.partition("-")[0] + "-load")
+        name = "etcd-frames" if frames else self.name.partition("-")[0] + "-load"
+        return [os.path.join(self.options.peers_bin, name),
+                *(["--has-keys"] if workload and name != "etcd-load" else [])]
 
     def _cluster(self, verb):
         return run([CLUSTER, self.name, verb, self.folder], READY_S + STOP_S)
 
     def start(self):
-        return self.started(int(self._cluster("start")))
+        self.start_us = int(self._cluster("start"))
 
     def program(self, workload=None):
         with open(os.path.join(self.folder, "endpoints"), encoding="ascii") as file:
             endpoints = file.read().strip()
         secure = ["env", f"ETCD_LOAD_TLS={self.folder}/tls"] if self.name == ETCD_TLS else []
-        return [*secure, self._loader(workload), "--endpoints", endpoints, "--pids", self.folder]
+        return [*secure, *self._loader(workload), "--endpoints", endpoints, "--pids", self.folder]
 
     def placement(self, placement):
         return ["--placement", placement]
@@ -176,19 +248,12 @@ class Peer(Service):
         return shlex.join([CLUSTER, self.name, "again", self.folder]) + " {id}"
 
 
-class ZooKeeper(Peer):
-    def warm_fully(self) -> None:
-        """A JVM compiles again when it meets a new kind of request, so it meets all of them."""
-        self._rehearse()
-        self.warm_up(JVM_WARMUP_S)
-        self._rehearse()
-
-    def _rehearse(self) -> None:
-        for name, placement in REHEARSED:
-            self.load(WORKLOADS[name], placement)
+def generator_of(name: str, top: str) -> str:
+    return os.path.join(top, "release-bench" if name == RELEASE else "coord-bench")
 
 
-def service(name, options, folder, repetition):
-    if name in (OURS, OURS_TLS):
-        return Coord(name, options, folder, repetition)
-    return (ZooKeeper if name == "zookeeper" else Peer)(name, options, folder, repetition)
+def service(name, options, top):
+    folder = os.path.join(top, f"{name}-servers")
+    if name not in CELLS:
+        return Peer(name, options, folder)
+    return (Relayed if name == RELAYED else Coord)(name, options, folder, generator_of(name, top))

@@ -1,141 +1,150 @@
-"""The table: medians, how we stand to the others, and whether that is enough."""
+"""The tables of a run, as Markdown."""
 
-import json
+import math
+import re
 import statistics
 
-from workloads import P50, RATE, ROWS
+from intervals import Interval
+from results import Results
+from rows import CACHED, CPU, PER_SESSION, RATE, RSS, Row, Table
+from workloads import BYZANTINE, ETCD, ETCD_TLS, OURS, OURS_TLS, RELAYED, RELEASE, STOCK, TUNED, ZOOKEEPER
 
 MEMBERS = 5
+TITLES = {OURS: "Coord", RELEASE: "last release", OURS_TLS: "Coord with TLS", BYZANTINE: "Byzantine",
+          RELAYED: "through relays", ETCD: "etcd", TUNED: "etcd", ETCD_TLS: "etcd with TLS",
+          ZOOKEEPER: "ZooKeeper", STOCK: "ZooKeeper"}
 
 
-def last_run(path):
-    """The lines of the run that was the last to write there."""
-    with open(path, encoding="utf-8") as file:
-        lines = [json.loads(line) for line in file]
-    last = lines[-1].get("run") if lines else None
-    return [r for r in lines if r.get("run") == last]
-
-
-def best_placement(lines: list[dict]) -> str | None:
-    """Of one service and workload: that of the best line of the earliest repetition."""
-    first = min(lines, key=lambda r: (r["rep"], -r.get(RATE, 0), r.get(P50, 0)))
-    return first.get("placement")
-
-
-def at_best(results: list[dict]) -> list[dict]:
-    """Without the lines of placements that lost."""
-    same: dict[tuple, list[dict]] = {}
-    for r in results:
-        same.setdefault((r["peer"], r["workload"]), []).append(r)
-    return [r for r in results
-            if r.get("placement") == best_placement(same[r["peer"], r["workload"]])]
-
-
-def by_repetition(results, row, service):
-    """What was measured: a repetition's number, and the value of the row."""
-    return {r["rep"]: r[row.field] for r in results
-            if r["workload"] == row.workload_of(service) and r["peer"] == service
-            and row.field in r}
-
-
-def better(row, numbers):
-    return max(numbers) if row.more_is_better else min(numbers)
-
-
-def ratios(results, row):
-    """Ours to the better of the others, in each repetition that has both."""
-    ours = by_repetition(results, row, row.ours)
-    theirs = [by_repetition(results, row, name) for name in row.against]
-    each = []
-    for repetition, number in sorted(ours.items()):
-        others = [t[repetition] for t in theirs if repetition in t]
-        if others and better(row, others) > 0:
-            each.append(number / better(row, others))
-    return each
-
-
-def compared(results, row):
-    """The ratio, and yes, no or -: is the target met?"""
-    each = ratios(results, row)
-    ratio = statistics.median(each) if each else None
-    if row.target is None:
-        return ratio, "-"
-    number = ratio
-    if not row.target.ratio:
-        ours = by_repetition(results, row, row.ours)
-        number = statistics.median(ours.values()) if ours else None
-    if number is None:
-        return ratio, "-"
-    return ratio, "yes" if row.target.is_met(number) else "**no**"
-
-
-# ---- what it looks like ----
-
-def shown(row, number):
-    if row.unit == "/s":
+def shown(field: str, number: float) -> str:
+    if field == RATE:
         return f"{number:,.0f}/s"
-    if row.unit == "ns":
+    if field == CACHED:
         return f"{number:,.0f} ns"
-    if row.unit == "%":
-        return f"{number:.1f} %"
-    if row.unit == "MiB":
+    if field == CPU:
+        return f"{number:.2f} %"
+    if field == RSS:
         return f"{number / MEMBERS / 1024:.1f} MiB"
-    if row.unit == "KiB":
+    if field == PER_SESSION:
         return f"{number / 1024:.1f} KiB"
-    if number < 300:
+    if round(number) < 1000:
         return f"{number:.0f} us"
     return f"{number / 1000:,.0f} ms" if number >= 100000 else f"{number / 1000:.2f} ms"
 
 
-def cell(results, row, service):
-    numbers = by_repetition(results, row, service).values()
-    return shown(row, statistics.median(numbers)) if numbers else "-"
+def ratio_text(ratio: Interval | None) -> str:
+    if ratio is None:
+        return "-"
+    mean, low, high = (f"{n:.{3 if ratio.mean < 0.1 else 2}f}" for n in (ratio.mean, ratio.low, ratio.high))
+    return mean if math.isinf(ratio.width) else f"{mean} ({low} to {high})"
 
 
-def row_line(results, row, services):
-    """A row against one other service shows it in the column of its kind: etcd-tls as etcd."""
-    ratio, met = compared(results, row)
-    each = ratios(results, row)
-    named = {name.partition("-")[0]: name for name in (row.ours, *row.against)}
-    columns = [row.label, *(cell(results, row, named.get(name, "")) for name in services),
-               "-" if ratio is None else f"{ratio:.2f} x",
-               f"{min(each):.2f} to {max(each):.2f}" if len(each) > 1 else "-",
-               "-" if row.target is None else row.target.text(), met]
-    return "| " + " | ".join(columns) + " |"
+def _figure(results: Results, row: Row, service: str) -> str:
+    values = results.values(results.best(row, service), row.field)
+    paired = [values[n] for n in results.rounds(row) if n in values]
+    return shown(row.field, statistics.geometric_mean(paired)) if paired else "-"
 
 
-def cost_lines(results, services):
-    """What an operation costs the servers, and the load generator's share of all CPU time."""
-    def cost(workload, service):
-        some = [r for r in results if r["workload"] == workload and r["peer"] == service
-                and r.get("server_cpu_s") and r.get("ops")]
-        if not some:
-            return "-"
-        each_us = statistics.median(1e6 * r["server_cpu_s"] / r["ops"] for r in some)
-        share = statistics.median(r.get("load_cpu_share", 0) for r in some)
-        return f"{each_us:,.{0 if each_us >= 10 else 1}f} us ({100 * share:.0f} %)"
-    lines = ["| servers' CPU time per operation (generator's share) | " + " | ".join(services)
-             + " |", "|---|" + "--:|" * len(services)]
-    timed = dict.fromkeys(row.workload_of(row.against[0]) for row in ROWS
-                          if row.unit in ("ms", "/s"))
-    for workload in timed:
-        costs = [cost(workload, name) for name in services]
-        if set(costs) != {"-"}:
-            lines.append(f"| `{workload}` | " + " | ".join(costs) + " |")
-    return lines
+def _side(row: Row, ratio: Interval, bound: float, words: tuple[str, str]) -> str:
+    """The first word if the whole interval is on the good side of the bound, the second if on the bad."""
+    if ratio.low <= bound <= ratio.high:
+        return "undecided"
+    return words[(ratio.mean > bound) != (row.field == RATE)]
 
 
-def lines(results, services):
-    """As Markdown. A row without any number is left out."""
-    quiet = [r["foreign_cores"] for r in results if "foreign_cores" in r]
-    results = at_best(results)
-    services = list(dict.fromkeys(name.partition("-")[0] for name in services))
-    text = ["| | " + " | ".join(services) + " | ratio | its range | target | met |",
-            "|---|" + "--:|" * (len(services) + 3) + "---|"]
-    text += [row_line(results, row, services) for row in ROWS
-             if any(by_repetition(results, row, name) for name in (row.ours, *row.against))]
-    text += ["", *cost_lines(results, services)]
-    if quiet:
-        text += ["", f"Busy elsewhere on the machine, in cores: median "
-                     f"{statistics.median(quiet):.2f}, at most {max(quiet):.2f}."]
+def verdict(results: Results, row: Row) -> str:
+    ours = sorted(results.values(results.best(row, row.ours), row.field).values())
+    if row.ceiling and ours:
+        p90 = ours[math.ceil(0.9 * len(ours)) - 1]
+        return (f"p90 {shown(row.field, p90)} ≤ {shown(row.field, row.ceiling)}: "
+                + ("met" if p90 <= row.ceiling else "MISSED"))
+    ratio = results.ratio(row, *row.against)
+    if not row.target or ratio is None:
+        return "-"
+    if row.turns == 1:
+        ratio = Interval(ratio.mean, 0)
+    return f"{'≥' if row.field == RATE else '≤'} {row.target:g}: " + _side(row, ratio, row.target, ("met", "MISSED"))
+
+
+def _markdown(rows: list[dict[str, str]]) -> list[str]:
+    """Each row has its cells by their columns' titles. Empty columns are left out."""
+    titles = [title for title in dict.fromkeys(title for row in rows for title in row)
+              if any(row.get(title, "-") != "-" for row in rows)]
+    head, *body = ("| " + " | ".join(cells) + " |" for cells in
+                   [titles, *([row.get(title, "-") for title in titles] for row in rows)])
+    return [head, "|---|" + "--:|" * (len(titles) - 1), *body, ""] if rows else []
+
+
+def _cells(results: Results, row: Row, judged: bool) -> dict[str, str]:
+    ratio, beside = results.ratio(row, *row.against), results.ratio(row, row.beside)
+    cells = {"": row.label, **{TITLES[name]: _figure(results, row, name) for name in (row.ours, *row.against)},
+             "ratio": ratio_text(ratio)}
+    if judged:
+        cells["width"] = f"{100 * ratio.width:.0f} %" if ratio and math.isfinite(ratio.width) else "-"
+        cells["target"] = verdict(results, row)
+    if beside and row.beside == OURS:
+        cells |= {"plain Coord": _figure(results, row, OURS), "ratio to plain": ratio_text(beside)}
+    elif beside and judged:
+        cells |= {TITLES[RELEASE]: _figure(results, row, RELEASE),
+                  "ratio to it": f"{ratio_text(beside)}: {_side(row, beside, 1, ('better', 'WORSE'))}"}
+    return {**cells, "turns": str(len(results.rounds(row)))}
+
+
+def _measured(results: Results, rows: list[Row]) -> list[Row]:
+    return [row for row in rows if results.rounds(row) and (row.beside or results.ratio(row, *row.against))]
+
+
+def figures(results: Results, rows: list[Row], judged: bool) -> list[str]:
+    """Only a judged table has the targets and the last release."""
+    return _markdown([_cells(results, row, judged) for row in _measured(results, rows)])
+
+
+def costs(results: Results, rows: list[Row], judged: bool) -> list[str]:
+    """The CPU time of an operation, and how many writes share a slot."""
+    found = []
+    for row in _measured(results, [row for row in rows if row.field == RATE and row.beside]):
+        cells, slots = {"CPU time per operation: servers + generator": row.label}, {}
+        for name in row.services if judged else (row.ours, *row.against):
+            entry = results.best(row, name)
+            count, servers, load = (sum(results.values(entry, field).values())
+                                    for field in ("ops", "server_cpu_s", "client_cpu_s"))
+            cells[TITLES[name]] = f"{1e6 * servers / count:,.1f} + {1e6 * load / count:,.1f} us" if count else "-"
+            if shared := results.values(entry, "writes_per_slot"):
+                slots[f"writes per slot, {TITLES[name]}"] = f"{statistics.median(shared.values()):.0f}"
+        found.append(cells | slots)
+    return _markdown(found)
+
+
+def origin(results: Results) -> str:
+    first = results.lines[0]
+    loaded = [line for line in results.lines if "foreign_cores" in line]
+    text = (f"Run of {first['run']} on {first['machine']}: {len(results.lines)} turns, of which "
+            f"{sum('error' in line for line in results.lines)} failed.")
+    if loaded:
+        text += (f"\nIn the median turn under load, other work used "
+                 f"{statistics.median(line['foreign_cores'] for line in loaded):.2f} CPUs. Coord had an election in "
+                 f"{sum(line.get('election', False) for line in loaded if line['peer'] != RELEASE)} of these turns.")
     return text
+
+
+def agreement(one: Results, other: Results, rows: list[Row]) -> list[str]:
+    found = []
+    for row in rows:
+        for against in (row.against, (row.beside,)):
+            a, b = one.ratio(row, *against), other.ratio(row, *against)
+            if a and b and math.isfinite(a.width + b.width):
+                found.append({"": row.label, "ratio": f"{row.ours} to {', '.join(against)}",
+                              "this run": ratio_text(a), "the other": ratio_text(b),
+                              "wider": f"{100 * max(a.width, b.width):.0f} %",
+                              "intervals": "overlap" if a.overlaps(b) else "DISAGREE"})
+    return _markdown(found)
+
+
+def filled(page: str, results: Results, table: Table) -> str:
+    """The page with new text between `<!-- NAME -->` or `<!-- NAME costs -->` and `<!-- end -->`."""
+    if f"<!-- {table.name} -->" not in page:
+        raise RuntimeError(f"the page has no place for the table {table.name}")
+    for name, lines in ((table.name, [*figures(results, table.rows, False), origin(results), ""]),
+                        (f"{table.name} costs", costs(results, table.rows, False))):
+        if place := re.search(f"<!-- {name} -->\n(.*?)<!-- end -->", page, re.DOTALL):
+            page = page[:place.start(1)] + "\n".join(["", *lines, ""]) + page[place.end(1):]
+    return page

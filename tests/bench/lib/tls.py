@@ -11,10 +11,10 @@ def _run(*command: str) -> None:
     subprocess.run(command, check=True, capture_output=True)
 
 
-def for_coord(coordctl: str, folder: str, directories: list[str]) -> str:
+def for_coord(coordctl: str, folder: str, directories: list[str], *flags: str) -> str:
     """Installs a certificate in each member's directory. Returns the client's folder."""
     ids = [str(i + 1) for i in range(len(directories))]
-    _run(coordctl, "cert", "new", folder, "--members", ",".join(ids))
+    _run(coordctl, "cert", "new", folder, "--members", ",".join(ids), *flags)
     _run(coordctl, "cert", "user", folder, "bench")
     for number, directory in zip(ids, directories):
         shutil.copytree(f"{folder}/member-{number}", f"{directory}/tls")

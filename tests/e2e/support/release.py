@@ -100,13 +100,13 @@ class Release:
             with open(self._built, "w", encoding="ascii") as file:
                 print(self.commit, file=file)
 
-    def optimised_library(self) -> str:
-        """The folder of the library as it was shipped, for benchmarks. Call build() first."""
+    def optimised(self, *targets: str) -> str:
+        """A build folder with those targets as they were shipped, for benchmarks. Call build() first."""
         folder = os.path.join(self.tree, "build/optimised")
         with self._alone():
             _run("cmake", "--preset", "release", "-B", folder, "-DCOORD_TESTS=OFF", cwd=self.tree)
-            _run("cmake", "--build", folder, "--target", "coord_shared")
-        return os.path.join(folder, "lib")
+            _run("cmake", "--build", folder, "--target", *targets)
+        return folder
 
     def source(self, pattern: str) -> str:
         """The one file of its tree that matches. Files have moved between releases."""

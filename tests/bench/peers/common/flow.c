@@ -16,7 +16,8 @@ struct plan {
     void (*name)(struct call *call); /* chooses its path */
     double seconds;                  /* used if count is 0 */
     uint32_t count, pause_ms;
-    bool alternates; /* every second call is a write */
+    bool alternates;   /* every second call is a write */
+    bool first_writes; /* the first link writes, and only its latencies count */
 };
 
 static struct {
@@ -59,7 +60,9 @@ static void begin(struct call *call)
     if (flow.plan.count > 0 ? flow.begun == flow.plan.count : call->began_ns > flow.until_ns)
         return;
     flow.plan.name(call);
-    call->what = flow.plan.alternates && flow.begun % 2 == 1 ? WRITE : flow.plan.what;
+    bool writes = (flow.plan.alternates && flow.begun % 2 == 1) ||
+                  (flow.plan.first_writes && call->link == 0);
+    call->what = writes ? WRITE : flow.plan.what;
     flow.begun++;
     flow.running++;
     call->progress = 0;
@@ -68,7 +71,8 @@ static void begin(struct call *call)
 
 void flow_answered(struct call *call)
 {
-    samples_add(&flow.latencies, clock_ns() - call->began_ns);
+    if (!flow.plan.first_writes || call->link == 0)
+        samples_add(&flow.latencies, clock_ns() - call->began_ns);
     flow.running--;
     begin(call);
 }
@@ -122,15 +126,22 @@ static void make(void (*name)(struct call *), uint32_t count, uint32_t clients, 
 static void open_with_keys(uint32_t clients)
 {
     links_open(clients);
+    if (peer.has_keys)
+        return;
     make(next_folder, 1, 1, 1);
     make(next_key, KEYS, 1, MADE_AT_ONCE);
 }
 
 static void measure(struct plan plan)
 {
+    struct plan lead_in = plan;
+    lead_in.seconds = LEAD_IN_MS / 1000.0;
+    lead_in.count = plan.count > 0 ? LATENCY_UNCOUNTED : 0;
+    lead_in.pause_ms = 0;
+    drive(lead_in);
     meter_start();
     drive(plan);
-    meter_stop(flow.latencies.count, true);
+    meter_stop(flow.begun, true);
     report_shape(plan.clients, plan.inflight);
     report_latencies("", &flow.latencies);
     links_close(plan.clients);
@@ -149,10 +160,16 @@ void alternating(void)
                           .alternates = true});
 }
 
+void beside_readers(void)
+{
+    open_with_keys(READERS + 1);
+    measure((struct plan){READ_STALE, READERS + 1, READERS + 1, any_key, .seconds = options.seconds,
+                          .first_writes = true});
+}
+
 void one_by_one(enum operation what, uint32_t count, uint32_t pause_ms)
 {
     open_with_keys(1);
-    drive((struct plan){what, 1, 1, first_key, .count = LATENCY_UNCOUNTED});
     measure((struct plan){what, 1, 1, first_key, .count = count, .pause_ms = pause_ms});
 }
 

@@ -24,6 +24,8 @@ static bool run_flow(enum operation what, const char *shape)
         many(what, 10, 1000);
     else if (strcmp(shape, "throughput-100x1") == 0)
         many(what, 100, 100);
+    else if (what == WRITE && strcmp(shape, "beside-readers") == 0)
+        beside_readers();
     else
         return false;
     return true;
@@ -65,6 +67,9 @@ static void take(int option, const char *name)
     case 'a':
         peer.placement = option_word(name, optarg);
         break;
+    case 'k':
+        peer.has_keys = true;
+        break;
     case 'L':
         peer.cell_leader = (uint32_t)option_number(name, optarg, SERVERS_MAX);
         break;
@@ -103,13 +108,21 @@ static void take(int option, const char *name)
 int main(int argc, char **argv)
 {
     static const struct option known[] = {
-        {"endpoints", required_argument, NULL, 'e'}, {"pids", required_argument, NULL, 'p'},
-        {"placement", required_argument, NULL, 'a'}, {"cell-leader", required_argument, NULL, 'L'},
-        {"warmup", required_argument, NULL, 'w'},    {"seconds", required_argument, NULL, 's'},
-        {"count", required_argument, NULL, 'c'},     {"clients", required_argument, NULL, 'l'},
-        {"inflight", required_argument, NULL, 'i'},  {"details", no_argument, NULL, 'd'},
-        {"restart", required_argument, NULL, 'r'},   {"medium", required_argument, NULL, 'm'},
-        {"rep", required_argument, NULL, 'n'},       {NULL, 0, NULL, 0},
+        {"endpoints", required_argument, NULL, 'e'},
+        {"pids", required_argument, NULL, 'p'},
+        {"placement", required_argument, NULL, 'a'},
+        {"cell-leader", required_argument, NULL, 'L'},
+        {"warmup", required_argument, NULL, 'w'},
+        {"seconds", required_argument, NULL, 's'},
+        {"count", required_argument, NULL, 'c'},
+        {"clients", required_argument, NULL, 'l'},
+        {"inflight", required_argument, NULL, 'i'},
+        {"details", no_argument, NULL, 'd'},
+        {"restart", required_argument, NULL, 'r'},
+        {"medium", required_argument, NULL, 'm'},
+        {"rep", required_argument, NULL, 'n'},
+        {"has-keys", no_argument, NULL, 'k'},
+        {NULL, 0, NULL, 0},
     };
     int option, index = 0;
     while ((option = getopt_long(argc, argv, "", known, &index)) != -1)
@@ -118,7 +131,8 @@ int main(int argc, char **argv)
         fprintf(stderr,
                 "Usage: %s --endpoints LIST --pids DIR [OPTION...] WORKLOAD\n"
                 "The other options are those of coord-bench, and --placement leader, follower or "
-                "spread.\nWith --cell-leader N, the endpoints are relays of a cell that N leads.\n",
+                "spread.\nWith --cell-leader N, the endpoints are relays of a cell that N leads.\n"
+                "With --has-keys, an earlier run has made the keys.\n",
                 argv[0]);
         return 2;
     }

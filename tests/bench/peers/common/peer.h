@@ -17,6 +17,7 @@ enum {
 /* ---- main.c ---- */
 
 struct peer_options {
+    bool has_keys; /* an earlier run made them */
     const char *pids, *placement;
     /* Not 0: the endpoints are the relays of a cell that this server leads. Their pid files
      * follow those of the servers. */
@@ -52,7 +53,8 @@ void flow_answered(struct call *call);
 void warm_up(void);
 void one_by_one(enum operation what, uint32_t count, uint32_t pause_ms);
 void many(enum operation what, uint32_t clients, uint32_t inflight);
-void alternating(void); /* stale reads and writes in turn, on one connection */
+void beside_readers(void); /* one writer, and stale reads */
+void alternating(void);    /* stale reads and writes in turn, on one connection */
 void make_nodes(uint32_t count);
 
 /* ---- supplied by each service ---- */

@@ -46,7 +46,7 @@ func untilWritten(c *clientv3.Client) time.Time {
 
 func writeOn(c *clientv3.Client) []time.Time {
 	times := []time.Time{}
-	for until := time.Now().Add(writesFor); time.Now().Before(until); {
+	for until := time.Now().Add(withinSeconds(writesFor)); time.Now().Before(until); {
 		times = append(times, untilWritten(c))
 	}
 	return times
@@ -69,7 +69,7 @@ func restart(server int) {
 		strings.ReplaceAll(asked.restart, "{id}", strconv.Itoa(server)))
 	command.Stderr = os.Stderr
 	must(command.Run(), "start a server again")
-	time.Sleep(restartedPause)
+	time.Sleep(withinSeconds(restartedPause))
 }
 
 func failover() {

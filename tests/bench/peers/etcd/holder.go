@@ -46,7 +46,7 @@ func holderKilled() {
 		_, err = fmt.Fscan(output, &leaseMs)
 		must(err, "the holder did not get the lock")
 		killed := make(chan time.Time, 1)
-		time.AfterFunc(holderLives+time.Duration(leaseMs/3*i/len(took))*time.Millisecond, func() {
+		time.AfterFunc(holderLives+phase(time.Duration(leaseMs/3)*time.Millisecond, i, len(took)), func() {
 			killed <- time.Now()
 			must(holder.Process.Kill(), "kill")
 		})

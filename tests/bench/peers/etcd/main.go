@@ -55,8 +55,6 @@ var workloads = map[string]func(){
 	"failover":                    failover,
 	"leader-silent":               leaderSilent,
 	"watch-fanout":                func() { fanOut(100) },
-	"watch-fanout-1000conns":      func() { fanOut(watchesTotal) },
-	"idle":                        serversAlone,
 	"sessions":                    func() { idleSessions(100, 2000) },
 	"sessions-2000conns":          func() { idleSessions(2000, 2000) },
 	"rss-100k":                    func() { makeKeys(100000) },
@@ -83,6 +81,19 @@ func countOr(defined int) int {
 
 func inSeconds(s float64) time.Duration {
 	return time.Duration(s * float64(time.Second))
+}
+
+// withinSeconds is at most --seconds.
+func withinSeconds(d time.Duration) time.Duration {
+	if limit := inSeconds(asked.seconds); limit < d {
+		return limit
+	}
+	return d
+}
+
+// phase is phase_ms of tools/bench/util.c.
+func phase(period time.Duration, i, count int) time.Duration {
+	return period * time.Duration(i*1000+asked.rep*618%1000) / time.Duration(1000*count)
 }
 
 func main() {

@@ -16,11 +16,6 @@ func stay(sessions int) {
 	line["server_cpu_pct"] = rounded(100*line["server_cpu_s"].(float64)/asked.seconds, 1)
 }
 
-func serversAlone() {
-	stay(0)
-	tellShape(0, 0)
-}
-
 // idleSessions are leases that the client library keeps alive.
 func idleSessions(connections, defined int) {
 	leases := make([]clientv3.LeaseID, countOr(defined))

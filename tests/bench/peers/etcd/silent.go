@@ -61,7 +61,7 @@ func silenceOnce(after time.Duration, took map[string][]time.Duration) {
 func leaderSilent() {
 	took, count := map[string][]time.Duration{}, countOr(silencesCount)
 	for i := 0; i < count; i++ {
-		silenceOnce(inLine+renewal*time.Duration(i)/time.Duration(count), took)
+		silenceOnce(inLine+phase(renewal, i, count), took)
 	}
 	line["ops"] = count
 	tellShape(len(took), 1)

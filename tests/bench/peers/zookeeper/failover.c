@@ -36,7 +36,7 @@ static void write_once(struct conn *c, const char *path)
 
 static void write_on(struct conn *c, const char *path)
 {
-    uint64_t until = clock_ns() + (uint64_t)WRITING_MS * NS_PER_MS;
+    uint64_t until = clock_ns() + (uint64_t)within_seconds(WRITING_MS) * NS_PER_MS;
     while (clock_ns() < until)
         write_once(c, path);
 }
@@ -57,7 +57,7 @@ static uint64_t kill_leader(struct conn *c, const char *path)
     if (options.details)
         write_on(c, path);
     server_restart(leader);
-    sleep_ms(RESTARTED_MS);
+    sleep_ms(within_seconds(RESTARTED_MS));
     return took;
 }
 

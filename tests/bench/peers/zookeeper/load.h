@@ -77,8 +77,6 @@ void lock_hold(void);
 void election(void);
 void election_close(void);
 void watch_fanout(void); /* waiting.c */
-void watch_fanout_1000conns(void);
-void servers_alone(void);
 void idle_sessions(void);
 void failover(void);      /* failover.c */
 void leader_silent(void); /* silent.c */

@@ -18,8 +18,6 @@ const struct own_workload own_workloads[] = {
     {"failover", failover},
     {"leader-silent", leader_silent},
     {"watch-fanout", watch_fanout},
-    {"watch-fanout-1000conns", watch_fanout_1000conns},
-    {"idle", servers_alone},
     {"sessions-2000conns", idle_sessions},
     {NULL, NULL},
 };

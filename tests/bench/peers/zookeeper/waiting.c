@@ -91,11 +91,6 @@ void watch_fanout(void)
     fan_out(100);
 }
 
-void watch_fanout_1000conns(void)
-{
-    fan_out(WATCHES);
-}
-
 /* ---- nothing is done ---- */
 
 static void ping_for(uint32_t sessions, double seconds)
@@ -114,12 +109,6 @@ static void stay(uint32_t sessions)
     double used_s = servers_cpu_s() - before_s;
     meter_stop(sessions, false);
     report("\"server_cpu_pct\":%.1f,", 100 * used_s / options.seconds);
-}
-
-void servers_alone(void)
-{
-    stay(0);
-    report_shape(0, 0);
 }
 
 void idle_sessions(void)
