@@ -18,11 +18,11 @@ enum {
 
 /* ---- life ---- */
 
-/* No budget: where a step stops must not show in a report. */
+/* Where a step stops must not show in a report, so the budget binds only after set_limit. */
 void link_init(struct service *sv, const struct link_host *host)
 {
     sv->link_host = host;
-    sv->budget.turn = UINT64_C(1) << 60;
+    sv->budget.turn = LINK_WORK_UNBOUNDED;
     sv->budget.until = 2 * sv->budget.turn;
     sv->progress_at_ns = sv->keeps.due_ns = sv->level_rise_at_ns = NEVER_NS;
 }
@@ -218,22 +218,91 @@ void link_settle(struct service *sv, uint64_t id)
         settle(sv, s);
 }
 
-void link_end_block(struct service *sv, bool with_progress_marks)
-{
-    struct list sent;
+/* ---- blocks ---- */
 
-    /* Only a link that was sent something in this block can lag. */
-    list_init(&sent);
-    list_append_all(&sent, &sv->dirty);
-    for (struct list *at; (at = list_first(&sent)) != NULL;) {
-        list_remove(at);
-        list_append(&sv->dirty, at);
-        settle(sv, container_of(at, struct client_stream, dirty));
+void link_begin_block(struct service *sv, struct link_block *b, bool with_progress_marks)
+{
+    *b = (struct link_block){.step = ++sv->steps, .with_progress_marks = with_progress_marks};
+    list_init(&b->todo);
+}
+
+void link_resume_block(struct service *sv, struct link_block *b, uint64_t work_max)
+{
+    sv->steps = b->step;
+    b->until = sv->budget.work + work_max;
+}
+
+bool link_has_time(const struct service *sv, const struct link_block *b)
+{
+    return sv->budget.work < b->until;
+}
+
+static void set_limit(struct service *sv, const struct link_block *b)
+{
+    sv->budget.until = b->until;
+}
+
+static void lift_limit(struct service *sv)
+{
+    sv->budget.until = 2 * sv->budget.turn;
+    sv->budget.unfinished = false;
+}
+
+/* An Open has no events, so it is delivered before its link is attached. */
+void link_applied(struct service *sv, const struct link_block *b, uint64_t number,
+                  const struct state_output *said)
+{
+    budget_spend(&sv->budget, WORK_CHANGE);
+    if (said->events_count > 0)
+        set_limit(sv, b);
+    service_applied(sv, number, said);
+    lift_limit(sv);
+}
+
+bool link_deliver(struct service *sv, const struct link_block *b)
+{
+    if (service_delivers(sv)) {
+        set_limit(sv, b);
+        service_deliver_more(sv);
+        lift_limit(sv);
     }
-    if (with_progress_marks) {
-        streams_begin_sweep(sv, &sv->marks);
-        catch_up_tick(sv);
+    return !service_delivers(sv) && link_has_time(sv, b);
+}
+
+static void visit_next(struct service *sv, struct link_block *b)
+{
+    struct client_stream *s = container_of(b->todo.next, struct client_stream, dirty);
+
+    list_remove(&s->dirty);
+    list_append(&sv->dirty, &s->dirty);
+    if (b->stage == LINKS_SETTLE) {
+        budget_spend(&sv->budget, WORK_LOOK);
+        settle(sv, s);
+    } else {
+        budget_spend(&sv->budget, WORK_ITEM + s->out.length / WORK_BYTES);
+        streams_flush(sv);
     }
+}
+
+/* Only a link that was sent something in this block can lag. */
+bool link_end_block(struct service *sv, struct link_block *b)
+{
+    while (link_has_time(sv, b)) {
+        if (!list_empty(&b->todo)) {
+            visit_next(sv, b);
+        } else if (sweep_is_on(&sv->marks)) {
+            set_limit(sv, b);
+            catch_up_tick(sv);
+            lift_limit(sv);
+        } else if (b->stage == LINKS_FLUSH) {
+            return true;
+        } else if (++b->stage != LINKS_MARK) {
+            list_append_all(&b->todo, &sv->dirty);
+        } else if (b->with_progress_marks) {
+            streams_begin_sweep(sv, &sv->marks);
+        }
+    }
+    return false;
 }
 
 /* ---- leases ---- */

@@ -1,8 +1,8 @@
 /* link.h - the service in a Byzantine cell (coordd/byzantine/replica/README.md).
  *
  * Every server runs it as a leader that is never deposed. Its session streams are the links, and
- * one block is one step. The replica applies each command itself and calls service_applied, so
- * nothing is queued or deferred.
+ * their bounds for a step hold for a block. The replica applies each command itself and calls
+ * link_applied, so nothing is queued or deferred.
  *
  * What a link is sent depends on the log alone. A server may lack a link that others have: the
  * functions then send nothing, and return the same. */
@@ -37,6 +37,30 @@ void link_serve(struct service *sv);
 /* After service_init. `host` is borrowed. */
 void link_init(struct service *sv, const struct link_host *host);
 
+/* ---- a block, over several steps; service_flush must not be called in between ---- */
+
+#define LINK_WORK_UNBOUNDED (UINT64_C(1) << 60)
+
+struct link_block {
+    enum { LINKS_LISTEN, LINKS_SETTLE, LINKS_MARK, LINKS_FLUSH } stage;
+    struct list todo; /* of that stage, by client_stream.dirty */
+    uint64_t step;    /* what all its steps count as */
+    uint64_t until;   /* it pauses when budget.work reaches this */
+    bool with_progress_marks;
+};
+
+void link_begin_block(struct service *sv, struct link_block *b, bool with_progress_marks);
+/* At the start of each of its steps. */
+void link_resume_block(struct service *sv, struct link_block *b, uint64_t work_max);
+bool link_has_time(const struct service *sv, const struct link_block *b);
+/* `said` is borrowed until link_deliver returns true. */
+void link_applied(struct service *sv, const struct link_block *b, uint64_t number,
+                  const struct state_output *said);
+/* True: the last command is delivered, and there is time for another. */
+bool link_deliver(struct service *sv, const struct link_block *b);
+/* Brings every watch up to date, if need be with a RESYNC, and sends all. False: it has paused. */
+bool link_end_block(struct service *sv, struct link_block *b);
+
 /* ---- within a block; `id` has LINK_STREAM ---- */
 
 void link_open(struct service *sv, uint64_t id, const char *principal);
@@ -54,10 +78,8 @@ bool link_write(struct service *sv, uint64_t id, const Coord__V1__SessionRequest
 void link_look(struct service *sv, uint64_t id, const Coord__V1__Request *q);
 /* After each message of the link: answers the watches that came back. */
 void link_settle(struct service *sv, uint64_t id);
-/* Brings every watch up to date, if need be with a RESYNC. */
-void link_end_block(struct service *sv, bool with_progress_marks);
 
-/* ---- between blocks ---- */
+/* ---- between blocks, or while one pauses ---- */
 
 /* False: no answer is to be sent. */
 bool link_beat(struct service *sv, const char *principal, const Coord__V1__Beat *beat,

@@ -155,6 +155,13 @@ void decide_as_of(struct solo *s, const struct input *in, uint64_t applied)
 void decide(struct solo *s, const struct input *in)
 {
     decide_as_of(s, in, s->last.slot);
+    await_applied(s);
+}
+
+void await_applied(struct solo *s)
+{
+    while (view_of(s).applied < s->last.slot)
+        solo_pass(s, 0);
 }
 
 /* ---- whole calls ---- */

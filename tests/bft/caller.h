@@ -31,7 +31,9 @@ struct input caller_asking(struct caller *c, Coord__V1__Request *requests, size_
 void caller_send(struct caller *c, const struct input *in);
 /* It has the receipts of four servers that had applied this slot, or the last one. */
 void decide_as_of(struct solo *s, const struct input *in, uint64_t applied);
+/* This one also waits until the block is applied. */
 void decide(struct solo *s, const struct input *in);
+void await_applied(struct solo *s);
 /* The items of the reports that have come since the last call. */
 Coord__V1__SessionReply *caller_hear(struct caller *c);
 
@@ -58,6 +60,14 @@ Coord__V1__Request get_of(struct solo *s, const char *path);
 static inline const struct state *state_of(const struct solo *s)
 {
     return bft_replica_state(s->replica);
+}
+
+static inline struct replica_view view_of(const struct solo *s)
+{
+    struct replica_view view;
+
+    bft_replica_view(s->replica, s->now_ns, &view);
+    return view;
 }
 
 #endif

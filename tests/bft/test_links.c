@@ -1,4 +1,5 @@
 /* test_links.c - one server's part in links: which messages count, and what is reported. */
+#include "coordd/byzantine/replica/blocks.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 #include "tests/bft/caller.h"
@@ -422,6 +423,7 @@ static void decide_together(struct solo *s, const struct input *list, uint32_t c
                              bytes.length);
     }
     solo_decide(s, body_encode(&(struct body){.inputs_count = count, .inputs = inputs}));
+    await_applied(s);
     buffer_release(&bytes);
 }
 
@@ -508,33 +510,71 @@ static uint64_t work_of_puts(uint32_t watches, uint32_t puts)
     return work;
 }
 
-/* No bound of a block counts watches, and a block is applied in one step. */
+/* No bound of a block counts watches. */
 static void test_links__watches_that_are_behind_cost_a_block_nothing_more(void)
 {
     CU_ASSERT_TRUE(work_of_puts(4096, 2000) < 2 * work_of_puts(4096, 100));
 }
 
-/* The bound is each link's own, so a block's work grows with the sessions that watch. */
-static void test_links__a_block_sends_each_watching_link_up_to_6_mib(void)
+enum { WATCHERS = 3, VALUE_BYTES = 60 * 1024 };
+
+/* Decides two puts, which send each watcher more than a block may. */
+static struct solo *with_large_block(struct caller watchers[WATCHERS])
 {
-    enum { WATCHERS = 3, WATCHES = 128 };
-    static const uint8_t content[60 * 1024];
+    static const uint8_t content[VALUE_BYTES];
     struct solo *s = solo_new();
-    struct caller writer = caller_open(s, "user:a", 1), c[WATCHERS];
+    struct caller writer = caller_open(s, "user:a", 1);
     struct input in;
+    uint64_t work;
 
     for (uint8_t i = 0; i < WATCHERS; i++) {
-        c[i] = caller_open(s, "user:a", 2 + i);
-        watch_often(&c[i], WATCHES, true);
-        buffer_clear(&s->streams[c[i].stream].received);
+        watchers[i] = caller_open(s, "user:a", 2 + i);
+        watch_often(&watchers[i], 128, true);
+        buffer_clear(&s->streams[watchers[i].stream].received);
     }
     in = repeating(&writer, put_of(s, "/a", slice_of(content, sizeof content)), 2);
-    decide(s, &in);
-    for (uint8_t i = 0; i < WATCHERS; i++) {
-        size_t sent = s->streams[c[i].stream].received.length;
+    work = solo_work(s);
+    decide_as_of(s, &in, s->last.slot);
+    CU_ASSERT_TRUE(solo_work(s) - work < 3 * WORK_TURN);
+    return s;
+}
 
-        CU_ASSERT_TRUE(sent >= 6 * MIB && sent < 6 * MIB + 2 * sizeof content);
+static void test_links__a_large_block_takes_bounded_rounds_that_show_in_no_report(void)
+{
+    struct caller c[WATCHERS], twins[WATCHERS];
+    struct solo *s = with_large_block(c), *at_once = with_large_block(twins);
+    uint64_t revision = view_of(s).revision;
+
+    for (int i = 0; i < BLOCKS_WAITING_MAX; i++)
+        solo_decide(at_once, blob_new(0));
+    bft_replica_want_checkpoint(bft_replica_engine(s->replica));
+    while (view_of(s).applied < s->last.slot) {
+        uint64_t work = solo_work(s);
+
+        CU_ASSERT_TRUE(view_of(s).revision == revision && view_of(s).checkpoint == 0);
+        CU_ASSERT_EQUAL(caller_beat(&c[0]), COORD__V1__STATUS__OK);
+        solo_pass(s, 0);
+        CU_ASSERT_TRUE(solo_work(s) - work < 5 * WORK_TURN);
     }
+    CU_ASSERT_EQUAL(view_of(s).checkpoint, s->last.slot);
+    for (uint8_t i = 0; i < WATCHERS; i++) {
+        struct slice sent = buffer_slice(&s->streams[c[i].stream].received);
+
+        CU_ASSERT_TRUE(sent.length >= 6 * MIB && sent.length < 6 * MIB + 2 * VALUE_BYTES);
+        CU_ASSERT_TRUE(
+            slice_equal(sent, buffer_slice(&at_once->streams[twins[i].stream].received)));
+    }
+    solo_free(s);
+    solo_free(at_once);
+}
+
+static void test_links__no_direct_read_overtakes_the_events_of_a_paused_block(void)
+{
+    struct caller c[WATCHERS], *last = &c[WATCHERS - 1];
+    struct solo *s = with_large_block(c);
+
+    CU_ASSERT_EQUAL(read_directly(last, get_of(s, "/a"), 2)->n_items, 0);
+    CU_ASSERT_TRUE(last->report->direct == 7 && last->report->slot == 0);
     solo_free(s);
 }
 
@@ -684,10 +724,11 @@ int main(int argc, char **argv)
         TEST(test_links__when_too_many_inputs_wait_the_fullest_stream_is_closed),
         TEST(test_links__a_closed_stream_withdraws_no_input_of_another_principal),
         TEST(test_links__watches_that_are_behind_cost_a_block_nothing_more),
-        TEST(test_links__a_block_sends_each_watching_link_up_to_6_mib),
+        TEST(test_links__a_large_block_takes_bounded_rounds_that_show_in_no_report),
         TEST(test_links__a_flood_of_many_streams_closes_none_of_another_principal),
         TEST(test_links__a_block_skips_what_lies_behind_its_work_on_every_server),
         TEST(test_links__the_end_of_a_session_counts_with_all_that_it_deletes),
+        TEST(test_links__no_direct_read_overtakes_the_events_of_a_paused_block),
         TEST(test_links__a_message_of_too_many_requests_is_not_witnessed),
         TEST(test_links__a_write_lacks_space_if_two_of_its_witnesses_say_so),
         TEST(test_links__a_leader_cannot_make_up_a_shortage),

@@ -63,10 +63,26 @@ static void test_overload__slow_blocks_cost_changes_of_leader_but_no_request(voi
     CU_ASSERT_EQUAL(changes_with_blocks_of(BFT_TIMEOUT_MS - 100), 0);
 }
 
+static void test_overload__a_block_of_many_rounds_deposes_nobody(void)
+{
+    struct fleet *f = fleet_new(1);
+    int64_t began_ns = f->now_ns;
+
+    for (uint32_t m = 0; m < BFT_MEMBERS; m++)
+        f->machines[m].replica->checkpoint_budget.turn = 1;
+    for (int i = 0; i < 250; i++)
+        (void)fleet_open_session(f);
+    run_until_applied(f);
+    CU_ASSERT_TRUE(f->now_ns - began_ns > ms_to_ns(2 * BFT_TIMEOUT_MS));
+    CU_ASSERT_EQUAL(view_of(f), 1);
+    CU_ASSERT_PTR_NULL(fleet_free(f));
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_overload__large_requests_that_only_followers_get_depose_nobody),
+        TEST(test_overload__a_block_of_many_rounds_deposes_nobody),
         TEST(test_overload__slow_blocks_cost_changes_of_leader_but_no_request),
     };
 

@@ -124,6 +124,8 @@ void bft_step(struct bft *b, const struct bft_event *event, struct bft_effects *
 bool bft_await(struct bft *b, uint64_t key, struct blob *input, int64_t now_ns);
 /* Between steps. The input is applied, or needs no decision any more. */
 void bft_settle(struct bft *b, uint64_t key);
+/* Between steps. An excused input causes no suspicion, but its time runs on. */
+void bft_excuse(struct bft *b, uint64_t key, bool is_excused);
 
 /* ---- for a host that serves the log of a key set that has ended ---- */
 

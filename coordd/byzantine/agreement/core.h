@@ -58,6 +58,7 @@ struct bft_input {
     int64_t since_ns;   /* it times the leader from then on; may lie ahead */
     struct blob *bytes; /* owned */
     int64_t forward_at_ns, pause_ms;
+    bool is_excused;
 };
 
 enum bft_chain { BFT_CHAIN_WHOLE, BFT_CHAIN_LACKING, BFT_CHAIN_FOREIGN };

@@ -48,12 +48,20 @@ void bft_settle(struct bft *b, uint64_t key)
     }
 }
 
+void bft_excuse(struct bft *b, uint64_t key, bool is_excused)
+{
+    for (uint32_t i = 0; i < b->inputs_count; i++)
+        if (b->inputs[i].key == key)
+            b->inputs[i].is_excused = is_excused;
+}
+
 int64_t bft_waiting_since(const struct bft *b)
 {
     int64_t since_ns = NEVER_NS;
 
     for (uint32_t i = 0; i < b->inputs_count; i++)
-        since_ns = ns_min(since_ns, b->inputs[i].since_ns);
+        if (!b->inputs[i].is_excused)
+            since_ns = ns_min(since_ns, b->inputs[i].since_ns);
     return since_ns;
 }
 

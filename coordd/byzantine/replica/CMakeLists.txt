@@ -2,6 +2,7 @@ add_library(coord_bft_replica STATIC
     agreement.c
     apply.c
     asking.c
+    blocks.c
     body.c
     catch_up.c
     catch_up_codec.c

@@ -215,7 +215,7 @@ static void execute(struct bft_replica *r, const struct bft_effect *e)
         if (r->lost)
             catch_up_decided(r, e);
         else
-            apply_block(r, e->ref.slot, e->time_ms, e->bytes);
+            blocks_add(r, e->ref.slot, e->time_ms, e->bytes);
         break;
     case BFT_EFFECT_READ:
         read_log(r, e);

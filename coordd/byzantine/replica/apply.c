@@ -17,18 +17,8 @@
 enum {
     BATCH_TIME_MS = 1, /* field numbers of coord.v1.Batch */
     BATCH_COMMANDS = 2,
-    PROGRESS_EVERY_MS = 5000, /* of the blocks' time */
     WHY_BYTES_MAX = 200,
     READ_WORK = 16, /* whatever it finds: a server that lacks the link does not read */
-};
-
-/* An input of a client, while it is applied. */
-struct message {
-    const struct input *in;
-    Coord__V1__SessionRequest *request; /* NULL: malformed */
-    uint64_t stream;                    /* its link, as the service knows it */
-    enum shortage shortage;
-    char principal[INPUT_PRINCIPAL_BYTES_MAX + 1];
 };
 
 static const char *const shortages[] = {
@@ -39,13 +29,17 @@ static const char *const shortages[] = {
                         "server's memory); deletes and unlocks are still accepted",
 };
 
-void *apply_unpack(struct bft_replica *r, const ProtobufCMessageDescriptor *type,
-                   struct slice bytes)
+static void *unpack(struct arena *arena, const ProtobufCMessageDescriptor *type, struct slice bytes)
 {
     const char *field;
 
-    return scan_strings(type, bytes, &field) == ERR_OK ? unpack_message(&r->arena, type, bytes)
-                                                       : NULL;
+    return scan_strings(type, bytes, &field) == ERR_OK ? unpack_message(arena, type, bytes) : NULL;
+}
+
+void *apply_unpack(struct bft_replica *r, const ProtobufCMessageDescriptor *type,
+                   struct slice bytes)
+{
+    return unpack(&r->arena, type, bytes);
 }
 
 /* ---- commands ---- */
@@ -54,16 +48,17 @@ void *apply_unpack(struct bft_replica *r, const ProtobufCMessageDescriptor *type
 static void run(struct bft_replica *r, const Coord__V1__Command *command)
 {
     Coord__V1__Command copy = *command;
+    struct buffer *batch = &r->blocks.command;
     struct narrow narrow;
     size_t length;
 
     narrow_message(&narrow, &copy.base, copy.op_case);
     length = protobuf_c_message_get_packed_size(&copy.base);
-    buffer_clear(&r->scratch);
-    wire_put_header(&r->scratch, BATCH_COMMANDS, length);
-    protobuf_c_message_pack(&copy.base, buffer_extend(&r->scratch, length));
-    state_apply(r->state, buffer_slice(&r->scratch), &r->said);
-    r->block_work += r->said.events_count + r->said.answers_count;
+    buffer_clear(batch);
+    wire_put_header(batch, BATCH_COMMANDS, length);
+    protobuf_c_message_pack(&copy.base, buffer_extend(batch, length));
+    state_apply(r->state, buffer_slice(batch), &r->said);
+    r->applying.work += r->said.events_count + r->said.answers_count;
     for (uint32_t i = 0; i < r->said.sessions_count; i++) {
         const struct state_session_note *note = &r->said.sessions[i];
 
@@ -71,10 +66,10 @@ static void run(struct bft_replica *r, const Coord__V1__Command *command)
             state_link_end(r->state, note->session);
     }
     if (is_serving(r)) /* for the service, each command is an entry with a slot of its own */
-        service_applied(&r->service, ++r->commands_count, &r->said);
+        link_applied(&r->service, &r->applying.links, ++r->commands_count, &r->said);
 }
 
-static void set_time(struct bft_replica *r, uint64_t time_ms)
+void apply_time(struct bft_replica *r, uint64_t time_ms)
 {
     buffer_clear(&r->scratch);
     wire_put_varint(&r->scratch, BATCH_TIME_MS, time_ms);
@@ -111,13 +106,12 @@ static void run_over(struct bft_replica *r, const struct input *in)
 
 /* ---- requests ---- */
 
-static void run_write(struct bft_replica *r, struct message *m, uint64_t session,
-                      const Coord__V1__Request *q)
+static void run_write(struct bft_replica *r, struct client_input *m, const Coord__V1__Request *q)
 {
     Coord__V1__Command command = COORD__V1__COMMAND__INIT;
     Coord__V1__KeepClock clock = COORD__V1__KEEP_CLOCK__INIT;
 
-    command.session = session;
+    command.session = m->session;
     command.principal = m->principal;
     if (!link_write(&r->service, m->stream, m->request, q, shortages[m->shortage], &command))
         return;
@@ -128,41 +122,37 @@ static void run_write(struct bft_replica *r, struct message *m, uint64_t session
     run(r, &command);
 }
 
-static void run_requests(struct bft_replica *r, struct message *m, uint64_t session)
+static void run_request(struct bft_replica *r, struct client_input *m, const Coord__V1__Request *q)
 {
-    for (size_t i = 0; i < m->request->n_requests; i++) {
-        const Coord__V1__Request *q = m->request->requests[i];
-
-        r->block_work += q->kind_case == COORD__V1__REQUEST__KIND_READ ? READ_WORK : 1;
-        if (q->kind_case == COORD__V1__REQUEST__KIND_WRITE)
-            run_write(r, m, session, q);
-        else
-            link_look(&r->service, m->stream, q);
-    }
-    link_settle(&r->service, m->stream);
+    r->applying.work += q->kind_case == COORD__V1__REQUEST__KIND_READ ? READ_WORK : 1;
+    if (q->kind_case == COORD__V1__REQUEST__KIND_WRITE)
+        run_write(r, m, q);
+    else
+        link_look(&r->service, m->stream, q);
 }
 
-static void run_message(struct bft_replica *r, struct message *m)
+static void run_message(struct bft_replica *r, struct client_input *m, const struct input *in)
 {
-    state_link_advance(r->state, m->in->session);
-    reports_confirm(r, m->in->link, m->in->number);
+    state_link_advance(r->state, in->session);
+    reports_confirm(r, in->link, in->number);
     if (m->request == NULL)
         link_fail(&r->service, m->stream, "malformed SessionRequest");
     else if (m->request->begin_case != COORD__V1__SESSION_REQUEST__BEGIN__NOT_SET)
         link_fail(&r->service, m->stream, "begin: only the first message may open or attach");
     else
-        run_requests(r, m, m->in->session);
+        m->session = in->session;
 }
 
 /* ---- beginning a link; each function returns the session, or refuses and returns 0 ---- */
 
-static uint64_t refuse(struct bft_replica *r, const struct message *m, enum err e, const char *why)
+static uint64_t refuse(struct bft_replica *r, const struct client_input *m, enum err e,
+                       const char *why)
 {
     link_refuse(&r->service, m->stream, e, why);
     return 0;
 }
 
-static uint64_t if_own(struct bft_replica *r, const struct message *m, uint64_t session)
+static uint64_t if_own(struct bft_replica *r, const struct client_input *m, uint64_t session)
 {
     if (strcmp(state_session_principal(r->state, session), m->principal) == 0)
         return session;
@@ -170,7 +160,7 @@ static uint64_t if_own(struct bft_replica *r, const struct message *m, uint64_t 
                   "in a Byzantine cell, only the user who opened a session can attach it");
 }
 
-static uint64_t open_session(struct bft_replica *r, struct message *m)
+static uint64_t open_session(struct bft_replica *r, struct client_input *m)
 {
     const Coord__V1__Open *open = m->request->open;
     Coord__V1__Command command = COORD__V1__COMMAND__INIT;
@@ -193,17 +183,17 @@ static uint64_t open_session(struct bft_replica *r, struct message *m)
         return refuse(r, m, ERR_INVALID, "requests: the session is not open yet");
     run(r, &command);
     CHECK(r->said.answers_count == 1);
-    answer = unpack_message(&r->arena, &coord__v1__answer__descriptor, r->said.answers[0].encoded);
+    answer = unpack_message(&r->blocks.arena, &coord__v1__answer__descriptor,
+                            r->said.answers[0].encoded);
     CHECK(answer != NULL);
     if (answer->status != COORD__V1__STATUS__OK)
         return refuse(r, m, (enum err)answer->status, answer->message);
     return if_own(r, m, answer->opened->session);
 }
 
-static uint64_t find_session(struct bft_replica *r, const struct message *m, struct slice secret)
+static uint64_t find_session(struct bft_replica *r, const struct client_input *m, uint64_t session,
+                             struct slice secret)
 {
-    uint64_t session = m->in->session;
-
     if (state_predates_epoch(r->state, session))
         return refuse(r, m, ERR_EXPIRED,
                       "attach: the session is from an earlier epoch; the cell has been restored");
@@ -213,10 +203,11 @@ static uint64_t find_session(struct bft_replica *r, const struct message *m, str
     return if_own(r, m, session);
 }
 
-static void begin_link(struct bft_replica *r, struct message *m, uint64_t id)
+static void begin_link(struct bft_replica *r, struct client_input *m, const struct input *in,
+                       uint64_t id)
 {
     const Coord__V1__SessionRequest *q = m->request;
-    bool opens = m->in->kind == INPUT_OPEN;
+    bool opens = in->kind == INPUT_OPEN;
     struct slice secret;
     uint64_t session;
 
@@ -227,13 +218,13 @@ static void begin_link(struct bft_replica *r, struct message *m, uint64_t id)
     }
     secret = opens ? slice_of(q->open->nonce.data, q->open->nonce.len)
                    : slice_of(q->attach->secret.data, q->attach->secret.len);
-    session = opens ? open_session(r, m) : find_session(r, m, secret);
+    session = opens ? open_session(r, m) : find_session(r, m, in->session, secret);
     if (session == 0)
         return;
-    state_link_begin(r->state, session, id, m->in->tag);
+    state_link_begin(r->state, session, id, in->tag);
     reports_set_session(r, id, session);
     link_attach(&r->service, m->stream, session, secret);
-    run_requests(r, m, session);
+    m->session = session;
 }
 
 /* ---- inputs ---- */
@@ -252,21 +243,22 @@ static uint32_t count_receipts(const struct body *b, const struct bft_hash *inpu
 static void run_client(struct bft_replica *r, const struct input *in, const struct bft_hash *hash,
                        uint32_t index, enum shortage shortage)
 {
-    uint64_t id = in->kind == INPUT_MESSAGE ? in->link : input_link_id(r->applied, index);
-    struct message m = {.in = in, .stream = LINK_STREAM | id, .shortage = shortage};
+    uint64_t id = in->kind == INPUT_MESSAGE ? in->link : input_link_id(r->applying.slot, index);
+    struct client_input *m = &r->applying.message;
 
+    *m = (struct client_input){.stream = LINK_STREAM | id, .shortage = shortage};
     if (in->principal.length > 0)
-        memcpy(m.principal, in->principal.data, in->principal.length);
+        memcpy(m->principal, in->principal.data, in->principal.length);
     upgrade_adopt(r);
-    arena_reset(&r->arena);
-    m.request = apply_unpack(r, &coord__v1__session_request__descriptor, in->request);
+    arena_reset(&r->blocks.arena);
+    m->request = unpack(&r->blocks.arena, &coord__v1__session_request__descriptor, in->request);
     if (in->kind == INPUT_MESSAGE) {
-        run_message(r, &m);
+        run_message(r, m, in);
         return;
     }
     if (is_serving(r) && reports_begin(r, hash, id))
-        link_open(&r->service, m.stream, m.principal);
-    begin_link(r, &m, id);
+        link_open(&r->service, m->stream, m->principal);
+    begin_link(r, m, in, id);
 }
 
 /* False: it is skipped, and may be proposed again. A lying leader may repeat inputs, or change
@@ -277,9 +269,9 @@ static bool run_input(struct bft_replica *r, const struct body *b, uint32_t inde
     struct input_turn turn;
     struct input in;
 
-    if (r->block_work++ >= BLOCK_WORK_MAX || !input_decode(b->inputs[index], &in))
+    if (r->applying.work++ >= BLOCK_WORK_MAX || !input_decode(b->inputs[index], &in))
         return false;
-    turn = input_turn_of(r->state, r->applied, &in);
+    turn = input_turn_of(r->state, r->applying.slot, &in);
     if (in.number != turn.next ||
         (turn.applied_min > 0 && count_receipts(b, hash, turn.applied_min) < INPUT_RECEIPTS_MIN))
         return false;
@@ -292,37 +284,27 @@ static bool run_input(struct bft_replica *r, const struct body *b, uint32_t inde
     return true;
 }
 
-void apply_block(struct bft_replica *r, uint64_t slot, uint64_t time_ms, struct blob *body)
+bool apply_next(struct bft_replica *r)
 {
-    bool marks = time_ms / PROGRESS_EVERY_MS > state_time_ms(r->state) / PROGRESS_EVERY_MS;
-    struct body b = {0};
+    struct applying *a = &r->applying;
+    struct client_input *m = &a->message;
+    struct bft_hash hash;
+    bool skipped;
 
-    CHECK(slot == r->applied + 1);
-    r->applied = slot;
-    r->block_work = 0;
-    checkpoint_applied(&r->snapshots, &(struct log_entry){.slot = slot, .value = body});
-    if (is_serving(r))
-        serving_enter(r);
-    set_time(r, time_ms);
-    (void)body_decode(blob_slice(body), &b); /* it fails only with three liars */
-    for (uint32_t i = 0; i < b.inputs_count; i++) {
-        struct bft_hash hash;
-        bool skipped;
-
-        input_hash(&r->signing, b.inputs[i], &hash);
-        skipped = !run_input(r, &b, i, &hash);
+    if (m->session != 0 && m->next < m->request->n_requests) {
+        run_request(r, m, m->request->requests[m->next++]);
+    } else if (m->session != 0) {
+        link_settle(&r->service, m->stream);
+        m->session = 0;
+    } else if (a->next < a->body.inputs_count) {
+        input_hash(&r->signing, a->body.inputs[a->next], &hash);
+        skipped = !run_input(r, &a->body, a->next++, &hash);
         if (r->inputs != NULL)
             inputs_applied(r->inputs, &hash, skipped);
+    } else {
+        return false;
     }
-    if (succession_apply(r, &b))
-        ending_keep_root(r);
-    body_release(&b);
-    roots_remember(r);
-    if (is_serving(r)) {
-        link_end_block(&r->service, marks);
-        serving_leave(r);
-        reports_end_block(r);
-    }
+    return true;
 }
 
 bool apply_entry(struct bft_replica *r, const struct log_entry *entry)
@@ -336,7 +318,7 @@ bool apply_entry(struct bft_replica *r, const struct log_entry *entry)
     good = m.kind == BFT_MESSAGE_FETCHED && m.fetched.blocks_count == 1 &&
            m.fetched.blocks[0].ref.slot == entry->slot;
     if (good)
-        apply_block(r, entry->slot, m.fetched.blocks[0].time_ms, m.fetched.blocks[0].body);
+        blocks_add(r, entry->slot, m.fetched.blocks[0].time_ms, m.fetched.blocks[0].body);
     bft_message_release(&m);
     return good;
 }

@@ -32,6 +32,7 @@ void catch_up_release(struct bft_replica *r)
 
 void catch_up_lose(struct bft_replica *r)
 {
+    blocks_finish(r);
     r->lost = true;
     serving_release(r);
     serving_init(r);
@@ -131,7 +132,7 @@ static void follow_log(struct bft_replica *r)
 
     while ((next = &c->recent[(r->applied + 1) % RECENT_BLOCKS_MAX])->slot == r->applied + 1 &&
            r->applied < bft_status(r->bft).logged)
-        apply_block(r, next->slot, next->time_ms, next->body);
+        blocks_add(r, next->slot, next->time_ms, next->body);
     logged = bft_status(r->bft).logged;
     if (r->applied >= logged) {
         forget_recent(c);

@@ -238,7 +238,7 @@ static bool take_direct(struct bft_replica *r, struct caller *c, const Coord__V1
     report.link = m->link;
     report.session = m->session;
     report.direct = m->direct;
-    if (may_read(c->link, m, q)) {
+    if (!is_applying(r) && may_read(c->link, m, q)) {
         serving_enter(r);
         link_open(&r->service, LINK_STREAM, c->principal);
         for (size_t i = 0; i < q->n_requests; i++)

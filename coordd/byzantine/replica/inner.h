@@ -7,7 +7,8 @@
  *   catch_up.h   roots and state transfer, in four files
  *   succession.h key sets, and replacing a machine, in four files
  *   upgrade.h    the feature level
- *   apply.c      decided blocks become commands
+ *   blocks.h     decided blocks, a part in each round
+ *   apply.c      their inputs become commands
  *   serving.c    the steps of the service, and the timers' inputs
  *   clients.c    what comes in on clients' streams
  *   reports.c    links, and the reports that they are sent
@@ -17,6 +18,7 @@
 #define COORD_BFT_REPLICA_INNER_H
 
 #include "coordd/byzantine/replica/bft_replica.h"
+#include "coordd/byzantine/replica/blocks.h"
 #include "coordd/byzantine/replica/catch_up.h"
 #include "coordd/byzantine/replica/input.h"
 #include "coordd/byzantine/replica/succession.h"
@@ -134,8 +136,9 @@ struct bft_replica {
     struct state *state;
     struct state_output said;
     uint64_t applied, commands_count;
-    uint64_t block_work; /* of the block that is being applied */
-    bool lost;           /* the log does not continue the state, so nothing is applied */
+    struct blocks blocks;
+    struct applying applying;
+    bool lost; /* the log does not continue the state, so nothing is applied */
     struct arena arena;
     struct buffer scratch;
 
@@ -165,6 +168,11 @@ struct bft_replica {
 static inline bool is_serving(const struct bft_replica *r)
 {
     return r->service.leading;
+}
+
+static inline bool is_applying(const struct bft_replica *r)
+{
+    return r->applying.stage != BLOCK_NONE;
 }
 
 /* agreement.c */
@@ -201,7 +209,9 @@ enum shortage storing_shortage(const struct bft_replica *r);
 int64_t storing_wake_at(const struct bft_replica *r);
 
 /* apply.c */
-void apply_block(struct bft_replica *r, uint64_t slot, uint64_t time_ms, struct blob *body);
+void apply_time(struct bft_replica *r, uint64_t time_ms);
+/* The next input or request of r->applying. False: there is none. */
+bool apply_next(struct bft_replica *r);
 /* False: it is damaged, or not the next. */
 bool apply_entry(struct bft_replica *r, const struct log_entry *entry);
 /* In r->arena; NULL if the bytes are malformed, or have a string that is not text. */
@@ -242,7 +252,8 @@ void reports_set_session(struct bft_replica *r, uint64_t id, uint64_t session);
 void reports_confirm(struct bft_replica *r, uint64_t id, uint64_t number);
 void reports_add(struct bft_replica *r, uint64_t id, struct blob *reply);
 void reports_end(struct bft_replica *r, uint64_t id, const char *why);
-void reports_end_block(struct bft_replica *r);
+/* Sends one link its last report of the block. False: all have theirs. */
+bool reports_send_last(struct bft_replica *r);
 void reports_expire(struct bft_replica *r);
 void reports_drop(struct bft_replica *r, struct served_link *l);
 

@@ -152,10 +152,24 @@ void inputs_withdraw(struct inputs *p, uint64_t stream)
     }
 }
 
+static void set_decided(struct inputs *p, struct entry *e, bool decided)
+{
+    if (e == NULL || e->decided == decided)
+        return;
+    e->decided = decided;
+    bft_excuse(p->bft, e->key, decided);
+}
+
+void inputs_decided(struct inputs *p, const struct bft_hash *input)
+{
+    set_decided(p, pool_find(p, input), true);
+}
+
 void inputs_applied(struct inputs *p, const struct bft_hash *input, bool skipped)
 {
     struct entry *e = pool_find(p, input);
 
+    set_decided(p, e, false);
     p->to_await |= p->entries.count > (e != NULL && !skipped);
     if (e != NULL && !skipped) {
         p->served = e->start > p->served ? e->start : p->served;
@@ -201,7 +215,7 @@ static void search_ready(struct inputs *p)
         at = at->next;
         if (e->class.number < turn.next) {
             pool_drop(p, e);
-        } else if (e->class.number == turn.next) {
+        } else if (e->class.number == turn.next && !e->decided) {
             await(p, e, turn.applied_min, wall_ms);
             due += e->key != 0;
         }

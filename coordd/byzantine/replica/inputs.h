@@ -68,6 +68,8 @@ void inputs_take_over(struct inputs *p, const struct inputs *old, int64_t now_ns
 void inputs_set_shortage(struct inputs *p, enum shortage shortage);
 /* The member stops vouching for the inputs of this stream. */
 void inputs_withdraw(struct inputs *p, uint64_t stream);
+/* The input is in a decided block. It does not time the leader until that is applied. */
+void inputs_decided(struct inputs *p, const struct bft_hash *input);
 /* The input was in an applied block. If that skipped it, it may be proposed again. */
 void inputs_applied(struct inputs *p, const struct bft_hash *input, bool skipped);
 /* What a peer's inputs_host.send sent, or the bytes of BFT_EFFECT_FORWARDED. */

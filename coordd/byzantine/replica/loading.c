@@ -108,6 +108,7 @@ enum err bft_replica_new(const struct replica_config *config,
     for (size_t i = 0; i < durable->items_count; i++)
         r->items[r->items_count++] =
             (struct stored_item){durable->items[i].key, blob_ref(durable->items[i].bytes)};
+    blocks_init(r);
     storing_init(r, durable);
     succession_init(r);
     upgrade_init(r, durable);
@@ -130,6 +131,7 @@ void bft_replica_free(struct bft_replica *r)
     if (r == NULL)
         return;
     serving_release(r);
+    blocks_release(r);
     agreement_end(r);
     catch_up_release(r);
     succession_release(r);

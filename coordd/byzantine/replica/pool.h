@@ -44,6 +44,7 @@ struct entry {
     uint64_t start, ticket;   /* its place in the leader's queue; ticket 0: it has none yet */
     struct avl_node by_place; /* during inputs_compose */
     bool proposed;
+    bool decided;  /* its block waits to be applied */
     uint64_t rank; /* while `offered`: how far its hash lies behind the start of the turn */
     bool asked;    /* a peer has sent its bytes since the last own offer */
     bool offered;  /* the own holding is of inputs_offer */

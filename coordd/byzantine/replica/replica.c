@@ -22,6 +22,7 @@ static void dispatch(struct bft_replica *r, const struct replica_event *e)
     switch (e->kind) {
     case REPLICA_EVENT_TIME:
         agreement_step(r, (struct bft_event){.kind = BFT_EVENT_TIME});
+        blocks_next_round(r);
         serving_tick(r, e->unread_ns);
         reports_expire(r);
         agreement_end_round(r);
@@ -91,7 +92,7 @@ void bft_replica_step(struct bft_replica *r, const struct replica_event *event, 
     out->wake_at_ns = ns_min(agreement_wake_at(r, ends_round), storing_wake_at(r));
     if (is_serving(r)) /* else no round would step the service and move its time on */
         out->wake_at_ns = ns_min(out->wake_at_ns, r->service.wake_at_ns);
-    if (budget_end_step(&r->checkpoint_budget))
+    if (budget_end_step(&r->checkpoint_budget) || r->blocks.count > 0)
         out->wake_at_ns = r->now_ns;
     r->out = r->snapshots.out = NULL;
 }

@@ -37,6 +37,11 @@ static struct served_link *find_or_add(struct bft_replica *r, const struct bft_h
     return l;
 }
 
+static bool has_had_last_report(const struct served_link *l)
+{
+    return l->over && list_empty(&l->in_news);
+}
+
 /* ---- backlogs ---- */
 
 static void end_backlog(struct bft_replica *r, struct served_link *l)
@@ -79,7 +84,6 @@ void reports_expire(struct bft_replica *r)
 bool reports_join(struct bft_replica *r, struct caller *c, const struct bft_hash *input)
 {
     struct served_link *l = find_or_add(r, input);
-    struct effect *e;
 
     if (l->client != NULL) {
         clients_close(r, c, STREAM_STATUS_INVALID_ARGUMENT, "tag: another stream has it");
@@ -89,11 +93,14 @@ bool reports_join(struct bft_replica *r, struct caller *c, const struct bft_hash
     c->link = l;
     if (l->id == 0)
         return true;
-    e = effects_add(r->out, EFFECT_SEND_STREAM);
-    e->stream = c->stream;
-    e->bytes = blob_copy(buffer_slice(&l->backlog));
+    if (l->backlog.length > 0) {
+        struct effect *e = effects_add(r->out, EFFECT_SEND_STREAM);
+
+        e->stream = c->stream;
+        e->bytes = blob_copy(buffer_slice(&l->backlog));
+    }
     end_backlog(r, l);
-    if (l->over)
+    if (has_had_last_report(l))
         clients_close(r, c, STREAM_STATUS_OK, "");
     return false;
 }
@@ -128,7 +135,7 @@ static void send(struct bft_replica *r, struct served_link *l, bool ends_block)
         l->reported_number = l->number;
     report.link = l->id;
     report.session = l->session;
-    report.slot = r->applied;
+    report.slot = r->applying.slot;
     report.number = l->reported_number;
     report.last = ends_block && l->over;
     if (report.last && l->why != NULL)
@@ -144,6 +151,7 @@ static void send(struct bft_replica *r, struct served_link *l, bool ends_block)
         coord__v1__session_reply__pack(&m, buffer_extend(&l->backlog, length));
         r->links.backlogs_bytes += length;
     }
+    budget_spend(&r->service.budget, WORK_SEND + report.reply.len / WORK_BYTES);
     l->reports_count++;
     blob_unref(l->reply);
     l->reply = NULL;
@@ -154,7 +162,7 @@ static struct served_link *with_news(struct bft_replica *r, uint64_t id)
 {
     struct served_link *l = find(r, id);
 
-    if (l == NULL || l->over)
+    if (l == NULL || has_had_last_report(l))
         return NULL;
     if (list_empty(&l->in_news))
         list_append(&r->links.news, &l->in_news);
@@ -200,15 +208,16 @@ void reports_end(struct bft_replica *r, uint64_t id, const char *why)
     l->why = why != NULL ? check_strndup(why, strlen(why)) : NULL;
 }
 
-void reports_end_block(struct bft_replica *r)
+bool reports_send_last(struct bft_replica *r)
 {
-    for (struct list *first; (first = list_first(&r->links.news)) != NULL;) {
-        struct served_link *l = container_of(first, struct served_link, in_news);
+    struct list *first = list_first(&r->links.news);
+    struct served_link *l = container_of_or_null(first, struct served_link, in_news);
 
-        list_remove(first);
-        send(r, l, true);
-        if (l->over && l->client != NULL)
-            clients_close(r, l->client, STREAM_STATUS_OK, "");
-    }
-    reports_expire(r);
+    if (l == NULL)
+        return false;
+    list_remove(first);
+    send(r, l, true);
+    if (l->over && l->client != NULL)
+        clients_close(r, l->client, STREAM_STATUS_OK, "");
+    return !list_empty(&r->links.news);
 }

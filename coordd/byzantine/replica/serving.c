@@ -74,7 +74,8 @@ void serving_forget(struct bft_replica *r, uint64_t stream)
 
 static void end_step(struct bft_replica *r)
 {
-    service_flush(&r->service);
+    if (!is_applying(r)) /* else link_end_block sends what the links have */
+        service_flush(&r->service);
     r->served.wake_at_ns = r->owed.wake_at_ns; /* the service notices a stall by it */
     service_end_step(&r->service);
 }

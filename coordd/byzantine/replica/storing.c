@@ -204,7 +204,7 @@ void storing_step(struct bft_replica *r)
     else if (s->writing.count == 0 && s->next.count > 0)
         write_next(r);
     (void)checkpoint_judge_space(&r->snapshots);
-    if (checkpoint_step(&r->snapshots, has_state(r)))
+    if (!is_applying(r) && checkpoint_step(&r->snapshots, has_state(r)))
         checkpoint_finish(&r->snapshots, r->applied, about_now(r));
 }
 

@@ -165,6 +165,7 @@ void succession_enter(struct bft_replica *r, const struct key_set *key_set)
 {
     struct succession *s = &r->succession;
 
+    blocks_finish(r);
     r->key_set = *key_set;
     s->is_over = false;
     s->behind_ns = NEVER_NS;

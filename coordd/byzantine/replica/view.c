@@ -89,6 +89,10 @@ void bft_replica_view(const struct bft_replica *r, int64_t now_ns, struct replic
         .state_bytes_max = r->config.state_bytes_max,
     };
     state_hash(r->state, ret->state_hash);
+    if (is_applying(r)) {
+        ret->revision = r->applying.revision_before;
+        memcpy(ret->state_hash, r->applying.hash_before, sizeof ret->state_hash);
+    }
 }
 
 void bft_replica_figures(const struct engine *e, struct replica_figures *ret)

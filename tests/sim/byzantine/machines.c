@@ -54,7 +54,7 @@ static void check(struct fleet *f, const struct machine *m)
         if (f->level < state_level(r->state) && o->disk.level < m->level && !o->lies)
             fail(f, "the level rises while an older program could open a founder's directory");
     f->level = (uint32_t)ns_max(f->level, state_level(r->state));
-    if (r->lost)
+    if (r->lost || is_applying(r))
         return;
     for (; f->hashes_count <= r->applied; f->hashes_count++) {
         f->hashes = check_realloc(f->hashes, (f->hashes_count + 1) * sizeof *f->hashes);
