@@ -27,11 +27,11 @@ void link_init(struct service *sv, const struct link_host *host)
     sv->progress_at_ns = sv->keeps.due_ns = sv->level_rise_at_ns = NEVER_NS;
 }
 
-void link_serve(struct service *sv)
+void link_serve(struct service *sv, bool refuses)
 {
     for (struct state_session n = {0}; state_session_next(sv->state, n.session, &n);) {
         leases_opened(sv, n.session, n.ttl_ms);
-        leases_find(sv, n.session)->refuses = true;
+        leases_find(sv, n.session)->refuses = refuses;
     }
     sv->term = TERM_RUNS;
     sv->leading = true;
@@ -322,6 +322,19 @@ bool link_beat(struct service *sv, const char *principal, const Coord__V1__Beat 
     /* The timer restarts even without an answer. That only delays this server's OVER. */
     *ret = renewals_renew(sv, l);
     return *ret != COORD__V1__STATUS__OK || !l->refuses;
+}
+
+bool link_lease_has_run_out(const struct service *sv)
+{
+    return leases_wake_at(sv) <= sv->now_ns + ms_to_ns(LEASE_SLACK_MS);
+}
+
+bool link_refuses_a_lease(const struct service *sv)
+{
+    for (struct avl_node *at = avl_first(&sv->leases); at != NULL; at = avl_next(at))
+        if (container_of(at, struct lease, by_session)->refuses)
+            return true;
+    return false;
 }
 
 bool link_timer_is_over(struct service *sv, const Coord__V1__Command *command)

@@ -31,9 +31,9 @@ struct link_host {
 };
 
 /* After service_init without consensus, in the first step. Starts every timer at its full length.
- * No Beat of a present session is answered OK until its next renewal: this server may have said
- * that its lease is over. */
-void link_serve(struct service *sv);
+ * With `refuses`, no Beat of a present session is answered OK until its next renewal: this server
+ * may have said that its lease is over. */
+void link_serve(struct service *sv, bool refuses);
 /* After service_init. `host` is borrowed. */
 void link_init(struct service *sv, const struct link_host *host);
 
@@ -84,6 +84,10 @@ void link_settle(struct service *sv, uint64_t id);
 /* False: no answer is to be sent. */
 bool link_beat(struct service *sv, const char *principal, const Coord__V1__Beat *beat,
                Coord__V1__Status *ret);
+/* Its timer is in its slack, or behind it. */
+bool link_lease_has_run_out(const struct service *sv);
+/* Some session gets no OK until its next renewal. */
+bool link_refuses_a_lease(const struct service *sv);
 /* Why no client is served now, or NULL. Borrowed until the next call of the service. */
 const char *link_unavailable(struct service *sv);
 

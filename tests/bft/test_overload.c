@@ -78,11 +78,29 @@ static void test_overload__a_block_of_many_rounds_deposes_nobody(void)
     CU_ASSERT_PTR_NULL(fleet_free(f));
 }
 
+static void test_overload__the_end_of_a_lease_waits_for_a_slow_disk(void)
+{
+    struct fleet *f = fleet_new(1);
+    uint64_t number = fleet_open_session(f);
+    struct machine *slow = &f->machines[0];
+
+    fleet_run(f, 30000);
+    slow->disk_hangs = true;
+    fleet_beat(f, BFT_ALL & ~1u, number, number);
+    fleet_run(f, 32000);
+    CU_ASSERT_EQUAL(inputs_count(slow->replica->inputs), 0);
+    slow->disk_hangs = false;
+    fleet_run(f, 500);
+    CU_ASSERT_EQUAL(inputs_count(slow->replica->inputs), 1);
+    CU_ASSERT_PTR_NULL(fleet_free(f));
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_overload__large_requests_that_only_followers_get_depose_nobody),
         TEST(test_overload__a_block_of_many_rounds_deposes_nobody),
+        TEST(test_overload__the_end_of_a_lease_waits_for_a_slow_disk),
         TEST(test_overload__slow_blocks_cost_changes_of_leader_but_no_request),
     };
 

@@ -113,6 +113,27 @@ static void test_timers__a_restarted_server_gives_no_ok_for_an_earlier_renewal(v
     }
 }
 
+static void test_timers__a_restart_stops_the_oks_only_while_an_over_may_still_count(void)
+{
+    struct solo *s = solo_new();
+    struct caller c = caller_open(s, "user:a", 1);
+
+    decide(s, &(struct input){.kind = INPUT_LEVEL, .level = LEVEL_LATEST});
+    for (int i = 0; i < 2; i++) {
+        solo_pass(s, SLACK_MS);
+        solo_restart(s, i);
+        CU_ASSERT_EQUAL(caller_beat(&c), COORD__V1__STATUS__OK);
+        CU_ASSERT_TRUE(receipts(s, INPUT_LEASE_OVER, TTL_MS + SLACK_MS));
+        for (int restarts = 0; restarts < 3; restarts++) {
+            CU_ASSERT_EQUAL(caller_beat(&c), NO_ANSWER);
+            solo_pass(s, SLACK_MS);
+            solo_restart(s, false);
+        }
+        (void)caller_attach(&c);
+    }
+    solo_free(s);
+}
+
 static void test_timers__waiting_messages_of_clients_do_not_keep_a_dead_session_alive(void)
 {
     struct solo *s = solo_new();
@@ -238,6 +259,7 @@ int main(int argc, char **argv)
         TEST(test_timers__an_over_needs_four_witnesses),
         TEST(test_timers__no_link_renews_a_session_whose_lock_is_revoked),
         TEST(test_timers__a_restarted_server_gives_no_ok_for_an_earlier_renewal),
+        TEST(test_timers__a_restart_stops_the_oks_only_while_an_over_may_still_count),
         TEST(test_timers__waiting_messages_of_clients_do_not_keep_a_dead_session_alive),
         TEST(test_timers__a_server_that_is_behind_calls_no_new_session_expired),
         TEST(test_timers__a_lock_delay_is_witnessed_as_over_after_its_full_length),

@@ -15,6 +15,7 @@ add_library(coord_bft_replica STATIC
     input.c
     inputs.c
     key_set.c
+    lease_note.c
     loading.c
     pool.c
     receipts.c

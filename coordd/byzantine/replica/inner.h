@@ -10,6 +10,7 @@
  *   blocks.h     decided blocks, a part in each round
  *   apply.c      their inputs become commands
  *   serving.c    the steps of the service, and the timers' inputs
+ *   lease_note.c whether sessions must attach again after a restart
  *   clients.c    what comes in on clients' streams
  *   reports.c    links, and the reports that they are sent
  *   execute.c    requests without a session
@@ -41,6 +42,7 @@ enum {
 /* Keys of stored items. */
 enum {
     ITEM_RECORD = 1,
+    ITEM_NO_LEASE_OVER = 15,
     ITEM_EVIDENCE = 16, /* plus the member */
     ITEM_BLOCKS = 1024, /* and above: undecided blocks */
 };
@@ -155,7 +157,8 @@ struct bft_replica {
     struct link_host host;
     struct service service;
     struct effects served; /* of a step of the service */
-    int64_t keeps_at_ns;
+    int64_t keeps_at_ns, lease_note_at_ns;
+    bool no_lease_is_over; /* that item is stored, or will be */
     struct links_here links;
 
     struct revocations revocations;
@@ -198,7 +201,9 @@ void storing_release(struct bft_replica *r);
 void storing_remember_block(struct bft_replica *r, uint64_t key, const struct bft_ref *ref);
 /* Joins the next write. Takes a reference of its own; NULL deletes the item. */
 void storing_item(struct bft_replica *r, uint64_t key, struct blob *bytes);
-/* Likewise for the member_record. Takes the reference over. */
+/* A change of that item is not durable yet. */
+bool storing_is_pending(const struct bft_replica *r, uint64_t key);
+/* The member_record joins the next write. Takes the reference over. */
 void storing_level(struct bft_replica *r, uint32_t level, struct blob *record);
 void storing_take(struct bft_replica *r, const struct bft_effect *e); /* BFT_EFFECT_STORE_* */
 void storing_cut(struct bft_replica *r, uint64_t floor); /* unless the log begins later */
@@ -232,6 +237,11 @@ void serving_forget(struct bft_replica *r, uint64_t stream);
 /* Vouches for an input of its own, if there is room. The caller repeats it while it is due. */
 void serving_offer(struct bft_replica *r, const struct input *in);
 void serving_tick(struct bft_replica *r, int64_t unread_ns);
+
+/* lease_note.c */
+/* True: the server may vouch for the end of a lease now. */
+bool lease_note_withdraw(struct bft_replica *r);
+void lease_note_tick(struct bft_replica *r);
 
 /* clients.c */
 void clients_event(struct bft_replica *r, const struct replica_event *e);

@@ -216,6 +216,8 @@ void bft_replica_loaded(struct bft_replica *r, int64_t now_ns)
 
         if (item->key == ITEM_RECORD)
             stored.record = blob_slice(item->bytes);
+        else if (item->key == ITEM_NO_LEASE_OVER)
+            r->no_lease_is_over = true;
         else
             items[stored.items_count++] = blob_slice(item->bytes);
         if (item->key >= ITEM_BLOCKS)

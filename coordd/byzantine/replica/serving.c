@@ -21,6 +21,8 @@ static void timer_is_over(void *context, const Coord__V1__Command *command)
     if (command->op_case == COORD__V1__COMMAND__OP_EXPIRE_SESSION) {
         const struct state_link *l = state_link(r->state, command->expire_session->session);
 
+        if (!lease_note_withdraw(r))
+            return;
         in.session = command->expire_session->session;
         in.renewal = l != NULL ? l->renewal : 0;
     } else {
@@ -54,6 +56,7 @@ void serving_tick(struct bft_replica *r, int64_t unread_ns)
     r->service.unread_ns = unread_ns;
     service_queue_due(&r->service, true);
     serving_leave(r);
+    lease_note_tick(r);
     if (r->now_ns >= r->keeps_at_ns)
         end_kept_locks(r);
 }
@@ -144,7 +147,7 @@ void serving_init(struct bft_replica *r)
 void serving_begin(struct bft_replica *r)
 {
     serving_enter(r);
-    link_serve(&r->service);
+    link_serve(&r->service, !r->no_lease_is_over);
     serving_leave(r);
 }
 

@@ -38,6 +38,19 @@ void storing_item(struct bft_replica *r, uint64_t key, struct blob *bytes)
     e->bytes = bytes != NULL ? blob_ref(bytes) : NULL;
 }
 
+static bool has_item(const struct effects *write, uint64_t key)
+{
+    for (uint32_t i = 0; i < write->count; i++)
+        if (write->list[i].kind == EFFECT_PERSIST_ITEM && write->list[i].number == key)
+            return true;
+    return false;
+}
+
+bool storing_is_pending(const struct bft_replica *r, uint64_t key)
+{
+    return has_item(&r->storing.next, key) || has_item(&r->storing.writing, key);
+}
+
 void storing_level(struct bft_replica *r, uint32_t level, struct blob *record)
 {
     struct effect *e = effects_add(&r->storing.next, EFFECT_PERSIST_RECORD);

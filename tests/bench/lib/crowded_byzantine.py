@@ -9,7 +9,7 @@ from crowded import Dimension
 import byzantine
 
 DIMENSIONS = (
-    Dimension("sessions", "sessions", 50, 5000, 1, lease_s=60),
+    Dimension("sessions", "sessions", 50, 5000, 1),
     Dimension("waiters", "waiters", 10, 10, 1024),
     Dimension("watches", "watches", 5, 5, 2048, as_team=True),
     Dimension("watchers", "values", 50, 500, 1, as_team=True, value_bytes=128000),

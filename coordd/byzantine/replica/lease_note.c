@@ -1,0 +1,39 @@
+/* lease_note.c - notes on the disk that this server calls no present lease over.
+ *
+ * With that note it renews every session after a restart. Without it, each must attach again.
+ *
+ * Invariant: the server vouches for the end of a lease only while the note's deletion is durable.
+ * The note returns when each such session has ended or was renewed, by blocks of its own log. */
+#include "coordd/byzantine/replica/inner.h"
+
+enum { LOOK_EVERY_MS = 250 };
+
+static void store(struct bft_replica *r, bool none_is_over)
+{
+    struct blob *note;
+
+    if (r->no_lease_is_over == none_is_over)
+        return;
+    r->no_lease_is_over = none_is_over;
+    note = none_is_over ? blob_copy(slice_of_string("1")) : NULL;
+    storing_item(r, ITEM_NO_LEASE_OVER, note);
+    blob_unref(note);
+}
+
+bool lease_note_withdraw(struct bft_replica *r)
+{
+    store(r, false);
+    return !storing_is_pending(r, ITEM_NO_LEASE_OVER);
+}
+
+/* The deletion uses a lease's slack. Programs of LEVEL_BOUNDS would not delete the note. */
+void lease_note_tick(struct bft_replica *r)
+{
+    if (link_lease_has_run_out(&r->service)) {
+        store(r, false);
+    } else if (!r->no_lease_is_over && r->host.stored_level > LEVEL_BOUNDS &&
+               r->now_ns >= r->lease_note_at_ns && !storing_is_pending(r, ITEM_NO_LEASE_OVER)) {
+        r->lease_note_at_ns = r->now_ns + ms_to_ns(LOOK_EVERY_MS);
+        store(r, !link_refuses_a_lease(&r->service));
+    }
+}
