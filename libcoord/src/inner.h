@@ -86,6 +86,8 @@ struct coord_session {
 };
 /* May its stream be made now? If not, its timer fires when it may. (attach_limit.c) */
 bool turn_take(struct coord_session *s);
+/* The same where an Attach is costly: sessions that ask together go in up to nine waves. */
+bool turn_take_in_waves(struct coord_session *s);
 /* It has begun, or wants to no more. */
 void turn_over(struct coord_session *s);
 

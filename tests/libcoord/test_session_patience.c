@@ -167,6 +167,21 @@ static void test_session_patience__a_jurys_attach_gets_twice_as_long_as_the_last
     bench_release(b);
 }
 
+static void test_session_patience__a_jurys_attach_is_timed_from_its_turn(void)
+{
+    bench_init(b);
+    b->of_jury = true;
+    bench_attach(b);
+    bench_down(b);
+    bench_wait_ms(b, CLIENT_SESSION_BACKOFF_MAX_MS);
+    bench_clear(b);
+    bench_wait_ms(b, BENCH_TTL_MS / 2);
+    bench_up(b);
+    bench_wait_ms(b, CLIENT_SESSION_BEGIN_TIMEOUT_MS);
+    CU_ASSERT_EQUAL(b->connects_count + b->disconnects_count, 0);
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -177,6 +192,7 @@ int main(int argc, char **argv)
         TEST(test_session_patience__with_a_long_lease_it_is_what_it_is_at_most),
         TEST(test_session_patience__between_a_jurys_links_keepalives_go_on),
         TEST(test_session_patience__a_jurys_attach_gets_twice_as_long_as_the_last_took),
+        TEST(test_session_patience__a_jurys_attach_is_timed_from_its_turn),
     };
     return run_suite("session_patience", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

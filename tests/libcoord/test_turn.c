@@ -74,11 +74,22 @@ static void test_turn__goes_back_to_the_end_of_the_line_and_passes_who_left_it(v
     end();
 }
 
+static void test_turn__waves_have_eight_and_an_eighth_of_those_that_wait(void)
+{
+    begin();
+    for (int i = SESSIONS - 1; i >= 0; i--)
+        turn_over(&sessions[i]);
+    for (int i = 0; i < 8 + 9 * 100; i++)
+        CU_ASSERT_EQUAL(turn_take_in_waves(&sessions[i]), i < 8 || (i - 8) % 9 == 8);
+    end();
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_turn__comes_to_each_in_order_when_one_has_begun),
         TEST(test_turn__goes_back_to_the_end_of_the_line_and_passes_who_left_it),
+        TEST(test_turn__waves_have_eight_and_an_eighth_of_those_that_wait),
     };
     return run_suite("turn", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -126,7 +126,7 @@ static void dial(struct member_streams *p)
     struct coord_session *s = p->session;
     struct address_list endpoints;
     uint8_t tag[JURY_TAG_BYTES];
-    if (!turn_take(s))
+    if (!turn_take_in_waves(s))
         return;
     client_endpoints(s->client, &endpoints);
     for (uint32_t i = 0; i < endpoints.count; i++) {

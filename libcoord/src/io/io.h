@@ -282,7 +282,7 @@ struct coord_client {
     struct conn *leader;       /* as far as is known, or NULL */
     struct list sessions;      /* of struct coord_session */
     struct list turns_waiting; /* of struct coord_session: attach_limit.c */
-    uint32_t turns_count;
+    uint32_t turns_count, turns_waiting_count;
     struct avl by_id;     /* those that are open at the servers */
     struct list unaries;  /* of struct unary */
     uint32_t calls_count; /* channels and unary calls that are not over */

@@ -289,6 +289,8 @@ void client_link_up(struct client_session *s, const struct client_event *event)
     s->link = CLIENT_LINK_BEGINNING;
     s->proxied = event->proxied;
     s->has_jury = event->of_jury;
+    if (s->has_jury) /* it has only waited for its turn */
+        s->link_since_ns = s->now_ns;
     s->beats_inside = (event->alone || s->proxied) && s->beats_unheard < CLIENT_BEATS_UNHEARD_MAX;
     if (s->id == 0 && s->open_sent_ns == 0)
         s->open_sent_ns = s->now_ns;
@@ -387,6 +389,8 @@ static int64_t probe_at(const struct client_session *s)
 static int64_t silence_at(const struct client_session *s)
 {
     int64_t at = NEVER_NS;
+    if (s->has_jury && s->link == CLIENT_LINK_CONNECTING)
+        return at;
     if (s->link == CLIENT_LINK_CONNECTING || s->link == CLIENT_LINK_BEGINNING)
         at = s->link_since_ns + ms_to_ns(s->begin_timeout_ms) +
              (s->has_jury ? beat_timeout_ns(s) : 0);
