@@ -229,6 +229,33 @@ static void test_timers__messages_without_stamps_do_not_turn_the_time_back(void)
     solo_free(s);
 }
 
+static void test_timers__a_step_of_all_wall_clocks_ends_no_kept_lock_early(void)
+{
+    enum { KEPT_MS = 5000, STEP_MS = 3600000 };
+    enum { FORWARD, AFTER_RESTART, BACK_FIRST };
+
+    for (int kind = FORWARD; kind <= BACK_FIRST; kind++) {
+        struct solo *s = solo_new();
+        struct caller c = holder_of(s, 0);
+        Coord__V1__Keep keep = COORD__V1__KEEP__INIT;
+
+        keep.path = (char *)(uintptr_t) "/a";
+        keep.handle = 1;
+        keep.keep_ms = KEPT_MS;
+        s->skew_ms = kind == BACK_FIRST ? -STEP_MS : 0;
+        hear(s, BFT_MEMBERS, solo_wall_ms(s));
+        CU_ASSERT_EQUAL(caller_write(&c, WRITE_OF(s, KEEP, keep)), COORD__V1__STATUS__OK);
+        solo_pass(s, KEPT_MS / 2);
+        if (kind == AFTER_RESTART)
+            solo_restart(s, true);
+        hear(s, BFT_MEMBERS, solo_wall_ms(s));
+        s->skew_ms = STEP_MS;
+        CU_ASSERT_FALSE(receipts(s, INPUT_KEPT_OVER, KEPT_MS / 2));
+        CU_ASSERT_TRUE(receipts(s, INPUT_KEPT_OVER, SLACK_MS));
+        solo_free(s);
+    }
+}
+
 static struct replica_view view_among(struct solo *s, uint32_t last)
 {
     struct replica_view view;
@@ -265,6 +292,7 @@ int main(int argc, char **argv)
         TEST(test_timers__a_lock_delay_is_witnessed_as_over_after_its_full_length),
         TEST(test_timers__a_kept_lock_counts_from_the_time_of_its_block),
         TEST(test_timers__messages_without_stamps_do_not_turn_the_time_back),
+        TEST(test_timers__a_step_of_all_wall_clocks_ends_no_kept_lock_early),
         TEST(test_timers__a_follower_is_ready_among_four_whatever_it_suspects),
     };
 

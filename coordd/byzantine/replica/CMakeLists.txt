@@ -14,6 +14,7 @@ add_library(coord_bft_replica STATIC
     hello.c
     input.c
     inputs.c
+    kept.c
     key_set.c
     lease_note.c
     loading.c

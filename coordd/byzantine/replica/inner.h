@@ -11,6 +11,7 @@
  *   apply.c      their inputs become commands
  *   serving.c    the steps of the service, and the timers' inputs
  *   lease_note.c whether sessions must attach again after a restart
+ *   kept.h       the ends of kept locks
  *   clients.c    what comes in on clients' streams
  *   reports.c    links, and the reports that they are sent
  *   execute.c    requests without a session
@@ -22,6 +23,7 @@
 #include "coordd/byzantine/replica/blocks.h"
 #include "coordd/byzantine/replica/catch_up.h"
 #include "coordd/byzantine/replica/input.h"
+#include "coordd/byzantine/replica/kept.h"
 #include "coordd/byzantine/replica/succession.h"
 #include "coordd/byzantine/replica/upgrade.h"
 #include "coordd/replica/engine.h"
@@ -157,8 +159,9 @@ struct bft_replica {
     struct link_host host;
     struct service service;
     struct effects served; /* of a step of the service */
-    int64_t keeps_at_ns, lease_note_at_ns;
+    int64_t lease_note_at_ns;
     bool no_lease_is_over; /* that item is stored, or will be */
+    struct kept_timers kept;
     struct links_here links;
 
     struct revocations revocations;

@@ -137,6 +137,7 @@ void bft_replica_free(struct bft_replica *r)
     succession_release(r);
     storing_release(r);
     blob_unref(r->upgrade.record);
+    free(r->kept.list);
     forget_items(r);
     revocations_release(&r->revocations);
     state_output_release(&r->said);

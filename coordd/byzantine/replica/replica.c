@@ -86,6 +86,7 @@ void bft_replica_step(struct bft_replica *r, const struct replica_event *event, 
     succession_step(r);
     catch_up_step(r);
     upgrade_step(r);
+    kept_step(r);
     if (event->kind != REPLICA_EVENT_PERSIST_FULL)
         storing_step(r);
     view_tell_changes(r);

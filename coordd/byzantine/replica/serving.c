@@ -1,8 +1,5 @@
 /* serving.c - runs the service: its steps, where its effects go, and the inputs of its timers. */
 #include "coordd/byzantine/replica/inner.h"
-#include "coordd/state/keep.h"
-
-enum { KEEPS_AGAIN_MS = 250 };
 
 /* ---- timers ---- */
 
@@ -34,20 +31,6 @@ static void timer_is_over(void *context, const Coord__V1__Command *command)
     serving_offer(r, &in);
 }
 
-/* Times are rounded down, so the clock must be past an end. */
-static void end_kept_locks(struct bft_replica *r)
-{
-    const struct keep_end *end = state_keep_after(r->state, (struct keep_end){0});
-
-    for (; end != NULL && end->ends_ms < bft_passed_ms(r->bft);
-         end = state_keep_after(r->state, *end)) {
-        r->keeps_at_ns = r->now_ns + ms_to_ns(KEEPS_AGAIN_MS);
-        serving_offer(r, &(struct input){.kind = INPUT_KEPT_OVER,
-                                         .session = end->session,
-                                         .ends_ms = end->ends_ms});
-    }
-}
-
 void serving_tick(struct bft_replica *r, int64_t unread_ns)
 {
     if (!is_serving(r))
@@ -57,8 +40,6 @@ void serving_tick(struct bft_replica *r, int64_t unread_ns)
     service_queue_due(&r->service, true);
     serving_leave(r);
     lease_note_tick(r);
-    if (r->now_ns >= r->keeps_at_ns)
-        end_kept_locks(r);
 }
 
 /* ---- steps ---- */
