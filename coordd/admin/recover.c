@@ -88,7 +88,7 @@ static void describe(const struct recovery *r)
     char cell[2 * REPLICA_CELL_ID_BYTES + 1];
     hex_encode(own->cell, sizeof own->cell, cell);
     say("member %u of cell %s (%s)", own->self, cell, own->cell_name);
-    say("epoch %" PRIu64 ", ballot %" PRIu64 ", slot %" PRIu64, s->list.epoch, s->barrier,
+    say("epoch %" PRIu64 ", ballot %" PRIu64 ", slot %" PRIu64, s->list.epoch, s->term,
         s->kept_slot);
     say("revision %" PRIu64 " of %s", state_revision(s->state),
         say_time(state_time_ms(s->state)).text);

@@ -28,6 +28,7 @@ const char *salvage_init(struct salvage *s, struct state *state, struct slice ab
     s->slot = s->kept_slot = s->chosen = about.slot;
     s->barrier = higher(about.barrier, state_leader_ballot(state)); /* 0.1 has only the second */
     (void)membership_saved_list(about.membership, &s->list);        /* level 1 has none */
+    s->term = s->barrier;
     return NULL;
 }
 
@@ -66,7 +67,6 @@ void salvage_apply(struct salvage *s, const struct log_entry *entry)
         s->discarded_count += entry->kind == ENTRY_BATCH;
         return;
     }
-    s->kept_slot = entry->slot;
     if (entry->kind == ENTRY_BATCH) {
         state_apply(s->state, value, &s->output);
         s->unconfirmed_count += !chosen;
@@ -77,6 +77,10 @@ void salvage_apply(struct salvage *s, const struct log_entry *entry)
         state_apply_leader_start(s->state, s->barrier);
     } else if (entry->kind == ENTRY_MEMBERS) {
         (void)cell_apply(&s->list, value);
+    }
+    if (chosen || (entry->kind != ENTRY_LEADER_START && entry->kind != ENTRY_NOOP)) {
+        s->term = s->barrier;
+        s->kept_slot = entry->slot;
     }
 }
 

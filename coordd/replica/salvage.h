@@ -4,9 +4,11 @@
  * acknowledged. Only those that cannot have been chosen are discarded: entries behind a barrier
  * of a higher ballot, and entries of an earlier configuration behind a change of voters. Pure.
  *
- * Survivors are ranked by `barrier`, then `kept_slot`. A log with a leader's barrier has all writes
+ * Survivors are ranked by `term`, then `kept_slot`. A log with a leader's barrier has all writes
  * that earlier leaders acknowledged, and that leader's own follow the barrier without a gap. The
  * ballots of the rows prove nothing: a member that catches up stores old entries in a new ballot.
+ * A barrier counts only if it is known to be chosen, or a write follows it. Otherwise a later
+ * leader may have chosen older writes in its place.
  */
 #ifndef COORD_REPLICA_SALVAGE_H
 #define COORD_REPLICA_SALVAGE_H
@@ -19,7 +21,8 @@ struct salvage {
     struct state *state;     /* owned */
     struct cell_config list; /* in force at `slot`; version 0: the founders */
     uint64_t slot;           /* the last that was applied or discarded */
-    uint64_t kept_slot;      /* the last that was applied */
+    uint64_t kept_slot;      /* the last that was applied, without such doubtful barriers */
+    uint64_t term;           /* `barrier` at kept_slot */
     uint64_t chosen;         /* entries up to this slot are known to be chosen */
     uint64_t barrier;        /* the highest ballot that an applied barrier names */
     uint32_t next_id;        /* above every member id that it has seen */

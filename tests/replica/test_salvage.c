@@ -151,7 +151,7 @@ static void test_salvage__only_a_valid_change_of_voters_ends_a_configuration(voi
 
 static bool ranks_below(const struct salvage *a, const struct salvage *b)
 {
-    return a->barrier != b->barrier ? a->barrier < b->barrier : a->kept_slot < b->kept_slot;
+    return a->term != b->term ? a->term < b->term : a->kept_slot < b->kept_slot;
 }
 
 static void test_salvage__old_entries_in_a_new_ballot_do_not_raise_the_rank(void)
@@ -166,6 +166,21 @@ static void test_salvage__old_entries_in_a_new_ballot_do_not_raise_the_rank(void
     replay(&whole, &a);
     replay(&catching_up, &b);
     CU_ASSERT(ranks_below(&b, &a));
+    salvage_release(&a);
+    salvage_release(&b);
+}
+
+static void test_salvage__a_barrier_that_may_be_overruled_does_not_raise_the_rank(void)
+{
+    struct log overruled = {0}, later = {0};
+    struct salvage a, b;
+    barrier(&overruled, 10, 10);
+    barrier(&overruled, 20, 20);
+    barrier(&later, 10, 10);
+    create(&later, 30, "/proposed-again");
+    replay(&overruled, &a);
+    replay(&later, &b);
+    CU_ASSERT(ranks_below(&a, &b));
     salvage_release(&a);
     salvage_release(&b);
 }
@@ -280,6 +295,7 @@ int main(int argc, char **argv)
         TEST(test_salvage__a_chosen_entry_counts_whatever_its_ballot),
         TEST(test_salvage__only_a_valid_change_of_voters_ends_a_configuration),
         TEST(test_salvage__old_entries_in_a_new_ballot_do_not_raise_the_rank),
+        TEST(test_salvage__a_barrier_that_may_be_overruled_does_not_raise_the_rank),
         TEST(test_salvage__of_any_two_survivors_the_one_with_more_writes_ranks_higher),
     };
     return run_suite("salvage", cases, sizeof cases / sizeof cases[0], argc, argv);
