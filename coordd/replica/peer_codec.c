@@ -9,6 +9,7 @@
 #include "coordd/service/wire.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
+#include "libcoord/base/unpack.h"
 
 static uint64_t epoch_of(const struct replica_config *config)
 {
@@ -484,20 +485,20 @@ static bool take_message(struct message *m, const Coord__V1__Message *p)
 bool peer_decode(const struct replica_config *config, struct arena *arena, struct slice bytes,
                  struct peer_envelope *ret_envelope, struct message *ret)
 {
-    ProtobufCAllocator allocator = arena_allocator(arena);
     Coord__V1__Envelope *envelope;
     Coord__V1__Message *message;
     bool sound = false;
 
     memset(ret, 0, sizeof *ret);
-    envelope = coord__v1__envelope__unpack(&allocator, bytes.length, bytes.data);
+    envelope = unpack_message(arena, &coord__v1__envelope__descriptor, bytes);
     if (envelope == NULL || envelope->cell.len != sizeof config->cell ||
         memcmp(envelope->cell.data, config->cell, sizeof config->cell) != 0 ||
         envelope->epoch != epoch_of(config))
         goto out;
     ret_envelope->from = envelope->from;
     ret_envelope->incarnation = envelope->incarnation;
-    message = coord__v1__message__unpack(&allocator, envelope->body.len, envelope->body.data);
+    message = unpack_message(arena, &coord__v1__message__descriptor,
+                             slice_of(envelope->body.data, envelope->body.len));
     sound = message != NULL && take_message(ret, message) && in_range(ret, config->level);
     if (!sound)
         message_release(ret);

@@ -7,6 +7,7 @@
 #include "coordd/service/zookeeper/zookeeper.h"
 #include "coordd/state/epoch.h"
 #include "coordd/state/scan.h"
+#include "libcoord/base/unpack.h"
 
 _Static_assert(KEEPALIVE_BEATS_MAX == 8192, "named in the message");
 static const char too_many_beats[] = "beats: too many in one message; the limit is 8192";
@@ -87,13 +88,12 @@ static void request(struct service *sv, struct client_stream *s, const Coord__V1
 void *incoming_unpack(struct service *sv, struct client_stream *s,
                       const ProtobufCMessageDescriptor *type, struct slice bytes)
 {
-    ProtobufCAllocator allocator = arena_allocator(&sv->arena);
     const char *field = "";
     void *m = NULL;
     char why[80];
 
     if (scan_strings(type, bytes, &field) == ERR_OK)
-        m = protobuf_c_message_unpack(type, &allocator, bytes.length, bytes.data);
+        m = unpack_message(&sv->arena, type, bytes);
     if (m == NULL) {
         snprintf(why, sizeof why, "malformed %s%s%s", type->short_name,
                  field[0] == '\0' ? "" : ": ", field);

@@ -5,6 +5,7 @@
 #include "coordd/state/hand_over.h"
 #include "coordd/state/seen.h"
 #include "libcoord/base/check.h"
+#include "libcoord/base/unpack.h"
 
 void state_output_init(struct state_output *o)
 {
@@ -45,9 +46,8 @@ void state_apply(struct state *s, struct slice batch, struct state_output *out)
     out->zookeeper.results = NULL;
     zk_free_unused_acls(s);
     arena_reset(&s->arena);
-    ProtobufCAllocator allocator = arena_allocator(&s->arena);
     const Coord__V1__Batch *decoded =
-        coord__v1__batch__unpack(&allocator, batch.length, batch.data);
+        unpack_message(&s->arena, &coord__v1__batch__descriptor, batch);
     CHECK(decoded != NULL);
     CHECK(decoded->n_commands <= UINT32_MAX);
 

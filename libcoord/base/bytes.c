@@ -81,6 +81,7 @@ void buffer_put_u8(struct buffer *b, uint8_t v)
 void buffer_put_u32(struct buffer *b, uint32_t v)
 {
     uint8_t *room = buffer_extend(b, 4);
+#pragma GCC unroll 4 /* into one store */
     for (int i = 0; i < 4; i++)
         room[i] = (uint8_t)(v >> (8 * i));
 }
@@ -88,6 +89,7 @@ void buffer_put_u32(struct buffer *b, uint32_t v)
 void buffer_put_u64(struct buffer *b, uint64_t v)
 {
     uint8_t *room = buffer_extend(b, 8);
+#pragma GCC unroll 8
     for (int i = 0; i < 8; i++)
         room[i] = (uint8_t)(v >> (8 * i));
 }
