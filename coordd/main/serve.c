@@ -27,7 +27,10 @@
 
 _Static_assert((int)PORT_CELLS_MAX <= (int)TURNS_CELLS_MAX, "each cell gets its turn");
 enum {
-    STOP_LOOK_MS = 100, /* how often is there a signal? */
+    /* Between two looks for signals and the like. A heartbeat usually falls between the two
+     * bounds, so an idle server does not wake up for the look. */
+    LOOK_MS_MIN = 80,
+    LOOK_MS_MAX = 120,
     FAREWELL_MS = 20,
 };
 
@@ -127,8 +130,8 @@ static void run(struct serve *s)
         keepers_look(p);
         if (s->metrics != NULL)
             offer_metrics(s);
-        int64_t look_at_ns = clock_now_ns() + ms_to_ns(STOP_LOOK_MS);
-        while (run_round(s, look_at_ns) < look_at_ns)
+        int64_t looked_ns = clock_now_ns();
+        while (run_round(s, looked_ns + ms_to_ns(LOOK_MS_MAX)) < looked_ns + ms_to_ns(LOOK_MS_MIN))
             continue;
     }
     notify_manager("STOPPING=1");

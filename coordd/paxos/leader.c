@@ -441,15 +441,6 @@ static bool outlasts_the_pause(const struct paxos *p)
     return bytes > PROMISE_PAUSE_MS * PROMISE_BYTES_PER_MS;
 }
 
-/* An aligned heartbeat comes earlier, never later. The cells of one process then share a wake-up.
- */
-static int64_t next_heartbeat_ns(const struct paxos *p)
-{
-    int64_t interval_ns = ms_to_ns(p->config.heartbeat_ms);
-
-    return p->now_ns + interval_ns - (p->config.aligns_heartbeats ? p->now_ns % interval_ns : 0);
-}
-
 void leader_flush(struct paxos *p, struct paxos_effects *out)
 {
     struct leader *l = &p->leader;
@@ -470,7 +461,7 @@ void leader_flush(struct paxos *p, struct paxos_effects *out)
     if (heartbeat)
         send_heartbeats(p, told, out);
     if (heartbeat || (told == membership_others(&p->membership) && told != 0)) {
-        l->heartbeat_at_ns = next_heartbeat_ns(p);
+        l->heartbeat_at_ns = lease_next_heartbeat_ns(p);
         lease_asked(p);
     }
 }

@@ -30,17 +30,60 @@ void lease_begin(struct paxos *p)
     count_grants(p);
 }
 
-uint32_t lease_firm_ms(const struct paxos *p)
+static uint32_t least_firm_ms(const struct paxos *p)
 {
     int64_t trips_ms = p->leader.lease.trip_ns * LEASE_FIRM_TRIPS / NS_PER_MS;
 
     return (uint32_t)ns_min(ns_max(trips_ms, p->config.firm_ms), p->config.lease_ms);
 }
 
+static bool followers_hold_all(const struct paxos *p)
+{
+    for (uint32_t i = 0; i < p->membership.places; i++)
+        if (i != p->membership.self && (p->up_mask >> i & 1) != 0 &&
+            p->leader.peers[i].held + 1 < p->leader.next_slot)
+            return false;
+    return true;
+}
+
+/* A quiet cell leaves out every second heartbeat, if most of the lease remains for delays. */
+static uint32_t heartbeat_ms(const struct paxos *p)
+{
+    uint32_t ms = p->config.heartbeat_ms;
+    bool rests =
+        p->leader.lease.quiet && 2 * ms <= LEASE_BRIDGED_MS_MAX &&
+        ms_to_ns(2 * (int64_t)ms) + p->leader.lease.trip_ns < ms_to_ns(p->config.lease_ms) / 3 &&
+        followers_hold_all(p);
+
+    return rests ? 2 * ms : ms;
+}
+
+/* An aligned heartbeat comes earlier, never later. The cells of one process then share a wake-up.
+ */
+int64_t lease_next_heartbeat_ns(const struct paxos *p)
+{
+    int64_t interval_ns = ms_to_ns(heartbeat_ms(p));
+
+    return p->now_ns + interval_ns - (p->config.aligns_heartbeats ? p->now_ns % interval_ns : 0);
+}
+
+uint32_t lease_firm_ms(const struct paxos *p)
+{
+    bool bridges = p->leader.next_slot == p->acceptor.chosen + 1 &&
+                   p->config.heartbeat_ms <= LEASE_BRIDGED_MS_MAX;
+
+    return (uint32_t)ns_min(least_firm_ms(p) + (bridges ? heartbeat_ms(p) : 0), p->config.lease_ms);
+}
+
+void paxos_set_quiet(struct paxos *p, bool quiet)
+{
+    p->leader.lease.quiet = quiet;
+}
+
 void lease_asked(struct paxos *p)
 {
     struct leader *l = &p->leader;
-    int64_t half_ns = ms_to_ns(l->round_firm_ms[l->round % LEADER_ROUNDS]) / 2;
+    int64_t half_ns = ms_to_ns(least_firm_ms(p)) / 2;
 
     l->lease.renew_ns = p->now_ns + ns_max(half_ns, ms_to_ns(LEADER_ROUND_MIN_MS));
 }
@@ -51,7 +94,7 @@ static void measure(struct paxos *p, int64_t trip_ns)
 {
     struct leader_lease *lease = &p->leader.lease;
 
-    if (lease->trip_ns == 0 || trip_ns > ms_to_ns(lease_firm_ms(p)) / 2)
+    if (lease->trip_ns == 0 || trip_ns > ms_to_ns(least_firm_ms(p)) / 2)
         lease->trip_ns = trip_ns;
     else
         lease->trip_ns += (trip_ns - lease->trip_ns) / TRIP_SAMPLES;
@@ -95,7 +138,7 @@ int64_t paxos_lease_round_at(const struct paxos *p)
 
     if (p->role != PAXOS_LEADER)
         return NEVER_NS;
-    return ns_max(lease->renew_ns, lease->until_ns - ms_to_ns(lease_firm_ms(p)) / 2);
+    return ns_max(lease->renew_ns, lease->until_ns - ms_to_ns(least_firm_ms(p)) / 2);
 }
 
 int64_t paxos_heartbeat_at(const struct paxos *p)

@@ -200,6 +200,8 @@ int64_t paxos_lease_until(const struct paxos *p); /* 0: no lease */
 bool paxos_in_contact(const struct paxos *p, int64_t now_ns);
 /* From then on less than half of the lease is left, and no recent round is on its way. */
 int64_t paxos_lease_round_at(const struct paxos *p);
+/* A leader whose clients have asked nothing for a while may send fewer heartbeats. */
+void paxos_set_quiet(struct paxos *p, bool quiet);
 int64_t paxos_heartbeat_at(const struct paxos *p); /* a leader's next round to all, at the latest */
 int64_t paxos_trip_ns(const struct paxos *p); /* a leader's to a quorum, smoothed; 0: not known */
 /* The latest round sent to the followers; whether a quorum, answering in this

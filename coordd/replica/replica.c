@@ -205,8 +205,10 @@ static void follow_leadership(struct replica *r)
     if ((sv->term == TERM_BEGINS || sv->term == TERM_RUNS) && !is_in_term(r))
         service_end_leading(sv);
     if (!sv->leading && paxos_established(r->paxos) && paxos_open(r->paxos) &&
-        service_begin_leading(sv, paxos_ballot(r->paxos)))
+        service_begin_leading(sv, paxos_ballot(r->paxos))) {
         member_admin_begin_leading(r);
+        r->requested_ns = r->now_ns; /* the sessions are about to attach */
+    }
 }
 
 static void propose(struct replica *r)
@@ -377,6 +379,19 @@ static uint64_t begin_round(struct replica *r)
     return paxos_round(r->paxos);
 }
 
+/* KeepAlives are no requests. */
+static void notice_quiet(struct replica *r)
+{
+    enum { QUIET_MS = 1000 };
+    uint64_t count = r->service.activity.reads + r->service.activity.writes;
+
+    if (count != r->requests_seen) {
+        r->requests_seen = count;
+        r->requested_ns = r->now_ns;
+    }
+    paxos_set_quiet(r->paxos, r->now_ns - r->requested_ns > ms_to_ns(QUIET_MS));
+}
+
 /* What a leader does at the end of each step. */
 static void serve_step(struct replica *r, bool all_is_read)
 {
@@ -387,6 +402,7 @@ static void serve_step(struct replica *r, bool all_is_read)
         member_admin_tick(r);
     hand_over_tick(r);
     divergence_tick(r);
+    notice_quiet(r);
     propose(r);
     if (service_take_round(&r->service))
         service_round_begun(&r->service, begin_round(r));

@@ -1,4 +1,4 @@
-/* test_firm.c - the firm part of a grant: fast fail-over, and a lease that lapses when idle. */
+/* test_firm.c - the firm part of a grant: fast fail-over, and a lease that lapses after a write. */
 #include <CUnit/CUnit.h>
 
 #include "libcoord/base/units.h"
@@ -34,8 +34,19 @@ static bool has_lease(const struct cell *c, int i)
     return view_of(c, i).lease_until_ns > c->now_ns;
 }
 
+/* Writes for so long that only rounds with entries are firm. */
+static void keep_busy(struct cell *c, int leader)
+{
+    for (int64_t end_ns = c->now_ns + ms_to_ns(3 * HEARTBEAT_MS); c->now_ns < end_ns;
+         cell_run(c, 20))
+        (void)cell_put(c, leader, "/busy", "");
+    CU_ASSERT_EQUAL(cell_put_done(c, leader, "/busy", ""), OK);
+}
+
 static void await_lease(struct cell *c, int i, bool valid)
 {
+    if (!valid)
+        keep_busy(c, i);
     for (int t = 0; t < SETTLE_MS && has_lease(c, i) != valid; t++)
         cell_run(c, 1);
     CU_ASSERT_EQUAL_FATAL(has_lease(c, i), valid);
@@ -63,6 +74,18 @@ static void test_firm__a_dead_leader_is_replaced_at_once(void)
     struct cell *c = started(LEASE_MS, 0);
     int old = cell_leader(c), next;
 
+    keep_busy(c, old);
+    cell_crash(c, old);
+    CU_ASSERT(until_successor(c, old, &next) < FAIL_OVER_MS);
+    cell_free(c);
+}
+
+static void test_firm__a_long_lease_does_not_delay_an_idle_leaders_successor(void)
+{
+    struct cell *c = started(10 * LEASE_MS, 0);
+    int old = cell_leader(c), next;
+
+    await_lease(c, old, true);
     cell_crash(c, old);
     CU_ASSERT(until_successor(c, old, &next) < FAIL_OVER_MS);
     cell_free(c);
@@ -73,6 +96,7 @@ static void test_firm__a_write_that_ends_after_the_break_binds_no_longer(void)
     struct cell *c = started(LEASE_MS, 0);
     int old = cell_leader(c), next;
 
+    keep_busy(c, old);
     for (int i = 0; i < CELL_MEMBERS; i++)
         c->members[i].disk_stuck = true;
     (void)cell_put(c, old, "/a", "new");
@@ -122,7 +146,7 @@ static void test_firm__a_living_leader_answers_nothing_once_another_can_lead(voi
                       &(struct replica_event){.kind = REPLICA_EVENT_PEER_LINK,
                                               .peer = (uint32_t)old + 1,
                                               .link = REPLICA_LINK_DOWN});
-    CU_ASSERT(until_successor(c, old, &next) < FAIL_OVER_MS);
+    CU_ASSERT(until_successor(c, old, &next) < HEARTBEAT_MS + FAIL_OVER_MS);
     CU_ASSERT_FALSE(has_lease(c, old));
     CU_ASSERT_EQUAL(cell_put_done(c, next, "/a", "new"), OK);
     CU_ASSERT_STRING_EQUAL(cell_get(c, old, "/a", HEARTBEAT_MS), "");
@@ -133,6 +157,47 @@ static void test_firm__a_living_leader_answers_nothing_once_another_can_lead(voi
 }
 
 /* ---- between heartbeats ---- */
+
+/* How often the lease is renewed in the time of ten heartbeats. It must not lapse. */
+static int count_renewals(struct cell *c, int leader)
+{
+    int count = 0;
+
+    for (int t = 0; t < 10 * HEARTBEAT_MS; t++) {
+        int64_t before_ns = view_of(c, leader).lease_until_ns;
+
+        cell_run(c, 1);
+        CU_ASSERT_TRUE_FATAL(has_lease(c, leader));
+        count += view_of(c, leader).lease_until_ns > before_ns;
+    }
+    return count;
+}
+
+static void test_firm__a_quiet_leader_keeps_its_lease_with_half_the_heartbeats(void)
+{
+    struct cell *c = started(LEASE_MS, 0);
+    int leader = cell_leader(c), next;
+
+    cell_run(c, 2 * SETTLE_MS);
+    CU_ASSERT_EQUAL(count_renewals(c, leader), 5);
+    CU_ASSERT_STRING_EQUAL(cell_get(c, leader, "/a", 0), "old");
+    cell_run(c, 2 * HEARTBEAT_MS);
+    CU_ASSERT_EQUAL(count_renewals(c, leader), 10);
+    (void)count_renewals(c, leader); /* it falls quiet again */
+    cell_crash(c, leader);
+    CU_ASSERT(until_successor(c, leader, &next) < 2 * HEARTBEAT_MS + FAIL_OVER_MS);
+    cell_free(c);
+}
+
+static void test_firm__distant_followers_get_every_heartbeat(void)
+{
+    struct cell *c = started(LEASE_MS, 0);
+
+    c->delay_ms = 20;
+    cell_run(c, 3 * SETTLE_MS);
+    CU_ASSERT_EQUAL(count_renewals(c, cell_leader(c)), 10);
+    cell_free(c);
+}
 
 static void test_firm__a_read_or_attach_after_a_pause_takes_one_round(void)
 {
@@ -244,8 +309,10 @@ static void test_firm__it_grows_with_slow_rounds_and_shrinks_again(void)
 
     for (int i = 0; i < 4; i++)
         run_slowly(c, leader, 2 * HEARTBEAT_MS);
-    CU_ASSERT(view_of(c, leader).lease_until_ns - c->now_ns > ms_to_ns(FAIL_OVER_MS));
+    CU_ASSERT(view_of(c, leader).lease_until_ns - c->now_ns >
+              ms_to_ns(HEARTBEAT_MS + FAIL_OVER_MS));
     cell_run(c, 4 * SETTLE_MS);
+    keep_busy(c, leader);
     cell_crash(c, leader);
     CU_ASSERT(until_successor(c, leader, &next) < FAIL_OVER_MS);
     cell_free(c);
@@ -276,10 +343,13 @@ int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_firm__a_dead_leader_is_replaced_at_once),
+        TEST(test_firm__a_long_lease_does_not_delay_an_idle_leaders_successor),
         TEST(test_firm__a_write_that_ends_after_the_break_binds_no_longer),
         TEST(test_firm__a_silent_leader_keeps_its_whole_grant),
         TEST(test_firm__the_setting_makes_the_whole_grant_firm),
         TEST(test_firm__a_living_leader_answers_nothing_once_another_can_lead),
+        TEST(test_firm__a_quiet_leader_keeps_its_lease_with_half_the_heartbeats),
+        TEST(test_firm__distant_followers_get_every_heartbeat),
         TEST(test_firm__a_read_or_attach_after_a_pause_takes_one_round),
         TEST(test_firm__a_read_does_not_wait_for_the_followers_disks),
         TEST(test_firm__reads_in_a_series_never_wait),
