@@ -32,6 +32,7 @@ enum {
 struct rpc_tag {
     void (*done)(struct rpc_tag *tag, bool ok);
     bool of_client;       /* it may wait in the backlog */
+    bool of_output;       /* a write to a client */
     bool ok;              /* of its last completion */
     struct rpc_tag *next; /* in the backlog */
 };

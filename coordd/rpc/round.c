@@ -42,19 +42,24 @@ static bool is_behind(const struct port *port)
     return port->backlog != NULL || !list_empty(&port->streams_dirty);
 }
 
-/* False if the members have waited for a slice. */
+/* False if the members have waited for a slice. A round reaches the clients' input if there is any,
+ * because the leader begins a slot after a round without new commands. So neither completed writes
+ * nor a socket that brings no completion end it. */
 static bool serve_in_order(struct port *port, int64_t wait_ns)
 {
-    for (int i = 0; i < RPC_ROUND_EVENTS_MAX; i++) {
-        struct rpc_tag *tag = rpc_next_completion(port, i == 0 ? wait_ns : 0);
+    for (int i = 0; i < RPC_ROUND_EVENTS_MAX; wait_ns = 0) {
+        struct rpc_tag *tag = rpc_next_completion(port, wait_ns);
         int64_t now_ns = rpc_now_ns();
-        if (i == 0 && wait_ns > 0)
+        if (wait_ns > 0)
             port->woke_ns = now_ns;
-        if (tag == NULL) {
+        i += tag == NULL || !tag->of_output;
+        if (tag != NULL) {
+            serve(port, tag);
+        } else {
             port->emptied_ns = now_ns;
-            break;
+            if (!port->intake.more)
+                break;
         }
-        serve(port, tag);
         if (now_ns - ns_max(port->emptied_ns, port->intake.polled_ns) > ms_to_ns(RPC_SLICE_MS))
             return false;
         if (now_ns - port->woke_ns > ms_to_ns(RPC_SLICE_MS))

@@ -337,7 +337,8 @@ void rpc_stream_accept(struct rpc *rpc, grpc_call *call, enum replica_stream_kin
     s->call = call;
     s->from = connection_hold(from);
     s->on_message = (struct rpc_tag){.done = stream_on_message, .of_client = true};
-    s->on_written = (struct rpc_tag){.done = stream_on_written, .of_client = true};
+    s->on_written =
+        (struct rpc_tag){.done = stream_on_written, .of_client = true, .of_output = true};
     s->on_end = (struct rpc_tag){.done = stream_on_end, .of_client = true};
     list_init(&s->dirty);
     list_init(&s->lagging);

@@ -105,9 +105,29 @@ bool batch_queue_add(struct batch_queue *q, const Coord__V1__Command *command, u
     return true;
 }
 
-void batch_queue_last_can_wait(struct batch_queue *q)
+void batch_queue_last_can_wait(struct batch_queue *q, uint32_t op)
 {
-    of(q->batches.previous)->patient_count++;
+    struct batch *b = of(q->batches.previous);
+
+    b->patient_count = b->patient_op == op ? b->patient_count + 1 : 1;
+    b->patient_op = op;
+}
+
+/* A lone writer never waits, however many clients read. */
+bool batch_queue_gathers(struct batch_queue *q, bool ends_round)
+{
+    struct batch *b = of(q->batches.next);
+    uint32_t new_count = b->commands_count - b->seen_count;
+
+    if (b->commands_count <= 1 && !q->crowded)
+        return false;
+    if (b->due_ns == 0)
+        b->due_ns = q->now_ns;
+    if (q->now_ns - b->due_ns >= ms_to_ns(BATCH_GATHER_MS))
+        return false;
+    if (ends_round)
+        b->seen_count = b->commands_count;
+    return !ends_round || new_count > 0;
 }
 
 void batch_queue_last_weighs(struct batch_queue *q, uint64_t work, uint64_t work_max, bool of_timer)
@@ -149,6 +169,7 @@ struct batch *batch_queue_take(struct batch_queue *q)
     q->count--;
     q->split_count -= b->split;
     q->timer_work -= b->timer_work;
+    q->crowded = b->commands_count > 1;
     b->taken_ns = q->now_ns;
     return b;
 }

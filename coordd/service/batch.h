@@ -27,6 +27,7 @@ enum {
     BATCH_QUEUE_SPARED = 8,        /* ... but those that let go: they have so many more */
     BATCH_WAIT_MS_MAX = 500,       /* for the first; beyond it likewise */
     BATCH_PATIENCE_MS = 2,         /* of what can wait for company */
+    BATCH_GATHER_MS = 5,           /* at most, while commands keep arriving */
     BATCH_QUEUE_LONG = BATCH_QUEUE_MAX / 2,     /* from here on reads are THROTTLED, ... */
     BATCH_WAIT_MS_LONG = BATCH_WAIT_MS_MAX / 2, /* ... or when the first has waited so long */
 };
@@ -42,6 +43,9 @@ struct batch {
     bool heavy;             /* no command joins it */
     int64_t since_ns;       /* its first command came */
     uint32_t patient_count; /* of the commands: those that can wait for company */
+    uint32_t patient_op;    /* of those */
+    int64_t due_ns;         /* since then it could have had a slot; 0: not yet */
+    uint32_t seen_count;    /* its commands at the end of the last round since then */
     uint64_t slot;          /* once proposed */
     int64_t taken_ns;       /* likewise */
     /* The command that reached the leader first: its index, when it joined the batch, and how
@@ -58,6 +62,7 @@ struct batch_queue {
     uint32_t whole_commands; /* of the last batch and the pieces that it continues */
     size_t whole_bytes;
     uint64_t timer_work; /* of all */
+    bool crowded;        /* the last batch had several commands */
     size_t bytes_max;    /* of a new batch; a nearly empty one takes any command */
     int64_t now_ns;      /* of the step under way: set by the owner */
     int64_t held_ns;     /* likewise: how long the command that is being added was blocked */
@@ -70,8 +75,12 @@ bool batch_queue_add(struct batch_queue *q, const Coord__V1__Command *command, u
                      uint32_t *ret_index);
 /* Appends a batch that stays empty, even to a full queue. The caller has one at a time. */
 void batch_queue_reserve(struct batch_queue *q);
-/* The command that was added last gains nothing by being the only one of a slot. */
-void batch_queue_last_can_wait(struct batch_queue *q);
+/* The command that was added last gains nothing by being the only one of a slot. A command with
+ * another `op` is the company that it waits for. */
+void batch_queue_last_can_wait(struct batch_queue *q, uint32_t op);
+/* The first could have a slot now. True if it waits for input that has probably arrived; ask again
+ * in the step that ends the round. */
+bool batch_queue_gathers(struct batch_queue *q, bool ends_round);
 /* The command that was added last takes this work to apply. At `work_max` its batch is closed. */
 void batch_queue_last_weighs(struct batch_queue *q, uint64_t work, uint64_t work_max,
                              bool of_timer);

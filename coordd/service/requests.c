@@ -65,11 +65,15 @@ static bool lacks_space(struct service *sv, const struct client_stream *s,
 
 /* Who goes in line is answered with the grant, which needs a Release that is still to
  * come: if both are in one entry, each hand-over costs the cell one instead of two. Each
- * slot under way may pass the lock on. */
+ * slot under way may pass the lock on. A Release that nobody awaits can wait for the next Acquire.
+ */
 static bool can_wait(const struct service *sv, const Coord__V1__Command *command)
 {
     const Coord__V1__Acquire *a = command->acquire;
 
+    if (sv->write_is_unawaited && command->op_case == COORD__V1__COMMAND__OP_RELEASE)
+        return status_outstanding(sv) == 0 &&
+               !state_lock_is_awaited(sv->state, slice_of_string(command->release->path));
     return command->op_case == COORD__V1__COMMAND__OP_ACQUIRE && a->wait && a->permits == 0 &&
            state_lock_line(sv->state, slice_of_string(a->path), a->mode) > status_outstanding(sv);
 }
@@ -111,7 +115,7 @@ bool requests_enter(struct service *sv, struct client_stream *s, uint64_t seq,
     if (slot == 0)
         return false;
     if (can_wait(sv, command))
-        batch_queue_last_can_wait(&sv->queue);
+        batch_queue_last_can_wait(&sv->queue, command->op_case);
     s->last_slot = slot;
     leases_ordered(sv, s->session, seq, slot);
     return true;
@@ -181,7 +185,9 @@ void requests_write(struct service *sv, struct client_stream *s, uint64_t seq,
     command.answered_below = m->answered_below;
     command.principal = s->principal;
     level_stamp_write(sv, write, &command);
+    sv->write_is_unawaited = write->unawaited;
     gather(sv, s, seq, &command, 0);
+    sv->write_is_unawaited = false;
 }
 
 void requests_refuse_session(struct service *sv, struct client_stream *s, enum err e,

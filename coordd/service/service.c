@@ -182,14 +182,19 @@ bool service_batch_waits(const struct service *sv)
     return batch_queue_patient_until_ns(&sv->queue) != NEVER_NS;
 }
 
+static bool is_large(const struct service *sv, const struct batch *b)
+{
+    return b->bytes.length >= PIPELINE_BYTES_MIN || b->commands_count == BATCH_COMMANDS_MAX ||
+           sv->queue.count > 1; /* it grows no more */
+}
+
 /* Each slot costs all members a sync. So while some are under way, the next one is to carry
  * as many commands as they do: then a few slots bear whatever load there is. */
 static bool is_worth_a_slot(const struct service *sv, const struct batch *b)
 {
     uint32_t under_way = 0;
 
-    if (status_outstanding(sv) == 0 || b->bytes.length >= PIPELINE_BYTES_MIN ||
-        b->commands_count == BATCH_COMMANDS_MAX || sv->queue.count > 1) /* it grows no more */
+    if (status_outstanding(sv) == 0 || is_large(sv, b))
         return true;
     for (struct list *at = sv->in_flight.next; at != &sv->in_flight; at = at->next)
         under_way += container_of(at, struct batch, place)->commands_count;
@@ -213,6 +218,10 @@ struct blob *service_take_batch(struct service *sv, int64_t wall_ms)
     if (first == NULL || !status_can_propose(sv) || !is_worth_a_slot(sv, first) ||
         has_too_much_under_way(sv))
         return NULL;
+    if (!is_large(sv, first) && batch_queue_gathers(&sv->queue, sv->budget.ends_round)) {
+        sv->budget.unfinished = true;
+        return NULL;
+    }
     batch = batch_queue_take(&sv->queue);
     value = batch_value(batch, wall_ms < 0 ? 0 : (uint64_t)wall_ms);
     if (batch->commands_count == 0) { /* reserved: nothing is delivered */

@@ -134,6 +134,7 @@ struct service {
     struct buffer delays_after; /* ... behind this path */
     int64_t stalled_ns;         /* in sum */
     int64_t waited_ns;          /* for the majority, since it last answered in time */
+    bool write_is_unawaited;    /* of the request that is being queued */
     int64_t unread_ns;          /* as the last TIME said */
 
     struct batch_queue queue;

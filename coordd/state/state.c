@@ -154,6 +154,17 @@ uint32_t state_lock_line(const struct state *s, struct slice path, Coord__V1__Lo
     return shared ? 1 : 1 + node->lock->waiters_count - node->lock->applicants_count;
 }
 
+static bool has_waiters(const struct node *node)
+{
+    return node != NULL && node->lock != NULL && node->lock->waiters_count > 0;
+}
+
+bool state_lock_is_awaited(const struct state *s, struct slice path)
+{
+    const struct node *node = node_find(s, path);
+    return node != NULL && (has_waiters(node) || has_waiters(node->parent));
+}
+
 bool state_lock_holder(const struct state *s, struct slice path, uint64_t *ret_session,
                        uint64_t *ret_generation)
 {

@@ -264,6 +264,8 @@ bool state_content(const struct state *s, struct slice path, struct slice *ret_c
 /* How often this lock must be passed on, at least, before an Acquire of this mode that
  * came now had it; 0: it would be granted. */
 uint32_t state_lock_line(const struct state *s, struct slice path, Coord__V1__LockMode mode);
+/* Whether somebody waits for this lock, or for a permit of its parent. */
+bool state_lock_is_awaited(const struct state *s, struct slice path);
 /* Who holds it exclusively, and since which revision; false if nobody does. */
 bool state_lock_holder(const struct state *s, struct slice path, uint64_t *ret_session,
                        uint64_t *ret_generation);

@@ -73,8 +73,8 @@ static void step(struct bench *b, struct replica_event *e)
     struct replica_event time = {.kind = REPLICA_EVENT_TIME};
 
     (void)one_step(b, e);
-    while (b->wake_at_ns == b->now_ns && one_step(b, &time) > 0)
-        continue;
+    for (int idle = 0; !b->keeps_round && b->wake_at_ns == b->now_ns && idle < 2;)
+        idle = one_step(b, &time) > 0 ? 0 : idle + 1; /* a batch gathers for one idle round */
 }
 
 void bench_unstick(struct bench *b)

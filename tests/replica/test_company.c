@@ -1,5 +1,4 @@
-/* test_company.c - who asks for a lock that is held waits a moment, so that the Release
- * which lets it in is in the same entry; nobody else waits. */
+/* test_company.c - which commands wait a moment to share a log entry, and which do not. */
 #include <CUnit/CUnit.h>
 
 #include "coordd/service/batch.h"
@@ -19,7 +18,7 @@ static uint64_t slots(void)
     return view.applied;
 }
 
-static void release(struct bench_session *s, uint64_t seq)
+static void release(struct bench_session *s, uint64_t seq, bool unawaited)
 {
     Coord__V1__Write write = COORD__V1__WRITE__INIT;
     Coord__V1__Release message = COORD__V1__RELEASE__INIT;
@@ -28,6 +27,7 @@ static void release(struct bench_session *s, uint64_t seq)
     message.handle = 1;
     write.op_case = COORD__V1__WRITE__OP_RELEASE;
     write.release = &message;
+    write.unawaited = unawaited;
     bench_write(bench, s->stream, seq, &write);
 }
 
@@ -64,7 +64,7 @@ static void test_company__who_goes_in_line_shares_the_entry_of_the_release(void)
     uint64_t before = slots();
     bench_acquire(bench, &other, 1, "/lock", true);
     CU_ASSERT_EQUAL(slots(), before);
-    release(&holder, 3);
+    release(&holder, 3, false);
     CU_ASSERT_EQUAL(slots(), before + 1);
     CU_ASSERT_TRUE(is_granted(&other, 1));
     bench_free(bench);
@@ -91,6 +91,86 @@ static void test_company__who_only_tries_is_told_at_once(void)
     uint64_t before = slots();
     bench_acquire(bench, &other, 1, "/lock", false);
     CU_ASSERT_EQUAL(slots(), before + 1);
+    bench_free(bench);
+}
+
+static void test_company__an_unawaited_release_shares_the_entry_of_the_next_acquire(void)
+{
+    set_up();
+    bench_acquire(bench, &holder, 2, "/lock", true);
+    uint64_t before = slots();
+    release(&holder, 3, true);
+    CU_ASSERT_EQUAL(slots(), before);
+    CU_ASSERT_FALSE(is_granted(&holder, 3)); /* no answer before its commit */
+    bench_acquire(bench, &other, 1, "/lock", true);
+    CU_ASSERT_EQUAL(slots(), before + 1);
+    CU_ASSERT_TRUE(is_granted(&other, 1));
+    release(&other, 2, true);
+    bench_run(bench, BATCH_PATIENCE_MS);
+    CU_ASSERT_EQUAL(slots(), before + 2);
+    bench_free(bench);
+}
+
+static void test_company__a_release_with_a_waiter_or_a_caller_does_not_wait(void)
+{
+    set_up();
+    bench_acquire(bench, &holder, 2, "/lock", true);
+    bench_acquire(bench, &other, 1, "/lock", true);
+    bench_run(bench, BATCH_PATIENCE_MS);
+    release(&holder, 3, true);
+    CU_ASSERT_TRUE(is_granted(&other, 1));
+    release(&other, 2, false);
+    CU_ASSERT_TRUE(is_granted(&other, 2));
+    bench_free(bench);
+}
+
+/* Two writes have queued behind a slot, which is chosen now. Returns the next seq. */
+static uint64_t set_up_crowd(void)
+{
+    uint64_t seq = 1;
+
+    set_up();
+    bench->disk_stuck = bench->keeps_round = true;
+    while (seq <= 3)
+        (void)bench_put(bench, &other, seq++, "/a", "");
+    bench_unstick(bench);
+    return seq;
+}
+
+static void test_company__a_batch_gathers_until_a_round_brings_no_command(void)
+{
+    uint64_t seq = set_up_crowd(), before = slots();
+
+    for (int round = 0; round < 10; round++) {
+        CU_ASSERT_EQUAL(bench_put(bench, &other, seq++, "/a", ""), -1);
+        bench_wake(bench);
+    }
+    CU_ASSERT_EQUAL(slots(), before);
+    CU_ASSERT(bench->wake_at_ns <= bench->now_ns);
+    (void)bench_beat(bench, &holder); /* a message, but no command */
+    bench_wake(bench);
+    CU_ASSERT_EQUAL(slots(), before + 1);
+    bench_free(bench);
+}
+
+static void test_company__steady_input_delays_a_batch_only_briefly(void)
+{
+    uint64_t seq = set_up_crowd(), before = slots();
+
+    for (int ms = 0; ms < BATCH_GATHER_MS; ms++) {
+        bench_wake(bench);
+        bench->now_ns += NS_PER_MS;
+        (void)bench_put(bench, &other, seq++, "/a", "");
+    }
+    CU_ASSERT_EQUAL(slots(), before + 1);
+    bench_free(bench);
+}
+
+static void test_company__a_lone_writer_waits_for_no_round(void)
+{
+    set_up();
+    bench->keeps_round = true;
+    CU_ASSERT_EQUAL(bench_put(bench, &other, 1, "/a", ""), COORD__V1__STATUS__OK);
     bench_free(bench);
 }
 
@@ -146,6 +226,11 @@ int main(int argc, char **argv)
         TEST(test_company__who_goes_in_line_shares_the_entry_of_the_release),
         TEST(test_company__without_any_it_goes_in_line_alone_and_soon),
         TEST(test_company__who_only_tries_is_told_at_once),
+        TEST(test_company__an_unawaited_release_shares_the_entry_of_the_next_acquire),
+        TEST(test_company__a_release_with_a_waiter_or_a_caller_does_not_wait),
+        TEST(test_company__a_batch_gathers_until_a_round_brings_no_command),
+        TEST(test_company__steady_input_delays_a_batch_only_briefly),
+        TEST(test_company__a_lone_writer_waits_for_no_round),
         TEST(test_company__who_lets_go_and_comes_back_adds_no_entry),
     };
 

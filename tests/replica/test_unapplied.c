@@ -31,6 +31,8 @@ static void test_unapplied__a_read_is_not_older_than_a_follower_was(void)
     for (int i = 1; i <= PUTS; i++) { /* no time passes, so the slots are chosen together */
         (void)snprintf(content, sizeof content, "%d", i);
         (void)cell_put(c, leader, "/a", content);
+        for (int round = 0; round < 2; round++) /* the batch gathers for so long */
+            cell_step(c, leader, &(struct replica_event){.kind = REPLICA_EVENT_TIME});
     }
     for (int t = 0; t < PATIENCE_MS && revision_at(c, follower) < last; t++)
         cell_run(c, 1);

@@ -1134,7 +1134,8 @@ COORD_API COORD_MUST_USE coord_error coord_observe_async(coord_session *session,
 /* These free their object like the blocking forms; do not use it afterwards. They are never
  * throttled, and @done may be NULL. They return an error only for a NULL object, after a fork, or
  * if the session or client is already closed. The @done of a close is the last callback of the
- * session. A node handle can acquire again from the @done of its unlock on. */
+ * session. A node handle can acquire again from the @done of its unlock on. An unlock without @done
+ * and without waiters may take 2 ms longer, to share a log entry with the next write. */
 COORD_API coord_error coord_unlock_async(coord_lock *lock, int64_t deadline_ms,
                                          coord_done_callback *done, void *context);
 COORD_API coord_error coord_resign_async(coord_election *election, int64_t deadline_ms,

@@ -118,6 +118,7 @@ coord_error lock_release(struct call *c, struct coord_lock *lock, int64_t deadli
     Coord__V1__Release m;
     Coord__V1__Write write;
     fill_release(lock->node, lock->handle, lock->elects, &m, &write);
+    write.unawaited = c->is_async && c->done == NULL && !lock->elects; /* observers wait */
     if (!stop_holding(lock))
         return call_write(c, &write, NULL);
     call_then(c, report_revoked);
