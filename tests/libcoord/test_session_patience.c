@@ -182,23 +182,6 @@ static void test_session_patience__a_jurys_attach_is_timed_from_its_turn(void)
     bench_release(b);
 }
 
-static void test_session_patience__juries_that_began_apart_beat_together(void)
-{
-    for (int later_ms = 0; later_ms < 500; later_ms += 130) {
-        bench_init(b);
-        b->of_jury = true;
-        bench_wait_ms(b, later_ms);
-        bench_attach(b);
-        bench_beat(b, ERR_OK);
-        bench_clear(b);
-        for (int ms = 0; ms < BENCH_TTL_MS / 3 && b->beats_count == 0; ms++)
-            bench_wait_ms(b, 1);
-        CU_ASSERT_EQUAL(b->beats_count, 1);
-        CU_ASSERT_EQUAL(b->now_ns / NS_PER_MS % (BENCH_TTL_MS / 24), 0);
-        bench_release(b);
-    }
-}
-
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -210,7 +193,6 @@ int main(int argc, char **argv)
         TEST(test_session_patience__between_a_jurys_links_keepalives_go_on),
         TEST(test_session_patience__a_jurys_attach_gets_twice_as_long_as_the_last_took),
         TEST(test_session_patience__a_jurys_attach_is_timed_from_its_turn),
-        TEST(test_session_patience__juries_that_began_apart_beat_together),
     };
     return run_suite("session_patience", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -322,7 +322,7 @@ void client_link_attached(struct client_session *s)
     s->heard_ns = s->now_ns;
 }
 
-enum { JURY_BEAT_TIMEOUT_PART = 4, JURY_BEAT_GRID_PART = 24 }; /* of the lease */
+enum { JURY_BEAT_TIMEOUT_PART = 4 }; /* of the lease */
 
 /* A jury has no other server to turn to, and its next link costs five streams and a block. */
 static int64_t beat_timeout_ns(const struct client_session *s)
@@ -367,8 +367,6 @@ void client_link_keepalive(struct client_session *s, const struct client_event *
         /* What holds the lease back is a Release that is on its way. */
         s->beat_at_ns = s->beat_last_ns +
                         (held ? ms_to_ns(CLIENT_SESSION_BEAT_RETRY_MS) : ms_to_ns(s->ttl_ms) / 3);
-        if (s->has_jury && !held) /* so a client's sessions share their five messages */
-            s->beat_at_ns -= s->beat_at_ns % (ms_to_ns(s->ttl_ms) / JURY_BEAT_GRID_PART);
         /* The answer lay unread, and so may the next one. */
         if (s->now_ns - s->beat_last_ns > beat_timeout_ns(s))
             s->beat_at_ns = s->now_ns;
