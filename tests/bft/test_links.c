@@ -529,7 +529,7 @@ static struct solo *with_large_block(struct caller watchers[WATCHERS])
 
     for (uint8_t i = 0; i < WATCHERS; i++) {
         watchers[i] = caller_open(s, "user:a", 2 + i);
-        watch_often(&watchers[i], 128, true);
+        watch_often(&watchers[i], 64, true);
         buffer_clear(&s->streams[watchers[i].stream].received);
     }
     in = repeating(&writer, put_of(s, "/a", slice_of(content, sizeof content)), 2);
@@ -554,7 +554,7 @@ static void test_links__a_large_block_takes_bounded_rounds_that_show_in_no_repor
         CU_ASSERT_TRUE(view_of(s).revision == revision && view_of(s).checkpoint == 0);
         CU_ASSERT_EQUAL(caller_beat(&c[0]), COORD__V1__STATUS__OK);
         solo_pass(s, 0);
-        CU_ASSERT_TRUE(solo_work(s) - work < 5 * WORK_TURN);
+        CU_ASSERT_TRUE(solo_work(s) - work < 7 * WORK_TURN); /* a copy of 6 MiB takes two */
     }
     CU_ASSERT_EQUAL(view_of(s).checkpoint, s->last.slot);
     for (uint8_t i = 0; i < WATCHERS; i++) {
