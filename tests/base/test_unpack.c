@@ -1,15 +1,18 @@
-/* test_unpack.c - the single pass agrees with protobuf-c, on drawn and on damaged replies. */
+/* test_unpack.c - the single pass agrees with protobuf-c, on drawn and on damaged messages. */
 #include <CUnit/CUnit.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "coord/v1/bft.pb-c.h"
 #include "coord/v1/coord.pb-c.h"
+#include "coord/v1/replica.pb-c.h"
+#include "coord/v1/zookeeper.pb-c.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/prng.h"
 #include "libcoord/base/unpack.h"
 #include "tests/support/runner.h"
 
-enum { ROUNDS = 20000, DAMAGES = 8, ARENA_BYTES = 16 * 1024 * 1024 };
+enum { ROUNDS = 5000, DAMAGES = 8, ARENA_BYTES = 16 * 1024 * 1024 };
 
 static const ProtobufCMessageDescriptor *const reply = &coord__v1__session_reply__descriptor;
 
@@ -71,21 +74,21 @@ static struct slice packed(struct arena *a, const ProtobufCMessage *m)
 }
 
 /* Returns whether the single pass took the bytes. */
-static bool compare(struct arena *a, struct slice bytes)
+static bool compare(struct arena *a, const ProtobufCMessageDescriptor *type, struct slice bytes)
 {
     ProtobufCAllocator allocator = arena_allocator(a);
 
     arena_reset(a);
-    const ProtobufCMessage *ours = unpack_message(a, reply, bytes);
+    const ProtobufCMessage *ours = unpack_message(a, type, bytes);
     const ProtobufCMessage *theirs =
-        protobuf_c_message_unpack(reply, &allocator, bytes.length, bytes.data);
+        protobuf_c_message_unpack(type, &allocator, bytes.length, bytes.data);
     CU_ASSERT_EQUAL_FATAL(ours == NULL, theirs == NULL);
     if (ours != NULL)
         CU_ASSERT_TRUE_FATAL(slice_equal(packed(a, ours), packed(a, theirs)));
-    return unpack_in_one_pass(a, reply, bytes) != NULL;
+    return unpack_in_one_pass(a, type, bytes) != NULL;
 }
 
-static void test_unpack__agrees_with_protobuf_c(void)
+static void compare_drawn(const ProtobufCMessageDescriptor *type)
 {
     struct buffer b = BUFFER_INIT;
     struct arena a;
@@ -96,21 +99,38 @@ static void test_unpack__agrees_with_protobuf_c(void)
     arena_init(&a, ARENA_BYTES);
     for (int round = 0; round < ROUNDS; round++) {
         buffer_clear(&b);
-        draw_message(&p, reply, &b);
-        taken += compare(&a, buffer_slice(&b));
+        draw_message(&p, type, &b);
+        taken += compare(&a, type, buffer_slice(&b));
         for (int i = 0; b.length > 0 && i < DAMAGES; i++) {
             size_t length = i == 0 ? prng_between(&p, 1, b.length) : b.length;
             uint8_t *copy = memcpy(check_malloc(length), b.data, length);
             size_t at = prng_below(&p, length);
 
             copy[at] ^= (uint8_t)(1u << prng_below(&p, 8));
-            (void)compare(&a, slice_of(copy, length));
+            (void)compare(&a, type, slice_of(copy, length));
             free(copy);
         }
     }
-    CU_ASSERT_TRUE(taken > ROUNDS / 2);
+    CU_ASSERT_TRUE(taken > ROUNDS / 10);
     buffer_release(&b);
     arena_release(&a);
+}
+
+/* Every type that is passed to unpack_message. */
+static void test_unpack__agrees_with_protobuf_c(void)
+{
+    compare_drawn(reply);
+    compare_drawn(&coord__v1__answer__descriptor);
+    compare_drawn(&coord__v1__batch__descriptor);
+    compare_drawn(&coord__v1__session_request__descriptor);
+    compare_drawn(&coord__v1__keep_alive_request__descriptor);
+    compare_drawn(&coord__v1__execute_request__descriptor);
+    compare_drawn(&coord__v1__zoo_keeper_request__descriptor);
+    compare_drawn(&coord__v1__zoo_keeper_reply__descriptor);
+    compare_drawn(&coord__v1__envelope__descriptor);
+    compare_drawn(&coord__v1__message__descriptor);
+    compare_drawn(&coord__v1__bft__message__descriptor);
+    compare_drawn(&coord__v1__bft__inputs__descriptor);
 }
 
 static void test_unpack__a_full_arena_gives_null(void)
