@@ -303,6 +303,23 @@ static void test_recipes__the_loss_of_one_lock_is_the_loss_of_all(void)
     close_all(client, session);
 }
 
+static void test_recipes__the_unlock_of_a_revoked_set_waits_for_its_other_locks(void)
+{
+    open_both();
+    const char *paths[] = {"/rest/a", "/rest/b", "/rest/c"};
+    coord_session *holder = open_session(client);
+    for (size_t round = 0; round < ROUNDS; round++) {
+        coord_lock *all = NULL;
+        OK(coord_lock_acquire_all(holder, paths, 3, NULL, MS, &all));
+        OK(coord_unlock_force(session, paths[round % 3], MS));
+        await_claims("/rest", 2);
+        CU_ASSERT_EQUAL(coord_unlock(all, MS), COORD_ERR_NOT_HELD);
+        CU_ASSERT_EQUAL(claims_count("/rest"), 0);
+    }
+    OK(coord_session_close(holder, MS));
+    close_all(client, session);
+}
+
 static atomic_int inside[3], faults;
 
 static void *lock_random_pairs(void *context)
@@ -465,6 +482,7 @@ int main(int argc, char **argv)
         TEST(test_recipes__a_waiter_with_slow_callbacks_holds_up_nobody),
         TEST(test_recipes__several_locks_are_acquired_all_or_none),
         TEST(test_recipes__the_loss_of_one_lock_is_the_loss_of_all),
+        TEST(test_recipes__the_unlock_of_a_revoked_set_waits_for_its_other_locks),
         TEST(test_recipes__callers_with_opposite_orders_do_not_deadlock),
         TEST(test_recipes__sets_that_fill_a_session_do_not_deadlock),
         TEST(test_recipes__an_unconfirmed_creation_is_no_timeout),

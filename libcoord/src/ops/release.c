@@ -110,7 +110,8 @@ coord_error lock_release(struct call *c, struct coord_lock *lock, int64_t deadli
         return e;
     c->lock = lock;
     call_then(c, free_lock);
-    if (lock->next != NULL && release_chained(lock) && e == COORD_OK)
+    bool is_set = lock->next != NULL;
+    if (is_set && release_chained(lock) && e == COORD_OK)
         call_then(c, report_revoked);
     if (e != COORD_OK)
         return e; /* after a fork: the parent keeps the lock */
@@ -122,7 +123,10 @@ coord_error lock_release(struct call *c, struct coord_lock *lock, int64_t deadli
     if (!stop_holding(lock))
         return call_write(c, &write, NULL);
     call_then(c, report_revoked);
-    return c->session->lets_go_late ? call_let_go(c, &write) : COORD_OK;
+    if (c->session->lets_go_late)
+        return call_let_go(c, &write);
+    /* The session has released this lock already, but the answer also covers the others. */
+    return is_set ? call_write(c, &write, NULL) : COORD_OK;
 }
 
 coord_error coord_unlock(coord_lock *lock, int64_t deadline_ms)
