@@ -31,7 +31,7 @@
     X(a2i_GENERAL_NAME) X(EVP_PKEY_get_group_name) X(EVP_PKEY_get_octet_string_param) \
     X(PEM_read_PUBKEY) X(PEM_write_PUBKEY) X(X509_get_pubkey) X(PEM_read_X509_REQ) \
     X(PEM_write_X509_REQ) X(X509_REQ_new) X(X509_REQ_free) X(X509_REQ_set_pubkey) \
-    X(X509_REQ_get_pubkey) X(X509_REQ_sign) X(X509_REQ_verify)
+    X(X509_REQ_get_pubkey) X(X509_REQ_sign) X(X509_REQ_verify) X(EVP_PKEY_set_utf8_string_param)
 /* clang-format on */
 
 extern struct crypto {

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <openssl/core_names.h>
 #include <stdarg.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -67,6 +68,12 @@ FILE *pem_open(const char *path, char why[CERT_WHY_BYTES])
     if (file == NULL)
         cert_explain(why, "cannot read %s: %s", path,
                      special ? "not a regular file" : strerror(errno));
+    char mark[2];
+    if (file != NULL && pread(fileno(file), mark, 2, 0) == 2 && memcmp(mark, "\xff\xfe", 2) == 0) {
+        cert_explain(why, "%s is in UTF-16; save it as ASCII or UTF-8", path);
+        (void)fclose(file);
+        return NULL;
+    }
     return file;
 }
 
@@ -79,6 +86,7 @@ void *pem_read(const char *path, enum pem_kind kind, char why[CERT_WHY_BYTES])
     if (file == NULL)
         return NULL;
     void *object;
+    X509_REQ *second = NULL;
     if (kind == PEM_KIND_KEY) {
         (void)setvbuf(file, NULL, _IONBF, 0);
         object = crypto.PEM_read_PrivateKey(file, NULL, NULL, no_password);
@@ -86,14 +94,31 @@ void *pem_read(const char *path, enum pem_kind kind, char why[CERT_WHY_BYTES])
         object = crypto.PEM_read_X509(file, NULL, NULL, no_password);
     } else if (kind == PEM_KIND_REQUEST) {
         object = crypto.PEM_read_X509_REQ(file, NULL, NULL, no_password);
+        second = crypto.PEM_read_X509_REQ(file, NULL, NULL, no_password);
     } else {
         object = crypto.PEM_read_X509_CRL(file, NULL, NULL, no_password);
     }
     (void)fclose(file);
     crypto.ERR_clear_error();
+    if (second != NULL) {
+        cert_explain(why, "%s holds several requests; give one", path);
+        crypto.X509_REQ_free(object);
+        crypto.X509_REQ_free(second);
+        return NULL;
+    }
     if (object == NULL)
         cert_explain(why, "%s holds no complete %s in PEM format", path, nouns[kind]);
     return object;
+}
+
+/* TLS refuses explicit curves, and pins are compared in their encoding. Keys of other types have no
+ * such parameters. */
+static void use_standard_encoding(EVP_PKEY *key)
+{
+    (void)crypto.EVP_PKEY_set_utf8_string_param(key, OSSL_PKEY_PARAM_EC_ENCODING,
+                                                OSSL_PKEY_EC_ENCODING_GROUP);
+    (void)crypto.EVP_PKEY_set_utf8_string_param(key, OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT,
+                                                OSSL_PKEY_EC_POINT_CONVERSION_FORMAT_UNCOMPRESSED);
 }
 
 EVP_PKEY *pem_read_public_key(const char *path, enum pem_kind kind, char why[CERT_WHY_BYTES])
@@ -116,6 +141,8 @@ EVP_PKEY *pem_read_public_key(const char *path, enum pem_kind kind, char why[CER
     if (key == NULL)
         cert_explain(why, "%s has no readable public key%s", path,
                      kind == PEM_KIND_CERT ? "" : " that has signed it");
+    else
+        use_standard_encoding(key);
     return key;
 }
 

@@ -37,6 +37,10 @@ bool pem_write(struct pem_file *files, size_t count, char why[CERT_WHY_BYTES]);
  * frees it. */
 EVP_PKEY *pem_read_public_key(const char *path, enum pem_kind kind, char why[CERT_WHY_BYTES]);
 
+/* Fails unless the key, which is from `file`, is of the curve P-256. */
+bool cert_point_of(const EVP_PKEY *key, const char *file, uint8_t ret[CERT_KEY_BYTES],
+                   char why[CERT_WHY_BYTES]);
+
 struct cert_pair {
     X509 *cert;    /* owned */
     EVP_PKEY *key; /* owned */

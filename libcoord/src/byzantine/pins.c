@@ -13,33 +13,47 @@ struct pins {
     uint8_t keys[KEYS_MAX][KEY_BYTES];
 };
 
-static bool decode(struct slice file, struct pins *ret)
+static bool decode_key(const uint8_t *from, const uint8_t *to, uint8_t ret[KEY_BYTES])
 {
-    BIO *bio = libssl.BIO_new_mem_buf(file.data, (int)file.length);
+    BIO *bio = libssl.BIO_new_mem_buf(from, (int)(to - from));
     char no_password[] = "";
     unsigned char *der;
-    long length;
-    bool ok = true;
+    long length = 0;
     CHECK(bio != NULL);
-    ret->count = 0;
-    while (ok && libssl.PEM_bytes_read_bio_secmem(&der, &length, NULL, PEM_STRING_PUBLIC, bio, NULL,
-                                                  no_password)) {
-        ok = length == KEY_BYTES && ret->count < KEYS_MAX;
-        if (ok)
-            memcpy(ret->keys[ret->count++], der, KEY_BYTES);
+    if (libssl.PEM_bytes_read_bio_secmem(&der, &length, NULL, PEM_STRING_PUBLIC, bio, NULL,
+                                         no_password)) {
+        if (length == KEY_BYTES)
+            memcpy(ret, der, KEY_BYTES);
         libssl.CRYPTO_secure_clear_free(der, (size_t)length, NULL, 0);
     }
-    ok = ok && ERR_GET_REASON(libssl.ERR_peek_last_error()) == PEM_R_NO_START_LINE;
     libssl.BIO_free(bio);
     libssl.ERR_clear_error();
-    return ok && ret->count > 0 && ret->count % JURY_MEMBERS == 0;
+    return length == KEY_BYTES;
+}
+
+/* Where files were joined, a newline may be missing, or a byte order mark may precede a key.
+ * OpenSSL would stop there, or skip that key. */
+static bool decode(struct slice file, struct pins *ret)
+{
+    static const char begin[] = "-----BEGIN PUBLIC KEY-----", end[] = "-----END PUBLIC KEY-----";
+    const uint8_t *at = file.data, *limit = at + file.length, *from;
+    ret->count = 0;
+    while ((from = memmem(at, (size_t)(limit - at), begin, strlen(begin))) != NULL) {
+        at = memmem(from, (size_t)(limit - from), end, strlen(end));
+        if (at == NULL || ret->count == KEYS_MAX)
+            return false;
+        at += strlen(end);
+        if (!decode_key(from, at, ret->keys[ret->count++]))
+            return false;
+    }
+    return ret->count > 0 && ret->count % JURY_MEMBERS == 0;
 }
 
 const char *pins_flaw(struct slice file)
 {
     struct pins p;
     if (!decode(file, &p))
-        return "must be 1 to 8 whole files members.pem in a row";
+        return "must be 1 to 8 whole files members.pem in a row, in ASCII or UTF-8";
     for (size_t i = 0; i < p.count; i++)
         for (size_t k = 0; k < i; k++)
             if ((i - k) % JURY_MEMBERS != 0 && memcmp(p.keys[i], p.keys[k], KEY_BYTES) == 0)

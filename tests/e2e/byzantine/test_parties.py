@@ -31,6 +31,12 @@ class Parties(unittest.TestCase):
         refused("P-256", "member-1", other)
         refused("member-1 to member-5", "alice", request)
         refused("no complete certificate request", "member-1", f"{top}/key.pem")
+        text, saved = pathlib.Path(request).read_text(), pathlib.Path(top, "saved.pem")
+        for cause, content in ("several requests", 2 * text.encode()), ("UTF-16", text.encode("utf-16")):
+            saved.write_bytes(content)
+            refused(cause, "member-1", str(saved))
+        shutil.copy(f"{top}/rsa.key", plain.dir / "key.pem")
+        self.assertIn("P-256", plain.run("request")[1])
         refused("not of a Byzantine cell", "member-2", request, store=plain)
         for key in certs.dir.glob("member-*/key.pem"):
             key.unlink()
@@ -44,6 +50,20 @@ class Parties(unittest.TestCase):
         self.assertTrue((certs.dir / "member-5/members.pem").read_text().startswith(public))
         certs.ok("revoke", "member-1")
         refused("was revoked", "member-1", request)
+
+    def test_keys_in_other_encodings_serve_and_can_be_pinned(self):
+        own = byzantine.Byzantine()
+        members, request = own.certs.dir / "members.pem", f"{own.top}/request.pem"
+        before = members.read_text()
+        for number, form in enumerate(2 * [("-conv_form", "compressed"), ("-param_enc", "explicit")], 1):
+            key = own.certs.dir / f"member-{number}/key.pem"
+            key.write_text(secure.openssl("ec", "-in", key, *form))
+            secure.openssl("req", "-new", "-key", key, "-subj", "/CN=x", "-out", request)
+            own.certs.ok("sign", f"member-{number}", request)
+        self.enterContext(own)
+        self.assertEqual(members.read_text(), before)
+        pathlib.Path(own.tls, "pins.pem").write_bytes(f"{before.strip()}{before}\n\ufeff{before}".encode())
+        own.ok("put", "/pinned", "1")
 
     def test_the_ca_cannot_pose_as_the_cell_to_a_client_with_pins(self):
         posing = byzantine.Byzantine()

@@ -15,8 +15,8 @@ static void free_keys(EVP_PKEY *keys[MEMBERS])
     crypto.ERR_clear_error();
 }
 
-static bool point_of(const EVP_PKEY *key, const char *file, uint8_t ret[CERT_KEY_BYTES],
-                     char why[CERT_WHY_BYTES])
+bool cert_point_of(const EVP_PKEY *key, const char *file, uint8_t ret[CERT_KEY_BYTES],
+                   char why[CERT_WHY_BYTES])
 {
     char group[32] = "";
     size_t length = 0;
@@ -34,7 +34,7 @@ static bool read_point(const char *file, enum pem_kind kind, uint8_t ret[CERT_KE
     if (!crypto_load(why))
         return false;
     EVP_PKEY *key = pem_read_public_key(file, kind, why);
-    bool ok = key != NULL && point_of(key, file, ret, why);
+    bool ok = key != NULL && cert_point_of(key, file, ret, why);
     crypto.EVP_PKEY_free(key);
     crypto.ERR_clear_error();
     return ok;
@@ -78,7 +78,7 @@ bool cert_read_members(const char *file, uint8_t ret[CERT_BYZANTINE_MEMBERS][CER
         return false;
     bool ok = read_keys(file, keys, why);
     for (int i = 0; ok && i < MEMBERS; i++) {
-        ok = point_of(keys[i], file, points[i], why);
+        ok = cert_point_of(keys[i], file, points[i], why);
         for (int other = 0; ok && other < i; other++)
             if (memcmp(points[other], points[i], CERT_KEY_BYTES) == 0)
                 ok = cert_fail(why, "%s gives members %d and %d one key", file, other + 1, i + 1);

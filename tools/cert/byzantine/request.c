@@ -17,7 +17,9 @@ bool cert_request(const char *folder, char why[CERT_WHY_BYTES])
     X509_REQ *request = crypto.X509_REQ_new();
     files[0].object = key;
     files[1].object = request;
-    bool ok = key != NULL && request != NULL && crypto.X509_REQ_set_pubkey(request, key) &&
+    uint8_t point[CERT_KEY_BYTES];
+    bool ok = key != NULL && cert_point_of(key, files[0].path, point, why) && request != NULL &&
+              crypto.X509_REQ_set_pubkey(request, key) &&
               crypto.X509_REQ_sign(request, key, NULL) > 0 &&
               pem_write(files + has_key, 2u - has_key, why);
     crypto.X509_REQ_free(request);
