@@ -9,6 +9,7 @@
 #define CELL_FILE_REMOVED "removed" /* the same, until it holds a member again */
 #define CELL_FILE_REQUEST "request" /* empty, until the server writes an exit status into it */
 #define CELL_FILE_DEFAULT "default-cell"
+#define CELL_FILE_SEATED  "seated" /* the member was last served with seats on disk */
 #define CELL_FILE_MEMBER  "log.db"
 
 enum { CELL_FILE_BYTES = REPLICA_CELL_NAME_BYTES_MAX + 1 };

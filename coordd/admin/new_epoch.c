@@ -273,13 +273,21 @@ static void advise(const struct new_epoch *n)
             "served when all have.");
         return;
     }
+    if (n->is_seated) {
+        say("Next: start this server as before. Empty seats join by themselves; empty the "
+            "directories of the other survivors.");
+        return;
+    }
     (void)snprintf(tls_dir, sizeof tls_dir, "%s/tls", dir);
     bool secured = acl_any(n->salvage.state) || access(tls_dir, F_OK) == 0;
     say("Next: `coordd serve --dir %s%s`, then `coordctl member add` for each further member.", dir,
         secured ? " --tls require" : "");
     say("%s", secured ? "The cell is secured: without TLS, anybody can read and change its data."
                       : "If the cell used TLS, add --tls require: the data does not record it.");
-    if (n->seat == 0)
+    if (n->seat != 0)
+        say("If the servers have the setting `members`, start this one as before instead: empty "
+            "seats join by themselves.");
+    else
         say("For TLS, the new id needs its own certificate: run `coordctl cert member CERTS %u`, "
             "and "
             "copy "

@@ -21,6 +21,7 @@ struct new_epoch {
     struct replica_member seats[REPLICA_MEMBERS_MAX]; /* that are awaited */
     uint32_t seats_count;
     bool in_memory;
+    bool is_seated;   /* the directory was served with seats on disk */
     bool is_founding; /* a majority of the seats has confirmed the clock */
 
     uint64_t time_s;   /* the next full second of this machine's clock */

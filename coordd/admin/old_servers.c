@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <stdlib.h>
 
+#include "coordd/admin/cell_files.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/os/say.h"
 #include "coordd/rpc/probe.h"
@@ -12,21 +13,39 @@
 enum { ANSWER_MS_MAX = 2000 };
 enum { REMOVAL_MS = 500, REMOVAL_TRIES = 6 }; /* a server notices `cell remove` a little later */
 
+static const struct tls_members of_coordctl;
+
+/* Without --tls-dir, a server that wants a certificate gets that of DIR/tls. */
+static enum probe_sharing ask(const struct new_epoch *n, const char *address, struct tls *given)
+{
+    char why[TLS_WHY_BYTES];
+    enum probe_sharing sharing = probe_shares(address, n->identity.cell, given, ANSWER_MS_MAX);
+    if (sharing != PROBE_UNTRUSTED || given != NULL || n->seat == 0)
+        return sharing;
+    const struct cell_path folder = cell_file_path(n->config->dir, "tls");
+    struct tls *own = tls_new(folder.text, &of_coordctl, n->seat, false, why);
+    if (own != NULL)
+        sharing = probe_shares(address, n->identity.cell, own, ANSWER_MS_MAX);
+    tls_free(own);
+    return sharing;
+}
+
 static int check_server(const struct new_epoch *n, const char *address, struct tls *tls)
 {
-    enum probe_sharing sharing = probe_shares(address, n->identity.cell, tls, ANSWER_MS_MAX);
+    enum probe_sharing sharing = ask(n, address, tls);
     bool is_own = strcmp(address, cell_find(&n->record.list, n->identity.self)->address) == 0;
     for (int i = 0; i < REMOVAL_TRIES && sharing == PROBE_KEEPS && !is_own; i++) {
         (void)poll(NULL, 0, REMOVAL_MS);
-        sharing = probe_shares(address, n->identity.cell, tls, ANSWER_MS_MAX);
+        sharing = ask(n, address, tls);
     }
     if (sharing == PROBE_SHARES || (sharing == PROBE_KEEPS && !is_own))
         return say_error(COORDD_EXIT_REFUSED,
                          "%s still %s the cell %s, so a lock could have two holders; first run "
                          "`coordd cell remove --dir DIR` there. Nothing was changed",
                          address, sharing == PROBE_SHARES ? "runs" : "has", n->identity.cell_name);
-    /* With TLS, a cell among several needs a seat. */
-    if (sharing == PROBE_UNTRUSTED && n->seat != 0)
+    /* With TLS, a cell among several needs a seat. Empty seats are up during any recovery. */
+    bool is_lone_seat = n->is_seated && !cell_file_exists(n->config->dir, CELL_FILE_DEFAULT);
+    if (sharing == PROBE_UNTRUSTED && n->seat != 0 && !is_lone_seat)
         return say_error(COORDD_EXIT_REFUSED,
                          "%s is up, and tells only a member whether it still runs the cell; give "
                          "this machine's --tls-dir, or --old-stopped. Nothing was changed",
@@ -36,7 +55,6 @@ static int check_server(const struct new_epoch *n, const char *address, struct t
 
 int old_servers_check(const struct new_epoch *n, const struct cell_config *list)
 {
-    static const struct tls_members of_coordctl;
     const struct epoch_config *c = n->config;
     char why[TLS_WHY_BYTES];
     struct tls *tls = NULL;

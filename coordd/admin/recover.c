@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "coordd/admin/cell_files.h"
 #include "coordd/admin/new_epoch.h"
 #include "coordd/admin/verify.h"
 #include "coordd/host/exit_codes.h"
@@ -123,8 +124,11 @@ static int force(struct recovery *r)
     const struct cell_member *self = cell_find(&r->record.list, own->self);
     if (c->address[0] == '\0' && self == NULL)
         return say_error(COORDD_EXIT_USAGE, "--address is missing: a removed member has none");
-    /* A seat that was chosen stays; a mere id does not become one. */
+    /* A seat that was chosen stays; a mere id becomes one only in a cell with seats. */
     n->seat = c->seat != 0 || self == NULL ? (uint32_t)c->seat : self->seat;
+    n->is_seated = cell_file_exists(c->dir, CELL_FILE_SEATED);
+    if (n->is_seated && n->seat == 0 && self != NULL)
+        n->seat = self->id;
     if (r->record.list.memory && !keep_seats(n, &r->record.list, self))
         return say_error(COORDD_EXIT_USAGE, "--seat: a member of a memory cell keeps its seat");
     memcpy(n->identity.cell, own->cell, sizeof own->cell);

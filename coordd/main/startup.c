@@ -132,7 +132,10 @@ static int identify_loaded(struct process_cell *c)
 
 static void write_files(void *cell)
 {
-    default_cell_record(cell);
+    struct process_cell *c = cell;
+    default_cell_record(c);
+    if (c->seating == NULL && cell_file_exists(c->dir, CELL_FILE_SEATED))
+        (void)cell_file_delete(c->dir, CELL_FILE_SEATED);
 }
 
 static void record(struct process_cell *c)

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "coordd/admin/cell_files.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/os/clock.h"
 #include "coordd/os/log.h"
@@ -120,6 +121,10 @@ static int load_member(struct seating *m)
     if (status == COORDD_EXIT_OK)
         status = check_member(m);
     m->is_loaded = status == COORDD_EXIT_OK;
+    /* If this fails, `coordd recover` needs --seat. */
+    if (m->is_loaded && !m->config.seating.in_memory &&
+        !cell_file_exists(m->config.dir, CELL_FILE_SEATED))
+        (void)cell_file_write(m->config.dir, CELL_FILE_SEATED, "");
     return status;
 }
 
@@ -398,10 +403,11 @@ static void wait_for_operator(struct seating *m)
     }
     (void)snprintf(
         so, sizeof so,
-        "on one seat only, run `coordd restore --first --dir %.256s --seat %u --address %s "
+        "on one seat only, run `coordd restore --first --dir %.256s --seat %u --address %s%s "
         "FILE`, with --after EPOCH for --first if an epoch began after the backup; or set founding "
         "= empty",
-        c->dir, c->seat, c->seating.seats[c->seating.own].address);
+        c->dir, c->seat, c->seating.seats[c->seating.own].address,
+        c->tls.mode != TLS_OFF ? " --old-stopped" : "");
     postpone_founding(m, "all seats are empty, and founding = never", so);
 }
 

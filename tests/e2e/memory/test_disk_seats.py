@@ -56,7 +56,7 @@ class Healing(unittest.TestCase):
             server.process = None
 
     def test_a_lost_majority_waits_for_a_recovery_and_the_other_survivor_exits(self):
-        with DiskCell(5) as c:
+        with DiskCell(5, tls=True) as c:
             c.ok("put", "/kept", "1")
             c.wait_agree()
             *lost, other, survivor = c.servers
@@ -66,6 +66,7 @@ class Healing(unittest.TestCase):
             survivor.stop()
             done = cell.run([cell.COORDD, "recover", "--force", "--no-wait", "--dir", survivor.directory])
             self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertIn("Next: start this server as before", done.stdout)
             c.boot(survivor)
             self.assertEqual(other.wait(), cell.REMOVED)
             self.assertTrue(os.path.exists(f"{other.directory}/log.db"))
@@ -104,6 +105,11 @@ class Healing(unittest.TestCase):
             self.assertEqual(server.wait(), 15)
             c.start()
         self.assertEqual(c.reboot(c.server(1)), {1: 4, 2: 2, 3: 3})
+        c.server(3).stop()
+        c.power_off(*c.servers[:2])
+        done = cell.run([cell.COORDD, "recover", "--force", "--no-wait", "--dir", c.server(3).directory])
+        self.assertEqual(done.returncode, 0, done.stderr)
+        c.start()  # its id has become its seat
         self.assertEqual(c.ok("get", "/kept").strip(), "1")
 
 
@@ -118,7 +124,7 @@ class Founding(unittest.TestCase):
             self.assertIn("earlier epoch", c.ctl("check", sequencer).stderr)
 
     def test_with_never_the_seats_wait_for_the_restore_that_they_name(self):
-        with DiskCell(3) as c:
+        with DiskCell(3, tls=True) as c:
             c.ok("put", "/saved", "1")
             c.ok("backup", f"{c.top}/saved")
             c.configure(founding="never")

@@ -105,6 +105,17 @@ class Starting(unittest.TestCase):
         cell.until(lambda: self.b.ctl("get", "/who").stdout == "b\n", 30, "the restored cell serves")
         self.coordd("cell", "start", "--dir", self.dir, code=2)
 
+    def test_a_restore_finds_the_certificate_in_its_directory(self):
+        self.start(tls=True)
+        self.b.ok("backup", str(self.folder / "b.backup"))
+        new = pathlib.Path(self.own.top, "new")
+        restore = ("restore", "--dir", new, "--address", self.server.address, "--first", "--seat", 1, self.folder / "b.backup")
+        for folder, cause in (secure.Certs(self.own.top).dir / "member-1", "--tls-dir"), (self.tls, "still runs"):
+            shutil.copytree(folder, new / "tls", dirs_exist_ok=True)
+            self.assertIn(cause, self.coordd(*restore, code=25))
+        self.coordd("cell", "remove", "--dir", self.dir)
+        self.coordd(*restore)
+
     def test_only_the_setting_changes_the_default_cell(self):
         self.start()
         self.server.stop()
