@@ -29,7 +29,7 @@ static void *work(void *argument)
 
 void in_parallel(uint32_t count, void (*each)(uint32_t))
 {
-    enum { THREADS_MAX = 32 };
+    enum { THREADS_MAX = 128 };
     pthread_t threads[THREADS_MAX];
     struct job job = {.each = each, .count = count};
     uint32_t started = 0;

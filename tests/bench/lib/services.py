@@ -142,7 +142,7 @@ class Coord(Service):
         began = time.monotonic()
         for number in range(1, MEMBERS + 1):
             self._spawn(number)
-        waiting = list(self.ports)
+        waiting = [] if self.name == BYZANTINE else list(self.ports)  # its warm-up waits for it
         while waiting:
             waiting = [port for port in waiting if not health.serves(HOST, port, context)]
             if waiting and time.monotonic() - began > READY_S:

@@ -50,7 +50,7 @@ def _flows(kind: str, count: int) -> list[Workload]:
 
 
 WORKLOADS = {w.name: w for w in [
-    *_flows("write", 150), *_flows("read", 400), *_flows("stale-read", 400),
+    *_flows("write", 150), *_flows("read", 1000), *_flows("stale-read", 1000),
     Workload("write-beside-readers", _TIMED),
     Workload("mixed-throughput", _TIMED, LEADER),
     Workload("read-after-pause", "--count 11", LEADER),
