@@ -115,7 +115,7 @@ COMPARISON = Table("comparison", [
     Row(*_SESSION, 0.6, 45, 1),
     Row("memory of an empty server", COLD_START, RSS, 0.6, 0, 3),
     Row("... with 100,000 nodes of 100 bytes", "rss-100k", RSS, 0.4, 50, 1),
-    Row("five empty servers started, until all serve", COLD_START, P50, 0, 32, 3, ceiling=600000),
+    Row("five empty servers started, until all serve", COLD_START, P50, 0, 40, 3, ceiling=600000),
 ])
 
 TLS = Table("tls", _all([Row(*_WRITE, 0.6, turns=8), Row(*_READ, turns=8), Row(*_WRITES, 0, 14, 8),

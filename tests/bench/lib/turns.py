@@ -24,9 +24,10 @@ def _at_once(function: Callable[[str], object], names: Iterable[str]) -> None:
 
 
 def stages(rows: list[Row]) -> list[list[Row]]:
-    """The loaded workloads are one stage, and each other workload is one."""
+    """The loaded workloads are one stage, and each other workload is one. Those on fresh servers
+    come first: they cannot be cut short, so the long loaded stage makes up for their delay."""
     found: dict[str, list[Row]] = {}
-    for workload in WORKLOADS.values():
+    for workload in sorted(WORKLOADS.values(), key=lambda w: w.servers != FRESH):
         found.setdefault(LOADED if workload.servers == LOADED else workload.name, []).extend(
             row for row in rows if row.workload == workload.name)
     return [stage for stage in found.values() if stage]
@@ -152,17 +153,21 @@ class Turns:
         warmup_s = self.options.jvm_warmup if warms else 0
         planned_s = sum(row.budget_s for row in rows)
         scale = (60 * self.options.minutes - warmup_s) / planned_s if self.options.minutes else 1
-        end = time.monotonic() + warmup_s + scale * planned_s
+        due = time.monotonic()
         waiting = stages(rows)
         try:
             while waiting:
                 self.rows, self.round_s = waiting.pop(0), 0
-                budget_s = warmup_s + scale * sum(row.budget_s for row in self.rows)
-                self.until, warmup_s = time.monotonic() + budget_s if waiting else end, 0
-                if self._kind.servers != RESTED:
+                budget_s = scale * sum(row.budget_s for row in self.rows)
+                if self._kind.servers != FRESH:
+                    budget_s, warmup_s = budget_s + warmup_s, 0
+                due += budget_s
+                self.until = min(due, time.monotonic() + budget_s) if waiting else due
+                if self._kind.servers == OWN:
                     self._stop(*self.standing)
                 for number, entries in schedule.rounds(self.results, self.rows, self._has_time,
                                                        self.options.reps):
                     self._round(number, entries)
+                self._only()
         finally:
             self._stop(*self.standing)
