@@ -113,6 +113,12 @@ void batch_queue_last_can_wait(struct batch_queue *q, uint32_t op)
     b->patient_op = op;
 }
 
+void batch_queue_hurry(struct batch_queue *q)
+{
+    if (q->count > 0)
+        of(q->batches.next)->patient_count = 0;
+}
+
 /* A lone writer never waits, however many clients read. */
 bool batch_queue_gathers(struct batch_queue *q, bool ends_round)
 {

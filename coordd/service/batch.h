@@ -78,6 +78,8 @@ void batch_queue_reserve(struct batch_queue *q);
 /* The command that was added last gains nothing by being the only one of a slot. A command with
  * another `op` is the company that it waits for. */
 void batch_queue_last_can_wait(struct batch_queue *q, uint32_t op);
+/* A request waits for a queued command, so the first batch waits for no company. */
+void batch_queue_hurry(struct batch_queue *q);
 /* The first could have a slot now. True if it waits for input that has probably arrived; ask again
  * in the step that ends the round. */
 bool batch_queue_gathers(struct batch_queue *q, bool ends_round);

@@ -87,6 +87,8 @@ void deferred_add(struct service *sv, struct client_stream *s, enum deferred_kin
     p->since_ns = sv->now_ns;
     /* Not a message: what it says may be what the blocked write waits for. */
     p->wait_blocked = s->blocked_count > 0 && kind != DEFERRED_MESSAGE ? s->blocked_last : 0;
+    if (service_batch_waits(sv) && wait_slot >= status_next_slot(sv))
+        batch_queue_hurry(&sv->queue);
 }
 
 void deferred_entered(struct service *sv, struct client_stream *s, uint64_t number)

@@ -111,6 +111,32 @@ static void test_company__an_unawaited_release_shares_the_entry_of_the_next_acqu
     bench_free(bench);
 }
 
+static void test_company__a_read_behind_an_unawaited_release_does_not_wait(void)
+{
+    Coord__V1__SessionRequest m = COORD__V1__SESSION_REQUEST__INIT;
+    Coord__V1__Request q = COORD__V1__REQUEST__INIT, *list = &q;
+    Coord__V1__Read read = COORD__V1__READ__INIT;
+    Coord__V1__Get get = COORD__V1__GET__INIT;
+
+    get.path = (char *)"/lock";
+    read.op_case = COORD__V1__READ__OP_GET;
+    read.get = &get;
+    q.seq = 1;
+    q.kind_case = COORD__V1__REQUEST__KIND_READ;
+    q.read = &read;
+    m.n_requests = 1;
+    m.requests = &list;
+    set_up();
+    bench_acquire(bench, &holder, 2, "/lock", true);
+    uint64_t before = slots();
+    release(&holder, 3, true);
+    bench_send(bench, other.stream, &m.base);
+    CU_ASSERT_EQUAL(slots(), before);
+    bench_send(bench, holder.stream, &m.base);
+    CU_ASSERT_PTR_NOT_NULL(bench_answered(bench_replies(bench, holder.stream), 1, true));
+    bench_free(bench);
+}
+
 static void test_company__a_release_with_a_waiter_or_a_caller_does_not_wait(void)
 {
     set_up();
@@ -227,6 +253,7 @@ int main(int argc, char **argv)
         TEST(test_company__without_any_it_goes_in_line_alone_and_soon),
         TEST(test_company__who_only_tries_is_told_at_once),
         TEST(test_company__an_unawaited_release_shares_the_entry_of_the_next_acquire),
+        TEST(test_company__a_read_behind_an_unawaited_release_does_not_wait),
         TEST(test_company__a_release_with_a_waiter_or_a_caller_does_not_wait),
         TEST(test_company__a_batch_gathers_until_a_round_brings_no_command),
         TEST(test_company__steady_input_delays_a_batch_only_briefly),
