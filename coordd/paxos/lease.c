@@ -69,7 +69,7 @@ int64_t lease_next_heartbeat_ns(const struct paxos *p)
 
 uint32_t lease_firm_ms(const struct paxos *p)
 {
-    bool bridges = p->leader.next_slot == p->acceptor.chosen + 1 &&
+    bool bridges = p->leader.next_slot == p->acceptor.chosen + 1 && !p->config.distrusts_clocks &&
                    p->config.heartbeat_ms <= LEASE_BRIDGED_MS_MAX;
 
     return (uint32_t)ns_min(least_firm_ms(p) + (bridges ? heartbeat_ms(p) : 0), p->config.lease_ms);

@@ -39,6 +39,7 @@ struct paxos_config {
     uint32_t prepare_quorum, accept_quorum;    /* 0: majority */
     uint32_t lease_ms, heartbeat_ms, rate_ppm; /* 0: default */
     uint32_t firm_ms;                          /* a grant's least firm part; 0: default */
+    bool distrusts_clocks;                     /* no read uses the lease */
     bool aligns_heartbeats;                    /* sends them at the multiples of heartbeat_ms */
     uint32_t log_keep_entries;                 /* applied ones kept in memory; 0: default */
     uint32_t log_unapplied_entries;            /* taken without a state to apply them to, at most;

@@ -23,6 +23,7 @@ enum err replica_new(const struct replica_config *config, const struct replica_d
                               .accept_quorum = config->accept_quorum,
                               .lease_ms = config->lease_ms,
                               .firm_ms = config->firm_ms,
+                              .distrusts_clocks = config->distrusts_clocks,
                               .heartbeat_ms = config->heartbeat_ms,
                               .aligns_heartbeats = config->aligns_heartbeats,
                               .rate_ppm = config->rate_ppm,

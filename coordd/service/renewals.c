@@ -1,6 +1,6 @@
 /* renewals.c - KeepAlives and cache leases, which the leader grants only under its own lease.
  *
- * That lease lapses between the heartbeats of an idle cell. KeepAlives wait for the next heartbeat,
+ * That lease can lapse between two heartbeats. KeepAlives then wait for the next heartbeat,
  * so idle sessions cause no rounds. They do not queue behind their stream's deferred requests. */
 #include "coordd/service/inner.h"
 #include "coordd/service/status_paxos.h"

@@ -91,6 +91,23 @@ static void test_firm__a_long_lease_does_not_delay_an_idle_leaders_successor(voi
     cell_free(c);
 }
 
+static void test_firm__without_trust_in_clocks_an_idle_leader_is_replaced_at_once(void)
+{
+    struct cell *c = cell_new();
+    int old, next;
+
+    c->config.lease_ms = LEASE_MS;
+    c->config.distrusts_clocks = true;
+    cell_start_all(c);
+    old = cell_leader(c);
+    CU_ASSERT_EQUAL(cell_put_done(c, old, "/a", "old"), OK);
+    cell_run(c, 3 * SETTLE_MS);
+    CU_ASSERT_STRING_EQUAL(cell_get(c, old, "/a", HEARTBEAT_MS), "old");
+    cell_crash(c, old);
+    CU_ASSERT(until_successor(c, old, &next) < FAIL_OVER_MS);
+    cell_free(c);
+}
+
 static void test_firm__a_write_that_ends_after_the_break_binds_no_longer(void)
 {
     struct cell *c = started(LEASE_MS, 0);
@@ -344,6 +361,7 @@ int main(int argc, char **argv)
     static const struct test_case cases[] = {
         TEST(test_firm__a_dead_leader_is_replaced_at_once),
         TEST(test_firm__a_long_lease_does_not_delay_an_idle_leaders_successor),
+        TEST(test_firm__without_trust_in_clocks_an_idle_leader_is_replaced_at_once),
         TEST(test_firm__a_write_that_ends_after_the_break_binds_no_longer),
         TEST(test_firm__a_silent_leader_keeps_its_whole_grant),
         TEST(test_firm__the_setting_makes_the_whole_grant_firm),
