@@ -54,39 +54,16 @@ static double servers_us_per_s(double seconds)
     return (servers_cpu_s() - before) * 1e6 * NS_PER_S / (double)(clock_ns() - began);
 }
 
-static struct {
-    coord_client **clients;
-    coord_session **sessions;
-    uint32_t clients_count;
-} crowd;
-
-static void client_open(uint32_t i)
-{
-    check(coord_client_open(options.endpoints, NULL, &crowd.clients[i]), "connect");
-}
-
-static void session_open(uint32_t i)
-{
-    check(coord_session_open(crowd.clients[i % crowd.clients_count], NULL, &crowd.sessions[i]),
-          "open a session");
-}
-
-static void session_close(uint32_t i)
-{
-    if (coord_session_state_now(crowd.sessions[i]) != COORD_SESSION_SAFE)
-        die("session %u was lost during the measurement", i);
-    check(coord_session_close(crowd.sessions[i], CALL_MS), "close a session");
-}
-
 static void idle(uint32_t clients_count, uint32_t count)
 {
-    crowd.clients = allocate(clients_count, sizeof *crowd.clients);
-    crowd.sessions = allocate(count, sizeof *crowd.sessions);
-    crowd.clients_count = clients_count;
+    coord_client **clients = allocate(clients_count, sizeof *clients);
+    coord_session **sessions = allocate(count, sizeof *sessions);
     double alone_us = servers_us_per_s(options.seconds);
     struct memory before = memory_now();
-    in_parallel(clients_count, client_open);
-    in_parallel(count, session_open);
+    for (uint32_t i = 0; i < clients_count; i++)
+        check(coord_client_open(options.endpoints, NULL, &clients[i]), "connect");
+    for (uint32_t i = 0; i < count; i++)
+        check(coord_session_open(clients[i % clients_count], NULL, &sessions[i]), "open a session");
     sleep_ms(SETTLE_MS);
     report_memory("session", &before, count);
     meter_start();
@@ -96,11 +73,15 @@ static void idle(uint32_t clients_count, uint32_t count)
     report("\"sessions\":%u,\"server_cpu_pct\":%.1f,", count, with_us / 1e4);
     report("\"servers_us_per_s\":%.0f,\"server_us_per_session_s\":%.2f,", with_us,
            (with_us - alone_us) / count);
-    in_parallel(count, session_close);
+    for (uint32_t i = 0; i < count; i++) {
+        if (coord_session_state_now(sessions[i]) != COORD_SESSION_SAFE)
+            die("session %u was lost during the measurement", i);
+        check(coord_session_close(sessions[i], CALL_MS), "close a session");
+    }
     for (uint32_t i = 0; i < clients_count; i++)
-        coord_client_close(crowd.clients[i]);
-    free(crowd.sessions);
-    free(crowd.clients);
+        coord_client_close(clients[i]);
+    free(sessions);
+    free(clients);
 }
 
 void servers_alone(void)
