@@ -84,7 +84,7 @@ _READERS = "reads, 100 clients with 1 each", "read-throughput-100x1", RATE
 _LOCK = "lock and unlock, free, p50", "lock-cycle", P50
 _WATCHES = "1,000 watches on 100 connections, last one notified, p50", "watch-fanout", P50
 _KILL = "leader's process killed, until the next write", FAILOVER, P50
-_SESSION = "memory of all servers per idle connection with a session", "sessions-2000conns", PER_SESSION
+_SESSION = "memory of all servers per idle connection with a session"
 
 COMPARISON = Table("comparison", [
     Row(*_WRITE, 0.9, turns=8),
@@ -112,14 +112,15 @@ COMPARISON = Table("comparison", [
     *_silent("a watcher has its event", "watcher_p50_us", 700000),
     _main("CPU time of five idle servers, of one core", IDLE, CPU, 1.5, 45, 6),
     Row("... with 2,000 idle sessions on 2,000 connections", "sessions-cpu", CPU, 4.5, 60, 1),
-    Row(*_SESSION, 0.6, 45, 1),
+    Row(_SESSION, "sessions-2000conns", PER_SESSION, 0.6, 45, 1),
     Row("memory of an empty server", COLD_START, RSS, 0.6, 0, 3),
     Row("... with 100,000 nodes of 100 bytes", "rss-100k", RSS, 0.4, 50, 1),
     Row("five empty servers started, until all serve", COLD_START, P50, 0, 40, 3, ceiling=600000),
 ])
 
 TLS = Table("tls", _all([Row(*_WRITE, 0.6, turns=8), Row(*_READ, turns=8), Row(*_WRITES, 0, 14, 8),
-                         Row(*_SESSION, 0.3, 25, 1)], ours=OURS_TLS, against=(ETCD_TLS,), beside=OURS))
+                         Row(f"{_SESSION}, of 300", "sessions-300conns", PER_SESSION, 0.3, 30, 1)],
+                        ours=OURS_TLS, against=(ETCD_TLS,), beside=OURS))
 
 RELAYS = Table("zookeeper", _all([
     *_all([Row(*_READ, 0.8, stale=True), Row(*_WRITE, 0.9), Row(*_READS, 3, stale=True),

@@ -67,6 +67,7 @@ WORKLOADS = {w.name: w for w in [
     Workload("sessions-cpu", "--seconds 4", LEADER, "sessions-2000conns", RESTED, limit_s=60),
     Workload(COLD_START, "", SPREAD, servers=FRESH),
     Workload("sessions-2000conns", "--seconds 0.1", SPREAD, servers=FRESH, limit_s=60),
+    Workload("sessions-300conns", "--seconds 0.1 --count 300", SPREAD, "sessions-2000conns", FRESH, limit_s=60),
     Workload("rss-100k", "", SPREAD, servers=FRESH, limit_s=60),
     Workload(SILENT, "--count 1", ("follower",), servers=OWN, together=True),
     Workload(FAILOVER, "--count 1 --seconds 0.3", SPREAD, servers=OWN),

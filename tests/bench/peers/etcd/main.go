@@ -56,7 +56,7 @@ var workloads = map[string]func(){
 	"leader-silent":               leaderSilent,
 	"watch-fanout":                func() { fanOut(100) },
 	"sessions":                    func() { idleSessions(100, 2000) },
-	"sessions-2000conns":          func() { idleSessions(2000, 2000) },
+	"sessions-2000conns":          func() { idleSessions(countOr(2000), 2000) },
 	"rss-100k":                    func() { makeKeys(100000) },
 	"rss":                         memoryNow,
 }
