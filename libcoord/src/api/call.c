@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/base/prefetch.h"
 
 int64_t deadline_of(int64_t timeout_ms)
 {
@@ -31,10 +32,7 @@ struct call *call_new(coord_done_callback *done, void *context)
 
 void call_prefetch(const struct call *c)
 {
-    enum { CACHE_LINE_BYTES = 64 };
-    for (size_t at = 0; at <= offsetof(struct call, detail); at += CACHE_LINE_BYTES)
-        __builtin_prefetch((const char *)c + at, 1);
-    atomic_signal_fence(memory_order_seq_cst); /* else gcc drops the call as without effect */
+    prefetch_bytes(c, offsetof(struct call, detail) + 1);
 }
 
 /* ---- beginning ---- */

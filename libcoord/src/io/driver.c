@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/base/prefetch.h"
 #include "libcoord/clock/lease_clock.h"
 #include "libcoord/src/inner.h"
 #include "libcoord/src/io/unreached.h"
@@ -469,6 +470,9 @@ static void stream_message(void *owner, struct stream *stream, struct slice byte
     struct coord_session *s = owner;
     struct list answered;
     list_init(&answered);
+    prefetch_bytes(s, sizeof *s);
+    client_session_prefetch(s->pure);
+    prefetch_bytes(&s->client->dispatch, sizeof s->client->dispatch);
     pthread_mutex_lock(&s->mutex);
     s->calls.to_wake = &answered;
     if (s->stream == stream) {
@@ -478,6 +482,7 @@ static void stream_message(void *owner, struct stream *stream, struct slice byte
         struct client_event event = {.kind = CLIENT_EVENT_MESSAGE, .link = s->link, .bytes = bytes};
         drop_obsolete_timer(s);
         step_quietly(s, &event);
+        client_session_trim(s->pure);
         if (s->begins && s->stream == stream) { /* it was no redirect */
             s->begins = false;
             turn_over(s);

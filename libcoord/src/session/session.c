@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/base/prefetch.h"
 #include "libcoord/src/session/session_internal.h"
 
 enum { PPM = 1000000 };
@@ -220,6 +221,17 @@ static void reset_arena(struct client_session *s, int64_t now_ns)
         s->arena_busy_until_ns = now_ns + ms_to_ns(BUSY_MS);
     s->arena.kept_bytes_max = busy ? ARENA_KEPT_BYTES_MAX : CLIENT_ARENA_KEPT_BYTES;
     arena_reset(&s->arena);
+}
+
+void client_session_prefetch(const struct client_session *s)
+{
+    prefetch_bytes(s, offsetof(struct client_session, endpoints));
+}
+
+void client_session_trim(struct client_session *s)
+{
+    if (s->arena.taken_bytes <= CLIENT_ARENA_KEPT_BYTES / 8 && s->now_ns >= s->arena_busy_until_ns)
+        arena_release(&s->arena);
 }
 
 void client_session_step(struct client_session *s, const struct client_event *event,

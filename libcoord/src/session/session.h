@@ -243,6 +243,12 @@ void client_session_free(struct client_session *s);
 void client_session_step(struct client_session *s, const struct client_event *event,
                          struct client_effects *out);
 
+/* Before a step of a session that has probably left the CPU's cache. */
+void client_session_prefetch(const struct client_session *s);
+/* When the last step's effects are carried out: frees the memory of a small reply, so that the next
+ * session's reply gets it while it is in the CPU's cache. */
+void client_session_trim(struct client_session *s);
+
 enum client_session_state client_session_state(const struct client_session *s);
 /* How long the session is certainly live, from now on: 0 when not SAFE, and after CLOSE. */
 int64_t client_session_safe_ns(const struct client_session *s, int64_t now_ns);

@@ -161,7 +161,6 @@ struct client_session {
     int64_t belief_until_ns;
     int64_t jeopardy_until_ns;
 
-    struct client_endpoint endpoints[CLIENT_SESSION_ADDRESSES_MAX];
     uint32_t endpoints_count, current;
     struct list_version members;
     uint32_t listed_credit; /* failures until unlisted endpoints are tried too */
@@ -226,6 +225,9 @@ struct client_session {
     struct arena arena;         /* what the last step's effects point into */
     struct client_effects *out; /* of the step under way */
     uint32_t sending;           /* index + 1 in `out` of the SEND that is being filled; 0: none */
+
+    /* Last, because it is large and few steps read it. */
+    struct client_endpoint endpoints[CLIENT_SESSION_ADDRESSES_MAX];
 };
 
 /* session.c */
