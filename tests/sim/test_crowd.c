@@ -295,7 +295,7 @@ static void test_crowd__a_revision_reaches_each_watcher_whole_and_before_its_ans
     crowd_run(c, 50);
     CU_ASSERT_EQUAL(c->clients[last].events, 0);
     get(c, last - 1, "/w/a/b", false);
-    create(c, last - 2, "no path", false); /* refused at once */
+    send_write(c, last - 2, &(Coord__V1__Write)COORD__V1__WRITE__INIT); /* refused at once */
     crowd_settle(c);
     for (uint32_t i = 0; i <= last; i++)
         told += c->clients[i].events == 3 && c->clients[i].answers == c->clients[i].seq;
