@@ -22,6 +22,7 @@ from turns import FAILURES, Turns
 from workloads import CELLS, OURS, RELAYED, RELEASE
 
 PAGE = pathlib.Path(prepare.ROOT, "docs/reference/performance.md")
+ENDINGS = signal.SIGINT, signal.SIGTERM, signal.SIGHUP
 
 
 def _options(description: str | None, rows: list[Row], out: str, jvm_warmup_s: float) -> argparse.Namespace:
@@ -31,7 +32,8 @@ def _options(description: str | None, rows: list[Row], out: str, jvm_warmup_s: f
                        ("show", "print the tables of the last run in --out"),
                        ("page", f"write that run into {PAGE.name}")):
         parser.add_argument(f"--{name}", action="store_true", help=text)
-    parser.add_argument("--agree", metavar="FILE", help="compare that run with the last one in FILE")
+    parser.add_argument("--agree", metavar="FILE", help="compare that run with the last other one in FILE")
+    parser.add_argument("--patience", type=float, help=argparse.SUPPRESS)  # of 0.3.0; it has no effect
     known = {"workloads": list(dict.fromkeys(row.workload for row in rows)),
              "against": list(dict.fromkeys(name for row in rows for name in row.services if name != rows[0].ours))}
     for name, all_of in known.items():
@@ -82,6 +84,13 @@ def _prepare(services: set[str], options: argparse.Namespace, top: str) -> None:
         prepare.peer(name, options.peers_bin)
 
 
+def _end(*_: object) -> None:
+    """A second signal must not cut the clean-up short: paused servers would stay."""
+    for number in ENDINGS:
+        signal.signal(number, lambda *_: None)
+    sys.exit(f"{machine.PROGRAM}: interrupted; --resume continues the last run")
+
+
 def _measure(rows: list[Row], options: argparse.Namespace) -> Results:
     results = Results(last_run(options.out) if options.resume else ())
     began = results.lines[0]["run"] if results.lines else time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime())
@@ -96,8 +105,9 @@ def _measure(rows: list[Row], options: argparse.Namespace) -> Results:
             machine.say(f"{time.strftime('%T')} {line['workload']:28} {line['rep']:2} {line['peer']:15} "
                         f"{line['placement']:8} {line['turn_s']:5.1f} s  {line.get('error', text)}")
 
-    for number in (signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, lambda *_: sys.exit(1))
+    for number in ENDINGS:
+        if signal.getsignal(number) != signal.SIG_IGN:  # as under nohup
+            signal.signal(number, _end)
     _, files = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
     os.makedirs(os.path.dirname(os.path.abspath(options.out)), exist_ok=True)
@@ -132,7 +142,10 @@ def _command(tables: list[Table], rows: list[Row], options: argparse.Namespace) 
     if not results.lines or "machine" not in results.lines[0]:
         raise RuntimeError(f"{options.out} has no run in turns")
     if options.agree:
-        text = "\n".join(table.agreement(results, Results(last_run(options.agree)), rows))
+        other = Results(last_run(options.agree, but=results.lines[0]["run"]))
+        if not other.lines:
+            raise RuntimeError(f"{options.agree} has no other run")
+        text = "\n".join(table.agreement(results, other, rows))
         print(text or "The runs have no interval in common.")
         return bool(text) and "DISAGREE" not in text
     if options.page:

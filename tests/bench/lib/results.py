@@ -15,10 +15,13 @@ FAR_BEHIND = 1.4  # in each of at least two rounds
 FAILURES_MAX = 3  # in a row; then an entry gets no more turns
 
 
-def last_run(path: str) -> list[dict]:
-    """The lines of the run that was the last to write there."""
+def last_run(path: str, but: str = "") -> list[dict]:
+    """The lines of the run that was the last to write there, apart from the run `but`."""
     with open(path, encoding="utf-8") as file:
-        lines = [json.loads(line) for line in file]
+        try:
+            lines = [r for r in map(json.loads, file) if r["run"] != but]
+        except (ValueError, KeyError, TypeError) as e:
+            raise ValueError(f"{path} has a line that is no result of a benchmark") from e
     last = lines[-1].get("run") if lines else None
     return [r for r in lines if r.get("run") == last]
 

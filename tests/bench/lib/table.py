@@ -143,8 +143,12 @@ def filled(page: str, results: Results, table: Table) -> str:
     """The page with new text between `<!-- NAME -->` or `<!-- NAME costs -->` and `<!-- end -->`."""
     if f"<!-- {table.name} -->" not in page:
         raise RuntimeError(f"the page has no place for the table {table.name}")
+    if not _measured(results, table.rows):
+        return page
     for name, lines in ((table.name, [*figures(results, table.rows, False), origin(results), ""]),
                         (f"{table.name} costs", costs(results, table.rows, False))):
         if place := re.search(f"<!-- {name} -->\n(.*?)<!-- end -->", page, re.DOTALL):
+            if sum(line.startswith("|") for line in lines) < place[1].count("\n|"):
+                raise RuntimeError(f"the run has fewer rows than the table {name}; use --resume, or empty the table")
             page = page[:place.start(1)] + "\n".join(["", *lines, ""]) + page[place.end(1):]
     return page

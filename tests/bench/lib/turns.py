@@ -18,11 +18,6 @@ FAILURES = (RuntimeError, OSError, ValueError, subprocess.SubprocessError)
 WARMUP_S = 0.5
 
 
-def _at_once(function: Callable[[str], object], names: Iterable[str]) -> None:
-    with concurrent.futures.ThreadPoolExecutor(max_workers=16) as threads:
-        list(threads.map(function, names))
-
-
 def stages(rows: list[Row]) -> list[list[Row]]:
     """The loaded workloads are one stage, and each other workload is one. Those on fresh servers
     come first: they cannot be cut short, so the long loaded stage makes up for their delay."""
@@ -41,15 +36,25 @@ class Turns:
         self.rows: list[Row] = []  # of this stage
         self.round_s = 0.0  # how long the last round took
         self.until = 0.0
+        self.interrupted = False
 
     @property
     def _kind(self) -> Workload:
         return WORKLOADS[self.rows[0].workload]
 
+    def _at_once(self, function: Callable[[str], object], names: Iterable[str]) -> None:
+        with concurrent.futures.ThreadPoolExecutor(max_workers=16) as threads:
+            try:
+                list(threads.map(function, names))
+            except SystemExit:
+                self.interrupted = True
+                raise
+
     def _stop(self, *names: str) -> None:
         for name in names:
             if name in self.standing:
-                self.standing.pop(name).stop()
+                self.standing[name].stop()
+                del self.standing[name]
 
     def _warm_jvms(self) -> None:
         """A JVM compiles again when it meets a new kind of request, so it meets all of them."""
@@ -58,7 +63,7 @@ class Turns:
                    and ZOOKEEPER in row.against for entry in row.entries(ZOOKEEPER)]
         until = time.monotonic() + self.options.jvm_warmup
         number = 0
-        while time.monotonic() < until:
+        while time.monotonic() < until and not self.interrupted:
             with contextlib.suppress(*FAILURES):  # cold servers may drop a connection
                 if number % 4 == 0 or not entries:
                     jvms.warm_up(2)
@@ -133,10 +138,10 @@ class Turns:
         ahead = names if self._kind.together else new
         if ahead:
             self._only(*ahead)
-            _at_once(self._prepare, ahead)
+            self._at_once(self._prepare, ahead)
         began = time.monotonic()
         if self._kind.together:
-            _at_once(turns_of, names)
+            self._at_once(turns_of, names)
         else:
             for name in names:
                 self._only(name)
