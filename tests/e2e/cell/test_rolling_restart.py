@@ -44,7 +44,7 @@ class RollingRestart(unittest.TestCase):
         link = self.enterContext(cell.Running([sys.executable, narrow.__file__, f"{slow.port}:{slow.listen}"],
                                               stdin=subprocess.PIPE))
         link.line()
-        link.process.stdin.write(b"%d\n" % LINK_BYTES_PER_S)
+        link.process.stdin.write(b"%d 0\n" % LINK_BYTES_PER_S)
         link.process.stdin.flush()
         for server in self.own.servers:
             self.start(server)
