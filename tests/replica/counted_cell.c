@@ -66,9 +66,17 @@ static void step(struct counted_cell *c, uint32_t place, struct replica_event *e
     effects_release(&out);
 }
 
+static void end_round(struct counted_cell *c, uint32_t place)
+{
+    while (c->members[place].wake_at_ns == c->now_ns)
+        step(c, place, &(struct replica_event){.kind = REPLICA_EVENT_TIME});
+}
+
 /* All that is under way, and what comes of it. */
 static void settle(struct counted_cell *c)
 {
+    if (c->leader != COUNTED_MEMBERS)
+        end_round(c, c->leader);
     for (size_t i = 0; i < c->posts_count; i++) {
         struct counted_post p = c->posts[i];
         struct replica_event e = {.kind = REPLICA_EVENT_PERSISTED, .sequence = p.sequence};
@@ -79,8 +87,7 @@ static void settle(struct counted_cell *c)
         }
         step(c, p.to, &e);
         blob_unref(p.bytes);
-        while (c->members[p.to].wake_at_ns == c->now_ns) /* the end of a round */
-            step(c, p.to, &(struct replica_event){.kind = REPLICA_EVENT_TIME});
+        end_round(c, p.to);
     }
     c->posts_count = 0;
 }

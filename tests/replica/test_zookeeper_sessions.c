@@ -185,6 +185,7 @@ static void test_zookeeper__a_handshake_answered_during_a_hand_over_has_renewed_
     tell_stream(r, REPLICA_EVENT_STREAM_LAGS);
     relayed_connect(r, 3, 2, TIMEOUT_MS);
     HEARS(r, 3, "");
+    relayed_run(r, 800); /* past the old deadline */
     cell_ask_hand_over(r->cell, old, next);
     tell_stream(r, REPLICA_EVENT_STREAM_DRAINED);
     HEARS(r, 3, "timeout 2000");
