@@ -111,7 +111,7 @@ class Starting(unittest.TestCase):
         new = pathlib.Path(self.own.top, "new")
         restore = ("restore", "--dir", new, "--address", self.server.address, "--first", "--seat", 1, self.folder / "b.backup")
         for folder, cause in (secure.Certs(self.own.top).dir / "member-1", "--tls-dir"), (self.tls, "still runs"):
-            shutil.copytree(folder, new / "tls", dirs_exist_ok=True)
+            shutil.copytree(str(folder), new / "tls", dirs_exist_ok=True)
             self.assertIn(cause, self.coordd(*restore, code=25))
         self.coordd("cell", "remove", "--dir", self.dir)
         self.coordd(*restore)
