@@ -97,6 +97,11 @@ static void add_input(struct cell *c, const struct bft_replica *r, struct scheme
     CHECK(input_class_of(input, &class));
     if (bft_count(members & class.among) < class.receipts)
         return;
+    /* A replica that has voted for an invalid block reports it in each view change, and is not
+     * heard. Two such liars could not stop lying after the faults, so only the first does this. */
+    if (class.view != 0 && class.view != bft_status(r->bft).view &&
+        (c->gang.members & ((1u << r->self) - 1)) != 0)
+        return;
     s->inputs[s->body.inputs_count++] = input;
     s->body.receipts_count = count;
 }
