@@ -11,12 +11,17 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/prefetch.h"
 
-int64_t deadline_of(int64_t timeout_ms)
+static int64_t deadline_after(int64_t start_ns, int64_t timeout_ms)
 {
     const int64_t century_ms = INT64_C(100) * 366 * 24 * 3600 * 1000;
     if (timeout_ms < 0 || timeout_ms > century_ms)
         return NEVER_NS;
-    return now_ns() + ms_to_ns(timeout_ms);
+    return start_ns + ms_to_ns(timeout_ms);
+}
+
+int64_t deadline_of(int64_t timeout_ms)
+{
+    return deadline_after(now_ns(), timeout_ms);
 }
 
 struct call *call_new(coord_done_callback *done, void *context)
@@ -72,7 +77,8 @@ static coord_error begin(struct call *c, struct call_group *g, int64_t deadline_
     if (!c->is_async && g->client->loop && !(c->essential && g->closed))
         return fail(COORD_ERR_UNSUPPORTED,
                     "a client of coord_client_open_loop cannot block: use the _async form");
-    c->deadline_ns = deadline_of(deadline_ms);
+    c->began_ns = now_ns();
+    c->deadline_ns = deadline_after(c->began_ns, deadline_ms);
     if (join(c, g) >= ASYNCS_MAX && !c->essential)
         return fail(COORD_ERR_THROTTLED, "the limit is %d asynchronous calls in flight per %s",
                     ASYNCS_MAX, g->session != NULL ? "session" : "client");

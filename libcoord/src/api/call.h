@@ -70,7 +70,7 @@ struct call {
     struct coord_client *client;
     struct coord_session *session; /* NULL for a call of the client; counted if is_async */
     struct call_group *group;
-    int64_t deadline_ns;
+    int64_t began_ns, deadline_ns;
     uint64_t cancels_count, interrupts_count; /* of the group */
 
     /* For the operation. */

@@ -27,13 +27,13 @@ static coord_error answered(struct call *c, coord_error e)
     return e;
 }
 
-/* False: the cache has no answer. */
+/* False: the cache has no answer. CC1 needs the lease only at the start of the read. */
 static bool find(struct call *c, call_take *take, coord_error *ret)
 {
     struct coord_session *s = c->session;
     pthread_mutex_lock(&s->mutex);
     const Coord__V1__Answer *kept =
-        s->closed ? NULL : client_session_cached(s->pure, op_path(c), now_ns());
+        s->closed ? NULL : client_session_cached(s->pure, op_path(c), c->began_ns);
     if (kept != NULL)
         *ret = call_take_answer(c, kept, take);
     c->behind = s->cached_behind;
