@@ -9,8 +9,10 @@ import statistics
 from collections.abc import Iterable
 
 from intervals import Interval, interval
-from rows import RATE, Entry, Row
+from rows import PER_SESSION, RATE, RSS, Entry, Row
+from workloads import CELLS
 
+DRIFT = 0.1       # the least width of a ratio to a peer's speed
 FAR_BEHIND = 1.4  # in each of at least two rounds
 FAILURES_MAX = 3  # in a row; then an entry gets no more turns
 
@@ -69,9 +71,14 @@ class Results:
         return (max if row.field == RATE else min)(means, key=means.__getitem__, default=None)
 
     def ratio(self, row: Row, *services: str) -> Interval | None:
-        """Ours to the best of those."""
+        """Ours to the best of those. The turns of one run share the state of the host and of the
+        JVMs, so they cannot show how a peer's speed drifts between runs."""
         ratios = self._ratios(row, self.best(row, row.ours), self.best(row, *services))
-        return interval(ratios) if ratios else None
+        if not ratios:
+            return None
+        found = interval(ratios)
+        drifts = row.field not in (RSS, PER_SESSION) and not set(services) <= set(CELLS)
+        return Interval(found.mean, max(found.width, DRIFT)) if drifts else found
 
     def rounds(self, row: Row) -> set[int]:
         """Those that the row's ratio comes from."""
