@@ -36,12 +36,14 @@ void client_open_with(struct client *c, const char *target, grpc_channel_credent
     grpc_arg list[] = {
         {.type = GRPC_ARG_INTEGER, .key = (char *)(uintptr_t) "grpc.use_local_subchannel_pool"},
         {.type = GRPC_ARG_INTEGER, .key = (char *)(uintptr_t) "grpc.max_receive_message_length"},
+        /* Off: with it the window can grow until it takes all that a slow reader is sent. */
+        {.type = GRPC_ARG_INTEGER, .key = (char *)(uintptr_t)GRPC_ARG_HTTP2_BDP_PROBE},
         {.type = GRPC_ARG_STRING, .key = (char *)(uintptr_t)GRPC_SSL_TARGET_NAME_OVERRIDE_ARG},
     };
     list[0].value.integer = 1;
     list[1].value.integer = -1;
-    list[2].value.string = (char *)(uintptr_t) "coord-member";
-    grpc_channel_args args = {.num_args = credentials == NULL ? 2 : 3, .args = list};
+    list[3].value.string = (char *)(uintptr_t) "coord-member";
+    grpc_channel_args args = {.num_args = credentials == NULL ? 3 : 4, .args = list};
     if (credentials == NULL)
         credentials = grpc_insecure_credentials_create();
     c->channel = grpc_channel_create(target, credentials, &args);
