@@ -14,7 +14,6 @@ Liars help whenever the search wants them to. Two properties are checked in ever
 
 import collections
 import functools
-import os
 import unittest
 
 DATA = "data"  # any other block is the seat whose machine it replaces
@@ -22,12 +21,12 @@ QUORUM, ROOTS = 4, 3
 KEEP = 1  # a machine serves so many blocks of its log
 UNBORN, OFF = "unborn", "off"
 
-# `applied` counts blocks. The machine has the log and the roots from `base` on, and the
-# roots in `kept`.
-Machine = collections.namedtuple("Machine", "applied base kept")
-Rules = collections.namedtuple("Rules", "await_stayers keep_end keep_root stayers_witness")
-FULL = bool(os.environ.get("COORD_TEST_FULL"))
-AMENDED = Rules(await_stayers=True, keep_end=True, keep_root=True, stayers_witness=True)
+# `applied` counts blocks. The machine has the log and the roots from `base` on. Of the
+# ends of terms it keeps the `blocks` that it applied, and the `roots` of the states that it had.
+Machine = collections.namedtuple("Machine", "applied base blocks roots")
+EMPTY = Machine(0, 0, (), ())
+Rules = collections.namedtuple("Rules", "await_stayers keep_end keep_root keep_fetched_root stayers_witness")
+AMENDED = Rules(*[True] * len(Rules._fields))
 
 
 class Model:
@@ -43,7 +42,7 @@ class Model:
         self.recovers = functools.lru_cache(maxsize=None)(self.recovers)
 
     def first_state(self):
-        machines = [OFF if m in self.liars else Machine(0, 0, ()) if m < 5 else UNBORN
+        machines = [OFF if m in self.liars else EMPTY if m < 5 else UNBORN
                     for m in range(5 + len(self.ends))]
         return 0, tuple(machines)
 
@@ -69,14 +68,17 @@ class Model:
                           lambda x: x.applied >= at and in_term(x)) >= QUORUM
 
     def serves(self, source, at):
-        kept = self.rules.keep_end and self.blocks[at] != DATA
-        return source.base <= at < source.applied and (kept or source.applied - at <= KEEP)
+        return source.base <= at < source.applied <= at + KEEP or at in source.blocks
 
-    def moved(self, me, applied, base):
-        kept = () if me == UNBORN else me.kept
-        if self.rules.keep_root and applied - 1 in self.ends:
-            kept += (applied,)
-        return Machine(applied, base, kept)
+    def after_block(self, me, at):
+        is_end = at in self.ends
+        return Machine(at + 1, me.base,
+                       me.blocks + ((at,) if is_end and self.rules.keep_end else ()),
+                       me.roots + ((at + 1,) if is_end and self.rules.keep_root else ()))
+
+    def after_transfer(self, me, applied):
+        keeps = applied - 1 in self.ends and self.rules.keep_fetched_root
+        return Machine(applied, applied, me.blocks, me.roots + ((applied,) if keeps else ()))
 
     def moves_of(self, head, machines, m, helping):
         me = machines[m]
@@ -89,12 +91,14 @@ class Model:
             served = at < head and self.count(machines, members, helping,
                                               lambda x: self.serves(x, at))
             if served or ((helping or at < head) and self.can_decide(machines, at, head, helping)):
-                yield self.moved(me, at + 1, me.base)
+                yield self.after_block(me, at)
         for at in range(self.ends[term - 1] + 1 if me == UNBORN else me.applied + 1, head + 1):
+            if m not in self.terms[self.term_at[at - 1]] and me != UNBORN:
+                break  # the next term does not link with a replaced machine
             if (self.count(machines, members, helping, lambda x: x.applied == at) and
                     self.count(machines, members, helping,
-                               lambda x: x.base <= at <= x.applied or at in x.kept) >= ROOTS):
-                yield self.moved(me, at, at)
+                               lambda x: x.base <= at <= x.applied or at in x.roots) >= ROOTS):
+                yield self.after_transfer(EMPTY if me == UNBORN else me, at)
 
     def may_stop(self, machines, m):
         """Whether the operator has been told that the machine can be switched off."""
@@ -158,7 +162,7 @@ def deceived(blocks, liars, rules):
     return model.search(model.is_deceived)
 
 
-ONE = (DATA, 3, DATA, DATA) if FULL else (DATA, 3, DATA)
+ONE = (DATA, 3, DATA, DATA)
 
 
 class Replacement(unittest.TestCase):
@@ -176,6 +180,9 @@ class Replacement(unittest.TestCase):
 
     def test_without_the_last_root_of_its_term_a_member_finds_no_three_equal_roots(self):
         self.assertIsNotNone(stuck(ONE, [4], AMENDED._replace(keep_root=False)))
+
+    def test_a_member_that_fetched_the_last_state_must_keep_its_root_too(self):
+        self.assertIsNotNone(stuck(ONE, [4], AMENDED._replace(keep_fetched_root=False)))
 
     def test_no_member_accepts_three_stolen_keys(self):
         self.assertIsNone(deceived((0, 1), [4], AMENDED))

@@ -290,6 +290,26 @@ static void test_succession__the_old_machine_gives_the_third_root_while_the_new_
     end(f);
 }
 
+static struct blob *b_misses_the_end(struct fleet *f, const struct machine *from,
+                                     const struct machine *to, struct blob *frame)
+{
+    return to->index == B && key_set_of(f, B) == 1 && tells_decision(f, to, frame)
+               ? NULL
+               : slow_is_deaf(f, from, to, frame);
+}
+
+static void test_succession__a_member_that_fetched_the_last_state_keeps_its_root(void)
+{
+    struct fleet *f = leave_slow_behind(b_misses_the_end);
+
+    forget_the_end(f);
+    CU_ASSERT_EQUAL(f->machines[B].replica->succession.ending.count, 0);
+    fall_silent(f);
+    f->tamper = NULL;
+    expect_service(f);
+    end(f);
+}
+
 static struct blob *old_sees_no_decision(struct fleet *f, const struct machine *from,
                                          const struct machine *to, struct blob *frame)
 {
@@ -620,6 +640,7 @@ int main(int argc, char **argv)
         TEST(test_succession__two_members_with_cut_logs_prove_the_end_to_a_slow_one),
         TEST(test_succession__the_old_machine_and_two_kept_roots_give_a_slow_member_its_state),
         TEST(test_succession__the_old_machine_gives_the_third_root_while_the_new_one_has_none),
+        TEST(test_succession__a_member_that_fetched_the_last_state_keeps_its_root),
         TEST(test_succession__a_slow_member_passes_the_proof_on_to_the_old_machine),
         TEST(test_succession__a_member_that_has_skipped_past_the_end_turns_to_the_new_machine),
         TEST(test_succession__a_second_directory_of_one_key_has_no_vote_and_stops),

@@ -78,8 +78,12 @@ void ending_keep_root(struct bft_replica *r)
 {
     struct ending *e = &r->succession.ending;
     struct buffer bytes = BUFFER_INIT;
+    struct key_set key_set;
     struct blob *item;
 
+    if (!key_set_decode(state_key_set(r->state), &key_set) || key_set.number == 1 ||
+        key_set.slot != r->applied)
+        return;
     if (r->applied < e->root_slot)
         return; /* an earlier end, applied again at a start */
     e->root_slot = r->applied;

@@ -229,6 +229,7 @@ static void install(struct bft_replica *r)
     r->state = transfer_install(&r->snapshots, &about);
     serving_init(r);
     r->applied = about.slot;
+    ending_keep_root(r);
     roots_remember(r);
     r->catch_up.is_useless = false;
     r->catch_up.fetching.doublings = 0;

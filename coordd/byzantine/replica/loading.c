@@ -176,6 +176,7 @@ enum err bft_replica_load_checkpoint_end(struct engine *e)
         return ERR_INVALID;
     checkpoint_loaded(&r->snapshots, &r->loading);
     r->applied = r->loading.slot;
+    ending_keep_root(r); /* a fetched state is durable before its root */
     roots_remember(r);
     return ERR_OK;
 }

@@ -52,7 +52,7 @@ struct ending {
     struct blob *entries[ENDING_ENTRIES_MAX]; /* owned; from next.slot on */
     uint32_t count;                           /* 0: this server has seen no key set end */
     struct ending_read reads[BFT_MEMBERS];
-    uint64_t root_slot; /* 0: it has applied no key set's last block */
+    uint64_t root_slot; /* 0: it never had the state of a key set's last slot */
     struct lthash_digest root;
 };
 
@@ -116,6 +116,7 @@ bool ending_loaded(struct bft_replica *r);
 /* Sees every effect of coordd/byzantine/agreement first. True: it lies behind the end of the key
  * set, and is void. */
 bool ending_takes(struct bft_replica *r, const struct bft_effect *e);
+/* Stores the root if the state is that of a key set's last slot, whether applied or fetched. */
 void ending_keep_root(struct bft_replica *r);
 /* False: the frame is not about an end. */
 bool ending_frame(struct bft_replica *r, uint32_t member, uint8_t kind, struct slice genesis,
