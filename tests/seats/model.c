@@ -14,7 +14,7 @@ enum clock { CLOCK_RIGHT, CLOCK_FAST, CLOCK_WRONG, CLOCK_UNSET };
 
 static void become(struct machine *m, enum seat_phase phase, uint8_t epoch)
 {
-    *m = (struct machine){.own = {.phase = phase,
+    *m = (struct machine){.own = {.phase = (uint8_t)phase,
                                   .boot = m->own.boot,
                                   .epoch = epoch,
                                   .backup = m->own.backup,
