@@ -236,7 +236,8 @@ coord_error call_run(struct call *c, coord_error e)
     if (c->is_async) {
         call_free(c);
     } else {
-        result_return(&c->result, &c->ret);
+        if (c->ret != NULL)
+            result_return(&c->result, c->ret);
         release(c);
     }
     return e;

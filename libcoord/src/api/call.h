@@ -56,6 +56,7 @@ struct call_returns {
     coord_watch **watch;
     coord_observer **observer;
 };
+#define RETURNS(...) (&(const struct call_returns){__VA_ARGS__})
 
 /* A blocking call is on the caller's stack, and zero except for `ret`. */
 struct call {
@@ -105,12 +106,13 @@ struct call {
     coord_error status;
     unsigned cause; /* beside `detail` */
 
-    /* call_new does not clear the fields from here on: they are almost half of the struct. */
+    /* call_new does not clear the fields from here on: they are a third of the struct. */
     char detail[DETAIL_BYTES];
     sem_t woken;
-    struct channel *borrowed; /* for the current wait of a blocking call, or NULL */
-    struct call_returns ret;
+    struct channel *borrowed;       /* for the current wait of a blocking call, or NULL */
+    const struct call_returns *ret; /* or NULL */
 };
+_Static_assert(sizeof(struct call) <= 1024, "glibc's cache per thread holds no larger blocks");
 
 /* ---- running a call (call.c) ---- */
 

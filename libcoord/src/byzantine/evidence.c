@@ -213,7 +213,7 @@ coord_error coord_evidence_get(coord_client *client, uint32_t member, int64_t de
 {
     if (ret_evidence == NULL)
         return fail_null("ret_evidence");
-    struct call c = {.ret = {.evidence = ret_evidence}};
+    struct call c = {.ret = RETURNS(.evidence = ret_evidence)};
     return call_run(&c, inquire(&c, client, member, deadline_ms));
 }
 

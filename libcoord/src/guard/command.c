@@ -296,7 +296,7 @@ coord_error coord_command_wait(coord_command *command, int64_t deadline_ms,
 {
     if (ret_end == NULL)
         return fail_null("ret_end");
-    struct call c = {.ret = {.end = ret_end}};
+    struct call c = {.ret = RETURNS(.end = ret_end)};
     return call_run(&c, wait_for_end(&c, command, deadline_ms));
 }
 

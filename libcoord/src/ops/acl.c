@@ -109,7 +109,7 @@ coord_error coord_acl_get(coord_session *session, const char *path, const char *
 {
     if (ret_listing == NULL)
         return fail_null("ret_listing");
-    struct call c = {.ret = {.acls = ret_listing}};
+    struct call c = {.ret = RETURNS(.acls = ret_listing)};
     return call_run(&c, get(&c, session, path, who, false, deadline_ms));
 }
 
@@ -125,7 +125,7 @@ coord_error coord_acls(coord_session *session, const char *path, int64_t deadlin
 {
     if (ret_listing == NULL)
         return fail_null("ret_listing");
-    struct call c = {.ret = {.acls = ret_listing}};
+    struct call c = {.ret = RETURNS(.acls = ret_listing)};
     return call_run(&c, get(&c, session, path, NULL, true, deadline_ms));
 }
 

@@ -179,7 +179,7 @@ coord_error coord_lock_acquire(coord_node *node, int64_t timeout_ms, coord_lock 
 {
     if (ret_lock == NULL)
         return fail_null("ret_lock");
-    struct call c = {.ret = {.lock = ret_lock}};
+    struct call c = {.ret = RETURNS(.lock = ret_lock)};
     return call_run(&c, acquire(&c, node, NULL, timeout_ms));
 }
 
@@ -195,7 +195,7 @@ coord_error coord_lock_acquire_with(coord_node *node, const coord_lock_options *
 {
     if (ret_lock == NULL)
         return fail_null("ret_lock");
-    struct call c = {.ret = {.lock = ret_lock}};
+    struct call c = {.ret = RETURNS(.lock = ret_lock)};
     return call_run(&c, acquire(&c, node, options, timeout_ms));
 }
 
@@ -211,7 +211,7 @@ coord_error coord_trylock(coord_node *node, int64_t deadline_ms, coord_lock **re
 {
     if (ret_lock == NULL)
         return fail_null("ret_lock");
-    struct call c = {.ret = {.lock = ret_lock}};
+    struct call c = {.ret = RETURNS(.lock = ret_lock)};
     return call_run(&c, begin(&c, node, NULL, false, deadline_ms));
 }
 
@@ -227,7 +227,7 @@ coord_error coord_trylock_with(coord_node *node, const coord_lock_options *optio
 {
     if (ret_lock == NULL)
         return fail_null("ret_lock");
-    struct call c = {.ret = {.lock = ret_lock}};
+    struct call c = {.ret = RETURNS(.lock = ret_lock)};
     return call_run(&c, begin(&c, node, options, false, deadline_ms));
 }
 

@@ -93,7 +93,7 @@ coord_error coord_activity_get(coord_client *client, int64_t deadline_ms,
 {
     if (ret_activity == NULL)
         return fail_null("ret_activity");
-    struct call c = {.ret = {.activity = ret_activity}};
+    struct call c = {.ret = RETURNS(.activity = ret_activity)};
     return call_run(&c, ask(&c, client, deadline_ms));
 }
 

@@ -161,7 +161,7 @@ coord_error coord_lock_adopt(coord_node *node, uint64_t handle, int64_t deadline
 {
     if (ret_lock == NULL)
         return fail_null("ret_lock");
-    struct call c = {.ret = {.lock = ret_lock}};
+    struct call c = {.ret = RETURNS(.lock = ret_lock)};
     return call_run(&c, adopt(&c, node, handle, deadline_ms));
 }
 

@@ -121,7 +121,7 @@ coord_error coord_cells(coord_client *client, int64_t deadline_ms, coord_cell_li
 {
     if (ret_listing == NULL)
         return fail_null("ret_listing");
-    struct call c = {.ret = {.cells = ret_listing}};
+    struct call c = {.ret = RETURNS(.cells = ret_listing)};
     return call_run(&c, list(&c, client, deadline_ms));
 }
 

@@ -59,7 +59,7 @@ coord_error coord_children_get(coord_session *session, const char *path, int64_t
 {
     if (ret_children == NULL)
         return fail_null("ret_children");
-    struct call c = {.ret = {.children = ret_children}};
+    struct call c = {.ret = RETURNS(.children = ret_children)};
     return call_run(&c, get(&c, session, path, deadline_ms));
 }
 

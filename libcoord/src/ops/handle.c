@@ -80,7 +80,7 @@ coord_error coord_open(coord_session *session, const char *path, uint32_t flags,
 {
     if (ret_node == NULL)
         return fail_null("ret_node");
-    struct call c = {.ret = {.node = ret_node}};
+    struct call c = {.ret = RETURNS(.node = ret_node)};
     return call_run(&c, open_node(&c, session, path, flags, deadline_ms));
 }
 
@@ -132,7 +132,8 @@ coord_error coord_node_get(coord_node *node, int64_t deadline_ms, void **ret_con
 {
     if (ret_content == NULL || ret_length == NULL)
         return fail_null(ret_content == NULL ? "ret_content" : "ret_length");
-    struct call c = {.ret = {.content = ret_content, .length = ret_length, .stat = ret_stat}};
+    struct call c = {.ret =
+                         RETURNS(.content = ret_content, .length = ret_length, .stat = ret_stat)};
     return call_run(&c, get(&c, node, deadline_ms));
 }
 
@@ -165,7 +166,7 @@ coord_error coord_node_set(coord_node *node, const void *content, size_t length,
                            const coord_write_options *options, int64_t deadline_ms,
                            coord_stat *ret_stat)
 {
-    struct call c = {.ret = {.stat = ret_stat}};
+    struct call c = {.ret = RETURNS(.stat = ret_stat)};
     return call_run(&c, set(&c, node, content, length, options, deadline_ms));
 }
 

@@ -51,7 +51,7 @@ coord_error coord_history(coord_session *session, const char *path, bool subtree
 {
     if (ret_page == NULL)
         return fail_null("ret_page");
-    struct call c = {.ret = {.history = ret_page}};
+    struct call c = {.ret = RETURNS(.history = ret_page)};
     return call_run(&c, ask(&c, session, path, subtree, after, deadline_ms));
 }
 

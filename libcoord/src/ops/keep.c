@@ -65,7 +65,7 @@ static coord_error keep(struct call *c, coord_lock *lock, int64_t keep_ms, const
 coord_error coord_lock_keep(coord_lock *lock, int64_t keep_ms, const char *note,
                             int64_t deadline_ms, char **ret_sequencer)
 {
-    struct call c = {.ret = {.sequencer = ret_sequencer}};
+    struct call c = {.ret = RETURNS(.sequencer = ret_sequencer)};
     return call_run(&c, keep(&c, lock, keep_ms, note, deadline_ms));
 }
 

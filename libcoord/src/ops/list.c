@@ -73,7 +73,7 @@ coord_error coord_list(coord_session *session, const char *path, const char *aft
 {
     if (ret_listing == NULL)
         return fail_null("ret_listing");
-    struct call c = {.ret = {.listing = ret_listing}};
+    struct call c = {.ret = RETURNS(.listing = ret_listing)};
     return call_run(&c, list(&c, session, path, after, limit, NULL, deadline_ms));
 }
 
@@ -91,7 +91,7 @@ coord_error coord_list_with(coord_session *session, const char *path, const char
 {
     if (ret_listing == NULL)
         return fail_null("ret_listing");
-    struct call c = {.ret = {.listing = ret_listing}};
+    struct call c = {.ret = RETURNS(.listing = ret_listing)};
     return call_run(&c, list(&c, session, path, after, limit, options, deadline_ms));
 }
 
@@ -115,7 +115,7 @@ coord_error coord_list_stale(coord_client *client, const char *path, const char 
 {
     if (ret_listing == NULL)
         return fail_null("ret_listing");
-    struct call c = {.ret = {.listing = ret_listing}};
+    struct call c = {.ret = RETURNS(.listing = ret_listing)};
     return call_run(&c, list_stale(&c, client, path, after, limit, deadline_ms));
 }
 
@@ -226,7 +226,7 @@ coord_error coord_locks(coord_session *session, const char *path, const char *af
 {
     if (ret_listing == NULL)
         return fail_null("ret_listing");
-    struct call c = {.ret = {.locks = ret_listing}};
+    struct call c = {.ret = RETURNS(.locks = ret_listing)};
     return call_run(&c, list_locks(&c, session, path, after, limit, deadline_ms));
 }
 
@@ -315,7 +315,7 @@ coord_error coord_sessions(coord_session *session, uint64_t after, uint32_t limi
 {
     if (ret_listing == NULL)
         return fail_null("ret_listing");
-    struct call c = {.ret = {.sessions = ret_listing}};
+    struct call c = {.ret = RETURNS(.sessions = ret_listing)};
     return call_run(&c, list_sessions(&c, session, after, limit, deadline_ms));
 }
 

@@ -331,7 +331,7 @@ coord_error coord_members_get(coord_client *client, int64_t deadline_ms,
 {
     if (ret_list == NULL)
         return fail_null("ret_list");
-    struct call c = {.ret = {.members = ret_list}};
+    struct call c = {.ret = RETURNS(.members = ret_list)};
     return call_run(&c, get(&c, client, deadline_ms));
 }
 
@@ -347,7 +347,7 @@ coord_error coord_members_change(coord_client *client, const coord_member_change
 {
     if (ret_list == NULL)
         return fail_null("ret_list");
-    struct call c = {.ret = {.members = ret_list}};
+    struct call c = {.ret = RETURNS(.members = ret_list)};
     return call_run(&c, submit(&c, client, change, deadline_ms));
 }
 

@@ -127,7 +127,7 @@ coord_error coord_quotas(coord_session *session, const char *path, const char *w
 {
     if (ret_listing == NULL)
         return fail_null("ret_listing");
-    struct call c = {.ret = {.quotas = ret_listing}};
+    struct call c = {.ret = RETURNS(.quotas = ret_listing)};
     return call_run(&c, list(&c, session, path, who, deadline_ms));
 }
 

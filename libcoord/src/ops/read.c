@@ -19,7 +19,8 @@ coord_error coord_get(coord_session *session, const char *path, int64_t deadline
 {
     if (ret_content == NULL || ret_length == NULL)
         return fail_null(ret_content == NULL ? "ret_content" : "ret_length");
-    struct call c = {.ret = {.content = ret_content, .length = ret_length, .stat = ret_stat}};
+    struct call c = {.ret =
+                         RETURNS(.content = ret_content, .length = ret_length, .stat = ret_stat)};
     return call_run(&c, read_node(&c, op_get, session, path, NULL, deadline_ms));
 }
 
@@ -37,10 +38,8 @@ coord_error coord_get_with(coord_session *session, const char *path,
 {
     if (ret_content == NULL || ret_length == NULL)
         return fail_null(ret_content == NULL ? "ret_content" : "ret_length");
-    struct call c = {.ret = {.content = ret_content,
-                             .length = ret_length,
-                             .stat = ret_stat,
-                             .revision = ret_revision}};
+    struct call c = {.ret = RETURNS(.content = ret_content, .length = ret_length, .stat = ret_stat,
+                                    .revision = ret_revision)};
     return call_run(&c, read_node(&c, op_get, session, path, options, deadline_ms));
 }
 
@@ -57,7 +56,7 @@ coord_error coord_stat_get(coord_session *session, const char *path, int64_t dea
 {
     if (ret_stat == NULL)
         return fail_null("ret_stat");
-    struct call c = {.ret = {.stat = ret_stat}};
+    struct call c = {.ret = RETURNS(.stat = ret_stat)};
     return call_run(&c, read_node(&c, op_stat, session, path, NULL, deadline_ms));
 }
 
@@ -74,7 +73,7 @@ coord_error coord_stat_get_with(coord_session *session, const char *path,
 {
     if (ret_stat == NULL)
         return fail_null("ret_stat");
-    struct call c = {.ret = {.stat = ret_stat, .revision = ret_revision}};
+    struct call c = {.ret = RETURNS(.stat = ret_stat, .revision = ret_revision)};
     return call_run(&c, read_node(&c, op_stat, session, path, options, deadline_ms));
 }
 
@@ -101,10 +100,8 @@ coord_error coord_get_stale(coord_client *client, const char *path, int64_t dead
 {
     if (ret_content == NULL || ret_length == NULL)
         return fail_null(ret_content == NULL ? "ret_content" : "ret_length");
-    struct call c = {.ret = {.content = ret_content,
-                             .length = ret_length,
-                             .stat = ret_stat,
-                             .revision = ret_revision}};
+    struct call c = {.ret = RETURNS(.content = ret_content, .length = ret_length, .stat = ret_stat,
+                                    .revision = ret_revision)};
     return call_run(&c, get_stale(&c, client, path, deadline_ms));
 }
 

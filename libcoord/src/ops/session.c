@@ -275,7 +275,7 @@ coord_error coord_session_open(coord_client *client, const coord_session_options
 {
     if (ret_session == NULL)
         return fail_null("ret_session");
-    struct call c = {.ret = {.session = ret_session}};
+    struct call c = {.ret = RETURNS(.session = ret_session)};
     return call_run(&c, begin(&c, client, options, &new_session));
 }
 
@@ -302,7 +302,7 @@ coord_error coord_session_attach(coord_client *client, const coord_session_optio
 {
     if (ret_session == NULL)
         return fail_null("ret_session");
-    struct call c = {.ret = {.session = ret_session}};
+    struct call c = {.ret = RETURNS(.session = ret_session)};
     return call_run(&c, attach(&c, client, options, id, secret));
 }
 

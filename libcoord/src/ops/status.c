@@ -458,7 +458,7 @@ coord_error coord_status_get(coord_client *client, int64_t deadline_ms, coord_st
 {
     if (ret_status == NULL)
         return fail_null("ret_status");
-    struct call c = {.ret = {.status = ret_status}};
+    struct call c = {.ret = RETURNS(.status = ret_status)};
     return call_run(&c, get(&c, client, deadline_ms));
 }
 

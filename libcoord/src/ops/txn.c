@@ -312,7 +312,7 @@ static coord_error commit(struct call *c, coord_txn *t, int64_t deadline_ms)
 
 coord_error coord_txn_commit(coord_txn *txn, int64_t deadline_ms, coord_txn_result **ret_result)
 {
-    struct call c = {.ret = {.txn = ret_result}};
+    struct call c = {.ret = RETURNS(.txn = ret_result)};
     return call_run(&c, commit(&c, txn, deadline_ms));
 }
 

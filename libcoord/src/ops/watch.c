@@ -121,7 +121,7 @@ coord_error coord_watch_open(coord_session *session, const char *path, uint32_t 
 {
     if (ret_watch == NULL)
         return fail_null("ret_watch");
-    struct call c = {.ret = {.stat = ret_stat, .watch = ret_watch}};
+    struct call c = {.ret = RETURNS(.stat = ret_stat, .watch = ret_watch)};
     return call_run(&c, open_plain(&c, session, path, what, callback, context, deadline_ms));
 }
 
@@ -141,7 +141,7 @@ coord_error coord_watch_open_with(coord_session *session, const char *path,
 {
     if (ret_watch == NULL)
         return fail_null("ret_watch");
-    struct call c = {.ret = {.stat = ret_stat, .watch = ret_watch}};
+    struct call c = {.ret = RETURNS(.stat = ret_stat, .watch = ret_watch)};
     return call_run(&c,
                     open_watch(&c, session, path, options, true, callback, context, deadline_ms));
 }

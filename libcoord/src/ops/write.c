@@ -31,7 +31,7 @@ static coord_error set(struct call *c, coord_session *session, const char *path,
 coord_error coord_set(coord_session *session, const char *path, const void *content, size_t length,
                       const coord_write_options *options, int64_t deadline_ms, coord_stat *ret_stat)
 {
-    struct call c = {.ret = {.stat = ret_stat}};
+    struct call c = {.ret = RETURNS(.stat = ret_stat)};
     return call_run(&c, set(&c, session, path, content, length, options, deadline_ms));
 }
 
@@ -63,7 +63,7 @@ coord_error coord_create(coord_session *session, const char *path, const void *c
                          size_t length, const coord_write_options *options, int64_t deadline_ms,
                          coord_stat *ret_stat)
 {
-    struct call c = {.ret = {.stat = ret_stat}};
+    struct call c = {.ret = RETURNS(.stat = ret_stat)};
     return call_run(&c, create(&c, session, path, content, length, options, deadline_ms, 0));
 }
 
@@ -81,7 +81,7 @@ coord_error coord_create_sequential(coord_session *session, const char *path, co
 {
     if (ret_path == NULL)
         return fail_null("ret_path");
-    struct call c = {.ret = {.stat = ret_stat, .path = ret_path}};
+    struct call c = {.ret = RETURNS(.stat = ret_stat, .path = ret_path)};
     return call_run(
         &c, create(&c, session, path, content, length, options, deadline_ms, COORD_SEQUENTIAL));
 }

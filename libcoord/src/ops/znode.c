@@ -58,7 +58,7 @@ coord_error coord_znode_get(coord_session *session, const char *path,
 {
     if (ret_znode == NULL)
         return fail_null("ret_znode");
-    struct call c = {.ret = {.znode = ret_znode}};
+    struct call c = {.ret = RETURNS(.znode = ret_znode)};
     return call_run(&c, ask(&c, session, path, options, deadline_ms));
 }
 

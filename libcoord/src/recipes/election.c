@@ -61,7 +61,7 @@ coord_error coord_campaign(coord_session *session, const char *path, const void 
 {
     if (ret_election == NULL)
         return fail_null("ret_election");
-    struct call c = {.ret = {.election = ret_election}};
+    struct call c = {.ret = RETURNS(.election = ret_election)};
     return call_run(&c, campaign(&c, session, path, value, length, NULL, timeout_ms));
 }
 
@@ -79,7 +79,7 @@ coord_error coord_campaign_with(coord_session *session, const char *path, const 
 {
     if (ret_election == NULL)
         return fail_null("ret_election");
-    struct call c = {.ret = {.election = ret_election}};
+    struct call c = {.ret = RETURNS(.election = ret_election)};
     return call_run(&c, campaign(&c, session, path, value, length, options, timeout_ms));
 }
 
@@ -150,7 +150,7 @@ coord_error coord_leader(coord_session *session, const char *path, int64_t deadl
     if (ret_value == NULL || ret_length == NULL)
         return fail_null(ret_value == NULL ? "ret_value" : "ret_length");
     struct call c = {
-        .ret = {.content = ret_value, .length = ret_length, .sequencer = ret_sequencer}};
+        .ret = RETURNS(.content = ret_value, .length = ret_length, .sequencer = ret_sequencer)};
     return call_run(&c, leader(&c, session, path, deadline_ms));
 }
 

@@ -112,7 +112,7 @@ coord_error coord_lock_acquire_all(coord_session *session, const char *const *pa
 {
     if (ret_lock == NULL)
         return fail_null("ret_lock");
-    struct call c = {.ret = {.lock = ret_lock}};
+    struct call c = {.ret = RETURNS(.lock = ret_lock)};
     return call_run(&c, acquire_all(&c, session, paths, count, options, timeout_ms));
 }
 

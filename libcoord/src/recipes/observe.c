@@ -379,7 +379,7 @@ coord_error coord_observe(coord_session *session, const char *path, coord_leader
 {
     if (ret_observer == NULL)
         return fail_null("ret_observer");
-    struct call c = {.ret = {.observer = ret_observer}};
+    struct call c = {.ret = RETURNS(.observer = ret_observer)};
     return call_run(&c, observe(&c, session, path, callback, context, deadline_ms));
 }
 

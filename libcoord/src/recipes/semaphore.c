@@ -285,7 +285,7 @@ coord_error coord_semaphore_acquire(coord_session *session, const char *path, ui
 {
     if (ret_lock == NULL)
         return fail_null("ret_lock");
-    struct call c = {.ret = {.lock = ret_lock}};
+    struct call c = {.ret = RETURNS(.lock = ret_lock)};
     return call_run(&c, acquire(&c, session, path, limit, options, timeout_ms));
 }
 
