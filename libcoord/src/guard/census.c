@@ -94,14 +94,22 @@ static pid_t next_number(DIR *directory)
     return 0;
 }
 
-void census_add_matching(struct census *c, pid_t (*id_of)(pid_t), pid_t id)
+void census_add_either(struct census *c, pid_t (*id_of)(pid_t), pid_t id, pid_t other)
 {
     DIR *proc = opened(c, opendir("/proc"));
     for (pid_t listed; (listed = next_number(proc)) != 0;) {
         pid_t pid = pid_at_depth(listed, c->depth);
-        if (pid > 0 && id_of(pid) == id)
+        if (pid <= 0)
+            continue;
+        pid_t its = id_of(pid);
+        if (its == id || its == other)
             add(c, listed, pid);
     }
+}
+
+void census_add_matching(struct census *c, pid_t (*id_of)(pid_t), pid_t id)
+{
+    census_add_either(c, id_of, id, id);
 }
 
 bool census_add_children(struct census *c, pid_t listed)

@@ -33,6 +33,8 @@ struct process *census_at(const struct census *c, size_t index);
 
 /* Adds each process for which `id_of`, such as getsid or getpgid, returns `id`. */
 void census_add_matching(struct census *c, pid_t (*id_of)(pid_t), pid_t id);
+/* The same for two ids, in one pass. */
+void census_add_either(struct census *c, pid_t (*id_of)(pid_t), pid_t id, pid_t other);
 /* Adds the children of all its threads. False if it is gone, or the kernel lists no children. */
 bool census_add_children(struct census *c, pid_t listed);
 

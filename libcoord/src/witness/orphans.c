@@ -22,9 +22,8 @@ static bool finds_none(const struct process *holder)
     struct census c;
     const struct process *p;
     census_init(&c);
-    census_add_matching(&c, getsid, holder->session);
-    if (holder->pid != holder->session) /* it may have called setsid later */
-        census_add_matching(&c, getsid, holder->pid);
+    /* It may have called setsid later. */
+    census_add_either(&c, getsid, holder->session, holder->pid);
     bool none = !c.has_gaps && c.self.start_ticks != 0;
     for (size_t i = 0; none && (p = census_at(&c, i)) != NULL; i++)
         none = p->is_dead || p->listed_parent != c.self.listed_parent ||
