@@ -62,7 +62,7 @@ void log_put(struct log *log, const struct log_entry *entry)
     blob_ref(entry->value);
     blob_unref(at->value);
     *at = *entry;
-    log->bytes += at->value->length;
+    log->bytes += entry->value->length;
 }
 
 void log_drop_before(struct log *log, uint64_t slot)

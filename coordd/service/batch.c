@@ -170,7 +170,7 @@ struct batch *batch_queue_take(struct batch_queue *q)
 
     if (q->count == 0)
         return NULL;
-    b = of(q->batches.next);
+    b = of(list_first(&q->batches));
     list_remove(&b->place);
     q->count--;
     q->split_count -= b->split;

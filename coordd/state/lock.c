@@ -121,6 +121,7 @@ struct claim_walk claim_walk_of(const struct lock *lock, enum claim_kinds kinds)
                                &lock->line, lock->applicants.next};
 }
 
+/* NOLINTBEGIN(clang-analyzer-unix.Malloc): a claim is in one list, so it is met once. */
 struct claim *claim_walk_next(struct claim_walk *w)
 {
     if (w->at != w->end && w->at == &w->lock->holders)
@@ -135,6 +136,7 @@ struct claim *claim_walk_next(struct claim_walk *w)
     *next = claim->place.next;
     return claim;
 }
+/* NOLINTEND(clang-analyzer-unix.Malloc) */
 
 static struct lock *lock_of(struct state *s, struct node *node)
 {

@@ -95,7 +95,7 @@ bool lookalike_may_open(char previous)
 const char *lookalike_stray(const char *value)
 {
     const struct lookalike first = lookalike_first(value);
-    struct lookalike c = first;
+    struct lookalike c;
     for (const char *at = value; *at != '\0'; at += c.length) {
         c = lookalike_first(at);
         char next = at[c.length];

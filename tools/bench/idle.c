@@ -115,5 +115,6 @@ void sessions_20000(void)
 
 void sessions_2000conns(void)
 {
-    idle(count_or(SESSIONS_COUNT), count_or(SESSIONS_COUNT));
+    uint32_t count = count_or(SESSIONS_COUNT);
+    idle(count, count);
 }

@@ -178,8 +178,9 @@ static inline struct slice zk_body(const struct zk_request *r)
 
 static inline struct zk_request *zk_first_request(const struct zk_connection *c)
 {
-    return list_empty(&c->requests) ? NULL
-                                    : container_of(c->requests.next, struct zk_request, place);
+    struct list *first = list_first(&c->requests);
+
+    return first == NULL ? NULL : container_of(first, struct zk_request, place);
 }
 
 /* The request behind `r`, or with NULL the first. NULL at the end. */

@@ -48,6 +48,7 @@ static void count(struct state *s, struct node *node, int by)
     }
     if (node->parent->znode != NULL)
         node->parent->znode->names_bytes += (uint64_t)by * node->name_length;
+    /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): the root is never a znode */
     for (struct node *above = node->parent; above->znode != NULL; above = above->parent)
         above->znode->descendants_count += (uint64_t)by;
     set_listed(&s->zookeeper, node->znode, by > 0 && is_reapable(&node->znode->fields));

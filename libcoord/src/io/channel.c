@@ -76,6 +76,7 @@ static void channel_unref(struct channel *c)
 {
     if (atomic_fetch_sub(&c->references, 1) != 1)
         return;
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): it does not count references */
     struct coord_client *client = c->server->client;
     wire_release(&c->wire);
     pthread_mutex_destroy(&c->mutex);

@@ -204,6 +204,7 @@ static void leg_end(struct leg *l, const char *failure, unsigned cause)
         judge(l);
     } else {
         reason_add(u->found->why, l->conn->text, failure);
+        /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): a pause has no legs */
         u->found->cause |= cause;
         if (strncmp(failure, CELL_UNKNOWN_TEXT, strlen(CELL_UNKNOWN_TEXT)) == 0)
             note_unknown_cell(u->found, failure + strlen(CELL_UNKNOWN_TEXT));

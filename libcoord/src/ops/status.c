@@ -48,6 +48,7 @@ static coord_member *member_of(coord_status *s, uint32_t id)
 
 static void set_text(char **text, const char *value)
 {
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): drop_removed keeps no released member */
     free(*text);
     *text = check_strdup(value);
 }

@@ -103,6 +103,7 @@ static void proceed(coord_keeper *k)
         close_session(k, k->next);
         k->next = NULL;
     }
+    CHECK(k->next == NULL || k->current != NULL); /* the first one is handed out at once */
     coord_session_options o = k->options;
     o.callback = on_state;
     o.on_loss = on_loss;

@@ -186,6 +186,7 @@ static void offer_children(const struct line *l, coord_client *client, int64_t e
 
 static void offer_paths(struct line *l)
 {
+    coord_client_options options = l->client;
     coord_client *own = NULL;
     int64_t end_ms = signals_now_ms() + l->deadline_ms;
     char name[PATHS_CELL_NAME_BYTES];
@@ -194,24 +195,23 @@ static void offer_paths(struct line *l)
     bool is_whole =
         from != l->typed || (strncmp(from, "/ls/", 4) == 0 && strchr(from + 4, '/') != NULL);
     if (is_whole && paths_cell(from, name) != NULL)
-        l->client.cell = name;
-    if (l->scope != NULL && l->endpoints == NULL && l->client.cell != NULL)
+        options.cell = name;
+    if (l->scope != NULL && l->endpoints == NULL && options.cell != NULL)
         l->endpoints = l->scope->endpoints;
     if (l->scope != NULL && l->endpoints == NULL) {
         offer_children(l, l->scope->client, end_ms);
         return;
     }
-    l->client.connect_timeout_ms = l->deadline_ms;
+    options.connect_timeout_ms = l->deadline_ms;
     if (l->scope == NULL && l->typed[0] == '\0')
         l->typed = "/";
     if (l->scope == NULL && l->typed[0] != '/')
         return;
     if (l->endpoints == NULL && getenv("COORD_ENDPOINTS") == NULL)
         l->endpoints = local_cell_find();
-    if (coord_client_open(l->endpoints, &l->client, &own) == COORD_OK)
+    if (coord_client_open(l->endpoints, &options, &own) == COORD_OK)
         offer_children(l, own, end_ms);
     coord_client_close(own);
-    l->client.cell = NULL;
 }
 
 /* The placeholder ends at a blank. `head` is "--option=" or "". */

@@ -38,6 +38,7 @@ struct cell *others_known(struct shell *sh, const char *path)
 int others_find(struct shell *sh, const char *path, int64_t deadline_ms, struct cell **ret)
 {
     int64_t end_ms = signals_now_ms() + (deadline_ms < NAMING_MS ? deadline_ms : NAMING_MS);
+    /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): &sh->cell is not NULL */
     while ((*ret = others_known(sh, path)) == NULL && sh->cell.name[0] == '\0' &&
            coord_client_cell(sh->cell.client) == NULL && signals_now_ms() < end_ms &&
            !shell_is_cancelled(sh))

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/base/check.h"
 #include "tools/common/roster.h"
 #include "tools/common/text.h"
 #include "tools/common/units.h"
@@ -251,6 +252,7 @@ static int submit(struct cell *cell, const struct arguments *a, struct change *c
     if (error != COORD_OK) { /* the leader's refusal is a whole sentence */
         return text_fail(EXIT_REFUSED, "%s: %s", c->name, coord_error_detail());
     }
+    CHECK(c->list != NULL);
     c->newcomer = c->request.spare != 0 ? c->request.spare : c->list->invited;
     bool waits = should_wait(a, c);
     if (c->list->token != NULL || !waits)
