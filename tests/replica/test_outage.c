@@ -236,6 +236,25 @@ static const ProtobufCMessage *quorum_read(void)
     return &m.base;
 }
 
+static void test_outage__a_quorum_read_waits_although_the_lease_holds(void)
+{
+    uint64_t stream;
+
+    start(0, false);
+    CU_ASSERT_EQUAL(cell_put_done(c, leader, "/a", "1"), OK);
+    CU_ASSERT_STRING_EQUAL(cell_get(c, leader, "/a", SETTLE_MS), "1");
+    pause_followers(true);
+    stream = cell_open(c, leader, REPLICA_STREAM_EXECUTE);
+    cell_send(c, stream, quorum_read());
+    CU_ASSERT_STRING_EQUAL(cell_get(c, leader, "/a", OFTEN_MS), "1");
+    cell_run(c, SETTLE_MS);
+    CU_ASSERT_EQUAL(cell_put_answer(c, stream), -1);
+    pause_followers(false);
+    cell_run(c, SELDOM_MS);
+    CU_ASSERT_EQUAL(cell_put_answer(c, stream), OK);
+    cell_free(c);
+}
+
 /* Followers answer a leader that gets nothing chosen, but after two leases they grant nothing. */
 static void test_outage__answers_without_grants_do_not_end_the_wait(void)
 {
@@ -340,6 +359,7 @@ int main(int argc, char **argv)
         TEST(test_outage__timers_stand_still_also_if_the_leader_wakes_late),
         TEST(test_outage__one_late_heartbeat_delays_no_expiry),
         TEST(test_outage__timers_that_stand_still_do_not_wake_the_leader),
+        TEST(test_outage__a_quorum_read_waits_although_the_lease_holds),
         TEST(test_outage__answers_without_grants_do_not_end_the_wait),
         TEST(test_outage__an_attach_that_waits_renews_at_once),
         TEST(test_outage__rounds_that_are_answered_delay_no_expiry),
