@@ -341,7 +341,9 @@ const struct log_entry *paxos_next_chosen(struct paxos *p, struct paxos_effects 
         if (why != NULL)
             out->halt = why;
     } else if (entry->kind == ENTRY_OPEN) {
-        p->membership.open = true;
+        p->membership.open = p->membership.founded_slot != 0;
+        if (!p->membership.open && out->halt == NULL)
+            out->halt = "the log opens the cell before it founds it";
     } else if (entry->kind == ENTRY_MEMBERS &&
                cell_apply(&p->membership.applied, blob_slice(entry->value)) != CELL_VOID) {
         reconfigure_applied(p, out);
