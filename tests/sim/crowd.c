@@ -14,6 +14,7 @@ enum {
     ROUND_NS = 10 * 1000,  /* without any work */
     DELAY_NS = 200 * 1000, /* of the network and of the disk */
     ROUND_CLIENTS = 64,    /* inputs of clients in a round of a full cell */
+    WAVE_CLIENTS = 8000,
     SETTLE_MS = 100,
     PATIENCE_MS = 10 * 1000,
     TTL_MS = 60 * 1000,
@@ -200,6 +201,12 @@ void crowd_settle(struct crowd *c)
              next_post_ns(&c->members[c->leader].from_clients) != NEVER_NS);
 }
 
+void crowd_pace(struct crowd *c, uint32_t index)
+{
+    if (index % WAVE_CLIENTS == WAVE_CLIENTS - 1)
+        crowd_settle(c);
+}
+
 void crowd_measure(struct crowd *c)
 {
     c->longest_round_ns = 0;
@@ -324,8 +331,10 @@ uint32_t crowd_open(struct crowd *c, uint32_t count, const char *principal)
     uint32_t first = c->clients_count;
 
     c->clients = check_realloc(c->clients, (first + count) * sizeof *c->clients);
-    for (uint32_t i = 0; i < count; i++)
+    for (uint32_t i = 0; i < count; i++) {
         open_one(c, principal);
+        crowd_pace(c, i);
+    }
     crowd_settle(c);
     for (uint32_t i = first; i < c->clients_count; i++)
         CHECK(c->clients[i].session != 0);

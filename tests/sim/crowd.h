@@ -69,6 +69,8 @@ void crowd_measure(struct crowd *c);
 void crowd_run(struct crowd *c, int64_t ms);
 /* Runs until no member has had work beyond heartbeats for a while. */
 void crowd_settle(struct crowd *c);
+/* In a loop over clients: settles after each wave, so that no write is THROTTLED. */
+void crowd_pace(struct crowd *c, uint32_t index);
 const struct state *crowd_state(const struct crowd *c); /* the leader's */
 
 /* Opens `count` sessions of a minute at the leader, and returns the index of the first.

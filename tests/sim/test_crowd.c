@@ -86,6 +86,7 @@ static void acquire(struct crowd *c, uint32_t client, const char *path, Coord__V
     write.op_case = COORD__V1__WRITE__OP_ACQUIRE;
     write.acquire = &m;
     send_write(c, client, &write);
+    crowd_pace(c, client);
 }
 
 static void let_read(struct crowd *c, uint32_t client, const char *path, const char *who)
@@ -379,8 +380,10 @@ static void begin_caching(struct crowd *c, uint32_t clients, uint32_t each)
     char path[PATH_BYTES];
 
     crowd_open(c, clients + 1, admin);
-    for (uint32_t i = 1; i <= clients; i++)
-        renew_cache(c, i);
+    for (uint32_t i = 1; i <= clients; i++) {
+        renew_cache(c, i); /* the first is logged */
+        crowd_pace(c, i);
+    }
     crowd_settle(c);
     for (uint32_t i = 1; i <= clients; i++) {
         renew_cache(c, i);
