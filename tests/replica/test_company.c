@@ -133,7 +133,9 @@ static void test_company__a_read_behind_an_unawaited_release_does_not_wait(void)
     bench_send(bench, other.stream, &m.base);
     CU_ASSERT_EQUAL(slots(), before);
     bench_send(bench, holder.stream, &m.base);
-    CU_ASSERT_PTR_NOT_NULL(bench_answered(bench_replies(bench, holder.stream), 1, true));
+    Coord__V1__SessionReply *reply = bench_replies(bench, holder.stream);
+    CU_ASSERT_PTR_NOT_NULL(bench_answered(reply, 1, true));
+    coord__v1__session_reply__free_unpacked(reply, NULL);
     bench_free(bench);
 }
 
