@@ -310,6 +310,25 @@ static void test_succession__a_member_that_fetched_the_last_state_keeps_its_root
     end(f);
 }
 
+static void test_succession__a_crash_between_the_last_state_and_its_root_loses_nothing(void)
+{
+    struct fleet *f = leave_slow_behind(b_misses_the_end);
+    struct machine *b = &f->machines[B];
+
+    for (int ms = 0; ms < LONG_MS && b->replica->succession.ending.root_slot == 0;
+         ms += MACHINES_TICK_MS)
+        fleet_run(f, MACHINES_TICK_MS);
+    CU_ASSERT_EQUAL_FATAL(saver_slot(&b->saver), f->key_set.slot);
+    b->disk.committing = 0; /* the write of the root is lost */
+    machine_crash(f, b);
+    machine_start(f, b);
+    forget_the_end(f);
+    fall_silent(f);
+    f->tamper = NULL;
+    expect_service(f);
+    end(f);
+}
+
 static struct blob *old_sees_no_decision(struct fleet *f, const struct machine *from,
                                          const struct machine *to, struct blob *frame)
 {
@@ -641,6 +660,7 @@ int main(int argc, char **argv)
         TEST(test_succession__the_old_machine_and_two_kept_roots_give_a_slow_member_its_state),
         TEST(test_succession__the_old_machine_gives_the_third_root_while_the_new_one_has_none),
         TEST(test_succession__a_member_that_fetched_the_last_state_keeps_its_root),
+        TEST(test_succession__a_crash_between_the_last_state_and_its_root_loses_nothing),
         TEST(test_succession__a_slow_member_passes_the_proof_on_to_the_old_machine),
         TEST(test_succession__a_member_that_has_skipped_past_the_end_turns_to_the_new_machine),
         TEST(test_succession__a_second_directory_of_one_key_has_no_vote_and_stops),
