@@ -20,8 +20,7 @@ def _load(root):
     module = importlib.util.module_from_spec(importlib.util.spec_from_loader("mutants", loader))
     loader.exec_module(module)
     module.SCRATCH = pathlib.Path(root) / "build/torture"
-    module.TREE = module.SCRATCH / "tree"
-    module.BUILD = module.SCRATCH / "build"
+    module.work_in(module.SCRATCH)
     return module
 
 
