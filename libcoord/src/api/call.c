@@ -188,7 +188,7 @@ static void conclude(struct call *c, coord_error e)
 
 static void release(struct call *c)
 {
-    result_clear(&c->result);
+    result_release(&c->result);
     exchange_unref(c->exchange);
     coord_node_close(c->node);
     free(c->path);

@@ -144,7 +144,9 @@ bool call_is_cancelled(const struct call *c);
 
 /* ---- results (result.c) ---- */
 
-/* Frees the data of a result, and leaves it empty. */
+/* Frees the data of a result that is not used again. */
+void result_release(const coord_result *r);
+/* The same, and leaves it empty. */
 void result_clear(coord_result *r);
 /* Removes what a failed call must not show. */
 void result_fail(coord_result *r);

@@ -6,7 +6,7 @@
 /* A call yields few of the fields, and a test is cheaper than a call into libc. */
 #define FREE(function, field) (r->field != NULL ? function(unconst(r->field)) : (void)0)
 
-void result_clear(coord_result *r)
+void result_release(const coord_result *r)
 {
     FREE(free, content);
     FREE(free, path);
@@ -25,6 +25,11 @@ void result_clear(coord_result *r)
     FREE(coord_acl_listing_free, acls);
     FREE(coord_quota_listing_free, quotas);
     FREE(coord_txn_result_free, txn);
+}
+
+void result_clear(coord_result *r)
+{
+    result_release(r);
     *r = (coord_result){.size = sizeof *r};
 }
 
