@@ -127,4 +127,14 @@ function(coord_carry_grpc target)
         COMPILE_OPTIONS -fno-lto COMPILE_DEFINITIONS "${names}")
     target_link_options(${target} PRIVATE
         -Wl,--wrap=${COORD_GRPC_BEGIN_OP},--wrap=${COORD_GRPC_END_OP})
+
+    # gRPC's relocations occupy 400 KiB of each process unless they are packed. A C library that
+    # defines DT_RELR can load the packed form.
+    include(CheckCSourceCompiles)
+    set(packed -Wl,-z,pack-relative-relocs)
+    set(CMAKE_REQUIRED_LINK_OPTIONS -Wl,--fatal-warnings ${packed})
+    check_c_source_compiles("#include <elf.h>\nint main(void) { return DT_RELR; }" COORD_HAS_RELR)
+    if(COORD_HAS_RELR AND NOT COORD_SANITIZE)
+        target_link_options(${target} PRIVATE ${packed})
+    endif()
 endfunction()
