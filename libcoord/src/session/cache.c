@@ -30,9 +30,8 @@ static uint64_t hash_of(struct slice path)
         hash = (hash ^ piece) * factor;
         hash ^= hash >> 32;
     }
-    piece = 0;
-    if (at < path.length)
-        memcpy(&piece, path.data + at, path.length - at);
+    for (piece = 0; at < path.length; at++) /* a partial memcpy would stall the next load */
+        piece = piece << 8 | path.data[at];
     hash = (hash ^ piece) * factor;
     return hash ^ hash >> 32;
 }
