@@ -125,7 +125,7 @@ function(coord_carry_grpc target)
     target_sources(${target} PRIVATE ${tuning})
     set_source_files_properties(${tuning} PROPERTIES
         COMPILE_OPTIONS -fno-lto COMPILE_DEFINITIONS "${names}")
-    target_link_options(${target} PRIVATE
+    target_link_options(${target} PRIVATE -Wl,--gc-sections
         -Wl,--wrap=${COORD_GRPC_BEGIN_OP},--wrap=${COORD_GRPC_END_OP})
 
     # gRPC's relocations occupy 400 KiB of each process unless they are packed. A C library that
