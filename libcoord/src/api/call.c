@@ -191,6 +191,8 @@ static void release(struct call *c)
     result_release(&c->result);
     exchange_unref(c->exchange);
     coord_node_close(c->node);
+    if (c->path == NULL && c->state == NULL && c->sessionless == NULL)
+        return; /* spares a read through a handle three calls into libc */
     free(c->path);
     free(c->state);
     free(c->sessionless);
