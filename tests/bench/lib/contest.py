@@ -76,9 +76,11 @@ def _prepare(services: set[str], options: argparse.Namespace, top: str) -> None:
         prepare.build(*prepare.COMPARED, *([RELAY] if RELAYED in services else []))
     options.bin, options.peers_bin = map(os.path.abspath, (options.bin or prepare.RELEASE, options.peers_bin))
     prepare.generator(options.bin, generator_of(OURS, top))
+    prepare.cache_server(options.bin)
     if RELEASE in services:
         options.release_bin = os.path.abspath(options.release_bin or prepare.last_release())
         prepare.generator(options.release_bin, generator_of(RELEASE, top))
+        prepare.cache_server(options.release_bin)
     peers = {prepare.base(name) for name in services - set(CELLS)} | ({"zookeeper"} if RELAYED in services else set())
     for name in peers:
         prepare.peer(name, options.peers_bin)

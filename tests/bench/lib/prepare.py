@@ -63,6 +63,13 @@ def generator(programs: str, path: str) -> None:
          f"-Wl,--disable-new-dtags,-rpath,{lib}"], BUILD_S)
 
 
+def cache_server(programs: str) -> None:
+    """A page fault also maps the cached pages around it. A server's resident size therefore depends
+    on how much of its file is cached, so each build starts with all of it."""
+    with open(os.path.join(programs, "coordd"), "rb") as file:
+        file.read()
+
+
 def _sources(name):
     peers = os.path.dirname(BUILD)
     folders = [os.path.join(ROOT, "tools/bench"),
