@@ -9,10 +9,11 @@ import statistics
 from collections.abc import Iterable
 
 from intervals import Interval, interval
-from rows import PER_SESSION, RATE, RSS, Entry, Row
+from rows import CPU, PER_SESSION, RATE, RSS, Entry, Row
 from workloads import CELLS
 
 DRIFT = 0.1       # the least width of a ratio to a peer's speed
+BURST = 3         # times a peer's median CPU time at rest
 FAR_BEHIND = 1.4  # in each of at least two rounds
 FAILURES_MAX = 3  # in a row; then an entry gets no more turns
 
@@ -43,8 +44,13 @@ class Results:
         return self._by_entry[entry]
 
     def values(self, entry: Entry | None, field: str) -> dict[int, float]:
-        """By round."""
-        return {r["rep"]: r[field] for r in self.lines_of(entry) if r.get(field, 0) > 0} if entry else {}
+        """By round. A peer counts at its best: without the turns in which it was busy at rest."""
+        if not entry:
+            return {}
+        found = {r["rep"]: r[field] for r in self.lines_of(entry) if r.get(field, 0) > 0}
+        if field != CPU or entry.service in CELLS:
+            return found
+        return {n: value for n, value in found.items() if value <= BURST * statistics.median(found.values())}
 
     def given_up(self, entry: Entry) -> bool:
         return sum("error" in r for r in self.lines_of(entry)[-FAILURES_MAX:]) == FAILURES_MAX
