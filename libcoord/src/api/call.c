@@ -191,11 +191,13 @@ static void release(struct call *c)
     result_release(&c->result);
     exchange_unref(c->exchange);
     coord_node_close(c->node);
-    if (c->path == NULL && c->state == NULL && c->sessionless == NULL)
-        return; /* spares a read through a handle three calls into libc */
-    free(c->path);
-    free(c->state);
-    free(c->sessionless);
+    /* A cached read has none of these, and a test is cheaper than a call into libc. */
+    if (c->path != NULL)
+        free(c->path);
+    if (c->state != NULL)
+        free(c->state);
+    if (c->sessionless != NULL)
+        free(c->sessionless);
 }
 
 static void call_free(struct call *c)
