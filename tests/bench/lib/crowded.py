@@ -157,14 +157,18 @@ class Crowded(contextlib.ExitStack):
         self.ok("acl", "set", "/crowd/secret", "known=read")
 
     def send_snapshot(self) -> None:
+        cell.until(self.returns_by_snapshot, PATIENCE_S, "a follower needs a snapshot")
+
+    def returns_by_snapshot(self) -> bool:
+        """False if the follower caught up from the log: the leader cuts it only after a checkpoint."""
         away = self.cell.followers()[0]
         away.kill()
         said = len(away.said())
         self.cell.write("/filler", 3 * LOG_SLOTS)
         self.ok("backup", os.path.join(self.cell.top, "backup.db"))
         self.cell.start()
-        cell.until(lambda: "took the state of another member" in away.said()[said:], PATIENCE_S,
-                   "the snapshot is installed")
+        self.cell.wait_agree(PATIENCE_S)
+        return "took the state of another member" in away.said()[said:]
 
     def kill_leader(self) -> None:
         self.cell.leader(PATIENCE_S).kill()
