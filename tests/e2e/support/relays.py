@@ -108,6 +108,13 @@ def hosts(relays: Sequence[Relay]) -> str:
     return ",".join(relay.address for relay in relays)
 
 
+def zookeeper_serves(port: int) -> bool:
+    """While it starts, ZooKeeper can accept a connection and never close it."""
+    with contextlib.suppress(TimeoutError):
+        return "Mode: " in word(port, "srvr")
+    return False
+
+
 @contextlib.contextmanager
 def real_zookeeper(*settings: str, java: Sequence[str] = ()) -> Iterator[int]:
     """The port of one empty server of Debian's ZooKeeper, with these further lines of zoo.cfg."""
@@ -119,5 +126,5 @@ def real_zookeeper(*settings: str, java: Sequence[str] = ()) -> Iterator[int]:
         with cell.Running(["java", "-XX:TieredStopAtLevel=1", "-Dzookeeper.extendedTypesEnabled=true", *java,
                            "-cp", "/usr/share/java/zookeeper.jar",
                            "org.apache.zookeeper.server.ZooKeeperServerMain", file.name]):
-            cell.until(lambda: "Mode: " in word(port, "srvr"), 30, "ZooKeeper serves")
+            cell.until(lambda: zookeeper_serves(port), 60, "ZooKeeper serves")
             yield port
